@@ -131,4 +131,32 @@ describe('what is seen of an array, written once more in its past', () => {
     await rig.container.dtxCommit([idOf(handle)]);
     expect([await aggregate(), rig.stored().map(({ lo, hi, epoch }) => [lo, hi, epoch])]).toEqual([true, [[0n, 7n, 3n]]]);
   });
+
+  it('has aggregation come again when it is committed in the middle of a walk', async () => {
+    for (const [i, text] of ['ab', 'cd', 'ef', 'gh'].entries()) await rig.object.updateArray(BigInt(i + 2), DKEY, AKEY, 2 * i, text);
+    // of a shard of parity: the walk comes to the copies first
+    const parity = { recx: { idx: 1n << 63n, nr: BigInt(CELL) }, epoch: 5n, value: Buffer.from('parity!!') };
+    const handle = begin(50n);
+    await rig.container.arrayRestate({ ...WHERE, size: 1, extents: [parity] }, handle);
+    let slices = 0;
+    const commitSoon = async (): Promise<undefined> => {
+      if (++slices === 3) await rig.container.dtxCommit([idOf(handle)]);
+    };
+    let ms = 0;
+    const options = { stripeOf: () => STRIPE, now: () => ++ms, yield: commitSoon };
+    while (!(await rig.container.aggregate({ lo: 0n, hi: 10n }, options))) expect(slices).toBeLessThan(100);
+    expect(rig.stored().map(({ lo }) => lo)).toEqual([parity.recx.idx]);
+  });
+
+  it('frees what lies below it in a shard that had no part in the last write of the stripe', async () => {
+    for (const [i, text] of ['abcd', 'efgh'].entries()) await rig.object.updateArray(BigInt(i + 2), DKEY, AKEY, 4 * i, text);
+    const aggregate = (): Promise<boolean> => rig.container.aggregate({ lo: 0n, hi: 10n }, { stripeOf: () => STRIPE });
+    await aggregate();
+    const cell = { recx: { idx: 0n, nr: BigInt(CELL) }, epoch: 7n, value: Buffer.from('abcdefgh') };
+    const handle = begin(50n);
+    await rig.container.arrayRestate({ ...WHERE, size: 1, extents: [cell] }, handle);
+    await rig.container.dtxCommit([idOf(handle)]);
+    expect(rig.test.pool.containersChanged().map(({ uuid }) => uuid)).toEqual([rig.container.uuid]);
+    expect([await aggregate(), rig.stored().map(({ lo, hi, epoch }) => [lo, hi, epoch])]).toEqual([true, [[0n, 7n, 7n]]]);
+  });
 });

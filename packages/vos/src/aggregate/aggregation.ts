@@ -91,6 +91,8 @@ export class Aggregation {
     const release = container.exclusion.aggregate(work.range);
     const arrivals = container.watchArrivals();
     try {
+      // what it covers is kept while it is open, and it may be committed by the time the walk comes to its own records
+      if (container.dtx.hasWrittenIn(work.range)) work.outcome.isBusy = true;
       await this.objects();
       const { isBusy, isOutOfSpace, checksumErrors, contradictions } = work.outcome;
       container.checkOpen();

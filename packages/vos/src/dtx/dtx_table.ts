@@ -1,4 +1,4 @@
-import { DaosError, isDaosError, MURMUR_SEED_DKEY, murmur64BigInt, type Epoch, type UnitOid } from '@daos/common';
+import { DaosError, isDaosError, MURMUR_SEED_DKEY, murmur64BigInt, type Epoch, type EpochRange, type UnitOid } from '@daos/common';
 
 import type { Store } from '../store.js';
 import { ActiveDtx, DtxFlag, DtxState, type DtxRecord } from './active_dtx.js';
@@ -73,6 +73,12 @@ export class DtxTable implements OpenTransactions {
   *openEpochs(): Iterable<Epoch> {
     for (const { epoch } of this.owners.values()) yield epoch;
     for (const { epoch } of this.starting.values()) yield epoch;
+  }
+
+  /** True when an open transaction has written something at one of these epochs. */
+  hasWrittenIn({ lo, hi }: EpochRange): boolean {
+    for (const { records } of this.owners.values()) if (records.some(({ epoch }) => lo <= epoch && epoch <= hi)) return true;
+    return false;
   }
 
   /** Epoch of the oldest transaction beside the handle's own that is not decided; `newest` when none is older than that. */

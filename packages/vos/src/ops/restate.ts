@@ -5,7 +5,7 @@ import type { VosPastExtent, VosRestate } from '../contract/requests.js';
 import type { DtxHandle } from '../dtx/handle.js';
 import { Intent } from '../dtx/view.js';
 import { EMPTY, ownCopy } from '../layout/bytes.js';
-import type { AkeyHead } from '../layout/head.js';
+import type { AkeyHead, ObjectHead } from '../layout/head.js';
 import type { VosUpdate } from '../types.js';
 import { MINOR_RESTATED } from '../value/extent/extent_ref.js';
 import { ValueRecord } from '../value/value_record.js';
@@ -35,7 +35,7 @@ export async function restateArray(container: Container, request: VosRestate, ha
   scope.begin(handle.epoch, handle);
   const apply = (places: readonly Place[]): void => {
     container.checkOpen();
-    const head = arrayOf(container, request);
+    const { object, head } = arrayOf(container, request);
     scope.apply(oid, dkey);
     let oldest: Epoch = handle.epoch;
     extents.forEach((extent, i) => {
@@ -46,7 +46,11 @@ export async function restateArray(container: Container, request: VosRestate, ha
       const { epoch, minor, lo, hi } = record;
       scope.record({ kind: 'extent', place: head, epoch, minor, lo, hi });
       if (epoch < oldest) oldest = epoch;
+      // this shard may have had no part in the write of that epoch, and aggregation passes by what was not written to
+      container.wrote(epoch);
+      if (epoch > object.maxWrite) object.maxWrite = epoch;
     });
+    store.heads.modified(object);
     store.heads.modified(head);
     container.cameIn(oldest);
     handle.mustCommitNow = true;
@@ -69,19 +73,19 @@ export async function restateArray(container: Container, request: VosRestate, ha
   await store.umem.durable();
 }
 
-function arrayOf(container: Container, { oid, flavours, dkey, akey, size, extents }: VosRestate): AkeyHead {
+function arrayOf(container: Container, { oid, flavours, dkey, akey, size, extents }: VosRestate): { object: ObjectHead; head: AkeyHead } {
   const { heads, extents: stored } = container.store;
   const object = heads.findObject(container.no, oid);
   if (object && container.holds.isDiscarding(object.no)) throw new DaosError('UPDATE_AGAIN', 'the object is being discarded');
   const dkeyHead = object && heads.findDkey(object.no, dkey, flavours.dkey);
   const head = dkeyHead && heads.findAkey(dkeyHead.no, akey, flavours.akey);
-  if (head?.kind !== IodType.ARRAY) throw new DaosError('NONEXIST', 'there is no such array');
+  if (!object || head?.kind !== IodType.ARRAY) throw new DaosError('NONEXIST', 'there is no such array');
   if (head.recordSize !== size) throw new DaosError('INVAL', `records of ${size} bytes in an array of records of ${head.recordSize}`);
   for (const { recx, epoch } of extents) {
     const ref = { lo: recx.idx, hi: recx.idx + recx.nr - 1n, epoch, minor: MINOR_RESTATED };
     if (stored.find(head, ref)) throw new DaosError('EXIST', `an extent at record ${recx.idx} of epoch ${epoch} is there already`);
   }
-  return head;
+  return { object, head };
 }
 
 function recordOf({ recx, epoch, value, checksums }: VosPastExtent, size: number, owner: number, block = -1): ValueRecord {

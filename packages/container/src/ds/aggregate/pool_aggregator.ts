@@ -235,8 +235,10 @@ export class PoolAggregator {
       if (!this.cellRecords.has(uuid)) this.cellRecords.set(uuid, await this.asked(this.host.cellRecords(uuid), signal));
       if (history.isTransformed) this.transformed.add(uuid);
       else {
-        const isEncoded = await this.encode(uuid, history, signal);
-        const isAggregated = await this.steps(uuid, history, signal);
+        // one bound for both: a container that is aggregated beyond its last write is not looked at again
+        const upper = this.upperBound(history);
+        const isEncoded = await this.encode(uuid, upper, signal);
+        const isAggregated = await this.steps(uuid, history, upper, signal);
         if (!isAggregated && wasNotified) this.notified.add(uuid);
         if (!isAggregated || !isEncoded) {
           this.retryLater(uuid);
@@ -251,12 +253,12 @@ export class PoolAggregator {
   }
 
   /** False when stripes are left for later. Nobody encodes while data move: what was copied would lack a part of it. */
-  private async encode(uuid: Uuid, history: ContHistory, signal: AbortSignal): Promise<boolean> {
+  private async encode(uuid: Uuid, upper: Epoch, signal: AbortSignal): Promise<boolean> {
     const encoding = this.host.encoding?.();
     if (!encoding || this.holds.epoch > 0n) return true;
     const container = this.host.vos.containerOpen(uuid);
     try {
-      const isDone = await encoding.encode(container, this.upperBound(history), async () => {
+      const isDone = await encoding.encode(container, upper, async () => {
         if ((await this.rest(signal)) === 'stop') throw new DaosError('OP_CANCELED', 'nothing is encoded any more');
       });
       if (isDone) this.unencoded.delete(uuid);
@@ -273,15 +275,14 @@ export class PoolAggregator {
   }
 
   /** False when something was left for later. */
-  private async steps(uuid: Uuid, history: ContHistory, signal: AbortSignal): Promise<boolean> {
+  private async steps(uuid: Uuid, history: ContHistory, upper: Epoch, signal: AbortSignal): Promise<boolean> {
     const container = this.host.vos.containerOpen(uuid);
     try {
-      if (this.holds.epoch > 0n) return await this.newerValues(container, history, signal);
+      if (this.holds.epoch > 0n) return await this.newerValues(container, history, upper, signal);
       const { snapshots, snapshotDeleted } = history;
       const { hae } = container.query();
       // an earlier run of the engine that was through with it has left a later epoch as aggregated
       const isFullScan = snapshotDeleted > hae && snapshotDeleted > (this.followedUp.get(uuid) ?? 0n);
-      const upper = this.upperBound(history);
       for (const { range, flags } of aggregationSteps({ hae, snapshots, upper, isFullScan })) {
         const isComplete = await this.step(container, range, { flags, signal, yield: () => this.rest(signal) });
         // what is left must stay above the aggregated epoch, so nothing above may raise that
@@ -295,10 +296,9 @@ export class PoolAggregator {
   }
 
   /** What may be done beside a hold. False when something was left for later. */
-  private async newerValues(container: VosContainer, history: ContHistory, signal: AbortSignal): Promise<boolean> {
+  private async newerValues(container: VosContainer, history: ContHistory, upper: Epoch, signal: AbortSignal): Promise<boolean> {
     const { uuid } = container;
     const since = this.valuesDone(uuid);
-    const upper = this.upperBound(history);
     const steps = aggregationSteps({ hae: since, snapshots: history.snapshots, upper, isFullScan: false, after: this.holds.epoch });
     for (const { range, flags } of steps) {
       const options = { flags, signal, yield: () => this.rest(signal), valuesOnly: { since } };
