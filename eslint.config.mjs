@@ -14,6 +14,10 @@ const RPC_WITHOUT_CALLERS = {
   message: "Say who may call the RPC: `callers: 'servers'` or `callers: 'anyone'`.",
 };
 const DEFAULT_EXPORT = { selector: 'ExportDefaultDeclaration', message: 'No default exports: name what you export.' };
+const CHANGING_EXPORT = {
+  selector: 'ExportNamedDeclaration > VariableDeclaration[kind!="const"]',
+  message: 'Bundles take what is exported once, when they are loaded: export a function that tells it.',
+};
 
 /** One configuration per folder of the layer table; a more specific folder overrides the one above it. */
 function layerRules() {
@@ -75,7 +79,10 @@ export default tseslint.config(
       'max-lines': ['warn', { max: 400, skipBlankLines: true, skipComments: true }],
     },
   },
-  { files: ['{packages,apps}/*/src/**/*.ts'], rules: { 'no-restricted-syntax': ['error', DEFAULT_EXPORT, RPC_WITHOUT_CALLERS] } },
+  {
+    files: ['{packages,apps}/*/src/**/*.ts'],
+    rules: { 'no-restricted-syntax': ['error', DEFAULT_EXPORT, CHANGING_EXPORT, RPC_WITHOUT_CALLERS] },
+  },
   { files: ['**/src/**/*.ts'], rules: { 'daos/max-files': ['warn', 18] } },
   {
     files: ['**/*.mjs'],

@@ -7,6 +7,7 @@ import { setFlagsFromString } from 'node:v8';
 
 import { transform } from 'esbuild';
 
+import { directImports } from './direct_imports.mjs';
 import { compile } from './run_bundle.cjs';
 
 /** The loader gets a name of its own here, as long as `import`: maps stay right. */
@@ -21,11 +22,13 @@ const RUNNER = fileURLToPath(new URL('run_bundle.cjs', import.meta.url));
 export async function writeScripts(outdir, chunks, start, { isQuick, threads = [] }) {
   mkdirSync(outdir, { recursive: true });
   copyFileSync(RUNNER, join(outdir, start));
-  for (const { path, contents, text } of chunks) {
+  const scripts = directImports(new Map(chunks.filter(({ path }) => path.endsWith('.js')).map(({ path, text }) => [path, text])));
+  for (const { path, contents } of chunks) {
     mkdirSync(dirname(path), { recursive: true });
     // licences
     if (!path.endsWith('.js')) writeFileSync(path, contents);
     if (!path.endsWith('.js')) continue;
+    const { text, prologue } = scripts.get(path);
     const file = path.replace(/\.js$/, '.cjs');
     const { code, map } = await transform(text.replace(/^#!.*/, '').replace(COMPUTED_IMPORT, '$load_('), {
       format: 'cjs',
@@ -41,7 +44,7 @@ export async function writeScripts(outdir, chunks, start, { isQuick, threads = [
       logLevel: 'warning',
     });
     // as a function already: to put text around it later would copy all of it each time
-    const script = `(function(require,module,exports,__url,$load_){\n${code}\n})`;
+    const script = `(function(require,module,exports,__url,$load_){${prologue}\n${code}\n})`;
     writeFileSync(file, script);
     if (map) writeFileSync(`${file}.map`, map);
     if (isQuick) writeFileSync(`${file}.code`, codeOf(file, script));
