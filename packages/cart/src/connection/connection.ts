@@ -12,6 +12,12 @@ import { widenSendBuffer } from './send_buffer.js';
 import type { ByteReceiver, SocketReader } from './socket_reader.js';
 
 const NOTHING = new Uint8Array(0);
+/**
+ * Of many requests that came at once, the first replies leave when they have waited so long, which is looked at after so many: the peer works on
+ * them meanwhile. Else both take turns with all of them, and each is idle for half of the time.
+ */
+const PART_MS = 0.03;
+const PART_FRAMES = 4;
 
 /** Sends what the connections of a context wrote during one turn of the event loop. */
 export class Flusher {
@@ -42,6 +48,9 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
   protected receivedAt = 0;
   /** Frames of a chunk are being handled; what they make this side write leaves when the last of them is. */
   private isTaking = false;
+  /** Of these frames, how many are written and not sent, and since when. */
+  private unsentFrames = 0;
+  private unsentSinceMs = 0;
   private scheduled = false;
   private closed = false;
   /** Whose memory waits in the writer: told when it is read no more. */
@@ -109,7 +118,7 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
   /** A frame was written: it leaves at the end of this turn of the event loop, or when a chunk is handled and nothing else is due. */
   touch(): void {
     if (this.closed) return;
-    if (this.writer.isWorthSending) this.sendWritten();
+    if (this.writer.isWorthSending || (this.isTaking && this.isPartDue())) this.sendWritten();
     if (this.scheduled || this.isTaking) return;
     this.scheduled = true;
     this.common.flusher.schedule(this);
@@ -122,7 +131,15 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
     if (this.socket.writableLength === 0) this.onDrain();
   }
 
+  /** One more frame is written while others of the chunk are still to be handled. */
+  private isPartDue(): boolean {
+    const frames = ++this.unsentFrames;
+    if (frames === 1) this.unsentSinceMs = performance.now();
+    return frames % PART_FRAMES === 0 && performance.now() - this.unsentSinceMs > PART_MS;
+  }
+
   private sendWritten(): void {
+    this.unsentFrames = 0;
     const blocks = this.writer.take();
     const { socket } = this;
     if (blocks.length === 1) {

@@ -6,7 +6,6 @@ const COPY_MAX = 16 * 1024;
 
 /**
  * Bytes that are sent before the turn of the event loop is over, while there is room in the slab; it is then written anew.
- * Less than that waits: to wake the peer for a part of a batch costs more than it gains.
  */
 const EARLY_BYTES = 192 * 1024;
 

@@ -1,5 +1,4 @@
 import { UUID_NIL, uuidFromBytes, uuidToBytes, type Uuid } from '@daos/common';
-import { LruMap } from '@daos/gurt';
 
 import type { BodyReader } from './body_reader.js';
 import type { BodyWriter } from './body_writer.js';
@@ -14,29 +13,35 @@ const REMEMBERED_MAX = 1 << REMEMBERED_BITS;
 /** Odd, with bits all over: spreads a difference in any bit to the upper ones. */
 const MIX = 0x9e37_79b1;
 
-const bytesByText = new LruMap<Uuid, Buffer>(REMEMBERED_MAX);
-let lastText: Uuid | undefined;
-let lastBytes: Buffer = Buffer.alloc(16);
-
-export function writeUuid(out: BodyWriter, text: Uuid): void {
-  if (text !== lastText) {
-    let bytes = bytesByText.get(text);
-    if (!bytes) {
-      bytes = uuidToBytes(text);
-      bytesByText.set(text, bytes);
-    }
-    lastText = text;
-    lastBytes = bytes;
-  }
-  out.bytes(lastBytes);
-}
-
 interface Remembered {
   readonly a: number;
   readonly b: number;
   readonly c: number;
   readonly d: number;
   readonly text: Uuid;
+}
+
+const UUID_BYTES = 16;
+/** Emptied when it is full: to keep an order of use would cost more than a conversion. */
+const wordsByText = new Map<Uuid, Remembered>();
+
+export function writeUuid(out: BodyWriter, text: Uuid): void {
+  const { a, b, c, d } = wordsByText.get(text) ?? remember(text);
+  out.binHeader(UUID_BYTES);
+  const { view, pos } = out;
+  view.setInt32(pos, a);
+  view.setInt32(pos + 4, b);
+  view.setInt32(pos + 8, c);
+  view.setInt32(pos + 12, d);
+  out.pos = pos + UUID_BYTES;
+}
+
+function remember(text: Uuid): Remembered {
+  const bytes = uuidToBytes(text);
+  const words = { a: bytes.readInt32BE(0), b: bytes.readInt32BE(4), c: bytes.readInt32BE(8), d: bytes.readInt32BE(12), text };
+  if (wordsByText.size >= REMEMBERED_MAX) wordsByText.clear();
+  wordsByText.set(text, words);
+  return words;
 }
 
 /** Direct-mapped by a hash of the four words: a collision only costs a conversion. */
@@ -49,7 +54,7 @@ const textByWords: Remembered[] = Array.from({ length: REMEMBERED_MAX }, () => (
 }));
 
 export function readUuid(reader: BodyReader): Uuid {
-  const at = reader.fixedBytes(16);
+  const at = reader.fixedBytes(UUID_BYTES);
   const view = reader.viewOf();
   const a = view.getInt32(at);
   const b = view.getInt32(at + 4);
@@ -58,7 +63,7 @@ export function readUuid(reader: BodyReader): Uuid {
   const index = Math.imul(a ^ Math.imul(b ^ Math.imul(c ^ Math.imul(d, MIX), MIX), MIX), MIX) >>> (32 - REMEMBERED_BITS);
   const entry = textByWords[index] as Remembered;
   if (entry.a === a && entry.b === b && entry.c === c && entry.d === d) return entry.text;
-  const text = uuidFromBytes(new Uint8Array(view.buffer, view.byteOffset + at, 16));
+  const text = uuidFromBytes(new Uint8Array(view.buffer, view.byteOffset + at, UUID_BYTES));
   textByWords[index] = { a, b, c, d, text };
   return text;
 }
