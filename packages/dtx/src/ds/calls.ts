@@ -1,4 +1,5 @@
 import { DaosError, type Uuid } from '@daos/common';
+import { IntMap } from '@daos/gurt';
 import type { DtxId } from '@daos/vos';
 
 import type { DtxHost, DtxPeers, DtxPlace, DtxStanding, DtxTry } from './host.js';
@@ -13,7 +14,8 @@ export interface WaitingCall {
 
 /** Calls to other targets. They end at once, with DER_UNREACH, when the pool does not count on the other one any more. */
 export class DtxCalls implements DtxPeers {
-  private readonly waiting = new Set<WaitingCall>();
+  private readonly waiting = new IntMap<WaitingCall>();
+  private lastNo = 0;
 
   constructor(private readonly host: DtxHost) {}
 
@@ -47,17 +49,18 @@ export class DtxCalls implements DtxPeers {
   }
 
   /** Somebody waits for an answer; give the result to `end` when it is there. */
-  begin(call: WaitingCall): WaitingCall {
-    this.waiting.add(call);
-    return call;
+  begin(call: WaitingCall): number {
+    this.lastNo = (this.lastNo + 1) | 0;
+    this.waiting.set(this.lastNo, call);
+    return this.lastNo;
   }
 
-  end(call: WaitingCall): void {
+  end(call: number): void {
     this.waiting.delete(call);
   }
 
   async mapChanged(pool: Uuid): Promise<void> {
-    const calls = [...this.waiting].filter(({ place }) => place.pool === pool);
+    const calls = this.waiting.values().filter(({ place }) => place.pool === pool);
     const [first] = calls;
     if (!first) return;
     const serving = new Set(

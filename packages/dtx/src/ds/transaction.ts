@@ -41,7 +41,7 @@ export interface DtxTransaction extends DtxShared {
   /** The container on this target, for as long as it is open under the handle that the request came with. */
   readonly shard?: Pick<VosObjects, 'dtxMarkCommittable'> | undefined;
   /** Has another participant do its part. */
-  readonly send: (to: DtxParticipant, order: DtxOrder) => Promise<void>;
+  readonly send: (to: DtxParticipant, order: DtxOrder) => Promise<unknown>;
 }
 
 /** The part of this target in a transaction that another one leads. */

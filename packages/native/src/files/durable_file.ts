@@ -34,6 +34,7 @@ const TMPFS = 0x01021994;
  */
 export class DurableFile {
   private readonly spaces: Uint8Array[] = [];
+  private readonly mayUseRing = ['', 'uring'].includes(access());
 
   private constructor(
     private readonly fd: number,
@@ -79,7 +80,7 @@ export class DurableFile {
 
   private async writeAll(from: Uint8Array, at: number): Promise<void> {
     if (this.isInMemory) return this.writeAllNow(from, at);
-    const ring = ['', 'uring'].includes(access()) ? Uring.ofThread() : undefined;
+    const ring = this.mayUseRing ? Uring.ofThread() : undefined;
     if (ring) return ring.write(this.fd, [{ offset: at, buffers: [from] }], { sync: false, inOrder: true });
     for (let done = 0; done < from.length;) done += await this.writeSome(from, done, at + done);
   }

@@ -73,8 +73,11 @@ export interface ModifyRoute extends CopyRoute {
   readonly participants: readonly number[];
 }
 
-function participantsOf(places: readonly ShardPlace[]): number[] {
-  return places.flatMap(({ rank, target, shard }) => [rank, target, shard]);
+/** The leader, then all others that have a target. */
+function participantsOf(leader: ShardPlace, places: readonly ShardPlace[]): number[] {
+  const triples = [leader.rank, leader.target, leader.shard];
+  for (const place of places) if (place !== leader && place.shard >= 0) triples.push(place.rank, place.target, place.shard);
+  return triples;
 }
 
 /** Of a group without copies that moves to another place: the one where it is leads. */
@@ -84,9 +87,10 @@ export class MovingRoute implements ModifyRoute {
   constructor(private readonly places: () => readonly ShardPlace[]) {}
 
   address(): ShardAddress {
-    const places = this.places().filter(({ shard }) => shard >= 0);
-    this.participants = participantsOf(places);
-    return addressOf(places[0] as ShardPlace);
+    const places = this.places();
+    const leader = places.find(({ shard }) => shard >= 0) as ShardPlace;
+    this.participants = participantsOf(leader, places);
+    return addressOf(leader);
   }
 
   turnsFrom(): boolean {
@@ -106,8 +110,7 @@ export class LeaderRoute implements ModifyRoute {
   address(): ShardAddress {
     const source = this.source();
     const leader = leaderOf(source, this.hash);
-    const others = source.copies.filter((copy) => copy.shard >= 0 && copy !== leader);
-    this.participants = participantsOf([leader, ...others]);
+    this.participants = participantsOf(leader, source.copies);
     return addressOf(leader);
   }
 

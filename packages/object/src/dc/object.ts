@@ -48,6 +48,7 @@ export class DcObject implements ShardTarget {
   readonly erasure: Erasure | undefined;
   private readonly client: Uuid;
   private cached: CachedLayout | undefined;
+  private name: string | undefined;
   private closed = false;
   private writtenMs = -Infinity;
 
@@ -155,7 +156,7 @@ export class DcObject implements ShardTarget {
 
   /** For error messages. */
   get subject(): string {
-    return `object ${objectIdToString(this.oid)}`;
+    return (this.name ??= `object ${objectIdToString(this.oid)}`);
   }
 
   /** DER_NO_HDL after `close`, DER_NO_PERM for a modification through a read-only handle. */

@@ -1,4 +1,4 @@
-import { targetTag, type CallOptions, type RpcDef, type RpcRequest } from '@daos/cart';
+import { targetTag, type RpcDef, type RpcRequest } from '@daos/cart';
 import { DaosError, EPOCH_MAX, isDaosError, type Epoch, type UnitOid } from '@daos/common';
 import type { DtxOrder, DtxParticipant, DtxPlace } from '@daos/dtx/ds';
 import type { DtxHandle, DtxId, VosObjects } from '@daos/vos';
@@ -131,16 +131,20 @@ export class LeaderWrite<Req extends WriteIn> implements ObjWrite<Req> {
     );
   }
 
-  private async send(to: DtxParticipant, { epoch, isResent }: DtxOrder, { input, data }: WriteMessage<Req>): Promise<void> {
+  private send(to: DtxParticipant, order: DtxOrder, { input, data }: WriteMessage<Req>): Promise<unknown> {
     const { request, rpc, target } = this;
-    if (!rpc) throw new DaosError('PROTO', 'a modification of one target has another participant');
-    const { head } = input;
-    const flags = isResent ? head.flags | ObjFlag.RESEND : head.flags & ~ObjFlag.RESEND;
-    const options: CallOptions = { timeoutMs: Math.min(SEND_TIMEOUT_MS, request.timeLeftMs()), ...(data.length > 0 && { data }) };
-    // the leader has judged the conditions
-    const ordered = { ...input, head: { ...head, shard: to.shard, epoch, flags, apiFlags: 0 } };
-    await target.xs.cart.call({ rank: to.rank, tag: targetTag(to.target) }, rpc, ordered, options);
+    if (!rpc) return Promise.reject(new DaosError('PROTO', 'a modification of one target has another participant'));
+    const timeoutMs = Math.min(SEND_TIMEOUT_MS, request.timeLeftMs());
+    const ordered = Object.assign({}, input, { head: orderedHead(input.head, to, order) });
+    return target.xs.cart.call({ rank: to.rank, tag: targetTag(to.target) }, rpc, ordered, { timeoutMs, data });
   }
+}
+
+/** The head of a request as its leader sends it on. The leader has judged the conditions. */
+function orderedHead(head: ObjHead, { shard }: DtxParticipant, { epoch, isResent }: DtxOrder): ObjHead {
+  const { pool, handle, container, mapVersion, dtiClient, dtiHlc, oid, layoutVersion, enqueueId } = head;
+  const flags = isResent ? head.flags | ObjFlag.RESEND : head.flags & ~ObjFlag.RESEND;
+  return { pool, handle, container, mapVersion, flags, dtiClient, dtiHlc, oid, shard, layoutVersion, epoch, apiFlags: 0, enqueueId };
 }
 
 /** A part of a modification that another target leads. */

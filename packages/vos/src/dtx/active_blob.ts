@@ -1,6 +1,6 @@
 import { DaosError, uuidFromBytes } from '@daos/common';
 
-import { viewOf } from '../layout/bytes.js';
+import { copyBytes, viewOf } from '../layout/bytes.js';
 import { INDEX_KEY_BYTES_MAX } from '../layout/index_key.js';
 import { ActiveDtx, type DtxRecord, type DtxState } from './active_dtx.js';
 import { dtxUuidBytes } from './dtx_id.js';
@@ -19,17 +19,23 @@ const KINDS = ['log', 'single', 'extent'] as const;
 const STATE_MAX = 8;
 const RECORD_BYTES_MIN = 13;
 
+/** Most rows are put together here. */
+const SCRATCH = new Uint8Array(8192);
+const SCRATCH_VIEW = viewOf(SCRATCH);
+const NO_UUID = new Uint8Array(16);
+
+/** The result is lent until the next call. */
 export function activeEncode(dtx: ActiveDtx): Uint8Array {
   const { membership, records, staged } = dtx;
   let length = FIXED_BYTES + membership.bytes.length + 4 + (staged?.length ?? 0);
   for (const record of records) length += recordBytes(record);
-  const bytes = new Uint8Array(length);
-  const view = viewOf(bytes);
+  const bytes = length <= SCRATCH.length ? SCRATCH : new Uint8Array(length);
+  const view = bytes === SCRATCH ? SCRATCH_VIEW : viewOf(bytes);
   view.setUint32(0, MAGIC);
   view.setUint8(4, staged ? FORMAT_STAGED : FORMAT);
   view.setUint8(5, dtx.state);
   view.setUint16(6, dtx.flags);
-  if (dtx.id.uuid !== '') bytes.set(dtxUuidBytes(dtx.id.uuid), 8);
+  copyBytes(dtx.id.uuid === '' ? NO_UUID : dtxUuidBytes(dtx.id.uuid), 0, NO_UUID.length, bytes, 8);
   view.setBigUint64(24, dtx.id.hlc);
   view.setBigUint64(32, dtx.epoch);
   view.setBigUint64(40, dtx.oid.oid.hi);
@@ -43,13 +49,13 @@ export function activeEncode(dtx: ActiveDtx): Uint8Array {
   view.setUint32(84, membership.targetCount);
   view.setUint32(88, membership.groupCount);
   view.setUint32(92, membership.bytes.length);
-  bytes.set(membership.bytes, FIXED_BYTES);
+  copyBytes(membership.bytes, 0, membership.bytes.length, bytes, FIXED_BYTES);
   let at = FIXED_BYTES + membership.bytes.length;
   view.setUint32(at, records.length);
   at += 4;
   for (const record of records) at = encodeRecord(record, bytes, view, at);
   if (staged) bytes.set(staged, at);
-  return bytes;
+  return bytes.subarray(0, length);
 }
 
 /** DER_DF_INCOMPT for a format that this program does not know, DER_IO for anything that is not such a row. */

@@ -45,6 +45,14 @@ export interface DtxRecord {
   readonly hi: bigint;
 }
 
+/** Where a staged update is found. */
+export interface StagedPlace {
+  readonly dtx: ActiveDtx;
+  /** Hash of the dkey that it is below. */
+  readonly key: number;
+  next: StagedPlace | undefined;
+}
+
 /** A transaction that is neither committed nor aborted on this target. */
 export class ActiveDtx {
   state: DtxState = DtxState.INITED;
@@ -52,14 +60,13 @@ export class ActiveDtx {
   records: DtxRecord[] = [];
   /** The update that it stands for, encoded, while that is not made: see `StagedUpdates`. */
   staged: Uint8Array | undefined;
-  /** Hash of the dkey that it is below, and another one with the same. */
-  stagedKey = 0;
-  nextStaged: ActiveDtx | undefined;
+  /** Its place among the staged updates. */
+  stagedAt: StagedPlace | undefined;
   /** Its row in the index has to be written. */
   isDirty = false;
   /** It has a row in the index. */
   hasRow = false;
-  /** Another transaction with the same clock value. */
+  /** Another transaction that is found by the same key. */
   next: ActiveDtx | undefined;
   /** Read back after a restart: not known whether its leader still has it. */
   isReindexed = false;

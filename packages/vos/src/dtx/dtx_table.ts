@@ -1,31 +1,32 @@
 import { DaosError, isDaosError, MURMUR_SEED_DKEY, murmur64BigInt, type Epoch, type EpochRange, type UnitOid } from '@daos/common';
+import { IntChains, IntMap, intKeyOf } from '@daos/gurt';
 
 import type { Store } from '../store.js';
+import type { VosUpdate } from '../types.js';
 import { ActiveDtx, DtxFlag, DtxState, type DtxRecord } from './active_dtx.js';
 import type { ActiveRows } from './active_rows.js';
 import type { CommittedRows } from './committed_rows.js';
-import { dtxIdText, type DtxId } from './dtx_id.js';
+import { dtxIdEquals, dtxIdText, type DtxId } from './dtx_id.js';
 import { DtxHolds } from './dtx_holds.js';
 import { DTX_REFRESH_MAX, type DtxHandle } from './handle.js';
+import { OwnerNumbers } from './owner_numbers.js';
+import { stagedEncode } from './staged_blob.js';
 import { StagedUpdates } from './staged_updates.js';
 import { DtxView, type Intent, type OpenTransactions } from './view.js';
 import { WrittenRecords } from './written_records.js';
 import type { DtxStatus } from '../contract/requests.js';
 
-/** Local numbers below this have a meaning of their own. */
-const OWNER_FIRST = 2;
-const OWNER_MAX = 0xffff_ffff;
 /** Transactions that may be open on one target and container. */
 const ACTIVE_MAX = 1 << 20;
 
 /** The transactions of one container on this target: open ones in memory and in rows, committed ones as ids. */
 export class DtxTable implements OpenTransactions {
-  private readonly owners = new Map<number, ActiveDtx>();
-  /** By the clock value of their ids; several with one value are chained. */
-  private readonly ids = new Map<bigint, ActiveDtx>();
+  private readonly owners = new IntMap<ActiveDtx>();
+  /** By the clock value of their ids. */
+  private readonly ids = new IntChains<ActiveDtx>();
   /** By the text of their ids: those whose first modification is on its way to the device. In memory only. */
   private readonly starting = new Map<string, DtxHandle>();
-  private nextOwner = OWNER_FIRST;
+  private readonly numbers = new OwnerNumbers((owner) => this.owners.get(owner) !== undefined);
   private readonly views = new Map<Intent, DtxView>();
   /** What wide transactions hold. */
   private readonly holds = new DtxHolds();
@@ -53,7 +54,7 @@ export class DtxTable implements OpenTransactions {
     for (const dtx of this.rows.load()) {
       dtx.isReindexed = true;
       this.add(dtx);
-      if (dtx.owner >= this.nextOwner) this.nextOwner = dtx.owner + 1;
+      this.numbers.skip(dtx.owner);
       if (dtx.staged) this.staged.add(dtx);
       if (!dtx.isPrepared) this.undo(dtx);
       else if (dtx.isWide) this.holds.holdEverything(dtx.owner);
@@ -64,9 +65,9 @@ export class DtxTable implements OpenTransactions {
     return this.owners.size;
   }
 
-  /** Open transactions, in no order. */
+  /** The transactions that are open now, by their numbers. */
   open(): Iterable<ActiveDtx> {
-    return this.owners.values();
+    return this.owners.values().sort((a, b) => a.owner - b.owner);
   }
 
   /** Epochs of the transactions that may still change something, in no order. */
@@ -93,8 +94,8 @@ export class DtxTable implements OpenTransactions {
   }
 
   find(id: DtxId): ActiveDtx | undefined {
-    let dtx = this.ids.get(id.hlc);
-    while (dtx && dtx.id.uuid !== id.uuid) dtx = dtx.next;
+    let dtx = this.ids.first(intKeyOf(id.hlc));
+    while (dtx && !dtxIdEquals(dtx.id, id)) dtx = dtx.next;
     return dtx;
   }
 
@@ -144,7 +145,7 @@ export class DtxTable implements OpenTransactions {
   isUnhindered(handle: DtxHandle): boolean {
     const { id, epoch, isSolo, modificationCount, opSeq } = handle;
     if (!id || !isSolo || modificationCount !== 1 || opSeq !== 0 || epoch <= this.modBound()) return false;
-    return this.holds.isEmpty && this.starting.size === 0 && (this.ids.size === 0 || !this.find(id)) && !this.committed.has(id);
+    return this.holds.isEmpty && this.starting.size === 0 && (this.ids.isEmpty || !this.find(id)) && !this.committed.has(id);
   }
 
   /** The only modification of an unhindered transaction is made. */
@@ -161,14 +162,14 @@ export class DtxTable implements OpenTransactions {
   }
 
   /** Prepares the transaction with an update that is not made yet. */
-  stage(handle: DtxHandle, oid: UnitOid, staged: Uint8Array): void {
+  stage(handle: DtxHandle, update: VosUpdate): void {
     const { epoch, version, membership, isLeader } = handle;
     this.store.umem.touch();
-    const dtx = new ActiveDtx(handle.id as DtxId, this.takeOwner(), epoch, oid, 0n, version, membership, isLeader);
+    const dtx = new ActiveDtx(handle.id as DtxId, this.numbers.takeForStaged(), epoch, update.oid, 0n, version, membership, isLeader);
     dtx.state = DtxState.PREPARED;
-    dtx.staged = staged;
+    dtx.staged = stagedEncode(update);
     this.add(dtx);
-    this.staged.add(dtx);
+    this.staged.add(dtx, update.dkey);
     this.rows.changed(dtx);
     handle.owner = dtx.owner;
     handle.opSeq = 1;
@@ -186,7 +187,9 @@ export class DtxTable implements OpenTransactions {
    */
   checkOpen(handle: DtxHandle, owner = handle.owner): void {
     if (owner === 0 && !handle.hasFailed) return;
-    const dtx = this.owners.get(owner);
+    const found = this.owners.get(owner);
+    // the number of a staged one is soon another one's
+    const dtx = found && (!handle.id || dtxIdEquals(found.id, handle.id)) ? found : undefined;
     if (dtx && !dtx.has(DtxFlag.PARTIAL_COMMITTED)) return;
     const what = `transaction ${handle.id ? dtxIdText(handle.id) : owner}`;
     if (!dtx && !(handle.id && this.committed.has(handle.id))) throw new DaosError('AGAIN', `${what} was aborted or taken back`);
@@ -204,7 +207,7 @@ export class DtxTable implements OpenTransactions {
   private begun(handle: DtxHandle, oid: UnitOid, dkey: Uint8Array | undefined): number {
     this.started(handle);
     if (handle.isSolo && handle.isReal && handle.modificationCount === 1) return 0;
-    const owner = this.takeOwner();
+    const owner = this.numbers.take();
     const id = handle.id ?? { uuid: '', hlc: BigInt(owner) };
     const hash = dkey ? murmur64BigInt(dkey, MURMUR_SEED_DKEY) : 0n;
     const { epoch, version, membership, isLeader } = handle;
@@ -405,37 +408,17 @@ export class DtxTable implements OpenTransactions {
     this.drop(dtx);
   }
 
-  private takeOwner(): number {
-    while (this.owners.has(this.nextOwner)) this.step();
-    const owner = this.nextOwner;
-    this.step();
-    return owner;
-  }
-
-  private step(): void {
-    this.nextOwner = this.nextOwner === OWNER_MAX ? OWNER_FIRST : this.nextOwner + 1;
-  }
-
   private add(dtx: ActiveDtx): void {
     this.owners.set(dtx.owner, dtx);
-    if (dtx.id.uuid === '') return;
-    dtx.next = this.ids.get(dtx.id.hlc);
-    this.ids.set(dtx.id.hlc, dtx);
+    if (dtx.id.uuid !== '') this.ids.add(intKeyOf(dtx.id.hlc), dtx);
   }
 
   private drop(dtx: ActiveDtx): void {
     this.rows.remove(dtx);
-    this.staged.forget(dtx);
+    if (this.staged.forget(dtx)) this.numbers.giveBackStaged(dtx.owner);
     this.owners.delete(dtx.owner);
     this.holds.release(dtx.owner);
-    const { hlc } = dtx.id;
-    const first = this.ids.get(hlc);
-    if (first === dtx) {
-      if (dtx.next) this.ids.set(hlc, dtx.next);
-      else this.ids.delete(hlc);
-      return;
-    }
-    for (let other = first; other; other = other.next) if (other.next === dtx) other.next = dtx.next;
+    this.ids.remove(intKeyOf(dtx.id.hlc), dtx);
   }
 }
 

@@ -1,8 +1,9 @@
 import { DaosError, IodType, type Epoch, type Iod, type UnitOid } from '@daos/common';
 
 import type { IodChecksums, KeyFlavours } from '../contract/values.js';
-import { copyBytes, viewOf } from '../layout/bytes.js';
+import { copyBytes } from '../layout/bytes.js';
 import type { VosUpdate } from '../types.js';
+import { Slab } from '../umem/slab.js';
 
 /**
  * A staged update, big endian, behind the row of its transaction: flavours u8 | dkey length u32, dkey | single values u16, each: akey length
@@ -13,31 +14,33 @@ const FLAT = 1 << 4;
 const DKEY_AT = 5;
 const CHECKSUM_HEAD_BYTES = 7;
 
+/** Updates are staged for some milliseconds, and go in the order in which they came. */
+const slab = new Slab();
+
 export function stagedEncode({ flavours, dkey, iods, values, checksums }: VosUpdate): Uint8Array {
   let length = DKEY_AT + dkey.length + 2;
   for (let i = 0; i < iods.length; i++) {
     const sums = checksums?.[i]?.bytes.length ?? 0;
     length += 12 + (iods[i] as Iod).akey.length + (sums > 0 ? CHECKSUM_HEAD_BYTES + sums : 0) + (values[i] as Uint8Array).length;
   }
-  const bytes = new Uint8Array(length);
-  const view = viewOf(bytes);
+  const bytes = slab.take(length);
   bytes[0] = FLAVOURS.indexOf(flavours.dkey) | (FLAVOURS.indexOf(flavours.akey) << 2) | (flavours.isFlat ? FLAT : 0);
-  let at = put(bytes, view, 1, dkey);
-  view.setUint16(at, iods.length);
+  let at = put(bytes, 1, dkey);
+  setU16(bytes, at, iods.length);
   at += 2;
   for (let i = 0; i < iods.length; i++) {
-    at = put(bytes, view, at, (iods[i] as Iod).akey);
+    at = put(bytes, at, (iods[i] as Iod).akey);
     const sums = checksums?.[i];
-    view.setUint32(at, sums?.bytes.length ?? 0);
+    setU32(bytes, at, sums?.bytes.length ?? 0);
     at += 4;
     if (sums && sums.bytes.length > 0) {
       bytes[at] = sums.type;
-      view.setUint32(at + 1, sums.chunkBytes);
-      view.setUint16(at + 5, sums.length);
+      setU32(bytes, at + 1, sums.chunkBytes);
+      setU16(bytes, at + 5, sums.length);
       copyBytes(sums.bytes, 0, sums.bytes.length, bytes, at + CHECKSUM_HEAD_BYTES);
       at += CHECKSUM_HEAD_BYTES + sums.bytes.length;
     }
-    at = put(bytes, view, at, values[i] as Uint8Array);
+    at = put(bytes, at, values[i] as Uint8Array);
   }
   return bytes;
 }
@@ -54,20 +57,19 @@ export function stagedDecode(bytes: Uint8Array, oid: UnitOid, epoch: Epoch): Vos
 
 /** The dkey that a staged update is below. */
 export function stagedDkey(bytes: Uint8Array): Uint8Array {
-  return bytes.subarray(DKEY_AT, DKEY_AT + viewOf(bytes).getUint32(1));
+  return bytes.subarray(DKEY_AT, DKEY_AT + getU32(bytes, 1));
 }
 
 function decode(bytes: Uint8Array, oid: UnitOid, epoch: Epoch): VosUpdate {
-  const view = viewOf(bytes);
   let at = 1;
   const take = (): Uint8Array => {
     const from = at + 4;
-    at = from + view.getUint32(at);
+    at = from + getU32(bytes, at);
     if (at > bytes.length) throw new RangeError(`${at} of ${bytes.length} bytes`);
     return bytes.subarray(from, at);
   };
   const dkey = take();
-  const count = view.getUint16(at);
+  const count = getU16(bytes, at);
   at += 2;
   const iods: Iod[] = [];
   const values: Uint8Array[] = [];
@@ -75,13 +77,17 @@ function decode(bytes: Uint8Array, oid: UnitOid, epoch: Epoch): VosUpdate {
   let hasChecksums = false;
   for (let i = 0; i < count; i++) {
     const akey = take();
-    const sums = view.getUint32(at);
+    const sums = getU32(bytes, at);
     at += 4;
     if (sums > 0) {
       hasChecksums = true;
       const from = at + CHECKSUM_HEAD_BYTES;
-      const [type, chunkBytes, length] = [view.getUint8(at), view.getUint32(at + 1), view.getUint16(at + 5)];
-      checksums.push({ type, chunkBytes, length, bytes: bytes.subarray(from, from + sums) });
+      checksums.push({
+        type: bytes[at] as number,
+        chunkBytes: getU32(bytes, at + 1),
+        length: getU16(bytes, at + 5),
+        bytes: bytes.subarray(from, from + sums),
+      });
       at = from + sums;
     } else checksums.push(undefined);
     const value = take();
@@ -109,8 +115,29 @@ function flavoursOf(bits: number): KeyFlavours {
 }
 
 /** Length and bytes; the result is where the next thing begins. */
-function put(into: Uint8Array, view: DataView, at: number, bytes: Uint8Array): number {
-  view.setUint32(at, bytes.length);
+function put(into: Uint8Array, at: number, bytes: Uint8Array): number {
+  setU32(into, at, bytes.length);
   copyBytes(bytes, 0, bytes.length, into, at + 4);
   return at + 4 + bytes.length;
+}
+
+// A DataView for each update would cost more than all that is done with it.
+
+function setU16(bytes: Uint8Array, at: number, value: number): void {
+  bytes[at] = value >>> 8;
+  bytes[at + 1] = value;
+}
+
+function setU32(bytes: Uint8Array, at: number, value: number): void {
+  setU16(bytes, at, value >>> 16);
+  setU16(bytes, at + 2, value & 0xffff);
+}
+
+function getU16(bytes: Uint8Array, at: number): number {
+  if (at + 2 > bytes.length) throw new RangeError(`${at + 2} of ${bytes.length} bytes`);
+  return ((bytes[at] as number) << 8) | (bytes[at + 1] as number);
+}
+
+function getU32(bytes: Uint8Array, at: number): number {
+  return getU16(bytes, at) * 0x1_0000 + getU16(bytes, at + 2);
 }

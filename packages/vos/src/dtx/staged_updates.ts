@@ -1,9 +1,9 @@
 import { DaosError, type Epoch, type UnitOid } from '@daos/common';
-import { assert } from '@daos/gurt';
+import { IntChains, assert } from '@daos/gurt';
 
 import { tsKeyHash } from '../ts/ts_level.js';
 import type { VosUpdate } from '../types.js';
-import { DtxState, type ActiveDtx } from './active_dtx.js';
+import { DtxState, type ActiveDtx, type StagedPlace } from './active_dtx.js';
 import { DtxHandle } from './handle.js';
 import { stagedDecode, stagedDkey } from './staged_blob.js';
 
@@ -35,38 +35,27 @@ interface StagedTable {
  */
 export class StagedUpdates {
   /** Open transactions whose rows hold an update; where `staged` is undefined, it is made. */
-  private readonly all = new Set<ActiveDtx>();
-  /** The same by the hashes of their dkeys; several with one are chained. */
-  private readonly keys = new Map<number, ActiveDtx>();
+  private readonly places = new IntChains<StagedPlace>();
   maker: StagedMaker | undefined;
 
   constructor(private readonly table: StagedTable) {}
 
   get isEmpty(): boolean {
-    return this.all.size === 0;
+    return this.places.isEmpty;
   }
 
   /** `dtx.staged` is there. */
-  add(dtx: ActiveDtx): void {
-    if (!dtx.staged || this.all.has(dtx)) return;
-    this.all.add(dtx);
-    dtx.stagedKey = tsKeyHash(stagedDkey(dtx.staged));
-    dtx.nextStaged = this.keys.get(dtx.stagedKey);
-    this.keys.set(dtx.stagedKey, dtx);
+  add(dtx: ActiveDtx, dkey?: Uint8Array): void {
+    if (!dtx.staged || dtx.stagedAt) return;
+    dtx.stagedAt = { dtx, key: tsKeyHash(dkey ?? stagedDkey(dtx.staged)), next: undefined };
+    this.places.add(dtx.stagedAt.key, dtx.stagedAt);
   }
 
-  /** It is not open any more, or one as all others are. */
-  forget(dtx: ActiveDtx): void {
-    if (this.all.size === 0 || !this.all.delete(dtx)) return;
-    const { stagedKey, nextStaged } = dtx;
-    dtx.nextStaged = undefined;
-    const first = this.keys.get(stagedKey);
-    if (first === dtx) {
-      if (nextStaged) this.keys.set(stagedKey, nextStaged);
-      else this.keys.delete(stagedKey);
-      return;
-    }
-    for (let other = first; other; other = other.nextStaged) if (other.nextStaged === dtx) other.nextStaged = nextStaged;
+  /** It is not open any more, or one as all others are. False when it was not here. */
+  forget(dtx: ActiveDtx): boolean {
+    const place = dtx.stagedAt;
+    dtx.stagedAt = undefined;
+    return place !== undefined && this.places.remove(place.key, place);
   }
 
   /** The transaction counts: makes its update, unless that was done. */
@@ -83,19 +72,19 @@ export class StagedUpdates {
 
   /** Somebody does something with all of the container. `waits`: in a transaction, which waits for others. */
   makeWayToAll(waits: boolean): void {
-    for (const dtx of [...this.all]) if (!this.isOutOfReach(dtx, waits)) this.settle(dtx);
+    for (const dtx of this.all()) if (!this.isOutOfReach(dtx, waits)) this.settle(dtx);
   }
 
   /** The newest write of an object, where that of others is known. An index that takes no modifications keeps updates staged. */
   newestWrite(oid: UnitOid, ofOthers: Epoch): Epoch {
     let newest = ofOthers;
-    for (const dtx of this.all) if (dtx.epoch > newest && isOf(dtx, oid)) newest = dtx.epoch;
+    for (const { dtx } of this.places.values()) if (dtx.epoch > newest && isOf(dtx, oid)) newest = dtx.epoch;
     return newest;
   }
 
   /** Versions up to this epoch are aggregated: they have to be all that there will be. */
   makeWayUpTo(epoch: Epoch): void {
-    for (const dtx of [...this.all]) if (dtx.epoch <= epoch) this.settle(dtx);
+    for (const dtx of this.all()) if (dtx.epoch <= epoch) this.settle(dtx);
   }
 
   /** Somebody reads below a dkey, in no transaction: what is prepared at its leader is not shown, and not waited for. */
@@ -148,11 +137,19 @@ export class StagedUpdates {
     made.isReindexed = isReindexed;
   }
 
+  /** Oldest first: most are newer versions then, which are made quickest. */
+  private all(): readonly ActiveDtx[] {
+    if (this.places.isEmpty) return NONE;
+    return this.places
+      .values()
+      .map(({ dtx }) => dtx)
+      .sort((a, b) => (a.epoch < b.epoch ? -1 : 1));
+  }
+
   /** Those below a dkey, and now and then one of another dkey with the same hash. */
   private below(oid: UnitOid, dkey: Uint8Array): readonly ActiveDtx[] {
-    const hash = tsKeyHash(dkey);
     let found: ActiveDtx[] | undefined;
-    for (let dtx = this.keys.get(hash); dtx; dtx = dtx.nextStaged) if (isOf(dtx, oid)) (found ??= []).push(dtx);
+    for (let at = this.places.first(tsKeyHash(dkey)); at; at = at.next) if (isOf(at.dtx, oid)) (found ??= []).push(at.dtx);
     return found ?? NONE;
   }
 

@@ -2,7 +2,6 @@ import { Cond, DaosError, IodType, isDaosError, type Iod, type ShardIod } from '
 
 import type { Container } from '../container_state.js';
 import type { DtxHandle } from '../dtx/handle.js';
-import { stagedEncode } from '../dtx/staged_blob.js';
 import type { StagedMaker } from '../dtx/staged_updates.js';
 import { Intent } from '../dtx/view.js';
 import { EMPTY, ownCopy } from '../layout/bytes.js';
@@ -165,7 +164,7 @@ export class Update implements StagedMaker {
         if (akey && (akey.kind !== IodType.SINGLE || !akey.log.isPlainAt(epoch))) return false;
       }
     }
-    dtx.stage(handle, oid, stagedEncode(request));
+    dtx.stage(handle, request);
     // as for any update that makes its object
     if (!object) handle.mustCommitNow = true;
     return true;

@@ -16,6 +16,8 @@ export class Batch {
   hasDataFlush = false;
   /** Callers that wait for the batch to be durable. */
   waiters = 0;
+  /** It has waited long enough for one. */
+  isOverdue = false;
 
   constructor(readonly buffer: LogBuffer) {
     const outcome = settled();

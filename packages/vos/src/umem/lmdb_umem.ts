@@ -32,6 +32,8 @@ const RESERVE_BYTES_MAX = 4 * 1024 * 1024;
 const RESERVE_SHARE = 8;
 /** A transaction that fails for another reason than room is tried so often. */
 const COMMIT_TRIES = 3;
+/** A batch that nobody waits for goes with the next one that somebody does, or after so long. */
+const UNAWAITED_MS = 2;
 
 export interface LmdbUmemPaths {
   readonly index: string;
@@ -59,6 +61,7 @@ export class LmdbUmem implements Umem {
   private batch: Batch | undefined;
   private isClosingBatch = false;
   private isTurnEndAwaited = false;
+  private unawaitedTimer: NodeJS.Timeout | undefined;
   private readonly batchEndCallbacks: (() => void)[] = [];
   private failure: DaosError | undefined;
   /** Why nothing can be modified: `failure`, or that there is no room now. */
@@ -211,6 +214,7 @@ export class LmdbUmem implements Umem {
     batch.waiters++;
     if (this.isClosingBatch) return batch.promise;
     if (batch.buffer.payloadBytes >= this.tuning.batchBytesMax || this.isFirstHalf(batch)) this.closeBatch();
+    else if (batch.waiters === 1) this.awaitTurnEnd();
     return batch.answer;
   }
 
@@ -316,7 +320,17 @@ export class LmdbUmem implements Umem {
    */
   private readonly onTurnEnd = (): void => {
     this.isTurnEndAwaited = false;
-    if (this.batch && (!this.log.isFlushing || this.isOtherHalf(this.batch))) this.closeBatch();
+    const { batch, log } = this;
+    if (!batch || (log.isFlushing && !this.isOtherHalf(batch))) return;
+    if (batch.waiters > 0 || batch.isOverdue || log.isSealWanted) this.closeBatch();
+    else this.unawaitedTimer ??= setTimeout(this.onOverdue, UNAWAITED_MS);
+  };
+
+  private readonly onOverdue = (): void => {
+    this.unawaitedTimer = undefined;
+    if (!this.batch) return;
+    this.batch.isOverdue = true;
+    this.awaitTurnEnd();
   };
 
   private afterAcknowledge(): void {
@@ -326,7 +340,9 @@ export class LmdbUmem implements Umem {
   }
 
   private sealIfWanted(): void {
-    if (this.log.isSealWanted && !this.batch && !this.refusal) this.openBatch();
+    if (!this.log.isSealWanted || this.refusal) return;
+    if (this.batch) this.awaitTurnEnd();
+    else this.openBatch();
   }
 
   /** Ends the collection of the batch and sends it on its way; not when it has to wait for room in the log. */
