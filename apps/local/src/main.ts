@@ -58,8 +58,9 @@ async function startCommand({ mount: folder, ...options }: StartOptions): Promis
     process.exitCode = EXIT_INTERRUPTED;
     return;
   }
-  printReady(system, Date.now() - started);
+  // who waits for "ready" and then writes to the folder must not get below the mount
   const mount = folder === undefined ? undefined : await mountAt(system, folder);
+  printReady(system, Date.now() - started);
   const reason = await Promise.race([interrupted, system.unexpectedExit()]);
   if (reason !== 'interrupted') process.stderr.write(`ERROR: ${reason}\n`);
   await mount?.stop();

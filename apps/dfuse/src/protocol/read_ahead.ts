@@ -1,7 +1,10 @@
 import { readFile, writeFile } from 'node:fs/promises';
 
-/** So far ahead the kernel reads for a program that reads on and on: two transfers, one on its way while the other is used. */
-const READ_AHEAD_KIB = 2048;
+/**
+ * So far ahead the kernel reads for a program that reads on and on. Engine, mount and program each copy every byte: with several transfers
+ * under way none of them waits for another.
+ */
+const READ_AHEAD_KIB = 8192;
 
 /**
  * Lets the kernel read further ahead than the 128 KiB that it allows a mount by itself. For the superuser: others may not, and keep what
