@@ -14,6 +14,9 @@ export interface CellsWrite {
 /** Akeys of which whole stripes and large single values are written with parity; of others the shards of parity get copies. */
 export type IsEncoded = (akey: Uint8Array) => boolean;
 
+/** Gives so many bytes of any content. */
+export type Allocate = (length: number) => Uint8Array;
+
 const EMPTY = new Uint8Array(0);
 /** VOS lays wider holes only over what is there. */
 const WIDE_RECORDS = 2n ** 48n - 1n;
@@ -43,6 +46,7 @@ export function splitValues(
   iods: readonly Iod[],
   values: readonly Uint8Array[],
   isEncoded: IsEncoded,
+  allocate: Allocate = (length) => new Uint8Array(length),
 ): CellsWrite[] {
   const { dataCells, parityCells } = stripes.shape;
   const data = Array.from({ length: dataCells }, (_, cell) => new Share([cell]));
@@ -60,7 +64,7 @@ export function splitValues(
       data[0]?.add(iod, iod.recxs, value);
       copies.add(iod, iod.recxs, value);
     } else if (iod.size === 0) punchArray(stripes, iod, data, copies);
-    else new ArraySplit(stripes, iod, value).into(data, copies, isEncoded(iod.akey) ? parity : undefined, code);
+    else new ArraySplit(stripes, iod, value, allocate).into(data, copies, isEncoded(iod.akey) ? parity : undefined, code);
   });
   // copies first: of one akey they lie beside the parity
   return [copies, ...data, ...parity].filter((share) => share.iods.length > 0);
@@ -98,6 +102,7 @@ class ArraySplit {
     private readonly stripes: Stripes,
     private readonly iod: Iod,
     private readonly value: Uint8Array,
+    private readonly allocate: Allocate,
   ) {
     let at = 0;
     for (const recx of iod.recxs) {
@@ -123,7 +128,7 @@ class ArraySplit {
     copies.add(iod, rest, this.bytes(cuts.flatMap((cut, i) => cut.rest.map((recx) => this.slice(recx, i)))));
     if (!parity || wholes.length === 0) return;
     const cells = values.map((value, cell) => this.bytes(wholes.map(({ whole, i }) => this.wholeOf(cell, value, whole, i))));
-    const made = parity.map(() => new Uint8Array(cells[0]?.length ?? 0));
+    const made = parity.map(() => this.allocate(cells[0]?.length ?? 0));
     code.encode(cells, made);
     const places = wholes.map(({ whole }) => stripes.parityOf(whole));
     parity.forEach((share, i) => {
@@ -154,7 +159,14 @@ class ArraySplit {
   }
 
   private bytes(pieces: readonly Uint8Array[]): Uint8Array {
-    return pieces.length === 1 ? (pieces[0] as Uint8Array) : Buffer.concat(pieces);
+    if (pieces.length <= 1) return pieces[0] ?? EMPTY;
+    const joined = this.allocate(pieces.reduce((sum, { length }) => sum + length, 0));
+    let at = 0;
+    for (const piece of pieces) {
+      joined.set(piece, at);
+      at += piece.length;
+    }
+    return joined;
   }
 }
 

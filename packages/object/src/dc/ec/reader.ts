@@ -12,6 +12,9 @@ import { MemberRoute, type MemberLost } from './members.js';
 import { askPicture, type ArrayPicture } from './picture.js';
 import { Rebuilt, type KnownArray } from './rebuilt.js';
 
+/** Where the bytes of each value go, if anybody says. */
+type Places = readonly (Uint8Array | undefined)[];
+
 /** Stripes that are encoded while somebody computes a cell: each is so once in a while. */
 const TRIES_MAX = 10;
 
@@ -60,9 +63,9 @@ export class CellReader {
     return holder;
   }
 
-  /** Values in the indices of the cell's shard. Throws `MemberLost` for a member that was not known to be lost. */
-  read(cell: number, iods: readonly Iod[]): Promise<readonly ObjFetched[]> {
-    return this.isLost(cell) ? this.make(cell, iods) : this.fetch(cell, iods, this.options);
+  /** Values in the indices of the cell's shard, perhaps in `into`. Throws `MemberLost` for a member that was not known to be lost. */
+  read(cell: number, iods: readonly Iod[], into: Places = []): Promise<readonly ObjFetched[]> {
+    return this.isLost(cell) ? this.make(cell, iods) : this.fetch(cell, iods, this.options, 0, into);
   }
 
   private isLost(cell: number): boolean {
@@ -74,8 +77,8 @@ export class CellReader {
     return new MemberRoute(obj, erasure, group, erasure.memberOf(dkey, cell));
   }
 
-  private fetch(cell: number, iods: readonly Iod[], options: ObjFetchOptions, flags = 0): Promise<ObjFetched[]> {
-    return fetchFrom(this.obj, this.dkey, iods, [], options, { route: this.routeTo(cell), seen: this.seen, flags });
+  private fetch(cell: number, iods: readonly Iod[], options: ObjFetchOptions, flags = 0, into: Places = []): Promise<ObjFetched[]> {
+    return fetchFrom(this.obj, this.dkey, iods, into, options, { route: this.routeTo(cell), seen: this.seen, flags });
   }
 
   /**

@@ -1,19 +1,19 @@
 import { IodType, type Iod } from '@daos/common';
 import type { ShardPlace } from '@daos/placement';
 
-import { splitValues } from '../../ec/split.js';
+import { splitValues, type IsEncoded } from '../../ec/split.js';
 import { TxOpKind } from '../../rpc.js';
 import { isReadable } from '../copies.js';
 import { isReading, type TxOperation } from '../tx/operation.js';
 import { exactValue } from '../wire_iod.js';
 import type { Erasure } from './erasure.js';
+import type { Scratch } from './scratch.js';
 
 /**
  * Operations as the shards of their objects do them: those on objects with erasure code are spread over the members of their groups. An array
  * that the transaction writes more than once is not encoded: parity has no place in the order of what happens at one epoch.
  */
-export function spreadOperations(operations: readonly TxOperation[]): readonly TxOperation[] {
-  if (!operations.some(({ obj }) => obj.erasure)) return operations;
+export function spreadOperations(operations: readonly TxOperation[], scratch: Scratch): readonly TxOperation[] {
   const writes = new Map<string, number>();
   for (const operation of operations) {
     if (isReading(operation)) continue;
@@ -24,7 +24,7 @@ export function spreadOperations(operations: readonly TxOperation[]): readonly T
   return operations.flatMap((operation) => {
     const { erasure } = operation.obj;
     if (!erasure) return [operation];
-    if (operation.kind === TxOpKind.UPDATE) return spreadUpdate(erasure, operation, (akey) => isOnce(operation, akey));
+    if (operation.kind === TxOpKind.UPDATE) return spreadUpdate(erasure, operation, (akey) => isOnce(operation, akey), scratch);
     return [isReading(operation) ? wholeAkeys(operation) : operation];
   });
 }
@@ -45,11 +45,11 @@ export function placesWithCells(operation: TxOperation, places: readonly ShardPl
   return parity.length > 0 ? parity : readable;
 }
 
-function spreadUpdate(erasure: Erasure, operation: TxOperation, isEncoded: (akey: Uint8Array) => boolean): TxOperation[] {
+function spreadUpdate(erasure: Erasure, operation: TxOperation, isEncoded: IsEncoded, scratch: Scratch): TxOperation[] {
   const { iods, values } = operation;
   const dkey = operation.dkey as Uint8Array;
   const exact = iods.map((iod, i) => exactValue(iod, values[i] as Uint8Array));
-  return splitValues(erasure.stripes, erasure.code, iods, exact, isEncoded).map((write) => ({
+  return splitValues(erasure.stripes, erasure.code, iods, exact, isEncoded, scratch.take).map((write) => ({
     ...operation,
     iods: write.iods,
     values: write.values,

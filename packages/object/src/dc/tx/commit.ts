@@ -6,6 +6,7 @@ import { OBJ_CPD, ObjFlag, type ObjAnswer, type ObjCpdIn, type ObjHead } from '.
 import type { CopyRoute } from '../copies.js';
 import { clientIdOf, requestHead } from '../head.js';
 import { callRetrying, isIdRefused, isUndecided, type ObjOptions, type ShardAddress, type ShardCall, type ShardTarget } from '../retry.js';
+import { Scratch } from '../ec/scratch.js';
 import { spreadOperations } from '../ec/spread.js';
 import { checksummerFor } from '../wire_iod.js';
 import { encodeOperations, isReading, type EncodedOperation, type TxOperation } from './operation.js';
@@ -22,6 +23,8 @@ const DECIDED = ['TX_RESTART', 'NOSPACE'] as const;
 /** Sends a transaction to its leader, again and again under the same id, until that says what became of it. */
 export class TxCommit implements CopyRoute {
   private readonly operations: readonly TxOperation[];
+  /** Of operations on objects with erasure code: needed as long as they may be sent again. */
+  private readonly scratch: Scratch | undefined;
   private readonly data: Uint8Array[] = [];
   private readonly encoded: readonly EncodedOperation[];
   private readonly hasRead: boolean;
@@ -37,7 +40,8 @@ export class TxCommit implements CopyRoute {
     private readonly readEpoch: Epoch,
     given: readonly TxOperation[],
   ) {
-    const operations = (this.operations = spreadOperations(given));
+    this.scratch = given.some(({ obj }) => obj.erasure) ? new Scratch() : undefined;
+    const operations = (this.operations = this.scratch ? spreadOperations(given, this.scratch) : given);
     this.id = cont.pool.system.hlc.get();
     this.encoded = encodeOperations(cont, operations, this.data);
     this.hasRead = operations.some(isReading);
@@ -110,6 +114,7 @@ export class TxCommit implements CopyRoute {
     try {
       const { output } = await callRetrying(new CommitCall(this, this.to, options, flags, { id: this.id, hasRead: this.hasRead }));
       for (const operation of this.operations) if (!isReading(operation)) operation.obj.written();
+      this.scratch?.release();
       return output.epoch;
     } catch (error) {
       this.judge(error);
