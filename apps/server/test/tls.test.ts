@@ -19,7 +19,7 @@ let certs: string;
 beforeAll(async () => {
   system = await TestSystem.create();
   certs = join(system.dir, 'certs');
-  await generateCertificates(certs);
+  await generateCertificates(certs, { keyBits: 2048 });
 });
 afterEach(() => system.stop());
 afterAll(() => system.remove());

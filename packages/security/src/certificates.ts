@@ -20,7 +20,8 @@ import {
 
 const DAY_MS = 24 * 3600 * 1000;
 const VALID_DAYS = 1095;
-const ALGORITHM = { name: 'RSASSA-PKCS1-v1_5', hash: 'SHA-512', publicExponent: new Uint8Array([1, 0, 1]), modulusLength: 3072 };
+const ALGORITHM = { name: 'RSASSA-PKCS1-v1_5', hash: 'SHA-512', publicExponent: new Uint8Array([1, 0, 1]) };
+const KEY_BITS = 3072;
 const KEY_MODE = 0o400;
 const CERT_MODE = 0o644;
 const SECRET_DIR_MODE = 0o700;
@@ -53,6 +54,11 @@ export function clientCertificateDir(dir: string): string {
   return join(dir, 'clients');
 }
 
+export interface CertificateOptions {
+  /** Default 3072, as in DAOS. Shorter keys are made several times as fast, which tests like. */
+  readonly keyBits?: number;
+}
+
 interface Identity {
   readonly keys: webcrypto.CryptoKeyPair;
   readonly certificate: X509Certificate;
@@ -63,17 +69,17 @@ interface Identity {
  * valid for three years: `daosCA.crt`, `<component>.crt`, `<component>.key` (mode 0400), `clients/`, and the
  * authority's key in `private/`. Throws DER_EXIST when the folder holds an authority already.
  */
-export async function generateCertificates(dir: string): Promise<void> {
+export async function generateCertificates(dir: string, { keyBits = KEY_BITS }: CertificateOptions = {}): Promise<void> {
   cryptoProvider.set(webcrypto as unknown as Parameters<typeof cryptoProvider.set>[0]);
   await mkdir(dir, { recursive: true, mode: DIR_MODE });
-  const authority = await makeAuthority();
+  const authority = await makeAuthority(keyBits);
   const privateDir = join(dir, 'private');
   await mkdir(privateDir, { recursive: true, mode: SECRET_DIR_MODE });
   await mkdir(clientCertificateDir(dir), { recursive: true, mode: DIR_MODE });
   await writeNew(join(dir, 'daosCA.crt'), `${authority.certificate.toString('pem')}\n`, CERT_MODE);
   await writeNew(join(privateDir, 'daosCA.key'), await keyPem(authority.keys.privateKey), KEY_MODE);
   for (const component of COMPONENTS) {
-    const { keys, certificate } = await makeComponent(component, authority);
+    const { keys, certificate } = await makeComponent(component, authority, keyBits);
     const paths = certificatePaths(dir, component);
     const pem = `${certificate.toString('pem')}\n`;
     await writeNew(paths.cert, pem, CERT_MODE);
@@ -82,8 +88,8 @@ export async function generateCertificates(dir: string): Promise<void> {
   }
 }
 
-async function makeAuthority(): Promise<Identity> {
-  const keys = await makeKeys();
+async function makeAuthority(keyBits: number): Promise<Identity> {
+  const keys = await makeKeys(keyBits);
   const certificate = await X509CertificateGenerator.createSelfSigned({
     ...validity(),
     serialNumber: '01',
@@ -98,8 +104,8 @@ async function makeAuthority(): Promise<Identity> {
   return { keys, certificate };
 }
 
-async function makeComponent(component: Component, authority: Identity): Promise<Identity> {
-  const keys = await makeKeys();
+async function makeComponent(component: Component, authority: Identity, keyBits: number): Promise<Identity> {
+  const keys = await makeKeys(keyBits);
   const usages = component === 'server' ? [ExtendedKeyUsage.serverAuth, ExtendedKeyUsage.clientAuth] : [ExtendedKeyUsage.clientAuth];
   const certificate = await X509CertificateGenerator.create({
     ...validity(),
@@ -118,8 +124,8 @@ async function makeComponent(component: Component, authority: Identity): Promise
   return { keys, certificate };
 }
 
-function makeKeys(): Promise<webcrypto.CryptoKeyPair> {
-  return webcrypto.subtle.generateKey(ALGORITHM, true, ['sign', 'verify']) as Promise<webcrypto.CryptoKeyPair>;
+function makeKeys(modulusLength: number): Promise<webcrypto.CryptoKeyPair> {
+  return webcrypto.subtle.generateKey({ modulusLength, ...ALGORITHM }, true, ['sign', 'verify']) as Promise<webcrypto.CryptoKeyPair>;
 }
 
 function subject(commonName: string): string {

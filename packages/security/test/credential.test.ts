@@ -124,6 +124,6 @@ describe('proof by certificate', () => {
   it('does not sign with a key that is not RSA, nor overwrite certificates', async () => {
     const { privateKey } = generateKeyPairSync('ed25519');
     expect(await codeOf(() => credentialSign(WHO, privateKey))).toBe('BAD_CERT');
-    expect(await codeOf(generateCertificates(dir))).toBe('EXIST');
+    expect(await codeOf(generateCertificates(dir, { keyBits: 2048 }))).toBe('EXIST');
   });
 });

@@ -39,7 +39,7 @@ describe('connections of CaRT with certificates', () => {
   beforeAll(async () => {
     dir = await mkdtemp(join(tmpdir(), 'daos-certs-'));
     strangers = await mkdtemp(join(tmpdir(), 'daos-certs-'));
-    await Promise.all([generateCertificates(dir), generateCertificates(strangers)]);
+    await Promise.all([dir, strangers].map((folder) => generateCertificates(folder, { keyBits: 2048 })));
     server = await cartListen({ host: '127.0.0.1', port: 0, tag: 0, rank: 0, hlc: new Hlc(), tls: filesOf('server') });
     server.handle(SUM, async (request) => {
       const data = await request.data();
