@@ -8,7 +8,7 @@ import { build } from 'esbuild';
 import { CARRY_ADDON, bundleRare, rareBeside } from './carried.mjs';
 import { writeScripts } from './code_cache.mjs';
 import { oneCore } from './one_core.mjs';
-import { pastBarrels } from './past_barrels.mjs';
+import { fileOf, pastBarrels } from './past_barrels.mjs';
 
 /** Stays outside: native code, and what loads native code by path. */
 const EXTERNAL = ['lmdb', '*.node'];
@@ -32,6 +32,9 @@ const ownPackages = (wanted = new Set()) => ({
     esbuild.onResolve({ filter: /^(@daos\/|yaml$|zod$|\.{0,2}\/)/ }, async (args) => {
       const isOwn = args.path.startsWith('@daos/') || /\/(packages|apps)\/[^/]+\/dist\//.test(args.importer);
       if (!isOwn || args.pluginData === ownPackages || args.path === '@daos/native' || args.kind === 'entry-point') return undefined;
+      // asked for each import, esbuild reads the same folders again and again
+      const own = args.path.startsWith('/') ? args.path : fileOf(args.path, args.importer, []);
+      if (own?.endsWith('.js')) return { path: own, sideEffects: wanted.has(own) };
       const { path, errors } = await esbuild.resolve(args.path, {
         kind: args.kind,
         resolveDir: args.resolveDir,

@@ -82,7 +82,7 @@ function declares(text, name) {
 }
 
 /** undefined for what is not ours. */
-function fileOf(specifier, from, kept) {
+export function fileOf(specifier, from, kept) {
   if (specifier.startsWith('.')) return join(dirname(from), specifier);
   const [, name, path = ''] = /^@daos\/([^/]+)(\/.*)?$/.exec(specifier) ?? [];
   if (name === undefined || kept.includes(specifier)) return undefined;
