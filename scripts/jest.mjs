@@ -17,8 +17,8 @@ const config = JSON.stringify({
   testTimeout: 180_000,
   transform: {},
 });
-// both processors are busy anyway: threads that help to collect garbage take more time than they save
-const args = ['--no-warnings', '--single-threaded-gc', jestBin, '--config', config, '--passWithNoTests', ...process.argv.slice(2)];
+// no flags of V8: see `test_process.cjs`
+const args = ['--no-warnings', jestBin, '--config', config, '--passWithNoTests', ...process.argv.slice(2)];
 
 const FIRST = fileURLToPath(new URL('./lib/test_process.cjs', import.meta.url));
 const watch = new TestWatch();
@@ -30,6 +30,8 @@ const env = {
   ...watch.env,
   NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ''} --require ${JSON.stringify(FIRST)}`,
 };
+// Every process would read these certificates when it starts, which takes longer than the rest of that. Only the test of an upgrade uses a registry.
+if (!env.DAOS_UPGRADE) delete env.NODE_EXTRA_CA_CERTS;
 const jest = spawn(process.execPath, args, { stdio: 'inherit', env });
 // a terminal sends them to both; jest ends first, with what it has to say
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => jest.kill(signal));

@@ -1,23 +1,51 @@
 'use strict';
 // All processes of a test run load this first (`--require` in NODE_OPTIONS). They live for seconds, and would spend much of that on getting
 // ready to live longer.
-const { setTimeout } = require('node:timers');
+const { clearInterval, setInterval } = require('node:timers');
 const { setFlagsFromString } = require('node:v8');
 const threads = require('node:worker_threads');
 
-/** Bytecode that a function runs before V8 looks whether to optimize it. That took up to a fifth of the processor time. */
-const INTERRUPT_BUDGET = { usual: 66 * 1024, tests: 1_000_000 };
-/** Bundled programs and threads bring compiled code, which V8 takes only while it has its usual flags. They are loaded by then. */
-const LOADED_MS = 600;
-
-if (!threads.isMainThread) setFlagsFromString(`--interrupt-budget=${INTERRUPT_BUDGET.usual}`);
-setTimeout(() => setFlagsFromString(`--interrupt-budget=${INTERRUPT_BUDGET.tests}`), LOADED_MS).unref();
+/**
+ * The budget is the bytecode that a function runs before V8 looks whether to optimize it: that took up to a fifth of the processor time. Threads
+ * that help to collect garbage take more than they save where both processors are busy anyway.
+ */
+const FLAGS = {
+  usual: `--interrupt-budget=${66 * 1024} --parallel-scavenge`,
+  tests: '--interrupt-budget=1000000 --no-parallel-scavenge',
+};
+/**
+ * Node's own modules, bundled programs and threads bring compiled code, which V8 takes only while it has its usual flags. A program has
+ * loaded that when it has had the processor for so long, a thread when it says something.
+ */
+const LOADED_US = 400_000;
+const LOOK_MS = 250;
 
 if (threads.isMainThread) {
+  const starting = new WeakSet();
+  let loading = 1;
+  const count = (by) => {
+    loading += by;
+    setFlagsFromString(loading > 0 ? FLAGS.usual : FLAGS.tests);
+  };
+  const looking = setInterval(() => {
+    if (process.cpuUsage().user < LOADED_US) return;
+    clearInterval(looking);
+    count(-1);
+  }, LOOK_MS).unref();
+
   // Engines that are started from the sources get their threads from bundles: see `thread_bundle.cjs`.
   threads.Worker = class Worker extends threads.Worker {
     constructor(script, options) {
-      super(...require('./thread_bundle.cjs').bundled(script, options));
+      const bundled = require('./thread_bundle.cjs').bundled(script, options);
+      count(1);
+      super(...bundled);
+      starting.add(this);
+    }
+
+    // not by a listener, which would keep the process running
+    emit(event, ...args) {
+      if ((event === 'message' || event === 'exit') && starting.delete(this)) count(-1);
+      return super.emit(event, ...args);
     }
   };
   require('node:module').syncBuiltinESMExports();
