@@ -5,7 +5,7 @@ import { seededRandom } from '@daos/gurt';
 import { seedsOf } from '@daos/gurt/testing';
 
 import { TempSystem } from '../src/index.js';
-import { CopiesLoad } from './copies_load.js';
+import { ReplicatedLoad } from './replicated_load.js';
 
 const SERVERS = 3;
 const OBJECTS = 8;
@@ -24,7 +24,7 @@ describe('three servers', () => {
   let daos: Daos;
   let admin: ControlClient;
   let cont: Container;
-  let load: CopiesLoad | undefined;
+  let load: ReplicatedLoad | undefined;
 
   beforeAll(async () => {
     temp = await TempSystem.start({ servers: SERVERS, targets: 1, engineEnv: SWIM });
@@ -44,7 +44,7 @@ describe('three servers', () => {
     'heal by themselves and keep all that was acknowledged when some are killed and started again under load: DAOS_SEED=%d',
     async (seed) => {
       const random = seededRandom(seed);
-      load = await CopiesLoad.start(cont, OBJECTS, load);
+      load = await ReplicatedLoad.start(cont, OBJECTS, load);
       const first = random.below(SERVERS);
       const second = (first + 1 + random.below(SERVERS - 1)) % SERVERS;
       const lost = (random.below(2) === 0 ? [first, second] : [first]).map((server, i) => ({
@@ -70,7 +70,7 @@ describe('three servers', () => {
         await until(async () => (await poolReintegrate(admin, 'tank', { ranks })).results.every(({ errored }) => !errored));
       }
       const { writes } = load;
-      await until(async () => (load as CopiesLoad).writes > writes);
+      await until(async () => (load as ReplicatedLoad).writes > writes);
       expect(await load.stop()).toEqual([]);
       await load.verifyCopies();
     },
@@ -85,7 +85,7 @@ describe('three servers', () => {
   }
 
   /** Waits until all data have all their copies; resolves with the ranks that the pool does without. */
-  async function whole(running: CopiesLoad): Promise<readonly number[]> {
+  async function whole(running: ReplicatedLoad): Promise<readonly number[]> {
     for (;;) {
       const info = await poolQuery(admin, 'tank', ['rebuild', 'disabled_engines']);
       const { derivedState, degraded, totalObjects = 0n } = info.rebuild ?? {};

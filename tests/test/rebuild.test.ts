@@ -20,7 +20,7 @@ import {
 import { seededRandom } from '@daos/gurt';
 
 import { TempSystem } from '../src/index.js';
-import { CopiesLoad } from './copies_load.js';
+import { ReplicatedLoad } from './replicated_load.js';
 
 const RANKS = Array.from({ length: Number(process.env['DAOS_TEST_REBUILD_ENGINES'] ?? 4) }, (_, rank) => rank);
 /** Each loses two ranks, one after the other. DAOS_TEST_REBUILD_ROUNDS=20 is a longer soak. */
@@ -50,7 +50,7 @@ describe(`${RANKS.length} engines`, () => {
   }, 60_000);
 
   /** Waits until the pool is as it is to be; the test's own limit ends it when that never comes. */
-  async function until(pool: string, load: CopiesLoad, isReached: (info: PoolInfo) => boolean): Promise<PoolInfo> {
+  async function until(pool: string, load: ReplicatedLoad, isReached: (info: PoolInfo) => boolean): Promise<PoolInfo> {
     for (;;) {
       const info = await poolQuery(admin, pool, ['rebuild', 'disabled_engines']);
       load.meetsMoves = info.rebuild?.derivedState === 'busy' && (info.rebuild.totalObjects ?? 0n) > 0n;
@@ -74,7 +74,7 @@ describe(`${RANKS.length} engines`, () => {
       const pool = await daos.poolConnect('tank');
       const cont = await opened(pool);
       const random = seededRandom(SEED);
-      let load = await CopiesLoad.start(cont, OBJECTS);
+      let load = await ReplicatedLoad.start(cont, OBJECTS);
       for (let round = 0; round < ROUNDS; round++) {
         const lost: number[] = [];
         while (lost.length < 2) {
@@ -87,7 +87,7 @@ describe(`${RANKS.length} engines`, () => {
           expect(rebuild).toMatchObject({ status: 0 });
           expect(serviceRanks.length).toBeGreaterThan(0);
           expect(await load.stop()).toEqual([]);
-          load = await CopiesLoad.start(cont, OBJECTS, load);
+          load = await ReplicatedLoad.start(cont, OBJECTS, load);
         }
         await systemStart(admin, { ranks: lost.join(',') });
         await joined();
@@ -108,7 +108,7 @@ describe(`${RANKS.length} engines`, () => {
     expect(code).toBe(0);
     const pool = await daos.poolConnect('moves');
     const cont = await opened(pool);
-    const load = await CopiesLoad.start(cont, OBJECTS);
+    const load = await ReplicatedLoad.start(cont, OBJECTS);
     const share = (await roomOf('moves')) / 3;
     await expect(poolRebuildStop(admin, 'moves')).rejects.toThrow('DER_NONEXIST');
     await poolDrain(admin, 'moves', { ranks: [1] });
@@ -135,15 +135,15 @@ describe(`${RANKS.length} engines`, () => {
 
   it('restore what several pools had on a rank at the same time, and give up a pool that is destroyed amid that', async () => {
     const labels = ['kept', 'given_up', 'empty'];
-    const loads = new Map<string, CopiesLoad>();
+    const loads = new Map<string, ReplicatedLoad>();
     const other = await daosInit({ agentDir: temp.system.agentDir });
     await poolDestroy(admin, 'moves', { force: true, recursive: true });
     for (const label of labels) {
       expect(await temp.dmg(['pool', 'create', label, '--scm-size=64MB', '--nvme-size=128MB', '--ranks=0-2'])).toMatchObject({ code: 0 });
       if (label !== 'empty')
-        loads.set(label, await CopiesLoad.start(await opened(await (label === 'given_up' ? other : daos).poolConnect(label)), OBJECTS));
+        loads.set(label, await ReplicatedLoad.start(await opened(await (label === 'given_up' ? other : daos).poolConnect(label)), OBJECTS));
     }
-    const [kept, givenUp] = [...loads.values()] as [CopiesLoad, CopiesLoad];
+    const [kept, givenUp] = [...loads.values()] as [ReplicatedLoad, ReplicatedLoad];
     await systemStop(admin, { ranks: '2', force: true });
     await until('given_up', givenUp, ({ rebuild }) => rebuild?.derivedState !== 'idle' && (rebuild?.totalObjects ?? 0n) > 0n);
     await poolDestroy(admin, 'given_up', { force: true, recursive: true });

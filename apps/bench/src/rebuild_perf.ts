@@ -93,7 +93,7 @@ class RebuildBench {
     this.admin.close();
   }
 
-  /** Writes data with two copies, excludes a rank, and measures until all copies are there again. */
+  /** Writes data with two replicas, excludes a rank, and measures until all replicas are there again. */
   async rebuild(shape: Shape): Promise<Rebuilt> {
     return this.onPool(shape, () => this.loseRank());
   }
@@ -232,7 +232,7 @@ function listOf(parse: (text: string) => number): (text: string) => number[] {
 
 export function rebuildPerfProgram(): Command {
   return new Command('rebuild_perf')
-    .description('Measures how fast the copies of a lost rank are restored, on a system of its own with three engines.')
+    .description('Measures how fast the replicas of a lost rank are restored, on a system of its own with three engines.')
     .option('-s, --size <list>', 'sizes of values, one value an object', listOf(byteCount), [MIB, 4096])
     .option('-b, --bytes <n>', 'bytes that are written for each size', byteCount, 512 * MIB)
     .option('-n, --objects <n>', 'most objects for each size', wholeNumber, 20_000)

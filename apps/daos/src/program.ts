@@ -1,4 +1,4 @@
-import { completionVerb, later, type CliGroup, type CliOption, type CliProgram } from '@daos/control/cli';
+import { completionVerb, unsupportedVerb, type CliGroup, type CliOption, type CliProgram } from '@daos/control/cli';
 
 import { CONTAINER_GROUP } from './container/group.js';
 import { FILESYSTEM_GROUP } from './filesystem/group.js';
@@ -15,7 +15,7 @@ const GLOBAL_OPTIONS: readonly CliOption[] = [
 const HEALTH_GROUP: CliGroup = {
   name: 'health',
   description: 'health of the system',
-  commands: [later('health', 'check'), later('health', 'net-test')],
+  commands: [unsupportedVerb('health', 'check'), unsupportedVerb('health', 'net-test')],
 };
 
 const OBJECT_GROUP: CliGroup = {

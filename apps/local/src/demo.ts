@@ -11,7 +11,7 @@ import { compareTrees, treeSize, type TreeSize } from './tree.js';
 const DAOS_COMMAND = resolve(fileURLToPath(import.meta.url), '../../../../daos/bin/daos.mjs');
 const DMG_COMMAND = resolve(fileURLToPath(import.meta.url), '../../../../dmg/bin/dmg.mjs');
 const MB = 1e6;
-/** Two are lost, and two hold the copies then. */
+/** Two are lost, and two hold the replicas then. */
 const ENGINES_MIN = 4;
 const COPIES_LABEL = 'copies';
 const POLL_MS = 1000;
@@ -21,7 +21,7 @@ const RESTORED_MS_MAX = 300_000;
  * The main job as one program: copies a folder into a new system, kills every process with SIGKILL, starts the
  * system again, copies the folder out and compares. Returns the exit code: 0 only when both trees are equal.
  *
- * With several engines it keeps a copy more of everything, and loses engines for good: after each, the pool restores its copies by itself.
+ * With several engines it keeps a replica more of everything, and loses engines for good: after each, the pool restores its replicas by itself.
  */
 export async function runDemo(source: string, options: { keep?: boolean; engines?: number }): Promise<number> {
   const { engines = 1 } = options;
@@ -83,7 +83,7 @@ class Demo {
       await this.dmg(['system', 'stop', `--ranks=${rank}`, '--force']);
       say(`Killed engine ${rank} for good`);
       await this.waitRestored();
-      say(`All copies are there again ${seconds(killed)} s later`);
+      say(`All replicas are there again ${seconds(killed)} s later`);
     }
     await this.copy('Copied out', size, inside, outside);
     return this.compare(outside, size);
@@ -95,7 +95,7 @@ class Demo {
     for (;;) {
       const text = await this.dmg(['pool', 'query', '--health-only', '--watch', POOL_LABEL]);
       if (text.includes('Data redundancy: normal') && text.includes('Rebuild done')) return;
-      if (Date.now() > deadline) throw new Error(`copies are not restored:\n${text}`);
+      if (Date.now() > deadline) throw new Error(`replicas are not restored:\n${text}`);
       await pause(POLL_MS, undefined, { signal: this.controller.signal });
     }
   }

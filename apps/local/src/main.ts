@@ -34,7 +34,7 @@ function buildProgram(): Command {
     .description('copy a folder in, kill every process, restart, copy it out and compare')
     .argument('<folder>', 'folder to copy')
     .option('--keep', 'keep the temporary folder')
-    .option('--engines <n>', 'with 4 or more: lose two of them for good, and have the copies restored', wholeNumber)
+    .option('--engines <n>', 'with 4 or more: lose two of them for good, and have the replicas restored', wholeNumber)
     .action(async (folder: string, options: { keep?: boolean; engines?: number }) => {
       process.exitCode = await runDemo(folder, options);
     });

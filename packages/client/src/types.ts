@@ -210,7 +210,7 @@ export interface PoolInfo {
   readonly targetCount: number;
   readonly activeTargetCount: number;
   readonly disabledTargetCount: number;
-  /** Data lacks the copies that it should have. */
+  /** Data lacks the replicas that it should have. */
   readonly isDegraded: boolean;
   readonly mapVersion: number;
   readonly layoutVersion: number;

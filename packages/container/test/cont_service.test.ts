@@ -8,7 +8,7 @@ import { contFilter } from '../src/ds/ops/filter.js';
 import { contAllocOids, contSetAttrs, contSetProps } from '../src/ds/ops/metadata.js';
 import { contOpen } from '../src/ds/ops/open.js';
 import { contCreateSnapshot, contListSnapshots } from '../src/ds/ops/snapshots.js';
-import type { Under } from '../src/ds/ops/under.js';
+import type { HandleRef } from '../src/ds/ops/open_handle.js';
 import { PoolUser } from './pool_user.js';
 import { ALICE, BOB, CAROL, ContFixture, acl } from './service_fixture.js';
 
@@ -147,7 +147,7 @@ describe('container service', () => {
   it('never gives an object id twice, over restarts and several containers; ALLOCED_OID starts the range', async () => {
     const first = await alice.open(await alice.create('a'), RW);
     const second = await alice.open(await alice.create('b', [{ number: ContProp.ALLOCED_OID, value: 1000n }]), RW);
-    const alloc = (under: Under, count: bigint) => contAllocOids(fixture.service, under, count);
+    const alloc = (under: HandleRef, count: bigint) => contAllocOids(fixture.service, under, count);
     const starts = await Promise.all([alloc(first.under, 10n), alloc(first.under, 1n), alloc(first.under, 100n)]);
     expect(starts.sort((a, b) => Number(a - b))).toEqual([0n, 10n, 11n]);
     expect(await alloc(second.under, 5n)).toBe(1000n);

@@ -3,7 +3,7 @@ import type { AuthSys } from '@daos/security/rpc';
 
 import { contDestroy } from '../src/ds/ops/destroy.js';
 import type { Opened } from '../src/ds/ops/open.js';
-import type { Under } from '../src/ds/ops/under.js';
+import type { HandleRef } from '../src/ds/ops/open_handle.js';
 import type { ContFixture } from './service_fixture.js';
 
 /** Somebody who has connected to the pool of a fixture, and works through that one handle. */
@@ -21,7 +21,7 @@ export class PoolUser {
     return this.fixture.makeContainer(this.poolHandle, label, props, container);
   }
 
-  open(container: Uuid | { label: string }, flags: number): Promise<Opened & { under: Under }> {
+  open(container: Uuid | { label: string }, flags: number): Promise<Opened & { under: HandleRef }> {
     return this.fixture.open(this.poolHandle, container, flags);
   }
 

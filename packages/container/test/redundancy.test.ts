@@ -2,7 +2,7 @@ import { ContProp, MapOp, contStatusUnpack, poolMapUpdate, type Uuid } from '@da
 import { ContOpenFlag } from '@daos/container/rpc';
 
 import { contQuery, contSetProps } from '../src/ds/ops/metadata.js';
-import type { Under } from '../src/ds/ops/under.js';
+import type { HandleRef } from '../src/ds/ops/open_handle.js';
 import { ALICE, ContFixture } from './service_fixture.js';
 
 const { RW, FORCE } = ContOpenFlag;
@@ -27,7 +27,7 @@ describe('redundancy of containers', () => {
       { number: ContProp.REDUN_FAC, value: factor },
       { number: ContProp.REDUN_LVL, value: level },
     ]);
-  const status = async (under: Under) => {
+  const status = async (under: HandleRef) => {
     const [prop] = (await contQuery(fixture.service, under, [ContProp.STATUS])).props;
     return contStatusUnpack(prop!.value as bigint);
   };

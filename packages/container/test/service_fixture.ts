@@ -14,7 +14,7 @@ import type { AuthSys } from '@daos/security/rpc';
 import { contCreate } from '../src/ds/ops/create.js';
 import { contQuery } from '../src/ds/ops/metadata.js';
 import { contClose, contOpen, type Opened } from '../src/ds/ops/open.js';
-import type { Under } from '../src/ds/ops/under.js';
+import type { HandleRef } from '../src/ds/ops/open_handle.js';
 
 export const ALICE: AuthSys = {
   machineName: 'host1',
@@ -170,21 +170,21 @@ export class ContFixture {
     container: Uuid | { label: string },
     flags: number,
     handle: Uuid = uuidGenerate(),
-  ): Promise<Opened & { under: Under }> {
+  ): Promise<Opened & { under: HandleRef }> {
     const params = { poolHandle, container, handle, flags: flags | ContOpenFlag.NEW_LAYOUT };
     const opened = await contOpen(this.service, this.op(), params);
     return { ...opened, under: { container: opened.info.uuid, handle } };
   }
 
-  close({ container, handle }: Under): Promise<void> {
+  close({ container, handle }: HandleRef): Promise<void> {
     return contClose(this.service, this.op(), container, handle);
   }
 
-  async query(under: Under): Promise<ContInfo> {
+  async query(under: HandleRef): Promise<ContInfo> {
     return (await contQuery(this.service, under, undefined)).info;
   }
 
-  async prop(under: Under, number: number): Promise<PropertyEntry['value'] | undefined> {
+  async prop(under: HandleRef, number: number): Promise<PropertyEntry['value'] | undefined> {
     return (await contQuery(this.service, under, [number])).props[0]?.value;
   }
 

@@ -4,7 +4,7 @@ import { ContOpenFlag } from '@daos/container/rpc';
 import { contPropsStore } from '../src/ds/cont_props.js';
 import { contHistory } from '../src/ds/ops/history.js';
 import { contAggregate, contCreateSnapshot, contDestroySnapshot, contListSnapshots } from '../src/ds/ops/snapshots.js';
-import type { Under } from '../src/ds/ops/under.js';
+import type { HandleRef } from '../src/ds/ops/open_handle.js';
 import { ALICE, ContFixture } from './service_fixture.js';
 
 const TRANSFORMING = [ContProp.DEDUP, ContProp.COMPRESS, ContProp.ENCRYPT];
@@ -13,7 +13,7 @@ const { RO, RW } = ContOpenFlag;
 describe('snapshots', () => {
   let fixture: ContFixture;
   let alice: Uuid;
-  let under: Under;
+  let under: HandleRef;
 
   beforeEach(async () => {
     fixture = new ContFixture();

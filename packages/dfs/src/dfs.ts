@@ -1,12 +1,12 @@
 import type { Container, ListPage, Tx } from '@daos/client';
 import { objectClassName, objectIdClass, type ObjectId } from '@daos/common';
 
-import type { DfsDirectory, DirectoryEntry, DirectoryEntryPlus, OpenOptions } from './directory.js';
+import type { DfsDirectory, DirectoryEntry, DirectoryEntryPlus, OpenOptions } from './handles/directory.js';
 import { entryFetchWithTarget, type FoundEntry } from './entry.js';
 import { DfsError, type ErrnoName } from './error.js';
-import { DfsFile, type FileAccess } from './file.js';
+import { DfsFile, type FileAccess } from './handles/file.js';
 import type { FileSystem } from './file_system.js';
-import type { AttributeChange, DfsHandle } from './handle.js';
+import type { AttributeChange, DfsHandle } from './handles/handle.js';
 import { OTYPE_DIRECTORY, OTYPE_FILE } from './layout.js';
 import { FileLocks } from './locks/file_locks.js';
 import { contentBytes, isDotDot, pathText, type PathLike } from './name.js';
@@ -27,7 +27,7 @@ import { removeEntry } from './names/remove.js';
 import { exchangeEntries, renameEntry } from './names/rename.js';
 import { PathWalker, type Leaf, type WalkOptions } from './path_walk.js';
 import type { DfsStat } from './stat.js';
-import type { DfsSymlink } from './symlink.js';
+import type { DfsSymlink } from './handles/symlink.js';
 import type { SetXattrOptions } from './xattr.js';
 
 /** Defaults of a container's new entries. */

@@ -1,7 +1,7 @@
 import { objectIdEquals, objectIdToString, type ObjectId } from '@daos/common';
 import { LruMap } from '@daos/gurt';
 
-import type { DfsDirectory } from './directory.js';
+import type { DfsDirectory } from './handles/directory.js';
 import { PATH_BYTES_MAX } from './layout.js';
 import type { Link } from './names/link.js';
 

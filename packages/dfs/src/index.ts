@@ -1,8 +1,8 @@
 export { Dfs, type AccessMask, type DfsDefaults } from './dfs.js';
-export { DfsDirectory, type DirectoryEntry, type DirectoryEntryPlus, type OpenOptions } from './directory.js';
+export { DfsDirectory, type DirectoryEntry, type DirectoryEntryPlus, type OpenOptions } from './handles/directory.js';
 export { DfsError, ERRNO, errnoOfDer, isDfsError, type ErrnoName } from './error.js';
-export { DfsFile, PUNCH_TO_END, type FileAccess, type Offset } from './file.js';
-export { DfsHandle, type AttributeChange, type EntryPlace } from './handle.js';
+export { DfsFile, PUNCH_TO_END, type FileAccess, type Offset } from './handles/file.js';
+export { DfsHandle, type AttributeChange, type EntryPlace } from './handles/handle.js';
 export {
   CHUNK_SIZE_DEFAULT,
   NAME_BYTES_MAX,
@@ -25,9 +25,9 @@ export type { PathLike } from './name.js';
 export type { MkdirOptions, OwnerOptions, SpecialOptions } from './names/create.js';
 export { dfsPromises, type DfsPromises } from './promises/index.js';
 export { dfsFixChunkSize, dfsFixType, dfsRecreateSuperblock, dfsRelinkRoot } from './repair.js';
-export { DfsSpecial } from './special.js';
+export { DfsSpecial } from './handles/special.js';
 export { DfsStat, type ContentState } from './stat.js';
-export { DfsSymlink } from './symlink.js';
+export { DfsSymlink } from './handles/symlink.js';
 export type { FoundEntry } from './entry.js';
 export { sharedName } from './names/shared_inodes.js';
 export { XattrStore } from './xattr.js';

@@ -1,7 +1,7 @@
 import type { Container, DaosObject, Pool } from '@daos/client';
 import { Cond, isDaosError, objectIdParse, type Epoch, type ObjectId, type Uuid } from '@daos/common';
 
-import { DfsDirectory } from './directory.js';
+import { DfsDirectory } from './handles/directory.js';
 import { Dfs } from './dfs.js';
 import { entryFetch, entryWrite } from './entry.js';
 import { DfsError, dfsCall } from './error.js';

@@ -1,6 +1,6 @@
 import type { Tx } from '@daos/client';
 
-import type { DfsDirectory } from './directory.js';
+import type { DfsDirectory } from './handles/directory.js';
 import type { FoundEntry } from './entry.js';
 import { DfsError, errorOfCall } from './error.js';
 import type { FileSystem } from './file_system.js';

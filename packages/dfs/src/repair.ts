@@ -1,7 +1,7 @@
 import type { Container, DaosObject } from '@daos/client';
 import { objectIdType, type ObjectId } from '@daos/common';
 
-import type { DfsDirectory } from './directory.js';
+import type { DfsDirectory } from './handles/directory.js';
 import { entryChange, entryFetch } from './entry.js';
 import { DfsError, dfsCall } from './error.js';
 import { checkedChunkSize, nowNs } from './file_system.js';

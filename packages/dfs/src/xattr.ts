@@ -4,7 +4,7 @@ import { Cond, isDaosError } from '@daos/common';
 import { entryChange, entryFetchOid, entryFetchXattrs } from './entry.js';
 import { DfsError, dfsCall } from './error.js';
 import { nowNs, type FileSystem } from './file_system.js';
-import type { EntryPlace } from './handle.js';
+import type { EntryPlace } from './handles/handle.js';
 import { XATTR_NAME_BYTES_MAX, XATTR_PREFIX, XATTR_VALUE_BYTES_MAX } from './layout.js';
 import { changeNames } from './names/change.js';
 import { unlessGone, type Link } from './names/link.js';

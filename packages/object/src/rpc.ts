@@ -6,8 +6,8 @@ import { defineRpc, f, type MessageOf, type RpcDef } from '@daos/cart';
  */
 const MODULE = 4;
 const VERSION = 10;
-/** Modifications of objects with copies came with this version. All else is as before. */
-const COPIES_VERSION = 11;
+/** Modifications of objects with replicas came with this version. All else is as before. */
+const REPLICATED_VERSION = 11;
 
 /** Flags of a request (ORF_*), numbered as in DAOS. */
 export const ObjFlag = {
@@ -210,31 +210,36 @@ export const OBJ_PUNCH_AKEYS = defineRpc({
 /** Targets that make a modification, as triples (rank, target, shard), the leader first. */
 const participants = f.array(f.u32);
 
-/** A modification of an object with copies. */
-export interface CopiesRpc<Req> {
+/** A modification of an object with replicas. */
+export interface ReplicatedRpc<Req> {
   /** From a client to the leader. */
   readonly lead: RpcDef<Req, ObjAnswer>;
   /** From the leader to the others, with its epoch. */
   readonly tgt: RpcDef<Req, ObjAnswer>;
 }
 
-function copiesRpc<Req extends Readonly<Record<string, unknown>>>(
+function replicatedRpc<Req extends Readonly<Record<string, unknown>>>(
   name: string,
   index: number,
   tgtIndex: number,
   request: Req,
-): CopiesRpc<MessageOf<Req>> {
-  const common = { module: MODULE, version: COPIES_VERSION, request, reply: answer };
+): ReplicatedRpc<MessageOf<Req>> {
+  const common = { module: MODULE, version: REPLICATED_VERSION, request, reply: answer };
   return {
     lead: defineRpc({ ...common, name: `OBJ_${name}`, index, callers: 'anyone' }),
     tgt: defineRpc({ ...common, name: `OBJ_TGT_${name}`, index: tgtIndex, callers: 'servers' }),
   };
 }
 
-export const OBJ_COPIES_UPDATE = copiesRpc('UPDATE', 0, 11, { ...update, participants });
-export const OBJ_COPIES_PUNCH = copiesRpc('PUNCH', 6, 12, { head, participants });
-export const OBJ_COPIES_PUNCH_DKEYS = copiesRpc('PUNCH_DKEYS', 7, 13, { head, dkey: f.bytes, participants });
-export const OBJ_COPIES_PUNCH_AKEYS = copiesRpc('PUNCH_AKEYS', 8, 14, { head, dkey: f.bytes, akeys: f.array(f.bytes), participants });
+export const OBJ_REPLICATED_UPDATE = replicatedRpc('UPDATE', 0, 11, { ...update, participants });
+export const OBJ_REPLICATED_PUNCH = replicatedRpc('PUNCH', 6, 12, { head, participants });
+export const OBJ_REPLICATED_PUNCH_DKEYS = replicatedRpc('PUNCH_DKEYS', 7, 13, { head, dkey: f.bytes, participants });
+export const OBJ_REPLICATED_PUNCH_AKEYS = replicatedRpc('PUNCH_AKEYS', 8, 14, {
+  head,
+  dkey: f.bytes,
+  akeys: f.array(f.bytes),
+  participants,
+});
 
 /** What an operation of a transaction does. Numbered as in DAOS, which has no `EXPECT`: values that must be there. */
 export const TxOpKind = { UPDATE: 0, READ: 1, PUNCH_OBJECT: 2, PUNCH_DKEY: 3, PUNCH_AKEYS: 4, EXPECT: 5 } as const;
@@ -269,7 +274,7 @@ const txOp = f.struct({
  * that it has read has changed since `readEpoch`.
  */
 const cpd = { head, participants, readEpoch: f.u64, ...checksumKind, ops: f.array(txOp) };
-export const OBJ_CPD = copiesRpc('CPD', 18, 129, cpd);
+export const OBJ_CPD = replicatedRpc('CPD', 18, 129, cpd);
 
 const queried = {
   ...answer,
@@ -354,7 +359,7 @@ const codedArray = {
 export const OBJ_EC_CELLS = defineRpc({
   name: 'OBJ_EC_CELLS',
   module: MODULE,
-  version: COPIES_VERSION,
+  version: REPLICATED_VERSION,
   index: 132,
   callers: 'servers',
   request: { ...codedArray, shard: f.u32, cells: f.array(f.u64), cellRecords: f.u32 },
@@ -368,11 +373,11 @@ export const OBJ_EC_CELLS = defineRpc({
   },
 });
 
-/** Not in DAOS: a value as one shard shows it at an epoch, for another copy that is damaged. */
+/** Not in DAOS: a value as one shard shows it at an epoch, for another replica that is damaged. */
 export const OBJ_VALUE_READ = defineRpc({
   name: 'OBJ_VALUE_READ',
   module: MODULE,
-  version: COPIES_VERSION,
+  version: REPLICATED_VERSION,
   index: 133,
   callers: 'servers',
   request: {
@@ -395,7 +400,7 @@ export const OBJ_VALUE_READ = defineRpc({
 export const OBJ_HISTORY_READ = defineRpc({
   name: 'OBJ_HISTORY_READ',
   module: MODULE,
-  version: COPIES_VERSION,
+  version: REPLICATED_VERSION,
   index: 134,
   callers: 'servers',
   request: {
@@ -419,7 +424,7 @@ export const OBJ_HISTORY_READ = defineRpc({
 export const OBJ_EC_AGGREGATE = defineRpc({
   name: 'OBJ_EC_AGGREGATE',
   module: MODULE,
-  version: COPIES_VERSION,
+  version: REPLICATED_VERSION,
   index: 16,
   callers: 'servers',
   request: {
@@ -459,3 +464,12 @@ export type ObjFetchedIod = ObjFetchOut['iods'][number];
 export type ObjAnswer = MessageOf<typeof answer>;
 export type ObjQueried = MessageOf<typeof queried>;
 export type ObjKeyPage = MessageOf<typeof keyPage>;
+
+/** @deprecated Programs may know the RPCs of replicated objects by these names, too. */
+export {
+  OBJ_REPLICATED_PUNCH as OBJ_COPIES_PUNCH,
+  OBJ_REPLICATED_PUNCH_AKEYS as OBJ_COPIES_PUNCH_AKEYS,
+  OBJ_REPLICATED_PUNCH_DKEYS as OBJ_COPIES_PUNCH_DKEYS,
+  OBJ_REPLICATED_UPDATE as OBJ_COPIES_UPDATE,
+  type ReplicatedRpc as CopiesRpc,
+};

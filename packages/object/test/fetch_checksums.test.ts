@@ -14,8 +14,8 @@ import { seedsOf } from '@daos/gurt/testing';
 import type { VosFetchedIod, VosPiece } from '@daos/vos';
 
 import { allPresent, chunkParts } from '../src/chunks.js';
-import { extentsOfPieces, fetchChecksums } from '../src/ds/fetch_checksums.js';
-import { fetchedIodReply } from '../src/ds/fetch_reply.js';
+import { extentsOfPieces, fetchChecksums } from '../src/ds/fetch/fetch_checksums.js';
+import { fetchedIodReply } from '../src/ds/fetch/fetch_reply.js';
 import { MemoryContainer } from './fake/memory_container.js';
 
 const TYPE = ChecksumType.CRC32;

@@ -12,8 +12,8 @@ import {
 } from '@daos/common';
 
 import {
-  OBJ_COPIES_PUNCH_DKEYS,
-  OBJ_COPIES_UPDATE,
+  OBJ_REPLICATED_PUNCH_DKEYS,
+  OBJ_REPLICATED_UPDATE,
   OBJ_DKEY_ENUMERATE,
   OBJ_FETCH,
   OBJ_QUERY_KEY,
@@ -83,9 +83,9 @@ describe('a modification of an object with three replicas', () => {
   });
 
   const put = (key: string, value: string, parts: Partial<ObjHead> = {}): Promise<unknown> =>
-    system.call(0, OBJ_COPIES_UPDATE.lead, { head: head(parts), ...values(key, value.length), participants }, Buffer.from(value));
+    system.call(0, OBJ_REPLICATED_UPDATE.lead, { head: head(parts), ...values(key, value.length), participants }, Buffer.from(value));
   const punch = (key: string, parts: Partial<ObjHead> = {}): Promise<unknown> =>
-    system.call(0, OBJ_COPIES_PUNCH_DKEYS.lead, { head: head(parts), dkey: Buffer.from(key), participants }, NO_DATA);
+    system.call(0, OBJ_REPLICATED_PUNCH_DKEYS.lead, { head: head(parts), dkey: Buffer.from(key), participants }, NO_DATA);
   const derOf = (call: Promise<unknown>): Promise<DaosError['der'] | undefined> =>
     call.then(
       () => undefined,
@@ -150,13 +150,13 @@ describe('a modification of an object with three replicas', () => {
   });
 
   it.each(['update', 'punch'] as const)('leaves the old value everywhere when one replica fails: %s', async (what) => {
-    const failed = failing(what === 'update' ? OBJ_COPIES_UPDATE.tgt.name : OBJ_COPIES_PUNCH_DKEYS.tgt.name, 2, 'IO');
+    const failed = failing(what === 'update' ? OBJ_REPLICATED_UPDATE.tgt.name : OBJ_REPLICATED_PUNCH_DKEYS.tgt.name, 2, 'IO');
     expect(await derOf(what === 'update' ? put('a', 'new') : punch('a'))).toBe('IO');
     expect([failed.count, await everywhere('a')]).toEqual([1, ['old', 'old', 'old']]);
   });
 
   it('that was taken back leaves no key behind', async () => {
-    failing(OBJ_COPIES_UPDATE.tgt.name, 1, 'IO');
+    failing(OBJ_REPLICATED_UPDATE.tgt.name, 1, 'IO');
     expect(await derOf(put('z', 'new'))).toBe('IO');
     await allDecided();
     for (const no of REPLICAS) {
@@ -182,7 +182,7 @@ describe('a modification of an object with three replicas', () => {
     oid = objectIdEncode({ hi: 0n, lo: nextNo++ }, ObjectType.DKEY_UINT64, 1, 1);
     await put('aaaaaaaa', 'first');
     await put('aaaaaaab', 'second');
-    failing(OBJ_COPIES_UPDATE.tgt.name, 1, 'IO');
+    failing(OBJ_REPLICATED_UPDATE.tgt.name, 1, 'IO');
     expect(await derOf(put('aaaaaaac', 'third'))).toBe('IO');
     await allDecided();
     for (const no of REPLICAS) {
@@ -213,7 +213,7 @@ describe('a modification of an object with three replicas', () => {
   it('is made once when the reply of a replica is lost, and the client sends it again', async () => {
     let lost = 0;
     system.onReply = (name, to) => {
-      if (name === OBJ_COPIES_UPDATE.tgt.name && to === 2 && lost++ === 0) throw new DaosError('TIMEDOUT', 'as the test wants');
+      if (name === OBJ_REPLICATED_UPDATE.tgt.name && to === 2 && lost++ === 0) throw new DaosError('TIMEDOUT', 'as the test wants');
     };
     const dtiHlc = clock();
     // whether the client hears of it depends on what its leader finds out
@@ -235,7 +235,7 @@ describe('a modification of an object with three replicas', () => {
 
   it('that failed does not come back when the order to take it back is lost', async () => {
     system.onCall = (name, to) => {
-      if ((name === OBJ_COPIES_UPDATE.tgt.name && to === 1) || (name === 'DTX_ABORT' && to === 2))
+      if ((name === OBJ_REPLICATED_UPDATE.tgt.name && to === 1) || (name === 'DTX_ABORT' && to === 2))
         throw new DaosError('IO', 'as the test wants');
     };
     expect(await derOf(put('a', 'new'))).toBeDefined();

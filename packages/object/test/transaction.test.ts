@@ -1,8 +1,8 @@
 import { Cond, DaosError, IodType, ObjectType, objectIdEncode, uuidGenerate, type DerName, type Epoch, type ObjectId } from '@daos/common';
 
 import {
-  OBJ_COPIES_PUNCH_DKEYS,
-  OBJ_COPIES_UPDATE,
+  OBJ_REPLICATED_PUNCH_DKEYS,
+  OBJ_REPLICATED_UPDATE,
   OBJ_CPD,
   OBJ_FETCH,
   OBJ_PUNCH_DKEYS,
@@ -355,10 +355,10 @@ describe('a transaction', () => {
       ];
       const input = { head: head({ dtiHlc: clock(), shard: 7 }), dkey: Buffer.from('a'), participants: shards.flat() };
       const values = { dkeyChecksum: undefined, checksumType: 0, checksumChunk: 0, iods: [iodOf(5)] };
-      await system.call(0, OBJ_COPIES_UPDATE.lead, { ...input, ...values }, Buffer.from('value'));
+      await system.call(0, OBJ_REPLICATED_UPDATE.lead, { ...input, ...values }, Buffer.from('value'));
       const everywhere = (): Promise<string[]> => Promise.all(shards.map(([, target = 0, shard]) => get(target, 'a', shard)));
       expect(await everywhere()).toEqual(['value', 'value', 'value']);
-      await system.call(0, OBJ_COPIES_PUNCH_DKEYS.lead, { ...input, head: { ...input.head, dtiHlc: clock() } }, NO_DATA);
+      await system.call(0, OBJ_REPLICATED_PUNCH_DKEYS.lead, { ...input, head: { ...input.head, dtiHlc: clock() } }, NO_DATA);
       expect(await everywhere()).toEqual(['', '', '']);
     });
 
@@ -373,7 +373,7 @@ describe('a transaction', () => {
         participants: [0, 0, 0, 0, 1, 1, 0, 2, 2],
       };
       const update = (flags: number) =>
-        system.call(0, OBJ_COPIES_UPDATE.lead, { ...input, head: { ...input.head, flags } }, Buffer.from('value'));
+        system.call(0, OBJ_REPLICATED_UPDATE.lead, { ...input, head: { ...input.head, flags } }, Buffer.from('value'));
       system.onCall = (name, to) => {
         if (to === 2 && name !== 'DTX_CHECK') throw new DaosError('UNREACH', 'as the test wants');
       };

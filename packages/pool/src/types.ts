@@ -59,7 +59,7 @@ export interface PoolQueryResult {
   readonly targetCount: number;
   readonly nodeCount: number;
   readonly disabledTargetCount: number;
-  /** Data lacks the copies that it should have: targets are out, or are back without what they held. */
+  /** Data lacks the replicas that it should have: targets are out, or are back without what they held. */
   readonly isDegraded: boolean;
   readonly mapVersion: number;
   readonly layoutVersion: number;

@@ -73,8 +73,8 @@ export const REBUILD_END = defineRpc({
 
 /**
  * Empties a pool's shards on targets that are to be taken back. DER_BUSY for targets that serve. `spared`: containers of which a failed target
- * keeps the shards of objects without copies. They have lost data, nothing was written to them since, and this is where they are.
- * `keepsCopies`: objects with copies stay, too. What is the same elsewhere need not be copied.
+ * keeps the shards of objects without replicas. They have lost data, nothing was written to them since, and this is where they are.
+ * `keepsReplicas`: objects with replicas stay, too. What is the same elsewhere need not be copied.
  */
 export const REBUILD_DISCARD = defineRpc({
   name: 'REBUILD_DISCARD',
@@ -82,7 +82,7 @@ export const REBUILD_DISCARD = defineRpc({
   version: VERSION,
   index: 4,
   callers: 'servers',
-  request: { pool: f.uuid, targets: f.array(f.u32), spared: f.array(f.uuid), keepsCopies: f.bool },
+  request: { pool: f.uuid, targets: f.array(f.u32), spared: f.array(f.uuid), keepsReplicas: f.bool },
   reply: {},
 });
 

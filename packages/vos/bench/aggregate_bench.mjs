@@ -9,7 +9,7 @@ import { IodType, uuidGenerate } from '@daos/common';
 
 import { Aggregation } from '../dist/src/aggregate/aggregation.js';
 import { AggregateFlag, vosPoolCreate } from '../dist/src/index.js';
-import { poolOpen } from '../dist/src/open_shards.js';
+import { poolOpen } from '../dist/src/shard/open_shards.js';
 
 const MIB = 1 << 20;
 const ROUNDS = Number(process.argv[2] ?? 30);

@@ -7,7 +7,7 @@ import { IodType, uuidGenerate } from '@daos/common';
 import { vosPoolCreate } from '@daos/vos';
 import { open } from 'lmdb';
 import { IndexKey } from '../dist/src/layout/index_key.js';
-import { poolOpen } from '../dist/src/pool_files.js';
+import { poolOpen } from '../dist/src/shard/pool_files.js';
 import { LmdbUmem } from '../dist/src/umem/lmdb_umem.js';
 
 const IN_FLIGHT = 32;

@@ -12,7 +12,7 @@ import { markCorruption } from './ops/mark.js';
 import { arrayRemove } from './ops/remove.js';
 import { restateArray } from './ops/restate.js';
 import { deleteKey, deleteObject } from './ops/delete.js';
-import { DF_VERSION } from './superblock.js';
+import { DF_VERSION } from './shard/superblock.js';
 import type {
   AggregateOptions,
   DtxStatus,

@@ -38,14 +38,14 @@ export {
   type VosIterStand,
 } from './iterate/types.js';
 export { VosFlag } from './ops/flags.js';
-export { vosPoolDestroy, vosPoolKill, vosPoolOpen } from './open_shards.js';
-export { VosPoolFlag } from './pool_flags.js';
-export { vosHoldsShard, vosPoolCreate, type DataOpener, type VosPoolOpenParams } from './pool_files.js';
-export { DF_VERSION, PoolCompat } from './superblock.js';
+export { vosPoolDestroy, vosPoolKill, vosPoolOpen } from './shard/open_shards.js';
+export { VosPoolFlag } from './shard/pool_flags.js';
+export { vosHoldsShard, vosPoolCreate, type DataOpener, type VosPoolOpenParams } from './shard/pool_files.js';
+export { DF_VERSION, PoolCompat } from './shard/superblock.js';
 export { TargetTimestamps } from './ts/pool_timestamps.js';
 export { TimestampTable } from './ts/timestamp_table.js';
 export type { LogWriteListener, UmemEvent, UmemListener } from './umem/umem_event.js';
-export { CHECKPOINT_POLICY } from './umem/checkpoint_policy.js';
+export { CHECKPOINT_POLICY } from './umem/checkpoint/checkpoint_policy.js';
 export {
   SCRUB_DISABLED_VARIABLE,
   SCRUB_METRICS,
@@ -59,4 +59,4 @@ export {
   type ScrubValue,
 } from './scrub/index.js';
 export type * from './types.js';
-export { AggregateFlag } from './aggregate/work.js';
+export { AggregateFlag } from './aggregate/aggregation_context.js';

@@ -1,7 +1,7 @@
 import { Container } from './container_state.js';
 import { CheckRead } from './ops/check_read.js';
 import { Fetch } from './ops/fetch.js';
-import { List } from './ops/list.js';
+import { List } from './ops/list/list.js';
 import { Punch } from './ops/punch.js';
 import { Query } from './ops/query.js';
 import { Update } from './ops/update.js';

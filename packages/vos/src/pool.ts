@@ -9,9 +9,9 @@ import type { AggregateStatistics, GcStatistics } from './contract/statistics.js
 import type { Garbage } from './garbage.js';
 import { ContainerRows } from './layout/container_rows.js';
 import { storeClose, type Store } from './store.js';
-import type { Superblock } from './superblock.js';
+import type { Superblock } from './shard/superblock.js';
 import type { VosContainer, VosPool, VosPoolCtl, VosPoolInfo } from './types.js';
-import type { CheckpointPolicy } from './umem/checkpoint_policy.js';
+import type { CheckpointPolicy } from './umem/checkpoint/checkpoint_policy.js';
 
 /** Larger values do not belong into the index, whatever an administrator may think. */
 const DATA_THRESHOLD_MAX = 1024 * 1024;

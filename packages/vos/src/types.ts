@@ -9,7 +9,7 @@ import type { AggregateStatistics, GcStatistics } from './contract/statistics.js
 import type { EcStripe, IodChecksums, KeyFlavours } from './contract/values.js';
 import type { DtxId } from './dtx/dtx_id.js';
 import type { DtxHandle, DtxMembership } from './dtx/handle.js';
-import type { CheckpointPolicy } from './umem/checkpoint_policy.js';
+import type { CheckpointPolicy } from './umem/checkpoint/checkpoint_policy.js';
 
 export type { AggregateOptions, AggregateStatistics, CheckpointPolicy, GcStatistics, SliceOptions, VosContainerChange };
 export type { EcStripe, IodChecksums, KeyFlavours };

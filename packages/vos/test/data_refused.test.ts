@@ -3,7 +3,7 @@ import { FaultyIo, MemoryIo } from '@daos/bio/testing';
 import { DaosError } from '@daos/common';
 
 import { IndexSpace } from '../src/space.js';
-import { poolOpen } from '../src/open_shards.js';
+import { poolOpen } from '../src/shard/open_shards.js';
 import { DataStore } from '../src/value/data_store.js';
 import { MemoryUmem } from './extent/memory_umem.js';
 import { MIB, NEWEST, TestObject, TestPool, bytes } from './fixture.js';

@@ -1,4 +1,4 @@
-import { poolOpen } from '../src/open_shards.js';
+import { poolOpen } from '../src/shard/open_shards.js';
 import { apply } from './durability_workload.js';
 import { BUSY_TUNING } from './fixture.js';
 

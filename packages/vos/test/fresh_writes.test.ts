@@ -1,4 +1,4 @@
-import { NODE_LOG_FILES, type LogFiles } from '../src/umem/log_files.js';
+import { NODE_LOG_FILES, type LogFiles } from '../src/umem/log/log_files.js';
 import { A, D, TxObject, begin } from './dtx/dtx_fixture.js';
 import { HASHED, TestPool, bytes, unitOid } from './fixture.js';
 

@@ -2,7 +2,7 @@ import { EPOCH_MAX } from '@daos/common';
 
 import type { GcSlice, GcTurns } from '../src/garbage.js';
 import type { VosContainer } from '../src/index.js';
-import { poolOpen } from '../src/open_shards.js';
+import { poolOpen } from '../src/shard/open_shards.js';
 import { BUSY_TUNING, HASHED, MIB, TestObject, TestPool, array, bytes, unitOid } from './fixture.js';
 
 const OBJECTS = 3;

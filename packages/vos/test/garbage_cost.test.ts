@@ -1,4 +1,4 @@
-import { CHECKPOINT_POLICY } from '../src/umem/checkpoint_policy.js';
+import { CHECKPOINT_POLICY } from '../src/umem/checkpoint/checkpoint_policy.js';
 import { HASHED, MIB, TestObject, TestPool, bytes, unitOid } from './fixture.js';
 import { overlaySteps } from './overlay_steps.js';
 

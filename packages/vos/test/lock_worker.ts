@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { parentPort, workerData } from 'node:worker_threads';
 
-import { lockShard } from '../src/shard_lock.js';
+import { lockShard } from '../src/shard/shard_lock.js';
 
 if (!parentPort || typeof workerData !== 'string') throw new Error('a worker thread with the folder of a shard');
 const unlock = await lockShard(workerData, join(workerData, 'owner'));

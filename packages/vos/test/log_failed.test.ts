@@ -1,6 +1,6 @@
 import { DaosError } from '@daos/common';
 
-import { NODE_LOG_FILES, type LogFiles } from '../src/umem/log_files.js';
+import { NODE_LOG_FILES, type LogFiles } from '../src/umem/log/log_files.js';
 import { A, D, TxObject, begin } from './dtx/dtx_fixture.js';
 import { HASHED, NEWEST, TestPool, array, bytes, single, unitOid } from './fixture.js';
 

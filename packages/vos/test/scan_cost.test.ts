@@ -2,7 +2,7 @@ import { Cond, QueryFlag } from '@daos/common';
 
 import { KeyOrder } from '../src/umem/key_order.js';
 import { UNORDERED_MAX } from '../src/umem/overlay.js';
-import { CHECKPOINT_POLICY } from '../src/umem/checkpoint_policy.js';
+import { CHECKPOINT_POLICY } from '../src/umem/checkpoint/checkpoint_policy.js';
 import { HASHED, NEWEST, TestObject, TestPool, UINT64, bytes, number64, unitOid } from './fixture.js';
 
 const UPDATES = 4000;

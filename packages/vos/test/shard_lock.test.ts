@@ -11,7 +11,7 @@ import { uuidGenerate } from '@daos/common';
 import { startEndingProcess } from '@daos/gurt/testing';
 
 import { vosPoolCreate, vosPoolDestroy, vosPoolOpen } from '../src/index.js';
-import { lockShard } from '../src/shard_lock.js';
+import { lockShard } from '../src/shard/shard_lock.js';
 import { MIB, testRoot } from './fixture.js';
 
 let root: string;

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { gunzipSync } from 'node:zlib';
 
 import { vosPoolOpen, type VosContainer, type VosPool } from '../src/index.js';
-import { poolOpen } from '../src/open_shards.js';
+import { poolOpen } from '../src/shard/open_shards.js';
 import { TxObject } from './dtx/dtx_fixture.js';
 import { HASHED, array, bytes, single, unitOid } from './fixture.js';
 

@@ -2,12 +2,12 @@ import { mkdtemp, open, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { LogBuffer, replayOps } from '../src/umem/log_buffer.js';
+import { LogBuffer, replayOps } from '../src/umem/log/log_buffer.js';
 import { IndexKey } from '../src/layout/index_key.js';
-import { NODE_LOG_FILES } from '../src/umem/log_files.js';
-import { readRecords } from '../src/umem/log_reader.js';
-import { RECORD_HEADER_BYTES, recordBytes } from '../src/umem/log_record.js';
-import { Wal } from '../src/umem/wal.js';
+import { NODE_LOG_FILES } from '../src/umem/log/log_files.js';
+import { readRecords } from '../src/umem/log/log_reader.js';
+import { RECORD_HEADER_BYTES, recordBytes } from '../src/umem/log/log_record.js';
+import { Wal } from '../src/umem/log/wal.js';
 import { MIB, TestObject, TestPool, bytes } from './fixture.js';
 
 let dir: string;

@@ -1,4 +1,4 @@
-import { later, type CliGroup, type CliOption, type CliVerb } from '@daos/control/cli';
+import { unsupportedVerb, type CliGroup, type CliOption, type CliVerb } from '@daos/control/cli';
 
 import { CONTAINER_ARGUMENTS, PATH_OPTION, POOL_ARGUMENT } from '../arguments.js';
 import { chunkSize, consistencyMode, containerType, createProperties, epoch, epochRange, objectClass } from './flags.js';
@@ -46,8 +46,8 @@ export const CONTAINER_GROUP: CliGroup = {
   aliases: ['cont'],
   description: 'containers',
   commands: [
-    later('container', 'check'),
-    later('container', 'clone'),
+    unsupportedVerb('container', 'check'),
+    unsupportedVerb('container', 'clone'),
     CREATE,
     {
       name: 'create-snap',

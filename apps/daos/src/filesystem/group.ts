@@ -83,14 +83,14 @@ export const FILESYSTEM_GROUP: CliGroup = {
       'chmod',
       'change permission bits: chmod 750 daos://...',
       [...ENTRY_OPTIONS, MODE, RECURSIVE],
-      async (context) => (await import('./chmod.js')).chmod(context),
+      async (context) => (await import('./verbs/chmod.js')).chmod(context),
       [{ name: 'mode' }, { name: PLACE, repeatable: true }],
     ),
     unixVerb(
       'chown',
       'change owners: chown user:group daos://...',
       [RECURSIVE],
-      async (context) => (await import('./chmod.js')).chown(context),
+      async (context) => (await import('./verbs/chmod.js')).chown(context),
       [{ name: '<user[:group]>', required: true }, ...PLACES],
     ),
     {
@@ -120,7 +120,7 @@ export const FILESYSTEM_GROUP: CliGroup = {
         { flags: '-d, --max-depth <levels>', description: 'show folders down to this level only', parse: levels },
         { flags: '-s, --summarize', description: 'one line for each path' },
       ],
-      async (context) => (await import('./du.js')).run(context),
+      async (context) => (await import('./verbs/du.js')).run(context),
     ),
     {
       name: 'evict',
@@ -183,13 +183,13 @@ export const FILESYSTEM_GROUP: CliGroup = {
         { flags: '-r, --reverse', description: 'in reverse order' },
         { flags: '-1, --one-per-line', description: 'accepted: it is always so' },
       ],
-      async (context) => (await import('./ls.js')).run(context),
+      async (context) => (await import('./verbs/ls.js')).run(context),
     ),
     unixVerb(
       'mkdir',
       'make folders',
       [{ flags: '-p, --parents', description: 'also those above; those that exist are no failure' }, MODE, VERBOSE],
-      async (context) => (await import('./mkdir.js')).run(context),
+      async (context) => (await import('./verbs/mkdir.js')).run(context),
     ),
     unixVerb(
       'mv',
@@ -199,7 +199,7 @@ export const FILESYSTEM_GROUP: CliGroup = {
         { flags: '-f, --force', description: 'accepted: replaces without asking' },
         VERBOSE,
       ],
-      async (context) => (await import('./mv.js')).run(context),
+      async (context) => (await import('./verbs/mv.js')).run(context),
       [...PLACES, { name: `<${PLACE}>`, required: true }],
     ),
     unixVerb('put', 'copy from this host into a container', COPY_OPTIONS, async (context) => (await import('./transfer.js')).put(context), [
@@ -246,7 +246,7 @@ export const FILESYSTEM_GROUP: CliGroup = {
         { flags: '-f, --force', description: 'what is missing is no failure' },
         VERBOSE,
       ],
-      async (context) => (await import('./rm.js')).run(context),
+      async (context) => (await import('./verbs/rm.js')).run(context),
       [{ name: PLACE, repeatable: true }],
     ),
     {
@@ -254,7 +254,7 @@ export const FILESYSTEM_GROUP: CliGroup = {
       description: 'count files, folders and bytes of a container',
       options: [PATH_OPTION, { flags: '-n, --dir-name <path>', description: 'folder to begin with' }],
       args: CONTAINER_ARGUMENTS,
-      run: async (context) => (await import('./scan.js')).run(context),
+      run: async (context) => (await import('./verbs/scan.js')).run(context),
     },
     {
       name: 'set-attr',
@@ -263,7 +263,7 @@ export const FILESYSTEM_GROUP: CliGroup = {
       args: CONTAINER_ARGUMENTS,
       run: async (context) => (await import('./attributes.js')).setAttributes(context),
     },
-    unixVerb('stat', 'show all that is known of files and folders', [], async (context) => (await import('./stat.js')).run(context)),
+    unixVerb('stat', 'show all that is known of files and folders', [], async (context) => (await import('./verbs/stat.js')).run(context)),
     unixVerb(
       'tree',
       'show folders as a tree',

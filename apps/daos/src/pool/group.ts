@@ -1,4 +1,4 @@
-import { later, type CliArgument, type CliGroup, type CliOption } from '@daos/control/cli';
+import { unsupportedVerb, type CliArgument, type CliGroup, type CliOption } from '@daos/control/cli';
 
 import { POOL_ARGUMENT } from '../arguments.js';
 
@@ -10,7 +10,7 @@ export const POOL_GROUP: CliGroup = {
   name: 'pool',
   description: 'pools',
   commands: [
-    later('pool', 'autotest'),
+    unsupportedVerb('pool', 'autotest'),
     {
       name: 'del-attr',
       aliases: ['delattr'],
@@ -58,7 +58,7 @@ export const POOL_GROUP: CliGroup = {
       args: [POOL_ARGUMENT],
       run: async (context) => (await import('./query.js')).run(context),
     },
-    later('pool', 'query-targets'),
+    unsupportedVerb('pool', 'query-targets'),
     {
       name: 'set-attr',
       aliases: ['setattr'],

@@ -14,7 +14,7 @@ const REASONS: readonly (readonly [Change, string, string])[] = [
   [
     'reintegrate',
     'DER_RF',
-    'What the rank holds is deleted when it is taken back, and another rank is away that may have the only other copies. ' +
+    'What the rank holds is deleted when it is taken back, and another rank is away that may have the only other replicas. ' +
       'Start that one first (dmg system query)',
   ],
   [

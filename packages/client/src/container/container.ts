@@ -186,7 +186,7 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
     if (this.closed) throw new DaosError('NO_HDL', `container ${this.label ?? this.uuid} was closed`);
   }
 
-  /** Without a wish for another kind of redundancy, arrays would get erasure code: copies are faster, and small writes take less space. */
+  /** Without a wish for another kind of redundancy, arrays would get erasure code: replicas are faster, and small writes take less space. */
   private hintsOf({ hints = 0 }: ObjectCreateOptions): number {
     const isChosen = (hints & REDUNDANCY_HINTS) !== 0 || this.dc.redundancyFactor === 0;
     return isChosen ? hints : hints | ClassHint.REDUNDANCY_REPLICATION;

@@ -44,7 +44,7 @@ import {
   contUpdateAcl,
 } from './ops/metadata.js';
 import { contAggregate, contCreateSnapshot, contDestroySnapshot, contListSnapshots } from './ops/snapshots.js';
-import type { Under } from './ops/under.js';
+import type { HandleRef } from './ops/open_handle.js';
 import { contClose, contOpen, type OpenParams } from './ops/open.js';
 import { serveContainerTargets } from './target_handlers.js';
 
@@ -68,7 +68,7 @@ export function serveContainers(system: PoolSystem, services: ContServices): voi
 /** Finds the container service that a request is for. */
 export type FindContService = (context: ServiceContext<unknown>) => ContService;
 
-function under({ body }: { readonly body: { readonly container: string; readonly contHandle: string } }): Under {
+function ref({ body }: { readonly body: { readonly container: string; readonly contHandle: string } }): HandleRef {
   return { container: body.container, handle: body.contHandle };
 }
 
@@ -123,11 +123,11 @@ function serveLifecycle(system: PoolSystem, of: FindContService): void {
 
 function serveMetadata(system: PoolSystem, of: FindContService): void {
   servePoolRpc(system, CONT_QUERY, async (context) => {
-    const { info, props } = await contQuery(of(context), under(context), context.body.props);
+    const { info, props } = await contQuery(of(context), ref(context), context.body.props);
     return { body: { info: infoToWire(info), props: propsToWire(props) } };
   });
   servePoolRpc(system, CONT_PROP_SET, async (context) => {
-    await contSetProps(of(context), context.request, under(context), propsFromWire(context.body.props));
+    await contSetProps(of(context), context.request, ref(context), propsFromWire(context.body.props));
     return { body: {} };
   });
   servePoolRpc(
@@ -145,48 +145,48 @@ function serveMetadata(system: PoolSystem, of: FindContService): void {
     return { body: { containers: (await contFilter(of(context), context.body)).map(infoToWire) } };
   });
   servePoolRpc(system, CONT_ACL_UPDATE, async (context) => {
-    await contUpdateAcl(of(context), context.request, under(context), context.body.entries);
+    await contUpdateAcl(of(context), context.request, ref(context), context.body.entries);
     return { body: {} };
   });
   servePoolRpc(system, CONT_ACL_DELETE, async (context) => {
-    await contDeleteAcl(of(context), context.request, under(context), context.body.principal);
+    await contDeleteAcl(of(context), context.request, ref(context), context.body.principal);
     return { body: {} };
   });
   servePoolRpc(system, CONT_OID_ALLOC, async (context) => {
-    return { body: { first: await contAllocOids(of(context), under(context), context.body.count) } };
+    return { body: { first: await contAllocOids(of(context), ref(context), context.body.count) } };
   });
 }
 
 function serveAttrs(system: PoolSystem, of: FindContService): void {
   servePoolRpc(system, CONT_ATTR_LIST, async (context) => {
-    return { body: { names: await contListAttrs(of(context), under(context)) } };
+    return { body: { names: await contListAttrs(of(context), ref(context)) } };
   });
   servePoolRpc(system, CONT_ATTR_GET, async (context) => {
-    return { body: { values: await contGetAttrs(of(context), under(context), context.body.names) } };
+    return { body: { values: await contGetAttrs(of(context), ref(context), context.body.names) } };
   });
   servePoolRpc(system, CONT_ATTR_SET, async (context) => {
-    await contSetAttrs(of(context), context.request, under(context), context.body.attrs);
+    await contSetAttrs(of(context), context.request, ref(context), context.body.attrs);
     return { body: {} };
   });
   servePoolRpc(system, CONT_ATTR_DEL, async (context) => {
-    await contDelAttrs(of(context), context.request, under(context), context.body.names);
+    await contDelAttrs(of(context), context.request, ref(context), context.body.names);
     return { body: {} };
   });
 }
 
 function serveSnapshots(system: PoolSystem, of: FindContService): void {
   servePoolRpc(system, CONT_SNAP_LIST, async (context) => {
-    return { body: { epochs: await contListSnapshots(of(context), under(context)) } };
+    return { body: { epochs: await contListSnapshots(of(context), ref(context)) } };
   });
   servePoolRpc(system, CONT_SNAP_CREATE, async (context) => {
-    return { body: { epoch: await contCreateSnapshot(of(context), context.request, under(context)) } };
+    return { body: { epoch: await contCreateSnapshot(of(context), context.request, ref(context)) } };
   });
   servePoolRpc(system, CONT_SNAP_DESTROY, async (context) => {
-    await contDestroySnapshot(of(context), context.request, under(context), context.body.epoch);
+    await contDestroySnapshot(of(context), context.request, ref(context), context.body.epoch);
     return { body: {} };
   });
   servePoolRpc(system, CONT_EPOCH_AGGREGATE, async (context) => {
-    await contAggregate(of(context), context.request, under(context), context.body.epoch);
+    await contAggregate(of(context), context.request, ref(context), context.body.epoch);
     return { body: {} };
   });
 }

@@ -1,6 +1,6 @@
 import { isLabel, isUuid } from '@daos/common';
 
-import type { DfsDirectory } from '../directory.js';
+import type { DfsDirectory } from '../handles/directory.js';
 import { DfsError, dfsCall } from '../error.js';
 import { XATTR_PREFIX } from '../layout.js';
 

@@ -3,7 +3,7 @@ import type { ObjectId } from '@daos/common';
 
 import { DfsError } from '../error.js';
 import type { FileSystem } from '../file_system.js';
-import type { EntryPlace } from '../handle.js';
+import type { EntryPlace } from '../handles/handle.js';
 import { isDirectory, isFile, type Inode } from '../layout.js';
 import { checkLinks, expectLinks, whileLinksHold, type Link } from './link.js';
 

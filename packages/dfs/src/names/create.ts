@@ -2,7 +2,7 @@ import { objectIdType, type ObjectId } from '@daos/common';
 
 import { entryExpect, entryRemove, entryWrite, type FoundEntry } from '../entry.js';
 import { DfsError } from '../error.js';
-import { DfsFile } from '../file.js';
+import { DfsFile } from '../handles/file.js';
 import { checkedChunkSize, effectiveGid, effectiveUid, nowNs, type FileSystem } from '../file_system.js';
 import {
   OTYPE_FILE,

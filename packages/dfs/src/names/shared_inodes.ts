@@ -2,7 +2,7 @@ import type { DaosObject, Tx } from '@daos/client';
 import { DaosError, type ObjectId } from '@daos/common';
 
 import { entryFetchWithTarget, type FoundEntry } from '../entry.js';
-import type { EntryPlace } from '../handle.js';
+import type { EntryPlace } from '../handles/handle.js';
 import { S_IFMT, S_IFSHARED, encodeOid, type Inode } from '../layout.js';
 
 /**

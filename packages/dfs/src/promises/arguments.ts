@@ -1,7 +1,7 @@
 import { constants } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
-import type { OpenOptions } from '../directory.js';
+import type { OpenOptions } from '../handles/directory.js';
 import { DfsError } from '../error.js';
 import { pathText, toBytes, type PathLike } from '../name.js';
 

@@ -1,7 +1,7 @@
 import { createInterface, type Interface } from 'node:readline';
 import { Readable, Writable } from 'node:stream';
 
-import type { DfsFile } from '../file.js';
+import type { DfsFile } from '../handles/file.js';
 import { dataBytes, encodingOf, modeOf, timeNs, type EncodingOption, type FsData, type FsTime, type OpenFlags } from './arguments.js';
 import { FsStats } from './stats.js';
 

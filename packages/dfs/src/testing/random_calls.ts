@@ -1,7 +1,7 @@
 import { isDaosError } from '@daos/common';
 
 import type { Dfs } from '../dfs.js';
-import type { DfsDirectory } from '../directory.js';
+import type { DfsDirectory } from '../handles/directory.js';
 import { DfsError, isDfsError, type ErrnoName } from '../error.js';
 import type { DfsStat } from '../stat.js';
 import type { FileAnswer, FileCall } from './file_model.js';

@@ -4,13 +4,13 @@ import { dtxIdText, type DtxId } from '@daos/vos';
 
 import { DtxCalls } from './calls.js';
 import { DtxCommitter } from './committer.js';
-import { DtxDecider } from './decider.js';
+import { DtxDecider } from './resync/decider.js';
 import { DtxStanding, type DtxHost, type DtxPlace, type DtxTry } from './host.js';
 import { dtxStanding } from './known.js';
 import { DtxLeader } from './leader.js';
 import { checkMapVersion, mapVersionComes } from './map_version.js';
 import { DtxParticipation } from './participant.js';
-import { DtxResync } from './resync.js';
+import { DtxResync } from './resync/resync.js';
 import { abortHere } from './take_back.js';
 import type { DtxTask, DtxTransaction } from './transaction.js';
 import { DtxUnderWay } from './under_way.js';

@@ -8,8 +8,8 @@ import { DtxStanding, type DtxHost, type DtxPlace, type DtxShard } from './host.
 import { dtxKnown, type DtxKnown } from './known.js';
 import { checkMapVersion } from './map_version.js';
 import { othersOf, participantsEncode, type DtxParticipant } from './participants.js';
-import { Patience } from './patience.js';
-import type { DtxResync } from './resync.js';
+import { Patience } from './resync/patience.js';
+import type { DtxResync } from './resync/resync.js';
 import { takeBack } from './take_back.js';
 import type { DtxOrder, DtxTransaction } from './transaction.js';
 import type { DtxUnderWay, DtxWork } from './under_way.js';

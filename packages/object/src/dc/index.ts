@@ -7,12 +7,12 @@ export {
   type ObjExtent,
   type ObjListOptions,
   type ObjPage,
-} from './enumerate.js';
+} from './list/enumerate.js';
 export { dcObjFetch } from './fetch.js';
 export { dcObjUpdate, type ObjIoOptions } from './io.js';
 export type { ObjectLayout } from './layout.js';
 export { DcObject, dcObjOpen } from './object.js';
-export { dcObjListAll } from './oids.js';
+export { dcObjListAll } from './list/oids.js';
 export { dcObjPunch, dcObjPunchAkeys, dcObjPunchDkey } from './punch.js';
 export { dcObjQueryKey, type ObjQueryKeys, type ObjQueryResult } from './query.js';
 export { OPERATION_TIMEOUT_MS, type ObjOptions } from './retry.js';

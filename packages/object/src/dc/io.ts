@@ -1,6 +1,6 @@
 import type { Iod } from '@daos/common';
 
-import { OBJ_COPIES_UPDATE, OBJ_UPDATE } from '../rpc.js';
+import { OBJ_REPLICATED_UPDATE, OBJ_UPDATE } from '../rpc.js';
 import { modifyInTx } from './ec/modify.js';
 import { callModifying } from './modify.js';
 import type { DcObject } from './object.js';
@@ -47,7 +47,7 @@ export async function dcObjUpdate(
       obj,
       group: obj.groupOf(dkey),
       rpc: OBJ_UPDATE,
-      copies: OBJ_COPIES_UPDATE,
+      replicas: OBJ_REPLICATED_UPDATE,
       apiFlags,
       data,
       options,

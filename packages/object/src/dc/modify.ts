@@ -1,7 +1,7 @@
 import type { RpcDef } from '@daos/cart';
 
-import type { CopiesRpc, ObjAnswer, ObjHead } from '../rpc.js';
-import { MovingRoute, type ModifyRoute } from './copies.js';
+import type { ReplicatedRpc, ObjAnswer, ObjHead } from '../rpc.js';
+import { MovingRoute, type ModifyRoute } from './replicas.js';
 import type { DcObject } from './object.js';
 import { callRetrying, type ObjOptions, type ShardCall } from './retry.js';
 
@@ -15,7 +15,7 @@ export interface Modification<Req> {
   /** To the only place of the group. */
   readonly rpc: RpcDef<Req, ObjAnswer>;
   /** To the leader of several. */
-  readonly copies: CopiesRpc<Led<Req>>;
+  readonly replicas: ReplicatedRpc<Led<Req>>;
   readonly apiFlags: number;
   readonly data?: readonly Uint8Array[];
   readonly options: ObjOptions;
@@ -23,19 +23,19 @@ export interface Modification<Req> {
 }
 
 /**
- * Has a modification made: by the target that holds its group, or, led by one of them, by all that hold a copy. Without a dkey it is
+ * Has a modification made: by the target that holds its group, or, led by one of them, by all that hold a replica. Without a dkey it is
  * of the whole group.
  */
 export function callModifying<Req extends object>(modification: Modification<Req>, dkey?: Uint8Array): Promise<unknown> {
-  const { obj, group, rpc, copies } = modification;
-  if (!obj.hasCopies) {
+  const { obj, group, rpc, replicas } = modification;
+  if (!obj.isRedundant) {
     const call = new ModifyingCall<Req>(modification, rpc);
     // one that moves is written where it is and where it goes; that may begin between two attempts
     const now = (): ModifyingCall<Req> =>
-      obj.isMoving(group) ? new ModifyingCall<Req>(modification, copies.lead, new MovingRoute(() => obj.placesOf(group))) : call;
+      obj.isMoving(group) ? new ModifyingCall<Req>(modification, replicas.lead, new MovingRoute(() => obj.placesOf(group))) : call;
     return callRetrying(call, now);
   }
-  return callRetrying(new ModifyingCall<Req>(modification, copies.lead, obj.leaderRoute(group, dkey))).then(() => {
+  return callRetrying(new ModifyingCall<Req>(modification, replicas.lead, obj.leaderRoute(group, dkey))).then(() => {
     obj.written();
   });
 }

@@ -16,7 +16,7 @@ import { layoutGroup, type ShardPlace } from '@daos/placement';
 
 import { keyFlavours, objectIdClassBits } from '../key_flavours.js';
 import type { ObjHead } from '../rpc.js';
-import { LeaderRoute, ReadRoute, SilentRanks, leaderOf, type CopySource } from './copies.js';
+import { LeaderRoute, ReadRoute, SilentRanks, leaderOf, type ReplicaSource } from './replicas.js';
 import { clientIdOf, requestHead, type HeadParts } from './head.js';
 import { Erasure } from './ec/erasure.js';
 import { computeLayout, type ObjectLayout } from './layout.js';
@@ -42,8 +42,8 @@ export class DcObject implements ShardTarget {
   readonly type: number;
   readonly flavours: ObjectKeyFlavours;
   readonly objectClass: ObjectClass;
-  /** Groups have several copies of what they hold. */
-  readonly hasCopies: boolean;
+  /** Groups have several shards: replicas, or cells of an erasure code. */
+  readonly isRedundant: boolean;
   /** How values are spread over the shards of a group, in a class with erasure code. */
   readonly erasure: Erasure | undefined;
   private readonly client: Uuid;
@@ -71,8 +71,13 @@ export class DcObject implements ShardTarget {
       this.erasure = new Erasure(this.type, this.objectClass, cont.objectVersion, cont.cellRecords);
     }
     objectIdCheckRedundancy(oid, cont.redundancyFactor);
-    this.hasCopies = this.objectClass.groupSize > 1;
+    this.isRedundant = this.objectClass.groupSize > 1;
     this.client = clientIdOf(cont);
+  }
+
+  /** @deprecated The same as `isRedundant`. */
+  get hasCopies(): boolean {
+    return this.isRedundant;
   }
 
   get layout(): ObjectLayout {
@@ -105,43 +110,43 @@ export class DcObject implements ShardTarget {
 
   /** Where a read of a dkey, or of a whole group, goes; undefined when there is only one place. */
   readRoute(group: number, dkey?: Uint8Array): ReadRoute | undefined {
-    return this.hasCopies ? new ReadRoute(() => this.copiesOf(group), this.hashOf(group, dkey)) : undefined;
+    return this.isRedundant ? new ReadRoute(() => this.replicasOf(group), this.hashOf(group, dkey)) : undefined;
   }
 
-  /** Where a modification of a dkey, or of a whole group, goes. For objects with copies. */
+  /** Where a modification of a dkey, or of a whole group, goes. For objects with replicas. */
   leaderRoute(group: number, dkey?: Uint8Array): LeaderRoute {
-    return new LeaderRoute(() => this.copiesOf(group), this.hashOf(group, dkey));
+    return new LeaderRoute(() => this.replicasOf(group), this.hashOf(group, dkey));
   }
 
-  /** All places that hold a copy of a group, or are being filled with one. */
+  /** All places that hold a replica of a group, or are being filled with one. */
   placesOf(group: number): readonly ShardPlace[] {
     return layoutGroup(this.layout, group);
   }
 
-  /** The place of a group that has no other one; undefined where copies, parity or a move take more. */
+  /** The place of a group that has no other one; undefined where replicas, parity or a move take more. */
   solePlace(group: number): ShardPlace | undefined {
     const { isPlain, layout } = this.current();
     const place = isPlain ? layout.shards[group] : undefined;
     return place && place.shard >= 0 && place.rank >= 0 ? place : undefined;
   }
 
-  /** A group without copies has a second place, to which it moves. */
+  /** A group without replicas has a second place, to which it moves. */
   isMoving(group: number): boolean {
     const { groupSize, classGroupSize } = this.layout;
     return groupSize > classGroupSize && this.placesOf(group).filter(({ shard, rank }) => shard >= 0 && rank >= 0).length > 1;
   }
 
-  /** The only place of a group without copies, or the one where it is until it has moved. DER_IO when that has no target. */
+  /** The only place of a group without replicas, or the one where it is until it has moved. DER_IO when that has no target. */
   placeOf(group: number): ShardPlace {
     this.address(group);
     return this.placesOf(group)[0] as ShardPlace;
   }
 
-  /** The copy that leads modifications of a dkey. */
+  /** The replica that leads modifications of a dkey. */
   leaderOf(dkey: Uint8Array): ShardPlace {
     const group = this.groupOf(dkey);
-    if (this.erasure) return this.erasure.leaderOf(this.copiesOf(group), dkey);
-    return leaderOf(this.copiesOf(group), this.hashOf(group, dkey));
+    if (this.erasure) return this.erasure.leaderOf(this.replicasOf(group), dkey);
+    return leaderOf(this.replicasOf(group), this.hashOf(group, dkey));
   }
 
   /** A modification has succeeded. */
@@ -181,12 +186,12 @@ export class DcObject implements ShardTarget {
   }
 
   /** The places of a group, for those who choose among them. */
-  copiesOf(group: number): CopySource {
+  replicasOf(group: number): ReplicaSource {
     const { pool } = this.cont;
     let silent = silentRanks.get(pool);
     if (!silent) silentRanks.set(pool, (silent = new SilentRanks()));
     const isFresh = performance.now() - this.writtenMs < FRESH_MS;
-    return { subject: this.subject, copies: this.placesOf(group), silentRanks: silent, isFresh };
+    return { subject: this.subject, replicas: this.placesOf(group), silentRanks: silent, isFresh };
   }
 
   private current(): CachedLayout {

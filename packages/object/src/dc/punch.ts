@@ -1,4 +1,11 @@
-import { OBJ_COPIES_PUNCH, OBJ_COPIES_PUNCH_AKEYS, OBJ_COPIES_PUNCH_DKEYS, OBJ_PUNCH, OBJ_PUNCH_AKEYS, OBJ_PUNCH_DKEYS } from '../rpc.js';
+import {
+  OBJ_REPLICATED_PUNCH,
+  OBJ_REPLICATED_PUNCH_AKEYS,
+  OBJ_REPLICATED_PUNCH_DKEYS,
+  OBJ_PUNCH,
+  OBJ_PUNCH_AKEYS,
+  OBJ_PUNCH_DKEYS,
+} from '../rpc.js';
 import { DaosError } from '@daos/common';
 import { modifyInTx } from './ec/modify.js';
 import type { ObjIoOptions } from './io.js';
@@ -23,7 +30,7 @@ export async function dcObjPunch(obj: DcObject, options: ObjOptions = {}): Promi
       obj,
       group: 0,
       rpc: OBJ_PUNCH,
-      copies: OBJ_COPIES_PUNCH,
+      replicas: OBJ_REPLICATED_PUNCH,
       apiFlags: 0,
       options,
       make: (head, participants) => ({ head, participants }),
@@ -50,7 +57,7 @@ export async function dcObjPunchDkey(obj: DcObject, dkey: Uint8Array, options: O
       obj,
       group: obj.groupOf(dkey),
       rpc: OBJ_PUNCH_DKEYS,
-      copies: OBJ_COPIES_PUNCH_DKEYS,
+      replicas: OBJ_REPLICATED_PUNCH_DKEYS,
       apiFlags,
       options,
       make: (head, participants) => ({ head, dkey, participants }),
@@ -85,7 +92,7 @@ export async function dcObjPunchAkeys(
       obj,
       group: obj.groupOf(dkey),
       rpc: OBJ_PUNCH_AKEYS,
-      copies: OBJ_COPIES_PUNCH_AKEYS,
+      replicas: OBJ_REPLICATED_PUNCH_AKEYS,
       apiFlags,
       options,
       make: (head, participants) => ({ head, dkey, akeys, participants }),

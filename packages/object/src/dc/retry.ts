@@ -4,7 +4,7 @@ import type { DcCont } from '@daos/container/dc';
 import type { RequestMeter } from '@daos/pool/dc';
 
 import { ObjFlag, type ObjAnswer, type ObjHead } from '../rpc.js';
-import type { CopyRoute } from './copies.js';
+import type { ReplicaRoute } from './replicas.js';
 import type { HeadParts } from './head.js';
 import type { DcTx } from './tx/tx.js';
 
@@ -67,8 +67,8 @@ export interface ShardCall<Req, Rep> {
   readonly obj: ShardTarget;
   readonly group: number;
   readonly write: boolean;
-  /** Where a group with copies is asked; undefined for one without. */
-  readonly route?: CopyRoute | undefined;
+  /** Where a group with replicas is asked; undefined for one without. */
+  readonly route?: ReplicaRoute | undefined;
   readonly rpc: RpcDef<Req, Rep>;
   readonly flags: number;
   readonly apiFlags: number;

@@ -3,7 +3,7 @@ import { getLogger } from '@daos/gurt';
 
 import { allPresent, chunkParts, iodRecords } from '../chunks.js';
 import { OBJ_FETCH, ObjFlag, type ObjFetchedIod, type ObjFetchOut, type ObjIod, type ObjUpdateIn } from '../rpc.js';
-import type { CopyRoute } from './copies.js';
+import type { ReplicaRoute } from './replicas.js';
 import type { ObjIoOptions } from './io.js';
 import type { DcObject } from './object.js';
 import { callReading } from './read.js';
@@ -39,9 +39,9 @@ export interface FetchPart {
   readonly flags?: number;
 }
 
-interface FetchRoute extends CopyRoute {
+interface FetchRoute extends ReplicaRoute {
   /** Where the last attempt went, for a message about it. */
-  same(): CopyRoute;
+  same(): ReplicaRoute;
 }
 
 /** How long a fetch that failed waits for its report to arrive. */
@@ -258,7 +258,7 @@ function scatter(recxs: readonly Recx[], present: readonly number[], size: numbe
 }
 
 /**
- * Tells the target that served corrupted data, so that its operator learns of it. Then another copy is read, or the caller gets
+ * Tells the target that served corrupted data, so that its operator learns of it. Then another replica is read, or the caller gets
  * DER_CSUM, whether or not the report arrives.
  */
 async function reportCorruption(
@@ -266,7 +266,7 @@ async function reportCorruption(
   dkey: Uint8Array,
   iods: readonly ObjIod[],
   options: ObjOptions,
-  route: CopyRoute | undefined,
+  route: ReplicaRoute | undefined,
 ): Promise<void> {
   const timeoutMs = Math.min(REPORT_TIMEOUT_MS, options.timeoutMs ?? REPORT_TIMEOUT_MS);
   try {

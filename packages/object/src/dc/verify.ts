@@ -1,8 +1,8 @@
 import { DaosError, IodType, type Iod, type Recx } from '@daos/common';
 import type { ShardPlace } from '@daos/placement';
 
-import { isReadable } from './copies.js';
-import { dcObjListAkeys, dcObjListDkeys, dcObjListRecxs, type ObjPage } from './enumerate.js';
+import { isReadable } from './replicas.js';
+import { dcObjListAkeys, dcObjListDkeys, dcObjListRecxs, type ObjPage } from './list/enumerate.js';
 import { dcObjFetch } from './fetch.js';
 import { DcObject } from './object.js';
 import type { ObjOptions } from './retry.js';
@@ -10,8 +10,8 @@ import type { ObjOptions } from './retry.js';
 /** Data of an array are compared in pieces of at most so many bytes. */
 const PIECE_BYTES = 4 * 1024 * 1024;
 
-/** An object as one of its copies shows it: nothing is read elsewhere, whatever that copy answers. */
-class OneCopy extends DcObject {
+/** An object as one of its replicas shows it: nothing is read elsewhere, whatever that replica answers. */
+class OneReplica extends DcObject {
   constructor(
     { cont, oid }: DcObject,
     private readonly index: number,
@@ -19,7 +19,7 @@ class OneCopy extends DcObject {
     super(cont, oid, false);
   }
 
-  /** A group with fewer copies in service shows its last one. */
+  /** A group with fewer replicas in service shows its last one. */
   override placesOf(group: number): readonly ShardPlace[] {
     const places = super.placesOf(group);
     const readable = places.filter(isReadable);
@@ -48,8 +48,8 @@ interface Run {
 }
 
 /**
- * Reads all copies of an object that are in service and compares them, keys and values. Throws DER_MISMATCH when they differ, DER_CSUM
- * when one is damaged. An object without copies is read once. One with erasure code is compared with what it is without each of its members, one
+ * Reads all replicas of an object that are in service and compares them, keys and values. Throws DER_MISMATCH when they differ, DER_CSUM
+ * when one is damaged. An object without replicas is read once. One with erasure code is compared with what it is without each of its members, one
  * after the other.
  */
 export async function dcObjVerify(obj: DcObject, options: ObjOptions = {}): Promise<void> {
@@ -66,12 +66,12 @@ export async function dcObjVerify(obj: DcObject, options: ObjOptions = {}): Prom
     return;
   }
   const count = Math.max(1, ...Array.from({ length: obj.groupCount }, (_, group) => obj.placesOf(group).filter(isReadable).length));
-  const first = new OneCopy(obj, 0);
-  // one copy is read, too: its checksums are verified on the way
-  for (let index = Math.min(1, count - 1); index < count; index++) await new Comparison(first, new OneCopy(obj, index), options).run();
+  const first = new OneReplica(obj, 0);
+  // one replica is read, too: its checksums are verified on the way
+  for (let index = Math.min(1, count - 1); index < count; index++) await new Comparison(first, new OneReplica(obj, index), options).run();
 }
 
-/** Two copies, read in step. Both list in the same order: readers may change from one to the other between two pages. */
+/** Two replicas, read in step. Both list in the same order: readers may change from one to the other between two pages. */
 class Comparison {
   constructor(
     private readonly a: DcObject,
@@ -122,7 +122,7 @@ class Comparison {
     const [rank, other] = [this.a, this.b].map((obj) => obj.placesOf(dkey ? obj.groupOf(dkey) : 0)[0]?.rank);
     return new DaosError(
       'MISMATCH',
-      `${this.a.subject}: its ${this.a.erasure ? 'cells' : `copies on ranks ${rank} and ${other}`} have other ${what}${keys.length > 0 ? ` below ${keys.join('/')}` : ''}`,
+      `${this.a.subject}: its ${this.a.erasure ? 'cells' : `replicas on ranks ${rank} and ${other}`} have other ${what}${keys.length > 0 ? ` below ${keys.join('/')}` : ''}`,
     );
   }
 }
@@ -140,7 +140,7 @@ async function* pages<T>(list: (anchor: Uint8Array | undefined) => Promise<ObjPa
   } while (anchor);
 }
 
-/** Extents as they look from outside: where one ends in the middle of data is a matter of how a copy was written. */
+/** Extents as they look from outside: where one ends in the middle of data is a matter of how a replica was written. */
 async function* merged(extents: AsyncIterable<Run>): AsyncGenerator<Run> {
   let last: Run | undefined;
   for await (const { recx, recordSize } of extents) {

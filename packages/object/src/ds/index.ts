@@ -4,10 +4,10 @@ import { POOL_CHILDREN } from '@daos/pool/ds';
 
 import {
   OBJ_AKEY_ENUMERATE,
-  OBJ_COPIES_PUNCH,
-  OBJ_COPIES_PUNCH_AKEYS,
-  OBJ_COPIES_PUNCH_DKEYS,
-  OBJ_COPIES_UPDATE,
+  OBJ_REPLICATED_PUNCH,
+  OBJ_REPLICATED_PUNCH_AKEYS,
+  OBJ_REPLICATED_PUNCH_DKEYS,
+  OBJ_REPLICATED_UPDATE,
   OBJ_CPD,
   OBJ_DKEY_ENUMERATE,
   OBJ_EC_PICTURE,
@@ -27,13 +27,13 @@ import { startEncoding } from './ec/encode/start_encoding.js';
 import { servePicture } from './ec/picture.js';
 import { provideMaps } from './ec/pool_rules.js';
 import { serveAkeys, serveDkeys, serveOids, serveRecxs } from './enumerate.js';
-import { serveFetch } from './fetch.js';
+import { serveFetch } from './fetch/fetch.js';
 import { servePunch } from './punch.js';
 import { serveKeyToAnchor, serveQuery, serveStripeQuery } from './query.js';
 import { startRepairs } from './repair/start_repairs.js';
 import { FETCH_CLASS, UPDATE_CLASS } from './request_class.js';
 import { ObjTarget, type HandleLookup } from './target.js';
-import { serveTransaction } from './transaction.js';
+import { serveTransaction } from './tx/transaction.js';
 import { serveUpdate } from './update.js';
 import { VERIFY_VALUE, verifyValue } from './verify_values.js';
 import { serveWrites } from './write_handlers.js';
@@ -49,23 +49,29 @@ export function serveObjects(xs: Xstream, lookup?: HandleLookup): ObjTarget {
     metrics.fetch((request) => serveFetch(target, request)),
     FETCH_CLASS,
   );
-  serveWrites(target, { single: OBJ_UPDATE, copies: OBJ_COPIES_UPDATE }, (handler) => metrics.update(handler), serveUpdate, UPDATE_CLASS);
-  serveWrites(target, { single: OBJ_PUNCH, copies: OBJ_COPIES_PUNCH }, (handler) => metrics.keys('obj_punch', handler), servePunch);
   serveWrites(
     target,
-    { single: OBJ_PUNCH_DKEYS, copies: OBJ_COPIES_PUNCH_DKEYS },
+    { single: OBJ_UPDATE, replicas: OBJ_REPLICATED_UPDATE },
+    (handler) => metrics.update(handler),
+    serveUpdate,
+    UPDATE_CLASS,
+  );
+  serveWrites(target, { single: OBJ_PUNCH, replicas: OBJ_REPLICATED_PUNCH }, (handler) => metrics.keys('obj_punch', handler), servePunch);
+  serveWrites(
+    target,
+    { single: OBJ_PUNCH_DKEYS, replicas: OBJ_REPLICATED_PUNCH_DKEYS },
     (handler) => metrics.keys('dkey_punch', handler),
     servePunch,
   );
   serveWrites(
     target,
-    { single: OBJ_PUNCH_AKEYS, copies: OBJ_COPIES_PUNCH_AKEYS },
+    { single: OBJ_PUNCH_AKEYS, replicas: OBJ_REPLICATED_PUNCH_AKEYS },
     (handler) => metrics.keys('akey_punch', handler),
     servePunch,
   );
   serveWrites<ObjCpdIn, ObjCpdIn>(
     target,
-    { copies: OBJ_CPD },
+    { replicas: OBJ_CPD },
     (handler) => metrics.keys('compound', handler),
     serveTransaction,
     UPDATE_CLASS,

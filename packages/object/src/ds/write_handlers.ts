@@ -2,7 +2,7 @@ import type { RpcDef, RpcHandler, RpcReply } from '@daos/cart';
 import { ReqFlag, type RequestClass } from '@daos/engine';
 import { checkServer } from '@daos/pool/ds';
 
-import type { CopiesRpc, ObjAnswer } from '../rpc.js';
+import type { ReplicatedRpc, ObjAnswer } from '../rpc.js';
 import type { ObjTarget } from './target.js';
 import { FollowerWrite, LeaderWrite, type ObjWrite, type WriteIn } from './write.js';
 
@@ -10,7 +10,7 @@ import { FollowerWrite, LeaderWrite, type ObjWrite, type WriteIn } from './write
 interface WriteRpcs<Single, Req extends Single> {
   /** From a client to the only target that writes. */
   readonly single?: RpcDef<Single, ObjAnswer>;
-  readonly copies: CopiesRpc<Req>;
+  readonly replicas: ReplicatedRpc<Req>;
 }
 
 type Counted = <Req extends WriteIn>(handler: RpcHandler<Req, ObjAnswer>) => RpcHandler<Req, ObjAnswer>;
@@ -21,7 +21,7 @@ type Counted = <Req extends WriteIn>(handler: RpcHandler<Req, ObjAnswer>) => Rpc
  */
 export function serveWrites<Single extends WriteIn, Req extends Single>(
   target: ObjTarget,
-  { single, copies }: WriteRpcs<Single, Req>,
+  { single, replicas }: WriteRpcs<Single, Req>,
   counted: Counted,
   serve: (target: ObjTarget, write: ObjWrite<NoInfer<Single>>) => RpcReply<ObjAnswer> | Promise<RpcReply<ObjAnswer>>,
   requestClass?: RequestClass<NoInfer<Single>, ObjAnswer>,
@@ -34,14 +34,14 @@ export function serveWrites<Single extends WriteIn, Req extends Single>(
       requestClass,
     );
   xs.handle(
-    copies.lead,
-    counted((request) => serve(target, new LeaderWrite(target, request, copies.tgt))),
+    replicas.lead,
+    counted((request) => serve(target, new LeaderWrite(target, request, replicas.tgt))),
     requestClass,
   );
   xs.handle(
-    copies.tgt,
+    replicas.tgt,
     (request) => {
-      checkServer(copies.tgt.name, request);
+      checkServer(replicas.tgt.name, request);
       return serve(target, new FollowerWrite(target, request));
       // the leader has admitted it, and cannot come again later
     },

@@ -128,7 +128,7 @@ describe('an erasure-coded object in a pool without a spare engine', () => {
         await engines.finish();
       }
       await engines.restartRank(2);
-      const discard = { pool: engines.pool, targets: [0], spared: [], keepsCopies: true };
+      const discard = { pool: engines.pool, targets: [0], spared: [], keepsReplicas: true };
       await engines.patiently(() => engines.call(2, REBUILD_DISCARD, discard));
       const { mapVersion } = await dsPoolSvcReint(xs, engines.svc, [{ rank: 2 }]);
       await pool.query({ bits: 0, timeoutMs: 10_000 });

@@ -205,7 +205,7 @@ describe('data that moves while clients write', () => {
   it(
     'comes back to an engine that was emptied',
     async () => {
-      await engines.call(2, REBUILD_DISCARD, { pool: engines.pool, targets: [0], spared: [], keepsCopies: false });
+      await engines.call(2, REBUILD_DISCARD, { pool: engines.pool, targets: [0], spared: [], keepsReplicas: false });
       expect(await engines.objects(2, 0, container)).toEqual([]);
       await besideWriters(async () => {
         const { mapVersion } = await dsPoolSvcReint(xs(), engines.svc, [{ rank: 2 }]);
@@ -234,7 +234,7 @@ describe('data that moves while clients write', () => {
       await dcObjPunch(gone);
       while ((await holdersOf(gone, [0, 2, 3])).length > 0) await new Promise((resolve) => setTimeout(resolve, 100));
       expect(await holdersOf(gone, [1])).toEqual([1]);
-      await engines.call(1, REBUILD_DISCARD, { pool: engines.pool, targets: [0], spared: [], keepsCopies: true });
+      await engines.call(1, REBUILD_DISCARD, { pool: engines.pool, targets: [0], spared: [], keepsReplicas: true });
       const kept = await engines.objects(1, 0, container);
       expect(kept.length).toBeGreaterThan(0);
       await besideWriters(async () => {

@@ -31,7 +31,15 @@ import { Path } from './path.js';
 import { ChildRows } from './rows.js';
 import { aggregateSingle } from './single_values_pass.js';
 import { levelOf } from './statistics.js';
-import { AggregateFlag, checkSoundAt, isIn, isSamePunch, stampOf, type PunchStamp, type Work } from './work.js';
+import {
+  AggregateFlag,
+  checkNotCorruptAt,
+  isIn,
+  isSamePunch,
+  stampOf,
+  type PunchStamp,
+  type AggregationContext,
+} from './aggregation_context.js';
 
 const NO_PUNCH = new PunchMark();
 
@@ -44,7 +52,7 @@ class GivenWay extends Error {}
  * writers, readers and transactions go on meanwhile.
  */
 export class Aggregation {
-  private readonly work: Work;
+  private readonly work: AggregationContext;
   /** What has nothing newer than this needs no work. */
   private readonly filter: Epoch;
   private readonly isValuesOnly: boolean;
@@ -163,7 +171,7 @@ export class Aggregation {
     const head = path.current();
     if (!head) return false;
     levelOf(this.work.counts, head).scanned++;
-    checkSoundAt(nameOfLevel(head), path);
+    checkNotCorruptAt(nameOfLevel(head), path);
     if (!this.isValuesOnly && this.detachIfPunched(path)) return false;
     const punch = this.stamp(path);
     const isBusy = head instanceof AkeyHead ? await this.values(path, head) : await this.children(path, head);

@@ -6,8 +6,8 @@ import type { ExtentWatch } from '../value/extent/extent_watch.js';
 import type { ValueRecord } from '../value/value_record.js';
 import { eachRecord } from './extents_pass.js';
 import type { Path } from './path.js';
-import { Picture } from './picture.js';
-import { akeyNow, type AkeyNow, type Work } from './work.js';
+import { VisibleExtents } from './visible_extents.js';
+import { akeyNow, type AkeyNow, type AggregationContext } from './aggregation_context.js';
 
 /**
  * Aggregates an array of an object with erasure code: removes records that show nowhere, and merges none. A shard that is lost is computed from what
@@ -15,7 +15,7 @@ import { akeyNow, type AkeyNow, type Work } from './work.js';
  * whole stripes leave such records (`Stripes.apart` of the object service). Copies go when the parity of their stripe is newer. True when some of the
  * array belongs to open transactions, or changed meanwhile.
  */
-export async function aggregateCodedArray(work: Work, path: Path, stripe: EcStripe): Promise<boolean> {
+export async function aggregateCodedArray(work: AggregationContext, path: Path, stripe: EcStripe): Promise<boolean> {
   const now = akeyNow(work, path);
   if (!now) return false;
   const watch = work.container.store.extents.watch(now.head, work.range.hi);
@@ -27,16 +27,16 @@ export async function aggregateCodedArray(work: Work, path: Path, stripe: EcStri
 }
 
 class CodedArrayPass {
-  private readonly picture: Picture;
+  private readonly visible: VisibleExtents;
   private isBusy = false;
 
   constructor(
-    private readonly work: Work,
+    private readonly work: AggregationContext,
     private readonly path: Path,
     private readonly stripe: EcStripe,
     private readonly watch: ExtentWatch,
   ) {
-    this.picture = new Picture(work);
+    this.visible = new VisibleExtents(work);
   }
 
   async run(): Promise<boolean> {
@@ -45,7 +45,7 @@ class CodedArrayPass {
   }
 
   private async prune(record: ValueRecord, { state }: AkeyNow): Promise<void> {
-    const { work, watch, picture } = this;
+    const { work, watch, visible } = this;
     if (record.owner !== 0) {
       if (work.view.availability(record.owner, false) === Availability.ABORTED) this.delete(record);
       else this.isBusy = true;
@@ -56,9 +56,9 @@ class CodedArrayPass {
       return;
     }
     if (record.minor === MINOR_REMOVE) return;
-    if (watch.isDisturbed) picture.forget();
+    if (watch.isDisturbed) visible.forget();
     watch.isDisturbed = false;
-    const isSeen = await picture.shows(this.path, record);
+    const isSeen = await visible.shows(this.path, record);
     // whoever was waited for may have changed it
     const now = akeyNow(work, this.path);
     if (watch.isDisturbed || !now) {
@@ -67,7 +67,7 @@ class CodedArrayPass {
     }
     if ((isSeen && !this.isUnderParity(now, record)) || !this.isReplaced(now, record)) return;
     this.delete(record);
-    if (isSeen) picture.forget();
+    if (isSeen) visible.forget();
   }
 
   /** Each cell that the record has all of was written, or punched, as a whole since. */

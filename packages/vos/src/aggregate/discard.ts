@@ -18,7 +18,7 @@ import { Path } from './path.js';
 import { ChildRows } from './rows.js';
 import { discardSingle } from './single_values_pass.js';
 import { newAggregateCounts } from './statistics.js';
-import { isIn, type Work } from './work.js';
+import { isIn, type AggregationContext } from './aggregation_context.js';
 
 const NO_PUNCH = new PunchMark();
 
@@ -38,7 +38,7 @@ const NOTHING: Left = { isBusy: false, hasNewer: false };
  * range and hold something newer begin right behind it.
  */
 export class Discard {
-  private readonly work: Work;
+  private readonly work: AggregationContext;
 
   constructor(
     private readonly container: Container,

@@ -4,9 +4,9 @@ import type { ValueRecord } from '../value/value_record.js';
 import { joinPieces, type VisiblePiece } from '../value/visibility.js';
 import { bytesOf, planMerge, type MergeRules, type Output } from './merge_plan.js';
 import type { Path } from './path.js';
-import { Picture } from './picture.js';
+import { VisibleExtents } from './visible_extents.js';
 import { note, type Rewrite } from './rewrite.js';
-import { AggregateFlag, akeyNow, stampOf, type PunchStamp, type Work } from './work.js';
+import { AggregateFlag, akeyNow, stampOf, type PunchStamp, type AggregationContext } from './aggregation_context.js';
 
 /** A window that is changed all the time is left for the next time. */
 const TRIES_MAX = 8;
@@ -51,7 +51,7 @@ interface Straddler {
  * what takes its place has the same data and lies over it, so that it does no harm until all of it is replaced.
  */
 export class ExtentMerge {
-  private readonly picture: Picture;
+  private readonly visible: VisibleExtents;
   private readonly rules: MergeRules;
   private readonly straddlers = new Map<string, Straddler>();
   /** Some straddling records are not in the map. */
@@ -59,13 +59,13 @@ export class ExtentMerge {
   private isBusy = false;
 
   constructor(
-    private readonly work: Work,
+    private readonly work: AggregationContext,
     private readonly path: Path,
     private readonly watch: ExtentWatch,
     private readonly rewrite: Rewrite,
   ) {
     const { data } = work.container.store;
-    this.picture = new Picture(work, watch);
+    this.visible = new VisibleExtents(work, watch);
     this.rules = {
       isForced: (work.flags & AggregateFlag.FORCE_MERGE) !== 0,
       takes: (bytes) => data.takes(bytes),
@@ -115,7 +115,7 @@ export class ExtentMerge {
     let bytes = 0;
     let isUndecided = false;
     for (let at = lo; ;) {
-      const part = this.picture.at(this.path, at);
+      const part = this.visible.at(this.path, at);
       if (!part) return undefined;
       isUndecided ||= part.isUndecided;
       for (const piece of part.pieces) {

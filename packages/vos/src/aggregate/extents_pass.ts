@@ -7,9 +7,9 @@ import type { ValueRecord } from '../value/value_record.js';
 import { ExtentMerge } from './extent_merge.js';
 import { remainsOf } from './merge_plan.js';
 import type { Path } from './path.js';
-import { Picture } from './picture.js';
+import { VisibleExtents } from './visible_extents.js';
 import { Rewrite, note, type RewriteResult } from './rewrite.js';
-import { akeyNow, stampOf, type AkeyNow, type Work } from './work.js';
+import { akeyNow, stampOf, type AkeyNow, type AggregationContext } from './aggregation_context.js';
 
 /** Records that are read in one go, and those looked at for them. */
 const PAGE_RECORDS = 32;
@@ -21,7 +21,7 @@ const TRIES_MAX = 8;
  * Aggregates the extents of one array: first the covered records go, then removals with what they removed, then what
  * is left is merged. True when some of it belongs to open transactions, or changed too often.
  */
-export async function aggregateArray(work: Work, path: Path): Promise<boolean> {
+export async function aggregateArray(work: AggregationContext, path: Path): Promise<boolean> {
   const now = akeyNow(work, path);
   if (!now) return false;
   const { extents, heads } = work.container.store;
@@ -35,7 +35,7 @@ export async function aggregateArray(work: Work, path: Path): Promise<boolean> {
 }
 
 /** Removes all records in the range that are not being written. True when some are. */
-export async function discardArray(work: Work, path: Path): Promise<boolean> {
+export async function discardArray(work: AggregationContext, path: Path): Promise<boolean> {
   let isBusy = false;
   const { extents, heads } = work.container.store;
   await eachRecord(work, path, (record, { head }) => {
@@ -47,17 +47,17 @@ export async function discardArray(work: Work, path: Path): Promise<boolean> {
 }
 
 class ArrayPass {
-  private readonly picture: Picture;
+  private readonly visible: VisibleExtents;
   private readonly rewrite: Rewrite;
   private isBusy = false;
   private hasRemovals = false;
 
   constructor(
-    private readonly work: Work,
+    private readonly work: AggregationContext,
     private readonly path: Path,
     private readonly watch: ExtentWatch,
   ) {
-    this.picture = new Picture(work);
+    this.visible = new VisibleExtents(work);
     this.rewrite = new Rewrite(work, path, watch);
   }
 
@@ -88,9 +88,9 @@ class ArrayPass {
     if (state.punch.hides(record.epoch, record.minor)) this.delete(record);
     else if (record.minor === MINOR_REMOVE) this.hasRemovals = true;
     else {
-      if (this.watch.isDisturbed) this.picture.forget();
+      if (this.watch.isDisturbed) this.visible.forget();
       this.watch.isDisturbed = false;
-      if (await this.picture.shows(this.path, record)) return;
+      if (await this.visible.shows(this.path, record)) return;
       if (this.watch.isDisturbed) this.isBusy = true;
       else this.delete(record);
     }
@@ -149,7 +149,11 @@ class ArrayPass {
 }
 
 /** Calls back for each record of the range, whatever happens to the array meanwhile. */
-export async function eachRecord(work: Work, path: Path, visit: (record: ValueRecord, now: AkeyNow) => Promise<void>): Promise<void> {
+export async function eachRecord(
+  work: AggregationContext,
+  path: Path,
+  visit: (record: ValueRecord, now: AkeyNow) => Promise<void>,
+): Promise<void> {
   const { container, pacer, range: epr } = work;
   let from: ExtentRef | undefined;
   do {

@@ -5,7 +5,7 @@ import { AkeyHead, ObjectHead, type Head } from '../layout/head.js';
 import { Space } from '../layout/spaces.js';
 import type { HoldKind } from '../object_holds.js';
 import { isChildless } from './rows.js';
-import type { Work } from './work.js';
+import type { AggregationContext } from './aggregation_context.js';
 
 /** True when no keys and no values are left below a head. */
 export function isEmpty(container: Container, head: Head): boolean {
@@ -21,7 +21,7 @@ export function removeIfEmpty(container: Container, head: Head): boolean {
 }
 
 /** Waits until nobody else holds the object. The result ends the hold. */
-export async function holdObject({ container, pacer }: Work, objectNo: number, kind: HoldKind): Promise<() => void> {
+export async function holdObject({ container, pacer }: AggregationContext, objectNo: number, kind: HoldKind): Promise<() => void> {
   for (;;) {
     try {
       return container.holds.hold(objectNo, kind);

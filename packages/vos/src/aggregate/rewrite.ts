@@ -11,7 +11,7 @@ import type { VisiblePiece } from '../value/visibility.js';
 import { bytesOf, type Output } from './merge_plan.js';
 import type { Path } from './path.js';
 import { swapObjection } from './swap_check.js';
-import { akeyNow, isSamePunch, stampOf, type PunchStamp, type Work } from './work.js';
+import { akeyNow, isSamePunch, stampOf, type PunchStamp, type AggregationContext } from './aggregation_context.js';
 
 /** Bytes that are verified, copied and summed in one go: far below a slice, whatever the checksum. */
 const STEP_BYTES = 128 * 1024;
@@ -34,7 +34,7 @@ interface Made {
  */
 export class Rewrite {
   constructor(
-    private readonly work: Work,
+    private readonly work: AggregationContext,
     private readonly path: Path,
     private readonly watch: ExtentWatch,
   ) {}
@@ -168,7 +168,7 @@ export class Rewrite {
 }
 
 /** Counts what could not be done, for the outcome of the whole. Always false. */
-export function note({ outcome, counts }: Work, result: RewriteResult): false {
+export function note({ outcome, counts }: AggregationContext, result: RewriteResult): false {
   if (result === 'damaged') {
     outcome.checksumErrors++;
     counts.checksumErrors++;

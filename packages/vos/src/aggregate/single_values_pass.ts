@@ -5,7 +5,7 @@ import type { PunchMark } from '../ilog/punch_mark.js';
 import type { AkeyHead } from '../layout/head.js';
 import type { ValueRecord } from '../value/value_record.js';
 import type { Path } from './path.js';
-import { akeyNow, type Work } from './work.js';
+import { akeyNow, type AggregationContext } from './aggregation_context.js';
 
 /** Versions that are read in one go. */
 const PAGE_VERSIONS = 32;
@@ -17,7 +17,7 @@ type Verdict = 'keep' | 'remove' | 'busy';
  * Removes the versions of a single value that nobody at or behind the range's end sees: all in the range but the
  * newest committed one. True when some belong to open transactions.
  */
-export async function aggregateSingle(work: Work, path: Path): Promise<boolean> {
+export async function aggregateSingle(work: AggregationContext, path: Path): Promise<boolean> {
   let hasNewest = false;
   return eachVersion(work, path, (record, punch) => {
     const { view } = work;
@@ -31,13 +31,17 @@ export async function aggregateSingle(work: Work, path: Path): Promise<boolean> 
 }
 
 /** Removes all versions in the range that are not being written. True when some are. */
-export async function discardSingle(work: Work, path: Path): Promise<boolean> {
+export async function discardSingle(work: AggregationContext, path: Path): Promise<boolean> {
   return eachVersion(work, path, ({ owner }) =>
     owner === 0 || work.view.availability(owner, false) === Availability.SHOWN ? 'remove' : 'busy',
   );
 }
 
-async function eachVersion(work: Work, path: Path, decide: (record: ValueRecord, punch: PunchMark) => Verdict): Promise<boolean> {
+async function eachVersion(
+  work: AggregationContext,
+  path: Path,
+  decide: (record: ValueRecord, punch: PunchMark) => Verdict,
+): Promise<boolean> {
   const { container, pacer, range } = work;
   const { heads, singles } = container.store;
   let below: Epoch = range.hi;
@@ -71,7 +75,7 @@ async function eachVersion(work: Work, path: Path, decide: (record: ValueRecord,
   }
 }
 
-function firstVersions({ container, range }: Work, head: AkeyHead, hi: Epoch): ValueRecord[] {
+function firstVersions({ container, range }: AggregationContext, head: AkeyHead, hi: Epoch): ValueRecord[] {
   const page: ValueRecord[] = [];
   for (const record of container.store.singles.versions(head, range.lo, hi)) {
     page.push(record);

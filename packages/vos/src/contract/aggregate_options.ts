@@ -19,7 +19,7 @@ export interface AggregateOptions extends SliceOptions {
   /** How much of an array is merged together. */
   readonly window?: MergeWindow;
   /**
-   * Values alone go, or are merged: keys and punches stay, since they are being compared with those of another copy. The highest aggregated
+   * Values alone go, or are merged: keys and punches stay, since they are being compared with those of another replica. The highest aggregated
    * epoch stays where it is. What was not modified after `since` needs no work.
    */
   readonly valuesOnly?: { readonly since: Epoch };

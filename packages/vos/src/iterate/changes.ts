@@ -3,7 +3,7 @@ import type { Epoch } from '@daos/common';
 import type { IncarnationLog } from '../ilog/incarnation_log.js';
 import type { LogState } from '../ilog/log_state.js';
 import type { AkeyHead } from '../layout/head.js';
-import type { ChangeReader } from '../ops/change_search.js';
+import type { ChangeReader } from '../ops/list/change_search.js';
 import type { ExtentRef } from '../value/extent/extent_ref.js';
 import type { IterContext } from './context.js';
 

@@ -8,7 +8,7 @@ import { EMPTY } from '../layout/bytes.js';
 import type { Head } from '../layout/head.js';
 import { checkKey } from '../layout/sort_key.js';
 import { ReadScope } from '../ops/read_scope.js';
-import { checkSound } from '../ops/sound.js';
+import { checkNotCorrupt } from '../ops/check_corrupt.js';
 import { PoolHandle } from '../pool.js';
 import { TsLevel, tsKeyHash } from '../ts/ts_level.js';
 import { IterContext } from './context.js';
@@ -131,7 +131,7 @@ class ParentSearch {
   private sees<H extends Head>(head: H | undefined): head is H {
     if (!head) return false;
     const { context } = this;
-    if (!context.showsEverything) checkSound(head);
+    if (!context.showsEverything) checkNotCorrupt(head);
     const state = new LogState().reset(this.state);
     head.log.parse(context.range.hi, context.bound, context.view, state);
     this.state = state;

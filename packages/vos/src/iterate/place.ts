@@ -2,7 +2,7 @@ import { DaosError } from '@daos/common';
 
 import { EMPTY, viewOf } from '../layout/bytes.js';
 import { ANCHOR_SORT_KEY_BYTES_MAX } from '../layout/heads.js';
-import { ANCHOR_END, anchorAtIndex, anchorAtKey, anchorAtNo, anchorDecode } from '../ops/anchor.js';
+import { ANCHOR_END, anchorAtIndex, anchorAtKey, anchorAtNo, anchorDecode } from '../ops/list/anchor.js';
 import type { ExtentRef } from '../value/extent/extent_ref.js';
 
 /** Where a level goes on. `isInclusive`: with what stands there, else with what follows. */

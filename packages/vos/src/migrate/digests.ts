@@ -23,7 +23,7 @@ export interface VosShardDigests {
   /** Of what the object itself is; missing: the shard has nothing of it in these epochs. */
   readonly object?: Uint8Array;
   readonly dkeys: readonly VosDkeyDigest[];
-  /** Where the next ones begin, in all copies of the object; missing: the end was reached. */
+  /** Where the next ones begin, in all replicas of the object; missing: the end was reached. */
   readonly next?: Uint8Array;
 }
 
@@ -31,9 +31,9 @@ export interface VosShardDigestsRequest {
   readonly oid: UnitOid;
   readonly flavours: KeyFlavours;
   readonly epr: EpochRange;
-  /** From `next` of any copy. */
+  /** From `next` of any replica. */
   readonly from?: Uint8Array;
-  /** From `next` of any copy: the end. */
+  /** From `next` of any replica: the end. */
   readonly to?: Uint8Array;
 }
 

@@ -33,7 +33,7 @@ export interface VosShardExport {
   readonly dkeys?: readonly Uint8Array[];
   /** Key of the index at which dkeys end. */
   readonly dkeysTo?: Uint8Array;
-  /** DER_CSUM for a value that does not match its checksums, or is known to be damaged: another copy may be sound. Default: as it is. */
+  /** DER_CSUM for a value that does not match its checksums, or is known to be damaged: another replica may be sound. Default: as it is. */
   readonly verifies?: boolean;
   /** From `next` of the part before; the same shard, please. */
   readonly anchor?: Uint8Array;

@@ -15,7 +15,7 @@ import type { VosPunch } from '../types.js';
 import type { UmemEntry } from '../umem/umem.js';
 import { checkWriteEpoch } from './arguments.js';
 import { VosFlag } from './flags.js';
-import { checkSound } from './sound.js';
+import { checkNotCorrupt } from './check_corrupt.js';
 import { WriteScope } from './write_scope.js';
 
 /** All values of an akey, of whichever type. */
@@ -181,7 +181,7 @@ export class Punch {
 
   private parse({ head, state }: Target): void {
     if (!head) return;
-    checkSound(head);
+    checkNotCorrupt(head);
     head.log.parse(this.scope.epoch, this.scope.bound, this.scope.view, state);
   }
 

@@ -7,7 +7,7 @@ import type { LogState } from '../ilog/log_state.js';
 import type { Head } from '../layout/head.js';
 import type { TimestampSet } from '../ts/timestamp_set.js';
 import { TsLevel } from '../ts/ts_level.js';
-import { checkSound } from './sound.js';
+import { checkNotCorrupt } from './check_corrupt.js';
 
 /** How one read stands to transactions: what it sees, and what it leaves for writers to find out. */
 export class ReadScope {
@@ -59,7 +59,7 @@ export class ReadScope {
   /** Reads a level's log into `state`, which was reset to its parent. True when it exists. DER_DATA_LOSS. */
   sees(head: Head | undefined, state: LogState): boolean {
     if (!head) return false;
-    checkSound(head);
+    checkNotCorrupt(head);
     head.log.parse(this.epoch, this.bound, this.view, state);
     if (state.create !== 0n) return true;
     if (state.uncertainCreate !== 0n) throw this.uncertain();

@@ -15,7 +15,7 @@ import { EXTENT_RECORDS_MAX } from '../value/extents.js';
 import { ValueRecord, type DataPiece } from '../value/value_record.js';
 import { checkDistinctAkeys, checkExtentsApart, checkIods, checkValues, checkWriteEpoch } from './arguments.js';
 import { VosFlag } from './flags.js';
-import { checkSound } from './sound.js';
+import { checkNotCorrupt } from './check_corrupt.js';
 import { ALONGSIDE_BYTES_MAX, UpdateSpace, type Place } from './update_space.js';
 import { WriteScope } from './write_scope.js';
 
@@ -419,7 +419,7 @@ function isWholeValue({ type, size, wholeSize, flags = 0 }: ShardIod): boolean {
 /** Reads a level's log; nothing is there when the level is not. DER_DATA_LOSS when it is marked corrupt. */
 function parse(head: Head | undefined, state: LogState, { epoch, bound, view }: WriteScope): void {
   if (!head) return;
-  checkSound(head);
+  checkNotCorrupt(head);
   head.log.parse(epoch, bound, view, state);
 }
 

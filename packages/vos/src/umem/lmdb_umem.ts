@@ -4,23 +4,23 @@ import { GrowthReserve } from '@daos/native';
 
 import { IndexKey } from '../layout/index_key.js';
 import { Space } from '../layout/spaces.js';
-import type { Batch } from './batch.js';
-import { writeCheckpoint } from './checkpoint.js';
-import { CheckpointSchedule } from './checkpoint_schedule.js';
-import { Crowd } from './crowd.js';
+import type { Batch } from './log/batch.js';
+import { writeCheckpoint } from './checkpoint/checkpoint.js';
+import { CheckpointSchedule } from './checkpoint/checkpoint_schedule.js';
+import { BatchPacing } from './log/batch_pacing.js';
 import { Layers } from './layers.js';
 import { openLmdb, type LmdbStore } from './lmdb_store.js';
-import { NODE_LOG_FILES, type LogFile } from './log_files.js';
-import { positionReplace, type LogPosition } from './log_position.js';
-import { LogWriter, asDaosError } from './log_writer.js';
+import { NODE_LOG_FILES, type LogFile } from './log/log_files.js';
+import { positionReplace, type LogPosition } from './log/log_position.js';
+import { LogWriter, asDaosError } from './log/log_writer.js';
 import type { Overlay } from './overlay.js';
-import { recover } from './recovery.js';
+import { recover } from './log/recovery.js';
 import { Room, type RoomReserve } from './space/room.js';
 import type { Umem, UmemDataWrite, UmemEntry, UmemLoggedData, UmemPeek, UmemRange } from './umem.js';
 import type { UmemEvent } from './umem_event.js';
-import { CHECKPOINT_POLICY, type CheckpointPolicy } from './checkpoint_policy.js';
+import { CHECKPOINT_POLICY, type CheckpointPolicy } from './checkpoint/checkpoint_policy.js';
 import { UMEM_TUNING, type UmemOptions, type UmemTuning } from './umem_options.js';
-import { Wal } from './wal.js';
+import { Wal } from './log/wal.js';
 
 export type { UmemTuning } from './umem_options.js';
 
@@ -51,7 +51,7 @@ export class LmdbUmem implements Umem {
   private readonly layers: Layers;
   private readonly log: LogWriter;
   private readonly schedule: CheckpointSchedule;
-  private readonly crowd = new Crowd();
+  private readonly pacing = new BatchPacing();
   private readonly tuning: UmemTuning;
   private readonly isDurable: boolean;
   private readonly dataKey = new IndexKey();
@@ -306,12 +306,12 @@ export class LmdbUmem implements Umem {
   }
 
   private isFirstHalf({ waiters, hasDataFlush }: Batch): boolean {
-    return this.isDurable && this.log.flushCount === 0 && !hasDataFlush && this.crowd.isHalf(waiters);
+    return this.isDurable && this.log.flushCount === 0 && !hasDataFlush && this.pacing.isHalf(waiters);
   }
 
   /** Batches with data that is flushed beside the log go one by one: fewer and larger flushes are better for it. */
   private isOtherHalf({ waiters, hasDataFlush }: Batch): boolean {
-    return this.log.flushCount === 1 && !hasDataFlush && this.crowd.isOtherHalf(waiters);
+    return this.log.flushCount === 1 && !hasDataFlush && this.pacing.isOtherHalf(waiters);
   }
 
   /**
@@ -369,7 +369,7 @@ export class LmdbUmem implements Umem {
       }
       this.batch = undefined;
       this.log.write(batch);
-      this.crowd.note(this.log.waiters);
+      this.pacing.note(this.log.waiters);
       this.checkpointIfDue();
     } catch (error) {
       this.fail(asDaosError(error));

@@ -1,7 +1,7 @@
 import type { DaosError } from '@daos/common';
 
 import type { IndexKey } from '../layout/index_key.js';
-import type { CheckpointPolicy } from './checkpoint_policy.js';
+import type { CheckpointPolicy } from './checkpoint/checkpoint_policy.js';
 
 /** An entry of a scan; own copies. */
 export interface UmemEntry {

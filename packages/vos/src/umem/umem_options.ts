@@ -1,5 +1,5 @@
-import type { CheckpointPolicy } from './checkpoint_policy.js';
-import type { LogFiles } from './log_files.js';
+import type { CheckpointPolicy } from './checkpoint/checkpoint_policy.js';
+import type { LogFiles } from './log/log_files.js';
 import type { LogWriteListener, UmemListener } from './umem_event.js';
 import type { LmdbStore } from './lmdb_store.js';
 import type { RoomReserve } from './space/room.js';

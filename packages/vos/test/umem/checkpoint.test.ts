@@ -1,5 +1,5 @@
-import { recordBytes } from '../../src/umem/log_record.js';
-import { CHECKPOINT_POLICY } from '../../src/umem/checkpoint_policy.js';
+import { recordBytes } from '../../src/umem/log/log_record.js';
+import { CHECKPOINT_POLICY } from '../../src/umem/checkpoint/checkpoint_policy.js';
 import { openLmdb, type LmdbStore } from '../../src/umem/lmdb_store.js';
 import type { UmemEvent } from '../../src/umem/umem_event.js';
 import { MIB } from '../fixture.js';

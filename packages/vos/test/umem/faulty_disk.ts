@@ -1,7 +1,7 @@
 import { DaosError } from '@daos/common';
 import type { Random } from '@daos/gurt';
 
-import type { LogFile, LogFiles } from '../../src/umem/log_files.js';
+import type { LogFile, LogFiles } from '../../src/umem/log/log_files.js';
 import type { UmemDataFile } from '../../src/umem/umem.js';
 
 const SECTOR_BYTES = 512;

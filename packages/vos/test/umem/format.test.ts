@@ -7,9 +7,9 @@ import { crc32 } from 'node:zlib';
 import { IndexKey } from '../../src/layout/index_key.js';
 import { Meta, Space } from '../../src/layout/spaces.js';
 import { openLmdb } from '../../src/umem/lmdb_store.js';
-import { LogBuffer } from '../../src/umem/log_buffer.js';
+import { LogBuffer } from '../../src/umem/log/log_buffer.js';
 import { LmdbUmem } from '../../src/umem/lmdb_umem.js';
-import { positionKey } from '../../src/umem/log_position.js';
+import { positionKey } from '../../src/umem/log/log_position.js';
 import { keyOf } from './umem_fixture.js';
 
 const USABLE_BYTES = 16 * 1024 * 1024;

@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { IndexKey } from '../../src/layout/index_key.js';
-import { LogBuffer, replayOps } from '../../src/umem/log_buffer.js';
-import { NODE_LOG_FILES } from '../../src/umem/log_files.js';
-import { readRecords } from '../../src/umem/log_reader.js';
-import type { DataSum } from '../../src/umem/log_record.js';
-import { Wal } from '../../src/umem/wal.js';
+import { LogBuffer, replayOps } from '../../src/umem/log/log_buffer.js';
+import { NODE_LOG_FILES } from '../../src/umem/log/log_files.js';
+import { readRecords } from '../../src/umem/log/log_reader.js';
+import type { DataSum } from '../../src/umem/log/log_record.js';
+import { Wal } from '../../src/umem/log/wal.js';
 import { MIB } from '../fixture.js';
 
 /** A modification as a replay shows it: key and value; without one the key is removed. */

@@ -2,7 +2,7 @@ import type { Container, DaosObject } from '@daos/client';
 import { QueryFlag, objectIdParse, objectIdToString, objectIdType, type ObjectId } from '@daos/common';
 import { OTYPE_FILE, type Dfs, type DfsDirectory } from '@daos/dfs';
 
-import { stampText } from '../scan.js';
+import { stampText } from '../verbs/scan.js';
 
 /** Where leaked objects are put, as by checkers of other file systems. */
 const LOST_AND_FOUND = '/lost+found';

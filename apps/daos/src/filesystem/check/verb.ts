@@ -6,7 +6,7 @@ import { DfsDirectory, DfsError, S_IFDIR, S_IFMT, dfsMount } from '@daos/dfs';
 import { containerPlace, errnoFailure } from '../container_path.js';
 import { withExclusive } from './exclusive.js';
 import { relink } from './relink.js';
-import { stampText } from '../scan.js';
+import { stampText } from '../verbs/scan.js';
 
 interface Found {
   /** Ids of objects that no name leads to. */

@@ -22,7 +22,7 @@ export function queryPool(context: ServerContext): UnaryHandler<PoolQueryReq, Po
     );
     const { state } = context.ms.requireReplica();
     const { rebuild } = response;
-    // The pool still counts a rank in that was not excluded from it: its data have a copy less all the same. Of those that were, it knows itself.
+    // The pool still counts a rank in that was not excluded from it: its data have a replica less all the same. Of those that were, it knows itself.
     const disabled = RankSet.parse(response.disabledRanks);
     const isRankMissing = state.poolByUuid(response.uuid)?.ranks.some((rank) => {
       if (disabled.has(rank)) return false;

@@ -69,5 +69,5 @@ function checkFree(service: ContService, tx: RdbTx, container: Uuid, label: stri
     return;
   }
   if (label === undefined || contLabel(tx, container) === label) throw new DaosError('EXIST', `container ${container} exists already`);
-  throw new DaosError('INVAL', `container ${container} exists under another label than "${label}"`);
+  throw new DaosError('INVAL', `container ${container} exists ref another label than "${label}"`);
 }

@@ -11,22 +11,22 @@ import { contAcl, contAclStore, contLabel, contNumber, contPropsCheckSet, contPr
 import type { ContService } from '../cont_service.js';
 import { PATH_CUUIDS, contUserPath, labelKey } from '../layout.js';
 import { contIsMarkedUnclean, contIsUnclean, contStatusNow } from '../redundancy.js';
-import { change, checkWrites, denied, handleUnder, readData, type Under } from './under.js';
+import { change, checkWrites, denied, openHandle, readData, type HandleRef } from './open_handle.js';
 
 const OWNERSHIP: readonly number[] = [ContProp.OWNER, ContProp.OWNER_GROUP];
 
 /** Info, and properties when some are asked for (all: an empty list). */
 export function contQuery(
   service: ContService,
-  under: Under,
+  ref: HandleRef,
   numbers: readonly number[] | undefined,
 ): Promise<{ info: ContInfo; props: PropertyEntry[] }> {
   return service.pool.read((tx) => {
-    failPoint(FailId.CONT_QUERY_FAIL_CORPC, 'TIMEDOUT', `the query of container ${under.container}`);
-    const { capas } = handleUnder(service, tx, under);
-    const props = numbers ? contPropsGet(tx, under.container, numbers) : [];
-    if (!canGetProperties(capas, classes(props))) throw denied('read these properties of', under);
-    return { info: service.info(tx, under.container), props: props.map((prop) => statusToday(service, tx, under, prop)) };
+    failPoint(FailId.CONT_QUERY_FAIL_CORPC, 'TIMEDOUT', `the query of container ${ref.container}`);
+    const { capas } = openHandle(service, tx, ref);
+    const props = numbers ? contPropsGet(tx, ref.container, numbers) : [];
+    if (!canGetProperties(capas, classes(props))) throw denied('read these properties of', ref);
+    return { info: service.info(tx, ref.container), props: props.map((prop) => statusToday(service, tx, ref, prop)) };
   });
 }
 
@@ -34,13 +34,13 @@ export function contQuery(
  * All or nothing. A status can be set to healthy only: that states it for the present pool map, and lets clients read and
  * write again. DER_INVAL, DER_NO_PERM, DER_EXIST for a label that is taken.
  */
-export async function contSetProps(service: ContService, op: OpId, under: Under, props: readonly PropertyEntry[]): Promise<void> {
-  await change(service, op, under, (tx, { capas }) => {
+export async function contSetProps(service: ContService, op: OpId, ref: HandleRef, props: readonly PropertyEntry[]): Promise<void> {
+  await change(service, op, ref, (tx, { capas }) => {
     contPropsCheckSet(props);
-    if (!canSetProperties(capas, classes(props))) throw denied('change these properties of', under);
-    setProps(service, tx, under.container, props);
+    if (!canSetProperties(capas, classes(props))) throw denied('change these properties of', ref);
+    setProps(service, tx, ref.container, props);
   });
-  await tellStatus(service, under.container, props);
+  await tellStatus(service, ref.container, props);
 }
 
 /** What the administrator changes, without a handle: the container by UUID or label. */
@@ -76,56 +76,56 @@ async function tellStatus(service: ContService, container: Uuid, props: readonly
 }
 
 /** Merges entries into the ACL. DER_INVAL for a bad one. */
-export function contUpdateAcl(service: ContService, op: OpId, under: Under, entries: readonly string[]): Promise<void> {
-  return changeAcl(service, op, under, (acl) => acl.with(entries.map(aceParse)));
+export function contUpdateAcl(service: ContService, op: OpId, ref: HandleRef, entries: readonly string[]): Promise<void> {
+  return changeAcl(service, op, ref, (acl) => acl.with(entries.map(aceParse)));
 }
 
-export function contDeleteAcl(service: ContService, op: OpId, under: Under, principal: string): Promise<void> {
+export function contDeleteAcl(service: ContService, op: OpId, ref: HandleRef, principal: string): Promise<void> {
   const { principalType, principal: name } = aclPrincipalParse(principal);
-  return changeAcl(service, op, under, (acl) => acl.without(principalType, name));
+  return changeAcl(service, op, ref, (acl) => acl.without(principalType, name));
 }
 
-export function contSetAttrs(service: ContService, op: OpId, under: Under, attrs: readonly Attr[]): Promise<void> {
-  return change(service, op, under, (tx, handle) => {
-    checkWrites(handle, 'set attributes of', under);
-    attrsSet(tx, contUserPath(under.container), attrs);
+export function contSetAttrs(service: ContService, op: OpId, ref: HandleRef, attrs: readonly Attr[]): Promise<void> {
+  return change(service, op, ref, (tx, handle) => {
+    checkWrites(handle, 'set attributes of', ref);
+    attrsSet(tx, contUserPath(ref.container), attrs);
   });
 }
 
-export function contDelAttrs(service: ContService, op: OpId, under: Under, names: readonly string[]): Promise<void> {
-  return change(service, op, under, (tx, handle) => {
-    checkWrites(handle, 'delete attributes of', under);
-    attrsDel(tx, contUserPath(under.container), names);
+export function contDelAttrs(service: ContService, op: OpId, ref: HandleRef, names: readonly string[]): Promise<void> {
+  return change(service, op, ref, (tx, handle) => {
+    checkWrites(handle, 'delete attributes of', ref);
+    attrsDel(tx, contUserPath(ref.container), names);
   });
 }
 
-export function contGetAttrs(service: ContService, under: Under, names: readonly string[]): Promise<(Uint8Array | undefined)[]> {
-  return readData(service, under, 'read attributes of', (tx) => attrsGet(tx, contUserPath(under.container), names));
+export function contGetAttrs(service: ContService, ref: HandleRef, names: readonly string[]): Promise<(Uint8Array | undefined)[]> {
+  return readData(service, ref, 'read attributes of', (tx) => attrsGet(tx, contUserPath(ref.container), names));
 }
 
-export function contListAttrs(service: ContService, under: Under): Promise<string[]> {
-  return readData(service, under, 'read attributes of', (tx) => attrsList(tx, contUserPath(under.container)));
+export function contListAttrs(service: ContService, ref: HandleRef): Promise<string[]> {
+  return readData(service, ref, 'read attributes of', (tx) => attrsList(tx, contUserPath(ref.container)));
 }
 
 /**
  * First of `count` consecutive ids. No record is kept of it: when the reply is lost, the ids are. DER_OVERFLOW when
  * the ids are used up.
  */
-export function contAllocOids(service: ContService, under: Under, count: bigint): Promise<bigint> {
+export function contAllocOids(service: ContService, ref: HandleRef, count: bigint): Promise<bigint> {
   return service.pool.change(async (tx) => {
-    handleUnder(service, tx, under);
+    openHandle(service, tx, ref);
     if (count <= 0n) throw new DaosError('INVAL', `cannot allocate ${count} object ids`);
-    const first = contNumber(tx, under.container, ContProp.ALLOCED_OID);
-    if ((first + count) >> 64n !== 0n) throw new DaosError('OVERFLOW', `container ${under.container} has no ${count} object ids left`);
-    contPropsStore(tx, under.container, [{ number: ContProp.ALLOCED_OID, value: first + count }]);
+    const first = contNumber(tx, ref.container, ContProp.ALLOCED_OID);
+    if ((first + count) >> 64n !== 0n) throw new DaosError('OVERFLOW', `container ${ref.container} has no ${count} object ids left`);
+    contPropsStore(tx, ref.container, [{ number: ContProp.ALLOCED_OID, value: first + count }]);
     return first;
   });
 }
 
-function changeAcl(service: ContService, op: OpId, under: Under, make: (acl: Acl) => Acl): Promise<void> {
-  return change(service, op, under, (tx, { capas }) => {
-    if (!(capas & ContCapability.SET_ACL)) throw denied('change the access control list of', under);
-    contAclStore(tx, under.container, make(contAcl(tx, under.container)));
+function changeAcl(service: ContService, op: OpId, ref: HandleRef, make: (acl: Acl) => Acl): Promise<void> {
+  return change(service, op, ref, (tx, { capas }) => {
+    if (!(capas & ContCapability.SET_ACL)) throw denied('change the access control list of', ref);
+    contAclStore(tx, ref.container, make(contAcl(tx, ref.container)));
   });
 }
 
@@ -139,7 +139,7 @@ function classes(props: readonly PropertyEntry[]): { acl: boolean; ownership: bo
 }
 
 /** A container that lost too much since its status was stated is unclean, though nothing has marked it yet. */
-function statusToday(service: ContService, tx: RdbTx, { container }: Under, prop: PropertyEntry): PropertyEntry {
+function statusToday(service: ContService, tx: RdbTx, { container }: HandleRef, prop: PropertyEntry): PropertyEntry {
   if (prop.number !== ContProp.STATUS || contIsMarkedUnclean(tx, container)) return prop;
   return contIsUnclean(tx, service.pool.map, container) ? contStatusNow(service.pool.map, false) : prop;
 }

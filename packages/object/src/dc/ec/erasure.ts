@@ -3,7 +3,7 @@ import type { ShardPlace } from '@daos/placement';
 
 import { erasureCodeOf } from '../../ec/code.js';
 import { Stripes } from '../../ec/stripes.js';
-import { isReadable, leaderOf, type CopySource } from '../copies.js';
+import { isReadable, leaderOf, type ReplicaSource } from '../replicas.js';
 
 /**
  * Who has which cell of what in an object with erasure code. Members are the places of a group as its class counts them, the same in each
@@ -57,12 +57,12 @@ export class Erasure {
   }
 
   /** Each modification of a dkey reaches all shards of its parity: the last one in service leads. */
-  leaderOf({ copies, ...source }: CopySource, dkey: Uint8Array): ShardPlace {
+  leaderOf({ replicas, ...source }: ReplicaSource, dkey: Uint8Array): ShardPlace {
     for (const cell of [...this.parityCells].reverse()) {
-      const place = this.placeOf(copies, this.memberOf(dkey, cell));
+      const place = this.placeOf(replicas, this.memberOf(dkey, cell));
       if (place) return place;
     }
-    return leaderOf({ ...source, copies }, 0n);
+    return leaderOf({ ...source, replicas }, 0n);
   }
 
   /** Throws DER_IO when so many members are not in service that nobody could read what is written now. */

@@ -1,6 +1,6 @@
 import { DaosError } from '@daos/common';
 
-import type { CopyRoute } from '../copies.js';
+import type { ReplicaRoute } from '../replicas.js';
 import type { DcObject } from '../object.js';
 import type { Erasure } from './erasure.js';
 import { askKeyHolders, askMembers } from './members.js';
@@ -17,7 +17,7 @@ export interface ShardPage {
   readonly next: Uint8Array | undefined;
 }
 
-export type AskPage = (route: CopyRoute, anchor: Uint8Array | undefined, limit: number) => Promise<ShardPage>;
+export type AskPage = (route: ReplicaRoute, anchor: Uint8Array | undefined, limit: number) => Promise<ShardPage>;
 
 export interface MergedPage {
   readonly items: readonly Uint8Array[];
@@ -71,7 +71,7 @@ class Merge {
   }
 
   /** Keys of one shard. It may have looked at many that are gone: it is asked until it has one, or no more. */
-  async ask(route: CopyRoute): Promise<ShardPage> {
+  async ask(route: ReplicaRoute): Promise<ShardPage> {
     // the one behind which the page begins comes, too
     const limit = this.start.limit + 1;
     for (let from = this.from; ;) {

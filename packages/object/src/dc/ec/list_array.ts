@@ -1,6 +1,6 @@
 import { IodType } from '@daos/common';
 
-import type { CopyRoute } from '../copies.js';
+import type { ReplicaRoute } from '../replicas.js';
 import type { DcObject } from '../object.js';
 import { dcObjQueryKey } from '../query.js';
 import type { ObjOptions } from '../retry.js';
@@ -19,7 +19,7 @@ export async function listArray(
   range: ExtentsRange,
   options: ObjOptions,
   /** Lists what one shard has. */
-  askShard: (route: CopyRoute) => Promise<ExtentsPage>,
+  askShard: (route: ReplicaRoute) => Promise<ExtentsPage>,
 ): Promise<ExtentsPage> {
   const { tx, epoch, timeoutMs, signal } = options;
   // several shards tell of one moment

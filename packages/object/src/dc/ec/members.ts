@@ -1,7 +1,7 @@
 import { DaosError, isDaosError } from '@daos/common';
 import type { ShardPlace } from '@daos/placement';
 
-import { addressOf, DAMAGED, SILENT, type CopyRoute } from '../copies.js';
+import { addressOf, DAMAGED, SILENT, type ReplicaRoute } from '../replicas.js';
 import type { DcObject } from '../object.js';
 import type { ShardAddress } from '../retry.js';
 import type { Erasure } from './erasure.js';
@@ -20,7 +20,7 @@ export class MemberLost extends DaosError {
 }
 
 /** Reads go to this member of a group and to no other: they fail with `MemberLost` when it does not answer, or its data are damaged. */
-export class MemberRoute implements CopyRoute {
+export class MemberRoute implements ReplicaRoute {
   private last: ShardPlace | undefined;
   private failure: unknown;
 
@@ -45,12 +45,12 @@ export class MemberRoute implements CopyRoute {
     if (error instanceof MemberLost) return false;
     const isSilent = isDaosError(error, ...SILENT);
     if (!isSilent && !isDaosError(error, ...DAMAGED)) return false;
-    if (isSilent && this.last) this.obj.copiesOf(this.group).silentRanks.add(this.last.rank);
+    if (isSilent && this.last) this.obj.replicasOf(this.group).silentRanks.add(this.last.rank);
     this.failure = error;
     return true;
   }
 
-  same(): CopyRoute {
+  same(): ReplicaRoute {
     const address = this.last ? addressOf(this.last) : this.address();
     return { address: () => address, turnsFrom: () => false };
   }
@@ -64,7 +64,7 @@ export async function askKeyHolders<T>(
   obj: DcObject,
   erasure: Erasure,
   dkey: Uint8Array,
-  ask: (route: CopyRoute, cell: number) => Promise<T>,
+  ask: (route: ReplicaRoute, cell: number) => Promise<T>,
 ): Promise<readonly T[]> {
   const group = obj.groupOf(dkey);
   const askMember = (cell: number): Promise<T> => ask(new MemberRoute(obj, erasure, group, erasure.memberOf(dkey, cell)), cell);
@@ -91,7 +91,7 @@ export async function askMembers<T>(
   obj: DcObject,
   erasure: Erasure,
   group: number,
-  ask: (route: CopyRoute, member: number) => Promise<T>,
+  ask: (route: ReplicaRoute, member: number) => Promise<T>,
 ): Promise<readonly MemberAnswer<T>[]> {
   const members = Array.from({ length: erasure.stripes.cellCount }, (_, member) => member);
   const outcomes = await Promise.allSettled(members.map((member) => ask(new MemberRoute(obj, erasure, group, member), member)));

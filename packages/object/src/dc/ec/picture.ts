@@ -1,7 +1,7 @@
 import { DaosError, type Epoch, type Iod, type Recx } from '@daos/common';
 
 import { OBJ_EC_PICTURE } from '../../rpc.js';
-import type { CopyRoute } from '../copies.js';
+import type { ReplicaRoute } from '../replicas.js';
 import type { DcObject } from '../object.js';
 import { callReading } from '../read.js';
 import type { ObjOptions } from '../retry.js';
@@ -27,7 +27,7 @@ export async function askPicture(
   erasure: Erasure,
   dkey: Uint8Array,
   iods: readonly Iod[],
-  route: CopyRoute,
+  route: ReplicaRoute,
   { seen, ...options }: PictureOptions,
 ): Promise<ArrayPicture[]> {
   const { dataCells, cellRecords } = erasure.stripes.shape;

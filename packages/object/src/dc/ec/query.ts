@@ -1,13 +1,13 @@
 import { QueryFlag, type Epoch, type Recx } from '@daos/common';
 
-import type { CopyRoute } from '../copies.js';
+import type { ReplicaRoute } from '../replicas.js';
 import type { DcObject } from '../object.js';
 import type { ObjQueryKeys, ObjQueryResult } from '../query.js';
 import type { Erasure } from './erasure.js';
 import { askKeyHolders, askMembers } from './members.js';
 
 /** What a shard has found; its extents are in its own indices, those of a shard of parity in indices of users. */
-export type AskQuery = (route: CopyRoute) => Promise<ObjQueryResult & { readonly found: boolean }>;
+export type AskQuery = (route: ReplicaRoute) => Promise<ObjQueryResult & { readonly found: boolean }>;
 
 interface Candidate extends ObjQueryResult {
   readonly found: boolean;

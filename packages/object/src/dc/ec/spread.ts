@@ -3,7 +3,7 @@ import type { ShardPlace } from '@daos/placement';
 
 import { splitValues, type IsEncoded } from '../../ec/split.js';
 import { TxOpKind } from '../../rpc.js';
-import { isReadable } from '../copies.js';
+import { isReadable } from '../replicas.js';
 import { isReading, type TxOperation } from '../tx/operation.js';
 import { exactValue } from '../wire_iod.js';
 import type { Erasure } from './erasure.js';

@@ -3,7 +3,7 @@ import { DaosError, isDaosError, type Epoch } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
 
 import { OBJ_CPD, ObjFlag, type ObjAnswer, type ObjCpdIn, type ObjHead } from '../../rpc.js';
-import type { CopyRoute } from '../copies.js';
+import type { ReplicaRoute } from '../replicas.js';
 import { clientIdOf, requestHead } from '../head.js';
 import { callRetrying, isIdRefused, isUndecided, type ObjOptions, type ShardAddress, type ShardCall, type ShardTarget } from '../retry.js';
 import { Scratch } from '../ec/scratch.js';
@@ -21,7 +21,7 @@ const NO_OBJECT = { hi: 0n, lo: 0n };
 const DECIDED = ['TX_RESTART', 'NOSPACE'] as const;
 
 /** Sends a transaction to its leader, again and again under the same id, until that says what became of it. */
-export class TxCommit implements CopyRoute {
+export class TxCommit implements ReplicaRoute {
   private readonly operations: readonly TxOperation[];
   /** Of operations on objects with erasure code: needed as long as they may be sent again. */
   private readonly scratch: Scratch | undefined;

@@ -1,7 +1,7 @@
 import { Cond, DaosError, IodType, isDaosError, type Iod } from '@daos/common';
 
 import { OBJ_FETCH, ObjFlag } from '../../rpc.js';
-import type { CopyRoute } from '../copies.js';
+import type { ReplicaRoute } from '../replicas.js';
 import { askKeyHolders } from '../ec/members.js';
 import type { DcObject } from '../object.js';
 import { callReading } from '../read.js';
@@ -17,7 +17,7 @@ async function exists(obj: DcObject, dkey: Uint8Array, akey: Uint8Array | undefi
   const group = obj.groupOf(dkey);
   const iod = { akey: akey ?? ANY_AKEY, type: IodType.SINGLE, size: 0, recxs: [] };
   const seen = akey ? { obj, group, dkey, iods: [{ ...iod, type: IodType.NONE }] } : { obj, group, dkey, isExistence: true };
-  const existsAt = async (route: CopyRoute | undefined): Promise<boolean> => {
+  const existsAt = async (route: ReplicaRoute | undefined): Promise<boolean> => {
     try {
       await callReading(
         {

@@ -2,7 +2,7 @@ import { DaosError } from '@daos/common';
 import type { ShardPlace } from '@daos/placement';
 
 import type { ObjCpdIn } from '../../rpc.js';
-import { isReadable } from '../copies.js';
+import { isReadable } from '../replicas.js';
 import { placesWithCells } from '../ec/spread.js';
 import { isReading, type EncodedOperation, type TxOperation } from './operation.js';
 
@@ -39,7 +39,7 @@ interface Place {
 
 /**
  * Places the operations of a transaction. `before` are the targets that may have prepared an earlier try, its leader first: the first of them
- * in service leads, as it knows what became of that. Without an earlier try it is the copy that leads other modifications of the same dkey, or
+ * in service leads, as it knows what became of that. Without an earlier try it is the replica that leads other modifications of the same dkey, or
  * the target with most to do. Throws DER_IO when nobody can make a modification, or say whether it was made.
  */
 export function planTx(operations: readonly TxOperation[], before: readonly TxTarget[]): TxPlan {
@@ -116,8 +116,8 @@ function placesOf(operation: TxOperation, parts: Map<string, Part>): Place[] {
   const reads = isReading(operation);
   return groups.flatMap((group) => {
     if (obj.erasure) return placesWithCells(operation, obj.placesOf(group)).map((place) => take(place, parts, reads, isReadable(place)));
-    // of a group without copies, the place where it is; a second one is where it moves
-    const only = obj.hasCopies ? undefined : obj.placeOf(group);
+    // of a group without replicas, the place where it is; a second one is where it moves
+    const only = obj.isRedundant ? undefined : obj.placeOf(group);
     const serves = (place: ShardPlace): boolean => (only ? place === only : isReadable(place));
     const shards = obj.placesOf(group).filter((place) => place.shard >= 0 && (!reads || serves(place)));
     if (shards.length === 0) throw new DaosError('IO', `no shard of group ${group} of ${obj.subject} is in service`);
@@ -154,7 +154,7 @@ function successorOf(before: readonly TxTarget[], candidates: readonly Part[]): 
 /** When all is written below one dkey: who leads plain modifications of it. */
 function usualLeader(operations: readonly TxOperation[], candidates: readonly Part[]): Part | undefined {
   const [first, ...others] = operations.filter((operation) => !isReading(operation));
-  if (!first?.dkey || !first.obj.hasCopies) return undefined;
+  if (!first?.dkey || !first.obj.isRedundant) return undefined;
   const { obj, dkey } = first;
   const isOne = others.every(
     (other) => other.obj.oid.lo === obj.oid.lo && other.obj.oid.hi === obj.oid.hi && other.dkey && Buffer.compare(other.dkey, dkey) === 0,

@@ -3,7 +3,7 @@ import { IodType, iodChecksumsVerify, isDaosError, objectIdClass, type Uuid } fr
 import { layoutGroup, type ShardPlace } from '@daos/placement';
 import { vosHistoryRows, type ScrubValue, type VosExported, type VosShardExport, type VosVersion } from '@daos/vos';
 
-import { isReadable } from '../../dc/copies.js';
+import { isReadable } from '../../dc/replicas.js';
 import { OBJ_HISTORY_READ, OBJ_VALUE_READ } from '../../rpc.js';
 import { RestoredShard } from '../ec/restore/restored_shard.js';
 import type { ObjectRules } from '../ec/pool_rules.js';
@@ -20,7 +20,7 @@ const TIMEOUT_MS = 10_000;
 const PART_BYTES = 1024 * 1024;
 
 /**
- * The bytes that a damaged value had, from the others of its group: a copy, or what they give by the erasure code. Whoever asks compares them with the
+ * The bytes that a damaged value had, from the others of its group: a replica, or what they give by the erasure code. Whoever asks compares them with the
  * checksums of the value. Undefined when nobody has them.
  */
 export async function soundBytes(host: RepairHost, container: Uuid, value: ScrubValue): Promise<Uint8Array | undefined> {

@@ -41,7 +41,7 @@ export function dsPoolSvcDrain(xs: Xstream, pool: PoolSvcTarget, targets: readon
 
 /**
  * Takes excluded targets back. Their storage must be there, and is filled anew. DER_BUSY for targets that are being drained, DER_RF while
- * another rank is away that may have the only other copies, DER_NO_PERM for what missed writes and would not be filled.
+ * another rank is away that may have the only other replicas, DER_NO_PERM for what missed writes and would not be filled.
  */
 export function dsPoolSvcReint(xs: Xstream, pool: PoolSvcTarget, targets: readonly RankTargets[]): Promise<PoolMapChange> {
   return svcCall(xs, pool, POOL_REINT, { targets: wire(targets) });

@@ -64,7 +64,7 @@ function checkContainers(service: PoolService, tx: RdbTx, map: PoolMap): void {
   throw new DaosError('RF', `pool ${service.uuid}: ${what} would lose data without these targets; only --force excludes them all the same`);
 }
 
-/** DER_RF while a rank is away that may have the only other copies. */
+/** DER_RF while a rank is away that may have the only other replicas. */
 async function emptyReturning(service: PoolService, change: TargetsChange): Promise<void> {
   const { map, host, rebuild } = service;
   const { readOnlyVersion } = await service.read(rulesOf);
@@ -72,11 +72,11 @@ async function emptyReturning(service: PoolService, change: TargetsChange): Prom
   const returning = namedTargets(map, change).filter(({ status }) => (status & OUT) !== 0);
   const away = map.targets.find(({ rank, status }) => (status & HOLDING) !== 0 && !host.isMember(rank));
   if (away && returning.some(({ status }) => status === ComponentStatus.DOWN)) {
-    const why = `rank ${away.rank} is away and may have the only other copies of what returning targets hold`;
+    const why = `rank ${away.rank} is away and may have the only other replicas of what returning targets hold`;
     throw new DaosError('RF', `pool ${service.uuid}: ${why}; try again when it is back`);
   }
-  const keepsCopies = (await service.read((tx) => numberProp(tx, PoolProp.REINT_MODE))) === Number(REINT_INCREMENTAL);
-  await rebuild.discard(byRank(returning), { keepsCopies });
+  const keepsReplicas = (await service.read((tx) => numberProp(tx, PoolProp.REINT_MODE))) === Number(REINT_INCREMENTAL);
+  await rebuild.discard(byRank(returning), { keepsReplicas });
 }
 
 function byRank(targets: readonly PoolTarget[]): Required<RankTargets>[] {

@@ -30,7 +30,7 @@ export function serveOwnTargets(system: PoolSystem): void {
 }
 
 /**
- * Takes targets whose storage serves nothing more out of all pools, so that others get their data from copies. Where a pool would lose data by
+ * Takes targets whose storage serves nothing more out of all pools, so that others get their data from replicas. Where a pool would lose data by
  * that, it keeps them: the administrator decides.
  */
 export async function excludeOwnTargets(system: PoolSystem, targets: readonly number[]): Promise<void> {

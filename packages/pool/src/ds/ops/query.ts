@@ -90,7 +90,7 @@ function isDisabled({ status }: PoolTarget): boolean {
   return (status & (ComponentStatus.DOWN | ComponentStatus.DOWNOUT)) !== 0;
 }
 
-/** Its data have a copy less: they are not rebuilt yet, neither elsewhere nor on the target itself, which has been taken back meanwhile. */
+/** Its data have a replica less: they are not rebuilt yet, neither elsewhere nor on the target itself, which has been taken back meanwhile. */
 function isMissing({ status, flags }: PoolTarget): boolean {
   return status === ComponentStatus.DOWN || (status === ComponentStatus.UP && (flags & ComponentFlag.DOWN2UP) !== 0);
 }

@@ -16,6 +16,6 @@ export interface PoolRebuild {
 }
 
 export interface PoolDiscardOptions {
-  /** Objects with copies stay as they are: only what has changed since is copied. */
-  readonly keepsCopies?: boolean;
+  /** Objects with replicas stay as they are: only what has changed since is copied. */
+  readonly keepsReplicas?: boolean;
 }

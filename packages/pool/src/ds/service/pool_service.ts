@@ -59,7 +59,7 @@ export interface PoolServiceExtension {
   readonly movesData?: boolean;
   /** What moves data, as the administrator sees it. */
   readonly rebuild?: PoolRebuild;
-  /** Containers with copies that another map would cost data all the same. */
+  /** Containers with replicas that another map would cost data all the same. */
   containersAtRisk?(tx: RdbTx, map: PoolMap): Uuid[];
   /** Containers that have lost data, which may come back. */
   uncleanContainers?(tx: RdbTx): Uuid[];

@@ -77,7 +77,7 @@ export class RebuildEngine {
   }
 
   /** Empties a pool's shards on some targets; see `REBUILD_DISCARD`. DER_BUSY when this engine's map says that they serve. */
-  discard(pool: Uuid, targets: readonly number[], { spared, keepsCopies }: Omit<DiscardArgs, 'pool'>): Promise<void> {
+  discard(pool: Uuid, targets: readonly number[], { spared, keepsReplicas }: Omit<DiscardArgs, 'pool'>): Promise<void> {
     return this.inOrder(pool, async () => {
       const { map } = dsPoolLookup(this.xs, pool);
       const { rank } = this.xs.engine;
@@ -92,7 +92,7 @@ export class RebuildEngine {
         const target = map?.targetOf(rank, index);
         // what was drained is elsewhere
         const hasFailed = target?.status === DOWN || (target?.status === DOWNOUT && target.flags === ComponentFlag.DOWN2OUT);
-        await this.xs.onTarget<DiscardArgs, void>(index, RebuildTargetOp.DISCARD, { pool, spared: hasFailed ? spared : [], keepsCopies });
+        await this.xs.onTarget<DiscardArgs, void>(index, RebuildTargetOp.DISCARD, { pool, spared: hasFailed ? spared : [], keepsReplicas });
       }
     });
   }

@@ -33,7 +33,7 @@ export async function discardTargets(
   {
     rank,
     ...what
-  }: { readonly rank: number; readonly targets: readonly number[]; readonly spared: readonly Uuid[]; readonly keepsCopies: boolean },
+  }: { readonly rank: number; readonly targets: readonly number[]; readonly spared: readonly Uuid[]; readonly keepsReplicas: boolean },
 ): Promise<void> {
   await caller.call({ rank, tag: TAG_SYSTEM }, REBUILD_DISCARD, { pool, ...what }, { timeoutMs: DISCARD_TIMEOUT_MS });
 }

@@ -106,12 +106,12 @@ class PoolRebuilder implements PoolServiceExtension, PoolRebuild {
 
   async discard(
     targets: readonly { readonly rank: number; readonly targets: readonly number[] }[],
-    { keepsCopies = false }: PoolDiscardOptions = {},
+    { keepsReplicas = false }: PoolDiscardOptions = {},
   ): Promise<void> {
     const { service, xs } = this;
     const { caller } = xs.tls(POOL_SYSTEM);
     const spared = await service.read((tx) => service.uncleanContainers(tx));
-    await Promise.all(targets.map((of) => discardTargets(caller, service.uuid, { ...of, spared, keepsCopies })));
+    await Promise.all(targets.map((of) => discardTargets(caller, service.uuid, { ...of, spared, keepsReplicas })));
   }
 
   private async begin(leader: RebuildLeader): Promise<void> {

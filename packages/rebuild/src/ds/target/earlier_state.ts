@@ -5,7 +5,7 @@ import type { ShardPlace } from '@daos/placement';
 import type { VosShardDigests, VosShardDigestsRequest } from '@daos/vos';
 
 import { REBUILD_DIGESTS, REBUILD_MISSING } from '../../rpc.js';
-import { isOnlyCopy, sourcesOfOwn } from './placement_plan.js';
+import { isUnreplicated, sourcesOfOwn } from './placement_plan.js';
 import type { RunContext } from './run_context.js';
 import { scanObjects } from './scan.js';
 
@@ -48,7 +48,7 @@ export async function forgetMissing(context: RunContext): Promise<void> {
   const { placement, self, settings } = context;
   const asked = new Map<string, Asked>();
   await scanObjects(context, async (container, { oid: unit, since }, rules) => {
-    if (since > settings.epoch || isOnlyCopy(unit)) return;
+    if (since > settings.epoch || isUnreplicated(unit)) return;
     const [source] = sourcesOfOwn(placement, unit, self, rules);
     if (!source) return;
     const key = `${container} ${source.targetId}`;

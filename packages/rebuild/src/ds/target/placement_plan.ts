@@ -25,7 +25,7 @@ export interface MissingShard {
 }
 
 /**
- * The shards that this target has to tell others of, since it has a copy of them. Of all that have one exactly one tells. A shard of an erasure-coded
+ * The shards that this target has to tell others of, since it has a replica of them. Of all that have one exactly one tells. A shard of an erasure-coded
  * group knows only what it has itself: when another one is lost, each tells that has something of the object. Empty for an object that has no place
  * in the pool.
  */
@@ -53,7 +53,7 @@ export function missingShards(placement: Placement, unit: UnitOid, self: Self, {
 /** Where a shard can be read, of the places of its group that are in service. */
 function sourcesOf({ oid }: UnitOid, shard: number, readable: readonly ShardPlace[]): ShardPlace[] {
   const same = readable.filter((place) => place.shard === shard);
-  // a copy that only moves is read where it is; of others each is read first as often as the next
+  // a replica that only moves is read where it is; of others each is read first as often as the next
   const others = objectIdClass(oid).kind === 'rp' ? readable.filter((place) => place.shard !== shard) : [];
   return [...same, ...others.map((_, i) => others[(shard + i) % others.length] as ShardPlace)];
 }
@@ -67,15 +67,15 @@ export function sourcesOfOwn(placement: Placement, unit: UnitOid, self: Self, ru
   return sourcesOf(unit, shard, readable);
 }
 
-/** Whether an object of this class has one copy of everything. */
-export function isOnlyCopy({ oid }: UnitOid): boolean {
+/** Whether an object of this class has one replica of everything. */
+export function isUnreplicated({ oid }: UnitOid): boolean {
   const { kind, groupSize } = objectIdClass(oid);
   return kind === 'rp' && groupSize === 1;
 }
 
 /**
  * Whether the pool still counts on a shard that this target has. `isFailed`: a rebuild has failed, and what it has filled counts for nothing.
- * Where no copy is in service, whatever there is counts: it may be all that was written since the others went. So does the only copy on a
+ * Where no replica is in service, whatever there is counts: it may be all that was written since the others went. So does the only replica on a
  * target that returns from a failure: it was left there (`REBUILD_DISCARD`).
  */
 export function isNeeded(placement: Placement, unit: UnitOid, self: Self, rules: Rules, isFailed: boolean): boolean {
@@ -84,7 +84,7 @@ export function isNeeded(placement: Placement, unit: UnitOid, self: Self, rules:
   const readable = readableGroup(placement, unit, rules);
   if (readable.length === 0 || readable.some(isOwn)) return true;
   const target = placement.map.targetOf(self.rank, self.target);
-  if (isOnlyCopy(unit) && target?.status === ComponentStatus.UP && target.flags !== 0) return true;
+  if (isUnreplicated(unit) && target?.status === ComponentStatus.UP && target.flags !== 0) return true;
   return !isFailed && placement.placeObject(oid, { ...rules, layoutVersion, readOnly: true }).shards.some(isOwn);
 }
 

@@ -19,7 +19,7 @@ import { REBUILD_LIST, type MissingShardMessage } from '../../rpc.js';
 import { ClientWatch } from './client_watch.js';
 import { digestsAt, mayHaveEarlierState } from './earlier_state.js';
 import { LostShards, SourceLost } from './lost_shard.js';
-import { isOnlyCopy } from './placement_plan.js';
+import { isUnreplicated } from './placement_plan.js';
 import type { RunContext } from './run_context.js';
 import { flavoursOf } from './serve_reads.js';
 import { ShardReads } from './shard_reads.js';
@@ -140,7 +140,7 @@ export class Pull {
         return;
       } catch (error) {
         if (i + 1 === sources.length || !isDaosError(error, ...SOURCE_FAILURES)) throw error;
-        log.warn(`object ${shard.oidHi}.${shard.oidLo} cannot be read on rank ${source.rank}, another copy is tried: ${error.message}`);
+        log.warn(`object ${shard.oidHi}.${shard.oidLo} cannot be read on rank ${source.rank}, another replica is tried: ${error.message}`);
       }
     }
   }
@@ -186,11 +186,11 @@ export class Pull {
     const { container, layoutVersion } = shard;
     const there = { oid: { hi: shard.oidHi, lo: shard.oidLo }, shard: source.shard, layoutVersion };
     return this.copy(vos, shard, {
-      // an only copy that stayed here through a failure is older than what the other one has, and no part of it
-      settled: isOnlyCopy(there) ? 0n : settled,
+      // an only replica that stayed here through a failure is older than what the other one has, and no part of it
+      settled: isUnreplicated(there) ? 0n : settled,
       read: (request) => this.read(source, container, there, { ...request, verifies }, true),
       ...(mayHaveEarlierState(context) &&
-        !isOnlyCopy(there) && { digests: (request) => digestsAt(context, source, container, request, layoutVersion) }),
+        !isUnreplicated(there) && { digests: (request) => digestsAt(context, source, container, request, layoutVersion) }),
       written: (part) => reads.written(part),
     });
   }

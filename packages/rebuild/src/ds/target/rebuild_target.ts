@@ -7,7 +7,7 @@ import { vosDtxActive, vosShardObjects, type VosContainer } from '@daos/vos';
 
 import { REBUILD_LIST, RebuildOp } from '../../rpc.js';
 import { compareRuns, runText, type RunId } from '../run_id.js';
-import { isOnlyCopy } from './placement_plan.js';
+import { isUnreplicated } from './placement_plan.js';
 import { serveReads } from './serve_reads.js';
 import { TargetRun, type TargetProgress } from './target_run.js';
 
@@ -33,10 +33,10 @@ export interface PrepareArgs {
 
 export interface DiscardArgs {
   readonly pool: Uuid;
-  /** Containers whose objects without copies stay. */
+  /** Containers whose objects without replicas stay. */
   readonly spared: readonly Uuid[];
-  /** Objects with copies stay: what has changed since is found out later. */
-  readonly keepsCopies: boolean;
+  /** Objects with replicas stay: what has changed since is found out later. */
+  readonly keepsReplicas: boolean;
 }
 
 export interface StartArgs {
@@ -87,15 +87,15 @@ class RebuildTarget {
   }
 
   /** Removes the objects of the pool from this target. */
-  async discard({ pool, spared, keepsCopies }: DiscardArgs): Promise<void> {
+  async discard({ pool, spared, keepsReplicas }: DiscardArgs): Promise<void> {
     const { vos } = dsPoolChildLookup(this.xs, pool);
     for (const container of vos.containerList()) {
       await whenFree(() =>
         dsContShard(this.xs, pool, container, async (shard) => {
           const isSpared = spared.includes(container);
           if (!isSpared) await decideOpen(shard);
-          if (isSpared && !keepsCopies) await discardObjects(shard, (oid) => !isOnlyCopy(oid));
-          else if (!isSpared && keepsCopies) await discardObjects(shard, isOnlyCopy);
+          if (isSpared && !keepsReplicas) await discardObjects(shard, (oid) => !isUnreplicated(oid));
+          else if (!isSpared && keepsReplicas) await discardObjects(shard, isUnreplicated);
           else if (!isSpared) await shard.discard({ lo: 0n, hi: EPOCH_MAX });
         }),
       );

@@ -2,7 +2,7 @@ import { isDaosError, objectIdClass, objectIdIsErasureCoded, type DerName, type 
 import { getLogger } from '@daos/gurt';
 import { layoutGroup } from '@daos/placement';
 
-import { isReadable } from '../../../dc/copies.js';
+import { isReadable } from '../../../dc/replicas.js';
 import { Erasure } from '../../../dc/ec/erasure.js';
 import { keyFlavours, objectIdClassBits } from '../../../key_flavours.js';
 import type { ObjectRules } from '../pool_rules.js';

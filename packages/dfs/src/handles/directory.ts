@@ -1,0 +1,430 @@
+import type { DaosObject, ListPage, Tx } from '@daos/client';
+import type { ObjectId } from '@daos/common';
+
+import { entryFetch, entryFetchOid, type FoundEntry, type InodeChange } from '../entry.js';
+import { DfsError, dfsCall } from '../error.js';
+import { DfsFile, type FileAccess } from './file.js';
+import type { FileSystem } from '../file_system.js';
+import { DfsHandle, type EntryPlace } from './handle.js';
+import { S_IFDIR, S_IFLNK, S_IFMT, S_IFREG, isDirectory, isFile, type Inode } from '../layout.js';
+import { contentBytes, nameBytes, pathText, type PathLike } from '../name.js';
+import type { Spot } from '../names/change.js';
+import {
+  NameTaken,
+  adoptObject,
+  createFile,
+  createFolders,
+  createSpecial,
+  createSymlink,
+  storeFile,
+  type CreateOptions,
+  type MkdirOptions,
+  type OwnerOptions,
+  type SpecialOptions,
+} from '../names/create.js';
+import { linkEntry } from '../names/hard_link.js';
+import { BrokenLinks, checkLinks, type Link } from '../names/link.js';
+import { removeEntry } from '../names/remove.js';
+import { exchangeEntries, renameEntry } from '../names/rename.js';
+import { findEntry, isReference, placeOf } from '../names/shared_inodes.js';
+import { DfsSpecial } from './special.js';
+import { statOfDirectory, type DfsStat } from '../stat.js';
+import { DfsSymlink } from './symlink.js';
+import { XattrStore } from '../xattr.js';
+
+const READDIR_PAGE = 512;
+const STAT_IN_FLIGHT = 32;
+/** Each try but the first follows a renaming of the folder by somebody else. */
+const TRIES_MAX = 32;
+
+export interface OpenOptions extends CreateOptions {
+  /** Default `r`. */
+  readonly access?: FileAccess;
+  readonly create?: boolean;
+  /** With `create`: EEXIST when the name is taken. */
+  readonly exclusive?: boolean;
+  readonly truncate?: boolean;
+}
+
+/** A name in a folder. `name` is the text; `rawName` the stored bytes, which need not be UTF-8. */
+export interface DirectoryEntry {
+  readonly name: string;
+  readonly rawName: Buffer;
+}
+
+export interface DirectoryEntryPlus extends DirectoryEntry {
+  readonly inode: Inode;
+}
+
+interface Creation {
+  chunkSize: number;
+  objectClass: number;
+}
+
+/**
+ * An open folder: the functions that take a name in it. They go by the folder, whatever it is called by now, and answer ENOENT when
+ * it was removed.
+ */
+export class DfsDirectory extends DfsHandle {
+  readonly object: DaosObject;
+  /** What has to hold for the folder to be there. The root is always there. */
+  private proof: readonly Link[];
+
+  constructor(
+    fs: FileSystem,
+    place: EntryPlace,
+    opened: Inode,
+    /** The folder it was reached through; undefined for the root. */
+    readonly parent: DfsDirectory | undefined,
+    /** What new entries get from it, shared by the handles that were made of each other. */
+    private readonly creation: Creation = { chunkSize: opened.chunkSize, objectClass: opened.objectClass },
+  ) {
+    super(fs, place, opened);
+    this.object = fs.openDirectoryObject(opened.oid);
+    this.proof = parent ? [this.link] : [];
+  }
+
+  /** Opens or creates a regular file. A create is one round trip; opening an existing file too. */
+  async openFile(name: PathLike, options: OpenOptions = {}): Promise<DfsFile> {
+    if (options.create) {
+      const made = await this.createOrFind(name, options);
+      return made instanceof DfsFile ? made : this.openFound(name, made, options);
+    }
+    const found = await this.find(name, 'open');
+    if (!found) throw new DfsError('ENOENT', 'open', this.entryPlace(name, 'open').path);
+    return this.openFound(name, found, options);
+  }
+
+  /** Creates a file in one round trip; undefined when the name is taken, EEXIST then with `exclusive`. */
+  async createFile(name: PathLike, options: OpenOptions = {}): Promise<DfsFile | undefined> {
+    const made = await this.createOrFind(name, options);
+    return made instanceof DfsFile ? made : undefined;
+  }
+
+  /** The file, or what had its name at that moment. */
+  private async createOrFind(name: PathLike, options: OpenOptions): Promise<DfsFile | FoundEntry> {
+    const entry = this.entryPlace(name, 'open');
+    try {
+      const inode = await this.change('open', entry, (spot) => createFile(this.fs, spot, options));
+      return new DfsFile(this.fs, entry, inode, options.access ?? 'r');
+    } catch (error) {
+      if (error instanceof NameTaken && !options.exclusive) return error.found;
+      throw error;
+    }
+  }
+
+  /** Opens a regular file whose entry was just read. EINVAL when it is something else. */
+  async openFound(name: PathLike, found: FoundEntry, options: OpenOptions = {}): Promise<DfsFile> {
+    const entry = this.entryPlace(name, 'open');
+    const access = options.access ?? 'r';
+    if (options.truncate || access !== 'r') this.fs.requireWritable('open', entry.path);
+    if (!isFile(found.inode)) throw new DfsError('EINVAL', 'open', entry.path, 'not a regular file');
+    const file = new DfsFile(this.fs, placeOf(this.fs, entry, found), found.inode, access);
+    if (options.truncate) await file.truncate(0);
+    this.fs.metrics?.count('OPEN');
+    return file;
+  }
+
+  /** The entry of a name, with a symlink's target; undefined when there is none. One round trip. */
+  async find(name: PathLike, syscall: string): Promise<FoundEntry | undefined> {
+    const entry = this.entryPlace(name, syscall);
+    return dfsCall(syscall, entry.path, () => findEntry(this.fs, this.object, entry.name));
+  }
+
+  /**
+   * Stores a whole file, in one round trip when it is small. An existing file keeps its identity and is overwritten (EEXIST with
+   * `exclusive`). A small file (64 KiB) is seen whole or not at all.
+   */
+  async writeFile(name: PathLike, data: Uint8Array | string, options: OpenOptions = {}): Promise<void> {
+    const bytes = contentBytes(data, name);
+    await this.change('writeFile', this.entryPlace(name, 'writeFile'), (spot) => storeFile(this.fs, spot, bytes, options));
+  }
+
+  /** EEXIST when the name is taken, whatever it names. */
+  async mkdir(name: PathLike, options: MkdirOptions = {}): Promise<DfsDirectory> {
+    const entry = this.entryPlace(name, 'mkdir');
+    const [inode] = await this.change('mkdir', entry, (spot) => createFolders(this.fs, spot, [], options));
+    return this.child(entry, inode);
+  }
+
+  /** EINVAL for an empty or too long target, EEXIST when the name is taken. */
+  async symlink(name: PathLike, target: PathLike, owner: OwnerOptions = {}): Promise<void> {
+    await this.change('symlink', this.entryPlace(name, 'symlink'), (spot) => createSymlink(this.fs, spot, target, owner));
+  }
+
+  /** Gives what a name names another one, here or in another folder. EPERM for a folder, ENOTSUP without the POSIX extension. */
+  async hardLink(name: PathLike, to: DfsDirectory, newName: PathLike): Promise<void> {
+    const [from, target] = [this.entryPlace(name, 'link'), to.entryPlace(newName, 'link')];
+    this.fs.requireExtension('link', from.path, 'hard links');
+    await this.change('link', from, (spot) => linkEntry(this.fs, spot, to.spot(target)), to);
+  }
+
+  /** Makes a FIFO, socket or device file. EEXIST when the name is taken, ENOTSUP without the POSIX extension. */
+  async mknod(name: PathLike, options: SpecialOptions): Promise<void> {
+    await this.change('mknod', this.entryPlace(name, 'mknod'), (spot) => createSpecial(this.fs, spot, options));
+  }
+
+  /** Gives a name to an object that has lost its own: a file or folder, as its id says, that only its new owner may use. */
+  async adopt(name: PathLike, oid: ObjectId, options: { readonly chunkSize?: number } = {}): Promise<void> {
+    await this.change('relink', this.entryPlace(name, 'relink'), (spot) => adoptObject(this.fs, spot, oid, options));
+  }
+
+  /** Opens whatever the name names; does not follow a symlink. */
+  async lookup(name: PathLike, access: FileAccess = 'r'): Promise<DfsDirectory | DfsFile | DfsSymlink> {
+    const found = await this.find(name, 'lookup');
+    if (!found) throw new DfsError('ENOENT', 'lookup', this.entryPlace(name, 'lookup').path);
+    return this.handleOf(this.entryPlace(name, 'lookup'), found, access);
+  }
+
+  /** A second handle of this folder, to be closed on its own. */
+  duplicate(): DfsDirectory {
+    return new DfsDirectory(this.fs, this.place, this.opened, this.parent, this.creation);
+  }
+
+  /** The same folder, reached through another handle of its parent. */
+  reopened(parent: DfsDirectory): DfsDirectory {
+    return parent.child(parent.entryPlace(this.place.name, 'open'), this.opened, this.creation);
+  }
+
+  /** Handle of a folder in this one. */
+  child(entry: EntryPlace, inode: Inode, creation?: Creation): DfsDirectory {
+    return new DfsDirectory(this.fs, entry, inode, this, creation);
+  }
+
+  /**
+   * Removes an entry and its object. ENOTEMPTY for a folder with entries, unless `force`, which removes them, too. Returns the id of the
+   * removed object.
+   */
+  async remove(name: PathLike, options: { force?: boolean } = {}): Promise<ObjectId> {
+    const entry = this.entryPlace(name, 'remove');
+    return (await this.change('remove', entry, (spot) => removeEntry(this.fs, spot, options.force === true))).oid;
+  }
+
+  /**
+   * Renames to `newName` in `to`, in one step for all who look; a replaced entry's object is removed. Renaming to itself does nothing.
+   * EINVAL for a folder below itself, EISDIR / ENOTDIR for a mixed replacement, ENOTEMPTY for a folder with entries, EEXIST with
+   * `noReplace`.
+   */
+  async rename(name: PathLike, to: DfsDirectory, newName: PathLike, options: { noReplace?: boolean } = {}): Promise<void> {
+    const [from, target] = [this.entryPlace(name, 'rename'), to.entryPlace(newName, 'rename')];
+    const moved = await this.change('rename', from, (spot) => renameEntry(this.fs, spot, to.spot(target), options.noReplace === true), to);
+    to.took(target, moved);
+  }
+
+  /** Swaps what two names name, with their attributes, in one step. EINVAL when one of them does not exist. */
+  async exchange(name: PathLike, other: DfsDirectory, otherName: PathLike): Promise<void> {
+    const [a, b] = [this.entryPlace(name, 'exchange'), other.entryPlace(otherName, 'exchange')];
+    const [first, second] = await this.change('exchange', a, (spot) => exchangeEntries(this.fs, spot, other.spot(b)), other);
+    other.took(b, first);
+    this.took(a, second);
+  }
+
+  /**
+   * Names in the folder, in the store's order. Those of a folder with few are as of one moment; of a larger one, entries that come or go
+   * meanwhile may or may not appear.
+   */
+  async *readdir(): AsyncGenerator<DirectoryEntry> {
+    yield* this.entriesFrom(await dfsCall('readdir', this.path, () => this.fs.read((tx) => this.firstNames(tx))));
+  }
+
+  /** The first names, at least a page of them if there are so many. */
+  async firstNames(tx: Tx): Promise<ListPage<Uint8Array>> {
+    const items: Uint8Array[] = [];
+    let next: Uint8Array | undefined;
+    do {
+      const page = await this.page(next, tx);
+      items.push(...page.items);
+      next = page.next;
+    } while (next && items.length < READDIR_PAGE);
+    return { items, next };
+  }
+
+  /** These names and all that follow. */
+  async *entriesFrom(first: ListPage<Uint8Array>): AsyncGenerator<DirectoryEntry> {
+    for (let page = first; ;) {
+      for (const key of page.items) {
+        const rawName = Buffer.from(key);
+        yield { name: rawName.toString(), rawName };
+      }
+      const { next } = page;
+      if (!next) return;
+      page = await dfsCall('readdir', this.path, () => this.page(next));
+    }
+  }
+
+  /** As `readdir`, with the inode of each entry; entries removed meanwhile are left out. */
+  async *readdirPlus(entries: AsyncIterable<DirectoryEntry> = this.readdir()): AsyncGenerator<DirectoryEntryPlus> {
+    let batch: DirectoryEntry[] = [];
+    for await (const entry of entries) {
+      batch.push(entry);
+      if (batch.length < STAT_IN_FLIGHT) continue;
+      yield* this.withInodes(batch);
+      batch = [];
+    }
+    yield* this.withInodes(batch);
+  }
+
+  /** Where a name of this folder stands. Throws EINVAL or ENOTSUP for a bad name. */
+  entryPlace(name: PathLike, syscall: string): EntryPlace {
+    const bytes = nameBytes(name, syscall);
+    return { folder: this.object, name: bytes, path: `${this.path === '/' ? '' : this.path}/${pathText(name)}` };
+  }
+
+  /** The same for a change. It relies on `links`, by default on what shows that the folder is there. */
+  spot(entry: EntryPlace, links?: readonly Link[]): Spot {
+    const { opened, creation } = this;
+    const isAsOpened = creation.chunkSize === opened.chunkSize && creation.objectClass === opened.objectClass;
+    return {
+      folder: entry.folder,
+      name: entry.name,
+      path: entry.path,
+      parent: isAsOpened ? opened : { ...opened, ...creation },
+      links: links ?? this.proof,
+      ancestry: () => (links ? this.ancestry() : this.fs.folders.ancestry(this)),
+    };
+  }
+
+  /** The folder's link and those of all above it. */
+  private ancestry(): Link[] {
+    return this.parent ? [...this.parent.ancestry(), this.link] : [];
+  }
+
+  /** Remembers a folder that got a place in this one, and returns it. */
+  took(entry: EntryPlace, inode: Inode): DfsDirectory | undefined {
+    if (!isDirectory(inode)) return undefined;
+    const folder = this.child(entry, inode);
+    this.fs.folders.set(folder);
+    return folder;
+  }
+
+  /** Extended attributes of an entry, without a round trip to open it. */
+  xattrsOf(name: PathLike): XattrStore {
+    return new XattrStore(this.fs, this.entryPlace(name, 'getxattr'));
+  }
+
+  /** Handle of an entry that was just read, of whatever type. */
+  anyHandleOf(entry: EntryPlace, found: FoundEntry, access: FileAccess): DfsDirectory | DfsFile | DfsSymlink | DfsSpecial {
+    const { inode } = found;
+    const isCommon = [S_IFDIR, S_IFREG, S_IFLNK].includes(inode.mode & S_IFMT);
+    return isCommon ? this.handleOf(entry, found, access) : new DfsSpecial(this.fs, placeOf(this.fs, entry, found), inode);
+  }
+
+  /** The same for files, folders and symlinks. EINVAL for others. */
+  handleOf(at: EntryPlace, found: FoundEntry, access: FileAccess): DfsDirectory | DfsFile | DfsSymlink {
+    const { inode, target } = found;
+    const entry = placeOf(this.fs, at, found);
+    switch (inode.mode & S_IFMT) {
+      case S_IFDIR:
+        return this.child(entry, inode);
+      case S_IFREG:
+        return new DfsFile(this.fs, entry, inode, access);
+      case S_IFLNK:
+        return new DfsSymlink(this.fs, entry, inode, target ?? Buffer.alloc(0));
+      default:
+        throw new DfsError('EINVAL', 'lookup', entry.path, `mode 0${inode.mode.toString(8)} is of no file, folder or symlink`);
+    }
+  }
+
+  /** Attributes of a folder that was just made through this handle: nothing is asked. */
+  get initialStat(): DfsStat {
+    return statOfDirectory(this.inode, 0n);
+  }
+
+  protected async statOf(inode: Inode | Promise<Inode>, tx?: Tx): Promise<DfsStat> {
+    return statOfDirectory(...(await Promise.all([inode, this.object.queryMaxEpoch(tx)])));
+  }
+
+  protected maxEpoch(): Promise<bigint> {
+    return this.object.queryMaxEpoch(undefined);
+  }
+
+  protected async resize(): Promise<void> {
+    throw new DfsError('EIO', 'setattr', this.path, 'only files have a size that can be set');
+  }
+
+  protected override changed({ chunkSize, objectClass }: InodeChange): void {
+    if (chunkSize === undefined && objectClass === undefined) return;
+    if (chunkSize !== undefined) this.creation.chunkSize = chunkSize;
+    if (objectClass !== undefined) this.creation.objectClass = objectClass;
+    this.fs.folders.forget([this.link]);
+  }
+
+  protected async closeObject(): Promise<void> {
+    await this.object.close();
+  }
+
+  private async page(anchor: Uint8Array | undefined, tx?: Tx): Promise<ListPage<Uint8Array>> {
+    const page = await this.object.listDkeys(tx, { limit: READDIR_PAGE, ...(anchor ? { anchor } : {}) });
+    this.fs.metrics?.count('READDIR');
+    return page;
+  }
+
+  private async *withInodes(batch: readonly DirectoryEntry[]): AsyncGenerator<DirectoryEntryPlus> {
+    const inodes = await dfsCall('readdir', this.path, () => Promise.all(batch.map((entry) => this.inodeOf(entry))));
+    for (const [i, entry] of batch.entries()) {
+      const inode = inodes[i];
+      if (inode) yield { ...entry, inode };
+    }
+  }
+
+  private async inodeOf({ rawName }: DirectoryEntry): Promise<Inode | undefined> {
+    const inode = await entryFetch(this.object, rawName);
+    return inode && isReference(inode) ? (await findEntry(this.fs, this.object, rawName))?.inode : inode;
+  }
+
+  /** Changes a name of this folder, and perhaps one of another, as often as it takes to find the folders where they are. */
+  private async change<T>(syscall: string, entry: EntryPlace, make: (spot: Spot) => Promise<T>, other: DfsDirectory = this): Promise<T> {
+    this.fs.requireWritable(syscall, entry.path);
+    return dfsCall(syscall, entry.path, async () => {
+      for (let tries = 1; ; tries++) {
+        try {
+          return await make(this.spot(entry));
+        } catch (error) {
+          if (!(error instanceof BrokenLinks)) throw error;
+          if (tries === TRIES_MAX) {
+            throw new DfsError('ESTALE', syscall, entry.path, 'a folder above it was renamed: open it again', { cause: error });
+          }
+          this.fs.folders.forget(error.links);
+        }
+        for (const folder of new Set<DfsDirectory>([this, other])) await folder.locate(syscall);
+      }
+    });
+  }
+
+  /** Finds out where the folder is by now. ENOENT when it is gone. */
+  private async locate(syscall: string): Promise<void> {
+    if (!this.parent) return;
+    const latest = this.fs.folders.latest(this.oid);
+    for (const link of [this.link, ...(latest ? [latest.link] : [])]) {
+      if (!(await isHolding(link))) continue;
+      this.proof = [link];
+      return;
+    }
+    const entry = await this.fs.read((tx) => this.anyEntry(tx));
+    if (!entry) throw new DfsError('ENOENT', syscall, this.path, 'the folder was removed, or renamed by another client while it was empty');
+    this.proof = [entry];
+  }
+
+  /**
+   * An entry shows that its folder is there, whatever its name: none is removed without what it holds. Others may take entries away
+   * meanwhile, so it takes a look as of one moment to say that there is none.
+   */
+  private async anyEntry(tx: Tx): Promise<Link | undefined> {
+    for await (const key of this.object.dkeys(tx)) {
+      const name = Buffer.from(key);
+      const oid = await entryFetchOid(this.object, name, tx);
+      if (oid) return { folder: this.object, name, oid };
+    }
+    return undefined;
+  }
+}
+
+async function isHolding(link: Link): Promise<boolean> {
+  try {
+    await checkLinks(undefined, [link]);
+    return true;
+  } catch (error) {
+    if (error instanceof BrokenLinks) return false;
+    throw error;
+  }
+}

@@ -1,0 +1,233 @@
+import type { DaosObject, FileOp, Tx } from '@daos/client';
+import { objectIdEquals, type ObjectId } from '@daos/common';
+
+import { entryChange, type InodeChange } from '../entry.js';
+import { DfsError, dfsCall } from '../error.js';
+import type { FileSystem } from '../file_system.js';
+import { checkedChunkSize, classId, nowNs } from '../file_system.js';
+import { S_IFMT, S_ISVTX, isDirectory, type Inode } from '../layout.js';
+import { changeNames } from '../names/change.js';
+import { BrokenLinks, unlessGone, type Link } from '../names/link.js';
+import { findEntry, placeOf } from '../names/shared_inodes.js';
+import type { DfsStat } from '../stat.js';
+import { XattrStore } from '../xattr.js';
+
+/** Where an entry stands: the object of its folder and its name there. */
+export interface EntryPlace {
+  readonly folder: DaosObject;
+  readonly name: Buffer;
+  /** For messages. */
+  readonly path: string;
+}
+
+/** Attributes that `setAttributes` changes. Times in Unix nanoseconds; atime is stored with the POSIX extension only. */
+export interface AttributeChange {
+  readonly mode?: number;
+  readonly mtimeNs?: bigint;
+  readonly atimeNs?: bigint;
+  readonly uid?: number;
+  readonly gid?: number;
+  /** Files only. */
+  readonly size?: bigint;
+  /** Folders only: bytes per chunk of the files that are made in it from now on; `null`: as the container has it. */
+  readonly chunkSize?: number | null;
+  /** Folders only: object class of what is made in it from now on, as `S1`; `null`: as the container has it. */
+  readonly class?: string | null;
+}
+
+/**
+ * An open file, folder or symlink. It goes by its object for data and by (folder, name) for attributes: after a rename
+ * or removal by somebody else its attributes answer ENOENT.
+ */
+export abstract class DfsHandle {
+  private closed = false;
+
+  constructor(
+    protected readonly fs: FileSystem,
+    private stands: EntryPlace,
+    protected readonly opened: Inode,
+  ) {}
+
+  /** Where its inode stands. That changes when a file gets its second name. */
+  get place(): EntryPlace {
+    return this.stands;
+  }
+  get xattrs(): XattrStore {
+    return new XattrStore(this.fs, this.place, this.link);
+  }
+
+  get oid(): ObjectId {
+    return this.opened.oid;
+  }
+  /** The inode as it was when this was opened. */
+  get inode(): Inode {
+    return this.opened;
+  }
+  get path(): string {
+    return this.place.path;
+  }
+  /** The name that it was opened by. */
+  get link(): Link {
+    return { folder: this.place.folder, name: this.place.name, oid: this.oid };
+  }
+
+  /** An inode that is still being read may come later: what else there is to ask is asked meanwhile. */
+  protected abstract statOf(inode: Inode | Promise<Inode>, tx?: Tx): Promise<DfsStat>;
+  /** Highest epoch of the object; 0n for a symlink, which has none. */
+  protected abstract maxEpoch(): Promise<bigint>;
+  protected abstract resize(size: bigint): Promise<void>;
+  /** Called after a change was stored. */
+  protected changed(_fields: InodeChange): void {
+    // only folders keep what they hand on
+  }
+  /** Rejects when it was closed before. */
+  protected abstract closeObject(): Promise<void>;
+
+  /** Attributes now. ENOENT when the name is gone or names another object. */
+  async stat(): Promise<DfsStat> {
+    return this.counted(dfsCall('stat', this.path, () => this.readStat('stat')));
+  }
+
+  /** Attributes from an inode that was read, or is being read: no round trip but the one for size and times of the data. */
+  async statFrom(inode: Inode | Promise<Inode>, tx?: Tx): Promise<DfsStat> {
+    return this.counted(tx ? this.statOf(inode, tx) : dfsCall('stat', this.path, () => this.statOf(inode)));
+  }
+
+  /** As `changeAttributes`; returns the attributes after the change. */
+  setAttributes(change: AttributeChange): Promise<DfsStat> {
+    return unlessGone('setattr', this.path, () => this.whereItIs(() => this.setWhile([this.link], change)));
+  }
+
+  /** As `setAttributes`, of an entry that links lead to: `BrokenLinks` when they do not hold. */
+  async setWhile(links: readonly Link[], change: AttributeChange): Promise<DfsStat> {
+    const { folder, name } = this.place;
+    const inode = await this.changeInode(links, change, async (tx, fields) => {
+      const found = await findEntry(this.fs, folder, name, tx);
+      if (!found || !objectIdEquals(found.inode.oid, this.oid)) throw new BrokenLinks([this.link]);
+      return { ...found.inode, ...fields };
+    });
+    return dfsCall('setattr', this.path, () => this.statOf(inode));
+  }
+
+  /**
+   * Changes attributes in one commit. A mode may not change the type (EINVAL) or carry the sticky bit
+   * (ENOTSUP, unless the container has the POSIX extension). A size is applied first, so that an mtime given with it holds. ENOENT when the entry is gone.
+   */
+  changeAttributes(change: AttributeChange): Promise<void> {
+    return unlessGone('setattr', this.path, () => this.whereItIs(() => this.changeWhile([this.link], change)));
+  }
+
+  /** As `changeAttributes`, of an entry that links lead to: `BrokenLinks` when they do not hold. */
+  changeWhile(links: readonly Link[], change: AttributeChange): Promise<void> {
+    return this.changeInode(links, change, () => Promise.resolve());
+  }
+
+  chmod(mode: number): Promise<DfsStat> {
+    return this.setAttributes({ mode });
+  }
+
+  utimes(mtimeNs: bigint): Promise<DfsStat> {
+    return this.setAttributes({ mtimeNs });
+  }
+
+  async close(): Promise<void> {
+    this.closed = true;
+    await this.closeObject();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    if (!this.closed) await this.close();
+  }
+
+  /** The inode and what goes with it as of one moment: of a file that is replaced meanwhile, all of the old one or of the new. */
+  private readStat(syscall: string): Promise<DfsStat> {
+    return this.fs.read(async (tx) => {
+      const found = await findEntry(this.fs, this.place.folder, this.place.name, tx);
+      if (!found || !objectIdEquals(found.inode.oid, this.oid)) throw this.gone(syscall);
+      return this.statOf(found.inode, tx);
+    });
+  }
+
+  /** Runs a change, and again when the file got its second name since it was opened: then its inode stands elsewhere. */
+  private async whereItIs<T>(change: () => Promise<T>): Promise<T> {
+    try {
+      return await change();
+    } catch (error) {
+      if (!(error instanceof BrokenLinks)) throw error;
+      const found = await findEntry(this.fs, this.place.folder, this.place.name);
+      if (!found?.sharedId || !objectIdEquals(found.inode.oid, this.oid)) throw error;
+      this.stands = placeOf(this.fs, this.place, found);
+      return change();
+    }
+  }
+
+  private async changeInode<T>(
+    links: readonly Link[],
+    change: AttributeChange,
+    read: (tx: Tx, fields: InodeChange) => Promise<T>,
+  ): Promise<T> {
+    this.fs.requireWritable('setattr', this.path);
+    const mode = this.checkedMode(change.mode);
+    const creation = this.checkedCreation(change);
+    const result = await dfsCall('setattr', this.path, async () => {
+      if (change.size !== undefined) await this.resize(change.size);
+      const fields: InodeChange = {
+        ...(mode === undefined ? {} : { mode }),
+        ...creation,
+        ...(change.uid === undefined ? {} : { uid: change.uid }),
+        ...(change.gid === undefined ? {} : { gid: change.gid }),
+        ...(change.mtimeNs === undefined ? {} : { mtimeNs: change.mtimeNs, objectHlc: await this.maxEpoch() }),
+        ...(change.atimeNs === undefined || !this.fs.superblock.extension ? {} : { atimeNs: change.atimeNs }),
+      };
+      if (Object.keys(fields).length === 0) return this.fs.read((tx) => read(tx, fields));
+      const changed = { ...fields, ctimeNs: nowNs() };
+      const before = await changeNames(this.fs, links, async ({ tx }) => {
+        const found = await read(tx, changed);
+        await entryChange(tx, this.place.folder, this.place.name, changed);
+        return found;
+      });
+      this.changed(changed);
+      return before;
+    });
+    this.fs.metrics?.count(changeOp(change));
+    return result;
+  }
+
+  private gone(syscall: string): DfsError {
+    return new DfsError('ENOENT', syscall, this.path, 'it was removed, renamed or replaced');
+  }
+
+  private async counted(stat: Promise<DfsStat>): Promise<DfsStat> {
+    const result = await stat;
+    this.fs.metrics?.count('STAT');
+    return result;
+  }
+
+  /** What a folder hands on to new entries. A file lies where its class and chunk size put it when it was made. */
+  private checkedCreation({ chunkSize, class: name }: AttributeChange): Pick<InodeChange, 'chunkSize' | 'objectClass'> {
+    if (chunkSize === undefined && name === undefined) return {};
+    if (!isDirectory(this.opened)) {
+      throw new DfsError('ENOTSUP', 'setattr', this.path, 'a file keeps the chunk size and class that it was made with');
+    }
+    return {
+      ...(chunkSize === undefined ? {} : { chunkSize: checkedChunkSize(chunkSize ?? 0, 'setattr', this.path) }),
+      ...(name === undefined ? {} : { objectClass: name === null ? 0 : classId(name) }),
+    };
+  }
+
+  private checkedMode(mode: number | undefined): number | undefined {
+    if (mode === undefined) return undefined;
+    const type = mode & S_IFMT;
+    if (type !== 0 && type !== (this.opened.mode & S_IFMT)) throw new DfsError('EINVAL', 'chmod', this.path, 'the file type cannot change');
+    if (mode & S_ISVTX) this.fs.requireExtension('chmod', this.path, 'sticky bits');
+    return (mode & ~S_IFMT) | (this.opened.mode & S_IFMT);
+  }
+}
+
+/** What a change of one kind is called; any other is a SETATTR. */
+const OP_OF_FIELD: Readonly<Record<string, FileOp>> = { mode: 'CHMOD', uid: 'CHOWN', gid: 'CHOWN', size: 'TRUNCATE' };
+
+function changeOp(change: AttributeChange): FileOp {
+  const [op = 'SETATTR', ...others] = new Set(Object.keys(change).map((field) => OP_OF_FIELD[field]));
+  return others.length === 0 ? op : 'SETATTR';
+}

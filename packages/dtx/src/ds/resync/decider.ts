@@ -1,0 +1,170 @@
+import { isDaosError } from '@daos/common';
+import { getLogger } from '@daos/gurt';
+import { DtxFlag, dtxIdText, type DtxId } from '@daos/vos';
+
+import { DTX_IDS_MAX } from '../../rpc.js';
+import type { DtxCalls } from '../calls.js';
+import type { DecidedDtx, DtxCommitter } from '../committer.js';
+import { DtxStanding, type DtxHost, type DtxPlace, type DtxTry, type OpenDtx } from '../host.js';
+import { dtxKnown } from '../known.js';
+import { byTarget, targetNo, type DtxParticipant } from '../participants.js';
+import { abortHere, takeBack } from '../take_back.js';
+import type { DtxUnderWay } from '../under_way.js';
+
+const log = getLogger('dtx');
+
+/** An open transaction whose acting leader this target is. */
+interface Led extends DecidedDtx, DtxTry {
+  readonly dtx: OpenDtx;
+}
+
+/**
+ * Decides transactions whose usual course was cut short. The acting leader, the first participant that the pool counts on, asks all others:
+ * what all have prepared counts, since the client may have been told so; what one does not know does not. The others ask the acting leader.
+ */
+export class DtxDecider {
+  constructor(
+    private readonly host: DtxHost,
+    private readonly calls: DtxCalls,
+    private readonly underWay: DtxUnderWay,
+    private readonly committer: DtxCommitter,
+  ) {}
+
+  /** Decides those that can be decided now. */
+  async decide(place: DtxPlace, open: readonly OpenDtx[]): Promise<void> {
+    for (let from = 0; from < open.length; from += DTX_IDS_MAX) await this.decideSome(place, open.slice(from, from + DTX_IDS_MAX));
+  }
+
+  /** Which of the participants of any of them the pool counts on. */
+  async servingOf(place: DtxPlace, open: readonly OpenDtx[]): Promise<(participant: DtxParticipant) => boolean> {
+    const all = byTarget(open, ({ participants }) => participants).map(({ to }) => to);
+    const serving = new Set((await this.host.inService(place, all)).map(targetNo));
+    return (participant) => serving.has(targetNo(participant));
+  }
+
+  private async decideSome(place: DtxPlace, open: readonly OpenDtx[]): Promise<void> {
+    const version = this.host.mapVersion(place);
+    const serves = await this.servingOf(place, open);
+    const led: Led[] = [];
+    const followed: { readonly dtx: OpenDtx; readonly leader: DtxParticipant }[] = [];
+    for (const dtx of open) {
+      const { id, epoch } = dtx;
+      if (this.underWay.has(id)) continue;
+      const [leader, ...others] = dtx.participants.filter(serves);
+      if (!leader) continue;
+      if (this.host.isHere(leader)) led.push({ id, epoch, others, dtx });
+      else followed.push({ dtx, leader });
+    }
+    const byLeader = byTarget(followed, ({ leader }) => [leader]);
+    await Promise.all([
+      this.lead(place, led),
+      ...byLeader.map(({ to, things }) =>
+        this.follow(
+          place,
+          to,
+          things.map(({ dtx }) => dtx),
+          version,
+        ),
+      ),
+    ]);
+  }
+
+  private async lead(place: DtxPlace, found: readonly Led[]): Promise<void> {
+    if (found.length === 0) return;
+    const works = found.map(({ id }) => this.underWay.begin(id));
+    try {
+      const led = await this.stillOpen(place, found);
+      const standings = await this.standingsOf(place, led);
+      const counting: Led[] = [];
+      const ending: Promise<unknown>[] = [];
+      for (const one of led) {
+        const known = standings.get(one) ?? [];
+        const knows = (standing: DtxStanding): boolean => known.includes(standing);
+        const isPrepared = known.every((standing) => standing === DtxStanding.PREPARED);
+        if (one.dtx.isCommitted || isPrepared || knows(DtxStanding.COMMITTED)) counting.push(one);
+        else if (knows(DtxStanding.UNKNOWN)) ending.push(takeBack(this.host, this.calls, place, one, one.others));
+        else if (!knows(DtxStanding.UNDECIDED)) ending.push(this.giveUp(place, one.id));
+      }
+      await Promise.all([...ending, this.commit(place, counting)]);
+    } finally {
+      for (const work of works) this.underWay.end(work);
+    }
+  }
+
+  /** They may have been decided since they were found. From now on nobody else leads them here. */
+  private stillOpen(place: DtxPlace, found: readonly Led[]): Promise<readonly Led[]> {
+    return this.host.withShard(place, (shard) =>
+      found.filter(({ id, epoch, dtx }) => {
+        const known = dtxKnown(shard, id);
+        return known.epoch === epoch && (known.standing === DtxStanding.PREPARED || dtx.isCommitted);
+      }),
+    );
+  }
+
+  /** They count from here on: readers at the acting leader see them before the others do. */
+  private async commit(place: DtxPlace, counting: readonly Led[]): Promise<void> {
+    if (counting.length === 0) return;
+    await this.host.withShard(place, async (shard) => {
+      for (const { id, dtx } of counting) if (!dtx.isCommitted) await unlessDecided(() => shard.dtxMarkCommittable(id));
+    });
+    const missed = await this.committer.commit(place, counting);
+    // those from before a restart are looked at again
+    this.committer.retry(
+      place,
+      missed.filter((one) => !(one as Led).dtx.isReindexed),
+    );
+  }
+
+  private async follow(place: DtxPlace, leader: DtxParticipant, dtxs: readonly OpenDtx[], version: number): Promise<void> {
+    const standings = await this.ask(place, leader, dtxs);
+    // another leader may have asked this target since, and relies on what it was told
+    if (this.host.mapVersion(place) !== version) return;
+    const committed = dtxs.filter((_, i) => standings[i] === DtxStanding.COMMITTED).map(({ id }) => id);
+    const unknown = dtxs.filter((_, i) => standings[i] === DtxStanding.UNKNOWN);
+    await this.host.withShard(place, async (shard) => {
+      if (committed.length > 0) await shard.dtxCommit(committed);
+      await Promise.all(unknown.map((dtx) => unlessDecided(() => abortHere(shard, dtx))));
+    });
+    await Promise.all(dtxs.filter((_, i) => standings[i] === DtxStanding.FORGOTTEN).map(({ id }) => this.giveUp(place, id)));
+  }
+
+  /** What the others know of each. */
+  private async standingsOf(place: DtxPlace, led: readonly Led[]): Promise<ReadonlyMap<Led, readonly DtxStanding[]>> {
+    const found = new Map<Led, DtxStanding[]>(led.map((one) => [one, []]));
+    await Promise.all(
+      byTarget(led, ({ others }) => others).map(async ({ to, things }) => {
+        const standings = await this.ask(place, to, things);
+        things.forEach((one, i) => found.get(one)?.push(standings[i] ?? DtxStanding.UNDECIDED));
+      }),
+    );
+    return found;
+  }
+
+  private async ask(place: DtxPlace, to: DtxParticipant, tries: readonly DtxTry[]): Promise<readonly DtxStanding[]> {
+    try {
+      return await this.calls.check(
+        to,
+        place,
+        tries.map(({ id, epoch }) => ({ id, epoch })),
+      );
+    } catch (error) {
+      log.debug(`rank ${to.rank} target ${to.target} does not tell of ${tries.length} transactions: ${String(error)}`);
+      return tries.map(() => DtxStanding.UNDECIDED);
+    }
+  }
+
+  /** Nobody remembers what became of it: readers of what it wrote here are told so, and ask another replica. */
+  private async giveUp(place: DtxPlace, id: DtxId): Promise<void> {
+    log.error(`nobody knows any more whether transaction ${dtxIdText(id)} was committed: what it wrote here is not trusted`);
+    await this.host.withShard(place, (shard) => unlessDecided(() => shard.dtxSetFlags(id, DtxFlag.ORPHAN)));
+  }
+}
+
+/** Does something with a transaction. Its leader may have decided it a moment before: then that counts. */
+async function unlessDecided(work: () => void | Promise<void>): Promise<void> {
+  try {
+    await work();
+  } catch (error) {
+    if (!isDaosError(error, 'NONEXIST', 'NO_PERM')) throw error;
+  }
+}

@@ -1,0 +1,138 @@
+import { hlcToMs, isDaosError, type Uuid } from '@daos/common';
+import { getLogger, type Timer } from '@daos/gurt';
+import type { DtxId } from '@daos/vos';
+
+import type { DtxDecider } from './decider.js';
+import type { DtxHost, DtxPlace, OpenDtx } from '../host.js';
+import { PlaceMap } from '../place_map.js';
+import type { DtxUnderWay } from '../under_way.js';
+
+const log = getLogger('dtx');
+/** How often a container is looked at while something is open there. */
+const LOOK_MS = 1000;
+/** Who has prepared a transaction asks its leader when it has not heard of it for so long. */
+const DOUBT_MS = 1000;
+/** What is nobody's business else is tried again sooner, at first after so long, then after twice as long each time. */
+const RETRY_MS_MIN = 10;
+
+/** A container that is looked after. */
+class Watched {
+  timer: Timer | undefined;
+  isLooking = false;
+  /** Something may have come since the last look began. */
+  isFresh = false;
+  /** It has to be looked at again at once. */
+  isUrgent = false;
+  retryMs = RETRY_MS_MIN;
+
+  constructor(readonly place: DtxPlace) {}
+}
+
+/** Finds transactions that nobody is going to decide in the usual way: an engine was restarted or excluded, a message was lost. */
+export class DtxResync {
+  private readonly watched = new PlaceMap<Watched>();
+  private isClosed = false;
+
+  constructor(
+    private readonly host: DtxHost,
+    private readonly underWay: DtxUnderWay,
+    private readonly decider: DtxDecider,
+  ) {}
+
+  /** Looks after a container until nothing is open there. */
+  watch(place: DtxPlace): void {
+    const known = this.watched.get(place);
+    if (known) known.isFresh = true;
+    else this.begin(place, LOOK_MS);
+  }
+
+  /** Looks at once: something may have to be decided. */
+  hurry(place: DtxPlace): void {
+    const known = this.watched.get(place);
+    if (!known) {
+      this.begin(place, 0);
+      return;
+    }
+    known.retryMs = RETRY_MS_MIN;
+    if (known.isLooking) known.isUrgent = true;
+    else this.schedule(known, 0);
+  }
+
+  /** What was led by a target that does not serve any more needs another leader. */
+  mapChanged(pool: Uuid): void {
+    for (const { place } of this.watched.ofPool(pool)) this.hurry(place);
+  }
+
+  close(): void {
+    this.isClosed = true;
+    for (const { timer } of this.watched.all()) timer?.cancel();
+  }
+
+  /** Finds out about transactions that are in somebody's way. True when that has decided them; they may not even be prepared yet. */
+  async settle(place: DtxPlace, ids: readonly DtxId[]): Promise<boolean> {
+    const undecided = (): Promise<OpenDtx[]> =>
+      this.host.withShard(place, (shard) => shard.dtxOpen(ids).filter(({ isCommitted }) => !isCommitted));
+    const open = await undecided();
+    if (open.length === 0) return false;
+    await this.decider.decide(place, open);
+    return (await undecided()).length === 0;
+  }
+
+  private begin(place: DtxPlace, delayMs: number): void {
+    const watched = new Watched(place);
+    this.watched.set(place, watched);
+    this.schedule(watched, delayMs);
+  }
+
+  private schedule(watched: Watched, delayMs: number): void {
+    if (this.isClosed) return;
+    watched.timer?.cancel();
+    watched.timer = this.host.clock.setTimer(delayMs, () => void this.look(watched));
+  }
+
+  private async look(watched: Watched): Promise<void> {
+    const { place } = watched;
+    watched.isLooking = true;
+    watched.isFresh = false;
+    watched.isUrgent = false;
+    let openCount = 1;
+    let dueCount = 0;
+    try {
+      await this.decider.decide(place, await this.due(place, await this.open(place)));
+      const left = await this.open(place);
+      openCount = left.length;
+      dueCount = (await this.due(place, left)).length;
+    } catch (error) {
+      if (isDaosError(error, 'NONEXIST', 'NO_HDL')) openCount = 0;
+      else log.warn(`transactions of container ${place.container} cannot be looked at: ${String(error)}`);
+    }
+    watched.isLooking = false;
+    if (watched.isUrgent) this.schedule(watched, 0);
+    else if (dueCount > 0) {
+      this.schedule(watched, watched.retryMs);
+      watched.retryMs = Math.min(2 * watched.retryMs, LOOK_MS);
+    } else if (openCount > 0 || watched.isFresh) {
+      watched.retryMs = RETRY_MS_MIN;
+      this.schedule(watched, LOOK_MS);
+    } else this.watched.delete(place);
+  }
+
+  private open(place: DtxPlace): Promise<readonly OpenDtx[]> {
+    return this.host.withShard(place, (shard) => shard.dtxOpen());
+  }
+
+  /** Those that have to be decided here and now. */
+  private async due(place: DtxPlace, all: readonly OpenDtx[]): Promise<readonly OpenDtx[]> {
+    const { host, underWay } = this;
+    const open = all.filter(({ id, isReindexed, isCommitted }) => !underWay.has(id) && (isReindexed || !isCommitted));
+    if (open.length === 0) return open;
+    const serves = await this.decider.servingOf(place, open);
+    const now = host.now();
+    return open.filter(({ participants, epoch, isReindexed }) => {
+      const [leader] = participants;
+      // one that is led here is under way until it is decided, if all goes well
+      const isOrphan = isReindexed || !leader || !serves(leader) || host.isHere(leader);
+      return isOrphan || hlcToMs(now - epoch) >= DOUBT_MS;
+    });
+  }
+}

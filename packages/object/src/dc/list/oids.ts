@@ -1,0 +1,128 @@
+import { targetTag } from '@daos/cart';
+import { ComponentStatus, ObjectType, isDaosError, type DerName, type ObjectId, type PoolDomain, type PoolTarget } from '@daos/common';
+import type { DcCont } from '@daos/container/dc';
+
+import { OBJ_OID_LIST, PAGE_ITEMS_MAX } from '../../rpc.js';
+import { objectIdClassBits } from '../../key_flavours.js';
+import { clientIdOf, requestHead } from '../head.js';
+import { OPERATION_TIMEOUT_MS, callRetrying, type ObjOptions, type ShardTarget } from '../retry.js';
+
+/** Redundancy and groups in an object id, and what they are when only one target knows the object. */
+const CLASS_MASK = 0xff_ffff;
+const ONE_SHARD = 0x01_0001;
+const READABLE = ComponentStatus.UPIN | ComponentStatus.DRAIN;
+/** What these should hold is elsewhere, or not all here yet. */
+const INCOMPLETE = ComponentStatus.UP | ComponentStatus.DOWN;
+/** How long a target is waited for when others know its objects as well. */
+const DISPENSABLE_TIMEOUT_MS = 5000;
+const SILENT: readonly DerName[] = ['UNREACH', 'HG', 'TIMEDOUT', 'OOG', 'NOREPLY'];
+/** Tables of object ids: of the container itself, no user's. */
+const INTERNAL_TYPES: readonly number[] = [ObjectType.OIT, ObjectType.OIT_V2];
+
+interface OidPage {
+  readonly oids: readonly ObjectId[];
+  readonly next?: Uint8Array | undefined;
+}
+
+/** The targets of a pool, addressed one by one. */
+function targetAt(cont: DcCont, { rank, index }: PoolTarget): ShardTarget {
+  const endpoint = { rank, tag: targetTag(index) };
+  const client = clientIdOf(cont);
+  return {
+    cont,
+    subject: `container ${cont.label ?? cont.uuid}, rank ${rank} target ${index}`,
+    address: () => ({ shard: 0, endpoint }),
+    head: (parts) => requestHead(cont, client, { hi: 0n, lo: 0n }, cont.pool.map.version, parts),
+  };
+}
+
+/** Fault domains that cannot tell all that they should hold. As many as the container's redundancy factor are not missed. */
+class LostDomains {
+  private readonly domains: readonly PoolDomain[];
+  private readonly lost: Set<PoolDomain>;
+
+  constructor(private readonly cont: DcCont) {
+    const { map } = cont.pool;
+    this.domains = map.domainsOf(map.faultLevel(cont.redundancyLevel));
+    this.lost = new Set(this.domains.filter((domain) => map.targetsOf(domain).some(({ status }) => (status & INCOMPLETE) !== 0)));
+  }
+
+  /** Whether a target is in such a domain, and others know all its objects. */
+  covers(target: PoolTarget): boolean {
+    const domain = this.domainOf(target);
+    return domain !== undefined && this.lost.has(domain) && this.lost.size <= this.cont.redundancyFactor;
+  }
+
+  /** Whether the replicas in all other domains would still do without one more. */
+  get mayGrow(): boolean {
+    return this.lost.size < this.cont.redundancyFactor;
+  }
+
+  add(target: PoolTarget): void {
+    const domain = this.domainOf(target);
+    if (domain) this.lost.add(domain);
+  }
+
+  private domainOf({ position }: PoolTarget): PoolDomain | undefined {
+    return this.domains.find(({ targetStart, targetCount }) => position >= targetStart && position < targetStart + targetCount);
+  }
+}
+
+/**
+ * All objects of a container that hold data, each once, target after target. Not a snapshot, unless at an epoch: objects made or punched
+ * meanwhile may or may not appear. Targets that do not answer are left out as long as replicas of all objects are elsewhere; else the error
+ * names the rank. Ids of objects with several shards are remembered until the end.
+ */
+export async function* dcObjListAll(cont: DcCont, options: ObjOptions = {}): AsyncIterable<ObjectId> {
+  const seen = new Set<string>();
+  const lost = new LostDomains(cont);
+  const { targets } = cont.pool.map;
+  const isMoving = targets.some(({ status }) => (status & (INCOMPLETE | ComponentStatus.DRAIN)) !== 0);
+  for (const target of targets) {
+    if ((target.status & READABLE) === 0 || lost.covers(target)) continue;
+    let anchor: Uint8Array | undefined;
+    do {
+      const page = await listPage(cont, target, anchor, lost, options);
+      for (const oid of page?.oids ?? []) {
+        const classBits = objectIdClassBits(oid);
+        if (INTERNAL_TYPES.includes(classBits >>> 24)) continue;
+        if (isMoving || (classBits & CLASS_MASK) !== ONE_SHARD) {
+          const text = `${oid.hi}.${oid.lo}`;
+          if (seen.has(text)) continue;
+          seen.add(text);
+        }
+        yield oid;
+      }
+      anchor = page?.next;
+    } while (anchor);
+  }
+}
+
+/** Undefined when the target does not answer and is not missed. */
+async function listPage(
+  cont: DcCont,
+  target: PoolTarget,
+  anchor: Uint8Array | undefined,
+  lost: LostDomains,
+  options: ObjOptions,
+): Promise<OidPage | undefined> {
+  const isDispensable = lost.mayGrow;
+  const { timeoutMs = OPERATION_TIMEOUT_MS } = options;
+  try {
+    const { output } = await callRetrying({
+      obj: targetAt(cont, target),
+      group: 0,
+      write: false,
+      rpc: OBJ_OID_LIST,
+      flags: 0,
+      apiFlags: 0,
+      options: isDispensable ? { ...options, timeoutMs: Math.min(timeoutMs, DISPENSABLE_TIMEOUT_MS) } : options,
+      make: (head) => ({ head, epochLo: 0n, limit: PAGE_ITEMS_MAX, anchor }),
+    });
+    return output;
+  } catch (error) {
+    if (!isDispensable || !isDaosError(error, ...SILENT)) throw error;
+    lost.add(target);
+    return undefined;
+  }
+}

@@ -1,0 +1,73 @@
+import type { RpcReply } from '@daos/cart';
+import { DaosError } from '@daos/common';
+import type { DtxHandle, VosObjects } from '@daos/vos';
+
+import type { ObjAnswer, ObjCpdIn } from '../../rpc.js';
+import { makeInOrder } from '../make_in_order.js';
+import { answerOf, type Admitted, type ObjTarget } from '../target.js';
+import { isCheck, isOfOneDkey, isReadOnly, TxParts } from './tx_parts.js';
+import { stepsOf, type TxStep } from './tx_steps.js';
+import type { ObjWrite, WriteTask } from '../write.js';
+
+/**
+ * Serves a transaction: all that it has read is as it was, and all of its modifications are made, or none. The leader gets it from the
+ * client, whom it answers when it counts; the others get their own operations from the leader.
+ */
+export async function serveTransaction(target: ObjTarget, write: ObjWrite<ObjCpdIn>): Promise<RpcReply<ObjAnswer>> {
+  const { request, participants } = write;
+  const { input } = request;
+  if (participants.length !== input.participants.length / 3) throw new DaosError('INVAL', 'a transaction names a target twice');
+  const onlyReads = isReadOnly(input, write.isLeader);
+  const admit = (): Admitted | Promise<Admitted> => (onlyReads ? target.admitChecks(input.head) : target.admitWrite(input.head));
+  // what goes on at once does: a small transaction waits for nothing but the disk
+  const looked = admit();
+  let admitted = looked instanceof Promise ? await looked : looked;
+  const coming = request.data();
+  const data = coming instanceof Promise ? await coming : coming;
+  const isOrdered = isOfOneDkey(input, write.isLeader);
+  const tx = new TxParts(input, data, onlyReads, isOrdered);
+  // found out before anybody has begun
+  if (write.isLeader) for (const place of participants.keys()) tx.at(place);
+  const { engine, target: index } = target.xs;
+  const own = tx.at(participants.findIndex((one) => one.rank === engine.rank && one.target === index));
+  const checks: TxStep[] = [];
+  const modifications: TxStep[] = [];
+  let hasWaited = coming instanceof Promise;
+  for (const part of own) {
+    const made = stepsOf(target, admitted, input, part);
+    if (made instanceof Promise) hasWaited = true;
+    (isCheck(part.op) ? checks : modifications).push(...(made instanceof Promise ? await made : made));
+  }
+  // what was read is looked at before the transaction itself changes it
+  const steps = [...checks, ...modifications];
+  // meanwhile its handle may have been taken away
+  if (hasWaited) admitted = await admit();
+  const {
+    handle: { container },
+  } = admitted;
+  const task: WriteTask<ObjCpdIn> = {
+    make: (dtx) => {
+      // readers ask all shards, and only the leader knows until then
+      dtx.mustCommitNow = true;
+      return make(container, dtx, steps);
+    },
+    container,
+    isConditional: checks.length > 0,
+    isWide: !isOrdered,
+    modificationCount: onlyReads ? 0 : steps.length,
+    messageFor: (to) => tx.messageFor(participants.indexOf(to)),
+  };
+  return write.run(task, (epoch) => ({ output: answerOf(admitted, epoch) }));
+}
+
+async function make(container: VosObjects, dtx: DtxHandle, steps: readonly TxStep[]): Promise<void> {
+  // a value that is not there refuses the transaction before it has left a trace
+  for (const step of steps) {
+    const looking = step.expects?.(container, dtx);
+    if (looking) await looking;
+  }
+  await makeInOrder(
+    dtx,
+    steps.map((step) => () => step.run(container, dtx)),
+  );
+}

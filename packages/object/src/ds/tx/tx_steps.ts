@@ -1,0 +1,85 @@
+import { DaosError } from '@daos/common';
+import type { DtxHandle, VosObjects } from '@daos/vos';
+
+import { TxOpKind, type ObjCpdIn, type ObjTxOp } from '../../rpc.js';
+import { expectValues } from './expect_values.js';
+import { readIodsOf } from '../iods.js';
+import { checkPunchKeys, type PunchKeys } from '../punch.js';
+import { objectOf, type Admitted, type ObjPart, type ObjTarget } from '../target.js';
+import type { TxPart } from './tx_parts.js';
+import { contentOf } from '../update.js';
+import { verifyValues, type ObjContent } from '../verify_values.js';
+
+/** What a transaction does with one shard here. */
+export interface TxStep {
+  /** Compares values, before any step is taken. DER_TX_RESTART. */
+  readonly expects?: (container: VosObjects, dtx: DtxHandle) => void | Promise<void>;
+  /** Resolves when it is durable. */
+  readonly run: (container: VosObjects, dtx: DtxHandle) => Promise<void>;
+}
+
+/** What one operation does on this target. Values are verified first. Throws DER_INVAL, DER_IO_INVAL or DER_CSUM. */
+export function stepsOf(target: ObjTarget, admitted: Admitted, input: ObjCpdIn, part: TxPart): TxStep[] | Promise<TxStep[]> {
+  const { op, shards } = part;
+  const objects = shards.map((shard) => objectOf({ oid: op.oid, shard }, input.head));
+  const [first] = objects;
+  if (!first) return [];
+  const { kind, dkey } = op;
+  if (dkey && (kind === TxOpKind.UPDATE || kind === TxOpKind.EXPECT)) return valueSteps(target, admitted, input, part, dkey, objects);
+  const keys = { ...(dkey && { dkey }), ...(kind === TxOpKind.PUNCH_AKEYS && { akeys: op.iods.map(({ akey }) => akey) }) };
+  checkPunchKeys(keys, first);
+  if (kind === TxOpKind.READ) return objects.map((object) => readStep(input, op, object));
+  if (kind === TxOpKind.PUNCH_OBJECT) return objects.map((object) => punchStep(object, {}));
+  if (!dkey) throw new DaosError('INVAL', 'an operation of a transaction lacks its dkey');
+  if (kind === TxOpKind.PUNCH_DKEY || kind === TxOpKind.PUNCH_AKEYS) return objects.map((object) => punchStep(object, keys));
+  throw new DaosError('INVAL', `operation ${kind} of a transaction is none`);
+}
+
+function valueSteps(
+  target: ObjTarget,
+  admitted: Admitted,
+  { checksumType, checksumChunk }: ObjCpdIn,
+  { op: { kind, dkeyChecksum, iods }, value }: TxPart,
+  dkey: Uint8Array,
+  objects: readonly ObjPart[],
+): TxStep[] | Promise<TxStep[]> {
+  const { unit, flavours } = objects[0] as ObjPart;
+  const content = contentOf({ checksumType, checksumChunk, dkey, dkeyChecksum, iods }, { handle: admitted.handle, unit, flavours }, value);
+  const verified = verifyValues(target, admitted, content);
+  const stepOf = kind === TxOpKind.UPDATE ? updateStep : expectStep;
+  const steps = objects.map((object) => stepOf(target, object, dkey, content));
+  return verified ? verified.then(() => steps) : steps;
+}
+
+function updateStep({ metrics }: ObjTarget, { unit: oid, flavours }: ObjPart, dkey: Uint8Array, content: ObjContent): TxStep {
+  const { iods, values, checksums } = content;
+  const onFileIo = metrics.fileWritten;
+  return {
+    run: (container, dtx) => {
+      const { epoch } = dtx;
+      // the same properties in the same order as in other updates: the runtime sees them to be alike
+      const update = checksums
+        ? { oid, flavours, epoch, flags: 0, dkey, iods, values, onFileIo, checksums }
+        : { oid, flavours, epoch, flags: 0, dkey, iods, values, onFileIo };
+      return container.update(update, dtx);
+    },
+  };
+}
+
+function expectStep(_: ObjTarget, { unit: oid, flavours }: ObjPart, dkey: Uint8Array, content: ObjContent): TxStep {
+  const { iods } = content;
+  return {
+    expects: (container, dtx) => expectValues(container, dtx, { oid, flavours, dkey }, content),
+    run: (container, dtx) => container.dtxCheckRead({ oid, flavours, since: dtx.epoch, iods, isExistence: false, dkey }, dtx),
+  };
+}
+
+function punchStep({ unit: oid, flavours }: ObjPart, keys: PunchKeys): TxStep {
+  return { run: (container, dtx) => container.punch({ oid, flavours, epoch: dtx.epoch, flags: 0, ...keys }, dtx) };
+}
+
+function readStep({ readEpoch: since }: ObjCpdIn, { dkey, iods, isExistence }: ObjTxOp, object: ObjPart): TxStep {
+  const { unit: oid, flavours } = object;
+  const read = { oid, flavours, since, iods: readIodsOf(iods, object), isExistence, ...(dkey && { dkey }) };
+  return { run: (container, dtx) => container.dtxCheckRead(read, dtx) };
+}

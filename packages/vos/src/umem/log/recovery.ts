@@ -1,0 +1,195 @@
+import { DaosError } from '@daos/common';
+import { crc32c } from '@node-rs/crc32';
+
+import { viewOf } from '../../layout/bytes.js';
+import { IndexKey } from '../../layout/index_key.js';
+import { Space } from '../../layout/spaces.js';
+import type { LmdbStore } from '../lmdb_store.js';
+import { replayOps } from './log_buffer.js';
+import type { LogFile } from './log_files.js';
+import { positionRead, positionReplace, type LogPosition } from './log_position.js';
+import { readRecords } from './log_reader.js';
+import type { DataSum, LogRecord } from './log_record.js';
+import { Overlay, type OverlayEntry } from '../overlay.js';
+import { sequenceAfter, sequenceDistance } from './sequence.js';
+import type { UmemDataFile } from '../umem.js';
+import type { UmemEvent } from '../umem_event.js';
+
+/** So much of the log goes into LMDB in one transaction: bounds the pages that it holds in memory. */
+const TRANSACTION_BYTES = 4 * 1024 * 1024;
+
+const FIRST_KEY = new IndexKey().space(0);
+const END_KEY = new IndexKey().space(0xff);
+
+/** What of the log counts. */
+interface LogScan {
+  readonly records: number;
+  readonly logBytes: number;
+  readonly isCut: boolean;
+}
+
+export interface Recovered {
+  /** Where the log goes on. */
+  readonly position: LogPosition;
+  readonly event: UmemEvent;
+}
+
+/**
+ * Replays the log onto LMDB. First the log is read to see how far it counts, and nothing is changed; then it is read
+ * again and applied. An interrupted recovery is repeated from its beginning: it finds the same log, and putting the
+ * same values again does no harm.
+ *
+ * Steps: 1. read the position row: a checkpoint has everything before it. 2. Find the last intact record, and the
+ * highest number that any of them knew to be durable. 3. Verify the data of the records above that number; the first
+ * one that fails, and all behind it, were never acknowledged. 4. Write what the log holds of the data file, but for blocks that
+ * were given back later: others may have written there. 5. Apply, in slices by key. 6. In the last transaction, move the
+ * position behind everything that is in the files.
+ *
+ * Why a data write that was acknowledged never fails in step 3, although its block may have been freed and written
+ * again since: a block is reused only after `Umem.sealed`, which resolves when a record is durable that says "all
+ * up to the batch that freed the block is durable". The block's old record comes before that batch, so it is below
+ * the highest number of step 2, and is not verified.
+ */
+export async function recover(
+  store: LmdbStore,
+  files: readonly [LogFile, LogFile],
+  dataFile: UmemDataFile | undefined,
+): Promise<Recovered> {
+  const started = performance.now();
+  const begin = positionRead(store);
+  const { records, logBytes, isCut } = await scanLog(files, begin, dataFile);
+  const entries = await apply(store, files, begin, records, dataFile);
+  const position = {
+    // beyond all that is in the files: what a torn record left there must never match a new one
+    generation: sequenceAfter(begin.generation, 2),
+    sequence: sequenceAfter(begin.sequence, records),
+  };
+  store.transactionSync(() => positionReplace(store, position));
+  return { position, event: { type: 'replayed', records, entries, logBytes, isCut, ms: performance.now() - started } };
+}
+
+async function scanLog(files: readonly [LogFile, LogFile], begin: LogPosition, dataFile: UmemDataFile | undefined): Promise<LogScan> {
+  let records = 0;
+  let logBytes = 0;
+  let durable = sequenceAfter(begin.sequence, -1);
+  /** Data of records that may be unacknowledged, with the log's extent before each. */
+  let unverified: { readonly sequence: number; readonly data: readonly DataSum[]; readonly before: LogScan }[] = [];
+  for await (const record of recordsFrom(files, begin)) {
+    if (record.durable !== undefined && sequenceDistance(durable, record.durable) > 0) {
+      const { durable: known } = record;
+      durable = known;
+      unverified = unverified.filter(({ sequence }) => sequenceDistance(known, sequence) > 0);
+    }
+    if (record.data.length > 0) {
+      unverified.push({ sequence: record.sequence, data: record.data, before: { records, logBytes, isCut: true } });
+    }
+    records++;
+    logBytes += record.bytes;
+  }
+  for (const { data, before } of unverified) {
+    for (const sum of data) if (!(await hasArrived(sum, dataFile))) return before;
+  }
+  return { records, logBytes, isCut: false };
+}
+
+async function hasArrived({ offset, bytes, crc }: DataSum, dataFile: UmemDataFile | undefined): Promise<boolean> {
+  const data = await needed(dataFile).read(offset, bytes);
+  return data.length === bytes && crc32c(data) === crc >>> 0;
+}
+
+function needed(dataFile: UmemDataFile | undefined): UmemDataFile {
+  if (!dataFile) throw new DaosError('INVAL', 'the log names data writes: opening the index needs the data file');
+  return dataFile;
+}
+
+/**
+ * Puts what the records leave of each key, in the order of the keys: LMDB writes every page once, where in the order of the
+ * log most of its pages would be written many times. Returns how many modifications the records have.
+ */
+async function apply(
+  store: LmdbStore,
+  files: readonly [LogFile, LogFile],
+  begin: LogPosition,
+  count: number,
+  dataFile: UmemDataFile | undefined,
+): Promise<number> {
+  let modifications = 0;
+  const newest = new Overlay();
+  const logged: LoggedData = new Map();
+  const key = new IndexKey();
+  for await (const { ops } of firstRecords(files, begin, count)) {
+    replayOps(ops, (bytes, value) => {
+      modifications++;
+      if (bytes[0] !== Space.LOGGED_DATA) newest.put(key.assign(bytes), value);
+      else if (value) logged.set(dataOffset(bytes), modifications);
+      else logged.delete(dataOffset(bytes));
+    });
+  }
+  if (logged.size > 0) await writeData(firstRecords(files, begin, count), logged, needed(dataFile));
+  const entries = newest.range(FIRST_KEY, END_KEY, false);
+  while (applySlice(store, entries, key));
+  return modifications;
+}
+
+/** By byte offset in the data file: which modification of the log holds what belongs there. */
+type LoggedData = Map<number, number>;
+
+/** Writes the data that counts; it is durable when this resolves. */
+async function writeData(records: AsyncIterable<LogRecord>, logged: LoggedData, dataFile: UmemDataFile): Promise<void> {
+  let modifications = 0;
+  for await (const { ops } of records) {
+    const writes: Promise<void>[] = [];
+    replayOps(ops, (bytes, value) => {
+      modifications++;
+      if (bytes[0] !== Space.LOGGED_DATA || !value) return;
+      const offset = dataOffset(bytes);
+      if (logged.get(offset) === modifications) writes.push(dataFile.write(offset, [value]));
+    });
+    await Promise.all(writes);
+  }
+  await dataFile.flush();
+}
+
+function dataOffset(key: Uint8Array): number {
+  const view = viewOf(key);
+  return view.getUint16(1) * 0x1_0000_0000 + view.getUint32(3);
+}
+
+/** False: there was nothing left. */
+function applySlice(store: LmdbStore, entries: Iterator<OverlayEntry>, key: IndexKey): boolean {
+  let next = entries.next();
+  if (next.done === true) return false;
+  store.transactionSync(() => {
+    for (let bytes = 0; next.done !== true; next = entries.next()) {
+      const { value } = next.value;
+      key.assign(next.value.key);
+      if (value) store.putSync(key, value);
+      else store.removeSync(key);
+      bytes += key.length + (value?.length ?? 0);
+      if (bytes >= TRANSACTION_BYTES) return;
+    }
+  });
+  return true;
+}
+
+/** So many records that were found before. */
+async function* firstRecords(files: readonly [LogFile, LogFile], begin: LogPosition, count: number): AsyncGenerator<LogRecord> {
+  let left = count;
+  if (left === 0) return;
+  for await (const record of recordsFrom(files, begin)) {
+    yield record;
+    if (--left === 0) return;
+  }
+  throw new DaosError('NVME_IO', 'the log reads differently the second time');
+}
+
+/** Intact records from a position on; a checkpoint that was under way had moved on to the next generation. */
+async function* recordsFrom(files: readonly [LogFile, LogFile], begin: LogPosition): AsyncGenerator<LogRecord> {
+  let { sequence } = begin;
+  for (const generation of [begin.generation, sequenceAfter(begin.generation, 1)]) {
+    for await (const record of readRecords(files[(generation % 2) as 0 | 1], { generation, sequence })) {
+      yield record;
+      sequence = sequenceAfter(sequence, 1);
+    }
+  }
+}

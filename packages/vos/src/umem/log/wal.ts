@@ -1,0 +1,183 @@
+import { isNoRoom } from '@daos/common';
+
+import type { LogFile, LogFiles } from './log_files.js';
+import type { Room } from '../space/room.js';
+
+/**
+ * One of the two files of an index's write-ahead log. Records lie back to back from the start of the file (see
+ * `log_record.ts`). Generations alternate between the files; a file is begun anew with its next generation when
+ * all that it holds is durable in the index. Sequence numbers run on from one generation to the next: a record
+ * counts only when all before it are there.
+ */
+
+/** Blocks are written with zeros ahead of the log, so that a flush need not wait for the file system's journal. */
+const BYTES_FIRST = 256 * 1024;
+/** So many at a time: each flush of the log beside them takes them, too. */
+const STEP_BYTES = 512 * 1024;
+/** When less is left and the log has not gone on in its other file, this one gets blocks while it is written. */
+const LEFT_BYTES_MIN = 32 * 1024;
+/** Zeros share no page of memory with records, which may go past the page cache. */
+const PAGE_BYTES_MAX = 64 * 1024;
+
+export class Wal {
+  private position = 0;
+  /** Up to here blocks are wanted. */
+  private wanted = 0;
+  /** False from a failure to the next generation: the disk may be full. */
+  private canGrow = true;
+  private growing: Promise<void> | undefined;
+  private readonly underWay = new Set<Promise<void>>();
+
+  private constructor(
+    private readonly file: LogFile,
+    private readonly bytesMax: number,
+    /** Up to here the file has blocks: an append need not wait for the file system to find some. */
+    private zeroed: number,
+    private readonly room: Pick<Room, 'insist'>,
+  ) {}
+
+  static async create(files: LogFiles, path: string): Promise<void> {
+    const file = await files.create(path);
+    try {
+      await file.write(Buffer.alloc(BYTES_FIRST), BYTES_FIRST, 0);
+      await file.sync();
+    } finally {
+      await file.close();
+    }
+  }
+
+  /** For new records in an open file, which this object owns now; call `restart` before the first. `room` is asked when there is none. */
+  static async open(file: LogFile, bytesMax: number, room: Pick<Room, 'insist'> = { insist: (write) => write() }): Promise<Wal> {
+    let size = await file.size();
+    if (size > bytesMax + STEP_BYTES) {
+      // the limit was higher when it grew; nothing in it counts any more
+      await file.truncate(bytesMax);
+      size = bytesMax;
+    }
+    return new Wal(file, bytesMax, size, room);
+  }
+
+  /** Bytes logged in this generation. */
+  get bytes(): number {
+    return this.position;
+  }
+
+  /** Bytes that the file has blocks for. */
+  get blockBytes(): number {
+    return this.zeroed;
+  }
+
+  get isGrowing(): boolean {
+    return this.growing !== undefined;
+  }
+
+  /** True when the log will soon need more blocks than it has. */
+  get isNearlyFull(): boolean {
+    return this.position * 4 > this.zeroed * 3 && this.zeroed < this.bytesMax;
+  }
+
+  hasRoomFor(recordBytes: number): boolean {
+    return this.position + recordBytes <= (this.canGrow ? this.bytesMax : this.zeroed);
+  }
+
+  /**
+   * Undefined when a record finds its blocks here, or none can be had; else resolves when the file has got more, or has not: ask again.
+   * A record that is sent on its way and then finds no room would hold up all others, also those that make some.
+   */
+  blocksFor(recordBytes: number): Promise<void> | undefined {
+    const end = this.position + recordBytes;
+    if (end <= this.zeroed || !this.canGrow) return undefined;
+    this.reserve(end);
+    return this.growing;
+  }
+
+  /**
+   * Begins another generation; what the file held must not be needed any more, and no append be under way.
+   */
+  restart(): void {
+    this.position = 0;
+    this.canGrow = true;
+  }
+
+  /** Logs a sealed record. Resolves when it is durable; `buffer` must not change before. */
+  append(buffer: Uint8Array, bytes: number): Promise<void> {
+    const at = this.position;
+    this.position += bytes;
+    const { growing } = this;
+    const write = (): Promise<void> => this.room.insist(() => this.file.writeDurably(buffer, bytes, at));
+    // zeros on their way must not land on top of a record
+    const mustWait = growing !== undefined && at + bytes > this.zeroed;
+    if (!mustWait && at + bytes > this.zeroed) this.zeroed = at + bytes;
+    const done = mustWait ? growing.then(write) : write();
+    this.underWay.add(done);
+    const forget = (): void => {
+      this.underWay.delete(done);
+    };
+    done.then(forget, forget);
+    if (!mustWait && this.position + LEFT_BYTES_MIN > this.zeroed) this.reserve(this.zeroed + STEP_BYTES);
+    return done;
+  }
+
+  /**
+   * Logs a sealed record in this turn; it is durable after the next `sync`. When there is no room for it the result resolves when it
+   * is logged; `buffer` must not change before.
+   */
+  appendNow(buffer: Uint8Array, bytes: number): Promise<void> | undefined {
+    const at = this.position;
+    this.position += bytes;
+    if (at + bytes > this.zeroed) this.zeroed = at + bytes;
+    try {
+      this.file.writeNow(buffer, bytes, at);
+      return undefined;
+    } catch (error) {
+      if (!isNoRoom(error)) throw error;
+    }
+    return this.room.insist(() => this.file.write(buffer, bytes, at));
+  }
+
+  /** Resolves when all that was appended before is durable. */
+  sync(): Promise<void> {
+    return this.file.sync();
+  }
+
+  /** Waits for what is under way: a descriptor that is closed below a write may by then be another file's. */
+  async close(): Promise<void> {
+    this.wanted = 0;
+    await Promise.allSettled(this.underWay);
+    await this.growing;
+    await this.file.close();
+  }
+
+  /** Gives the file blocks up to `end`, in the background; what it holds stays. */
+  reserve(end: number): void {
+    // nothing is logged behind the limit
+    this.wanted = Math.max(this.wanted, Math.min(end, this.bytesMax));
+    this.growStep();
+  }
+
+  private growStep(): void {
+    // records that wait for this step, or go on behind the blocks that there are, must not be overwritten by the next
+    const from = Math.ceil(Math.max(this.zeroed, this.position) / PAGE_BYTES_MAX) * PAGE_BYTES_MAX;
+    if (this.growing || !this.canGrow || from >= this.wanted) return;
+    const bytes = Math.min(STEP_BYTES, this.wanted - from);
+    this.growing = this.writeZeros(from, bytes)
+      .then(
+        () => {
+          this.zeroed = Math.max(this.zeroed, from + bytes);
+        },
+        () => {
+          // no failure of the log yet: the append that needs the space will tell
+          this.canGrow = false;
+        },
+      )
+      .then(() => {
+        this.growing = undefined;
+        this.growStep();
+      });
+  }
+
+  private async writeZeros(from: number, bytes: number): Promise<void> {
+    await this.file.write(Buffer.alloc(bytes), bytes, from);
+    await this.file.sync();
+  }
+}
