@@ -62,7 +62,7 @@ describe('a container that is damaged', () => {
     await temp.system.start();
 
     const { code, stdout, stderr } = await temp.daos(['filesystem', 'check', 'tank', 'safe', '--flags=verify']);
-    expect(stdout).toContain(`inconsistent OID ${oid}: object ${oid}: its copies on ranks`);
+    expect(stdout).toContain(`inconsistent OID ${oid}: object ${oid}: its replicas on ranks`);
     expect(stdout).toMatch(/verified \d+ objects, 1 of them inconsistent\n/);
     expect({ code, stderr }).toEqual({ code: 1, stderr: expect.stringContaining('errno 5 (Input/output error)') });
   }, 300_000);

@@ -60,6 +60,24 @@ if (missing) it.skip(`a mounted container: not here, ${missing}`, () => undefine
     await temp.remove();
   }, 60_000);
 
+  it('is there when a system that was started with it says that it is ready, and goes with Ctrl-C', async () => {
+    const [dir, home] = [join(temp.work, 'second-system'), join(temp.work, 'home')];
+    const start = [join(WORKSPACE, 'apps/local/bin/daos_local.mjs'), 'start', '--dir', dir, '--targets', '1', '--mount', home];
+    const local = spawn(process.execPath, start, { stdio: ['ignore', 'pipe', 'inherit'] });
+    const isMounted = (): boolean => readFileSync('/proc/self/mounts', 'utf8').includes(` ${home} `);
+    let said = '';
+    try {
+      await new Promise((resolve, reject) => {
+        local.stdout.on('data', (text) => (said += String(text)).includes('DAOS system ready') && resolve(undefined));
+        local.once('exit', () => reject(new Error(said)));
+      });
+      expect(isMounted()).toBe(true);
+    } finally {
+      local.kill('SIGINT');
+    }
+    expect([await ended(local), isMounted()]).toEqual([0, false]);
+  });
+
   it('stores what programs write, and shows it to another mount at once', async () => {
     const content = randomBytes(3_000_001);
     await mkdir(join(folder, 'a/b'), { recursive: true });

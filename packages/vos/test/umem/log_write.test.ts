@@ -19,6 +19,17 @@ describe('a record of the log', () => {
     expect(test.events.at(-1)).toMatchObject({ type: 'replayed', records: 1, entries: 2 });
   });
 
+  it('is written by itself when nobody waits for it', async () => {
+    let written: (write: LogWrite) => void = () => undefined;
+    const first = new Promise<LogWrite>((resolve) => (written = resolve));
+    test = await TestUmem.create({ onLogWrite: (write) => written(write) });
+    test.put('a', 'x');
+    expect(await first).toMatchObject({ waiters: 0 });
+    await test.crash();
+    await test.open();
+    expect(test.events.at(-1)).toMatchObject({ type: 'replayed', records: 1, entries: 1 });
+  });
+
   it('has half of those who wait when they are many, while the others are served', async () => {
     const waiters: number[] = [];
     test = await TestUmem.create({ onLogWrite: (write) => waiters.push(write.waiters) });
