@@ -4,6 +4,7 @@ import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
 
 import { compile } from './lib/compile.mjs';
+import { withoutExtraCertificates } from './lib/test_environment.mjs';
 import { TestWatch, killTree } from './lib/test_watch.mjs';
 
 // `npm test` in the root has done it for all packages
@@ -27,11 +28,9 @@ const watch = new TestWatch();
 const env = {
   D_BUSY_POLL: '0',
   DAOS_SCHED_UNIT_RUNTIME_MAX: '0',
-  ...watch.env,
+  ...withoutExtraCertificates(watch.env),
   NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ''} --require ${JSON.stringify(FIRST)}`,
 };
-// Every process would read these certificates when it starts, which takes longer than the rest of that. Only the test of an upgrade uses a registry.
-if (!env.DAOS_UPGRADE) delete env.NODE_EXTRA_CA_CERTS;
 const jest = spawn(process.execPath, args, { stdio: 'inherit', env });
 // a terminal sends them to both; jest ends first, with what it has to say
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => jest.kill(signal));

@@ -2,6 +2,7 @@
 import { spawn } from 'node:child_process';
 import { setPriority } from 'node:os';
 
+import { withoutExtraCertificates } from './lib/test_environment.mjs';
 import threads from './lib/thread_bundle.cjs';
 import { LIBRARY, ROOT, checkNode, ensureBuilt, ensureInstalled } from './lib/workspace.mjs';
 
@@ -39,7 +40,7 @@ process.exitCode ||= statuses.find((status) => status !== 0) ?? 0;
 
 function runTests({ options, niceness }) {
   const nx = ['node_modules/.bin/nx', 'run-many', '-t', 'test', '--outputStyle=static', ...options];
-  const env = { ...process.env, NX_DAEMON: 'false', NX_TUI: 'false', NX_NO_CLOUD: 'true', DAOS_COMPILED: '1' };
+  const env = { ...withoutExtraCertificates(process.env), NX_DAEMON: 'false', NX_TUI: 'false', NX_NO_CLOUD: 'true', DAOS_COMPILED: '1' };
   const child = spawn(process.execPath, nx, { cwd: ROOT, env, stdio: 'inherit' });
   if (niceness !== undefined) setPriority(child.pid, niceness);
   running.add(child);
