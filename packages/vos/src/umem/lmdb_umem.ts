@@ -316,7 +316,7 @@ export class LmdbUmem implements Umem {
 
   /**
    * What is modified in a turn, or while a batch is flushed, becomes durable together, unless so many wait that half of them can go
-   * ahead: see "The log" in the README.
+   * ahead: see `docs/log.md`.
    */
   private readonly onTurnEnd = (): void => {
     this.isTurnEndAwaited = false;
