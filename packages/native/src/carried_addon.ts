@@ -1,10 +1,11 @@
 import { spawnSync } from 'node:child_process';
-import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, renameSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-/** Those of `binding.gyp`. */
+/** Both as in `binding.gyp`. */
+const UNITS = ['bindings', 'crc32c', 'digest_kernels', 'galois_kernel'];
 const COMPILER_OPTIONS = [
   ...['-std=gnu++20', '-O3', '-fPIC', '-shared', '-s', '-pthread'],
   ...['-DNAPI_VERSION=8', '-DNODE_ADDON_API_CPP_EXCEPTIONS', '-DNODE_API_SWALLOW_UNTHROWABLE_EXCEPTIONS'],
@@ -43,9 +44,7 @@ export function loadAddon(): unknown {
 function compile(folder: string, target: string, why: string): void {
   const compiler = process.env['CXX'] ?? 'g++';
   const sources = join(folder, 'src');
-  const files = readdirSync(sources)
-    .filter((name) => name.endsWith('.cc'))
-    .map((name) => join(sources, name));
+  const files = UNITS.map((name) => join(sources, `${name}.cc`));
   // Others may be at it, too.
   const draft = `${target}.${process.pid}`;
   const args = [...COMPILER_OPTIONS, `-I${join(folder, 'include')}`, ...files, '-o', draft];

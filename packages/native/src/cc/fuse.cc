@@ -19,7 +19,7 @@ extern char** environ;
 namespace daos {
 namespace {
 
-int FdOf(const Napi::Value& value) { return value.As<Napi::Number>().Int32Value(); }
+int DeviceOf(const Napi::Value& value) { return value.As<Napi::Number>().Int32Value(); }
 
 std::string TextOf(const Napi::Value& value) { return value.As<Napi::String>().Utf8Value(); }
 
@@ -102,12 +102,12 @@ Napi::Value Unmount(const Napi::CallbackInfo& info) {
 }
 
 // fuseReceive(fd, into): length of the next request, -1 when there is none now, 0 when the file system was unmounted
-Napi::Value Receive(const Napi::CallbackInfo& info) {
+Napi::Value FuseReceive(const Napi::CallbackInfo& info) {
   Napi::Uint8Array into = info[1].As<Napi::Uint8Array>();
   ssize_t got;
   do {
     // ENOENT: the request was taken back while it was read
-    got = read(FdOf(info[0]), into.Data(), into.ByteLength());
+    got = read(DeviceOf(info[0]), into.Data(), into.ByteLength());
   } while (got < 0 && (errno == ENOENT || errno == EINTR));
   if (got < 0 && errno == ENODEV) return Napi::Number::New(info.Env(), 0);
   if (got < 0 && errno != EAGAIN) throw ErrnoError(info.Env(), errno, "read");
@@ -115,7 +115,7 @@ Napi::Value Receive(const Napi::CallbackInfo& info) {
 }
 
 // fuseSend(fd, parts): 0, or the number of the error: ENOENT when nobody waits for the reply any more
-Napi::Value Send(const Napi::CallbackInfo& info) {
+Napi::Value FuseSend(const Napi::CallbackInfo& info) {
   const Napi::Array parts = info[1].As<Napi::Array>();
   std::vector<iovec> vectors(parts.Length());
   for (uint32_t i = 0; i < vectors.size(); i++) {
@@ -124,7 +124,7 @@ Napi::Value Send(const Napi::CallbackInfo& info) {
   }
   ssize_t put;
   do {
-    put = writev(FdOf(info[0]), vectors.data(), static_cast<int>(vectors.size()));
+    put = writev(DeviceOf(info[0]), vectors.data(), static_cast<int>(vectors.size()));
   } while (put < 0 && errno == EINTR);
   return Napi::Number::New(info.Env(), put < 0 ? errno : 0);
 }
@@ -135,8 +135,8 @@ void InitFuse(Napi::Env env, Napi::Object exports) {
   exports.Set("fuseMount", Napi::Function::New(env, Mount));
   exports.Set("fuseMountHelper", Napi::Function::New(env, MountHelper));
   exports.Set("fuseUnmount", Napi::Function::New(env, Unmount));
-  exports.Set("fuseReceive", Napi::Function::New(env, Receive));
-  exports.Set("fuseSend", Napi::Function::New(env, Send));
+  exports.Set("fuseReceive", Napi::Function::New(env, FuseReceive));
+  exports.Set("fuseSend", Napi::Function::New(env, FuseSend));
 }
 
 }  // namespace daos

@@ -252,7 +252,7 @@ void UringLoop::OnEnvironmentEnd(napi_async_cleanup_hook_handle hook, void* data
 UringLoop* LoopOf(const Napi::Value& value) { return value.As<Napi::External<UringLoop>>().Data(); }
 
 // uringOpen(): handle of this thread's ring. Throws ENOSYS, EPERM, EOPNOTSUPP where there is none.
-Napi::Value Open(const Napi::CallbackInfo& info) {
+Napi::Value RingOpen(const Napi::CallbackInfo& info) {
   return Napi::External<UringLoop>::New(info.Env(), UringLoop::Open(info.Env()));
 }
 
@@ -260,7 +260,7 @@ Napi::Value Open(const Napi::CallbackInfo& info) {
 void LimitCalls(const Napi::CallbackInfo& info) { LoopOf(info[0])->LimitCalls(info[1].As<Napi::Number>().Uint32Value()); }
 
 // uringRead(ring, fd, offset, into: Uint8Array): Promise<number>
-Napi::Value Read(const Napi::CallbackInfo& info) {
+Napi::Value RingRead(const Napi::CallbackInfo& info) {
   const Napi::Uint8Array into = info[3].As<Napi::Uint8Array>();
   auto job = std::make_unique<Job>(info.Env(), info[1].As<Napi::Number>().Int32Value(), true, into.As<Napi::Object>());
   job->transfer.parts().push_back({const_cast<uint8_t*>(into.Data()), into.ByteLength()});
@@ -270,7 +270,7 @@ Napi::Value Read(const Napi::CallbackInfo& info) {
 }
 
 // uringWrite(ring, fd, offsets, counts, buffers, sync, inOrder): Promise<number>; runs as in write()
-Napi::Value Write(const Napi::CallbackInfo& info) {
+Napi::Value RingWrite(const Napi::CallbackInfo& info) {
   const Napi::Array offsets = info[2].As<Napi::Array>();
   const Napi::Array counts = info[3].As<Napi::Array>();
   const Napi::Array buffers = info[4].As<Napi::Array>();
@@ -298,19 +298,19 @@ Napi::Value Write(const Napi::CallbackInfo& info) {
 #else
 
 void LimitCalls(const Napi::CallbackInfo& info) { throw ErrnoError(info.Env(), ENOSYS, "io_uring_enter"); }
-Napi::Value Open(const Napi::CallbackInfo& info) { throw ErrnoError(info.Env(), ENOSYS, "io_uring_setup"); }
-Napi::Value Read(const Napi::CallbackInfo& info) { throw ErrnoError(info.Env(), ENOSYS, "io_uring_enter"); }
-Napi::Value Write(const Napi::CallbackInfo& info) { throw ErrnoError(info.Env(), ENOSYS, "io_uring_enter"); }
+Napi::Value RingOpen(const Napi::CallbackInfo& info) { throw ErrnoError(info.Env(), ENOSYS, "io_uring_setup"); }
+Napi::Value RingRead(const Napi::CallbackInfo& info) { throw ErrnoError(info.Env(), ENOSYS, "io_uring_enter"); }
+Napi::Value RingWrite(const Napi::CallbackInfo& info) { throw ErrnoError(info.Env(), ENOSYS, "io_uring_enter"); }
 
 #endif
 
 }  // namespace
 
 void InitUring(Napi::Env env, Napi::Object exports) {
-  exports.Set("uringOpen", Napi::Function::New(env, Open));
+  exports.Set("uringOpen", Napi::Function::New(env, RingOpen));
   exports.Set("uringLimitCalls", Napi::Function::New(env, LimitCalls));
-  exports.Set("uringRead", Napi::Function::New(env, Read));
-  exports.Set("uringWrite", Napi::Function::New(env, Write));
+  exports.Set("uringRead", Napi::Function::New(env, RingRead));
+  exports.Set("uringWrite", Napi::Function::New(env, RingWrite));
 }
 
 }  // namespace daos
