@@ -29,7 +29,7 @@ export class AbsentEntries {
   ) {
     this.array = new LruArray(count, (slot, pathHi, pathLo) => this.evicted(slot, pathHi, pathLo));
     this.index = new SlotIndex(this.array);
-    this.records = new TimestampRecords(count, start);
+    this.records = new TimestampRecords(count, start, true);
     this.negatives = new Int32Array(count);
   }
 

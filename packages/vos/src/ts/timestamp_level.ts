@@ -31,7 +31,7 @@ export class TimestampLevel {
     assert(negativeCount > 0 && Math.log2(negativeCount) % 1 === 0, `${negativeCount} negative entries`);
     this.array = new LruArray(positiveCount, (slot, keyHi, keyLo) => this.evicted(slot, keyHi, keyLo));
     this.index = new SlotIndex(this.array);
-    this.positive = new TimestampRecords(positiveCount, start);
+    this.positive = new TimestampRecords(positiveCount, start, true);
     this.negative = new TimestampRecords(negativeCount, start);
     this.absent = absentCount > 0 ? new AbsentEntries(absentCount, start, this.negative) : undefined;
     this.negatives = new Int32Array(positiveCount);

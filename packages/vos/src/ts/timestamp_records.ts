@@ -11,6 +11,8 @@ export const READER_WORDS = 6;
  * initialisation: memory that was never written holds no page.
  */
 const RECORD_WORDS = 20;
+/** Room for all records at once would count as 60 MB of garbage, and cost a full collection. */
+const RECORDS_FIRST = 4096;
 const LOW = 0;
 const HIGH = LOW + 2 + READER_WORDS;
 const NEWEST = HIGH + 2 + READER_WORDS;
@@ -18,15 +20,17 @@ const SECOND = NEWEST + 2;
 
 /** Timestamps of one kind of entity: who read it last, and its two newest writes. Epochs come in words. */
 export class TimestampRecords {
-  private readonly words: Uint32Array;
+  private words: Uint32Array;
   private readonly startHi: number;
   private readonly startLo: number;
 
+  /** `isGrowing`: records come into use by `clear` or `copyFrom`, mostly in their order, so at first a few will do. */
   constructor(
     readonly count: number,
     start: Epoch,
+    isGrowing = false,
   ) {
-    this.words = new Uint32Array(count * RECORD_WORDS);
+    this.words = new Uint32Array((isGrowing ? Math.min(count, RECORDS_FIRST) : count) * RECORD_WORDS);
     this.startHi = upperWord(start);
     this.startLo = lowerWord(start);
   }
@@ -83,10 +87,12 @@ export class TimestampRecords {
 
   /** As one that nothing was noted in. */
   clear(record: number): void {
+    this.reach(record);
     this.words.fill(0, record * RECORD_WORDS, (record + 1) * RECORD_WORDS);
   }
 
   copyFrom(record: number, from: TimestampRecords, fromRecord: number): void {
+    this.reach(record);
     const at = record * RECORD_WORDS;
     const fromAt = fromRecord * RECORD_WORDS;
     for (let i = 0; i < RECORD_WORDS; i++) this.words[at + i] = from.words[fromAt + i] as number;
@@ -100,6 +106,14 @@ export class TimestampRecords {
     this.mergeRead(at + HIGH, from.words, fromAt + HIGH);
     this.mergeWrite(record, from.words, fromAt + SECOND);
     this.mergeWrite(record, from.words, fromAt + NEWEST);
+  }
+
+  private reach(record: number): void {
+    const { words } = this;
+    if (record * RECORD_WORDS < words.length) return;
+    // all at once: little has to be copied now, and pages that are not written cost nothing
+    this.words = new Uint32Array(this.count * RECORD_WORDS);
+    this.words.set(words);
   }
 
   private mergeRead(at: number, words: Uint32Array, from: number): void {
