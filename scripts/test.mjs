@@ -1,16 +1,14 @@
 // npm test: installs, builds and runs all tests of all packages, and the system tests beside them. Arguments go to `nx run-many`.
 import { spawn } from 'node:child_process';
-import { setPriority } from 'node:os';
 
 import { withoutExtraCertificates } from './lib/test_environment.mjs';
 import threads from './lib/thread_bundle.cjs';
 import { LIBRARY, ROOT, checkNode, ensureBuilt, ensureInstalled } from './lib/workspace.mjs';
 
-/** They take longest, and wait for elections and restarts most of the time. All others run meanwhile, and give way to them. */
+/** They wait for elections and restarts most of the time. */
 const SYSTEM_TESTS = '@daos/system-tests';
-const GIVING_WAY = 5;
-/** The largest package by far begins at once. */
-const LARGE = '@daos/vos';
+/** These begin at once: nx would take most of them last, and a processor would be idle meanwhile. */
+const LARGE = '@daos/vos,@daos/object,@daos/rebuild,@daos/server-app';
 
 checkNode();
 await ensureInstalled();
@@ -21,12 +19,8 @@ threads.bundleThreads();
 const args = process.argv.slice(2);
 const runs =
   args.length > 0
-    ? [{ options: ['--parallel=2', ...args] }]
-    : [
-        { options: [`--projects=${SYSTEM_TESTS}`] },
-        { options: [`--projects=${LARGE}`], niceness: GIVING_WAY },
-        { options: ['--parallel=3', `--exclude=${SYSTEM_TESTS},${LARGE}`], niceness: GIVING_WAY },
-      ];
+    ? [['--parallel=2', ...args]]
+    : [[`--projects=${SYSTEM_TESTS}`], ['--parallel=3', `--projects=${LARGE}`], ['--parallel=4', `--exclude=${SYSTEM_TESTS},${LARGE}`]];
 
 const running = new Set();
 // the tests end first: a terminal sends the one to them as well
@@ -38,11 +32,17 @@ process.on('SIGTERM', () => {
 const statuses = await Promise.all(runs.map(runTests));
 process.exitCode ||= statuses.find((status) => status !== 0) ?? 0;
 
-function runTests({ options, niceness }) {
-  const nx = ['node_modules/.bin/nx', 'run-many', '-t', 'test', '--outputStyle=static', ...options];
-  const env = { ...withoutExtraCertificates(process.env), NX_DAEMON: 'false', NX_TUI: 'false', NX_NO_CLOUD: 'true', DAOS_COMPILED: '1' };
+function runTests(options) {
+  const nx = ['node_modules/.bin/nx', 'run-many', '-t', 'jest', '--outputStyle=static', ...options];
+  const env = {
+    ...withoutExtraCertificates(process.env),
+    NX_DAEMON: 'false',
+    NX_ISOLATE_PLUGINS: 'false',
+    NX_TUI: 'false',
+    NX_NO_CLOUD: 'true',
+    DAOS_COMPILED: '1',
+  };
   const child = spawn(process.execPath, nx, { cwd: ROOT, env, stdio: 'inherit' });
-  if (niceness !== undefined) setPriority(child.pid, niceness);
   running.add(child);
   return new Promise((resolve, reject) => child.once('error', reject).once('close', (status) => resolve(status ?? 1)));
 }
