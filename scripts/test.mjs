@@ -1,12 +1,14 @@
 // npm test: installs, builds and runs all tests of all packages, and the system tests beside them. Arguments go to `nx run-many`.
 import { spawn } from 'node:child_process';
+import { setPriority } from 'node:os';
 
 import { withoutExtraCertificates } from './lib/test_environment.mjs';
 import threads from './lib/thread_bundle.cjs';
 import { LIBRARY, ROOT, checkNode, ensureBuilt, ensureInstalled } from './lib/workspace.mjs';
 
-/** They wait for elections and restarts most of the time. */
+/** The longer they take, the more their engines and clients do meanwhile. So all others give way to them. */
 const SYSTEM_TESTS = '@daos/system-tests';
+const GIVING_WAY = 3;
 /** These begin at once: nx would take most of them last, and a processor would be idle meanwhile. */
 const LARGE = '@daos/vos,@daos/object,@daos/rebuild,@daos/server-app';
 
@@ -19,8 +21,12 @@ threads.bundleThreads();
 const args = process.argv.slice(2);
 const runs =
   args.length > 0
-    ? [['--parallel=2', ...args]]
-    : [[`--projects=${SYSTEM_TESTS}`], ['--parallel=3', `--projects=${LARGE}`], ['--parallel=4', `--exclude=${SYSTEM_TESTS},${LARGE}`]];
+    ? [{ options: ['--parallel=2', ...args] }]
+    : [
+        { options: [`--projects=${SYSTEM_TESTS}`] },
+        { options: ['--parallel=2', `--projects=${LARGE}`], niceness: GIVING_WAY },
+        { options: ['--parallel=3', `--exclude=${SYSTEM_TESTS},${LARGE}`], niceness: GIVING_WAY },
+      ];
 
 const running = new Set();
 // the tests end first: a terminal sends the one to them as well
@@ -32,7 +38,7 @@ process.on('SIGTERM', () => {
 const statuses = await Promise.all(runs.map(runTests));
 process.exitCode ||= statuses.find((status) => status !== 0) ?? 0;
 
-function runTests(options) {
+function runTests({ options, niceness }) {
   const nx = ['node_modules/.bin/nx', 'run-many', '-t', 'jest', '--outputStyle=static', ...options];
   const env = {
     ...withoutExtraCertificates(process.env),
@@ -43,6 +49,7 @@ function runTests(options) {
     DAOS_COMPILED: '1',
   };
   const child = spawn(process.execPath, nx, { cwd: ROOT, env, stdio: 'inherit' });
+  if (niceness !== undefined) setPriority(child.pid, niceness);
   running.add(child);
   return new Promise((resolve, reject) => child.once('error', reject).once('close', (status) => resolve(status ?? 1)));
 }
