@@ -42,7 +42,7 @@ function packagesIn(root) {
 }
 
 function changedIn(root, folder) {
-  return ['src', 'test'].flatMap((part) => {
+  return ['src', 'test', 'bench'].flatMap((part) => {
     const sources = new Set(filesIn(join(root, folder, part)).filter((name) => SOURCE.test(name)));
     const dist = join(folder, 'dist', part);
     for (const name of filesIn(join(root, dist))) {
