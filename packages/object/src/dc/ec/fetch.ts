@@ -1,6 +1,5 @@
 import { IodType, type Iod } from '@daos/common';
 
-import { bytesOf } from '../../ec/split.js';
 import type { DcObject } from '../object.js';
 import { fetchSeen, type ObjFetched, type ObjFetchOptions } from '../shard_fetch.js';
 import { OPERATION_TIMEOUT_MS, sleep } from '../retry.js';
@@ -10,12 +9,10 @@ import { checkFetch } from '../validate.js';
 import { gather, type CellPart } from './gather.js';
 import { MemberLost } from './members.js';
 import { CellReader } from './reader.js';
-import { Scratch } from './scratch.js';
+import { allEnded } from './scratch.js';
 import { wholeValues } from './whole_values.js';
 
 const PAUSE_MS = 100;
-/** What one reply brings at the most. */
-const SCRATCH_BYTES_MAX = 64 * 1024 * 1024;
 
 /**
  * Reads values of an object with erasure code, as `dcObjFetch`. Shards that cannot be read are made up for, if they are not more than those of
@@ -49,10 +46,7 @@ async function fetchAt(
   const reader = new CellReader(obj, dkey, options, fetchSeen({ obj, group: obj.groupOf(dkey), dkey }, iods, 0, { iods: [] }));
   for (;;) {
     try {
-      const scratch = new Scratch();
-      const found = gather(obj, iods, into, await readCells(reader, iods, isSizeOnly, into, scratch), isSizeOnly);
-      scratch.release();
-      return found;
+      return gather(obj, iods, into, await readCells(reader, iods, isSizeOnly), isSizeOnly);
     } catch (error) {
       if (!(error instanceof MemberLost)) throw error;
       if (reader.lose(error)) continue;
@@ -61,18 +55,14 @@ async function fetchAt(
       await sleep(PAUSE_MS, signal);
       await obj.cont.pool.refreshMap({ timeoutMs: deadlineMs - performance.now(), signal }).catch(() => undefined);
       reader.forgetLosses();
+    } finally {
+      reader.release();
     }
   }
 }
 
 /** Has each cell read that holds something of what is asked for. */
-async function readCells(
-  reader: CellReader,
-  iods: readonly Iod[],
-  isSizeOnly: boolean,
-  into: readonly (Uint8Array | undefined)[],
-  scratch: Scratch,
-): Promise<CellPart[]> {
+async function readCells(reader: CellReader, iods: readonly Iod[], isSizeOnly: boolean): Promise<CellPart[]> {
   const { stripes } = reader.erasure;
   const asked = new Map<number, CellPart['asked'][number][]>();
   const ask = (cell: number, part: CellPart['asked'][number]): void => {
@@ -93,18 +83,8 @@ async function readCells(
   });
   const reads = [...asked].map(async ([cell, parts]): Promise<CellPart> => {
     const own = parts.map(({ iod }) => iod);
-    // who brings memory for an array has said how much of it there may be
-    const places = parts.map(({ index, iod }) =>
-      into[index] && iod.type === IodType.ARRAY && iod.size > 0 && !isSizeOnly && bytesOf(iod) <= SCRATCH_BYTES_MAX
-        ? scratch.take(bytesOf(iod))
-        : undefined,
-    );
-    const found = await wholeValues(reader, cell, own, await reader.read(cell, own, places), isSizeOnly);
+    const found = await wholeValues(reader, cell, own, await reader.read(cell, own), isSizeOnly);
     return { cell, asked: parts, found };
   });
-  const settled = await Promise.allSettled(reads);
-  return settled.map((outcome) => {
-    if (outcome.status === 'rejected') throw outcome.reason;
-    return outcome.value;
-  });
+  return allEnded(reads);
 }

@@ -1,7 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 
-import { DaosError, isDaosError, type Epoch, type Iod, type Recx } from '@daos/common';
+import { DaosError, IodType, isDaosError, type Epoch, type Iod, type Recx } from '@daos/common';
 
+import { bytesOf } from '../../ec/split.js';
 import { PARITY_INDEX } from '../../ec/stripes.js';
 import { ObjFlag } from '../../rpc.js';
 import { fetchFrom, type ObjFetched, type ObjFetchOptions } from '../shard_fetch.js';
@@ -11,9 +12,10 @@ import type { Erasure } from './erasure.js';
 import { MemberRoute, type MemberLost } from './members.js';
 import { askPicture, type ArrayPicture } from './picture.js';
 import { Rebuilt, type KnownArray } from './rebuilt.js';
+import { Scratch, allEnded } from './scratch.js';
 
-/** Where the bytes of each value go, if anybody says. */
-type Places = readonly (Uint8Array | undefined)[];
+/** Larger arrays get no memory before anybody knows how much of them is there. */
+const SCRATCH_BYTES_MAX = 16 * 1024 * 1024;
 
 /** Stripes that are encoded while somebody computes a cell: each is so once in a while. */
 const TRIES_MAX = 10;
@@ -22,6 +24,7 @@ const TRIES_MAX = 10;
 export class CellReader {
   readonly erasure: Erasure;
   private readonly group: number;
+  private readonly scratch = new Scratch();
   private readonly lost = new Map<number, MemberLost>();
 
   /** `seen`: what the fetch depends on, in a transaction. */
@@ -63,9 +66,14 @@ export class CellReader {
     return holder;
   }
 
-  /** Values in the indices of the cell's shard, perhaps in `into`. Throws `MemberLost` for a member that was not known to be lost. */
-  read(cell: number, iods: readonly Iod[], into: Places = []): Promise<readonly ObjFetched[]> {
-    return this.isLost(cell) ? this.make(cell, iods) : this.fetch(cell, iods, this.options, 0, into);
+  /** Values in the indices of the cell's shard; arrays are good until `release`, and their holes hold anything. Throws `MemberLost` for a member that was not known to be lost. */
+  read(cell: number, iods: readonly Iod[]): Promise<readonly ObjFetched[]> {
+    return this.isLost(cell) ? this.make(cell, iods) : this.fetch(cell, iods, this.options);
+  }
+
+  /** All reads have ended, and nobody looks at their arrays any more. */
+  release(): void {
+    this.scratch.release();
   }
 
   private isLost(cell: number): boolean {
@@ -77,7 +85,11 @@ export class CellReader {
     return new MemberRoute(obj, erasure, group, erasure.memberOf(dkey, cell));
   }
 
-  private fetch(cell: number, iods: readonly Iod[], options: ObjFetchOptions, flags = 0, into: Places = []): Promise<ObjFetched[]> {
+  private fetch(cell: number, iods: readonly Iod[], options: ObjFetchOptions, flags = 0): Promise<ObjFetched[]> {
+    const into = iods.map((iod) => {
+      const bytes = iod.type === IodType.ARRAY && !options.sizeOnly ? bytesOf(iod) : 0;
+      return bytes > 0 && bytes <= SCRATCH_BYTES_MAX ? this.scratch.take(bytes) : undefined;
+    });
     return fetchFrom(this.obj, this.dkey, iods, into, options, { route: this.routeTo(cell), seen: this.seen, flags });
   }
 
@@ -104,7 +116,7 @@ export class CellReader {
     if (teller === undefined) throw new DaosError('DATA_LOSS', `too many shards of a group of ${this.obj.subject} cannot be read`);
     const known = await this.ask(teller, cell, iods);
     const made = known.map((array) => new Rebuilt(erasure.stripes, cell, array));
-    if (options.sizeOnly) return made.map((array) => array.found(true));
+    if (options.sizeOnly) return made.map((array) => array.found());
     const copied = made.filter(({ copies }) => copies.length > 0);
     if (copied.length > 0) {
       const copies = await this.fetch(
@@ -127,7 +139,7 @@ export class CellReader {
         made.filter(({ coded }) => coded.has(epoch)),
       );
     }
-    return made.map((array) => array.found(false));
+    return made.map((array) => array.found(this.scratch.take));
   }
 
   private async ask(teller: number, cell: number, iods: readonly Iod[]): Promise<KnownArray[]> {
@@ -147,7 +159,7 @@ export class CellReader {
     );
     const wanted = arrays.map(({ coded }) => coded.get(epoch) as readonly Recx[]);
     const { timeoutMs, signal } = options;
-    const sources = await Promise.all(
+    const sources = await allEnded(
       recovery.sources.map((source) => {
         const base = erasure.parityCells.includes(source) ? PARITY_INDEX : 0n;
         const iods = arrays.map(({ known: { iod, size } }, i) => ({
@@ -165,7 +177,7 @@ export class CellReader {
         if (size === array.known.size && countOf(present) === countOf(recxs)) return data;
         throw new DaosError('DATA_LOSS', `a cell of ${obj.subject} is not as it was when its parity was made, at epoch ${epoch}`);
       });
-      const made = new Uint8Array(bytes[0]?.length ?? 0);
+      const made = this.scratch.take(bytes[0]?.length ?? 0);
       erasure.code.recover(recovery, bytes, [made]);
       array.takeComputed(recxs, made);
     });

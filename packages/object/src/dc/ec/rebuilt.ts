@@ -1,6 +1,7 @@
 import { DaosError, type Epoch, type Iod, type Recx } from '@daos/common';
 
 import { iodRecords } from '../../chunks.js';
+import type { Allocate } from '../../ec/split.js';
 import type { Stripes } from '../../ec/stripes.js';
 import type { ObjFetched } from '../shard_fetch.js';
 import type { ArrayPicture } from './picture.js';
@@ -54,17 +55,21 @@ export class Rebuilt {
     this.take(recxs, bytes);
   }
 
-  /** As the lost shard would have answered. */
-  found(isSizeOnly: boolean): ObjFetched {
+  /** As the lost shard would have answered, but that holes hold anything. Without memory for them, no bytes are wanted. */
+  found(allocate?: Allocate): ObjFetched {
     const {
       known: { iod, size },
     } = this;
     if (this.present.length === 0) return { size: 0, data: EMPTY, present: [] };
-    return { size, present: this.present, data: isSizeOnly ? EMPTY : this.placed(iod, size) };
+    return { size, present: this.present, data: allocate ? this.placed(iod, size, allocate) : EMPTY };
   }
 
-  private placed({ recxs }: Iod, size: number): Uint8Array {
-    const target = Buffer.alloc(size * iodRecords({ recxs }));
+  private placed({ recxs }: Iod, size: number, allocate: Allocate): Uint8Array {
+    const length = size * iodRecords({ recxs });
+    const [first] = this.data;
+    // one piece that has all of it is in its place
+    if (recxs.length === 1 && first?.bytes.length === length) return first.bytes;
+    const target = allocate(length);
     let start = 0;
     for (const { idx, nr } of recxs) {
       for (const { recx, bytes } of this.data) {

@@ -11,6 +11,7 @@ export class Scratch {
 
   /** Bytes of any content. */
   readonly take = (length: number): Uint8Array => {
+    if (length > KEPT_BYTES_MAX) return Buffer.allocUnsafeSlow(length);
     const buffer = pool.take(length);
     this.taken.push(buffer);
     return buffer;
@@ -20,4 +21,12 @@ export class Scratch {
   release(): void {
     for (const buffer of this.taken.splice(0)) pool.give(buffer);
   }
+}
+
+/** As `Promise.all`, but a failure waits for the others: until they have ended, their data may still come into memory that is used again. */
+export async function allEnded<T>(reads: readonly Promise<T>[]): Promise<T[]> {
+  return (await Promise.allSettled(reads)).map((outcome) => {
+    if (outcome.status === 'rejected') throw outcome.reason;
+    return outcome.value;
+  });
 }

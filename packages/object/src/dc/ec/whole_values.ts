@@ -3,6 +3,7 @@ import { DaosError, type Iod } from '@daos/common';
 import { partBytes, partFrom } from '../../ec/parts.js';
 import type { ObjFetched } from '../shard_fetch.js';
 import type { CellReader } from './reader.js';
+import { allEnded } from './scratch.js';
 
 /** Single values as their users know them, of what one cell has told: those that are split come together from k cells. */
 export async function wholeValues(
@@ -22,13 +23,9 @@ export async function wholeValues(
   const { code, dataCells } = reader.erasure;
   const cells = reader.cellsToRead();
   const asked = split.map((i) => iods[i] as Iod);
-  const answers = await Promise.allSettled(
+  const found = await allEnded(
     cells.map(async (cell) => (cell === holder ? split.map((i) => told[i] as ObjFetched) : reader.read(cell, asked))),
   );
-  const found = answers.map((answer) => {
-    if (answer.status === 'rejected') throw answer.reason;
-    return answer.value;
-  });
   split.forEach((i, at) => {
     const size = told[i]?.wholeSize as number;
     const parts = new Map(cells.map((cell, c) => [cell, partOf(reader, cell, size, found[c]?.[at])]));
