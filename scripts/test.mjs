@@ -8,7 +8,7 @@ import { LIBRARY, ROOT, checkNode, ensureBuilt, ensureInstalled } from './lib/wo
 
 /** The longer they take, the more their engines and clients do meanwhile. So all others give way to them. */
 const SYSTEM_TESTS = '@daos/system-tests';
-const GIVING_WAY = 3;
+const GIVING_WAY = 5;
 /** These begin at once: nx would take most of them last, and a processor would be idle meanwhile. */
 const LARGE = '@daos/vos,@daos/object,@daos/rebuild,@daos/server-app';
 
@@ -25,7 +25,7 @@ const runs =
     : [
         { options: [`--projects=${SYSTEM_TESTS}`] },
         { options: ['--parallel=2', `--projects=${LARGE}`], niceness: GIVING_WAY },
-        { options: ['--parallel=3', `--exclude=${SYSTEM_TESTS},${LARGE}`], niceness: GIVING_WAY },
+        { options: ['--parallel=2', `--exclude=${SYSTEM_TESTS},${LARGE}`], niceness: GIVING_WAY },
       ];
 
 const running = new Set();
