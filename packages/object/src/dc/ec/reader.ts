@@ -66,7 +66,10 @@ export class CellReader {
     return holder;
   }
 
-  /** Values in the indices of the cell's shard; arrays are good until `release`, and their holes hold anything. Throws `MemberLost` for a member that was not known to be lost. */
+  /**
+   * Values in the indices of the cell's shard. Arrays are good until `release`, and their holes hold anything. Throws `MemberLost` for a member
+   * that was not known to be lost.
+   */
   read(cell: number, iods: readonly Iod[]): Promise<readonly ObjFetched[]> {
     return this.isLost(cell) ? this.make(cell, iods) : this.fetch(cell, iods, this.options);
   }
