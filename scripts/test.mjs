@@ -25,7 +25,7 @@ const runs =
     : [
         { options: [`--projects=${SYSTEM_TESTS}`] },
         { options: ['--parallel=2', `--projects=${LARGE}`], niceness: GIVING_WAY },
-        { options: ['--parallel=2', `--exclude=${SYSTEM_TESTS},${LARGE}`], niceness: GIVING_WAY },
+        { options: ['--parallel=3', `--exclude=${SYSTEM_TESTS},${LARGE}`], niceness: GIVING_WAY },
       ];
 
 const running = new Set();
@@ -39,7 +39,7 @@ const statuses = await Promise.all(runs.map(runTests));
 process.exitCode ||= statuses.find((status) => status !== 0) ?? 0;
 
 function runTests({ options, niceness }) {
-  const nx = ['node_modules/.bin/nx', 'run-many', '-t', 'jest', '--outputStyle=static', ...options];
+  const nx = ['node_modules/.bin/nx', 'run-many', '-t', 'test', '--outputStyle=static', ...options];
   const env = {
     ...withoutExtraCertificates(process.env),
     NX_DAEMON: 'false',
