@@ -9,8 +9,8 @@ import { LIBRARY, ROOT, checkNode, ensureBuilt, ensureInstalled } from './lib/wo
 /** The longer they take, the more their engines and clients do meanwhile. So all others give way to them. */
 const SYSTEM_TESTS = '@daos/system-tests';
 const GIVING_WAY = 5;
-/** These begin at once: nx would take most of them last, and a processor would be idle meanwhile. */
-const LARGE = '@daos/vos,@daos/object,@daos/rebuild,@daos/server-app';
+/** The largest package by far begins at once. */
+const LARGE = '@daos/vos';
 
 checkNode();
 await ensureInstalled();
@@ -24,7 +24,7 @@ const runs =
     ? [{ options: ['--parallel=2', ...args] }]
     : [
         { options: [`--projects=${SYSTEM_TESTS}`] },
-        { options: ['--parallel=2', `--projects=${LARGE}`], niceness: GIVING_WAY },
+        { options: [`--projects=${LARGE}`], niceness: GIVING_WAY },
         { options: ['--parallel=3', `--exclude=${SYSTEM_TESTS},${LARGE}`], niceness: GIVING_WAY },
       ];
 

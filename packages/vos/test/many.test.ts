@@ -5,18 +5,11 @@ import { promisify } from 'node:util';
 
 import { TestPool } from './fixture.js';
 
-/** Against hanging. It takes 12 s of a processor, of which it may get a twentieth. */
-const MANY_KEYS_MS = 600_000;
-
-it(
-  '66,000 dkeys, and as many akeys with similar names in one dkey, keep their values',
-  async () => {
-    const program = fileURLToPath(new URL('./many_keys.js', import.meta.url));
-    const { stdout } = await promisify(execFile)(process.execPath, [program]);
-    expect(JSON.parse(stdout)).toEqual({ dkeys: { single: [], array: [] }, akeys: { single: [] } });
-  },
-  MANY_KEYS_MS,
-);
+it('66,000 dkeys, and as many akeys with similar names in one dkey, keep their values', async () => {
+  const program = fileURLToPath(new URL('./many_keys.js', import.meta.url));
+  const { stdout } = await promisify(execFile)(process.execPath, [program]);
+  expect(JSON.parse(stdout)).toEqual({ dkeys: { single: [], array: [] }, akeys: { single: [] } });
+});
 
 it('300 containers are made, opened, found empty, closed and destroyed one after the other', async () => {
   const test = await TestPool.create();

@@ -7,30 +7,24 @@ import { runProgram } from './program.js';
 const ENGINES = 8;
 /** Programs that run beside each other: much of their time is pauses before something is tried again. */
 const LANES = 3;
-const seeds = seedsOf('ec/model', 105);
-/** Against hanging. One takes a quarter of a second of a processor. */
-const PROGRAM_MS = 8000;
 
 describe('an object with erasure code', () => {
-  it(
-    'shows what a flat one would, whatever is written and whoever fails',
-    async () => {
-      const encoded = await Promise.all(
-        Array.from({ length: LANES }, async (_, lane) => {
-          const system = await EcSystem.start(ENGINES);
-          try {
-            await forSeeds(
-              seeds.filter((_seed, i) => i % LANES === lane),
-              (seed) => runProgram(system, seed),
-            );
-            return system.encoded.stripes;
-          } finally {
-            await system.stop();
-          }
-        }),
-      );
-      if (seeds.length > LANES) expect(Math.max(...encoded)).toBeGreaterThan(0);
-    },
-    seeds.length * PROGRAM_MS,
-  );
+  it('shows what a flat one would, whatever is written and whoever fails', async () => {
+    const seeds = seedsOf('ec/model', 105);
+    const encoded = await Promise.all(
+      Array.from({ length: LANES }, async (_, lane) => {
+        const system = await EcSystem.start(ENGINES);
+        try {
+          await forSeeds(
+            seeds.filter((_seed, i) => i % LANES === lane),
+            (seed) => runProgram(system, seed),
+          );
+          return system.encoded.stripes;
+        } finally {
+          await system.stop();
+        }
+      }),
+    );
+    if (seeds.length > LANES) expect(Math.max(...encoded)).toBeGreaterThan(0);
+  });
 });
