@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { daosInit } from '@daos/client';
+import { findFreePorts } from '@daos/gurt';
 
 import { TempSystem, hasStackTrace, runCommand, type CommandResult } from '../src/index.js';
 
@@ -139,5 +140,15 @@ describe('a wrong server configuration', () => {
     });
     await new Promise((done) => holder.close(done));
     expectRefusal(result, new RegExp(String(port)));
+  }, 60_000);
+
+  it('names the port of an engine that is in use, and does not wait for that engine', async () => {
+    const first = await findFreePorts(3);
+    const holder = createServer((socket) => socket.destroy());
+    await new Promise<void>((done) => holder.listen(first + 2, '127.0.0.1', done));
+    const args = ['start', '--dir', join(work, 'busy-engine'), '--targets', '1', '--fabric-port', String(first)];
+    const result = await runCommand('local', 'daos_local', args, { timeoutMs: 40_000 });
+    await new Promise((done) => holder.close(done));
+    expectRefusal(result, new RegExp(`127.0.0.1:${first + 2} is in use`));
   }, 60_000);
 });

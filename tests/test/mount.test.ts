@@ -334,7 +334,7 @@ if (missing) it.skip(`a mounted container: not here, ${missing}`, () => undefine
         '--verify=crc32c',
         '--ioengine=psync',
       ];
-      expect((await run('fio', [...job, '--end_fsync=1'])).stdout).toContain('err= 0');
+      expect((await run('fio', [...job, '--end_fsync=1', '--verify_state_save=0'])).stdout).toContain('err= 0');
     },
     60_000,
   );

@@ -13,6 +13,8 @@ import {
   tierBytesOfShare,
 } from '@daos/control';
 
+import type { EngineWatch } from './engine_watch.js';
+
 const POLL_MS = 50;
 /** Share of the storage that the first pool takes; the rest is for pools that the user makes. */
 const POOL_SHARE = 0.75;
@@ -62,8 +64,8 @@ export class Administrator implements Disposable {
     if (failed) throw new Error(`formatting the storage failed: ${failed.text}`);
   }
 
-  /** Waits until so many ranks have joined. */
-  async waitJoined(count: number, deadline: number): Promise<void> {
+  /** Waits until so many ranks have joined. Throws when one of the engines has failed for good. */
+  async waitJoined(count: number, deadline: number, engines: EngineWatch): Promise<void> {
     for (;;) {
       let states: string;
       try {
@@ -74,6 +76,7 @@ export class Administrator implements Disposable {
         states = error instanceof Error ? error.message : String(error);
       }
       this.controller.signal.throwIfAborted();
+      engines.check();
       if (Date.now() > deadline) throw new Error(`the engines did not join in time: ${states}`);
       await sleep(POLL_MS);
     }

@@ -70,6 +70,9 @@ export class SystemFolder {
   get logDir(): string {
     return join(this.dir, 'log');
   }
+  serverLog(index: number): string {
+    return join(this.logDir, `daos_server${index === 0 ? '' : `.${index}`}.log`);
+  }
   get exists(): boolean {
     return existsSync(this.serverConfig(0));
   }
@@ -138,7 +141,6 @@ export class SystemFolder {
   }
 
   private serverFile(index: number, plan: ServerPlan, { replicas, socketDir, sizes, engineEnv }: SystemSettings): object {
-    const suffix = index === 0 ? '' : `.${index}`;
     return {
       name: 'daos_server',
       mgmt_svc_replicas: replicas,
@@ -146,7 +148,7 @@ export class SystemFolder {
       transport_config: this.transport('server'),
       provider: 'ofi+tcp',
       socket_dir: index === 0 ? socketDir : join(socketDir, `s${index}`),
-      control_log_file: join(this.logDir, `daos_server${suffix}.log`),
+      control_log_file: this.serverLog(index),
       engines: plan.engines.map((engine, engineIndex) => {
         const number = index * plan.engines.length + engineIndex;
         const storage = join(this.dir, 'storage', `engine${number}`);

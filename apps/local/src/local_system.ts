@@ -2,7 +2,10 @@ import { existsSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
+import { PortClaims } from '@daos/gurt';
+
 import { Administrator, ensureContainer } from './administrator.js';
+import { EngineWatch } from './engine_watch.js';
 import { FolderLock } from './folder_lock.js';
 import { SystemFolder, checkFolderOptions, type FolderOptions } from './folder.js';
 import { planServers, replanServers } from './plan.js';
@@ -41,6 +44,8 @@ export interface LocalSystemOptions extends FolderOptions {
 export class LocalSystem {
   readonly folder: SystemFolder;
   private lock: FolderLock | undefined;
+  /** Held while the system runs: servers and engines that are started again find their ports free. */
+  private readonly ports = new PortClaims();
   private servers: ManagedProcess[] = [];
   private serverCount = 0;
   private agent: ManagedProcess | undefined;
@@ -162,6 +167,7 @@ export class LocalSystem {
   private async release(): Promise<void> {
     this.admin?.[Symbol.dispose]();
     this.admin = undefined;
+    await this.ports.release();
     await this.lock?.release();
     this.lock = undefined;
     this.servers = [];
@@ -170,8 +176,8 @@ export class LocalSystem {
 
   /** Returns the number of engines. */
   private async configure(socketDir: string): Promise<number> {
-    const { folder, options } = this;
-    const plan = folder.exists ? await replanServers(folder.readPlan(), options, folder.dir) : await planServers(options);
+    const { folder, options, ports } = this;
+    const plan = folder.exists ? await replanServers(folder.readPlan(), options, folder.dir, ports) : await planServers(options, ports);
     folder.writeConfigs(plan, socketDir, options.engineEnv);
     this.serverCount = plan.length;
     this.admin = await Administrator.connect(folder.controlConfig);
@@ -182,6 +188,7 @@ export class LocalSystem {
   private async startServers(engineCount: number): Promise<void> {
     const admin = this.requireAdmin();
     this.options.onStep?.(this.serverCount === 1 ? 'starting daos_server' : `starting ${this.serverCount} daos_server processes`);
+    const engines = new EngineWatch(Array.from({ length: this.serverCount }, (_, index) => this.folder.serverLog(index)));
     for (let index = 0; index < this.serverCount; index++) this.startServer(index);
     const deadline = Date.now() + READY_TIMEOUT_MS + engineCount * READY_TIMEOUT_PER_ENGINE_MS;
     if (await this.whileRunning(this.servers, admin.needsFormat(deadline))) {
@@ -189,7 +196,7 @@ export class LocalSystem {
       await this.whileRunning(this.servers, admin.format());
     }
     this.options.onStep?.(`waiting for ${engineCount} engine(s) to join`);
-    await this.whileRunning(this.servers, admin.waitJoined(engineCount, deadline));
+    await this.whileRunning(this.servers, admin.waitJoined(engineCount, deadline, engines));
   }
 
   private async startAgent(): Promise<void> {

@@ -1,4 +1,4 @@
-import { findFreePorts, portsAreFree } from '@daos/gurt';
+import type { PortClaims } from '@daos/gurt';
 
 import type { EnginePlan, FolderOptions, ServerPlan } from './folder.js';
 
@@ -10,20 +10,25 @@ const SYSTEM_TAGS = 2;
 
 type PortRange = [first: number, count: number];
 
-/** Chooses ports that are free and that it has not given away yet. */
+/** Chooses ports, and claims them for the system. */
 class PortChooser {
   private readonly taken: PortRange[] = [];
 
-  async take(count: number, wanted?: number): Promise<number> {
-    const first = wanted ?? (await findFreePorts(count, { taken: this.taken }));
+  constructor(private readonly claims: PortClaims) {}
+
+  /** `given` by the user: if it is in use, who cannot bind it says so. Else those of `before` if they are free, or any. */
+  async take(count: number, given: number | undefined, before?: number): Promise<number> {
+    const wanted = given ?? before;
+    const isClaimed = wanted !== undefined && (await this.claims.claim(wanted, count));
+    const first = isClaimed ? wanted : (given ?? (await this.claims.find(count, { taken: this.taken })));
     this.taken.push([first, count]);
     return first;
   }
 }
 
 /** Ports and targets of a new system. Ports that the options name are taken as they are; servers and engines count up from them. */
-export async function planServers(options: FolderOptions): Promise<ServerPlan[]> {
-  const ports = new PortChooser();
+export async function planServers(options: FolderOptions, claims: PortClaims): Promise<ServerPlan[]> {
+  const ports = new PortChooser(claims);
   const targets = options.targets ?? TARGETS_DEFAULT;
   const rangeLength = SYSTEM_TAGS + targets;
   const servers: ServerPlan[] = [];
@@ -42,27 +47,28 @@ export async function planServers(options: FolderOptions): Promise<ServerPlan[]>
 }
 
 /** The plan of an existing system; ports that somebody else has taken meanwhile are chosen again. */
-export async function replanServers(old: readonly ServerPlan[], options: FolderOptions, dir: string): Promise<ServerPlan[]> {
+export async function replanServers(
+  old: readonly ServerPlan[],
+  options: FolderOptions,
+  dir: string,
+  claims: PortClaims,
+): Promise<ServerPlan[]> {
   refuseOtherShape(old, options, dir);
-  const ports = new PortChooser();
+  const ports = new PortChooser(claims);
   const servers: ServerPlan[] = [];
   let engineNumber = 0;
   for (const [index, server] of old.entries()) {
-    const port = await freePort(ports, server.port, 1, options.port === undefined ? undefined : options.port + index);
+    const port = await ports.take(1, options.port === undefined ? undefined : options.port + index, server.port);
     const engines: EnginePlan[] = [];
     for (const { targets, fabricPort } of server.engines) {
       const length = SYSTEM_TAGS + targets;
       const given = options.fabricPort === undefined ? undefined : options.fabricPort + engineNumber * length;
-      engines.push({ targets, fabricPort: await freePort(ports, fabricPort, length, given) });
+      engines.push({ targets, fabricPort: await ports.take(length, given, fabricPort) });
       engineNumber++;
     }
     servers.push({ port, engines });
   }
   return servers;
-}
-
-async function freePort(ports: PortChooser, before: number, count: number, given: number | undefined): Promise<number> {
-  return ports.take(count, given ?? ((await portsAreFree(before, count)) ? before : undefined));
 }
 
 function refuseOtherShape(old: readonly ServerPlan[], options: FolderOptions, dir: string): void {

@@ -67,7 +67,10 @@ export class Supervisor {
       return;
     }
     log.error(`instance ${instance.index} exited with status: ${exit.reason}`);
-    if (exit.rank === undefined) return;
+    if (exit.rank === undefined) {
+      log.error(`engine ${instance.index} did not start; it is not restarted by itself, but when the cause is mended with daos_server`);
+      return;
+    }
     const fields = { rank: exit.rank, incarnation: BigInt(exit.incarnation) };
     const text = `DAOS engine ${instance.index} exited unexpectedly: ${exit.reason}`;
     events.publish(rasEvent(RasId.ENGINE_DIED, RasType.STATE_CHANGE, RasSeverity.ERROR, text, fields));

@@ -18,7 +18,7 @@ export {
 export { fileWriter, type LogWriter } from './log/log_writer.js';
 export { steadyOutput } from './log/steady_output.js';
 export { LOG_FACILITIES, LogLevel, LogMask, logLevelParse } from './log/log_mask.js';
-export { findFreePorts, portsAreFree, type FreePortsOptions } from './free_ports.js';
+export { PortClaims, findFreePorts, portsAreFree, type FreePortsOptions } from './free_ports.js';
 export { IntChains, IntMap, intKeyOf, type Chained } from './int_map.js';
 export { LruMap } from './lru_map.js';
 export { identifyProcess, processState, waitForProcessEnd, type ProcessIdentity, type ProcessState } from './process_identity.js';

@@ -1,6 +1,6 @@
 import { createServer, type Server } from 'node:net';
 
-import { findFreePorts, portsAreFree } from '../src/index.js';
+import { PortClaims, findFreePorts, portsAreFree } from '../src/index.js';
 
 const ALL_PORTS = 12_768;
 
@@ -30,5 +30,32 @@ describe('free ports', () => {
       [only + 1, 20_000 + ALL_PORTS - only - 1],
     ] as const;
     await expect(findFreePorts(2, { taken })).rejects.toMatchObject({ der: 'BUSY' });
+  });
+
+  it('belong to one who claims them, though nobody listens on them yet', async () => {
+    const [one, other] = [new PortClaims(), new PortClaims()];
+    const first = await one.find(3);
+    expect(await portsAreFree(first, 3)).toBe(true);
+    expect(await other.claim(first + 2, 1)).toBe(false);
+    expect(await other.claim(first - 1, 2)).toBe(false);
+    await one.release();
+    expect(await other.claim(first, 3)).toBe(true);
+    await other.release();
+  });
+
+  it('do not overlap when many look at once', async () => {
+    const all = Array.from({ length: 40 }, () => new PortClaims());
+    // without claims, two of these 40 runs overlap in nine of ten tries
+    const firsts = (await Promise.all(all.map((claims) => claims.find(20)))).sort((a, b) => a - b);
+    await Promise.all(all.map((claims) => claims.release()));
+    expect(firsts.filter((first, i) => i > 0 && first < (firsts[i - 1] as number) + 20)).toEqual([]);
+  });
+
+  it('cannot be claimed while somebody listens', async () => {
+    const claims = new PortClaims();
+    const port = await claims.find(1);
+    await take(port);
+    await claims.release();
+    expect(await claims.claim(port, 1)).toBe(false);
   });
 });
