@@ -75,6 +75,8 @@ async function serve(request: MountRequest, flags: DfuseFlags): Promise<void> {
     caches: flags.disableCaching !== true,
     sharesLocks: flags.enableLocalFlock !== true,
     writesBack: flags.enableWbCache === true && flags.disableCaching !== true,
+    // where the kernel collects writes, it sends several at a time itself
+    writesBehind: flags.disableWbCache !== true && flags.enableWbCache !== true,
   });
   const stopped = new Promise<void>((done) => {
     // started by another program, it goes with that

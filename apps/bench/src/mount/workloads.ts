@@ -55,8 +55,11 @@ export async function runWorkloads(
 
   const block = Buffer.alloc(MIB, 'daos');
   const written = await tree.create(file);
-  await run('write 1 MiB', fileMib, 1, (i) => written.write(block, i * MIB));
-  await written.close();
+  await run('write 1 MiB', fileMib, 1, async (i) => {
+    await written.write(block, i * MIB);
+    // only then a mount has stored all
+    if (i === fileMib - 1) await written.close();
+  });
 
   tree.forget(file);
   const large = await tree.open(file);

@@ -59,6 +59,7 @@ export class AttributeRequests {
     const { opened } = await nodes.open(node, 'rw');
     try {
       const stat = await nodes.withStored(opened, await opened.setAttributes(change));
+      node.inode = { ...node.inode, mode: stat.mode };
       return attributesReply({ ino: node.ino, stat }, caching.attributesMs);
     } finally {
       void opened.close().catch(() => undefined);

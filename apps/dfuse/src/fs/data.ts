@@ -7,14 +7,21 @@ import type { Answer, Handler } from '../protocol/session.js';
 import { ErrnoError } from './errno.js';
 import type { Mounted, OpenFile } from './mounted.js';
 import { isFile } from './nodes.js';
+import { checkWrites, reportWrites } from './write_behind.js';
 
 const O_ACCMODE = 3;
 const O_TRUNC = 0o1000;
 const RELEASES_FLOCK = 2;
+/** Of a write: it comes from the kernel's cache; its program may not keep set-id bits. */
+const FROM_CACHE = 1;
+const DROPS_SET_ID = 4;
+const S_ISUID = 0o4000;
+const S_ISGID = 0o2000;
+const S_IXGRP = 0o10;
 const FALLOC_KEEP_SIZE = 1;
 const FALLOC_PUNCH_HOLE = 2;
 
-/** Requests about the content of files. What was written is durable when its request is answered, so nothing is left for fsync. */
+/** Requests about the content of files. A write is durable when it is answered, unless `WriteBehind` takes it. */
 export class DataRequests {
   constructor(private readonly mounted: Mounted) {}
 
@@ -24,7 +31,7 @@ export class DataRequests {
       [Opcode.READ, (request) => this.read(request)],
       [Opcode.WRITE, (request) => this.write(request)],
       [Opcode.FLUSH, (request) => this.flush(request)],
-      [Opcode.FSYNC, () => undefined],
+      [Opcode.FSYNC, (request) => this.sync(request)],
       [Opcode.RELEASE, (request) => this.release(request)],
       [Opcode.FALLOCATE, (request) => this.allocate(request)],
     ];
@@ -49,25 +56,54 @@ export class DataRequests {
   }
 
   private async read(request: Request): Promise<Answer> {
-    const { file } = this.fileOf(request.u64());
+    const { file, node } = this.fileOf(request.u64());
     const offset = request.u64();
     const into = request.room(request.u32());
+    await this.mounted.nodes.writes.settled(node);
     return into.subarray(0, await file.read(into, offset));
   }
 
   private async write(request: Request): Promise<Answer> {
     const open = this.fileOf(request.u64());
     const offset = request.u64();
-    const length = request.u32();
-    request.skip(12);
+    const [length, kind] = [request.u32(), request.u32()];
+    request.skip(8);
     const flags = request.u32();
     request.skip(4);
     const data = request.data(length);
     open.hasWritten = true;
-    // wherever the end is by now: others may have appended since the kernel looked
-    if (this.mounted.appends(flags)) await open.file.append(data);
-    else await open.file.write(data, offset);
+    checkWrites(open);
+    if (kind & DROPS_SET_ID) await this.dropSetId(open);
+    const { writes } = this.mounted.nodes;
+    if ((kind & FROM_CACHE) === 0 && this.mounted.writesBehind(flags) && writes.takes(open, offset, length)) {
+      await writes.write(open, data, offset);
+    } else {
+      await writes.settled(open.node);
+      // wherever the end is by now: others may have appended since the kernel looked
+      await (this.mounted.appends(flags) ? open.file.append(data) : open.file.write(data, offset));
+    }
     return writtenReply(length);
+  }
+
+  /** A program must not keep its owner's rights when somebody has changed it. The kernel sees to that only for writes through its cache. */
+  private async dropSetId({ node }: OpenFile): Promise<void> {
+    if (withoutSetId(node.inode.mode) === node.inode.mode) return;
+    const { opened } = await this.mounted.nodes.open(node, 'rw');
+    const kept = withoutSetId(opened.inode.mode);
+    try {
+      await opened.changeAttributes({ mode: kept });
+    } finally {
+      await opened.close();
+    }
+    node.inode = { ...node.inode, mode: kept };
+    await this.mounted.source.surroundings.forgetAttributes(node.id);
+  }
+
+  private async sync(request: Request): Promise<Answer> {
+    const open = this.fileOf(request.u64());
+    await this.mounted.nodes.writes.settled(open.node);
+    reportWrites(open);
+    return undefined;
   }
 
   private async release(request: Request): Promise<Answer> {
@@ -79,23 +115,28 @@ export class DataRequests {
     return undefined;
   }
 
-  /** A descriptor was closed: `fcntl` locks of its process go with it. */
+  /** A descriptor was closed: what was written is stored, and `fcntl` locks of its process go with it. */
   private async flush(request: Request): Promise<Answer> {
-    request.skip(16);
+    const open = this.mounted.files.get(request.u64());
+    request.skip(8);
     await this.unlock(request, 'range');
+    if (open?.hasWritten) reportWrites(open);
     return undefined;
   }
 
   private async unlock(request: Request, kind: 'flock' | 'range'): Promise<void> {
     const { locks, nodes } = this.mounted;
     const owner = request.u64().toString(16);
-    await locks.unlock(nodes.get(request.node).oid, { kind, owner, start: 0n, end: LOCK_END_MAX });
+    const node = nodes.get(request.node);
+    await nodes.writes.settled(node);
+    await locks.unlock(node.oid, { kind, owner, start: 0n, end: LOCK_END_MAX });
   }
 
   private async allocate(request: Request): Promise<Answer> {
     const open = this.fileOf(request.u64());
     const [offset, length, mode] = [request.u64(), request.u64(), request.u32()];
     open.hasWritten = true;
+    await this.mounted.nodes.writes.settled(open.node);
     if (mode === (FALLOC_KEEP_SIZE | FALLOC_PUNCH_HOLE)) {
       const size = await open.file.size();
       if (offset >= size) return undefined;
@@ -114,6 +155,11 @@ export class DataRequests {
     if (open.node.hasLostLocks) throw new ErrnoError('EIO', `${open.node.path}: its locks were given to others; close it`);
     return open;
   }
+}
+
+/** Where the group may not run a file, its bit means something else. */
+function withoutSetId(mode: number): number {
+  return mode & ~(mode & S_IXGRP ? S_ISUID | S_ISGID : S_ISUID);
 }
 
 function versionOf({ size, mtimeNs }: DfsStat): string {

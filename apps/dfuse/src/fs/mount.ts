@@ -8,7 +8,7 @@ import { Parts, type PartsOptions } from './parts.js';
 
 const log = getLogger('dfuse');
 
-export interface MountOptions extends Omit<PartsOptions, 'writesStraight'> {
+export interface MountOptions extends Omit<PartsOptions, 'takesAnyTransfer'> {
   readonly directory: string;
   readonly system?: string | undefined;
 }
@@ -57,8 +57,7 @@ export class Mount {
         counts: () => session()?.counts() ?? {},
       };
       const pages = requestPages();
-      const writesStraight = takesAnyTransfer(pages) && !options.writesBack;
-      const parts = new Parts(daos, { ...options, writesStraight }, notifier);
+      const parts = new Parts(daos, { ...options, takesAnyTransfer: takesAnyTransfer(pages) }, notifier);
       const { isWritable } = await parts.open();
       return (opened.mount = new Mount(daos, parts, isWritable, pages, options));
     } catch (error) {

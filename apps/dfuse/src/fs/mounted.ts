@@ -1,3 +1,5 @@
+import { constants } from 'node:fs';
+
 import type { Container, Pool } from '@daos/client';
 import type { ObjectId } from '@daos/common';
 import type { ContainerLink, Dfs, DfsFile } from '@daos/dfs';
@@ -11,12 +13,15 @@ import { LocalLocks, type Locks } from './locks/local_locks.js';
 import type { Node } from './node_table.js';
 import { Nodes } from './nodes.js';
 import { RemovedFiles } from './removed_files.js';
+import type { Writer } from './write_behind.js';
 
 const O_APPEND = 0o2000;
 const O_ACCMODE = 3;
 const O_WRONLY = 1;
+/** Who opens a file so wants each write stored when it returns. O_SYNC includes O_DSYNC. */
+const WRITES_THROUGH = constants.O_DSYNC | constants.O_DIRECT | O_APPEND;
 
-export interface OpenFile {
+export interface OpenFile extends Writer {
   readonly node: Node;
   readonly file: DfsFile;
   hasWritten: boolean;
@@ -56,8 +61,10 @@ export interface MountSource extends MountPlace {
   readonly isMultiUser: boolean;
   /** The kernel collects small writes, and says itself where the end of a file is. */
   readonly writesBack: boolean;
-  /** What is written through a descriptor that cannot read goes past the kernel's cache. */
-  readonly writesStraight: boolean;
+  /** Large writes may be answered before they are stored. */
+  readonly writesBehind: boolean;
+  /** A write from any place in a program's memory is one request. */
+  readonly takesAnyTransfer: boolean;
   readonly sharesLocks: boolean;
 }
 
@@ -87,12 +94,17 @@ export class Mounted {
 
   openFile(node: Node, file: DfsFile): bigint {
     node.openCount++;
-    return this.files.add({ node, file, hasWritten: false });
+    return this.files.add({ node, file, hasWritten: false, knownFailure: node.writeFailure });
   }
 
   /** Whether writes through a descriptor go to the end, wherever others have moved that. */
   appends(flags: number): boolean {
     return (flags & O_APPEND) !== 0 && !this.source.writesBack;
+  }
+
+  /** Whether large writes through a descriptor may be answered before they are stored. */
+  writesBehind(flags: number): boolean {
+    return this.source.writesBehind && this.caching.keepsData && (flags & WRITES_THROUGH) === 0;
   }
 
   /**
@@ -101,7 +113,9 @@ export class Mounted {
    */
   openFlags(flags: number, isSame = false): number {
     if (this.appends(flags)) return OpenFlag.DIRECT_IO;
-    if (this.source.writesStraight && (flags & O_ACCMODE) === O_WRONLY) return OpenFlag.DIRECT_IO | OpenFlag.PARALLEL_DIRECT_WRITES;
+    // past its cache the kernel may cut a write in two, which costs twice the time unless the parts are joined again
+    const staysWhole = this.source.takesAnyTransfer || this.writesBehind(flags);
+    if (staysWhole && !this.source.writesBack && (flags & O_ACCMODE) === O_WRONLY) return OpenFlag.DIRECT_IO | OpenFlag.PARALLEL_DIRECT_WRITES;
     return isSame ? OpenFlag.KEEP_CACHE : 0;
   }
 
@@ -110,6 +124,7 @@ export class Mounted {
     const open = this.files.take(handle);
     if (!open) return;
     const { node, file, hasWritten } = open;
+    await this.nodes.writes.settled(node);
     node.openCount--;
     if (node.openCount === 0) node.hasLostLocks = false;
     if (hasWritten) node.cached = undefined;
@@ -132,6 +147,7 @@ export class Mounted {
 
   /** Before the container is closed: what is open is closed, and what was removed goes. */
   async end(): Promise<void> {
+    await this.nodes.writes.allSettled();
     const hidden = new Set([...this.files.values()].flatMap(({ node }) => node.hidden ?? []));
     await Promise.allSettled([...[...hidden].map((name) => this.removed.remove(name)), this.locks.close()]);
   }

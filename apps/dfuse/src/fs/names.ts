@@ -142,6 +142,8 @@ export class NameRequests {
     const [parent, newParent] = [nodes.get(from), nodes.get(to)];
     const moved = nodes.table.at(parent, name);
     const replaced = nodes.table.at(newParent, newName);
+    // a file that takes another's place is whole by then, closed or not
+    await nodes.writes.settled(moved);
     if (flags & RENAME_EXCHANGE) {
       await source.exchange(name, target, newName);
       if (replaced) nodes.table.renamed(replaced, newParent, newName, parent, name);

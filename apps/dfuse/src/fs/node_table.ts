@@ -1,6 +1,8 @@
 import type { ObjectId } from '@daos/common';
 import { sharedName, type ContentState, type DfsDirectory, type FoundEntry, type Inode } from '@daos/dfs';
 
+import type { WriteFailure } from './write_behind.js';
+
 /** The kernel's number of the folder that is mounted. */
 export const ROOT_NODE = 1n;
 
@@ -38,6 +40,8 @@ export class Node {
   cached: string | undefined;
   /** Its content as it was when its holes were last counted. */
   content: ContentState | undefined;
+  /** Why bytes were not stored whose write had been answered. */
+  writeFailure: WriteFailure | undefined;
 
   constructor(
     readonly id: bigint,

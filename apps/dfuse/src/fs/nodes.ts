@@ -6,12 +6,14 @@ import { ErrnoError } from './errno.js';
 import type { MountSource } from './mounted.js';
 import { NodeTable, partOf, type Node } from './node_table.js';
 import { Trimmer } from './trimmer.js';
+import { WriteBehind } from './write_behind.js';
 
 type Opened = ReturnType<DfsDirectory['anyHandleOf']>;
 
-/** Finds nodes and what is known of them. */
+/** Finds nodes and what is known of them, after all that was written to them. */
 export class Nodes {
   readonly table: NodeTable;
+  readonly writes = new WriteBehind();
   private readonly trimmer: Trimmer;
 
   constructor(private readonly source: Pick<MountSource, 'number' | 'dfs' | 'caching' | 'surroundings'>) {
@@ -39,6 +41,7 @@ export class Nodes {
     const folder = this.folder(parentId);
     const found = await folder.find(name, 'lookup');
     if (!found) return undefined;
+    await this.writes.settled(this.table.find(found.inode));
     const opened = folder.anyHandleOf(folder.entryPlace(name, 'lookup'), found, 'r');
     const isFolder = opened instanceof DfsDirectory;
     const [stat, link] = await Promise.all([
@@ -65,6 +68,7 @@ export class Nodes {
 
   /** Opens what a node names now. ENOENT when it is gone, ESTALE when the name names something else. */
   async open(node: Node, access: FileAccess = 'r'): Promise<{ readonly opened: Opened; readonly stat?: undefined }> {
+    await this.writes.settled(node);
     const { parent, name } = node;
     if (!parent?.folder) throw new ErrnoError('EISDIR', node.path);
     const found = await this.find(node);
@@ -93,6 +97,7 @@ export class Nodes {
 
   /** Opens what a node was when it was last seen, and makes sure of that while size and times of its data are asked for. */
   async openWithStat(node: Node, access: FileAccess = 'r'): Promise<{ readonly opened: Opened; readonly stat: DfsStat }> {
+    await this.writes.settled(node);
     const { parent, name, inode } = node;
     if (!parent?.folder) throw new ErrnoError('EISDIR', node.path);
     const opened = parent.folder.anyHandleOf(parent.folder.entryPlace(name, 'open'), { inode, target: undefined }, access);

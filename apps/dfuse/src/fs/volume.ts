@@ -22,8 +22,10 @@ export interface VolumeOptions {
   readonly isMultiUser: boolean;
   readonly caches: boolean;
   readonly writesBack: boolean;
-  /** What is written through a descriptor that cannot read goes past the kernel's cache. */
-  readonly writesStraight: boolean;
+  /** Large writes may be answered before they are stored. */
+  readonly writesBehind: boolean;
+  /** A write from any place in a program's memory is one request. */
+  readonly takesAnyTransfer: boolean;
   /** Locks hold among all mounts of the container. */
   readonly sharesLocks: boolean;
   /** Epoch of a snapshot to show in place of the present. */
@@ -73,11 +75,11 @@ export class Volume implements Part {
   static async open(place: MountPlace, name: string, options: VolumeOptions): Promise<Volume> {
     const container = await openContainer(place.pool, name, options);
     try {
-      const { snapshot, isMultiUser, writesBack, writesStraight, sharesLocks } = options;
+      const { snapshot, isMultiUser, writesBack, writesBehind, takesAnyTransfer, sharesLocks } = options;
       const dfs = await dfsMount(container, snapshot === undefined ? { posix: true } : { snapshot });
       const caching = options.caches ? await cachingFor(container) : CACHING_OFF;
       const number = place.numberOf(container.uuid);
-      return new Volume({ ...place, number, container, dfs, caching, isMultiUser, writesBack, writesStraight, sharesLocks });
+      return new Volume({ ...place, number, container, dfs, caching, isMultiUser, writesBack, writesBehind, takesAnyTransfer, sharesLocks });
     } catch (error) {
       await container.close().catch(() => undefined);
       throw error;

@@ -48,6 +48,8 @@ export class LockRequests {
     const node = this.mounted.nodes.get(request.node);
     const { oid } = node;
     const { type, request: wanted } = lockOf(request);
+    // who gets the lock next reads what was written under it
+    await this.mounted.nodes.writes.settled(node);
     if (type === F_UNLCK) {
       await locks.unlock(oid, wanted);
       return undefined;

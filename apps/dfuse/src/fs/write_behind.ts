@@ -1,0 +1,155 @@
+import { TRANSFER_BYTES_MAX } from '../protocol/request_pages.js';
+
+/** Who writes so much at once is taken to write on. */
+export const BEHIND_BYTES_MIN = 128 * 1024;
+/** Pieces end at multiples of this, as the chunks of most files do. */
+const PIECE_BYTES = TRANSFER_BYTES_MAX;
+/** Of all files of a container. Further writers wait. */
+export const PIECES_MAX = 8;
+/** So long a piece waits for the writes that fill it. */
+export const GATHER_MS = 10;
+
+/** Where the bytes of an open file go. */
+export interface Destination {
+  /** Resolves when they are durable. */
+  write(data: Uint8Array, offset: bigint): Promise<void>;
+}
+
+/** An open file, as far as its writes are concerned. */
+export interface Writer {
+  /** The same for all descriptors of a file. */
+  readonly node: WrittenFile;
+  readonly file: Destination;
+  /** The last failure of the file that it was told of, or that came before it was opened. */
+  knownFailure: WriteFailure | undefined;
+}
+
+export interface WrittenFile {
+  /** Of the last piece that could not be stored. */
+  writeFailure: WriteFailure | undefined;
+}
+
+export interface WriteFailure {
+  readonly error: unknown;
+}
+
+/** Adjacent bytes of one writer that were answered, and are not stored yet. */
+class Piece {
+  length = 0;
+  /** Undefined once it is on its way. */
+  timer: NodeJS.Timeout | undefined;
+  /** Resolves when it is stored, or has failed. */
+  readonly done: Promise<void>;
+  readonly end: () => void;
+
+  constructor(
+    readonly writer: Writer,
+    readonly offset: bigint,
+    readonly buffer: Buffer,
+  ) {
+    let end = (): void => undefined;
+    this.done = new Promise((resolve) => (end = resolve));
+    this.end = end;
+  }
+
+  get endOffset(): bigint {
+    return this.offset + BigInt(this.length);
+  }
+
+  get room(): number {
+    return PIECE_BYTES - Number(this.offset % BigInt(PIECE_BYTES)) - this.length;
+  }
+}
+
+/**
+ * Answers large writes before they are stored, and joins adjacent ones: the program goes on while its data travel. Whoever looks at a file
+ * waits for `settled` first, so nobody on this mount can tell. A failure is told to each descriptor that was open then.
+ */
+export class WriteBehind {
+  private readonly pieces = new Set<Piece>();
+  private readonly spareBuffers: Buffer[] = [];
+
+  /** Whether a write may be answered early: it is large, or goes on where one has ended that was. */
+  takes(writer: Writer, offset: bigint, length: number): boolean {
+    return length >= BEHIND_BYTES_MIN || this.where((piece) => piece.writer === writer && piece.endOffset === offset).length > 0;
+  }
+
+  /** Resolves when the bytes are copied. */
+  async write(writer: Writer, data: Uint8Array, offset: bigint): Promise<void> {
+    const end = offset + BigInt(data.length);
+    // pieces reach the store in any order
+    await this.store(this.where((piece) => piece.writer.node === writer.node && piece.offset < end && offset < piece.endOffset));
+    for (let done = 0; done < data.length;) {
+      const at = offset + BigInt(done);
+      const [gathering] = this.where((piece) => piece.timer !== undefined && piece.writer === writer && piece.endOffset === at);
+      if (!gathering && this.pieces.size >= PIECES_MAX) {
+        await Promise.race([...this.pieces].map((piece) => piece.done));
+        continue;
+      }
+      const piece = gathering ?? this.newPiece(writer, at);
+      const part = data.subarray(done, done + piece.room);
+      piece.buffer.set(part, piece.length);
+      piece.length += part.length;
+      done += part.length;
+      if (piece.room === 0) this.send(piece);
+    }
+  }
+
+  /** Resolves when all that was answered for a file is stored, or has failed. Undefined when that is so already. */
+  settled(node: WrittenFile | undefined): Promise<unknown> | undefined {
+    return this.pieces.size === 0 ? undefined : this.store(this.where((piece) => piece.writer.node === node));
+  }
+
+  /** As `settled`, for all files. */
+  async allSettled(): Promise<void> {
+    await this.store([...this.pieces]);
+  }
+
+  private where(matches: (piece: Piece) => boolean): Piece[] {
+    return [...this.pieces].filter(matches);
+  }
+
+  private store(pieces: readonly Piece[]): Promise<unknown> | undefined {
+    for (const piece of pieces) this.send(piece);
+    return pieces.length === 0 ? undefined : Promise.all(pieces.map(({ done }) => done));
+  }
+
+  private newPiece(writer: Writer, offset: bigint): Piece {
+    const piece = new Piece(writer, offset, this.spareBuffers.pop() ?? Buffer.allocUnsafeSlow(PIECE_BYTES));
+    piece.timer = setTimeout(() => this.send(piece), GATHER_MS);
+    this.pieces.add(piece);
+    return piece;
+  }
+
+  private send(piece: Piece): void {
+    if (piece.timer === undefined) return;
+    clearTimeout(piece.timer);
+    piece.timer = undefined;
+    const { writer, buffer, length, offset } = piece;
+    void writer.file
+      .write(buffer.subarray(0, length), offset)
+      .then(
+        // after a failure somebody may still send it
+        () => this.spareBuffers.push(buffer),
+        (error: unknown) => (writer.node.writeFailure = { error }),
+      )
+      .then(() => {
+        this.pieces.delete(piece);
+        piece.end();
+      });
+  }
+}
+
+/** Throws why bytes of the file were not stored, unless this descriptor has heard of it at an `fsync` or `close`. */
+export function checkWrites({ node: { writeFailure }, knownFailure }: Writer): void {
+  if (writeFailure && writeFailure !== knownFailure) throw writeFailure.error;
+}
+
+/** As `checkWrites`, for `fsync` and `close`: as on a local disk, they tell of a failure once. */
+export function reportWrites(writer: Writer): void {
+  try {
+    checkWrites(writer);
+  } finally {
+    writer.knownFailure = writer.node.writeFailure;
+  }
+}
