@@ -15,6 +15,7 @@ import {
   stat,
   symlink,
   truncate,
+  utimes,
   writeFile,
   type FileHandle,
 } from 'node:fs/promises';
@@ -171,6 +172,32 @@ if (missing) it.skip(`a mounted container: not here, ${missing}`, () => undefine
     }
     child.kill('SIGTERM');
     expect(await ended(child)).toBe(0);
+  });
+
+  it('shows the attributes of a folder after each change as they are stored', async () => {
+    const other = join(temp.work, 'asking');
+    const second = await mountAt(other, '--disable-caching');
+    const at = (name: string): string => join(folder, 'changing', name);
+    await mkdir(at(''));
+    const changes = [
+      () => writeFile(at('a'), ''),
+      () => writeFile(at('b'), ''),
+      () => rm(at('a')),
+      () => chmod(at(''), 0o700),
+      () => mkdir(at('c')),
+      () => utimes(at(''), 5, 5),
+      () => symlink('b', at('d')),
+      () => rename(at('b'), at('c/b')),
+      () => link(at('c/b'), at('e')),
+      () => rm(at('e')),
+    ];
+    for (const change of changes) {
+      await change();
+      const [here, stored] = [await stat(at(''), { bigint: true }), await stat(join(other, 'changing'), { bigint: true })];
+      expect([here.mode, here.mtimeNs, here.ctimeNs]).toEqual([stored.mode, stored.mtimeNs, stored.ctimeNs]);
+    }
+    second.kill('SIGTERM');
+    expect(await ended(second)).toBe(0);
   });
 
   itWith('fallocate')(

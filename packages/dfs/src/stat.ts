@@ -6,7 +6,7 @@ const LOGICAL_MASK = 0x3ffffn;
 /** Size that a folder reports. */
 const DIRECTORY_SIZE = 104n;
 
-/** What the object of a file says of its content. */
+/** What the object of a file or folder says of its content. */
 export interface ContentState {
   /** Highest epoch of its changes; 0: there are none. */
   readonly epoch?: bigint;
@@ -33,6 +33,14 @@ export class DfsStat {
   withStored(storedBytes: bigint): DfsStat {
     const { mode, size, blockSize, uid, gid, mtimeNs, ctimeNs, extended, content } = this;
     return new DfsStat(mode, size, blockSize, uid, gid, mtimeNs, ctimeNs, extended, { ...content, storedBytes });
+  }
+
+  /** Of a folder, after a change of its names at an epoch; this one when it tells of that already. */
+  afterChange(epoch: bigint): DfsStat {
+    const { mode, size, blockSize, uid, gid, ctimeNs, extended, content } = this;
+    if (epoch <= (content.epoch ?? 0n)) return this;
+    const changedNs = timeOfEpoch(epoch);
+    return new DfsStat(mode, size, blockSize, uid, gid, changedNs, ctimeNs > changedNs ? ctimeNs : changedNs, extended, { epoch });
   }
 
   /** Names of a file. */
@@ -87,7 +95,7 @@ export function statOfFile(inode: Inode, size: bigint, maxEpoch: bigint, chunkSi
 
 export function statOfDirectory(inode: Inode, maxEpoch: bigint): DfsStat {
   const { mtimeNs, ctimeNs } = effectiveTimes(inode, maxEpoch);
-  return new DfsStat(inode.mode, DIRECTORY_SIZE, 0, inode.uid, inode.gid, mtimeNs, ctimeNs, inode);
+  return new DfsStat(inode.mode, DIRECTORY_SIZE, 0, inode.uid, inode.gid, mtimeNs, ctimeNs, inode, { epoch: maxEpoch });
 }
 
 export function statOfSymlink(inode: Inode): DfsStat {

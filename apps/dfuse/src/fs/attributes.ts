@@ -44,9 +44,9 @@ export class AttributeRequests {
   }
 
   private async get({ node: id }: Request): Promise<Answer> {
-    const { nodes, caching } = this.mounted;
-    const node = nodes.get(id);
-    return attributesReply({ ino: node.ino, stat: await nodes.stat(node), isRemoved: node.isRemoved }, caching.attributesMs);
+    const node = this.mounted.nodes.get(id);
+    const { stat, validMs } = await this.mounted.attributes.of(node);
+    return attributesReply({ ino: node.ino, stat, isRemoved: node.isRemoved }, validMs);
   }
 
   private async set(request: Request): Promise<Answer> {

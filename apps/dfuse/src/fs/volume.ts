@@ -68,7 +68,8 @@ export class Volume implements Part {
       new AttributeRequests(mounted),
       new LockRequests(mounted),
     ];
-    this.handlers = new Map(requests.flatMap((group): [number, Handler][] => group.handlers()));
+    const handlers = requests.flatMap((group): [number, Handler][] => group.handlers());
+    this.handlers = new Map(handlers.map(([opcode, handler]) => [opcode, mounted.attributes.watching(opcode, handler)]));
   }
 
   /** Opens a container. One that may only be read is opened so. */

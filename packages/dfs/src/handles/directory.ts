@@ -1,5 +1,5 @@
 import type { DaosObject, ListPage, Tx } from '@daos/client';
-import type { ObjectId } from '@daos/common';
+import type { Epoch, ObjectId } from '@daos/common';
 
 import { entryFetch, entryFetchOid, type FoundEntry, type InodeChange } from '../entry.js';
 import { DfsError, dfsCall } from '../error.js';
@@ -69,6 +69,10 @@ export class DfsDirectory extends DfsHandle {
   readonly object: DaosObject;
   /** What has to hold for the folder to be there. The root is always there. */
   private proof: readonly Link[];
+  private ownChange: Epoch = 0n;
+  private readonly onChanged = (epoch: Epoch): void => {
+    if (epoch > this.ownChange) this.ownChange = epoch;
+  };
 
   constructor(
     fs: FileSystem,
@@ -82,6 +86,11 @@ export class DfsDirectory extends DfsHandle {
     super(fs, place, opened);
     this.object = fs.openDirectoryObject(opened.oid);
     this.proof = parent ? [this.link] : [];
+  }
+
+  /** Epoch of the last entry that was created or removed through this handle, for `DfsStat.afterChange`; 0: there was none. */
+  get lastOwnChange(): Epoch {
+    return this.ownChange;
   }
 
   /** Opens or creates a regular file. A create is one round trip; opening an existing file too. */
@@ -281,6 +290,7 @@ export class DfsDirectory extends DfsHandle {
       parent: isAsOpened ? opened : { ...opened, ...creation },
       links: links ?? this.proof,
       ancestry: () => (links ? this.ancestry() : this.fs.folders.ancestry(this)),
+      onChanged: this.onChanged,
     };
   }
 

@@ -1,5 +1,5 @@
 import type { ArrayObject, DaosObject, OpOptions, Transaction } from '@daos/client';
-import type { ObjectId } from '@daos/common';
+import type { Epoch, ObjectId } from '@daos/common';
 
 import { DfsError } from '../error.js';
 import type { FileSystem } from '../file_system.js';
@@ -15,6 +15,8 @@ export interface Spot extends EntryPlace {
   readonly links: readonly Link[];
   /** The folder's own link and those of all above it. */
   readonly ancestry: () => readonly Link[];
+  /** Hears the epoch at which the name was made or removed. */
+  readonly onChanged?: (epoch: Epoch) => void;
 }
 
 /** One try of a change: its transaction, and what it opens for as long. */
@@ -87,6 +89,14 @@ export async function changeNames<T>(fs: FileSystem, links: readonly Link[], mak
   } finally {
     for (const change of tries) await change.close();
   }
+}
+
+/** As `changeNames`, for a change that makes or removes the name of a spot. */
+export async function changeNameAt<T>(fs: FileSystem, spot: Spot, make: Make<T>): Promise<T> {
+  let last: Change | undefined;
+  const made = await changeNames(fs, spot.links, (change) => make((last = change)));
+  if (last) spot.onChanged?.(last.tx.epoch);
+  return made;
 }
 
 async function takenForGranted<T>(change: Change, links: readonly Link[], make: Make<T>): Promise<T> {

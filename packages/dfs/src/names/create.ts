@@ -19,7 +19,7 @@ import {
 } from '../layout.js';
 import { toBytes, type PathLike } from '../name.js';
 import { findEntry, placeOf } from './shared_inodes.js';
-import { changeNames, type Change, type Spot } from './change.js';
+import { changeNameAt, changeNames, type Change, type Spot } from './change.js';
 
 const MODE_FILE_DEFAULT = 0o644;
 const MODE_DIRECTORY_DEFAULT = 0o755;
@@ -165,7 +165,7 @@ function createEntry(
   entry: FoundEntry,
   store?: (change: Change) => Promise<void>,
 ): Promise<void> {
-  return changeNames(fs, spot.links, async (change) => {
+  return changeNameAt(fs, spot, async (change) => {
     if (change.mayGuess) entryExpect(change.tx, spot.folder, spot.name, undefined);
     else {
       const found = await findEntry(fs, spot.folder, spot.name, change.tx);

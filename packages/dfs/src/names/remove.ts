@@ -6,7 +6,7 @@ import { DfsError } from '../error.js';
 import type { FileSystem } from '../file_system.js';
 import { isDirectory, type Inode } from '../layout.js';
 import { forEachLimit } from '../limit.js';
-import { changeNames, type Change, type Spot } from './change.js';
+import { changeNameAt, type Change, type Spot } from './change.js';
 import { dropNamed } from './hard_link.js';
 
 /** So many entries one commit removes with their folder; of a folder with more, parts go before, in commits of their own. */
@@ -50,7 +50,7 @@ export async function requireEmpty(change: Change, spot: Spot, inode: Inode): Pr
 async function removeAtOnce(fs: FileSystem, spot: Spot, isRecursive: boolean): Promise<Inode> {
   let removed: readonly Inode[] = [];
   const trees = new TreeReader();
-  const inode = await changeNames(fs, spot.links, async (change) => {
+  const inode = await changeNameAt(fs, spot, async (change) => {
     const found = await entryFetch(spot.folder, spot.name, change.tx);
     if (!found) throw new DfsError('ENOENT', 'remove', spot.path);
     if (isDirectory(found) && !isRecursive) await requireEmpty(change, spot, found);
