@@ -37,7 +37,10 @@ export class Allocation {
   /** True when a range has its blocks for sure, so that a write there cannot find the file system full. */
   has(offset: number, length: number): boolean {
     if (this.fileBytes === 0) return true;
-    return regionsOf(offset, length).every((region) => this.known.has(region));
+    for (let region = Math.floor(offset / REGION_BYTES); region * REGION_BYTES < offset + length; region++) {
+      if (!this.known.has(region)) return false;
+    }
+    return true;
   }
 
   /**

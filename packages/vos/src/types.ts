@@ -219,6 +219,8 @@ export interface VosQuery {
   readonly akey?: Uint8Array | undefined;
   /** Of an erasure-coded object, with RECX: parity counts as the stripes it stands for, and `recx` is in data space. */
   readonly stripe?: EcStripe | undefined;
+  /** Where nothing qualifies, the result has only `maxWrite`: an error costs more than the query. */
+  readonly mayFindNothing?: boolean;
 }
 
 export interface VosQueryResult {

@@ -1,5 +1,5 @@
 import type { RpcReply } from '@daos/cart';
-import { QueryFlag, isDaosError, type Epoch } from '@daos/common';
+import { QueryFlag, type Epoch } from '@daos/common';
 import type { EcStripe, VosQueryResult } from '@daos/vos';
 
 import type { ObjAnswer } from '../rpc.js';
@@ -35,14 +35,9 @@ export function serveQuery(
     const { container } = handle;
     const { apiFlags: flags } = request.input.head;
     const { dkey, akey } = keys;
-    try {
-      const of = (flags & QueryFlag.RECX) !== 0 ? stripe : undefined;
-      return { output: queryOut(admitted, container.queryKey({ oid, flavours, epoch, flags, dkey, akey, stripe: of }, dtx)) };
-    } catch (error) {
-      if (!isDaosError(error, 'NONEXIST')) throw error;
-      const maxEpoch = maxWrite(() => container.queryKey({ oid, flavours, epoch, flags: 0 }));
-      return { output: { found: false, maxEpoch, ...answerOf(admitted, epoch) } };
-    }
+    const of = (flags & QueryFlag.RECX) !== 0 ? stripe : undefined;
+    const result = container.queryKey({ oid, flavours, epoch, flags, dkey, akey, stripe: of, mayFindNothing: true }, dtx);
+    return { output: queryOut(admitted, flags, result) };
   });
 }
 
@@ -56,18 +51,10 @@ export function serveStripeQuery(
   return serveQuery(target, request, input, { cellSize, stripeSize: cellSize * BigInt(input.dataCells) });
 }
 
-function queryOut(admitted: AdmittedRead, { dkey, akey, recx, maxWrite: maxEpoch }: VosQueryResult): QueryOut {
+function queryOut(admitted: AdmittedRead, flags: number, { dkey, akey, recx, maxWrite: maxEpoch }: VosQueryResult): QueryOut {
   const { mapVersion, epoch, enqueueId } = answerOf(admitted, admitted.epoch);
-  return { mapVersion, epoch, enqueueId, found: true, dkey, akey, recx: recx && [recx.idx, recx.nr], maxEpoch };
-}
-
-function maxWrite(query: () => VosQueryResult): Epoch {
-  try {
-    return query().maxWrite;
-  } catch (error) {
-    if (isDaosError(error, 'NONEXIST')) return 0n;
-    throw error;
-  }
+  const found = flags === 0 || (dkey ?? akey ?? recx) !== undefined;
+  return { mapVersion, epoch, enqueueId, found, dkey, akey, recx: recx && [recx.idx, recx.nr], maxEpoch };
 }
 
 /** Serves OBJ_KEY2ANCHOR. */

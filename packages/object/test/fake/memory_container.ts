@@ -197,6 +197,7 @@ export class MemoryContainer implements VosObjects {
     if (request.flags === 0) return { maxWrite: shard.maxWrite };
     const keys = [...shard.dkeys.keys()].map((key) => bytesOf(key).readBigUInt64LE()).sort((a, b) => (a < b ? -1 : 1));
     const found = request.flags & QueryFlag.MAX ? keys.at(-1) : keys[0];
+    if (found === undefined && request.mayFindNothing) return { maxWrite: shard.maxWrite };
     if (found === undefined) throw new DaosError('NONEXIST', 'no dkey');
     const dkey = Buffer.alloc(8);
     dkey.writeBigUInt64LE(found);

@@ -45,7 +45,7 @@ export class Query {
       const state = new LogState();
       const found = scope.sees(object, state) && object ? this.inObject(request, object.no, state) : undefined;
       scope.checkCertain();
-      if (!found) throw new DaosError('NONEXIST', 'nothing that qualifies');
+      if (!found && !request.mayFindNothing) throw new DaosError('NONEXIST', 'nothing that qualifies');
       scope.succeed();
       return { maxWrite, ...found };
     } catch (error) {

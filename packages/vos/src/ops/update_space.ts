@@ -95,7 +95,7 @@ export class UpdateSpace {
     const writes = reserved.map((reservation, i) => data.writeAlongside(reservation, parts[i] as Uint8Array));
     // a failure is the batch's
     if (request.onFileIo)
-      Promise.all(writes).then(
+      (writes.length === 1 ? (writes[0] as Promise<void>) : Promise.all(writes)).then(
         () => tellWritten(request, parts, startMs),
         () => undefined,
       );

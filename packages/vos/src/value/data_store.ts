@@ -6,6 +6,7 @@ import { VEA_BLOCK_BYTES, VeaIoStream, type Vea, type VeaHint, type VeaReservati
 import { ownCopy } from '../layout/bytes.js';
 import type { VosLoan } from '../types.js';
 import type { Umem } from '../umem/umem.js';
+import { LoggedWrites, type DataRun } from './logged_writes.js';
 import type { DataPiece, ValueRecord } from './value_record.js';
 
 /** Values of at least this size go to the data file. */
@@ -31,6 +32,7 @@ export class DataStore {
   private bytesUnderWay = 0;
   /** What is written beside a batch, by its first block, until the data file has it: a write that found no room is in no queue there. */
   private readonly alongside = new Map<number, Uint8Array>();
+  private readonly logged = new LoggedWrites((runs) => this.writeInCompany(runs, false));
   /** All containers write into one stream. */
   private readonly hint: VeaHint | undefined;
 
@@ -111,15 +113,14 @@ export class DataStore {
     // an index that takes nothing more says so before something is on its way that nobody waits for
     this.umem.touch();
     const offset = reservation.offset * VEA_BLOCK_BYTES;
-    const isLogged = bytes.length <= LOGGED_BYTES_MAX;
-    const write = (own: Uint8Array): Promise<void> => {
+    const hold = (own: Uint8Array): Uint8Array => {
       this.alongside.set(reservation.offset, own);
-      const written = this.writeInCompany(offset, own, !isLogged).finally(() => this.alongside.delete(reservation.offset));
-      return this.counted(own.length, written);
+      this.bytesUnderWay += own.length;
+      return own;
     };
-    if (isLogged) return this.umem.logData({ offset, bytes, write });
-    const own = ownCopy(bytes);
-    const done = write(own);
+    if (bytes.length <= LOGGED_BYTES_MAX) return this.umem.logData({ offset, bytes, write: (own) => this.logged.add(offset, hold(own)) });
+    const own = hold(ownCopy(bytes));
+    const done = this.writeInCompany([{ offset, buffers: [own] }], true);
     this.umem.dependsOn({ offset, bytes: own.length, crc: crc32c(own), done });
     return done;
   }
@@ -169,17 +170,31 @@ export class DataStore {
    * Writes that travel together fail together, also when only another one found the file system full. When it is this one that does, its
    * file system copies what is written, and the blocks that it has do not help: then it has to wait for room.
    */
-  private writeInCompany(offset: number, bytes: Uint8Array, flush: boolean): Promise<void> {
-    const write = () => this.writeOften(offset, bytes, flush);
-    return this.umem.insist ? this.umem.insist(write) : write();
+  private async writeInCompany(runs: readonly DataRun[], flush: boolean): Promise<void> {
+    const write = () => this.writeOften(runs, flush);
+    try {
+      await (this.umem.insist ? this.umem.insist(write) : write());
+    } finally {
+      for (const run of runs) this.letGo(run);
+    }
   }
 
-  private async writeOften(offset: number, bytes: Uint8Array, flush: boolean): Promise<void> {
+  private letGo({ offset, buffers }: DataRun): void {
+    let block = offset / VEA_BLOCK_BYTES;
+    for (const { length } of buffers) {
+      this.alongside.delete(block);
+      this.bytesUnderWay -= length;
+      block += blocksFor(length);
+    }
+  }
+
+  private async writeOften(runs: readonly DataRun[], flush: boolean): Promise<void> {
     const { file } = this.open();
     for (let triesLeft = COMPANY_TRIES; ; triesLeft--) {
       try {
-        const written = file.write(offset, [bytes]);
-        await (flush ? Promise.all([written, file.flush()]) : written);
+        const writes = runs.map(({ offset, buffers }) => file.write(offset, buffers));
+        if (flush) writes.push(file.flush());
+        await allEnded(writes);
         return;
       } catch (error) {
         if (triesLeft === 0 || !isDaosError(error, 'NOSPACE')) throw error;
@@ -248,4 +263,9 @@ export class DataStore {
 
 export function blocksFor(bytes: number): number {
   return Math.ceil(bytes / VEA_BLOCK_BYTES);
+}
+
+/** As `Promise.all`, but a failure waits for the others: until then they read their buffers. */
+async function allEnded(writes: readonly Promise<void>[]): Promise<void> {
+  for (const result of await Promise.allSettled(writes)) if (result.status === 'rejected') throw result.reason;
 }

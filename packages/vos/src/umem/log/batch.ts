@@ -37,6 +37,7 @@ export class Batch {
 
   /** It is durable only when this has happened, too. */
   await(done: Promise<void>): void {
+    if (done === this.data.at(-1)) return;
     // it may fail before the batch is closed; what follows from that is found out then
     done.catch(() => undefined);
     this.data.push(done);
