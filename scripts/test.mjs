@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process';
 import { setPriority } from 'node:os';
 
 import { withoutExtraCertificates } from './lib/test_environment.mjs';
+import programs from './lib/test_programs.cjs';
 import threads from './lib/thread_bundle.cjs';
 import { LIBRARY, ROOT, checkNode, ensureBuilt, ensureInstalled } from './lib/workspace.mjs';
 
@@ -11,21 +12,25 @@ const SYSTEM_TESTS = '@daos/system-tests';
 const GIVING_WAY = 5;
 /** The largest package by far begins at once. */
 const LARGE = '@daos/vos';
+/** Large ones that run engines, too. They take the place of the system tests, so that both processors have work to the end. */
+const LATE = '@daos/rebuild,@daos/object,@daos/server-app';
 
 checkNode();
 await ensureInstalled();
 // a test packs the package for programs
 await ensureBuilt({ declared: LIBRARY });
 threads.bundleThreads();
+await programs.bundlePrograms();
 
 const args = process.argv.slice(2);
-const runs =
+/** Side by side; the runs of each one after the other. */
+const lanes =
   args.length > 0
-    ? [{ options: ['--parallel=2', ...args] }]
+    ? [[{ options: ['--parallel=2', ...args] }]]
     : [
-        { options: [`--projects=${SYSTEM_TESTS}`] },
-        { options: [`--projects=${LARGE}`], niceness: GIVING_WAY },
-        { options: ['--parallel=3', `--exclude=${SYSTEM_TESTS},${LARGE}`], niceness: GIVING_WAY },
+        [{ options: [`--projects=${SYSTEM_TESTS}`] }, { options: ['--parallel=3', `--projects=${LATE}`] }],
+        [{ options: [`--projects=${LARGE}`], niceness: GIVING_WAY }],
+        [{ options: ['--parallel=3', `--exclude=${SYSTEM_TESTS},${LARGE},${LATE}`], niceness: GIVING_WAY }],
       ];
 
 const running = new Set();
@@ -35,8 +40,14 @@ process.on('SIGTERM', () => {
   process.exitCode = 143;
   for (const child of running) child.kill();
 });
-const statuses = await Promise.all(runs.map(runTests));
+const statuses = (await Promise.all(lanes.map(runInTurn))).flat();
 process.exitCode ||= statuses.find((status) => status !== 0) ?? 0;
+
+async function runInTurn(runs) {
+  const statuses = [];
+  for (const run of runs) if (!process.exitCode) statuses.push(await runTests(run));
+  return statuses;
+}
 
 function runTests({ options, niceness }) {
   const nx = ['node_modules/.bin/nx', 'run-many', '-t', 'test', '--outputStyle=static', ...options];

@@ -1,7 +1,10 @@
 'use strict';
 // All processes of a test run load this first (`--require` in NODE_OPTIONS). They live for seconds, and would spend much of that on getting
 // ready to live longer.
+const fs = require('node:fs');
+const modules = require('node:module');
 const { clearInterval, setInterval } = require('node:timers');
+const { URL } = require('node:url');
 const { setFlagsFromString } = require('node:v8');
 const threads = require('node:worker_threads');
 
@@ -19,6 +22,11 @@ const FLAGS = {
  */
 const LOADED_US = 400_000;
 const LOOK_MS = 250;
+
+// Node.js 20 reads each module by four trips to other threads, which is a fifth of the time that loading takes.
+const { readFile } = fs.promises;
+const isModule = (path) => path instanceof URL && /\.m?js$/.test(path.pathname);
+fs.promises.readFile = async (path, options) => (isModule(path) && !options ? fs.readFileSync(path) : readFile(path, options));
 
 if (threads.isMainThread) {
   const starting = new WeakSet();
@@ -48,5 +56,8 @@ if (threads.isMainThread) {
       return super.emit(event, ...args);
     }
   };
-  require('node:module').syncBuiltinESMExports();
+  modules.syncBuiltinESMExports();
+
+  const { runMain } = modules;
+  modules.runMain = (script = process.argv[1]) => runMain(require('./test_programs.cjs').programOf(script));
 }

@@ -1,3 +1,4 @@
+//! @bundled
 import { daosInit } from '@daos/client';
 import { dfsMount, isDfsError } from '@daos/dfs';
 import { FileClient, type FileAnswer, type FileCall } from '@daos/dfs/testing';

@@ -1,3 +1,4 @@
+//! @bundled
 // Commits a counter in two keys as fast as it can and reports each commit; killed by its parent.
 import { RdbReplica, RDB_ROOT, rdbIntegerKey, rdbIntegerOf, rdbStringKey } from '@daos/rdb';
 

@@ -1,3 +1,4 @@
+//! @bundled
 import { poolOpen } from '../src/shard/open_shards.js';
 import { apply } from './durability_workload.js';
 import { BUSY_TUNING } from './fixture.js';

@@ -1,3 +1,4 @@
+//! @bundled
 /** Opens a shard and keeps it: open_child DIR UUID. */
 import { vosPoolOpen } from '../src/index.js';
 

@@ -1,3 +1,4 @@
+//! @bundled
 import { newCoverage, runCrashProgram } from './crash_program.js';
 import { newTemplate } from './faulty_shard.js';
 
