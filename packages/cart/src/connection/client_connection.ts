@@ -82,6 +82,10 @@ export class ClientConnection extends Connection {
     this.touch();
   }
 
+  protected get callsUnderWay(): number {
+    return this.calls.size;
+  }
+
   /** Writes a call's request. Throws DER_INVAL, nothing sent, when the input does not fit its declaration. */
   send(call: Call): void {
     const { writer } = this;

@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 import type { Hlc } from '@daos/common';
 
 import { expectMessage } from './busy_poll.js';
+import { Crowd } from './crowd.js';
 import { wireTime } from '../wire/deadline.js';
 import type { FrameReceiver } from '../wire/frame_parser.js';
 import { FrameParser } from '../wire/frame_parser.js';
@@ -48,9 +49,10 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
   protected receivedAt = 0;
   /** Frames of a chunk are being handled; what they make this side write leaves when the last of them is. */
   private isTaking = false;
-  /** Of these frames, how many are written and not sent, and since when. */
+  /** How many frames are written and not sent; since when, if a chunk is being handled. */
   private unsentFrames = 0;
   private unsentSinceMs = 0;
+  private readonly crowd = new Crowd();
   private scheduled = false;
   private closed = false;
   /** Whose memory waits in the writer: told when it is read no more. */
@@ -73,6 +75,9 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
   protected abstract onDrain(): void;
   /** False when this side has nothing to write before more has come. */
   protected abstract readonly hasMoreToSay: boolean;
+
+  /** Calls that are not answered yet. */
+  protected abstract readonly callsUnderWay: number;
 
   get isClosed(): boolean {
     return this.closed;
@@ -115,10 +120,10 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
     socket.on('close', () => this.close(undefined));
   }
 
-  /** A frame was written: it leaves at the end of this turn of the event loop, or when a chunk is handled and nothing else is due. */
+  /** A frame was written: it leaves with a part of many, at the end of this turn of the event loop, or when a chunk is handled and nothing else is due. */
   touch(): void {
     if (this.closed) return;
-    if (this.writer.isWorthSending || (this.isTaking && this.isPartDue())) this.sendWritten();
+    if (this.writer.isWorthSending || this.isPartDue()) this.sendWritten();
     if (this.scheduled || this.isTaking) return;
     this.scheduled = true;
     this.common.flusher.schedule(this);
@@ -131,9 +136,11 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
     if (this.socket.writableLength === 0) this.onDrain();
   }
 
-  /** One more frame is written while others of the chunk are still to be handled. */
+  /** One more frame is written, and others may follow in this turn. */
   private isPartDue(): boolean {
     const frames = ++this.unsentFrames;
+    if (this.crowd.isHalf(frames, this.callsUnderWay)) return true;
+    if (!this.isTaking) return false;
     if (frames === 1) this.unsentSinceMs = performance.now();
     return frames % PART_FRAMES === 0 && performance.now() - this.unsentSinceMs > PART_MS;
   }

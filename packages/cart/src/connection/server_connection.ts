@@ -148,6 +148,10 @@ export class ServerConnection extends Connection {
     this.regulate();
   }
 
+  protected get callsUnderWay(): number {
+    return this.serving + 1;
+  }
+
   protected get hasMoreToSay(): boolean {
     return this.serving > 0;
   }
