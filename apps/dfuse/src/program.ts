@@ -11,6 +11,7 @@ export interface DfuseFlags {
   readonly foreground?: boolean;
   readonly disableCaching?: boolean;
   readonly enableWbCache?: boolean;
+  readonly disableWbCache?: boolean;
   readonly enableLocalFlock?: boolean;
   readonly multiUser?: boolean;
   readonly readOnly?: boolean;

@@ -144,11 +144,13 @@ export class ContainerHandle implements VosContainer {
     }
   }
 
-  async dtxCommit(ids: readonly DtxId[], keepsEntry = false): Promise<number> {
+  async dtxCommit(ids: readonly DtxId[], keepsEntry = false, hasTime = false): Promise<number> {
     const { dtx, store } = this.asItIs();
     store.space.checkWritable();
     const count = dtx.commit(ids, keepsEntry);
-    if (count > 0) await store.umem.durable();
+    // who has time may be asking again for a commit that is not durable yet
+    if (hasTime) await (store.umem.durableLater?.() ?? store.umem.durable());
+    else if (count > 0) await store.umem.durable();
     return count;
   }
 

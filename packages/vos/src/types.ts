@@ -319,8 +319,9 @@ export interface VosContainer extends VosObjects {
    * Commits transactions; resolves with how many were committed now. Those that are unknown, decided, or whose
    * modifications are not all made are passed over.
    * `keepsEntry`: the entry stays, readable, until it is committed once more.
+   * `hasTime`: readers see them at once, but they become durable with the next flush that others need, or some milliseconds later.
    */
-  dtxCommit(ids: readonly DtxId[], keepsEntry?: boolean): Promise<number>;
+  dtxCommit(ids: readonly DtxId[], keepsEntry?: boolean, hasTime?: boolean): Promise<number>;
   /** DER_NO_PERM when it is committed; DER_NONEXIST when it is not open, or not of this epoch and map version. */
   dtxAbort(id: DtxId, epoch?: Epoch, version?: number): Promise<void>;
   /**

@@ -118,7 +118,8 @@ export class Mounted {
     if (this.appends(flags)) return OpenFlag.DIRECT_IO;
     // past its cache the kernel may cut a write in two, which costs twice the time unless the parts are joined again
     const staysWhole = this.source.takesAnyTransfer || this.writesBehind(flags);
-    if (staysWhole && !this.source.writesBack && (flags & O_ACCMODE) === O_WRONLY) return OpenFlag.DIRECT_IO | OpenFlag.PARALLEL_DIRECT_WRITES;
+    if (staysWhole && !this.source.writesBack && (flags & O_ACCMODE) === O_WRONLY)
+      return OpenFlag.DIRECT_IO | OpenFlag.PARALLEL_DIRECT_WRITES;
     return isSame ? OpenFlag.KEEP_CACHE : 0;
   }
 

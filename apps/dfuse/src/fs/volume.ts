@@ -80,7 +80,18 @@ export class Volume implements Part {
       const dfs = await dfsMount(container, snapshot === undefined ? { posix: true } : { snapshot });
       const caching = options.caches ? await cachingFor(container) : CACHING_OFF;
       const number = place.numberOf(container.uuid);
-      return new Volume({ ...place, number, container, dfs, caching, isMultiUser, writesBack, writesBehind, takesAnyTransfer, sharesLocks });
+      return new Volume({
+        ...place,
+        number,
+        container,
+        dfs,
+        caching,
+        isMultiUser,
+        writesBack,
+        writesBehind,
+        takesAnyTransfer,
+        sharesLocks,
+      });
     } catch (error) {
       await container.close().catch(() => undefined);
       throw error;

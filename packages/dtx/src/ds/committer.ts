@@ -161,6 +161,7 @@ export class DtxCommitter {
         shard.dtxCommit(
           dtxs.map(({ id }) => id),
           keepsEntry,
+          true,
         ),
       );
       return true;

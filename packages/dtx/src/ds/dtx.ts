@@ -57,9 +57,9 @@ export class Dtx {
     return mapVersionComes(this.host, place, version).then(() => this.participation.prepare(task));
   }
 
-  /** Serves DTX_COMMIT. */
+  /** Serves DTX_COMMIT. The leader waits for the answer only to forget them, which is not worth a flush. */
   async commit(place: DtxPlace, ids: readonly DtxId[]): Promise<void> {
-    await this.host.withShard(place, (shard) => shard.dtxCommit(ids));
+    await this.host.withShard(place, (shard) => shard.dtxCommit(ids, false, true));
   }
 
   /** Serves DTX_ABORT. `version` is that of the sender's pool map. DER_INPROGRESS while the transaction is being prepared here. */

@@ -42,8 +42,8 @@ class VosDtxShard implements DtxShard {
     return open;
   }
 
-  dtxCommit(ids: readonly DtxId[], keepsEntry?: boolean): Promise<number> {
-    return this.vos.dtxCommit(ids, keepsEntry);
+  dtxCommit(ids: readonly DtxId[], keepsEntry?: boolean, hasTime?: boolean): Promise<number> {
+    return this.vos.dtxCommit(ids, keepsEntry, hasTime);
   }
 
   dtxAbort(id: DtxId, epoch?: Epoch): Promise<void> {

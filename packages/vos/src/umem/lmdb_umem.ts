@@ -33,7 +33,7 @@ const RESERVE_SHARE = 8;
 /** A transaction that fails for another reason than room is tried so often. */
 const COMMIT_TRIES = 3;
 /** A batch that nobody waits for goes with the next one that somebody does, or after so long. */
-const UNAWAITED_MS = 2;
+const UNAWAITED_MS = 20;
 
 export interface LmdbUmemPaths {
   readonly index: string;
@@ -216,6 +216,10 @@ export class LmdbUmem implements Umem {
     if (batch.buffer.payloadBytes >= this.tuning.batchBytesMax || this.isFirstHalf(batch)) this.closeBatch();
     else if (batch.waiters === 1) this.awaitTurnEnd();
     return batch.answer;
+  }
+
+  durableLater(): Promise<void> {
+    return this.batch && !this.failure ? this.batch.answer : this.durable();
   }
 
   async sealed(): Promise<void> {

@@ -111,6 +111,8 @@ export interface Umem {
    * modified stays, and is durable when there is some, unless the process ends before. Asked while a batch closes, it tells the outcome.
    */
   durable(): Promise<void>;
+  /** As `durable`, for who has time: the batch leaves when somebody else waits for it, or after some milliseconds. */
+  durableLater?(): Promise<void>;
   /**
    * Resolves when everything modified so far is durable and a recovery will know that without looking at data:
    * from then on blocks that were given back up to now may be written again. Later than `durable` by one record,

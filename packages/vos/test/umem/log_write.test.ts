@@ -30,6 +30,23 @@ describe('a record of the log', () => {
     expect(test.events.at(-1)).toMatchObject({ type: 'replayed', records: 1, entries: 1 });
   });
 
+  it('takes along what somebody waits for who has time', async () => {
+    const writes: LogWrite[] = [];
+    test = await TestUmem.create({ onLogWrite: (write) => writes.push(write) });
+    test.put('a', 'x');
+    const later = test.umem.durableLater().then(() => writes.length);
+    // at the end of this turn it would leave for anybody else
+    await new Promise((resolve) => setImmediate(resolve));
+    test.put('b', 'y');
+    await test.umem.durable();
+    expect([await later, writes.length]).toEqual([1, 1]);
+    test.put('c', 'z');
+    await test.umem.durableLater();
+    await test.crash();
+    await test.open();
+    expect(test.events.at(-1)).toMatchObject({ type: 'replayed', records: 2, entries: 3 });
+  });
+
   it('has half of those who wait when they are many, while the others are served', async () => {
     const waiters: number[] = [];
     test = await TestUmem.create({ onLogWrite: (write) => waiters.push(write.waiters) });
