@@ -1,6 +1,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync } from 'node:fs';
-import { mkdir } from 'node:fs/promises';
+import { mkdir, type FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { WORKSPACE } from './commands.js';
@@ -42,4 +43,10 @@ export async function mountAt(temp: TempSystem, directory: string, words: readon
 
 export async function ended(child: ChildProcess): Promise<number | null> {
   return child.exitCode ?? new Promise((resolve) => child.once('exit', resolve));
+}
+
+/** Changes the lock of a file that this process has open. */
+export async function lockOpen(file: FileHandle, change: '-s' | '-u'): Promise<void> {
+  const [code] = (await once(spawn('flock', [change, '3'], { stdio: ['ignore', 'ignore', 'inherit', file.fd] }), 'exit')) as [number];
+  expect(code).toBe(0);
 }

@@ -2,38 +2,16 @@ import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { constants as fileConstants, readFileSync } from 'node:fs';
-import {
-  appendFile,
-  chmod,
-  link,
-  mkdir,
-  open,
-  readFile,
-  readdir,
-  rename,
-  rm,
-  stat,
-  symlink,
-  truncate,
-  utimes,
-  writeFile,
-  type FileHandle,
-} from 'node:fs/promises';
+import { appendFile, link, mkdir, open, readFile, readdir, rename, rm, stat, symlink, truncate, writeFile } from 'node:fs/promises';
 import { constants } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
 
 import { TempSystem, WORKSPACE } from '../src/index.js';
-import { ended, itWith, mountAt as mount, mountObstacle } from '../src/mounts.js';
+import { ended, itWith, lockOpen, mountAt as mount, mountObstacle } from '../src/mounts.js';
 
 const run = promisify(execFile);
-
-/** Changes the lock of a file that this process has open. */
-async function lockOpen(file: FileHandle, change: '-s' | '-u'): Promise<void> {
-  const [code] = (await once(spawn('flock', [change, '3'], { stdio: ['ignore', 'ignore', 'inherit', file.fd] }), 'exit')) as [number];
-  expect(code).toBe(0);
-}
 
 const missing = mountObstacle();
 if (missing) it.skip(`a mounted container: not here, ${missing}`, () => undefined);
@@ -109,95 +87,6 @@ if (missing) it.skip(`a mounted container: not here, ${missing}`, () => undefine
     await writer.write('end', 8192);
     expect((await reader.stat()).size).toBe(8195);
     await Promise.all([reader.close(), writer.close()]);
-  });
-
-  it('shows large writes to whoever looks while they are on their way, and to another mount after fsync, a lock or a rename', async () => {
-    const other = join(temp.work, 'watching');
-    const second = await mountAt(other, '--disable-caching');
-    const path = join(folder, 'streamed');
-    const writer = await open(path, 'w');
-    const content = randomBytes(7 * 300_000);
-    let end = 0;
-    const writeOn = async (): Promise<Buffer> => {
-      await writer.write(content, end, 300_000);
-      return content.subarray(0, (end += 300_000));
-    };
-    expect((await writeOn()).length).toBe((await stat(path)).size);
-    expect((await writeOn()).equals(await readFile(path))).toBe(true);
-    await writeOn();
-    await writer.truncate(end - 1);
-    expect((await stat(join(other, 'streamed'))).size).toBe(end - 1);
-    await writer.write(content, end - 1, 1, end - 1);
-    await lockOpen(writer, '-s');
-    const ways = [() => writer.sync(), () => lockOpen(writer, '-u'), () => rename(path, `${path}.moved`), () => writer.close()];
-    for (const [i, store] of ways.entries()) {
-      const written = await writeOn();
-      await store();
-      expect((await readFile(join(other, i < 2 ? 'streamed' : 'streamed.moved'))).equals(written)).toBe(true);
-    }
-    second.kill('SIGTERM');
-    expect(await ended(second)).toBe(0);
-  });
-
-  it.each([
-    ['by close', [], 0, 'close'],
-    ['by the write with O_DSYNC', [], fileConstants.O_DSYNC, 'write'],
-    ['by the write with --disable-wb-cache', ['--disable-wb-cache'], 0, 'write'],
-  ])('tells that a large write could not be stored: %s', async (_, options, flags, syscall) => {
-    const label = `doomed-${flags}-${options.length}`;
-    await daos('container', 'create', 'tank', label, '--type', 'POSIX');
-    const directory = join(temp.work, label);
-    const child = await mount(temp, directory, ['tank', label, ...options]);
-    const file = await open(join(directory, 'file'), fileConstants.O_WRONLY | fileConstants.O_CREAT | flags);
-    await daos('container', 'destroy', 'tank', label, '--force');
-    const failed: (string | undefined)[] = [];
-    const note = (error: NodeJS.ErrnoException) => void failed.push(error.syscall);
-    await file.write(Buffer.alloc(200_000)).catch(note);
-    await file.close().catch(note);
-    expect(failed).toEqual([syscall]);
-    child.kill('SIGTERM');
-    await ended(child);
-  });
-
-  (process.getuid?.() === 0 ? it : it.skip)('takes the set-id bits of a file that another user writes to', async () => {
-    const directory = join(temp.work, 'for-all');
-    await chmod(temp.work, 0o755);
-    const child = await mountAt(directory, '--multi-user');
-    const path = join(directory, 'program');
-    for (const redirection of ['>>', '1<>']) {
-      await writeFile(path, 'x');
-      await chmod(path, 0o6777);
-      await run('sh', ['-c', `echo changed ${redirection} "$0"`, path], { uid: 65_534, gid: 65_534 });
-      expect((await stat(path)).mode & 0o7777).toBe(0o777);
-    }
-    child.kill('SIGTERM');
-    expect(await ended(child)).toBe(0);
-  });
-
-  it('shows the attributes of a folder after each change as they are stored', async () => {
-    const other = join(temp.work, 'asking');
-    const second = await mountAt(other, '--disable-caching');
-    const at = (name: string): string => join(folder, 'changing', name);
-    await mkdir(at(''));
-    const changes = [
-      () => writeFile(at('a'), ''),
-      () => writeFile(at('b'), ''),
-      () => rm(at('a')),
-      () => chmod(at(''), 0o700),
-      () => mkdir(at('c')),
-      () => utimes(at(''), 5, 5),
-      () => symlink('b', at('d')),
-      () => rename(at('b'), at('c/b')),
-      () => link(at('c/b'), at('e')),
-      () => rm(at('e')),
-    ];
-    for (const change of changes) {
-      await change();
-      const [here, stored] = [await stat(at(''), { bigint: true }), await stat(join(other, 'changing'), { bigint: true })];
-      expect([here.mode, here.mtimeNs, here.ctimeNs]).toEqual([stored.mode, stored.mtimeNs, stored.ctimeNs]);
-    }
-    second.kill('SIGTERM');
-    expect(await ended(second)).toBe(0);
   });
 
   itWith('fallocate')(

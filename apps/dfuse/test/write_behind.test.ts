@@ -2,7 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 
 import fc from 'fast-check';
 
-import { BEHIND_BYTES_MIN, PIECES_MAX, WriteBehind, checkWrites, reportWrites, type Writer } from '../src/fs/write_behind.js';
+import { BEHIND_BYTES_MIN, PIECES_MAX, WriteBehind, checkWrites, reportWrites, type Writer } from '../src/fs/content/write_behind.js';
 
 const MIB = 2 ** 20;
 

@@ -14,7 +14,7 @@ import { LocalLocks, type Locks } from './locks/local_locks.js';
 import type { Node } from './node_table.js';
 import { Nodes } from './nodes.js';
 import { RemovedFiles } from './removed_files.js';
-import type { Writer } from './write_behind.js';
+import type { Writer } from './content/write_behind.js';
 
 const O_APPEND = 0o2000;
 const O_ACCMODE = 3;

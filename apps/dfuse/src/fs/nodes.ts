@@ -6,7 +6,7 @@ import { ErrnoError } from './errno.js';
 import type { MountSource } from './mounted.js';
 import { NodeTable, partOf, type Node } from './node_table.js';
 import { Trimmer } from './trimmer.js';
-import { WriteBehind } from './write_behind.js';
+import { WriteBehind } from './content/write_behind.js';
 
 type Opened = ReturnType<DfsDirectory['anyHandleOf']>;
 

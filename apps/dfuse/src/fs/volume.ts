@@ -7,7 +7,7 @@ import type { NodeEntry } from '../protocol/reply.js';
 import type { Handler } from '../protocol/session.js';
 import { AttributeRequests } from './attributes.js';
 import { CACHING_ATTRIBUTES, CACHING_OFF, cachingOf, type Caching } from './caching.js';
-import { DataRequests } from './data.js';
+import { DataRequests } from './content/data.js';
 import { FolderRequests } from './folders.js';
 import { LockRequests } from './locks/requests.js';
 import { Mounted, type MountPlace, type MountSource } from './mounted.js';

@@ -1,12 +1,12 @@
 import { LOCK_END_MAX, PUNCH_TO_END, type DfsStat } from '@daos/dfs';
 
-import { Opcode } from '../protocol/opcodes.js';
-import { openReply, writtenReply } from '../protocol/reply.js';
-import type { Request } from '../protocol/request.js';
-import type { Answer, Handler } from '../protocol/session.js';
-import { ErrnoError } from './errno.js';
-import type { Mounted, OpenFile } from './mounted.js';
-import { isFile } from './nodes.js';
+import { Opcode } from '../../protocol/opcodes.js';
+import { openReply, writtenReply } from '../../protocol/reply.js';
+import type { Request } from '../../protocol/request.js';
+import type { Answer, Handler } from '../../protocol/session.js';
+import { ErrnoError } from '../errno.js';
+import type { Mounted, OpenFile } from '../mounted.js';
+import { isFile } from '../nodes.js';
 import { checkWrites, reportWrites } from './write_behind.js';
 
 const O_ACCMODE = 3;

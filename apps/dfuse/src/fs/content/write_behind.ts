@@ -1,4 +1,4 @@
-import { TRANSFER_BYTES_MAX } from '../protocol/request_pages.js';
+import { TRANSFER_BYTES_MAX } from '../../protocol/request_pages.js';
 
 /** Who writes so much at once is taken to write on. */
 export const BEHIND_BYTES_MIN = 128 * 1024;
