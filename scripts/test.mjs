@@ -10,8 +10,8 @@ import { LIBRARY, ROOT, checkNode, ensureBuilt, ensureInstalled } from './lib/wo
 /** The longer they take, the more their engines and clients do meanwhile. So all others give way to them. */
 const SYSTEM_TESTS = '@daos/system-tests';
 const GIVING_WAY = 5;
-/** The largest package by far begins at once. */
-const LARGE = '@daos/vos';
+/** They begin at once: the largest package by far, and one whose tests wait for a minute. */
+const EARLY = '@daos/vos,@daos/client';
 /** Large ones that run engines, too. They take the place of the system tests, so that both processors have work to the end. */
 const LATE = '@daos/rebuild,@daos/object,@daos/server-app';
 
@@ -29,8 +29,8 @@ const lanes =
     ? [[{ options: ['--parallel=2', ...args] }]]
     : [
         [{ options: [`--projects=${SYSTEM_TESTS}`] }, { options: ['--parallel=3', `--projects=${LATE}`] }],
-        [{ options: [`--projects=${LARGE}`], niceness: GIVING_WAY }],
-        [{ options: ['--parallel=3', `--exclude=${SYSTEM_TESTS},${LARGE},${LATE}`], niceness: GIVING_WAY }],
+        [{ options: ['--parallel=2', `--projects=${EARLY}`], niceness: GIVING_WAY }],
+        [{ options: ['--parallel=3', `--exclude=${SYSTEM_TESTS},${EARLY},${LATE}`], niceness: GIVING_WAY }],
       ];
 
 const running = new Set();

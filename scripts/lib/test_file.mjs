@@ -3,6 +3,8 @@
 import { createRequire } from 'node:module';
 import { readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
+import { performance } from 'node:perf_hooks';
+import { clearInterval, setInterval } from 'node:timers';
 import { pathToFileURL } from 'node:url';
 
 import { RunningTest } from './test_watch.mjs';
@@ -19,6 +21,8 @@ const ADAPTER_STATE = ['EVENT_HANDLERS', 'JEST_STATE_SYMBOL'];
 const STACK_FRAMES = 30;
 const RUNNER = /\/scripts\/lib\/(jest_runner|test_file)\.mjs$/;
 
+const LIMIT_LOOK_MS = 1000;
+
 const nothing = () => undefined;
 const asyncHooks = jest('node:async_hooks');
 
@@ -32,7 +36,7 @@ export async function runFile(testPath, config, globalConfig) {
   const variables = { ...process.env };
   const start = Date.now();
   try {
-    const adapter = freshAdapter();
+    const adapter = freshAdapter(running);
     await adapter.initialize({
       config,
       globalConfig,
@@ -60,18 +64,34 @@ export async function runFile(testPath, config, globalConfig) {
 }
 
 /** One that knows no tests yet. */
-function freshAdapter() {
+function freshAdapter(running) {
   for (const key of Object.getOwnPropertySymbols(globalThis)) {
     if (ADAPTER_STATE.includes(key.description)) Reflect.deleteProperty(globalThis, key);
   }
   Reflect.deleteProperty(circus.cache, ADAPTER);
   const { AsyncLocalStorage } = asyncHooks;
+  const { setTimeout } = globalThis;
   asyncHooks.AsyncLocalStorage = RunningStorage;
+  // it keeps the function that it finds
+  globalThis.setTimeout = (end, ms) => (ms > LIMIT_LOOK_MS ? limitTimer(running, end, ms) : setTimeout(end, ms));
   try {
     return circus(ADAPTER);
   } finally {
     asyncHooks.AsyncLocalStorage = AsyncLocalStorage;
+    globalThis.setTimeout = setTimeout;
   }
+}
+
+/** Calls `end` when a test has had so much time, apart from what it has waited for a processor. */
+function limitTimer(running, end, limitMs) {
+  const dueMs = performance.now() + limitMs;
+  const timer = setInterval(() => {
+    const lateMs = performance.now() - dueMs;
+    if (lateMs < 0 || lateMs < running.waitedMs) return;
+    clearInterval(timer);
+    end();
+  }, LIMIT_LOOK_MS);
+  return timer;
 }
 
 /**

@@ -1,7 +1,8 @@
-import { spawnSync } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 
 const JEST = fileURLToPath(new URL('../../../scripts/jest.mjs', import.meta.url));
@@ -57,3 +58,30 @@ it('a process without a test file waits for the one that has the last', () => {
   expect(stderr).toMatch(/^Tests: +2 passed, 2 total$/m);
   expect(status).toBe(0);
 }, 60_000);
+
+it('a test that waits for nothing fails at its limit, and the next one runs', () => {
+  const { status, stderr } = run('it("waits", () => new Promise(() => {}), 1500); it("follows", () => {}, 60_000);');
+  expect(stderr).toContain('Exceeded timeout of 1500 ms');
+  expect(stderr).toMatch(/^Tests: +1 failed, 1 passed, 2 total$/m);
+  expect(status).toBe(1);
+});
+
+it('processes that compete for one processor are found to wait, and one that sleeps is not', async () => {
+  const { ProcessorWait } = (await import(new URL('../../../scripts/lib/processor_wait.mjs', import.meta.url).href)) as {
+    ProcessorWait: new () => { waitedMs: number; look(pids: (number | undefined)[]): void };
+  };
+  const [, processor = '0'] = /Cpus_allowed_list:\s*(\d+)/.exec(readFileSync('/proc/self/status', 'utf8')) ?? [];
+  const busy = [0, 1].map(() => spawn('taskset', ['-c', processor, 'sh', '-c', 'while :; do :; done']));
+  const asleep = spawn('sleep', ['600']);
+  try {
+    while (!readFileSync(`/proc/${asleep.pid}/stat`, 'utf8').includes('(sleep) S')) await sleep(10);
+    const [ofBusy, ofAsleep] = [new ProcessorWait(), new ProcessorWait()];
+    for (; ofBusy.waitedMs < 200; await sleep(50)) {
+      ofBusy.look(busy.map(({ pid }) => pid));
+      ofAsleep.look([asleep.pid]);
+    }
+    expect(ofAsleep.waitedMs).toBeLessThan(ofBusy.waitedMs / 2);
+  } finally {
+    for (const child of [...busy, asleep]) child.kill('SIGKILL');
+  }
+});
