@@ -1,5 +1,6 @@
-import { execFile, type ChildProcess } from 'node:child_process';
+import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import { constants as fileConstants } from 'node:fs';
 import { chmod, link, mkdir, open, readFile, rename, rm, stat, symlink, utimes, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -85,7 +86,27 @@ if (missing) it.skip(`writes to a mounted container: not here, ${missing}`, () =
     await ended(child);
   });
 
-  (process.getuid?.() === 0 ? it : it.skip)('take the set-id bits of a file that another user writes to', async () => {
+  it('that could not be stored fail the next fsync, also when another process has closed the descriptor since', async () => {
+    await daos('container', 'create', 'tank', 'inherited', '--type', 'POSIX');
+    const directory = join(temp.work, 'inherited');
+    const child = await mount(temp, directory, ['tank', 'inherited']);
+    const file = await open(join(directory, 'file'), 'w');
+    try {
+      await daos('container', 'destroy', 'tank', 'inherited', '--force');
+      await file.write(Buffer.alloc(200_000));
+      // it closes what it has inherited, and does not look at the result
+      await once(spawn('true', { stdio: ['ignore', 'ignore', 'inherit', file.fd] }), 'exit');
+      await expect(file.sync()).rejects.toMatchObject({ syscall: 'fsync' });
+    } finally {
+      await file.close();
+      child.kill('SIGTERM');
+      await ended(child);
+    }
+  });
+
+  const isRoot = process.getuid?.() === 0;
+  const unlessRoot = isRoot ? '' : ': not here, only the superuser can be another user';
+  (isRoot ? it : it.skip)(`take the set-id bits of a file that another user writes to${unlessRoot}`, async () => {
     const directory = join(temp.work, 'for-all');
     await chmod(temp.work, 0o755);
     const child = await mountAt(directory, '--multi-user');

@@ -74,7 +74,7 @@ async function serve(request: MountRequest, flags: DfuseFlags): Promise<void> {
     system: flags.sysName,
     caches: flags.disableCaching !== true,
     sharesLocks: flags.enableLocalFlock !== true,
-    writesBack: flags.enableWbCache === true && flags.disableCaching !== true,
+    writesBack: flags.enableWbCache === true && flags.disableWbCache !== true && flags.disableCaching !== true,
     // where the kernel collects writes, it sends several at a time itself
     writesBehind: flags.disableWbCache !== true && flags.enableWbCache !== true,
   });

@@ -2,7 +2,11 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 
 import fc from 'fast-check';
 
+import { DataRequests } from '../src/fs/content/data.js';
 import { BEHIND_BYTES_MIN, PIECES_MAX, WriteBehind, checkWrites, reportWrites, type Writer } from '../src/fs/content/write_behind.js';
+import type { Mounted } from '../src/fs/mounted.js';
+import { Opcode } from '../src/protocol/opcodes.js';
+import { Request } from '../src/protocol/request.js';
 
 const MIB = 2 ** 20;
 
@@ -104,5 +108,22 @@ describe('writes that are answered before they are stored', () => {
       expect(() => reportWrites(writer)).not.toThrow();
     }
     expect(() => checkWrites(file.open())).not.toThrow();
+  });
+
+  it('tell a failure to the fsync that follows one which was interrupted', async () => {
+    const [writes, file] = [new WriteBehind(), new SlowFile()];
+    const writer = file.open();
+    const mounted = { files: new Map([[0n, writer]]), nodes: { writes } } as unknown as Mounted;
+    const handler = new Map(new DataRequests(mounted).handlers()).get(Opcode.FSYNC)!;
+    const [interrupted, again] = [0, 1].map(() => {
+      const bytes = Buffer.alloc(56);
+      bytes.writeUInt32LE(bytes.length);
+      return new Request(bytes);
+    }) as [Request, Request];
+    await writes.write(writer, Buffer.alloc(MIB), 0n);
+    const answers = Promise.allSettled([interrupted, again].map(async (request) => handler(request)));
+    interrupted.isAbandoned = true;
+    await file.during(answers, new Error('no room'));
+    expect((await answers)[1]).toMatchObject({ status: 'rejected', reason: { message: 'no room' } });
   });
 });

@@ -68,7 +68,7 @@ export class Supervisor {
     }
     log.error(`instance ${instance.index} exited with status: ${exit.reason}`);
     if (exit.rank === undefined) {
-      log.error(`engine ${instance.index} did not start; it is not restarted by itself, but when the cause is mended with daos_server`);
+      log.error(`engine ${instance.index} did not start; it is not restarted by itself: mend the cause, then start daos_server again`);
       return;
     }
     const fields = { rank: exit.rank, incarnation: BigInt(exit.incarnation) };

@@ -142,7 +142,7 @@ export class NameRequests {
     const [parent, newParent] = [nodes.get(from), nodes.get(to)];
     const moved = nodes.table.at(parent, name);
     const replaced = nodes.table.at(newParent, newName);
-    // a file that takes another's place is whole by then, closed or not
+    // others must not find the file under its new name while bytes of it are on their way
     await nodes.writes.settled(moved);
     if (flags & RENAME_EXCHANGE) {
       await source.exchange(name, target, newName);

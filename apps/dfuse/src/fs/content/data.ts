@@ -102,7 +102,8 @@ export class DataRequests {
   private async sync(request: Request): Promise<Answer> {
     const open = this.fileOf(request.u64());
     await this.mounted.nodes.writes.settled(open.node);
-    reportWrites(open);
+    // who was interrupted hears nothing, and asks again
+    if (!request.isAbandoned) reportWrites(open);
     return undefined;
   }
 
@@ -120,7 +121,8 @@ export class DataRequests {
     const open = this.mounted.files.get(request.u64());
     request.skip(8);
     await this.unlock(request, 'range');
-    if (open?.hasWritten) reportWrites(open);
+    // this may be a child that has inherited it: the failure stays for the next fsync
+    if (open?.hasWritten) checkWrites(open);
     return undefined;
   }
 

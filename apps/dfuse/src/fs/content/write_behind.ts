@@ -1,4 +1,8 @@
+import { getLogger } from '@daos/gurt';
+
 import { TRANSFER_BYTES_MAX } from '../../protocol/request_pages.js';
+
+const log = getLogger('dfuse');
 
 /** Who writes so much at once is taken to write on. */
 export const BEHIND_BYTES_MIN = 128 * 1024;
@@ -7,7 +11,7 @@ const PIECE_BYTES = TRANSFER_BYTES_MAX;
 /** Of all files of a container. Further writers wait. */
 export const PIECES_MAX = 8;
 /** So long a piece waits for the writes that fill it. */
-export const GATHER_MS = 10;
+const GATHER_MS = 10;
 
 /** Where the bytes of an open file go. */
 export interface Destination {
@@ -131,7 +135,11 @@ export class WriteBehind {
       .then(
         // after a failure somebody may still send it
         () => this.spareBuffers.push(buffer),
-        (error: unknown) => (writer.node.writeFailure = { error }),
+        (error: unknown) => {
+          // its program may never ask
+          log.error(`${length} bytes at ${offset} were not stored, though their write was answered: ${String(error)}`);
+          writer.node.writeFailure = { error };
+        },
       )
       .then(() => {
         this.pieces.delete(piece);
@@ -140,12 +148,12 @@ export class WriteBehind {
   }
 }
 
-/** Throws why bytes of the file were not stored, unless this descriptor has heard of it at an `fsync` or `close`. */
+/** Throws why bytes of the file were not stored, unless this descriptor has heard of it at an `fsync`. */
 export function checkWrites({ node: { writeFailure }, knownFailure }: Writer): void {
   if (writeFailure && writeFailure !== knownFailure) throw writeFailure.error;
 }
 
-/** As `checkWrites`, for `fsync` and `close`: as on a local disk, they tell of a failure once. */
+/** As `checkWrites`, for `fsync`: as on a local disk, it tells of a failure once. */
 export function reportWrites(writer: Writer): void {
   try {
     checkWrites(writer);
