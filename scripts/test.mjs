@@ -50,7 +50,7 @@ async function runInTurn(runs) {
 }
 
 function runTests({ options, niceness }) {
-  const nx = ['node_modules/.bin/nx', 'run-many', '-t', 'test', '--outputStyle=static', ...options];
+  const nx = ['node_modules/.bin/nx', 'run-many', '-t', 'jest', '--outputStyle=static', ...options];
   const env = {
     ...withoutExtraCertificates(process.env),
     NX_DAEMON: 'false',
