@@ -3,6 +3,7 @@ import type { Epoch } from '@daos/common';
 import { LruArray } from './lru_array.js';
 import { SlotIndex } from './slot_index.js';
 import { NO_SLOT } from './slot_list.js';
+import { sparseInt32 } from './sparse_arrays.js';
 import { TimestampRecords } from './timestamp_records.js';
 
 /** Which entity, whether it exists or not: a hash of its own hash and the path of its parent, so long that two are never alike. */
@@ -30,7 +31,7 @@ export class AbsentEntries {
     this.array = new LruArray(count, (slot, pathHi, pathLo) => this.evicted(slot, pathHi, pathLo));
     this.index = new SlotIndex(this.array);
     this.records = new TimestampRecords(count, start, true);
-    this.negatives = new Int32Array(count);
+    this.negatives = sparseInt32(count);
   }
 
   /** The slot of an entity's entry, which becomes the most recently used; `NO_SLOT` when it has none. */

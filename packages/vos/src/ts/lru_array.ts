@@ -1,6 +1,7 @@
 import { assert } from '@daos/gurt';
 
 import { NO_SLOT, SlotList } from './slot_list.js';
+import { sparseInt32, sparseUint32 } from './sparse_arrays.js';
 
 /**
  * Sees an entry that falls out. It is not found any more, its slot is not given out again before the call
@@ -33,8 +34,8 @@ export class LruArray {
     private readonly onEvict?: SlotEvicted,
   ) {
     assert(Number.isInteger(capacity) && capacity > 0 && capacity <= 0x4000_0000, `an LRU array of ${capacity} slots`);
-    const links = { next: new Int32Array(capacity), prev: new Int32Array(capacity) };
-    this.keys = new Uint32Array(2 * capacity);
+    const links = { next: sparseInt32(capacity), prev: sparseInt32(capacity) };
+    this.keys = sparseUint32(2 * capacity);
     this.inUse = new Uint8Array(capacity);
     this.used = new SlotList(links);
     this.free = new SlotList(links);

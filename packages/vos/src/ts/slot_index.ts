@@ -1,5 +1,6 @@
 import type { LruArray } from './lru_array.js';
 import { NO_SLOT } from './slot_list.js';
+import { sparseInt32 } from './sparse_arrays.js';
 
 const { imul } = Math;
 
@@ -13,8 +14,8 @@ export class SlotIndex {
 
   constructor(private readonly array: LruArray) {
     const bits = Math.max(1, Math.ceil(Math.log2(array.capacity)));
-    this.chains = new Int32Array(2 ** bits);
-    this.next = new Int32Array(array.capacity);
+    this.chains = sparseInt32(2 ** bits);
+    this.next = sparseInt32(array.capacity);
     this.shift = 32 - bits;
   }
 

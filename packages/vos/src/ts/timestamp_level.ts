@@ -5,6 +5,7 @@ import { AbsentEntries, type EntityPath } from './absent_entries.js';
 import { LruArray } from './lru_array.js';
 import { SlotIndex } from './slot_index.js';
 import { NO_SLOT } from './slot_list.js';
+import { sparseInt32 } from './sparse_arrays.js';
 import { TimestampRecords } from './timestamp_records.js';
 
 /**
@@ -34,7 +35,7 @@ export class TimestampLevel {
     this.positive = new TimestampRecords(positiveCount, start, true);
     this.negative = new TimestampRecords(negativeCount, start);
     this.absent = absentCount > 0 ? new AbsentEntries(absentCount, start, this.negative) : undefined;
-    this.negatives = new Int32Array(positiveCount);
+    this.negatives = sparseInt32(positiveCount);
     this.mask = negativeCount - 1;
   }
 

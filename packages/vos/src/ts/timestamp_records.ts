@@ -1,5 +1,6 @@
 import type { Epoch } from '@daos/common';
 
+import { sparseUint32 } from './sparse_arrays.js';
 import { compareWords, lowerWord, upperWord } from './u64_words.js';
 
 /** Words of a reader's identity: uuid (4), hlc (2). Kept whole: two readers never look like one. All 0: several, or nobody. */
@@ -30,7 +31,7 @@ export class TimestampRecords {
     start: Epoch,
     isGrowing = false,
   ) {
-    this.words = new Uint32Array((isGrowing ? Math.min(count, RECORDS_FIRST) : count) * RECORD_WORDS);
+    this.words = sparseUint32((isGrowing ? Math.min(count, RECORDS_FIRST) : count) * RECORD_WORDS);
     this.startHi = upperWord(start);
     this.startLo = lowerWord(start);
   }
@@ -112,7 +113,7 @@ export class TimestampRecords {
     const { words } = this;
     if (record * RECORD_WORDS < words.length) return;
     // all at once: little has to be copied now, and pages that are not written cost nothing
-    this.words = new Uint32Array(this.count * RECORD_WORDS);
+    this.words = sparseUint32(this.count * RECORD_WORDS);
     this.words.set(words);
   }
 

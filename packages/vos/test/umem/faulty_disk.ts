@@ -214,9 +214,21 @@ function layOver(older: Pending, newer: Pending): void {
 /** `content` with `bytes` at a place; longer when needed. */
 function place(content: Buffer, at: number, bytes: Uint8Array): Buffer {
   const end = at + bytes.length;
-  const grown = end > content.length ? Buffer.concat([content, Buffer.alloc(end - content.length)]) : content;
+  const grown = end > content.length ? lengthened(content, end) : content;
   grown.set(bytes, at);
   return grown;
+}
+
+/** Memory with room behind a content: a file that grows by the sector is not copied for each. */
+const roomy = new WeakSet<ArrayBufferLike>();
+
+function lengthened(content: Buffer, length: number): Buffer {
+  const { buffer } = content;
+  if (roomy.has(buffer) && buffer.byteLength >= length) return Buffer.from(buffer, 0, length).fill(0, content.length);
+  const wider = Buffer.alloc(length + (length >> 1));
+  roomy.add(wider.buffer);
+  wider.set(content);
+  return wider.subarray(0, length);
 }
 
 export function turn(): Promise<void> {

@@ -4,6 +4,8 @@ import { sequenceAfter } from './sequence.js';
 
 /** Of a log file, so much is in memory at a time; more only for a record that is larger. */
 const WINDOW_BYTES = 1024 * 1024;
+/** Most logs are empty: the window begins so small, and doubles. */
+const WINDOW_BYTES_FIRST = 16 * 1024;
 
 /**
  * The intact records of a generation from `sequence` on, in order; none when the file holds another generation. A
@@ -35,7 +37,7 @@ class Window {
   async read(at: number, bytes: number): Promise<Buffer | undefined> {
     if (at + bytes > this.size) return undefined;
     if (at + bytes > this.start + this.buffer.length) {
-      const wanted = Math.min(this.size - at, Math.max(WINDOW_BYTES, bytes));
+      const wanted = Math.min(this.size - at, Math.max(Math.min(WINDOW_BYTES_FIRST + at, WINDOW_BYTES), bytes));
       const wider = Buffer.allocUnsafeSlow(Math.ceil(wanted / SECTOR_BYTES) * SECTOR_BYTES).subarray(0, wanted);
       const count = await this.file.read(wider, at);
       this.buffer = wider.subarray(0, count);

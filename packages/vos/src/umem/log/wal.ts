@@ -19,6 +19,8 @@ const LEFT_BYTES_MIN = 32 * 1024;
 /** Zeros share no page of memory with records, which may go past the page cache. */
 const PAGE_BYTES_MAX = 64 * 1024;
 
+const ZEROS = new Uint8Array(STEP_BYTES);
+
 export class Wal {
   private position = 0;
   /** Up to here blocks are wanted. */
@@ -39,7 +41,7 @@ export class Wal {
   static async create(files: LogFiles, path: string): Promise<void> {
     const file = await files.create(path);
     try {
-      await file.write(Buffer.alloc(BYTES_FIRST), BYTES_FIRST, 0);
+      await file.write(ZEROS, BYTES_FIRST, 0);
       await file.sync();
     } finally {
       await file.close();
@@ -177,7 +179,7 @@ export class Wal {
   }
 
   private async writeZeros(from: number, bytes: number): Promise<void> {
-    await this.file.write(Buffer.alloc(bytes), bytes, from);
+    await this.file.write(ZEROS, bytes, from);
     await this.file.sync();
   }
 }
