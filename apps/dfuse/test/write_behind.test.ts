@@ -126,4 +126,15 @@ describe('writes that are answered before they are stored', () => {
     await file.during(answers, new Error('no room'));
     expect((await answers)[1]).toMatchObject({ status: 'rejected', reason: { message: 'no room' } });
   });
+
+  it('tell a failure that no fsync has told of to that of a later descriptor, whose writes go on', async () => {
+    const [writes, file] = [new WriteBehind(), new SlowFile()];
+    await writes.write(file.open(), Buffer.alloc(MIB), 0n);
+    await file.during(writes.settled(file.node), new Error('no room'));
+    const later = file.open();
+    expect(() => checkWrites(later)).not.toThrow();
+    expect(() => reportWrites(later)).toThrow('no room');
+    expect(() => reportWrites(later)).not.toThrow();
+    expect(() => reportWrites(file.open())).not.toThrow();
+  });
 });

@@ -35,6 +35,8 @@ export interface WrittenFile {
 
 export interface WriteFailure {
   readonly error: unknown;
+  /** An `fsync` has told of it, through any descriptor. */
+  isReported: boolean;
 }
 
 /** Adjacent bytes of one writer that were answered, and are not stored yet. */
@@ -138,7 +140,7 @@ export class WriteBehind {
         (error: unknown) => {
           // its program may never ask
           log.error(`${length} bytes at ${offset} were not stored, though their write was answered: ${String(error)}`);
-          writer.node.writeFailure = { error };
+          writer.node.writeFailure = { error, isReported: false };
         },
       )
       .then(() => {
@@ -153,11 +155,14 @@ export function checkWrites({ node: { writeFailure }, knownFailure }: Writer): v
   if (writeFailure && writeFailure !== knownFailure) throw writeFailure.error;
 }
 
-/** As `checkWrites`, for `fsync`: as on a local disk, it tells of a failure once. */
+/**
+ * As `checkWrites`, for `fsync`. As on a local disk, it tells of a failure once, and also of one from before the descriptor was opened that no
+ * `fsync` has told of.
+ */
 export function reportWrites(writer: Writer): void {
-  try {
-    checkWrites(writer);
-  } finally {
-    writer.knownFailure = writer.node.writeFailure;
-  }
+  const failure = writer.node.writeFailure;
+  if (!failure || (failure === writer.knownFailure && failure.isReported)) return;
+  writer.knownFailure = failure;
+  failure.isReported = true;
+  throw failure.error;
 }
