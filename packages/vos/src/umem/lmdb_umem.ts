@@ -15,7 +15,7 @@ import { positionReplace, type LogPosition } from './log/log_position.js';
 import { LogWriter, asDaosError } from './log/log_writer.js';
 import type { Overlay } from './overlay.js';
 import { recover } from './log/recovery.js';
-import { Room, type RoomReserve } from './space/room.js';
+import { Room, inAnyCompany, type RoomReserve } from './space/room.js';
 import type { Umem, UmemDataWrite, UmemEntry, UmemLoggedData, UmemPeek, UmemRange } from './umem.js';
 import type { UmemEvent } from './umem_event.js';
 import { CHECKPOINT_POLICY, type CheckpointPolicy } from './checkpoint/checkpoint_policy.js';
@@ -492,7 +492,8 @@ export class LmdbUmem implements Umem {
     await this.log.tail;
     if (!this.isDurable) await this.log.sync();
     // what the log held of the data file is given up with it
-    if (hasLoggedData) await this.options.dataFile?.flush();
+    const { dataFile } = this.options;
+    if (hasLoggedData && dataFile) await this.room.insist(() => inAnyCompany(() => dataFile.flush()));
     const { sliceEntries } = this.tuning;
     const onFailure = (error: DaosError, times: number): Promise<void> => this.awaitRoom(error, times);
     await writeCheckpoint(this.store, frozen, position, { path: this.path, sliceEntries, onFailure });

@@ -1,10 +1,10 @@
 import type { BioDevice, BioFile } from '@daos/bio';
-import { isDaosError } from '@daos/common';
 import { crc32c } from '@daos/native';
 import { VEA_BLOCK_BYTES, VeaIoStream, type Vea, type VeaHint, type VeaReservation, type VeaTx } from '@daos/vea';
 
 import { ownCopy } from '../layout/bytes.js';
 import type { VosLoan } from '../types.js';
+import { inAnyCompany } from '../umem/space/room.js';
 import type { Umem } from '../umem/umem.js';
 import { LoggedWrites, type DataRun } from './logged_writes.js';
 import type { DataPiece, ValueRecord } from './value_record.js';
@@ -13,9 +13,6 @@ import type { DataPiece, ValueRecord } from './value_record.js';
 export const FILE_BYTES_MIN = 4096;
 /** Values up to this size go into the log, too: their update waits for one flush instead of two. */
 const LOGGED_BYTES_MAX = 16 * 1024;
-
-/** A flush in company that found the file system full may be tried again so often: each time the company is another. */
-const COMPANY_TRIES = 16;
 
 /** Windows of data that aggregation may be rewriting at a time. */
 const AGGREGATION_WINDOWS = 5;
@@ -167,11 +164,11 @@ export class DataStore {
   }
 
   /**
-   * Writes that travel together fail together, also when only another one found the file system full. When it is this one that does, its
-   * file system copies what is written, and the blocks that it has do not help: then it has to wait for room.
+   * When these writes find the file system full in any company, it copies what is written, and the blocks that they have do not help: then
+   * they have to wait for room.
    */
   private async writeInCompany(runs: readonly DataRun[], flush: boolean): Promise<void> {
-    const write = () => this.writeOften(runs, flush);
+    const write = () => inAnyCompany(() => this.writeOnce(runs, flush));
     try {
       await (this.umem.insist ? this.umem.insist(write) : write());
     } finally {
@@ -188,18 +185,11 @@ export class DataStore {
     }
   }
 
-  private async writeOften(runs: readonly DataRun[], flush: boolean): Promise<void> {
+  private writeOnce(runs: readonly DataRun[], flush: boolean): Promise<void> {
     const { file } = this.open();
-    for (let triesLeft = COMPANY_TRIES; ; triesLeft--) {
-      try {
-        const writes = runs.map(({ offset, buffers }) => file.write(offset, buffers));
-        if (flush) writes.push(file.flush());
-        await allEnded(writes);
-        return;
-      } catch (error) {
-        if (triesLeft === 0 || !isDaosError(error, 'NOSPACE')) throw error;
-      }
-    }
+    const writes = runs.map(({ offset, buffers }) => file.write(offset, buffers));
+    if (flush) writes.push(file.flush());
+    return allEnded(writes);
   }
 
   private counted(bytes: number, written: Promise<void>): Promise<void> {

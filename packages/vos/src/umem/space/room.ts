@@ -7,6 +7,8 @@ import { getLogger } from '@daos/gurt';
 
 /** So often it is looked whether there is room again. */
 const RETRY_MS = 500;
+/** What failed in company is tried again so often: each time the company is another. */
+const COMPANY_TRIES = 16;
 
 /** Blocks behind the end of the index. */
 export interface RoomReserve {
@@ -135,6 +137,17 @@ export class Room {
     else if (this.lack) {
       this.lack = undefined;
       getLogger('vos').info(`the index ${this.path} has room again`);
+    }
+  }
+}
+
+/** Writes and flushes of the data file that travel together fail together, also when only another one has found the file system full. */
+export async function inAnyCompany(travel: () => Promise<void>): Promise<void> {
+  for (let triesLeft = COMPANY_TRIES; ; triesLeft--) {
+    try {
+      return await travel();
+    } catch (error) {
+      if (triesLeft === 0 || !isRetried(error)) throw error;
     }
   }
 }
