@@ -333,6 +333,8 @@ describe('pools', () => {
     system.tell('evict_crashes');
     await expect(poolDestroy(system.client, 'tank', { recursive: true }, { timeoutMs: 3_000 })).rejects.toThrow();
     system.tell('evict_crashes', false);
+    // until the server has noticed the death, the rank counts as joined
+    await system.waitFor(() => readFileSync(system.logFile, 'utf8').split('all 1 engines').length > 2);
     await system.waitJoined();
     await expect(poolDestroy(system.client, 'tank', { recursive: true })).rejects.toMatchObject({ der: 'BUSY' });
     expect((await poolList(system.client, { noQuery: true })).pools[0]?.state).toBe('Ready');
