@@ -5,4 +5,4 @@ checkNode();
 await ensureInstalled();
 await ensureBuilt();
 process.argv.splice(2, 0, 'start');
-await import('../apps/local/dist/src/main.js');
+await import('../apps/local/bin/daos_local.mjs');

@@ -1,6 +1,6 @@
 import { DAOS_VERSION } from '@daos/common';
 
-import { main } from './main.js';
+import { runDfuse } from './run.js';
 
 /** What `mount -t daos SOURCE FOLDER -o OPTIONS`, or a line of fstab, asks of dfuse. */
 
@@ -20,7 +20,7 @@ export async function mountHelper(argv: readonly string[]): Promise<number> {
   }
   try {
     const words = dfuseWords(argv);
-    return words ? await main(words, argv) : 0;
+    return words ? await runDfuse(words, argv) : 0;
   } catch (error) {
     process.stderr.write(`mount.daos: ${(error as Error).message}\n`);
     return 1;

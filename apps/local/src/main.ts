@@ -114,9 +114,9 @@ function shellWord(text: string): string {
   return /^[\w./:@%+-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
 }
 
-try {
-  await buildProgram().parseAsync();
-} catch (error) {
-  process.stderr.write(`ERROR: ${error instanceof Error ? error.message : String(error)}\n`);
-  process.exitCode = 1;
-}
+buildProgram()
+  .parseAsync()
+  .catch((error: unknown) => {
+    process.stderr.write(`ERROR: ${error instanceof Error ? error.message : String(error)}\n`);
+    process.exitCode = 1;
+  });

@@ -33,7 +33,7 @@ export const PACKAGES = [
     programs: [
       program('daos', 'daos', 1, { isQuick: true }),
       program('daos_agent', 'agent', 8),
-      tool('dfuse', 'dfuse', 1),
+      program('dfuse', 'dfuse', 1),
       tool('mount.daos', 'dfuse', 8),
       tool('self_test', 'cart', 1),
       tool('cart_ctl', 'cart', 1),
