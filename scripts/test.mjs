@@ -12,7 +12,7 @@ const SYSTEM_TESTS = '@daos/system-tests';
 const GIVING_WAY = 5;
 /** They begin at once: the largest package by far, and one whose tests wait for a minute. */
 const EARLY = '@daos/vos,@daos/client';
-/** Large ones that run engines, too. They take the place of the system tests, so that both processors have work to the end. */
+/** Large ones that run engines, too. They take the place of the first run that ends, so that both processors have work to the end. */
 const LATE = '@daos/rebuild,@daos/object,@daos/server-app';
 
 checkNode();
@@ -23,16 +23,6 @@ threads.bundleThreads();
 await programs.bundlePrograms();
 
 const args = process.argv.slice(2);
-/** Side by side; the runs of each one after the other. */
-const lanes =
-  args.length > 0
-    ? [[{ options: ['--parallel=2', ...args] }]]
-    : [
-        [{ options: [`--projects=${SYSTEM_TESTS}`] }, { options: ['--parallel=3', `--projects=${LATE}`] }],
-        [{ options: ['--parallel=2', `--projects=${EARLY}`], niceness: GIVING_WAY }],
-        [{ options: ['--parallel=3', `--exclude=${SYSTEM_TESTS},${EARLY},${LATE}`], niceness: GIVING_WAY }],
-      ];
-
 const running = new Set();
 // the tests end first: a terminal sends the one to them as well
 process.on('SIGINT', () => (process.exitCode = 130));
@@ -40,13 +30,17 @@ process.on('SIGTERM', () => {
   process.exitCode = 143;
   for (const child of running) child.kill();
 });
-const statuses = (await Promise.all(lanes.map(runInTurn))).flat();
+const statuses = await Promise.all(args.length > 0 ? [runTests({ options: ['--parallel=2', ...args] })] : runAll());
 process.exitCode ||= statuses.find((status) => status !== 0) ?? 0;
 
-async function runInTurn(runs) {
-  const statuses = [];
-  for (const run of runs) if (!process.exitCode) statuses.push(await runTests(run));
-  return statuses;
+function runAll() {
+  const first = [
+    runTests({ options: [`--projects=${SYSTEM_TESTS}`] }),
+    runTests({ options: ['--parallel=2', `--projects=${EARLY}`], niceness: GIVING_WAY }),
+    runTests({ options: ['--parallel=3', `--exclude=${SYSTEM_TESTS},${EARLY},${LATE}`], niceness: GIVING_WAY }),
+  ];
+  const late = () => (process.exitCode ? 0 : runTests({ options: ['--parallel=3', `--projects=${LATE}`] }));
+  return [...first, Promise.race(first).then(late)];
 }
 
 function runTests({ options, niceness }) {

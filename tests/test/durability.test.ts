@@ -80,10 +80,14 @@ describe('SIGKILL of the engine under load', () => {
           expected.push(...writer.acknowledged.keys());
         }
         const lost: string[] = [];
-        for (const key of expected) {
-          const value = await kv.get(key);
-          if (!value || !valueOf(key).equals(value)) lost.push(key);
-        }
+        const keys = expected.values();
+        const readOn = async (): Promise<void> => {
+          for (const key of keys) {
+            const value = await kv.get(key);
+            if (!value || !valueOf(key).equals(value)) lost.push(key);
+          }
+        };
+        await Promise.all(Array.from({ length: IN_FLIGHT }, readOn));
         expect(lost).toEqual([]);
       } finally {
         await daos.close().catch(() => undefined);

@@ -228,7 +228,7 @@ describe('pools and containers on two engines', () => {
     };
     expect([await left(0), await left(1)]).toEqual([0, 2]);
     await system.restart(0);
-    while ((await left(1)) > 0) await new Promise(setImmediate);
+    while ((await left(1)) > 0) await new Promise((resolve) => setTimeout(resolve, 50));
     await pool.disconnect();
   }, 30_000);
 
@@ -240,7 +240,7 @@ describe('pools and containers on two engines', () => {
       ((await lookup(0, cont.handle)) as { isRefused: boolean }[]).every((handle) => handle.isRefused);
     expect(await isRefused()).toBe(false);
     await dsPoolSvcExclude(system.engine(0).xs, system.svc, [{ rank: 1 }]);
-    while (!(await isRefused())) await new Promise(setImmediate);
+    while (!(await isRefused())) await new Promise((resolve) => setTimeout(resolve, 50));
     await expect(dcContOpen(pool, 'lossy')).rejects.toMatchObject({ der: 'RF' });
     await dcContSetProps(cont, [{ number: ContProp.STATUS, value: 0n }]);
     expect(await isRefused()).toBe(false);

@@ -86,7 +86,7 @@ describe('proof by certificate', () => {
 
   beforeAll(async () => {
     dir = mkdtempSync(join(tmpdir(), 'certs-'));
-    await generateCertificates(dir);
+    await generateCertificates(dir, { keyBits: 2048 });
     trust = { insecure: false, clientCertDir: clientCertificateDir(dir) };
   });
   afterAll(() => rmSync(dir, { recursive: true }));
