@@ -17,6 +17,8 @@ const REQUESTS_PER_TURN_MAX = 64;
 const COPIED_BYTES_MAX = 32 * 1024;
 /** Buffers of this size are costly: the system fills their pages with zeros, and the collector runs after every few. */
 const SPARE_BUFFERS_MAX = 16;
+/** Of `COPIED_BYTES_MAX` each, for replies. */
+const SPARE_SMALL_BUFFERS_MAX = 64;
 
 export interface FuseMountOptions {
   /** What `mount` and `df` show as the device. */
@@ -44,6 +46,7 @@ export class FuseDevice {
   private readonly watcher: WatcherHandle;
   private buffer: Buffer;
   private readonly spare: Buffer[] = [];
+  private readonly spareSmall: Buffer[] = [];
   private isOpen = true;
   private readonly notifying = new Set<Promise<void>>();
 
@@ -112,15 +115,17 @@ export class FuseDevice {
     await Promise.all(this.notifying);
   }
 
-  /** A buffer for up to `requestBytesMax`, for a reply as well. */
-  takeBuffer(): Buffer {
+  /** A buffer of at least so many bytes, up to `requestBytesMax`, for a reply as well. */
+  takeBuffer(bytes = this.requestBytesMax): Buffer {
+    if (bytes <= COPIED_BYTES_MAX) return this.spareSmall.pop() ?? Buffer.allocUnsafeSlow(COPIED_BYTES_MAX);
     return this.spare.pop() ?? Buffer.allocUnsafeSlow(this.requestBytesMax);
   }
 
   /** Takes a large request, or what `takeBuffer` has given: nobody uses it any more. Others are left alone. */
-  recycle({ buffer, length }: Buffer): void {
-    if (length <= COPIED_BYTES_MAX || buffer.byteLength !== this.requestBytesMax) return;
-    if (this.spare.length < SPARE_BUFFERS_MAX) this.spare.push(Buffer.from(buffer));
+  recycle(bytes: Buffer): void {
+    if (bytes.length === COPIED_BYTES_MAX && this.spareSmall.length < SPARE_SMALL_BUFFERS_MAX) this.spareSmall.push(bytes);
+    if (bytes.length <= COPIED_BYTES_MAX || bytes.buffer.byteLength !== this.requestBytesMax) return;
+    if (this.spare.length < SPARE_BUFFERS_MAX) this.spare.push(Buffer.from(bytes.buffer));
   }
 
   /** Takes the file system out of the tree, also when somebody uses it: his next call there fails. */

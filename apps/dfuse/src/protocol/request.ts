@@ -1,7 +1,5 @@
 /** Length, opcode, id, node, user, group, process. */
 const HEADER_BYTES = 40;
-/** Answers up to this size get a buffer of their own. */
-const SMALL_BYTES_MAX = 32 * 1024;
 
 /** A request of the kernel, with a place in it from which the fields are read in order. */
 export class Request {
@@ -17,12 +15,14 @@ export class Request {
   isAbandoned = false;
   /** What the answer is made of, to be used again once that is sent. */
   answerBuffer: Buffer | undefined;
+  /** By which `Running` knows it. */
+  number = 0;
   private at = HEADER_BYTES;
 
   constructor(
     readonly bytes: Buffer,
-    /** Gives a large buffer for the answer. */
-    private readonly takeBuffer: (() => Buffer) | undefined = undefined,
+    /** Gives a buffer for the answer, of at least so many bytes. */
+    private readonly takeBuffer: (length: number) => Buffer = (length) => Buffer.allocUnsafe(length),
   ) {
     if (bytes.length < HEADER_BYTES || bytes.readUInt32LE(0) !== bytes.length) throw new RangeError('a request of the kernel is cut short');
     this.opcode = bytes.readUInt32LE(4);
@@ -34,8 +34,7 @@ export class Request {
 
   /** Room for an answer of so many bytes. What is in it is arbitrary. */
   room(length: number): Buffer {
-    if (length <= SMALL_BYTES_MAX || !this.takeBuffer) return Buffer.allocUnsafe(length);
-    this.answerBuffer = this.takeBuffer();
+    this.answerBuffer = this.takeBuffer(length);
     return this.answerBuffer.subarray(0, length);
   }
 

@@ -9,7 +9,9 @@ import { widenReadAhead } from './read_ahead.js';
 import { ReplyWriter } from './reply.js';
 import { Request } from './request.js';
 import { PAGE_BYTES, TRANSFER_BYTES_MAX } from './request_pages.js';
+import { Running } from './running.js';
 
+const REPLY_HEADER_BYTES = 16;
 const MAJOR = 7;
 /** The replies are laid out as since this version. */
 const MINOR = 31;
@@ -53,11 +55,12 @@ export interface SessionOptions {
 /** The conversation with the kernel about one mount. */
 export class Session {
   private readonly device: FuseDevice;
-  private readonly running = new Set<Promise<void>>();
-  /** Requests that somebody waits for, by their ids. */
-  private readonly awaited = new Map<bigint, Request>();
+  private readonly running = new Running();
   private readonly asked: number[] = [];
-  private readonly takeBuffer = (): Buffer => this.device.takeBuffer();
+  private readonly takeBuffer = (length: number): Buffer => this.device.takeBuffer(length);
+  /** Of each reply in turn: the kernel copies it at once. */
+  private readonly header = new DataView(new ArrayBuffer(REPLY_HEADER_BYTES));
+  private readonly headerBytes = new Uint8Array(this.header.buffer);
 
   constructor(private readonly options: SessionOptions) {
     const { directory, source, readOnly, allowOther, ended } = options;
@@ -100,8 +103,8 @@ export class Session {
   async unmount(): Promise<void> {
     await Promise.race([this.device.notified(), setTimeout(NOTIFIED_MS, undefined, { ref: false })]);
     this.device.unmount();
-    for (const request of this.awaited.values()) request.isAbandoned = true;
-    await Promise.allSettled(this.running);
+    for (const request of this.running.all()) request.isAbandoned = true;
+    await this.running.ended();
   }
 
   /** What the kernel does not know any more is no failure. */
@@ -130,16 +133,15 @@ export class Session {
       if (!SILENT.has(request.opcode)) this.fail(request, ENOSYS);
       return;
     }
-    if (!SILENT.has(request.opcode)) this.awaited.set(request.id, request);
-    const done = this.run(request, handler);
-    this.running.add(done);
-    void done.then(() => this.running.delete(done));
+    void this.run(request, handler);
   }
 
   private async run(request: Request, handler: Handler): Promise<void> {
+    const isSilent = SILENT.has(request.opcode);
+    this.running.add(request);
     try {
       const answer = await handler(request);
-      if (this.awaited.delete(request.id) ? !this.answer(request, answer) : !SILENT.has(request.opcode)) request.undo?.();
+      if (!isSilent && (request.isAbandoned || !this.answer(request, answer))) request.undo?.();
       // after a failure somebody may still fill or send them
       this.device.recycle(request.bytes);
       if (request.answerBuffer) this.device.recycle(request.answerBuffer);
@@ -147,15 +149,17 @@ export class Session {
       const { errno } = error as { errno?: unknown };
       if (typeof errno !== 'number') log.error(`request ${request.opcode} of the kernel: ${String((error as Error).stack ?? error)}`);
       else log.debug(String(error));
-      if (this.awaited.delete(request.id)) this.fail(request, typeof errno === 'number' ? Math.abs(errno) : EIO);
+      if (!isSilent && !request.isAbandoned) this.fail(request, typeof errno === 'number' ? Math.abs(errno) : EIO);
+    } finally {
+      this.running.delete(request);
     }
   }
 
   /** A system that does not answer must not hold a program that its user wants to end. */
   private interrupt(id: bigint): void {
     const timer = setTimer(() => {
-      const request = this.awaited.get(id);
-      if (!request || !this.awaited.delete(id)) return;
+      const request = this.running.all().find((one) => one.id === id);
+      if (!request || request.isAbandoned) return;
       request.isAbandoned = true;
       this.fail(request, EINTR);
     }, INTERRUPTED_MS);
@@ -185,8 +189,12 @@ export class Session {
   }
 
   private send({ id }: Request, error: number, parts: readonly Uint8Array[]): boolean {
-    const length = parts.reduce((sum, part) => sum + part.length, 16);
-    return this.device.reply([new ReplyWriter(16).u32(length).u32(error).u64(id).bytes, ...parts]);
+    const { header } = this;
+    const length = parts.reduce((sum, part) => sum + part.length, REPLY_HEADER_BYTES);
+    header.setUint32(0, length, true);
+    header.setInt32(4, error, true);
+    header.setBigUint64(8, id, true);
+    return this.device.reply([this.headerBytes, ...parts]);
   }
 
   private negotiate(request: Request): Buffer {

@@ -92,23 +92,26 @@ describe('an index whose disk is full', () => {
     expect(test.dataAt(0, 4)).toBe('data');
   });
 
-  it.each([1, 20])('outlives it when the flush of a checkpoint is refused %d times along with the write of somebody else', async (times) => {
-    test = await TestUmem.create();
-    test.logData(0, 'data');
-    test.put('key', 'block 0');
-    await test.umem.durable();
-    const refusal = new DaosError('NOSPACE', 'full', { cause: { syscall: 'fallocate' } });
-    test.disk.fault = (call, path) => (call === 'sync' && path === DATA && times-- > 0 ? refusal : undefined);
-    await test.umem.absorb();
-    expect(test.types()).not.toContain('failed');
-    await until(() => test.umem.shortage === undefined);
-    test.put('more', 'yes');
-    await test.umem.durable();
-    test.disk.loseAll();
-    await test.crash();
-    await test.open();
-    expect([test.dataAt(0, 4), test.get('more')]).toEqual(['data', 'yes']);
-  });
+  it.each([1, 20])(
+    'outlives it when the flush of a checkpoint is refused %d times along with the write of somebody else',
+    async (times) => {
+      test = await TestUmem.create();
+      test.logData(0, 'data');
+      test.put('key', 'block 0');
+      await test.umem.durable();
+      const refusal = new DaosError('NOSPACE', 'full', { cause: { syscall: 'fallocate' } });
+      test.disk.fault = (call, path) => (call === 'sync' && path === DATA && times-- > 0 ? refusal : undefined);
+      await test.umem.absorb();
+      expect(test.types()).not.toContain('failed');
+      await until(() => test.umem.shortage === undefined);
+      test.put('more', 'yes');
+      await test.umem.durable();
+      test.disk.loseAll();
+      await test.crash();
+      await test.open();
+      expect([test.dataAt(0, 4), test.get('more')]).toEqual(['data', 'yes']);
+    },
+  );
 
   it('tries a checkpoint until there is room, and takes what frees space meanwhile', async () => {
     let isFull = false;

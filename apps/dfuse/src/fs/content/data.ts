@@ -59,8 +59,10 @@ export class DataRequests {
     const { file, node } = this.fileOf(request.u64());
     const offset = request.u64();
     const into = request.room(request.u32());
-    await this.mounted.nodes.writes.settled(node);
-    return into.subarray(0, await file.read(into, offset));
+    const storing = this.mounted.nodes.writes.settled(node);
+    if (storing) await storing;
+    const length = await file.read(into, offset);
+    return length === into.length ? into : into.subarray(0, length);
   }
 
   private async write(request: Request): Promise<Answer> {
