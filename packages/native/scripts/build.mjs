@@ -16,7 +16,8 @@ const STAMP = join(ROOT, 'build', 'stamp');
 /** Changes whenever the result would: sources, build description, platform. N-API: not with Node's version. */
 function stampNow() {
   const hash = createHash('sha256').update(`${process.platform} ${process.arch}\n`);
-  const sources = readdirSync(join(ROOT, 'src', 'cc'))
+  const sources = readdirSync(join(ROOT, 'src', 'cc'), { recursive: true })
+    .filter((name) => /\.(cc|h)$/.test(name))
     .sort()
     .map((name) => join('src', 'cc', name));
   for (const name of ['binding.gyp', join('scripts', 'build.mjs'), ...sources]) {

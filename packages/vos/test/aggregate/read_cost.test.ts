@@ -1,7 +1,7 @@
 import { AggregateFlag } from '../../src/index.js';
 import { CHECKPOINT_POLICY } from '../../src/umem/checkpoint/checkpoint_policy.js';
 import { HASHED, MIB, array, unitOid } from '../fixture.js';
-import { overlaySteps } from '../overlay_steps.js';
+import { overlaySteps } from '../umem/overlay_steps.js';
 import { AKEY, DKEY, Rig } from './rig.js';
 
 const OVERWRITES = 10_000;

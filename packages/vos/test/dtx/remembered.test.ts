@@ -5,7 +5,7 @@ import { EPOCH_MAX, uuidGenerate } from '@daos/common';
 
 import { vosPoolCreate, vosPoolOpen, type DtxId, type VosContainer, type VosPool } from '../../src/index.js';
 import { MIB, testRoot } from '../fixture.js';
-import { overlaySteps } from '../overlay_steps.js';
+import { overlaySteps } from '../umem/overlay_steps.js';
 import { TxObject, begin, idOf } from './dtx_fixture.js';
 
 const uuid = uuidGenerate();

@@ -1,0 +1,65 @@
+import { DaosError } from '@daos/common';
+import { NotLeaderError } from '@daos/control';
+import { JoinReq } from '@daos/proto/mgmt/svc';
+import type { RASEvent } from '@daos/proto/shared/event';
+
+import type { ServerContext } from '../../src/context.js';
+import { formatRasEvent } from '../../src/events/ras_event.js';
+import { joinSystem } from '../../src/mgmt/join_system.js';
+import { makeMember, makePool } from './records.js';
+
+async function eventsOf(failure: Error): Promise<string[]> {
+  const events: RASEvent[] = [];
+  const context = { ms: { join: () => Promise.reject(failure) }, events: { publish: (event: RASEvent) => events.push(event) } };
+  await expect(joinSystem(context as unknown as ServerContext, JoinReq.fromPartial({ rank: 1, idx: 0 }), 'h:1')).rejects.toBe(failure);
+  return events.map(formatRasEvent);
+}
+
+it('an event tells of an engine that is refused, with the reason', async () => {
+  expect(await eventsOf(new Error('rank 1 is administratively excluded'))).toEqual([
+    expect.stringMatching(
+      /^&&& RAS id: \[engine_join_failed\] .*sev: \[ERROR\] .*rank: \[1\] data: \[rank 1 is administratively excluded\]$/,
+    ),
+  ]);
+});
+
+it('no event tells of one that asked another server than the leader', async () => {
+  expect(await eventsOf(new NotLeaderError('', []))).toEqual([]);
+});
+
+describe('an engine that replaces another', () => {
+  const twin = makeMember(1);
+  const request = JoinReq.fromPartial({ replace: true, addr: twin.address, uri: twin.fabricUri, srvFaultDomain: twin.faultDomain });
+
+  /** `answer`: what the pool says of its enabled ranks. */
+  function context(answer: () => Promise<{ enabledRanks: string }>) {
+    const pool = { ...makePool('tank'), state: 'Ready', ranks: [0, 1] };
+    const notices: string[] = [];
+    const joined = { rank: 1 };
+    return {
+      notices,
+      joined,
+      config: { systemName: 'daos_server' },
+      ms: { requireLeader: () => ({ state: { members: [twin], pools: [pool] } }), join: () => Promise.resolve(joined) },
+      harness: { readyClient: () => ({ call: answer }) },
+      log: { notice: (line: string) => notices.push(line) },
+      events: {
+        publish: () => {
+          throw new Error('nothing to tell');
+        },
+      },
+    };
+  }
+  const join = (given: ReturnType<typeof context>) => joinSystem(given as unknown as ServerContext, request, twin.address);
+
+  it('joins when no pool counts on the rank', async () => {
+    const given = context(() => Promise.resolve({ enabledRanks: '0' }));
+    expect(await join(given)).toBe(given.joined);
+  });
+
+  it('asks again while a pool cannot tell', async () => {
+    const given = context(() => Promise.reject(new DaosError('TIMEDOUT')));
+    await expect(join(given)).rejects.toThrow(/code = 611/);
+    expect(given.notices).toEqual([expect.stringMatching(/^rank 1 waits for its replacement: pool tank .*DER_TIMEDOUT/)]);
+  });
+});

@@ -1,0 +1,150 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import { uuidGenerate } from '@daos/common';
+import { ControlLog, clientFaults, type RpcTransport } from '@daos/control';
+import type { UnaryMethod } from '@daos/proto';
+import { JoinReq } from '@daos/proto/mgmt/svc';
+import type { RaftHello, RaftPacket } from '@daos/proto/raft/transport';
+
+import { ManagementService } from '../../src/system/management_service.js';
+import { RANK_NONE } from '../../src/system/member.js';
+
+const FAST = { electionTimeoutMs: 300, heartbeatMs: 60, resendMs: 60, leaseGraceMs: 100 };
+
+/** Management services of several servers in this process, on a network that tests can cut. */
+export class ReplicaCluster {
+  readonly addresses: readonly string[];
+  readonly services = new Map<string, ManagementService>();
+  /** Servers that nobody reaches, and that reach nobody. */
+  readonly cutOff = new Set<string>();
+  /** Engines that do not run, by UUID. */
+  readonly idle = new Set<string>();
+  /** What leaders did: `<address> up`. */
+  readonly stepUps: string[] = [];
+  /** Group maps that leaders sent to engines: version and number of members. */
+  readonly groupMaps: { readonly version: number; readonly size: number }[] = [];
+  private readonly dir = mkdtempSync(join(tmpdir(), 'daos-ms-'));
+
+  private constructor(
+    count: number,
+    private readonly log: ControlLog,
+  ) {
+    this.addresses = Array.from({ length: count }, (_, index) => `10.0.0.${index + 1}:10001`);
+  }
+
+  static async create(count: number): Promise<ReplicaCluster> {
+    return new ReplicaCluster(count, await ControlLog.open({ file: '/dev/null', mask: 'ERROR' }));
+  }
+
+  folder(address: string): string {
+    return join(this.dir, address, 'control_raft');
+  }
+
+  /** Starts a server's part; `replicas`: another configuration than all of them. */
+  async start(address: string, replicas: readonly string[] = this.addresses): Promise<ManagementService> {
+    const service = this.listen(address, replicas);
+    await service.openDb(this.folder(address));
+    return service;
+  }
+
+  /** A server that can be asked already, but has not looked at its storage yet. */
+  listen(address: string, replicas: readonly string[] = this.addresses): ManagementService {
+    const service = new ManagementService({
+      replicas,
+      ownReplica: replicas.find((replica) => replica === address),
+      ownAddress: address,
+      sys: 'daos_server',
+      log: this.log,
+      transport: this.transport(address),
+      idleUuids: () => this.idle,
+      groupSender: async ({ mapVersion, engines }) => {
+        this.groupMaps.push({ version: mapVersion, size: engines.length });
+      },
+      onStepUp: () => {
+        this.stepUps.push(address);
+      },
+      raftParams: FAST,
+    });
+    this.services.set(address, service);
+    return service;
+  }
+
+  async startAll(): Promise<void> {
+    for (const address of this.addresses) await this.start(address);
+    for (const address of this.addresses) await this.join(address);
+    await this.until(() => this.leader.voterAddresses.length === this.addresses.length);
+  }
+
+  async stop(address: string): Promise<void> {
+    const service = this.services.get(address);
+    this.services.delete(address);
+    await service?.close();
+  }
+
+  /** A new engine of the server joins through the leader. */
+  async join(address: string): Promise<number> {
+    const leader = await this.untilLeader();
+    const request = JoinReq.fromPartial({
+      uuid: uuidGenerate(),
+      rank: RANK_NONE,
+      uri: `ofi+tcp://${address}`,
+      addr: address,
+      srvFaultDomain: `/${address.replace(':', '.')}`,
+    });
+    return (await leader.join(request, address)).rank;
+  }
+
+  /** The one that leads and can be reached. */
+  get leader(): ManagementService {
+    const found = [...this.services.values()].filter((one) => one.leads && !this.cutOff.has(one.ownAddress));
+    if (!found[0] || found[1]) throw new Error(`${found.length} leaders`);
+    return found[0];
+  }
+
+  async untilLeader(): Promise<ManagementService> {
+    await this.until(() => this.leader.leads);
+    return this.leader;
+  }
+
+  /** A service that does not lead. */
+  get follower(): ManagementService {
+    const found = [...this.services.values()].find((one) => !one.leads);
+    if (!found) throw new Error('every server leads');
+    return found;
+  }
+
+  async until(condition: () => boolean, timeoutMs = 120_000): Promise<void> {
+    const deadline = Date.now() + timeoutMs;
+    for (;;) {
+      try {
+        if (condition()) return;
+      } catch (error) {
+        if (Date.now() > deadline) throw error;
+      }
+      if (Date.now() > deadline) throw new Error('the condition did not come true in time');
+      await new Promise((resolve) => setTimeout(resolve, 10));
+    }
+  }
+
+  async remove(): Promise<void> {
+    for (const address of [...this.services.keys()]) await this.stop(address);
+    await this.log.close();
+    rmSync(this.dir, { recursive: true, force: true });
+  }
+
+  private transport(from: string): RpcTransport {
+    return {
+      call: async <Req, Resp>(to: string, method: UnaryMethod<Req, Resp>, request: Req): Promise<Resp> => {
+        await new Promise((resolve) => setImmediate(resolve));
+        const target = this.services.get(to);
+        if (!target || this.cutOff.has(from) || this.cutOff.has(to)) throw clientFaults.faultRefused(to);
+        const answer: unknown =
+          method.path === '/RaftTransport/Hello' ? await target.hello(request as RaftHello) : await target.receive(request as RaftPacket);
+        return answer as Resp;
+      },
+      close: () => undefined,
+    };
+  }
+}

@@ -1,0 +1,100 @@
+import type { RankEvent } from '@daos/cart';
+import { ComponentStatus, PoolProp } from '@daos/common';
+import type { PoolMapChanged, PoolServiceExtension } from '@daos/pool/ds';
+
+import { poolSetProps } from '../../src/ds/ops/props.js';
+import { ServiceFixture } from '../service_fixture.js';
+
+const { DOWN, UPIN } = ComponentStatus;
+const FOUR_NODES = [0, 2, 1, 4, 1, 10, 1, 1, 11, 1, 1, 12, 1, 1, 13, 1, 0, 1, 2, 3];
+const dead = (rank: number): RankEvent => ({ type: 'DEAD', source: 'GRPMOD', rank, incarnation: 1n });
+
+describe('a pool whose ranks die', () => {
+  const changes: PoolMapChanged[] = [];
+  /** Stands for rebuild. */
+  const mover: PoolServiceExtension = {
+    movesData: true,
+    bootstrap: () => undefined,
+    stepUp: async () => undefined,
+    stepDown: async () => undefined,
+    closePoolHandles: async () => undefined,
+    listContainers: () => [],
+    mapChanged: (change) => void changes.push(change),
+  };
+  let fixture: ServiceFixture;
+
+  beforeEach(() => {
+    process.env['CRT_EVENT_DELAY'] = '0';
+    changes.length = 0;
+  });
+  afterEach(async () => {
+    delete process.env['CRT_EVENT_DELAY'];
+    await fixture.remove();
+  });
+
+  async function create(extensions = [() => mover]): Promise<void> {
+    fixture = new ServiceFixture(extensions);
+    await fixture.create({ ranks: [0, 1, 2, 3], faultDomains: FOUR_NODES });
+  }
+  const status = (rank: number) => fixture.service.map.rankDomain(rank)?.status;
+  const selfHeal = (value: bigint) => poolSetProps(fixture.service, fixture.op(), [{ number: PoolProp.SELF_HEAL, value }]);
+  async function until(isTrue: () => boolean): Promise<void> {
+    while (!isTrue()) await new Promise((resolve) => setTimeout(resolve, 2));
+  }
+  /** Long enough for events that are handled to have been. */
+  const settle = () => new Promise((resolve) => setTimeout(resolve, 50));
+
+  it('excludes them, and asks for their data to be moved', async () => {
+    await create();
+    fixture.service.duties?.onRankEvent(dead(2));
+    fixture.service.duties?.onRankEvent(dead(3));
+    await until(() => status(3) === DOWN);
+    expect(status(2)).toBe(DOWN);
+    expect(changes.map(({ rebuild }) => rebuild)).toEqual([{ version: 7, delayMs: 5000 }]);
+  });
+
+  it('excludes those that died before this replica led', async () => {
+    await create();
+    fixture.dead.add(3);
+    await fixture.restart();
+    await until(() => status(3) === DOWN);
+  });
+
+  it('keeps them while the pool or the system does not want exclusions, and excludes them when that changes', async () => {
+    await create();
+    await selfHeal(0n);
+    fixture.service.duties?.onRankEvent(dead(3));
+    await settle();
+    expect(status(3)).toBe(UPIN);
+    fixture.systemPolicy = { excludes: false, rebuilds: true };
+    await selfHeal(3n);
+    await settle();
+    expect(status(3)).toBe(UPIN);
+    fixture.systemPolicy = { excludes: true, rebuilds: true };
+    fixture.service.duties?.policyChanged();
+    await until(() => status(3) === DOWN);
+  });
+
+  it('keeps them when the exclusion costs too much redundancy (DER_RF)', async () => {
+    await create();
+    for (const rank of [1, 2, 3]) fixture.service.duties?.onRankEvent(dead(rank));
+    await settle();
+    expect([1, 2, 3].map(status)).toEqual([UPIN, UPIN, UPIN]);
+  });
+
+  it('keeps them while nobody can move their data, unless the administrator wants exclusion alone', async () => {
+    await create([]);
+    fixture.service.duties?.onRankEvent(dead(3));
+    await settle();
+    expect(status(3)).toBe(UPIN);
+    await selfHeal(1n);
+    await until(() => status(3) === DOWN);
+  });
+
+  it('tells ranks that come back the map', async () => {
+    await create();
+    await until(() => fixture.pushed.length === 4);
+    fixture.service.duties?.onRankEvent({ ...dead(3), type: 'ALIVE' });
+    await until(() => fixture.pushed.length === 8);
+  });
+});

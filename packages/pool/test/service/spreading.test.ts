@@ -1,0 +1,52 @@
+import { PoolProp } from '@daos/common';
+import { dsPoolSvcExclude, dsPoolSvcExtend, dsPoolSvcSetProp, dsPoolTgtCreate, type PoolSvcTarget } from '@daos/pool/ds';
+
+import { Cluster } from '../cluster.js';
+
+const MIB = 1024 * 1024;
+
+describe('what the leader of a pool tells its engines', () => {
+  const cluster = new Cluster();
+  let pool: PoolSvcTarget;
+
+  beforeAll(async () => {
+    await cluster.start(3);
+    pool = await cluster.createPool([0, 1], { svcRanks: [0] });
+  }, 60_000);
+  afterAll(() => cluster.stop());
+
+  const xs = () => cluster.engine(0).xs;
+  async function until(isTrue: () => Promise<boolean>): Promise<void> {
+    while (!(await isTrue())) await new Promise((resolve) => setTimeout(resolve, 10));
+  }
+  const reclaimOf = async (rank: number) => (await cluster.probe(rank, pool.poolUuid)).props.reclaim;
+  const versionOf = async (rank: number) => (await cluster.probe(rank, pool.poolUuid)).mapVersion;
+
+  it('is which properties the pool has, when they change', async () => {
+    await dsPoolSvcSetProp(xs(), pool, [{ number: PoolProp.RECLAIM, value: 0n }]);
+    await until(async () => (await reclaimOf(0)) === 'disabled' && (await reclaimOf(1)) === 'disabled');
+  }, 20_000);
+
+  it('reaches engines that were away', async () => {
+    await cluster.stopRank(1);
+    await dsPoolSvcSetProp(xs(), pool, [{ number: PoolProp.RECLAIM, value: 2n }]);
+    await cluster.restartRank(1);
+    await until(async () => (await reclaimOf(1)) === 'time');
+  }, 30_000);
+
+  it('reaches engines that join, map and properties', async () => {
+    await dsPoolTgtCreate(cluster.engine(2).xs, {
+      poolUuid: pool.poolUuid,
+      scmBytesPerTarget: 16 * MIB,
+      nvmeBytesPerTarget: 0,
+    });
+    const { mapVersion } = await dsPoolSvcExtend(xs(), pool, { ranks: [2], targetsPerRank: 1 });
+    await until(async () => (await versionOf(2)) === mapVersion && (await reclaimOf(2)) === 'time');
+    expect(await versionOf(1)).toBe(mapVersion);
+  }, 20_000);
+
+  it('is every version of the map', async () => {
+    const { mapVersion } = await dsPoolSvcExclude(xs(), pool, [{ rank: 1 }]);
+    await until(async () => (await versionOf(0)) === mapVersion && (await versionOf(2)) === mapVersion);
+  }, 20_000);
+});

@@ -1,0 +1,146 @@
+import { BioFile } from '@daos/bio';
+import { FaultyIo, MemoryIo } from '@daos/bio/testing';
+import { DaosError } from '@daos/common';
+
+import { IndexSpace } from '../../src/space.js';
+import { poolOpen } from '../../src/shard/open_shards.js';
+import { DataStore } from '../../src/value/data_store.js';
+import { MemoryUmem } from '../extent/memory_umem.js';
+import { MIB, NEWEST, TestObject, TestPool, bytes } from '../fixture.js';
+
+const NVME_BYTES = 16 * MIB;
+/** Goes to the data file and, when that has the blocks, into the log. */
+const SMALL = Buffer.alloc(5000, 's');
+/** Is flushed beside the log. */
+const MEDIUM = Buffer.alloc(20_000, 'm');
+/** Is written before the index is changed. */
+const LARGE = Buffer.alloc(100_000, 'l');
+
+/** A file of which nobody knows whether it has its blocks. */
+class SparseIo extends FaultyIo {
+  hasBlocks = false;
+
+  isAllocated(): boolean {
+    return this.hasBlocks;
+  }
+}
+
+let test: TestPool;
+let io: SparseIo;
+let file: BioFile;
+let object: TestObject;
+
+beforeEach(async () => {
+  test = await TestPool.create({ nvmeBytes: NVME_BYTES });
+  await test.pool.close();
+  io = new SparseIo(new MemoryIo());
+  file = await BioFile.createOn(io, NVME_BYTES);
+  test.pool = await poolOpen({ dir: test.dir, uuid: test.uuid }, { openData: async () => file });
+  object = new TestObject(await test.newContainer());
+});
+
+afterEach(() => test.destroy());
+
+const write = (dkey: string, value: Buffer): Promise<void> => object.updateSingle(1n, bytes(dkey), bytes('a'), value);
+const read = (dkey: string): Promise<string> => object.fetchSingle(9n, bytes(dkey), bytes('a'));
+
+async function expectNoTrace(): Promise<void> {
+  expect(object.container.listObjects(NEWEST, 10).items).toEqual([]);
+  await test.pool.flush();
+  expect(test.pool.query().nvme.freeBytes).toBe(NVME_BYTES);
+}
+
+describe('an update whose data the file does not take', () => {
+  it.each([
+    ['small', SMALL],
+    ['large', LARGE],
+  ])('leaves no trace when too much is queued, and can be made later: %s', async (_, value) => {
+    io.hasBlocks = true;
+    const { canQueue } = file;
+    file.canQueue = (count) => new DaosError('OVERLOAD_RETRY', `no room for ${count} bytes`);
+    await expect(write('d', value)).rejects.toMatchObject({ der: 'OVERLOAD_RETRY' });
+    await expectNoTrace();
+    file.canQueue = canQueue;
+    await write('d', value);
+    expect(await read('d')).toBe(value.toString());
+  });
+
+  it('leaves no trace when the file system is full, and others go on', async () => {
+    const disarm = io.inject({ step: 'write', effect: { kind: 'fail', code: 'ENOSPC' } });
+    await expect(write('d', SMALL)).rejects.toMatchObject({ der: 'NOSPACE' });
+    await expectNoTrace();
+    await write('d', Buffer.from('in the index'));
+    disarm();
+    await write('e', SMALL);
+    expect([await read('d'), await read('e')]).toEqual(['in the index', SMALL.toString()]);
+  });
+
+  it('takes no other down that was written in its company and has its blocks', async () => {
+    io.hasBlocks = true;
+    io.inject({ step: 'write', when: ({ length }) => length >= LARGE.length, effect: { kind: 'fail', code: 'ENOSPC' } });
+    const results = await Promise.allSettled([write('small', SMALL), write('large', LARGE), write('medium', MEDIUM)]);
+    expect(results.map(({ status }) => status)).toEqual(['fulfilled', 'rejected', 'fulfilled']);
+    expect([await read('small'), await read('large'), await read('medium')]).toEqual([SMALL.toString(), '', MEDIUM.toString()]);
+    await write('d', SMALL);
+  });
+
+  it.each([
+    ['small', SMALL],
+    ['medium', MEDIUM],
+  ])('is what it was once there is room, though its caller was refused and has used its memory again: %s', async (_, value) => {
+    io.hasBlocks = true;
+    const disarm = io.inject({ step: 'write', effect: { kind: 'fail', code: 'ENOSPC' } });
+    const own = Buffer.from(value);
+    const refused = write('d', own).catch((error: unknown) => error);
+    let meanwhile: string | undefined;
+    try {
+      expect(await refused).toMatchObject({ der: 'NOSPACE' });
+      own.fill('x');
+      meanwhile = await read('d');
+    } finally {
+      disarm();
+    }
+    while (test.pool.store.umem.shortage) await new Promise((resolve) => setTimeout(resolve, 20));
+    expect([meanwhile, await read('d')]).toEqual([value.toString(), value.toString()]);
+  });
+
+  it('of a device that fails takes the index down', async () => {
+    io.hasBlocks = true;
+    io.inject({ step: 'flush', effect: { kind: 'fail' } });
+    await expect(write('d', MEDIUM)).rejects.toMatchObject({ der: 'NVME_IO' });
+    await expect(write('d', Buffer.from('in the index'))).rejects.toMatchObject({ der: 'NVME_IO' });
+  });
+});
+
+describe('what waits for the disk', () => {
+  class BusyData extends DataStore {
+    waiting = 0;
+
+    override get pendingBytes(): number {
+      return this.waiting;
+    }
+
+    override get freeBytes(): number {
+      return 4096 * MIB;
+    }
+  }
+
+  it('counts with the data, but one large update may wait alone', () => {
+    const umem = new MemoryUmem();
+    const data = new BusyData(umem, undefined, undefined);
+    const space = new IndexSpace(umem, data, 1024 * MIB);
+    space.checkUpdate(500, 300 * MIB, 0);
+    data.waiting = 256 * MIB - 1000;
+    space.checkUpdate(500, 500, 0);
+    expect(() => space.checkUpdate(500, 501, 0)).toThrow(expect.objectContaining({ der: 'OVERLOAD_RETRY' }));
+    expect(() => space.checkPunch(1001)).toThrow(expect.objectContaining({ der: 'OVERLOAD_RETRY' }));
+  });
+
+  it('is known while it is on its way', async () => {
+    const { data } = test.pool.store;
+    const writes = [write('d', LARGE), write('e', SMALL)];
+    expect(data.pendingBytes).toBe(LARGE.length + SMALL.length);
+    await Promise.all(writes);
+    expect(data.pendingBytes).toBe(0);
+  });
+});

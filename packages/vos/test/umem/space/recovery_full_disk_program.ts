@@ -1,0 +1,46 @@
+// Run by recovery_full_disk.test.ts where the temporary folder is a small file system of its own. Prints what became of an index whose log
+// does not fit into it any more.
+import { cpSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import { isDaosError } from '@daos/common';
+
+import { LmdbUmem } from '../../../src/umem/lmdb_umem.js';
+import type { UmemOptions } from '../../../src/umem/umem_options.js';
+import { keyOf } from '../umem_fixture.js';
+
+const USABLE_BYTES = 64 * 1024 * 1024;
+const VALUES = 1000;
+const VALUE_BYTES = 1000;
+/** Enough to open an index, and too little for what its log holds. */
+const LEFT_BYTES = 256 * 1024;
+const OPTIONS: UmemOptions = { checkpointEntries: Infinity, checkpoint: { mode: 'disabled', frequencySeconds: 5, thresholdPercent: 75 } };
+
+const pathsIn = (dir: string) => ({ index: join(dir, 'index'), logs: [join(dir, 'log.0'), join(dir, 'log.1')] as const });
+
+const dir = tmpdir();
+const ballast = join(dir, 'ballast');
+await LmdbUmem.create(pathsIn(dir), USABLE_BYTES);
+const umem = await LmdbUmem.open(pathsIn(dir), USABLE_BYTES, OPTIONS);
+for (let i = 0; i < VALUES; i++) umem.put(keyOf(`key ${i}`), Buffer.alloc(VALUE_BYTES, i));
+await umem.durable();
+
+// what a crash would leave
+const left = join(dir, 'left');
+for (const name of ['index', 'log.0', 'log.1']) cpSync(join(dir, name), join(left, name));
+await umem.close();
+const { bavail, bsize } = statfsSync(dir);
+writeFileSync(ballast, Buffer.alloc(bavail * bsize - LEFT_BYTES));
+let refusal = 'none';
+try {
+  await LmdbUmem.open(pathsIn(left), USABLE_BYTES, OPTIONS);
+} catch (error) {
+  refusal = isDaosError(error) ? error.message : `no DaosError: ${String(error)}`;
+}
+rmSync(ballast);
+const opened = await LmdbUmem.open(pathsIn(left), USABLE_BYTES, OPTIONS);
+let values = 0;
+for (let i = 0; i < VALUES; i++) if (opened.get(keyOf(`key ${i}`))?.length === VALUE_BYTES) values++;
+await opened.close();
+console.log(JSON.stringify({ refusal, values }));
