@@ -4,8 +4,10 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
+import { errorMessage } from '@daos/gurt';
+
 /** Both as in `binding.gyp`. */
-const UNITS = ['bindings', 'crc32c', 'digest_kernels', 'galois_kernel'];
+export const UNITS = ['bindings', 'checksum/crc32c', 'checksum/digest_kernels', 'erasure/galois_kernel'];
 const COMPILER_OPTIONS = [
   ...['-std=gnu++20', '-O3', '-fPIC', '-shared', '-s', '-pthread'],
   ...['-DNAPI_VERSION=8', '-DNODE_ADDON_API_CPP_EXCEPTIONS', '-DNODE_API_SWALLOW_UNTHROWABLE_EXCEPTIONS'],
@@ -35,7 +37,7 @@ export function loadAddon(): unknown {
       reason = error;
     }
   }
-  const why = reason instanceof Error ? reason.message : String(reason);
+  const why = errorMessage(reason);
   process.stderr.write(`daos: the native addon that came with the package does not fit (${why}); building it, once\n`);
   compile(folder, built, why);
   return load(built);
