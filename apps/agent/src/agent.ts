@@ -5,6 +5,7 @@ import { dirname, isAbsolute, join, resolve } from 'node:path';
 import { DaosError, isDaosError, isUuid } from '@daos/common';
 import { Fault, poolEvict, type ControlClient, type ControlLog } from '@daos/control';
 import { DrpcModule, DrpcServer, MgmtMethod, SecAgentMethod, type DrpcHandler } from '@daos/drpc';
+import { errorMessage } from '@daos/gurt';
 import type { PeerCredentials } from '@daos/native';
 import { encodeMessage, unaryMethod } from '@daos/proto';
 import { SystemCleanupReq, SystemCleanupResp } from '@daos/proto/mgmt/system';
@@ -252,5 +253,5 @@ function decodeNotice(body: Uint8Array): PoolMonitorReq {
 }
 
 function textOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
+  return errorMessage(error);
 }

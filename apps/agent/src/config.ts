@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { CONTROL_PORT_DEFAULT, SYSTEM_NAME_DEFAULT, loadConfig, localConfigPaths, type TransportConfig } from '@daos/control';
+import { errorMessage } from '@daos/gurt';
 
 const FILE_NAME = 'daos_agent.yml';
 /** Folder of a system that was started in the current folder. */
@@ -102,5 +103,5 @@ function loadFailure(error: unknown, path: string): string {
   if (error instanceof Error && error.name === 'ConfigError' && (error as { kind?: string }).kind === 'missing') {
     return `opening config file "${path}": open ${path}: no such file or directory`;
   }
-  return error instanceof Error ? error.message : String(error);
+  return errorMessage(error);
 }

@@ -1,5 +1,5 @@
 import { PoolNotFoundError, type ControlLog } from '@daos/control';
-import { RateLimit, identifyProcess, type ProcessIdentity } from '@daos/gurt';
+import { RateLimit, errorMessage, identifyProcess, type ProcessIdentity } from '@daos/gurt';
 
 const POLL_MS = 3_000;
 const COMPLAINT_INTERVAL_MS = 60_000;
@@ -99,7 +99,7 @@ export class HandleMonitor {
       } catch (error) {
         if (error instanceof PoolNotFoundError) continue;
         this.complaints.run(poolUuid, () => {
-          this.log.error(`handles of pool ${poolUuid} could not be closed yet: ${error instanceof Error ? error.message : String(error)}`);
+          this.log.error(`handles of pool ${poolUuid} could not be closed yet: ${errorMessage(error)}`);
         });
         this.watch(process, poolUuid, handles);
       }

@@ -1,3 +1,4 @@
+import { errorMessage } from '@daos/gurt';
 import { CommanderError, type Command } from 'commander';
 
 export interface Streams {
@@ -16,7 +17,7 @@ export async function runProgram(program: Command, argv: readonly string[], { ou
     return 0;
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode;
-    errors.write(`${program.name()}: ${error instanceof Error ? error.message : String(error)}\n`);
+    errors.write(`${program.name()}: ${errorMessage(error)}\n`);
     return 1;
   }
 }

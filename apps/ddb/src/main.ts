@@ -1,4 +1,5 @@
 import { DaosError } from '@daos/common';
+import { errorMessage } from '@daos/gurt';
 import { Command, CommanderError } from 'commander';
 
 import { ddbVersion, isCommand, runWords } from './commands/table.js';
@@ -24,7 +25,7 @@ const STREAMS: DdbStreams = { input: process.stdin, output: process.stdout, erro
 /** Runs ddb with the words of a command line; the result is its exit code. */
 export async function main(argv: readonly string[], streams = STREAMS, store: DdbStore = new VosDdbStore()): Promise<number> {
   const printError = (error: unknown): void => {
-    streams.error.write(`ddb: ${error instanceof Error ? error.message : String(error)}\n`);
+    streams.error.write(`ddb: ${errorMessage(error)}\n`);
   };
   const program = programOf(streams);
   try {

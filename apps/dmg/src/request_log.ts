@@ -1,5 +1,6 @@
 import { appendFileSync } from 'node:fs';
 import type { CallOptions, RpcTransport } from '@daos/control';
+import { errorMessage } from '@daos/gurt';
 import type { UnaryMethod } from '@daos/proto';
 
 /** Tells of every request: to a file, or to stderr. */
@@ -18,7 +19,7 @@ export class LoggingTransport implements RpcTransport {
       finish('answered');
       return response;
     } catch (error) {
-      finish(`failed: ${error instanceof Error ? error.message : String(error)}`);
+      finish(`failed: ${errorMessage(error)}`);
       throw error;
     }
   }

@@ -12,6 +12,7 @@ import {
   systemQuery,
   tierBytesOfShare,
 } from '@daos/control';
+import { errorMessage } from '@daos/gurt';
 
 import type { EngineWatch } from './engine_watch.js';
 
@@ -73,7 +74,7 @@ export class Administrator implements Disposable {
         if (members.filter((member) => member.state === 'joined').length >= count) return;
         states = members.map((member) => `rank ${member.rank} ${member.state}`).join(', ');
       } catch (error) {
-        states = error instanceof Error ? error.message : String(error);
+        states = errorMessage(error);
       }
       this.controller.signal.throwIfAborted();
       engines.check();

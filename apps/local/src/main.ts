@@ -1,7 +1,7 @@
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-import { steadyOutput } from '@daos/gurt';
+import { errorMessage, steadyOutput } from '@daos/gurt';
 import { Command, InvalidArgumentError } from 'commander';
 
 import { runDemo } from './demo.js';
@@ -117,6 +117,6 @@ function shellWord(text: string): string {
 buildProgram()
   .parseAsync()
   .catch((error: unknown) => {
-    process.stderr.write(`ERROR: ${error instanceof Error ? error.message : String(error)}\n`);
+    process.stderr.write(`ERROR: ${errorMessage(error)}\n`);
     process.exitCode = 1;
   });

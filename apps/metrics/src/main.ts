@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
 
-import { formatMetricCsv, formatMetricTree } from '@daos/gurt';
+import { errorMessage, formatMetricCsv, formatMetricTree } from '@daos/gurt';
 import { CommanderError } from 'commander';
 
 import { readEngineMetrics } from './engine_metrics.js';
@@ -17,7 +17,7 @@ export async function main(argv: readonly string[], streams = STREAMS): Promise<
     return 0;
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode;
-    streams.error.write(`daos_metrics: ${error instanceof Error ? error.message : String(error)}\n`);
+    streams.error.write(`daos_metrics: ${errorMessage(error)}\n`);
     return 1;
   }
 }

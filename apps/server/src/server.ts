@@ -17,6 +17,7 @@ import {
 import { MetricsEndpoint } from '@daos/control/metrics_endpoint';
 import { isDaosError } from '@daos/common';
 import { DrpcModule, DrpcServer, drpcCall } from '@daos/drpc';
+import { errorMessage } from '@daos/gurt';
 import { unaryMethod } from '@daos/proto';
 import { CtlSvcService } from '@daos/proto/ctl/control';
 import { StorageFormatReq } from '@daos/proto/ctl/storage';
@@ -251,7 +252,7 @@ export class DaosServer {
       this.telemetry = await MetricsEndpoint.listen(config.listenHost, config.telemetryPort, () => scraper.text());
       log.info(`telemetry exporter listening on ${config.listenHost}:${config.telemetryPort}`);
     } catch (error) {
-      log.error(error instanceof Error ? error.message : String(error));
+      log.error(errorMessage(error));
     }
   }
 
@@ -263,7 +264,7 @@ export class DaosServer {
       const text = JSON.stringify(active, (_, value: unknown) => (typeof value === 'bigint' ? Number(value) : value), 2);
       writeFileSync(path, `# Configuration in use, completed.\n${text}\n`, { mode: 0o644 });
     } catch (error) {
-      this.log.error(`cannot write ${path}: ${error instanceof Error ? error.message : String(error)}`);
+      this.log.error(`cannot write ${path}: ${errorMessage(error)}`);
     }
   }
 
@@ -302,7 +303,7 @@ export class DaosServer {
     try {
       await storageFormat(this.context, StorageFormatReq.fromPartial({}));
     } catch (error) {
-      this.log.error(`automatic format failed: ${error instanceof Error ? error.message : String(error)}`);
+      this.log.error(`automatic format failed: ${errorMessage(error)}`);
     }
   }
 

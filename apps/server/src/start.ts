@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 
 import { ControlLog } from '@daos/control';
 import type { VerbContext, VerbResult } from '@daos/control/cli';
-import { steadyOutput } from '@daos/gurt';
+import { errorMessage, steadyOutput } from '@daos/gurt';
 
 import { loadServerConfig, type ConfigOverrides, type ServerConfig } from './config/server_config.js';
 import { DaosServer } from './server.js';
@@ -26,7 +26,7 @@ export async function runStart(context: VerbContext): Promise<VerbResult> {
     await server.stop();
   } catch (error) {
     // On the console the command line prints it.
-    if (config.logFile !== '') log.error(error instanceof Error ? error.message : String(error));
+    if (config.logFile !== '') log.error(errorMessage(error));
     throw error;
   } finally {
     await log.close();

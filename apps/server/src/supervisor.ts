@@ -1,4 +1,5 @@
 import { NotLeaderError, type ControlLog } from '@daos/control';
+import { errorMessage } from '@daos/gurt';
 import { ClusterEventReq, type RASEvent } from '@daos/proto/shared/event';
 
 import type { EventHub } from './events/event_hub.js';
@@ -116,7 +117,7 @@ export class Supervisor {
   private onEvent(event: RASEvent, isForwarded: boolean): void {
     const { ms, log } = this.options;
     const failed = (error: unknown) => {
-      log.error(`event ${event.id} was not processed: ${error instanceof Error ? error.message : String(error)}`);
+      log.error(`event ${event.id} was not processed: ${errorMessage(error)}`);
     };
     const mayForward = !isForwarded && event.type === RasType.STATE_CHANGE;
     if (!ms.leads) {

@@ -1,6 +1,7 @@
 import { createServer, type Server } from 'node:net';
 
 import { DaosError, isDaosError } from '@daos/common';
+import { until } from '@daos/gurt/testing';
 
 import { FrameType, type FrameHeader } from '../src/wire/frame.js';
 import { HELLO_REPLY } from '../src/wire/hello.js';
@@ -14,10 +15,6 @@ const PATIENT = defineRpc({ name: 'PATIENT', module: 0xf2, version: 1, index: 50
 const TO = { rank: 0, tag: 0 };
 const NOTHING = Buffer.alloc(0);
 const CANCELED = new DaosError('CANCELED').status;
-
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise((resolve) => setTimeout(resolve, 2));
-}
 
 describe('data of a request that is pulled', () => {
   let fake: Server;

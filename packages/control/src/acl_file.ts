@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 
 import { DaosError, aceParse } from '@daos/common';
+import { errorMessage } from '@daos/gurt';
 
 import { ContextError } from './text/error_text.js';
 import { decodeTextFile, plainWord } from './text/text_file.js';
@@ -37,7 +38,7 @@ function readLines(path: string): string[] {
   try {
     return decodeTextFile(bytes).split('\n');
   } catch (error) {
-    throw new Error(`ACL file '${path}': ${error instanceof Error ? error.message : String(error)}`, { cause: error });
+    throw new Error(`ACL file '${path}': ${errorMessage(error)}`, { cause: error });
   }
 }
 

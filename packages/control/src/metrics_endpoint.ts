@@ -1,6 +1,8 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
+import { errorMessage } from '@daos/gurt';
+
 const CONNECTIONS_MAX = 64;
 /** A request has no body and few headers. */
 const REQUEST_TIMEOUT_MS = 10_000;
@@ -66,7 +68,7 @@ async function pageFor(source: MetricsSource, request: IncomingMessage): Promise
   try {
     return { status: 200, type: PROMETHEUS_TYPE, text: await source() };
   } catch (error) {
-    return failure(500, error instanceof Error ? error.message : String(error));
+    return failure(500, errorMessage(error));
   }
 }
 

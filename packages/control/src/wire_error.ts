@@ -1,4 +1,5 @@
 import { DaosError } from '@daos/common';
+import { errorMessage } from '@daos/gurt';
 import { Any } from '@daos/proto/google/protobuf/any';
 import { ErrorInfo, Status } from '@daos/proto/google/rpc/status';
 
@@ -76,9 +77,9 @@ export function annotateError(failure: unknown): AnnotatedError {
   const info = errorInfoOf(error);
   if (!info) {
     if (error instanceof RpcStatusError) return { code: error.code, message: bounded(error.details), details: undefined };
-    return { code: 2, message: bounded(error instanceof Error ? error.message : String(error)), details: undefined };
+    return { code: 2, message: bounded(errorMessage(error)), details: undefined };
   }
-  const message = bounded(error instanceof Error ? error.message : String(error));
+  const message = bounded(errorMessage(error));
   const status = Status.fromPartial({
     code: GRPC_INTERNAL,
     message,

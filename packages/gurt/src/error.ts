@@ -28,3 +28,8 @@ export class GurtError extends Error {
     super(`DER_${der}: ${detail}`, options);
   }
 }
+
+/** What was thrown, as a text for people. */
+export function errorMessage(thrown: unknown): string {
+  return thrown instanceof Error ? thrown.message : String(thrown);
+}

@@ -55,7 +55,7 @@ export { prometheusText, type MetricSource } from './telemetry/prometheus.js';
 export type { StatsGauge } from './telemetry/stats.js';
 export { Telemetry, telemetry } from './telemetry/telemetry.js';
 export { Upkeep, type UpkeepOptions } from './upkeep.js';
-export { GurtError, type GurtErrorName } from './error.js';
+export { GurtError, errorMessage, type GurtErrorName } from './error.js';
 export { FailGroup, FailId, FailMode, failGroupOf, failIdOf } from './fault/fail_id.js';
 export { FaultAttribute, type FaultAttributeOptions } from './fault/fault_attribute.js';
 export { loadFaultConfig, parseFaultConfig, type FaultConfig } from './fault/fault_config.js';

@@ -3,14 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { DaosError, uuidGenerate } from '@daos/common';
+import { until } from '@daos/gurt/testing';
 import { RDB_ROOT, RdbReplica, rdbStringKey } from '@daos/rdb';
 import { RsvcRegistry, type RsvcLeader, type RsvcService } from '@daos/rsvc';
 
 /** The limit of the test is that of the wait. */
-async function until(isSo: () => boolean): Promise<void> {
-  while (!isSo()) await new Promise((resolve) => setTimeout(resolve, 10));
-}
-
 /** Counts how often it leads; fails as told. */
 class Counter implements RsvcLeader {
   readonly log: string[] = [];

@@ -2,7 +2,7 @@
 import { daosInit, type Container, type Daos } from '@daos/client';
 import { ControlClient, loadControlConfig, poolQuery, poolReintegrate, systemQuery } from '@daos/control';
 import { seededRandom } from '@daos/gurt';
-import { seedsOf } from '@daos/gurt/testing';
+import { seedsOf, until } from '@daos/gurt/testing';
 
 import { TempSystem } from '../../src/index.js';
 import { ReplicatedLoad } from './replicated_load.js';
@@ -64,13 +64,13 @@ describe('three servers', () => {
       await until(async () => {
         const now = await incarnations();
         return lost.every(({ server }) => now.get(server) !== undefined && now.get(server) !== before.get(server));
-      });
+      }, 200);
       // nobody does anything until all copies are there; those who were away for longer are taken back then
       for (let ranks = await whole(load); ranks.length > 0; ranks = await whole(load)) {
-        await until(async () => (await poolReintegrate(admin, 'tank', { ranks })).results.every(({ errored }) => !errored));
+        await until(async () => (await poolReintegrate(admin, 'tank', { ranks })).results.every(({ errored }) => !errored), 200);
       }
       const { writes } = load;
-      await until(async () => (load as ReplicatedLoad).writes > writes);
+      await until(async () => (load as ReplicatedLoad).writes > writes, 200);
       expect(await load.stop()).toEqual([]);
       await load.verifyCopies();
     },
@@ -97,10 +97,6 @@ describe('three servers', () => {
 });
 
 /** The test's own limit ends it when the condition never comes. */
-async function until(condition: () => Promise<boolean>): Promise<void> {
-  while (!(await condition())) await sleep(200);
-}
-
 function sleep(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }

@@ -16,6 +16,7 @@ import {
   systemQuery,
   systemSetAttr,
 } from '@daos/control';
+import { until } from '@daos/gurt/testing';
 import { unaryMethod } from '@daos/proto';
 import { DaosResp } from '@daos/proto/mgmt/svc';
 import { SystemGetAttrReq, SystemGetAttrResp, SystemSetAttrReq } from '@daos/proto/mgmt/system';
@@ -57,7 +58,7 @@ class Race {
   /** Waits until so many more containers are there. */
   async goesOn(count = 8): Promise<void> {
     const enough = this.winners.size + count;
-    await Promise.race([this.running, until(() => this.winners.size >= enough)]);
+    await Promise.race([this.running, until(() => this.winners.size >= enough, 100)]);
   }
 
   /** Throws what a client was refused for. */
@@ -116,7 +117,7 @@ describe('five servers, all with replicas of the metadata', () => {
     await opensAndMakesSnapshot(clients[0]!);
     await createsAndDestroys(clients[0]!);
     for (const server of lost) temp.system.startServer(server);
-    await until(async () => (await joined()) === SERVERS);
+    await until(async () => (await joined()) === SERVERS, 100);
     await race.stop();
     await expectOneWinnerEach(race);
   }, 180_000);
@@ -134,8 +135,8 @@ describe('five servers, all with replicas of the metadata', () => {
     await race.goesOn();
     await race.stop();
     await expectOneWinnerEach(race);
-    await until(async () => (await joined()) === SERVERS);
-    await until(async () => (await attrEverywhere('made by')).every((value) => value === 'the next leader'));
+    await until(async () => (await joined()) === SERVERS, 100);
+    await until(async () => (await attrEverywhere('made by')).every((value) => value === 'the next leader'), 100);
   }, 180_000);
 
   it('find everything again after all processes were killed at once', async () => {
@@ -155,16 +156,16 @@ describe('five servers, all with replicas of the metadata', () => {
     await rm(join(temp.system.folder.dir, 'storage', `engine${server}`), { recursive: true });
     await poolExclude(admin, 'tank', { ranks: [rank], force: true });
     temp.system.startServer(server);
-    await until(async () => (await storageFormat(admin, { hosts: [address(server)], replace: true })).answers.length === 1);
+    await until(async () => (await storageFormat(admin, { hosts: [address(server)], replace: true })).answers.length === 1, 100);
     await until(async () => {
       const member = (await systemQuery(admin)).members.find((one) => one.rank === rank);
       return member?.state === 'joined' && member.uuid !== uuid;
-    });
+    }, 100);
     await poolReintegrate(admin, 'tank', { ranks: [rank] });
     const { disabledTargets, serviceRanks } = await poolQuery(admin, 'tank', ['rebuild']);
     expect(disabledTargets).toBe(0);
     // what the rank lacks is copied to it, or stands elsewhere already
-    await until(async () => (await poolQuery(admin, 'tank', ['rebuild'])).rebuild?.degraded === false);
+    await until(async () => (await poolQuery(admin, 'tank', ['rebuild'])).rebuild?.degraded === false, 100);
     expect(serviceRanks.length).toBeGreaterThanOrEqual(3);
     for (const race of races) await expectOneWinnerEach(race);
   }, 120_000);
@@ -254,6 +255,3 @@ async function createsAndDestroys(client: Daos): Promise<void> {
 }
 
 /** The test's own limit ends it when the condition never comes. */
-async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await condition())) await new Promise((resolve) => setTimeout(resolve, 100));
-}

@@ -1,5 +1,6 @@
 import { daosInit } from '@daos/client';
 import { ControlClient, loadControlConfig, systemQuery } from '@daos/control';
+import { until } from '@daos/gurt/testing';
 
 import { runCommand, TempSystem } from '../../src/index.js';
 
@@ -43,12 +44,12 @@ describe('engines of one system', () => {
     const pid = await pidOf(RANK);
     process.kill(pid, 'SIGSTOP');
     try {
-      await until(async () => (await states())[RANK] === 'excluded');
+      await until(async () => (await states())[RANK] === 'excluded', 200);
       expect(await states()).toEqual(['joined', 'excluded', 'joined']);
     } finally {
       process.kill(pid, 'SIGCONT');
     }
-    await until(async () => (await states())[RANK] === 'joined');
+    await until(async () => (await states())[RANK] === 'joined', 200);
     expect(await pidOf(RANK)).not.toBe(pid);
     expect(await states()).toEqual(['joined', 'joined', 'joined']);
   }, 240_000);
@@ -96,6 +97,3 @@ describe('engines of one system', () => {
 });
 
 /** The test's own limit ends it when the condition never comes. */
-async function until(condition: () => Promise<boolean>): Promise<void> {
-  while (!(await condition())) await new Promise((resolve) => setTimeout(resolve, 200));
-}

@@ -1,4 +1,5 @@
 import { daosInit, type Daos } from '@daos/client';
+import { until } from '@daos/gurt/testing';
 
 import { runCommand, TempSystem } from '../../src/index.js';
 
@@ -75,7 +76,3 @@ describe('a pool whose service has three replicas', () => {
     return Number(pid);
   }
 });
-
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise((resolve) => setTimeout(resolve, 20));
-}

@@ -1,7 +1,7 @@
 import { isOfThread } from '@daos/client/telemetry';
 import type { ControlLog } from '@daos/control';
 import { MetricsEndpoint } from '@daos/control/metrics_endpoint';
-import { prometheusText, type MetricSource } from '@daos/gurt';
+import { errorMessage, prometheusText, type MetricSource } from '@daos/gurt';
 import type { PeerCredentials } from '@daos/native';
 
 import type { AgentConfig } from '../config.js';
@@ -33,7 +33,7 @@ export class ClientTelemetry {
       log.info(`telemetry exporter listening on ${HOST}:${config.telemetry_port}`);
       return new ClientTelemetry(files, endpoint, config.telemetry_retain);
     } catch (error) {
-      log.error(error instanceof Error ? error.message : String(error));
+      log.error(errorMessage(error));
       return undefined;
     }
   }

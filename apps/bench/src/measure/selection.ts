@@ -2,6 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
+import { errorMessage } from '@daos/gurt';
 import { LocalSystem } from '@daos/local-app';
 
 import { runDaosPerf } from '../daos_perf.js';
@@ -48,7 +49,7 @@ try {
   const daosFigure = (figure: Figure) => DAOS_FIGURES.find(([pattern]) => pattern.test(figure.name))?.[1] ?? '';
   process.stdout.write(`${figureTable(figures, { title: 'DAOS 2.9 (not durable)', of: daosFigure })}\n`);
 } catch (error) {
-  process.stderr.write(`bench: ${error instanceof Error ? error.message : String(error)}\n`);
+  process.stderr.write(`bench: ${errorMessage(error)}\n`);
   process.exitCode = 1;
 } finally {
   await cleanUp();

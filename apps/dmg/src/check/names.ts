@@ -1,3 +1,4 @@
+import { errorMessage } from '@daos/gurt';
 import { CheckInconsistAction, CheckInconsistClass } from '@daos/proto/chk/chk';
 import { parseKeyValues, parseKeys, type CheckPolicy } from '@daos/control';
 import { UsageError } from '@daos/control/cli';
@@ -42,6 +43,6 @@ function usage<T>(parse: () => T): T {
   try {
     return parse();
   } catch (error) {
-    throw new UsageError(error instanceof Error ? error.message : String(error));
+    throw new UsageError(errorMessage(error));
   }
 }

@@ -1,6 +1,7 @@
 import { DaosError, POOL_PROPERTIES, PoolProp, type Property, type PropertyValue } from '@daos/common';
 import { RankSet, parseKeyValues, quoteText } from '@daos/control';
 import { UsageError } from '@daos/control/cli';
+import { errorMessage } from '@daos/gurt';
 import type { PoolProperty } from '@daos/proto/mgmt/pool';
 
 type WireValue = PoolProperty['value'];
@@ -55,7 +56,7 @@ function parseList(text: string): Map<string, string> {
   try {
     return parseKeyValues(text);
   } catch (error) {
-    throw new UsageError(error instanceof Error ? error.message : String(error));
+    throw new UsageError(errorMessage(error));
   }
 }
 

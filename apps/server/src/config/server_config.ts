@@ -3,6 +3,7 @@ import { networkInterfaces } from 'node:os';
 import { dirname, resolve } from 'node:path';
 
 import { HostList, loadConfig } from '@daos/control';
+import { errorMessage } from '@daos/gurt';
 
 import {
   faultBadControlIface,
@@ -157,7 +158,7 @@ function spelledOut(entry: string): readonly string[] {
   try {
     return HostList.parse(entry).names();
   } catch (error) {
-    throw faultBadReplicas(error instanceof Error ? error.message : String(error));
+    throw faultBadReplicas(errorMessage(error));
   }
 }
 

@@ -1,3 +1,4 @@
+import { errorMessage } from '@daos/gurt';
 import type { SetLogMasksReq, SetLogMasksResp } from '@daos/proto/ctl/server';
 
 import { checkLogMask } from '../config/log_mask.js';
@@ -23,7 +24,7 @@ async function setMasks(instance: EngineInstance, request: SetLogMasksReq): Prom
     const complaints = await instance.requireClient().setLogMasks({ ...request, masks, streams, subsystems });
     return complaints.map((text) => `instance ${instance.index}: ${text}`).join(', ');
   } catch (error) {
-    return `instance ${instance.index}: ${error instanceof Error ? error.message : String(error)}`;
+    return `instance ${instance.index}: ${errorMessage(error)}`;
   }
 }
 

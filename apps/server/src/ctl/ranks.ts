@@ -1,5 +1,6 @@
 import { DaosError } from '@daos/common';
 import { RankSet } from '@daos/control';
+import { errorMessage } from '@daos/gurt';
 import type { RanksReq } from '@daos/proto/ctl/ranks';
 import type { RankResult } from '@daos/proto/shared/ranks';
 
@@ -55,7 +56,7 @@ async function runOne(
     return {
       ...result(operation, rank, 'errored'),
       errored: true,
-      msg: error instanceof Error ? error.message : String(error),
+      msg: errorMessage(error),
     };
   }
 }

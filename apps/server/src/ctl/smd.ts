@@ -1,5 +1,6 @@
 import { isUuid } from '@daos/common';
 import { MgmtMethod } from '@daos/drpc';
+import { errorMessage } from '@daos/gurt';
 import {
   BioHealthReq,
   BioHealthResp,
@@ -120,10 +121,7 @@ async function setFaulty(context: ServerContext, request: SetFaultyReq): Promise
       report(RasSeverity.NOTICE, `device ${request.uuid} was set faulty by an administrator`);
       return response;
     } catch (error) {
-      report(
-        RasSeverity.ERROR,
-        `device ${request.uuid} could not be set faulty: ${error instanceof Error ? error.message : String(error)}`,
-      );
+      report(RasSeverity.ERROR, `device ${request.uuid} could not be set faulty: ${errorMessage(error)}`);
       throw error;
     }
   });

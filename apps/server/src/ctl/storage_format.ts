@@ -1,3 +1,4 @@
+import { errorMessage } from '@daos/gurt';
 import { ResponseStatus, type ResponseState } from '@daos/proto/ctl/common';
 import type { StorageFormatReq, StorageFormatResp } from '@daos/proto/ctl/storage';
 import type { ScmMountResult } from '@daos/proto/ctl/storage_scm';
@@ -67,7 +68,7 @@ async function formatInstance(
     }
     return { mount: mount(SUCCESS), devices };
   } catch (error) {
-    context.log.error(`Instance ${instance.index}: format failed: ${error instanceof Error ? error.message : String(error)}`);
+    context.log.error(`Instance ${instance.index}: format failed: ${errorMessage(error)}`);
     return { mount: mount(failureOf(ResponseStatus.CTL_ERR_SCM, error)), devices: [] };
   }
 }
@@ -113,5 +114,5 @@ function failure(status: ResponseStatus, error: string, info: string): ResponseS
 
 function failureOf(status: ResponseStatus, error: unknown): ResponseState {
   const resolution = (error as { resolution?: unknown }).resolution;
-  return failure(status, error instanceof Error ? error.message : String(error), typeof resolution === 'string' ? resolution : '');
+  return failure(status, errorMessage(error), typeof resolution === 'string' ? resolution : '');
 }

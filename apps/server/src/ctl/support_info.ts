@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 
 import { DaosError } from '@daos/common';
 import { DAOS_VERSION } from '@daos/control';
-import { prometheusText } from '@daos/gurt';
+import { errorMessage, prometheusText } from '@daos/gurt';
 
 import type { LogSource } from '../context.js';
 import { networkScan } from './network_scan.js';
@@ -36,7 +36,7 @@ export async function writeSystemInfo(named: string, folder: string): Promise<vo
     // One that is not installed says so in its file.
     const text = await run('sh', ['-c', command], { timeout: COMMAND_TIMEOUT_MS, maxBuffer: OUTPUT_BYTES_MAX }).then(
       ({ stdout, stderr }) => stdout + stderr,
-      (error: unknown) => `${command}: ${error instanceof Error ? error.message : String(error)}\n`,
+      (error: unknown) => `${command}: ${errorMessage(error)}\n`,
     );
     await write(folder, command.replace(/ '.*/s, ''), text);
   }

@@ -1,4 +1,5 @@
 import type { ControlLog } from '@daos/control';
+import { errorMessage } from '@daos/gurt';
 import type { RASEvent } from '@daos/proto/shared/event';
 
 import { formatRasEvent } from './ras_event.js';
@@ -22,7 +23,7 @@ export class EventHub {
       try {
         listener(event, isForwarded);
       } catch (error) {
-        this.log.error(`handling of event ${event.id} failed: ${error instanceof Error ? error.message : String(error)}`);
+        this.log.error(`handling of event ${event.id} failed: ${errorMessage(error)}`);
       }
     }
   }

@@ -1,3 +1,4 @@
+import { errorMessage } from '@daos/gurt';
 import type { Metadata, ServerUnaryCall, StatusObject } from '@grpc/grpc-js';
 import { DaosError } from '@daos/common';
 import {
@@ -170,5 +171,5 @@ export function toGrpcStatus(error: unknown, makeMetadata: () => Metadata): Part
 
 function logText(error: unknown): string {
   if (error instanceof DaosError) return `${formatStatus(error)} (${error.detail})`;
-  return error instanceof Error ? error.message : String(error);
+  return errorMessage(error);
 }

@@ -1,6 +1,6 @@
 import { DaosError, uuidGenerate } from '@daos/common';
 import type { ControlLog } from '@daos/control';
-import { assert } from '@daos/gurt';
+import { assert, errorMessage } from '@daos/gurt';
 import type { NotifyReadyReq } from '@daos/proto/srv/srv';
 
 import type { EngineConfig } from '../config/engine_config.js';
@@ -225,7 +225,7 @@ export class EngineInstance {
       this.options.hooks.ready(this);
       reason = await this.exitReason();
     } catch (error) {
-      reason = error instanceof Error ? error.message : String(error);
+      reason = errorMessage(error);
       if (this.process) {
         this.process.kill('SIGKILL');
         await this.process.exited;

@@ -1,5 +1,6 @@
 import { NotLeaderError, NotReplicaError, POOL_QUERY_BITS, RankSet, isUnavailable, isUninitialized } from '@daos/control';
 import { MgmtMethod } from '@daos/drpc';
+import { errorMessage } from '@daos/gurt';
 import { PoolQueryReq, PoolQueryResp } from '@daos/proto/mgmt/pool';
 import type { JoinReq } from '@daos/proto/mgmt/svc';
 
@@ -23,7 +24,7 @@ export async function joinSystem(context: ServerContext, request: JoinReq, peer:
   } catch (error) {
     const asksAgain = error instanceof NotLeaderError || error instanceof NotReplicaError || isUnavailable(error) || isUninitialized(error);
     if (!asksAgain) {
-      const why = error instanceof Error ? error.message : String(error);
+      const why = errorMessage(error);
       const text = `DAOS engine ${request.idx} (rank ${request.rank}) was not allowed to join the system`;
       const fields = { rank: request.rank, incarnation: request.incarnation, extendedInfo: { $case: 'strInfo' as const, value: why } };
       events.publish(rasEvent(RasId.ENGINE_JOIN_FAILED, RasType.INFO, RasSeverity.ERROR, text, fields));
@@ -48,7 +49,7 @@ async function isEnabled(context: ServerContext, pool: PoolRecord, rank: number)
   try {
     return (await enabledRanks(context, pool)).has(rank);
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
+    const why = errorMessage(error);
     context.log.notice(
       `rank ${rank} waits for its replacement: pool ${pool.label || pool.uuid} does not tell whether it counts on it: ${why}`,
     );

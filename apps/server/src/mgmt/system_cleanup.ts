@@ -1,5 +1,6 @@
 import { DaosError } from '@daos/common';
 import { MgmtMethod } from '@daos/drpc';
+import { errorMessage } from '@daos/gurt';
 import { PoolEvictReq, PoolEvictResp } from '@daos/proto/mgmt/pool';
 import type { SystemCleanupReq, SystemCleanupResp, SystemCleanupResp_CleanupResult } from '@daos/proto/mgmt/system';
 
@@ -27,7 +28,7 @@ async function evictMachine(context: ServerContext, pool: PoolRecord, machine: s
     const status = error instanceof DaosError ? error.status : new DaosError('MISC').status;
     return {
       status,
-      msg: error instanceof Error ? error.message : String(error),
+      msg: errorMessage(error),
       poolId: pool.label,
       count: 0,
     };

@@ -1,4 +1,5 @@
 import { RankSet, versionedSystemName } from '@daos/control';
+import { errorMessage } from '@daos/gurt';
 import { unaryMethod } from '@daos/proto';
 import { SystemEraseReq, SystemEraseResp } from '@daos/proto/mgmt/system';
 
@@ -35,7 +36,7 @@ async function forgetEverywhere({ ms, hosts, log, config, transport }: ServerCon
   await Promise.all(
     ms.otherReplicas.map((replica) =>
       transport.call(replica, ERASE, message, { timeoutMs: PEER_TIMEOUT_MS }).catch((error: unknown) => {
-        log.error(`replica ${replica} may still hold the system: ${error instanceof Error ? error.message : String(error)}`);
+        log.error(`replica ${replica} may still hold the system: ${errorMessage(error)}`);
       }),
     ),
   );

@@ -1,4 +1,5 @@
 import type { ControlLog, RpcTransport } from '@daos/control';
+import { errorMessage } from '@daos/gurt';
 import { unaryMethod } from '@daos/proto';
 import { RaftAck, RaftHello, RaftPacket } from '@daos/proto/raft/transport';
 
@@ -59,7 +60,7 @@ export class ReplicaPeers {
       this.met(answer.replica, answer.address);
       return answer;
     } catch (error) {
-      this.options.log.debug(`replica ${address} does not answer: ${error instanceof Error ? error.message : String(error)}`);
+      this.options.log.debug(`replica ${address} does not answer: ${errorMessage(error)}`);
       return undefined;
     }
   }
@@ -98,7 +99,7 @@ export class ReplicaPeers {
   private lost(replica: string, error: unknown): void {
     if (this.unreachable.has(replica)) return;
     this.unreachable.add(replica);
-    const why = error instanceof Error ? error.message : String(error);
+    const why = errorMessage(error);
     this.options.log.notice(`replica ${replica} at ${this.addressOf(replica)} does not answer: ${why}`);
   }
 }

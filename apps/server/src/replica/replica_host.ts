@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { DaosError, isDaosError } from '@daos/common';
 import type { ControlLog, RpcTransport } from '@daos/control';
+import { errorMessage } from '@daos/gurt';
 import type { RaftHello, RaftPacket } from '@daos/proto/raft/transport';
 import type { RaftParams } from '@daos/rdb';
 
@@ -85,8 +86,7 @@ export class ReplicaHost {
       await this.current?.untilLeads();
     } else {
       background.catch((error: unknown) => {
-        if (!this.closing.signal.aborted)
-          this.options.log.error(`system database: ${error instanceof Error ? error.message : String(error)}`);
+        if (!this.closing.signal.aborted) this.options.log.error(`system database: ${errorMessage(error)}`);
       });
     }
   }

@@ -1,5 +1,6 @@
 import { isDaosError } from '@daos/common';
 import type { ControlLog } from '@daos/control';
+import { errorMessage } from '@daos/gurt';
 import { RaftNode, type RaftFile, type RaftMemberChange, type RaftParams } from '@daos/rdb';
 
 import { Deferred } from '../harness/deferred.js';
@@ -80,7 +81,7 @@ export class SystemReplica {
       if (++changes % CHANGES_PER_SNAPSHOT !== 0) return;
       const { database, generation } = identity;
       snapshots.save({ database, generation, version: db.version }, db.snapshot()).catch((error: unknown) => {
-        log.error(`no snapshot of the system database was written: ${error instanceof Error ? error.message : String(error)}`);
+        log.error(`no snapshot of the system database was written: ${errorMessage(error)}`);
       });
     };
     const file = await openReplicaFile(folder, identity, db, onApplied);

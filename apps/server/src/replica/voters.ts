@@ -1,5 +1,5 @@
 import type { ControlLog } from '@daos/control';
-import { Upkeep } from '@daos/gurt';
+import { Upkeep, errorMessage } from '@daos/gurt';
 import type { RaftHello } from '@daos/proto/raft/transport';
 
 import { birthplaceOf, type ReplicaIdentity } from './identity.js';
@@ -57,7 +57,7 @@ export class VoterKeeper extends Upkeep {
   constructor(private readonly keeper: VoterKeeperOptions) {
     super(() => this.step(), {
       retryMs: PAUSE_MS,
-      onFailure: (error) => keeper.log.notice(`changing the replicas waits: ${error instanceof Error ? error.message : String(error)}`),
+      onFailure: (error) => keeper.log.notice(`changing the replicas waits: ${errorMessage(error)}`),
     });
   }
 

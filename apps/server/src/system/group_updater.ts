@@ -1,6 +1,6 @@
 import { DaosError } from '@daos/common';
 import type { ControlLog } from '@daos/control';
-import { Upkeep } from '@daos/gurt';
+import { Upkeep, errorMessage } from '@daos/gurt';
 import type { GroupUpdateReq } from '@daos/proto/mgmt/svc';
 
 import { isLeftOutOfGroup } from './member.js';
@@ -50,7 +50,7 @@ export class GroupUpdater extends Upkeep {
   }
 
   private tell(error: unknown): void {
-    const text = error instanceof Error ? error.message : String(error);
+    const text = errorMessage(error);
     // The same failure twice a second would fill the log.
     if (text !== this.lastFailure) {
       if (error instanceof DaosError) this.log.error(`group update failed: ${text}`);

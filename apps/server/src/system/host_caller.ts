@@ -1,4 +1,5 @@
 import { RankSet, type RpcTransport } from '@daos/control';
+import { errorMessage } from '@daos/gurt';
 import { unaryMethod, type UnaryMethod } from '@daos/proto';
 import { RanksReq, RanksResp } from '@daos/proto/ctl/ranks';
 import type { RankResult } from '@daos/proto/shared/ranks';
@@ -51,7 +52,7 @@ export class HostCaller {
           : await this.transport.call(address, ranksMethod(operation), request, { timeoutMs: CALL_TIMEOUT_MS });
       return response.results.map((result) => ({ ...result, addr: address }));
     } catch (error) {
-      const msg = error instanceof Error ? error.message : String(error);
+      const msg = errorMessage(error);
       return members.map(({ rank }) => ({
         rank,
         action: RANK_ACTIONS[operation],

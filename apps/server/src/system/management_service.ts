@@ -1,5 +1,6 @@
 import { NotLeaderError, NotReplicaError, Sentinel, type ControlLog, type RpcTransport } from '@daos/control';
 import { DaosError } from '@daos/common';
+import { errorMessage } from '@daos/gurt';
 import type { RaftParams } from '@daos/rdb';
 import { JoinResp_State, type JoinReq } from '@daos/proto/mgmt/svc';
 import type { RaftHello, RaftPacket } from '@daos/proto/raft/transport';
@@ -229,7 +230,7 @@ export class ManagementService {
       if (replica.db.state.members.length > 0) await replica.db.commit(() => ({ op: SystemOp.BUMP_MAP_VERSION }));
     } catch (error) {
       if (turn !== this.leadershipTurn) return;
-      log.notice(`step-up failed: ${error instanceof Error ? error.message : String(error)}`);
+      log.notice(`step-up failed: ${errorMessage(error)}`);
       replica.resign();
       return;
     }

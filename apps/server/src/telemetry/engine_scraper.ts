@@ -1,5 +1,5 @@
 import type { ControlLog } from '@daos/control';
-import { prometheusText, RateLimit, type MetricSnapshot, type MetricSource } from '@daos/gurt';
+import { errorMessage, prometheusText, RateLimit, type MetricSnapshot, type MetricSource } from '@daos/gurt';
 
 import type { EngineInstance } from '../harness/instance.js';
 
@@ -56,7 +56,7 @@ export class EngineScraper {
     } catch (error) {
       this.failures.set(index, (this.failures.get(index) ?? 0) + 1);
       this.complaints.run(String(index), () => {
-        this.options.log.error(`engine ${index} does not tell its metrics: ${error instanceof Error ? error.message : String(error)}`);
+        this.options.log.error(`engine ${index} does not tell its metrics: ${errorMessage(error)}`);
       });
       return [];
     }

@@ -1,5 +1,5 @@
 import { DaosError } from '@daos/common';
-import { assert } from '@daos/gurt';
+import { assert, errorMessage } from '@daos/gurt';
 
 /** How a collective RPC ended at a node: what it answers. `output` is undefined when no handler ran in its subtree. */
 export type CollectiveOutcome<Rep> = { readonly error: DaosError } | { readonly error: undefined; readonly output: Rep | undefined };
@@ -93,5 +93,5 @@ export class CollectiveNode<Rep> {
 /** Errors that are none of ours become DER_MISC. */
 export function asDaosError(error: unknown, what: string): DaosError {
   if (error instanceof DaosError) return error;
-  return new DaosError('MISC', `${what}: ${error instanceof Error ? error.message : String(error)}`, { cause: error });
+  return new DaosError('MISC', `${what}: ${errorMessage(error)}`, { cause: error });
 }

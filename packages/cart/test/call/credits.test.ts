@@ -1,3 +1,5 @@
+import { until } from '@daos/gurt/testing';
+
 import type { CartContext, CartOptions } from '../../src/index.js';
 import { clientOf, MISSING, startServer } from '../helpers.js';
 
@@ -29,10 +31,6 @@ describe('endpoint credits', () => {
     const client = clientOf(server, options);
     clients.push(client);
     return client;
-  }
-
-  async function until(condition: () => boolean): Promise<void> {
-    while (!condition()) await new Promise((resolve) => setTimeout(resolve, 2));
   }
 
   /** Makes calls, lets them end one batch after the other, and returns how many were at the server in each. */

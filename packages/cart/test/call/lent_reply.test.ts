@@ -1,3 +1,5 @@
+import { until } from '@daos/gurt/testing';
+
 import { cartClient, defineRpc, f, type CartContext } from '../../src/index.js';
 import { clientOf, startServer } from '../helpers.js';
 import { helloBytes, RawClient, requestBytes } from '../raw_client.js';
@@ -24,10 +26,6 @@ class Lender {
 }
 
 /** The test's own limit ends it when the condition never comes. */
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise((resolve) => setTimeout(resolve, 5));
-}
-
 describe('the memory of a reply that is lent', () => {
   let server: CartContext;
   let lender: Lender;

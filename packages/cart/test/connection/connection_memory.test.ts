@@ -1,6 +1,8 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
+import { until } from '@daos/gurt/testing';
+
 import { FrameType } from '../../src/wire/frame.js';
 import { BODY_BYTES_MAX, INLINE_BYTES_MAX } from '../../src/limits.js';
 import { ECHO, startServer } from '../helpers.js';
@@ -30,10 +32,6 @@ async function settledBytes(): Promise<number> {
 }
 
 /** The test's own limit ends it when the condition never comes. */
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise((resolve) => setTimeout(resolve, 5));
-}
-
 async function checkMemory(peers: readonly RawClient[]): Promise<void> {
   // shared by all peers, which are in this process
   const largest = frameBytes(Buffer.alloc(BODY_BYTES_MAX), Buffer.alloc(INLINE_BYTES_MAX), (header) => {

@@ -1,6 +1,6 @@
 import { Hlc } from '@daos/common';
 import { faults, telemetry } from '@daos/gurt';
-import { ManualClock } from '@daos/gurt/testing';
+import { ManualClock, until } from '@daos/gurt/testing';
 
 import {
   cartListen,
@@ -24,10 +24,6 @@ interface Engine {
 }
 
 /** Waits until something holds, however slow the machine is; the test's own time-out ends it. */
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise((resolve) => setTimeout(resolve, 10));
-}
-
 async function startEngine(rank: number): Promise<Engine> {
   const hlc = new Hlc();
   const context = await cartListen({ host: '127.0.0.1', port: 0, tag: 0, rank, hlc, faultHook: swimDropFault(() => rank) });

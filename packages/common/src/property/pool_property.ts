@@ -1,3 +1,5 @@
+import { errorMessage } from '@daos/gurt';
+
 import { ACL_POOL_DEFAULT, Acl } from '../access/acl.js';
 import { POOL_LABEL_NOT_SET } from './label.js';
 import { choiceProperty, labelProperty, listProperty, numberProperty, sizeProperty, textProperty, U32_MAX } from './property.js';
@@ -45,7 +47,7 @@ export function aclTextsFault(items: readonly string[]): string | undefined {
     Acl.of(Acl.parse(items).entries);
     return undefined;
   } catch (error) {
-    return error instanceof Error ? error.message : String(error);
+    return errorMessage(error);
   }
 }
 

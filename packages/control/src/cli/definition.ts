@@ -1,3 +1,5 @@
+import { errorMessage } from '@daos/gurt';
+
 /** An option of a command, declared as users see it. */
 export interface CliOption {
   /** As in help: `-z, --size <size>`, `--force`. A value in angle brackets makes it take an argument. */
@@ -88,7 +90,7 @@ export class VerbFailure extends Error {
     /** The failure as JSON output tells it, where that differs. */
     readonly jsonFailure: unknown = failure,
   ) {
-    super(failure instanceof Error ? failure.message : String(failure), { cause: failure });
+    super(errorMessage(failure), { cause: failure });
   }
 }
 

@@ -1,3 +1,4 @@
+import { errorMessage } from '@daos/gurt';
 import { Command, CommanderError, Option } from 'commander';
 
 import { DAOS_VERSION } from '../version.js';
@@ -184,7 +185,7 @@ function parseValue(definition: CliOption, parse: (text: string) => unknown, tex
     return parse(text);
   } catch (error) {
     if (error instanceof UsageError) throw error;
-    const message = error instanceof Error ? error.message : String(error);
+    const message = errorMessage(error);
     const expected = definition.typeName === undefined ? '' : ` (expected ${definition.typeName})`;
     throw new UsageError(`invalid argument for flag \`${flagNames(definition.flags)}'${expected}: ${message}`);
   }

@@ -1,4 +1,5 @@
 import { readFileSync, statSync } from 'node:fs';
+import { errorMessage } from '@daos/gurt';
 import { LineCounter, isMap, isScalar, isSeq, parseDocument, visit, type Document, type Node } from 'yaml';
 
 import { plainKey, repairConfig, type RepairIssue } from './config_repair.js';
@@ -130,7 +131,7 @@ function toPlainValue(document: Document, path: string): unknown {
   try {
     return document.toJS({ maxAliasCount: 100 }) ?? {};
   } catch (error) {
-    throw new ConfigError(path, 'syntax', [wholeFile(error instanceof Error ? error.message : String(error))], { cause: error });
+    throw new ConfigError(path, 'syntax', [wholeFile(errorMessage(error))], { cause: error });
   }
 }
 

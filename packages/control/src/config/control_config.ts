@@ -2,6 +2,8 @@ import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 
+import { errorMessage } from '@daos/gurt';
+
 import { faultBadControlPort, faultEmptyHostList } from '../client_faults.js';
 import type { ConfigError, ConfigSchema } from './config_file.js';
 import { HostList } from './host_list.js';
@@ -90,7 +92,7 @@ export function controlConfigFailure(error: unknown): string {
   if (isConfigError(error) && error.kind === 'missing') {
     return `failed to load control configuration: open ${error.path}: no such file or directory`;
   }
-  return error instanceof Error ? error.message : String(error);
+  return errorMessage(error);
 }
 
 /** Told by name: the class comes with the YAML parser, which may not be loaded. */

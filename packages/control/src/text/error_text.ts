@@ -1,4 +1,5 @@
 import { DER, DaosError, derDescription, type DerName } from '@daos/common';
+import { errorMessage } from '@daos/gurt';
 
 import { Fault } from '../fault.js';
 
@@ -151,7 +152,7 @@ export class ContextError extends Error {
   readonly context: string;
 
   constructor(context: string, cause: unknown) {
-    super(`${context}: ${cause instanceof Error ? cause.message : String(cause)}`, { cause });
+    super(`${context}: ${errorMessage(cause)}`, { cause });
     this.context = context;
   }
 }

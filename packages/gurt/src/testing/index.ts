@@ -4,3 +4,4 @@ export { ManualClock } from './manual_clock.js';
 export { forSeeds, seedsOf, type SeedsOptions } from './seeds.js';
 export { SmallDisk, whyNoDisk, type SmallFileSystem } from './small_disk.js';
 export { spoilDurableWrites } from './spoiled_file.js';
+export { until } from './until.js';

@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { envUnsigned, type Environment } from '../env.js';
-import { GurtError } from '../error.js';
+import { GurtError, errorMessage } from '../error.js';
 
 /** Seeds that failed once, by suite: `{ "aggregate/model": [302340] }`. `npm run explore` adds to it. */
 const KEPT_SEEDS = join('test', 'seeds.json');
@@ -37,7 +37,7 @@ export async function forSeeds(seeds: readonly number[], run: (seed: number) => 
     try {
       await run(seed);
     } catch (error) {
-      const what = error instanceof Error ? error.message : String(error);
+      const what = errorMessage(error);
       throw new Error(`DAOS_SEED=${seed} DAOS_SEEDS=1 replays this: ${what}`, { cause: error });
     }
   }

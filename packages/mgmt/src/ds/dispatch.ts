@@ -1,6 +1,6 @@
 import { DaosError, isDaosError } from '@daos/common';
 import { endIfBroken } from '@daos/engine';
-import { getLogger } from '@daos/gurt';
+import { errorMessage, getLogger } from '@daos/gurt';
 import { encodeMessage, type MessageType } from '@daos/proto';
 import { FailureDetail } from '@daos/proto/mgmt/svc';
 
@@ -40,7 +40,7 @@ export function drpcMethod<Req, Resp extends WithStatus>(
       return encodeMessage(response, response.fromPartial({ ...result, status: 0 }));
     } catch (error) {
       endIfBroken(error);
-      log.error(`${name} failed: ${error instanceof Error ? error.message : String(error)}`);
+      log.error(`${name} failed: ${errorMessage(error)}`);
       return failed(isDaosError(error) ? error : new DaosError('MISC', `${name}: ${String(error)}`));
     }
   };

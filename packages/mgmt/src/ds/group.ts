@@ -1,6 +1,6 @@
 import { TAG_SYSTEM, type GroupMember } from '@daos/cart';
 import type { Xstream } from '@daos/engine';
-import { getLogger } from '@daos/gurt';
+import { errorMessage, getLogger } from '@daos/gurt';
 
 import { MGMT_TGT_MAP_UPDATE } from '../rpc.js';
 
@@ -61,7 +61,7 @@ export class GroupDistribution {
             timeoutMs: MAP_UPDATE_TIMEOUT_MS,
           });
         } catch (error) {
-          log.warn(`group map ${version} did not reach rank ${rank}: ${error instanceof Error ? error.message : String(error)}`);
+          log.warn(`group map ${version} did not reach rank ${rank}: ${errorMessage(error)}`);
         }
       }),
     );

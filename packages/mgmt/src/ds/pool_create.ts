@@ -1,7 +1,7 @@
 import { TAG_SYSTEM } from '@daos/cart';
 import { DaosError, isDaosError, isUuid, type Uuid } from '@daos/common';
 import { failPoint, type Xstream } from '@daos/engine';
-import { FailId, getLogger } from '@daos/gurt';
+import { FailId, errorMessage, getLogger } from '@daos/gurt';
 import { dsPoolSvcCreate } from '@daos/pool/ds';
 import type { PoolCreateReq, PoolCreateResp } from '@daos/proto/mgmt/pool';
 
@@ -45,9 +45,9 @@ export async function mgmtPoolCreate(xs: Xstream, request: PoolCreateReq): Promi
       tierBytes: [BigInt(perTarget.scmBytesPerTarget) * targets, BigInt(perTarget.nvmeBytesPerTarget) * targets],
     };
   } catch (error) {
-    log.error(`pool ${poolUuid} cannot be created, removing its parts: ${error instanceof Error ? error.message : String(error)}`);
+    log.error(`pool ${poolUuid} cannot be created, removing its parts: ${errorMessage(error)}`);
     await destroyTargets(xs, ranks, poolUuid).catch((cause: unknown) => {
-      log.error(`parts of pool ${poolUuid} are left behind: ${cause instanceof Error ? cause.message : String(cause)}`);
+      log.error(`parts of pool ${poolUuid} are left behind: ${errorMessage(cause)}`);
     });
     throw error;
   }

@@ -1,5 +1,6 @@
 import type { RankEvent } from '@daos/cart';
 import { ComponentStatus, PoolProp } from '@daos/common';
+import { until } from '@daos/gurt/testing';
 import type { PoolMapChanged, PoolServiceExtension } from '@daos/pool/ds';
 
 import { poolSetProps } from '../../src/ds/ops/props.js';
@@ -38,9 +39,6 @@ describe('a pool whose ranks die', () => {
   }
   const status = (rank: number) => fixture.service.map.rankDomain(rank)?.status;
   const selfHeal = (value: bigint) => poolSetProps(fixture.service, fixture.op(), [{ number: PoolProp.SELF_HEAL, value }]);
-  async function until(isTrue: () => boolean): Promise<void> {
-    while (!isTrue()) await new Promise((resolve) => setTimeout(resolve, 2));
-  }
   /** Long enough for events that are handled to have been. */
   const settle = () => new Promise((resolve) => setTimeout(resolve, 50));
 

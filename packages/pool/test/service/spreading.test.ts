@@ -1,4 +1,5 @@
 import { PoolProp } from '@daos/common';
+import { until } from '@daos/gurt/testing';
 import { dsPoolSvcExclude, dsPoolSvcExtend, dsPoolSvcSetProp, dsPoolTgtCreate, type PoolSvcTarget } from '@daos/pool/ds';
 
 import { Cluster } from '../cluster.js';
@@ -16,9 +17,6 @@ describe('what the leader of a pool tells its engines', () => {
   afterAll(() => cluster.stop());
 
   const xs = () => cluster.engine(0).xs;
-  async function until(isTrue: () => Promise<boolean>): Promise<void> {
-    while (!(await isTrue())) await new Promise((resolve) => setTimeout(resolve, 10));
-  }
   const reclaimOf = async (rank: number) => (await cluster.probe(rank, pool.poolUuid)).props.reclaim;
   const versionOf = async (rank: number) => (await cluster.probe(rank, pool.poolUuid)).mapVersion;
 

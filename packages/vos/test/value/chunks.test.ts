@@ -1,5 +1,12 @@
 import type { IodChecksums } from '../../src/index.js';
-import { alignToChunks, extentChecksumBytes, extentChunkCount, recordsPerChunk, trimChecksums, wholeChunks } from '../../src/value/chunks.js';
+import {
+  alignToChunks,
+  extentChecksumBytes,
+  extentChunkCount,
+  recordsPerChunk,
+  trimChecksums,
+  wholeChunks,
+} from '../../src/value/chunks.js';
 import { ValueRecord } from '../../src/value/value_record.js';
 
 const INDEX_MAX = (1n << 64n) - 1n;

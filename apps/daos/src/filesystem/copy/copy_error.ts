@@ -1,5 +1,6 @@
 import { DaosError, type DerName } from '@daos/common';
 import { statusText } from '@daos/control';
+import { errorMessage } from '@daos/gurt';
 
 const DER_BY_ERRNO: Readonly<Record<string, DerName>> = {
   EPERM: 'NO_PERM',
@@ -89,6 +90,6 @@ export function daosErrorOf(error: unknown): DaosError {
   }
   const code = (error as { code?: unknown } | undefined)?.code;
   const der = typeof code === 'string' ? DER_BY_ERRNO[code] : undefined;
-  const message = error instanceof Error ? error.message : String(error);
+  const message = errorMessage(error);
   return new DaosError(der ?? (typeof code === 'string' ? 'IO' : 'MISC'), message, { cause: error });
 }

@@ -1,6 +1,7 @@
 import { DaosError, isUuid } from '@daos/common';
 import { RankSet, findFault, isLabel } from '@daos/control';
 import { MgmtMethod } from '@daos/drpc';
+import { errorMessage } from '@daos/gurt';
 import { PoolCreateReq, PoolCreateResp, PoolDestroyReq, PoolDestroyResp } from '@daos/proto/mgmt/pool';
 
 import type { ServerContext } from '../../context.js';
@@ -150,7 +151,7 @@ export class PoolCreator {
     this.cleaning.add(pool.uuid);
     void this.cleanUp(pool)
       .catch((error: unknown) => {
-        this.context.log.error(`cleaning up pool ${pool.uuid} failed: ${error instanceof Error ? error.message : String(error)}`);
+        this.context.log.error(`cleaning up pool ${pool.uuid} failed: ${errorMessage(error)}`);
         // Its label and its space are taken until it is gone.
         this.lookAgainLater();
       })

@@ -1,4 +1,5 @@
 import { DaosError } from '@daos/common';
+import { until } from '@daos/gurt/testing';
 
 import { openLmdb, type LmdbStore } from '../../../src/umem/lmdb_store.js';
 import { DATA, TestUmem, keyOf } from '../umem_fixture.js';
@@ -17,10 +18,6 @@ afterEach(() => test.destroy());
 
 const isFullFor = (isWanted: (path: string) => boolean) => (call: string, path: string) =>
   call === 'write' && isWanted(path) ? new DaosError('NOSPACE', 'full') : undefined;
-
-async function until(isSo: () => boolean): Promise<void> {
-  while (!isSo()) await new Promise((resolve) => setTimeout(resolve, 10));
-}
 
 /** LMDB on a disk that is full as long as `isFull` says so; the reason of a failure comes later, as LMDB's does. */
 function storeWithout(isFull: () => boolean): (path: string, usableBytes: number) => LmdbStore {
