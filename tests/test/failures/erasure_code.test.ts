@@ -75,8 +75,9 @@ describe('files with erasure code', () => {
     await change();
     await expectFiles();
     for (;;) {
-      const { rebuild, disabledRanks } = await poolQuery(admin, 'tank', ['rebuild', 'disabled_engines']);
-      if (rebuild?.derivedState === 'done' && !rebuild.degraded && `${disabledRanks}` === '3') break;
+      const { rebuild, disabledRanks, serviceRanks } = await poolQuery(admin, 'tank', ['rebuild', 'disabled_engines']);
+      // the pool's metadata, too, need their replica back before the next one is lost
+      if (rebuild?.derivedState === 'done' && !rebuild.degraded && `${disabledRanks}` === '3' && !serviceRanks.includes(3)) break;
       await new Promise((resolve) => setTimeout(resolve, 200));
     }
     await change();
@@ -85,5 +86,7 @@ describe('files with erasure code', () => {
     await systemStop(admin, { ranks: '1', force: true });
     await expectFiles();
     await dfs.umount();
+    // the metadata may have to elect a leader first, which `daos.close` does not wait for
+    await pool.close();
   }, 180_000);
 });
