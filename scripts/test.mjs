@@ -12,7 +12,10 @@ const SYSTEM_TESTS = '@daos/system-tests';
 const GIVING_WAY = 5;
 /** They begin at once: the largest package by far, and one whose tests wait for a minute. */
 const EARLY = '@daos/vos,@daos/client';
-/** Large ones that run engines, too. They take the place of the first run that ends, so that both processors have work to the end. */
+/**
+ * Large ones that run engines, too. They take the place of the system tests or, when those take longer, of all the rest: both
+ * processors have work to the end. Beside all of them they would take half as much again.
+ */
 const LATE = '@daos/rebuild,@daos/object,@daos/server-app';
 
 checkNode();
@@ -34,13 +37,13 @@ const statuses = await Promise.all(args.length > 0 ? [runTests({ options: ['--pa
 process.exitCode ||= statuses.find((status) => status !== 0) ?? 0;
 
 function runAll() {
-  const first = [
-    runTests({ options: [`--projects=${SYSTEM_TESTS}`] }),
+  const system = runTests({ options: [`--projects=${SYSTEM_TESTS}`] });
+  const rest = [
     runTests({ options: ['--parallel=2', `--projects=${EARLY}`], niceness: GIVING_WAY }),
     runTests({ options: ['--parallel=3', `--exclude=${SYSTEM_TESTS},${EARLY},${LATE}`], niceness: GIVING_WAY }),
   ];
   const late = () => (process.exitCode ? 0 : runTests({ options: ['--parallel=3', `--projects=${LATE}`] }));
-  return [...first, Promise.race(first).then(late)];
+  return [system, ...rest, Promise.race([system, Promise.all(rest)]).then(late)];
 }
 
 function runTests({ options, niceness }) {

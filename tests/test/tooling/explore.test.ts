@@ -176,7 +176,7 @@ describe('npm run explore', () => {
     expect(run('--list').stdout).toBe('tiny/model\n');
     const { stdout } = spawnSync(process.execPath, [COMMAND, '--list'], { encoding: 'utf8' });
     expect(stdout.split('\n')).toEqual(
-      expect.arrayContaining(['vos/aggregate/model', 'vos/metamorphic/crash', 'rdb/sim/raft', 'cart/fuzz']),
+      expect.arrayContaining(['vos/aggregate/model', 'vos/metamorphic/crash', 'rdb/sim/raft', 'cart/connection/fuzz']),
     );
     for (const group of ['packages', 'apps']) {
       for (const name of readdirSync(join(ROOT, group))) {

@@ -10,7 +10,7 @@ const SHARED = `import { appendFileSync } from 'node:fs';
   const note = (text) => appendFileSync('notes', text + '\\n');
   note('loaded');
   afterTestFile(async () => note('cleaned'));`;
-const USER = `import '../shared.js';
+const USER = `import './shared.js';
   it('has its own variables', () => {
     expect(process.env.OF_ANOTHER_FILE).toBeUndefined();
     process.env.OF_ANOTHER_FILE = 'yes';
