@@ -10,7 +10,9 @@ function projectOf(manifest, workspaceRoot) {
   return command ? { projects: { [cwd]: { targets: { jest: { command, options: { cwd } } } } } } : {};
 }
 
-exports.createNodes = [
+const createNodes = [
   '{packages/*,apps/*,tests}/package.json',
   (manifests, _options, { workspaceRoot }) => manifests.map((manifest) => [manifest, projectOf(manifest, workspaceRoot)]),
 ];
+
+module.exports = { createNodes };
