@@ -150,17 +150,10 @@ export class Engines {
     return (await caller.call({ rank, tag: TAG_SYSTEM }, rpc, input, { timeoutMs: 10_000 })).output;
   }
 
-  /** What a target has of a shard at some epochs, once it has heard of all commits: a client hears of them before the followers do. */
-  async content(rank: number, target: number, container: Uuid, oid: UnitOid, epochs: readonly Epoch[]): Promise<string[]> {
+  /** What a target has of a shard at some epochs. */
+  content(rank: number, target: number, container: Uuid, oid: UnitOid, epochs: readonly Epoch[]): Promise<string[]> {
     const args = { pool: this.pool, container, oid, epochs };
-    for (;;) {
-      try {
-        return await this.engine(rank).xs.onTarget<ProbeShard, string[]>(target, 'probe.shard', args);
-      } catch (error) {
-        if (!isDaosError(error, 'INPROGRESS')) throw error;
-      }
-      await new Promise((resolve) => setTimeout(resolve, STATUS_PAUSE_MS));
-    }
+    return this.engine(rank).xs.onTarget<ProbeShard, string[]>(target, 'probe.shard', args);
   }
 
   /** Changes what a target has of the larger values of a shard, but not their checksums. */

@@ -3,6 +3,7 @@ import {
   ContProp,
   IodType,
   ObjectType,
+  isDaosError,
   objectClassByName,
   objectIdEncode,
   type Iod,
@@ -11,6 +12,7 @@ import {
 } from '@daos/common';
 import { dcContCreate, dcContCreateSnapshot, dcContOpen, type DcCont } from '@daos/container/dc';
 import { ContOpenFlag } from '@daos/container/rpc';
+import { until } from '@daos/gurt/testing';
 import { dcObjOpen, dcObjPunchAkeys, dcObjUpdate, type DcObject } from '@daos/object/dc';
 import { Placement, type ShardPlace } from '@daos/placement';
 import { POOL_SYSTEM, dsDeviceList, dsDeviceSetFaulty, dsPoolSvcExclude } from '@daos/pool/ds';
@@ -123,11 +125,23 @@ describe('four engines', () => {
     );
   }
 
+  /** A client hears of a commit before the followers do. */
+  async function isDecidedEverywhere(obj: DcObject): Promise<boolean> {
+    try {
+      await copiesOf(obj, [NEWEST]);
+      return true;
+    } catch (error) {
+      if (isDaosError(error, 'INPROGRESS')) return false;
+      throw error;
+    }
+  }
+
   /** Of an object that loses a copy with rank 3, and is read first from this or that of the others. */
   async function damageOneCopy(obj: DcObject): Promise<void> {
     const left = placesOf(obj).filter(({ rank }) => rank !== 3);
     if (left.length !== 2) return;
     await put(obj, 'd', 'a', Buffer.alloc(5000, 'sound'));
+    await until(() => isDecidedEverywhere(obj));
     const [sound = []] = await copiesOf(obj, [NEWEST]);
     const { rank, target, shard } = left[damaged.length % 2] as ShardPlace;
     await engines.damage(rank, target, container, { oid: obj.oid, shard, layoutVersion: cont.objectVersion });
