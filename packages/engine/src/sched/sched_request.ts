@@ -74,10 +74,10 @@ export class SchedRequest {
     });
   }
 
-  /** Sleeps for so many ms, or until `wakeup` or `abort`; then waits for its turn. */
+  /** Sleeps for so many ms, or until `wakeup` or `abort`, also while the xstream stops; then waits for its turn. */
   async sleep(ms: number): Promise<void> {
     assert(!this.waiting && !this.wake, 'background work waits for one thing at a time');
-    if (ms > 0 && !this.isAborted) {
+    if (ms > 0 && !this.aborted) {
       const slept = new Promise<void>((resolve) => {
         const timer = this.side.setTimer(ms, () => this.wakeup());
         this.wake = () => {

@@ -195,6 +195,17 @@ describe('the scheduler of an xstream', () => {
       request.end();
     });
 
+    it('goes on sleeping while the xstream stops, until its owner ends it', async () => {
+      const request = sched.request({ type: ReqType.SCRUB, pool: POOL });
+      let isAwake = false;
+      sched.stop();
+      const sleeping = request.sleep(1000).then(() => (isAwake = true));
+      await turns();
+      expect(isAwake).toBe(false);
+      request.abort();
+      await sleeping;
+    });
+
     it('sleeps until its time, until it is woken, or until it is told to end', async () => {
       const events: string[] = [];
       const sleeper = sched.run({ type: ReqType.SCRUB, pool: POOL, name: 'a sleeper' }, async (request) => {
