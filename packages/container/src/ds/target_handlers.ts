@@ -2,7 +2,7 @@ import type { RpcDef } from '@daos/cart';
 import { DaosError, UUID_NIL } from '@daos/common';
 import { failPoint } from '@daos/engine';
 import { FailId } from '@daos/gurt';
-import { dcRsvcCall } from '@daos/pool/dc';
+import { dcRsvcCall, type DcOptions } from '@daos/pool/dc';
 import { checkServer, servePoolRpc, type PoolSystem } from '@daos/pool/ds';
 
 import {
@@ -28,6 +28,11 @@ import { ContTargetOp, type ContUuids } from './target_op.js';
 
 /** How long a target's question to the leader may take. */
 const FETCH_TIMEOUT_MS = 20_000;
+
+/** An engine that stops waits for the work of its targets, and the leader may have stopped before it. */
+function fetchOptions({ stopping }: PoolSystem): DcOptions {
+  return { timeoutMs: FETCH_TIMEOUT_MS, signal: stopping.signal };
+}
 
 /** Registers what goes on between the leader and the targets of all engines. */
 export function serveContainerTargets(system: PoolSystem, of: FindContService): void {
@@ -78,7 +83,7 @@ function serveHandleFetch(system: PoolSystem, of: FindContService): void {
   );
   system.xs.operation(ContTargetOp.FETCH, async ({ pool, handle }: HandleUuid): Promise<ContGrant> => {
     const peer = system.peer(pool);
-    return (await dcRsvcCall(peer, CONT_HDL_FETCH, UUID_NIL, { contHandle: handle }, { timeoutMs: FETCH_TIMEOUT_MS })).body;
+    return (await dcRsvcCall(peer, CONT_HDL_FETCH, UUID_NIL, { contHandle: handle }, fetchOptions(system))).body;
   });
 }
 
@@ -94,8 +99,7 @@ function serveAggregation(system: PoolSystem, of: FindContService): void {
     const key = `${pool}/${container}`;
     let answer = asking.get(key);
     if (!answer) {
-      const options = { timeoutMs: FETCH_TIMEOUT_MS };
-      answer = dcRsvcCall(system.peer(pool), CONT_HISTORY_FETCH, UUID_NIL, { container }, options)
+      answer = dcRsvcCall(system.peer(pool), CONT_HISTORY_FETCH, UUID_NIL, { container }, fetchOptions(system))
         .then(({ body }) => body)
         .finally(() => asking.delete(key));
       asking.set(key, answer);
@@ -110,7 +114,6 @@ function servePlacement(system: PoolSystem, of: FindContService): void {
     serverOnly: true,
   });
   system.xs.operation(ContTargetOp.PLACEMENT, async ({ pool, container }: ContUuids): Promise<ContPlacement> => {
-    const options = { timeoutMs: FETCH_TIMEOUT_MS };
-    return (await dcRsvcCall(system.peer(pool), CONT_PLACEMENT_FETCH, UUID_NIL, { container }, options)).body;
+    return (await dcRsvcCall(system.peer(pool), CONT_PLACEMENT_FETCH, UUID_NIL, { container }, fetchOptions(system))).body;
   });
 }

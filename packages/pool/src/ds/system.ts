@@ -1,3 +1,5 @@
+import { setMaxListeners } from 'node:events';
+
 import { DaosError, PoolMap, type Uuid } from '@daos/common';
 import { IvClassId, raiseRas, tlsKey, type IvWireClass, type Xstream } from '@daos/engine';
 import { getLogger } from '@daos/gurt';
@@ -54,6 +56,8 @@ export class PoolSystem {
   private readonly ivClasses: PoolIvClassFactory[] = [(pool) => this.propClass(pool)];
 
   constructor(readonly xs: Xstream) {
+    // each question to a leader listens
+    setMaxListeners(0, this.stopping.signal);
     const host = new EngineServiceHost(this);
     this.storage = new PoolStorage(xs.engine);
     this.caller = new LocalCaller(xs);
@@ -224,7 +228,7 @@ export class PoolSystem {
     this.fetchProps(pool, iv);
   }
 
-  /** Properties come when they change; who is new here asks for them. Until then targets have defaults. */
+  /** Properties come when they change; an engine that is new here asks for them. Until then targets have defaults. */
   private fetchProps(pool: Uuid, { namespace }: PoolIv): void {
     namespace.fetch(IvClassId.POOL_PROP, POOL_PROP_KEY, { retry: true }).catch((error: unknown) => {
       if (!namespace.isStopping) log.warn(`properties of pool ${pool} are not known here: ${String(error)}`);

@@ -69,7 +69,8 @@ export class TargetRun {
     } catch (error) {
       endIfBroken(error);
       this.fail(error);
-      if (this.context.signal.aborted) return;
+      // DER_CANCELED: the engine stops
+      if (this.context.signal.aborted || isDaosError(error, 'CANCELED')) return;
       log.error(`target ${xs.target}, pool ${settings.pool}: ${runText(settings.run)} failed: ${String(error)}`);
     }
   }
