@@ -5,20 +5,18 @@ import { GrowthReserve } from '@daos/native';
 import { IndexKey } from '../layout/index_key.js';
 import { Space } from '../layout/spaces.js';
 import type { Batch } from './log/batch.js';
-import { writeCheckpoint } from './checkpoint/checkpoint.js';
-import { CheckpointSchedule } from './checkpoint/checkpoint_schedule.js';
+import { Checkpointer } from './checkpoint/checkpointer.js';
 import { BatchPacing } from './log/batch_pacing.js';
 import { Layers } from './layers.js';
 import { openLmdb, type LmdbStore } from './lmdb_store.js';
 import { NODE_LOG_FILES, type LogFile } from './log/log_files.js';
 import { positionReplace, type LogPosition } from './log/log_position.js';
 import { LogWriter, asDaosError } from './log/log_writer.js';
-import type { Overlay } from './overlay.js';
 import { recover } from './log/recovery.js';
-import { Room, inAnyCompany, type RoomReserve } from './space/room.js';
+import { Room, type RoomReserve } from './space/room.js';
 import type { Umem, UmemDataWrite, UmemEntry, UmemLoggedData, UmemPeek, UmemRange } from './umem.js';
 import type { UmemEvent } from './umem_event.js';
-import { CHECKPOINT_POLICY, type CheckpointPolicy } from './checkpoint/checkpoint_policy.js';
+import type { CheckpointPolicy } from './checkpoint/checkpoint_policy.js';
 import { UMEM_TUNING, type UmemOptions, type UmemTuning } from './umem_options.js';
 import { Wal } from './log/wal.js';
 
@@ -50,14 +48,11 @@ export interface LmdbUmemPaths {
 export class LmdbUmem implements Umem {
   private readonly layers: Layers;
   private readonly log: LogWriter;
-  private readonly schedule: CheckpointSchedule;
+  private readonly checkpointer: Checkpointer;
   private readonly pacing = new BatchPacing();
   private readonly tuning: UmemTuning;
   private readonly isDurable: boolean;
   private readonly dataKey = new IndexKey();
-  /** The log holds bytes of the data file that may not be durable there. */
-  private hasLoggedData = false;
-  private checkpointing: Promise<void> | undefined;
   private batch: Batch | undefined;
   private isClosingBatch = false;
   private isTurnEndAwaited = false;
@@ -66,7 +61,6 @@ export class LmdbUmem implements Umem {
   private failure: DaosError | undefined;
   /** Why nothing can be modified: `failure`, or that there is no room now. */
   private refusal: DaosError | undefined;
-  private storeBytes = 0;
   private isClosed = false;
 
   private constructor(
@@ -87,8 +81,12 @@ export class LmdbUmem implements Umem {
       onFailure: (error) => this.fail(error),
       onWritten: options.onLogWrite,
     });
-    this.schedule = new CheckpointSchedule(options.checkpoint ?? CHECKPOINT_POLICY, this.tuning, () => this.checkpointOnTime());
-    this.measure();
+    this.checkpointer = new Checkpointer({ path, store, layers: this.layers, log: this.log, room }, options, {
+      onTime: () => this.checkpointOnTime(),
+      onRefused: (error, times) => this.awaitRoom(error, times),
+      onFailure: (error) => this.checkpointFailed(error),
+      onEnded: () => this.afterCheckpoint(),
+    });
     void room.renew();
   }
 
@@ -198,7 +196,7 @@ export class LmdbUmem implements Umem {
     batch.buffer.put(this.dataKey.space(Space.LOGGED_DATA).u48(offset), bytes);
     const done = write(batch.buffer.last(bytes.length));
     batch.await(done);
-    this.hasLoggedData = true;
+    this.checkpointer.hasLoggedData = true;
     return done;
   }
 
@@ -250,7 +248,7 @@ export class LmdbUmem implements Umem {
   }
 
   usedBytes(): number {
-    return this.storeBytes + this.layers.active.bytes + (this.layers.frozen?.bytes ?? 0);
+    return this.checkpointer.storeBytes + this.layers.active.bytes + (this.layers.frozen?.bytes ?? 0);
   }
 
   pendingBytes(): number {
@@ -259,7 +257,7 @@ export class LmdbUmem implements Umem {
 
   /** From now on checkpoints are made so. DER_INVAL. */
   setCheckpointPolicy(policy: CheckpointPolicy): void {
-    this.schedule.setPolicy(policy);
+    this.checkpointer.setPolicy(policy);
     this.checkpointIfDue();
   }
 
@@ -270,7 +268,7 @@ export class LmdbUmem implements Umem {
   async close(): Promise<void> {
     if (this.isClosed) return;
     this.isClosed = true;
-    this.schedule.restart();
+    this.checkpointer.stopTimer();
     if (this.room.shortage) this.room.close();
     while (!this.failure && this.isBusy) await this.finishSome();
     this.room.close();
@@ -282,6 +280,10 @@ export class LmdbUmem implements Umem {
     } finally {
       await this.store.close();
     }
+  }
+
+  private get checkpointing(): Promise<void> | undefined {
+    return this.checkpointer.underWay;
   }
 
   /** True while something is not in LMDB yet. */
@@ -442,9 +444,7 @@ export class LmdbUmem implements Umem {
   }
 
   private checkpointIfDue(): void {
-    if (this.batch || this.checkpointing || this.isClosed) return;
-    const load = { entries: this.layers.active.count, logBytes: this.log.bytes, isOutgrown: this.log.isOutgrown };
-    if (load.entries > 0 && this.schedule.isDue(load)) void this.startCheckpoint();
+    if (!this.batch && !this.isClosed && this.checkpointer.isDue()) void this.startCheckpoint();
   }
 
   private checkpointOnTime(): void {
@@ -454,58 +454,20 @@ export class LmdbUmem implements Umem {
     if (!this.batch) void this.startCheckpoint();
   }
 
-  /**
-   * Freezes the overlay at a batch's end and goes on in the other log file, unless a checkpoint is under way.
-   * The result resolves when what was frozen is in LMDB; it does not reject.
-   */
   private startCheckpoint(): Promise<void> {
-    if (this.checkpointing || this.failure) return this.checkpointing ?? Promise.resolve();
-    this.schedule.restart();
-    const frozen = this.layers.freeze();
-    const bytesBefore = this.log.bytes;
-    const { hasLoggedData } = this;
-    this.hasLoggedData = false;
-    const position = this.log.switchLog();
-    this.emit({ type: 'logSwitched', generation: position.generation, bytesBefore });
-    this.checkpointing = this.checkpoint(frozen, position, hasLoggedData)
-      .catch((error: unknown) => {
-        // the log has it all: the next one who opens the index finds it there
-        if (this.isClosed && isDaosError(error, 'NOSPACE')) this.refuse(error);
-        else this.fail(asDaosError(error));
-      })
-      .finally(() => {
-        this.checkpointing = undefined;
-        if (this.refusal) this.goOn();
-        if (this.batch) this.awaitTurnEnd();
-        else this.checkpointIfDue();
-      });
-    return this.checkpointing;
+    return this.failure ? (this.checkpointing ?? Promise.resolve()) : this.checkpointer.start();
   }
 
-  private async checkpoint(frozen: Overlay, position: LogPosition, hasLoggedData: boolean): Promise<void> {
-    const { count: entries, bytes } = frozen;
-    const started = performance.now();
-    this.emit({ type: 'checkpointBegun', entries, bytes });
-    // nothing may reach LMDB before the log has it, or a crash could leave half of a batch there; the batch
-    // that is being closed now is the last one in the overlay
-    await Promise.resolve();
-    await this.log.tail;
-    if (!this.isDurable) await this.log.sync();
-    // what the log held of the data file is given up with it
-    const { dataFile } = this.options;
-    if (hasLoggedData && dataFile) await this.room.insist(() => inAnyCompany(() => dataFile.flush()));
-    const { sliceEntries } = this.tuning;
-    const onFailure = (error: DaosError, times: number): Promise<void> => this.awaitRoom(error, times);
-    await writeCheckpoint(this.store, frozen, position, { path: this.path, sliceEntries, onFailure });
-    this.layers.thaw();
-    this.measure();
-    void this.room.renew();
-    this.emit({ type: 'checkpointDone', entries, bytes, ms: performance.now() - started });
+  private afterCheckpoint(): void {
+    if (this.refusal) this.goOn();
+    if (this.batch) this.awaitTurnEnd();
+    else this.checkpointIfDue();
   }
 
-  private measure(): void {
-    const { treeBranchPageCount, treeLeafPageCount, overflowPages, pageSize } = this.store.getStats();
-    this.storeBytes = (treeBranchPageCount + treeLeafPageCount + overflowPages) * pageSize;
+  private checkpointFailed(error: unknown): void {
+    // the log has it all: the next one who opens the index finds it there
+    if (this.isClosed && isDaosError(error, 'NOSPACE')) this.refuse(error);
+    else this.fail(asDaosError(error));
   }
 }
 

@@ -1,0 +1,113 @@
+import type { DaosError } from '@daos/common';
+
+import type { Layers } from '../layers.js';
+import type { LmdbStore } from '../lmdb_store.js';
+import type { LogPosition } from '../log/log_position.js';
+import type { LogWriter } from '../log/log_writer.js';
+import type { Overlay } from '../overlay.js';
+import { inAnyCompany, type Room } from '../space/room.js';
+import { UMEM_TUNING, type UmemOptions } from '../umem_options.js';
+import { writeCheckpoint } from './checkpoint.js';
+import { CHECKPOINT_POLICY, type CheckpointPolicy } from './checkpoint_policy.js';
+import { CheckpointSchedule } from './checkpoint_schedule.js';
+
+/** The parts of an index that a checkpoint works on. */
+export interface CheckpointedIndex {
+  readonly path: string;
+  readonly store: LmdbStore;
+  readonly layers: Layers;
+  readonly log: LogWriter;
+  readonly room: Room;
+}
+
+export interface CheckpointerHooks {
+  /** The policy's time for a checkpoint has come. */
+  onTime(): void;
+  /** A transaction of LMDB has failed so many times. Resolves when to try it again; a rejection ends the checkpoint. */
+  onRefused(error: DaosError, times: number): Promise<void>;
+  onFailure(error: unknown): void;
+  /** A checkpoint has ended, also one that failed. The next one may begin. */
+  onEnded(): void;
+}
+
+/** Moves what the overlay holds to LMDB, one checkpoint at a time. */
+export class Checkpointer {
+  /** Resolves when what was frozen is in LMDB; it does not reject. */
+  underWay: Promise<void> | undefined;
+  /** What LMDB takes, as of the last checkpoint. */
+  storeBytes = 0;
+  /** The log holds bytes of the data file that may not be durable there. */
+  hasLoggedData = false;
+  private readonly schedule: CheckpointSchedule;
+
+  constructor(
+    private readonly index: CheckpointedIndex,
+    private readonly options: UmemOptions,
+    private readonly hooks: CheckpointerHooks,
+  ) {
+    this.schedule = new CheckpointSchedule(options.checkpoint ?? CHECKPOINT_POLICY, { ...UMEM_TUNING, ...options }, () => hooks.onTime());
+    this.measure();
+  }
+
+  /** DER_INVAL. */
+  setPolicy(policy: CheckpointPolicy): void {
+    this.schedule.setPolicy(policy);
+  }
+
+  /** The time of the policy does not run out any more. */
+  stopTimer(): void {
+    this.schedule.restart();
+  }
+
+  /** Ask between batches. */
+  isDue(): boolean {
+    const { layers, log } = this.index;
+    const entries = layers.active.count;
+    return !this.underWay && entries > 0 && this.schedule.isDue({ entries, logBytes: log.bytes, isOutgrown: log.isOutgrown });
+  }
+
+  /** Freezes the overlay and goes on in the other log file, unless a checkpoint is under way. Call it at the end of a batch. */
+  start(): Promise<void> {
+    if (this.underWay) return this.underWay;
+    const { layers, log } = this.index;
+    this.schedule.restart();
+    const frozen = layers.freeze();
+    const bytesBefore = log.bytes;
+    const { hasLoggedData } = this;
+    this.hasLoggedData = false;
+    const position = log.switchLog();
+    this.options.onEvent?.({ type: 'logSwitched', generation: position.generation, bytesBefore });
+    this.underWay = this.write(frozen, position, hasLoggedData)
+      .catch((error: unknown) => this.hooks.onFailure(error))
+      .finally(() => {
+        this.underWay = undefined;
+        this.hooks.onEnded();
+      });
+    return this.underWay;
+  }
+
+  private async write(frozen: Overlay, position: LogPosition, hasLoggedData: boolean): Promise<void> {
+    const { path, store, layers, log, room } = this.index;
+    const { dataFile, durability, onEvent, sliceEntries = UMEM_TUNING.sliceEntries } = this.options;
+    const { count: entries, bytes } = frozen;
+    const started = performance.now();
+    onEvent?.({ type: 'checkpointBegun', entries, bytes });
+    // nothing may reach LMDB before the log has it, or a crash could leave half of a batch there; the batch
+    // that is being closed now is the last one in the overlay
+    await Promise.resolve();
+    await log.tail;
+    if (durability === 'none') await log.sync();
+    // what the log held of the data file is given up with it
+    if (hasLoggedData && dataFile) await room.insist(() => inAnyCompany(() => dataFile.flush()));
+    await writeCheckpoint(store, frozen, position, { path, sliceEntries, onFailure: (error, times) => this.hooks.onRefused(error, times) });
+    layers.thaw();
+    this.measure();
+    void room.renew();
+    onEvent?.({ type: 'checkpointDone', entries, bytes, ms: performance.now() - started });
+  }
+
+  private measure(): void {
+    const { treeBranchPageCount, treeLeafPageCount, overflowPages, pageSize } = this.index.store.getStats();
+    this.storeBytes = (treeBranchPageCount + treeLeafPageCount + overflowPages) * pageSize;
+  }
+}
