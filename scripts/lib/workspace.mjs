@@ -17,7 +17,7 @@ const SOURCE_FILE = /\.(ts|mjs|cjs|cc|h|gyp|json|proto)$/;
 const NOT_SOURCE = new Set(['node_modules', 'dist', 'build', '.nx', 'coverage']);
 
 /** esbuild, a Go program, collects garbage for a quarter of its time. With this it does so less often, and takes 100 to 200 MB more. */
-const ESBUILD_ENV = totalmem() > 7 * 2 ** 30 ? { GOGC: '400' } : {};
+export const ESBUILD_ENV = totalmem() > 7 * 2 ** 30 ? { GOGC: '400' } : {};
 
 /** Commands of the set-up that run now. */
 const running = new Set();
@@ -83,7 +83,7 @@ export async function ensureInstalled() {
   const wanted = createHash('sha256').update(lock).update(String(process.platform)).update(process.arch).digest('hex');
   const stamp = join(CACHE, 'installed');
   if (existsSync(stamp) && readFileSync(stamp, 'utf8') === wanted) return;
-  const [command, ...args] = [...npmCommand(), 'ci', '--no-audit', '--no-fund', '--ignore-scripts'];
+  const [command, ...args] = [...npmCommand(), 'ci', '--no-audit', '--no-fund', '--ignore-scripts', '--prefer-offline'];
   await step('Installing dependencies', () => run(command, args, { what: 'npm ci' }));
   mkdirSync(CACHE, { recursive: true });
   writeFileSync(stamp, wanted);

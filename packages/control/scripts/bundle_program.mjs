@@ -96,16 +96,21 @@ async function bundle(options, plugins, { kept, change, isQuick }) {
   const threads = Object.keys(options.entryPoints).filter((name) => name !== 'main');
   if (threads.length > 0) return bundleThreads(withPlugins([], undefined, change), threads, isQuick);
   const quick = { write: false, sourcemap: false, banner: {} };
+  // one file for what is always read saves a program some milliseconds, and takes a second build
+  if (!isQuick) return written(await build({ ...withPlugins([], undefined, change), ...quick }), options.outdir, { isQuick });
   const draft = await build({ ...withPlugins([], undefined, change), ...quick });
   const { modules, plugin, claim } = oneCore(draft.metafile);
-  const { metafile, outputFiles } = await build({ ...withPlugins([plugin], modules, (text, path) => claim(change(text), path)), ...quick });
-  await writeScripts(options.outdir, outputFiles, START, { isQuick });
-  return { metafile, start: START };
+  const built = await build({ ...withPlugins([plugin], modules, (text, path) => claim(change(text), path)), ...quick });
+  return written(built, options.outdir, { isQuick });
 }
 
 async function bundleThreads(options, threads, isQuick) {
-  const { metafile, outputFiles } = await build({ ...options, write: false, sourcemap: options.sourcemap && 'inline', banner: {} });
-  await writeScripts(options.outdir, outputFiles, START, { isQuick, threads });
+  const built = await build({ ...options, write: false, sourcemap: options.sourcemap && 'inline', banner: {} });
+  return written(built, options.outdir, { isQuick, threads });
+}
+
+async function written({ metafile, outputFiles }, outdir, options) {
+  await writeScripts(outdir, outputFiles, START, options);
   return { metafile, start: START };
 }
 
