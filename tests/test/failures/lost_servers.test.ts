@@ -26,8 +26,8 @@ import { Pace } from '../pace.js';
 
 const SERVERS = 5;
 const CLIENTS = 4;
-/** Of all clients: each name is asked for by every one of them, at once. */
-const CONTAINERS_PER_SECOND = 40;
+/** Of all clients: each name is asked for by every one of them, at once. The second while nothing fails and the test only waits. */
+const CONTAINERS_PER_SECOND = { dense: 40, waiting: 8 };
 /** Longest pause of a client: two elections, and time for a busy machine. */
 const RESUMED_WITHIN_MS = 30_000;
 const OBJECT_IDS = 3;
@@ -43,7 +43,7 @@ class Race {
   /** First ids of the ranges that clients got. */
   readonly objectIds: bigint[] = [];
   longestPauseMs = 0;
-  private readonly pace = new Pace(CONTAINERS_PER_SECOND, CLIENTS);
+  private readonly pace = new Pace(CONTAINERS_PER_SECOND.dense, CLIENTS);
   private isStopped = false;
   private readonly running: Promise<unknown>;
 
@@ -59,6 +59,11 @@ class Race {
   async goesOn(count = 8): Promise<void> {
     const enough = this.winners.size + count;
     await Promise.race([this.running, until(() => this.winners.size >= enough, 100)]);
+  }
+
+  /** Nothing fails any more. */
+  slowDown(): void {
+    this.pace.perSecond = CONTAINERS_PER_SECOND.waiting;
   }
 
   /** Throws what a client was refused for. */
@@ -116,6 +121,7 @@ describe('five servers, all with replicas of the metadata', () => {
     await race.goesOn();
     await opensAndMakesSnapshot(clients[0]!);
     await createsAndDestroys(clients[0]!);
+    race.slowDown();
     for (const server of lost) temp.system.startServer(server);
     await until(async () => (await joined()) === SERVERS, 100);
     await race.stop();

@@ -12,6 +12,7 @@ import {
   poolRebuildStart,
   poolRebuildStop,
   poolReintegrate,
+  systemExclude,
   systemQuery,
   systemStart,
   systemStop,
@@ -38,8 +39,9 @@ describe(`${RANKS.length} engines`, () => {
   let admin: ControlClient;
 
   beforeAll(async () => {
-    // a rank that was killed leaves the system at once, and the pool a second later; one that is only slow has 20 seconds
-    temp = await TempSystem.start({ engines: RANKS.length, targets: 1, engineEnv: { CRT_EVENT_DELAY: '1' } });
+    // a rank leaves the system when it has been silent for 20 seconds, and the pool a second later
+    const engineEnv = { CRT_EVENT_DELAY: '1', RDB_ELECTION_TIMEOUT: '3000' };
+    temp = await TempSystem.start({ engines: RANKS.length, targets: 1, engineEnv });
     daos = await daosInit({ agentDir: temp.system.agentDir });
     admin = new ControlClient(await loadControlConfig(temp.system.controlConfig));
   }, 120_000);
@@ -83,12 +85,15 @@ describe(`${RANKS.length} engines`, () => {
           lost.push(rank);
           await systemStop(admin, { ranks: `${rank}`, force: true });
           expect((await poolQuery(admin, 'tank', ['rebuild'])).rebuild?.degraded).toBe(true);
+          // the engines find out about the first one, the administrator tells them of the second
+          if (lost.length === 2) await systemExclude(admin, { ranks: `${rank}` });
           const { rebuild, serviceRanks } = await until('tank', load, (info) => isWhole(lost)(info) && !info.serviceRanks.includes(rank));
           expect(rebuild).toMatchObject({ status: 0 });
           expect(serviceRanks.length).toBeGreaterThan(0);
           expect(await load.stop()).toEqual([]);
           load = await ReplicatedLoad.start(cont, OBJECTS, load);
         }
+        await systemExclude(admin, { ranks: `${lost[1]}`, clear: true });
         await systemStart(admin, { ranks: lost.join(',') });
         await joined();
         // on a busy machine the answer may come too late: then it is asked again, as the message says
@@ -145,6 +150,7 @@ describe(`${RANKS.length} engines`, () => {
     }
     const [kept, givenUp] = [...loads.values()] as [ReplicatedLoad, ReplicatedLoad];
     await systemStop(admin, { ranks: '2', force: true });
+    await systemExclude(admin, { ranks: '2' });
     await until('given_up', givenUp, ({ rebuild }) => rebuild?.derivedState !== 'idle' && (rebuild?.totalObjects ?? 0n) > 0n);
     await poolDestroy(admin, 'given_up', { force: true, recursive: true });
     await expect(givenUp.stop()).rejects.toThrow('DER_');

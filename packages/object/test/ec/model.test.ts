@@ -1,3 +1,4 @@
+//! @long
 import { forSeeds, seedsOf } from '@daos/gurt/testing';
 
 import { EcSystem } from './ec_system.js';

@@ -1,3 +1,4 @@
+//! @long
 import { IodType, type Epoch, type Iod } from '@daos/common';
 import { dcContCreateSnapshot, type DcCont } from '@daos/container/dc';
 import { dcObjFetch, dcObjPunchAkeys, dcObjUpdate, type DcObject } from '@daos/object/dc';

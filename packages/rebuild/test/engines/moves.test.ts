@@ -1,3 +1,4 @@
+//! @long
 import { seededRandom, type Random } from '@daos/gurt';
 import {
   ContProp,

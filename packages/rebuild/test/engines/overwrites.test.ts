@@ -1,3 +1,4 @@
+//! @long
 import { ContProp, IodType, ObjectType, objectClassByName, objectIdEncode } from '@daos/common';
 import { dcContCreate, dcContOpen } from '@daos/container/dc';
 import { ContOpenFlag } from '@daos/container/rpc';

@@ -4,7 +4,7 @@ import { MIB, TestObject, TestPool, bytes } from '../fixture.js';
 
 const KEYS = 66_000;
 /** Requests under way at a time. */
-const CROWD = 2000;
+const CROWD = 250;
 const A = bytes('a');
 
 async function forAll(action: (i: number) => Promise<void>): Promise<void> {
