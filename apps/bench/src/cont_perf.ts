@@ -9,6 +9,7 @@ import { measureEcho } from './references/echo_reference.js';
 import { openFileReference } from './references/file_reference.js';
 import { measure, type Measured } from './measure/latency.js';
 import { printFigures, type Figure } from './measure/report.js';
+import { wholeNumber } from './measure/size_option.js';
 
 const FLUSH_REFERENCE = 'durable 4 KiB writes of a file, one by one';
 const FLUSH_BYTES = 4096;
@@ -104,12 +105,6 @@ function counts(text: string): number[] {
   const list = text.split(',').map(Number);
   if (list.every((count) => Number.isInteger(count) && count >= 1 && count <= CLIENTS_MAX)) return list;
   throw new InvalidArgumentError(`expected numbers from 1 to ${CLIENTS_MAX}, with commas between them`);
-}
-
-function wholeNumber(text: string): number {
-  const value = Number(text);
-  if (Number.isInteger(value) && value >= 1) return value;
-  throw new InvalidArgumentError('expected a whole number from 1');
 }
 
 export function contPerfProgram(): Command {
