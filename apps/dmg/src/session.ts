@@ -63,7 +63,7 @@ export async function withControl<T>(context: VerbContext, work: (client: Contro
   return await work(client);
 }
 
-/** Without a configuration file the installed certificates are meant. Where there are none, the user is in another folder than he thinks. */
+/** Without a configuration file the installed certificates are meant. Where there are none, the user is probably in the wrong folder. */
 function requireCertificates({ allow_insecure: insecure, ca_cert: path }: TransportConfig): void {
   if (insecure || existsSync(path)) return;
   const fault = clientFaults.faultMissingCertificate(path);

@@ -58,7 +58,7 @@ async function startCommand({ mount: folder, ...options }: StartOptions): Promis
     process.exitCode = EXIT_INTERRUPTED;
     return;
   }
-  // who waits for "ready" and then writes to the folder must not get below the mount
+  // a script that waits for "ready" and then writes to the folder must not get below the mount
   const mount = folder === undefined ? undefined : await mountAt(system, folder);
   printReady(system, Date.now() - started);
   const reason = await Promise.race([interrupted, system.unexpectedExit()]);

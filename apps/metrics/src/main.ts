@@ -23,7 +23,7 @@ export async function main(argv: readonly string[], streams = STREAMS): Promise<
 }
 
 async function run(flags: MetricsFlags, output: NodeJS.WritableStream): Promise<void> {
-  // Who reads the output may go at any time, with `head` for instance.
+  // The reader of the output may go at any time, with `head` for instance.
   const gone = new AbortController();
   output.once('error', () => gone.abort());
   for (let i = 1; !gone.signal.aborted; i++) {

@@ -49,7 +49,7 @@ export async function openIo(path: string, options: OpenIoOptions): Promise<Bloc
     try {
       return new DirectIo(await open({ create, direct: true }));
     } catch (error) {
-      // who asks for it gets it or an error; what is only our default gives way
+      // a caller that asks for it gets it or an error; what is only our default gives way
       if (options.direct || (error as NodeJS.ErrnoException).code !== 'EINVAL') throw error;
       log.info('a device is read and written through the page cache: it cannot do without', { path });
     }

@@ -104,7 +104,7 @@ describe('beside a flush', () => {
     io.end(1);
     expect(await outcomes(flushed, first, ...rest)).toEqual(['waits', 'done', 'waits', 'waits']);
     expect(io.underWay).toEqual(['0 flush', '3 5']);
-    // who wants them durable now waits for both
+    // a caller that wants them durable now waits for both
     const second = outcome(queue.flush());
     io.end(0);
     expect(await outcomes(flushed, second)).toEqual(['done', 'waits']);

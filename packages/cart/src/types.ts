@@ -18,7 +18,7 @@ export interface RpcDef<Req, Rep> {
   readonly reply: MessageCodec<Rep>;
 }
 
-/** Who says that it is an engine of the system and does not prove it. */
+/** A caller that says that it is an engine of the system and does not prove it. */
 export interface Impostor {
   /** The rank that it speaks for. */
   readonly rank: number;

@@ -4,7 +4,7 @@ import { constants } from 'node:os';
 
 import { addon, type WatcherHandle } from './addon.js';
 
-/** Asks the kernel for a mount in the name of a user who may not mount himself; part of FUSE's own programs. */
+/** Asks the kernel for a mount in the name of a user who may not mount; part of FUSE's own programs. */
 const HELPER = 'fusermount3';
 const READABLE = 1;
 const MS_RDONLY = 1;
@@ -35,7 +35,7 @@ export interface FuseMountOptions {
 }
 
 export interface FuseHandlers {
-  /** A request, whole. The buffer is the handler's, until he gives it back with `recycle`, if he does. */
+  /** A request, whole. The buffer is the handler's, until it gives it back with `recycle`, if it does. */
   request(bytes: Buffer): void;
   /** The file system was unmounted, or the device fails. Called once, not after `close`. */
   ended(error: Error | undefined): void;
@@ -62,7 +62,7 @@ export class FuseDevice {
   }
 
   /**
-   * Mounts at a folder: the superuser does so himself, others through `fusermount3`. Throws the system's errors; ENOENT of `spawn` when the
+   * Mounts at a folder: directly for the superuser, for others through `fusermount3`. Throws the system's errors; ENOENT of `spawn` when the
    * helper is not installed.
    */
   static mount(directory: string, options: FuseMountOptions, handlers: FuseHandlers): FuseDevice {
@@ -128,7 +128,7 @@ export class FuseDevice {
     if (this.spare.length < SPARE_BUFFERS_MAX) this.spare.push(Buffer.from(bytes.buffer));
   }
 
-  /** Takes the file system out of the tree, also when somebody uses it: his next call there fails. */
+  /** Takes the file system out of the tree, also when a program uses it: its next call there fails. */
   unmount(): void {
     if (!this.isOpen) return;
     if (process.getuid?.() === 0) addon().fuseUnmount(this.directory);

@@ -14,7 +14,7 @@ describe('streams', () => {
     const b2 = vea.reserve(4, two);
     expect([a2.offset, b2.offset]).toEqual([a1.offset + 10, b1.offset + 256]);
     expect(vea.statistics()).toMatchObject({ reservedLarge: 2, reservedByHint: 2, reservedSmall: 0 });
-    // who has no stream takes the small fragment, right behind the second stream
+    // a caller without a stream takes the small fragment, right behind the second stream
     expect(vea.reserve(1024).offset).toBe(b2.offset + 4);
     expect(vea.statistics()).toMatchObject({
       reservedLarge: 2,

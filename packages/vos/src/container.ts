@@ -148,7 +148,7 @@ export class ContainerHandle implements VosContainer {
     const { dtx, store } = this.asItIs();
     store.space.checkWritable();
     const count = dtx.commit(ids, keepsEntry);
-    // who has time may be asking again for a commit that is not durable yet
+    // a caller that has time may be asking again for a commit that is not durable yet
     if (hasTime) await (store.umem.durableLater?.() ?? store.umem.durable());
     else if (count > 0) await store.umem.durable();
     return count;

@@ -9,7 +9,7 @@ const ANYWHERE = 0;
 export const NO_DKEY = -1;
 
 /**
- * What was written and is not durable yet. All reads see it at once; a crash would take it back. So whoever tells others what he has read
+ * What was written and is not durable yet. All reads see it at once; a crash would take it back. So a reader that tells others what it has read
  * waits for it first, and nobody waits who has read something older.
  */
 export class FreshWrites {

@@ -179,7 +179,7 @@ export class Garbage {
 
   private async slices(turns: GcTurns | undefined): Promise<void> {
     for (;;) {
-      // others first; who waits for the end has no time for that
+      // others first; a caller that waits for the end has no time for that
       if (turns && this.waiting === 0) await turns.yield();
       else await new Promise((resolve) => setImmediate(resolve));
       if (this.stopped) return;

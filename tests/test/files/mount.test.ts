@@ -174,7 +174,7 @@ if (missing) it.skip(`a mounted container: not here, ${missing}`, () => undefine
     const waiting = run('flock', [there, '-c', 'echo mine']);
     holder.stdin.end();
     expect((await waiting).stdout).toBe('mine\n');
-    // who has the lock reads what was written before, also where he has read already
+    // the holder of the lock reads what was written before, also where it has read already
     const reader = await open(there, 'r');
     for (const text of ['one', 'two', 'new']) {
       await run('flock', [here, '-c', `printf ${text} 1<>${here}`]);

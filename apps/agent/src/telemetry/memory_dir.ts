@@ -1,7 +1,7 @@
 import { chmodSync, existsSync, lstatSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
-/** Files of memory. Those of clients may not lie in the agent's own folder: who fills that stops other services, too. */
+/** Files of memory. Those of clients may not lie in the agent's own folder: a client that fills it stops other services, too. */
 const MEMORY_DIR = '/dev/shm';
 const NAME_PREFIX = 'daos_agent-';
 /** Says which agent's folder it is: its runtime folder. */

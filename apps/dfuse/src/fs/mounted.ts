@@ -19,7 +19,7 @@ import type { Writer } from './content/write_behind.js';
 const O_APPEND = 0o2000;
 const O_ACCMODE = 3;
 const O_WRONLY = 1;
-/** Who opens a file so wants each write stored when it returns. O_SYNC includes O_DSYNC. */
+/** A program that opens a file so wants each write stored when it returns. O_SYNC includes O_DSYNC. */
 const WRITES_THROUGH = constants.O_DSYNC | constants.O_DIRECT | O_APPEND;
 
 export interface OpenFile extends Writer {

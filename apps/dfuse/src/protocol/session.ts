@@ -22,7 +22,7 @@ const BACKGROUND_MAX = 64;
 const ENOSYS = 38;
 const EIO = 5;
 const EINTR = 4;
-/** Who is interrupted gets his answer, or an EINTR after so long. Most calls end before: a program rarely expects EINTR of a file. */
+/** An interrupted call gets its answer, or EINTR after so long. Most calls end before: a program rarely expects EINTR of a file. */
 const INTERRUPTED_MS = 1000;
 /** So long unmounting waits for what the kernel is being told. */
 const NOTIFIED_MS = 2000;
@@ -172,7 +172,7 @@ export class Session {
     try {
       return this.send(request, 0, parts);
     } catch (error) {
-      // who waits for it must not do so for good
+      // the program must not wait for good
       log.error(`request ${request.opcode} of the kernel: ${String(error)}`);
       this.fail(request, EIO);
       return false;

@@ -54,7 +54,7 @@ function hardwareOf(tiers: readonly StorageTier[]): string[] {
   return [...[...classes].map((name) => `class ${name}`), ...(tiers.some((tier) => tier.bdev_roles?.length) ? ['bdev_roles'] : [])];
 }
 
-/** Storage sections that work as they are; who has more room or other disks changes sizes (GiB) and folders. */
+/** Storage sections that work as they are; with more room or other disks, change sizes (GiB) and folders. */
 function adviceFor(file: ServerFile): string {
   const { control_metadata: metadata, fault_cb: faultCallback, engines } = file;
   const remove = [

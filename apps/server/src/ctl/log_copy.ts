@@ -25,7 +25,7 @@ async function* linesOf(source: string, period: LogPeriod | undefined): AsyncGen
       if (isInside) yield `${line}\n`;
     }
   } finally {
-    // who stops reading lines leaves the file open
+    // a reader that stops early leaves the file open
     input.destroy();
   }
 }

@@ -15,7 +15,7 @@ const HOST_RE = /^[a-z0-9][a-z0-9.:-]*$/i;
 export interface LogTransfer {
   /** What was collected, here as on the host that gets it. */
   readonly folder: string;
-  /** Who asks for it; his host gets it where this server has no program of its own for that. */
+  /** The user who asks for it; that user's host gets it where this server has no program of its own for that. */
   readonly adminHost: string;
   /** `support_config: file_transfer_exec` of the configuration; empty: none. */
   readonly program: string;

@@ -6,7 +6,7 @@ import { diskError, isNoRoom } from '@daos/common';
 import type { EngineInstance } from './instance.js';
 
 const LOOK_MS = 2_000;
-/** Who was told may forget, or another one may have taken over. */
+/** A leader that was told may forget, or another one may have taken over. */
 const REPEAT_MS = 60_000;
 /** Engines refuse updates while an index lacks as much for what frees space. */
 const LEFT_BYTES_MIN = 4 * 1024 * 1024;

@@ -11,7 +11,7 @@ export type BulkPermission = 'ro' | 'wo' | 'rw';
 
 const REF_FIELDS = { rank: f.u32, tag: f.u32, id: f.u64, length: f.int };
 
-/** Names bytes of an engine, wherever the name gets to: who holds it can transfer them. */
+/** Names bytes of an engine, wherever the name gets to: whoever holds it can transfer them. */
 export type BulkRef = MessageOf<typeof REF_FIELDS>;
 
 /** Field of a message that carries such a name. */

@@ -42,7 +42,7 @@ export class ClientConnection extends Connection {
   readonly calls = new CallTable();
   /** The next reply tells how the peer's clock stands; asking each would cost too much. */
   isClockDue = false;
-  /** Who gets a reply mostly calls again. */
+  /** A caller that gets a reply mostly calls again. */
   protected readonly hasMoreToSay = true;
   private readonly clock = new PeerClock();
   private greeted = false;

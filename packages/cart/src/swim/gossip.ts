@@ -34,7 +34,7 @@ export class Gossip {
     if (2 * (RINGS + rank) < this.links.length) this.unlink(RINGS + rank);
   }
 
-  /** Adds news to a message until it has `end` updates. Who is in it already waits for another one. */
+  /** Adds news to a message until it has `end` updates. A member that is in it already waits for another one. */
   fill(updates: SwimUpdate[], end: number): void {
     const { links } = this;
     const named = updates.length;

@@ -146,7 +146,7 @@ export class ClientMetrics implements RequestMeter {
     const head = this.used;
     this.uuidsAt(head).set([...uuidToBytes(pool), ...uuidToBytes(container)]);
     this.makeBlock(kind, pool, container);
-    // last: who reads meanwhile finds a whole block, or none
+    // last: a reader meanwhile finds a whole block, or none
     this.cells[head] = kind;
   }
 

@@ -58,7 +58,7 @@ export class DfsFile extends DfsHandle {
   }
 
   /**
-   * Writes all bytes behind the end, wherever that is by now; returns the offset. Of several who append at a time, each gets a place of his
+   * Writes all bytes behind the end, wherever that is by now; returns the offset. Of several who append at a time, each gets a place of its
    * own.
    */
   async append(data: Uint8Array): Promise<bigint> {

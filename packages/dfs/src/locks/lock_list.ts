@@ -6,7 +6,7 @@ export const LOCK_END_MAX = 2n ** 63n - 1n;
 export interface Lock {
   /** A mount, or another program that uses the container. */
   readonly session: string;
-  /** Within the session. An owner never conflicts with himself. */
+  /** Within the session. An owner never conflicts with itself. */
   readonly owner: string;
   /** Locks of `flock` and of `fcntl` do not see each other. */
   readonly kind: 'flock' | 'range';

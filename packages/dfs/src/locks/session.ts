@@ -8,7 +8,7 @@ const log = getLogger('dfs');
 
 const AKEY_BEAT = Buffer.from('beat');
 const BEAT_MS = 5000;
-/** Who has not given a sign of life for so long, by the clock of whoever waits for him, has lost his locks. */
+/** A client that has given no sign of life for so long, by the clock of the one that waits, has lost its locks. */
 const SILENCE_MS = 20_000;
 
 interface Seen {

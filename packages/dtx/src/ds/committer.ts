@@ -33,7 +33,7 @@ class Queue {
 
 /**
  * Tells participants that transactions count. The leader commits last: as long as another one may ask for a transaction, it
- * remembers it. Who cannot be reached is told later, and holds up nobody.
+ * remembers it. A target that cannot be reached is told later, and holds up nobody.
  */
 export class DtxCommitter {
   private readonly queues = new PlaceMap<Queue>();

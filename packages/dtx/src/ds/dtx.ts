@@ -75,7 +75,7 @@ export class Dtx {
   }
 
   /**
-   * Serves DTX_CHECK. Who asks may commit what all have prepared: no crash takes it back any more, nor a leader of before, whose
+   * Serves DTX_CHECK. The sender may commit what all have prepared: no crash takes it back any more, nor a leader of before, whose
    * orders this target refuses when it knows the sender's pool map.
    */
   async check(place: DtxPlace, tries: readonly DtxTry[], version: number): Promise<readonly DtxStanding[]> {

@@ -287,7 +287,7 @@ function isMarked(shard: Pick<DtxShard, 'dtxMarkCommittable'>, id: DtxId): boole
   }
 }
 
-/** From here on it counts. Who leads since a change of the pool map may have decided it before. */
+/** From here on it counts. The target that leads since a change of the pool map may have decided it before. */
 function markCommittable(shard: DtxShard, id: DtxId): void {
   try {
     shard.dtxMarkCommittable(id);

@@ -18,7 +18,7 @@ export interface IvNamespaceSpec {
   /** Among whom the variables spread: the pool's group. It is its owner who changes and destroys it. */
   readonly group: SecondaryGroup;
   readonly classes: readonly IvWireClass[];
-  /** The system is being checked: who is missing is not waited for. */
+  /** The system is being checked: nobody waits for a rank that is missing. */
   readonly isChecking?: boolean;
 }
 

@@ -7,7 +7,7 @@ const OID_RETRY_MS = 1;
 const RETRY_MS = 1000;
 
 export interface IvRetryRules {
-  /** The system is being checked: who is missing stays so. */
+  /** The system is being checked: a rank that is missing stays so. */
   readonly isChecking: boolean;
   /** The call is an update that the others hear of. */
   readonly isSynced: boolean;

@@ -9,7 +9,7 @@ const log = getLogger('server');
 export const SWIM_EVENT = 'engine.swimEvent';
 /** Operation of the system xstream: xstream 1 has heard from a peer whose clock is too far ahead. */
 export const CLOCK_DRIFT = 'engine.clockDrift';
-/** Operation of the system xstream: somebody talks to xstream 1 who only says that he is an engine. */
+/** Operation of the system xstream: a caller of xstream 1 only says that it is an engine. */
 export const IMPOSTOR = 'engine.impostor';
 /** Operation of xstream 1: its incarnation. */
 export const SWIM_INCARNATION = 'engine.swimIncarnation';

@@ -3,7 +3,7 @@ import { closeSync, constants, openSync, readFileSync, readdirSync, readlinkSync
 const OPEN_FILES = '/proc/self/fd';
 
 /**
- * From now on whoever in this process has opened `path` to write durably (O_DSYNC) cannot, until he opens it again. LMDB writes the
+ * From now on whoever in this process has opened `path` to write durably (O_DSYNC) cannot, until it is opened again. LMDB writes the
  * header of its files so. Returns how many places that are.
  */
 export function spoilDurableWrites(path: string): number {

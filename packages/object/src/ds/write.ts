@@ -174,7 +174,7 @@ export class FollowerWrite<Req extends WriteIn> implements ObjWrite<Req> {
     const { epoch, flags, mapVersion: version } = head;
     const isResent = (flags & ObjFlag.RESEND) !== 0;
     const { writes, dtx } = this.target;
-    // its leader may be gone before it is made: who copies from this target has to wait for it all the same
+    // its leader may be gone before it is made: a rebuild that reads this target has to wait for it all the same
     const phase = writes.begin();
     const prepared = dtx.prepare({
       id: idOf(head),

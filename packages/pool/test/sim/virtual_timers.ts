@@ -2,7 +2,7 @@ import type { Simulation } from '@daos/simulation';
 
 /**
  * Runs something while `setTimeout` counts the simulation's time: the pool service waits by the runtime's timers. They are no
- * process's own, as those of a clock are: who was crashed when one ends must not mind.
+ * process's own, as those of a clock are: a node that has crashed when one ends must not mind.
  */
 export async function withVirtualTimers<M>(simulation: Simulation<M>, run: () => Promise<void>): Promise<void> {
   const real = { setTimeout: globalThis.setTimeout, clearTimeout: globalThis.clearTimeout };

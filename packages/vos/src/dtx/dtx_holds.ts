@@ -63,7 +63,7 @@ export class DtxHolds {
   }
 
   /**
-   * One of the others that hinder `owner` (0: who has no number yet) from modifying a dkey, or without one the object as a whole;
+   * One of the others that hinder `owner` (0: one without a number yet) from modifying a dkey, or without one the object as a whole;
    * undefined when none does.
    */
   hinders(owner: number, object: string, dkey?: string): number | undefined {

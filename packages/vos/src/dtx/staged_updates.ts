@@ -96,8 +96,8 @@ export class StagedUpdates {
   }
 
   /**
-   * True when the index takes no modifications, and who only reads sees what he would see: an update that is made, or one that is prepared at
-   * its leader and not shown. DER_INPROGRESS when he would have to wait, or to see it.
+   * True when the index takes no modifications, and a reader sees what it would see: an update that is made, or one that is prepared at
+   * its leader and not shown. DER_INPROGRESS when the reader would have to wait, or to see it.
    */
   private isOutOfReach({ staged, state, isLeader, isUncertain }: ActiveDtx, waits: boolean): boolean {
     try {

@@ -198,7 +198,7 @@ class Import {
   }
 
   /**
-   * Who punches the last akey punches the dkey, too. Where older akeys were missing, a dkey went that has not gone in the other shard, which
+   * A punch of the last akey punches the dkey, too. Where older akeys were missing, a dkey went that has not gone in the other shard, which
    * has made the same punch.
    */
   private correctDkey(dkey: DkeyHead, { entries }: CopiedLog): void {

@@ -11,7 +11,7 @@ export const VosPoolFlag = {
   RDB: 16,
   /** The server's own tables: no transactions. */
   SYSDB: 32,
-  /** A look at a pool that somebody may have for himself. */
+  /** A look at a pool that another process may have for itself. */
   FOR_CHECK_QUERY: 64,
   /** Only its flags are wanted. */
   FOR_FEATURE_FLAG: 128,

@@ -116,7 +116,7 @@ async function removeStale(dir: string, path: string, { nonce }: Owner): Promise
     throw new DaosError('IO', `the lock ${path} that was left cannot be removed: ${(error as Error).message}`, { cause: error });
   }
   const moved = await readOwner(aside);
-  // somebody was faster, and this is his lock: give it back
+  // another process was faster, and this is its lock: give it back
   if (moved && moved !== 'damaged' && (seen === 'damaged' || moved.nonce !== seen.nonce)) await isLinked(aside, path);
   await rm(aside, { force: true });
 }

@@ -6,7 +6,7 @@ import { TxObject, begin, idOf } from './dtx_fixture.js';
 
 /**
  * Every read followed by every write of an overlapping path, on an empty and a filled object, at epochs before, at and
- * after the read: who comes too late restarts, nobody else does.
+ * after the read: a transaction that comes too late restarts, nobody else does.
  */
 const DKEY = number64(1);
 const AKEY = number64(2);

@@ -32,7 +32,7 @@ export async function optionsLike(source: Container, signal: AbortSignal): Promi
 }
 
 /**
- * A private container must not become a copy that others can read. Who makes the copy owns it and may fill it, also when
+ * A private container must not become a copy that others can read. The user who makes the copy owns it and may fill it, also when
  * the source is read-only. The default list stands where that of the source may not be read.
  */
 async function accessLike(source: Container, signal: AbortSignal): Promise<Record<string, string>> {

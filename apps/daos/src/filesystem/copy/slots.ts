@@ -1,4 +1,4 @@
-/** A bounded number of places; who finds none waits for its turn. */
+/** A bounded number of places; a caller that finds none waits for its turn. */
 export class Slots {
   private readonly waiting: (() => void)[] = [];
   private head = 0;

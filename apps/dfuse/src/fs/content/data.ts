@@ -104,7 +104,7 @@ export class DataRequests {
   private async sync(request: Request): Promise<Answer> {
     const open = this.fileOf(request.u64());
     await this.mounted.nodes.writes.settled(open.node);
-    // who was interrupted hears nothing, and asks again
+    // a program that was interrupted hears nothing, and asks again
     if (!request.isAbandoned) reportWrites(open);
     return undefined;
   }

@@ -4,7 +4,7 @@ import { TRANSFER_BYTES_MAX } from '../../protocol/request_pages.js';
 
 const log = getLogger('dfuse');
 
-/** Who writes so much at once is taken to write on. */
+/** A program that writes so much at once is likely to write more. */
 export const BEHIND_BYTES_MIN = 128 * 1024;
 /** Pieces end at multiples of this, as the chunks of most files do. */
 const PIECE_BYTES = TRANSFER_BYTES_MAX;

@@ -48,7 +48,7 @@ export class LockRequests {
     const node = this.mounted.nodes.get(request.node);
     const { oid } = node;
     const { type, request: wanted } = lockOf(request);
-    // who gets the lock next reads what was written under it
+    // the next holder of the lock reads what was written under it
     await this.mounted.nodes.writes.settled(node);
     if (type === F_UNLCK) {
       await locks.unlock(oid, wanted);
@@ -59,7 +59,7 @@ export class LockRequests {
       if (await locks.tryLock(oid, wanted)) throw new ErrnoError('EAGAIN', 'another program has a lock');
     } else if (!(await locks.lock(oid, wanted, () => !request.isAbandoned)))
       throw new ErrnoError('EINTR', 'nobody waits for the lock any more');
-    // who has a lock reads what the last one who had it has written
+    // the holder of a lock reads what the holder before has written
     if (node.isOutdated) {
       node.isOutdated = false;
       await this.mounted.source.surroundings.forgetAttributes(node.id);

@@ -10,7 +10,7 @@ import type { DtxUnderWay } from '../under_way.js';
 const log = getLogger('dtx');
 /** How often a container is looked at while something is open there. */
 const LOOK_MS = 1000;
-/** Who has prepared a transaction asks its leader when it has not heard of it for so long. */
+/** A target that has prepared a transaction asks its leader when it has not heard of it for so long. */
 const DOUBT_MS = 1000;
 /** What is nobody's business else is tried again sooner, at first after so long, then after twice as long each time. */
 const RETRY_MS_MIN = 10;

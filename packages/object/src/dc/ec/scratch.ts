@@ -17,7 +17,7 @@ export class Scratch {
     return buffer;
   };
 
-  /** Nobody looks at any of it any more. Who is not sure of that leaves it to the garbage collector. */
+  /** Nobody looks at any of it any more. A caller that is not sure of that leaves it to the garbage collector. */
   release(): void {
     for (const buffer of this.taken.splice(0)) pool.give(buffer);
   }

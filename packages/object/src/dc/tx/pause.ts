@@ -1,6 +1,6 @@
 const PAUSE_MS_FIRST = 0.5;
 const PAUSE_MS_MAX = 1000;
-/** Who has lost often shall not wait for ever longer than those who come anew. */
+/** A transaction that has lost often shall not wait for ever longer than new ones. */
 const DOUBLINGS_MAX = 4;
 
 /**

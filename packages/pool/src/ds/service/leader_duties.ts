@@ -85,10 +85,10 @@ export class LeaderDuties {
       leaderRank: host.rank,
       svcRanks: this.service.serviceRanks(),
     };
-    // those who are away are told when they are back; who was excluded has to know it before it can be taken back
+    // ranks that are away are told when they are back; an excluded one has to know it before it can be taken back
     const others = map.ranks().filter((rank) => rank !== host.rank && host.isMember(rank));
     const told = await Promise.allSettled([host.rank, ...others].map((rank) => host.pushMap(uuid, rank, record, signal)));
-    // who has the map knows the master of the pool's variables: now it can hear of them
+    // a rank that has the map knows the master of the pool's variables: now it can hear of them
     if (!this.isSpread) await this.spreadProps();
     for (const result of told) if (result.status === 'rejected') throw result.reason;
     this.isSpread = true;

@@ -149,7 +149,7 @@ export class RebuildLeader {
   /**
    * The administrator wants it to stop: it waits for `startByHand`, or for another change of the pool's members. DER_NONEXIST when there
    * is nothing to stop, DER_BUSY when all data are moved and only superfluous copies are deleted, DER_NO_PERM while something new waits
-   * that he cannot have meant. `force`: ends the deletion of half copies, too, when that does not succeed.
+   * that cannot have been meant. `force`: ends the deletion of half copies, too, when that does not succeed.
    */
   async stopByHand({ force = false }: { readonly force?: boolean } = {}): Promise<void> {
     const { name, pool } = this.options;

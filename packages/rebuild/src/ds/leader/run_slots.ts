@@ -1,7 +1,7 @@
 /** So many runs go on at a time that an engine leads, whatever the number of pools. */
 export const RUNS_MAX = 10;
 
-/** Bounds the runs of all pools that an engine leads; who comes first is first. */
+/** Bounds the runs of all pools that an engine leads; they begin in the order in which they come. */
 export class RunSlots {
   private readonly waiting: (() => void)[] = [];
 

@@ -46,7 +46,7 @@ export interface RebuildOutcome extends RebuildCounts {
 export interface RebuildRecord {
   /** Shards may be where the map does not put them, or half there: they are deleted before anything is copied. */
   readonly isUnclean: boolean;
-  /** Map version at which the administrator stopped it; 0: he did not. Another map goes on. */
+  /** Map version at which the administrator stopped it; 0: it was not stopped. Another map goes on. */
   readonly stoppedVersion: number;
   readonly last: RebuildOutcome | undefined;
 }

@@ -255,7 +255,7 @@ export class Pull {
     } catch (error) {
       if (!isDaosError(error, 'EXIST')) throw error;
     }
-    // who destroys it from now on finds it here; who did so before does not
+    // a destroy from now on finds it here; one from before does not
     if (await this.context.placeRulesNow(container)) return 0n;
     await vos.containerDestroy(container).catch((error: unknown) => {
       if (!isDaosError(error, 'NONEXIST', 'BUSY')) throw error;

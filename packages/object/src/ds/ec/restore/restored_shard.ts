@@ -183,7 +183,7 @@ function punchesOf(marks: readonly VosMark[]): VosMark[] {
   return marks.filter(({ punchMinor }) => punchMinor > 0).map((mark) => ({ ...mark, updateMinor: 0 }));
 }
 
-/** Without what was made: whoever was written to knows that by himself. Keys of which nothing is left go. */
+/** Without what was made: a shard that was written to knows that by itself. Keys of which nothing is left go. */
 function punchesIn(rows: readonly VosHistoryRow[]): VosHistoryRow[] {
   const left: VosHistoryRow[] = [];
   for (const row of rows) {
