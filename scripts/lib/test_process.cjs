@@ -10,12 +10,11 @@ const threads = require('node:worker_threads');
 
 /**
  * The budget is the bytecode that a function runs before V8 looks whether to optimize it: that took up to a fifth of the processor time. Threads
- * that help to collect garbage take more than they save where both processors are busy anyway. Without incremental marking, V8 does not
- * collect a few times more in each thread that has been idle for eight seconds.
+ * that help to collect garbage take more than they save where both processors are busy anyway.
  */
 const FLAGS = {
-  usual: `--interrupt-budget=${66 * 1024} --parallel-scavenge --incremental-marking`,
-  tests: '--interrupt-budget=1000000 --no-parallel-scavenge --no-incremental-marking',
+  usual: `--interrupt-budget=${66 * 1024} --parallel-scavenge`,
+  tests: '--interrupt-budget=1000000 --no-parallel-scavenge',
 };
 /**
  * Node's own modules, bundled programs and threads bring compiled code, which V8 takes only while it has its usual flags. A program has
