@@ -21,6 +21,7 @@ import { join } from 'node:path';
 import { execFileSync } from 'node:child_process';
 import { runCli } from '@daos/control/cli';
 import { fileXattrs, setFileModified, setFileXattr } from '@daos/native';
+import { sameContent } from '@daos/native/testing';
 
 import { Census } from '../src/filesystem/copy/census.js';
 import { Copier, type CopyOptions } from '../src/filesystem/copy/copier.js';
@@ -248,10 +249,8 @@ describe('copying a tree', () => {
       flag: 'r+',
     });
     await copyDir(new Copier(options()));
-    expect(execFileSync('cmp', [join(dir, 'src', 'large'), join(dir, 'out', 'large')]).length).toBe(0);
-    for (const name of ['small', 'hole at the end']) {
-      expect(readFileSync(join(dir, 'out', name)).equals(readFileSync(join(dir, 'src', name)))).toBe(true);
-    }
+    for (const name of ['large', 'small', 'hole at the end'])
+      expect(sameContent(join(dir, 'src', name), join(dir, 'out', name))).toBe(true);
     for (const name of ['large', 'small', 'hole at the end']) expect(lstatSync(join(dir, 'out', name)).blocks).toBeLessThanOrEqual(32);
   });
 

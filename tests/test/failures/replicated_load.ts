@@ -4,7 +4,7 @@ import { Pace } from '../pace.js';
 
 const KEYS = 6;
 /** The second while data move: writes are to meet them. Before and after, the first tell that writing goes on. */
-const WRITES_PER_SECOND = { usual: 50, dense: 500 };
+const WRITES_PER_SECOND = { usual: 25, dense: 500 };
 const WRITES_TOGETHER = 40;
 const BYTES_MAX = 20_000;
 /** A write waits while a lost rank is still in the pool. */

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 
 import { daosInit } from '@daos/client';
 import { dfsMount } from '@daos/dfs';
+import { sameContent } from '@daos/native/testing';
 
 import { TempSystem, WORKSPACE } from '../../src/index.js';
 
@@ -118,7 +119,8 @@ describe('files by command, as a user types them', () => {
     await truncate(join(home, 'sparse'), 2 ** 30);
     await typed("touch -d '2001-02-03 04:05:06.123456789' sparse && daos fs copy --preserve -s sparse -d daos://tank/home/sparse");
     expect(await typed('daos fs ls -l daos://tank/home/sparse')).toMatch(/ 1073741824 2001-02-03 04:05 /);
-    await typed('daos fs get -p daos://tank/home/sparse sparse2 && cmp sparse sparse2');
+    await typed('daos fs get -p daos://tank/home/sparse sparse2');
+    expect(sameContent(join(home, 'sparse'), join(home, 'sparse2'))).toBe(true);
     const back = await stat(join(home, 'sparse2'), { bigint: true });
     expect(back.mtimeNs).toBe(981_173_106_123_456_789n);
     expect(back.blocks).toBeLessThan(1000n);

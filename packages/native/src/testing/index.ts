@@ -1,1 +1,2 @@
 export { Ballast } from './ballast.js';
+export { sameContent } from './same_content.js';
