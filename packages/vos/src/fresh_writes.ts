@@ -26,17 +26,12 @@ export class FreshWrites {
     return this.collected.size === 0 && this.leaving.length === 0;
   }
 
-  /** Something below a dkey was written, and shows at once. */
-  wroteDkey(object: number, dkey: number): void {
-    this.collected.add(dkey);
+  /** A dkey or something below it was modified, or without one the object as a whole, and that shows at once. */
+  wrote(object: number, dkey?: number): void {
+    this.collected.add(dkey ?? -object);
     if (object === this.lastObject) return;
     this.collected.add(object);
     this.lastObject = object;
-  }
-
-  /** Something of an object was punched. */
-  wroteObject(object: number): void {
-    this.collected.add(object).add(-object);
   }
 
   /** Several modifications show from now on. */

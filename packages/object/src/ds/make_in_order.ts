@@ -5,6 +5,7 @@ export type Make = (dtx: DtxHandle) => Promise<void>;
 
 /** Makes modifications in their order: in one batch, where nothing has to be written to the data file before. */
 export async function makeInOrder(dtx: DtxHandle, makes: readonly Make[]): Promise<void> {
+  dtx.makeInOneGo();
   let durable: Promise<void> | undefined;
   for (const [i, make] of makes.entries()) {
     durable = make(dtx);

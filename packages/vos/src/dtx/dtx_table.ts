@@ -8,7 +8,7 @@ import type { ActiveRows } from './active_rows.js';
 import type { CommittedRows } from './committed_rows.js';
 import { dtxIdEquals, dtxIdText, type DtxId } from './dtx_id.js';
 import { DtxHolds } from './dtx_holds.js';
-import { DTX_REFRESH_MAX, type DtxHandle } from './handle.js';
+import { DTX_REFRESH_MAX, type DtxHandle, type DtxPart } from './handle.js';
 import { OwnerNumbers } from './owner_numbers.js';
 import { stagedEncode } from './staged_blob.js';
 import { StagedUpdates } from './staged_updates.js';
@@ -176,8 +176,11 @@ export class DtxTable implements OpenTransactions {
     handle.madeCount = 1;
   }
 
-  /** A modification has to wait for the device: until it is made or fails, nobody else can use the id. */
+  /** A modification has to wait for the device: until it is made or fails, nobody else can use the id, or modify what it has met. */
   pause(handle: DtxHandle): void {
+    const { unheld = [] } = handle;
+    handle.unheld = undefined;
+    for (const part of unheld) this.hold(handle.owner || this.opened(handle, part), part);
     if (handle.owner === 0 && handle.id) this.starting.set(dtxIdText(handle.id), handle);
   }
 
@@ -197,16 +200,24 @@ export class DtxTable implements OpenTransactions {
     throw new DaosError('ALREADY', `${what} was committed before this modification`);
   }
 
-  /** Owner for what the handle writes now. A modification that is committed at once needs none. */
+  /** Owner for what the handle writes now. A solo transaction that writes nothing but this is committed at once, and needs none. */
   ownerFor(handle: DtxHandle, oid: UnitOid, dkey: Uint8Array | undefined): number {
-    const owner = handle.owner || this.begun(handle, oid, dkey);
-    if (owner !== 0 && handle.isWide) this.holds.hold(owner, nameOfObject(oid), dkey && nameOfKey(dkey));
-    return owner;
+    if (handle.owner === 0) {
+      this.started(handle);
+      if (handle.isSolo && handle.isReal && handle.madeCount + 1 === handle.modificationCount) return 0;
+      this.opened(handle, { oid, dkey });
+    }
+    if (handle.unheld) handle.unheld.push({ oid, dkey });
+    else if (handle.isWide) this.hold(handle.owner, { oid, dkey });
+    return handle.owner;
   }
 
-  private begun(handle: DtxHandle, oid: UnitOid, dkey: Uint8Array | undefined): number {
-    this.started(handle);
-    if (handle.isSolo && handle.isReal && handle.modificationCount === 1) return 0;
+  private hold(owner: number, { oid, dkey }: DtxPart): void {
+    this.holds.hold(owner, nameOfObject(oid), dkey && nameOfKey(dkey));
+  }
+
+  /** Gives a transaction its number and its row. */
+  private opened(handle: DtxHandle, { oid, dkey }: DtxPart): number {
     const owner = this.numbers.take();
     const id = handle.id ?? { uuid: '', hlc: BigInt(owner) };
     const hash = dkey ? murmur64BigInt(dkey, MURMUR_SEED_DKEY) : 0n;

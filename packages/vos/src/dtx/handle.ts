@@ -1,4 +1,4 @@
-import { DaosError, type Epoch } from '@daos/common';
+import { DaosError, type Epoch, type UnitOid } from '@daos/common';
 
 import type { DtxId } from './dtx_id.js';
 
@@ -22,6 +22,18 @@ export const DTX_REFRESH_MAX = 4;
 export interface DtxRefresh {
   readonly id: DtxId;
   readonly state: 'committed' | 'aborted' | 'active';
+}
+
+/** A dkey, or without one an object, that a wide transaction has read or written. */
+export interface DtxPart {
+  readonly oid: UnitOid;
+  readonly dkey: Uint8Array | undefined;
+}
+
+/** By their numbers: a dkey that a transaction has modified, or without one an object. */
+export interface WrittenPart {
+  readonly object: number;
+  readonly dkey: number | undefined;
 }
 
 /** One for all: each update has a handle. */
@@ -85,6 +97,10 @@ export class DtxHandle {
   wasStaged = false;
   /** Local number while it is open here; 0: none yet, or committed at once. */
   owner = 0;
+  /** What it would hold if others had a turn before its end; undefined: it holds that. See `makeInOneGo`. */
+  unheld: DtxPart[] | undefined;
+  /** Of a solo one: what its last modification makes readers see. */
+  written: WrittenPart[] | undefined;
 
   /** DER_INVAL for a bound below the epoch or a negative count. */
   constructor(params: DtxParams) {
@@ -104,6 +120,14 @@ export class DtxHandle {
     this.ignoresUncommitted = params.ignoresUncommitted ?? false;
     this.isMigration = params.isMigration ?? false;
     this.coCommit = params.coCommit ?? NO_IDS;
+  }
+
+  /**
+   * The caller promises to begin each modification in the turn in which it has made the one before, unless that waits for the device. A solo
+   * transaction need not hold anything then, since nobody else runs before it is committed.
+   */
+  makeInOneGo(): void {
+    if (this.isSolo && this.isReal && this.isWide && this.opSeq === 0) this.unheld = [];
   }
 
   /** Others can see, commit or abort it. */

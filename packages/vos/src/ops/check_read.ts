@@ -7,6 +7,8 @@ import { checkReadEpoch } from './arguments.js';
 import { ReadScope } from './read_scope.js';
 import type { VosDtxRead } from '../contract/requests.js';
 
+const CHECKED = Promise.resolve();
+
 /** Finds out at the end of a transaction whether what it has read is as it was. */
 export class CheckRead {
   private readonly scope: ReadScope;
@@ -31,13 +33,15 @@ export class CheckRead {
     try {
       this.check(read, handle);
       umem.touch();
-      dtx.ownerFor(handle, read.oid, read.dkey);
+      if (handle.unheld) handle.unheld.push({ oid: read.oid, dkey: read.dkey });
+      else dtx.ownerFor(handle, read.oid, read.dkey);
       dtx.finish(handle);
     } catch (error) {
       dtx.cleanup(handle);
       throw error;
     }
-    return umem.durable();
+    // it has left nothing that could become durable
+    return handle.unheld && !handle.isComplete ? CHECKED : umem.durable();
   }
 
   private check(read: VosDtxRead, handle: DtxHandle): void {

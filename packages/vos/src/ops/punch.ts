@@ -83,7 +83,9 @@ export class Punch {
     scope.checkConflict(TsLevel.OBJECT, this.writeBound(request));
     scope.apply(request.oid, undefined);
     if (scope.handle) scope.handle.mustCommitNow = true;
-    scope.log(this.touched(this.objectFor(request, target)), true);
+    const object = this.touched(this.objectFor(request, target));
+    scope.log(object, true);
+    scope.wrote(object.no);
   }
 
   private punchDkey(request: VosPunch, key: Uint8Array): void {
@@ -96,7 +98,9 @@ export class Punch {
     scope.checkConflict(TsLevel.DKEY, this.writeBound(request));
     scope.apply(request.oid, key);
     const parent = this.touched(this.objectFor(request, object));
-    scope.log(this.dkeyFor(request, parent, target, key), true);
+    const dkey = this.dkeyFor(request, parent, target, key);
+    scope.log(dkey, true);
+    scope.wrote(parent.no, dkey.no);
   }
 
   private punchAkeys(request: VosPunch, key: Uint8Array, akeys: readonly Uint8Array[], isReplay: boolean): void {
@@ -129,6 +133,7 @@ export class Punch {
     scope.apply(request.oid, key);
     const parent = this.touched(this.objectFor(request, object));
     const head = this.dkeyFor(request, parent, dkey, key);
+    scope.wrote(parent.no, head.no);
     akeys.forEach((akey, i) => {
       const { head: known, tsPlace } = targets[i] as Target;
       // an akey named twice was made by the first mention
@@ -242,7 +247,6 @@ export class Punch {
   private touched(object: ObjectHead): ObjectHead {
     const { epoch } = this.scope;
     this.container.wrote(epoch);
-    if (this.scope.owner === 0) this.container.fresh.wroteObject(object.no);
     if (epoch > object.maxWrite) object.maxWrite = epoch;
     this.container.store.heads.modified(object);
     return object;

@@ -53,6 +53,7 @@ export async function restateArray(container: Container, request: VosRestate, ha
     store.heads.modified(object);
     store.heads.modified(head);
     container.cameIn(oldest);
+    scope.wrote(object.no);
     handle.mustCommitNow = true;
     scope.succeed();
   };

@@ -114,7 +114,7 @@ export class Update implements StagedMaker {
     const akey = heads.findAkey(dkey.no, iod.akey, flavours.akey);
     if (!akey?.log.isPlainAt(epoch) || !singles.renew(akey, epoch, MINOR_MAX, values[0] as Uint8Array, checksums?.[0])) return false;
     container.wrote(epoch);
-    if (!this.isPromised) container.fresh.wroteDkey(object.no, dkey.no);
+    if (!this.isPromised) container.fresh.wrote(object.no, dkey.no);
     if (epoch > object.maxWrite) {
       object.maxWrite = epoch;
       heads.modified(object);
@@ -213,6 +213,7 @@ export class Update implements StagedMaker {
     const own = new Update(this.container);
     own.scope.take(this.scope);
     try {
+      own.scope.pause();
       await own.space.write(request, (places) => {
         // other updates went on meanwhile
         this.container.checkOpen();
@@ -320,7 +321,7 @@ export class Update implements StagedMaker {
     }
     const dkey = this.dkey ?? this.made(heads.newDkey(object.no, request.dkey, flavours.dkey), this.dkeyTs);
     if (!this.dkeyExists) scope.log(dkey, false);
-    if (!this.isPromised && scope.owner === 0) container.fresh.wroteDkey(object.no, dkey.no);
+    if (!this.isPromised) scope.wrote(object.no, dkey.no);
     const nextPlace = places[Symbol.iterator]();
     for (let i = 0; i < request.iods.length; i++) {
       const iod = request.iods[i] as ShardIod;

@@ -23,7 +23,7 @@ export interface WriteTarget {
   readonly heads: Heads;
   readonly store: Pick<Store, 'umem'>;
   readonly newer: Pick<NewerSearch, 'check'>;
-  readonly fresh: Pick<FreshWrites, 'wroteAnywhere'>;
+  readonly fresh: Pick<FreshWrites, 'wrote'>;
   timestampSet(id: DtxId): TimestampSet;
 }
 
@@ -83,11 +83,15 @@ export class WriteScope {
     this.bound = other.bound;
     this.minor = other.minor;
     this.handle = other.handle;
-    this.owner = other.handle?.owner ?? 0;
     this.set = other.set;
     other.set = undefined;
     other.handle = undefined;
+  }
+
+  /** Others get their turn before the modification is made. Throws what an index that takes no more modifications has to say. */
+  pause(): void {
     if (this.handle) this.target.dtx.pause(this.handle);
+    this.owner = this.handle?.owner ?? 0;
   }
 
   /** Begins the checks anew after a pause. What `DtxTable.checkOpen` throws. */
@@ -163,6 +167,12 @@ export class WriteScope {
     if (this.owner !== 0) this.target.dtx.record(this.owner, record);
   }
 
+  /** It has modified a dkey, or without one an object. Once that shows, readers of it wait until it is durable. */
+  wrote(object: number, dkey?: number): void {
+    if (this.owner === 0) this.target.fresh.wrote(object, dkey);
+    else if (this.handle?.isSolo) (this.handle.written ??= []).push({ object, dkey });
+  }
+
   /** It is made. */
   succeed(): void {
     const { set, handle } = this;
@@ -176,7 +186,7 @@ export class WriteScope {
     if (!handle) return;
     this.target.dtx.finish(handle);
     // all modifications of a transaction that is alone show with the last one
-    if (handle.isSolo && this.owner !== 0 && handle.isComplete) this.target.fresh.wroteAnywhere();
+    if (handle.written && handle.isComplete) for (const { object, dkey } of handle.written) this.target.fresh.wrote(object, dkey);
   }
 
   /** It is not made: what the caller has to be told. Nothing of its transaction stays. */

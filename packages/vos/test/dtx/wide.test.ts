@@ -1,4 +1,4 @@
-import { EPOCH_MAX, IodType, type Epoch, type Iod } from '@daos/common';
+import { Cond, EPOCH_MAX, IodType, type Epoch, type Iod } from '@daos/common';
 
 import { DTX_WIDE, type DtxHandle, type DtxParams, type VosContainer, type VosDtxRead } from '../../src/index.js';
 import { TestPool, array, bytes, single } from '../fixture.js';
@@ -222,5 +222,64 @@ describe('a wide transaction', () => {
     await expect(object.put(20n, 'late', wide(20n))).rejects.toThrow('DER_TX_RESTART');
     await container.dtxAbort(idOf(punch), 30n);
     await object.put(20n, 'new', wide(20n));
+  });
+});
+
+describe('a solo transaction that is made in one go', () => {
+  /** Goes to the data file before the index is changed. */
+  const LARGE = 'x'.repeat(100_000);
+  const THIRD = { d: bytes('third') };
+
+  function inOneGo(epoch: Epoch, modificationCount: number): DtxHandle {
+    const handle = wide(epoch, { isSolo: true, modificationCount });
+    handle.makeInOneGo();
+    return handle;
+  }
+
+  it('is never open when it writes once, is remembered over a crash, and keeps older writes from what it has read', async () => {
+    await object.put(10n, 'old');
+    const handle = inOneGo(20n, 2);
+    void check(handle, 10n);
+    expect(container.query().dtxActive).toBe(0);
+    await object.put(20n, 'new', handle, OTHER);
+    await expect(object.put(15n, 'late', begin(15n))).rejects.toThrow('DER_TX_RESTART');
+    const { uuid } = container;
+    await test.crash();
+    container = test.pool.containerOpen(uuid);
+    while (!container.dtxReindexCommitted());
+    expect(container.dtxCheck(idOf(handle))).toMatchObject({ state: 'committed', epoch: 20n });
+    expect(await new TxObject(container).get(EPOCH_MAX, undefined, OTHER)).toBe('new');
+  });
+
+  it('holds what it has read and written as soon as a value has to wait for the device', async () => {
+    await object.put(10n, 'old');
+    const handle = inOneGo(20n, 3);
+    void check(handle, 10n);
+    void object.put(20n, 'new', handle, OTHER);
+    const writing = object.put(20n, LARGE, handle, THIRD);
+    const others = [{}, OTHER].map((at) => object.put(30n, 'other', begin(30n, { isSolo: true }), at).catch(String));
+    expect(await Promise.all(others)).toEqual([expect.stringContaining('DER_INPROGRESS'), expect.stringContaining('DER_INPROGRESS')]);
+    await writing;
+    await object.put(31n, 'other', begin(31n, { isSolo: true }));
+    expect(await Promise.all([{}, OTHER, THIRD].map((at) => object.get(EPOCH_MAX, undefined, at)))).toEqual(['other', 'new', LARGE]);
+  });
+
+  it('holds what it has read when its only value has to wait', async () => {
+    const handle = inOneGo(20n, 2);
+    void check(handle, 10n);
+    const writing = object.put(20n, LARGE, handle, OTHER);
+    await expect(object.put(30n, 'other', begin(30n, { isSolo: true }))).rejects.toThrow('DER_INPROGRESS');
+    await writing;
+    expect(container.query().dtxActive).toBe(0);
+    expect(await object.get(EPOCH_MAX, undefined, OTHER)).toBe(LARGE);
+  });
+
+  it('leaves nothing when its last modification is refused', async () => {
+    await object.put(10n, 'old');
+    const handle = inOneGo(20n, 3);
+    void check(handle, 10n);
+    void object.put(20n, 'new', handle, OTHER);
+    await expect(object.put(20n, 'again', handle, { flags: Cond.DKEY_INSERT })).rejects.toThrow('DER_EXIST');
+    expect([await object.get(EPOCH_MAX, undefined, OTHER), container.query().dtxActive]).toEqual(['', 0]);
   });
 });

@@ -60,7 +60,7 @@ describe('what was read', () => {
     expect(durable).toBeDefined();
     expect(await isSettled(durable as Promise<void>)).toBe(false);
     // older things are not held up
-    expect(readIsDurable(bytes('other'))).toEqual(what === 'a punch' ? expect.any(Promise) : undefined);
+    expect(readIsDurable(bytes('other'))).toBeUndefined();
     expect(readIsDurable(D, unitOid(2))).toBeUndefined();
     openGate();
     await Promise.all([durable, writing]);
@@ -93,5 +93,18 @@ describe('what was read', () => {
     openGate();
     await writing;
     expect(readIsDurable(D)).toBeUndefined();
+  });
+
+  it('is held up by a punch of its whole object, and by a transaction only where that has written', async () => {
+    closeGate();
+    const handle = begin(2n, { isSolo: true, modificationCount: 2 });
+    void object.punch(2n, 'dkey', handle);
+    const writing = object.put(2n, 'new', handle, { d: bytes('new') });
+    const waits = (): boolean[] => [D, bytes('new'), bytes('other'), undefined].map((d) => readIsDurable(d) !== undefined);
+    expect(waits()).toEqual([true, true, false, true]);
+    const punching = object.punch(3n, 'object');
+    expect(waits()).toEqual([true, true, true, true]);
+    openGate();
+    await Promise.all([writing, punching]);
   });
 });
