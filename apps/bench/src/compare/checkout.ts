@@ -10,6 +10,7 @@ import type { Workload } from './workloads.js';
 const WORKER = fileURLToPath(new URL('worker.js', import.meta.url));
 const LOCAL = 'apps/local/bin/daos_local.mjs';
 const READY = 'DAOS system ready';
+const READY_WITHIN_S = 180;
 
 /** Throws unless a folder holds a checkout that was built. */
 export function checkBuilt(checkout: string): void {
@@ -29,10 +30,16 @@ export class CheckoutSystem {
     const args = [join(checkout, LOCAL), 'start', '--dir', dir, '--targets', String(targets)];
     const local = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
     return new Promise((resolve, reject) => {
+      const late = setTimeout(() => {
+        reject(new Error(`the system of ${checkout} was not ready within ${READY_WITHIN_S} s`));
+        local.kill('SIGINT');
+      }, READY_WITHIN_S * 1000).unref();
       let output = '';
       local.stdout.on('data', (chunk: Buffer) => {
         output += chunk.toString();
-        if (output.includes(READY)) resolve(new CheckoutSystem(checkout, dir, local));
+        if (!output.includes(READY)) return;
+        clearTimeout(late);
+        resolve(new CheckoutSystem(checkout, dir, local));
       });
       local.once('exit', () => reject(new Error(`the system of ${checkout} did not start`)));
     });
