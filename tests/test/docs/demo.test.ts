@@ -33,7 +33,8 @@ describe('npm run demo', () => {
 
   it('copies a tree in, kills every process, restarts, copies it out, and finds it equal', async () => {
     const result = await runCommand('local', 'daos_local', ['demo', join(work, 'tree')], { timeoutMs: 120_000 });
-    expect(result).toMatchObject({ code: 0 });
+    // all that it has said is shown when it fails
+    expect(result.code === 0 ? 0 : result).toBe(0);
     expect(result.stdout).toMatch(/EQUAL: .* of all 155 files/);
     expect(result.stdout.match(/MB\/s/g)).toHaveLength(2);
   }, 150_000);
