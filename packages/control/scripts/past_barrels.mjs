@@ -1,5 +1,5 @@
-// esbuild cannot split what a package's index passes on: a file that takes one name of it gets all modules that anybody takes a name of. This
-// plugin lets every import of ours name the module that has the thing itself, so that a tool reads what it uses.
+// esbuild cannot split what a package's index passes on: a file that takes one name of it gets all modules that anybody takes a name of.
+// This plugin lets every import of ours name the module that has the thing itself, so that a tool reads what it uses.
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';

@@ -62,8 +62,8 @@ export class FuseDevice {
   }
 
   /**
-   * Mounts at a folder: directly for the superuser, for others through `fusermount3`. Throws the system's errors; ENOENT of `spawn` when the
-   * helper is not installed.
+   * Mounts at a folder: directly for the superuser, for others through `fusermount3`. Throws the system's errors; ENOENT of `spawn` when
+   * the helper is not installed.
    */
   static mount(directory: string, options: FuseMountOptions, handlers: FuseHandlers): FuseDevice {
     const { source, subtype, readOnly = false, allowOther = false } = options;

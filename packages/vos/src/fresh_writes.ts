@@ -9,8 +9,8 @@ const ANYWHERE = 0;
 export const NO_DKEY = -1;
 
 /**
- * What was written and is not durable yet. All reads see it at once; a crash would take it back. So a reader that tells others what it has read
- * waits for it first, and nobody waits who has read something older.
+ * What was written and is not durable yet. All reads see it at once; a crash would take it back. So a reader that tells others what
+ * it has read waits for it first. One that has read something older does not.
  */
 export class FreshWrites {
   /** Numbers of objects and dkeys in the batch that is being collected; an object of which anything may have changed as its negative. */

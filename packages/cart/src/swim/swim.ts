@@ -331,8 +331,8 @@ export class Swim {
   }
 
   /**
-   * A suspect that has not objected for half of its time may not have heard of the suspicion, or was not heard: where messages get lost, that
-   * comes to some member every few seconds. One suspect is asked itself per period: the one not asked for longest.
+   * A suspect that has not objected for half of its time may not have heard of the suspicion, or was not heard: where messages get
+   * lost, that comes to some member every few seconds. One suspect is asked itself per period: the one not asked for longest.
    */
   private askSuspect(nowMs: number): void {
     let longest: readonly [number, Suspicion] | undefined;

@@ -10,6 +10,7 @@ import { Engines } from './engines.js';
 
 /** Half of the time for which a target asks the pool's service before it gives up. */
 const STOPPED_WITHIN_MS = 10_000;
+/** Time for the scan to ask. Where that is too short, the run ends before it asks, and the test passes without meeting the case. */
 const ASKED_AFTER_MS = 200;
 
 describe('an engine that stops amid a run', () => {

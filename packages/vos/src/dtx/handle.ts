@@ -123,8 +123,8 @@ export class DtxHandle {
   }
 
   /**
-   * The caller promises to begin each modification in the turn in which it has made the one before, unless that waits for the device. A solo
-   * transaction need not hold anything then, since nobody else runs before it is committed.
+   * The caller promises to begin each modification in the turn in which it has made the one before, unless that waits for the device.
+   * A solo transaction need not hold anything then, since nobody else runs before it is committed.
    */
   makeInOneGo(): void {
     if (this.isSolo && this.isReal && this.isWide && this.opSeq === 0) this.unheld = [];

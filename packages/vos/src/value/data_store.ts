@@ -104,7 +104,8 @@ export class DataStore {
   /**
    * Writes beside the batch that is being collected: that is durable only when these bytes are. Should they not get
    * there, the index takes no more modifications: only for space that `hasBlocks`, after `checkDevice`. The promise need
-   * not be looked at, and `bytes` may change after the call: a caller that waits for the batch may be refused while they are still to be written.
+   * not be looked at, and `bytes` may change after the call: a caller that waits for the batch may be refused while they are still to
+   * be written.
    */
   writeAlongside(reservation: VeaReservation, bytes: Uint8Array): Promise<void> {
     // an index that takes nothing more says so before something is on its way that nobody waits for

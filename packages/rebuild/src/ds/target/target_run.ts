@@ -69,8 +69,7 @@ export class TargetRun {
     } catch (error) {
       endIfBroken(error);
       this.fail(error);
-      // DER_CANCELED: the engine stops
-      if (this.context.signal.aborted || isDaosError(error, 'CANCELED')) return;
+      if (this.context.signal.aborted || (xs.sched.isStopping && isDaosError(error, 'CANCELED'))) return;
       log.error(`target ${xs.target}, pool ${settings.pool}: ${runText(settings.run)} failed: ${String(error)}`);
     }
   }
