@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
 
-import { isDaosError } from '@daos/common';
+import { isDaosError, retrying } from '@daos/common';
 import {
   ControlClient,
   isUninitialized,
@@ -20,6 +20,8 @@ const POLL_MS = 50;
 /** Share of the storage that the first pool takes; the rest is for pools that the user makes. */
 const POOL_SHARE = 0.75;
 const CALL_TIMEOUT_MS = 5_000;
+/** An agent has its socket before it listens there, and may lose the processor in between. */
+const AGENT_LISTENS_WITHIN_MS = 30_000;
 
 /** What a new system needs of its administrator and first user: format, pool, container. */
 export class Administrator implements Disposable {
@@ -111,7 +113,9 @@ const POOL_LABEL_PROPERTY = 1;
 /** Creates a POSIX container unless the label is taken. */
 export async function ensureContainer(agentDir: string, poolLabel: string, label: string): Promise<void> {
   const [{ daosInit }, { dfsContCreate }] = await Promise.all([import('@daos/client'), import('@daos/dfs')]);
-  const daos = await daosInit({ agentDir });
+  const mayPass = (error: unknown): boolean => isDaosError(error, 'AGENT_COMM');
+  const rules = { pauses: { nextMs: () => POLL_MS }, timeoutMs: AGENT_LISTENS_WITHIN_MS, mayPass };
+  const daos = await retrying(rules, () => daosInit({ agentDir }));
   try {
     const pool = await daos.poolConnect(poolLabel, { mode: 'rw' });
     const containers = await pool.contList();
