@@ -27,6 +27,8 @@ export const ObjFlag = {
   TAKES_PARTS: 1 << 27,
   /** From a leader, not in DAOS: all shards of one group write below one dkey, and nothing was read. */
   ONE_DKEY: 1 << 25,
+  /** Not in DAOS: a modification that relies on leases. It gets no later epoch than that of its head; else it is DER_EP_RO. */
+  NOT_AFTER: 1 << 26,
   /** Not in DAOS: only records that were written at the very epoch of the read; DER_FETCH_AGAIN when some are not. */
   OF_THIS_EPOCH: 1 << 28,
   /** Not in DAOS: each key of a listing is followed by the anchor at which a listing begins with it, so that listings can be merged. */
@@ -276,6 +278,25 @@ const txOp = f.struct({
 const cpd = { head, participants, readEpoch: f.u64, ...checksumKind, ops: f.array(txOp) };
 export const OBJ_CPD = replicatedRpc('CPD', 18, 129, cpd);
 
+/** The longest that a modification waits for a lease, and the most that one is for. */
+export const LEASE_MS_MAX = 250;
+export const LEASED_BYTES_MAX = 1024;
+
+const lease = { ...update, givesBack: f.bool };
+/** The values are there from `epoch` to `until`, and nobody changes their dkey within `ms`. 0: there is no lease. */
+const leased = { ...answer, until: f.u64, ms: f.u32 };
+
+/** Not in DAOS: asks for a lease on values, as they would be written, or gives it back. The id of the head names its holder. */
+export const OBJ_LEASE = defineRpc({
+  name: 'OBJ_LEASE',
+  module: MODULE,
+  version: REPLICATED_VERSION,
+  index: 135,
+  callers: 'anyone',
+  request: lease,
+  reply: leased,
+});
+
 const queried = {
   ...answer,
   found: f.bool,
@@ -462,6 +483,8 @@ export type ObjEnumerateIn = MessageOf<typeof enumerate>;
 export type ObjFetchOut = MessageOf<typeof fetched>;
 export type ObjFetchedIod = ObjFetchOut['iods'][number];
 export type ObjAnswer = MessageOf<typeof answer>;
+export type ObjLeaseIn = MessageOf<typeof lease>;
+export type ObjLeased = MessageOf<typeof leased>;
 export type ObjQueried = MessageOf<typeof queried>;
 export type ObjKeyPage = MessageOf<typeof keyPage>;
 

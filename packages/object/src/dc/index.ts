@@ -11,13 +11,15 @@ export {
 export { dcObjFetch } from './fetch.js';
 export { dcObjUpdate, type ObjIoOptions } from './io.js';
 export type { ObjectLayout } from './layout.js';
+export { dcObjInsert } from './lease/insert.js';
+export { DcLease } from './lease/lease.js';
 export { DcObject, dcObjOpen } from './object.js';
 export { dcObjListAll } from './list/oids.js';
 export { dcObjPunch, dcObjPunchAkeys, dcObjPunchDkey } from './punch.js';
 export { dcObjQueryKey, type ObjQueryKeys, type ObjQueryResult } from './query.js';
 export { OPERATION_TIMEOUT_MS, type ObjOptions } from './retry.js';
 export type { ObjFetched, ObjFetchOptions } from './shard_fetch.js';
-export { dcTxExpect } from './tx/modify.js';
+export { dcTxExpect, dcTxRely } from './tx/modify.js';
 export { dcTxRun, type TxRunOptions } from './tx/run.js';
 export { DcTx, type TxOptions, type TxState } from './tx/tx.js';
 export { dcObjVerify } from './verify.js';

@@ -1,6 +1,7 @@
-import type { Iod } from '@daos/common';
+import type { CallResult } from '@daos/cart';
+import type { Epoch, Iod } from '@daos/common';
 
-import { OBJ_REPLICATED_UPDATE, OBJ_UPDATE } from '../rpc.js';
+import { OBJ_REPLICATED_UPDATE, OBJ_UPDATE, type ObjAnswer } from '../rpc.js';
 import { modifyInTx } from './ec/modify.js';
 import { callModifying } from './modify.js';
 import type { DcObject } from './object.js';
@@ -36,21 +37,34 @@ export async function dcObjUpdate(
     await modifyInTx(obj, options, (tx) => txUpdate(tx, obj, dkey, iods, values, { ...options, tx }));
     return;
   }
+  await callUpdating(obj, dkey, iods, values, options);
+}
+
+/** Sends an update that was checked, of an object without erasure code. `notAfter`: the last epoch that it may get. */
+export function callUpdating(
+  obj: DcObject,
+  dkey: Uint8Array,
+  iods: readonly Iod[],
+  values: readonly Uint8Array[],
+  options: ObjIoOptions,
+  notAfter?: Epoch,
+): Promise<CallResult<ObjAnswer>> {
   const checksummer = checksummerFor(obj.cont);
   const checksumType = checksummer?.type ?? 0;
   const checksumChunk = checksummer?.chunkBytes ?? 0;
   const data: Uint8Array[] = [];
   const wire = wireValues(iods, values, checksummer, data);
   const dkeyChecksum = checksummer?.key(dkey);
-  await callModifying(
+  return callModifying(
     {
       obj,
       group: obj.groupOf(dkey),
       rpc: OBJ_UPDATE,
       replicas: OBJ_REPLICATED_UPDATE,
-      apiFlags,
+      apiFlags: options.flags ?? 0,
       data,
       options,
+      notAfter,
       make: (head, participants) => ({ head, dkey, dkeyChecksum, checksumType, checksumChunk, iods: wire, participants }),
     },
     dkey,

@@ -1,6 +1,7 @@
-import type { RpcDef } from '@daos/cart';
+import type { CallResult, RpcDef } from '@daos/cart';
+import type { Epoch } from '@daos/common';
 
-import type { ReplicatedRpc, ObjAnswer, ObjHead } from '../rpc.js';
+import { ObjFlag, type ReplicatedRpc, type ObjAnswer, type ObjHead } from '../rpc.js';
 import { MovingRoute, type ModifyRoute } from './replicas.js';
 import type { DcObject } from './object.js';
 import { callRetrying, type ObjOptions, type ShardCall } from './retry.js';
@@ -19,6 +20,8 @@ export interface Modification<Req> {
   readonly apiFlags: number;
   readonly data?: readonly Uint8Array[];
   readonly options: ObjOptions;
+  /** The last epoch that it may get. */
+  readonly notAfter?: Epoch | undefined;
   readonly make: (head: ObjHead, participants: readonly number[]) => Led<Req>;
 }
 
@@ -26,7 +29,7 @@ export interface Modification<Req> {
  * Has a modification made: by the target that holds its group, or, led by one of them, by all that hold a replica. Without a dkey it is
  * of the whole group.
  */
-export function callModifying<Req extends object>(modification: Modification<Req>, dkey?: Uint8Array): Promise<unknown> {
+export function callModifying<Req extends object>(modification: Modification<Req>, dkey?: Uint8Array): Promise<CallResult<ObjAnswer>> {
   const { obj, group, rpc, replicas } = modification;
   if (!obj.isRedundant) {
     const call = new ModifyingCall<Req>(modification, rpc);
@@ -35,8 +38,9 @@ export function callModifying<Req extends object>(modification: Modification<Req
       obj.isMoving(group) ? new ModifyingCall<Req>(modification, replicas.lead, new MovingRoute(() => obj.placesOf(group))) : call;
     return callRetrying(call, now);
   }
-  return callRetrying(new ModifyingCall<Req>(modification, replicas.lead, obj.leaderRoute(group, dkey))).then(() => {
+  return callRetrying(new ModifyingCall<Req>(modification, replicas.lead, obj.leaderRoute(group, dkey))).then((result) => {
     obj.written();
+    return result;
   });
 }
 
@@ -45,7 +49,7 @@ class ModifyingCall<Req> implements ShardCall<Req, ObjAnswer> {
   readonly obj: DcObject;
   readonly group: number;
   readonly write = true;
-  readonly flags = 0;
+  readonly flags: number;
   readonly apiFlags: number;
   readonly data: readonly Uint8Array[] | undefined;
   readonly options: ObjOptions;
@@ -59,7 +63,9 @@ class ModifyingCall<Req> implements ShardCall<Req, ObjAnswer> {
     this.group = modification.group;
     this.apiFlags = modification.apiFlags;
     this.data = modification.data;
-    this.options = modification.options;
+    const { options, notAfter } = modification;
+    this.flags = notAfter === undefined ? 0 : ObjFlag.NOT_AFTER;
+    this.options = notAfter === undefined ? options : { signal: options.signal, timeoutMs: options.timeoutMs, epoch: notAfter };
   }
 
   make(head: ObjHead): Req {

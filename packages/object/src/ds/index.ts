@@ -14,6 +14,7 @@ import {
   OBJ_EC_QUERY,
   OBJ_FETCH,
   OBJ_KEY2ANCHOR,
+  OBJ_LEASE,
   OBJ_OID_LIST,
   OBJ_PUNCH,
   OBJ_PUNCH_AKEYS,
@@ -28,6 +29,8 @@ import { servePicture } from './ec/picture.js';
 import { provideMaps } from './ec/pool_rules.js';
 import { serveAkeys, serveDkeys, serveOids, serveRecxs } from './enumerate.js';
 import { serveFetch } from './fetch/fetch.js';
+import { serveLease } from './lease/serve_lease.js';
+import { earlierLeasesOver } from './lease/target_leases.js';
 import { servePunch } from './punch.js';
 import { serveKeyToAnchor, serveQuery, serveStripeQuery } from './query.js';
 import { startRepairs } from './repair/start_repairs.js';
@@ -108,6 +111,7 @@ export function serveObjects(xs: Xstream, lookup?: HandleLookup): ObjTarget {
     OBJ_OID_LIST,
     metrics.keys('obj_enum', (request) => serveOids(target, request)),
   );
+  xs.handle(OBJ_LEASE, (request) => serveLease(target, request));
   return target;
 }
 
@@ -117,8 +121,9 @@ export const objModule: EngineModule = {
   id: 4,
   version: 10,
   offload: { [VERIFY_VALUE]: verifyValue },
-  start(xs) {
+  async start(xs) {
     if (xs.kind === 'target') {
+      await earlierLeasesOver();
       const target = serveObjects(xs);
       const { writes, metrics } = target;
       startEncoding(target);

@@ -28,6 +28,7 @@ export async function servePunch(target: ObjTarget, write: ObjWrite<PunchKeys & 
   const flags = dkey ? head.apiFlags : 0;
   const task: WriteTask<PunchKeys & WriteIn> = {
     make: inAllShards(write, unit, (oid, dtx) => container.punch({ oid, flavours, epoch: dtx.epoch, flags, ...keys }, dtx)),
+    modifies: [{ oid: unit.oid, dkey }],
     container,
     modificationCount: write.shards.length,
     isConditional: flags !== 0,

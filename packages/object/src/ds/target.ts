@@ -9,6 +9,7 @@ import { DtxHandle, type KeyFlavours } from '@daos/vos';
 import { checksummerOf } from '../checksum.js';
 import { keyFlavours } from '../key_flavours.js';
 import type { ObjAnswer, ObjHead } from '../rpc.js';
+import { TargetLeases } from './lease/target_leases.js';
 import { ObjMetrics } from './metrics.js';
 import { ParticipantLists } from './participant_lists.js';
 import { readPatiently } from './read_patience.js';
@@ -31,6 +32,7 @@ export class ObjTarget {
   readonly metrics: ObjMetrics;
   readonly writes = new WriteFence();
   readonly lists: ParticipantLists;
+  readonly leases: TargetLeases;
   /** Log lines about corrupted data, by object: readers may meet it again and again. */
   readonly corruptions = new RateLimit(CORRUPTION_LOG_INTERVAL_MS);
   private ownDtx: Dtx | undefined;
@@ -41,6 +43,7 @@ export class ObjTarget {
   ) {
     this.metrics = new ObjMetrics(xs.target);
     this.lists = new ParticipantLists(xs);
+    this.leases = new TargetLeases(xs.hlc);
   }
 
   /** The transactions of this target, looked up once. */

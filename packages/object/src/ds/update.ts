@@ -76,6 +76,7 @@ function store(
         : { oid, flavours, epoch, flags, dkey, iods, values, onFileIo };
       return container.update(update, dtx);
     }),
+    modifies: [{ oid: unit.oid, dkey }],
     container,
     modificationCount: write.shards.length,
     isConditional: flags !== 0 || iods.some((iod) => iod.flags !== 0),

@@ -4,6 +4,7 @@ import type { DtxOrder, DtxParticipant, DtxPlace } from '@daos/dtx/ds';
 import type { DtxHandle, DtxId, VosObjects } from '@daos/vos';
 
 import { ObjFlag, type ObjAnswer, type ObjHead } from '../rpc.js';
+import type { ModifiedPart } from './lease/grants.js';
 import { makeInOrder, type Make } from './make_in_order.js';
 import { unnamed } from './participant_lists.js';
 import type { ObjTarget } from './target.js';
@@ -25,6 +26,8 @@ export interface WriteMessage<Req> {
 export interface WriteTask<Req> {
   /** Does this target's part. It may be asked to do so again, at another epoch. */
   readonly make: Make;
+  /** What it changes on this target. */
+  readonly modifies: readonly ModifiedPart[];
   /** Whether it can be made depends on what is here. */
   readonly isConditional: boolean;
   /** The open container. */
@@ -69,10 +72,12 @@ export class LeaderWrite<Req extends WriteIn> implements ObjWrite<Req> {
       target: index,
     } = target.xs;
     const {
-      head: { shard, epoch },
+      head: { shard, epoch, flags },
       participants,
     } = request.input;
-    if (epoch !== 0n && epoch !== EPOCH_MAX) throw new DaosError('NOSYS', 'the target that leads a modification chooses its epoch');
+    if (epoch !== 0n && epoch !== EPOCH_MAX && (flags & ObjFlag.NOT_AFTER) === 0) {
+      throw new DaosError('NOSYS', 'the target that leads a modification chooses its epoch');
+    }
     if (participants) {
       const list = target.lists.of(participants);
       const [first] = list.participants;
@@ -93,7 +98,7 @@ export class LeaderWrite<Req extends WriteIn> implements ObjWrite<Req> {
       },
     } = this;
     const { writes } = target;
-    const { messageFor, make } = task;
+    const { messageFor, make, modifies } = task;
     let tries = 0;
     // each update passes here: no spreads, and no more promises than needed
     const led = target.dtx.lead({
@@ -107,7 +112,8 @@ export class LeaderWrite<Req extends WriteIn> implements ObjWrite<Req> {
       modificationCount: task.modificationCount ?? 1,
       make: (dtx) => {
         if (tries++ > 0) target.metrics.restarted(head.pool);
-        return make(dtx);
+        if ((head.flags & ObjFlag.NOT_AFTER) !== 0 && dtx.epoch > head.epoch) return Promise.reject(tooLate(head));
+        return target.leases.refusal(head.container, modifies, dtx.epoch) ?? make(dtx);
       },
       shard: task.container,
       send: (to, order) => this.send(to, order, messageFor(to)),
@@ -140,6 +146,10 @@ export class LeaderWrite<Req extends WriteIn> implements ObjWrite<Req> {
   }
 }
 
+function tooLate({ epoch }: ObjHead): DaosError {
+  return new DaosError('EP_RO', `the leases of a modification have ended with epoch ${epoch}`);
+}
+
 /** The head of a request as its leader sends it on. The leader has judged the conditions. */
 function orderedHead(head: ObjHead, { shard }: DtxParticipant, { epoch, isResent }: DtxOrder): ObjHead {
   const { pool, handle, container, mapVersion, dtiClient, dtiHlc, oid, layoutVersion, enqueueId } = head;
@@ -164,7 +174,7 @@ export class FollowerWrite<Req extends WriteIn> implements ObjWrite<Req> {
     this.shards = shards;
   }
 
-  run<T>({ make, isWide = false, modificationCount = 1 }: WriteTask<Req>, answer: (epoch: Epoch) => T): Promise<T> {
+  run<T>({ make, modifies, isWide = false, modificationCount = 1 }: WriteTask<Req>, answer: (epoch: Epoch) => T): Promise<T> {
     const {
       participants,
       request: {
@@ -173,7 +183,7 @@ export class FollowerWrite<Req extends WriteIn> implements ObjWrite<Req> {
     } = this;
     const { epoch, flags, mapVersion: version } = head;
     const isResent = (flags & ObjFlag.RESEND) !== 0;
-    const { writes, dtx } = this.target;
+    const { writes, dtx, leases } = this.target;
     // its leader may be gone before it is made: a rebuild that reads this target has to wait for it all the same
     const phase = writes.begin();
     const prepared = dtx.prepare({
@@ -185,7 +195,7 @@ export class FollowerWrite<Req extends WriteIn> implements ObjWrite<Req> {
       isResent,
       isWide,
       modificationCount,
-      make,
+      make: (handle) => leases.refusal(head.container, modifies, epoch) ?? make(handle),
     });
     return prepared.then(
       () => {

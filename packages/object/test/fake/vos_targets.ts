@@ -215,6 +215,7 @@ function testRoot(): string {
 export class VosTargets {
   canWrite = true;
   mapVersion = 1;
+  wallMs = (): number => Date.now();
   checksum: DsContHandle['checksum'];
   onCall: OnCall = () => undefined;
   /** Looks at a call that was served, before its caller hears of it. */
@@ -245,7 +246,7 @@ export class VosTargets {
 
   /** Ranks of one target each have one clock, so that epochs follow the order in which they are chosen. */
   clockOf(target: number): Hlc {
-    return (this.clocks[this.hasOneRank ? target : 0] ??= new Hlc());
+    return (this.clocks[this.hasOneRank ? target : 0] ??= new Hlc(() => this.wallMs()));
   }
 
   get ranks(): number[] {

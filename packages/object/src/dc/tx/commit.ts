@@ -6,6 +6,7 @@ import { OBJ_CPD, ObjFlag, type ObjAnswer, type ObjCpdIn, type ObjHead } from '.
 import type { ReplicaRoute } from '../replicas.js';
 import { clientIdOf, requestHead } from '../head.js';
 import { callRetrying, isIdRefused, isUndecided, type ObjOptions, type ShardAddress, type ShardCall, type ShardTarget } from '../retry.js';
+import type { Reliance } from '../lease/reliance.js';
 import { Scratch } from '../ec/scratch.js';
 import { spreadOperations } from '../ec/spread.js';
 import { checksummerFor } from '../wire_iod.js';
@@ -18,7 +19,7 @@ const NO_OBJECT = { hi: 0n, lo: 0n };
  * Refusals that can only follow the look whether the transaction has happened already. Others, as of a handle or an old pool map, may come
  * before it and say nothing of an earlier try.
  */
-const DECIDED = ['TX_RESTART', 'NOSPACE'] as const;
+const DECIDED = ['TX_RESTART', 'NOSPACE', 'EP_RO'] as const;
 
 /** Sends a transaction to its leader, again and again under the same id, until that says what became of it. */
 export class TxCommit implements ReplicaRoute {
@@ -39,6 +40,7 @@ export class TxCommit implements ReplicaRoute {
     private readonly cont: DcCont,
     private readonly readEpoch: Epoch,
     given: readonly TxOperation[],
+    private readonly reliance: Reliance,
   ) {
     this.scratch = given.some(({ obj }) => obj.erasure) ? new Scratch() : undefined;
     const operations = (this.operations = this.scratch ? spreadOperations(given, this.scratch) : given);
@@ -63,18 +65,23 @@ export class TxCommit implements ReplicaRoute {
    * Returns the epoch of the modifications. Throws DER_TX_RESTART when something that was read has changed, else what is against the
    * modifications: then none was made, unless it `mayHaveHappened`.
    */
-  async send(options: ObjOptions): Promise<Epoch> {
-    try {
-      return await this.sendOnce(options);
-    } catch (error) {
-      if (!isIdRefused(error) || this.isUndecided) throw this.explained(error);
-    }
-    // nobody has made it under the old id
-    this.id = this.cont.pool.system.hlc.get();
-    try {
-      return await this.sendOnce(options);
-    } catch (error) {
-      throw this.explained(error);
+  async send({ timeoutMs, signal }: ObjOptions): Promise<Epoch> {
+    const { reliance } = this;
+    const options = { timeoutMs, signal, epoch: reliance.until };
+    for (let isRenamed = false; ; isRenamed = true) {
+      const flags = (this.isUndecided ? ObjFlag.RESEND : 0) | (options.epoch === undefined ? 0 : ObjFlag.NOT_AFTER);
+      try {
+        const { output } = await callRetrying(new CommitCall(this, this.to, options, flags, { id: this.id, hasRead: this.hasRead }));
+        for (const operation of this.operations) if (!isReading(operation)) operation.obj.written();
+        this.scratch?.release();
+        reliance.end();
+        return output.epoch;
+      } catch (error) {
+        this.judge(error);
+        if (isRenamed || this.isUndecided || !isIdRefused(error)) throw this.failed(error);
+      }
+      // nobody has made it under the old id
+      this.id = this.cont.pool.system.hlc.get();
     }
   }
 
@@ -109,19 +116,6 @@ export class TxCommit implements ReplicaRoute {
     return placedData(this.plan as TxPlan, this.encoded, this.data);
   }
 
-  private async sendOnce(options: ObjOptions): Promise<Epoch> {
-    const flags = this.isUndecided ? ObjFlag.RESEND : 0;
-    try {
-      const { output } = await callRetrying(new CommitCall(this, this.to, options, flags, { id: this.id, hasRead: this.hasRead }));
-      for (const operation of this.operations) if (!isReading(operation)) operation.obj.written();
-      this.scratch?.release();
-      return output.epoch;
-    } catch (error) {
-      this.judge(error);
-      throw error;
-    }
-  }
-
   private judge(error: unknown): void {
     if (isUndecided(error)) {
       this.isUndecided = true;
@@ -132,7 +126,9 @@ export class TxCommit implements ReplicaRoute {
     }
   }
 
-  private explained(error: unknown): unknown {
+  /** What the caller is told. */
+  private failed(error: unknown): unknown {
+    if (this.reliance.failed(error, !this.isUndecided)) return new DaosError('TX_RESTART', 'a lease is over', { cause: error });
     if (!this.isUndecided) return error;
     const { der, detail } = error instanceof DaosError ? error : new DaosError('MISC', String(error));
     const what = isIdRefused(error) ? 'nobody can tell any more whether it happened' : 'it may have happened all the same';

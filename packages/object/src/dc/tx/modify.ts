@@ -2,6 +2,7 @@ import { Cond, type Iod } from '@daos/common';
 
 import { TxOpKind } from '../../rpc.js';
 import { expectCells } from '../ec/expect.js';
+import type { DcLease } from '../lease/lease.js';
 import type { DcObject } from '../object.js';
 import type { ObjOptions } from '../retry.js';
 import { checkValues } from '../validate.js';
@@ -91,4 +92,12 @@ export function dcTxExpect(tx: DcTx, obj: DcObject, dkey: Uint8Array, iods: read
   // no shard has all of a value
   if (obj.erasure) tx.expect(() => expectCells(tx, obj, dkey, iods, values));
   else tx.add(valuesOn(TxOpKind.EXPECT, tx, obj, dkey, iods, values));
+}
+
+/** As `dcTxExpect`, for the values of a lease. */
+export function dcTxRely(tx: DcTx, lease: DcLease): void {
+  const { obj, dkey, iods, values } = lease;
+  obj.check(false);
+  if (obj.erasure) dcTxExpect(tx, obj, dkey, iods, values);
+  else tx.rely(lease);
 }

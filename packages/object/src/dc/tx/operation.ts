@@ -61,7 +61,7 @@ export function encodeOperations(cont: DcCont, operations: readonly TxOperation[
 }
 
 /** Bytes of the values of an operation. */
-export function dataBytesOf({ iods, values }: TxOperation): number {
+export function dataBytesOf({ iods, values }: Pick<TxOperation, 'iods' | 'values'>): number {
   let bytes = 0;
   for (let i = 0; i < values.length; i++) bytes += exactValue(iods[i] as Iod, values[i] as Uint8Array).length;
   return bytes;

@@ -2,7 +2,7 @@ import { DATA_BYTES_MAX } from '@daos/cart';
 import { DaosError } from '@daos/common';
 
 import { TX_OPS_MAX } from '../../rpc.js';
-import { bodyBytesOf, dataBytesOf, type TxOperation } from './operation.js';
+import { bodyBytesOf, dataBytesOf, isReading, type TxOperation } from './operation.js';
 import { TxReadSet, readBytes, type TxRead } from './read_set.js';
 
 /** Descriptions of all operations, without their values: they travel in the body of one message. */
@@ -26,6 +26,11 @@ export class TxRecord {
   /** Of the servers' check first, then the modifications as they were made. */
   get operations(): TxOperation[] {
     return this.reads ? [...this.reads.operations(), ...this.writes] : this.writes;
+  }
+
+  /** What it changes. */
+  get modifications(): TxOperation[] {
+    return this.writes.filter((operation) => !isReading(operation));
   }
 
   add(operation: TxOperation): void {

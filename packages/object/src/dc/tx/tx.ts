@@ -3,6 +3,9 @@ import { DaosError, isDaosError, type Epoch } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
 
 import type { ObjAnswer } from '../../rpc.js';
+import { heldLeasesOf } from '../lease/held.js';
+import type { DcLease } from '../lease/lease.js';
+import { Reliance } from '../lease/reliance.js';
 import type { DcObject } from '../object.js';
 import { OPERATION_TIMEOUT_MS, callRetrying, sleep, type ObjOptions, type ShardCall } from '../retry.js';
 import { TxCommit } from './commit.js';
@@ -49,6 +52,7 @@ export class DcTx {
   private readonly underWay = new Set<Promise<unknown>>();
   private sent: TxCommit | undefined;
   private isSending = false;
+  private leases: DcLease[] = [];
   private readonly expectations: (() => Promise<void>)[] = [];
 
   constructor(
@@ -116,6 +120,17 @@ export class DcTx {
     this.expectations.push(look);
   }
 
+  /** Demands that the values of a lease are there when it commits. While the lease holds, their targets take no part. */
+  rely(lease: DcLease): void {
+    this.check(lease.obj);
+    this.leases.push(lease);
+  }
+
+  /** Whether it reads only, and a lease tells what it would read. */
+  isCoveredBy(lease: DcLease): boolean {
+    return this.options.readOnly === true && lease.obj.cont === this.cont && lease.covers(this.readEpoch);
+  }
+
   /** Runs something that belongs to the transaction: a commit waits for it. */
   async during<T>(work: () => Promise<T>): Promise<T> {
     const running = work();
@@ -141,8 +156,13 @@ export class DcTx {
       // a read that was under way may have failed
       if ((this.current as TxState) === 'failed') throw new DaosError('TX_RESTART', 'something that the transaction has read has changed');
       // what it has only read is true as of its epoch: nothing can be written before that any more
-      if (!this.record.isReadOnly) {
-        this.sent ??= new TxCommit(this.cont, this.readEpoch, this.record.operations);
+      if (!this.record.isReadOnly || this.leases.length > 0) {
+        if (!this.sent) {
+          const { modifications } = this.record;
+          const givingWay = heldLeasesOf(this.cont).giveWayTo(modifications);
+          if (givingWay) await givingWay;
+          this.sent = this.newCommit(modifications);
+        }
         this.commitEpoch = await this.sent.send(this.limited(options));
       }
       this.current = 'committed';
@@ -189,7 +209,22 @@ export class DcTx {
     this.forget();
   }
 
+  private newCommit(modifications: readonly TxOperation[]): TxCommit {
+    const reliance = new Reliance();
+    try {
+      for (const lease of this.leases) {
+        const mayRely = modifications.length > 0 && !modifications.some((operation) => lease.isChangedBy(operation));
+        if (!mayRely || !reliance.add(lease)) this.record.add(lease.expectation);
+      }
+      return new TxCommit(this.cont, this.readEpoch, this.record.operations, reliance);
+    } catch (error) {
+      reliance.end();
+      throw error;
+    }
+  }
+
   private forget(): void {
+    this.leases = [];
     this.expectations.length = 0;
     this.record = new TxRecord();
     this.sent = undefined;

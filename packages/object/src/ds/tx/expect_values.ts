@@ -14,10 +14,11 @@ export function expectValues(
   content: ObjContent,
 ): void | Promise<void> {
   const found = container.fetch({ oid, flavours, epoch: dtx.epoch, flags: 0, dkey, iods: content.iods }, dtx);
-  return found instanceof Promise ? found.then((values) => compare(content, values)) : compare(content, found);
+  return found instanceof Promise ? found.then((values) => compareValues(content, values)) : compareValues(content, found);
 }
 
-function compare({ iods, values }: ObjContent, found: readonly VosFetchedIod[]): void {
+/** Throws DER_TX_RESTART unless these values were found. */
+export function compareValues({ iods, values }: ObjContent, found: readonly VosFetchedIod[]): void {
   for (let i = 0; i < iods.length; i++) {
     if (holds(iods[i] as Iod, values[i], found[i])) continue;
     throw new DaosError('TX_RESTART', `value ${i} of a dkey is not the one that the transaction expects`);

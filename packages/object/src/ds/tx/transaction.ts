@@ -2,7 +2,8 @@ import type { RpcReply } from '@daos/cart';
 import { DaosError } from '@daos/common';
 import type { DtxHandle, VosObjects } from '@daos/vos';
 
-import type { ObjAnswer, ObjCpdIn } from '../../rpc.js';
+import { TxOpKind, type ObjAnswer, type ObjCpdIn } from '../../rpc.js';
+import type { ModifiedPart } from '../lease/grants.js';
 import { makeInOrder } from '../make_in_order.js';
 import { answerOf, type Admitted, type ObjTarget } from '../target.js';
 import { isCheck, isOfOneDkey, isReadOnly, TxParts } from './tx_parts.js';
@@ -32,10 +33,13 @@ export async function serveTransaction(target: ObjTarget, write: ObjWrite<ObjCpd
   const own = tx.at(participants.findIndex((one) => one.rank === engine.rank && one.target === index));
   const checks: TxStep[] = [];
   const modifications: TxStep[] = [];
+  const modifies: ModifiedPart[] = [];
   let hasWaited = coming instanceof Promise;
   for (const part of own) {
     const made = stepsOf(target, admitted, input, part);
     if (made instanceof Promise) hasWaited = true;
+    const { kind, oid, dkey } = part.op;
+    if (!isCheck(part.op)) modifies.push({ oid, dkey: kind === TxOpKind.PUNCH_OBJECT ? undefined : dkey });
     (isCheck(part.op) ? checks : modifications).push(...(made instanceof Promise ? await made : made));
   }
   // what was read is looked at before the transaction itself changes it
@@ -51,6 +55,7 @@ export async function serveTransaction(target: ObjTarget, write: ObjWrite<ObjCpd
       dtx.mustCommitNow = true;
       return make(container, dtx, steps);
     },
+    modifies,
     container,
     isConditional: checks.length > 0,
     isWide: !isOrdered,
