@@ -1,7 +1,9 @@
 import type { Epoch, ObjectId, Recx } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
 import {
+  DcLease,
   dcObjFetch,
+  dcObjInsert,
   dcObjKeyToAnchor,
   dcObjListAkeys,
   dcObjListDkeys,
@@ -18,8 +20,9 @@ import {
 
 import { fetchIod, intoOf, updateIod, valueOf } from './iods.js';
 import { keyBytes } from './keys.js';
+import { ClientLease, leaseOf } from './lease.js';
 import { readOptions, writeOptions } from './tx.js';
-import type { DaosObject, FetchedValue, FetchIod, Key, ListOptions, ListPage, OpOptions, Tx, UpdateIod } from './types.js';
+import type { DaosObject, FetchedValue, FetchIod, Key, Lease, ListOptions, ListPage, OpOptions, Tx, UpdateIod } from './types.js';
 
 /** The native object interface over the object service's client half. */
 export class ClientObject implements DaosObject {
@@ -51,6 +54,20 @@ export class ClientObject implements DaosObject {
   ): Promise<FetchedValue[]> {
     try {
       return dcObjFetch(this.dc, keyBytes(dkey), iods.map(fetchIod), iods.map(intoOf), readOptions(tx ?? this.at, options));
+    } catch (error) {
+      return Promise.reject(error as Error);
+    }
+  }
+
+  lease(dkey: Key, iods: readonly UpdateIod[]): Lease {
+    this.dc.check(false);
+    const values = iods.map((iod) => Buffer.from(valueOf(iod)));
+    return new ClientLease(new DcLease(this.dc, Buffer.from(keyBytes(dkey)), iods.map(updateIod), values));
+  }
+
+  insert(dkey: Key, iods: readonly UpdateIod[], leases: readonly Lease[]): Promise<Epoch | undefined> {
+    try {
+      return dcObjInsert(this.dc, keyBytes(dkey), iods.map(updateIod), iods.map(valueOf), leases.map(leaseOf));
     } catch (error) {
       return Promise.reject(error as Error);
     }

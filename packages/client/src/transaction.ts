@@ -1,9 +1,10 @@
 import { DaosError, type Epoch } from '@daos/common';
-import { DcObject, dcTxExpect, type DcTx } from '@daos/object/dc';
+import { DcObject, dcTxExpect, dcTxRely, type DcTx } from '@daos/object/dc';
 
 import { updateIod, valueOf } from './iods.js';
 import { keyBytes } from './keys.js';
-import type { DaosObject, Key, OpOptions, Transaction, TxState, UpdateIod } from './types.js';
+import { leaseOf } from './lease.js';
+import type { DaosObject, Key, Lease, OpOptions, Transaction, TxState, UpdateIod } from './types.js';
 
 /** A transaction as applications hold it. */
 export class ClientTransaction implements Transaction {
@@ -21,6 +22,10 @@ export class ClientTransaction implements Transaction {
     const { dc } = object as { readonly dc?: unknown };
     if (!(dc instanceof DcObject)) throw new DaosError('INVAL', 'not an object that this library has opened');
     dcTxExpect(this.dc, dc, keyBytes(dkey), iods.map(updateIod), iods.map(valueOf));
+  }
+
+  rely(lease: Lease): void {
+    dcTxRely(this.dc, leaseOf(lease));
   }
 
   async commit(options?: OpOptions): Promise<void> {

@@ -94,6 +94,8 @@ export interface Transaction extends Tx, AsyncDisposable {
    * knows them already: nothing is read now, and the commit fails with DER_TX_RESTART when one does not hold.
    */
   expect(object: DaosObject, dkey: Key, iods: readonly UpdateIod[]): void;
+  /** As `expect`, for the values of a lease. */
+  rely(lease: Lease): void;
   /**
    * Makes all modifications, or none. DER_TX_RESTART when something that was read has changed, DER_ALREADY when it has committed,
    * DER_NO_PERM when it was aborted or has failed. After any other error nothing has changed, and the transaction is aborted. Only when
@@ -108,6 +110,16 @@ export interface Transaction extends Tx, AsyncDisposable {
   close(): Promise<void>;
 }
 
+/**
+ * Values that rarely change, and that one transaction after the other relies on. While that is so, their targets promise to keep them for
+ * a quarter of a second at a time, and take no part in these transactions. A change of the dkey waits for as long, unless it is a
+ * transaction through the same handle of the container. It need not be closed.
+ */
+export interface Lease {
+  /** True when a read-only transaction that has read something would find the values, and need not read them. */
+  covers(tx: Tx): boolean;
+}
+
 /** The native object interface (daos_obj_*). */
 export interface DaosObject extends AsyncDisposable {
   readonly oid: ObjectId;
@@ -118,6 +130,13 @@ export interface DaosObject extends AsyncDisposable {
     iods: readonly FetchIod[],
     options?: OpOptions & { flags?: number; sizeOnly?: boolean },
   ): Promise<FetchedValue[]>;
+  /** A lease on values as `Transaction.expect` takes them, of 1 KiB at most. Nothing is asked now. */
+  lease(dkey: Key, iods: readonly UpdateIod[]): Lease;
+  /**
+   * The short way for a transaction that relies on leases and writes one new dkey. Returns its epoch; undefined when it has to go the long way:
+   * a lease does not hold now, or the object has replicas. DER_EXIST when the dkey is there.
+   */
+  insert(dkey: Key, iods: readonly UpdateIod[], leases: readonly Lease[]): Promise<Epoch | undefined>;
   punch(tx: Tx | undefined, options?: OpOptions): Promise<void>;
   punchDkey(tx: Tx | undefined, dkey: Key, options?: OpOptions & { flags?: number }): Promise<void>;
   punchAkeys(tx: Tx | undefined, dkey: Key, akeys: readonly Key[], options?: OpOptions & { flags?: number }): Promise<void>;
