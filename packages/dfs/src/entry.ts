@@ -1,5 +1,5 @@
-import type { DaosObject, FetchIod, FetchedValue, Transaction, Tx, UpdateIod } from '@daos/client';
-import { DaosError, type ObjectId } from '@daos/common';
+import type { DaosObject, FetchIod, FetchedValue, Lease, Transaction, Tx, UpdateIod } from '@daos/client';
+import { DaosError, type Epoch, type ObjectId } from '@daos/common';
 
 import {
   AKEY_INODE,
@@ -60,21 +60,34 @@ export async function entryFetchWithTarget(folder: DaosObject, name: Buffer, tx?
 
 /** Lets the transaction fail unless the entry names this object when it commits; undefined: unless there is no entry. No round trip. */
 export function entryExpect(tx: Transaction, folder: DaosObject, name: Buffer, oid: ObjectId | undefined): void {
-  tx.expect(folder, name, [{ akey: AKEY_INODE, type: 'array', recordSize: 1, recxs: OID_RECXS, value: oid ? encodeOid(oid) : null }]);
+  tx.expect(folder, name, naming(oid));
+}
+
+/** A lease on the entry's naming this object. */
+export function entryLease(folder: DaosObject, name: Buffer, oid: ObjectId): Lease {
+  return folder.lease(name, naming(oid));
+}
+
+function naming(oid: ObjectId | undefined): UpdateIod[] {
+  return [{ akey: AKEY_INODE, type: 'array', recordSize: 1, recxs: OID_RECXS, value: oid ? encodeOid(oid) : null }];
 }
 
 /** Writes a whole entry where there is none in this transaction. */
-export async function entryWrite(
-  tx: Tx | undefined,
-  folder: DaosObject,
-  name: Buffer,
-  { inode, target, xattrs }: WholeEntry,
-): Promise<void> {
+export function entryWrite(tx: Tx | undefined, folder: DaosObject, name: Buffer, entry: WholeEntry): Promise<void> {
+  return folder.update(tx, name, iodsOf(entry, entry.xattrs));
+}
+
+/** Writes an entry where there is none, while leases hold: see `DaosObject.insert`. */
+export function entryInsert(folder: DaosObject, name: Buffer, entry: FoundEntry, leases: readonly Lease[]): Promise<Epoch | undefined> {
+  return folder.insert(name, iodsOf(entry, []), leases);
+}
+
+function iodsOf({ inode, target }: FoundEntry, xattrs: readonly StoredXattr[]): UpdateIod[] {
   const value = encodeInode(inode);
   const iods: UpdateIod[] = [{ akey: AKEY_INODE, type: 'array', recordSize: 1, recxs: [{ idx: 0n, nr: BigInt(value.length) }], value }];
   if (target) iods.push({ akey: AKEY_SYMLINK, type: 'single', value: target });
   for (const { akey, value } of xattrs) iods.push({ akey, type: 'single', value });
-  await folder.update(tx, name, iods);
+  return iods;
 }
 
 /** Removes an entry with its xattrs. */

@@ -199,6 +199,10 @@ export const OID_BYTES = 16;
 
 const NS_PER_SEC = 1_000_000_000n;
 
+/** Where each inode is encoded and decoded: a `Buffer` takes 64-bit numbers apart byte by byte. It checks the ranges of what users give. */
+const record = Buffer.alloc(INODE_BYTES_MAX);
+const fields = new DataView(record.buffer);
+
 /** Whole seconds (rounded down, also before 1970) and the nanoseconds above them. */
 export function splitTime(ns: bigint): { sec: bigint; nsec: bigint } {
   const nsec = ((ns % NS_PER_SEC) + NS_PER_SEC) % NS_PER_SEC;
@@ -213,64 +217,66 @@ export function encodeOid({ lo, hi }: ObjectId): Buffer {
 }
 
 /** Of an inode record, or of its part that holds the id alone. */
-export function decodeOid(record: Uint8Array, offset = 0): ObjectId {
-  const bytes = Buffer.from(record.buffer, record.byteOffset, record.byteLength);
+export function decodeOid(stored: Uint8Array, offset = 0): ObjectId {
+  const bytes = Buffer.from(stored.buffer, stored.byteOffset, stored.byteLength);
   return { lo: bytes.readBigUInt64LE(offset), hi: bytes.readBigUInt64LE(offset + 8) };
 }
 
 /** 88 bytes, or 108 when the inode has fields of the POSIX extension. */
 export function encodeInode(inode: Inode): Buffer {
-  const isExtended = [inode.atimeNs, inode.rdev, inode.linkCount].some((field) => field !== undefined);
-  const bytes = Buffer.alloc(isExtended ? INODE_BYTES_MAX : INODE_BYTES);
+  const isExtended = inode.atimeNs !== undefined || inode.rdev !== undefined || inode.linkCount !== undefined;
   const mtime = splitTime(inode.mtimeNs);
   const ctime = splitTime(inode.ctimeNs);
-  bytes.writeUInt32LE(inode.mode, InodeOffset.MODE);
-  bytes.set(encodeOid(inode.oid), InodeOffset.OID);
-  bytes.writeBigInt64LE(mtime.sec, InodeOffset.MTIME);
-  bytes.writeBigInt64LE(ctime.sec, InodeOffset.CTIME);
-  bytes.writeBigUInt64LE(BigInt(inode.chunkSize), InodeOffset.CHUNK);
-  bytes.writeUInt32LE(inode.objectClass, InodeOffset.CLASS);
-  bytes.writeBigUInt64LE(mtime.nsec, InodeOffset.MTIME_NSEC);
-  bytes.writeBigUInt64LE(ctime.nsec, InodeOffset.CTIME_NSEC);
-  bytes.writeUInt32LE(inode.uid, InodeOffset.UID);
-  bytes.writeUInt32LE(inode.gid, InodeOffset.GID);
-  bytes.writeBigUInt64LE(BigInt(inode.valueLength), InodeOffset.VALUE_LEN);
-  bytes.writeBigUInt64LE(inode.objectHlc, InodeOffset.HLC);
+  fields.setUint32(InodeOffset.MODE, inode.mode, true);
+  fields.setBigUint64(InodeOffset.OID, inode.oid.lo, true);
+  fields.setBigUint64(InodeOffset.OID + 8, inode.oid.hi, true);
+  fields.setBigInt64(InodeOffset.MTIME, mtime.sec, true);
+  fields.setBigInt64(InodeOffset.CTIME, ctime.sec, true);
+  fields.setBigUint64(InodeOffset.CHUNK, BigInt(inode.chunkSize), true);
+  fields.setUint32(InodeOffset.CLASS, inode.objectClass, true);
+  fields.setBigUint64(InodeOffset.MTIME_NSEC, mtime.nsec, true);
+  fields.setBigUint64(InodeOffset.CTIME_NSEC, ctime.nsec, true);
+  record.writeUInt32LE(inode.uid, InodeOffset.UID);
+  record.writeUInt32LE(inode.gid, InodeOffset.GID);
+  fields.setBigUint64(InodeOffset.VALUE_LEN, BigInt(inode.valueLength), true);
+  fields.setBigUint64(InodeOffset.HLC, inode.objectHlc, true);
   if (isExtended) {
     const atime = splitTime(inode.atimeNs ?? inode.ctimeNs);
-    bytes.writeBigInt64LE(atime.sec, InodeOffset.ATIME);
-    bytes.writeUInt32LE(Number(atime.nsec), InodeOffset.ATIME_NSEC);
-    bytes.writeUInt32LE(inode.rdev ?? 0, InodeOffset.RDEV);
-    bytes.writeUInt32LE(inode.linkCount ?? 1, InodeOffset.LINKS);
+    fields.setBigInt64(InodeOffset.ATIME, atime.sec, true);
+    fields.setUint32(InodeOffset.ATIME_NSEC, Number(atime.nsec), true);
+    record.writeUInt32LE(inode.rdev ?? 0, InodeOffset.RDEV);
+    fields.setUint32(InodeOffset.LINKS, inode.linkCount ?? 1, true);
   }
+  const length = isExtended ? INODE_BYTES_MAX : INODE_BYTES;
+  const bytes = Buffer.allocUnsafe(length);
+  record.copy(bytes, 0, 0, length);
   return bytes;
 }
 
 /** DER_IO when the record has a length that no inode has. */
-export function decodeInode(record: Uint8Array): Inode {
-  const { length } = record;
+export function decodeInode(bytes: Uint8Array): Inode {
+  const { length } = bytes;
   if (length !== INODE_BYTES && length !== InodeOffset.RDEV && length !== INODE_BYTES_MAX) {
     throw new DaosError('IO', `an inode record has ${INODE_BYTES} bytes, got ${length}`);
   }
-  const bytes = Buffer.from(record.buffer, record.byteOffset, record.byteLength);
-  const time = (sec: number, nsec: number) => bytes.readBigInt64LE(sec) * NS_PER_SEC + bytes.readBigUInt64LE(nsec);
+  record.set(bytes);
   return {
-    mode: bytes.readUInt32LE(InodeOffset.MODE),
-    oid: decodeOid(bytes, InodeOffset.OID),
-    mtimeNs: time(InodeOffset.MTIME, InodeOffset.MTIME_NSEC),
-    ctimeNs: time(InodeOffset.CTIME, InodeOffset.CTIME_NSEC),
-    chunkSize: Number(bytes.readBigUInt64LE(InodeOffset.CHUNK)),
-    objectClass: bytes.readUInt32LE(InodeOffset.CLASS),
-    uid: bytes.readUInt32LE(InodeOffset.UID),
-    gid: bytes.readUInt32LE(InodeOffset.GID),
-    valueLength: Number(bytes.readBigUInt64LE(InodeOffset.VALUE_LEN)),
-    objectHlc: bytes.readBigUInt64LE(InodeOffset.HLC),
+    mode: fields.getUint32(InodeOffset.MODE, true),
+    oid: { lo: fields.getBigUint64(InodeOffset.OID, true), hi: fields.getBigUint64(InodeOffset.OID + 8, true) },
+    mtimeNs: fields.getBigInt64(InodeOffset.MTIME, true) * NS_PER_SEC + fields.getBigUint64(InodeOffset.MTIME_NSEC, true),
+    ctimeNs: fields.getBigInt64(InodeOffset.CTIME, true) * NS_PER_SEC + fields.getBigUint64(InodeOffset.CTIME_NSEC, true),
+    chunkSize: Number(fields.getBigUint64(InodeOffset.CHUNK, true)),
+    objectClass: fields.getUint32(InodeOffset.CLASS, true),
+    uid: fields.getUint32(InodeOffset.UID, true),
+    gid: fields.getUint32(InodeOffset.GID, true),
+    valueLength: Number(fields.getBigUint64(InodeOffset.VALUE_LEN, true)),
+    objectHlc: fields.getBigUint64(InodeOffset.HLC, true),
     ...(length > INODE_BYTES && {
-      atimeNs: bytes.readBigInt64LE(InodeOffset.ATIME) * NS_PER_SEC + BigInt(bytes.readUInt32LE(InodeOffset.ATIME_NSEC)),
+      atimeNs: fields.getBigInt64(InodeOffset.ATIME, true) * NS_PER_SEC + BigInt(fields.getUint32(InodeOffset.ATIME_NSEC, true)),
     }),
     ...(length === INODE_BYTES_MAX && {
-      rdev: bytes.readUInt32LE(InodeOffset.RDEV),
-      linkCount: bytes.readUInt32LE(InodeOffset.LINKS),
+      rdev: fields.getUint32(InodeOffset.RDEV, true),
+      linkCount: fields.getUint32(InodeOffset.LINKS, true),
     }),
   };
 }

@@ -7,7 +7,7 @@ import type { FileSystem } from './file_system.js';
 import type { Way } from './folder_cache.js';
 import { PATH_BYTES_MAX, SYMLINK_DEPTH_MAX, S_IFLNK, S_IFMT, isDirectory } from './layout.js';
 import { isDotDot, pathComponents, pathText, splitComponents, toBytes, type PathLike } from './name.js';
-import { BrokenLinks, checkLinks, whileLinksHold, type Link } from './names/link.js';
+import { BrokenLinks, checkLinks, unleased, whileLinksHold, type Link } from './names/link.js';
 import { findEntry, heldId } from './names/shared_inodes.js';
 
 const SLASH = 0x2f;
@@ -127,10 +127,11 @@ export class PathWalker {
   ): Promise<T> {
     const walk = this.newWalk(path, syscall, options, tx);
     const leaf = await this.follow(walk).catch(async (error: unknown) => {
-      if (error instanceof DfsError) await checkLinks(tx, walk.guesses);
+      if (error instanceof DfsError) await checkLinks(tx, unleased(tx, walk.guesses));
       throw error;
     });
-    return whileLinksHold(tx, walk.guesses, () => use(leaf, tx));
+    const doubted = unleased(tx, walk.guesses);
+    return doubted.length === 0 ? use(leaf, tx) : whileLinksHold(tx, doubted, () => use(leaf, tx));
   }
 
   private async follow(walk: Walk): Promise<Leaf> {
@@ -206,14 +207,15 @@ export class PathWalker {
     const found = await findEntry(this.fs, folder.object, name, walk.tx);
     if (!found) return undefined;
     const { inode, target } = found;
+    if (wantsFolder && isDirectory(inode)) {
+      const opened = folder.child(place, inode);
+      this.fs.folders.set(opened);
+      walk.links.push(opened.link);
+      return { folder: opened };
+    }
     walk.links.push({ folder: folder.object, name, oid: heldId(found) });
     if ((inode.mode & S_IFMT) === S_IFLNK && (wantsFolder || walk.end === 'target')) return { target: toBytes(target ?? '') };
     if (!wantsFolder) return { found };
-    if (!isDirectory(inode)) {
-      throw new DfsError(isLast || walk.missing === 'any' ? 'ENOTDIR' : 'ENOENT', walk.syscall, walk.path, `${place.path} is not a folder`);
-    }
-    const opened = folder.child(place, inode);
-    this.fs.folders.set(opened);
-    return { folder: opened };
+    throw new DfsError(isLast || walk.missing === 'any' ? 'ENOTDIR' : 'ENOENT', walk.syscall, walk.path, `${place.path} is not a folder`);
   }
 }

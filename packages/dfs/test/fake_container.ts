@@ -7,6 +7,7 @@ import type {
   FetchedValue,
   FileMetrics,
   Key,
+  Lease,
   ListOptions,
   ListPage,
   ObjectCreateOptions,
@@ -28,7 +29,7 @@ import {
   type Recx,
 } from '@daos/common';
 
-import { FakeTx, runFakeTx } from './fake_tx.js';
+import { FakeLease, FakeTx, runFakeTx } from './fake_tx.js';
 
 /** A value below an akey: arrays are short here, so their bytes stand in one buffer. */
 type FakeValue = { readonly type: 'single'; readonly bytes: Buffer } | { readonly type: 'array'; readonly bytes: Buffer };
@@ -55,6 +56,8 @@ export class FakeContainer implements Container {
   fileMetrics: FileMetrics | undefined;
   /** Parts of each object, listed one after the other. */
   groups = 1;
+  /** Inserts go the short way while the values of their leases are there. */
+  grantsLeases = false;
   /** Name of each request, in order. */
   calls: string[] = [];
   /** Round trips that still succeed; then all fail. */
@@ -95,6 +98,13 @@ export class FakeContainer implements Container {
     data.maxEpoch = this.hlc.get();
   }
 
+  holds({ object, dkey, iods }: FakeLease): boolean {
+    return iods.every((iod) => this.fetchNow(object, dkey, iod)?.equals(Buffer.from(iod.value ?? [])));
+  }
+
+  private readonly fetchNow = (object: DaosObject, dkey: Key, iod: UpdateIod): Buffer | null =>
+    bytesOf(fetched(this.data(object.oid).dkeys.get(keyText(dkey))?.get(keyText(iod.akey)), iod));
+
   async allocOids(count: number): Promise<bigint> {
     await this.call('allocOids');
     const first = this.nextOid;
@@ -114,11 +124,9 @@ export class FakeContainer implements Container {
     return new FakeArray(this, oid, attr.cellSize, attr.chunkSize);
   }
   async txOpen(options: TxOptions = {}): Promise<FakeTx> {
-    const fetchNow = (object: DaosObject, dkey: Key, iod: UpdateIod): Buffer | null =>
-      bytesOf(fetched(this.data(object.oid).dkeys.get(keyText(dkey))?.get(keyText(iod.akey)), iod));
     return new FakeTx(
       (name) => this.call(name),
-      fetchNow,
+      this.fetchNow,
       () => this.changeCount,
       options.readOnly === true,
     );
@@ -237,6 +245,22 @@ class FakeObject implements DaosObject {
       if (!value) throw new DaosError('NONEXIST');
       return value;
     });
+  }
+
+  lease(dkey: Key, iods: readonly UpdateIod[]): FakeLease {
+    return new FakeLease(this, dkey, iods);
+  }
+
+  async insert(dkey: Key, iods: readonly UpdateIod[], leases: readonly Lease[]): Promise<bigint | undefined> {
+    const { container } = this;
+    if (!container.grantsLeases) return undefined;
+    await container.call('insert');
+    if (!leases.every((lease) => container.holds(lease as FakeLease))) return undefined;
+    const data = container.data(this.oid);
+    if (data.dkeys.has(keyText(dkey))) throw new DaosError('EXIST');
+    data.dkeys.set(keyText(dkey), new Map(iods.map((iod) => [keyText(iod.akey), updated(undefined, iod)])));
+    container.changed(data);
+    return data.maxEpoch;
   }
 
   punch(tx?: Tx): Promise<void> {

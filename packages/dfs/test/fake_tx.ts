@@ -1,9 +1,22 @@
 import { serialize } from 'node:v8';
 
-import type { DaosObject, Key, Transaction, TxState, UpdateIod } from '@daos/client';
+import type { DaosObject, Key, Lease, Transaction, TxState, UpdateIod } from '@daos/client';
 import { DaosError } from '@daos/common';
 
 const TRIES_MAX = 1000;
+
+/** A lease that readers never get. */
+export class FakeLease implements Lease {
+  constructor(
+    readonly object: DaosObject,
+    readonly dkey: Key,
+    readonly iods: readonly UpdateIod[],
+  ) {}
+
+  covers(): boolean {
+    return false;
+  }
+}
 
 /**
  * A transaction of the container in memory. What it has read has to be the same at each further read and at the commit, else
@@ -54,6 +67,11 @@ export class FakeTx implements Transaction {
     for (const iod of iods) {
       this.seen.push({ look: () => this.fetchNow(object, dkey, iod), value: textOf(iod.value && Buffer.from(iod.value)) });
     }
+  }
+
+  rely(lease: Lease): void {
+    const { object, dkey, iods } = lease as FakeLease;
+    this.expect(object, dkey, iods);
   }
 
   async commit(): Promise<void> {

@@ -36,6 +36,7 @@ describe('calls of several clients in the same folders', () => {
       const below = (limit: number): number => random.below(limit);
       const { container } = await fakeMount();
       container.groups = 1 + below(3);
+      container.grantsLeases = seed % 2 === 0;
       container.pause = new Network(below).arrive;
       const history = new History<FileCall, FileAnswer>(() => container.calls.length);
       await Promise.all(

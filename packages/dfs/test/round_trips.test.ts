@@ -35,6 +35,16 @@ describe('round trips, with the folder known', () => {
     expect(await roundTrips(nothing, ({ dfs }) => dfs.symlink('t', '/d/l'))).toEqual(['commit']);
     expect(await roundTrips(nothing, file)).toEqual(['commit']);
   });
+  it('create, mkdir, symlink while the links are leased: one that is no more than an update', async () => {
+    const leased = async (mount: Mount) => {
+      await file(mount);
+      mount.container.grantsLeases = true;
+    };
+    expect(await roundTrips(leased, ({ dfs }) => dfs.open('/d/new', { create: true, access: 'rw' }))).toEqual(['insert']);
+    expect(await roundTrips(leased, ({ dfs }) => dfs.mkdir('/d/e'))).toEqual(['insert']);
+    expect(await roundTrips(leased, ({ dfs }) => dfs.symlink('t', '/d/l'))).toEqual(['insert']);
+    expect(await roundTrips(leased, ({ dfs }) => dfs.open('/d/f', { create: true }))).toEqual(['insert', 'fetch', 'fetch']);
+  });
   it('several folders, one in the other: see what is there, commit', async () => {
     expect(await roundTrips(nothing, tree)).toEqual(['fetch', 'fetch', 'commit']);
   });

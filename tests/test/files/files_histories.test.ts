@@ -13,6 +13,7 @@ import { historyOf, unexplained } from './files_history.js';
 
 /** Histories per run. During some of them the engine is killed. */
 const HISTORIES = Number(process.env['DAOS_TEST_HISTORIES'] ?? 12);
+const LEASED_HISTORIES = Math.ceil(HISTORIES / 4);
 const CLIENTS = ['one', 'two', 'three', 'four'];
 const CALLS = 25;
 const KILL_EVERY = 8;
@@ -95,6 +96,45 @@ describe('four clients in the same few folders', () => {
       await clients.make(
         'two',
         ['/a', '/b', '/c'].map((path) => ({ kind: 'removeAll', path })),
+      );
+    }
+  }, 86_400_000);
+
+  it('get such answers in folders that they keep leased, while one of them renames and removes these', async () => {
+    const folders: FileCall[] = ['/p/d', '/q/d'].map((path) => ({ kind: 'mkdirs', path, value: '1' }));
+    for (let seed = 1; seed <= LEASED_HISTORIES; seed++) {
+      const random = seededRandom(seed);
+      const inFolders = (name: string, count: number): FileCall[] =>
+        Array.from({ length: count }, (_, n) => {
+          const path = `/${'pq'[random.below(2)]}/d/${name}${random.below(4)}`;
+          const kind = (['create', 'stat', 'read', 'remove', 'write'] as const)[random.below(5)] ?? 'stat';
+          return kind === 'write' ? { kind, path, value: String(n) } : { kind, path };
+        });
+      const change: FileCall[] = [
+        { kind: 'exchange', path: '/p', to: '/q' },
+        { kind: 'rename', path: '/p/d', to: '/p/e' },
+        { kind: 'removeAll', path: '/q' },
+      ];
+      const made = await clients.make('one', folders);
+      // young folders are not leased for long
+      await new Promise((resolve) => setTimeout(resolve, 300));
+      const changer = [...inFolders('one', 20), change[seed % change.length] as FileCall, ...inFolders('one', 10)];
+      let isChanged = false;
+      const goOn = async (name: string): Promise<readonly DoneCall[]> => {
+        const done: DoneCall[] = [];
+        while (!isChanged) done.push(...(await clients.make(name, inFolders(name, 10))));
+        return done;
+      };
+      const changing = clients.make('one', changer).finally(() => (isChanged = true));
+      const others = await Promise.all(CLIENTS.slice(1).map(async (name) => [name, await goOn(name)] as const));
+      const changed = await changing;
+      const end = await clients.make('one', [{ kind: 'tree', path: '/' }]);
+      const all = new Map([...others, ['one', [...made, ...changed, ...end]]]);
+      expect({ seed, failures: [...all.values()].flat().flatMap(({ failure }) => failure ?? []) }).toEqual({ seed, failures: [] });
+      expect({ seed, unexplained: unexplained(historyOf(all)) }).toEqual({ seed, unexplained: undefined });
+      await clients.make(
+        'two',
+        ['/p', '/q'].map((path) => ({ kind: 'removeAll', path })),
       );
     }
   }, 86_400_000);

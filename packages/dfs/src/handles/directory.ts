@@ -23,7 +23,7 @@ import {
   type SpecialOptions,
 } from '../names/create.js';
 import { linkEntry } from '../names/hard_link.js';
-import { BrokenLinks, checkLinks, type Link } from '../names/link.js';
+import { BrokenLinks, FolderLink, checkLinks, type Link } from '../names/link.js';
 import { removeEntry } from '../names/remove.js';
 import { exchangeEntries, renameEntry } from '../names/rename.js';
 import { findEntry, isReference, placeOf } from '../names/shared_inodes.js';
@@ -69,6 +69,7 @@ export class DfsDirectory extends DfsHandle {
   readonly object: DaosObject;
   /** What has to hold for the folder to be there. The root is always there. */
   private proof: readonly Link[];
+  private readonly ownLink: FolderLink;
   private ownChange: Epoch = 0n;
   private readonly onChanged = (epoch: Epoch): void => {
     if (epoch > this.ownChange) this.ownChange = epoch;
@@ -85,7 +86,12 @@ export class DfsDirectory extends DfsHandle {
   ) {
     super(fs, place, opened);
     this.object = fs.openDirectoryObject(opened.oid);
-    this.proof = parent ? [this.link] : [];
+    this.ownLink = new FolderLink(place.folder, place.name, opened.oid);
+    this.proof = parent ? [this.ownLink] : [];
+  }
+
+  override get link(): Link {
+    return this.ownLink;
   }
 
   /** Epoch of the last entry that was created or removed through this handle, for `DfsStat.afterChange`; 0: there was none. */

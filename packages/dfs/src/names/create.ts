@@ -1,6 +1,6 @@
-import { objectIdType, type ObjectId } from '@daos/common';
+import { isDaosError, objectIdType, type ObjectId } from '@daos/common';
 
-import { entryExpect, entryRemove, entryWrite, type FoundEntry } from '../entry.js';
+import { entryExpect, entryInsert, entryRemove, entryWrite, type FoundEntry } from '../entry.js';
 import { DfsError } from '../error.js';
 import { DfsFile } from '../handles/file.js';
 import { checkedChunkSize, effectiveGid, effectiveUid, nowNs, type FileSystem } from '../file_system.js';
@@ -18,6 +18,7 @@ import {
   type Inode,
 } from '../layout.js';
 import { toBytes, type PathLike } from '../name.js';
+import { leasesOf } from './link.js';
 import { findEntry, placeOf } from './shared_inodes.js';
 import { changeNameAt, changeNames, type Change, type Spot } from './change.js';
 
@@ -92,12 +93,13 @@ export async function createFolders(
   const top = await newFolder(fs, spot.parent, options);
   const folders: [Inode, ...Inode[]] = [top];
   for (let parent = top; folders.length <= below.length; folders.push(parent)) parent = await newFolder(fs, parent, options);
-  await createEntry(fs, spot, 'mkdir', { inode: top, target: undefined }, async (change) => {
+  const store = async (change: Change): Promise<void> => {
     for (const [i, name] of below.entries()) {
       const [parent, inode] = [folders[i] as Inode, folders[i + 1] as Inode];
       await entryWrite(change.tx, change.openFolder(parent.oid), name, { inode, target: undefined, xattrs: [] });
     }
-  });
+  };
+  await createEntry(fs, spot, 'mkdir', { inode: top, target: undefined }, below.length > 0 ? store : undefined);
   for (const _ of folders) fs.metrics?.count('MKDIR');
   return folders;
 }
@@ -138,7 +140,7 @@ export async function storeFile(
 ): Promise<void> {
   const inode = await newFile(fs, spot, options);
   const isWhole = fitsCommit(fs, inode, content);
-  const store = (change: Change): Promise<void> => (isWhole ? writeWhole(change, inode, content) : Promise.resolve());
+  const store = isWhole && content.length > 0 ? (change: Change): Promise<void> => writeWhole(change, inode, content) : undefined;
   try {
     await createEntry(fs, spot, 'writeFile', { inode, target: undefined }, store);
   } catch (error) {
@@ -158,15 +160,24 @@ export async function adoptObject(fs: FileSystem, spot: Spot, oid: ObjectId, opt
 }
 
 /** One round trip: the first try takes the name for free. `store` adds what is in the new object. */
-function createEntry(
+async function createEntry(
   fs: FileSystem,
   spot: Spot,
   syscall: string,
   entry: FoundEntry,
   store?: (change: Change) => Promise<void>,
 ): Promise<void> {
-  return changeNameAt(fs, spot, async (change) => {
-    if (change.mayGuess) entryExpect(change.tx, spot.folder, spot.name, undefined);
+  const leases = store ? undefined : leasesOf(spot.links);
+  let seemsFree = true;
+  try {
+    const epoch = leases && (await entryInsert(spot.folder, spot.name, entry, leases));
+    if (epoch !== undefined) return spot.onChanged?.(epoch);
+  } catch (error) {
+    if (!isDaosError(error, 'EXIST')) throw error;
+    seemsFree = false;
+  }
+  await changeNameAt(fs, spot, async (change) => {
+    if (change.mayGuess && seemsFree) entryExpect(change.tx, spot.folder, spot.name, undefined);
     else {
       const found = await findEntry(fs, spot.folder, spot.name, change.tx);
       if (found) throw new NameTaken(syscall, spot.path, found);

@@ -1,7 +1,7 @@
-import type { DaosObject, Transaction, Tx } from '@daos/client';
+import type { DaosObject, Lease, Transaction, Tx } from '@daos/client';
 import { objectIdEquals, type ObjectId } from '@daos/common';
 
-import { entryExpect, entryFetchOid } from '../entry.js';
+import { entryExpect, entryFetchOid, entryLease } from '../entry.js';
 import { DfsError } from '../error.js';
 
 /**
@@ -12,6 +12,23 @@ export interface Link {
   readonly folder: DaosObject;
   readonly name: Buffer;
   readonly oid: ObjectId;
+  /** Of a link that many calls rely on. */
+  readonly lease?: Lease;
+}
+
+/** The link of an open folder. While it is in use, its target promises to keep it, and need not be asked by each call. */
+export class FolderLink implements Link {
+  private own: Lease | undefined;
+
+  constructor(
+    readonly folder: DaosObject,
+    readonly name: Buffer,
+    readonly oid: ObjectId,
+  ) {}
+
+  get lease(): Lease {
+    return (this.own ??= entryLease(this.folder, this.name, this.oid));
+  }
 }
 
 /** Names that lead elsewhere than they were thought to. */
@@ -25,7 +42,25 @@ export class BrokenLinks extends Error {
 
 /** Lets the transaction fail unless the links hold when it commits. No round trip. */
 export function expectLinks(tx: Transaction, links: readonly Link[]): void {
-  for (const { folder, name, oid } of links) entryExpect(tx, folder, name, oid);
+  for (const { folder, name, oid, lease } of links) {
+    if (lease) tx.rely(lease);
+    else entryExpect(tx, folder, name, oid);
+  }
+}
+
+/** The leases of links; undefined when one has none. */
+export function leasesOf(links: readonly Link[]): Lease[] | undefined {
+  const leases: Lease[] = [];
+  for (const { lease } of links) {
+    if (!lease) return undefined;
+    leases.push(lease);
+  }
+  return leases;
+}
+
+/** Those that a transaction has to read to know that they hold. */
+export function unleased(tx: Tx, links: readonly Link[]): readonly Link[] {
+  return links.filter(({ lease }) => lease?.covers(tx) !== true);
 }
 
 /** Reads the links, all at once. Throws `BrokenLinks` with those that do not hold. */
