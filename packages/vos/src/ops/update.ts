@@ -39,7 +39,8 @@ interface AkeyFound {
 
 /**
  * One update: all checks first, then all writes, so that a refused one leaves no trace. Large values for the data
- * file, and those for which it has to grow, are written and made durable before; the index is changed (and the checks made again) when that is done.
+ * file, unless they come as a stream, and those for which it has to grow, are written and made durable before; the index is changed (and the
+ * checks made again) when that is done.
  */
 export class Update implements StagedMaker {
   private object: ObjectHead | undefined;
@@ -76,6 +77,7 @@ export class Update implements StagedMaker {
       dtx,
       store: { umem },
     } = this.container;
+    const isStreamed = this.space.isStreamed(this.container.no, fileBytes);
     if (handle && fileBytes === 0 && this.stage(request, handle)) return umem.durable();
     if (handle?.isWide) dtx.staged.makeWayToAll(true);
     else if (!dtx.staged.isEmpty) dtx.staged.makeWay(request.oid, request.dkey);
@@ -84,17 +86,35 @@ export class Update implements StagedMaker {
       if (handle) dtx.committedAtOnce(handle);
       return umem.durable();
     }
+    // of several modifications, the caller need only wait for the last
+    if (isStreamed && (handle?.modificationCount ?? 1) === 1) return this.runStreamed(request, handle, fileBytes);
+    return this.runChecked(request, handle, fileBytes);
+  }
+
+  /** With `borrowed` also a large update goes beside the log. */
+  private runChecked(request: VosUpdate, handle: DtxHandle | undefined, fileBytes: number, borrowed?: Promise<unknown>[]): Promise<void> {
     this.scope.begin(request.epoch, handle);
     try {
       this.check(request);
       // what was checked is remembered in this object until it is applied: an update that waits needs its own
-      const places = fileBytes <= ALONGSIDE_BYTES_MAX ? this.placesAlongside(request, fileBytes) : undefined;
+      const places = fileBytes <= ALONGSIDE_BYTES_MAX || borrowed ? this.placesAlongside(request, fileBytes, borrowed) : undefined;
       if (!places) return this.runWithFile(request);
       this.apply(request, places);
     } catch (error) {
       throw this.scope.fail(error);
     }
-    return umem.durable();
+    return this.container.store.umem.durable();
+  }
+
+  /** A copy would cost more than is gained, so the caller's values are written: it hears of a failure only when they are read no more. */
+  private async runStreamed(request: VosUpdate, handle: DtxHandle | undefined, fileBytes: number): Promise<void> {
+    const borrowed: Promise<unknown>[] = [];
+    try {
+      await this.runChecked(request, handle, fileBytes, borrowed);
+    } catch (error) {
+      await Promise.all(borrowed);
+      throw error;
+    }
   }
 
   /**
@@ -205,8 +225,8 @@ export class Update implements StagedMaker {
   }
 
   /** Undefined: the data must be there before the index is changed. */
-  private placesAlongside(request: VosUpdate, fileBytes: number): readonly Place[] | undefined {
-    return fileBytes > 0 ? this.space.writeAlongside(request) : NO_PLACES;
+  private placesAlongside(request: VosUpdate, fileBytes: number, borrowed?: Promise<unknown>[]): readonly Place[] | undefined {
+    return fileBytes > 0 ? this.space.writeAlongside(request, borrowed) : NO_PLACES;
   }
 
   private async runWithFile(request: VosUpdate): Promise<void> {

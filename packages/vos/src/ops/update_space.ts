@@ -13,6 +13,8 @@ const GANG_PIECE_BYTES = 8 * 1024 * 1024;
 
 /** An update with no more than this for the data file does not wait for it before the index is changed. */
 export const ALONGSIDE_BYTES_MAX = 32 * 1024;
+/** Nor does a larger one in a stream of such, while no more than this is on its way with it. */
+const STREAM_BYTES_MAX = 4 * 1024 * 1024;
 
 export interface PlacedPiece {
   readonly reservation: VeaReservation;
@@ -55,6 +57,18 @@ export class UpdateSpace {
     return fileBytes;
   }
 
+  /**
+   * Whether an update with so many bytes for the data file is a large one that goes beside the log all the same. Whatever is logged after it
+   * waits for its data, so that is for one that follows a large one of its container: nobody else seems to be at work. Ask for each.
+   */
+  isStreamed(containerNo: number, fileBytes: number): boolean {
+    const { data } = this.store;
+    const isLarge = fileBytes > ALONGSIDE_BYTES_MAX;
+    const follows = data.lastLargeOf === containerNo;
+    data.lastLargeOf = isLarge ? containerNo : 0;
+    return isLarge && follows && data.pendingBytes + fileBytes <= STREAM_BYTES_MAX;
+  }
+
   /** Bytes of an update of single values that go to the data file. */
   fileBytesOf({ values }: VosUpdate): number {
     let bytes = 0;
@@ -64,10 +78,10 @@ export class UpdateSpace {
 
   /**
    * Starts to write what goes to the data file; the batch that is being collected is durable only when the data is,
-   * too. For small values that `check` has let pass. Undefined when the file may still have to grow for it: then
-   * nothing was written, and the data has to be there first. DER_NOSPACE.
+   * too. For values that `check` has let pass. Undefined when the file may still have to grow for it: then
+   * nothing was written, and the data has to be there first. DER_NOSPACE. `borrowed`: see `DataStore.writeAlongside`.
    */
-  writeAlongside(request: VosUpdate): Place[] | undefined {
+  writeAlongside(request: VosUpdate, borrowed?: Promise<unknown>[]): Place[] | undefined {
     const { data } = this.store;
     const places: Place[] = [];
     const reserved: VeaReservation[] = [];
@@ -92,7 +106,7 @@ export class UpdateSpace {
       return undefined;
     }
     const startMs = performance.now();
-    const writes = reserved.map((reservation, i) => data.writeAlongside(reservation, parts[i] as Uint8Array));
+    const writes = reserved.map((reservation, i) => data.writeAlongside(reservation, parts[i] as Uint8Array, borrowed));
     // a failure is the batch's
     if (request.onFileIo)
       (writes.length === 1 ? (writes[0] as Promise<void>) : Promise.all(writes)).then(

@@ -1,4 +1,5 @@
 import type { BioDevice, BioFile } from '@daos/bio';
+import { isDaosError } from '@daos/common';
 import { crc32c } from '@daos/native';
 import { VEA_BLOCK_BYTES, VeaIoStream, type Vea, type VeaHint, type VeaReservation, type VeaTx } from '@daos/vea';
 
@@ -23,6 +24,8 @@ const AGGREGATION_WINDOW_BYTES = 8 * 1024 * 1024;
  * then published together with the index record that points at it.
  */
 export class DataStore {
+  /** Number of the container of the pool's last update, if that had much for the data file; else 0. */
+  lastLargeOf = 0;
   private fileBytesMin = FILE_BYTES_MIN;
   private published: VeaReservation[] = [];
   private freed: { block: number; blocks: number }[] = [];
@@ -105,9 +108,9 @@ export class DataStore {
    * Writes beside the batch that is being collected: that is durable only when these bytes are. Should they not get
    * there, the index takes no more modifications: only for space that `hasBlocks`, after `checkDevice`. The promise need
    * not be looked at, and `bytes` may change after the call: a caller that waits for the batch may be refused while they are still to
-   * be written.
+   * be written. With `borrowed` they are not copied, and must stay as they are until what is added there has resolved.
    */
-  writeAlongside(reservation: VeaReservation, bytes: Uint8Array): Promise<void> {
+  writeAlongside(reservation: VeaReservation, bytes: Uint8Array, borrowed?: Promise<unknown>[]): Promise<void> {
     // an index that takes nothing more says so before something is on its way that nobody waits for
     this.umem.touch();
     const offset = reservation.offset * VEA_BLOCK_BYTES;
@@ -117,10 +120,29 @@ export class DataStore {
       return own;
     };
     if (bytes.length <= LOGGED_BYTES_MAX) return this.umem.logData({ offset, bytes, write: (own) => this.logged.add(offset, hold(own)) });
-    const own = hold(ownCopy(bytes));
-    const done = this.writeInCompany([{ offset, buffers: [own] }], true);
-    this.umem.dependsOn({ offset, bytes: own.length, crc: crc32c(own), done });
+    const run = { offset, buffers: [hold(borrowed ? bytes : ownCopy(bytes))] };
+    const done = borrowed ? this.writeBorrowed(run, borrowed) : this.writeInCompany([run], true);
+    this.umem.dependsOn({ offset, bytes: bytes.length, crc: crc32c(bytes), done });
     return done;
+  }
+
+  /** The caller's bytes are read for one try. What has to wait for room goes on with a copy. */
+  private async writeBorrowed(run: DataRun, borrowed: Promise<unknown>[]): Promise<void> {
+    const tried = this.writeOnce([run], true).then(
+      () => this.letGo(run),
+      (error: unknown) => {
+        const own = ownCopy(run.buffers[0] as Uint8Array);
+        run.buffers[0] = own;
+        this.alongside.set(run.offset / VEA_BLOCK_BYTES, own);
+        return { error };
+      },
+    );
+    borrowed.push(tried);
+    const failed = await tried;
+    if (!failed) return;
+    if (isDaosError(failed.error, 'NOSPACE')) return this.writeInCompany([run], true);
+    this.letGo(run);
+    throw failed.error;
   }
 
   /** Resolves when what was written before is durable. */

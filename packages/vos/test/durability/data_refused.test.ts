@@ -112,6 +112,72 @@ describe('an update whose data the file does not take', () => {
   });
 });
 
+describe('a large update', () => {
+  /** Whether the index has it before the device has. */
+  async function goesBesideLog(dkey: string, value = LARGE): Promise<boolean> {
+    const written = write(dkey, value);
+    const isThere = object.container.listDkeys({ oid: object.oid, flavours: object.flavours, epr: NEWEST, limit: 100 }).items;
+    await written;
+    expect(await read(dkey)).toBe(value.toString());
+    return isThere.some((key) => Buffer.from(key).toString() === dkey);
+  }
+
+  beforeEach(async () => {
+    io.hasBlocks = true;
+    await write('first', LARGE);
+  });
+
+  it('goes beside the log when it follows a large one, up to 4 MiB', async () => {
+    expect(await goesBesideLog('second')).toBe(true);
+    expect(await goesBesideLog('huge', Buffer.alloc(4 * MIB + 1, 'h'))).toBe(false);
+    await write('small', SMALL);
+    expect(await goesBesideLog('third')).toBe(false);
+    io.hasBlocks = false;
+    expect(await goesBesideLog('fourth')).toBe(false);
+  });
+
+  it('beside the log is what it was once there is room, though its caller was refused and has used its memory again', async () => {
+    const disarm = io.inject({ step: 'write', effect: { kind: 'fail', code: 'ENOSPC' } });
+    const own = Buffer.from(LARGE);
+    let meanwhile: string | undefined;
+    try {
+      await expect(write('d', own)).rejects.toMatchObject({ der: 'NOSPACE' });
+      own.fill('x');
+      meanwhile = await read('d');
+    } finally {
+      disarm();
+    }
+    while (test.pool.store.umem.shortage) await new Promise((resolve) => setTimeout(resolve, 20));
+    expect([meanwhile, await read('d')]).toEqual([LARGE.toString(), LARGE.toString()]);
+    expect(test.pool.store.data.pendingBytes).toBe(0);
+  });
+
+  it('beside the log is not refused while the device still reads its memory', async () => {
+    const { write: pass } = io;
+    let goOn = (): void => undefined;
+    const held = new Promise<void>((resolve) => (goOn = resolve));
+    io.write = async (runs, flush) => {
+      await held;
+      return pass.call(io, runs, flush);
+    };
+    let isOver = false;
+    const refused = write('d', LARGE).finally(() => (isOver = true));
+    const { umem } = test.pool.store;
+    let hasRoom = false;
+    const stuck = umem.insist?.(() => (hasRoom ? Promise.resolve() : Promise.reject(new DaosError('NOSPACE', 'another write'))));
+    try {
+      await expect(umem.durable()).rejects.toMatchObject({ der: 'NOSPACE' });
+      await new Promise(setImmediate);
+      expect(isOver).toBe(false);
+    } finally {
+      goOn();
+      hasRoom = true;
+    }
+    await expect(refused).rejects.toMatchObject({ der: 'NOSPACE' });
+    await stuck;
+  });
+});
+
 describe('what waits for the disk', () => {
   class BusyData extends DataStore {
     waiting = 0;

@@ -10,7 +10,7 @@ import { INDEX_LIMIT } from './model.js';
 const CHUNK_BYTES = 16;
 /** Of the last two, which go to the data file, one is in the log, too, and the other is flushed beside it. */
 const SINGLE_BYTES = [1, 20, 64, 700, 5000, 20_000];
-/** Goes to the data file before the index changes. */
+/** Goes to the data file before the index changes, unless it follows another such. */
 const SINGLE_BYTES_LATE = 40_000;
 
 export function pick<T>(random: Random, from: readonly T[]): T {
