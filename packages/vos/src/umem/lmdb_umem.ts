@@ -1,3 +1,5 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+
 import { DaosError, isDaosError, lmdbError } from '@daos/common';
 import { assert, getLogger } from '@daos/gurt';
 import { GrowthReserve } from '@daos/native';
@@ -293,8 +295,9 @@ export class LmdbUmem implements Umem {
 
   /** Waits for some of what is under way. That may begin more: those who wait for a batch go on with the next one. */
   private async finishSome(): Promise<void> {
-    if (this.batch || this.log.isFlushing) await this.durable().catch(() => undefined);
-    else await this.startCheckpoint();
+    if (!this.batch && !this.log.isFlushing) return this.startCheckpoint();
+    // a batch that has once found no room refuses all who wait at once, and the disk is heard of only in another turn
+    await this.durable().catch(() => sleep(1));
   }
 
   private openBatch(): Batch {
@@ -343,6 +346,7 @@ export class LmdbUmem implements Umem {
     this.sealIfWanted();
     // those who were waiting may go on in this turn, and belong to the batch that has waited for this flush
     if (this.batch) this.awaitTurnEnd();
+    else if (this.log.hasUnsealedData && !this.refusal && !this.isClosed) this.openBatch();
   }
 
   private sealIfWanted(): void {

@@ -153,6 +153,24 @@ describe('recovery of data writes', () => {
     expect(test.events.at(-1)).toMatchObject({ type: 'replayed', isCut: false });
   });
 
+  it('does not take damage for data that never arrived, once the next record is written, which nobody has to ask for', async () => {
+    test = await TestUmem.create();
+    const log = holdLogWrites();
+    const written = async (count: number): Promise<void> => {
+      while (log.count() < count) await new Promise((resolve) => setTimeout(resolve, 5));
+      log.release(count - 1);
+      await turns(10);
+    };
+    test.writeData(0, 'data');
+    test.put('key', 'block 0');
+    await Promise.all([test.umem.durable(), written(1)]);
+    await written(2);
+    await test.crash();
+    test.disk.overwrite(DATA, 0, Buffer.from('dirt'));
+    await test.open();
+    expect(test.get('key')).toBe('block 0');
+  });
+
   it('does not take data that cannot be read for data that never arrived', async () => {
     test = await TestUmem.create();
     test.writeData(0, 'data');

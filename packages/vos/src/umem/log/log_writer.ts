@@ -55,6 +55,8 @@ export class LogWriter {
   private durable: number;
   /** As `durable`, as a record that is durable itself tells. */
   private sealed: number;
+  /** The last record with data beside it, until it is sealed. */
+  private lastWithData: number | undefined;
   private bytesInFlight = 0;
   private last: Pick<Batch, 'promise' | 'answer'> = { promise: Promise.resolve(), answer: Promise.resolve() };
   private failure: DaosError | undefined;
@@ -134,6 +136,7 @@ export class LogWriter {
     const started = { startMs: performance.now(), queued: this.flushes.length + 1 };
     const flush: Flush = { batch, sequence, payloadBytes, durable: this.durable, writesLeft: data.length, error: undefined, ...started };
     this.last = batch;
+    if (batch.hasDataFlush && this.isDurable) this.lastWithData = sequence;
     this.flushes.push(flush);
     this.bytesInFlight += payloadBytes;
     const bytes = buffer.seal({ generation, sequence, durable: this.durable });
@@ -184,6 +187,11 @@ export class LogWriter {
   /** True when somebody waits for a record that nobody else will write. */
   get isSealWanted(): boolean {
     return this.sealWaiters.length > 0 && !this.isFlushing;
+  }
+
+  /** True when a recovery would take damage of acknowledged data for a write that has not arrived, and no record is on its way that says otherwise. */
+  get hasUnsealedData(): boolean {
+    return this.lastWithData !== undefined && !this.isFlushing;
   }
 
   /** Refuses all that is under way and all that will come. */
@@ -263,6 +271,7 @@ export class LogWriter {
 
   private unseal(sequence: number): void {
     this.sealed = sequence;
+    if (this.lastWithData !== undefined && sequenceDistance(this.lastWithData, sequence) >= 0) this.lastWithData = undefined;
     while (this.sealWaiters[0] && sequenceDistance(this.sealWaiters[0].sequence, sequence) >= 0) this.sealWaiters.shift()?.resolve();
   }
 }

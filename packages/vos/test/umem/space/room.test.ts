@@ -130,6 +130,25 @@ describe('an index whose disk is full', () => {
     expect(test.get('old')).toBeUndefined();
   });
 
+  it('closes while a write waits for room, and just after it has found some', async () => {
+    for (const findsRoom of [false, true]) {
+      test = await TestUmem.create();
+      test.put('kept', 'yes');
+      await test.umem.durable();
+      test.disk.fault = isFullFor((path) => path === DATA);
+      // as a disk does, it answers in another turn
+      const write = (): Promise<void> => test.umem.insist(() => new Promise(setImmediate).then(() => test.writeDataOnly(0, 'data')));
+      void test.umem.logData({ offset: 0, bytes: Buffer.from('data'), write });
+      await expect(test.umem.durable()).rejects.toThrow(NO_ROOM);
+      if (findsRoom) test.disk.fault = () => undefined;
+      await test.umem.close();
+      test.disk.fault = () => undefined;
+      await test.open();
+      expect(test.get('kept')).toBe('yes');
+      if (!findsRoom) await test.destroy();
+    }
+  });
+
   it('closes without room, and has all that was acknowledged when it is opened again', async () => {
     let isFull = false;
     test = await TestUmem.create({ openStore: storeWithout(() => isFull) });
