@@ -202,6 +202,11 @@ export interface ArrayObject extends AsyncDisposable {
   stat(options?: OpOptions & { tx?: Tx }): Promise<{ size: bigint; maxEpoch: Epoch; isWhole: boolean }>;
   /** Cells that are stored of an array of this size: holes are not. Never too few: where more than 16 chunks hold anything, each counts whole. */
   countStored(size: bigint, options?: OpOptions & { tx?: Tx }): Promise<bigint>;
+  /**
+   * The first index from one on where data or a hole are, as `lseek` tells it: the end counts as a hole, and from there on the answer is
+   * undefined. Holes are whole chunks that were never written, or were cut off.
+   */
+  seek(what: 'data' | 'hole', from: bigint, options?: OpOptions & { tx?: Tx }): Promise<bigint | undefined>;
   setSize(size: bigint, options?: OpOptions & { tx?: Tx }): Promise<void>;
   destroy(options?: OpOptions & { tx?: Tx }): Promise<void>;
   close(): Promise<void>;

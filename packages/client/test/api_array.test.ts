@@ -1,4 +1,6 @@
 import { ObjectType, isDaosError, type Recx } from '@daos/common';
+import { seededRandom } from '@daos/gurt';
+import { forSeeds, seedsOf } from '@daos/gurt/testing';
 
 import { daosInit, type ArrayObject, type Container, type Daos } from '../src/index.js';
 import { StandaloneSystem } from './harness/standalone_system.js';
@@ -36,6 +38,30 @@ describe('Array', () => {
   async function byteArray(chunkSize = 64): Promise<ArrayObject> {
     return cont.arrayOpenWithAttr(await newOid(ObjectType.ARRAY_BYTE), { cellSize: 1, chunkSize });
   }
+
+  it('finds data and holes, chunk by chunk, as a model of the written chunks does', async () => {
+    const chunk = 8;
+    await forSeeds(seedsOf('seek', 6), async (seed) => {
+      const random = seededRandom(seed);
+      const array = await byteArray(chunk);
+      const stored = new Set<number>();
+      for (let runs = random.below(6), at = random.below(2) * 250; runs > 0; runs--, at += random.below(20)) {
+        for (let left = 1 + random.below(40); left > 0; left--) stored.add(at++);
+      }
+      await Promise.all([...stored].map((one) => array.write(range(one * chunk + 3, 2), Buffer.from('ab'))));
+      const size = stored.size === 0 ? 0 : Math.max(...stored) * chunk + 5;
+      const model = (what: 'data' | 'hole', from: number): bigint | undefined => {
+        let at = from;
+        while (at < size && stored.has(Math.floor(at / chunk)) !== (what === 'data')) at++;
+        return from < size ? BigInt(at) : undefined;
+      };
+      for (const from of [0, size, ...Array.from({ length: 20 }, () => random.below(size + 1))]) {
+        const found = [await array.seek('data', BigInt(from)), await array.seek('hole', BigInt(from))];
+        expect({ from, found }).toEqual({ from, found: [model('data', from), model('hole', from)] });
+      }
+    });
+    expect(await der((await byteArray()).seek('data', -1n))).toBe('INVAL');
+  });
 
   it('create, attributes, open again, create twice, destroy', async () => {
     const array = await cont.arrayCreate({ cellSize: 4, chunkSize: 16 });

@@ -442,6 +442,7 @@ class FakeArray implements ArrayObject {
     return this.close();
   }
   destroy = refuse;
+  seek = refuse;
 
   private resize(data: FakeData, size: number): void {
     const file = Buffer.alloc(size);

@@ -24,6 +24,7 @@ import {
 } from '@daos/object/dc';
 
 import { ARRAY_AKEY, resizeArray, setArraySize } from './array_resize.js';
+import { seekData, seekHole } from './array_seek.js';
 import { countStored } from './array_stored.js';
 import { chunkIos, endOf, mayHaveGrown, recordsBelow, recordsOf, zeroHoles, type ArrayShape, type ChunkIo } from './array_chunks.js';
 import { integerKey, integerKeyValue } from '../keys.js';
@@ -172,6 +173,15 @@ export class ClientArray implements ArrayObject, ArrayShape {
 
   countStored(size: bigint, options: ArrayOptions = {}): Promise<bigint> {
     return countStored(this.dc, this.chunkSize, size, opOf(options, this.at));
+  }
+
+  async seek(what: 'data' | 'hole', from: bigint, options: ArrayOptions = {}): Promise<bigint | undefined> {
+    if (from < 0n) throw new DaosError('INVAL', `an array has no index ${from}`);
+    const size = await this.getSize(options);
+    if (from >= size) return undefined;
+    const found = await (what === 'data' ? seekData : seekHole)(this.dc, BigInt(this.chunkSize), from, opOf(options, this.at));
+    if (found !== undefined && found < size) return found;
+    return what === 'data' ? undefined : size;
   }
 
   /**

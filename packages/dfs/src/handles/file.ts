@@ -29,7 +29,7 @@ export class DfsFile extends DfsHandle {
     fs: FileSystem,
     place: EntryPlace,
     opened: Inode,
-    private readonly access: FileAccess,
+    readonly access: FileAccess,
   ) {
     super(fs, place, opened);
     this.chunkSize = fs.chunkSizeOf(opened);
@@ -83,6 +83,12 @@ export class DfsFile extends DfsHandle {
   /** Bytes that are stored of a file of this size: holes are not. Never too few: where more than 16 chunks hold anything, each counts whole. */
   async storedBytes(size: bigint): Promise<bigint> {
     return dfsCall('stat', this.path, () => this.array.countStored(size));
+  }
+
+  /** Where the next data or the next hole begin, as `ArrayObject.seek` finds them: holes are whole chunks. */
+  async seek(what: 'data' | 'hole', offset: Offset): Promise<bigint | undefined> {
+    const { idx } = this.range('lseek', offset, 0n);
+    return dfsCall('lseek', this.path, () => this.array.seek(what, idx));
   }
 
   /** Sets the size: cuts the file, or extends it with a hole. */

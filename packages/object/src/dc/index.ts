@@ -8,6 +8,7 @@ export {
   type ObjListOptions,
   type ObjPage,
 } from './list/enumerate.js';
+export { dcObjDkeysFrom } from './list/ascending.js';
 export { dcObjFetch } from './fetch.js';
 export { dcObjUpdate, type ObjIoOptions } from './io.js';
 export type { ObjectLayout } from './layout.js';

@@ -87,13 +87,23 @@ function groupAnchor(group: number, inner: Uint8Array | undefined): Uint8Array {
   return anchor;
 }
 
+/** The group in which a listing of dkeys goes on. */
+export function anchorGroup(anchor: Uint8Array): number {
+  return (anchor[0] as number) | ((anchor[1] as number) << 8);
+}
+
+/** The same place among the dkeys of another group. */
+export function anchorInGroup(anchor: Uint8Array, group: number): Uint8Array {
+  return groupAnchor(group, anchor.subarray(GROUP_BYTES));
+}
+
 /** One page of dkeys: group after group; ordered inside a group as the object's type orders keys. */
 export async function dcObjListDkeys(obj: DcObject, options: ObjListOptions = {}): Promise<ObjPage<Uint8Array>> {
   obj.check(false);
   const limit = limitOf(options);
   const outer = anchorOf(options);
   if (outer && outer.length < GROUP_BYTES) throw new DaosError('INVAL', 'not an anchor of a dkey listing');
-  const group = outer ? (outer[0] as number) | ((outer[1] as number) << 8) : 0;
+  const group = outer ? anchorGroup(outer) : 0;
   const anchor = outer && outer.length > GROUP_BYTES ? outer.subarray(GROUP_BYTES) : undefined;
   const ask: AskKeys = (route, from, count, flags) =>
     callReading(

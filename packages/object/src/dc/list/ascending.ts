@@ -1,0 +1,57 @@
+import { DaosError } from '@daos/common';
+
+import { PAGE_ITEMS_MAX } from '../../rpc.js';
+import { forEachBounded } from '../bounded.js';
+import type { DcObject } from '../object.js';
+import type { ObjOptions } from '../retry.js';
+import { anchorGroup, anchorInGroup, dcObjKeyToAnchor, dcObjListDkeys } from './enumerate.js';
+
+/** Most callers want the first key only: pages begin so small, and double. */
+const FIRST_PAGE_ITEMS = 4;
+
+/** How far one group is listed. */
+interface Cursor {
+  readonly group: number;
+  /** Undefined: to its end. */
+  anchor: Uint8Array | undefined;
+  limit: number;
+  /** Listed and not passed on yet. */
+  keys: bigint[];
+}
+
+/** The integer dkeys of all groups in ascending order, from one on that need not be there. DER_INVAL when dkeys are no integers. */
+export async function* dcObjDkeysFrom(obj: DcObject, from: bigint, options: ObjOptions = {}): AsyncGenerator<bigint> {
+  if (obj.flavours.dkey !== 'uint64') throw new DaosError('INVAL', `the dkeys of ${obj.subject} are no integers`);
+  const key = Buffer.alloc(8);
+  key.writeBigUInt64LE(from);
+  const start = await dcObjKeyToAnchor(obj, key, undefined, { signal: options.signal, timeoutMs: options.timeoutMs });
+  const cursorOf = (group: number): Cursor => ({ group, anchor: anchorInGroup(start, group), limit: FIRST_PAGE_ITEMS, keys: [] });
+  const cursors = Array.from({ length: obj.groupCount }, (_, group) => cursorOf(group));
+  for (;;) {
+    const empty = cursors.filter(({ anchor, keys }) => anchor && keys.length === 0);
+    await forEachBounded(empty.length, (i) => fill(obj, empty[i] as Cursor, options));
+    // up to the lowest of these, no group has more
+    const [known] = cursors.flatMap(({ anchor, keys }) => (anchor ? keys.slice(-1) : [])).sort(ascending);
+    yield* cursors.flatMap((cursor) => takeUpTo(cursor, known)).sort(ascending);
+    if (known === undefined) return;
+  }
+}
+
+/** Lists until there is a key, or the group ends. */
+async function fill(obj: DcObject, cursor: Cursor, options: ObjOptions): Promise<void> {
+  while (cursor.anchor && cursor.keys.length === 0) {
+    const { items, next } = await dcObjListDkeys(obj, { ...options, anchor: cursor.anchor, limit: cursor.limit });
+    cursor.keys = items.map((key) => Buffer.from(key).readBigUInt64LE());
+    cursor.anchor = next && anchorGroup(next) === cursor.group ? next : undefined;
+    cursor.limit = Math.min(2 * cursor.limit, PAGE_ITEMS_MAX);
+  }
+}
+
+function takeUpTo({ keys }: Cursor, last: bigint | undefined): bigint[] {
+  const end = last === undefined ? -1 : keys.findIndex((key) => key > last);
+  return keys.splice(0, end < 0 ? keys.length : end);
+}
+
+function ascending(a: bigint, b: bigint): number {
+  return a < b ? -1 : a > b ? 1 : 0;
+}
