@@ -89,6 +89,32 @@ if (missing) it.skip(`a mounted container: not here, ${missing}`, () => undefine
     await Promise.all([reader.close(), writer.close()]);
   });
 
+  itWith('python3')(
+    'tells where a file has holes, and takes for none what a program has written to its memory',
+    async () => {
+      const path = join(folder, 'holes');
+      const mib = 1024 * 1024;
+      const file = await open(path, 'w');
+      for (const at of [3 * mib + 5, 4 * mib, 2 ** 40]) await file.write('x', at);
+      await file.close();
+      const seeks = (mode: string, before = ''): string => `
+import mmap, os
+fd = os.open(${JSON.stringify(path)}, os.${mode})
+${before}
+def seek(at, what):
+    try: return os.lseek(fd, at, what)
+    except OSError as error: return -error.errno
+print([[seek(at, os.SEEK_DATA), seek(at, os.SEEK_HOLE)] for at in (0, ${3 * mib + 9}, ${5 * mib}, ${2 ** 40 + 1})])`;
+      const found = async (program: string): Promise<unknown> => JSON.parse((await run('python3', ['-c', program])).stdout);
+      const [end, behind] = [2 ** 40 + 1, [-constants.errno.ENXIO, -constants.errno.ENXIO]];
+      expect(await found(seeks('O_RDONLY'))).toEqual([[3 * mib, 0], [3 * mib + 9, 5 * mib], [2 ** 40, 5 * mib], behind]);
+      const mapped = seeks('O_RDWR', 'memory = mmap.mmap(fd, 4096); memory[0] = 1');
+      expect(await found(mapped)).toEqual([[0, end], [3 * mib + 9, end], [5 * mib, end], behind]);
+      await rm(path);
+    },
+    60_000,
+  );
+
   itWith('fallocate')(
     'tells how much of a file is stored, without its holes',
     async () => {

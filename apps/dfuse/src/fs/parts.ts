@@ -17,7 +17,7 @@ import { Volume, type Part, type VolumeOptions } from './volume.js';
 const log = getLogger('dfuse');
 
 /** Requests that are answered elsewhere, or that the kernel does without an answer to. */
-const NOT_ROUTED = new Set<number>([Opcode.INIT, Opcode.INTERRUPT, Opcode.DESTROY, Opcode.LSEEK]);
+const NOT_ROUTED = new Set<number>([Opcode.INIT, Opcode.INTERRUPT, Opcode.DESTROY]);
 
 /** A container that nobody refers to stays open for so long: the kernel lets go of what it looks up again at once. */
 const UNUSED_KEPT_MS = 5000;

@@ -97,6 +97,10 @@ export function openReply(handle: bigint, flags: number): Buffer {
   return new ReplyWriter(16).u64(handle).u32(flags).bytes;
 }
 
+export function offsetReply(offset: bigint): Buffer {
+  return new ReplyWriter(8).u64(offset).bytes;
+}
+
 export function writtenReply(bytes: number): Buffer {
   return new ReplyWriter(8).u32(bytes).bytes;
 }

@@ -1,7 +1,7 @@
 import { LOCK_END_MAX, PUNCH_TO_END, type DfsStat } from '@daos/dfs';
 
 import { Opcode } from '../../protocol/opcodes.js';
-import { openReply, writtenReply } from '../../protocol/reply.js';
+import { offsetReply, openReply, writtenReply } from '../../protocol/reply.js';
 import type { Request } from '../../protocol/request.js';
 import type { Answer, Handler } from '../../protocol/session.js';
 import { ErrnoError } from '../errno.js';
@@ -18,6 +18,7 @@ const DROPS_SET_ID = 4;
 const S_ISUID = 0o4000;
 const S_ISGID = 0o2000;
 const S_IXGRP = 0o10;
+const SEEK_DATA = 3;
 const FALLOC_KEEP_SIZE = 1;
 const FALLOC_PUNCH_HOLE = 2;
 
@@ -33,6 +34,7 @@ export class DataRequests {
       [Opcode.FLUSH, (request) => this.flush(request)],
       [Opcode.FSYNC, (request) => this.sync(request)],
       [Opcode.RELEASE, (request) => this.release(request)],
+      [Opcode.LSEEK, (request) => this.seek(request)],
       [Opcode.FALLOCATE, (request) => this.allocate(request)],
     ];
   }
@@ -136,6 +138,21 @@ export class DataRequests {
     await locks.unlock(node.oid, { kind, owner, start: 0n, end: LOCK_END_MAX });
   }
 
+  /** SEEK_DATA or SEEK_HOLE. The kernel asks without sending what programs have written to its cache, which must not pass for a hole. */
+  private async seek(request: Request): Promise<Answer> {
+    const { files, nodes, source } = this.mounted;
+    // then the kernel takes all for data, up to the end as it knows it
+    if (source.writesBack) throw new ErrnoError('ENOSYS', 'holes of files that the kernel writes back');
+    const { file, node } = this.fileOf(request.u64());
+    const offset = BigInt.asIntN(64, request.u64());
+    const what = request.u32() === SEEK_DATA ? 'data' : 'hole';
+    await nodes.writes.settled(node);
+    const mayBeMapped = [...files.values()].some((open) => open.node === node && open.file.access !== 'r');
+    const found = offset < 0n ? undefined : mayBeMapped ? seekInData(what, offset, await file.size()) : await file.seek(what, offset);
+    if (found === undefined) throw new ErrnoError('ENXIO', `${node.path} has no ${what} from ${offset} on`);
+    return offsetReply(found);
+  }
+
   private async allocate(request: Request): Promise<Answer> {
     const open = this.fileOf(request.u64());
     const [offset, length, mode] = [request.u64(), request.u64(), request.u32()];
@@ -164,6 +181,12 @@ export class DataRequests {
 /** Where the group may not run a file, its bit means something else. */
 function withoutSetId(mode: number): number {
   return mode & ~(mode & S_IXGRP ? S_ISUID | S_ISGID : S_ISUID);
+}
+
+/** As `DfsFile.seek`, in a file without holes. */
+function seekInData(what: 'data' | 'hole', offset: bigint, size: bigint): bigint | undefined {
+  if (offset >= size) return undefined;
+  return what === 'data' ? offset : size;
 }
 
 function versionOf({ size, mtimeNs }: DfsStat): string {
