@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { mkdir, readFile, stat, symlink, truncate, writeFile } from 'node:fs/promises';
+import { mkdir, open, readFile, stat, symlink, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { daosInit } from '@daos/client';
@@ -124,6 +124,15 @@ describe('files by command, as a user types them', () => {
     const back = await stat(join(home, 'sparse2'), { bigint: true });
     expect(back.mtimeNs).toBe(981_173_106_123_456_789n);
     expect(back.blocks).toBeLessThan(1000n);
+  }, 180_000);
+
+  it('passes over the holes of a file in a container: a TiB of them takes no time', async () => {
+    const file = await open(join(home, 'vast'), 'w');
+    for (const at of [0, 2 ** 39 + 12_345, 2 ** 39 + 5 * 2 ** 20]) await file.write('data', at);
+    await file.truncate(2 ** 40);
+    await file.close();
+    await typed('daos fs put vast daos://tank/home && daos fs get daos://tank/home/vast vast2');
+    expect(sameContent(join(home, 'vast'), join(home, 'vast2'))).toBe(true);
   }, 180_000);
 
   it('copies what can be copied, names the rest, and fails at the end', async () => {

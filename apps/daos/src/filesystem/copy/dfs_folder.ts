@@ -216,7 +216,19 @@ export class DfsFolder implements TreeFolder {
 }
 
 class DfsSource implements SourceFile {
+  /** Of the data that were found last. */
+  private dataEnd = 0;
+
   constructor(private readonly file: DfsFile) {}
+
+  /** Is asked with rising offsets. */
+  async nextData(offset: number): Promise<number | undefined> {
+    if (offset < this.dataEnd) return offset;
+    const start = await this.file.seek('data', offset);
+    if (start === undefined) return undefined;
+    this.dataEnd = Number((await this.file.seek('hole', start)) ?? start);
+    return Number(start);
+  }
 
   read(into: Uint8Array, offset: number): Promise<number> {
     return this.file.read(into, offset);

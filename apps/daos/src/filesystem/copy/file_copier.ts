@@ -87,17 +87,14 @@ export class FileCopier {
   private async copyPieces(run: PieceRun, size: number): Promise<void> {
     const underWay = new Set<Promise<void>>();
     let failed: { error: unknown } | undefined;
-    const { source } = run;
     for (let offset = 0; offset < size && !run.isAtEnd && !failed && !this.signal.aborted; offset += PIECE_BYTES) {
-      if (Number.isFinite(size) && source.nextData) {
-        const start = source.nextData(offset);
-        // Nothing but a hole is left, or the source has shrunk.
-        if (start === undefined) run.end = Math.min(run.end, await attempt('Failed to stat', run.sourcePath, () => source.size()));
-        const next = Math.min(start ?? size, size);
-        run.count(next - offset);
-        offset = next;
-        if (offset >= size) break;
+      try {
+        offset = await run.behindHole(offset, size);
+      } catch (error) {
+        failed ??= { error };
+        break;
       }
+      if (offset >= size) break;
       const buffer = await this.pieces.take();
       const piece = run
         .copy(buffer.subarray(0, Math.min(PIECE_BYTES, size - offset)), offset)
@@ -129,14 +126,23 @@ class PieceRun {
     private readonly onBytes: (count: number) => void,
   ) {}
 
-  get source(): SourceFile {
-    return this.step.source;
-  }
-  get sourcePath(): string {
-    return this.step.sourcePath;
-  }
   get isAtEnd(): boolean {
     return Number.isFinite(this.end);
+  }
+
+  /** Where the next data begin; the size when there are none. */
+  async behindHole(offset: number, size: number): Promise<number> {
+    const { source, sourcePath } = this.step;
+    if (!Number.isFinite(size) || !source.nextData) return offset;
+    const start = await attempt('File read failed:', sourcePath, async () => source.nextData?.(offset));
+    // Nothing but a hole is left, or the source has shrunk.
+    if (start === undefined) {
+      const sizeNow = await attempt('Failed to stat', sourcePath, () => source.size());
+      this.end = Math.min(this.end, sizeNow);
+    }
+    const next = Math.min(start ?? size, size);
+    this.count(next - offset);
+    return next;
   }
 
   async copy(into: Buffer, offset: number): Promise<void> {

@@ -19,7 +19,7 @@ export interface SourceFile {
   read(into: Uint8Array, offset: number): Promise<number>;
   size(): Promise<number>;
   /** Where the next data from an offset on begin, behind a hole; undefined when only a hole is left. Absent where nobody knows. */
-  nextData?(offset: number): number | undefined;
+  nextData?(offset: number): number | undefined | Promise<number | undefined>;
   /**
    * Whether the name still leads to this file. Absent where an open file keeps its data when it is removed; where it does
    * not, a removed file reads as empty or as zeros.
