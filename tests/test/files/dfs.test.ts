@@ -1,5 +1,10 @@
+import { mkdir, symlink } from 'node:fs/promises';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+
 import { daosInit, type Container, type Daos, type Pool } from '@daos/client';
 import { dfsContCreate, dfsMount, isDfsError, PUNCH_TO_END, type Dfs, type ErrnoName } from '@daos/dfs';
+import { ensureContainer } from '@daos/local-app';
 
 import { TempSystem } from '../../src/index.js';
 
@@ -40,6 +45,27 @@ describe('DFS', () => {
     for await (const entry of dfs.readdir(path)) found.push(entry.name);
     return found.sort();
   }
+
+  it('of a new local system is made when the agent listens, however late', async () => {
+    const late = join(temp.work, 'late');
+    await mkdir(late);
+    const listens = sleep(200).then(() => symlink(join(temp.system.agentDir, 'daos_agent.sock'), join(late, 'daos_agent.sock')));
+    await Promise.all([ensureContainer(late, 'tank', 'late'), listens]);
+    expect((await pool.contList()).map(({ label }) => label)).toContain('late');
+  });
+
+  it('is told at once that another client has renamed a folder in which it is busy', async () => {
+    const other = await dfsMount(await pool.contOpen('posix', { mode: 'rw' }));
+    await dfs.mkdir('/busy/below', { recursive: true });
+    const create = async (name: string): Promise<void> => (await dfs.open(`/busy/below/${name}`, { create: true })).close();
+    const endMs = performance.now() + 300;
+    for (let i = 0; i === 0 || performance.now() < endMs; i++) await create(String(i));
+    await other.rename('/busy', '/renamed');
+    expect([await errno(create('late')), await errno(dfs.stat('/busy/below/0'))]).toEqual(['ENOENT', 'ENOENT']);
+    expect(await names('/renamed/below')).not.toContain('late');
+    await other.remove('/renamed', { force: true });
+    await other.umount();
+  });
 
   describe('mount', () => {
     it('of a container without POSIX layout is EINVAL', async () => {

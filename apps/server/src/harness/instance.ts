@@ -360,7 +360,7 @@ export class EngineInstance {
   /** Goes on until all engines of the system can prove that they are of it: some have an older version, or had a leader that has. */
   private async learnSecret(client: EngineClient, joined: JoinOutcome, signal: AbortSignal): Promise<void> {
     const { log, hooks } = this.options;
-    log.notice(`engine ${this.index} believes whoever says that he is an engine, until all servers of the system are of this version`);
+    log.notice(`engine ${this.index} believes whoever says that they are an engine, until all servers of the system are of this version`);
     for (let known: FabricSecret = joined; needsSecret(known);) {
       await abortable(new Promise((resolve) => setTimeout(resolve, SECRET_PAUSE_MS).unref()), signal).catch(() => undefined);
       if (signal.aborted || this.client !== client) return;

@@ -127,7 +127,7 @@ export class SystemXstream extends XstreamBase implements Xstream {
     await this.onAll(LIFECYCLE.setRank, args);
     await this.runHere(LIFECYCLE.setRank, args);
     log.info(`rank set to ${rank}`);
-    if (!secret) log.warn('this system has no secret by which engines know each other: whoever says that he is one is believed');
+    if (!secret) log.warn('this system has no secret by which engines know each other: any caller that claims to be one is believed');
   }
 
   private async setSecret(secret: Uint8Array | undefined, isProofOptional: boolean): Promise<void> {
