@@ -60,7 +60,7 @@ export class NameRequests {
     // another mount was faster: the kernel looks again, and opens what is there
     if (!file) throw new ErrnoError('ESTALE', name.toString());
     const { initialStat: stat } = file;
-    const node = nodes.table.refer(nodes.get(request.node), name, file, () => undefined);
+    const node = nodes.refer(nodes.get(request.node), name, file, undefined);
     const handle = this.mounted.openFile(node, file);
     const entry = this.refer(request, { node: node.id, ino: node.ino, stat });
     const forget = request.undo;

@@ -59,11 +59,17 @@ export class Nodes {
   entry(parent: Node, name: Buffer, found: Pick<FoundEntry, 'inode' | 'sharedId'>, opened: Opened, stat: DfsStat): NodeEntry {
     const isFolder = opened instanceof DfsDirectory;
     const known = this.table.find(opened.inode);
-    const node = this.table.refer(parent, name, found, () => (isFolder ? opened : undefined));
+    const node = this.refer(parent, name, found, isFolder ? opened : undefined);
     node.content = stat.content;
-    this.trimmer.check();
     if (!isFolder || known) void opened.close().catch(() => undefined);
     return { node: node.id, ino: node.ino, stat };
+  }
+
+  /** The kernel is about to refer to an entry once more; beyond a bound it is made to forget others. */
+  refer(parent: Node, name: Buffer, found: Pick<FoundEntry, 'inode' | 'sharedId'>, folder: DfsDirectory | undefined): Node {
+    const node = this.table.refer(parent, name, found, () => folder);
+    this.trimmer.check();
+    return node;
   }
 
   /** Opens what a node names now. ENOENT when it is gone, ESTALE when the name names something else. */
