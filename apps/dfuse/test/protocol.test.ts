@@ -23,6 +23,14 @@ function requestOf(body: Buffer): Buffer {
   return bytes;
 }
 
+describe('a time before 1970', () => {
+  it('is told in seconds that are rounded down, and nanoseconds above them', () => {
+    const stat = new DfsStat(0o100644, 0n, 0, 0, 0, -1_750_000_000n, 0n);
+    const reply = entryReply({ node: 2n, ino: 2n, stat }, { nameMs: 0, attributesMs: 0 });
+    expect([reply.readBigInt64LE(40 + 32), reply.readUInt32LE(40 + 52)]).toEqual([-2n, 250_000_000]);
+  });
+});
+
 describe('requests of the kernel', () => {
   it('are read field by field, names up to their zero', () => {
     const request = new Request(requestOf(Buffer.from('\x05\0\0\0one\0two\0xyz')));

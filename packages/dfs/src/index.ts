@@ -13,6 +13,7 @@ export {
   S_IFREG,
   decodeInode,
   encodeInode,
+  splitTime,
   type Inode,
 } from './layout.js';
 export { forEachLimit } from './limit.js';

@@ -1,5 +1,17 @@
 import { basename, dirname } from 'node:path';
-import { DfsDirectory, DfsError, S_IFDIR, S_IFLNK, S_IFMT, S_IFREG, isDfsError, type Dfs, type DfsStat, type Inode } from '@daos/dfs';
+import {
+  DfsDirectory,
+  DfsError,
+  S_IFDIR,
+  S_IFLNK,
+  S_IFMT,
+  S_IFREG,
+  isDfsError,
+  splitTime,
+  type Dfs,
+  type DfsStat,
+  type Inode,
+} from '@daos/dfs';
 
 import { groupName, learnOwner, userName } from './names.js';
 
@@ -91,10 +103,11 @@ export function modeText(mode: number): string {
 
 /** Local time to the minute, as `ls -l` and `stat` of other systems show it: `2026-11-23 04:02`. */
 export function timeText(timeNs: bigint, withSeconds = false): string {
-  const at = new Date(Number(timeNs / 1_000_000n));
+  const { sec, nsec } = splitTime(timeNs);
+  const at = new Date(Number(sec) * 1000);
   const two = (value: number): string => String(value).padStart(2, '0');
   const minute = `${at.getFullYear()}-${two(at.getMonth() + 1)}-${two(at.getDate())} ${two(at.getHours())}:${two(at.getMinutes())}`;
-  return withSeconds ? `${minute}:${two(at.getSeconds())}.${String(timeNs % 1_000_000_000n).padStart(9, '0')}` : minute;
+  return withSeconds ? `${minute}:${two(at.getSeconds())}.${String(nsec).padStart(9, '0')}` : minute;
 }
 
 /** Sizes as people type `-h` for them: `1.5K`, powers of 1024. */

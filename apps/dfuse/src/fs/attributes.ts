@@ -171,7 +171,7 @@ function changeOf(request: Request): AttributeChange {
   const [uid, gid] = [request.u32(), request.u32()];
   const has = (field: number): boolean => (valid & field) !== 0;
   const timeOf = (seconds: bigint, ns: number, isNow: boolean): bigint =>
-    isNow ? BigInt(Date.now()) * 1_000_000n : seconds * SECOND_NS + BigInt(ns);
+    isNow ? BigInt(Date.now()) * 1_000_000n : BigInt.asIntN(64, seconds) * SECOND_NS + BigInt(ns);
   return {
     ...(has(SetAttrField.MODE) && { mode: mode & 0o7777 }),
     ...(has(SetAttrField.UID) && { uid }),

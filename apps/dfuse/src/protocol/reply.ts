@@ -1,6 +1,5 @@
-import type { DfsStat } from '@daos/dfs';
+import { splitTime, type DfsStat } from '@daos/dfs';
 
-const SECOND_NS = 1_000_000_000n;
 const ATTR_BYTES = 88;
 const ENTRY_BYTES = 40 + ATTR_BYTES;
 const DIRENT_BYTES = 24;
@@ -25,13 +24,17 @@ export interface NodeEntry extends NodeAttributes {
   readonly node: bigint;
 }
 
+/** Takes a number apart faster than a `Buffer` does. */
+const long = new DataView(new ArrayBuffer(8));
+
 /** Writes fields one after the other. */
 export class ReplyWriter {
   private at = 0;
   readonly bytes: Buffer;
 
   constructor(length: number) {
-    this.bytes = Buffer.alloc(length);
+    // from the pool: memory of its own would cost more than all that is written to it
+    this.bytes = Buffer.allocUnsafe(length).fill(0);
   }
 
   u32(value: number): this {
@@ -45,8 +48,8 @@ export class ReplyWriter {
   }
 
   u64(value: bigint): this {
-    this.at = this.bytes.writeBigUInt64LE(BigInt.asUintN(64, value), this.at);
-    return this;
+    long.setBigUint64(0, value, true);
+    return this.u32(long.getUint32(0, true)).u32(long.getUint32(4, true));
   }
 
   raw(value: Uint8Array): this {
@@ -56,10 +59,10 @@ export class ReplyWriter {
   }
 
   attributes({ ino, stat, isRemoved = false }: NodeAttributes): this {
-    const times = [stat.atimeNs, stat.mtimeNs, stat.ctimeNs];
+    const times = [stat.atimeNs, stat.mtimeNs, stat.ctimeNs].map(splitTime);
     this.u64(ino).u64(stat.size).u64(stat.blocks);
-    for (const ns of times) this.u64(ns / SECOND_NS);
-    for (const ns of times) this.u32(Number(ns % SECOND_NS));
+    for (const { sec } of times) this.u64(sec);
+    for (const { nsec } of times) this.u32(Number(nsec));
     return this.u32(stat.mode)
       .u32(isRemoved ? 0 : stat.isDirectory() ? 2 : stat.nlink)
       .u32(stat.uid)

@@ -26,8 +26,8 @@ export class Request {
   ) {
     if (bytes.length < HEADER_BYTES || bytes.readUInt32LE(0) !== bytes.length) throw new RangeError('a request of the kernel is cut short');
     this.opcode = bytes.readUInt32LE(4);
-    this.id = bytes.readBigUInt64LE(8);
-    this.node = bytes.readBigUInt64LE(16);
+    this.id = u64At(bytes, 8);
+    this.node = u64At(bytes, 16);
     this.uid = bytes.readUInt32LE(24);
     this.gid = bytes.readUInt32LE(28);
   }
@@ -50,7 +50,7 @@ export class Request {
   }
 
   u64(): bigint {
-    const value = this.bytes.readBigUInt64LE(this.at);
+    const value = u64At(this.bytes, this.at);
     this.at += 8;
     return value;
   }
@@ -74,4 +74,9 @@ export class Request {
     this.at += length;
     return data;
   }
+}
+
+/** Most are small, and need no arithmetic with large numbers. */
+function u64At(bytes: Buffer, at: number): bigint {
+  return bytes.readUInt32LE(at + 4) === 0 ? BigInt(bytes.readUInt32LE(at)) : bytes.readBigUInt64LE(at);
 }
