@@ -1,5 +1,6 @@
+import { crc32 } from 'node:zlib';
+
 import { DaosError } from '@daos/common';
-import { crc32 } from '@node-rs/crc32';
 
 /**
  * A record of the log, as it lies in the file (little endian), on sectors of its own, so that no acknowledged
