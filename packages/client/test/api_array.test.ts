@@ -41,7 +41,7 @@ describe('Array', () => {
 
   it('finds data and holes, chunk by chunk, as a model of the written chunks does', async () => {
     const chunk = 8;
-    await forSeeds(seedsOf('seek', 6), async (seed) => {
+    await forSeeds(seedsOf('api_array', 6), async (seed) => {
       const random = seededRandom(seed);
       const array = await byteArray(chunk);
       const stored = new Set<number>();

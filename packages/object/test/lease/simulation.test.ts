@@ -191,7 +191,7 @@ async function simulate(seed: number): Promise<World> {
 describe('leases, with clocks that differ and jump, and messages that are late or not answered', () => {
   it('tell of no value at an epoch at which it was not there, nor to a call that began after its change; and every change gets its turn', async () => {
     let [relied, waited] = [0, 0];
-    await forSeeds(seedsOf('lease', 100), async (seed) => {
+    await forSeeds(seedsOf('lease/simulation', 100), async (seed) => {
       const world = await simulate(seed);
       const wrong = world.relied.filter(({ version, epoch, beganMs }) => {
         const [own, next] = world.versions.slice(version) as [Version, Version?];
