@@ -221,9 +221,9 @@ class DfsSource implements SourceFile {
 
   constructor(private readonly file: DfsFile) {}
 
-  /** Is asked with rising offsets. */
+  /** Is asked with rising offsets. The beginning counts as data: most files end in their first piece, which costs less than a search. */
   async nextData(offset: number): Promise<number | undefined> {
-    if (offset < this.dataEnd) return offset;
+    if (offset === 0 || offset < this.dataEnd) return offset;
     const start = await this.file.seek('data', offset);
     if (start === undefined) return undefined;
     this.dataEnd = Number((await this.file.seek('hole', start)) ?? start);
