@@ -199,7 +199,10 @@ export const OID_BYTES = 16;
 
 const NS_PER_SEC = 1_000_000_000n;
 
-/** Where each inode is encoded and decoded: a `Buffer` takes 64-bit numbers apart byte by byte. It checks the ranges of what users give. */
+/**
+ * Where each inode is encoded and decoded. The view is faster with 64-bit numbers, but wraps what is out of range: owners and device
+ * numbers go through the buffer, which refuses that.
+ */
 const record = Buffer.alloc(INODE_BYTES_MAX);
 const fields = new DataView(record.buffer);
 
