@@ -5,6 +5,8 @@ interface Addon {
   busyPollOpen(state: Float64Array): BusyPollHandle;
   busyPollFor(handle: BusyPollHandle, microseconds: number): void;
   crc32c(data: Uint8Array, seed?: number): number;
+  /** Only where the processor can do it fast. */
+  readonly crc32?: (data: Uint8Array, seed: number) => number;
   crc32cChunks(data: Uint8Array, firstBytes: number, chunkBytes: number, out: Uint32Array): number;
   readonly crc32cImplementation: string;
   digestUpdate(type: number, state: Int32Array, data: Uint8Array): void;

@@ -1,7 +1,9 @@
+import { crc32 as zlibCrc32 } from 'node:zlib';
+
 import { seededRandom } from '@daos/gurt';
 import { seedsOf } from '@daos/gurt/testing';
 
-import { crc32c, crc32cChunks, crc32cImplementation } from '../src/index.js';
+import { crc32c, crc32cChunks, crc32cImplementation, fastCrc32 } from '../src/index.js';
 
 /** The definition, bit by bit. */
 function model(data: Uint8Array): number {
@@ -11,6 +13,11 @@ function model(data: Uint8Array): number {
     for (let i = 0; i < 8; i++) crc = crc & 1 ? (crc >>> 1) ^ 0x82f63b78 : crc >>> 1;
   }
   return (crc ^ 0xffffffff) >>> 0;
+}
+
+/** Parts of all lengths that fit, which begin at many places. */
+function everyLength(data: Uint8Array): Uint8Array[] {
+  return Array.from({ length: data.length - 67 }, (_, length) => data.subarray(length % 67, (length % 67) + length));
 }
 
 describe.each(seedsOf('checksum', 1))('crc32c: DAOS_SEED=%d', (seed) => {
@@ -29,6 +36,10 @@ describe.each(seedsOf('checksum', 1))('crc32c: DAOS_SEED=%d', (seed) => {
       const part = data.subarray(at, at + length);
       expect(crc32c(part)).toBe(model(part));
     }
+  });
+
+  it('agrees with the definition whatever is left behind whole vectors', () => {
+    for (const part of everyLength(random.bytes(1700))) expect([part.length, crc32c(part)]).toEqual([part.length, model(part)]);
   });
 
   it('continues an earlier result', () => {
@@ -58,5 +69,17 @@ describe.each(seedsOf('checksum', 1))('crc32c: DAOS_SEED=%d', (seed) => {
     expect(() => crc32cChunks(new Uint8Array(10), 5, 0, new Uint32Array(10))).toThrow(expect.objectContaining({ name: 'RangeError' }));
     expect(() => crc32cChunks(new Uint8Array(10), 0, 5, new Uint32Array(10))).toThrow(expect.objectContaining({ name: 'RangeError' }));
     expect(() => crc32cChunks(new Uint8Array(10), 5, 5, new Uint32Array(1))).toThrow(expect.objectContaining({ name: 'RangeError' }));
+  });
+});
+
+const crc32 = fastCrc32();
+
+(crc32 ? describe : describe.skip).each(seedsOf('checksum', 1))('crc32, where the processor can: DAOS_SEED=%d', (seed) => {
+  it('agrees with zlib at every length, from any earlier result', () => {
+    const random = seededRandom(seed);
+    for (const part of [...everyLength(random.bytes(1700)), random.bytes(300_001)]) {
+      const earlier = zlibCrc32(random.bytes(4));
+      expect([part.length, crc32?.(part, earlier)]).toEqual([part.length, zlibCrc32(part, earlier)]);
+    }
   });
 });

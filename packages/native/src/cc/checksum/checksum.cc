@@ -1,14 +1,15 @@
 #include "../addon.h"
-#include "crc32c.h"
+#include "crc.h"
 
 namespace daos {
 namespace {
 
-// crc32c(data: Uint8Array, crc = 0): number
-Napi::Value Crc32cOf(const Napi::CallbackInfo& info) {
+// crc32c(data: Uint8Array, crc = 0): number, and crc32
+template <uint32_t (*kCrc)(uint32_t, const uint8_t*, size_t)>
+Napi::Value CrcOf(const Napi::CallbackInfo& info) {
   const Napi::Uint8Array data = info[0].As<Napi::Uint8Array>();
   const uint32_t seed = info.Length() > 1 ? info[1].As<Napi::Number>().Uint32Value() : 0;
-  return Napi::Number::New(info.Env(), Crc32c(seed, data.Data(), data.ByteLength()));
+  return Napi::Number::New(info.Env(), kCrc(seed, data.Data(), data.ByteLength()));
 }
 
 // crc32cChunks(data: Uint8Array, firstBytes, chunkBytes, out: Uint32Array): number of chunks
@@ -38,7 +39,8 @@ Napi::Value Crc32cChunks(const Napi::CallbackInfo& info) {
 }  // namespace
 
 void InitChecksum(Napi::Env env, Napi::Object exports) {
-  exports.Set("crc32c", Napi::Function::New(env, Crc32cOf));
+  exports.Set("crc32c", Napi::Function::New(env, CrcOf<Crc32c>));
+  if (IsCrc32Fast()) exports.Set("crc32", Napi::Function::New(env, CrcOf<Crc32>));
   exports.Set("crc32cChunks", Napi::Function::New(env, Crc32cChunks));
   exports.Set("crc32cImplementation", Napi::String::New(env, Crc32cImplementation()));
 }

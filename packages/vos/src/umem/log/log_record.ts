@@ -1,6 +1,7 @@
 import { crc32 } from 'node:zlib';
 
 import { DaosError } from '@daos/common';
+import { fastCrc32 } from '@daos/native';
 
 /**
  * A record of the log, as it lies in the file (little endian), on sectors of its own, so that no acknowledged
@@ -132,7 +133,8 @@ export function recordDecode(bytes: Buffer): LogRecord | undefined {
 
 /** Of the header up to its sum, and of what follows the header. */
 function crcOf(buffer: Buffer, crcAt: number, headerBytes: number, end: number): number {
-  return crc32(buffer.subarray(headerBytes, end), crc32(buffer.subarray(0, crcAt)));
+  const sum = fastCrc32() ?? crc32;
+  return sum(buffer.subarray(headerBytes, end), sum(buffer.subarray(0, crcAt), 0));
 }
 
 function sectors(bytes: number): number {

@@ -1,6 +1,9 @@
-#include "crc32c.h"
+#include "crc.h"
 
+#include <array>
 #include <cstring>
+
+#include "crc_folding.h"
 
 #if defined(__x86_64__)
 #include <nmmintrin.h>
@@ -18,6 +21,8 @@ constexpr uint32_t kPolynomial = 0x82f63b78;  // reversed
 // then their remainders are joined by shifting over the zeros that would follow.
 constexpr size_t kLongBytes = 4096;
 constexpr size_t kShortBytes = 256;
+// Below this, wide vectors do not pay for waking them up.
+[[maybe_unused]] constexpr size_t kFoldedBytesMin = 1024;
 
 struct Tables {
   uint32_t slice[8][256];
@@ -136,13 +141,57 @@ bool HasInstruction() {
 
 const bool kHasInstruction = HasInstruction();
 
+constexpr uint32_t kIeeePolynomial = 0xedb88320;  // reversed
+
+constexpr std::array<uint32_t, 256> kIeeeTable = [] {
+  std::array<uint32_t, 256> table{};
+  for (uint32_t n = 0; n < 256; n++) {
+    table[n] = n;
+    for (int bit = 0; bit < 8; bit++) table[n] = (table[n] & 1) ? (table[n] >> 1) ^ kIeeePolynomial : table[n] >> 1;
+  }
+  return table;
+}();
+
+uint32_t IeeeByBytes(uint32_t crc, const uint8_t* data, size_t length) {
+  for (; length > 0; data++, length--) crc = (crc >> 8) ^ kIeeeTable[(crc ^ *data) & 0xff];
+  return crc;
+}
+
 }  // namespace
 
 uint32_t Crc32c(uint32_t crc, const uint8_t* data, size_t length) {
+#ifdef DAOS_HAS_CRC_FOLDING
+  // narrow vectors are no faster than the instruction
+  if (folding::kHasWide && length >= kFoldedBytesMin) {
+    uint8_t block[folding::kBlockBytes];
+    folding::Wide<kPolynomial>(~crc, data, length, block);
+    return ~HardwareCrc(HardwareCrc(0, block, sizeof block), data, length);
+  }
+#endif
 #ifdef DAOS_CRC_TARGET
   if (kHasInstruction) return ~HardwareCrc(~crc, data, length);
 #endif
   return ~TableCrc(~crc, data, length);
+}
+
+uint32_t Crc32(uint32_t crc, const uint8_t* data, size_t length) {
+#ifdef DAOS_HAS_CRC_FOLDING
+  if (folding::kHasNarrow && length >= folding::kNarrowBytes) {
+    uint8_t block[folding::kBlockBytes];
+    if (folding::kHasWide && length >= kFoldedBytesMin) folding::Wide<kIeeePolynomial>(~crc, data, length, block);
+    else folding::Narrow<kIeeePolynomial>(~crc, data, length, block);
+    return ~IeeeByBytes(IeeeByBytes(0, block, sizeof block), data, length);
+  }
+#endif
+  return ~IeeeByBytes(~crc, data, length);
+}
+
+bool IsCrc32Fast() {
+#ifdef DAOS_HAS_CRC_FOLDING
+  return folding::kHasNarrow;
+#else
+  return false;
+#endif
 }
 
 const char* Crc32cImplementation() {
