@@ -12,6 +12,7 @@ import {
   dcObjPunch,
   dcObjPunchAkeys,
   dcObjPunchDkey,
+  dcObjPunchSmall,
   dcObjQueryKey,
   dcObjUpdate,
   dcObjVerify,
@@ -73,8 +74,9 @@ export class ClientObject implements DaosObject {
     }
   }
 
-  async punch(tx: Tx | undefined, options?: OpOptions): Promise<void> {
-    await dcObjPunch(this.dc, writeOptions(tx, options));
+  async punch(tx: Tx | undefined, options?: OpOptions & { likelyDkey?: Key }): Promise<void> {
+    const dkey = optionalKey(options?.likelyDkey);
+    await (dkey ? dcObjPunchSmall(this.dc, dkey, writeOptions(tx, options)) : dcObjPunch(this.dc, writeOptions(tx, options)));
   }
 
   async punchDkey(tx: Tx | undefined, dkey: Key, options?: OpOptions & { flags?: number }): Promise<void> {

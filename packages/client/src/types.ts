@@ -137,7 +137,11 @@ export interface DaosObject extends AsyncDisposable {
    * a lease does not hold now, or the object has replicas. DER_EXIST when the dkey is there.
    */
   insert(dkey: Key, iods: readonly UpdateIod[], leases: readonly Lease[]): Promise<Epoch | undefined>;
-  punch(tx: Tx | undefined, options?: OpOptions): Promise<void>;
+  /**
+   * `likelyDkey`, in a transaction: the object may well have no other one. Its other groups are asked first, and take no part if they were never
+   * written. What others write there before the commit stays, as if they had written after it.
+   */
+  punch(tx: Tx | undefined, options?: OpOptions & { likelyDkey?: Key }): Promise<void>;
   punchDkey(tx: Tx | undefined, dkey: Key, options?: OpOptions & { flags?: number }): Promise<void>;
   punchAkeys(tx: Tx | undefined, dkey: Key, akeys: readonly Key[], options?: OpOptions & { flags?: number }): Promise<void>;
   listDkeys(tx: Tx | undefined, options?: ListOptions): Promise<ListPage<Uint8Array>>;

@@ -183,6 +183,18 @@ describe('DFS', () => {
       expect(await errno(dfs.remove('/full'))).toBe('ENOENT');
     });
 
+    it.each([0, 1, 2, 3, 4, 5])('takes all data along with the last name of a file that has only chunk %i', async (chunk) => {
+      for (const remove of [() => dfs.remove('/sparse'), () => dfs.rename('/other', '/sparse')]) {
+        await dfs.writeFile('/other', '');
+        const file = await dfs.open('/sparse', { create: true, exclusive: true, access: 'rw' });
+        await file.write(Buffer.from('data'), chunk * file.chunkSize);
+        await remove();
+        expect(await file.size()).toBe(0n);
+        await file.close();
+      }
+      await dfs.remove('/sparse');
+    });
+
     it('renames over a file; old handles see ENOENT; the content is the moved one', async () => {
       await dfs.writeFile('/f1', Buffer.from('old'));
       await dfs.writeFile('/f2', Buffer.from('new'));

@@ -1,4 +1,4 @@
-import type { ArrayObject, DaosObject, OpOptions, Transaction } from '@daos/client';
+import { integerKey, type ArrayObject, type DaosObject, type OpOptions, type Transaction } from '@daos/client';
 import type { Epoch, ObjectId } from '@daos/common';
 
 import { DfsError } from '../error.js';
@@ -6,6 +6,10 @@ import type { FileSystem } from '../file_system.js';
 import type { EntryPlace } from '../handles/handle.js';
 import { isDirectory, isFile, type Inode } from '../layout.js';
 import { checkLinks, expectLinks, whileLinksHold, type Link } from './link.js';
+
+/** A file up to this size is stored in the commit that names it, or that checks its name. */
+export const WHOLE_BYTES_MAX = 64 * 1024;
+const FIRST_CHUNK_LIKELY = { likelyDkey: integerKey(1n) };
 
 /** A name in a folder, where something is to change. */
 export interface Spot extends EntryPlace {
@@ -62,6 +66,17 @@ export class Change {
   /** Removes what an inode stands for, together with it. Only files and folders have an object. */
   async dropObject(inode: Inode): Promise<void> {
     if (isDirectory(inode) || isFile(inode)) await this.openFolder(inode.oid).punch(this.tx);
+  }
+
+  /**
+   * As `dropObject`, for what loses its last name. Most files have one chunk, so most of their targets are spared the commit. What an open
+   * file writes there meanwhile has no name, as if it had written after the commit.
+   */
+  async dropUnnamed(inode: Inode): Promise<void> {
+    // what `writeFile` stores in one commit with the name must go with the name
+    const isWholeInFirstChunk = isFile(inode) && this.fs.chunkSizeOf(inode) >= WHOLE_BYTES_MAX;
+    if (isWholeInFirstChunk) await this.openFolder(inode.oid).punch(this.tx, FIRST_CHUNK_LIKELY);
+    else await this.dropObject(inode);
   }
 
   async close(): Promise<void> {

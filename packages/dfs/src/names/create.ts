@@ -20,14 +20,13 @@ import {
 import { toBytes, type PathLike } from '../name.js';
 import { leasesOf } from './link.js';
 import { findEntry, placeOf } from './shared_inodes.js';
-import { changeNameAt, changeNames, type Change, type Spot } from './change.js';
+import { changeNameAt, changeNames, WHOLE_BYTES_MAX, type Change, type Spot } from './change.js';
 
 const MODE_FILE_DEFAULT = 0o644;
 const MODE_DIRECTORY_DEFAULT = 0o755;
 const MODE_SYMLINK = S_IFLNK | 0o777;
 
-/** A file up to this size, and of no more chunks, is stored in the commit that names it. */
-const WHOLE_BYTES_MAX = 64 * 1024;
+/** A small file of more chunks is stored as a large one. */
 const WHOLE_CHUNKS_MAX = 16;
 /** A call that has failed does not go on for much longer. */
 const TIDY_UP_MS = 3000;

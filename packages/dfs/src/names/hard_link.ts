@@ -46,9 +46,11 @@ export async function linkEntry(fs: FileSystem, from: Spot, to: Spot): Promise<v
  */
 export async function dropNamed(change: Change, fs: FileSystem, entries: readonly Inode[]): Promise<void> {
   const references = new Map<string, { readonly id: ObjectId; count: number }>();
+  // several lie on most targets, which are not worth asking then
+  const drop = (inode: Inode): Promise<void> => (entries.length === 1 ? change.dropUnnamed(inode) : change.dropObject(inode));
   for (const inode of entries) {
     if (!isReference(inode)) {
-      await change.dropObject(inode);
+      await drop(inode);
       continue;
     }
     const key = sharedName(inode.oid).toString();
@@ -63,7 +65,7 @@ export async function dropNamed(change: Change, fs: FileSystem, entries: readonl
       await entryChange(change.tx, fs.shared, sharedName(id), { linkCount, ctimeNs: nowNs() });
     } else {
       await entryRemove(change.tx, fs.shared, sharedName(id));
-      await change.dropObject(inode);
+      await drop(inode);
     }
   }
 }

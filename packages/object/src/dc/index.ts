@@ -16,7 +16,7 @@ export { dcObjInsert } from './lease/insert.js';
 export { DcLease } from './lease/lease.js';
 export { DcObject, dcObjOpen } from './object.js';
 export { dcObjListAll } from './list/oids.js';
-export { dcObjPunch, dcObjPunchAkeys, dcObjPunchDkey } from './punch.js';
+export { dcObjPunch, dcObjPunchAkeys, dcObjPunchDkey, dcObjPunchSmall } from './punch.js';
 export { dcObjQueryKey, type ObjQueryKeys, type ObjQueryResult } from './query.js';
 export { OPERATION_TIMEOUT_MS, type ObjOptions } from './retry.js';
 export type { ObjFetched, ObjFetchOptions } from './shard_fetch.js';

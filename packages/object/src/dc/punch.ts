@@ -12,7 +12,7 @@ import type { ObjIoOptions } from './io.js';
 import { callModifying } from './modify.js';
 import type { DcObject } from './object.js';
 import type { ObjOptions } from './retry.js';
-import { txPunchKeys, txPunchObject } from './tx/modify.js';
+import { txPunchKeys, txPunchObject, txPunchWritten } from './tx/modify.js';
 import { DcTx } from './tx/tx.js';
 import { checkAkey, checkDkey, checkPunchFlags } from './validate.js';
 
@@ -36,6 +36,17 @@ export async function dcObjPunch(obj: DcObject, options: ObjOptions = {}): Promi
       make: (head, participants) => ({ head, participants }),
     });
   }
+}
+
+/**
+ * As `dcObjPunch`, for an object that is likely to have no other dkey than this one. In a transaction, other groups are left alone if they were
+ * never written; what others write there before the commit stays.
+ */
+export async function dcObjPunchSmall(obj: DcObject, dkey: Uint8Array, options: ObjOptions = {}): Promise<void> {
+  obj.check(true);
+  checkDkey(obj, dkey);
+  if (options.tx && obj.groupCount > 1) await txPunchWritten(options.tx, obj, dkey, options);
+  else await dcObjPunch(obj, options);
 }
 
 /** Punches one dkey with all below it. DER_NONEXIST with `Cond.PUNCH` when it is not there. */

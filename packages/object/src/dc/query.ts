@@ -49,7 +49,14 @@ export async function dcObjQueryKey(
   return best;
 }
 
-async function queryGroup(obj: DcObject, group: number, flags: number, keys: ObjQueryKeys, options: ObjOptions): Promise<ObjQueryResult> {
+/** As `dcObjQueryKey`, of one group and without checks of the arguments. */
+export async function queryGroup(
+  obj: DcObject,
+  group: number,
+  flags: number,
+  keys: ObjQueryKeys,
+  options: ObjOptions,
+): Promise<ObjQueryResult> {
   const { dkey, akey } = keys;
   const seen = (): TxRead[] => [querySeen(obj, group, flags, keys)];
   const { erasure } = obj;

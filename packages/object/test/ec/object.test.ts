@@ -1,7 +1,18 @@
 import { ChecksumType, Cond, EPOCH_MAX, IodType, dkeyToEcStart, iodChecksums, type Iod } from '@daos/common';
 import { seededRandom } from '@daos/gurt';
 
-import { DcTx, dcObjVerify, dcTxExpect, dcObjFetch, dcObjOpen, dcObjPunchDkey, dcObjUpdate, type DcObject } from '../../src/dc/index.js';
+import {
+  DcTx,
+  dcObjVerify,
+  dcTxExpect,
+  dcObjFetch,
+  dcObjOpen,
+  dcObjPunchDkey,
+  dcObjPunchSmall,
+  dcObjUpdate,
+  dcTxRun,
+  type DcObject,
+} from '../../src/dc/index.js';
 import { EcSystem } from './ec_system.js';
 
 const DKEY = Buffer.from('dkey');
@@ -31,6 +42,19 @@ describe('an object with erasure code', () => {
     const [found] = await dcObjFetch(obj, DKEY, [array(idx, nr)], [Buffer.alloc(nr, '.')]);
     return Buffer.from(found?.data ?? []).toString();
   };
+
+  it.each(['EC_2P1G2', 'RP_2G2'])('loses a byte in any of its groups to a punch that takes it for small: %s', async (className) => {
+    const dkeys = Array.from({ length: 12 }, (_, i) => Buffer.from(`dkey ${i}`));
+    const groups = new Set<number>();
+    for (const dkey of dkeys) {
+      const obj = system.open(className, 4);
+      groups.add(obj.groupOf(dkey));
+      await dcObjUpdate(obj, dkey, [array(5, 1)], [Buffer.from('x')]);
+      await dcTxRun(obj.cont, (tx) => dcObjPunchSmall(obj, DKEY, { tx }));
+      expect(await dcObjFetch(obj, dkey, [array(5, 1)], [])).toMatchObject([{ present: [] }]);
+    }
+    expect(groups.size).toBe(2);
+  });
 
   it('is read whole, and with any engines silent that are not more than its parity', async () => {
     const obj = system.open('EC_4P2G1', 4);

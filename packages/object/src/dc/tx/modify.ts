@@ -10,6 +10,7 @@ import { exactValue } from '../wire_iod.js';
 import { checkKeysExist, checkUpdateConditions } from './exists.js';
 import { operationOn, type TxOperation } from './operation.js';
 import type { DcTx } from './tx.js';
+import { writtenGroups } from './written_groups.js';
 
 /** Modifications in a transaction: arguments are checked already, conditions are judged here and now. */
 
@@ -76,10 +77,15 @@ export function txPunchKeys(
   return addWhen(tx, operation, isConditional ? () => checkKeysExist(obj, dkey, akeys, options) : undefined);
 }
 
-/** Punches an object as a whole when the transaction commits. */
-export function txPunchObject(tx: DcTx, obj: DcObject): void {
-  const groups = Array.from({ length: obj.groupCount }, (_, group) => group);
+/** Punches an object when the transaction commits: as a whole, or in some of its groups. */
+export function txPunchObject(tx: DcTx, obj: DcObject, groups = Array.from({ length: obj.groupCount }, (_, group) => group)): void {
   tx.add({ kind: TxOpKind.PUNCH_OBJECT, obj, groups, iods: [], values: [] });
+}
+
+/** As `txPunchObject`, in the group of a dkey and in those that have been written by now. */
+export async function txPunchWritten(tx: DcTx, obj: DcObject, dkey: Uint8Array, options: ObjOptions): Promise<void> {
+  tx.checkWriting(obj);
+  await tx.during(async () => txPunchObject(tx, obj, await writtenGroups(tx, obj, obj.groupOf(dkey), options)));
 }
 
 /**

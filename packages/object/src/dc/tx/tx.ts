@@ -1,6 +1,7 @@
 import type { CallResult } from '@daos/cart';
 import { DaosError, isDaosError, type Epoch } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
+import type { ShardPlace } from '@daos/placement';
 
 import type { ObjAnswer } from '../../rpc.js';
 import { heldLeasesOf } from '../lease/held.js';
@@ -113,6 +114,14 @@ export class DcTx {
   checkWriting(obj: DcObject): void {
     this.check(obj);
     if (this.options.readOnly) throw new DaosError('NO_PERM', 'the transaction was opened for reading only');
+  }
+
+  /** Whether it is known to modify something on the target of a place. */
+  modifiesAt(place: ShardPlace | undefined): boolean {
+    const isThere = (other: ShardPlace | undefined): boolean => other?.rank === place?.rank && other?.target === place?.target;
+    return (
+      place !== undefined && this.record.modifications.some(({ obj, groups }) => groups.some((group) => isThere(obj.solePlace(group))))
+    );
   }
 
   /** Has something read when the transaction commits: DER_TX_RESTART when it is not as it has to be. */
@@ -308,8 +317,8 @@ export class DcTx {
     });
   }
 
-  /** What belongs to a transaction ends with it. */
-  private limited({ timeoutMs = OPERATION_TIMEOUT_MS, signal }: ObjOptions, epoch?: Epoch): ObjOptions {
+  /** Options of a call that ends with the transaction, at the latest. */
+  limited({ timeoutMs = OPERATION_TIMEOUT_MS, signal }: ObjOptions, epoch?: Epoch): ObjOptions {
     const { limits } = this;
     if (!limits) return { timeoutMs, signal, epoch };
     const leftMs = Math.max(1, Math.min(timeoutMs, limits.deadlineMs - performance.now()));

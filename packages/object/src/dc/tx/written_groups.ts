@@ -1,0 +1,33 @@
+import { isDaosError } from '@daos/common';
+
+import { forEachBounded } from '../bounded.js';
+import type { DcObject } from '../object.js';
+import { queryGroup } from '../query.js';
+import type { ObjOptions } from '../retry.js';
+import type { DcTx } from './tx.js';
+
+/**
+ * The groups of an object that may hold something, `likely` among them. They are asked outside of the transaction, so that the others need not take
+ * part in it: an answer costs a target a look at its index, a part in a transaction a flush and two messages. Who takes part anyway is not asked.
+ */
+export async function writtenGroups(tx: DcTx, obj: DcObject, likely: number, options: ObjOptions): Promise<number[]> {
+  const limited = tx.limited(options);
+  const groups = Array.from({ length: obj.groupCount }, (_, group) => group);
+  const blank = new Set<number>();
+  const unknown = groups.filter((group) => group !== likely && !tx.modifiesAt(obj.solePlace(group)));
+  await forEachBounded(unknown.length, async (index) => {
+    const group = unknown[index] as number;
+    if (await isBlank(obj, group, limited)) blank.add(group);
+  });
+  return groups.filter((group) => !blank.has(group));
+}
+
+async function isBlank(obj: DcObject, group: number, options: ObjOptions): Promise<boolean> {
+  try {
+    return (await queryGroup(obj, group, 0, {}, options)).maxEpoch === 0n;
+  } catch (error) {
+    if (options.signal?.aborted || isDaosError(error, 'TIMEDOUT')) throw error;
+    // what cannot be read any more can still be removed
+    return false;
+  }
+}
