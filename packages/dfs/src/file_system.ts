@@ -6,6 +6,12 @@ import { FolderCache } from './folder_cache.js';
 import { CHUNK_SIZE_MAX, OTYPE_DIRECTORY, OTYPE_FILE, type Inode, type Superblock } from './layout.js';
 import { OidAllocator } from './oid_allocator.js';
 
+/** Seconds are stored in 64 bits. */
+const TIME_NS_END = 2n ** 63n * 1_000_000_000n;
+
+/** What callers may put into an inode. */
+type InodeNumbers = { readonly [Name in 'uid' | 'gid' | 'rdev' | 'mtimeNs' | 'atimeNs']?: Inode[Name] | undefined };
+
 /** What all handles of one mount share. */
 export class FileSystem {
   private readonly oids: OidAllocator;
@@ -93,6 +99,22 @@ export function classId(name: string): number {
 export function checkedChunkSize(bytes: number, syscall: string, path: string): number {
   if (Number.isInteger(bytes) && bytes >= 0 && bytes <= CHUNK_SIZE_MAX) return bytes;
   throw new DfsError('EINVAL', syscall, path, `chunk size ${bytes}`);
+}
+
+/** EINVAL unless an inode can hold these numbers as they are. */
+export function checkInodeFields(fields: InodeNumbers, syscall: string, path: string): void {
+  for (const name of ['uid', 'gid', 'rdev'] as const) {
+    const value = fields[name];
+    if (value !== undefined && value >>> 0 !== value) {
+      throw new DfsError('EINVAL', syscall, path, `${name} ${value}; a whole number from 0 to ${2 ** 32 - 1} is possible`);
+    }
+  }
+  for (const name of ['mtimeNs', 'atimeNs'] as const) {
+    const value = fields[name];
+    if (value !== undefined && (value < -TIME_NS_END || value >= TIME_NS_END)) {
+      throw new DfsError('EINVAL', syscall, path, `${name} ${value}; a time is within 2^63 seconds of 1970`);
+    }
+  }
 }
 
 /** Now, in Unix nanoseconds. */

@@ -199,10 +199,7 @@ export const OID_BYTES = 16;
 
 const NS_PER_SEC = 1_000_000_000n;
 
-/**
- * Where each inode is encoded and decoded. The view is faster with 64-bit numbers, but wraps what is out of range: owners and device
- * numbers go through the buffer, which refuses that.
- */
+/** Where each inode is encoded and decoded. The view wraps what is out of range: `checkInodeFields` keeps that away. */
 const record = Buffer.alloc(INODE_BYTES_MAX);
 const fields = new DataView(record.buffer);
 

@@ -15,6 +15,16 @@ describe('a container in the shape of fs.promises', () => {
     tree = () => treeOf(dfs);
   });
 
+  it('leaves an owner or group of -1 as it is, also of an open file', async () => {
+    const file = await fs.open('/owned', 'w');
+    await file.chown(7, 8);
+    await file.chown(-1, 9);
+    expect(await file.stat()).toMatchObject({ uid: 7, gid: 9 });
+    await fs.chown('/owned', 6, -1);
+    expect(await file.stat()).toMatchObject({ uid: 6, gid: 9 });
+    await file.close();
+  });
+
   it('takes and gives text and bytes', async () => {
     const { writeFile, readFile, appendFile } = fs;
     await writeFile('/notes', 'grün');

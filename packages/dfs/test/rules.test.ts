@@ -225,3 +225,25 @@ describe('forEachLimit', () => {
     );
   });
 });
+
+describe('what an inode cannot hold', () => {
+  it.each([{ uid: -2 }, { uid: 1.5 }, { gid: 2 ** 32 }, { mtimeNs: 2n ** 63n * 10n ** 9n }, { atimeNs: -(10n ** 30n) }])(
+    'is EINVAL and changes nothing: %p',
+    async (fields) => {
+      const { dfs } = await fakeMount();
+      await dfs.writeFile('/f', 'text');
+      const before = await dfs.stat('/f');
+      const file = await dfs.open('/f', { access: 'rw' });
+      const refusal = { code: 'EINVAL', message: expect.stringContaining(Object.keys(fields)[0]!) as string };
+      await expect(file.setAttributes({ size: 0n, ...fields })).rejects.toMatchObject(refusal);
+      expect(await dfs.stat('/f')).toEqual(before);
+    },
+  );
+
+  it('is EINVAL as the owner of something new', async () => {
+    const { dfs } = await fakeMount();
+    await expect(dfs.root.mkdir('d', { uid: -1 })).rejects.toMatchObject({ code: 'EINVAL', path: '/d' });
+    await expect(dfs.root.createFile('f', { gid: NaN })).rejects.toMatchObject({ code: 'EINVAL', path: '/f' });
+    expect(await treeOf(dfs)).toEqual({});
+  });
+});

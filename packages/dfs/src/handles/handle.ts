@@ -4,7 +4,7 @@ import { objectIdEquals, type ObjectId } from '@daos/common';
 import { entryChange, type InodeChange } from '../entry.js';
 import { DfsError, dfsCall } from '../error.js';
 import type { FileSystem } from '../file_system.js';
-import { checkedChunkSize, classId, nowNs } from '../file_system.js';
+import { checkedChunkSize, checkInodeFields, classId, nowNs } from '../file_system.js';
 import { S_IFMT, S_ISVTX, isDirectory, type Inode } from '../layout.js';
 import { changeNames } from '../names/change.js';
 import { BrokenLinks, unlessGone, type Link } from '../names/link.js';
@@ -167,6 +167,7 @@ export abstract class DfsHandle {
     read: (tx: Tx, fields: InodeChange) => Promise<T>,
   ): Promise<T> {
     this.fs.requireWritable('setattr', this.path);
+    checkInodeFields(change, 'setattr', this.path);
     const mode = this.checkedMode(change.mode);
     const creation = this.checkedCreation(change);
     const result = await dfsCall('setattr', this.path, async () => {

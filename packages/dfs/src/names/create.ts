@@ -3,7 +3,7 @@ import { isDaosError, objectIdType, type ObjectId } from '@daos/common';
 import { entryExpect, entryInsert, entryRemove, entryWrite, type FoundEntry } from '../entry.js';
 import { DfsError } from '../error.js';
 import { DfsFile } from '../handles/file.js';
-import { checkedChunkSize, effectiveGid, effectiveUid, nowNs, type FileSystem } from '../file_system.js';
+import { checkedChunkSize, checkInodeFields, effectiveGid, effectiveUid, nowNs, type FileSystem } from '../file_system.js';
 import {
   OTYPE_FILE,
   S_IFBLK,
@@ -166,6 +166,7 @@ async function createEntry(
   entry: FoundEntry,
   store?: (change: Change) => Promise<void>,
 ): Promise<void> {
+  checkInodeFields(entry.inode, syscall, spot.path);
   const leases = store ? undefined : leasesOf(spot.links);
   let seemsFree = true;
   try {

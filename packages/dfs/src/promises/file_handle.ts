@@ -113,7 +113,7 @@ export class FsFileHandle {
     await this.file.chmod(modeOf(mode) ?? 0);
   }
   async chown(uid: number, gid: number): Promise<void> {
-    await this.file.setAttributes({ uid, gid });
+    await this.file.setAttributes({ ...(uid !== -1 && { uid }), ...(gid !== -1 && { gid }) });
   }
   async utimes(_atime: FsTime, mtime: FsTime): Promise<void> {
     await this.file.utimes(timeNs(mtime));
