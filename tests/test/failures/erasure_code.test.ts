@@ -48,7 +48,14 @@ describe('files with erasure code', () => {
       path: `/file ${i}`,
       bytes: Buffer.from(random.bytes(1 + random.below(i % 2 === 0 ? 1000 : FILE_BYTES_MAX))),
     }));
+    const sparse = await dfs.open('/sparse', { create: true, access: 'rw' });
+    const chunk = BigInt(sparse.chunkSize);
+    // whole stripes, and a few bytes that are not encoded
+    await sparse.write(Buffer.alloc(sparse.chunkSize, 'x'), 2n * chunk);
+    await sparse.write(Buffer.from('end'), 1000n * chunk);
     const expectFiles = async (): Promise<void> => {
+      const found = [await sparse.seek('data', 0), await sparse.seek('hole', 2n * chunk), await sparse.seek('data', 3n * chunk)];
+      expect(found).toEqual([2n * chunk, 3n * chunk, 1000n * chunk]);
       for (let i = 0; i < KEYS; i += 5) expect(Buffer.from((await numbers.get(`${i}`)) ?? []).toString()).toBe(valueOf(i));
       expect((await dfs.readFile('/folder/new')).toString()).toBe('text');
       for (const { path, bytes } of files)
