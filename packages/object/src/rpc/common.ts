@@ -1,0 +1,105 @@
+// What requests and replies of all kinds are made of.
+import { f, type MessageOf } from '@daos/cart';
+
+export const MODULE = 4;
+export const VERSION = 10;
+/** Modifications of objects with replicas came with this version. All else is as before. */
+export const REPLICATED_VERSION = 11;
+
+/** Flags of a request (ORF_*), numbered as in DAOS. */
+export const ObjFlag = {
+  /** The same logical request was sent before. */
+  RESEND: 1 << 1,
+  /** A client reports corruption that it saw in data from this target; nothing is read. */
+  CSUM_REPORT: 1 << 3,
+  /** Only whether the keys exist. */
+  CHECK_EXISTENCE: 1 << 12,
+  /** The client has retried ten times or more. */
+  MAYBE_STARVE: 1 << 15,
+  CONTAIN_LEADER: 1 << 20,
+  DESCENDING_ORDER: 1 << 21,
+  /** Only sizes and extents, no data. */
+  EMPTY_SGL: 1 << 24,
+  /** Not in DAOS: the client puts single values together that an erasure code has split. */
+  TAKES_PARTS: 1 << 27,
+  /** From a leader, not in DAOS: all shards of one group write below one dkey, and nothing was read. */
+  ONE_DKEY: 1 << 25,
+  /** Not in DAOS: a modification that relies on leases. It gets no later epoch than that of its head; else it is DER_EP_RO. */
+  NOT_AFTER: 1 << 26,
+  /** Not in DAOS: only records that were written at the very epoch of the read; DER_FETCH_AGAIN when some are not. */
+  OF_THIS_EPOCH: 1 << 28,
+  /** Not in DAOS: each key of a listing is followed by the anchor at which a listing begins with it, so that listings can be merged. */
+  KEY_ANCHORS: 1 << 29,
+  /** From a leader, not in DAOS: the transaction writes nothing anywhere. */
+  READ_ONLY: 1 << 30,
+} as const;
+
+/** Descriptors of one request; akeys of one punch. */
+export const IODS_MAX = 65_536;
+
+/**
+ * What every request begins with. `dti` identifies a modification across resends: the client's id and its clock
+ * reading; the reading is 0 for reads. `epoch` 0 lets the target choose.
+ */
+const headFields = {
+  pool: f.uuid,
+  handle: f.uuid,
+  container: f.uuid,
+  mapVersion: f.u32,
+  flags: f.u32,
+  dtiClient: f.uuid,
+  dtiHlc: f.u64,
+  oid: f.oid,
+  shard: f.u32,
+  layoutVersion: f.u32,
+  epoch: f.u64,
+  /** Conditions (`Cond`) or query bits (`QueryFlag`). */
+  apiFlags: f.u32,
+  enqueueId: f.u32,
+};
+/** A struct of its own, so that building a request on the hot path copies nothing. */
+export const head = f.struct(headFields);
+
+/**
+ * What every reply begins with: the map version that the target has, and the epoch that it chose. With an `enqueueId`
+ * other than 0 the target had too much to do and nothing was done: the request keeps its place in the queue when it
+ * comes again with that id.
+ */
+export const answer = {
+  mapVersion: f.u32,
+  epoch: f.u64,
+  enqueueId: f.u32,
+};
+
+/** Checksums of one descriptor, back to back: one per single value, one per chunk of each extent. */
+export const iod = f.struct({
+  akey: f.bytes,
+  type: f.u32,
+  size: f.int,
+  /** Pairs (first record, count). Of a part of a single value, which an erasure code has split: the bytes of all of it. */
+  recxs: f.array(f.u64),
+  flags: f.u32,
+  akeyChecksum: f.nullable(f.bytes),
+  checksums: f.nullable(f.bytes),
+});
+
+/** Kind and chunk of the checksums in a request or reply; type 0: there are none. */
+export const checksumKind = { checksumType: f.u32, checksumChunk: f.u32 };
+
+export const update = {
+  head,
+  dkey: f.bytes,
+  dkeyChecksum: f.nullable(f.bytes),
+  ...checksumKind,
+  iods: f.array(iod),
+};
+
+/** Targets that make a modification, as triples (rank, target, shard), the leader first. */
+export const participants = f.array(f.u32);
+
+export type ObjHead = MessageOf<typeof headFields>;
+export type ObjUpdateIn = MessageOf<typeof update>;
+export type ObjIod = ObjUpdateIn['iods'][number];
+/** Values of one dkey, with their checksums. */
+export type ObjValuesIn = Omit<ObjUpdateIn, 'head'>;
+export type ObjAnswer = MessageOf<typeof answer>;

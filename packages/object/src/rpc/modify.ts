@@ -1,0 +1,134 @@
+// Requests that modify objects, alone or as a transaction, and the leases that they may rely on.
+import { defineRpc, f, type MessageOf, type RpcDef } from '@daos/cart';
+
+import { MODULE, REPLICATED_VERSION, VERSION, answer, checksumKind, head, iod, participants, update, type ObjAnswer } from './common.js';
+
+export const OBJ_UPDATE = defineRpc({
+  name: 'OBJ_UPDATE',
+  module: MODULE,
+  version: VERSION,
+  index: 0,
+  callers: 'anyone',
+  request: update,
+  reply: answer,
+});
+
+export const OBJ_PUNCH = defineRpc({
+  name: 'OBJ_PUNCH',
+  module: MODULE,
+  version: VERSION,
+  index: 6,
+  callers: 'anyone',
+  request: { head },
+  reply: answer,
+});
+
+export const OBJ_PUNCH_DKEYS = defineRpc({
+  name: 'OBJ_PUNCH_DKEYS',
+  module: MODULE,
+  version: VERSION,
+  index: 7,
+  callers: 'anyone',
+  request: { head, dkey: f.bytes },
+  reply: answer,
+});
+
+export const OBJ_PUNCH_AKEYS = defineRpc({
+  name: 'OBJ_PUNCH_AKEYS',
+  module: MODULE,
+  version: VERSION,
+  index: 8,
+  callers: 'anyone',
+  request: { head, dkey: f.bytes, akeys: f.array(f.bytes) },
+  reply: answer,
+});
+
+/** A modification of an object with replicas. */
+export interface ReplicatedRpc<Req> {
+  /** From a client to the leader. */
+  readonly lead: RpcDef<Req, ObjAnswer>;
+  /** From the leader to the others, with its epoch. */
+  readonly tgt: RpcDef<Req, ObjAnswer>;
+}
+
+function replicatedRpc<Req extends Readonly<Record<string, unknown>>>(
+  name: string,
+  index: number,
+  tgtIndex: number,
+  request: Req,
+): ReplicatedRpc<MessageOf<Req>> {
+  const common = { module: MODULE, version: REPLICATED_VERSION, request, reply: answer };
+  return {
+    lead: defineRpc({ ...common, name: `OBJ_${name}`, index, callers: 'anyone' }),
+    tgt: defineRpc({ ...common, name: `OBJ_TGT_${name}`, index: tgtIndex, callers: 'servers' }),
+  };
+}
+
+export const OBJ_REPLICATED_UPDATE = replicatedRpc('UPDATE', 0, 11, { ...update, participants });
+export const OBJ_REPLICATED_PUNCH = replicatedRpc('PUNCH', 6, 12, { head, participants });
+export const OBJ_REPLICATED_PUNCH_DKEYS = replicatedRpc('PUNCH_DKEYS', 7, 13, { head, dkey: f.bytes, participants });
+export const OBJ_REPLICATED_PUNCH_AKEYS = replicatedRpc('PUNCH_AKEYS', 8, 14, {
+  head,
+  dkey: f.bytes,
+  akeys: f.array(f.bytes),
+  participants,
+});
+
+/** What an operation of a transaction does. Numbered as in DAOS, which has no `EXPECT`: values that must be there. */
+export const TxOpKind = { UPDATE: 0, READ: 1, PUNCH_OBJECT: 2, PUNCH_DKEY: 3, PUNCH_AKEYS: 4, EXPECT: 5 } as const;
+export type TxOpKind = (typeof TxOpKind)[keyof typeof TxOpKind];
+
+/** Targets and operations of one transaction. Its values have the limit of all data behind a body. */
+export const TX_TARGETS_MAX = 4096;
+export const TX_OPS_MAX = 65_536;
+
+const txOp = f.struct({
+  kind: f.u32,
+  oid: f.oid,
+  /** Who does it, as pairs (place in `participants`, shard of the object there). */
+  places: f.array(f.u32),
+  /** None: the object as a whole. */
+  dkey: f.nullable(f.bytes),
+  dkeyChecksum: f.nullable(f.bytes),
+  /**
+   * UPDATE: what is written. EXPECT: what has to be there, nothing for a size of 0. PUNCH_AKEYS: these akeys. READ: what the transaction
+   * has seen of them: a single value, extents (none: all of the array), or with type 0 whether the akey exists. A READ without any is of
+   * all that is below the dkey or object.
+   */
+  iods: f.array(iod),
+  /** READ: only whether the dkey or object exists. */
+  isExistence: f.bool,
+  /** Bytes of the values behind the body: those of all operations follow each other. */
+  dataBytes: f.u32,
+});
+
+/**
+ * A transaction of any number of operations, in their order: all of its modifications are made, or none. DER_TX_RESTART when something
+ * that it has read has changed since `readEpoch`.
+ */
+const cpd = { head, participants, readEpoch: f.u64, ...checksumKind, ops: f.array(txOp) };
+export const OBJ_CPD = replicatedRpc('CPD', 18, 129, cpd);
+
+/** The longest that a modification waits for a lease, and the most that one is for. */
+export const LEASE_MS_MAX = 250;
+export const LEASED_BYTES_MAX = 1024;
+
+const lease = { ...update, givesBack: f.bool };
+/** The values are there from `epoch` to `until`, and nobody changes their dkey within `ms`. 0: there is no lease. */
+const leased = { ...answer, until: f.u64, ms: f.u32 };
+
+/** Not in DAOS: asks for a lease on values, as they would be written, or gives it back. The id of the head names its holder. */
+export const OBJ_LEASE = defineRpc({
+  name: 'OBJ_LEASE',
+  module: MODULE,
+  version: REPLICATED_VERSION,
+  index: 135,
+  callers: 'anyone',
+  request: lease,
+  reply: leased,
+});
+
+export type ObjCpdIn = MessageOf<typeof cpd>;
+export type ObjTxOp = ObjCpdIn['ops'][number];
+export type ObjLeaseIn = MessageOf<typeof lease>;
+export type ObjLeased = MessageOf<typeof leased>;

@@ -1,0 +1,158 @@
+// Requests that read values, keys and extents.
+import { defineRpc, f, type MessageOf } from '@daos/cart';
+
+import { MODULE, VERSION, answer, checksumKind, head, iod, update } from './common.js';
+
+/** Most keys or extents of one page, and the bytes that a page of keys stays below unless one key alone is larger. */
+export const PAGE_ITEMS_MAX = 4096;
+export const PAGE_BYTES_MAX = 1024 * 1024;
+
+const fetchedIod = f.struct({
+  /** Length of the single value or record size; 0: nothing is there. */
+  size: f.int,
+  /**
+   * What of the request is present, as triples (extent of the request, records from its start, count); nil when all
+   * of it is. Of a part of a single value: the bytes of all of it.
+   */
+  present: f.nullable(f.array(f.int)),
+  checksums: f.nullable(f.bytes),
+});
+
+const fetched = { ...answer, ...checksumKind, iods: f.array(fetchedIod) };
+
+export const OBJ_FETCH = defineRpc({
+  name: 'OBJ_FETCH',
+  module: MODULE,
+  version: VERSION,
+  index: 1,
+  callers: 'anyone',
+  request: update,
+  reply: fetched,
+});
+
+const enumerate = {
+  head,
+  epochLo: f.u64,
+  limit: f.u32,
+  anchor: f.nullable(f.bytes),
+};
+
+/** Keys travel behind the body; `lengths` cuts them apart. No `next`: the end was reached. */
+const keyPage = { ...answer, lengths: f.array(f.u32), next: f.nullable(f.bytes) };
+
+export const OBJ_DKEY_ENUMERATE = defineRpc({
+  name: 'OBJ_DKEY_ENUMERATE',
+  module: MODULE,
+  version: VERSION,
+  index: 2,
+  callers: 'anyone',
+  request: enumerate,
+  reply: keyPage,
+});
+
+export const OBJ_AKEY_ENUMERATE = defineRpc({
+  name: 'OBJ_AKEY_ENUMERATE',
+  module: MODULE,
+  version: VERSION,
+  index: 3,
+  callers: 'anyone',
+  request: { ...enumerate, dkey: f.bytes },
+  reply: keyPage,
+});
+
+export const OBJ_RECX_ENUMERATE = defineRpc({
+  name: 'OBJ_RECX_ENUMERATE',
+  module: MODULE,
+  version: VERSION,
+  index: 4,
+  callers: 'anyone',
+  request: { ...enumerate, dkey: f.bytes, akey: f.bytes },
+  reply: {
+    ...answer,
+    /** Quadruples (first record, count, epoch, record size). */
+    extents: f.array(f.u64),
+    next: f.nullable(f.bytes),
+  },
+});
+
+const queried = {
+  ...answer,
+  found: f.bool,
+  dkey: f.nullable(f.bytes),
+  akey: f.nullable(f.bytes),
+  /** One pair, or nothing. */
+  recx: f.nullable(f.array(f.u64)),
+  maxEpoch: f.u64,
+};
+
+export const OBJ_QUERY_KEY = defineRpc({
+  name: 'OBJ_QUERY_KEY',
+  module: MODULE,
+  version: VERSION,
+  index: 9,
+  callers: 'anyone',
+  request: { head, dkey: f.nullable(f.bytes), akey: f.nullable(f.bytes) },
+  reply: queried,
+});
+
+/** Not in DAOS, where targets know the cells of a container: as OBJ_QUERY_KEY, with parity as the stripes that it stands for. */
+export const OBJ_EC_QUERY = defineRpc({
+  name: 'OBJ_EC_QUERY',
+  module: MODULE,
+  version: VERSION,
+  index: 131,
+  callers: 'anyone',
+  request: { head, dkey: f.nullable(f.bytes), akey: f.nullable(f.bytes), dataCells: f.u32, cellRecords: f.u32 },
+  reply: queried,
+});
+
+export const OBJ_KEY2ANCHOR = defineRpc({
+  name: 'OBJ_KEY2ANCHOR',
+  module: MODULE,
+  version: VERSION,
+  index: 19,
+  callers: 'anyone',
+  request: { head, dkey: f.bytes, akey: f.nullable(f.bytes) },
+  reply: { ...answer, anchor: f.bytes },
+});
+
+/**
+ * Not in DAOS: what a shard of parity of an erasure-coded object knows of extents of arrays. The data follow from other requests: copies from
+ * this shard, and what has only parity from other cells of its stripe, as of the epoch of the parity.
+ */
+export const OBJ_EC_PICTURE = defineRpc({
+  name: 'OBJ_EC_PICTURE',
+  module: MODULE,
+  version: VERSION,
+  index: 130,
+  callers: 'anyone',
+  request: { head, dkey: f.bytes, dataCells: f.u32, cellRecords: f.u32, iods: f.array(iod) },
+  reply: {
+    ...answer,
+    iods: f.array(
+      f.struct({
+        /** Record size; 0 when nothing is there. */
+        size: f.int,
+        /** Quadruples (first record, count, epoch, 1 for parity or 0 for a copy). */
+        pieces: f.array(f.u64),
+      }),
+    ),
+  },
+});
+
+/** Not in DAOS (which keeps object-id tables per snapshot): the object ids that one target knows. */
+export const OBJ_OID_LIST = defineRpc({
+  name: 'OBJ_OID_LIST',
+  module: MODULE,
+  version: VERSION,
+  index: 128,
+  callers: 'anyone',
+  request: { ...enumerate },
+  reply: { ...answer, oids: f.array(f.oid), next: f.nullable(f.bytes) },
+});
+
+export type ObjEnumerateIn = MessageOf<typeof enumerate>;
+export type ObjFetchOut = MessageOf<typeof fetched>;
+export type ObjFetchedIod = ObjFetchOut['iods'][number];
+export type ObjQueried = MessageOf<typeof queried>;
+export type ObjKeyPage = MessageOf<typeof keyPage>;
