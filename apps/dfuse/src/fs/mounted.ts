@@ -97,6 +97,7 @@ export class Mounted {
 
   openFile(node: Node, file: DfsFile): bigint {
     node.openCount++;
+    if (file.access !== 'r') node.writerCount++;
     return this.files.add({ node, file, hasWritten: false, knownFailure: node.writeFailure });
   }
 
@@ -130,6 +131,7 @@ export class Mounted {
     const { node, file, hasWritten } = open;
     await this.nodes.writes.settled(node);
     node.openCount--;
+    if (file.access !== 'r') node.writerCount--;
     if (node.openCount === 0) node.hasLostLocks = false;
     if (hasWritten) node.cached = undefined;
     await file.close();

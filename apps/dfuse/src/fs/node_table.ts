@@ -24,6 +24,8 @@ export class Node {
   /** References of the kernel. */
   lookups = 0;
   openCount = 0;
+  /** Those of them that may write. */
+  writerCount = 0;
   /** The name is gone, and what it named is here until nobody has it open. */
   isRemoved = false;
   /** The folder has become a link to a container: whoever looks its path up finds that. */

@@ -140,14 +140,14 @@ export class DataRequests {
 
   /** SEEK_DATA or SEEK_HOLE. The kernel asks without sending what programs have written to its cache, which must not pass for a hole. */
   private async seek(request: Request): Promise<Answer> {
-    const { files, nodes, source } = this.mounted;
+    const { nodes, source } = this.mounted;
     // then the kernel takes all for data, up to the end as it knows it
     if (source.writesBack) throw new ErrnoError('ENOSYS', 'holes of files that the kernel writes back');
     const { file, node } = this.fileOf(request.u64());
     const offset = BigInt.asIntN(64, request.u64());
     const what = request.u32() === SEEK_DATA ? 'data' : 'hole';
     await nodes.writes.settled(node);
-    const mayBeMapped = [...files.values()].some((open) => open.node === node && open.file.access !== 'r');
+    const mayBeMapped = node.writerCount > 0;
     const found = offset < 0n ? undefined : mayBeMapped ? seekInData(what, offset, await file.size()) : await file.seek(what, offset);
     if (found === undefined) throw new ErrnoError('ENXIO', `${node.path} has no ${what} from ${offset} on`);
     return offsetReply(found);
