@@ -54,6 +54,16 @@ describe('round trips, with the folder known', () => {
   it('unlink: read, commit', async () => {
     expect(await roundTrips(file, ({ dfs }) => dfs.remove('/d/f'))).toEqual(['fetch', 'commit']);
   });
+  it('unlink of a file that was just seen: commit', async () => {
+    let remove = nothing;
+    const seen = async (mount: Mount) => {
+      await file(mount);
+      const folder = await mount.dfs.directory('/d');
+      const lastSeen = (await folder.find('f', 'stat'))?.inode;
+      remove = async () => void (await folder.remove('f', { lastSeen }));
+    };
+    expect(await roundTrips(seen, () => remove())).toEqual(['commit']);
+  });
   it('rename: read both names, commit', async () => {
     expect(await roundTrips(file, ({ dfs }) => dfs.rename('/d/f', '/d/g'))).toEqual(['fetch', 'listAkeys fetch', 'commit']);
   });

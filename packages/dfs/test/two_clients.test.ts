@@ -22,6 +22,16 @@ describe('two clients', () => {
     expect(await treeOf(b)).toEqual({ [winner!]: 'work' });
   });
 
+  it('of which one removes a name that it has seen before the other changed it: what it names now goes', async () => {
+    await a.writeFile('/f', text('first'));
+    const lastSeen = (await a.root.find('f', 'stat'))?.inode;
+    await b.rename('/f', '/moved');
+    await expect(a.root.remove('f', { lastSeen })).rejects.toMatchObject({ code: 'ENOENT' });
+    await b.writeFile('/f', text('second'));
+    await a.root.remove('f', { lastSeen });
+    expect(await treeOf(b)).toEqual({ '/moved': 'first' });
+  });
+
   it('that create one name: one has it, the other is told', async () => {
     await b.mkdir('/d');
     for (const create of [(dfs: Dfs) => dfs.mkdir('/d/x'), (dfs: Dfs) => dfs.open('/d/y', { create: true, exclusive: true })]) {

@@ -117,7 +117,7 @@ export class NameRequests {
     const node = nodes.table.at(parent, name);
     if (node && (await this.isLastOfOpen(node, folder, name))) await this.hide(folder, parent, name, node);
     else {
-      await folder.remove(name);
+      await folder.remove(name, { lastSeen: node && !nodes.table.isShared(node) ? node.inode : undefined });
       if (node) nodes.table.unnamed(node, parent, name);
     }
     return undefined;

@@ -208,11 +208,11 @@ export class DfsDirectory extends DfsHandle {
 
   /**
    * Removes an entry and its object. ENOTEMPTY for a folder with entries, unless `force`, which removes them, too. Returns the id of the
-   * removed object.
+   * removed object. `lastSeen`: what the name named a moment ago; where it still names that file, a round trip is saved.
    */
-  async remove(name: PathLike, options: { force?: boolean } = {}): Promise<ObjectId> {
+  async remove(name: PathLike, options: { force?: boolean; lastSeen?: Inode | undefined } = {}): Promise<ObjectId> {
     const entry = this.entryPlace(name, 'remove');
-    return (await this.change('remove', entry, (spot) => removeEntry(this.fs, spot, options.force === true))).oid;
+    return (await this.change('remove', entry, (spot) => removeEntry(this.fs, spot, options.force === true, options.lastSeen))).oid;
   }
 
   /**

@@ -4,7 +4,7 @@ import { isDaosError, objectIdToString } from '@daos/common';
 import { entryExpect, entryFetch, entryRemove } from '../entry.js';
 import { DfsError } from '../error.js';
 import type { FileSystem } from '../file_system.js';
-import { isDirectory, type Inode } from '../layout.js';
+import { isDirectory, isFile, type Inode } from '../layout.js';
 import { forEachLimit } from '../limit.js';
 import { changeNameAt, type Change, type Spot } from './change.js';
 import { dropNamed } from './hard_link.js';
@@ -28,12 +28,12 @@ class TooMuchAtOnce extends Error {
 
 /**
  * Removes an entry with its object in one commit; returns what it was. ENOTEMPTY for a folder that holds something, unless `isRecursive`:
- * then that goes in the same commit.
+ * then that goes in the same commit. The first try takes a file that was `lastSeen` there for granted.
  */
-export async function removeEntry(fs: FileSystem, spot: Spot, isRecursive: boolean): Promise<Inode> {
+export async function removeEntry(fs: FileSystem, spot: Spot, isRecursive: boolean, lastSeen?: Inode): Promise<Inode> {
   for (let rounds = 1; ; rounds++) {
     try {
-      return await removeAtOnce(fs, spot, isRecursive);
+      return await removeAtOnce(fs, spot, isRecursive, lastSeen);
     } catch (error) {
       if (!(error instanceof TooMuchAtOnce)) throw error;
       if (rounds === ROUNDS_MAX) throw new DfsError('ENOTEMPTY', 'remove', spot.path, 'others fill it all the time', { cause: error });
@@ -47,11 +47,13 @@ export async function requireEmpty(change: Change, spot: Spot, inode: Inode): Pr
   for await (const _ of change.openFolder(inode.oid).dkeys(change.tx)) throw new DfsError('ENOTEMPTY', 'remove', spot.path);
 }
 
-async function removeAtOnce(fs: FileSystem, spot: Spot, isRecursive: boolean): Promise<Inode> {
+async function removeAtOnce(fs: FileSystem, spot: Spot, isRecursive: boolean, lastSeen: Inode | undefined): Promise<Inode> {
   let removed: readonly Inode[] = [];
   const trees = new TreeReader();
   const inode = await changeNameAt(fs, spot, async (change) => {
-    const found = await entryFetch(spot.folder, spot.name, change.tx);
+    const guess = change.mayGuess && lastSeen && isFile(lastSeen) ? lastSeen : undefined;
+    if (guess) entryExpect(change.tx, spot.folder, spot.name, guess.oid);
+    const found = guess ?? (await entryFetch(spot.folder, spot.name, change.tx));
     if (!found) throw new DfsError('ENOENT', 'remove', spot.path);
     if (isDirectory(found) && !isRecursive) await requireEmpty(change, spot, found);
     await entryRemove(change.tx, spot.folder, spot.name);
