@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { DfsStat } from '@daos/dfs';
 
 import { cachingOf, CACHING_DEFAULT } from '../src/fs/caching.js';
-import { FolderRequests } from '../src/fs/folders.js';
-import { Listing } from '../src/fs/listing.js';
+import { FolderRequests, IDENTIFIED_MAX } from '../src/fs/folders.js';
+import { Listing, REMEMBERED_MIN } from '../src/fs/listing.js';
 import { Opcode } from '../src/protocol/opcodes.js';
 import { deviceOf } from '../src/protocol/read_ahead.js';
 import { entryReply, listedBytes, listedEntry, listedName } from '../src/protocol/reply.js';
@@ -101,10 +101,58 @@ describe('a listing', () => {
     expect(await read(0n, 1)).toEqual(['n0']);
     expect(await read(1000n, 1)).toEqual([]);
   });
+
+  /** A listing of names that the test changes. */
+  function changing(count: number) {
+    const state = { names: Array.from({ length: count }, (_, i) => `n${i}`), failsAt: '' };
+    async function* readdir() {
+      for (const name of [...state.names]) {
+        if (name === state.failsAt) throw new Error('no answer');
+        yield { name, rawName: Buffer.from(name) };
+      }
+    }
+    const listing = new Listing({ readdir }, () => true);
+    return { state, read: async (from: number, most: number) => (await listing.peek(BigInt(from), most)).map(({ name }) => name) };
+  }
+
+  it('has the same names at offsets that were read, whatever is removed since, until it is read from the start', async () => {
+    const { state, read } = changing(20);
+    await read(0, 10);
+    await read(13, 100);
+    state.names.splice(0, 5);
+    expect(await read(8, 2)).toEqual(['n5', 'n6']);
+    expect(await read(0, 2)).toEqual(['n5', 'n6']);
+    state.names.shift();
+    expect(await read(0, 2)).toEqual(['n6', 'n7']);
+  });
+
+  it('remembers no more than the last names of a large folder', async () => {
+    const { state, read } = changing(4 * REMEMBERED_MIN);
+    const end = 3 + 4 * REMEMBERED_MIN;
+    expect(await read(end - 1, 5)).toEqual([state.names.at(-1)]);
+    state.names.shift();
+    expect(await read(end - 1 - REMEMBERED_MIN, 1)).toEqual([`n${3 * REMEMBERED_MIN - 1}`]);
+    expect(await read(3, 1)).toEqual(['n1']);
+  });
+
+  it('gives each name once to a call that comes while an interrupted one goes on', async () => {
+    const { state, read } = changing(20);
+    const [, again] = await Promise.all([read(0, 100), read(0, 100)]);
+    expect(again).toEqual(state.names);
+  });
+
+  it('does not take a failure for its end', async () => {
+    const { state, read } = changing(20);
+    await read(0, 5);
+    state.failsAt = 'n7';
+    await expect(read(8, 100)).rejects.toThrow('no answer');
+    state.failsAt = '';
+    expect(await read(8, 100)).toEqual(state.names.slice(5));
+  });
 });
 
 describe('a folder of many short names', () => {
-  const names = Array.from({ length: 2000 }, (_, i) => `n${i}`);
+  const names = Array.from({ length: 5000 }, (_, i) => `n${i}`);
   const requests = new FolderRequests({
     listed: () => ({
       async *readdir() {
@@ -112,6 +160,7 @@ describe('a folder of many short names', () => {
       },
     }),
     lookup: () => Promise.resolve(undefined),
+    identify: (_, name) => Promise.resolve({ ino: 100n + BigInt(name.toString().slice(1)), mode: 0o120777 }),
     validityOf: () => ({ nameMs: 0, attributesMs: 0 }),
   });
   const ask = async (opcode: number, ...fields: bigint[]): Promise<Buffer> => {
@@ -119,6 +168,16 @@ describe('a folder of many short names', () => {
     fields.forEach((field, i) => body.writeBigUInt64LE(field, 8 * i));
     return (await new Map(requests.handlers()).get(opcode)?.(new Request(requestOf(body)))) as Buffer;
   };
+
+  it('tells number and type of the first of them', async () => {
+    const handle = (await ask(Opcode.OPENDIR)).readBigUInt64LE(0);
+    const answer = await ask(Opcode.READDIR, handle, 2n + IDENTIFIED_MAX, 64n);
+    const told = [0, 32].map((at) => [answer.readBigUInt64LE(at), answer.readUInt32LE(at + 20)]);
+    expect(told).toEqual([
+      [99n + IDENTIFIED_MAX, 10],
+      [0xffff_ffffn, 0],
+    ]);
+  });
 
   it('is answered in one part, because the system takes a thousand at most', async () => {
     const handle = (await ask(Opcode.OPENDIR)).readBigUInt64LE(0);

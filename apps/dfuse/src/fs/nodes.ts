@@ -3,8 +3,9 @@ import { DfsDirectory, DfsFile, fetchContainerLink, isDfsError, type FileAccess,
 
 import type { NodeEntry, Validity } from '../protocol/reply.js';
 import { ErrnoError } from './errno.js';
+import type { Identity } from './folders.js';
 import type { MountSource } from './mounted.js';
-import { NodeTable, partOf, type Node } from './node_table.js';
+import { inoOf, NodeTable, partOf, type Node } from './node_table.js';
 import { Trimmer } from './trimmer.js';
 import { WriteBehind } from './content/write_behind.js';
 
@@ -53,6 +54,17 @@ export class Nodes {
       return this.source.surroundings.enter(link, parentId, name);
     }
     return this.entry(parent, name, found, opened, stat);
+  }
+
+  /** Number and type of what a name names; undefined when it is gone, or its entry is damaged. */
+  async identify(parentId: bigint, name: Buffer): Promise<Identity | undefined> {
+    try {
+      const found = await this.folder(parentId).find(name, 'readdir');
+      return found && { ino: inoOf(found.inode, this.source.number), mode: found.inode.mode };
+    } catch (error) {
+      if (isDfsError(error, 'EIO')) return undefined;
+      throw error;
+    }
   }
 
   /** Registers what was just looked up or made. */

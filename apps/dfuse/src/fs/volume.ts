@@ -62,6 +62,11 @@ export class Volume implements Part {
       new FolderRequests({
         listed: (node) => mounted.nodes.folder(node),
         lookup: (node, name) => orUnknown(mounted.nodes.lookup(node, name)),
+        identify: (node, name) => mounted.nodes.identify(node, name),
+        dotsOf: (id) => {
+          const { ino, parent } = mounted.nodes.get(id);
+          return [ino, parent?.ino ?? ino];
+        },
         validityOf: (stat) => mounted.nodes.validityOf(stat),
         forget: (node) => source.surroundings.forget(node, 1),
       }),
