@@ -5,6 +5,7 @@ import {
   LINK_XATTR,
   NAME_BYTES_MAX,
   type AttributeChange,
+  type DfsStat,
   type XattrStore,
 } from '@daos/dfs';
 
@@ -14,6 +15,8 @@ import type { Request } from '../protocol/request.js';
 import type { Answer, Handler } from '../protocol/session.js';
 import { ErrnoError } from './errno.js';
 import type { Mounted } from './mounted.js';
+import { statOfNameless } from './nameless.js';
+import type { Node } from './node_table.js';
 import { isReservedXattr } from './own_xattrs.js';
 
 const SECOND_NS = 1_000_000_000n;
@@ -44,9 +47,15 @@ export class AttributeRequests {
   }
 
   private async get({ node: id }: Request): Promise<Answer> {
-    const node = this.mounted.nodes.get(id);
-    const { stat, validMs } = await this.mounted.attributes.of(node);
-    return attributesReply({ ino: node.ino, stat, isRemoved: node.isRemoved }, validMs);
+    const { nodes, attributes } = this.mounted;
+    const node = nodes.get(id);
+    try {
+      const { stat, validMs } = await attributes.of(node);
+      return tell(node, stat, validMs);
+    } catch (error) {
+      const { stat, isRemoved } = await statOfNameless(nodes, node, error);
+      return tell(node, stat, 0, isRemoved);
+    }
   }
 
   private async set(request: Request): Promise<Answer> {
@@ -54,13 +63,12 @@ export class AttributeRequests {
     const node = nodes.get(request.node);
     const change = changeOf(request);
     if (change.size !== undefined) node.cached = undefined;
-    if (!node.parent)
-      return attributesReply({ ino: node.ino, stat: await nodes.folder(request.node).setAttributes(change) }, caching.attributesMs);
+    if (!node.parent) return tell(node, await nodes.folder(request.node).setAttributes(change), caching.attributesMs);
     const { opened } = await nodes.open(node, 'rw');
     try {
       const stat = await nodes.withStored(opened, await opened.setAttributes(change));
       node.inode = { ...node.inode, mode: stat.mode };
-      return attributesReply({ ino: node.ino, stat }, caching.attributesMs);
+      return tell(node, stat, caching.attributesMs);
     } finally {
       void opened.close().catch(() => undefined);
     }
@@ -148,6 +156,11 @@ export class AttributeRequests {
     const { parent, name } = nodes.get(id);
     return parent?.folder ? parent.folder.xattrsOf(name) : nodes.folder(id).xattrs;
   }
+}
+
+function tell(node: Node, stat: DfsStat, validMs: number, isRemoved = node.isRemoved): Answer {
+  node.told = stat;
+  return attributesReply({ ino: node.ino, stat, isRemoved }, validMs);
 }
 
 /** What the caller has room for; without room only the length. */

@@ -9,7 +9,11 @@ type Code = keyof typeof constants.errno | keyof typeof ERRNO;
 export class ErrnoError extends Error {
   readonly errno: number;
 
-  constructor(code: Code, what: string, options?: ErrorOptions) {
+  constructor(
+    readonly code: Code,
+    what: string,
+    options?: ErrorOptions,
+  ) {
     super(`${code}: ${what}`, options);
     this.errno = code in ERRNO ? ERRNO[code as keyof typeof ERRNO] : constants.errno[code as keyof typeof constants.errno];
   }

@@ -132,7 +132,7 @@ export class Mounted {
     await this.nodes.writes.settled(node);
     node.openCount--;
     if (file.access !== 'r') node.writerCount--;
-    if (node.openCount === 0) node.hasLostLocks = false;
+    if (node.openCount === 0) node.hasLostLocks = node.wasLocked = false;
     if (hasWritten) node.cached = undefined;
     await file.close();
     if (node.hidden && node.openCount === 0) await this.removed.remove(node.hidden);

@@ -1,4 +1,14 @@
-import { DfsSymlink, NAME_BYTES_MAX, S_IFMT, S_IFREG, type DfsDirectory, type OwnerOptions, type SpecialOptions } from '@daos/dfs';
+import { objectClassName } from '@daos/common';
+import {
+  DfsSymlink,
+  NAME_BYTES_MAX,
+  S_IFMT,
+  S_IFREG,
+  type DfsDirectory,
+  type DfsFile,
+  type OwnerOptions,
+  type SpecialOptions,
+} from '@daos/dfs';
 
 import { Opcode } from '../protocol/opcodes.js';
 import { absentReply, entryReply, openReply, type NodeEntry } from '../protocol/reply.js';
@@ -10,6 +20,7 @@ import type { Node } from './node_table.js';
 import { isRemovedName } from './removed_files.js';
 
 const O_EXCL = 0o200;
+const S_ISGID = 0o2000;
 const RENAME_NOREPLACE = 1;
 const RENAME_EXCHANGE = 2;
 /** Types of `mknod`, as they stand in a mode. */
@@ -28,6 +39,7 @@ export class NameRequests {
     return [
       [Opcode.LOOKUP, (request) => this.lookup(request)],
       [Opcode.CREATE, (request) => this.create(request)],
+      [Opcode.TMPFILE, (request) => this.createNameless(request)],
       [Opcode.MKNOD, (request) => this.mknod(request)],
       [Opcode.MKDIR, (request) => this.mkdir(request)],
       [Opcode.SYMLINK, (request) => this.symlink(request)],
@@ -43,7 +55,9 @@ export class NameRequests {
   private async lookup(request: Request): Promise<Answer> {
     const { nodes, caching } = this.mounted;
     const name = nameOf(request);
-    const entry = isRemovedName(name) ? undefined : await nodes.lookup(request.node, name);
+    // nothing gets such a name, since the kernel looks each one up before
+    if (isRemovedName(name)) throw new ErrnoError('EINVAL', `${name.toString()} is a name for removed files`);
+    const entry = await nodes.lookup(request.node, name);
     if (entry) return this.refer(request, entry);
     if (caching.absentMs === 0) throw new ErrnoError('ENOENT', name.toString());
     return absentReply(caching.absentMs);
@@ -59,10 +73,27 @@ export class NameRequests {
     const file = await folder.createFile(name, { access: 'rw', exclusive, mode: mode & ~umask & 0o7777, ...this.ownerOf(request) });
     // another mount was faster: the kernel looks again, and opens what is there
     if (!file) throw new ErrnoError('ESTALE', name.toString());
-    const { initialStat: stat } = file;
-    const node = nodes.refer(nodes.get(request.node), name, file, undefined);
+    return this.opened(request, nodes.refer(nodes.get(request.node), name, file, undefined), file, flags);
+  }
+
+  /** O_TMPFILE: as a file that was removed while it is open, until it gets a name. */
+  private async createNameless(request: Request): Promise<Answer> {
+    const [flags, mode, umask] = [request.u32(), request.u32(), request.u32()];
+    const { nodes, removed } = this.mounted;
+    const { chunkSize, objectClass } = nodes.get(request.node).inode;
+    const inherited = { chunkSize, ...(objectClass !== 0 && { class: objectClassName(objectClass) }) };
+    const { name, file } = await removed.create({ mode: mode & ~umask & 0o7777, ...inherited, ...this.ownerOf(request) });
+    const node = nodes.refer(nodes.table.root, name, file, undefined);
+    node.hidden = name;
+    node.isRemoved = true;
+    return this.opened(request, node, file, flags);
+  }
+
+  /** Tells the kernel of a file that was just made, and is open. */
+  private opened(request: Request, node: Node, file: DfsFile, flags: number): Answer {
+    const stat = (node.told = file.initialStat);
     const handle = this.mounted.openFile(node, file);
-    const entry = this.refer(request, { node: node.id, ino: node.ino, stat });
+    const entry = this.refer(request, { node: node.id, ino: node.ino, stat, isRemoved: node.isRemoved });
     const forget = request.undo;
     request.undo = () => {
       void this.mounted.closeFile(handle).catch(() => undefined);
@@ -91,7 +122,8 @@ export class NameRequests {
     const [mode, umask] = [request.u32(), request.u32()];
     const name = nameOf(request);
     const { nodes } = this.mounted;
-    const folder = await nodes.folder(request.node).mkdir(name, { mode: mode & ~umask & 0o1777, ...this.ownerOf(request) });
+    const passedOn = this.groupOf(request.node) === undefined ? 0 : S_ISGID;
+    const folder = await nodes.folder(request.node).mkdir(name, { mode: (mode & ~umask & 0o1777) | passedOn, ...this.ownerOf(request) });
     return this.refer(request, nodes.entry(nodes.get(request.node), name, folder, folder, folder.initialStat));
   }
 
@@ -118,13 +150,16 @@ export class NameRequests {
     if (node && (await this.isLastOfOpen(node, folder, name))) await this.hide(folder, parent, name, node);
     else {
       await folder.remove(name, { lastSeen: node && !nodes.table.isShared(node) ? node.inode : undefined });
-      if (node) nodes.table.unnamed(node, parent, name);
+      nodes.table.removed(parent, name);
     }
     return undefined;
   }
 
   private async rmdir(request: Request): Promise<Answer> {
-    await this.mounted.nodes.folder(request.node).remove(nameOf(request));
+    const { nodes } = this.mounted;
+    const name = nameOf(request);
+    await nodes.folder(request.node).remove(name);
+    nodes.table.removed(nodes.get(request.node), name);
     return undefined;
   }
 
@@ -154,7 +189,7 @@ export class NameRequests {
       await this.hide(source, parent, name, replaced);
     } else {
       await source.rename(name, target, newName, { noReplace: (flags & RENAME_NOREPLACE) !== 0 });
-      if (replaced && replaced !== moved) nodes.table.unnamed(replaced, newParent, newName);
+      if (replaced !== moved) nodes.table.removed(newParent, newName);
     }
     if (moved) nodes.table.renamed(moved, parent, name, newParent, newName);
     return undefined;
@@ -165,7 +200,8 @@ export class NameRequests {
     const node = nodes.get(request.u64());
     const name = nameOf(request);
     if (!node.parent?.folder) throw new ErrnoError('EPERM', 'a folder has one name');
-    await node.parent.folder.hardLink(node.name, nodes.folder(request.node), name);
+    if (node.hidden) await this.reveal(node, node.hidden, request.node, name);
+    else await node.parent.folder.hardLink(node.name, nodes.folder(request.node), name);
     return this.made(request, name);
   }
 
@@ -184,6 +220,16 @@ export class NameRequests {
     table.renamed(node, parent, name, table.root, node.hidden);
   }
 
+  /** A file of O_TMPFILE gets its name; the kernel gives none to one that was removed. */
+  private async reveal(node: Node, hidden: Buffer, folder: bigint, name: Buffer): Promise<void> {
+    const { removed, nodes } = this.mounted;
+    await nodes.writes.settled(node);
+    await removed.giveBack(hidden, nodes.folder(folder), name);
+    node.hidden = undefined;
+    node.isRemoved = false;
+    nodes.table.renamed(node, nodes.table.root, hidden, nodes.get(folder), name);
+  }
+
   /** What was just made, unless somebody has removed it since. */
   private async made(request: Request, name: Buffer): Promise<Answer> {
     const entry = await this.mounted.nodes.lookup(request.node, name);
@@ -198,8 +244,17 @@ export class NameRequests {
     return entryReply(entry, nodes.validityOf(entry.stat));
   }
 
-  private ownerOf({ uid, gid }: Request): OwnerOptions {
-    return this.mounted.source.isMultiUser ? { uid, gid } : {};
+  private ownerOf({ node, uid, gid }: Request): OwnerOptions {
+    const group = this.groupOf(node);
+    if (this.mounted.source.isMultiUser) return { uid, gid: group ?? gid };
+    return group === undefined ? {} : { gid: group };
+  }
+
+  /** The group that a folder with the set-group-id bit gives to all that is made in it. */
+  private groupOf(folder: bigint): number | undefined {
+    const { told, inode } = this.mounted.nodes.get(folder);
+    const { mode, gid } = told ?? inode;
+    return (mode & S_ISGID) === 0 ? undefined : gid;
   }
 }
 

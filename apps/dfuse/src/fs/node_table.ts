@@ -1,5 +1,5 @@
 import type { ObjectId } from '@daos/common';
-import { sharedName, type ContentState, type DfsDirectory, type FoundEntry, type Inode } from '@daos/dfs';
+import { sharedName, type ContentState, type DfsDirectory, type DfsStat, type FoundEntry, type Inode } from '@daos/dfs';
 
 import type { WriteFailure } from './content/write_behind.js';
 
@@ -28,6 +28,14 @@ export class Node {
   writerCount = 0;
   /** The name is gone, and what it named is here until nobody has it open. */
   isRemoved = false;
+  /** This mount has removed it for good. Programs may still ask for its attributes, of a folder or a FIFO for instance. */
+  isGone = false;
+  /** What the kernel was told of it last; undefined when it was written since. */
+  told: DfsStat | undefined;
+  /** By a program that has it open, or had. */
+  wasLocked = false;
+  /** Who may have locks of ranges, and through which open file. */
+  rangeOwners: Map<string, bigint> | undefined;
   /** The folder has become a link to a container: whoever looks its path up finds that. */
   isLink = false;
   /** Under which it is kept then. */
@@ -149,6 +157,7 @@ export class NodeTable {
       this.byKey.set(node.key, node);
     }
     node.inode = inode;
+    node.isGone = false;
     // somebody else may have renamed it, or given it another name
     if (!node.isRemoved) this.named(node, parent, name, found);
     node.lookups++;
@@ -195,10 +204,18 @@ export class NodeTable {
   }
 
   /** One of its names is gone. */
-  unnamed(node: Node, parent: Node, name: Buffer): void {
+  private unnamed(node: Node, parent: Node, name: Buffer): void {
     const key = nameKey(parent, name);
     node.names.delete(key);
     if (this.byName.get(key) === node) this.byName.delete(key);
+  }
+
+  /** This mount has removed or replaced a name. */
+  removed(parent: Node, name: Buffer): void {
+    const node = this.at(parent, name);
+    if (!node) return;
+    this.unnamed(node, parent, name);
+    node.isGone = node.names.size === 0;
   }
 
   isShared(node: Node): boolean {

@@ -73,6 +73,7 @@ export class Nodes {
     const known = this.table.find(opened.inode);
     const node = this.refer(parent, name, found, isFolder ? opened : undefined);
     node.content = stat.content;
+    node.told = stat;
     if (!isFolder || known) void opened.close().catch(() => undefined);
     return { node: node.id, ino: node.ino, stat };
   }
@@ -103,6 +104,16 @@ export class Nodes {
     }
   }
 
+  /** Attributes of a file from its inode as it was last seen, and from its data as they are now. */
+  async statOfObject(node: Node): Promise<DfsStat> {
+    const opened = this.handleOf(node, 'r');
+    try {
+      return await this.withStored(opened, await opened.statFrom(node.inode));
+    } finally {
+      void opened.close().catch(() => undefined);
+    }
+  }
+
   /** Attributes that tell what a file has stored. Holes are looked for once after each change. */
   async withStored(opened: Opened, stat: DfsStat): Promise<DfsStat> {
     if (!isFile(opened) || stat.content.storedBytes !== undefined) return stat;
@@ -116,9 +127,7 @@ export class Nodes {
   /** Opens what a node was when it was last seen, and makes sure of that while size and times of its data are asked for. */
   async openWithStat(node: Node, access: FileAccess = 'r'): Promise<{ readonly opened: Opened; readonly stat: DfsStat }> {
     await this.writes.settled(node);
-    const { parent, name, inode } = node;
-    if (!parent?.folder) throw new ErrnoError('EISDIR', node.path);
-    const opened = parent.folder.anyHandleOf(parent.folder.entryPlace(name, 'open'), { inode, target: undefined }, access);
+    const opened = this.handleOf(node, access);
     try {
       return { opened, stat: await opened.statFrom(this.find(node).then((found) => found.inode)) };
     } catch (error) {
@@ -128,7 +137,7 @@ export class Nodes {
   }
 
   /** The entry of a node. ENOENT when it is gone, ESTALE when the name names something else. */
-  private async find(node: Node): Promise<FoundEntry> {
+  async find(node: Node): Promise<FoundEntry> {
     const { parent, name } = node;
     if (!parent?.folder) throw new ErrnoError('EISDIR', node.path);
     const found = await parent.folder.find(name, 'open');
@@ -142,6 +151,13 @@ export class Nodes {
   validityOf(stat: DfsStat): Validity {
     const { attributesMs, nameMs, folderNameMs } = this.source.caching;
     return { attributesMs, nameMs: stat.isDirectory() ? folderNameMs : nameMs };
+  }
+
+  /** Opens what a node was when it was last seen. Nothing is asked. */
+  private handleOf(node: Node, access: FileAccess): Opened {
+    const { parent, name, inode } = node;
+    if (!parent?.folder) throw new ErrnoError('EISDIR', node.path);
+    return parent.folder.anyHandleOf(parent.folder.entryPlace(name, 'open'), { inode, target: undefined }, access);
   }
 }
 

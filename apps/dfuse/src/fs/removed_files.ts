@@ -1,12 +1,13 @@
 import { randomBytes } from 'node:crypto';
 
-import type { DfsDirectory } from '@daos/dfs';
+import type { DfsDirectory, DfsFile, OpenOptions } from '@daos/dfs';
 
 const PREFIX = '.dfuse-removed-';
+const BEHIND_PREFIX = /^[0-9a-f]{16}-\d+$/;
 
 /** True for the names under which removed files live on while they are open somewhere. */
-export function isRemovedName(name: Uint8Array): boolean {
-  return Buffer.from(name.buffer, name.byteOffset, name.byteLength).subarray(0, PREFIX.length).toString('latin1') === PREFIX;
+export function isRemovedName(name: Buffer): boolean {
+  return name.toString('latin1', 0, PREFIX.length) === PREFIX && BEHIND_PREFIX.test(name.toString('latin1', PREFIX.length));
 }
 
 /** Keeps files that were removed while a program has them open, in the root under names that no listing shows. */
@@ -18,12 +19,27 @@ export class RemovedFiles {
 
   /** Moves a file here; returns its name. */
   async take(folder: DfsDirectory, name: Buffer): Promise<Buffer> {
-    const hidden = Buffer.from(`${PREFIX}${this.mount}-${++this.count}`);
+    const hidden = this.nextName();
     await folder.rename(name, this.root, hidden, { noReplace: true });
     return hidden;
   }
 
+  /** Makes a file here, open for reading and writing. */
+  async create(options: OpenOptions): Promise<{ readonly name: Buffer; readonly file: DfsFile }> {
+    const name = this.nextName();
+    return { name, file: await this.root.openFile(name, { ...options, create: true, exclusive: true, access: 'rw' }) };
+  }
+
+  /** Moves a file from here to a name that is free. */
+  async giveBack(hidden: Buffer, folder: DfsDirectory, name: Buffer): Promise<void> {
+    await this.root.rename(hidden, folder, name, { noReplace: true });
+  }
+
   async remove(name: Buffer): Promise<void> {
     await this.root.remove(name);
+  }
+
+  private nextName(): Buffer {
+    return Buffer.from(`${PREFIX}${this.mount}-${++this.count}`);
   }
 }

@@ -131,7 +131,8 @@ export class Volume implements Part {
     const { root } = this.mounted.nodes.table;
     root.lookups++;
     try {
-      return { node: root.id, ino: root.ino, stat: await this.mounted.nodes.stat(root) };
+      root.told = await this.mounted.nodes.stat(root);
+      return { node: root.id, ino: root.ino, stat: root.told };
     } catch (error) {
       root.lookups--;
       throw error;

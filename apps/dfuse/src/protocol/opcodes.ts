@@ -39,6 +39,7 @@ export const Opcode = {
   READDIRPLUS: 44,
   RENAME2: 45,
   LSEEK: 46,
+  TMPFILE: 51,
 } as const;
 
 /** What the kernel is told without having asked. */
@@ -60,6 +61,14 @@ export const InitFlag = {
   WRITEBACK_CACHE: 1 << 16,
   PARALLEL_DIROPS: 1 << 18,
   MAX_PAGES: 1 << 22,
+  /** There is a second word of them. */
+  INIT_EXT: 1 << 30,
+} as const;
+
+/** The second word. */
+export const InitFlag2 = {
+  /** A file that is open past the kernel's cache can be mapped all the same. */
+  DIRECT_IO_ALLOW_MMAP: 1 << 4,
 } as const;
 
 /** How an open file is read; told in the reply to OPEN. */

@@ -4,7 +4,7 @@ import { setTimeout } from 'node:timers/promises';
 import { getLogger } from '@daos/gurt';
 import { FuseDevice } from '@daos/native';
 
-import { InitFlag, Notification, Opcode } from './opcodes.js';
+import { InitFlag, InitFlag2, Notification, Opcode } from './opcodes.js';
 import { widenReadAhead } from './read_ahead.js';
 import { ReplyWriter } from './reply.js';
 import { Request } from './request.js';
@@ -200,6 +200,7 @@ export class Session {
   private negotiate(request: Request): Buffer {
     const [major, minor, readAhead, offered] = [request.u32(), request.u32(), request.u32(), request.u32()];
     if (major !== MAJOR || minor < MINOR_MIN) throw new Error(`the kernel speaks FUSE ${major}.${minor}; ${MAJOR}.${MINOR_MIN} is needed`);
+    const offered2 = offered & InitFlag.INIT_EXT ? request.u32() : 0;
     const wanted =
       InitFlag.ASYNC_READ |
       InitFlag.ATOMIC_O_TRUNC |
@@ -210,6 +211,7 @@ export class Session {
       InitFlag.ASYNC_DIO |
       InitFlag.PARALLEL_DIROPS |
       InitFlag.MAX_PAGES |
+      InitFlag.INIT_EXT |
       (this.options.locks ? InitFlag.POSIX_LOCKS | InitFlag.FLOCK_LOCKS : 0) |
       (this.options.writesBack ? InitFlag.WRITEBACK_CACHE : 0);
     return new ReplyWriter(64)
@@ -221,6 +223,8 @@ export class Session {
       .u16((BACKGROUND_MAX * 3) / 4)
       .u32(TRANSFER_BYTES_MAX)
       .u32(1)
-      .u16(this.options.requestPages).bytes;
+      .u16(this.options.requestPages)
+      .u16(0)
+      .u32(offered2 & InitFlag2.DIRECT_IO_ALLOW_MMAP).bytes;
   }
 }

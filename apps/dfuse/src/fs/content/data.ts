@@ -1,11 +1,14 @@
-import { LOCK_END_MAX, PUNCH_TO_END, type DfsStat } from '@daos/dfs';
+import { type DfsFile, type DfsStat } from '@daos/dfs';
 
 import { Opcode } from '../../protocol/opcodes.js';
 import { offsetReply, openReply, writtenReply } from '../../protocol/reply.js';
 import type { Request } from '../../protocol/request.js';
 import type { Answer, Handler } from '../../protocol/session.js';
 import { ErrnoError } from '../errno.js';
+import { unlockAtClose, unlockAtLastClose } from '../locks/closing.js';
 import type { Mounted, OpenFile } from '../mounted.js';
+import { checkEnd } from '../nameless.js';
+import type { Node } from '../node_table.js';
 import { isFile } from '../nodes.js';
 import { checkWrites, reportWrites } from './write_behind.js';
 
@@ -21,6 +24,7 @@ const S_IXGRP = 0o10;
 const SEEK_DATA = 3;
 const FALLOC_KEEP_SIZE = 1;
 const FALLOC_PUNCH_HOLE = 2;
+const FALLOC_ZERO_RANGE = 16;
 
 /** Requests about the content of files. A write is durable when it is answered, unless `WriteBehind` takes it. */
 export class DataRequests {
@@ -43,18 +47,25 @@ export class DataRequests {
     const flags = request.u32();
     const { nodes, caching } = this.mounted;
     const node = nodes.get(request.node);
-    const access = (flags & O_ACCMODE) === 0 ? 'r' : 'rw';
     const isCut = (flags & O_TRUNC) !== 0;
-    const { opened, stat } = caching.keepsData && !isCut ? await nodes.openWithStat(node, access) : await nodes.open(node, access);
+    const access = (flags & O_ACCMODE) === 0 && !isCut ? 'r' : 'rw';
+    const { opened, stat } = caching.keepsData || isCut ? await nodes.openWithStat(node, access) : await nodes.open(node, access);
     if (!isFile(opened)) throw new ErrnoError('EINVAL', opened.path);
-    if (isCut) await opened.truncate(0);
+    if (isCut) await this.cut(node, opened, stat?.size === 0n, request.uid);
     // what the kernel has of the content is good when nobody has changed it
-    const version = stat && versionOf(stat);
+    const version = stat && !isCut ? versionOf(stat) : undefined;
     const isSame = version !== undefined && node.cached === version;
     node.cached = version;
     const handle = this.mounted.openFile(node, opened);
     request.undo = () => void this.mounted.closeFile(handle).catch(() => undefined);
     return openReply(handle, this.mounted.openFlags(flags, isSame));
+  }
+
+  /** O_TRUNC counts as a write, also of a file that is empty. The kernel leaves all of that to the mount. */
+  private async cut(node: Node, file: DfsFile, isEmpty: boolean, uid: number): Promise<void> {
+    node.told = undefined;
+    if (uid !== 0) await this.dropSetId(node);
+    await (isEmpty ? file.changeAttributes({ mtimeNs: BigInt(Date.now()) * 1_000_000n }) : file.truncate(0));
   }
 
   private async read(request: Request): Promise<Answer> {
@@ -64,7 +75,9 @@ export class DataRequests {
     const storing = this.mounted.nodes.writes.settled(node);
     if (storing) await storing;
     const length = await file.read(into, offset);
-    return length === into.length ? into : into.subarray(0, length);
+    if (length === into.length) return into;
+    await checkEnd(this.mounted.nodes, node, file, offset + BigInt(length));
+    return into.subarray(0, length);
   }
 
   private async write(request: Request): Promise<Answer> {
@@ -76,21 +89,23 @@ export class DataRequests {
     request.skip(4);
     const data = request.data(length);
     open.hasWritten = true;
+    open.node.told = undefined;
     checkWrites(open);
-    if (kind & DROPS_SET_ID) await this.dropSetId(open);
+    if (kind & DROPS_SET_ID) await this.dropSetId(open.node);
     const { writes } = this.mounted.nodes;
-    if ((kind & FROM_CACHE) === 0 && this.mounted.writesBehind(flags) && writes.takes(open, offset, length)) {
+    const isOfProgram = (kind & FROM_CACHE) === 0;
+    if (isOfProgram && this.mounted.writesBehind(flags) && writes.takes(open, offset, length)) {
       await writes.write(open, data, offset);
     } else {
       await writes.settled(open.node);
       // wherever the end is by now: others may have appended since the kernel looked
-      await (this.mounted.appends(flags) ? open.file.append(data) : open.file.write(data, offset));
+      await (isOfProgram && this.mounted.appends(flags) ? open.file.append(data) : open.file.write(data, offset));
     }
     return writtenReply(length);
   }
 
   /** A program must not keep its owner's rights when somebody has changed it. The kernel sees to that only for writes through its cache. */
-  private async dropSetId({ node }: OpenFile): Promise<void> {
+  private async dropSetId(node: Node): Promise<void> {
     if (withoutSetId(node.inode.mode) === node.inode.mode) return;
     const { opened } = await this.mounted.nodes.open(node, 'rw');
     const kept = withoutSetId(opened.inode.mode);
@@ -115,7 +130,8 @@ export class DataRequests {
     const handle = request.u64();
     request.skip(4);
     const flags = request.u32();
-    if (flags & RELEASES_FLOCK) await this.unlock(request, 'flock');
+    const flockOwner = flags & RELEASES_FLOCK ? request.u64() : undefined;
+    await unlockAtLastClose(this.mounted, this.mounted.nodes.get(request.node), handle, flockOwner);
     await this.mounted.closeFile(handle);
     return undefined;
   }
@@ -124,18 +140,10 @@ export class DataRequests {
   private async flush(request: Request): Promise<Answer> {
     const open = this.mounted.files.get(request.u64());
     request.skip(8);
-    await this.unlock(request, 'range');
+    await unlockAtClose(this.mounted, this.mounted.nodes.get(request.node), request.u64());
     // this may be a child that has inherited it: the failure stays for the next fsync
     if (open?.hasWritten) checkWrites(open);
     return undefined;
-  }
-
-  private async unlock(request: Request, kind: 'flock' | 'range'): Promise<void> {
-    const { locks, nodes } = this.mounted;
-    const owner = request.u64().toString(16);
-    const node = nodes.get(request.node);
-    await nodes.writes.settled(node);
-    await locks.unlock(node.oid, { kind, owner, start: 0n, end: LOCK_END_MAX });
   }
 
   /** SEEK_DATA or SEEK_HOLE. The kernel asks without sending what programs have written to its cache, which must not pass for a hole. */
@@ -157,16 +165,18 @@ export class DataRequests {
     const open = this.fileOf(request.u64());
     const [offset, length, mode] = [request.u64(), request.u64(), request.u32()];
     open.hasWritten = true;
+    open.node.told = undefined;
     await this.mounted.nodes.writes.settled(open.node);
-    if (mode === (FALLOC_KEEP_SIZE | FALLOC_PUNCH_HOLE)) {
-      const size = await open.file.size();
-      if (offset >= size) return undefined;
-      await open.file.punch(offset, length);
-      // the size stays
-      if (offset + length >= size) await open.file.truncate(size);
-    } else if (mode === 0) {
-      if (offset + length > (await open.file.size())) await open.file.punch(offset + length, PUNCH_TO_END);
-    } else if (mode !== FALLOC_KEEP_SIZE) throw new ErrnoError('EOPNOTSUPP', `fallocate with mode ${mode}`);
+    const { file } = open;
+    const kind = mode & ~FALLOC_KEEP_SIZE;
+    if (kind !== 0 && kind !== FALLOC_PUNCH_HOLE && kind !== FALLOC_ZERO_RANGE)
+      throw new ErrnoError('EOPNOTSUPP', `fallocate with mode ${mode}`);
+    const [end, size] = [offset + length, await file.size()];
+    const wanted = (mode & FALLOC_KEEP_SIZE) === 0 && end > size ? end : size;
+    const clears = kind !== 0 && offset < size;
+    if (clears) await file.punch(offset, length);
+    // a punch that reaches the end has cut the file
+    if (wanted > size || (clears && end >= size)) await file.truncate(wanted);
     return undefined;
   }
 

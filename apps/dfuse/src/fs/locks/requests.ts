@@ -16,6 +16,8 @@ const IS_FLOCK = 1;
 
 /** A lock as the kernel describes it, whoever wants to know, have or free it. */
 interface KernelLock {
+  /** The open file that it comes through. */
+  readonly handle: bigint;
   readonly type: number;
   readonly request: LockRequest;
 }
@@ -47,7 +49,9 @@ export class LockRequests {
     const { locks } = this;
     const node = this.mounted.nodes.get(request.node);
     const { oid } = node;
-    const { type, request: wanted } = lockOf(request);
+    const { handle, type, request: wanted } = lockOf(request);
+    node.wasLocked = true;
+    if (wanted.kind === 'range' && type !== F_UNLCK) (node.rangeOwners ??= new Map()).set(wanted.owner, handle);
     // the next holder of the lock reads what was written under it
     await this.mounted.nodes.writes.settled(node);
     if (type === F_UNLCK) {
@@ -69,10 +73,10 @@ export class LockRequests {
 }
 
 function lockOf(request: Request): KernelLock {
-  request.skip(8);
+  const handle = request.u64();
   const owner = request.u64().toString(16);
   const [start, end] = [request.u64(), request.u64()];
   const [type, pid, flags] = [request.u32(), request.u32(), request.u32()];
   const kind = (flags & IS_FLOCK) !== 0 ? 'flock' : 'range';
-  return { type, request: { owner, kind, isExclusive: type === F_WRLCK, start, end, pid } };
+  return { handle, type, request: { owner, kind, isExclusive: type === F_WRLCK, start, end, pid } };
 }

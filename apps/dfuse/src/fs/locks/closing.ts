@@ -1,0 +1,36 @@
+import { LOCK_END_MAX } from '@daos/dfs';
+
+import type { Mounted } from '../mounted.js';
+import type { Node } from '../node_table.js';
+
+/** The locks that go when a file is closed. Whoever gets them next reads what was written under them. */
+
+/** A process has closed one of its descriptors of a file: its locks of ranges go. */
+export async function unlockAtClose({ locks, nodes }: Mounted, node: Node, process: bigint): Promise<void> {
+  const owner = process.toString(16);
+  node.rangeOwners?.delete(owner);
+  await nodes.writes.settled(node);
+  await locks.unlock(node.oid, { kind: 'range', owner, start: 0n, end: LOCK_END_MAX });
+}
+
+/**
+ * The last descriptor of an open file is closed: its `flock` goes, and its locks of ranges (F_OFD_SETLK). The kernel does not name the owner
+ * of those. It is whoever has locked through this open file and not closed it, which each process has by now.
+ */
+export async function unlockAtLastClose(
+  { locks, nodes }: Mounted,
+  node: Node,
+  handle: bigint,
+  flockOwner: bigint | undefined,
+): Promise<void> {
+  const held: { readonly kind: 'flock' | 'range'; readonly owner: string }[] = [];
+  if (flockOwner !== undefined) held.push({ kind: 'flock', owner: flockOwner.toString(16) });
+  for (const [owner, through] of node.rangeOwners ?? []) {
+    if (through !== handle) continue;
+    node.rangeOwners?.delete(owner);
+    held.push({ kind: 'range', owner });
+  }
+  if (held.length === 0) return;
+  await nodes.writes.settled(node);
+  await Promise.all(held.map(({ kind, owner }) => locks.unlock(node.oid, { kind, owner, start: 0n, end: LOCK_END_MAX })));
+}

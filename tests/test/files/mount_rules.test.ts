@@ -1,0 +1,201 @@
+import { execFile, type ChildProcess } from 'node:child_process';
+import { mkdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+
+import { TempSystem } from '../../src/index.js';
+import { ended, itWith, mountAt, mountObstacle } from '../../src/mounts.js';
+
+const run = promisify(execFile);
+
+const missing = mountObstacle();
+if (missing) it.skip(`a mount as a local disk: not here, ${missing}`, () => undefined);
+
+const isRoot = process.getuid?.() === 0;
+const itInPython = itWith('python3');
+const itAsRoot = isRoot ? itInPython : it.skip;
+
+/** What all programs begin with. `other` is their folder in the second mount; `tell` gives the test a result. */
+const PRELUDE = `
+import ctypes, errno, fcntl, json, mmap, os, struct, sys
+libc = ctypes.CDLL(None, use_errno=True)
+other = sys.argv[1]
+def store(name, text=''):
+    with open(name, 'w') as file: file.write(text)
+def tried(call):
+    try: return call()
+    except OSError as error: return errno.errorcode[error.errno]
+def tell(*results): print(json.dumps(results))
+`;
+
+(missing ? describe.skip : describe)('a mount, where programs expect what a local disk does,', () => {
+  let temp: TempSystem;
+  let mounts: ChildProcess[];
+  let count = 0;
+
+  beforeAll(async () => {
+    temp = await TempSystem.start({ targets: 1 });
+    mounts = await Promise.all([
+      mountAt(temp, join(temp.work, 'first'), ['tank', 'home', ...(isRoot ? ['-M'] : [])]),
+      mountAt(temp, join(temp.work, 'second'), ['tank', 'home', '--disable-caching']),
+    ]);
+  }, 120_000);
+  afterAll(async () => {
+    for (const mount of mounts) mount.kill('SIGINT');
+    await Promise.all(mounts.map(ended));
+    await temp.remove();
+  }, 60_000);
+
+  /** Runs a program in a new folder of the first mount; the result is what it tells. */
+  async function told(program: string): Promise<unknown> {
+    const name = String(++count);
+    const cwd = join(temp.work, 'first', name);
+    await mkdir(cwd);
+    return JSON.parse((await run('python3', ['-c', PRELUDE + program, join(temp.work, 'second', name)], { cwd })).stdout);
+  }
+
+  itInPython('lists names with the numbers that their files have', async () => {
+    const program = `
+for i in range(100): os.symlink('target', str(i))
+entries = list(os.scandir(other))
+tell(len(entries), [entry.name for entry in entries if entry.inode() != os.lstat(entry.name).st_ino])`;
+    expect(await told(program)).toEqual([100, []]);
+  });
+
+  itInPython('has attributes of open folders and FIFOs that are removed or replaced', async () => {
+    const program = `
+for name in 'abc': os.mkdir(name, 0o750)
+os.mkfifo('pipe', 0o640)
+opened = [os.open('a', 0), os.open('b', 0), os.open('pipe', os.O_RDWR)]
+os.rmdir('a'); os.rename('c', 'b'); os.unlink('pipe')
+tell(*[[os.fstat(fd).st_nlink, oct(os.fstat(fd).st_mode)] for fd in opened])`;
+    expect(await told(program)).toEqual([
+      [0, '0o40750'],
+      [0, '0o40750'],
+      [0, '0o10640'],
+    ]);
+  });
+
+  itInPython('does not let a file end early that another mount has removed or replaced', async () => {
+    const program = `
+def read_after(change):
+    store(other + '/file', 'text'); store(other + '/new', 'new')
+    fd = os.open('file', os.O_RDWR | os.O_APPEND)
+    os.fstat(fd); change()
+    try: return tried(lambda: os.pread(fd, 9, 0).decode())
+    finally: os.close(fd)
+tell(*map(read_after, [
+    lambda: os.truncate(other + '/file', 0),
+    lambda: os.rename(other + '/new', other + '/file'),
+    lambda: os.unlink(other + '/file'),
+]))`;
+    expect(await told(program)).toEqual(['', 'ESTALE', 'ESTALE']);
+  });
+
+  itInPython('goes on with an open file that another mount has renamed, and knows one that it has removed', async () => {
+    const program = `
+for name in ('renamed', 'removed', 'written'): store(name, 'text')
+renamed, removed, written = [os.open(other + '/' + name, os.O_RDWR) for name in ('renamed', 'removed', 'written')]
+os.rename('renamed', 'elsewhere'); os.unlink('removed'); os.unlink('written')
+os.pwrite(written, b'!', 9)
+tell([os.fstat(renamed).st_nlink, os.read(renamed, 9).decode()], [os.fstat(removed).st_nlink, os.fstat(removed).st_size],
+     tried(lambda: os.pread(written, 4, 0).decode()))`;
+    expect(await told(program)).toEqual([[1, 'text'], [0, 4], 'ENOENT']);
+  });
+
+  itInPython('shows the holder of a lock that the name of his file leads to another one', async () => {
+    const program = `
+store('lock'); store(other + '/new')
+fd = os.open('lock', 0); before = os.fstat(fd).st_ino
+theirs = os.open(other + '/lock', 0); fcntl.flock(theirs, fcntl.LOCK_EX)
+os.rename(other + '/new', other + '/lock'); os.close(theirs)
+fcntl.flock(fd, fcntl.LOCK_EX)
+tell(os.stat('lock').st_ino != before)`;
+    expect(await told(program)).toEqual([true]);
+  });
+
+  itInPython('frees the locks of an open file with its last descriptor, and leaves those of processes', async () => {
+    const program = `
+def lock(fd, start): return tried(lambda: bool(fcntl.fcntl(fd, fcntl.F_OFD_SETLK, struct.pack('hhqqi', fcntl.F_WRLCK, 0, start, 1, 0))))
+store('file')
+first, second = os.open('file', os.O_RDWR), os.open('file', os.O_RDWR)
+copy = os.dup(first)
+lock(first, 0); os.close(first)
+while_open = lock(second, 0)
+fcntl.lockf(copy, fcntl.LOCK_EX, 1, 5)
+end, go = os.pipe()
+if os.fork() == 0: os.close(go); os.read(end, 1); os._exit(0)
+os.close(copy); fcntl.lockf(second, fcntl.LOCK_EX, 1, 5)
+os.close(go); os.wait()
+fcntl.fcntl(second, fcntl.F_OFD_SETLKW, struct.pack('hhqqi', fcntl.F_WRLCK, 0, 0, 1, 0))
+tell(while_open, lock(second, 5))`;
+    expect(await told(program)).toEqual(['EAGAIN', 'EAGAIN']);
+  });
+
+  itInPython('makes files without a name, which can get one', async () => {
+    const program = `
+kept, dropped = [os.open('.', os.O_TMPFILE | os.O_RDWR, 0o600) for _ in 'ab']
+for fd in kept, dropped: os.write(fd, b'text')
+before = [os.fstat(kept).st_nlink, os.listdir('.')]
+os.link('/proc/self/fd/%d' % kept, 'named', src_dir_fd=os.open('.', 0), follow_symlinks=True)
+os.close(kept); os.close(dropped)
+tell(before, os.listdir(other), open(other + '/named').read(), os.stat('named').st_nlink)`;
+    expect(await told(program)).toEqual([[0, []], ['named'], 'text', 1]);
+  });
+
+  itInPython('refuses the names that removed files have, and no others', async () => {
+    const program = `
+store('.dfuse-removed-by me')
+tell(tried(lambda: store('.dfuse-removed-0123456789abcdef-1')), os.listdir(other))`;
+    expect(await told(program)).toEqual(['EINVAL', ['.dfuse-removed-by me']]);
+  });
+
+  itInPython('takes O_TRUNC of an empty file for a change', async () => {
+    const program = `
+store('stamp'); os.utime('stamp', (5, 5)); store('stamp')
+tell(os.stat(other + '/stamp').st_mtime > 5)`;
+    expect(await told(program)).toEqual([true]);
+  });
+
+  itInPython('allocates, punches and zeroes ranges, with and without a change of the size', async () => {
+    const program = `
+def after(mode, offset, length):
+    store('file', 'abcdef'); fd = os.open('file', os.O_RDWR)
+    assert libc.fallocate64(fd, mode, ctypes.c_int64(offset), ctypes.c_int64(length)) == 0
+    os.close(fd)
+    return open(other + '/file').read().replace('\\0', '.')
+tell(after(0, 1, 2), after(0, 4, 4), after(1, 4, 4), after(3, 1, 2), after(3, 4, 4), after(16, 1, 2), after(16, 4, 4), after(17, 4, 4), after(16, 7, 1))`;
+    expect(await told(program)).toEqual(['abcdef', 'abcdef..', 'abcdef', 'a..def', 'abcd..', 'a..def', 'abcd....', 'abcd..', 'abcdef..']);
+  });
+
+  itInPython('maps a file that is open for appending, where the kernel can', async () => {
+    const program = `
+fd = os.open('file', os.O_CREAT | os.O_RDWR | os.O_APPEND); os.write(fd, b'text')
+def change():
+    memory = mmap.mmap(fd, 4); memory[0] = ord('T'); os.write(fd, b'!'); memory.flush()
+    return open(other + '/file').read()
+tell(tried(change), tuple(map(int, os.uname().release.split('-')[0].split('.')[:2])) >= (6, 7))`;
+    const [content, canMap] = (await told(program)) as [string, boolean];
+    expect(canMap ? ['Text!'] : ['Text!', 'ENODEV']).toContain(content);
+  });
+
+  itAsRoot('gives the group of a set-group-id folder to all that is made in it, and the bit to folders', async () => {
+    const program = `
+os.umask(0o022); os.chown('.', 0, 77); os.chmod('.', 0o2775)
+store('file'); os.mkdir('folder'); store('folder/file'); os.symlink('file', 'link'); os.mkfifo('pipe')
+os.chmod('.', 0o775); store('later')
+tell(*['%d %o' % (stat.st_gid, stat.st_mode & 0o7777) for stat in
+       [os.lstat(other + '/' + name) for name in ('file', 'folder', 'folder/file', 'link', 'pipe', 'later')]])`;
+    expect(await told(program)).toEqual(['77 644', '77 2755', '77 644', '77 777', '77 644', '0 644']);
+  });
+
+  itAsRoot('takes the set-id bits from a file that another user opens with O_TRUNC', async () => {
+    const program = `
+for name in 'by root', 'by user': store(name, 'text'); os.chmod(name, 0o6777)
+store('by root')
+if os.fork() == 0: os.setuid(8); store('by user'); os._exit(0)
+os.wait()
+tell(*[oct(os.stat(other + '/' + name).st_mode & 0o7777) for name in ('by root', 'by user')])`;
+    expect(await told(program)).toEqual(['0o6777', '0o777']);
+  });
+});
