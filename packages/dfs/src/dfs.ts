@@ -289,8 +289,7 @@ export class Dfs {
     }
     const file = await this.open(path);
     try {
-      const content = Buffer.alloc(Number(await file.size()));
-      return content.subarray(0, await file.read(content, 0));
+      return await file.readRest(0);
     } finally {
       await file.close();
     }

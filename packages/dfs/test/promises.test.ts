@@ -1,7 +1,9 @@
 import type * as NodeFsPromises from 'node:fs/promises';
+import { text } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 
 import { dfsPromises, type DfsPromises } from '../src/index.js';
+import type { FsFileHandle } from '../src/promises/file_handle.js';
 import { fakeMount, treeOf } from './fake_mount.js';
 
 /** Programs for `fs.promises` take these functions as they are. */
@@ -23,6 +25,45 @@ describe('a container in the shape of fs.promises', () => {
     await fs.chown('/owned', 6, -1);
     expect(await file.stat()).toMatchObject({ uid: 6, gid: 9 });
     await file.close();
+  });
+
+  it('does not take the removal of an open file for its end, nor an empty or renamed one for removed', async () => {
+    const readers = [
+      (file: FsFileHandle) => file.readFile('utf8'),
+      (file: FsFileHandle) => text(file.createReadStream({ autoClose: false })),
+      (file: FsFileHandle) => file.read().then(({ buffer, bytesRead }) => (buffer as Buffer).toString('utf8', 0, bytesRead)),
+    ];
+    for (const read of readers) {
+      const after = async (content: string, change: () => Promise<void>): Promise<unknown> => {
+        await fs.rm('/f', { force: true });
+        await Promise.all([fs.writeFile('/f', content), fs.writeFile('/new', 'new')]);
+        const file = await fs.open('/f');
+        await change();
+        return read(file).catch(({ code }: { code: string }) => code);
+      };
+      expect(await after('text', () => fs.unlink('/f'))).toBe('ESTALE');
+      expect(await after('text', () => fs.rename('/new', '/f'))).toBe('ESTALE');
+      expect(await after('text', () => fs.rename('/f', '/moved'))).toBe('text');
+      expect(await after('', () => fs.rename('/f', '/moved'))).toBe('');
+      expect(await after('text', () => fs.truncate('/f'))).toBe('');
+    }
+  });
+
+  it('leaves a file as it is that is copied onto itself', async () => {
+    await fs.writeFile('/f', 'text');
+    await fs.symlink('f', '/link');
+    await fs.copyFile('/f', '/f');
+    await fs.copyFile('/f', '/link');
+    expect(await fs.readFile('/f', 'utf8')).toBe('text');
+  });
+
+  it('loses nothing of what is appended at the same time', async () => {
+    const lines = ['a\n', 'b\n', 'c\n'];
+    const files = await Promise.all(lines.map(() => fs.open('/log', 'a')));
+    await Promise.all([...files.map((file, i) => file.write(lines[i]!)), ...lines.map((line) => fs.appendFile('/log', line))]);
+    expect((await fs.readFile('/log', 'utf8')).split(/(?<=\n)/).sort()).toEqual([...lines, ...lines].sort());
+    await fs.appendFile('/log', Buffer.alloc(2_500_000, 'long'));
+    expect((await fs.readFile('/log')).subarray(12).equals(Buffer.alloc(2_500_000, 'long'))).toBe(true);
   });
 
   it('takes and gives text and bytes', async () => {

@@ -1,4 +1,4 @@
-import { dfsMount, type Dfs } from '../src/index.js';
+import { dfsMount, dfsPromises, type Dfs } from '../src/index.js';
 import { REMOVED_AT_ONCE_MAX } from '../src/names/remove.js';
 import type { FakeContainer } from './fake_container.js';
 import { fakeMount, treeOf } from './fake_mount.js';
@@ -31,6 +31,24 @@ describe('two clients', () => {
     await a.root.remove('f', { lastSeen });
     expect(await treeOf(b)).toEqual({ '/moved': 'first' });
   });
+
+  it.each(['readFile', 'copyFile'])(
+    'of which one replaces a large file during %s of the other: that has it whole, or is told',
+    async (call) => {
+      const answers = new Set<unknown>();
+      for (let before = 0; !answers.has('old'); before++) {
+        container.pause = () => Promise.resolve();
+        await Promise.all([a.writeFile('/f', Buffer.alloc(3 << 20, 'old')), a.writeFile('/new', text('new'))]);
+        let calls = 0;
+        container.pause = () => (calls++ === before ? b.rename('/new', '/f') : Promise.resolve());
+        const fs = dfsPromises(a);
+        const read = call === 'readFile' ? a.readFile('/f') : fs.copyFile('/f', '/copy').then(() => a.readFile('/copy'));
+        const told = ({ code }: { code: string }): string => (code === 'ENOENT' ? 'ESTALE' : code);
+        answers.add(await read.then((content) => (content.length === 3 << 20 ? 'old' : content.subarray(0, 9).toString()), told));
+      }
+      expect([...answers].sort()).toEqual(['ESTALE', 'new', 'old']);
+    },
+  );
 
   it('that create one name: one has it, the other is told', async () => {
     await b.mkdir('/d');

@@ -84,7 +84,9 @@ async function writeOut(context: VerbContext, files: Dfs, place: Place): Promise
 
 async function readPiece(file: DfsFile, offset: number): Promise<Buffer> {
   const into = Buffer.allocUnsafe(PIECE_BYTES);
-  return into.subarray(0, await file.read(into, offset));
+  const length = await file.read(into, offset);
+  if (length === 0) await file.checkEnd(offset);
+  return into.subarray(0, length);
 }
 
 /** Stores standard input as a file. One that ends half-way leaves no file. Returns its bytes. */

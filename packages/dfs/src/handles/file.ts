@@ -1,6 +1,6 @@
 import type { ArrayObject, Tx } from '@daos/client';
 
-import { DfsError, dfsCall } from '../error.js';
+import { DfsError, dfsCall, isDfsError } from '../error.js';
 import type { FileSystem } from '../file_system.js';
 import { DfsHandle, type EntryPlace } from './handle.js';
 import type { Inode } from '../layout.js';
@@ -47,6 +47,27 @@ export class DfsFile extends DfsHandle {
     const { bytesRead } = await dfsCall('read', this.path, () => this.array.read(range, into));
     this.fs.metrics?.transferred('READ', bytesRead);
     return bytesRead;
+  }
+
+  /**
+   * For who reads a whole file, and has met its end at `end`. A file that is removed or replaced loses its data and reads as an empty one: ESTALE
+   * then.
+   */
+  async checkEnd(end: Offset): Promise<void> {
+    const { size, maxEpoch } = await dfsCall('read', this.path, () => this.array.stat());
+    if (size > 0n || (maxEpoch === 0n && BigInt(end) === 0n)) return;
+    await this.stat().catch((error: unknown) => {
+      if (!isDfsError(error, 'ENOENT')) throw error;
+      throw new DfsError('ESTALE', 'read', this.path, 'it was removed or replaced while it was open', { cause: error });
+    });
+  }
+
+  /** All from `offset` on. ESTALE as of `checkEnd`. */
+  async readRest(offset: number): Promise<Buffer> {
+    const content = Buffer.alloc(Math.max(0, Number(await this.size()) - offset));
+    const length = await this.read(content, offset);
+    if (length === 0 || length < content.length) await this.checkEnd(offset + content.length);
+    return content.subarray(0, length);
   }
 
   /** Writes all bytes at `offset`. EPERM for a read-only handle, ENOSPC when the pool is full. */

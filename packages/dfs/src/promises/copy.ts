@@ -1,6 +1,8 @@
 import { constants } from 'node:fs';
 import { join } from 'node:path/posix';
 
+import { objectIdEquals } from '@daos/common';
+
 import type { Dfs } from '../dfs.js';
 import { DfsError, isDfsError } from '../error.js';
 import { pathText, type PathLike } from '../name.js';
@@ -17,16 +19,20 @@ export interface CpOptions {
   readonly filter?: (source: string, destination: string) => boolean | Promise<boolean>;
 }
 
-/** Copies the content and mode of a file within the container. */
+/** Copies the content and mode of a file within the container. Onto itself, under any name, that changes nothing. */
 export async function copyFile(dfs: Dfs, from: PathLike, to: PathLike, mode = 0): Promise<void> {
   const source = await dfs.open(from);
   try {
     const { mode: permissions } = await source.stat();
     const exclusive = (mode & constants.COPYFILE_EXCL) !== 0;
-    const target = await dfs.open(to, { access: 'w', create: true, truncate: true, exclusive, mode: permissions & 0o7777 });
+    const target = await dfs.open(to, { access: 'w', create: true, exclusive, mode: permissions & 0o7777 });
     try {
+      if (objectIdEquals(target.oid, source.oid)) return;
+      await target.truncate(0);
       const chunk = Buffer.alloc(CHUNK_BYTES);
-      for (let at = 0, count = 0; (count = await source.read(chunk, at)) > 0; at += count) await target.write(chunk.subarray(0, count), at);
+      let at = 0;
+      for (let count; (count = await source.read(chunk, at)) > 0; at += count) await target.write(chunk.subarray(0, count), at);
+      await source.checkEnd(at);
     } finally {
       await target.close();
     }

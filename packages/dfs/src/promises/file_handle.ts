@@ -48,6 +48,7 @@ export class FsFileHandle {
     const bytes = slice(buffer, part);
     const from = this.positionOf(part.position);
     const bytesRead = await this.file.read(bytes, from);
+    if (bytesRead === 0 && bytes.length > 0) await this.file.checkEnd(from);
     if (!isGiven(part.position)) this.at += bytesRead;
     return { bytesRead, buffer };
   }
@@ -62,9 +63,8 @@ export class FsFileHandle {
     const isText = typeof data === 'string';
     const part = isText ? { position: offset as Position } : partOf(data, offset, length as number | null, position);
     const bytes = isText ? dataBytes(data, length as BufferEncoding | null) : slice(data, part);
-    const from = this.flags.append ? Number(await this.file.size()) : this.positionOf(part.position);
-    await this.file.write(bytes, from);
-    if (!isGiven(part.position)) this.at = Number(from) + bytes.length;
+    const end = this.flags.append ? await this.append(bytes) : await this.writeAt(bytes, this.positionOf(part.position));
+    if (!isGiven(part.position)) this.at = end;
     return { bytesWritten: bytes.length, buffer: data };
   }
 
@@ -87,11 +87,10 @@ export class FsFileHandle {
 
   /** All from the current position on. */
   async readFile(options?: EncodingOption): Promise<string | Buffer> {
-    const content = Buffer.alloc(Math.max(0, Number(await this.file.size()) - this.at));
-    const read = await this.file.read(content, this.at);
-    this.at += read;
+    const content = await this.file.readRest(this.at);
+    this.at += content.length;
     const encoding = encodingOf(options);
-    return encoding && encoding !== 'buffer' ? content.toString(encoding, 0, read) : content.subarray(0, read);
+    return encoding && encoding !== 'buffer' ? content.toString(encoding) : content;
   }
 
   /** Writes all that comes at the current position. */
@@ -164,12 +163,27 @@ export class FsFileHandle {
       for (let at = from; at <= end;) {
         const chunk = Buffer.alloc(Math.min(size, end - at + 1));
         const read = await this.file.read(chunk, at);
-        if (read === 0) return;
+        if (read === 0) return await this.file.checkEnd(at);
         yield chunk.subarray(0, read);
         at += read;
       }
     } finally {
       if (autoClose) await this.close();
+    }
+  }
+
+  /** Returns where the bytes end. */
+  private async writeAt(bytes: Uint8Array, position: number | bigint): Promise<number> {
+    await this.file.write(bytes, position);
+    return Number(position) + bytes.length;
+  }
+
+  /** As `writeAt`, behind all that others append meanwhile. They may come between its chunks. */
+  private async append(bytes: Uint8Array): Promise<number> {
+    for (let done = 0; ;) {
+      const chunk = bytes.subarray(done, (done += CHUNK_BYTES));
+      const end = Number(await this.file.append(chunk)) + chunk.length;
+      if (done >= bytes.length) return end;
     }
   }
 
