@@ -226,6 +226,20 @@ describe('forEachLimit', () => {
   });
 });
 
+describe('what was opened in a folder', () => {
+  it('goes on when the handle of that folder is closed, which itself does not', async () => {
+    const { dfs } = await fakeMount();
+    const outer = await dfs.root.mkdir('outer');
+    const [inner, file] = [await outer.mkdir('inner'), await outer.openFile('file', { create: true })];
+    await outer.close();
+    await inner.writeFile('new', 'text');
+    expect((await file.stat()).isFile()).toBe(true);
+    for (const call of [() => outer.mkdir('late'), () => outer.readdir().next()]) {
+      await expect(call()).rejects.toMatchObject({ code: 'EINVAL' });
+    }
+  });
+});
+
 describe('what an inode cannot hold', () => {
   it.each([{ uid: -2 }, { uid: 1.5 }, { gid: 2 ** 32 }, { mtimeNs: 2n ** 63n * 10n ** 9n }, { atimeNs: -(10n ** 30n) }])(
     'is EINVAL and changes nothing: %p',

@@ -3,8 +3,12 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 
+import { seededRandom } from '@daos/gurt';
+import { seedsOf } from '@daos/gurt/testing';
+
 import { TempSystem } from '../../src/index.js';
 import { ended, itWith, mountAt, mountObstacle } from '../../src/mounts.js';
+import { Caller, randomCall } from './posix_calls.js';
 
 const run = promisify(execFile);
 
@@ -53,6 +57,28 @@ def tell(*results): print(json.dumps(results))
     await mkdir(cwd);
     return JSON.parse((await run('python3', ['-c', PRELUDE + program, join(temp.work, 'second', name)], { cwd })).stdout);
   }
+
+  it.each(seedsOf('files/mount_rules', 2))('answers random calls as the disk of this machine does: DAOS_SEED=%d', async (seed) => {
+    const random = seededRandom(seed);
+    const [disk, mount] = [await Caller.in(join(temp.work, `disk ${seed}`)), await Caller.in(join(temp.work, 'first', `seed ${seed}`))];
+    try {
+      for (let serial = 0; serial < 500; serial++) {
+        const call = randomCall(random, serial);
+        expect([call, await mount.make(call)]).toEqual([call, await disk.make(call)]);
+      }
+    } finally {
+      await Promise.all([disk.close(), mount.close()]);
+    }
+  });
+
+  itInPython('makes names in a folder that was moved, whatever has become of its old place', async () => {
+    const program = `
+os.makedirs('old/ours'); os.mkdir('theirs')
+os.rename('old/ours', 'ours'); os.rmdir('old'); os.rename(other + '/theirs', other + '/moved')
+store('ours/file'); store('moved/file')
+tell(os.listdir(other + '/ours'), os.listdir(other + '/moved'))`;
+    expect(await told(program)).toEqual([['file'], ['file']]);
+  });
 
   itInPython('lists names with the numbers that their files have', async () => {
     const program = `

@@ -62,7 +62,8 @@ export class Node {
     /** Where it is found: the folder of its name, or of a file with several names what all of them lead to. Undefined for the root. */
     public parent: Node | undefined,
     public name: Buffer,
-    readonly folder: DfsDirectory | undefined,
+    /** Of a folder: open under that name. */
+    public folder: DfsDirectory | undefined,
   ) {}
 
   get oid(): ObjectId {
@@ -191,6 +192,10 @@ export class NodeTable {
     node.parent = parent;
     node.name = Buffer.from(name);
     this.addName(node, parent, name);
+    const [own, above] = [node.folder, parent.folder];
+    if (!own || !above || (own.parent === above && own.place.name.equals(name))) return;
+    // a handle shows that its folder is there by the way that it was opened; requests under way keep the old one
+    node.folder = above.child(above.entryPlace(node.name, 'open'), node.inode);
   }
 
   /** One of its names was changed. */

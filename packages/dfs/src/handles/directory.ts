@@ -1,5 +1,5 @@
 import type { DaosObject, ListPage, Tx } from '@daos/client';
-import type { Epoch, ObjectId } from '@daos/common';
+import { DaosError, type Epoch, type ObjectId } from '@daos/common';
 
 import { entryFetch, entryFetchOid, type FoundEntry, type InodeChange } from '../entry.js';
 import { DfsError, dfsCall } from '../error.js';
@@ -71,6 +71,7 @@ export class DfsDirectory extends DfsHandle {
   private proof: readonly Link[];
   private readonly ownLink: FolderLink;
   private ownChange: Epoch = 0n;
+  private isClosed = false;
   private readonly onChanged = (epoch: Epoch): void => {
     if (epoch > this.ownChange) this.ownChange = epoch;
   };
@@ -281,6 +282,7 @@ export class DfsDirectory extends DfsHandle {
 
   /** Where a name of this folder stands. Throws EINVAL or ENOTSUP for a bad name. */
   entryPlace(name: PathLike, syscall: string): EntryPlace {
+    this.requireOpen(syscall);
     const bytes = nameBytes(name, syscall);
     return { folder: this.object, name: bytes, path: `${this.path === '/' ? '' : this.path}/${pathText(name)}` };
   }
@@ -365,11 +367,18 @@ export class DfsDirectory extends DfsHandle {
     this.fs.folders.forget([this.link]);
   }
 
+  /** The object stays open, which costs nothing: what was opened in the folder goes on using it, and so do links that lead from it. */
   protected async closeObject(): Promise<void> {
-    await this.object.close();
+    if (this.isClosed) throw new DaosError('NO_HDL', `the folder ${this.path} was closed`);
+    this.isClosed = true;
+  }
+
+  private requireOpen(syscall: string): void {
+    if (this.isClosed) throw new DfsError('EINVAL', syscall, this.path, 'the folder was closed');
   }
 
   private async page(anchor: Uint8Array | undefined, tx?: Tx): Promise<ListPage<Uint8Array>> {
+    this.requireOpen('readdir');
     const page = await this.object.listDkeys(tx, { limit: READDIR_PAGE, ...(anchor ? { anchor } : {}) });
     this.fs.metrics?.count('READDIR');
     return page;
