@@ -160,7 +160,10 @@ describe('a folder of many short names', () => {
       },
     }),
     lookup: () => Promise.resolve(undefined),
-    identify: (_, name) => Promise.resolve({ ino: 100n + BigInt(name.toString().slice(1)), mode: 0o120777 }),
+    identify: (_, name) => {
+      const number = BigInt(name.toString().slice(1));
+      return Promise.resolve(number >= 3000n && number < 3100n ? undefined : { ino: 100n + number, mode: 0o120777 });
+    },
     validityOf: () => ({ nameMs: 0, attributesMs: 0 }),
   });
   const ask = async (opcode: number, ...fields: bigint[]): Promise<Buffer> => {
@@ -177,6 +180,14 @@ describe('a folder of many short names', () => {
       [99n + IDENTIFIED_MAX, 10],
       [0xffff_ffffn, 0],
     ]);
+  });
+
+  it.each([
+    [Opcode.READDIR, 24],
+    [Opcode.READDIRPLUS, 152],
+  ])('leaves out those that are gone, and does not end where all of a part are: request %i', async (opcode, nameAt) => {
+    const handle = (await ask(Opcode.OPENDIR)).readBigUInt64LE(0);
+    expect((await ask(opcode, handle, 3003n, 400n)).toString('latin1', nameAt, nameAt + 5)).toBe('n3100');
   });
 
   it('is answered in one part, because the system takes a thousand at most', async () => {

@@ -19,14 +19,15 @@ export const IDENTIFIED_MAX = 4096n;
 
 /** Number and type of a file. */
 export type Identity = Pick<ListedName, 'ino' | 'mode'>;
-const UNKNOWN: Identity = { ino: INO_UNKNOWN, mode: 0 };
+export const UNKNOWN: Identity = { ino: INO_UNKNOWN, mode: 0 };
+const NOT_VALID: Validity = { nameMs: 0, attributesMs: 0 };
 
 /** Whose folders are listed. */
 export interface Lister {
   listed(node: bigint): ListedFolder;
   /** Undefined where the name has to do without attributes. The kernel refers to what is found once more. */
   lookup(node: bigint, name: Buffer): Promise<NodeEntry | undefined>;
-  /** Undefined: that is not known. */
+  /** Undefined: the name is gone. */
   identify?(node: bigint, name: Buffer): Promise<Identity | undefined>;
   /** Numbers of the folder and of the one above it. */
   dotsOf?(node: bigint): readonly [bigint, bigint];
@@ -63,32 +64,51 @@ export class FolderRequests {
   private async read(request: Request, isPlus: boolean): Promise<Answer> {
     const listing = this.listings.get(request.u64());
     if (!listing) throw new ErrnoError('EBADF', 'a folder that is not open');
-    const offset = request.u64();
+    let offset = request.u64();
     const room = request.u32();
-    const parts: Buffer[] = offset < FIRST_OFFSET ? dots(this.lister.dotsOf?.(request.node), offset, isPlus) : [];
-    let left = parts.reduce((rest, part) => rest - part.length, room);
-    const entries = await listing.peek(offset, isPlus ? AT_ONCE : NAMES_MAX);
-    const fitting = entries.filter(({ rawName }) => (left -= listedBytes(rawName, isPlus)) >= 0);
-    if (!isPlus) return Buffer.concat([...parts, ...(await this.plain(request.node, fitting))]);
-    const found = await Promise.all(fitting.map(({ rawName }) => this.lister.lookup(request.node, rawName)));
-    request.undo = () => found.forEach((entry) => entry && this.lister.forget?.(entry.node));
-    return Buffer.concat([...parts, ...fitting.map((entry, i) => this.plus(entry, found[i]))]);
+    const first = offset < FIRST_OFFSET ? dots(this.lister.dotsOf?.(request.node), offset, isPlus) : [];
+    for (;;) {
+      let left = first.reduce((rest, part) => rest - part.length, room);
+      const entries = await listing.peek(offset, isPlus ? AT_ONCE : NAMES_MAX);
+      const fitting = entries.filter(({ rawName }) => (left -= listedBytes(rawName, isPlus)) >= 0);
+      const named = await (isPlus ? this.plus(request, fitting) : this.plain(request.node, fitting));
+      const parts = [...first, ...named.filter((part) => part !== undefined)];
+      const last = fitting.at(-1);
+      // an empty answer is the end, which it is not where only these names are gone
+      if (parts.length > 0 || !last) return Buffer.concat(parts);
+      offset = last.next;
+    }
   }
 
-  /** An entry that cannot be read keeps its name, by which it can be removed. */
-  private async plain(node: bigint, entries: readonly ListedEntry[]): Promise<Buffer[]> {
+  /** Undefined for names that turn out to be gone. */
+  private async plain(node: bigint, entries: readonly ListedEntry[]): Promise<(Buffer | undefined)[]> {
     const early = entries.filter(({ next }) => next <= FIRST_OFFSET + IDENTIFIED_MAX);
-    const found = await Promise.all(early.map(async ({ rawName }) => this.lister.identify?.(node, rawName)));
+    const found = await Promise.all(early.map(({ rawName }) => this.identify(node, rawName)));
     return entries.map(({ rawName, next }, i) => {
-      const { ino, mode } = found[i] ?? UNKNOWN;
-      return listedName({ ino, offset: next, mode, name: rawName });
+      const identity = i < found.length ? found[i] : UNKNOWN;
+      return identity && listedName({ ino: identity.ino, offset: next, mode: identity.mode, name: rawName });
     });
   }
 
-  /** An entry that is gone by now keeps its name: the next look will tell. */
-  private plus({ rawName, next }: ListedEntry, entry: NodeEntry | undefined): Buffer {
-    const listed = { ino: entry?.ino ?? INO_UNKNOWN, offset: next, mode: entry?.stat.mode ?? 0, name: rawName };
-    return listedEntry(listed, entry, entry ? this.lister.validityOf(entry.stat) : { nameMs: 0, attributesMs: 0 });
+  /** As `plain`, with the attributes of those that have some. */
+  private plus(request: Request, entries: readonly ListedEntry[]): Promise<(Buffer | undefined)[]> {
+    const { lister } = this;
+    const referred: bigint[] = [];
+    request.undo = () => referred.forEach((node) => lister.forget?.(node));
+    const listed = async ({ rawName: name, next: offset }: ListedEntry): Promise<Buffer | undefined> => {
+      const entry = await lister.lookup(request.node, name);
+      if (!entry) {
+        const identity = await this.identify(request.node, name);
+        return identity && listedEntry({ offset, name, ...identity }, undefined, NOT_VALID);
+      }
+      referred.push(entry.node);
+      return listedEntry({ ino: entry.ino, offset, mode: entry.stat.mode, name }, entry, lister.validityOf(entry.stat));
+    };
+    return Promise.all(entries.map(listed));
+  }
+
+  private identify(node: bigint, name: Buffer): Promise<Identity | undefined> {
+    return this.lister.identify?.(node, name) ?? Promise.resolve(UNKNOWN);
   }
 }
 
@@ -97,5 +117,5 @@ function dots(numbers: readonly bigint[] | undefined, offset: bigint, isPlus: bo
   return ['.', '..']
     .map((name, i) => ({ ino: numbers?.[i] ?? INO_UNKNOWN, offset: BigInt(i) + 1n, mode: S_IFDIR, name: Buffer.from(name) }))
     .filter((dot) => dot.offset > offset)
-    .map((dot) => (isPlus ? listedEntry(dot, undefined, { nameMs: 0, attributesMs: 0 }) : listedName(dot)));
+    .map((dot) => (isPlus ? listedEntry(dot, undefined, NOT_VALID) : listedName(dot)));
 }

@@ -3,7 +3,7 @@ import { DfsDirectory, DfsFile, fetchContainerLink, isDfsError, type FileAccess,
 
 import type { NodeEntry, Validity } from '../protocol/reply.js';
 import { ErrnoError } from './errno.js';
-import type { Identity } from './folders.js';
+import { UNKNOWN, type Identity } from './folders.js';
 import type { MountSource } from './mounted.js';
 import { inoOf, NodeTable, partOf, type Node } from './node_table.js';
 import { Trimmer } from './trimmer.js';
@@ -56,13 +56,13 @@ export class Nodes {
     return this.entry(parent, name, found, opened, stat);
   }
 
-  /** Number and type of what a name names; undefined when it is gone, or its entry is damaged. */
+  /** Number and type of what a name names; undefined when it is gone. A damaged entry keeps its name, by which it can be mended. */
   async identify(parentId: bigint, name: Buffer): Promise<Identity | undefined> {
     try {
       const found = await this.folder(parentId).find(name, 'readdir');
       return found && { ino: inoOf(found.inode, this.source.number), mode: found.inode.mode };
     } catch (error) {
-      if (isDfsError(error, 'EIO')) return undefined;
+      if (isDfsError(error, 'EIO')) return UNKNOWN;
       throw error;
     }
   }
