@@ -37,10 +37,11 @@ describe('the locks of a file', () => {
         for (const at of bytes) model.get(owner)?.splice(at, 1, '-');
       } else {
         const wanted = { ...range, isExclusive: type === 'w', pid: 1 };
-        const others = OWNERS.filter((other) => other !== owner).flatMap((other) => bytes.map((at) => model.get(other)?.[at]));
-        const isInTheWay = others.some((held) => held === 'w' || (held === 'r' && type === 'w'));
-        expect(conflictOf(locks, wanted) !== undefined).toBe(isInTheWay);
-        if (isInTheWay) continue;
+        const hinders = (held: string | undefined): boolean => held === 'w' || (held === 'r' && type === 'w');
+        const firstInTheWay = bytes.find((at) => OWNERS.some((other) => other !== owner && hinders(model.get(other)?.[at])));
+        const conflict = conflictOf(locks, wanted);
+        expect(conflict && Math.max(Number(conflict.start), Number(range.start))).toBe(firstInTheWay);
+        if (conflict) continue;
         locks = withLock(locks, wanted);
         for (const at of bytes) model.get(owner)?.splice(at, 1, type);
       }

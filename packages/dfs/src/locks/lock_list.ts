@@ -18,16 +18,11 @@ export interface Lock {
   readonly pid: number;
 }
 
-/** A lock that is in the way of a wanted one; undefined: none. */
+/** Of the locks that are in the way of a wanted one, that which begins first: programs walk through them so. Undefined: none. */
 export function conflictOf(locks: readonly Lock[], wanted: Lock): Lock | undefined {
-  return locks.find(
-    (lock) =>
-      lock.kind === wanted.kind &&
-      !isSameOwner(lock, wanted) &&
-      (lock.isExclusive || wanted.isExclusive) &&
-      lock.start <= wanted.end &&
-      wanted.start <= lock.end,
-  );
+  let first: Lock | undefined;
+  for (const lock of locks) if (hinders(lock, wanted) && (!first || lock.start < first.start)) first = lock;
+  return first;
 }
 
 /** The list with a lock that nothing is in the way of: it replaces what its owner had in its range. */
@@ -52,6 +47,11 @@ export function withoutRange(locks: readonly Lock[], freed: Omit<Lock, 'isExclus
     const after = lock.end > freed.end ? [{ ...lock, start: freed.end + 1n }] : [];
     return [...before, ...after];
   });
+}
+
+function hinders(lock: Lock, wanted: Lock): boolean {
+  const overlaps = lock.start <= wanted.end && wanted.start <= lock.end;
+  return overlaps && lock.kind === wanted.kind && !isSameOwner(lock, wanted) && (lock.isExclusive || wanted.isExclusive);
 }
 
 function isSameOwner(a: Pick<Lock, 'session' | 'owner'>, b: Pick<Lock, 'session' | 'owner'>): boolean {
