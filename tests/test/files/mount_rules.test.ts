@@ -1,6 +1,7 @@
 import { execFile, type ChildProcess } from 'node:child_process';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
 
 import { seededRandom } from '@daos/gurt';
@@ -78,6 +79,36 @@ os.rename('old/ours', 'ours'); os.rmdir('old'); os.rename(other + '/theirs', oth
 store('ours/file'); store('moved/file')
 tell(os.listdir(other + '/ours'), os.listdir(other + '/moved'))`;
     expect(await told(program)).toEqual([['file'], ['file']]);
+  });
+
+  itInPython('keeps an open file usable while other programs rename and remove it, and nothing of it afterwards', async () => {
+    const program = `
+import random, threading
+wrong = []
+def use(number):
+    for _ in range(60):
+        fd = tried(lambda: os.open(random.choice('ab'), os.O_CREAT | os.O_RDWR))
+        if fd == 'ESTALE': continue  # removed twice within one call
+        steps = [lambda: os.pwrite(fd, b'text', 4 * number), lambda: os.fstat(fd).st_size > 0, lambda: os.pread(fd, 4, 4 * number) == b'text']
+        answers = [fd] if type(fd) is str else [*map(tried, steps), os.close(fd)]
+        if answers != [4, True, True, None]: wrong.append(answers)
+        tried(random.choice([lambda: os.unlink('a'), lambda: os.rename('a', 'b'), lambda: os.rename('b', 'a')]))
+threads = [threading.Thread(target=use, args=[number]) for number in range(4)]
+for thread in threads: thread.start()
+for thread in threads: thread.join()
+tell(*wrong)`;
+    expect(await told(program)).toEqual([]);
+    // the last close is not waited for
+    const kept = async (): Promise<boolean> => (await temp.daos(['fs', 'ls', 'daos://tank/home'])).stdout.includes('.dfuse-removed');
+    for (let tries = 0; tries < 10 && (await kept()); tries++) await setTimeout(200);
+    expect(await kept()).toBe(false);
+  });
+
+  itInPython('creates a file anew that another mount has just removed', async () => {
+    const program = `
+store('file', 'old'); os.stat('file'); os.unlink(other + '/file'); store('file', 'new')
+tell(open(other + '/file').read())`;
+    expect(await told(program)).toEqual(['new']);
   });
 
   itInPython('lists names with the numbers that their files have', async () => {

@@ -94,12 +94,12 @@ export class AttributeRequests {
     if (NEVER_STORED.test(name)) throw new ErrnoError('ENODATA', name);
     if (isReservedXattr(name)) return this.getOwn(request.node, name, room);
     if (name === LINK_XATTR && this.isRoot(request)) return fitting(this.ownLink(), room);
-    return fitting(await this.xattrsOf(request).get(name), room);
+    return fitting(await this.readXattrs(request, (xattrs) => xattrs.get(name)), room);
   }
 
   private async listXattrs(request: Request): Promise<Answer> {
     const room = request.u32();
-    const names = [...(await this.xattrsOf(request).list()), ...(this.isRoot(request) ? [LINK_XATTR] : [])];
+    const names = [...(await this.readXattrs(request, (xattrs) => xattrs.list())), ...(this.isRoot(request) ? [LINK_XATTR] : [])];
     return fitting(Buffer.from(names.map((name) => `${name}\0`).join('')), room);
   }
 
@@ -149,6 +149,11 @@ export class AttributeRequests {
 
   private isRoot({ node }: Request): boolean {
     return this.mounted.nodes.table.root.id === node;
+  }
+
+  private readXattrs<T>(request: Request, read: (xattrs: XattrStore) => Promise<T>): Promise<T> {
+    const { nodes } = this.mounted;
+    return nodes.changes.steadily(nodes.get(request.node), () => read(this.xattrsOf(request)));
   }
 
   private xattrsOf({ node: id }: Request): XattrStore {

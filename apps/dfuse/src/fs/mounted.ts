@@ -124,18 +124,43 @@ export class Mounted {
     return isSame ? OpenFlag.KEEP_CACHE : 0;
   }
 
-  /** Ends the use of a file; the last one to have a removed file open takes it along. */
+  /** Ends the use of a file. Where nothing is to be waited for, the next request finds it closed. */
   async closeFile(handle: bigint): Promise<void> {
     const open = this.files.take(handle);
     if (!open) return;
     const { node, file, hasWritten } = open;
-    await this.nodes.writes.settled(node);
-    node.openCount--;
+    const storing = this.nodes.writes.settled(node);
+    if (storing) await storing;
     if (file.access !== 'r') node.writerCount--;
-    if (node.openCount === 0) node.hasLostLocks = node.wasLocked = false;
     if (hasWritten) node.cached = undefined;
-    await file.close();
-    if (node.hidden && node.openCount === 0) await this.removed.remove(node.hidden);
+    await Promise.all([this.letGo(node), file.close()]);
+  }
+
+  /** While a file is being opened it counts as open: whoever removes it meanwhile leaves its data. */
+  async whileOpening<T>(node: Node, open: () => Promise<T>): Promise<T> {
+    node.openCount++;
+    try {
+      return await open();
+    } finally {
+      await this.letGo(node);
+    }
+  }
+
+  /** Removes a file that was kept for those who had it open, when there is nobody left. */
+  async removeIfUnused(node: Node): Promise<void> {
+    if (!node.hidden || node.openCount > 0) return;
+    await this.nodes.changes.during([node], async () => {
+      if (!node.hidden || node.openCount > 0) return;
+      await this.removed.remove(node.hidden);
+      node.hidden = undefined;
+      node.isGone = true;
+    });
+  }
+
+  private async letGo(node: Node): Promise<void> {
+    if (--node.openCount > 0) return;
+    node.hasLostLocks = node.wasLocked = false;
+    await this.removeIfUnused(node);
     this.nodes.table.drop(node);
   }
 

@@ -34,6 +34,6 @@ export async function checkEnd(nodes: Nodes, node: Node, file: DfsFile, end: big
   });
 }
 
-function isNameGone(error: unknown): boolean {
+export function isNameGone(error: unknown): boolean {
   return isDfsError(error, 'ENOENT') || (error instanceof ErrnoError && (error.code === 'ENOENT' || error.code === 'ESTALE'));
 }

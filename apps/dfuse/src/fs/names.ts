@@ -147,19 +147,23 @@ export class NameRequests {
     // the kernel has looked it up before
     const parent = nodes.get(request.node);
     const node = nodes.table.at(parent, name);
-    if (node && (await this.isLastOfOpen(node, folder, name))) await this.hide(folder, parent, name, node);
-    else {
+    await nodes.changes.during([node], async () => {
+      if (node && (await this.isLastOfOpen(node, folder, name))) return this.hide(folder, parent, name, node);
       await folder.remove(name, { lastSeen: node && !nodes.table.isShared(node) ? node.inode : undefined });
       nodes.table.removed(parent, name);
-    }
+    });
+    if (node) await this.mounted.removeIfUnused(node);
     return undefined;
   }
 
   private async rmdir(request: Request): Promise<Answer> {
     const { nodes } = this.mounted;
     const name = nameOf(request);
-    await nodes.folder(request.node).remove(name);
-    nodes.table.removed(nodes.get(request.node), name);
+    const parent = nodes.get(request.node);
+    await nodes.changes.during([nodes.table.at(parent, name)], async () => {
+      await nodes.folder(request.node).remove(name);
+      nodes.table.removed(parent, name);
+    });
     return undefined;
   }
 
@@ -177,21 +181,29 @@ export class NameRequests {
     const [parent, newParent] = [nodes.get(from), nodes.get(to)];
     const moved = nodes.table.at(parent, name);
     const replaced = nodes.table.at(newParent, newName);
-    // others must not find the file under its new name while bytes of it are on their way
-    await nodes.writes.settled(moved);
-    if (flags & RENAME_EXCHANGE) {
-      await source.exchange(name, target, newName);
-      if (replaced) nodes.table.renamed(replaced, newParent, newName, parent, name);
-    } else if (replaced && replaced !== moved && (flags & RENAME_NOREPLACE) === 0 && (await this.isLastOfOpen(replaced, target, newName))) {
-      // nobody may see the new name without a file, so the old file leaves by the old name
-      await source.exchange(name, target, newName);
-      nodes.table.renamed(replaced, newParent, newName, parent, name);
-      await this.hide(source, parent, name, replaced);
-    } else {
-      await source.rename(name, target, newName, { noReplace: (flags & RENAME_NOREPLACE) !== 0 });
-      if (replaced !== moved) nodes.table.removed(newParent, newName);
-    }
-    if (moved) nodes.table.renamed(moved, parent, name, newParent, newName);
+    await nodes.changes.during([moved, replaced], async () => {
+      // others must not find the file under its new name while bytes of it are on their way
+      await nodes.writes.settled(moved);
+      if (flags & RENAME_EXCHANGE) {
+        await source.exchange(name, target, newName);
+        if (replaced) nodes.table.renamed(replaced, newParent, newName, parent, name);
+      } else if (
+        replaced &&
+        replaced !== moved &&
+        (flags & RENAME_NOREPLACE) === 0 &&
+        (await this.isLastOfOpen(replaced, target, newName))
+      ) {
+        // nobody may see the new name without a file, so the old file leaves by the old name
+        await source.exchange(name, target, newName);
+        nodes.table.renamed(replaced, newParent, newName, parent, name);
+        await this.hide(source, parent, name, replaced);
+      } else {
+        await source.rename(name, target, newName, { noReplace: (flags & RENAME_NOREPLACE) !== 0 });
+        if (replaced !== moved) nodes.table.removed(newParent, newName);
+      }
+      if (moved) nodes.table.renamed(moved, parent, name, newParent, newName);
+    });
+    if (replaced) await this.mounted.removeIfUnused(replaced);
     return undefined;
   }
 
@@ -199,9 +211,11 @@ export class NameRequests {
     const { nodes } = this.mounted;
     const node = nodes.get(request.u64());
     const name = nameOf(request);
-    if (!node.parent?.folder) throw new ErrnoError('EPERM', 'a folder has one name');
-    if (node.hidden) await this.reveal(node, node.hidden, request.node, name);
-    else await node.parent.folder.hardLink(node.name, nodes.folder(request.node), name);
+    await nodes.changes.during([node], async () => {
+      if (!node.parent?.folder) throw new ErrnoError('EPERM', 'a folder has one name');
+      if (node.hidden) await this.reveal(node, node.hidden, request.node, name);
+      else await node.parent.folder.hardLink(node.name, nodes.folder(request.node), name);
+    });
     return this.made(request, name);
   }
 

@@ -36,6 +36,9 @@ export class Node {
   wasLocked = false;
   /** Who may have locks of ranges, and through which open file. */
   rangeOwners: Map<string, bigint> | undefined;
+  /** Ends with the last change of its names that has begun; see `NameChanges`. */
+  changing: Promise<void> | undefined;
+  changedAt = 0;
   /** The folder has become a link to a container: whoever looks its path up finds that. */
   isLink = false;
   /** Under which it is kept then. */

@@ -5,6 +5,7 @@ import type { NodeEntry, Validity } from '../protocol/reply.js';
 import { ErrnoError } from './errno.js';
 import { UNKNOWN, type Identity } from './folders.js';
 import type { MountSource } from './mounted.js';
+import { NameChanges } from './name_changes.js';
 import { inoOf, NodeTable, partOf, type Node } from './node_table.js';
 import { Trimmer } from './trimmer.js';
 import { WriteBehind } from './content/write_behind.js';
@@ -15,6 +16,7 @@ type Opened = ReturnType<DfsDirectory['anyHandleOf']>;
 export class Nodes {
   readonly table: NodeTable;
   readonly writes = new WriteBehind();
+  readonly changes = new NameChanges();
   private readonly trimmer: Trimmer;
 
   constructor(private readonly source: Pick<MountSource, 'number' | 'dfs' | 'caching' | 'surroundings'>) {
@@ -40,6 +42,7 @@ export class Nodes {
   async lookup(parentId: bigint, name: Buffer): Promise<NodeEntry | undefined> {
     const parent = this.get(parentId);
     const folder = this.folder(parentId);
+    const began = this.changes.now;
     const found = await folder.find(name, 'lookup');
     if (!found) return undefined;
     await this.writes.settled(this.table.find(found.inode));
@@ -53,7 +56,12 @@ export class Nodes {
       void opened.close().catch(() => undefined);
       return this.source.surroundings.enter(link, parentId, name);
     }
-    return this.entry(parent, name, found, opened, stat);
+    const known = this.table.find(found.inode);
+    if (!this.changes.isSince(known, began)) return this.entry(parent, name, found, opened, stat);
+    // the table must not go back to a name of before
+    void opened.close().catch(() => undefined);
+    await known?.changing;
+    return this.lookup(parentId, name);
   }
 
   /** Number and type of what a name names; undefined when it is gone. A damaged entry keeps its name, by which it can be mended. */
@@ -88,10 +96,8 @@ export class Nodes {
   /** Opens what a node names now. ENOENT when it is gone, ESTALE when the name names something else. */
   async open(node: Node, access: FileAccess = 'r'): Promise<{ readonly opened: Opened; readonly stat?: undefined }> {
     await this.writes.settled(node);
-    const { parent, name } = node;
-    if (!parent?.folder) throw new ErrnoError('EISDIR', node.path);
-    const found = await this.find(node);
-    return { opened: parent.folder.anyHandleOf(parent.folder.entryPlace(name, 'open'), found, access) };
+    const { target } = await this.find(node);
+    return { opened: this.handleOf(node, access, target) };
   }
 
   async stat(node: Node): Promise<DfsStat> {
@@ -138,12 +144,10 @@ export class Nodes {
 
   /** The entry of a node. ENOENT when it is gone, ESTALE when the name names something else. */
   async find(node: Node): Promise<FoundEntry> {
-    const { parent, name } = node;
-    if (!parent?.folder) throw new ErrnoError('EISDIR', node.path);
-    const found = await parent.folder.find(name, 'open');
+    const found = await this.changes.steadily(node, () => this.folderAbove(node).find(node.name, 'open'));
     if (!found) throw new ErrnoError('ENOENT', node.path);
     if (this.table.find(found.inode) !== node) throw new ErrnoError('ESTALE', node.path);
-    if (found.sharedId) this.table.named(node, parent, name, found);
+    if (found.sharedId) this.table.named(node, node.parent as Node, node.name, found);
     node.inode = found.inode;
     return found;
   }
@@ -154,10 +158,15 @@ export class Nodes {
   }
 
   /** Opens what a node was when it was last seen. Nothing is asked. */
-  private handleOf(node: Node, access: FileAccess): Opened {
-    const { parent, name, inode } = node;
-    if (!parent?.folder) throw new ErrnoError('EISDIR', node.path);
-    return parent.folder.anyHandleOf(parent.folder.entryPlace(name, 'open'), { inode, target: undefined }, access);
+  private handleOf(node: Node, access: FileAccess, target?: Buffer): Opened {
+    const folder = this.folderAbove(node);
+    return folder.anyHandleOf(folder.entryPlace(node.name, 'open'), { inode: node.inode, target }, access);
+  }
+
+  private folderAbove(node: Node): DfsDirectory {
+    const folder = node.parent?.folder;
+    if (!folder) throw new ErrnoError('EISDIR', node.path);
+    return folder;
   }
 }
 

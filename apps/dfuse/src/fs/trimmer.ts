@@ -4,7 +4,7 @@ import type { Surroundings } from './mounted.js';
 import type { NodeTable } from './node_table.js';
 
 /** Files and folders that the kernel may refer to. Each takes some 2 KB here. */
-const NODES_MAX = 32_768;
+export const NODES_MAX = 32_768;
 /** So many are looked at in one go. */
 const TRIMMED_AT_ONCE = 1024;
 

@@ -7,7 +7,7 @@ import type { Answer, Handler } from '../../protocol/session.js';
 import { ErrnoError } from '../errno.js';
 import { unlockAtClose, unlockAtLastClose } from '../locks/closing.js';
 import type { Mounted, OpenFile } from '../mounted.js';
-import { checkEnd } from '../nameless.js';
+import { checkEnd, isNameGone } from '../nameless.js';
 import type { Node } from '../node_table.js';
 import { isFile } from '../nodes.js';
 import { checkWrites, reportWrites } from './write_behind.js';
@@ -44,9 +44,18 @@ export class DataRequests {
   }
 
   private async open(request: Request): Promise<Answer> {
+    const node = this.mounted.nodes.get(request.node);
+    try {
+      return await this.mounted.whileOpening(node, () => this.openNode(request, node));
+    } catch (error) {
+      // the kernel looks the name up again, and creates the file if its program has asked for that
+      throw isNameGone(error) ? new ErrnoError('ESTALE', node.path, { cause: error }) : error;
+    }
+  }
+
+  private async openNode(request: Request, node: Node): Promise<Answer> {
     const flags = request.u32();
     const { nodes, caching } = this.mounted;
-    const node = nodes.get(request.node);
     const isCut = (flags & O_TRUNC) !== 0;
     const access = (flags & O_ACCMODE) === 0 && !isCut ? 'r' : 'rw';
     const { opened, stat } = caching.keepsData || isCut ? await nodes.openWithStat(node, access) : await nodes.open(node, access);
@@ -131,8 +140,8 @@ export class DataRequests {
     request.skip(4);
     const flags = request.u32();
     const flockOwner = flags & RELEASES_FLOCK ? request.u64() : undefined;
-    await unlockAtLastClose(this.mounted, this.mounted.nodes.get(request.node), handle, flockOwner);
-    await this.mounted.closeFile(handle);
+    const unlocking = unlockAtLastClose(this.mounted, this.mounted.nodes.get(request.node), handle, flockOwner);
+    await Promise.all([unlocking, this.mounted.closeFile(handle)]);
     return undefined;
   }
 
