@@ -23,7 +23,7 @@ import {
 } from './names/create.js';
 import { linkEntry } from './names/hard_link.js';
 import type { Link } from './names/link.js';
-import { removeEntry } from './names/remove.js';
+import { removeEntry, type RemoveOptions } from './names/remove.js';
 import { exchangeEntries, renameEntry } from './names/rename.js';
 import { PathWalker, type Leaf, type WalkOptions } from './path_walk.js';
 import type { DfsStat } from './stat.js';
@@ -207,8 +207,8 @@ export class Dfs {
    * Removes a file, symlink or empty folder; `force` removes a folder with all it holds, in one step when that is up to 4096 entries and
    * others leave it alone. EBUSY for the root.
    */
-  async remove(path: PathLike, options: { force?: boolean } = {}): Promise<void> {
-    await this.change('remove', 'EBUSY', [path], ([{ spot }]) => removeEntry(this.fs, spot, options.force === true));
+  async remove(path: PathLike, options: RemoveOptions = {}): Promise<void> {
+    await this.change('remove', 'EBUSY', [path], ([{ spot }]) => removeEntry(this.fs, spot, options));
   }
 
   /** Renames in one step for all who look: they find the old name or the new one, and what either held. */

@@ -32,3 +32,4 @@ export { DfsSymlink } from './handles/symlink.js';
 export type { FoundEntry } from './entry.js';
 export { sharedName } from './names/shared_inodes.js';
 export { XattrStore } from './xattr.js';
+export type { RemoveOptions } from './names/remove.js';

@@ -111,6 +111,14 @@ tell(open(other + '/file').read())`;
     expect(await told(program)).toEqual(['new']);
   });
 
+  itInPython('removes no file for a folder that another mount has just replaced with it, nor the reverse', async () => {
+    const program = `
+os.mkdir('a'); store('b'); os.stat('a'); os.stat('b')
+os.rmdir(other + '/a'); store(other + '/a'); os.unlink(other + '/b'); os.mkdir(other + '/b')
+tell(tried(lambda: os.rmdir('a')), tried(lambda: os.unlink('b')), sorted(os.listdir(other)))`;
+    expect(await told(program)).toEqual(['ENOTDIR', 'EISDIR', ['a', 'b']]);
+  });
+
   itInPython('lists names with the numbers that their files have', async () => {
     const program = `
 for i in range(100): os.symlink('target', str(i))

@@ -149,7 +149,7 @@ export class NameRequests {
     const node = nodes.table.at(parent, name);
     await nodes.changes.during([node], async () => {
       if (node && (await this.isLastOfOpen(node, folder, name))) return this.hide(folder, parent, name, node);
-      await folder.remove(name, { lastSeen: node && !nodes.table.isShared(node) ? node.inode : undefined });
+      await folder.remove(name, { isFolder: false, lastSeen: node && !nodes.table.isShared(node) ? node.inode : undefined });
       nodes.table.removed(parent, name);
     });
     if (node) await this.mounted.removeIfUnused(node);
@@ -161,7 +161,7 @@ export class NameRequests {
     const name = nameOf(request);
     const parent = nodes.get(request.node);
     await nodes.changes.during([nodes.table.at(parent, name)], async () => {
-      await nodes.folder(request.node).remove(name);
+      await nodes.folder(request.node).remove(name, { isFolder: true });
       nodes.table.removed(parent, name);
     });
     return undefined;

@@ -24,7 +24,7 @@ import {
 } from '../names/create.js';
 import { linkEntry } from '../names/hard_link.js';
 import { BrokenLinks, FolderLink, checkLinks, type Link } from '../names/link.js';
-import { removeEntry } from '../names/remove.js';
+import { removeEntry, type RemoveOptions } from '../names/remove.js';
 import { exchangeEntries, renameEntry } from '../names/rename.js';
 import { findEntry, isReference, placeOf } from '../names/shared_inodes.js';
 import { DfsSpecial } from './special.js';
@@ -209,11 +209,11 @@ export class DfsDirectory extends DfsHandle {
 
   /**
    * Removes an entry and its object. ENOTEMPTY for a folder with entries, unless `force`, which removes them, too. Returns the id of the
-   * removed object. `lastSeen`: what the name named a moment ago; where it still names that file, a round trip is saved.
+   * removed object.
    */
-  async remove(name: PathLike, options: { force?: boolean; lastSeen?: Inode | undefined } = {}): Promise<ObjectId> {
+  async remove(name: PathLike, options: RemoveOptions = {}): Promise<ObjectId> {
     const entry = this.entryPlace(name, 'remove');
-    return (await this.change('remove', entry, (spot) => removeEntry(this.fs, spot, options.force === true, options.lastSeen))).oid;
+    return (await this.change('remove', entry, (spot) => removeEntry(this.fs, spot, options))).oid;
   }
 
   /**

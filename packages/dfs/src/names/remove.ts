@@ -26,14 +26,20 @@ class TooMuchAtOnce extends Error {
   }
 }
 
-/**
- * Removes an entry with its object in one commit; returns what it was. ENOTEMPTY for a folder that holds something, unless `isRecursive`:
- * then that goes in the same commit. The first try takes a file that was `lastSeen` there for granted.
- */
-export async function removeEntry(fs: FileSystem, spot: Spot, isRecursive: boolean, lastSeen?: Inode): Promise<Inode> {
+export interface RemoveOptions {
+  /** A folder goes with all that it holds. */
+  readonly force?: boolean;
+  /** As `rmdir` (true; else ENOTDIR) or as `unlink` (false; else EISDIR). Absent: whatever it is. */
+  readonly isFolder?: boolean;
+  /** What the name named a moment ago; where it still names that file, a round trip is saved. */
+  readonly lastSeen?: Inode | undefined;
+}
+
+/** Removes an entry with its object in one commit; returns what it was. ENOTEMPTY for a folder that holds something, unless `force`. */
+export async function removeEntry(fs: FileSystem, spot: Spot, options: RemoveOptions): Promise<Inode> {
   for (let rounds = 1; ; rounds++) {
     try {
-      return await removeAtOnce(fs, spot, isRecursive, lastSeen);
+      return await removeAtOnce(fs, spot, options);
     } catch (error) {
       if (!(error instanceof TooMuchAtOnce)) throw error;
       if (rounds === ROUNDS_MAX) throw new DfsError('ENOTEMPTY', 'remove', spot.path, 'others fill it all the time', { cause: error });
@@ -47,14 +53,16 @@ export async function requireEmpty(change: Change, spot: Spot, inode: Inode): Pr
   for await (const _ of change.openFolder(inode.oid).dkeys(change.tx)) throw new DfsError('ENOTEMPTY', 'remove', spot.path);
 }
 
-async function removeAtOnce(fs: FileSystem, spot: Spot, isRecursive: boolean, lastSeen: Inode | undefined): Promise<Inode> {
+async function removeAtOnce(fs: FileSystem, spot: Spot, { force, isFolder, lastSeen }: RemoveOptions): Promise<Inode> {
+  const isRecursive = force === true;
   let removed: readonly Inode[] = [];
   const trees = new TreeReader();
   const inode = await changeNameAt(fs, spot, async (change) => {
-    const guess = change.mayGuess && lastSeen && isFile(lastSeen) ? lastSeen : undefined;
+    const guess = change.mayGuess && !isFolder && lastSeen && isFile(lastSeen) ? lastSeen : undefined;
     if (guess) entryExpect(change.tx, spot.folder, spot.name, guess.oid);
     const found = guess ?? (await entryFetch(spot.folder, spot.name, change.tx));
     if (!found) throw new DfsError('ENOENT', 'remove', spot.path);
+    if (isFolder !== undefined && isFolder !== isDirectory(found)) throw new DfsError(isFolder ? 'ENOTDIR' : 'EISDIR', 'remove', spot.path);
     if (isDirectory(found) && !isRecursive) await requireEmpty(change, spot, found);
     await entryRemove(change.tx, spot.folder, spot.name);
     try {
@@ -121,7 +129,7 @@ async function emptyFolder(fs: FileSystem, spot: Spot, inode: Inode): Promise<vo
     await forEachLimit(folder.dkeys(), REMOVALS_IN_FLIGHT, async (key) => {
       const name = Buffer.from(key);
       const child = { folder, name, path: `${spot.path}/${name.toString()}`, parent: inode, links, ancestry };
-      await removeEntry(fs, child, true).catch((error: unknown) => {
+      await removeEntry(fs, child, { force: true }).catch((error: unknown) => {
         if (!(error instanceof DfsError && error.code === 'ENOENT')) throw error;
       });
     });

@@ -155,17 +155,9 @@ class PromisesOfDfs {
     }
   };
 
-  readonly unlink = async (path: FsPath): Promise<void> => {
-    const at = pathOf(path);
-    if ((await this.dfs.lstat(at)).isDirectory()) throw new DfsError('EISDIR', 'unlink', pathText(at));
-    await this.dfs.remove(at);
-  };
+  readonly unlink = async (path: FsPath): Promise<void> => this.dfs.remove(pathOf(path), { isFolder: false });
 
-  readonly rmdir = async (path: FsPath): Promise<void> => {
-    const at = pathOf(path);
-    if (!(await this.dfs.lstat(at)).isDirectory()) throw new DfsError('ENOTDIR', 'rmdir', pathText(at));
-    await this.dfs.remove(at);
-  };
+  readonly rmdir = async (path: FsPath): Promise<void> => this.dfs.remove(pathOf(path), { isFolder: true });
 
   readonly rename = (from: FsPath, to: FsPath): Promise<void> => this.dfs.rename(pathOf(from), pathOf(to));
 
