@@ -164,7 +164,7 @@ export class AttributeRequests {
 }
 
 function tell(node: Node, stat: DfsStat, validMs: number, isRemoved = node.isRemoved): Answer {
-  node.told = stat;
+  node.lastStat = stat;
   return attributesReply({ ino: node.ino, stat, isRemoved }, validMs);
 }
 

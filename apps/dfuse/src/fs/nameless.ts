@@ -16,19 +16,19 @@ export interface NamelessStat {
 
 /** Attributes of a node whose look-up has failed with `error`. Throws that where they are not known. */
 export async function statOfNameless(nodes: Nodes, node: Node, error: unknown): Promise<NamelessStat> {
-  const { told } = node;
+  const { lastStat } = node;
   // what was written to a removed file would pass for a renamed one, with zeros where its data were
-  if (!isNameGone(error) || !told) throw error;
-  if (node.isGone) return { stat: told, isRemoved: true };
+  if (!isNameGone(error) || !lastStat) throw error;
+  if (node.isGone) return { stat: lastStat, isRemoved: true };
   // who holds a lock asks whether the name still leads to his file, and only an error makes the kernel look
   if (node.openCount === 0 || node.wasLocked) throw error;
   const stat = await nodes.statOfObject(node);
-  return stat.size === 0n && told.size > 0n ? { stat: told, isRemoved: true } : { stat, isRemoved: false };
+  return stat.size === 0n && lastStat.size > 0n ? { stat: lastStat, isRemoved: true } : { stat, isRemoved: false };
 }
 
 /** For a read that has met the end of a file: ESTALE when that is because another client has removed it. */
 export async function checkEnd(nodes: Nodes, node: Node, file: DfsFile, end: bigint): Promise<void> {
-  if ((node.told && end >= node.told.size) || (await file.size()) > 0n) return;
+  if ((node.lastStat && end >= node.lastStat.size) || (await file.size()) > 0n) return;
   await nodes.find(node).catch((error: unknown) => {
     throw isNameGone(error) ? new ErrnoError('ESTALE', `${node.path} was removed by another client`) : error;
   });

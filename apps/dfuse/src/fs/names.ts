@@ -91,7 +91,7 @@ export class NameRequests {
 
   /** Tells the kernel of a file that was just made, and is open. */
   private opened(request: Request, node: Node, file: DfsFile, flags: number): Answer {
-    const stat = (node.told = file.initialStat);
+    const stat = (node.lastStat = file.initialStat);
     const handle = this.mounted.openFile(node, file);
     const entry = this.refer(request, { node: node.id, ino: node.ino, stat, isRemoved: node.isRemoved });
     const forget = request.undo;
@@ -266,8 +266,8 @@ export class NameRequests {
 
   /** The group that a folder with the set-group-id bit gives to all that is made in it. */
   private groupOf(folder: bigint): number | undefined {
-    const { told, inode } = this.mounted.nodes.get(folder);
-    const { mode, gid } = told ?? inode;
+    const { lastStat, inode } = this.mounted.nodes.get(folder);
+    const { mode, gid } = lastStat ?? inode;
     return (mode & S_ISGID) === 0 ? undefined : gid;
   }
 }

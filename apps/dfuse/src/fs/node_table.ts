@@ -30,8 +30,8 @@ export class Node {
   isRemoved = false;
   /** This mount has removed it for good. Programs may still ask for its attributes, of a folder or a FIFO for instance. */
   isGone = false;
-  /** What the kernel was told of it last; undefined when it was written since. */
-  told: DfsStat | undefined;
+  /** Its attributes as they were last seen; undefined when this mount has written it since. */
+  lastStat: DfsStat | undefined;
   /** By a program that has it open, or had. */
   wasLocked = false;
   /** Who may have locks of ranges, and through which open file. */

@@ -81,7 +81,7 @@ export class Nodes {
     const known = this.table.find(opened.inode);
     const node = this.refer(parent, name, found, isFolder ? opened : undefined);
     node.content = stat.content;
-    node.told = stat;
+    node.lastStat = stat;
     if (!isFolder || known) void opened.close().catch(() => undefined);
     return { node: node.id, ino: node.ino, stat };
   }

@@ -131,8 +131,8 @@ export class Volume implements Part {
     const { root } = this.mounted.nodes.table;
     root.lookups++;
     try {
-      root.told = await this.mounted.nodes.stat(root);
-      return { node: root.id, ino: root.ino, stat: root.told };
+      root.lastStat = await this.mounted.nodes.stat(root);
+      return { node: root.id, ino: root.ino, stat: root.lastStat };
     } catch (error) {
       root.lookups--;
       throw error;

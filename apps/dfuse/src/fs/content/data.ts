@@ -61,6 +61,7 @@ export class DataRequests {
     const { opened, stat } = caching.keepsData || isCut ? await nodes.openWithStat(node, access) : await nodes.open(node, access);
     if (!isFile(opened)) throw new ErrnoError('EINVAL', opened.path);
     if (isCut) await this.cut(node, opened, stat?.size === 0n, request.uid);
+    else if (stat) node.lastStat = stat;
     // what the kernel has of the content is good when nobody has changed it
     const version = stat && !isCut ? versionOf(stat) : undefined;
     const isSame = version !== undefined && node.cached === version;
@@ -72,7 +73,7 @@ export class DataRequests {
 
   /** O_TRUNC counts as a write, also of a file that is empty. The kernel leaves all of that to the mount. */
   private async cut(node: Node, file: DfsFile, isEmpty: boolean, uid: number): Promise<void> {
-    node.told = undefined;
+    node.lastStat = undefined;
     if (uid !== 0) await this.dropSetId(node);
     await (isEmpty ? file.changeAttributes({ mtimeNs: BigInt(Date.now()) * 1_000_000n }) : file.truncate(0));
   }
@@ -98,7 +99,7 @@ export class DataRequests {
     request.skip(4);
     const data = request.data(length);
     open.hasWritten = true;
-    open.node.told = undefined;
+    open.node.lastStat = undefined;
     checkWrites(open);
     if (kind & DROPS_SET_ID) await this.dropSetId(open.node);
     const { writes } = this.mounted.nodes;
@@ -174,7 +175,7 @@ export class DataRequests {
     const open = this.fileOf(request.u64());
     const [offset, length, mode] = [request.u64(), request.u64(), request.u32()];
     open.hasWritten = true;
-    open.node.told = undefined;
+    open.node.lastStat = undefined;
     await this.mounted.nodes.writes.settled(open.node);
     const { file } = open;
     const kind = mode & ~FALLOC_KEEP_SIZE;
