@@ -5,7 +5,7 @@ import { DfsStat } from '@daos/dfs';
 import { CACHING_DEFAULT } from '../src/fs/caching.js';
 import { Mounted } from '../src/fs/mounted.js';
 import { NameRequests } from '../src/fs/names.js';
-import { NODES_MAX } from '../src/fs/trimmer.js';
+import { NODES_MAX } from '../src/fs/nodes/trimmer.js';
 import { Opcode } from '../src/protocol/opcodes.js';
 import { Request } from '../src/protocol/request.js';
 

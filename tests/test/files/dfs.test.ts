@@ -420,32 +420,6 @@ describe('DFS', () => {
       expect(await dfs.listxattr('/xa')).toEqual(['user.with_value']);
     });
   });
-
-  describe('daos filesystem copy into a container that is missing', () => {
-    it('keeps extended attributes, and makes the container like that of the source', async () => {
-      const props = { cksum: 'crc64', cksum_size: '33000', acl: 'A::OWNER@:rwdtTaAo' };
-      await dfsContCreate(pool, { label: 'original', props, attrs: { project: Buffer.from('p1') } });
-      await using original = await pool.contOpen('original', { mode: 'rw' });
-      const source = await dfsMount(original);
-      await source.mkdir('/d');
-      await source.writeFile('/d/f', Buffer.from('x'));
-      for (const path of ['/d', '/d/f']) await source.setxattr(path, 'user.path', Buffer.from(path));
-
-      expect(await temp.daos(['fs', 'copy', '-s', 'daos://tank/original', '-d', 'daos://tank/copy'])).toMatchObject({
-        code: 0,
-        stderr: '',
-      });
-      await using copy = await pool.contOpen('copy');
-      const target = await dfsMount(copy);
-      for (const path of ['/d', '/d/f']) expect((await target.getxattr(path, 'user.path')).toString()).toBe(path);
-      expect(await copy.getProps(['cksum', 'cksum_size'])).toEqual([
-        { name: 'cksum', value: 3n },
-        { name: 'cksum_size', value: 33_000n },
-      ]);
-      expect(await copy.getAcl()).toEqual(await original.getAcl());
-      expect(await copy.getAttrs(['project'])).toEqual([Buffer.from('p1')]);
-    }, 30_000);
-  });
 });
 
 /** Longer than the clock's millisecond. */

@@ -4,7 +4,7 @@ import { mkdir, open, readFile, stat, symlink, truncate, writeFile } from 'node:
 import { join } from 'node:path';
 
 import { daosInit } from '@daos/client';
-import { dfsMount } from '@daos/dfs';
+import { dfsContCreate, dfsMount } from '@daos/dfs';
 import { sameContent } from '@daos/native/testing';
 
 import { TempSystem, WORKSPACE } from '../../src/index.js';
@@ -180,6 +180,32 @@ describe('files by command, as a user types them', () => {
       'daos fs get daos://tank/home/lost+found/found found && diff -r photos found/*/ && diff $(find found -maxdepth 1 -type f) photos/notes.txt',
     );
   });
+
+  it('copies into a container that is missing: it is made like the source, and extended attributes are kept', async () => {
+    await using daos = await daosInit({ agentDir: temp.system.agentDir });
+    const pool = await daos.poolConnect('tank');
+    const props = { cksum: 'crc64', cksum_size: '33000', acl: 'A::OWNER@:rwdtTaAo' };
+    await dfsContCreate(pool, { label: 'original', props, attrs: { project: Buffer.from('p1') } });
+    await using original = await pool.contOpen('original', { mode: 'rw' });
+    const source = await dfsMount(original);
+    await source.mkdir('/d');
+    await source.writeFile('/d/f', Buffer.from('x'));
+    for (const path of ['/d', '/d/f']) await source.setxattr(path, 'user.path', Buffer.from(path));
+
+    expect(await temp.daos(['fs', 'copy', '-s', 'daos://tank/original', '-d', 'daos://tank/copy'])).toMatchObject({
+      code: 0,
+      stderr: '',
+    });
+    await using copy = await pool.contOpen('copy');
+    const target = await dfsMount(copy);
+    for (const path of ['/d', '/d/f']) expect((await target.getxattr(path, 'user.path')).toString()).toBe(path);
+    expect(await copy.getProps(['cksum', 'cksum_size'])).toEqual([
+      { name: 'cksum', value: 3n },
+      { name: 'cksum_size', value: 33_000n },
+    ]);
+    expect(await copy.getAcl()).toEqual(await original.getAcl());
+    expect(await copy.getAttrs(['project'])).toEqual([Buffer.from('p1')]);
+  }, 30_000);
 
   it('says of wrong input what is wrong with it and what to do', async () => {
     expect(await refusal('daos fs ls tank/home')).toContain('as in daos://tank/home');

@@ -15,8 +15,8 @@ import type { Request } from '../protocol/request.js';
 import type { Answer, Handler } from '../protocol/session.js';
 import { ErrnoError } from './errno.js';
 import type { Mounted } from './mounted.js';
-import { statOfNameless } from './nameless.js';
-import type { Node } from './node_table.js';
+import { statOfNameless } from './nodes/nameless.js';
+import type { Node } from './nodes/node_table.js';
 import { isReservedXattr } from './own_xattrs.js';
 
 const SECOND_NS = 1_000_000_000n;

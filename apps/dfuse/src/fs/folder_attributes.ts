@@ -2,7 +2,7 @@ import type { DfsStat } from '@daos/dfs';
 
 import { Opcode } from '../protocol/opcodes.js';
 import type { Handler } from '../protocol/session.js';
-import type { Node } from './node_table.js';
+import type { Node } from './nodes/node_table.js';
 
 /** Requests that may change a folder in a way that its handle does not tell. */
 const OTHER_CHANGES = new Set<number>([

@@ -5,7 +5,7 @@ import { absentReply, attributesReply, entryReply, spaceReply, type NodeEntry } 
 import type { Request } from '../protocol/request.js';
 import type { Answer, Handler } from '../protocol/session.js';
 import { FolderRequests } from './folders.js';
-import { rootOf } from './node_table.js';
+import { rootOf } from './nodes/node_table.js';
 import type { Part, VolumeOptions } from './volume.js';
 
 /** How long the kernel relies on what stands here: DAOS's time for what is no container's. */

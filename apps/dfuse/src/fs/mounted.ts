@@ -11,8 +11,8 @@ import type { Caching } from './caching.js';
 import { FolderAttributes } from './folder_attributes.js';
 import { Handles } from './handles.js';
 import { LocalLocks, type Locks } from './locks/local_locks.js';
-import type { Node } from './node_table.js';
-import { Nodes } from './nodes.js';
+import type { Node } from './nodes/node_table.js';
+import { Nodes } from './nodes/nodes.js';
 import { RemovedFiles } from './removed_files.js';
 import type { Writer } from './content/write_behind.js';
 

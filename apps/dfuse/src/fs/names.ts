@@ -16,7 +16,7 @@ import type { Request } from '../protocol/request.js';
 import type { Answer, Handler } from '../protocol/session.js';
 import { ErrnoError } from './errno.js';
 import type { Mounted } from './mounted.js';
-import type { Node } from './node_table.js';
+import type { Node } from './nodes/node_table.js';
 import { isRemovedName } from './removed_files.js';
 
 const O_EXCL = 0o200;

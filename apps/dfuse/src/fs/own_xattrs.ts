@@ -1,6 +1,6 @@
 import { MOUNT_USER_XATTR } from '@daos/dfs';
 
-import type { Node } from './node_table.js';
+import type { Node } from './nodes/node_table.js';
 import type { Volume } from './volume.js';
 
 /** Names of extended attributes that are about the mount. Nothing of that name is ever stored. */

@@ -10,7 +10,7 @@ import type { Answer, Handler } from '../protocol/session.js';
 import { ErrnoError, asErrno } from './errno.js';
 import { IndexPart } from './index_part.js';
 import type { Surroundings } from './mounted.js';
-import { partOf, rootOf } from './node_table.js';
+import { partOf, rootOf } from './nodes/node_table.js';
 import { OwnXattrs, type Entrance, type Notifier } from './own_xattrs.js';
 import { Volume, type Part, type VolumeOptions } from './volume.js';
 

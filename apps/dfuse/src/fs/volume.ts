@@ -12,7 +12,7 @@ import { FolderRequests } from './folders.js';
 import { LockRequests } from './locks/requests.js';
 import { Mounted, type MountPlace, type MountSource } from './mounted.js';
 import { NameRequests } from './names.js';
-import { orUnknown } from './nodes.js';
+import { orUnknown } from './nodes/nodes.js';
 
 const log = getLogger('dfuse');
 

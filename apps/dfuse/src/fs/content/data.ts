@@ -7,9 +7,9 @@ import type { Answer, Handler } from '../../protocol/session.js';
 import { ErrnoError } from '../errno.js';
 import { unlockAtClose, unlockAtLastClose } from '../locks/closing.js';
 import type { Mounted, OpenFile } from '../mounted.js';
-import { checkEnd, isNameGone } from '../nameless.js';
-import type { Node } from '../node_table.js';
-import { isFile } from '../nodes.js';
+import { checkEnd, isNameGone } from '../nodes/nameless.js';
+import type { Node } from '../nodes/node_table.js';
+import { isFile } from '../nodes/nodes.js';
 import { checkWrites, reportWrites } from './write_behind.js';
 
 const O_ACCMODE = 3;

@@ -1,7 +1,7 @@
 import { LOCK_END_MAX } from '@daos/dfs';
 
 import type { Mounted } from '../mounted.js';
-import type { Node } from '../node_table.js';
+import type { Node } from '../nodes/node_table.js';
 
 /** The locks that go when a file is closed. Whoever gets them next reads what was written under them. */
 

@@ -1,14 +1,14 @@
 import type { DfsStat } from '@daos/dfs';
 import { DfsDirectory, DfsFile, fetchContainerLink, isDfsError, type FileAccess, type FoundEntry } from '@daos/dfs';
 
-import type { NodeEntry, Validity } from '../protocol/reply.js';
-import { ErrnoError } from './errno.js';
-import { UNKNOWN, type Identity } from './folders.js';
-import type { MountSource } from './mounted.js';
+import type { NodeEntry, Validity } from '../../protocol/reply.js';
+import { ErrnoError } from '../errno.js';
+import { UNKNOWN, type Identity } from '../folders.js';
+import type { MountSource } from '../mounted.js';
 import { NameChanges } from './name_changes.js';
 import { inoOf, NodeTable, partOf, type Node } from './node_table.js';
 import { Trimmer } from './trimmer.js';
-import { WriteBehind } from './content/write_behind.js';
+import { WriteBehind } from '../content/write_behind.js';
 
 type Opened = ReturnType<DfsDirectory['anyHandleOf']>;
 

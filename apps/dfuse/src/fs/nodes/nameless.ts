@@ -1,6 +1,6 @@
 import { isDfsError, type DfsFile, type DfsStat } from '@daos/dfs';
 
-import { ErrnoError } from './errno.js';
+import { ErrnoError } from '../errno.js';
 import type { Node } from './node_table.js';
 import type { Nodes } from './nodes.js';
 

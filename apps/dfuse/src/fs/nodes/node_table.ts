@@ -1,7 +1,7 @@
 import type { ObjectId } from '@daos/common';
 import { sharedName, type ContentState, type DfsDirectory, type DfsStat, type FoundEntry, type Inode } from '@daos/dfs';
 
-import type { WriteFailure } from './content/write_behind.js';
+import type { WriteFailure } from '../content/write_behind.js';
 
 /** The kernel's number of the folder that is mounted. */
 export const ROOT_NODE = 1n;

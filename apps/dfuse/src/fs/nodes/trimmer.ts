@@ -1,6 +1,6 @@
 import { getLogger } from '@daos/gurt';
 
-import type { Surroundings } from './mounted.js';
+import type { Surroundings } from '../mounted.js';
 import type { NodeTable } from './node_table.js';
 
 /** Files and folders that the kernel may refer to. Each takes some 2 KB here. */
