@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { seededRandom } from '@daos/gurt';
 import { seedsOf } from '@daos/gurt/testing';
 
-import { TempSystem } from '../../src/index.js';
+import { TempSystem, WORKSPACE } from '../../src/index.js';
 import { ended, itWith, mountAt, mountObstacle } from '../../src/mounts.js';
 import { Caller, randomCall } from './posix_calls.js';
 
@@ -157,15 +157,19 @@ tell(*map(read_after, [
     expect(await told(program)).toEqual(['', 'ESTALE', 'ESTALE']);
   });
 
-  itInPython('goes on with an open file that another mount has renamed, and knows one that it has removed', async () => {
+  itInPython('reads neither zeros nor an end from a file that another client has removed, whoever has written to it', async () => {
     const program = `
-for name in ('renamed', 'removed', 'written'): store(name, 'text')
-renamed, removed, written = [os.open(other + '/' + name, os.O_RDWR) for name in ('renamed', 'removed', 'written')]
-os.rename('renamed', 'elsewhere'); os.unlink('removed'); os.unlink('written')
-os.pwrite(written, b'!', 9)
-tell([os.fstat(renamed).st_nlink, os.read(renamed, 9).decode()], [os.fstat(removed).st_nlink, os.fstat(removed).st_size],
-     tried(lambda: os.pread(written, 4, 0).decode()))`;
-    expect(await told(program)).toEqual([[1, 'text'], [0, 4], 'ENOENT']);
+import subprocess
+daos = ${JSON.stringify([process.execPath, join(WORKSPACE, 'apps/daos/bin/daos.mjs')])}
+os.environ['DAOS_AGENT_DRPC_DIR'] = ${JSON.stringify(temp.system.agentDir)}
+store('written', 'text'); store('filled')
+written, filled = [os.open(other + '/' + name, os.O_RDONLY) for name in ('written', 'filled')]
+os.fstat(written); os.fstat(filled)
+store('filled', 'text'); os.unlink('filled')
+# this mount does not know of the removal, and writes on
+late = os.open('written', os.O_WRONLY); subprocess.run(daos + ['fs', 'rm', os.path.abspath('written')], check=True); os.pwrite(late, b'!', 9)
+tell(*[tried(lambda: os.pread(fd, 4, 0).decode()) for fd in (written, filled)])`;
+    expect(await told(program)).toEqual(['ENOENT', 'ENOENT']);
   });
 
   itInPython('shows the holder of a lock that the name of his file leads to another one', async () => {

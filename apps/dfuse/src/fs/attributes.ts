@@ -15,7 +15,7 @@ import type { Request } from '../protocol/request.js';
 import type { Answer, Handler } from '../protocol/session.js';
 import { ErrnoError } from './errno.js';
 import type { Mounted } from './mounted.js';
-import { statOfNameless } from './nodes/nameless.js';
+import { statOfRemoved } from './nodes/nameless.js';
 import type { Node } from './nodes/node_table.js';
 import { isReservedXattr } from './own_xattrs.js';
 
@@ -53,8 +53,7 @@ export class AttributeRequests {
       const { stat, validMs } = await attributes.of(node);
       return tell(node, stat, validMs);
     } catch (error) {
-      const { stat, isRemoved } = await statOfNameless(nodes, node, error);
-      return tell(node, stat, 0, isRemoved);
+      return tell(node, statOfRemoved(node, error), 0, true);
     }
   }
 

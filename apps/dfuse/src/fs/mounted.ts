@@ -159,7 +159,7 @@ export class Mounted {
 
   private async letGo(node: Node): Promise<void> {
     if (--node.openCount > 0) return;
-    node.hasLostLocks = node.wasLocked = false;
+    node.hasLostLocks = false;
     await this.removeIfUnused(node);
     this.nodes.table.drop(node);
   }

@@ -50,7 +50,6 @@ export class LockRequests {
     const node = this.mounted.nodes.get(request.node);
     const { oid } = node;
     const { handle, type, request: wanted } = lockOf(request);
-    node.wasLocked = true;
     if (wanted.kind === 'range' && type !== F_UNLCK) (node.rangeOwners ??= new Map()).set(wanted.owner, handle);
     // the next holder of the lock reads what was written under it
     await this.mounted.nodes.writes.settled(node);

@@ -5,25 +5,14 @@ import type { Node } from './node_table.js';
 import type { Nodes } from './nodes.js';
 
 /**
- * A node is found by its name, but programs keep what they have open when the name goes. Of what another client has done to a file, only its object
- * tells: renamed, it holds what it held; removed, nothing.
+ * A node is found by its name, but programs keep what they have open when the name goes. Where another client has taken it, they get errors: a file
+ * that was removed and then written to cannot be told from a renamed one, and has zeros where its data were.
  */
 
-export interface NamelessStat {
-  readonly stat: DfsStat;
-  readonly isRemoved: boolean;
-}
-
-/** Attributes of a node whose look-up has failed with `error`. Throws that where they are not known. */
-export async function statOfNameless(nodes: Nodes, node: Node, error: unknown): Promise<NamelessStat> {
-  const { lastStat } = node;
-  // what was written to a removed file would pass for a renamed one, with zeros where its data were
-  if (!isNameGone(error) || !lastStat) throw error;
-  if (node.isGone) return { stat: lastStat, isRemoved: true };
-  // who holds a lock asks whether the name still leads to his file, and only an error makes the kernel look
-  if (node.openCount === 0 || node.wasLocked) throw error;
-  const stat = await nodes.statOfObject(node);
-  return stat.size === 0n && lastStat.size > 0n ? { stat: lastStat, isRemoved: true } : { stat, isRemoved: false };
+/** The last attributes of what this mount has removed, for a node whose look-up has failed with `error`. Throws that for others. */
+export function statOfRemoved({ isGone, lastStat }: Node, error: unknown): DfsStat {
+  if (isGone && lastStat && isNameGone(error)) return lastStat;
+  throw error;
 }
 
 /** For a read that has met the end of a file: ESTALE when that is because another client has removed it. */

@@ -32,8 +32,6 @@ export class Node {
   isGone = false;
   /** Its attributes as they were last seen; undefined when this mount has written it since. */
   lastStat: DfsStat | undefined;
-  /** By a program that has it open, or had. */
-  wasLocked = false;
   /** Who may have locks of ranges, and through which open file. */
   rangeOwners: Map<string, bigint> | undefined;
   /** Ends with the last change of its names that has begun; see `NameChanges`. */

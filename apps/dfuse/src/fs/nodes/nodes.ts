@@ -110,16 +110,6 @@ export class Nodes {
     }
   }
 
-  /** Attributes of a file from its inode as it was last seen, and from its data as they are now. */
-  async statOfObject(node: Node): Promise<DfsStat> {
-    const opened = this.handleOf(node, 'r');
-    try {
-      return await this.withStored(opened, await opened.statFrom(node.inode));
-    } finally {
-      void opened.close().catch(() => undefined);
-    }
-  }
-
   /** Attributes that tell what a file has stored. Holes are looked for once after each change. */
   async withStored(opened: Opened, stat: DfsStat): Promise<DfsStat> {
     if (!isFile(opened) || stat.content.storedBytes !== undefined) return stat;
