@@ -200,7 +200,12 @@ export interface ArrayObject extends AsyncDisposable {
   readonly chunkSize: number;
   read(ranges: readonly Recx[] | Recx, into: Uint8Array, options?: OpOptions & { tx?: Tx }): Promise<{ bytesRead: number }>;
   write(ranges: readonly Recx[] | Recx, data: Uint8Array, options?: OpOptions & { tx?: Tx }): Promise<void>;
+  /** Frees cells; the array ends behind the last one that is left. Outside of a transaction a range may have any length. */
   punch(ranges: readonly Recx[] | Recx, options?: OpOptions & { tx?: Tx }): Promise<void>;
+  /** As `punch`, but the size stays: where the last cell is in the range, it becomes zero. */
+  clear(range: Recx, options?: OpOptions): Promise<void>;
+  /** Makes the array at least so long. Unlike `setSize` it cuts nothing off that others have written meanwhile. */
+  grow(size: bigint, options?: OpOptions): Promise<void>;
   getSize(options?: OpOptions & { tx?: Tx }): Promise<bigint>;
   /** Size and highest epoch. `isWhole`: it is known to have no holes. */
   stat(options?: OpOptions & { tx?: Tx }): Promise<{ size: bigint; maxEpoch: Epoch; isWhole: boolean }>;
@@ -208,7 +213,7 @@ export interface ArrayObject extends AsyncDisposable {
   countStored(size: bigint, options?: OpOptions & { tx?: Tx }): Promise<bigint>;
   /**
    * The first index from one on where data or a hole are, as `lseek` tells it: the end counts as a hole, and from there on the answer is
-   * undefined. Holes are whole chunks that were never written, or were cut off.
+   * undefined. Holes are whole chunks that were never written, or were cut off or cleared.
    */
   seek(what: 'data' | 'hole', from: bigint, options?: OpOptions & { tx?: Tx }): Promise<bigint | undefined>;
   setSize(size: bigint, options?: OpOptions & { tx?: Tx }): Promise<void>;

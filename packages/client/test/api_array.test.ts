@@ -63,6 +63,51 @@ describe('Array', () => {
     expect(await der((await byteArray()).seek('data', -1n))).toBe('INVAL');
   });
 
+  it('clears, punches and grows as a buffer does, within a chunk and over hundreds', async () => {
+    await forSeeds(seedsOf('api_array', 2), async (seed) => {
+      const random = seededRandom(seed);
+      const array = await byteArray(4);
+      // 0: a hole; 1: a stored zero
+      const model = Buffer.alloc(1300);
+      const sizeOf = (): number => model.findLastIndex((cell) => cell > 0) + 1;
+      for (let step = 0; step < 30; step++) {
+        const [kind, idx, size] = [random.below(5), random.below(600), sizeOf()];
+        const nr = 1 + random.below(kind < 2 || random.below(2) === 0 ? 20 : 600);
+        if (kind < 2) await array.write(range(idx, nr), model.subarray(idx, idx + nr).fill('x'));
+        else if (kind === 2) {
+          await array.grow(BigInt(idx));
+          if (idx > size) model[idx - 1] = 1;
+        } else {
+          await (kind === 3 ? array.clear(range(idx, nr)) : array.punch(range(idx, nr)));
+          model.fill(0, idx, idx + nr);
+          if (kind === 3 && size > 0) model[size - 1] ||= 1;
+        }
+        const found = Buffer.alloc(model.length);
+        const { bytesRead } = await array.read(range(0, found.length), found);
+        expect([step, bytesRead, found]).toEqual([step, sizeOf(), model.map((cell) => (cell === 1 ? 0 : cell))]);
+      }
+    });
+  });
+
+  it('frees a range of 2^50 chunks in the time of those that are stored', async () => {
+    const array = await byteArray();
+    const far = 2 ** 50;
+    for (const idx of [0, 640, far, 2 * far]) await array.write(range(idx, 2), Buffer.from('ab'));
+    await array.clear(range(1, far + 63));
+    expect([await array.getSize(), await array.seek('data', 64n)]).toEqual([BigInt(2 * far + 2), BigInt(2 * far)]);
+    expect(await der(cont.runTx((tx) => array.punch(range(1, 2 ** 56), { tx })))).toBe('OVERFLOW');
+    await array.punch(range(1, 2 ** 56));
+    expect(await array.getSize()).toBe(1n);
+  });
+
+  it('grows without changing a cell that is written at the same time', async () => {
+    const array = await byteArray();
+    for (let at = 0; at < 200; at += 10) await Promise.all([array.grow(BigInt(at + 1)), array.write(range(at, 10), Buffer.alloc(10, 'x'))]);
+    const found = Buffer.alloc(200);
+    await array.read(range(0, 200), found);
+    expect(found.toString()).toBe('x'.repeat(200));
+  });
+
   it('create, attributes, open again, create twice, destroy', async () => {
     const array = await cont.arrayCreate({ cellSize: 4, chunkSize: 16 });
     expect(await der(cont.arrayCreate({ oid: array.oid, cellSize: 4, chunkSize: 16 }))).toBe('EXIST');

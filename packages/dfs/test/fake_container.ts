@@ -399,6 +399,14 @@ class FakeArray implements ArrayObject {
     return this.change('arrayPunch', options, (data) => data.file.fill(0, Number(idx), Number(idx + nr)));
   }
 
+  clear({ idx, nr }: Recx): Promise<void> {
+    return this.change('arrayClear', undefined, ({ file }) => file.subarray(Number(idx), Number(idx + nr)).fill(0));
+  }
+
+  grow(size: bigint): Promise<void> {
+    return this.change('arrayGrow', undefined, (data) => this.resize(data, Math.max(data.file.length, Number(size))));
+  }
+
   getSize(options?: InTx): Promise<bigint> {
     return this.look('arraySize', options, ({ file }) => BigInt(file.length));
   }

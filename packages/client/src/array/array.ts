@@ -3,31 +3,21 @@ import {
   DaosError,
   IodType,
   ObjectType,
-  QueryFlag,
   objectIdToString,
   objectTypeIsArray,
-  type Epoch,
   type Iod,
   type ObjectId,
   type Recx,
 } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
-import {
-  dcObjFetch,
-  dcObjOpen,
-  dcObjPunch,
-  dcObjQueryKey,
-  dcObjUpdate,
-  forEachBounded,
-  type DcObject,
-  type ObjOptions,
-} from '@daos/object/dc';
+import { dcObjFetch, dcObjOpen, dcObjPunch, dcObjUpdate, forEachBounded, type DcObject, type ObjOptions } from '@daos/object/dc';
 
-import { ARRAY_AKEY, resizeArray, setArraySize } from './array_resize.js';
+import { clearRange, punchRanges } from './array_punch.js';
+import { ARRAY_AKEY, growArray, resizeArray, setArraySize, writeCells } from './array_resize.js';
 import { seekData, seekHole } from './array_seek.js';
-import { countStored } from './array_stored.js';
+import { countStored, statArray, type ArrayStat } from './array_stored.js';
 import { chunkIos, endOf, mayHaveGrown, recordsBelow, recordsOf, zeroHoles, type ArrayShape, type ChunkIo } from './array_chunks.js';
-import { integerKey, integerKeyValue } from '../keys.js';
+import { integerKey } from '../keys.js';
 import { readOptions, writeOptions } from '../tx.js';
 import type { ArrayObject, OpOptions, Tx } from '../types.js';
 
@@ -41,7 +31,6 @@ const SHAPE_MAX = 0xffff_ffff;
 const LIST_IO_RANGES_MAX = 16_384;
 const LIST_IO_SMALL_RECORDS = 16n;
 const NO_RECXS: readonly Recx[] = [];
-const NO_BYTES = new Uint8Array(0);
 
 /** A one-dimensional array of fixed-size cells over an object with integer dkeys. */
 export class ClientArray implements ArrayObject, ArrayShape {
@@ -142,18 +131,26 @@ export class ClientArray implements ArrayObject, ArrayShape {
     const ios = chunkIos(this.checkedRanges(ranges, data.length), this);
     await forEachBounded(ios.length, (i) => {
       const io = ios[i] as ChunkIo;
-      return this.update(io.dkey, io.recxs, this.cellSize, data.subarray(io.offset, io.offset + io.bytes), change);
+      return writeCells(this.dc, io.dkey, io.recxs, this.cellSize, data.subarray(io.offset, io.offset + io.bytes), change);
     });
   }
 
   async punch(ranges: readonly Recx[] | Recx, options: ArrayOptions = {}): Promise<void> {
     const change = changeOf(options);
-    const list = this.checkedRanges(ranges, undefined);
-    const ios = chunkIos(list, { cellSize: 1, chunkSize: this.chunkSize });
-    await forEachBounded(ios.length, (i) => {
-      const io = ios[i] as ChunkIo;
-      return this.update(io.dkey, io.recxs, 0, NO_BYTES, change);
-    });
+    this.dc.check(true);
+    await punchRanges(this.dc, this, this.checkedRanges(ranges, undefined), change);
+  }
+
+  async clear(range: Recx, options: OpOptions = {}): Promise<void> {
+    this.dc.check(true);
+    this.checkedRanges(range, undefined);
+    await clearRange(this.dc, this, range, changeOf(options));
+  }
+
+  async grow(size: bigint, options: OpOptions = {}): Promise<void> {
+    if (size < 0n) throw new DaosError('INVAL', `an array cannot have the size ${size}`);
+    this.dc.check(true);
+    if (size > (await this.getSize(options))) await growArray(this.dc, this, size, changeOf(options));
   }
 
   /** Index behind the last cell that was written. */
@@ -161,14 +158,8 @@ export class ClientArray implements ArrayObject, ArrayShape {
     return (await this.stat(options)).size;
   }
 
-  async stat(options: ArrayOptions = {}): Promise<{ size: bigint; maxEpoch: Epoch; isWhole: boolean }> {
-    const flags = QueryFlag.MAX | QueryFlag.DKEY | QueryFlag.RECX;
-    const found = await dcObjQueryKey(this.dc, flags, { akey: ARRAY_AKEY }, opOf(options, this.at));
-    const dkey = found.dkey ? integerKeyValue(found.dkey) : 0n;
-    const size = dkey === 0n || !found.recx ? 0n : BigInt(this.chunkSize) * (dkey - 1n) + found.recx.idx + found.recx.nr;
-    // the last extent tells where it begins
-    const isWhole = size === 0n || (dkey === 1n && found.recx?.idx === 0n);
-    return { size, maxEpoch: found.maxEpoch, isWhole };
+  async stat(options: ArrayOptions = {}): Promise<ArrayStat> {
+    return statArray(this.dc, this, opOf(options, this.at));
   }
 
   countStored(size: bigint, options: ArrayOptions = {}): Promise<bigint> {
@@ -204,10 +195,6 @@ export class ClientArray implements ArrayObject, ArrayShape {
 
   async [Symbol.asyncDispose](): Promise<void> {
     if (!this.dc.isClosed) await this.close();
-  }
-
-  private update(dkey: bigint, recxs: readonly Recx[], size: number, value: Uint8Array, options: ObjOptions): Promise<void> {
-    return dcObjUpdate(this.dc, integerKey(dkey), [{ akey: ARRAY_AKEY, type: IodType.ARRAY, size, recxs }], [value], options);
   }
 
   /** `bytes` undefined: the ranges need no buffer. */

@@ -1,7 +1,7 @@
 import { IodType, type Iod, type Recx } from '@daos/common';
 import {
   dcObjFetch,
-  dcObjListDkeys,
+  dcObjDkeysFrom,
   dcObjPunchDkey,
   dcObjUpdate,
   dcTxRun,
@@ -11,8 +11,7 @@ import {
 } from '@daos/object/dc';
 
 import type { ArrayShape } from './array_chunks.js';
-import { integerKey, integerKeyValue } from '../keys.js';
-import { eachOf } from '../object.js';
+import { integerKey } from '../keys.js';
 
 /** Below this akey are the cells of a chunk. */
 export const ARRAY_AKEY = Buffer.from('0');
@@ -20,7 +19,8 @@ export const ARRAY_AKEY = Buffer.from('0');
 /** Chunks that one transaction of `setArraySize` cuts off. */
 const CHUNKS_MAX = 4096;
 /** So often it begins anew when somebody writes to the array meanwhile, no matter where. */
-const UNDISTURBED_TRIES = 8;
+export const UNDISTURBED_TRIES = 8;
+const PAGE_CHUNKS = 256;
 const NO_BYTES = new Uint8Array(0);
 
 /**
@@ -56,6 +56,19 @@ export async function resizeArray(dc: DcObject, shape: ArrayShape, size: bigint,
   await cutArray(dc, shape, size, await chunksBehind(dc, shape, size, options), options);
 }
 
+/** Makes an array at least so long. No cell changes, whatever others write meanwhile. */
+export async function growArray(dc: DcObject, shape: ArrayShape, size: bigint, options: ObjOptions): Promise<void> {
+  const [chunk, record] = [lastChunk(size, shape), (size - 1n) % BigInt(shape.chunkSize)];
+  await dcTxRun(
+    dc.cont,
+    async (tx) => {
+      if (await hasCell(dc, shape, chunk, record, { tx })) tx.abort();
+      else await writeZero(dc, shape, chunk, record, { tx });
+    },
+    options,
+  );
+}
+
 /** The chunk of the last cell that an array of this size has; 0: it has none. */
 function lastChunk(size: bigint, { chunkSize }: ArrayShape): bigint {
   return size === 0n ? 0n : (size - 1n) / BigInt(chunkSize) + 1n;
@@ -65,11 +78,8 @@ function lastChunk(size: bigint, { chunkSize }: ArrayShape): bigint {
 async function chunksBehind(dc: DcObject, shape: ArrayShape, size: bigint, options: ObjOptions): Promise<bigint[]> {
   const last = lastChunk(size, shape);
   const found: bigint[] = [];
-  for await (const key of eachOf((anchor) => dcObjListDkeys(dc, { ...options, anchor }))) {
-    const chunk = integerKeyValue(key);
-    if (chunk !== 0n && chunk >= last) found.push(chunk);
-  }
-  return found.sort((a, b) => (a < b ? -1 : a > b ? 1 : 0));
+  for await (const chunk of dcObjDkeysFrom(dc, last > 0n ? last : 1n, options, PAGE_CHUNKS)) found.push(chunk);
+  return found;
 }
 
 async function cutArray(dc: DcObject, shape: ArrayShape, size: bigint, chunks: readonly bigint[], options: ObjOptions): Promise<void> {
@@ -79,31 +89,39 @@ async function cutArray(dc: DcObject, shape: ArrayShape, size: bigint, chunks: r
 }
 
 /** The first chunk keeps its dkey, and with it the epoch of the change. */
-function removeChunk(dc: DcObject, { chunkSize }: ArrayShape, chunk: bigint, options: ObjOptions): Promise<void> {
+export function removeChunk(dc: DcObject, { chunkSize }: ArrayShape, chunk: bigint, options: ObjOptions): Promise<void> {
   if (chunk !== 1n) return dcObjPunchDkey(dc, integerKey(chunk), options);
-  return update(dc, chunk, [{ idx: 0n, nr: BigInt(chunkSize) }], 0, NO_BYTES, options);
+  return punchCells(dc, chunk, [{ idx: 0n, nr: BigInt(chunkSize) }], options);
 }
 
 /** Makes a record the last one of its chunk. */
-async function endAt(
-  dc: DcObject,
-  { cellSize, chunkSize }: ArrayShape,
-  chunk: bigint,
-  record: bigint,
-  exists: boolean,
-  options: ObjOptions,
-): Promise<void> {
-  const behind = BigInt(chunkSize) - record - 1n;
-  const last = [{ idx: record, nr: 1n }];
-  if (exists && behind > 0n) await update(dc, chunk, [{ idx: record + 1n, nr: behind }], 0, NO_BYTES, options);
-  if (exists) {
-    const iod: Iod = { akey: ARRAY_AKEY, type: IodType.ARRAY, size: cellSize, recxs: last };
-    const [found] = await dcObjFetch(dc, integerKey(chunk), [iod], [], { ...options, sizeOnly: true });
-    if (found && found.present.length > 0) return;
-  }
-  await update(dc, chunk, last, cellSize, Buffer.alloc(cellSize), options);
+async function endAt(dc: DcObject, shape: ArrayShape, chunk: bigint, record: bigint, exists: boolean, options: ObjOptions): Promise<void> {
+  const behind = BigInt(shape.chunkSize) - record - 1n;
+  if (exists && behind > 0n) await punchCells(dc, chunk, [{ idx: record + 1n, nr: behind }], options);
+  if (!exists || !(await hasCell(dc, shape, chunk, record, options))) await writeZero(dc, shape, chunk, record, options);
 }
 
-function update(dc: DcObject, chunk: bigint, recxs: readonly Recx[], size: number, value: Uint8Array, options: ObjOptions): Promise<void> {
+async function hasCell(dc: DcObject, { cellSize }: ArrayShape, chunk: bigint, record: bigint, options: ObjOptions): Promise<boolean> {
+  const iod: Iod = { akey: ARRAY_AKEY, type: IodType.ARRAY, size: cellSize, recxs: [{ idx: record, nr: 1n }] };
+  const [found] = await dcObjFetch(dc, integerKey(chunk), [iod], [], { ...options, sizeOnly: true });
+  return found !== undefined && found.present.length > 0;
+}
+
+export function writeZero(dc: DcObject, { cellSize }: ArrayShape, chunk: bigint, record: bigint, options: ObjOptions): Promise<void> {
+  return writeCells(dc, chunk, [{ idx: record, nr: 1n }], cellSize, Buffer.alloc(cellSize), options);
+}
+
+export function punchCells(dc: DcObject, chunk: bigint, recxs: readonly Recx[], options: ObjOptions): Promise<void> {
+  return writeCells(dc, chunk, recxs, 0, NO_BYTES, options);
+}
+
+export function writeCells(
+  dc: DcObject,
+  chunk: bigint,
+  recxs: readonly Recx[],
+  size: number,
+  value: Uint8Array,
+  options: ObjOptions,
+): Promise<void> {
   return dcObjUpdate(dc, integerKey(chunk), [{ akey: ARRAY_AKEY, type: IodType.ARRAY, size, recxs }], [value], options);
 }

@@ -1,6 +1,8 @@
-import { dcObjListDkeys, dcObjListRecxs, forEachBounded, type DcObject, type ObjOptions } from '@daos/object/dc';
+import { QueryFlag, type Epoch } from '@daos/common';
+import { dcObjListDkeys, dcObjListRecxs, dcObjQueryKey, forEachBounded, type DcObject, type ObjOptions } from '@daos/object/dc';
 
 import { integerKey, integerKeyValue } from '../keys.js';
+import type { ArrayShape } from './array_chunks.js';
 import { ARRAY_AKEY } from './array_resize.js';
 
 /** Where more chunks hold anything, each of them counts as full. */
@@ -10,6 +12,23 @@ const EXTENTS_COUNTED_MAX = 1024;
 const CHUNKS_PER_PAGE = 1024;
 /** Where more chunks hold anything, the whole array counts as full. */
 const CHUNKS_LISTED_MAX = 4096;
+
+export interface ArrayStat {
+  readonly size: bigint;
+  readonly maxEpoch: Epoch;
+  /** It is known to have no holes. */
+  readonly isWhole: boolean;
+}
+
+export async function statArray(dc: DcObject, { chunkSize }: ArrayShape, options: ObjOptions): Promise<ArrayStat> {
+  const flags = QueryFlag.MAX | QueryFlag.DKEY | QueryFlag.RECX;
+  const found = await dcObjQueryKey(dc, flags, { akey: ARRAY_AKEY }, options);
+  const dkey = found.dkey ? integerKeyValue(found.dkey) : 0n;
+  const size = dkey === 0n || !found.recx ? 0n : BigInt(chunkSize) * (dkey - 1n) + found.recx.idx + found.recx.nr;
+  // the last extent tells where it begins
+  const isWhole = size === 0n || (dkey === 1n && found.recx?.idx === 0n);
+  return { size, maxEpoch: found.maxEpoch, isWhole };
+}
 
 /** Cells of an array that are stored: holes are not. Never too few, and a few requests at most. */
 export async function countStored(dc: DcObject, chunkSize: number, size: bigint, options: ObjOptions): Promise<bigint> {

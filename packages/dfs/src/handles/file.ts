@@ -128,11 +128,28 @@ export class DfsFile extends DfsHandle {
     const count = BigInt(length);
     await dfsCall('punch', this.path, async () => {
       if (count === PUNCH_TO_END) return this.array.setSize(from);
-      const size = await this.array.getSize();
-      if (from >= size || count === 0n) return;
-      if (from + count >= size) await this.array.setSize(from);
-      else await this.array.punch({ idx: from, nr: count });
+      const isTail = (size: bigint): boolean => from < size && size <= from + count;
+      await this.array.clear({ idx: from, nr: count });
+      if (!isTail(await this.array.getSize())) return;
+      // what others write behind the range meanwhile must stay
+      await this.fs.container.runTx(async (tx) => {
+        if (isTail(await this.array.getSize({ tx }))) await this.array.setSize(from, { tx });
+      });
     });
+  }
+
+  /** Frees a range, which reads as zeros then. The size stays. */
+  async clear(offset: Offset, length: Offset): Promise<void> {
+    this.requireWrite('punch');
+    const range = this.range('punch', offset, BigInt(length));
+    await dfsCall('punch', this.path, () => this.array.clear(range));
+  }
+
+  /** Makes the file at least so long, with a hole. Unlike `truncate` it cuts nothing off that others have written meanwhile. */
+  async grow(size: Offset): Promise<void> {
+    this.requireWrite('truncate');
+    const { idx } = this.range('truncate', size, 0n);
+    await dfsCall('truncate', this.path, () => this.array.grow(idx));
   }
 
   /** All that the file holds, as the transaction sees it; undefined when that is more than is read at once. */

@@ -19,13 +19,21 @@ interface Cursor {
   keys: bigint[];
 }
 
-/** The integer dkeys of all groups in ascending order, from one on that need not be there. DER_INVAL when dkeys are no integers. */
-export async function* dcObjDkeysFrom(obj: DcObject, from: bigint, options: ObjOptions = {}): AsyncGenerator<bigint> {
+/**
+ * The integer dkeys of all groups in ascending order, from one on that need not be there; `limit`: so many of each group are asked for at first.
+ * DER_INVAL when dkeys are no integers.
+ */
+export async function* dcObjDkeysFrom(
+  obj: DcObject,
+  from: bigint,
+  options: ObjOptions = {},
+  limit = FIRST_PAGE_ITEMS,
+): AsyncGenerator<bigint> {
   if (obj.flavours.dkey !== 'uint64') throw new DaosError('INVAL', `the dkeys of ${obj.subject} are no integers`);
   const key = Buffer.alloc(8);
   key.writeBigUInt64LE(from);
   const start = await dcObjKeyToAnchor(obj, key, undefined, { signal: options.signal, timeoutMs: options.timeoutMs });
-  const cursorOf = (group: number): Cursor => ({ group, anchor: anchorInGroup(start, group), limit: FIRST_PAGE_ITEMS, keys: [] });
+  const cursorOf = (group: number): Cursor => ({ group, anchor: anchorInGroup(start, group), limit, keys: [] });
   const cursors = Array.from({ length: obj.groupCount }, (_, group) => cursorOf(group));
   for (;;) {
     const empty = cursors.filter(({ anchor, keys }) => anchor && keys.length === 0);
