@@ -214,7 +214,7 @@ export class Dfs {
   /** Renames in one step for all who look: they find the old name or the new one, and what either held. */
   async rename(from: PathLike, to: PathLike, options: { noReplace?: boolean } = {}): Promise<void> {
     await this.change('rename', 'EBUSY', [from, to], async ([source, target]) => {
-      target.folder.took(target.spot, await renameEntry(this.fs, source.spot, target.spot, options.noReplace === true));
+      target.folder.took(target.spot, await renameEntry(this.fs, source.spot, target.spot, options));
     });
   }
 

@@ -33,3 +33,5 @@ export type { FoundEntry } from './entry.js';
 export { sharedName } from './names/shared_inodes.js';
 export { XattrStore } from './xattr.js';
 export type { RemoveOptions } from './names/remove.js';
+export type { RenameOptions } from './names/rename.js';
+export type { Shelter } from './names/shelter.js';

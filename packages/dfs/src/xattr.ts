@@ -1,5 +1,5 @@
 import type { DaosObject, Tx, UpdateIod } from '@daos/client';
-import { Cond, isDaosError } from '@daos/common';
+import { Cond, isDaosError, type ObjectId } from '@daos/common';
 
 import { entryChange, entryFetchOid, entryFetchXattrs } from './entry.js';
 import { DfsError, dfsCall } from './error.js';
@@ -7,8 +7,8 @@ import { nowNs, type FileSystem } from './file_system.js';
 import type { EntryPlace } from './handles/handle.js';
 import { XATTR_NAME_BYTES_MAX, XATTR_PREFIX, XATTR_VALUE_BYTES_MAX } from './layout.js';
 import { changeNames } from './names/change.js';
-import { unlessGone, type Link } from './names/link.js';
-import { isSharedId, sharedName } from './names/shared_inodes.js';
+import type { Link } from './names/link.js';
+import { isSharedId, leadsTo, sharedName } from './names/shared_inodes.js';
 
 export interface SetXattrOptions {
   /** EEXIST when the attribute is there. */
@@ -28,13 +28,13 @@ export class XattrStore {
   constructor(
     private readonly fs: FileSystem,
     private readonly place: EntryPlace,
-    /** The entry that is meant; undefined: whichever has the name. */
-    private readonly link?: Link,
+    /** ENOENT when the name leads to another object; undefined: whichever has the name. */
+    private readonly meant?: ObjectId,
   ) {}
 
   /** Sets an attribute; the value may be empty. EINVAL for a name over 255 or a value over 64 KiB, ENOENT when the entry is gone. */
   async set(name: string, value: Uint8Array, options: SetXattrOptions = {}): Promise<void> {
-    await unlessGone('setxattr', this.place.path, () => this.setWhile(this.links(), name, value, options));
+    await this.setWhile([], name, value, options);
   }
 
   /** As `set`, of an entry that links lead to: `BrokenLinks` when they do not hold. */
@@ -44,9 +44,9 @@ export class XattrStore {
     if (value.length > XATTR_VALUE_BYTES_MAX) {
       throw new DfsError('EINVAL', 'setxattr', path, `a value has at most ${XATTR_VALUE_BYTES_MAX} bytes, got ${value.length}`);
     }
-    await this.change('setxattr', links, async (tx) => {
+    await this.change('setxattr', links, async (tx, holder) => {
       if (options.create || options.replace) {
-        const isThere = (await this.value(akey, tx)) !== undefined;
+        const isThere = (await valueIn(holder, akey, tx)) !== undefined;
         if (isThere && options.create) throw new DfsError('EEXIST', 'setxattr', path, `attribute "${name}"`);
         if (!isThere && options.replace) throw new DfsError('ENODATA', 'setxattr', path, `no attribute "${name}"`);
       }
@@ -58,7 +58,7 @@ export class XattrStore {
   /** ENODATA when the attribute is absent. */
   async get(name: string, tx?: Tx): Promise<Buffer> {
     const akey = this.akey('getxattr', name);
-    const value = await dfsCall('getxattr', this.place.path, () => this.value(akey, tx));
+    const value = await this.read('getxattr', tx, (holder, at) => valueIn(holder, akey, at));
     if (!value) throw new DfsError('ENODATA', 'getxattr', this.place.path, `no attribute "${name}"`);
     this.fs.metrics?.count('GETXATTR');
     return value;
@@ -66,7 +66,7 @@ export class XattrStore {
 
   /** ENODATA when the attribute is absent. */
   async remove(name: string): Promise<void> {
-    await unlessGone('removexattr', this.place.path, () => this.removeWhile(this.links(), name));
+    await this.removeWhile([], name);
   }
 
   /** As `remove`, of an entry that links lead to: `BrokenLinks` when they do not hold. */
@@ -74,7 +74,7 @@ export class XattrStore {
     const { path } = this.place;
     const akey = this.akey('removexattr', name);
     await this.change('removexattr', links, async (tx, holder) => {
-      if (!(await this.value(akey, tx))) throw new DfsError('ENODATA', 'removexattr', path, `no attribute "${name}"`);
+      if (!(await valueIn(holder, akey, tx))) throw new DfsError('ENODATA', 'removexattr', path, `no attribute "${name}"`);
       await holder.folder.punchAkeys(tx, holder.name, [akey]);
       return [];
     });
@@ -82,26 +82,27 @@ export class XattrStore {
   }
 
   async list(tx?: Tx): Promise<string[]> {
-    const names = await dfsCall('listxattr', this.place.path, async () => {
-      const own = await namesIn(this.place, tx);
-      const shared = own.length === 0 ? await this.elsewhere(tx) : undefined;
-      return shared ? namesIn(shared, tx) : own;
-    });
+    const names = await this.read('listxattr', tx, namesIn);
     this.fs.metrics?.count('LSXATTR');
     return names;
   }
 
   /** Takes over all attributes of another entry, here or in another container; what else there is stays. */
-  async copyFrom({ place: source }: XattrStore): Promise<void> {
+  async copyFrom(source: XattrStore): Promise<void> {
     this.fs.requireWritable('setxattr', this.place.path);
-    const xattrs = await dfsCall('getxattr', source.path, () => entryFetchXattrs(source.folder, source.name));
+    const xattrs = await source.read('getxattr', undefined, ({ folder, name }, tx) => entryFetchXattrs(folder, name, tx));
     if (xattrs.length === 0) return;
     const iods = xattrs.map(({ akey, value }) => ({ akey, type: 'single' as const, value }));
-    await unlessGone('setxattr', this.place.path, () => this.change('setxattr', this.links(), () => Promise.resolve(iods)));
+    await this.change('setxattr', [], () => Promise.resolve(iods));
   }
 
-  private links(): Link[] {
-    return this.link ? [this.link] : [];
+  /** Reads the attributes, and meanwhile whether they are the right ones. */
+  private read<T>(syscall: string, tx: Tx | undefined, read: (holder: Holder, tx: Tx) => Promise<T>): Promise<T> {
+    const readAt = async (at: Tx): Promise<T> => {
+      const [holder, own] = await Promise.all([this.holder(syscall, at), read(this.place, at)]);
+      return holder === this.place ? own : read(holder, at);
+    };
+    return dfsCall(syscall, this.place.path, () => (tx ? readAt(tx) : this.fs.read(readAt)));
   }
 
   /** Writes what `make` returns, and the time of the change. */
@@ -116,25 +117,11 @@ export class XattrStore {
     );
   }
 
-  /** Of whichever entry has the name. ENOENT without one. */
+  /** Where the attributes stand: those of a file with several names are with its inode. */
   private async holder(syscall: string, tx: Tx): Promise<Holder> {
     const id = await entryFetchOid(this.place.folder, this.place.name, tx);
-    if (!id) throw new DfsError('ENOENT', syscall, this.place.path);
+    if (!id || (this.meant && !leadsTo(id, this.meant))) throw new DfsError('ENOENT', syscall, this.place.path);
     return isSharedId(id) ? { folder: this.fs.shared, name: sharedName(id) } : this.place;
-  }
-
-  /** Where the attributes of a file stand that has several names; undefined: where they were looked for. */
-  private async elsewhere(tx: Tx | undefined): Promise<Holder | undefined> {
-    if (this.link || !this.fs.superblock.extension) return undefined;
-    const id = await entryFetchOid(this.place.folder, this.place.name, tx);
-    return id && isSharedId(id) ? { folder: this.fs.shared, name: sharedName(id) } : undefined;
-  }
-
-  /** The stored value, which may be empty; undefined when there is none. */
-  private async value(akey: Buffer, tx: Tx | undefined): Promise<Buffer | undefined> {
-    const own = await valueIn(this.place, akey, tx);
-    const shared = own ? undefined : await this.elsewhere(tx);
-    return shared ? valueIn(shared, akey, tx) : own;
   }
 
   private akey(syscall: string, name: string): Buffer {
@@ -146,7 +133,7 @@ export class XattrStore {
   }
 }
 
-async function namesIn({ folder, name }: Holder, tx: Tx | undefined): Promise<string[]> {
+async function namesIn({ folder, name }: Holder, tx: Tx): Promise<string[]> {
   const names: string[] = [];
   for await (const akey of folder.akeys(name, tx)) {
     const bytes = Buffer.from(akey);
@@ -155,7 +142,8 @@ async function namesIn({ folder, name }: Holder, tx: Tx | undefined): Promise<st
   return names;
 }
 
-async function valueIn({ folder, name }: Holder, akey: Buffer, tx: Tx | undefined): Promise<Buffer | undefined> {
+/** The stored value, which may be empty; undefined when there is none. */
+async function valueIn({ folder, name }: Holder, akey: Buffer, tx: Tx): Promise<Buffer | undefined> {
   try {
     const [value] = await folder.fetch(tx, name, [{ akey, type: 'single' }], { flags: Cond.AKEY_FETCH });
     return Buffer.from(value?.data ?? []);

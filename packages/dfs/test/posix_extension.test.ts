@@ -64,6 +64,34 @@ describe('a container with the POSIX extension', () => {
     await file.close();
   });
 
+  it('reads, changes and copies the attributes of an open file after it has got a second name, and those of no other file', async () => {
+    const [file, copy] = [await dfs.open('/a', { create: true }), await dfs.open('/copy', { create: true })];
+    await file.xattrs.set('user.old', Buffer.from('1'));
+    await dfs.link('/a', '/b');
+    await file.xattrs.set('user.new', Buffer.from('2'));
+    expect((await file.xattrs.get('user.old')).toString()).toBe('1');
+    await copy.xattrs.copyFrom(dfs.root.xattrsOf('b'));
+    expect((await dfs.listxattr('/copy')).sort()).toEqual(['user.new', 'user.old']);
+    await dfs.rename('/copy', '/a');
+    const calls = [file.xattrs.get('user.old'), file.xattrs.list(), file.xattrs.remove('user.old')];
+    expect(await Promise.all(calls.map(errnoOf))).toEqual(['ENOENT', 'ENOENT', 'ENOENT']);
+  });
+
+  it('moves a file to its shelter when it loses its last name, and nothing else', async () => {
+    await dfs.writeFile('/a', 'kept');
+    await dfs.setxattr('/a', 'user.tag', Buffer.from('blue'));
+    await dfs.link('/a', '/b');
+    for (const name of ['/other', '/new']) await dfs.writeFile(name, name);
+    let uses = 0;
+    const onUsed = (): void => void uses++;
+    const shelter = { oid: (await dfs.lookup('/a')).oid, place: dfs.root.entryPlace('safe', 'remove'), onUsed };
+    for (const name of ['other', 'a']) await dfs.root.remove(name, { shelter });
+    expect([uses, await errnoOf(dfs.stat('/safe'))]).toEqual([0, 'ENOENT']);
+    await dfs.root.rename('new', dfs.root, 'b', { shelter });
+    expect(uses).toBe(1);
+    expect([await read('/b'), await read('/safe'), await dfs.listxattr('/safe')]).toEqual(['/new', 'kept', ['user.tag']]);
+  });
+
   it('renames one of the names, and leaves both where they lead to the same file', async () => {
     await dfs.writeFile('/a', 'one');
     await dfs.link('/a', '/b');

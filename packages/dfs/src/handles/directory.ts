@@ -25,7 +25,7 @@ import {
 import { linkEntry } from '../names/hard_link.js';
 import { BrokenLinks, FolderLink, checkLinks, type Link } from '../names/link.js';
 import { removeEntry, type RemoveOptions } from '../names/remove.js';
-import { exchangeEntries, renameEntry } from '../names/rename.js';
+import { exchangeEntries, renameEntry, type RenameOptions } from '../names/rename.js';
 import { findEntry, isReference, placeOf } from '../names/shared_inodes.js';
 import { DfsSpecial } from './special.js';
 import { statOfDirectory, type DfsStat } from '../stat.js';
@@ -164,20 +164,23 @@ export class DfsDirectory extends DfsHandle {
   }
 
   /** EINVAL for an empty or too long target, EEXIST when the name is taken. */
-  async symlink(name: PathLike, target: PathLike, owner: OwnerOptions = {}): Promise<void> {
-    await this.change('symlink', this.entryPlace(name, 'symlink'), (spot) => createSymlink(this.fs, spot, target, owner));
+  async symlink(name: PathLike, target: PathLike, owner: OwnerOptions = {}): Promise<FoundEntry> {
+    return this.change('symlink', this.entryPlace(name, 'symlink'), (spot) => createSymlink(this.fs, spot, target, owner));
   }
 
-  /** Gives what a name names another one, here or in another folder. EPERM for a folder, ENOTSUP without the POSIX extension. */
-  async hardLink(name: PathLike, to: DfsDirectory, newName: PathLike): Promise<void> {
+  /**
+   * Gives what a name names another one, here or in another folder. EPERM for a folder, ENOTSUP without the POSIX extension, ENOENT when it
+   * is not the object that is `meant`.
+   */
+  async hardLink(name: PathLike, to: DfsDirectory, newName: PathLike, meant?: ObjectId): Promise<void> {
     const [from, target] = [this.entryPlace(name, 'link'), to.entryPlace(newName, 'link')];
     this.fs.requireExtension('link', from.path, 'hard links');
-    await this.change('link', from, (spot) => linkEntry(this.fs, spot, to.spot(target)), to);
+    await this.change('link', from, (spot) => linkEntry(this.fs, spot, to.spot(target), meant), to);
   }
 
   /** Makes a FIFO, socket or device file. EEXIST when the name is taken, ENOTSUP without the POSIX extension. */
-  async mknod(name: PathLike, options: SpecialOptions): Promise<void> {
-    await this.change('mknod', this.entryPlace(name, 'mknod'), (spot) => createSpecial(this.fs, spot, options));
+  async mknod(name: PathLike, options: SpecialOptions): Promise<FoundEntry> {
+    return this.change('mknod', this.entryPlace(name, 'mknod'), (spot) => createSpecial(this.fs, spot, options));
   }
 
   /** Gives a name to an object that has lost its own: a file or folder, as its id says, that only its new owner may use. */
@@ -221,9 +224,9 @@ export class DfsDirectory extends DfsHandle {
    * EINVAL for a folder below itself, EISDIR / ENOTDIR for a mixed replacement, ENOTEMPTY for a folder with entries, EEXIST with
    * `noReplace`.
    */
-  async rename(name: PathLike, to: DfsDirectory, newName: PathLike, options: { noReplace?: boolean } = {}): Promise<void> {
+  async rename(name: PathLike, to: DfsDirectory, newName: PathLike, options: RenameOptions = {}): Promise<void> {
     const [from, target] = [this.entryPlace(name, 'rename'), to.entryPlace(newName, 'rename')];
-    const moved = await this.change('rename', from, (spot) => renameEntry(this.fs, spot, to.spot(target), options.noReplace === true), to);
+    const moved = await this.change('rename', from, (spot) => renameEntry(this.fs, spot, to.spot(target), options), to);
     to.took(target, moved);
   }
 
@@ -315,9 +318,9 @@ export class DfsDirectory extends DfsHandle {
     return folder;
   }
 
-  /** Extended attributes of an entry, without a round trip to open it. */
-  xattrsOf(name: PathLike): XattrStore {
-    return new XattrStore(this.fs, this.entryPlace(name, 'getxattr'));
+  /** Extended attributes of an entry, without a round trip to open it. They answer ENOENT when it is not the object that is `meant`. */
+  xattrsOf(name: PathLike, meant?: ObjectId): XattrStore {
+    return new XattrStore(this.fs, this.entryPlace(name, 'getxattr'), meant);
   }
 
   /** Handle of an entry that was just read, of whatever type. */

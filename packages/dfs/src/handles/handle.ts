@@ -53,7 +53,7 @@ export abstract class DfsHandle {
     return this.stands;
   }
   get xattrs(): XattrStore {
-    return new XattrStore(this.fs, this.place, this.link);
+    return new XattrStore(this.fs, this.place, this.oid);
   }
 
   get oid(): ObjectId {

@@ -104,7 +104,7 @@ export async function createFolders(
 }
 
 /** EINVAL for an empty or too long target. */
-export async function createSymlink(fs: FileSystem, spot: Spot, target: PathLike, owner: OwnerOptions = {}): Promise<void> {
+export async function createSymlink(fs: FileSystem, spot: Spot, target: PathLike, owner: OwnerOptions = {}): Promise<FoundEntry> {
   const bytes = toBytes(target);
   if (bytes.length === 0 || bytes.length > SYMLINK_TARGET_BYTES_MAX || bytes.includes(0)) {
     throw new DfsError('EINVAL', 'symlink', spot.path, `a target has 1 to ${SYMLINK_TARGET_BYTES_MAX} bytes without NUL`);
@@ -112,10 +112,11 @@ export async function createSymlink(fs: FileSystem, spot: Spot, target: PathLike
   const inode = { ...newInode(fs, MODE_SYMLINK, owner), oid: await fs.newDirectoryOid(spot.parent), valueLength: bytes.length };
   await createEntry(fs, spot, 'symlink', { inode, target: bytes });
   fs.metrics?.count('SYMLINK');
+  return { inode, target: bytes };
 }
 
 /** Creates a FIFO, socket or device file. ENOTSUP without the POSIX extension. */
-export async function createSpecial(fs: FileSystem, spot: Spot, options: SpecialOptions): Promise<void> {
+export async function createSpecial(fs: FileSystem, spot: Spot, options: SpecialOptions): Promise<FoundEntry> {
   const { type, mode = MODE_FILE_DEFAULT, rdev = 0 } = options;
   fs.requireExtension('mknod', spot.path, 'special files');
   const inode = {
@@ -125,6 +126,7 @@ export async function createSpecial(fs: FileSystem, spot: Spot, options: Special
   };
   await createEntry(fs, spot, 'mknod', { inode, target: undefined });
   fs.metrics?.count('CREATE');
+  return { inode, target: undefined };
 }
 
 /**

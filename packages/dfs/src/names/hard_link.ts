@@ -4,7 +4,7 @@ import { entryChange, entryFetch, entryFetchWhole, entryRemove, entryWrite } fro
 import { DfsError } from '../error.js';
 import { nowNs, type FileSystem } from '../file_system.js';
 import { S_IFSHARED, isDirectory, type Inode } from '../layout.js';
-import { isReference, sharedIdOf, sharedName } from './shared_inodes.js';
+import { isReference, leadsTo, sharedIdOf, sharedName } from './shared_inodes.js';
 import { changeNames, type Change, type Spot } from './change.js';
 
 /** Names that one file can have. */
@@ -12,13 +12,13 @@ const LINKS_MAX = 0xffff_ffff;
 
 /**
  * Gives a file another name, in one commit; both are equal from then on. With the second name the inode moves to where names share it, and
- * stays there. EPERM for a folder, EEXIST when the new name is taken.
+ * stays there. EPERM for a folder, EEXIST when the new name is taken, ENOENT when the old one leads to something else than `meant`.
  */
-export async function linkEntry(fs: FileSystem, from: Spot, to: Spot): Promise<void> {
+export async function linkEntry(fs: FileSystem, from: Spot, to: Spot, meant?: ObjectId): Promise<void> {
   await changeNames(fs, [...from.links, ...to.links], async (change) => {
     const { tx } = change;
     const [found, taken] = await Promise.all([entryFetchWhole(from.folder, from.name, tx), entryFetch(to.folder, to.name, tx)]);
-    if (!found) throw new DfsError('ENOENT', 'link', from.path);
+    if (!found || (meant && !leadsTo(found.inode.oid, meant))) throw new DfsError('ENOENT', 'link', from.path);
     if (isDirectory(found.inode)) throw new DfsError('EPERM', 'link', from.path, 'a folder has one name');
     if (taken) throw new DfsError('EEXIST', 'link', to.path);
     const isInode = objectIdEquals(from.folder.oid, fs.shared.oid);
@@ -70,7 +70,7 @@ export async function dropNamed(change: Change, fs: FileSystem, entries: readonl
   }
 }
 
-async function sharedInode(change: Change, id: ObjectId): Promise<Inode> {
+export async function sharedInode(change: Change, id: ObjectId): Promise<Inode> {
   const inode = await entryFetch(change.fs.shared, sharedName(id), change.tx);
   if (!inode) throw new DfsError('EIO', 'link', '/', 'a name leads to a shared inode that is not there');
   return inode;

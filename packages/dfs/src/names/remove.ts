@@ -8,6 +8,7 @@ import { isDirectory, isFile, type Inode } from '../layout.js';
 import { forEachLimit } from '../limit.js';
 import { changeNameAt, type Change, type Spot } from './change.js';
 import { dropNamed } from './hard_link.js';
+import { takeShelter, type Shelter } from './shelter.js';
 
 /** So many entries one commit removes with their folder; of a folder with more, parts go before, in commits of their own. */
 export const REMOVED_AT_ONCE_MAX = 4096;
@@ -33,6 +34,7 @@ export interface RemoveOptions {
   readonly isFolder?: boolean;
   /** What the name named a moment ago; where it still names that file, a round trip is saved. */
   readonly lastSeen?: Inode | undefined;
+  readonly shelter?: Shelter | undefined;
 }
 
 /** Removes an entry with its object in one commit; returns what it was. ENOTEMPTY for a folder that holds something, unless `force`. */
@@ -53,26 +55,29 @@ export async function requireEmpty(change: Change, spot: Spot, inode: Inode): Pr
   for await (const _ of change.openFolder(inode.oid).dkeys(change.tx)) throw new DfsError('ENOTEMPTY', 'remove', spot.path);
 }
 
-async function removeAtOnce(fs: FileSystem, spot: Spot, { force, isFolder, lastSeen }: RemoveOptions): Promise<Inode> {
+async function removeAtOnce(fs: FileSystem, spot: Spot, { force, isFolder, lastSeen, shelter }: RemoveOptions): Promise<Inode> {
   const isRecursive = force === true;
   let removed: readonly Inode[] = [];
+  let isSheltered = false;
   const trees = new TreeReader();
   const inode = await changeNameAt(fs, spot, async (change) => {
-    const guess = change.mayGuess && !isFolder && lastSeen && isFile(lastSeen) ? lastSeen : undefined;
+    const guess = change.mayGuess && !isFolder && !shelter && lastSeen && isFile(lastSeen) ? lastSeen : undefined;
     if (guess) entryExpect(change.tx, spot.folder, spot.name, guess.oid);
     const found = guess ?? (await entryFetch(spot.folder, spot.name, change.tx));
     if (!found) throw new DfsError('ENOENT', 'remove', spot.path);
     if (isFolder !== undefined && isFolder !== isDirectory(found)) throw new DfsError(isFolder ? 'ENOTDIR' : 'EISDIR', 'remove', spot.path);
     if (isDirectory(found) && !isRecursive) await requireEmpty(change, spot, found);
+    isSheltered = shelter !== undefined && (await takeShelter(change, spot, found, shelter));
     await entryRemove(change.tx, spot.folder, spot.name);
     try {
       removed = isDirectory(found) && isRecursive ? await trees.read(change, found) : [found];
-      await dropNamed(change, fs, removed);
+      if (!isSheltered) await dropNamed(change, fs, removed);
     } catch (error) {
       throw isRecursive && isDaosError(error, 'OVERFLOW') ? new TooMuchAtOnce(found) : error;
     }
     return found;
   });
+  if (isSheltered) shelter?.onUsed();
   for (const _ of removed) fs.metrics?.count('UNLINK');
   return inode;
 }

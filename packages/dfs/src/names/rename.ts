@@ -8,14 +8,23 @@ import { isReference, sharedName } from './shared_inodes.js';
 import { changeNames, type Change, type Spot } from './change.js';
 import { dropNamed } from './hard_link.js';
 import { requireEmpty } from './remove.js';
+import { takeShelter, type Shelter } from './shelter.js';
+
+export interface RenameOptions {
+  /** EEXIST when the new name is taken. */
+  readonly noReplace?: boolean;
+  /** For what has the new name. */
+  readonly shelter?: Shelter | undefined;
+}
 
 /**
  * Renames in one commit; what had the new name goes with its object. Returns the moved inode. Renaming to itself does nothing.
- * EINVAL for a folder below itself, EISDIR / ENOTDIR for a mixed replacement, ENOTEMPTY for a folder with entries, EEXIST with
- * `isNoReplace`.
+ * EINVAL for a folder below itself, EISDIR / ENOTDIR for a mixed replacement, ENOTEMPTY for a folder with entries.
  */
-export async function renameEntry(fs: FileSystem, from: Spot, to: Spot, isNoReplace: boolean): Promise<Inode> {
+export async function renameEntry(fs: FileSystem, from: Spot, to: Spot, { noReplace, shelter }: RenameOptions): Promise<Inode> {
+  let isSheltered = false;
   const renamed = await changeNames(fs, [...from.links, ...to.links], async (change) => {
+    isSheltered = false;
     const [moved, existing] = await Promise.all([
       entryFetchWhole(from.folder, from.name, change.tx),
       entryFetch(to.folder, to.name, change.tx),
@@ -25,14 +34,15 @@ export async function renameEntry(fs: FileSystem, from: Spot, to: Spot, isNoRepl
     await refuseBelow(change, moved.inode, to, from.path);
     if (existing) {
       // two names of one file: both stay
-      if (isReference(existing) && !isNoReplace && objectIdEquals(existing.oid, moved.inode.oid)) return moved.inode;
-      if (isNoReplace) throw new DfsError('EEXIST', 'rename', to.path);
-      await replace(change, to, existing, moved.inode);
+      if (isReference(existing) && !noReplace && objectIdEquals(existing.oid, moved.inode.oid)) return moved.inode;
+      if (noReplace) throw new DfsError('EEXIST', 'rename', to.path);
+      isSheltered = await replace(change, to, existing, moved.inode, shelter);
     }
     await entryRemove(change.tx, from.folder, from.name);
     await entryWrite(change.tx, to.folder, to.name, await changedNow(change, moved));
     return moved.inode;
   });
+  if (isSheltered) shelter?.onUsed();
   fs.metrics?.count('RENAME');
   return renamed;
 }
@@ -55,14 +65,17 @@ export function exchangeEntries(fs: FileSystem, a: Spot, b: Spot): Promise<reado
   });
 }
 
-async function replace(change: Change, spot: Spot, existing: Inode, moved: Inode): Promise<void> {
+/** True when what had the name goes to its shelter. */
+async function replace(change: Change, spot: Spot, existing: Inode, moved: Inode, shelter: Shelter | undefined): Promise<boolean> {
   // Two names have one object when a rename was interrupted that was not yet one commit.
   const isSameObject = objectIdEquals(existing.oid, moved.oid);
   if (isDirectory(existing) && !isDirectory(moved)) throw new DfsError('EISDIR', 'rename', spot.path);
   if (!isDirectory(existing) && isDirectory(moved)) throw new DfsError('ENOTDIR', 'rename', spot.path);
   if (isDirectory(existing) && !isSameObject) await requireEmpty(change, spot, existing);
+  const isSheltered = !isSameObject && shelter !== undefined && (await takeShelter(change, spot, existing, shelter));
   await entryRemove(change.tx, spot.folder, spot.name);
-  if (!isSameObject) await dropNamed(change, change.fs, [existing]);
+  if (!isSameObject && !isSheltered) await dropNamed(change, change.fs, [existing]);
+  return isSheltered;
 }
 
 /** EINVAL when a folder would come to stand below itself: it could not be reached any more. Until the commit nobody makes it so. */

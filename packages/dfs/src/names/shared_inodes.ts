@@ -1,5 +1,5 @@
 import type { DaosObject, Tx } from '@daos/client';
-import { DaosError, type ObjectId } from '@daos/common';
+import { DaosError, objectIdEquals, type ObjectId } from '@daos/common';
 
 import { entryFetchWithTarget, type FoundEntry } from '../entry.js';
 import type { EntryPlace } from '../handles/handle.js';
@@ -35,6 +35,11 @@ export function isReference({ mode }: Pick<Inode, 'mode'>): boolean {
 /** True for an id that a name holds in place of an object's. */
 export function isSharedId({ hi }: ObjectId): boolean {
   return hi >> TYPE_SHIFT === SHARED_TYPE;
+}
+
+/** True when a name that holds an id is one of the names of an object. */
+export function leadsTo(held: ObjectId, oid: ObjectId): boolean {
+  return objectIdEquals(held, isSharedId(held) ? sharedIdOf(oid) : oid);
 }
 
 /** What a name leads to, undefined when there is none. A second round trip for a file with several names. */
