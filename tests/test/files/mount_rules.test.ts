@@ -119,6 +119,79 @@ tell(tried(lambda: os.rmdir('a')), tried(lambda: os.unlink('b')), sorted(os.list
     expect(await told(program)).toEqual(['ENOTDIR', 'EISDIR', ['a', 'b']]);
   });
 
+  itInPython('lets one of two mounts claim a file or folder by the same rename', async () => {
+    const program = `
+def linked(name): store('first'); os.link('first', name); os.unlink('first')
+def claim(number, make):
+    job, taken = 'job %d' % number, 'taken %d' % number
+    make(job); os.stat(job); os.rename(other + '/' + job, other + '/' + taken)
+    return tried(lambda: os.rename(job, taken))
+tell(*[claim(*one) for one in enumerate([store, os.mkdir, linked] * 2)])`;
+    expect(await told(program)).toEqual(Array(6).fill('ENOENT'));
+  });
+
+  itInPython('finds what another mount has just renamed, by every kind of call', async () => {
+    const program = `
+def after_move(number, make, call):
+    old, new = 'old %d' % number, 'new %d' % number
+    make(old); os.stat(old); os.rename(other + '/' + old, other + '/' + new)
+    return tried(lambda: call(new) and None)
+calls = [(store, os.stat), (store, store), (store, os.unlink), (os.mkdir, os.listdir), (os.mkdir, lambda name: store(name + '/file')), (os.mkdir, os.mkdir)]
+tell(*[after_move(number, *call) or 'done' for number, call in enumerate(calls)])`;
+    expect(await told(program)).toEqual([...Array<string>(5).fill('done'), 'EEXIST']);
+  });
+
+  itInPython('empties no file through a name that another mount has just taken from it', async () => {
+    const program = `
+def rotated(name, rotate, empty):
+    store(name, 'old'); os.stat(name); rotate(other + '/' + name, other + '/' + name + '.1'); os.stat(name + '.1'); tried(lambda: empty(name))
+    return open(other + '/' + name + '.1').read()
+def relink(old, new): os.link(old, new); os.link(old, new + ' too'); os.unlink(old)
+cut = lambda name: os.truncate(name, 0)
+tell(rotated('a', os.rename, store), rotated('b', relink, store), rotated('c', os.rename, cut), rotated('d', relink, cut))`;
+    expect(await told(program)).toEqual(['old', 'old', 'old', 'old']);
+  });
+
+  itInPython('writes to the file that it has renamed, where another mount had just changed both names', async () => {
+    const program = `
+store('from', 'open'); fd = os.open('from', os.O_RDONLY)
+os.rename(other + '/from', other + '/to'); store(other + '/from', 'moved')
+os.rename('from', 'to'); store('to', 'written')
+tell(open(other + '/to').read(), os.pread(fd, 9, 0).decode())`;
+    expect(await told(program)).toEqual(['written', 'open']);
+  });
+
+  itInPython('does nothing through a descriptor to what another mount has put in the place of its file', async () => {
+    const program = `
+store('file'); fd = os.open('file', os.O_RDWR)
+store(other + '/new'); os.setxattr(other + '/new', 'user.a', b'theirs'); os.rename(other + '/new', other + '/file')
+calls = [lambda: os.setxattr(fd, 'user.a', b'ours'), lambda: os.removexattr(fd, 'user.a'), lambda: os.getxattr(fd, 'user.a').decode(),
+         lambda: os.listxattr(fd), lambda: os.link('/proc/self/fd/%d' % fd, 'link', src_dir_fd=0, follow_symlinks=True)]
+tell(*map(tried, calls), os.getxattr('file', 'user.a').decode(), os.listdir(other))`;
+    expect(await told(program)).toEqual([...Array<string>(5).fill('ESTALE'), 'theirs', ['file']]);
+  });
+
+  itInPython('takes nothing else for an open file that it removes or replaces', async () => {
+    const program = `
+for name in 'a', 'b', 'new': store(name, name)
+opened = [os.open(name, os.O_RDONLY) for name in 'ab']
+os.unlink(other + '/a'); os.mkdir(other + '/a'); store(other + '/a/file'); os.unlink(other + '/b')
+tell(tried(lambda: os.unlink('a')), tried(lambda: os.rename('new', 'b')), os.listdir(other + '/a'), sorted(os.listdir(other)))`;
+    expect(await told(program)).toEqual(['EISDIR', null, ['file'], ['a', 'b']]);
+  });
+
+  itInPython('cuts nothing off that another mount writes while it allocates and punches', async () => {
+    const program = `
+import threading
+store('file'); ours, theirs = os.open('file', os.O_RDWR), os.open(other + '/file', os.O_RDWR)
+for at in range(0, 400, 10):
+    writer = threading.Thread(target=os.pwrite, args=[theirs, b'!', at + 9]); writer.start()
+    assert libc.fallocate64(ours, 16 * (at % 20 == 0), ctypes.c_int64(at), ctypes.c_int64(5)) == 0
+    writer.join()
+tell(os.pread(theirs, 500, 0).count(b'!'))`;
+    expect(await told(program)).toEqual([40]);
+  });
+
   itInPython('lists names with the numbers that their files have', async () => {
     const program = `
 for i in range(100): os.symlink('target', str(i))

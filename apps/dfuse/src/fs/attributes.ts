@@ -1,7 +1,6 @@
 import {
   decodeContainerLink,
   encodeContainerLink,
-  isDfsError,
   LINK_XATTR,
   NAME_BYTES_MAX,
   type AttributeChange,
@@ -60,12 +59,15 @@ export class AttributeRequests {
   private async set(request: Request): Promise<Answer> {
     const { nodes, caching } = this.mounted;
     const node = nodes.get(request.node);
-    const change = changeOf(request);
+    const valid = request.u32();
+    const isOfOpenFile = (valid & SetAttrField.FH) !== 0;
+    const change = changeOf(request, valid);
     if (change.size !== undefined) node.cached = undefined;
+    if (change.size !== undefined && !isOfOpenFile) await nodes.lostNames.check(node, request);
     if (!node.parent) return tell(node, await nodes.folder(request.node).setAttributes(change), caching.attributesMs);
     const { opened } = await nodes.open(node, 'rw');
     try {
-      const stat = await nodes.withStored(opened, await opened.setAttributes(change));
+      const stat = await nodes.withStored(opened, await nodes.byName(node, () => opened.setAttributes(change)));
       node.inode = { ...node.inode, mode: stat.mode };
       return tell(node, stat, caching.attributesMs);
     } finally {
@@ -110,7 +112,8 @@ export class AttributeRequests {
     const value = request.data(length);
     const node = this.mounted.nodes.get(request.node);
     const isLink = name === LINK_XATTR && decodeContainerLink(value, node.path).type === 'POSIX' && node.folder !== undefined;
-    await this.xattrsOf(request).set(name, value, { create: (flags & XATTR_CREATE) !== 0, replace: (flags & XATTR_REPLACE) !== 0 });
+    const options = { create: (flags & XATTR_CREATE) !== 0, replace: (flags & XATTR_REPLACE) !== 0 };
+    await this.mounted.nodes.byName(node, () => this.xattrsOf(request).set(name, value, options));
     node.isLink = isLink;
     return undefined;
   }
@@ -118,11 +121,8 @@ export class AttributeRequests {
   private async removeXattr(request: Request): Promise<Answer> {
     const name = request.name().toString();
     this.checkChange(request, name);
-    await this.xattrsOf(request)
-      .remove(name)
-      .catch((error: unknown) => {
-        throw isDfsError(error, 'ENODATA') ? new ErrnoError('ENODATA', name) : error;
-      });
+    const { nodes } = this.mounted;
+    await nodes.byName(nodes.get(request.node), () => this.xattrsOf(request).remove(name));
     return undefined;
   }
 
@@ -152,13 +152,14 @@ export class AttributeRequests {
 
   private readXattrs<T>(request: Request, read: (xattrs: XattrStore) => Promise<T>): Promise<T> {
     const { nodes } = this.mounted;
-    return nodes.changes.steadily(nodes.get(request.node), () => read(this.xattrsOf(request)));
+    const node = nodes.get(request.node);
+    return nodes.byName(node, () => nodes.changes.steadily(node, () => read(this.xattrsOf(request))));
   }
 
   private xattrsOf({ node: id }: Request): XattrStore {
     const { nodes } = this.mounted;
-    const { parent, name } = nodes.get(id);
-    return parent?.folder ? parent.folder.xattrsOf(name) : nodes.folder(id).xattrs;
+    const { parent, name, oid } = nodes.get(id);
+    return parent?.folder ? parent.folder.xattrsOf(name, oid) : nodes.folder(id).xattrs;
   }
 }
 
@@ -174,8 +175,7 @@ function fitting(value: Uint8Array, room: number): Answer {
   return value;
 }
 
-function changeOf(request: Request): AttributeChange {
-  const valid = request.u32();
+function changeOf(request: Request, valid: number): AttributeChange {
   request.skip(12);
   const size = request.u64();
   request.skip(8);

@@ -51,6 +51,7 @@ export class Mount {
       const session = (): Session | undefined => opened.mount?.session;
       const notifier: Notifier = {
         forgetName: async (parent, name) => session()?.forgetName(parent, name),
+        doubtName: async (parent, name) => session()?.doubtName(parent, name),
         prune: async (nodes) => session()?.prune(nodes),
         forgetAttributes: async (node) => session()?.forgetAttributes(node),
         forgetContent: async (node) => session()?.forgetContent(node),

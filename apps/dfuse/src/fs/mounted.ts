@@ -36,8 +36,10 @@ export interface Surroundings {
   forget(node: bigint, lookups: number): void;
   /** Makes the kernel forget what no program uses of these nodes. */
   prune(nodes: readonly bigint[]): Promise<void>;
-  /** Makes the kernel look a name up again. */
+  /** Makes the kernel drop a name. */
   forgetName(parent: bigint, name: Buffer): Promise<void>;
+  /** Makes the kernel look a name up again. */
+  doubtName(parent: bigint, name: Buffer): Promise<void>;
   /** Makes the kernel ask for attributes of a file again; then it drops the content, if that has changed. */
   forgetAttributes(node: bigint): Promise<void>;
   /** Answers extended attributes that are about the mount; undefined: there is none of that name. */

@@ -1,12 +1,14 @@
 import { objectClassName } from '@daos/common';
 import {
   DfsSymlink,
+  isDfsError,
   NAME_BYTES_MAX,
   S_IFMT,
   S_IFREG,
-  type DfsDirectory,
   type DfsFile,
+  type FoundEntry,
   type OwnerOptions,
+  type Shelter,
   type SpecialOptions,
 } from '@daos/dfs';
 
@@ -14,6 +16,7 @@ import { Opcode } from '../protocol/opcodes.js';
 import { absentReply, entryReply, openReply, type NodeEntry } from '../protocol/reply.js';
 import type { Request } from '../protocol/request.js';
 import type { Answer, Handler } from '../protocol/session.js';
+import { CACHING_OFF } from './caching.js';
 import { ErrnoError } from './errno.js';
 import type { Mounted } from './mounted.js';
 import type { Node } from './nodes/node_table.js';
@@ -58,7 +61,14 @@ export class NameRequests {
     // nothing gets such a name, since the kernel looks each one up before
     if (isRemovedName(name)) throw new ErrnoError('EINVAL', `${name.toString()} is a name for removed files`);
     const entry = await nodes.lookup(request.node, name);
+    const node = entry && nodes.table.get(entry.node);
+    if (entry && node && !nodes.lostNames.mayTell(node, request)) {
+      nodes.table.forget(node.id, 1);
+      // ESTALE itself would reach a program that calls mkdir. Whatever is asked of this number is answered so, and called again.
+      return entryReply({ ...entry, node: nodes.table.unusedId() }, CACHING_OFF);
+    }
     if (entry) return this.refer(request, entry);
+    request.endsWalk = true;
     if (caching.absentMs === 0) throw new ErrnoError('ENOENT', name.toString());
     return absentReply(caching.absentMs);
   }
@@ -110,12 +120,10 @@ export class NameRequests {
     const folder = nodes.folder(request.node);
     const options = { mode: mode & ~umask & 0o7777, ...this.ownerOf(request) };
     const type = SPECIAL_TYPES[mode & S_IFMT];
-    if (type) await folder.mknod(name, { ...options, type, rdev });
-    else if ((mode & S_IFMT) === S_IFREG) {
-      const file = await folder.createFile(name, { ...options, exclusive: true });
-      if (file) return this.refer(request, nodes.entry(nodes.get(request.node), name, file, file, file.initialStat));
-    } else throw new ErrnoError('EINVAL', `mknod with mode 0${mode.toString(8)}`);
-    return this.made(request, name);
+    if (type) return this.made(request, name, await folder.mknod(name, { ...options, type, rdev }));
+    if ((mode & S_IFMT) !== S_IFREG) throw new ErrnoError('EINVAL', `mknod with mode 0${mode.toString(8)}`);
+    const file = await folder.openFile(name, { ...options, create: true, exclusive: true });
+    return this.refer(request, nodes.entry(nodes.get(request.node), name, file, file, file.initialStat));
   }
 
   private async mkdir(request: Request): Promise<Answer> {
@@ -130,8 +138,7 @@ export class NameRequests {
   private async symlink(request: Request): Promise<Answer> {
     const name = nameOf(request);
     const target = request.name();
-    await this.mounted.nodes.folder(request.node).symlink(name, target, this.ownerOf(request));
-    return this.made(request, name);
+    return this.made(request, name, await this.mounted.nodes.folder(request.node).symlink(name, target, this.ownerOf(request)));
   }
 
   private async readlink(request: Request): Promise<Answer> {
@@ -148,8 +155,8 @@ export class NameRequests {
     const parent = nodes.get(request.node);
     const node = nodes.table.at(parent, name);
     await nodes.changes.during([node], async () => {
-      if (node && (await this.isLastOfOpen(node, folder, name))) return this.hide(folder, parent, name, node);
-      await folder.remove(name, { isFolder: false, lastSeen: node && !nodes.table.isShared(node) ? node.inode : undefined });
+      const lastSeen = node && !nodes.table.isShared(node) ? node.inode : undefined;
+      await folder.remove(name, { isFolder: false, lastSeen, shelter: this.shelterOf(node, parent, name) });
       nodes.table.removed(parent, name);
     });
     if (node) await this.mounted.removeIfUnused(node);
@@ -185,24 +192,25 @@ export class NameRequests {
       // others must not find the file under its new name while bytes of it are on their way
       await nodes.writes.settled(moved);
       if (flags & RENAME_EXCHANGE) {
-        await source.exchange(name, target, newName);
+        await source.exchange(name, target, newName).catch(async (error: unknown) => {
+          if (!isDfsError(error, 'EINVAL')) throw error;
+          // the library says so also of a name that is not there, as DAOS does
+          const found = await Promise.all([source.find(name, 'rename'), target.find(newName, 'rename')]);
+          throw found.includes(undefined) ? new ErrnoError('ENOENT', name.toString(), { cause: error }) : error;
+        });
         if (replaced) nodes.table.renamed(replaced, newParent, newName, parent, name);
-      } else if (
-        replaced &&
-        replaced !== moved &&
-        (flags & RENAME_NOREPLACE) === 0 &&
-        (await this.isLastOfOpen(replaced, target, newName))
-      ) {
-        // nobody may see the new name without a file, so the old file leaves by the old name
-        await source.exchange(name, target, newName);
-        nodes.table.renamed(replaced, newParent, newName, parent, name);
-        await this.hide(source, parent, name, replaced);
       } else {
-        await source.rename(name, target, newName, { noReplace: (flags & RENAME_NOREPLACE) !== 0 });
+        const noReplace = (flags & RENAME_NOREPLACE) !== 0;
+        await source.rename(name, target, newName, { noReplace, shelter: this.shelterOf(replaced, newParent, newName) });
         if (replaced !== moved) nodes.table.removed(newParent, newName);
       }
       if (moved) nodes.table.renamed(moved, parent, name, newParent, newName);
     });
+    const [old, renamed] = [
+      { parent: from, name },
+      { parent: to, name: newName },
+    ];
+    nodes.lostNames.renamed(old, renamed, (flags & RENAME_EXCHANGE) !== 0);
     if (replaced) await this.mounted.removeIfUnused(replaced);
     return undefined;
   }
@@ -211,27 +219,28 @@ export class NameRequests {
     const { nodes } = this.mounted;
     const node = nodes.get(request.u64());
     const name = nameOf(request);
-    await nodes.changes.during([node], async () => {
+    const link = async (): Promise<void> => {
       if (!node.parent?.folder) throw new ErrnoError('EPERM', 'a folder has one name');
       if (node.hidden) await this.reveal(node, node.hidden, request.node, name);
-      else await node.parent.folder.hardLink(node.name, nodes.folder(request.node), name);
-    });
-    return this.made(request, name);
+      else await node.parent.folder.hardLink(node.name, nodes.folder(request.node), name, node.oid);
+    };
+    await nodes.lostNames.check(node, request);
+    await nodes.byName(node, () => nodes.changes.during([node], link));
+    const entry = await nodes.lookup(request.node, name);
+    // somebody has removed it since
+    if (!entry) throw new ErrnoError('ENOENT', name.toString());
+    return this.refer(request, entry);
   }
 
-  /** Whether a program has a file open that is about to lose its last name. */
-  private async isLastOfOpen(node: Node, folder: DfsDirectory, name: Buffer): Promise<boolean> {
-    if (node.openCount === 0) return false;
-    const found = this.mounted.nodes.table.isShared(node) ? await folder.find(name, 'unlink') : undefined;
-    return (found?.inode.linkCount ?? 1) <= 1;
-  }
-
-  private async hide(folder: DfsDirectory, parent: Node, name: Buffer, node: Node): Promise<void> {
+  /** Keeps a file for the programs that have it open, when the name that it is about to lose is its last one. */
+  private shelterOf(node: Node | undefined, parent: Node, name: Buffer): Shelter | undefined {
+    if (!node || node.openCount === 0) return undefined;
     const { removed, nodes } = this.mounted;
-    const { table } = nodes;
-    node.hidden = await removed.take(folder, name);
-    node.isRemoved = true;
-    table.renamed(node, parent, name, table.root, node.hidden);
+    return removed.shelter(node.oid, (hidden) => {
+      node.hidden = hidden;
+      node.isRemoved = true;
+      nodes.table.renamed(node, parent, name, nodes.table.root, hidden);
+    });
   }
 
   /** A file of O_TMPFILE gets its name; the kernel gives none to one that was removed. */
@@ -244,11 +253,12 @@ export class NameRequests {
     nodes.table.renamed(node, nodes.table.root, hidden, nodes.get(folder), name);
   }
 
-  /** What was just made, unless somebody has removed it since. */
-  private async made(request: Request, name: Buffer): Promise<Answer> {
-    const entry = await this.mounted.nodes.lookup(request.node, name);
-    if (!entry) throw new ErrnoError('ENOENT', name.toString());
-    return this.refer(request, entry);
+  /** Tells the kernel of a symlink or special file that was just made, whatever others have done with its name since. */
+  private async made(request: Request, name: Buffer, found: FoundEntry): Promise<Answer> {
+    const { nodes } = this.mounted;
+    const folder = nodes.folder(request.node);
+    const opened = folder.anyHandleOf(folder.entryPlace(name, 'lookup'), found, 'r');
+    return this.refer(request, nodes.entry(nodes.get(request.node), name, found, opened, await opened.statFrom(found.inode)));
   }
 
   /** Tells the kernel of a node, which refers to it from then on. */

@@ -17,6 +17,7 @@ export interface Entrance {
 /** Tells the kernel, of itself, to look again. */
 export interface Notifier {
   forgetName(parent: bigint, name: Buffer): Promise<void>;
+  doubtName(parent: bigint, name: Buffer): Promise<void>;
   prune(nodes: readonly bigint[]): Promise<void>;
   forgetAttributes(node: bigint): Promise<void>;
   forgetContent(node: bigint): Promise<void>;

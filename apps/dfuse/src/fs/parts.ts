@@ -100,6 +100,10 @@ export class Parts implements Surroundings {
     return this.notifier.forgetName(parent, name);
   }
 
+  doubtName(parent: bigint, name: Buffer): Promise<void> {
+    return this.notifier.doubtName(parent, name);
+  }
+
   forgetAttributes(node: bigint): Promise<void> {
     return this.notifier.forgetAttributes(node);
   }

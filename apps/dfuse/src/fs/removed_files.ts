@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 
-import type { DfsDirectory, DfsFile, OpenOptions } from '@daos/dfs';
+import type { ObjectId } from '@daos/common';
+import type { DfsDirectory, DfsFile, OpenOptions, Shelter } from '@daos/dfs';
 
 const PREFIX = '.dfuse-removed-';
 const BEHIND_PREFIX = /^[0-9a-f]{16}-\d+$/;
@@ -17,11 +18,10 @@ export class RemovedFiles {
 
   constructor(readonly root: DfsDirectory) {}
 
-  /** Moves a file here; returns its name. */
-  async take(folder: DfsDirectory, name: Buffer): Promise<Buffer> {
+  /** A place here for a file that is about to lose a name. `onUsed` hears its name there, if that was its last one. */
+  shelter(oid: ObjectId, onUsed: (hidden: Buffer) => void): Shelter {
     const hidden = this.nextName();
-    await folder.rename(name, this.root, hidden, { noReplace: true });
-    return hidden;
+    return { oid, place: this.root.entryPlace(hidden, 'remove'), onUsed: () => onUsed(hidden) };
   }
 
   /** Makes a file here, open for reading and writing. */

@@ -9,6 +9,11 @@ export class Request {
   /** Who calls. */
   readonly uid: number;
   readonly gid: number;
+  readonly thread: number;
+  /** The call was told ESTALE, and its path has been looked up anew since. */
+  isRetry = false;
+  /** It has looked for a name that is not there: the call looks no further. */
+  endsWalk = false;
   /** Takes back what the answer gives the kernel, a reference or an open file, when nobody waits for the answer any more. */
   undo: (() => void) | undefined;
   /** Nobody waits for the answer any more. */
@@ -30,6 +35,7 @@ export class Request {
     this.node = u64At(bytes, 16);
     this.uid = bytes.readUInt32LE(24);
     this.gid = bytes.readUInt32LE(28);
+    this.thread = bytes.readUInt32LE(32);
   }
 
   /** Room for an answer of so many bytes. What is in it is arbitrary. */

@@ -9,6 +9,7 @@ import { widenReadAhead } from './read_ahead.js';
 import { ReplyWriter } from './reply.js';
 import { Request } from './request.js';
 import { PAGE_BYTES, TRANSFER_BYTES_MAX } from './request_pages.js';
+import { Retries } from './retries.js';
 import { Running } from './running.js';
 
 const REPLY_HEADER_BYTES = 16;
@@ -22,10 +23,14 @@ const BACKGROUND_MAX = 64;
 const ENOSYS = 38;
 const EIO = 5;
 const EINTR = 4;
+const ESTALE = 116;
+const EXPIRE_ONLY = 1;
 /** An interrupted call gets its answer, or EINTR after so long. Most calls end before: a program rarely expects EINTR of a file. */
 const INTERRUPTED_MS = 1000;
 /** So long unmounting waits for what the kernel is being told. */
 const NOTIFIED_MS = 2000;
+/** ESTALE waits so long for the kernel to doubt names. Not for good: that needs a lock which the caller may hold. */
+const DOUBTING_MS = 200;
 /** Nobody waits for a reply to these. */
 const SILENT = new Set<number>([Opcode.FORGET, Opcode.BATCH_FORGET, Opcode.INTERRUPT]);
 
@@ -56,6 +61,9 @@ export interface SessionOptions {
 export class Session {
   private readonly device: FuseDevice;
   private readonly running = new Running();
+  private readonly retries = new Retries();
+  /** Ends when the kernel knows of all names that it is to doubt. */
+  private doubting = Promise.resolve();
   private readonly asked: number[] = [];
   private readonly takeBuffer = (length: number): Buffer => this.device.takeBuffer(length);
   /** Of each reply in turn: the kernel copies it at once. */
@@ -71,10 +79,17 @@ export class Session {
     );
   }
 
-  /** Makes the kernel look a name up again. */
+  /** Makes the kernel drop a name. */
   forgetName(parent: bigint, name: Buffer): Promise<void> {
-    const body = new ReplyWriter(17 + name.length).u64(parent).u32(name.length).u32(0).raw(name);
-    return this.notify(Notification.INVAL_ENTRY, body.bytes);
+    return this.notifyOfName(parent, name, 0);
+  }
+
+  /** Makes the kernel look a name up again. Those who are in a folder of that name stay there, from Linux 6.2 on. */
+  doubtName(parent: bigint, name: Buffer): Promise<void> {
+    // one at a time: each may keep a thread waiting, of which the process has few
+    const told = this.doubting.then(() => this.notifyOfName(parent, name, EXPIRE_ONLY));
+    this.doubting = told.catch(() => undefined);
+    return told;
   }
 
   /** Makes the kernel ask for attributes of a file again; then it drops the content, if that has changed. */
@@ -107,6 +122,10 @@ export class Session {
     await this.running.ended();
   }
 
+  private notifyOfName(parent: bigint, name: Buffer, flags: number): Promise<void> {
+    return this.notify(Notification.INVAL_ENTRY, new ReplyWriter(17 + name.length).u64(parent).u32(name.length).u32(flags).raw(name).bytes);
+  }
+
   /** What the kernel does not know any more is no failure. */
   private async notify(code: number, body: Buffer): Promise<void> {
     const header = new ReplyWriter(16)
@@ -133,6 +152,7 @@ export class Session {
       if (!SILENT.has(request.opcode)) this.fail(request, ENOSYS);
       return;
     }
+    if (!this.retries.isEmpty) request.isRetry = this.retries.isRetry(request, performance.now());
     void this.run(request, handler);
   }
 
@@ -149,8 +169,10 @@ export class Session {
       const { errno } = error as { errno?: unknown };
       if (typeof errno !== 'number') log.error(`request ${request.opcode} of the kernel: ${String((error as Error).stack ?? error)}`);
       else log.debug(String(error));
+      if (errno === ESTALE) await Promise.race([this.doubting, setTimeout(DOUBTING_MS, undefined, { ref: false })]);
       if (!isSilent && !request.isAbandoned) this.fail(request, typeof errno === 'number' ? Math.abs(errno) : EIO);
     } finally {
+      if (request.isRetry && request.endsWalk) this.retries.walkEnded(request);
       this.running.delete(request);
     }
   }
@@ -180,6 +202,7 @@ export class Session {
   }
 
   private fail(request: Request, errno: number): void {
+    if (errno === ESTALE) this.retries.toldStale(request, performance.now());
     try {
       this.send(request, -errno, []);
     } catch (error) {

@@ -58,6 +58,7 @@ export class DataRequests {
     const { nodes, caching } = this.mounted;
     const isCut = (flags & O_TRUNC) !== 0;
     const access = (flags & O_ACCMODE) === 0 && !isCut ? 'r' : 'rw';
+    if (access === 'rw') await nodes.lostNames.check(node, request);
     const { opened, stat } = caching.keepsData || isCut ? await nodes.openWithStat(node, access) : await nodes.open(node, access);
     if (!isFile(opened)) throw new ErrnoError('EINVAL', opened.path);
     if (isCut) await this.cut(node, opened, stat?.size === 0n, request.uid);
@@ -181,12 +182,8 @@ export class DataRequests {
     const kind = mode & ~FALLOC_KEEP_SIZE;
     if (kind !== 0 && kind !== FALLOC_PUNCH_HOLE && kind !== FALLOC_ZERO_RANGE)
       throw new ErrnoError('EOPNOTSUPP', `fallocate with mode ${mode}`);
-    const [end, size] = [offset + length, await file.size()];
-    const wanted = (mode & FALLOC_KEEP_SIZE) === 0 && end > size ? end : size;
-    const clears = kind !== 0 && offset < size;
-    if (clears) await file.punch(offset, length);
-    // a punch that reaches the end has cut the file
-    if (wanted > size || (clears && end >= size)) await file.truncate(wanted);
+    if (kind !== 0) await file.clear(offset, length);
+    if ((mode & FALLOC_KEEP_SIZE) === 0) await file.grow(offset + length);
     return undefined;
   }
 

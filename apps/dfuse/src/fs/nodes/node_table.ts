@@ -2,6 +2,7 @@ import type { ObjectId } from '@daos/common';
 import { sharedName, type ContentState, type DfsDirectory, type DfsStat, type FoundEntry, type Inode } from '@daos/dfs';
 
 import type { WriteFailure } from '../content/write_behind.js';
+import { Ways, wayKey, wayOf, type Way } from './ways.js';
 
 /** The kernel's number of the folder that is mounted. */
 export const ROOT_NODE = 1n;
@@ -41,8 +42,7 @@ export class Node {
   isLink = false;
   /** Under which it is kept then. */
   hidden: Buffer | undefined;
-  /** Keys of the names that the kernel knows it by. */
-  readonly names = new Set<string>();
+  readonly ways = new Ways();
   /** Others have got locks of it that a program here still believes in: nothing is read or written until all have closed it. */
   hasLostLocks = false;
   /** Others may have had locks of it since the kernel read from it. */
@@ -93,6 +93,8 @@ export class NodeTable {
     folder: DfsDirectory,
     shared: DfsDirectory,
     private readonly part: number,
+    /** Hears of a name that another client has taken away, and when the kernel was last told of it. */
+    private readonly onLost: (node: Node, way: Way, seenMs: number) => void = () => undefined,
   ) {
     this.shared = new Node(0n, 0n, '', shared.inode, undefined, Buffer.alloc(0), shared);
     const id = rootOf(part);
@@ -126,11 +128,8 @@ export class NodeTable {
   }
 
   /** Where the kernel sees a node. */
-  entrancesOf(node: Node): { readonly parent: bigint; readonly name: Buffer }[] {
-    return [...node.names].map((key) => {
-      const slash = key.indexOf('/');
-      return { parent: BigInt(key.slice(0, slash)), name: Buffer.from(key.slice(slash + 1), 'latin1') };
-    });
+  entrancesOf(node: Node): Way[] {
+    return node.ways.seenSince(-Infinity);
   }
 
   childrenOfRoot(): Node[] {
@@ -143,6 +142,11 @@ export class NodeTable {
 
   get(id: bigint): Node | undefined {
     return this.byId.get(id);
+  }
+
+  /** A number that no node has, or will have. */
+  unusedId(): bigint {
+    return this.nextId++;
   }
 
   find(inode: Inode): Node | undefined {
@@ -166,15 +170,35 @@ export class NodeTable {
     return node;
   }
 
-  /** It was seen under a name. A file that has had several names is found where they lead. */
-  named(node: Node, parent: Node, name: Buffer, { sharedId }: Pick<Named, 'sharedId'>): void {
-    if (!sharedId) {
-      if (parent !== this.shared) this.move(node, parent, name);
-      return;
-    }
+  /** It has got a second name: from now on it is found where its names lead. */
+  share(node: Node, sharedId: ObjectId): void {
     node.parent = this.shared;
     node.name = sharedName(sharedId);
+  }
+
+  /** Another client has taken a name away from it. */
+  lost(node: Node, way: Way): void {
+    this.lose(node, wayKey(way));
+  }
+
+  /** The kernel is told of it under a name. */
+  private named(node: Node, parent: Node, name: Buffer, { inode, sharedId }: Named): void {
+    if ((inode.linkCount ?? 1) <= 1 && node.ways.size > 0) {
+      const key = nameKey(parent, name);
+      for (const other of node.ways.keys()) if (other !== key) this.lose(node, other);
+    }
+    if (!sharedId) {
+      this.move(node, parent, name);
+      return;
+    }
+    this.share(node, sharedId);
     this.addName(node, parent, name);
+  }
+
+  private lose(node: Node, key: string): void {
+    const seenMs = node.ways.remove(key);
+    if (this.byName.get(key) === node) this.byName.delete(key);
+    if (seenMs !== undefined) this.onLost(node, wayOf(key), seenMs);
   }
 
   byOid(oid: ObjectId): Node | undefined {
@@ -212,7 +236,7 @@ export class NodeTable {
   /** One of its names is gone. */
   private unnamed(node: Node, parent: Node, name: Buffer): void {
     const key = nameKey(parent, name);
-    node.names.delete(key);
+    node.ways.remove(key);
     if (this.byName.get(key) === node) this.byName.delete(key);
   }
 
@@ -221,7 +245,7 @@ export class NodeTable {
     const node = this.at(parent, name);
     if (!node) return;
     this.unnamed(node, parent, name);
-    node.isGone = node.names.size === 0;
+    node.isGone = node.ways.size === 0;
   }
 
   isShared(node: Node): boolean {
@@ -247,13 +271,17 @@ export class NodeTable {
 
   private addName(node: Node, parent: Node, name: Buffer): void {
     const key = nameKey(parent, name);
-    node.names.add(key);
+    // the kernel has dropped what it knew under that name
+    this.byName.get(key)?.ways.remove(key);
+    node.ways.add(key, performance.now());
     this.byName.set(key, node);
   }
 
   private forgetNames(node: Node): void {
-    for (const key of node.names) if (this.byName.get(key) === node) this.byName.delete(key);
-    node.names.clear();
+    for (const key of node.ways.keys()) {
+      node.ways.remove(key);
+      if (this.byName.get(key) === node) this.byName.delete(key);
+    }
   }
 }
 
@@ -261,7 +289,7 @@ export class NodeTable {
 type Named = Pick<FoundEntry, 'inode' | 'sharedId'>;
 
 function nameKey(parent: Node, name: Buffer): string {
-  return `${parent.id}/${name.toString('latin1')}`;
+  return wayKey({ parent: parent.id, name });
 }
 
 function keyOf({ oid }: Pick<Inode, 'oid'>): string {

@@ -5,6 +5,7 @@ import type { NodeEntry, Validity } from '../../protocol/reply.js';
 import { ErrnoError } from '../errno.js';
 import { UNKNOWN, type Identity } from '../folders.js';
 import type { MountSource } from '../mounted.js';
+import { LostNames } from './lost_names.js';
 import { NameChanges } from './name_changes.js';
 import { inoOf, NodeTable, partOf, type Node } from './node_table.js';
 import { Trimmer } from './trimmer.js';
@@ -18,9 +19,11 @@ export class Nodes {
   readonly writes = new WriteBehind();
   readonly changes = new NameChanges();
   private readonly trimmer: Trimmer;
+  readonly lostNames: LostNames;
 
   constructor(private readonly source: Pick<MountSource, 'number' | 'dfs' | 'caching' | 'surroundings'>) {
-    this.table = new NodeTable(source.dfs.root, source.dfs.shared, source.number);
+    this.table = new NodeTable(source.dfs.root, source.dfs.shared, source.number, (...lost) => this.lostNames.found(...lost));
+    this.lostNames = new LostNames(this.table, source.caching, source.surroundings);
     this.trimmer = new Trimmer(this.table, source.surroundings);
   }
 
@@ -137,9 +140,19 @@ export class Nodes {
     const found = await this.changes.steadily(node, () => this.folderAbove(node).find(node.name, 'open'));
     if (!found) throw new ErrnoError('ENOENT', node.path);
     if (this.table.find(found.inode) !== node) throw new ErrnoError('ESTALE', node.path);
-    if (found.sharedId) this.table.named(node, node.parent as Node, node.name, found);
+    if (found.sharedId) this.table.share(node, found.sharedId);
     node.inode = found.inode;
     return found;
+  }
+
+  /** Does something by the name of a node. ESTALE when that names something else by now: the kernel looks a path up again then. */
+  async byName<T>(node: Node, work: () => Promise<T>): Promise<T> {
+    try {
+      return await work();
+    } catch (error) {
+      if (node.parent && isDfsError(error, 'ENOENT')) await this.find(node);
+      throw error;
+    }
   }
 
   validityOf(stat: DfsStat): Validity {
