@@ -80,6 +80,19 @@ describe('round trips, with the folder known', () => {
     expect(await roundTrips(file, ({ dfs }) => dfs.chmod('/d/f', 0o600))).toEqual(['fetch', 'commit']);
     expect(await roundTrips(file, ({ dfs }) => dfs.setxattr('/d/f', 'x', Buffer.alloc(1)))).toEqual(['fetch', 'commit']);
   });
+  it('attributes of an open file, with the result: all that is read, commit', async () => {
+    let change = nothing;
+    const opened = async (mount: Mount) => {
+      await file(mount);
+      const handle = await mount.dfs.open('/d/f');
+      change = async () =>
+        expect(await handle.setAttributes({ mode: 0o600, mtimeNs: 5n })).toMatchObject({ mode: 0o100600, mtimeNs: 5n, size: 3n });
+    };
+    expect((await roundTrips(opened, () => change())).map((round) => round.split(' ').sort().join(' '))).toEqual([
+      'arrayStat arrayStat fetch',
+      'commit',
+    ]);
+  });
   it('readdir: one for the folder, one per 512 names', async () => {
     const fill = async ({ dfs }: Mount) => {
       for (let i = 0; i < 600; i++) await dfs.symlink('t', `/d/${i}`);

@@ -65,7 +65,8 @@ export class AttributeRequests {
     if (change.size !== undefined) node.cached = undefined;
     if (change.size !== undefined && !isOfOpenFile) await nodes.lostNames.check(node, request);
     if (!node.parent) return tell(node, await nodes.folder(request.node).setAttributes(change), caching.attributesMs);
-    const { opened } = await nodes.open(node, 'rw');
+    // the commit sees to it that the name still leads to the node; a size is set before that
+    const { opened } = await (change.size === undefined ? nodes.openAsSeen(node, 'rw') : nodes.open(node, 'rw'));
     try {
       const stat = await nodes.withStored(opened, await nodes.byName(node, () => opened.setAttributes(change)));
       node.inode = { ...node.inode, mode: stat.mode };

@@ -101,12 +101,18 @@ export abstract class DfsHandle {
   /** As `setAttributes`, of an entry that links lead to: `BrokenLinks` when they do not hold. */
   async setWhile(links: readonly Link[], change: AttributeChange): Promise<DfsStat> {
     const { folder, name } = this.place;
-    const inode = await this.changeInode(links, change, async (tx, fields) => {
+    const fields = await this.prepare(change);
+    const changing = this.store(links, change, fields, async (tx) => {
       const found = await findEntry(this.fs, folder, name, tx);
       if (!found || !objectIdEquals(found.inode.oid, this.oid)) throw new BrokenLinks([this.link]);
-      return { ...found.inode, ...fields };
+      return found.inode;
     });
-    return dfsCall('setattr', this.path, () => this.statOf(inode));
+    const inode = changing.then(({ read, changed }) => ({ ...read, ...changed }));
+    // size and times of the data are asked for meanwhile
+    const stat = dfsCall('setattr', this.path, () => this.statOf(inode));
+    await Promise.allSettled([inode, stat]);
+    await inode;
+    return stat;
   }
 
   /**
@@ -118,8 +124,8 @@ export abstract class DfsHandle {
   }
 
   /** As `changeAttributes`, of an entry that links lead to: `BrokenLinks` when they do not hold. */
-  changeWhile(links: readonly Link[], change: AttributeChange): Promise<void> {
-    return this.changeInode(links, change, () => Promise.resolve());
+  async changeWhile(links: readonly Link[], change: AttributeChange): Promise<void> {
+    await this.store(links, change, await this.prepare(change), () => Promise.resolve());
   }
 
   chmod(mode: number): Promise<DfsStat> {
@@ -161,35 +167,41 @@ export abstract class DfsHandle {
     }
   }
 
-  private async changeInode<T>(
-    links: readonly Link[],
-    change: AttributeChange,
-    read: (tx: Tx, fields: InodeChange) => Promise<T>,
-  ): Promise<T> {
+  /** Checks a change, and sets the size. The result is what is left to store in the inode. */
+  private async prepare(change: AttributeChange): Promise<InodeChange> {
     this.fs.requireWritable('setattr', this.path);
     checkInodeFields(change, 'setattr', this.path);
+    const { size, uid, gid, mtimeNs, atimeNs } = change;
     const mode = this.checkedMode(change.mode);
     const creation = this.checkedCreation(change);
+    if (size !== undefined) await dfsCall('setattr', this.path, () => this.resize(size));
+    return {
+      ...(mode === undefined ? {} : { mode }),
+      ...creation,
+      ...(uid === undefined ? {} : { uid }),
+      ...(gid === undefined ? {} : { gid }),
+      ...(mtimeNs === undefined ? {} : { mtimeNs }),
+      ...(atimeNs === undefined || !this.fs.superblock.extension ? {} : { atimeNs }),
+    };
+  }
+
+  /** Stores fields in one commit, in which `read` reads. */
+  private async store<T>(
+    links: readonly Link[],
+    change: AttributeChange,
+    fields: InodeChange,
+    read: (tx: Tx) => Promise<T>,
+  ): Promise<{ readonly read: T; readonly changed: InodeChange }> {
     const result = await dfsCall('setattr', this.path, async () => {
-      if (change.size !== undefined) await this.resize(change.size);
-      const fields: InodeChange = {
-        ...(mode === undefined ? {} : { mode }),
-        ...creation,
-        ...(change.uid === undefined ? {} : { uid: change.uid }),
-        ...(change.gid === undefined ? {} : { gid: change.gid }),
-        ...(change.mtimeNs === undefined ? {} : { mtimeNs: change.mtimeNs, objectHlc: await this.maxEpoch() }),
-        ...(change.atimeNs === undefined || !this.fs.superblock.extension ? {} : { atimeNs: change.atimeNs }),
-      };
-      if (Object.keys(fields).length === 0) return this.fs.read((tx) => read(tx, fields));
-      const changed = { ...fields, ctimeNs: nowNs() };
-      const before = await changeNames(this.fs, links, async ({ tx }) => {
-        const found = await read(tx, changed);
+      if (Object.keys(fields).length === 0) return { read: await this.fs.read(read), changed: fields };
+      return changeNames(this.fs, links, async ({ tx }) => {
+        const [found, objectHlc] = await Promise.all([read(tx), fields.mtimeNs === undefined ? undefined : this.maxEpoch()]);
+        const changed = { ...fields, ...(objectHlc === undefined ? {} : { objectHlc }), ctimeNs: nowNs() };
         await entryChange(tx, this.place.folder, this.place.name, changed);
-        return found;
+        return { read: found, changed };
       });
-      this.changed(changed);
-      return before;
     });
+    this.changed(result.changed);
     this.fs.metrics?.count(changeOp(change));
     return result;
   }

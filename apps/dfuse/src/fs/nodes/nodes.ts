@@ -103,6 +103,13 @@ export class Nodes {
     return { opened: this.handleOf(node, access, target) };
   }
 
+  /** Opens what a node was when it was last seen. */
+  async openAsSeen(node: Node, access: FileAccess): Promise<{ readonly opened: Opened }> {
+    await this.writes.settled(node);
+    while (node.changing) await node.changing;
+    return { opened: this.handleOf(node, access) };
+  }
+
   async stat(node: Node): Promise<DfsStat> {
     if (!node.parent) return (node.folder as DfsDirectory).stat();
     const { opened, stat } = await this.openWithStat(node);

@@ -8,6 +8,7 @@ import { anchorGroup, anchorInGroup, dcObjKeyToAnchor, dcObjListDkeys } from './
 
 /** Most callers want the first key only: pages begin so small, and double. */
 const FIRST_PAGE_ITEMS = 4;
+const PASSED_OVER_MAX = 3n;
 
 /** How far one group is listed. */
 interface Cursor {
@@ -30,9 +31,8 @@ export async function* dcObjDkeysFrom(
   limit = FIRST_PAGE_ITEMS,
 ): AsyncGenerator<bigint> {
   if (obj.flavours.dkey !== 'uint64') throw new DaosError('INVAL', `the dkeys of ${obj.subject} are no integers`);
-  const key = Buffer.alloc(8);
-  key.writeBigUInt64LE(from);
-  const start = await dcObjKeyToAnchor(obj, key, undefined, { signal: options.signal, timeoutMs: options.timeoutMs });
+  // to pass over a few keys costs less than to ask for a place
+  const start = from <= PASSED_OVER_MAX ? undefined : await anchorOf(obj, from, options);
   const cursorOf = (group: number): Cursor => ({ group, anchor: anchorInGroup(start, group), limit, keys: [] });
   const cursors = Array.from({ length: obj.groupCount }, (_, group) => cursorOf(group));
   for (;;) {
@@ -40,9 +40,18 @@ export async function* dcObjDkeysFrom(
     await forEachBounded(empty.length, (i) => fill(obj, empty[i] as Cursor, options));
     // up to the lowest of these, no group has more
     const [known] = cursors.flatMap(({ anchor, keys }) => (anchor ? keys.slice(-1) : [])).sort(ascending);
-    yield* cursors.flatMap((cursor) => takeUpTo(cursor, known)).sort(ascending);
+    yield* cursors
+      .flatMap((cursor) => takeUpTo(cursor, known))
+      .filter((key) => key >= from)
+      .sort(ascending);
     if (known === undefined) return;
   }
+}
+
+function anchorOf(obj: DcObject, dkey: bigint, { signal, timeoutMs }: ObjOptions): Promise<Uint8Array> {
+  const key = Buffer.alloc(8);
+  key.writeBigUInt64LE(dkey);
+  return dcObjKeyToAnchor(obj, key, undefined, { signal, timeoutMs });
 }
 
 /** Lists until there is a key, or the group ends. */

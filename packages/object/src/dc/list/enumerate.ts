@@ -92,9 +92,9 @@ export function anchorGroup(anchor: Uint8Array): number {
   return (anchor[0] as number) | ((anchor[1] as number) << 8);
 }
 
-/** The same place among the dkeys of another group. */
-export function anchorInGroup(anchor: Uint8Array, group: number): Uint8Array {
-  return groupAnchor(group, anchor.subarray(GROUP_BYTES));
+/** The same place among the dkeys of another group; without an anchor its beginning. */
+export function anchorInGroup(anchor: Uint8Array | undefined, group: number): Uint8Array {
+  return groupAnchor(group, anchor?.subarray(GROUP_BYTES));
 }
 
 /** One page of dkeys: group after group; ordered inside a group as the object's type orders keys. */
