@@ -35,7 +35,7 @@ export async function main(argv: readonly string[]): Promise<void> {
   const program = new Command('mount_perf')
     .description('Measures files in a mounted container beside the library, a plain folder and a pass-through mount, in turns.')
     .option('--file-mib <n>', 'size of the file that is written and read', wholeNumber, 256)
-    .option('--reads <n>', 'reads of 4 KiB', wholeNumber, 10_000)
+    .option('--reads <n>', 'reads of 4 KiB, and writes', wholeNumber, 10_000)
     .option('--files <n>', 'files that are created, looked at and removed', wholeNumber, 10_000)
     .option('--rounds <n>', 'how often all is done; the best round counts', wholeNumber, 3)
     .option('--dir <dir>', 'where the system and the plain folder are made', tmpdir())

@@ -48,7 +48,7 @@ export function dfuseProgram(output: OutputConfiguration): Command {
     .option('--enable-caching', 'let the kernel remember names, attributes and content for a while (default)')
     .option('--disable-caching', 'ask the system each time')
     .option('--enable-wb-cache', 'let the kernel collect small writes; only when nobody else changes the files')
-    .option('--disable-wb-cache', 'store each write before it returns, also large ones')
+    .option('--disable-wb-cache', 'store each write before it returns, also large ones and streams')
     .option('--enable-local-flock', 'locks hold among the programs of this mount only, and cost no trip')
     .option('-t, --thread-count <n>', 'taken for scripts of DAOS; one thread serves all requests')
     .option('-e, --eq-count <n>', 'taken for scripts of DAOS')

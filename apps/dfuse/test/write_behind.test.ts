@@ -62,6 +62,24 @@ describe('writes that are answered before they are stored', () => {
     await fc.assert(property, { numRuns: 40 });
   });
 
+  it('are small ones from the third in a row on, unless the program pauses, goes elsewhere, or would wait for others', async () => {
+    let nowMs = 0;
+    const [writes, file] = [new WriteBehind(() => nowMs), new SlowFile()];
+    const writer = file.open();
+    const takes = (offset: number): boolean => writes.takes(writer, BigInt(offset), 10);
+    const after = async (offset: number): Promise<boolean> => {
+      await file.during(writes.writeThrough(writer, Buffer.alloc(10), BigInt(offset)));
+      return takes(offset + 10);
+    };
+    expect([await after(0), await after(10), takes(21), await after(50), await after(60)]).toEqual([false, true, false, false, true]);
+    nowMs += 11;
+    expect([takes(70), await after(70), await after(80)]).toEqual([false, false, true]);
+    for (let i = 0; i < PIECES_MAX; i++) await writes.write(file.open(), Buffer.alloc(MIB), BigInt((i + 1) * MIB));
+    expect(takes(90)).toBe(false);
+    await file.during(writes.allSettled());
+    expect(takes(90)).toBe(true);
+  });
+
   it('are joined into whole chunks, however the kernel has cut them', async () => {
     const [writes, file] = [new WriteBehind(), new SlowFile()];
     const writer = file.open();

@@ -10,7 +10,7 @@ const IN_FLIGHT = 16;
 export interface WorkloadSizes {
   /** Of the file that is written and read. */
   readonly fileMib: number;
-  /** 4 KiB reads, each of another block of the file. */
+  /** 4 KiB reads, each of another block of the file; and as many writes of 4 KiB to another one. */
   readonly reads: number;
   /** Files that are created, looked at and removed. */
   readonly files: number;
@@ -60,6 +60,13 @@ export async function runWorkloads(
     // only then a mount has stored all
     if (i === fileMib - 1) await written.close();
   });
+
+  const stream = await tree.create(`${folder}/stream`);
+  await run('write 4 KiB, in a row', reads, 1, async (i) => {
+    await stream.write(block.subarray(0, SMALL_BYTES), i * SMALL_BYTES);
+    if (i === reads - 1) await stream.close();
+  });
+  await tree.unlink(`${folder}/stream`);
 
   tree.forget(file);
   const large = await tree.open(file);

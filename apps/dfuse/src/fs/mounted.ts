@@ -64,7 +64,7 @@ export interface MountSource extends MountPlace {
   readonly isMultiUser: boolean;
   /** The kernel collects small writes, and says itself where the end of a file is. */
   readonly writesBack: boolean;
-  /** Large writes may be answered before they are stored. */
+  /** Large writes and streams may be answered before they are stored. */
   readonly writesBehind: boolean;
   /** A write from any place in a program's memory is one request. */
   readonly takesAnyTransfer: boolean;
@@ -108,7 +108,7 @@ export class Mounted {
     return (flags & O_APPEND) !== 0 && !this.source.writesBack;
   }
 
-  /** Whether large writes through a descriptor may be answered before they are stored. */
+  /** Whether large writes and streams through a descriptor may be answered before they are stored. */
   writesBehind(flags: number): boolean {
     return this.source.writesBehind && this.caching.keepsData && (flags & WRITES_THROUGH) === 0;
   }

@@ -22,7 +22,7 @@ export interface VolumeOptions {
   readonly isMultiUser: boolean;
   readonly caches: boolean;
   readonly writesBack: boolean;
-  /** Large writes may be answered before they are stored. */
+  /** Large writes and streams may be answered before they are stored. */
   readonly writesBehind: boolean;
   /** A write from any place in a program's memory is one request. */
   readonly takesAnyTransfer: boolean;

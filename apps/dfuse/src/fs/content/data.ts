@@ -105,13 +105,13 @@ export class DataRequests {
     if (kind & DROPS_SET_ID) await this.dropSetId(open.node);
     const { writes } = this.mounted.nodes;
     const isOfProgram = (kind & FROM_CACHE) === 0;
-    if (isOfProgram && this.mounted.writesBehind(flags) && writes.takes(open, offset, length)) {
-      await writes.write(open, data, offset);
-    } else {
+    if (isOfProgram && this.mounted.appends(flags)) {
       await writes.settled(open.node);
       // wherever the end is by now: others may have appended since the kernel looked
-      await (isOfProgram && this.mounted.appends(flags) ? open.file.append(data) : open.file.write(data, offset));
-    }
+      await open.file.append(data);
+    } else if (isOfProgram && this.mounted.writesBehind(flags) && writes.takes(open, offset, length))
+      await writes.write(open, data, offset);
+    else await writes.writeThrough(open, data, offset);
     return writtenReply(length);
   }
 

@@ -12,6 +12,8 @@ const PIECE_BYTES = TRANSFER_BYTES_MAX;
 export const PIECES_MAX = 8;
 /** So long a piece waits for the writes that fill it. */
 const GATHER_MS = 10;
+/** After so many small writes in a row, each where the last one ended and within `GATHER_MS` of it, a program is taken to write a stream. */
+const RUN_WRITES_MIN = 2;
 
 /** Where the bytes of an open file go. */
 export interface Destination {
@@ -37,6 +39,13 @@ export interface WriteFailure {
   readonly error: unknown;
   /** An `fsync` has told of it, through any descriptor. */
   isReported: boolean;
+}
+
+/** The last writes of a descriptor, as far as they followed each other. */
+interface Run {
+  readonly count: number;
+  readonly endOffset: bigint;
+  readonly endMs: number;
 }
 
 /** Adjacent bytes of one writer that were answered, and are not stored yet. */
@@ -68,16 +77,29 @@ class Piece {
 }
 
 /**
- * Answers large writes before they are stored, and joins adjacent ones: the program goes on while its data travel. Whoever looks at a file
- * waits for `settled` first, so nobody on this mount can tell. A failure is told to each descriptor that was open then.
+ * Answers large writes and streams of small ones before they are stored, and joins adjacent ones: the program goes on while its data travel.
+ * Whoever looks at a file waits for `settled` first, so nobody on this mount can tell. A failure is told to each descriptor that was open then.
  */
 export class WriteBehind {
   private readonly pieces = new Set<Piece>();
   private readonly spareBuffers: Buffer[] = [];
+  private readonly runs = new WeakMap<Writer, Run>();
 
-  /** Whether a write may be answered early: it is large, or goes on where one has ended that was. */
+  constructor(private readonly nowMs: () => number = () => performance.now()) {}
+
+  /** Whether a write may be answered early: it is large, or goes on where one has ended that was, or where several have just ended. */
   takes(writer: Writer, offset: bigint, length: number): boolean {
-    return length >= BEHIND_BYTES_MIN || this.where((piece) => piece.writer === writer && piece.endOffset === offset).length > 0;
+    if (length >= BEHIND_BYTES_MIN || this.where((piece) => piece.writer === writer && piece.endOffset === offset).length > 0) return true;
+    // a small one is stored sooner than a piece becomes free
+    return this.pieces.size < PIECES_MAX && this.writesBefore(writer, offset) >= RUN_WRITES_MIN;
+  }
+
+  /** Stores a write that was not taken. */
+  async writeThrough(writer: Writer, data: Uint8Array, offset: bigint): Promise<void> {
+    const count = this.writesBefore(writer, offset) + 1;
+    await this.settled(writer.node);
+    await writer.file.write(data, offset);
+    this.runs.set(writer, { count, endOffset: offset + BigInt(data.length), endMs: this.nowMs() });
   }
 
   /** Resolves when the bytes are copied. */
@@ -99,6 +121,7 @@ export class WriteBehind {
       done += part.length;
       if (piece.room === 0) this.send(piece);
     }
+    this.runs.set(writer, { count: RUN_WRITES_MIN, endOffset: end, endMs: this.nowMs() });
   }
 
   /** Resolves when all that was answered for a file is stored, or has failed. Undefined when that is so already. */
@@ -109,6 +132,12 @@ export class WriteBehind {
   /** As `settled`, for all files. */
   async allSettled(): Promise<void> {
     await this.store([...this.pieces]);
+  }
+
+  /** Those that a write at this offset continues. */
+  private writesBefore(writer: Writer, offset: bigint): number {
+    const run = this.runs.get(writer);
+    return run?.endOffset === offset && this.nowMs() - run.endMs <= GATHER_MS ? run.count : 0;
   }
 
   private where(matches: (piece: Piece) => boolean): Piece[] {
