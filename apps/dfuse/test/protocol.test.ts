@@ -153,6 +153,7 @@ describe('a listing', () => {
 
 describe('a folder of many short names', () => {
   const names = Array.from({ length: 5000 }, (_, i) => `n${i}`);
+  let identified = 0;
   const requests = new FolderRequests({
     listed: () => ({
       async *readdir() {
@@ -161,6 +162,7 @@ describe('a folder of many short names', () => {
     }),
     lookup: () => Promise.resolve(undefined),
     identify: (_, name) => {
+      identified++;
       const number = BigInt(name.toString().slice(1));
       return Promise.resolve(number >= 3000n && number < 3100n ? undefined : { ino: 100n + number, mode: 0o120777 });
     },
@@ -188,6 +190,16 @@ describe('a folder of many short names', () => {
   ])('leaves out those that are gone, and does not end where all of a part are: request %i', async (opcode, nameAt) => {
     const handle = (await ask(Opcode.OPENDIR)).readBigUInt64LE(0);
     expect((await ask(opcode, handle, 3003n, 400n)).toString('latin1', nameAt, nameAt + 5)).toBe('n3100');
+  });
+
+  it('asks for the number of a name again after rewinddir, not after seekdir', async () => {
+    const handle = (await ask(Opcode.OPENDIR)).readBigUInt64LE(0);
+    const askedFrom = async (offset: bigint): Promise<number> => {
+      identified = 0;
+      await ask(Opcode.READDIR, handle, offset, 320n);
+      return identified;
+    };
+    expect([await askedFrom(3n), await askedFrom(5n), await askedFrom(0n)]).toEqual([10, 2, 8]);
   });
 
   it('is answered in one part, because the system takes a thousand at most', async () => {

@@ -38,6 +38,8 @@ export interface Lister {
 /** Requests that list folders. */
 export class FolderRequests {
   private readonly listings = new Handles<Listing>();
+  /** As long as a listing keeps the name: after each `seekdir` the kernel asks for hundreds of names again. */
+  private readonly identities = new WeakMap<Buffer, Identity>();
 
   constructor(private readonly lister: Lister) {}
 
@@ -107,8 +109,11 @@ export class FolderRequests {
     return Promise.all(entries.map(listed));
   }
 
-  private identify(node: bigint, name: Buffer): Promise<Identity | undefined> {
-    return this.lister.identify?.(node, name) ?? Promise.resolve(UNKNOWN);
+  private async identify(node: bigint, name: Buffer): Promise<Identity | undefined> {
+    if (!this.lister.identify) return UNKNOWN;
+    const identity = this.identities.get(name) ?? (await this.lister.identify(node, name));
+    if (identity) this.identities.set(name, identity);
+    return identity;
   }
 }
 
