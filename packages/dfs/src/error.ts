@@ -19,6 +19,7 @@ export const ERRNO = {
   ENOSPC: 28,
   EMLINK: 31,
   ERANGE: 34,
+  EDEADLK: 35,
   ENAMETOOLONG: 36,
   ENOLCK: 37,
   ENOTEMPTY: 39,

@@ -21,6 +21,7 @@ export { MOUNT_USER_XATTR, dunsCreateLinked, dunsCreatePath, dunsDestroyPath, du
 export * from './links/index.js';
 export { FileLocks, type LockRequest } from './locks/file_locks.js';
 export { LOCK_END_MAX, conflictOf, withLock, withoutRange, type Lock } from './locks/lock_list.js';
+export { LockWaiters } from './locks/waiters.js';
 export { dfsContCreate, dfsMount, type DfsContCreateOptions, type DfsFormat, type DfsMountOptions } from './mount.js';
 export type { PathLike } from './name.js';
 export type { MkdirOptions, OwnerOptions, SpecialOptions } from './names/create.js';

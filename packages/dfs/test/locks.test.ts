@@ -1,3 +1,5 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
+
 import { seededRandom } from '@daos/gurt';
 import { seedsOf } from '@daos/gurt/testing';
 
@@ -107,6 +109,28 @@ describe('locks of several programs', () => {
     await expect(first.tryLock(oid, whole('x'))).rejects.toThrow();
     container.callsLeft = Infinity;
     expect(await first.tryLock(oid, whole('x'))).toBeUndefined();
+  });
+
+  it('refuse the last of three owners who would wait in a circle over two files, and let the others go on', async () => {
+    const byte = (owner: string, at: bigint): LockRequest => ({ ...whole(owner), kind: 'range', start: at, end: at });
+    const other = { hi: 1n, lo: 8n };
+    for (const [file, owner, at] of [
+      [oid, 'a', 0n],
+      [oid, 'b', 1n],
+      [other, 'c', 0n],
+    ] as const)
+      await first.lock(file, byte(owner, at));
+    const [a, b] = [first.lock(oid, byte('a', 1n)), first.lock(other, byte('b', 0n))];
+    await nextTurn();
+    await expect(first.lock(oid, byte('c', 0n))).rejects.toMatchObject({ code: 'EDEADLK' });
+    await first.unlock(other, byte('c', 0n));
+    expect(await Promise.race([b, nextTurn('still waiting')])).toBe(true);
+    // nothing is left of the circle: b may wait for a, who no longer waits for it
+    await first.unlock(oid, byte('b', 1n));
+    const again = first.lock(oid, byte('b', 0n));
+    expect(await a).toBe(true);
+    await first.unlock(oid, byte('a', 0n));
+    expect(await again).toBe(true);
   });
 
   it('stop to wait when nobody wants the lock any more', async () => {

@@ -6,15 +6,15 @@ import { DfsError, dfsCall } from '../error.js';
 import { conflictOf, withLock, withoutRange, type Lock } from './lock_list.js';
 import { decodeLocks, encodeLocks, type LockRecord } from './lock_record.js';
 import { LockSession } from './session.js';
+import { LockWaiters } from './waiters.js';
 
 const log = getLogger('dfs');
 
 const AKEY_LOCKS = Buffer.from('locks');
 /** Of one file. */
 const LOCKS_MAX = 4096;
-/** Pauses between two looks at a lock that others hold. */
+/** The first pause between two looks at locks that another program keeps. */
 const PAUSE_MS_MIN = 5;
-const PAUSE_MS_MAX = 500;
 /** Files whose locks a program keeps by itself; it looks so often whether others want some, and stops when it has none for so long. */
 const KEPT_MAX = 64;
 const RECALL_CHECK_MS = 50;
@@ -48,6 +48,7 @@ export class FileLocks {
   private readonly sharedUntil = new Map<string, number>();
   /** What this program does with the record of a file, one after the other. */
   private readonly turns = new Map<string, Promise<unknown>>();
+  private readonly waiters = new LockWaiters(() => this.session.id);
   private timer: NodeJS.Timeout | undefined;
   private isChecking = false;
 
@@ -73,17 +74,16 @@ export class FileLocks {
       if (locks.length >= LOCKS_MAX) throw new DfsError('ENOLCK', 'lock', objectIdToString(oid), `a file has at most ${LOCKS_MAX} locks`);
       return withLock(locks, wanted);
     });
-    if (!conflict) this.remember(oid, request);
-    return conflict;
+    if (conflict) return conflict;
+    this.remember(oid, request);
+    // it may have taken the place of an exclusive one
+    if (!request.isExclusive) this.freed(oid);
+    return undefined;
   }
 
-  /** Waits for a lock. False: `isWanted` said no meanwhile. */
-  async lock(oid: ObjectId, request: LockRequest, isWanted: () => boolean = () => true): Promise<boolean> {
-    for (let pauseMs = PAUSE_MS_MIN; isWanted(); pauseMs = Math.min(PAUSE_MS_MAX, pauseMs * 2)) {
-      if (!(await this.tryLock(oid, request))) return true;
-      await pause(pauseMs);
-    }
-    return false;
+  /** Waits for a lock. False: `isWanted` said no meanwhile. EDEADLK when owners of this program would wait for each other for good. */
+  lock(oid: ObjectId, request: LockRequest, isWanted: () => boolean = () => true): Promise<boolean> {
+    return this.waiters.wait(oid, request, () => this.tryLock(oid, request), isWanted);
   }
 
   /** The lock that is in the way of a wanted one; undefined: none. */
@@ -102,6 +102,7 @@ export class FileLocks {
       return left;
     });
     if (isLast) this.forget(oid, freed);
+    this.freed(oid);
   }
 
   /** Gives all locks back. */
@@ -121,6 +122,10 @@ export class FileLocks {
     }
     this.owners.clear();
     await this.session.end();
+  }
+
+  private freed(oid: ObjectId): void {
+    this.waiters.changed(oid, this.kept.has(objectIdToString(oid)));
   }
 
   private newSession(): LockSession {

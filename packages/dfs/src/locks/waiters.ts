@@ -1,0 +1,77 @@
+import { objectIdToString, type ObjectId } from '@daos/common';
+
+import { DfsError } from '../error.js';
+import type { Lock } from './lock_list.js';
+
+/** Pauses between two looks at a lock that others hold. */
+const PAUSE_MS_MIN = 5;
+const PAUSE_MS_MAX = 500;
+
+/** One try to get a lock: undefined when that was done, else who is in the way. */
+export type LockTry = () => Promise<Pick<Lock, 'session' | 'owner'> | undefined>;
+
+class Waiter {
+  /** The owner in this session that is known to be in its way. */
+  behind: string | undefined;
+  /** The locks of its file have changed since its last try began. */
+  isOutdated = false;
+  wake: (() => void) | undefined;
+
+  constructor(
+    readonly file: string,
+    readonly owner: string,
+  ) {}
+}
+
+/** Those who wait for locks in one session. What other sessions do they only find by looking again. */
+export class LockWaiters {
+  private readonly waiters = new Set<Waiter>();
+
+  constructor(private readonly session: () => string) {}
+
+  /** Tries until it works; false: `isWanted` said no. EDEADLK when owners of this session would wait for each other's ranges in a circle. */
+  async wait(oid: ObjectId, { owner, kind }: Pick<Lock, 'owner' | 'kind'>, tryLock: LockTry, isWanted: () => boolean): Promise<boolean> {
+    const waiter = new Waiter(objectIdToString(oid), owner);
+    this.waiters.add(waiter);
+    try {
+      for (let pauseMs = PAUSE_MS_MIN; isWanted(); pauseMs = Math.min(PAUSE_MS_MAX, pauseMs * 2)) {
+        const holder = await this.tryAs(waiter, tryLock);
+        if (!holder) return true;
+        if (waiter.isOutdated) continue;
+        waiter.behind = undefined;
+        if (kind === 'range' && holder.session === this.session()) this.standBehind(waiter, holder.owner);
+        await new Promise<void>((resolve) => {
+          const timer = setTimeout(resolve, pauseMs * (0.5 + Math.random() / 2));
+          waiter.wake = () => resolve(clearTimeout(timer));
+        });
+      }
+      return false;
+    } finally {
+      this.waiters.delete(waiter);
+    }
+  }
+
+  /** This session has changed the locks of a file. `wakes`: its waiters try at once, which they must not where that keeps other sessions out. */
+  changed(oid: ObjectId, wakes: boolean): void {
+    if (this.waiters.size === 0) return;
+    const file = objectIdToString(oid);
+    for (const waiter of this.waiters) {
+      if (waiter.file !== file) continue;
+      waiter.behind = undefined;
+      waiter.isOutdated = true;
+      if (wakes) waiter.wake?.();
+    }
+  }
+
+  private tryAs(waiter: Waiter, tryLock: LockTry): ReturnType<LockTry> {
+    waiter.isOutdated = false;
+    return tryLock();
+  }
+
+  private standBehind(waiter: Waiter, holder: string): void {
+    const ahead = new Set([holder]);
+    for (const owner of ahead) for (const other of this.waiters) if (other.owner === owner && other.behind) ahead.add(other.behind);
+    if (ahead.has(waiter.owner)) throw new DfsError('EDEADLK', 'lock', waiter.file, 'its holder waits for a lock that the caller has');
+    waiter.behind = holder;
+  }
+}
