@@ -242,7 +242,7 @@ store('filled', 'text'); os.unlink('filled')
 # this mount does not know of the removal, and writes on
 late = os.open('written', os.O_WRONLY); subprocess.run(daos + ['fs', 'rm', os.path.abspath('written')], check=True); os.pwrite(late, b'!', 9)
 tell(*[tried(lambda: os.pread(fd, 4, 0).decode()) for fd in (written, filled)])`;
-    expect(await told(program)).toEqual(['ENOENT', 'ENOENT']);
+    expect(await told(program)).toEqual(['ESTALE', 'ESTALE']);
   });
 
   itInPython('shows the holder of a lock that the name of his file leads to another one', async () => {

@@ -68,7 +68,8 @@ export class AttributeRequests {
     // the commit sees to it that the name still leads to the node; a size is set before that
     const { opened } = await (change.size === undefined ? nodes.openAsSeen(node, 'rw') : nodes.open(node, 'rw'));
     try {
-      const stat = await nodes.withStored(opened, await nodes.byName(node, () => opened.setAttributes(change)));
+      const set = await nodes.byName(node, () => opened.setAttributes(change));
+      const stat = await nodes.withStored(opened, change.size === 0n ? set : await nodes.confirmed(node, set));
       node.inode = { ...node.inode, mode: stat.mode };
       return tell(node, stat, caching.attributesMs);
     } finally {

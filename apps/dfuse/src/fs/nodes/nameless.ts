@@ -9,10 +9,14 @@ import type { Nodes } from './nodes.js';
  * that was removed and then written to cannot be told from a renamed one, and has zeros where its data were.
  */
 
-/** The last attributes of what this mount has removed, for a node whose look-up has failed with `error`. Throws that for others. */
-export function statOfRemoved({ isGone, lastStat }: Node, error: unknown): DfsStat {
-  if (isGone && lastStat && isNameGone(error)) return lastStat;
-  throw error;
+/**
+ * The last attributes of what this mount has removed, for a node whose look-up has failed with `error`. ESTALE for what others have: the kernel
+ * may be on its way along a path, which it then looks up again.
+ */
+export function statOfRemoved({ isGone, lastStat, path }: Node, error: unknown): DfsStat {
+  if (!isNameGone(error)) throw error;
+  if (isGone && lastStat) return lastStat;
+  throw new ErrnoError('ESTALE', path, { cause: error });
 }
 
 /** For a read that has met the end of a file: ESTALE when that is because another client has removed it. */

@@ -1,4 +1,5 @@
-import type { DfsStat } from '@daos/dfs';
+import { objectIdEquals } from '@daos/common';
+import type { DfsStat, Inode } from '@daos/dfs';
 import { DfsDirectory, DfsFile, fetchContainerLink, isDfsError, type FileAccess, type FoundEntry } from '@daos/dfs';
 
 import type { NodeEntry, Validity } from '../../protocol/reply.js';
@@ -59,8 +60,9 @@ export class Nodes {
       void opened.close().catch(() => undefined);
       return this.source.surroundings.enter(link, parentId, name);
     }
+    const isThere = !mayBeRemoved(stat) || isOf(await folder.find(name, 'lookup'), found.inode);
     const known = this.table.find(found.inode);
-    if (!this.changes.isSince(known, began)) return this.entry(parent, name, found, opened, stat);
+    if (isThere && !this.changes.isSince(known, began)) return this.entry(parent, name, found, opened, stat);
     // the table must not go back to a name of before
     void opened.close().catch(() => undefined);
     await known?.changing;
@@ -135,11 +137,17 @@ export class Nodes {
     await this.writes.settled(node);
     const opened = this.handleOf(node, access);
     try {
-      return { opened, stat: await opened.statFrom(this.find(node).then((found) => found.inode)) };
+      return { opened, stat: await this.confirmed(node, await opened.statFrom(this.find(node).then((found) => found.inode))) };
     } catch (error) {
       void opened.close().catch(() => undefined);
       throw error;
     }
+  }
+
+  /** Attributes that were put together of a name and of data, unless the file was removed between the two: then what `find` throws. */
+  async confirmed(node: Node, stat: DfsStat): Promise<DfsStat> {
+    if (mayBeRemoved(stat)) await this.find(node);
+    return stat;
   }
 
   /** The entry of a node. ENOENT when it is gone, ESTALE when the name names something else. */
@@ -178,6 +186,15 @@ export class Nodes {
     if (!folder) throw new ErrnoError('EISDIR', node.path);
     return folder;
   }
+}
+
+/** The data of a file that was removed look like those of one that was emptied. The kernel reads nothing of a file whose size it takes for 0. */
+function mayBeRemoved(stat: DfsStat): boolean {
+  return stat.isFile() && stat.size === 0n && (stat.content.epoch ?? 0n) !== 0n;
+}
+
+function isOf(entry: FoundEntry | undefined, { oid }: Inode): boolean {
+  return entry !== undefined && objectIdEquals(entry.inode.oid, oid);
 }
 
 export function isFile(opened: Opened): opened is DfsFile {
