@@ -220,6 +220,25 @@ describe('Array', () => {
     await writer;
   });
 
+  it('a reader of an array that is destroyed sees all of it or nothing, never zeros in place of a chunk', async () => {
+    const content = Buffer.alloc(256, 'x');
+    const seen = new Set<string>();
+    for (let round = 0; round < 20; round++) {
+      const array = await byteArray(4);
+      await array.write(range(0, content.length), content);
+      const read = async (): Promise<void> => {
+        for (let bytesRead = 1; bytesRead > 0;) {
+          const found = Buffer.alloc(content.length);
+          // the last chunks first: those that are read later are the first to be missed
+          ({ bytesRead } = await array.read([range(128, 128), range(0, 128)], found));
+          seen.add(bytesRead === 0 ? 'nothing' : found.equals(content) ? 'all' : 'zeros');
+        }
+      };
+      await Promise.all([read(), array.getSize().then(() => array.destroy())]);
+    }
+    expect([...seen].filter((one) => one !== 'all')).toEqual(['nothing']);
+  });
+
   it('a negative size is INVAL and removes nothing', async () => {
     const array = await byteArray();
     await array.write(range(0, 200), Buffer.alloc(200, 'a'));

@@ -115,9 +115,10 @@ export class ClientArray implements ArrayObject, ArrayShape {
     if (missing === 0n) return { bytesRead: into.length };
     if (this.dc.type !== ObjectType.ARRAY_BYTE) return { bytesRead: into.length - Number(missing) * this.cellSize };
     const end = endOf(list);
-    const size = foundEnd >= end ? end : await this.getSize(options);
-    // Chunks are read one by one, and the size after them: what was written meanwhile is no hole.
-    const again = (options.tx ?? this.at) ? [] : [...ios.keys()].filter((i) => mayHaveGrown(ios[i] as ChunkIo, present[i] ?? [], size));
+    // Chunks are read one by one, and the size after them: what was written meanwhile is no hole, nor is what was cut off.
+    const isAtOneMoment = (options.tx ?? this.at) !== undefined;
+    const size = foundEnd >= end && (isAtOneMoment || ios.length === 1) ? end : await this.getSize(options);
+    const again = isAtOneMoment ? [] : [...ios.keys()].filter((i) => mayHaveGrown(ios[i] as ChunkIo, present[i] ?? [], size));
     await forEachBounded(again.length, (i) => fetch(again[i] as number));
     ios.forEach((io, i) => {
       zeroHoles(io, present[i] ?? [], this.cellSize, size, into);
