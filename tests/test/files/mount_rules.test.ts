@@ -192,6 +192,21 @@ tell(os.pread(theirs, 500, 0).count(b'!'))`;
     expect(await told(program)).toEqual([40]);
   });
 
+  itInPython('reads after each open what another mount has closed: longer, shorter, or of the same length and time', async () => {
+    const program = `
+import time
+def read_after(text, pause=0):
+    fd = os.open(other + '/file', os.O_WRONLY); os.write(fd, text); os.ftruncate(fd, len(text)); os.utime(fd, (5, 5)); os.close(fd)
+    time.sleep(pause)
+    fd = os.open('file', os.O_RDONLY)
+    try: return os.read(fd, 99).decode()
+    finally: os.close(fd)
+store('file', '9'); os.stat('file')
+# content is kept between two opens when it is a second old
+tell(read_after(b'100'), read_after(b'ab', 1.1), read_after(b'cd', 1.1))`;
+    expect(await told(program)).toEqual(['100', 'ab', 'cd']);
+  });
+
   itInPython('lists names with the numbers that their files have', async () => {
     const program = `
 for i in range(100): os.symlink('target', str(i))

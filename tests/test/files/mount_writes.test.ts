@@ -38,12 +38,12 @@ if (missing) it.skip(`writes to a mounted container: not here, ${missing}`, () =
     await temp.remove();
   }, 60_000);
 
-  it('that are large are seen by whoever looks while they are on their way, and by another mount after fsync, a lock or a rename', async () => {
+  it('that are large are seen by whoever looks while they are on their way, and by another mount after fsync, a lock or a new name', async () => {
     const other = join(temp.work, 'watching');
     const second = await mountAt(other, '--disable-caching');
     const path = join(folder, 'streamed');
     const writer = await open(path, 'w');
-    const content = randomBytes(7 * 300_000);
+    const content = randomBytes(8 * 300_000);
     let end = 0;
     const writeOn = async (): Promise<Buffer> => {
       await writer.write(content, end, 300_000);
@@ -56,7 +56,13 @@ if (missing) it.skip(`writes to a mounted container: not here, ${missing}`, () =
     expect((await stat(join(other, 'streamed'))).size).toBe(end - 1);
     await writer.write(content, end - 1, 1, end - 1);
     await lockOpen(writer, '-s');
-    const ways = [() => writer.sync(), () => lockOpen(writer, '-u'), () => rename(path, `${path}.moved`), () => writer.close()];
+    const ways = [
+      () => writer.sync(),
+      () => lockOpen(writer, '-u'),
+      () => rename(path, `${path}.moved`),
+      () => link(`${path}.moved`, `${path}.linked`),
+      () => writer.close(),
+    ];
     for (const [i, store] of ways.entries()) {
       const written = await writeOn();
       await store();

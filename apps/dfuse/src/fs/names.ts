@@ -221,6 +221,8 @@ export class NameRequests {
     const name = nameOf(request);
     const link = async (): Promise<void> => {
       if (!node.parent?.folder) throw new ErrnoError('EPERM', 'a folder has one name');
+      // as for a rename
+      await nodes.writes.settled(node);
       if (node.hidden) await this.reveal(node, node.hidden, request.node, name);
       else await node.parent.folder.hardLink(node.name, nodes.folder(request.node), name, node.oid);
     };
@@ -246,7 +248,6 @@ export class NameRequests {
   /** A file of O_TMPFILE gets its name; the kernel gives none to one that was removed. */
   private async reveal(node: Node, hidden: Buffer, folder: bigint, name: Buffer): Promise<void> {
     const { removed, nodes } = this.mounted;
-    await nodes.writes.settled(node);
     await removed.giveBack(hidden, nodes.folder(folder), name);
     node.hidden = undefined;
     node.isRemoved = false;

@@ -1,4 +1,5 @@
-import { type DfsFile, type DfsStat } from '@daos/dfs';
+import { hlcToUnixNs } from '@daos/common';
+import type { DfsFile, DfsStat } from '@daos/dfs';
 
 import { Opcode } from '../../protocol/opcodes.js';
 import { offsetReply, openReply, writtenReply } from '../../protocol/reply.js';
@@ -21,6 +22,8 @@ const DROPS_SET_ID = 4;
 const S_ISUID = 0o4000;
 const S_ISGID = 0o2000;
 const S_IXGRP = 0o10;
+/** Clocks of servers differ by a second at most. */
+const SETTLING_MS = 1000;
 const SEEK_DATA = 3;
 const FALLOC_KEEP_SIZE = 1;
 const FALLOC_PUNCH_HOLE = 2;
@@ -59,17 +62,26 @@ export class DataRequests {
     const isCut = (flags & O_TRUNC) !== 0;
     const access = (flags & O_ACCMODE) === 0 && !isCut ? 'r' : 'rw';
     if (access === 'rw') await nodes.lostNames.check(node, request);
-    const { opened, stat } = caching.keepsData || isCut ? await nodes.openWithStat(node, access) : await nodes.open(node, access);
+    const needsStat = caching.keepsData || caching.attributesMs > 0 || isCut;
+    const { opened, stat } = needsStat ? await nodes.openWithStat(node, access) : await nodes.open(node, access);
     if (!isFile(opened)) throw new ErrnoError('EINVAL', opened.path);
     if (isCut) await this.cut(node, opened, stat?.size === 0n, request.uid);
-    else if (stat) node.lastStat = stat;
+    else if (stat) await this.bringUpToDate(node, stat);
     // what the kernel has of the content is good when nobody has changed it
-    const version = stat && !isCut ? versionOf(stat) : undefined;
+    const version = stat && caching.keepsData && !isCut ? versionOf(stat) : undefined;
     const isSame = version !== undefined && node.cached === version;
     node.cached = version;
     const handle = this.mounted.openFile(node, opened);
     request.undo = () => void this.mounted.closeFile(handle).catch(() => undefined);
     return openReply(handle, this.mounted.openFlags(flags, isSame));
+  }
+
+  /** The answer to `open` has no room for attributes. With the size that it remembers, the kernel would cut off what another client has written. */
+  private async bringUpToDate(node: Node, stat: DfsStat): Promise<void> {
+    const told = node.lastStat;
+    if (told?.size !== stat.size || told.content.epoch !== stat.content.epoch)
+      await this.mounted.source.surroundings.forgetAttributes(node.id);
+    node.lastStat = stat;
   }
 
   /** O_TRUNC counts as a write, also of a file that is empty. The kernel leaves all of that to the mount. */
@@ -206,6 +218,7 @@ function seekInData(what: 'data' | 'hole', offset: bigint, size: bigint): bigint
   return what === 'data' ? offset : size;
 }
 
-function versionOf({ size, mtimeNs }: DfsStat): string {
-  return `${size} ${mtimeNs}`;
+/** Not by the time of the last change, which programs set as they like. Undefined while writes with earlier epochs may be on their way. */
+function versionOf({ size, content: { epoch = 0n } }: DfsStat): string | undefined {
+  return hlcToUnixNs(epoch) / 1_000_000n > Date.now() - SETTLING_MS ? undefined : `${size} ${epoch}`;
 }

@@ -7,7 +7,7 @@ import type { Surroundings } from '../mounted.js';
 import type { Node, NodeTable } from './node_table.js';
 import { wayKey, type Way } from './ways.js';
 
-/** The kernel counts from when it has read an answer. */
+/** For what is on its way between the kernel and this process. */
 const SLACK_MS = 1000;
 const READS_IN_FLIGHT = 16;
 
@@ -35,6 +35,7 @@ export class LostNames {
     const told = (): void => {
       this.untold.delete(untold);
       node.ways.lostCount--;
+      node.ways.toldLostMs = performance.now();
     };
     this.surroundings.doubtName(way.parent, way.name).then(told, told);
   }
@@ -56,7 +57,8 @@ export class LostNames {
   async check(node: Node, { isRetry }: Pick<Request, 'isRetry'>): Promise<void> {
     if (isRetry) return;
     const { table } = this;
-    let isLost = node.ways.lostCount > 0;
+    // a call may have passed the name before the kernel was told
+    let isLost = node.ways.lostCount > 0 || performance.now() - node.ways.toldLostMs < SLACK_MS;
     await forEachLimit(table.isShared(node) ? node.ways.seenSince(this.trustedSinceMs(node)) : [], READS_IN_FLIGHT, async (way) => {
       const found = await table.get(way.parent)?.folder?.find(way.name, 'open');
       if (found && table.find(found.inode) === node) return;

@@ -47,7 +47,7 @@ export class Node {
   hasLostLocks = false;
   /** Others may have had locks of it since the kernel read from it. */
   isOutdated = false;
-  /** Time and size of the content that the kernel's cache holds. */
+  /** Epoch and size of the content that the kernel's cache holds. */
   cached: string | undefined;
   /** Its content as it was when its holes were last counted. */
   content: ContentState | undefined;

@@ -18,6 +18,8 @@ export class Ways {
   private readonly seenMs = new Map<string, number>();
   /** Names that another client has taken away, and that the kernel is being told to doubt. */
   lostCount = 0;
+  /** When it was last told of one. */
+  toldLostMs = -Infinity;
 
   get size(): number {
     return this.seenMs.size;
