@@ -193,12 +193,18 @@ export interface KvObject extends AsyncDisposable {
   close(): Promise<void>;
 }
 
+export interface ArrayReadOptions extends OpOptions {
+  readonly tx?: Tx;
+  /** Is called when holes of a byte array were read as zeros. */
+  readonly onHoles?: () => void;
+}
+
 /** One-dimensional array of fixed-size cells (daos_array_*), chunked over dkeys. Indices and counts in cells. */
 export interface ArrayObject extends AsyncDisposable {
   readonly oid: ObjectId;
   readonly cellSize: number;
   readonly chunkSize: number;
-  read(ranges: readonly Recx[] | Recx, into: Uint8Array, options?: OpOptions & { tx?: Tx }): Promise<{ bytesRead: number }>;
+  read(ranges: readonly Recx[] | Recx, into: Uint8Array, options?: ArrayReadOptions): Promise<{ bytesRead: number }>;
   write(ranges: readonly Recx[] | Recx, data: Uint8Array, options?: OpOptions & { tx?: Tx }): Promise<void>;
   /** Frees cells; the array ends behind the last one that is left. Outside of a transaction a range may have any length. */
   punch(ranges: readonly Recx[] | Recx, options?: OpOptions & { tx?: Tx }): Promise<void>;

@@ -59,6 +59,13 @@ def tell(*results): print(json.dumps(results))
     return JSON.parse((await run('python3', ['-c', PRELUDE + program, join(temp.work, 'second', name)], { cwd })).stdout);
   }
 
+  /** Gives a program `remove`, which neither mount hears of. */
+  const removal = (): string => `
+import subprocess
+daos = ${JSON.stringify([process.execPath, join(WORKSPACE, 'apps/daos/bin/daos.mjs')])}
+os.environ['DAOS_AGENT_DRPC_DIR'] = ${JSON.stringify(temp.system.agentDir)}
+def remove(name): subprocess.run(daos + ['fs', 'rm', '-r', os.path.abspath(name)], check=True)`;
+
   it.each(seedsOf('files/mount_rules', 2))('answers random calls as the disk of this machine does: DAOS_SEED=%d', async (seed) => {
     const random = seededRandom(seed);
     const [disk, mount] = [await Caller.in(join(temp.work, `disk ${seed}`)), await Caller.in(join(temp.work, 'first', `seed ${seed}`))];
@@ -247,16 +254,26 @@ tell(*map(read_after, [
 
   itInPython('reads neither zeros nor an end from a file that another client has removed, whoever has written to it', async () => {
     const program = `
-import subprocess
-daos = ${JSON.stringify([process.execPath, join(WORKSPACE, 'apps/daos/bin/daos.mjs')])}
-os.environ['DAOS_AGENT_DRPC_DIR'] = ${JSON.stringify(temp.system.agentDir)}
+${removal()}
 store('written', 'text'); store('filled')
 written, filled = [os.open(other + '/' + name, os.O_RDONLY) for name in ('written', 'filled')]
 os.fstat(written); os.fstat(filled)
 store('filled', 'text'); os.unlink('filled')
 # this mount does not know of the removal, and writes on
-late = os.open('written', os.O_WRONLY); subprocess.run(daos + ['fs', 'rm', os.path.abspath('written')], check=True); os.pwrite(late, b'!', 9)
+late = os.open('written', os.O_WRONLY); remove('written'); os.pwrite(late, b'!', 9)
 tell(*[tried(lambda: os.pread(fd, 4, 0).decode()) for fd in (written, filled)])`;
+    expect(await told(program)).toEqual(['ESTALE', 'ESTALE']);
+  });
+
+  itInPython('does not either while the attributes of that file are cached', async () => {
+    const program = `
+${removal()}
+os.mkdir(other + '/in')
+for name in 'ab': store(other + '/in/' + name, 'x' * 9000)
+writers = [os.open(other + '/in/' + name, os.O_WRONLY) for name in 'ab']
+readers = [os.open('in/' + name, os.O_RDONLY) for name in 'ab']
+remove('in'); os.pwrite(writers[0], b'!', 0); os.pwrite(writers[1], b'!', 8999)
+tell(*[tried(lambda: os.pread(fd, 4, 100).decode()) for fd in readers])`;
     expect(await told(program)).toEqual(['ESTALE', 'ESTALE']);
   });
 

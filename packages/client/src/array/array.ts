@@ -19,7 +19,7 @@ import { countStored, statArray, type ArrayStat } from './array_stored.js';
 import { chunkIos, endOf, mayHaveGrown, recordsBelow, recordsOf, zeroHoles, type ArrayShape, type ChunkIo } from './array_chunks.js';
 import { integerKey } from '../keys.js';
 import { readOptions, writeOptions } from '../tx.js';
-import type { ArrayObject, OpOptions, Tx } from '../types.js';
+import type { ArrayObject, ArrayReadOptions, OpOptions, Tx } from '../types.js';
 
 type ArrayOptions = OpOptions & { tx?: Tx };
 
@@ -92,7 +92,7 @@ export class ClientArray implements ArrayObject, ArrayShape {
    * read as zero, what lies behind it is left untouched and not counted in `bytesRead`. Other arrays: holes leave the
    * buffer untouched, `bytesRead` counts the cells found.
    */
-  async read(ranges: readonly Recx[] | Recx, into: Uint8Array, options: ArrayOptions = {}): Promise<{ bytesRead: number }> {
+  async read(ranges: readonly Recx[] | Recx, into: Uint8Array, options: ArrayReadOptions = {}): Promise<{ bytesRead: number }> {
     const list = this.checkedRanges(ranges, into.length);
     const ios = chunkIos(list, this);
     const present: (readonly Recx[])[] = [];
@@ -123,7 +123,9 @@ export class ClientArray implements ArrayObject, ArrayShape {
     ios.forEach((io, i) => {
       zeroHoles(io, present[i] ?? [], this.cellSize, size, into);
     });
-    return { bytesRead: Number(recordsBelow(list, size)) * this.cellSize };
+    const below = recordsBelow(list, size);
+    if (below > recordsOf(present.flat())) options.onHoles?.();
+    return { bytesRead: Number(below) * this.cellSize };
   }
 
   /** Writes the ranges from the buffer, which they use up exactly. Atomic across chunks in a transaction only. */

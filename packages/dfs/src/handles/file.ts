@@ -38,13 +38,13 @@ export class DfsFile extends DfsHandle {
 
   /**
    * Reads up to `into.length` bytes from `offset`; returns how many there were. Holes read as zeros; bytes of `into`
-   * beyond the end of the file are left as they are. EPERM for a write-only handle.
+   * beyond the end of the file are left as they are. EPERM for a write-only handle. `onHoles` hears that there were some.
    */
-  async read(into: Uint8Array, offset: Offset): Promise<number> {
+  async read(into: Uint8Array, offset: Offset, onHoles?: () => void): Promise<number> {
     if (this.access === 'w') throw new DfsError('EPERM', 'read', this.path, 'opened for writing only');
     const range = this.range('read', offset, BigInt(into.length));
     if (into.length === 0) return 0;
-    const { bytesRead } = await dfsCall('read', this.path, () => this.array.read(range, into));
+    const { bytesRead } = await dfsCall('read', this.path, () => this.array.read(range, into, onHoles && { onHoles }));
     this.fs.metrics?.transferred('READ', bytesRead);
     return bytesRead;
   }

@@ -8,7 +8,7 @@ import type { Answer, Handler } from '../../protocol/session.js';
 import { ErrnoError } from '../errno.js';
 import { unlockAtClose, unlockAtLastClose } from '../locks/closing.js';
 import type { Mounted, OpenFile } from '../mounted.js';
-import { checkEnd, isNameGone } from '../nodes/nameless.js';
+import { checkStillThere, isNameGone } from '../nodes/nameless.js';
 import type { Node } from '../nodes/node_table.js';
 import { isFile } from '../nodes/nodes.js';
 import { checkWrites, reportWrites } from './write_behind.js';
@@ -97,10 +97,11 @@ export class DataRequests {
     const into = request.room(request.u32());
     const storing = this.mounted.nodes.writes.settled(node);
     if (storing) await storing;
-    const length = await file.read(into, offset);
-    if (length === into.length) return into;
-    await checkEnd(this.mounted.nodes, node, file, offset + BigInt(length));
-    return into.subarray(0, length);
+    const found = { hasHoles: false };
+    const length = await file.read(into, offset, () => (found.hasHoles = true));
+    const endsEarly = length < into.length && !(node.lastStat && offset + BigInt(length) >= node.lastStat.size);
+    if (found.hasHoles || endsEarly) await checkStillThere(this.mounted.nodes, node);
+    return length === into.length ? into : into.subarray(0, length);
   }
 
   private async write(request: Request): Promise<Answer> {

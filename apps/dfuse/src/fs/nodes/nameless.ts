@@ -1,4 +1,4 @@
-import { isDfsError, type DfsFile, type DfsStat } from '@daos/dfs';
+import { isDfsError, type DfsStat } from '@daos/dfs';
 
 import { ErrnoError } from '../errno.js';
 import type { Node } from './node_table.js';
@@ -19,9 +19,8 @@ export function statOfRemoved({ isGone, lastStat, path }: Node, error: unknown):
   throw new ErrnoError('ESTALE', path, { cause: error });
 }
 
-/** For a read that has met the end of a file: ESTALE when that is because another client has removed it. */
-export async function checkEnd(nodes: Nodes, node: Node, file: DfsFile, end: bigint): Promise<void> {
-  if ((node.lastStat && end >= node.lastStat.size) || (await file.size()) > 0n) return;
+/** For a read that has found nothing where data may have been: ESTALE when another client has removed the file. */
+export async function checkStillThere(nodes: Nodes, node: Node): Promise<void> {
   await nodes.find(node).catch((error: unknown) => {
     throw isNameGone(error) ? new ErrnoError('ESTALE', `${node.path} was removed by another client`) : error;
   });
