@@ -277,6 +277,19 @@ tell(*[tried(lambda: os.pread(fd, 4, 100).decode()) for fd in readers])`;
     expect(await told(program)).toEqual(['ESTALE', 'ESTALE']);
   });
 
+  itInPython('shows the holder of a lock what the one before has written: in a mapping, and whatever time the file has', async () => {
+    const program = `
+def counted(name, read):
+    store(name, '0'); ours, theirs = os.open(name, os.O_RDWR), os.open(other + '/' + name, os.O_RDWR); memory = mmap.mmap(ours, 1)
+    for fd in ours, theirs, ours, theirs, ours:
+        fcntl.flock(fd, fcntl.LOCK_EX)
+        os.pwrite(fd, b'%d' % (int(read(fd, memory) if fd == ours else os.pread(fd, 1, 0)) + 1), 0); os.utime(fd, (5, 5)); memory[0]
+        fcntl.flock(fd, fcntl.LOCK_UN)
+    return open(other + '/' + name).read()
+tell(counted('mapped', lambda fd, memory: memory[:]), counted('read', lambda fd, memory: os.pread(fd, 1, 0)))`;
+    expect(await told(program)).toEqual(['5', '5']);
+  });
+
   itInPython('shows the holder of a lock that the name of his file leads to another one', async () => {
     const program = `
 store('lock'); store(other + '/new')

@@ -42,6 +42,8 @@ export interface Surroundings {
   doubtName(parent: bigint, name: Buffer): Promise<void>;
   /** Makes the kernel ask for attributes of a file again; then it drops the content, if that has changed. */
   forgetAttributes(node: bigint): Promise<void>;
+  /** Makes the kernel drop attributes and content of a file, also where programs have it mapped. */
+  forgetContent(node: bigint): Promise<void>;
   /** Answers extended attributes that are about the mount; undefined: there is none of that name. */
   ownXattr(node: bigint, name: string): Promise<string | undefined>;
 }

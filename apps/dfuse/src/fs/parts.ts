@@ -108,6 +108,10 @@ export class Parts implements Surroundings {
     return this.notifier.forgetAttributes(node);
   }
 
+  forgetContent(node: bigint): Promise<void> {
+    return this.notifier.forgetContent(node);
+  }
+
   ownXattr(node: bigint, name: string): Promise<string | undefined> {
     return this.own.get(node, name);
   }

@@ -159,7 +159,6 @@ export class FileLocks {
   private async changeStored(key: string, oid: ObjectId, make: Change): Promise<'done' | Lock | { readonly session: string }> {
     const already = this.kept.get(key);
     if (already) return changeKept(already, make) ?? 'done';
-    this.shared(oid);
     const { id } = this.session;
     const mayKeep = this.kept.size < KEPT_MAX && performance.now() >= (this.sharedUntil.get(key) ?? 0);
     let result: 'done' | Lock | { readonly session: string } = 'done';
@@ -180,6 +179,8 @@ export class FileLocks {
       keeps = made as readonly Lock[];
       return { locks: [], keeper: id };
     });
+    // only now: up to the commit others may have written
+    this.shared(oid);
     if (keeps) this.keep(key, oid, keeps);
     return result;
   }

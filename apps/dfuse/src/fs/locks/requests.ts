@@ -62,11 +62,15 @@ export class LockRequests {
       if (await locks.tryLock(oid, wanted)) throw new ErrnoError('EAGAIN', 'another program has a lock');
     } else if (!(await locks.lock(oid, wanted, () => !request.isAbandoned)))
       throw new ErrnoError('EINTR', 'nobody waits for the lock any more');
-    // the holder of a lock reads what the holder before has written
+    // The holder of a lock reads what the holder before has written. New attributes are not enough: a mapping never asks for them.
     if (node.isOutdated) {
       node.isOutdated = false;
-      await this.mounted.source.surroundings.forgetAttributes(node.id);
+      node.forgetting = this.mounted.source.surroundings.forgetContent(node.id).catch((error: unknown) => {
+        node.isOutdated = true;
+        throw error;
+      });
     }
+    await node.forgetting;
     return undefined;
   }
 }

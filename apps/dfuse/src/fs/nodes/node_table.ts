@@ -47,6 +47,8 @@ export class Node {
   hasLostLocks = false;
   /** Others may have had locks of it since the kernel read from it. */
   isOutdated = false;
+  /** Ends when the kernel has dropped what it had read before that. */
+  forgetting: Promise<void> | undefined;
   /** Epoch and size of the content that the kernel's cache holds. */
   cached: string | undefined;
   /** Its content as it was when its holes were last counted. */
