@@ -80,6 +80,17 @@ describe('writes that are answered before they are stored', () => {
     expect(takes(90)).toBe(true);
   });
 
+  it('are stored in order where they are small', async () => {
+    const [writes, file] = [new WriteBehind(), new SlowFile()];
+    const writer = file.open();
+    for (const offset of [MIB - 10, MIB]) await writes.write(writer, Buffer.alloc(10), BigInt(offset));
+    const stored = writes.allSettled();
+    await nextTurn();
+    expect(file.sent).toEqual([[MIB - 10, 10]]);
+    await file.during(stored);
+    expect(file.sent.at(-1)).toEqual([MIB, 10]);
+  });
+
   it('are joined into whole chunks, however the kernel has cut them', async () => {
     const [writes, file] = [new WriteBehind(), new SlowFile()];
     const writer = file.open();

@@ -61,6 +61,8 @@ class Piece {
     readonly writer: Writer,
     readonly offset: bigint,
     readonly buffer: Buffer,
+    /** Those that are stored before it is sent. */
+    readonly after: readonly Promise<void>[],
   ) {
     let end = (): void => undefined;
     this.done = new Promise((resolve) => (end = resolve));
@@ -114,7 +116,7 @@ export class WriteBehind {
         await Promise.race([...this.pieces].map((piece) => piece.done));
         continue;
       }
-      const piece = gathering ?? this.newPiece(writer, at);
+      const piece = gathering ?? this.newPiece(writer, at, data.length < BEHIND_BYTES_MIN);
       const part = data.subarray(done, done + piece.room);
       piece.buffer.set(part, piece.length);
       piece.length += part.length;
@@ -149,8 +151,10 @@ export class WriteBehind {
     return pieces.length === 0 ? undefined : Promise.all(pieces.map(({ done }) => done));
   }
 
-  private newPiece(writer: Writer, offset: bigint): Piece {
-    const piece = new Piece(writer, offset, this.spareBuffers.pop() ?? Buffer.allocUnsafeSlow(PIECE_BYTES));
+  /** Small writes are stored in order: who follows a log from another mount must not find its end before its middle. */
+  private newPiece(writer: Writer, offset: bigint, isInOrder: boolean): Piece {
+    const after = isInOrder ? this.where((piece) => piece.writer === writer).map(({ done }) => done) : [];
+    const piece = new Piece(writer, offset, this.spareBuffers.pop() ?? Buffer.allocUnsafeSlow(PIECE_BYTES), after);
     piece.timer = setTimeout(() => this.send(piece), GATHER_MS);
     this.pieces.add(piece);
     return piece;
@@ -160,9 +164,9 @@ export class WriteBehind {
     if (piece.timer === undefined) return;
     clearTimeout(piece.timer);
     piece.timer = undefined;
-    const { writer, buffer, length, offset } = piece;
-    void writer.file
-      .write(buffer.subarray(0, length), offset)
+    const { writer, buffer, length, offset, after } = piece;
+    const write = (): Promise<void> => writer.file.write(buffer.subarray(0, length), offset);
+    void (after.length > 0 ? Promise.all(after).then(write) : write())
       .then(
         // after a failure somebody may still send it
         () => this.spareBuffers.push(buffer),
