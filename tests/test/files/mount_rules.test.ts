@@ -319,6 +319,20 @@ tell(while_open, lock(second, 5))`;
     expect(await told(program)).toEqual(['EAGAIN', 'EAGAIN']);
   });
 
+  itInPython('shows no zeros to a program that follows a log which another one writes', async () => {
+    const program = `
+def followed(name, flags):
+    store(name); fd = os.open(name, os.O_RDONLY); found = b''
+    if os.fork() == 0:
+        log = os.open(name, os.O_WRONLY | flags)
+        for _ in range(200): os.write(log, b'x' * 1500)
+        os._exit(0)
+    while os.waitpid(-1, os.WNOHANG)[0] == 0: found += os.read(fd, 1 << 20)
+    return (found + os.read(fd, 1 << 20)).count(b'x')
+tell(followed('appended', os.O_APPEND), followed('written', 0))`;
+    expect(await told(program)).toEqual([300_000, 300_000]);
+  });
+
   itInPython('makes files without a name, which can get one', async () => {
     const program = `
 kept, dropped = [os.open('.', os.O_TMPFILE | os.O_RDWR, 0o600) for _ in 'ab']

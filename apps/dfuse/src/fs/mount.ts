@@ -54,7 +54,7 @@ export class Mount {
         doubtName: async (parent, name) => session()?.doubtName(parent, name),
         prune: async (nodes) => session()?.prune(nodes),
         forgetAttributes: async (node) => session()?.forgetAttributes(node),
-        forgetContent: async (node) => session()?.forgetContent(node),
+        forgetContent: async (...range) => session()?.forgetContent(...range),
         counts: () => session()?.counts() ?? {},
       };
       const pages = requestPages();

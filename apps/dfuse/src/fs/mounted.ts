@@ -25,6 +25,10 @@ const WRITES_THROUGH = constants.O_DSYNC | constants.O_DIRECT | O_APPEND;
 export interface OpenFile extends Writer {
   readonly node: Node;
   readonly file: DfsFile;
+  /** Its writes go past the kernel's cache. */
+  readonly isDirect: boolean;
+  /** It may bring content into that cache. */
+  readonly fillsCache: boolean;
   hasWritten: boolean;
 }
 
@@ -43,7 +47,7 @@ export interface Surroundings {
   /** Makes the kernel ask for attributes of a file again; then it drops the content, if that has changed. */
   forgetAttributes(node: bigint): Promise<void>;
   /** Makes the kernel drop attributes and content of a file, also where programs have it mapped. */
-  forgetContent(node: bigint): Promise<void>;
+  forgetContent(node: bigint, offset?: bigint, length?: number): Promise<void>;
   /** Answers extended attributes that are about the mount; undefined: there is none of that name. */
   ownXattr(node: bigint, name: string): Promise<string | undefined>;
 }
@@ -99,10 +103,14 @@ export class Mounted {
     return this.source.caching;
   }
 
-  openFile(node: Node, file: DfsFile): bigint {
+  /** `flags`: those of `open`. */
+  openFile(node: Node, file: DfsFile, flags: number): bigint {
+    const isDirect = (this.openFlags(flags) & OpenFlag.DIRECT_IO) !== 0;
+    const fillsCache = !isDirect || (flags & O_ACCMODE) !== O_WRONLY;
     node.openCount++;
+    if (fillsCache) node.cachingCount++;
     if (file.access !== 'r') node.writerCount++;
-    return this.files.add({ node, file, hasWritten: false, knownFailure: node.writeFailure });
+    return this.files.add({ node, file, isDirect, fillsCache, hasWritten: false, knownFailure: node.writeFailure });
   }
 
   /** Whether writes through a descriptor go to the end, wherever others have moved that. */
@@ -136,6 +144,7 @@ export class Mounted {
     const storing = this.nodes.writes.settled(node);
     if (storing) await storing;
     if (file.access !== 'r') node.writerCount--;
+    if (open.fillsCache) node.cachingCount--;
     if (hasWritten) node.cached = undefined;
     await Promise.all([this.letGo(node), file.close()]);
   }

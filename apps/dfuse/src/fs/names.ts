@@ -102,7 +102,7 @@ export class NameRequests {
   /** Tells the kernel of a file that was just made, and is open. */
   private opened(request: Request, node: Node, file: DfsFile, flags: number): Answer {
     const stat = (node.lastStat = file.initialStat);
-    const handle = this.mounted.openFile(node, file);
+    const handle = this.mounted.openFile(node, file, flags);
     const entry = this.refer(request, { node: node.id, ino: node.ino, stat, isRemoved: node.isRemoved });
     const forget = request.undo;
     request.undo = () => {

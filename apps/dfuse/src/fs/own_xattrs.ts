@@ -20,7 +20,7 @@ export interface Notifier {
   doubtName(parent: bigint, name: Buffer): Promise<void>;
   prune(nodes: readonly bigint[]): Promise<void>;
   forgetAttributes(node: bigint): Promise<void>;
-  forgetContent(node: bigint): Promise<void>;
+  forgetContent(node: bigint, offset?: bigint, length?: number): Promise<void>;
   /** Requests so far, by what they ask. */
   counts(): Readonly<Record<string, number>>;
 }

@@ -108,8 +108,8 @@ export class Parts implements Surroundings {
     return this.notifier.forgetAttributes(node);
   }
 
-  forgetContent(node: bigint): Promise<void> {
-    return this.notifier.forgetContent(node);
+  forgetContent(node: bigint, offset?: bigint, length?: number): Promise<void> {
+    return this.notifier.forgetContent(node, offset, length);
   }
 
   ownXattr(node: bigint, name: string): Promise<string | undefined> {

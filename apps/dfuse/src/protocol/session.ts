@@ -97,9 +97,9 @@ export class Session {
     return this.notify(Notification.INVAL_INODE, new ReplyWriter(24).u64(node).u64(-1n).u64(0n).bytes);
   }
 
-  /** Makes the kernel ask for attributes and content of a file again. */
-  forgetContent(node: bigint): Promise<void> {
-    return this.notify(Notification.INVAL_INODE, new ReplyWriter(24).u64(node).u64(0n).u64(0n).bytes);
+  /** Makes the kernel ask for attributes and content of a file again; without a length all from the offset on. */
+  forgetContent(node: bigint, offset = 0n, length = 0): Promise<void> {
+    return this.notify(Notification.INVAL_INODE, new ReplyWriter(24).u64(node).u64(offset).u64(BigInt(length)).bytes);
   }
 
   /** Makes the kernel forget what no program uses of these nodes. Rejects with EINVAL on kernels before FUSE 7.45. */

@@ -71,7 +71,7 @@ export class DataRequests {
     const version = stat && caching.keepsData && !isCut ? versionOf(stat) : undefined;
     const isSame = version !== undefined && node.cached === version;
     node.cached = version;
-    const handle = this.mounted.openFile(node, opened);
+    const handle = this.mounted.openFile(node, opened, flags);
     request.undo = () => void this.mounted.closeFile(handle).catch(() => undefined);
     return openReply(handle, this.mounted.openFlags(flags, isSame));
   }
@@ -116,16 +116,25 @@ export class DataRequests {
     open.node.lastStat = undefined;
     checkWrites(open);
     if (kind & DROPS_SET_ID) await this.dropSetId(open.node);
-    const { writes } = this.mounted.nodes;
     const isOfProgram = (kind & FROM_CACHE) === 0;
-    if (isOfProgram && this.mounted.appends(flags)) {
+    await this.store(open, data, offset, isOfProgram ? flags : undefined);
+    // A reader may have cached the old end since the kernel dropped these pages. With the new size it would find zeros behind that.
+    if (isOfProgram && open.isDirect && open.node.cachingCount > (open.fillsCache ? 1 : 0)) {
+      await this.mounted.source.surroundings.forgetContent(open.node.id, offset, length);
+    }
+    return writtenReply(length);
+  }
+
+  /** `flags`: of the program's descriptor; undefined for what comes from the kernel's cache. */
+  private async store(open: OpenFile, data: Buffer, offset: bigint, flags: number | undefined): Promise<void> {
+    const { writes } = this.mounted.nodes;
+    if (flags !== undefined && this.mounted.appends(flags)) {
       await writes.settled(open.node);
       // wherever the end is by now: others may have appended since the kernel looked
       await open.file.append(data);
-    } else if (isOfProgram && this.mounted.writesBehind(flags) && writes.takes(open, offset, length))
+    } else if (flags !== undefined && this.mounted.writesBehind(flags) && writes.takes(open, offset, data.length)) {
       await writes.write(open, data, offset);
-    else await writes.writeThrough(open, data, offset);
-    return writtenReply(length);
+    } else await writes.writeThrough(open, data, offset);
   }
 
   /** A program must not keep its owner's rights when somebody has changed it. The kernel sees to that only for writes through its cache. */

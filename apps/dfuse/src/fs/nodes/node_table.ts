@@ -27,6 +27,8 @@ export class Node {
   openCount = 0;
   /** Those of them that may write. */
   writerCount = 0;
+  /** Those that may bring content into the kernel's cache. */
+  cachingCount = 0;
   /** The name is gone, and what it named is here until nobody has it open. */
   isRemoved = false;
   /** This mount has removed it for good. Programs may still ask for its attributes, of a folder or a FIFO for instance. */
