@@ -1,0 +1,189 @@
+import { join } from 'node:path';
+
+import { WORKSPACE } from '../../src/index.js';
+import { itWith, mountObstacle } from '../../src/mounts.js';
+import { withTwoMounts } from './two_mounts.js';
+
+const missing = mountObstacle();
+if (missing) it.skip(`a mount beside others: not here, ${missing}`, () => undefined);
+
+const itInPython = itWith('python3');
+
+(missing ? describe.skip : describe)('a mount whose kernel has cached what others change', () => {
+  const { temp, told } = withTwoMounts();
+
+  /** Gives a program `remove`, which neither mount hears of. */
+  const removal = (): string => `
+import subprocess
+daos = ${JSON.stringify([process.execPath, join(WORKSPACE, 'apps/daos/bin/daos.mjs')])}
+os.environ['DAOS_AGENT_DRPC_DIR'] = ${JSON.stringify(temp().system.agentDir)}
+def remove(name): subprocess.run(daos + ['fs', 'rm', '-r', os.path.abspath(name)], check=True)`;
+
+  itInPython('creates a file anew that another mount has just removed', async () => {
+    const program = `
+store('file', 'old'); os.stat('file'); os.unlink(other + '/file'); store('file', 'new')
+tell(open(other + '/file').read())`;
+    expect(await told(program)).toEqual(['new']);
+  });
+
+  itInPython('removes no file for a folder that another mount has just replaced with it, nor the reverse', async () => {
+    const program = `
+os.mkdir('a'); store('b'); os.stat('a'); os.stat('b')
+os.rmdir(other + '/a'); store(other + '/a'); os.unlink(other + '/b'); os.mkdir(other + '/b')
+tell(tried(lambda: os.rmdir('a')), tried(lambda: os.unlink('b')), sorted(os.listdir(other)))`;
+    expect(await told(program)).toEqual(['ENOTDIR', 'EISDIR', ['a', 'b']]);
+  });
+
+  itInPython('lets one of two mounts claim a file or folder by the same rename', async () => {
+    const program = `
+def linked(name): store('first'); os.link('first', name); os.unlink('first')
+def claim(number, make):
+    job, taken = 'job %d' % number, 'taken %d' % number
+    make(job); os.stat(job); os.rename(other + '/' + job, other + '/' + taken)
+    return tried(lambda: os.rename(job, taken))
+tell(*[claim(*one) for one in enumerate([store, os.mkdir, linked] * 2)])`;
+    expect(await told(program)).toEqual(Array(6).fill('ENOENT'));
+  });
+
+  itInPython('finds what another mount has just renamed, by every kind of call', async () => {
+    const program = `
+def after_move(number, make, call):
+    old, new = 'old %d' % number, 'new %d' % number
+    make(old); os.stat(old); os.rename(other + '/' + old, other + '/' + new)
+    return tried(lambda: call(new) and None)
+calls = [(store, os.stat), (store, store), (store, os.unlink), (os.mkdir, os.listdir), (os.mkdir, lambda name: store(name + '/file')), (os.mkdir, os.mkdir)]
+tell(*[after_move(number, *call) or 'done' for number, call in enumerate(calls)])`;
+    expect(await told(program)).toEqual([...Array<string>(5).fill('done'), 'EEXIST']);
+  });
+
+  itInPython('empties no file through a name that another mount has just taken from it', async () => {
+    const program = `
+def rotated(name, rotate, empty):
+    store(name, 'old'); os.stat(name); rotate(other + '/' + name, other + '/' + name + '.1'); os.stat(name + '.1'); tried(lambda: empty(name))
+    return open(other + '/' + name + '.1').read()
+def relink(old, new): os.link(old, new); os.link(old, new + ' too'); os.unlink(old)
+cut = lambda name: os.truncate(name, 0)
+tell(rotated('a', os.rename, store), rotated('b', relink, store), rotated('c', os.rename, cut), rotated('d', relink, cut))`;
+    expect(await told(program)).toEqual(['old', 'old', 'old', 'old']);
+  });
+
+  itInPython('writes to the file that it has renamed, where another mount had just changed both names', async () => {
+    const program = `
+store('from', 'open'); fd = os.open('from', os.O_RDONLY)
+os.rename(other + '/from', other + '/to'); store(other + '/from', 'moved')
+os.rename('from', 'to'); store('to', 'written')
+tell(open(other + '/to').read(), os.pread(fd, 9, 0).decode())`;
+    expect(await told(program)).toEqual(['written', 'open']);
+  });
+
+  itInPython('does nothing through a descriptor to what another mount has put in the place of its file', async () => {
+    const program = `
+store('file'); fd = os.open('file', os.O_RDWR)
+store(other + '/new'); os.setxattr(other + '/new', 'user.a', b'theirs'); os.rename(other + '/new', other + '/file')
+calls = [lambda: os.setxattr(fd, 'user.a', b'ours'), lambda: os.removexattr(fd, 'user.a'), lambda: os.getxattr(fd, 'user.a').decode(),
+         lambda: os.listxattr(fd), lambda: os.link('/proc/self/fd/%d' % fd, 'link', src_dir_fd=0, follow_symlinks=True)]
+tell(*map(tried, calls), os.getxattr('file', 'user.a').decode(), os.listdir(other))`;
+    expect(await told(program)).toEqual([...Array<string>(5).fill('ESTALE'), 'theirs', ['file']]);
+  });
+
+  itInPython('takes nothing else for an open file that it removes or replaces', async () => {
+    const program = `
+for name in 'a', 'b', 'new': store(name, name)
+opened = [os.open(name, os.O_RDONLY) for name in 'ab']
+os.unlink(other + '/a'); os.mkdir(other + '/a'); store(other + '/a/file'); os.unlink(other + '/b')
+tell(tried(lambda: os.unlink('a')), tried(lambda: os.rename('new', 'b')), os.listdir(other + '/a'), sorted(os.listdir(other)))`;
+    expect(await told(program)).toEqual(['EISDIR', null, ['file'], ['a', 'b']]);
+  });
+
+  itInPython('cuts nothing off that another mount writes while it allocates and punches', async () => {
+    const program = `
+import threading
+store('file'); ours, theirs = os.open('file', os.O_RDWR), os.open(other + '/file', os.O_RDWR)
+for at in range(0, 400, 10):
+    writer = threading.Thread(target=os.pwrite, args=[theirs, b'!', at + 9]); writer.start()
+    assert libc.fallocate64(ours, 16 * (at % 20 == 0), ctypes.c_int64(at), ctypes.c_int64(5)) == 0
+    writer.join()
+tell(os.pread(theirs, 500, 0).count(b'!'))`;
+    expect(await told(program)).toEqual([40]);
+  });
+
+  itInPython('reads after each open what another mount has closed: longer, shorter, or of the same length and time', async () => {
+    const program = `
+import time
+def read_after(text, pause=0):
+    fd = os.open(other + '/file', os.O_WRONLY); os.write(fd, text); os.ftruncate(fd, len(text)); os.utime(fd, (5, 5)); os.close(fd)
+    time.sleep(pause)
+    fd = os.open('file', os.O_RDONLY)
+    try: return os.read(fd, 99).decode()
+    finally: os.close(fd)
+store('file', '9'); os.stat('file')
+# content is kept between two opens when it is a second old
+tell(read_after(b'100'), read_after(b'ab', 1.1), read_after(b'cd', 1.1))`;
+    expect(await told(program)).toEqual(['100', 'ab', 'cd']);
+  });
+
+  itInPython('does not let a file end early that another mount has removed or replaced', async () => {
+    const program = `
+def read_after(change):
+    store(other + '/file', 'text'); store(other + '/new', 'new')
+    fd = os.open('file', os.O_RDWR | os.O_APPEND)
+    os.fstat(fd); change()
+    try: return tried(lambda: os.pread(fd, 9, 0).decode())
+    finally: os.close(fd)
+tell(*map(read_after, [
+    lambda: os.truncate(other + '/file', 0),
+    lambda: os.rename(other + '/new', other + '/file'),
+    lambda: os.unlink(other + '/file'),
+]))`;
+    expect(await told(program)).toEqual(['', 'ESTALE', 'ESTALE']);
+  });
+
+  itInPython('reads neither zeros nor an end from a file that another client has removed, whoever has written to it', async () => {
+    const program = `
+${removal()}
+store('written', 'text'); store('filled')
+written, filled = [os.open(other + '/' + name, os.O_RDONLY) for name in ('written', 'filled')]
+os.fstat(written); os.fstat(filled)
+store('filled', 'text'); os.unlink('filled')
+# this mount does not know of the removal, and writes on
+late = os.open('written', os.O_WRONLY); remove('written'); os.pwrite(late, b'!', 9)
+tell(*[tried(lambda: os.pread(fd, 4, 0).decode()) for fd in (written, filled)])`;
+    expect(await told(program)).toEqual(['ESTALE', 'ESTALE']);
+  });
+
+  itInPython('does not either while the attributes of that file are cached', async () => {
+    const program = `
+${removal()}
+os.mkdir(other + '/in')
+for name in 'ab': store(other + '/in/' + name, 'x' * 9000)
+writers = [os.open(other + '/in/' + name, os.O_WRONLY) for name in 'ab']
+readers = [os.open('in/' + name, os.O_RDONLY) for name in 'ab']
+remove('in'); os.pwrite(writers[0], b'!', 0); os.pwrite(writers[1], b'!', 8999)
+tell(*[tried(lambda: os.pread(fd, 4, 100).decode()) for fd in readers])`;
+    expect(await told(program)).toEqual(['ESTALE', 'ESTALE']);
+  });
+
+  itInPython('shows the holder of a lock what the one before has written: in a mapping, and whatever time the file has', async () => {
+    const program = `
+def counted(name, read):
+    store(name, '0'); ours, theirs = os.open(name, os.O_RDWR), os.open(other + '/' + name, os.O_RDWR); memory = mmap.mmap(ours, 1)
+    for fd in ours, theirs, ours, theirs, ours:
+        fcntl.flock(fd, fcntl.LOCK_EX)
+        os.pwrite(fd, b'%d' % (int(read(fd, memory) if fd == ours else os.pread(fd, 1, 0)) + 1), 0); os.utime(fd, (5, 5)); memory[0]
+        fcntl.flock(fd, fcntl.LOCK_UN)
+    return open(other + '/' + name).read()
+tell(counted('mapped', lambda fd, memory: memory[:]), counted('read', lambda fd, memory: os.pread(fd, 1, 0)))`;
+    expect(await told(program)).toEqual(['5', '5']);
+  });
+
+  itInPython('shows the holder of a lock that the name of his file leads to another one', async () => {
+    const program = `
+store('lock'); store(other + '/new')
+fd = os.open('lock', 0); before = os.fstat(fd).st_ino
+theirs = os.open(other + '/lock', 0); fcntl.flock(theirs, fcntl.LOCK_EX)
+os.rename(other + '/new', other + '/lock'); os.close(theirs)
+fcntl.flock(fd, fcntl.LOCK_EX)
+tell(os.stat('lock').st_ino != before)`;
+    expect(await told(program)).toEqual([true]);
+  });
+});
