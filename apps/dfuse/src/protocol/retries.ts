@@ -1,8 +1,8 @@
 import { Opcode } from './opcodes.js';
 import type { Request } from './request.js';
 
-/** What the kernel asks on its way along a path. */
-const OF_WALK = new Set<number>([Opcode.LOOKUP, Opcode.GETATTR, Opcode.READLINK, Opcode.GETXATTR]);
+/** What the kernel asks, or gives back, on its way along a path. */
+const OF_WALK = new Set<number>([Opcode.LOOKUP, Opcode.GETATTR, Opcode.READLINK, Opcode.GETXATTR, Opcode.FORGET, Opcode.BATCH_FORGET]);
 /** A call that does not come again within so long has ended. */
 const AGAIN_MS = 1000;
 
