@@ -11,6 +11,7 @@ import type { Mounted, OpenFile } from '../mounted.js';
 import { checkStillThere, isNameGone } from '../nodes/nameless.js';
 import type { Node } from '../nodes/node_table.js';
 import { isFile } from '../nodes/nodes.js';
+import { Overlaps, type Span } from './overlaps.js';
 import { checkWrites, reportWrites } from './write_behind.js';
 
 const O_ACCMODE = 3;
@@ -31,6 +32,8 @@ const FALLOC_ZERO_RANGE = 16;
 
 /** Requests about the content of files. A write is durable when it is answered, unless `WriteBehind` takes it. */
 export class DataRequests {
+  private readonly overlaps = new Overlaps();
+
   constructor(private readonly mounted: Mounted) {}
 
   handlers(): [number, Handler][] {
@@ -91,10 +94,15 @@ export class DataRequests {
     await (isEmpty ? file.changeAttributes({ mtimeNs: BigInt(Date.now()) * 1_000_000n }) : file.truncate(0));
   }
 
-  private async read(request: Request): Promise<Answer> {
-    const { file, node } = this.fileOf(request.u64());
+  private read(request: Request): Promise<Answer> {
+    const open = this.fileOf(request.u64());
     const offset = request.u64();
     const into = request.room(request.u32());
+    if (open.node.writerCount === 0) return this.readInto(open, into, offset);
+    return this.overlaps.read(spanOf(open, offset, into.length), () => this.readInto(open, into, offset));
+  }
+
+  private async readInto({ file, node }: OpenFile, into: Buffer, offset: bigint): Promise<Answer> {
     const storing = this.mounted.nodes.writes.settled(node);
     if (storing) await storing;
     const found = { hasHoles: false };
@@ -117,7 +125,8 @@ export class DataRequests {
     checkWrites(open);
     if (kind & DROPS_SET_ID) await this.dropSetId(open.node);
     const isOfProgram = (kind & FROM_CACHE) === 0;
-    await this.store(open, data, offset, isOfProgram ? flags : undefined);
+    const storing = this.store(open, data, offset, isOfProgram ? flags : undefined);
+    await (open.isDirect ? storing : this.overlaps.write(spanOf(open, offset, length), storing));
     // A reader may have cached the old end since the kernel dropped these pages. With the new size it would find zeros behind that.
     if (isOfProgram && open.isDirect && open.node.cachingCount > (open.fillsCache ? 1 : 0)) {
       await this.mounted.source.surroundings.forgetContent(open.node.id, offset, length);
@@ -215,6 +224,10 @@ export class DataRequests {
     if (open.node.hasLostLocks) throw new ErrnoError('EIO', `${open.node.path}: its locks were given to others; close it`);
     return open;
   }
+}
+
+function spanOf({ node }: OpenFile, offset: bigint, length: number): Span {
+  return { file: node, offset, end: offset + BigInt(length) };
 }
 
 /** Where the group may not run a file, its bit means something else. */
