@@ -12,8 +12,9 @@ import {
 import type { DcCont } from '@daos/container/dc';
 import { dcObjFetch, dcObjOpen, dcObjPunch, dcObjUpdate, forEachBounded, type DcObject, type ObjOptions } from '@daos/object/dc';
 
+import { ARRAY_AKEY, writeCells } from './array_cells.js';
 import { clearRange, punchRanges } from './array_punch.js';
-import { ARRAY_AKEY, growArray, resizeArray, setArraySize, writeCells } from './array_resize.js';
+import { growArray, resizeArray, setArraySize } from './array_resize.js';
 import { seekData, seekHole } from './array_seek.js';
 import { countStored, statArray, type ArrayStat } from './array_stored.js';
 import { chunkIos, endOf, mayHaveGrown, recordsBelow, recordsOf, zeroHoles, type ArrayShape, type ChunkIo } from './array_chunks.js';

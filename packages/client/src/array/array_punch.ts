@@ -1,8 +1,9 @@
 import { DaosError, type Recx } from '@daos/common';
 import { TX_OPS_MAX, dcObjDkeysFrom, dcTxRun, forEachBounded, type DcObject, type ObjOptions } from '@daos/object/dc';
 
+import { punchCells, removeChunk, writeZero } from './array_cells.js';
 import { chunkIos, type ArrayShape, type ChunkIo } from './array_chunks.js';
-import { UNDISTURBED_TRIES, punchCells, removeChunk, writeZero } from './array_resize.js';
+import { UNDISTURBED_TRIES } from './array_resize.js';
 import { statArray } from './array_stored.js';
 
 /** A range of more chunks takes the time of those that are stored: they are listed first. */

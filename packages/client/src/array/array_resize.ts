@@ -1,27 +1,13 @@
-import { IodType, type Iod, type Recx } from '@daos/common';
-import {
-  dcObjFetch,
-  dcObjDkeysFrom,
-  dcObjPunchDkey,
-  dcObjUpdate,
-  dcTxRun,
-  forEachBounded,
-  type DcObject,
-  type ObjOptions,
-} from '@daos/object/dc';
+import { dcObjDkeysFrom, dcTxRun, forEachBounded, type DcObject, type ObjOptions } from '@daos/object/dc';
 
+import { hasCell, punchCells, removeChunk, writeZero } from './array_cells.js';
 import type { ArrayShape } from './array_chunks.js';
-import { integerKey } from '../keys.js';
-
-/** Below this akey are the cells of a chunk. */
-export const ARRAY_AKEY = Buffer.from('0');
 
 /** Chunks that one transaction of `setArraySize` cuts off. */
 const CHUNKS_MAX = 4096;
 /** So often it begins anew when somebody writes to the array meanwhile, no matter where. */
 export const UNDISTURBED_TRIES = 8;
 const PAGE_CHUNKS = 256;
-const NO_BYTES = new Uint8Array(0);
 
 /**
  * Gives an array its new size, at once. Of more chunks than one transaction shall cut off the last ones go before, one by one: until it is
@@ -88,40 +74,9 @@ async function cutArray(dc: DcObject, shape: ArrayShape, size: bigint, chunks: r
   if (size > 0n) await endAt(dc, shape, last, (size - 1n) % BigInt(shape.chunkSize), chunks[0] === last, options);
 }
 
-/** The first chunk keeps its dkey, and with it the epoch of the change. */
-export function removeChunk(dc: DcObject, { chunkSize }: ArrayShape, chunk: bigint, options: ObjOptions): Promise<void> {
-  if (chunk !== 1n) return dcObjPunchDkey(dc, integerKey(chunk), options);
-  return punchCells(dc, chunk, [{ idx: 0n, nr: BigInt(chunkSize) }], options);
-}
-
 /** Makes a record the last one of its chunk. */
 async function endAt(dc: DcObject, shape: ArrayShape, chunk: bigint, record: bigint, exists: boolean, options: ObjOptions): Promise<void> {
   const behind = BigInt(shape.chunkSize) - record - 1n;
   if (exists && behind > 0n) await punchCells(dc, chunk, [{ idx: record + 1n, nr: behind }], options);
   if (!exists || !(await hasCell(dc, shape, chunk, record, options))) await writeZero(dc, shape, chunk, record, options);
-}
-
-async function hasCell(dc: DcObject, { cellSize }: ArrayShape, chunk: bigint, record: bigint, options: ObjOptions): Promise<boolean> {
-  const iod: Iod = { akey: ARRAY_AKEY, type: IodType.ARRAY, size: cellSize, recxs: [{ idx: record, nr: 1n }] };
-  const [found] = await dcObjFetch(dc, integerKey(chunk), [iod], [], { ...options, sizeOnly: true });
-  return found !== undefined && found.present.length > 0;
-}
-
-export function writeZero(dc: DcObject, { cellSize }: ArrayShape, chunk: bigint, record: bigint, options: ObjOptions): Promise<void> {
-  return writeCells(dc, chunk, [{ idx: record, nr: 1n }], cellSize, Buffer.alloc(cellSize), options);
-}
-
-export function punchCells(dc: DcObject, chunk: bigint, recxs: readonly Recx[], options: ObjOptions): Promise<void> {
-  return writeCells(dc, chunk, recxs, 0, NO_BYTES, options);
-}
-
-export function writeCells(
-  dc: DcObject,
-  chunk: bigint,
-  recxs: readonly Recx[],
-  size: number,
-  value: Uint8Array,
-  options: ObjOptions,
-): Promise<void> {
-  return dcObjUpdate(dc, integerKey(chunk), [{ akey: ARRAY_AKEY, type: IodType.ARRAY, size, recxs }], [value], options);
 }

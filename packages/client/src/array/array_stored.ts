@@ -3,7 +3,7 @@ import { dcObjListDkeys, dcObjListRecxs, dcObjQueryKey, forEachBounded, type DcO
 
 import { integerKey, integerKeyValue } from '../keys.js';
 import type { ArrayShape } from './array_chunks.js';
-import { ARRAY_AKEY } from './array_resize.js';
+import { ARRAY_AKEY } from './array_cells.js';
 
 /** Where more chunks hold anything, each of them counts as full. */
 const CHUNKS_COUNTED_MAX = 16;

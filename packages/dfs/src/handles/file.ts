@@ -38,7 +38,7 @@ export class DfsFile extends DfsHandle {
 
   /**
    * Reads up to `into.length` bytes from `offset`; returns how many there were. Holes read as zeros; bytes of `into`
-   * beyond the end of the file are left as they are. EPERM for a write-only handle. `onHoles` hears that there were some.
+   * beyond the end of the file are left as they are. EPERM for a write-only handle. `onHoles` is called when holes were read.
    */
   async read(into: Uint8Array, offset: Offset, onHoles?: () => void): Promise<number> {
     if (this.access === 'w') throw new DfsError('EPERM', 'read', this.path, 'opened for writing only');
