@@ -88,7 +88,7 @@ export class Session {
   doubtName(parent: bigint, name: Buffer): Promise<void> {
     // one at a time: each may keep a thread waiting, of which the process has few
     const told = this.doubting.then(() => this.notifyOfName(parent, name, EXPIRE_ONLY));
-    this.doubting = told.catch(() => undefined);
+    this.doubting = told.catch((error: unknown) => log.warn(`the kernel goes on trusting the name ${name.toString()}: ${String(error)}`));
     return told;
   }
 
