@@ -78,6 +78,11 @@ export interface TxOptions {
   readonly readOnly?: boolean;
   /** Values are taken when the transaction commits: their buffers stay unchanged until then. Else they are copied at once. */
   readonly zeroCopy?: boolean;
+  /**
+   * With `readOnly`: it reads as of this epoch, which needs no snapshot. Servers keep what was overwritten for 20 s at least; where it may be
+   * gone, reads are DER_EP_OLD.
+   */
+  readonly at?: Epoch;
 }
 
 /**
@@ -215,6 +220,11 @@ export interface ArrayObject extends AsyncDisposable {
   getSize(options?: OpOptions & { tx?: Tx }): Promise<bigint>;
   /** Size and highest epoch. `isWhole`: it is known to have no holes. */
   stat(options?: OpOptions & { tx?: Tx }): Promise<{ size: bigint; maxEpoch: Epoch; isWhole: boolean }>;
+  /**
+   * When it was last destroyed, and when its first chunk, or one beside it, was first written since; in one transaction both have the same epoch.
+   * 0 for what has not happened; a destruction is forgotten after 20 s at the earliest.
+   */
+  life(options?: OpOptions): Promise<{ born: Epoch; punched: Epoch }>;
   /** Cells that are stored of an array of this size: holes are not. Never too few: where more than 16 chunks hold anything, each counts whole. */
   countStored(size: bigint, options?: OpOptions & { tx?: Tx }): Promise<bigint>;
   /**

@@ -450,6 +450,11 @@ class FakeArray implements ArrayObject {
     return this.close();
   }
   destroy = refuse;
+
+  /** It keeps no history. */
+  life(): Promise<{ born: bigint; punched: bigint }> {
+    return Promise.resolve({ born: 0n, punched: 0n });
+  }
   seek = refuse;
 
   private resize(data: FakeData, size: number): void {

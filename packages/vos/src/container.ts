@@ -29,6 +29,7 @@ import type {
   VosListParams,
   VosPage,
   VosPunch,
+  VosObjectLife,
   VosQuery,
   VosQueryResult,
   VosRecxEntry,
@@ -134,6 +135,10 @@ export class ContainerHandle implements VosContainer {
 
   queryKey(request: VosQuery, handle?: DtxHandle): VosQueryResult {
     return this.open(handle).queries.run(request, handle);
+  }
+
+  objectLife(oid: UnitOid, epoch: Epoch): VosObjectLife {
+    return this.open().queries.life(oid, epoch);
   }
 
   dtxCheckRead(read: VosDtxRead, handle: DtxHandle): Promise<void> {

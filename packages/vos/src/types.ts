@@ -231,6 +231,14 @@ export interface VosQueryResult {
   readonly maxWrite: Epoch;
 }
 
+/** What the history of an object still tells; 0 for what has not happened, or was aggregated away. */
+export interface VosObjectLife {
+  /** The first update since the last punch. In one transaction with that, it has the same epoch. */
+  readonly born: Epoch;
+  /** The last punch of the whole object. */
+  readonly punched: Epoch;
+}
+
 export interface VosKeyDelete {
   readonly oid: UnitOid;
   readonly flavours: KeyFlavours;
@@ -295,6 +303,8 @@ export interface VosObjects {
   keyToAnchor(params: { oid: UnitOid; flavours: KeyFlavours; dkey: Uint8Array; akey?: Uint8Array }): Uint8Array;
   /** DER_NONEXIST when nothing qualifies; DER_INVAL for a bad combination of flags. */
   queryKey(request: VosQuery, handle?: DtxHandle): VosQueryResult;
+  /** DER_INPROGRESS when it depends on a transaction that is not decided. */
+  objectLife(oid: UnitOid, epoch: Epoch): VosObjectLife;
   /**
    * Makes sure that what a transaction has read is as it was, and notes that it is read at the transaction's epoch. DER_TX_RESTART when
    * something of it is newer than `since`, or may have been aggregated; DER_INPROGRESS when that depends on another transaction, which the

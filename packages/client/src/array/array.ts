@@ -10,7 +10,17 @@ import {
   type Recx,
 } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
-import { dcObjFetch, dcObjOpen, dcObjPunch, dcObjUpdate, forEachBounded, type DcObject, type ObjOptions } from '@daos/object/dc';
+import {
+  dcObjFetch,
+  dcObjLife,
+  dcObjOpen,
+  dcObjPunch,
+  dcObjUpdate,
+  forEachBounded,
+  type DcObject,
+  type ObjLife,
+  type ObjOptions,
+} from '@daos/object/dc';
 
 import { ARRAY_AKEY, writeCells } from './array_cells.js';
 import { clearRange, punchRanges } from './array_punch.js';
@@ -164,6 +174,10 @@ export class ClientArray implements ArrayObject, ArrayShape {
 
   async stat(options: ArrayOptions = {}): Promise<ArrayStat> {
     return statArray(this.dc, this, opOf(options, this.at));
+  }
+
+  life(options: OpOptions = {}): Promise<ObjLife> {
+    return dcObjLife(this.dc, integerKey(1n), options);
   }
 
   countStored(size: bigint, options: ArrayOptions = {}): Promise<bigint> {

@@ -15,6 +15,7 @@ import {
   OBJ_FETCH,
   OBJ_KEY2ANCHOR,
   OBJ_LEASE,
+  OBJ_LIFE,
   OBJ_OID_LIST,
   OBJ_PUNCH,
   OBJ_PUNCH_AKEYS,
@@ -32,7 +33,7 @@ import { serveFetch } from './fetch/fetch.js';
 import { serveLease } from './lease/serve_lease.js';
 import { earlierLeasesOver } from './lease/target_leases.js';
 import { servePunch } from './punch.js';
-import { serveKeyToAnchor, serveQuery, serveStripeQuery } from './query.js';
+import { serveKeyToAnchor, serveLife, serveQuery, serveStripeQuery } from './query.js';
 import { startRepairs } from './repair/start_repairs.js';
 import { FETCH_CLASS, UPDATE_CLASS } from './request_class.js';
 import { ObjTarget, type HandleLookup } from './target.js';
@@ -94,6 +95,10 @@ export function serveObjects(xs: Xstream, lookup?: HandleLookup): ObjTarget {
   xs.handle(
     OBJ_QUERY_KEY,
     metrics.keys('key_query', (request) => serveQuery(target, request, request.input)),
+  );
+  xs.handle(
+    OBJ_LIFE,
+    metrics.keys('key_query', (request) => serveLife(target, request)),
   );
   xs.handle(
     OBJ_KEY2ANCHOR,

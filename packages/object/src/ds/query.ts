@@ -1,6 +1,6 @@
 import type { RpcReply } from '@daos/cart';
 import { QueryFlag, type Epoch } from '@daos/common';
-import type { EcStripe, VosQueryResult } from '@daos/vos';
+import type { EcStripe, VosObjectLife, VosQueryResult } from '@daos/vos';
 
 import type { ObjAnswer } from '../rpc.js';
 import { answerOf, checkKey, type AdmittedRead, type ObjTarget, type ReadRequest } from './target.js';
@@ -9,6 +9,8 @@ interface QueryKeys {
   readonly dkey?: Uint8Array | undefined;
   readonly akey?: Uint8Array | undefined;
 }
+
+type LifeOut = ObjAnswer & VosObjectLife;
 
 interface QueryOut extends ObjAnswer {
   readonly found: boolean;
@@ -55,6 +57,14 @@ function queryOut(admitted: AdmittedRead, flags: number, { dkey, akey, recx, max
   const { mapVersion, epoch, enqueueId } = answerOf(admitted, admitted.epoch);
   const found = flags === 0 || (dkey ?? akey ?? recx) !== undefined;
   return { mapVersion, epoch, enqueueId, found, dkey, akey, recx: recx && [recx.idx, recx.nr], maxEpoch };
+}
+
+/** Serves OBJ_LIFE. */
+export function serveLife(target: ObjTarget, request: ReadRequest): RpcReply<LifeOut> | Promise<RpcReply<LifeOut>> {
+  return target.read(request, (admitted) => {
+    const { born, punched } = admitted.handle.container.objectLife(admitted.unit, admitted.epoch);
+    return { output: { born, punched, ...answerOf(admitted, admitted.epoch) } };
+  });
 }
 
 /** Serves OBJ_KEY2ANCHOR. */

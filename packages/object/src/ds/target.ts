@@ -8,7 +8,7 @@ import { DtxHandle, type KeyFlavours } from '@daos/vos';
 
 import { checksummerOf } from '../checksum.js';
 import { keyFlavours } from '../key_flavours.js';
-import type { ObjAnswer, ObjHead } from '../rpc.js';
+import { ObjFlag, type ObjAnswer, type ObjHead } from '../rpc.js';
 import { TargetLeases } from './lease/target_leases.js';
 import { ObjMetrics } from './metrics.js';
 import { ParticipantLists } from './participant_lists.js';
@@ -85,14 +85,15 @@ export class ObjTarget {
     const { dtiClient: uuid, dtiHlc: hlc } = head;
     const { flavours, unit } = objectOf(head, head);
     if (hlc === 0n) return { handle, flavours, unit, epoch };
+    const isOfPast = (head.flags & ObjFlag.OF_PAST) !== 0;
     // another target has chosen the epoch: by this one's clock, something that was written here before the transaction began may be newer
-    const epochBound = isOpen ? epoch : this.xs.hlc.get() - (sentAt - hlc) + CLOCK_STEPS;
+    const epochBound = isOpen || isOfPast ? epoch : this.xs.hlc.get() - (sentAt - hlc) + CLOCK_STEPS;
     return {
       handle,
       flavours,
       unit,
       epoch,
-      dtx: new DtxHandle({ id: { uuid, hlc }, epoch, epochBound, modificationCount: 0, isLeader: false }),
+      dtx: new DtxHandle({ id: { uuid, hlc }, epoch, epochBound, isOfPast, modificationCount: 0, isLeader: false }),
     };
   }
 

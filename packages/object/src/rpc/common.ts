@@ -12,6 +12,8 @@ export const ObjFlag = {
   RESEND: 1 << 1,
   /** A client reports corruption that it saw in data from this target; nothing is read. */
   CSUM_REPORT: 1 << 3,
+  /** Not in DAOS: a transaction reads at an epoch that its user has chosen. What is newer does not disturb it, whatever clocks show. */
+  OF_PAST: 1 << 11,
   /** Only whether the keys exist. */
   CHECK_EXISTENCE: 1 << 12,
   /** The client has retried ten times or more. */

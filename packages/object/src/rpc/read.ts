@@ -106,6 +106,17 @@ export const OBJ_EC_QUERY = defineRpc({
   reply: queried,
 });
 
+/** Not in DAOS: when a shard was punched as a whole, and first written since. */
+export const OBJ_LIFE = defineRpc({
+  name: 'OBJ_LIFE',
+  module: MODULE,
+  version: VERSION,
+  index: 136,
+  callers: 'anyone',
+  request: { head },
+  reply: { ...answer, born: f.u64, punched: f.u64 },
+});
+
 export const OBJ_KEY2ANCHOR = defineRpc({
   name: 'OBJ_KEY2ANCHOR',
   module: MODULE,

@@ -192,6 +192,10 @@ export class MemoryContainer implements VosObjects {
     return params.akey ?? params.dkey;
   }
 
+  objectLife(): never {
+    throw new DaosError('NOSYS', 'a container in memory keeps no history');
+  }
+
   queryKey(request: VosQuery): VosQueryResult {
     const shard = this.shard(request.oid);
     if (request.flags === 0) return { maxWrite: shard.maxWrite };

@@ -46,6 +46,8 @@ export interface DtxParams {
   readonly epoch: Epoch;
   /** How far the epoch may be behind another server's clock. Default: not at all. */
   readonly epochBound?: Epoch;
+  /** It reads at an epoch that its user has chosen, and cannot begin anew at another: what was aggregated since is DER_EP_OLD. */
+  readonly isOfPast?: boolean;
   /** Modifications on this target; the last one prepares the transaction. 0: reads only. */
   readonly modificationCount?: number;
   readonly isLeader?: boolean;
@@ -75,6 +77,7 @@ export class DtxHandle {
   readonly modificationCount: number;
   readonly isLeader: boolean;
   readonly isSolo: boolean;
+  readonly isOfPast: boolean;
   readonly membership: DtxMembership;
   readonly version: number;
   readonly refreshed: readonly DtxRefresh[];
@@ -114,6 +117,7 @@ export class DtxHandle {
     this.modificationCount = modificationCount;
     this.isLeader = params.isLeader ?? true;
     this.isSolo = params.isSolo ?? false;
+    this.isOfPast = params.isOfPast ?? false;
     this.membership = params.membership ?? NO_MEMBERSHIP;
     this.version = params.version ?? 0;
     this.refreshed = params.refreshed ?? NO_REFRESHES;

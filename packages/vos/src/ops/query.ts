@@ -1,4 +1,4 @@
-import { DaosError, IodType, QueryFlag, type Recx } from '@daos/common';
+import { DaosError, IodType, QueryFlag, type Epoch, type Recx, type UnitOid } from '@daos/common';
 
 import type { Container } from '../container_state.js';
 import type { DtxHandle } from '../dtx/handle.js';
@@ -10,7 +10,7 @@ import { IndexKey } from '../layout/index_key.js';
 import { checkKey } from '../layout/sort_key.js';
 import { Space } from '../layout/spaces.js';
 import { TsLevel, tsKeyHash } from '../ts/ts_level.js';
-import type { VosQuery, VosQueryResult } from '../types.js';
+import type { VosObjectLife, VosQuery, VosQueryResult } from '../types.js';
 import { scanEcExtents } from '../value/ec_scan.js';
 import { scanExtents, type ExtentScan } from '../value/extent_scan.js';
 import { INDEX_MAX, type Extents } from '../value/extents.js';
@@ -51,6 +51,14 @@ export class Query {
     } catch (error) {
       throw scope.fail(error);
     }
+  }
+
+  life(oid: UnitOid, epoch: Epoch): VosObjectLife {
+    checkReadEpoch(epoch);
+    const state = new LogState();
+    this.scope.begin(epoch, undefined);
+    this.scope.sees(this.container.store.heads.findObject(this.container.no, oid), state);
+    return { born: state.create, punched: state.punch.epoch };
   }
 
   /** What a query looks through is read as a whole. */

@@ -35,7 +35,7 @@ export class ReadScope {
     this.bound = handle.bound;
     if (!handle.id) return;
     if (epoch < this.container.unchangedFrom) {
-      throw new DaosError('TX_RESTART', `what was there at epoch ${epoch} may have been aggregated since`);
+      throw new DaosError(handle.isOfPast ? 'EP_OLD' : 'TX_RESTART', `what was there at epoch ${epoch} may have been aggregated since`);
     }
     this.set = this.container.timestampSet(handle.id);
     this.set.add(TsLevel.CONTAINER, no, no);

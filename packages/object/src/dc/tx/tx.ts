@@ -3,7 +3,7 @@ import { DaosError, isDaosError, type Epoch } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
 import type { ShardPlace } from '@daos/placement';
 
-import type { ObjAnswer } from '../../rpc.js';
+import { ObjFlag, type ObjAnswer } from '../../rpc.js';
 import { heldLeasesOf } from '../lease/held.js';
 import type { DcLease } from '../lease/lease.js';
 import { Reliance } from '../lease/reliance.js';
@@ -25,6 +25,8 @@ export interface TxOptions {
   readonly readOnly?: boolean | undefined;
   /** Values are taken at the commit, not when they are written. */
   readonly zeroCopy?: boolean | undefined;
+  /** With `readOnly`: the epoch as of which it reads. DER_EP_OLD where that may have been aggregated. */
+  readonly at?: Epoch | undefined;
 }
 
 /** When everything that belongs to a transaction has to be over, and what ends it earlier. */
@@ -43,7 +45,7 @@ export class DcTx {
   /** The clock when it began. It names the reads, and stays when the transaction begins anew: what was written later need not be seen. */
   private readonly began: bigint;
   /** As of when it reads; 0 until the target of the first read has chosen. */
-  private readEpoch: Epoch = 0n;
+  private readEpoch: Epoch;
   private commitEpoch: Epoch = 0n;
   private choosing: Promise<unknown> | undefined;
   private mapVersion: number | undefined;
@@ -62,6 +64,8 @@ export class DcTx {
     private readonly limits?: TxLimits,
   ) {
     this.began = cont.pool.system.hlc.get();
+    if (options.at !== undefined) checkPast(options, options.at, this.began);
+    this.readEpoch = options.at ?? 0n;
   }
 
   get state(): TxState {
@@ -205,7 +209,7 @@ export class DcTx {
       throw error;
     }
     this.forget();
-    this.readEpoch = 0n;
+    this.readEpoch = this.options.at ?? 0n;
     this.mapVersion = undefined;
     this.triedFromMs = performance.now();
     this.current = 'open';
@@ -307,7 +311,7 @@ export class DcTx {
       write,
       route,
       rpc,
-      flags,
+      flags: this.options.at === undefined ? flags : flags | ObjFlag.OF_PAST,
       apiFlags,
       make,
       data,
@@ -324,4 +328,10 @@ export class DcTx {
     const leftMs = Math.max(1, Math.min(timeoutMs, limits.deadlineMs - performance.now()));
     return { timeoutMs: leftMs, signal: signal ?? limits.signal, epoch };
   }
+}
+
+/** Nothing could be written below an epoch to come that has been read. */
+function checkPast({ readOnly }: TxOptions, at: Epoch, now: Epoch): void {
+  if (!readOnly) throw new DaosError('INVAL', 'a transaction at a given epoch only reads: add readOnly');
+  if (at <= 0n || at > now) throw new DaosError('INVAL', `epoch ${at} is not one of the past: that is 1 to ${now}`);
 }
