@@ -7,6 +7,7 @@ import { dfsContCreate, dfsMount, isDfsError, PUNCH_TO_END, type Dfs, type Errno
 import { ensureContainer } from '@daos/local-app';
 
 import { TempSystem } from '../../src/index.js';
+import { itKeepsOpenFiles } from './open_files.js';
 
 /** The behaviours that DAOS's own DFS tests check, on a real system with two targets. */
 describe('DFS', () => {
@@ -53,6 +54,8 @@ describe('DFS', () => {
     await Promise.all([ensureContainer(late, 'tank', 'late'), listens]);
     expect((await pool.contList()).map(({ label }) => label)).toContain('late');
   });
+
+  itKeepsOpenFiles(() => ({ dfs, cont }));
 
   it('is told at once that another client has renamed a folder in which it is busy', async () => {
     const other = await dfsMount(await pool.contOpen('posix', { mode: 'rw' }));

@@ -84,9 +84,7 @@ async function writeOut(context: VerbContext, files: Dfs, place: Place): Promise
 
 async function readPiece(file: DfsFile, offset: number): Promise<Buffer> {
   const into = Buffer.allocUnsafe(PIECE_BYTES);
-  const length = await file.read(into, offset);
-  if (length === 0) await file.checkEnd(offset);
-  return into.subarray(0, length);
+  return into.subarray(0, await file.readOn(into, offset));
 }
 
 /** Stores standard input as a file. One that ends half-way leaves no file. Returns its bytes. */

@@ -1,7 +1,9 @@
 import type { ArrayObject, Tx } from '@daos/client';
+import { isDaosError, type Epoch } from '@daos/common';
 
 import { DfsError, dfsCall, isDfsError } from '../error.js';
 import type { FileSystem } from '../file_system.js';
+import { fateOf, type Fate, type Sighting } from './fate.js';
 import { DfsHandle, type EntryPlace } from './handle.js';
 import type { Inode } from '../layout.js';
 import { statOfFile, type DfsStat } from '../stat.js';
@@ -14,6 +16,7 @@ export type FileAccess = 'r' | 'w' | 'rw';
 const OFFSET_MAX = 2n ** 63n - 1n;
 /** Reading more could take longer than the store keeps what is overwritten meanwhile. */
 const READ_AT_ONCE_MAX = 1_048_576n;
+const NEVER_SEEN: Sighting = { ms: -Infinity, epoch: 0n };
 /** Length of a punch that means "to the end, and set the size". */
 export const PUNCH_TO_END = 2n ** 64n - 1n;
 
@@ -50,24 +53,58 @@ export class DfsFile extends DfsHandle {
   }
 
   /**
-   * For who reads a whole file, and has met its end at `end`. A file that is removed or replaced loses its data and reads as an empty one: ESTALE
+   * As `read`, also when the file is removed or replaced: it is read as it was then, for as long as servers keep that. ESTALE afterwards, and when
+   * somebody has written on.
+   */
+  async readOn(into: Uint8Array, offset: Offset): Promise<number> {
+    const found = { hasHoles: false };
+    const length = await this.read(into, offset, () => (found.hasHoles = true));
+    if (into.length === 0 || (length > 0 && !found.hasHoles)) return length;
+    const removal = await this.removal();
+    if (removal !== undefined) return this.readBefore(removal, into, offset);
+    if (length === 0) await this.checkEnd(offset);
+    return length;
+  }
+
+  /**
+   * For who reads a whole file with `read`, and has met its end at `end`. A file that is removed or replaced reads as an empty one there: ESTALE
    * then.
    */
   async checkEnd(end: Offset): Promise<void> {
     const { size, maxEpoch } = await dfsCall('read', this.path, () => this.array.stat());
     if (size > 0n || (maxEpoch === 0n && BigInt(end) === 0n)) return;
-    await this.stat().catch((error: unknown) => {
-      if (!isDfsError(error, 'ENOENT')) throw error;
-      throw new DfsError('ESTALE', 'read', this.path, 'it was removed or replaced while it was open', { cause: error });
-    });
+    if (!(await this.hasName())) throw this.stale('read');
   }
 
-  /** All from `offset` on. ESTALE as of `checkEnd`. */
+  /** All from `offset` on, as `readOn` finds it. */
   async readRest(offset: number): Promise<Buffer> {
     const content = Buffer.alloc(Math.max(0, Number(await this.size()) - offset));
-    const length = await this.read(content, offset);
+    const found = { hasHoles: false };
+    const length = await this.read(content, offset, () => (found.hasHoles = true));
+    if (length > 0 && length === content.length && !found.hasHoles) return content;
+    const removal = await this.removal();
+    if (removal !== undefined) return this.restBefore(removal, offset);
     if (length === 0 || length < content.length) await this.checkEnd(offset + content.length);
     return content.subarray(0, length);
+  }
+
+  /** What has become of it, for who has found that its name is gone. */
+  fate(seen: Sighting): Promise<Fate> {
+    return dfsCall('stat', this.path, () => fateOf(this.array, seen));
+  }
+
+  /** As `read`, of what it held until it was removed at an epoch. ESTALE as of `readOn`. */
+  async readBefore(removal: Epoch, into: Uint8Array, offset: Offset): Promise<number> {
+    const range = this.range('read', offset, BigInt(into.length));
+    const { bytesRead } = await this.before(removal, 'read', (tx) => this.array.read(range, into, { tx }));
+    this.fs.metrics?.transferred('READ', bytesRead);
+    return bytesRead;
+  }
+
+  /** Attributes as it was opened, with the size that it had until it was removed at an epoch. Nothing keeps the time of its last write. */
+  async statBefore(removal: Epoch, lastWrite: Epoch = removal): Promise<DfsStat> {
+    const size = await this.before(removal, 'stat', (tx) => this.array.getSize({ tx }));
+    return statOfFile(this.inode, size, lastWrite, this.chunkSize);
   }
 
   /** Writes all bytes at `offset`. EPERM for a read-only handle, ENOSPC when the pool is full. */
@@ -184,6 +221,43 @@ export class DfsFile extends DfsHandle {
 
   protected async closeObject(): Promise<void> {
     await this.array.close();
+  }
+
+  /** Epoch at which it was removed, if that is known. */
+  private async removal(): Promise<Epoch | undefined> {
+    const fate = await this.fate(NEVER_SEEN);
+    // earlier releases have emptied files by a punch alone
+    return fate.kind === 'removed' && !(await this.hasName()) ? fate.epoch : undefined;
+  }
+
+  private async hasName(): Promise<boolean> {
+    try {
+      await this.stat();
+      return true;
+    } catch (error) {
+      if (isDfsError(error, 'ENOENT')) return false;
+      throw error;
+    }
+  }
+
+  private async restBefore(removal: Epoch, offset: number): Promise<Buffer> {
+    const content = Buffer.alloc(Math.max(0, Number((await this.statBefore(removal)).size) - offset));
+    await this.readBefore(removal, content, offset);
+    return content;
+  }
+
+  private before<T>(removal: Epoch, syscall: string, read: (tx: Tx) => Promise<T>): Promise<T> {
+    return dfsCall(syscall, this.path, async () => {
+      // what was written since belongs to the file, too, and the past does not show it
+      if ((await this.array.stat()).maxEpoch !== removal) throw this.stale(syscall);
+      return this.fs.container.runTx(read, { readOnly: true, at: removal - 1n }).catch((error: unknown) => {
+        throw isDaosError(error, 'EP_OLD') ? this.stale(syscall, error) : error;
+      });
+    });
+  }
+
+  private stale(syscall: string, cause?: unknown): DfsError {
+    return new DfsError('ESTALE', syscall, this.path, 'it was removed or replaced while it was open', { cause });
   }
 
   private requireWrite(syscall: string): void {

@@ -194,7 +194,7 @@ function fitsCommit(fs: FileSystem, inode: Inode, content: Uint8Array): boolean 
 }
 
 async function writeWhole(change: Change, inode: Inode, content: Uint8Array): Promise<void> {
-  if (content.length > 0) await change.openFile(inode).write({ idx: 0n, nr: BigInt(content.length) }, content, { tx: change.tx });
+  await change.openFile(inode).write({ idx: 0n, nr: BigInt(content.length) }, content, { tx: change.tx });
 }
 
 /** Writes a large file that was just created. When that fails, the file goes again if that can be done soon. */
@@ -226,7 +226,9 @@ async function overwrite(fs: FileSystem, spot: Spot, content: Uint8Array, found:
     if (fitsCommit(fs, inode, content)) {
       await changeNames(fs, [...spot.links, file.link], async (change) => {
         await change.dropObject(inode);
-        await writeWhole(change, inode, content);
+        // a punch alone would tell those who have it open that it was removed
+        if (content.length === 0) await change.openFile(inode).punch({ idx: 0n, nr: 1n }, { tx: change.tx });
+        else await writeWhole(change, inode, content);
       });
       fs.metrics?.transferred('WRITE', content.length);
     } else {

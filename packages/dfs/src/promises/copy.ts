@@ -30,9 +30,7 @@ export async function copyFile(dfs: Dfs, from: PathLike, to: PathLike, mode = 0)
       if (objectIdEquals(target.oid, source.oid)) return;
       await target.truncate(0);
       const chunk = Buffer.alloc(CHUNK_BYTES);
-      let at = 0;
-      for (let count; (count = await source.read(chunk, at)) > 0; at += count) await target.write(chunk.subarray(0, count), at);
-      await source.checkEnd(at);
+      for (let at = 0, count; (count = await source.readOn(chunk, at)) > 0; at += count) await target.write(chunk.subarray(0, count), at);
     } finally {
       await target.close();
     }

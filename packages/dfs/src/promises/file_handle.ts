@@ -46,9 +46,7 @@ export class FsFileHandle {
     const part = partOf(into, offset, length, position);
     const buffer = part.buffer ?? Buffer.alloc(16_384);
     const bytes = slice(buffer, part);
-    const from = this.positionOf(part.position);
-    const bytesRead = await this.file.read(bytes, from);
-    if (bytesRead === 0 && bytes.length > 0) await this.file.checkEnd(from);
+    const bytesRead = await this.file.readOn(bytes, this.positionOf(part.position));
     if (!isGiven(part.position)) this.at += bytesRead;
     return { bytesRead, buffer };
   }
@@ -162,8 +160,8 @@ export class FsFileHandle {
     try {
       for (let at = from; at <= end;) {
         const chunk = Buffer.alloc(Math.min(size, end - at + 1));
-        const read = await this.file.read(chunk, at);
-        if (read === 0) return await this.file.checkEnd(at);
+        const read = await this.file.readOn(chunk, at);
+        if (read === 0) return;
         yield chunk.subarray(0, read);
         at += read;
       }
