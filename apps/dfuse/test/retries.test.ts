@@ -5,7 +5,7 @@ describe('a call that was told ESTALE', () => {
   let retries: Retries;
   beforeEach(() => {
     retries = new Retries();
-    retries.toldStale({ thread: 7 }, 0);
+    retries.toldStale({ thread: 7, opcode: Opcode.OPEN }, 0);
   });
 
   it('is known along its path and in its request, and no later call of its thread or of another', () => {
@@ -17,6 +17,20 @@ describe('a call that was told ESTALE', () => {
       [7, Opcode.LOOKUP],
     ] as const;
     expect(asked.map(([thread, opcode]) => retries.isRetry({ thread, opcode }, 1))).toEqual([false, true, true, true, false]);
+  });
+
+  it('has found the node that it has looked up last since then, and no other', () => {
+    const hasFound = () => [1n, 2n].map((node) => retries.hasFound({ thread: 7, node }));
+    expect(hasFound()).toEqual([false, false]);
+    for (const node of [1n, 2n]) retries.found({ thread: 7 }, node);
+    expect(hasFound()).toEqual([false, true]);
+    retries.toldStale({ thread: 7, opcode: Opcode.GETATTR }, 1);
+    expect(hasFound()).toEqual([false, false]);
+  });
+
+  it('is not expected again when it has no path', () => {
+    retries.toldStale({ thread: 8, opcode: Opcode.READ }, 0);
+    expect(retries.isRetry({ thread: 8, opcode: Opcode.OPEN }, 1)).toBe(false);
   });
 
   it('is forgotten after a second', () => {

@@ -135,7 +135,55 @@ tell(*map(read_after, [
     lambda: os.rename(other + '/new', other + '/file'),
     lambda: os.unlink(other + '/file'),
 ]))`;
-    expect(await told(program)).toEqual(['', 'ESTALE', 'ESTALE']);
+    expect(await told(program)).toEqual(['', 'text', 'text']);
+  });
+
+  itInPython('reads to its end what another client has removed, by every means, cached or not', async () => {
+    const program = `
+${removal()}
+content = os.urandom(5 << 19); os.mkdir('in'); names = [str(number) for number in range(8)]
+for name in names:
+    with open('in/' + name, 'wb') as file: file.write(content)
+fds = [os.open(os.path.join(other if number % 2 else '.', 'in', name), 0) for number, name in enumerate(names)]
+remove('in')
+def whole(fd): return os.fdopen(os.dup(fd), 'rb').read() == content
+def mapped(fd): return mmap.mmap(fd, 0, mmap.MAP_PRIVATE, mmap.PROT_READ)[:] == content
+def holes(fd): return [os.lseek(fd, 7, os.SEEK_DATA), os.lseek(fd, 7, os.SEEK_HOLE), tried(lambda: os.lseek(fd, len(content), os.SEEK_DATA))]
+def stat(fd): return os.fstat(fd).st_size
+tell(*[tried(lambda: [whole, mapped, holes, stat][number // 2](fd)) for number, fd in enumerate(fds)], os.fstat(fds[1]).st_nlink)`;
+    const holes = [7, 5 << 19, 'ENXIO'];
+    expect(await told(program)).toEqual([true, true, true, true, holes, holes, 5 << 19, 5 << 19, 0]);
+  });
+
+  itInPython('gives each reader one whole version of a file that another mount replaces without pause', async () => {
+    const program = `
+import threading
+def version(number): return chr(65 + number % 26) * (200000 + number % 26)
+def replace():
+    for number in range(40): store(other + '/new', version(number)); os.rename(other + '/new', other + '/file')
+store('file', version(0)); writer = threading.Thread(target=replace); writer.start(); answers = set()
+while writer.is_alive(): answers.add(tried(lambda: open('file').read() in map(version, range(26))))
+tell(*answers)`;
+    expect(await told(program)).toEqual([true]);
+  });
+
+  itInPython('follows an open file that another mount renames, writes on, empties and at last removes', async () => {
+    const program = `
+store('log', 'one'); fd = os.open(other + '/log', 0); seen = []
+def look(): seen.append([os.pread(fd, 99, 0).decode(), os.fstat(fd).st_size, os.fstat(fd).st_nlink])
+def append(text):
+    with open('log.1', 'a') as file: file.write(text)
+os.rename('log', 'log.1'); store('log', 'next'); look()
+append(' two'); os.truncate('log.1', 9); look()
+os.truncate('log.1', 0); look()
+append('three'); os.unlink('log.1'); look()
+tell(*seen)`;
+    expect(await told(program)).toEqual([
+      ['one', 3, 1],
+      ['one two\0\0', 9, 1],
+      ['', 0, 1],
+      ['three', 5, 0],
+    ]);
   });
 
   itInPython('reads neither zeros nor an end from a file that another client has removed, whoever has written to it', async () => {
@@ -148,7 +196,7 @@ store('filled', 'text'); os.unlink('filled')
 # this mount does not know of the removal, and writes on
 late = os.open('written', os.O_WRONLY); remove('written'); os.pwrite(late, b'!', 9)
 tell(*[tried(lambda: os.pread(fd, 4, 0).decode()) for fd in (written, filled)])`;
-    expect(await told(program)).toEqual(['ESTALE', 'ESTALE']);
+    expect(await told(program)).toEqual(['ESTALE', 'text']);
   });
 
   itInPython('does not either while the attributes of that file are cached', async () => {
@@ -174,6 +222,21 @@ def counted(name, read):
     return open(other + '/' + name).read()
 tell(counted('mapped', lambda fd, memory: memory[:]), counted('read', lambda fd, memory: os.pread(fd, 1, 0)))`;
     expect(await told(program)).toEqual(['5', '5']);
+  });
+
+  itInPython('holds one SQLite database for both', async () => {
+    const program = `
+import sqlite3, threading
+def connect(folder): return sqlite3.connect(folder + '/db', timeout=60, isolation_level=None)
+connect('.').execute('create table t(n integer)')
+def count(folder):
+    db = connect(folder)
+    for _ in range(15): db.executescript('begin immediate; insert into t select count(*) from t; commit')
+threads = [threading.Thread(target=count, args=[folder]) for folder in ('.', other)]
+for thread in threads: thread.start()
+for thread in threads: thread.join()
+tell(*[connect('.').execute(query).fetchone() for query in ('pragma integrity_check', 'select count(distinct n), max(n) from t')])`;
+    expect(await told(program)).toEqual([['ok'], [30, 29]]);
   });
 
   itInPython('shows the holder of a lock that the name of his file leads to another one', async () => {

@@ -14,7 +14,7 @@ import type { Request } from '../protocol/request.js';
 import type { Answer, Handler } from '../protocol/session.js';
 import { ErrnoError } from './errno.js';
 import type { Mounted } from './mounted.js';
-import { statOfRemoved } from './nodes/nameless.js';
+import { isNameGone, statWithoutName } from './nodes/nameless.js';
 import type { Node } from './nodes/node_table.js';
 import { isReservedXattr } from './own_xattrs.js';
 
@@ -45,14 +45,17 @@ export class AttributeRequests {
     ];
   }
 
-  private async get({ node: id }: Request): Promise<Answer> {
-    const { nodes, attributes } = this.mounted;
+  private async get({ node: id, isFoundAgain }: Request): Promise<Answer> {
+    const { nodes, attributes, caching } = this.mounted;
     const node = nodes.get(id);
     try {
       const { stat, validMs } = await attributes.of(node);
       return tell(node, stat, validMs);
     } catch (error) {
-      return tell(node, statOfRemoved(node, error), 0, true);
+      // the name has led to these attributes during the call
+      if (isFoundAgain && node.openCount === 0 && node.lastStat?.isFile() && isNameGone(error)) return tell(node, node.lastStat, 0);
+      const { stat, isRemoved } = await statWithoutName(nodes, node, error);
+      return tell(node, stat, node.isGone ? 0 : caching.attributesMs, isRemoved);
     }
   }
 

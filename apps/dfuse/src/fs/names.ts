@@ -67,6 +67,7 @@ export class NameRequests {
       // ESTALE itself would reach a program that calls mkdir. Whatever is asked of this number is answered so, and called again.
       return entryReply({ ...entry, node: nodes.table.unusedId() }, CACHING_OFF);
     }
+    request.found = entry?.node;
     if (entry) return this.refer(request, entry);
     request.endsWalk = true;
     if (caching.absentMs === 0) throw new ErrnoError('ENOENT', name.toString());

@@ -12,6 +12,10 @@ export class Request {
   readonly thread: number;
   /** The call was told ESTALE, and its path has been looked up anew since. */
   isRetry = false;
+  /** In that try a name has led to its node. There is no third one. */
+  isFoundAgain = false;
+  /** The node that it has looked up. */
+  found: bigint | undefined;
   /** It has looked for a name that is not there: the call looks no further. */
   endsWalk = false;
   /** Takes back what the answer gives the kernel, a reference or an open file, when nobody waits for the answer any more. */

@@ -152,7 +152,11 @@ export class Session {
       if (!SILENT.has(request.opcode)) this.fail(request, ENOSYS);
       return;
     }
-    if (!this.retries.isEmpty) request.isRetry = this.retries.isRetry(request, performance.now());
+    if (!this.retries.isEmpty) {
+      const hasFound = this.retries.hasFound(request);
+      request.isRetry = this.retries.isRetry(request, performance.now());
+      request.isFoundAgain = request.isRetry && hasFound;
+    }
     void this.run(request, handler);
   }
 
@@ -172,6 +176,7 @@ export class Session {
       if (errno === ESTALE) await Promise.race([this.doubting, setTimeout(DOUBTING_MS, undefined, { ref: false })]);
       if (!isSilent && !request.isAbandoned) this.fail(request, typeof errno === 'number' ? Math.abs(errno) : EIO);
     } finally {
+      if (request.isRetry && request.found !== undefined) this.retries.found(request, request.found);
       if (request.isRetry && request.endsWalk) this.retries.walkEnded(request);
       this.running.delete(request);
     }

@@ -8,7 +8,7 @@ import type { Answer, Handler } from '../../protocol/session.js';
 import { ErrnoError } from '../errno.js';
 import { unlockAtClose, unlockAtLastClose } from '../locks/closing.js';
 import type { Mounted, OpenFile } from '../mounted.js';
-import { checkStillThere, isNameGone } from '../nodes/nameless.js';
+import { isNameGone, removalOf } from '../nodes/nameless.js';
 import type { Node } from '../nodes/node_table.js';
 import { isFile } from '../nodes/nodes.js';
 import { Overlaps, type Span } from './overlaps.js';
@@ -66,7 +66,12 @@ export class DataRequests {
     const access = (flags & O_ACCMODE) === 0 && !isCut ? 'r' : 'rw';
     if (access === 'rw') await nodes.lostNames.check(node, request);
     const needsStat = caching.keepsData || caching.attributesMs > 0 || isCut;
-    const { opened, stat } = needsStat ? await nodes.openWithStat(node, access) : await nodes.open(node, access);
+    const opening = needsStat ? nodes.openWithStat(node, access) : nodes.open(node, access);
+    const { opened, stat } = await opening.catch((error: unknown) => {
+      // the name has led to this file during the call
+      if (request.isFoundAgain && access === 'r' && isNameGone(error)) return nodes.openAsSeen(node, access);
+      throw error;
+    });
     if (!isFile(opened)) throw new ErrnoError('EINVAL', opened.path);
     if (isCut) await this.cut(node, opened, stat?.size === 0n, request.uid);
     else if (stat) await this.bringUpToDate(node, stat);
@@ -106,9 +111,11 @@ export class DataRequests {
     const storing = this.mounted.nodes.writes.settled(node);
     if (storing) await storing;
     const found = { hasHoles: false };
-    const length = await file.read(into, offset, () => (found.hasHoles = true));
-    const endsEarly = length < into.length && !(node.lastStat && offset + BigInt(length) >= node.lastStat.size);
-    if (found.hasHoles || endsEarly) await checkStillThere(this.mounted.nodes, node);
+    let length = await file.read(into, offset, () => (found.hasHoles = true));
+    if (found.hasHoles || (length < into.length && !isAtKnownEnd(node, offset + BigInt(length)))) {
+      const removal = await removalOf(this.mounted.nodes, node, file);
+      if (removal !== undefined) length = await file.readBefore(removal, into, offset);
+    }
     return length === into.length ? into : into.subarray(0, length);
   }
 
@@ -190,17 +197,25 @@ export class DataRequests {
 
   /** SEEK_DATA or SEEK_HOLE. The kernel asks without sending what programs have written to its cache, which must not pass for a hole. */
   private async seek(request: Request): Promise<Answer> {
-    const { nodes, source } = this.mounted;
     // then the kernel takes all for data, up to the end as it knows it
-    if (source.writesBack) throw new ErrnoError('ENOSYS', 'holes of files that the kernel writes back');
-    const { file, node } = this.fileOf(request.u64());
+    if (this.mounted.source.writesBack) throw new ErrnoError('ENOSYS', 'holes of files that the kernel writes back');
+    const open = this.fileOf(request.u64());
     const offset = BigInt.asIntN(64, request.u64());
     const what = request.u32() === SEEK_DATA ? 'data' : 'hole';
+    const found = offset < 0n ? undefined : await this.find(open, what, offset);
+    if (found === undefined) throw new ErrnoError('ENXIO', `${open.node.path} has no ${what} from ${offset} on`);
+    return offsetReply(found);
+  }
+
+  private async find({ file, node }: OpenFile, what: 'data' | 'hole', offset: bigint): Promise<bigint | undefined> {
+    const { nodes } = this.mounted;
     await nodes.writes.settled(node);
     const mayBeMapped = node.writerCount > 0;
-    const found = offset < 0n ? undefined : mayBeMapped ? seekInData(what, offset, await file.size()) : await file.seek(what, offset);
-    if (found === undefined) throw new ErrnoError('ENXIO', `${node.path} has no ${what} from ${offset} on`);
-    return offsetReply(found);
+    const found = mayBeMapped ? seekInData(what, offset, await file.size()) : await file.seek(what, offset);
+    // all of a removed file looks like a hole, which a copy would fill with zeros
+    const holeAt = what === 'hole' ? (found ?? offset) : found === offset ? undefined : offset;
+    const removal = holeAt === undefined || isAtKnownEnd(node, holeAt) ? undefined : await removalOf(nodes, node, file);
+    return removal === undefined ? found : seekInData(what, offset, (await file.statBefore(removal)).size);
   }
 
   private async allocate(request: Request): Promise<Answer> {
@@ -224,6 +239,10 @@ export class DataRequests {
     if (open.node.hasLostLocks) throw new ErrnoError('EIO', `${open.node.path}: its locks were given to others; close it`);
     return open;
   }
+}
+
+function isAtKnownEnd({ lastStat }: Node, offset: bigint): boolean {
+  return lastStat !== undefined && offset >= lastStat.size;
 }
 
 function spanOf({ node }: OpenFile, offset: bigint, length: number): Span {

@@ -6,6 +6,7 @@ import type { Request } from '../../protocol/request.js';
 import type { Answer, Handler } from '../../protocol/session.js';
 import { ErrnoError } from '../errno.js';
 import type { Mounted } from '../mounted.js';
+import type { Node } from '../nodes/node_table.js';
 import type { Locks } from './local_locks.js';
 
 /** Types of a lock, as `fcntl` numbers them. */
@@ -62,16 +63,24 @@ export class LockRequests {
       if (await locks.tryLock(oid, wanted)) throw new ErrnoError('EAGAIN', 'another program has a lock');
     } else if (!(await locks.lock(oid, wanted, () => !request.isAbandoned)))
       throw new ErrnoError('EINTR', 'nobody waits for the lock any more');
-    // The holder of a lock reads what the holder before has written. New attributes are not enough: a mapping never asks for them.
     if (node.isOutdated) {
       node.isOutdated = false;
-      node.forgetting = this.mounted.source.surroundings.forgetContent(node.id).catch((error: unknown) => {
+      node.forgetting = this.catchUp(node).catch((error: unknown) => {
         node.isOutdated = true;
         throw error;
       });
     }
     await node.forgetting;
     return undefined;
+  }
+
+  /**
+   * The holder of a lock reads what the holder before has written, and finds what that has put in the place of the file. New attributes are not
+   * enough: a mapping never asks for them.
+   */
+  private async catchUp(node: Node): Promise<void> {
+    const { nodes, source } = this.mounted;
+    await Promise.all([source.surroundings.forgetContent(node.id), nodes.lostNames.doubtLost(node)]);
   }
 }
 

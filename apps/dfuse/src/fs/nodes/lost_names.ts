@@ -56,16 +56,27 @@ export class LostNames {
   /** Before a file is changed that a program has given by its path. ESTALE when that may be a lost name: the kernel looks it up again. */
   async check(node: Node, { isRetry }: Pick<Request, 'isRetry'>): Promise<void> {
     if (isRetry) return;
-    const { table } = this;
     // a call may have passed the name before the kernel was told
-    let isLost = node.ways.lostCount > 0 || performance.now() - node.ways.toldLostMs < SLACK_MS;
-    await forEachLimit(table.isShared(node) ? node.ways.seenSince(this.trustedSinceMs(node)) : [], READS_IN_FLIGHT, async (way) => {
+    const wasLost = node.ways.lostCount > 0 || performance.now() - node.ways.toldLostMs < SLACK_MS;
+    const lost = this.table.isShared(node) ? await this.lostWays(node) : [];
+    for (const way of lost) this.table.lost(node, way);
+    if (wasLost || lost.length > 0) throw new ErrnoError('ESTALE', `${node.path} has lost a name`);
+  }
+
+  /** Resolves when the kernel trusts no name of an open file that is gone. Only for callers that hold no lock of a folder. */
+  async doubtLost(node: Node): Promise<void> {
+    for (const { parent, name } of await this.lostWays(node)) await this.surroundings.doubtName(parent, name);
+  }
+
+  /** Of the names by which the kernel may come to a node without asking, those that do not lead to it any more. */
+  private async lostWays(node: Node): Promise<Way[]> {
+    const { table } = this;
+    const lost: Way[] = [];
+    await forEachLimit(node.ways.seenSince(this.trustedSinceMs(node)), READS_IN_FLIGHT, async (way) => {
       const found = await table.get(way.parent)?.folder?.find(way.name, 'open');
-      if (found && table.find(found.inode) === node) return;
-      table.lost(node, way);
-      isLost = true;
+      if (!found || table.find(found.inode) !== node) lost.push(way);
     });
-    if (isLost) throw new ErrnoError('ESTALE', `${node.path} has lost a name`);
+    return lost;
   }
 
   private trustedSinceMs({ folder }: Node): number {

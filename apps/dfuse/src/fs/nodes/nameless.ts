@@ -1,31 +1,60 @@
-import { isDfsError, type DfsStat } from '@daos/dfs';
+import type { Epoch } from '@daos/common';
+import { isDfsError, type DfsFile, type DfsStat } from '@daos/dfs';
 
 import { ErrnoError } from '../errno.js';
 import type { Node } from './node_table.js';
-import type { Nodes } from './nodes.js';
+import { isFile, type Nodes } from './nodes.js';
 
 /**
- * A node is found by its name, but programs keep what they have open when the name goes. Where another client has taken it, they get errors: a file
- * that was removed and then written to cannot be told from a renamed one, and has zeros where its data were.
+ * A node is found by its name, but programs keep what they have open when another client takes the name away. A file that was renamed goes on with the
+ * attributes that it was last seen with. One that was removed is read as it was, until aggregation takes that. All else is ESTALE: what the object of a
+ * removed file holds has zeros where its data were.
  */
 
-/**
- * The last attributes of what this mount has removed, for a node whose look-up has failed with `error`. ESTALE for what others have: the kernel
- * may be on its way along a path, which it then looks up again.
- */
-export function statOfRemoved({ isGone, lastStat, path }: Node, error: unknown): DfsStat {
-  if (!isNameGone(error)) throw error;
-  if (isGone && lastStat) return lastStat;
-  throw new ErrnoError('ESTALE', path, { cause: error });
+export interface NamelessStat {
+  readonly stat: DfsStat;
+  readonly isRemoved: boolean;
 }
 
-/** For a read that has found nothing where data may have been: ESTALE when another client has removed the file. */
-export async function checkStillThere(nodes: Nodes, node: Node): Promise<void> {
-  await nodes.find(node).catch((error: unknown) => {
-    throw isNameGone(error) ? new ErrnoError('ESTALE', `${node.path} was removed by another client`) : error;
-  });
+/**
+ * Attributes of a node whose look-up has failed with `error`. ESTALE for what others have taken and no program has open: the kernel is on its way
+ * along a path, which it then looks up again.
+ */
+export async function statWithoutName(nodes: Nodes, node: Node, error: unknown): Promise<NamelessStat> {
+  if (!isNameGone(error)) throw error;
+  if (node.isGone && node.lastStat) return { stat: node.lastStat, isRemoved: true };
+  if (node.openCount === 0) throw new ErrnoError('ESTALE', node.path, { cause: error });
+  const { opened } = await nodes.openAsSeen(node, 'r');
+  try {
+    if (!isFile(opened)) throw new ErrnoError('ESTALE', node.path, { cause: error });
+    const present = await opened.statFrom(node.inode);
+    const removal = await removalOfNameless(node, opened);
+    if (removal === undefined) return { stat: await nodes.withStored(opened, present), isRemoved: node.isRemoved };
+    return { stat: await opened.statBefore(removal, node.lastStat?.content.epoch), isRemoved: true };
+  } finally {
+    void opened.close().catch(() => undefined);
+  }
+}
+
+/** For who has found nothing where data may have been: the epoch at which another client has removed the file; undefined: nobody has. */
+export async function removalOf(nodes: Nodes, node: Node, file: DfsFile): Promise<Epoch | undefined> {
+  try {
+    await nodes.find(node);
+    return undefined;
+  } catch (error) {
+    if (!isNameGone(error)) throw error;
+    return removalOfNameless(node, file);
+  }
 }
 
 export function isNameGone(error: unknown): boolean {
   return isDfsError(error, 'ENOENT') || (error instanceof ErrnoError && (error.code === 'ENOENT' || error.code === 'ESTALE'));
+}
+
+async function removalOfNameless(node: Node, file: DfsFile): Promise<Epoch | undefined> {
+  const fate = await file.fate(node.seen);
+  if (fate.kind === 'unknown') throw new ErrnoError('ESTALE', `${node.path} may have been removed by another client`);
+  if (fate.kind === 'removed') return fate.epoch;
+  node.seen = fate.seen;
+  return undefined;
 }

@@ -1,5 +1,5 @@
 import type { ObjectId } from '@daos/common';
-import { sharedName, type ContentState, type DfsDirectory, type DfsStat, type FoundEntry, type Inode } from '@daos/dfs';
+import { sharedName, type ContentState, type DfsDirectory, type DfsStat, type FoundEntry, type Inode, type Sighting } from '@daos/dfs';
 
 import type { WriteFailure } from '../content/write_behind.js';
 import { Ways, wayKey, wayOf, type Way } from './ways.js';
@@ -35,6 +35,7 @@ export class Node {
   isGone = false;
   /** Its attributes as they were last seen; undefined when this mount has written it since. */
   lastStat: DfsStat | undefined;
+  seen: Sighting = { ms: performance.now(), epoch: 0n };
   /** Who may have locks of ranges, and through which open file. */
   rangeOwners: Map<string, bigint> | undefined;
   /** Ends with the last change of its names that has begun; see `NameChanges`. */
@@ -73,6 +74,11 @@ export class Node {
 
   get oid(): ObjectId {
     return this.inode.oid;
+  }
+
+  /** It has a name, and had it while these attributes were read. */
+  wasSeen({ content: { epoch = 0n } }: DfsStat): void {
+    this.seen = { ms: performance.now(), epoch };
   }
 
   get path(): string {

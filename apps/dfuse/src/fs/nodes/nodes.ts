@@ -87,6 +87,7 @@ export class Nodes {
     const node = this.refer(parent, name, found, isFolder ? opened : undefined);
     node.content = stat.content;
     node.lastStat = stat;
+    node.wasSeen(stat);
     if (!isFolder || known) void opened.close().catch(() => undefined);
     return { node: node.id, ino: node.ino, stat };
   }
@@ -106,7 +107,7 @@ export class Nodes {
   }
 
   /** Opens what a node was when it was last seen. */
-  async openAsSeen(node: Node, access: FileAccess): Promise<{ readonly opened: Opened }> {
+  async openAsSeen(node: Node, access: FileAccess): Promise<{ readonly opened: Opened; readonly stat?: undefined }> {
     await this.writes.settled(node);
     while (node.changing) await node.changing;
     return { opened: this.handleOf(node, access) };
@@ -147,6 +148,7 @@ export class Nodes {
   /** Attributes that were put together of a name and of data, unless the file was removed between the two: then what `find` throws. */
   async confirmed(node: Node, stat: DfsStat): Promise<DfsStat> {
     if (mayBeRemoved(stat)) await this.find(node);
+    node.wasSeen(stat);
     return stat;
   }
 
