@@ -1,5 +1,7 @@
 /** Latencies of a run, kept whole up to a bound and sampled evenly beyond it (reservoir of the newest per slot). */
 const SAMPLES_MAX = 1 << 20;
+/** Synchronous operations between two looks at the clock. */
+const SYNC_SLICE = 16;
 
 export class LatencyRecorder {
   private readonly samples = new Float64Array(SAMPLES_MAX);
@@ -67,4 +69,31 @@ export async function measure(
   };
   await Promise.all(Array.from({ length: Math.min(inFlight, count) }, worker));
   return { operations: done, seconds: (performance.now() - started) / 1000, latency };
+}
+
+/**
+ * As `measure` for operations that mostly need no wait, one after the other: the clock must not cost more
+ * than they do.
+ */
+export async function measureSync(
+  count: number,
+  operation: (i: number) => unknown,
+  { secondsMin = 0, latency = new LatencyRecorder() }: MeasureLimits,
+): Promise<Measured> {
+  const started = performance.now();
+  let operations = 0;
+  do {
+    for (let i = 0; i < count;) {
+      const begun = performance.now();
+      const end = Math.min(count, i + SYNC_SLICE);
+      const slice = end - i;
+      for (; i < end; i++) {
+        const result = operation(i);
+        if (result instanceof Promise) await result;
+      }
+      latency.add(((performance.now() - begun) * 1000) / slice);
+    }
+    operations += count;
+  } while (performance.now() - started < secondsMin * 1000);
+  return { operations, seconds: (performance.now() - started) / 1000, latency };
 }
