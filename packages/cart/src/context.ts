@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 
-import { DaosError, hlcOfWords, hlcWordsAbove } from '@daos/common';
+import { DaosError } from '@daos/common';
 import { getLogger, RateLimit, systemClock, systemRandom } from '@daos/gurt';
 
 import { uriOf } from './connection/address.js';
@@ -15,10 +15,11 @@ import type { CollectiveOptions, CollectiveResult, CorpcOps } from './collective
 import { Flusher } from './connection/connection.js';
 import { DeadlineTimer, TICK_MS } from './call/deadline_timer.js';
 import type { FaultHook } from './fault.js';
-import { NO_RANK, type FrameHeader } from './wire/frame.js';
+import { FrameStamper } from './frame_stamper.js';
+import type { FrameHeader } from './wire/frame.js';
 import { PrimaryGroup } from './group/primary_group.js';
 import { answerUriLookup, UriLookup } from './group/uri_lookup.js';
-import { HandlerTable, moduleOf, serve, serveOneWay, type ServedProtocol } from './call/handler_table.js';
+import { HandlerTable, serve, serveOneWay, type ServedProtocol } from './call/handler_table.js';
 import { BULK_BUDGET_BYTES, ENGINE_BULK_BUDGET_BYTES, INBOUND_BYTES_MAX, TIMEOUT_MAX_MS } from './limits.js';
 import { Listener } from './connection/listener.js';
 import { netMetrics, type NetMetrics } from './net_metrics.js';
@@ -30,7 +31,6 @@ import { RequestMemory } from './call/request_memory.js';
 import { ServerConnection } from './connection/server_connection.js';
 import type { ServerSide } from './call/server_side.js';
 import { SocketReader } from './connection/socket_reader.js';
-import { SWIM_MODULE } from './swim/rpc.js';
 import { TlsIdentity, tlsFilesOf } from './connection/tls_identity.js';
 import {
   RpcFeature,
@@ -47,7 +47,6 @@ import {
 
 const log = getLogger('crt');
 const COMPLAINT_INTERVAL_MS = 60_000;
-const CLOCK_COMPLAINT_INTERVAL_MS = 3_600_000;
 const POOL_RETAINED_BYTES = 32 * 1024 * 1024;
 
 /** A context that only calls. */
@@ -82,9 +81,6 @@ export class CartContext implements RpcCaller {
   private readonly metrics: NetMetrics;
   private readonly listener: Listener;
   private closed = false;
-  /** A client's view of the servers' clock: the latest HLC that came, in words. */
-  private serverHlcHigh = 0;
-  private serverHlcLow = 0;
   private readonly inFlightMax: number;
   private timeoutMs: number;
   private readonly tag: number;
@@ -93,7 +89,7 @@ export class CartContext implements RpcCaller {
   private readonly serverSide: ServerSide;
   private readonly onInternalError: CartListenOptions['onInternalError'];
   private readonly onImpostor: CartListenOptions['onImpostor'];
-  private readonly clockComplaints = new RateLimit(CLOCK_COMPLAINT_INTERVAL_MS);
+  private readonly stamper: FrameStamper;
   private readonly regulateAll = (): void => this.incoming.forEach((connection) => connection.regulate());
   private readonly activeRpcs = (): number => this.router.onWire + this.serving;
 
@@ -111,6 +107,7 @@ export class CartContext implements RpcCaller {
     this.group = options.group ?? new PrimaryGroup();
     if (listen?.rank !== undefined) this.group.setSelf(listen.rank);
     this.listens = listen !== undefined;
+    this.stamper = new FrameStamper(this.group, this.tag, this.listens, options);
     this.onInternalError = listen?.onInternalError;
     this.onImpostor = listen?.onImpostor;
     const tls = options.tls ?? tlsFilesOf(process.env);
@@ -405,49 +402,10 @@ export class CartContext implements RpcCaller {
     serveBulk(this, this.bulks);
   }
 
-  /** Who and when: clients forward the servers' clock, so that theirs never moves it. */
-  private stamp(header: FrameHeader): void {
-    header.srcRank = this.group.selfRankOnWire;
-    header.srcTag = this.tag;
-    header.dstRank = NO_RANK;
-    header.dstTag = 0;
-    header.groupVersion = this.group.version;
-    const { hlc } = this.options;
-    if (this.listens && hlc) {
-      hlc.advance();
-      header.hlcHigh = hlc.high;
-      header.hlcLow = hlc.low;
-    } else {
-      header.hlcHigh = this.serverHlcHigh;
-      header.hlcLow = this.serverHlcLow;
-    }
-  }
-
-  /** A clock that is too far ahead is no reason to take its owner for dead, so SWIM goes on. */
-  private merge(high: number, low: number, opcode: number): void {
-    if (high === 0 && low === 0) return;
-    if (!this.listens && hlcWordsAbove(high, low, this.serverHlcHigh, this.serverHlcLow)) {
-      this.serverHlcHigh = high;
-      this.serverHlcLow = low;
-    }
-    try {
-      this.options.hlc?.merge(high, low);
-    } catch (error) {
-      this.complainOfClock(error as Error);
-      if (moduleOf(opcode) !== SWIM_MODULE) throw error;
-    }
-  }
-
-  private complainOfClock(error: Error): void {
-    this.clockComplaints.run('', () => {
-      log.crit(error.message);
-      this.options.onClockDrift?.();
-    });
-  }
-
   private makeRouter(): CallRouter {
     // eslint-disable-next-line @typescript-eslint/no-this-alias -- the getter below needs the context
     const context = this;
+    const { stamper } = this;
     const side = {
       get secret() {
         return context.serverSide.secret;
@@ -459,8 +417,8 @@ export class CartContext implements RpcCaller {
       hlc: this.options.hlc,
       identity: this.identity,
       metrics: this.metrics,
-      stamp: (header: FrameHeader): void => this.stamp(header),
-      merge: (high: number, low: number, opcode: number): void => this.merge(high, low, opcode),
+      stamp: (header: FrameHeader): void => stamper.stamp(header),
+      merge: (high: number, low: number, opcode: number): void => stamper.merge(high, low, opcode),
     };
     const lookup = this.listens ? undefined : new UriLookup(this.group, this, this.options.random ?? systemRandom, this.metrics);
     return new CallRouter(this.group, side, this.timer, this.inFlightMax, lookup);
@@ -480,11 +438,12 @@ export class CartContext implements RpcCaller {
       get timeoutMs() {
         return context.timeoutMs;
       },
-      stampHlc: () => this.options.hlc?.get() ?? hlcOfWords(this.serverHlcHigh, this.serverHlcLow),
+      stampHlc: () => this.stamper.now(),
     };
   }
 
   private makeServerSide(admission: ServerSide['admission']): ServerSide {
+    const { stamper } = this;
     return {
       secret: this.options.secret && new SystemSecret(this.options.secret),
       isProofOptional: false,
@@ -502,8 +461,8 @@ export class CartContext implements RpcCaller {
       faultHook: this.options.faultHook,
       onInternalError: this.onInternalError,
       onImpostor: this.onImpostor,
-      stamp: (header) => this.stamp(header),
-      merge: (high, low, opcode) => this.merge(high, low, opcode),
+      stamp: (header) => stamper.stamp(header),
+      merge: (high, low, opcode) => stamper.merge(high, low, opcode),
       closed: (connection) => this.incoming.delete(connection),
     };
   }
