@@ -1,16 +1,16 @@
 import { DaosError } from '@daos/common';
 import { assert, assertNever, type Random } from '@daos/gurt';
 
+import { Follower } from './follower.js';
 import { Leader } from './leader.js';
 import { RaftLog } from './log.js';
 import { majorityOf, membersEncode } from './members.js';
 import type { RaftOutput } from './output.js';
-import { FIRST_ELECTION_PART, LAG_BYTES_MAX, LAG_FACTOR, type RaftParams } from './params.js';
+import { FIRST_ELECTION_PART, LAG_BYTES_MAX, type RaftParams } from './params.js';
+import { PendingWrite } from './pending_write.js';
 import type {
-  Append,
   RaftBase,
   RaftChangeEvent,
-  RaftEntry,
   RaftEntryKind,
   RaftHardState,
   RaftId,
@@ -49,6 +49,8 @@ export class Raft {
   readonly log: RaftLog;
   private readonly params: RaftParams;
   private readonly random: Random;
+  private readonly pending: PendingWrite;
+  private readonly follower: Follower;
   private hard: RaftHardState;
   private current: RaftRole = 'follower';
   private leadership: Leader | undefined;
@@ -57,15 +59,10 @@ export class Raft {
   private heardMs: number;
   private electionMs = 0;
   private votes = new Set<RaftId>();
-  private isInstalling = false;
   private wantsTransfer = false;
 
   private messages: RaftMessage[] = [];
   private replies: RaftMessage[] = [];
-  private hardChanged = false;
-  private truncatedFrom: number | undefined;
-  private unwrittenFrom: number | undefined;
-  private snapshot: SnapshotPart | undefined;
   private changeEvent: RaftChangeEvent | undefined;
 
   constructor(options: RaftOptions) {
@@ -74,6 +71,8 @@ export class Raft {
     this.random = options.random;
     this.hard = options.stored.hardState;
     this.log = new RaftLog(options.stored.base, options.stored.entries, options.stored.applied);
+    this.pending = new PendingWrite(this.log, this.params);
+    this.follower = new Follower(this.id, this.log, this.pending);
     // A promise to a leader that was made before a restart still holds; a new group made none.
     this.heardMs = this.isNew ? -Infinity : options.nowMs;
     this.resetElection(options.nowMs);
@@ -192,12 +191,12 @@ export class Raft {
         return this.onVoteReply(message, nowMs);
       case 'append':
         this.hear(message.from, nowMs);
-        return this.onAppend(message);
+        return this.answerLeader(this.follower.append(message, this.hard.term));
       case 'appendReply':
         return this.leadership?.appendReply(message, nowMs);
       case 'snapshot':
         this.hear(message.from, nowMs);
-        return this.onSnapshot(message);
+        return this.answerLeader(this.follower.snapshot(message, this.hard.term));
       case 'snapshotReply':
         return this.leadership?.snapshotReply(message, nowMs);
       case 'timeoutNow':
@@ -224,14 +223,13 @@ export class Raft {
       messages,
       write: this.takeWrite(nowMs),
       apply,
-      snapshot: this.snapshot,
+      snapshot: this.follower.takePart(),
       replies: this.replies,
       change: this.changeEvent,
       mark: this.log.mark(),
     };
     this.messages = [];
     this.replies = [];
-    this.snapshot = undefined;
     this.changeEvent = undefined;
     return output;
   }
@@ -247,16 +245,13 @@ export class Raft {
   }
 
   /** A part of a snapshot was looked at; `next` is the part that is wanted now. */
-  wantPart({ from, stampMs }: SnapshotPart, next: number): void {
-    this.isInstalling = false;
-    this.replies.push({ kind: 'snapshotReply', from: this.id, to: from, term: this.hard.term, part: next, stampMs });
+  wantPart(part: SnapshotPart, next: number): void {
+    this.replies.push(this.follower.wantPart(part, this.hard.term, next));
   }
 
   /** The state is that of a whole snapshot now, and the log on stable storage is empty behind it. */
   installed(part: SnapshotPart, base: RaftBase): void {
-    this.isInstalling = false;
-    this.log.reset(base);
-    this.accept(part, base.index);
+    this.replies.push(this.follower.installed(part, this.hard.term, base));
   }
 
   private get isNew(): boolean {
@@ -268,7 +263,7 @@ export class Raft {
   }
 
   private get canCampaign(): boolean {
-    return this.members.includes(this.id) && !this.isInstalling;
+    return this.members.includes(this.id) && !this.follower.isInstalling;
   }
 
   private leading(): Leader {
@@ -299,7 +294,7 @@ export class Raft {
 
   private setHard(hard: RaftHardState): void {
     this.hard = hard;
-    this.hardChanged = true;
+    this.pending.noteHardState();
   }
 
   private hear(leader: RaftId, nowMs: number): void {
@@ -330,7 +325,7 @@ export class Raft {
     // The sender has to learn of the newer term: else a leader that cannot reach this replica's term goes on for ever.
     if (message.kind === 'vote') this.refuseVote(message);
     else if (message.kind === 'append' || message.kind === 'snapshot') {
-      this.refuse(message.from, 0, message.stampMs);
+      this.replies.push(this.follower.refuse(message, this.hard.term));
     }
   }
 
@@ -419,74 +414,12 @@ export class Raft {
 
   private append(kind: RaftEntryKind, data: Uint8Array): number {
     const entry = { index: this.log.lastIndex + 1, term: this.hard.term, kind, data };
-    this.addToLog(entry);
+    this.pending.append(entry);
     return entry.index;
   }
 
-  private addToLog(entry: RaftEntry): void {
-    this.log.append(entry);
-    this.unwrittenFrom = Math.min(this.unwrittenFrom ?? Infinity, entry.index);
-  }
-
-  private onAppend(message: Append): void {
-    if (this.isInstalling) return;
-    const { prevIndex, prevTerm, entries } = message;
-    if (prevIndex < this.log.commit) {
-      // An old message: what is committed here is in the leader's log as well.
-      if (prevIndex + entries.length <= this.log.commit) return this.accept(message, this.log.commit);
-    } else if (this.log.termAt(prevIndex) !== prevTerm) {
-      return this.refuse(message.from, prevIndex, message.stampMs, this.log.lastOfTerm(prevIndex, prevTerm));
-    }
-    for (const entry of entries) {
-      if (entry.index <= this.log.commit || this.log.termAt(entry.index) === entry.term) continue;
-      if (entry.index <= this.log.lastIndex) this.truncateFrom(entry.index);
-      this.addToLog(entry);
-    }
-    const last = prevIndex + entries.length;
-    this.log.commit = Math.max(this.log.commit, Math.min(message.commit, last));
-    this.accept(message, last);
-  }
-
-  private truncateFrom(index: number): void {
-    this.log.truncateFrom(index);
-    this.truncatedFrom = Math.min(this.truncatedFrom ?? Infinity, index);
-    if (this.unwrittenFrom !== undefined && this.unwrittenFrom >= index) this.unwrittenFrom = undefined;
-  }
-
-  private accept(message: { readonly from: RaftId; readonly stampMs: number }, index: number): void {
-    this.replies.push({
-      kind: 'appendReply',
-      from: this.id,
-      to: message.from,
-      term: this.hard.term,
-      isAccepted: true,
-      index,
-      hintIndex: 0,
-      hintTerm: 0,
-      stampMs: message.stampMs,
-    });
-  }
-
-  private refuse(to: RaftId, index: number, stampMs: number, hintIndex = 0): void {
-    this.replies.push({
-      kind: 'appendReply',
-      from: this.id,
-      to,
-      term: this.hard.term,
-      isAccepted: false,
-      index,
-      hintIndex,
-      hintTerm: this.log.termAt(hintIndex) ?? 0,
-      stampMs,
-    });
-  }
-
-  private onSnapshot(message: SnapshotPart): void {
-    assert(message.content, 'a snapshot part has content on the wire');
-    if (this.isInstalling) return;
-    if (message.content.base.index <= this.log.commit) return this.accept(message, this.log.commit);
-    this.isInstalling = message.content.isLast;
-    this.snapshot = message;
+  private answerLeader(reply: RaftMessage | undefined): void {
+    if (reply) this.replies.push(reply);
   }
 
   /** Commits what a majority holds, goes on with changes of the group, forgets what nobody needs. */
@@ -509,25 +442,6 @@ export class Raft {
   }
 
   private takeWrite(nowMs: number): RaftWrite | undefined {
-    const hardState = this.hardChanged ? this.hard : undefined;
-    const entries = this.unwrittenFrom === undefined ? [] : this.log.slice(this.unwrittenFrom, Infinity, Infinity);
-    const truncateFrom = this.truncatedFrom;
-    if (!hardState && entries.length === 0 && truncateFrom === undefined) return undefined;
-    this.hardChanged = false;
-    this.unwrittenFrom = this.truncatedFrom = undefined;
-    return { hardState, truncateFrom, entries, base: this.compact(nowMs) };
-  }
-
-  /** Cuts the older half of what is applied, but leaves a follower that lags what it needs, within limits. */
-  private compact(nowMs: number): RaftBase | undefined {
-    const { log, params } = this;
-    const kept = log.applied - log.base.index;
-    if (kept < params.compactThreshold) return undefined;
-    let index = log.base.index + Math.floor(kept / 2);
-    const isLong = kept >= params.compactThreshold * LAG_FACTOR || log.bytes >= LAG_BYTES_MAX;
-    if (this.leadership && !isLong) index = Math.min(index, this.leadership.neededFrom(nowMs));
-    if (index - log.base.index < params.compactThreshold / 4) return undefined;
-    log.cutTo(index);
-    return log.base;
+    return this.pending.take(this.hard, this.leadership, nowMs);
   }
 }
