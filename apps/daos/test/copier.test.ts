@@ -2,13 +2,10 @@ import {
   chmodSync,
   chownSync,
   existsSync,
-  linkSync,
   lstatSync,
   mkdirSync,
-  mkdtempSync,
   readFileSync,
   readdirSync,
-  readlinkSync,
   renameSync,
   rmSync,
   symlinkSync,
@@ -16,57 +13,19 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { randomBytes } from 'node:crypto';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execFileSync } from 'node:child_process';
-import { runCli } from '@daos/control/cli';
 import { fileXattrs, setFileModified, setFileXattr } from '@daos/native';
 import { sameContent } from '@daos/native/testing';
 
-import { Census } from '../src/filesystem/copy/census.js';
 import { Copier, type CopyOptions } from '../src/filesystem/copy/copier.js';
 import type { SourceFile, TargetFile, TreeFolder } from '../src/filesystem/copy/folder.js';
 import { LocalFolder } from '../src/filesystem/copy/local_folder.js';
-import { progressLine } from '../src/filesystem/copy/progress.js';
-import { PROGRAM } from '../src/program.js';
+import { describeTree, makeScratch, makeTree, removeScratch } from './local_trees.js';
 
 let dir = '';
-beforeEach(() => (dir = mkdtempSync(join(tmpdir(), 'daos-copy-'))));
-afterEach(() => {
-  execFileSync('chmod', ['-R', 'u+rwx', dir]);
-  rmSync(dir, { recursive: true });
-});
-
-/** Names, kinds, modes, targets and contents of a tree, as one comparable list. */
-function describeTree(path: string, at = '.'): string[] {
-  const lines: string[] = [];
-  for (const name of readdirSync(path).sort()) {
-    const child = join(path, name);
-    const found = lstatSync(child);
-    const kind = found.isDirectory()
-      ? 'd'
-      : found.isSymbolicLink()
-        ? `l ${readlinkSync(child)}`
-        : `f ${readFileSync(child).toString('base64').slice(0, 64)} ${found.size}`;
-    lines.push(`${at}/${name} ${found.isSymbolicLink() ? '' : (found.mode & 0o7777).toString(8)} ${kind}`);
-    if (found.isDirectory()) lines.push(...describeTree(child, `${at}/${name}`));
-  }
-  return lines;
-}
-
-function makeTree(): void {
-  mkdirSync(join(dir, 'src', 'a', 'deep', 'er'), { recursive: true });
-  writeFileSync(join(dir, 'src', 'empty'), '');
-  writeFileSync(join(dir, 'src', 'a', 'small'), 'hello', { mode: 0o640 });
-  writeFileSync(join(dir, 'src', 'a', 'edge'), randomBytes(256 * 1024));
-  writeFileSync(join(dir, 'src', 'a', 'over'), randomBytes(256 * 1024 + 1));
-  writeFileSync(join(dir, 'src', 'a', 'deep', 'large'), randomBytes(9 * 1024 * 1024 + 7));
-  symlinkSync('../a/small', join(dir, 'src', 'a', 'deep', 'link'));
-  symlinkSync('nowhere', join(dir, 'src', 'dangling'));
-  for (let i = 0; i < 300; i++) writeFileSync(join(dir, 'src', 'a', 'deep', 'er', `f${i}`), String(i));
-  chmodSync(join(dir, 'src', 'a', 'small'), 0o444);
-  chmodSync(join(dir, 'src', 'a', 'deep'), 0o750);
-}
+beforeEach(() => (dir = makeScratch()));
+afterEach(() => removeScratch(dir));
 
 function options(changes: Partial<CopyOptions> = {}): CopyOptions {
   return {
@@ -88,7 +47,7 @@ async function copyDir(copier: Copier, to: TreeFolder = LocalFolder.at(dir), nam
 
 describe('copying a tree', () => {
   it('keeps names, kinds, modes, link targets and contents', async () => {
-    makeTree();
+    makeTree(dir);
     mkdirSync(join(dir, 'src', 'closed'), { mode: 0o700 });
     writeFileSync(join(dir, 'src', 'closed', 'x'), 'x');
     chmodSync(join(dir, 'src', 'closed'), 0o500);
@@ -100,7 +59,7 @@ describe('copying a tree', () => {
   });
 
   it('is right again when it is repeated over a copy that was changed', async () => {
-    makeTree();
+    makeTree(dir);
     await copyDir(new Copier(options()));
     chmodSync(join(dir, 'out', 'a', 'small'), 0o644);
     writeFileSync(join(dir, 'out', 'a', 'small'), 'something longer than before');
@@ -141,7 +100,7 @@ describe('copying a tree', () => {
   });
 
   it('goes on after files that fail, tells of each, and leaves no part of them', async () => {
-    makeTree();
+    makeTree(dir);
     const told: string[] = [];
     let underWay = 0;
     let stored = 0;
@@ -167,7 +126,7 @@ describe('copying a tree', () => {
   });
 
   it('stops when the system is gone, because each file would wait for it', async () => {
-    makeTree();
+    makeTree(dir);
     let stored = 0;
     const gone = failingFolder(
       LocalFolder.at(dir),
@@ -182,7 +141,7 @@ describe('copying a tree', () => {
   });
 
   it('copies the rest when files and links vanish after they were listed', async () => {
-    makeTree();
+    makeTree(dir);
     symlinkSync('x', join(dir, 'src', 'gone'));
     const vanishing: TreeFolder = Object.create(LocalFolder.at(dir), {
       openFolder: { value: async () => listedThenGone(LocalFolder.at(join(dir, 'src'))) },
@@ -255,7 +214,7 @@ describe('copying a tree', () => {
   });
 
   it('keeps times, owners and extended attributes when asked to, of folders after they are full', async () => {
-    makeTree();
+    makeTree(dir);
     const isRoot = process.getuid?.() === 0;
     const files = ['a/small', 'a/deep/large', 'a/deep', 'a', '.'];
     files.forEach((name, i) => {
@@ -300,7 +259,7 @@ describe('copying a tree', () => {
   });
 
   it('stops when it is interrupted', async () => {
-    makeTree();
+    makeTree(dir);
     const controller = new AbortController();
     let stored = 0;
     const folder = failingFolder(
@@ -388,87 +347,3 @@ function listedThenGone(inner: LocalFolder): TreeFolder {
     },
   }) as TreeFolder;
 }
-
-describe('daos filesystem copy', () => {
-  async function run(...argv: string[]): Promise<{ code: number; out: string; err: string }> {
-    let out = '';
-    let err = '';
-    const code = await runCli(PROGRAM, ['fs', 'copy', ...argv], {
-      stdout: { write: (text) => (out += text) },
-      stderr: { write: (text) => (err += text) },
-    });
-    return { code, out, err };
-  }
-
-  it('names the copy by the target, or copies into an existing folder', async () => {
-    makeTree();
-    const src = join(dir, 'src');
-    expect(await run('-s', src, '-d', join(dir, 'out'))).toEqual({
-      code: 0,
-      out: `Successfully copied to POSIX: ${dir}/out\n    Directories: 4\n    Files:       305\n    Links:       2\n`,
-      err: '',
-    });
-    expect((await run('-s', src, '-d', join(dir, 'out'))).code).toBe(0);
-    expect(describeTree(join(dir, 'out', 'src'))).toEqual(describeTree(src));
-  });
-
-  it('refuses a target inside its source, and a source that is not there', async () => {
-    makeTree();
-    expect((await run('-s', join(dir, 'src'), '-d', join(dir, 'src', 'a', 'b'))).err).toContain('DER_INVAL(-1003): Invalid parameters\n');
-    expect(await run('-s', join(dir, 'nosuch'), '-d', join(dir, 'x'))).toEqual({
-      code: 1,
-      out: '',
-      err:
-        `ERROR: Failed to stat '${dir}/nosuch': The specified entity does not exist (-1005)\n` +
-        'ERROR: fs copy failed: The specified entity does not exist (-1005)\n' +
-        `ERROR: daos: failed to copy ${dir}/nosuch -> ${dir}/x: DER_NONEXIST(-1005): The specified entity does not exist\n`,
-    });
-    expect((await run('-s', join(dir, 'src', 'empty'), '-d', join(dir, 'none', 'x'))).err).toContain(`Failed to stat '${dir}/none'`);
-  });
-
-  it('refuses to copy a file or folder to itself, whatever path leads there, and leaves it as it is', async () => {
-    makeTree();
-    symlinkSync('src', join(dir, 'way'));
-    mkdirSync(join(dir, 'other', 'a'), { recursive: true });
-    linkSync(join(dir, 'src', 'a', 'over'), join(dir, 'other', 'a', 'over'));
-    const before = describeTree(join(dir, 'src'));
-    const refused = [
-      [join(dir, 'src', 'a', 'over'), join(dir, 'src', 'a')],
-      [join(dir, 'src', 'a', 'over'), join(dir, 'way', 'a', 'over')],
-      [join(dir, 'src', 'a', 'small'), join(dir, 'way', 'a')],
-      [join(dir, 'src', 'a'), join(dir, 'src')],
-      [join(dir, 'src', 'a'), join(dir, 'other')],
-    ] as const;
-    for (const [src, dst] of refused) expect((await run('-s', src, '-d', dst)).err).toContain('Source and destination are the same');
-    expect(describeTree(join(dir, 'src'))).toEqual(before);
-  });
-
-  it('ends when a link leads the copy of a folder into the folder', async () => {
-    makeTree();
-    symlinkSync(join('src', 'a'), join(dir, 'way'));
-    expect((await run('-s', join(dir, 'src'), '-d', join(dir, 'way', 'copy'))).err).toContain('Source and destination are the same');
-  });
-});
-
-describe('what a terminal shows of a copy', () => {
-  it('has totals, a rate and the time left once all is counted', () => {
-    const stats = { files: 10, bytes: 500_000_000 };
-    expect(progressLine(stats, { files: 12, bytes: 600_000_000, isComplete: false }, 5)).toBe(
-      '10 of 12+ files, 500 MB of 600 MB+, 100 MB/s',
-    );
-    expect(progressLine(stats, { files: 20, bytes: 1_000_000_000, isComplete: true }, 5)).toBe(
-      '10 of 20 files, 500 MB of 1.0 GB, 100 MB/s, 0:05 left',
-    );
-    expect(progressLine(stats, { files: 20, bytes: 400_000_000_000, isComplete: true }, 5)).toMatch(/, 1:06:3\d left$/);
-    expect(progressLine(stats, { files: 2, bytes: 3, isComplete: true }, 0.1)).toBe('10 of 10 files, 500 MB of 500 MB');
-  });
-
-  it('counts what there is to copy', async () => {
-    makeTree();
-    const census = new Census(new AbortController().signal);
-    const from = LocalFolder.at(dir);
-    const node = await from.node(Buffer.from('src'));
-    if (node) await census.count(from, node);
-    expect(census).toMatchObject({ files: 305, bytes: 2 * 256 * 1024 + 1 + 9 * 1024 * 1024 + 7 + 5 + 790 });
-  });
-});
