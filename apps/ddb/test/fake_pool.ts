@@ -30,6 +30,7 @@ export const CONTAINER = '3550f5df-e6b1-4415-947e-82e15cf769af';
 export const OTHER = '4550f5df-e6b1-4415-947e-82e15cf769af';
 export const OID: UnitOid = { oid: { hi: 0n, lo: 13n }, shard: 0, layoutVersion: 1 };
 export const PATH = `/mnt/daos/${POOL}/vos-0`;
+export const OBJECT_PATH = `/${CONTAINER}/0.13.0.1`;
 
 interface FakeValue {
   value: DdbValue;
