@@ -34,7 +34,7 @@ export class TestSystem {
     return {
       name: 'daos_server',
       port: this.port,
-      hostlist: [`127.0.0.1:${this.port}`],
+      hostlist: [this.address],
       transport_config: { allow_insecure: true, ca_cert: '', cert: '', key: '' },
       path: undefined,
     };
@@ -42,6 +42,10 @@ export class TestSystem {
 
   mount(index = 0): string {
     return join(this.dir, `engine${index}`, 'scm');
+  }
+  /** Of the control port. */
+  get address(): string {
+    return `127.0.0.1:${this.port}`;
   }
   get logFile(): string {
     return join(this.dir, 'server.log');
@@ -112,8 +116,12 @@ engines:${engines.join('')}
     }
   }
 
+  logText(): string {
+    return readFileSync(this.logFile, 'utf8');
+  }
+
   private logTail(): string {
-    return readFileSync(this.logFile, 'utf8').split('\n').slice(-30).join('\n');
+    return this.logText().split('\n').slice(-30).join('\n');
   }
 
   async stop(): Promise<void> {
