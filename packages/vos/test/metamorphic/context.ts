@@ -4,7 +4,7 @@ import { seededRandom, type Random } from '@daos/gurt';
 import { DtxHandle, type DtxId, type KeyFlavours, type VosContainer } from '../../src/index.js';
 import { turn } from '../umem/faulty_disk.js';
 import { History, Mismatch, type Change } from './history.js';
-import type { Model } from './model.js';
+import type { Model } from './model/model.js';
 import { pick, randomKeys } from './values.js';
 
 export const OBJECTS = 2;

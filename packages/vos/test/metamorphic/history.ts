@@ -1,7 +1,7 @@
 import { isDaosError, type DerName, type Epoch } from '@daos/common';
 
 import type { KeyFlavours } from '../../src/index.js';
-import { Model } from './model.js';
+import { Model } from './model/model.js';
 
 /** Thrown when VOS and the model disagree; the first words say what about. */
 export class Mismatch extends Error {}

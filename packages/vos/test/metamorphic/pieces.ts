@@ -3,7 +3,7 @@ import { crc32 } from 'node:zlib';
 import { IodType, type Epoch, type Iod } from '@daos/common';
 
 import type { VosFetchedIod } from '../../src/index.js';
-import type { ModelPiece } from './model.js';
+import type { ModelPiece } from './model/values.js';
 import { checkStored } from './values.js';
 
 /** What shows of an array from one index to another; without data where only the extents were asked for. */

@@ -5,7 +5,7 @@ import type { IodChecksums, VosPiece } from '../../src/index.js';
 import { chunkCount, recordsPerChunk } from '../../src/value/chunks.js';
 import { array, number64, single } from '../fixture.js';
 import { Mismatch } from './history.js';
-import { INDEX_LIMIT } from './model.js';
+import { INDEX_LIMIT } from './model/values.js';
 
 const CHUNK_BYTES = 16;
 /** Of the last two, which go to the data file, one is in the log, too, and the other is flushed beside it. */

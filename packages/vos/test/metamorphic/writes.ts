@@ -3,7 +3,8 @@ import { Cond, type DerName, type Epoch, type Iod } from '@daos/common';
 import type { DtxHandle, IodChecksums, VosArrayRemove, VosPunch, VosUpdate } from '../../src/index.js';
 import { single, unitOid } from '../fixture.js';
 import type { Context, IssueOptions } from './context.js';
-import { INDEX_LIMIT, type Model } from './model.js';
+import type { Model } from './model/model.js';
+import { INDEX_LIMIT } from './model/values.js';
 import { checksumsOf, pick, randomIod, randomValue, show, showIod, shuffled } from './values.js';
 
 const FILE_BYTES_MIN = 4096;

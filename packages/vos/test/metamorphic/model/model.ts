@@ -11,137 +11,19 @@ import {
   type Recx,
 } from '@daos/common';
 
-import type { VosArrayRemove } from '../../src/index.js';
-import type { KeyFlavours, VosPunch, VosQuery, VosUpdate } from '../../src/types.js';
+import type { VosArrayRemove } from '../../../src/index.js';
+import type { KeyFlavours, VosPunch, VosQuery, VosUpdate } from '../../../src/types.js';
+import { TOP, existsForWriter, see, type Entry, type Log, type Seen } from './log.js';
+import { compareKeys, hex, makeAkey, wrote, type ModelAkey, type ModelDkey, type ModelObject, type ModelRecord } from './tree.js';
+import { INDEX_LIMIT, applyExtents, cut, takeBack, visibleExtents, visibleSingle, type ModelPiece } from './values.js';
+
+/** `none`: unknown, not prepared, or aborted. */
+export type TxState = 'none' | 'prepared' | 'committed';
 
 /**
  * What VOS should do, said as simply as possible: every version of everything in maps, every question answered by
  * looking at all of it. Array indices are small numbers here.
  */
-type Log = Map<Epoch, Entry>;
-
-/** An update or a punch; `tx`: of a transaction that is not decided. */
-interface Entry {
-  kind: 'U' | 'P';
-  tx: number;
-}
-
-interface ModelRecord {
-  epoch: Epoch;
-  tx: number;
-  lo: number;
-  hi: number;
-  /** Undefined: a hole. */
-  data: Uint8Array | undefined;
-  size: number;
-}
-
-interface ModelAkey {
-  key: Uint8Array;
-  log: Log;
-  kind: IodType;
-  /** Transactions that have written to it, 0 for none. */
-  writers: Set<number>;
-  recordSize: number;
-  singles: Map<Epoch, { data: Uint8Array; tx: number }>;
-  records: ModelRecord[];
-  removedAt: Set<Epoch>;
-}
-
-interface ModelDkey {
-  key: Uint8Array;
-  log: Log;
-  akeys: Map<string, ModelAkey>;
-}
-
-interface ModelObject {
-  log: Log;
-  maxWrite: Epoch;
-  /** The same of transactions that are not decided, by their numbers. */
-  openWrites: Map<number, Epoch>;
-  dkeys: Map<string, ModelDkey>;
-}
-
-interface Seen {
-  exists: boolean;
-  punch: Epoch;
-  /** Newest punch, those of open transactions included: what writers go by. */
-  anyPunch: Epoch;
-  create: Epoch;
-}
-
-/** `none`: unknown, not prepared, or aborted. */
-export type TxState = 'none' | 'prepared' | 'committed';
-
-export interface ModelPiece {
-  lo: number;
-  hi: number;
-  epoch: Epoch;
-  data: Uint8Array;
-}
-
-export const INDEX_LIMIT = 600;
-
-const TOP: Seen = { exists: true, punch: 0n, anyPunch: 0n, create: 0n };
-
-/** What of a log is seen at `hi` below a parent by transaction `own`; nothing exists under what does not exist. */
-function see(log: Log | undefined, hi: Epoch, parent: Seen, own: number): Seen {
-  let create = 0n;
-  let { punch, anyPunch } = parent;
-  if (!log || log.size === 0) return { exists: false, punch, anyPunch, create };
-  const newestFirst = log.size > 1 ? [...log].sort((a, b) => (a[0] < b[0] ? 1 : -1)) : log;
-  for (const [epoch, { kind, tx }] of newestFirst) {
-    if (epoch > hi) continue;
-    if (epoch <= parent.punch) break;
-    if (kind === 'P' && epoch > anyPunch) anyPunch = epoch;
-    if (tx !== 0 && tx !== own) continue;
-    if (kind === 'P') {
-      punch = epoch;
-      break;
-    }
-    create = epoch;
-  }
-  return { exists: create !== 0n && parent.exists, punch, anyPunch, create };
-}
-
-/** True for whoever writes: what open transactions punch is gone for them, what they make is not there yet. */
-function existsForWriter(seen: Seen): boolean {
-  return seen.exists && seen.create > seen.anyPunch;
-}
-
-/** Notes the newest write. `tx`: the transaction whose it is, unless that is decided. */
-function wrote(object: ModelObject, epoch: Epoch, tx: number): void {
-  if (tx !== 0) object.openWrites.set(tx, epoch);
-  else if (epoch > object.maxWrite) object.maxWrite = epoch;
-}
-
-/** The part [lo, hi] of a record. */
-function cut(record: ModelRecord, lo: number, hi: number): ModelRecord {
-  return { ...record, lo, hi, data: record.data?.subarray((lo - record.lo) * record.size, (hi + 1 - record.lo) * record.size) };
-}
-
-/** An array without records is as if it had never been written. */
-function takeBack(akey: ModelAkey, tx: number): void {
-  const left = akey.records.filter((record) => record.tx !== tx);
-  const isEmptied = left.length === 0 && akey.records.length > 0 && akey.removedAt.size === 0;
-  akey.records = left;
-  if (isEmptied) akey.recordSize = 0;
-}
-
-const names = new WeakMap<Uint8Array, string>();
-
-/** A key as text. A program has few keys and asks for them all the time. */
-function hex(bytes: Uint8Array): string {
-  let name = names.get(bytes);
-  if (name === undefined) names.set(bytes, (name = Buffer.from(bytes).toString('hex')));
-  return name;
-}
-
-export function compareKeys(a: Uint8Array, b: Uint8Array, flavour: KeyFlavour): number {
-  if (flavour === 'uint64') return Buffer.compare(Buffer.from(a).reverse(), Buffer.from(b).reverse());
-  return Buffer.compare(a, b);
-}
-
 export class Model {
   private readonly objects = new Map<number, ModelObject>();
 
@@ -190,10 +72,6 @@ export class Model {
 
   private see(log: Log | undefined, hi: Epoch, parent: Seen): Seen {
     return see(log, hi, parent, this.own);
-  }
-
-  private sees(tx: number): boolean {
-    return tx === 0 || tx === this.own;
   }
 
   /** Why the update must be refused (any of the errors will do); empty: it must not. */
@@ -252,27 +130,14 @@ export class Model {
     if (!dkeyExists) dkey.log.set(epoch, { kind: 'U', tx });
     wrote(object, epoch, tx);
     request.iods.forEach((iod, i) => {
-      const akey = this.makeAkey(dkey, iod.akey);
+      const akey = makeAkey(dkey, iod.akey);
       if (!dkeyExists || !existsForWriter(this.see(akey.log, epoch, atDkey))) akey.log.set(epoch, { kind: 'U', tx });
       akey.kind = iod.type;
       akey.writers.add(tx);
       const value = request.values[i] ?? new Uint8Array(0);
       if (iod.type === IodType.SINGLE) akey.singles.set(epoch, { data: iod.size === 0 ? new Uint8Array(0) : value, tx });
-      else this.applyExtents(akey, iod, value, epoch, tx);
+      else applyExtents(akey, iod, value, epoch, tx);
     });
-  }
-
-  private applyExtents(akey: ModelAkey, iod: Iod, value: Uint8Array, epoch: Epoch, tx: number): void {
-    if (iod.size > 0 && iod.recxs.some(({ nr }) => nr > 0n)) akey.recordSize = iod.size;
-    let at = 0;
-    for (const { idx, nr } of iod.recxs) {
-      if (nr === 0n) continue;
-      const [lo, hi] = [Number(idx), Number(idx + nr) - 1];
-      const bytes = Number(nr) * iod.size;
-      akey.records = akey.records.filter((r) => r.epoch !== epoch || r.lo !== lo || r.hi !== hi);
-      akey.records.push({ epoch, tx, lo, hi, data: iod.size > 0 ? value.subarray(at, at + bytes) : undefined, size: iod.size });
-      at += bytes;
-    }
   }
 
   /** Why the punch must be refused. */
@@ -312,7 +177,7 @@ export class Model {
     const atDkey = this.see(dkey.log, epoch, atObject);
     if (!request.akeys) return set(dkey.log);
     const named = new Set(request.akeys.map(hex));
-    for (const key of request.akeys) set(this.makeAkey(dkey, key).log);
+    for (const key of request.akeys) set(makeAkey(dkey, key).log);
     const isEmpty = ![...dkey.akeys.values()].some((akey) => !named.has(hex(akey.key)) && this.see(akey.log, epoch, atDkey).create !== 0n);
     const dkeyExists = existsForWriter(atObject) && existsForWriter(atDkey);
     if (dkeyExists && isEmpty && dkey.log.get(epoch)?.kind !== 'U') set(dkey.log);
@@ -420,8 +285,8 @@ export class Model {
     }
     const pieces =
       akey.kind === IodType.SINGLE
-        ? this.single(akey, epoch, found.punch)
-        : iod.recxs.flatMap((recx) => this.extents(akey, recx, epoch, found.punch));
+        ? visibleSingle(akey, epoch, found.punch, this.own)
+        : iod.recxs.flatMap((recx) => visibleExtents(akey, recx, epoch, found.punch, this.own));
     return { dkey: true, akey: true, pieces };
   }
 
@@ -465,49 +330,12 @@ export class Model {
         const both = flags & QueryFlag.AKEY ? { ...named, akey: a } : named;
         if (!(flags & QueryFlag.RECX)) return both;
         if (found.kind !== IodType.ARRAY) continue;
-        const pieces = this.extents(found, { idx: 0n, nr: BigInt(INDEX_LIMIT) }, epoch, punch);
+        const pieces = visibleExtents(found, { idx: 0n, nr: BigInt(INDEX_LIMIT) }, epoch, punch, this.own);
         const piece = pieces.at(isMax ? -1 : 0);
         if (piece) return { ...both, recx: { idx: BigInt(piece.lo), nr: BigInt(piece.hi - piece.lo + 1) } };
       }
     }
     return undefined;
-  }
-
-  private single(akey: ModelAkey, epoch: Epoch, punch: Epoch): ModelPiece[] {
-    const seen = [...akey.singles].filter(([e, { tx }]) => e <= epoch && e > punch && this.sees(tx));
-    const [newest] = seen.sort((a, b) => (a[0] < b[0] ? 1 : -1));
-    if (!newest || newest[1].data.length === 0) return [];
-    return [{ lo: 0, hi: 0, epoch: newest[0], data: newest[1].data }];
-  }
-
-  private extents(akey: ModelAkey, { idx, nr }: Recx, epoch: Epoch, punch: Epoch): ModelPiece[] {
-    const pieces: ModelPiece[] = [];
-    let open: { record: ModelRecord; lo: number; hi: number } | undefined;
-    const candidates = akey.records.filter((r) => r.epoch <= epoch && r.epoch > punch && this.sees(r.tx));
-    const close = (): void => {
-      if (open?.record.data) {
-        const { record, lo, hi } = open;
-        const data = open.record.data.subarray((lo - record.lo) * record.size, (hi + 1 - record.lo) * record.size);
-        pieces.push({ lo, hi, epoch: record.epoch, data });
-      }
-      open = undefined;
-    };
-    const end = Math.min(Number(idx + nr), INDEX_LIMIT + 1);
-    // what is on top changes only where records begin or end
-    const edges = new Set([Number(idx), ...candidates.flatMap((r) => [r.lo, r.hi + 1])]);
-    const starts = [...edges].filter((at) => at >= Number(idx) && at < end).sort((a, b) => a - b);
-    starts.forEach((at, i) => {
-      const hi = (starts[i + 1] ?? end) - 1;
-      let top: ModelRecord | undefined;
-      for (const r of candidates) if (r.lo <= at && r.hi >= at && (!top || r.epoch > top.epoch)) top = r;
-      if (open && open.record === top) open.hi = hi;
-      else {
-        close();
-        if (top) open = { record: top, lo: at, hi };
-      }
-    });
-    close();
-    return pieces;
   }
 
   private path(id: number, dkeyBytes: Uint8Array, akeyBytes: Uint8Array, epoch: Epoch) {
@@ -531,23 +359,5 @@ export class Model {
     let dkey = object.dkeys.get(hex(key));
     if (!dkey) object.dkeys.set(hex(key), (dkey = { key, log: new Map(), akeys: new Map() }));
     return { object, dkey };
-  }
-
-  private makeAkey(dkey: ModelDkey, key: Uint8Array): ModelAkey {
-    let akey = dkey.akeys.get(hex(key));
-    if (!akey) {
-      akey = {
-        key,
-        log: new Map(),
-        kind: IodType.NONE,
-        writers: new Set(),
-        recordSize: 0,
-        singles: new Map(),
-        records: [],
-        removedAt: new Set(),
-      };
-      dkey.akeys.set(hex(key), akey);
-    }
-    return akey;
   }
 }
