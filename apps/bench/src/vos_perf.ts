@@ -127,7 +127,7 @@ export function vosPerfProgram(): Command {
     .option(
       '-R, --run <commands>',
       'U update, F fetch, V verify, Q query, I iterate, P punch, A aggregate, D discard, G garbage collection; parameters after ";": ' +
-        'p print, v verbose, i=N iterations, O= D= a= n= parts of the run, d (P: whole dkeys), f m (A: full scan, force merge)',
+        'p print, v verbose, i=N iterations, O= D= a= n= parts of the run (I: only O=; not for A, D, G), d (P: whole dkeys), f m (A: full scan, force merge)',
       'U;p F;p',
     )
     .option('-w, --wait', 'wait for Enter before the first command')

@@ -109,7 +109,7 @@ export class VosWorkload {
       case 'V':
         return measureSync(count, (i) => this.verify(i % total), limits);
       case 'Q':
-        return measureSync(this.oids.length * this.dkeys.length * iterations, (i) => this.query(i), limits);
+        return measureSync(objects * dkeys * iterations, (i) => this.query(i), limits);
       case 'P':
         return this.punch(parameters.includes('d'), inFlight);
       case 'A':
@@ -179,8 +179,9 @@ export class VosWorkload {
   }
 
   private query(number: number): void {
-    const dkey = this.dkeys[Math.floor(number / this.oids.length) % this.dkeys.length] as Uint8Array;
-    const oid = this.oids[number % this.oids.length] as UnitOid;
+    const { objects, dkeys } = this.scope;
+    const dkey = this.dkeys[Math.floor(number / objects) % dkeys] as Uint8Array;
+    const oid = this.oids[number % objects] as UnitOid;
     if (this.options.integerDkeys) {
       this.container.queryKey({ oid, flavours: this.flavours, epoch: EPOCH_MAX, flags: QueryFlag.MAX | QueryFlag.DKEY });
     } else if (this.options.array) {
@@ -189,7 +190,7 @@ export class VosWorkload {
     } else this.container.queryKey({ oid, flavours: this.flavours, epoch: EPOCH_MAX, flags: 0 });
   }
 
-  /** Lists everything; an operation is an entry. */
+  /** Lists all that the objects hold; an operation is an entry. */
   private iterate(iterations: number): Measured {
     const latency = new LatencyRecorder();
     const started = performance.now();
@@ -209,7 +210,7 @@ export class VosWorkload {
       return all;
     };
     for (let i = 0; i < iterations; i++) {
-      for (const oid of this.oids) {
+      for (const oid of this.oids.slice(0, this.scope.objects)) {
         const common = { oid, flavours: this.flavours, epr, limit: PAGE_ENTRIES };
         for (const dkey of pages((anchor) => this.container.listDkeys({ ...common, ...anchor }))) {
           for (const akey of pages((anchor) => this.container.listAkeys({ ...common, ...anchor, dkey }))) {
@@ -222,7 +223,7 @@ export class VosWorkload {
   }
 
   private punch(wholeDkeys: boolean, inFlight: number): Promise<Measured> {
-    const { objects, dkeys, akeys } = this.options;
+    const { objects, dkeys, akeys } = this.scope;
     const count = wholeDkeys ? objects * dkeys : objects * dkeys * akeys;
     return measure(count, inFlight, (i) => {
       const oid = this.oids[i % objects] as UnitOid;

@@ -47,6 +47,11 @@ describe('vos_perf', () => {
     }
   });
 
+  it('punches only the part that it is given', async () => {
+    await expect(runVosPerf(options('-R', 'U P;d;D=1 U;D=1 V', '--no-reference'))).resolves.toEqual([]);
+    await expect(runVosPerf(options('-R', 'U P;d;D=2 U;D=1 V', '--no-reference'))).rejects.toThrow();
+  });
+
   it('refuses parameters that a command does not have', async () => {
     await expect(runVosPerf(options('-R', 'U;f'))).rejects.toThrow(/does not take f/);
   });

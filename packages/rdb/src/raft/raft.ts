@@ -422,7 +422,7 @@ export class Raft {
     if (reply) this.replies.push(reply);
   }
 
-  /** Commits what a majority holds, goes on with changes of the group, forgets what nobody needs. */
+  /** Commits what a majority holds, and goes on with changes of the group. */
   private advance(nowMs: number): void {
     const { leadership, log } = this;
     if (!leadership) return;
