@@ -155,6 +155,14 @@ tell(*[tried(lambda: [whole, mapped, holes, stat][number // 2](fd)) for number, 
     expect(await told(program)).toEqual([true, true, true, true, holes, holes, 5 << 19, 5 << 19, 0]);
   });
 
+  itInPython('does so past the cache, too, where the file has grown since it was opened', async () => {
+    const program = `
+store(other + '/file', 'a' * 4096); fd = os.open('file', os.O_RDWR | os.O_APPEND)
+store(other + '/file', 'b' * 9000); os.unlink(other + '/file')
+tell(os.pread(fd, 9, 8998).decode())`;
+    expect(await told(program)).toEqual(['bb']);
+  });
+
   itInPython('gives each reader one whole version of a file that another mount replaces without pause', async () => {
     const program = `
 import threading
@@ -169,20 +177,25 @@ tell(*answers)`;
 
   itInPython('follows an open file that another mount renames, writes on, empties and at last removes', async () => {
     const program = `
-store('log', 'one'); fd = os.open(other + '/log', 0); seen = []
+store('log', 'one'); fd = os.open(other + '/log', os.O_RDWR); seen = []
 def look(): seen.append([os.pread(fd, 99, 0).decode(), os.fstat(fd).st_size, os.fstat(fd).st_nlink])
 def append(text):
     with open('log.1', 'a') as file: file.write(text)
 os.rename('log', 'log.1'); store('log', 'next'); look()
 append(' two'); os.truncate('log.1', 9); look()
+os.ftruncate(fd, 2); look()
 os.truncate('log.1', 0); look()
-append('three'); os.unlink('log.1'); look()
-tell(*seen)`;
+append('other'); look()
+store('log.1', 'three'); os.unlink('log.1'); look()
+tell(*seen, tried(lambda: os.ftruncate(fd, 1)))`;
     expect(await told(program)).toEqual([
       ['one', 3, 1],
       ['one two\0\0', 9, 1],
+      ['on', 2, 1],
       ['', 0, 1],
+      ['other', 5, 1],
       ['three', 5, 0],
+      'ESTALE',
     ]);
   });
 

@@ -14,7 +14,7 @@ import type { Request } from '../protocol/request.js';
 import type { Answer, Handler } from '../protocol/session.js';
 import { ErrnoError } from './errno.js';
 import type { Mounted } from './mounted.js';
-import { isNameGone, statWithoutName } from './nodes/nameless.js';
+import { isNameGone, statWithoutName, truncateWithoutName } from './nodes/nameless.js';
 import type { Node } from './nodes/node_table.js';
 import { isReservedXattr } from './own_xattrs.js';
 
@@ -68,6 +68,18 @@ export class AttributeRequests {
     if (change.size !== undefined) node.cached = undefined;
     if (change.size !== undefined && !isOfOpenFile) await nodes.lostNames.check(node, request);
     if (!node.parent) return tell(node, await nodes.folder(request.node).setAttributes(change), caching.attributesMs);
+    try {
+      return await this.setByName(node, change);
+    } catch (error) {
+      if (!isOfOpenFile || change.size === undefined || Object.keys(change).length > 1) throw error;
+      await truncateWithoutName(nodes, node, change.size, error);
+      const { stat, isRemoved } = await statWithoutName(nodes, node, error);
+      return tell(node, stat, caching.attributesMs, isRemoved);
+    }
+  }
+
+  private async setByName(node: Node, change: AttributeChange): Promise<Answer> {
+    const { nodes, caching } = this.mounted;
     // the commit sees to it that the name still leads to the node; a size is set before that
     const { opened } = await (change.size === undefined ? nodes.openAsSeen(node, 'rw') : nodes.open(node, 'rw'));
     try {

@@ -101,10 +101,10 @@ export class DfsFile extends DfsHandle {
     return bytesRead;
   }
 
-  /** Attributes as it was opened, with the size that it had until it was removed at an epoch. Nothing keeps the time of its last write. */
-  async statBefore(removal: Epoch, lastWrite: Epoch = removal): Promise<DfsStat> {
+  /** Attributes as it was opened, with the size that it had until it was removed at an epoch. That counts as its last write. */
+  async statBefore(removal: Epoch): Promise<DfsStat> {
     const size = await this.before(removal, 'stat', (tx) => this.array.getSize({ tx }));
-    return statOfFile(this.inode, size, lastWrite, this.chunkSize);
+    return statOfFile(this.inode, size, removal, this.chunkSize);
   }
 
   /** Writes all bytes at `offset`. EPERM for a read-only handle, ENOSPC when the pool is full. */

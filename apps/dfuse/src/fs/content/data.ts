@@ -107,12 +107,14 @@ export class DataRequests {
     return this.overlaps.read(spanOf(open, offset, into.length), () => this.readInto(open, into, offset));
   }
 
-  private async readInto({ file, node }: OpenFile, into: Buffer, offset: bigint): Promise<Answer> {
+  private async readInto({ file, node, isDirect }: OpenFile, into: Buffer, offset: bigint): Promise<Answer> {
     const storing = this.mounted.nodes.writes.settled(node);
     if (storing) await storing;
     const found = { hasHoles: false };
     let length = await file.read(into, offset, () => (found.hasHoles = true));
-    if (found.hasHoles || (length < into.length && !isAtKnownEnd(node, offset + BigInt(length)))) {
+    // only a read through its cache makes the kernel renew the attributes
+    const trustedMs = isDirect ? this.mounted.caching.attributesMs : Infinity;
+    if (found.hasHoles || (length < into.length && !isAtKnownEnd(node, offset + BigInt(length), trustedMs))) {
       const removal = await removalOf(this.mounted.nodes, node, file);
       if (removal !== undefined) length = await file.readBefore(removal, into, offset);
     }
@@ -208,13 +210,14 @@ export class DataRequests {
   }
 
   private async find({ file, node }: OpenFile, what: 'data' | 'hole', offset: bigint): Promise<bigint | undefined> {
-    const { nodes } = this.mounted;
+    const { nodes, caching } = this.mounted;
     await nodes.writes.settled(node);
     const mayBeMapped = node.writerCount > 0;
     const found = mayBeMapped ? seekInData(what, offset, await file.size()) : await file.seek(what, offset);
     // all of a removed file looks like a hole, which a copy would fill with zeros
     const holeAt = what === 'hole' ? (found ?? offset) : found === offset ? undefined : offset;
-    const removal = holeAt === undefined || isAtKnownEnd(node, holeAt) ? undefined : await removalOf(nodes, node, file);
+    const removal =
+      holeAt === undefined || isAtKnownEnd(node, holeAt, caching.attributesMs) ? undefined : await removalOf(nodes, node, file);
     return removal === undefined ? found : seekInData(what, offset, (await file.statBefore(removal)).size);
   }
 
@@ -241,8 +244,9 @@ export class DataRequests {
   }
 }
 
-function isAtKnownEnd({ lastStat }: Node, offset: bigint): boolean {
-  return lastStat !== undefined && offset >= lastStat.size;
+/** Whether the file ends just there by attributes that are younger than `trustedMs`. */
+function isAtKnownEnd({ lastStat, seen }: Node, offset: bigint, trustedMs: number): boolean {
+  return offset === lastStat?.size && performance.now() - seen.ms < trustedMs;
 }
 
 function spanOf({ node }: OpenFile, offset: bigint, length: number): Span {

@@ -1,5 +1,5 @@
 import type { Epoch } from '@daos/common';
-import { isDfsError, type DfsFile, type DfsStat } from '@daos/dfs';
+import { isDfsError, type DfsFile, type DfsStat, type FileAccess } from '@daos/dfs';
 
 import { ErrnoError } from '../errno.js';
 import type { Node } from './node_table.js';
@@ -24,16 +24,22 @@ export async function statWithoutName(nodes: Nodes, node: Node, error: unknown):
   if (!isNameGone(error)) throw error;
   if (node.isGone && node.lastStat) return { stat: node.lastStat, isRemoved: true };
   if (node.openCount === 0) throw new ErrnoError('ESTALE', node.path, { cause: error });
-  const { opened } = await nodes.openAsSeen(node, 'r');
-  try {
-    if (!isFile(opened)) throw new ErrnoError('ESTALE', node.path, { cause: error });
-    const present = await opened.statFrom(node.inode);
-    const removal = await removalOfNameless(node, opened);
-    if (removal === undefined) return { stat: await nodes.withStored(opened, present), isRemoved: node.isRemoved };
-    return { stat: await opened.statBefore(removal, node.lastStat?.content.epoch), isRemoved: true };
-  } finally {
-    void opened.close().catch(() => undefined);
-  }
+  return withFile(nodes, node, 'r', async (file) => {
+    const present = await file.statFrom(node.inode);
+    const removal = await removalOfNameless(node, file);
+    if (removal === undefined) return { stat: await nodes.withStored(file, present), isRemoved: node.isRemoved };
+    // with the time of the removal the kernel drops what it has cached: the file may have changed since it was last seen
+    return { stat: await file.statBefore(removal), isRemoved: true };
+  });
+}
+
+/** Sets the size of an open file whose look-up has failed with `error`: that is kept in its object, not with its name. */
+export async function truncateWithoutName(nodes: Nodes, node: Node, size: bigint, error: unknown): Promise<void> {
+  if (!isNameGone(error)) throw error;
+  await withFile(nodes, node, 'rw', async (file) => {
+    if ((await removalOfNameless(node, file)) !== undefined) throw new ErrnoError('ESTALE', `${node.path} was removed by another client`);
+    await file.truncate(size);
+  });
 }
 
 /** For who has found nothing where data may have been: the epoch at which another client has removed the file; undefined: nobody has. */
@@ -57,4 +63,14 @@ async function removalOfNameless(node: Node, file: DfsFile): Promise<Epoch | und
   if (fate.kind === 'removed') return fate.epoch;
   node.seen = fate.seen;
   return undefined;
+}
+
+async function withFile<T>(nodes: Nodes, node: Node, access: FileAccess, use: (file: DfsFile) => Promise<T>): Promise<T> {
+  const { opened } = await nodes.openAsSeen(node, access);
+  try {
+    if (!isFile(opened)) throw new ErrnoError('ESTALE', node.path);
+    return await use(opened);
+  } finally {
+    void opened.close().catch(() => undefined);
+  }
 }

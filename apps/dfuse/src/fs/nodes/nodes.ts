@@ -128,7 +128,9 @@ export class Nodes {
     if (!isFile(opened) || stat.content.storedBytes !== undefined) return stat;
     const node = this.table.find(opened.inode);
     const isSame = node?.content?.epoch === stat.content.epoch;
-    const counted = stat.withStored((isSame ? node?.content?.storedBytes : undefined) ?? (await opened.storedBytes(stat.size)));
+    const stored = (isSame ? node?.content?.storedBytes : undefined) ?? (await opened.storedBytes(stat.size));
+    // the last byte is always stored: it was removed meanwhile, and `tar -S` would take it for one hole
+    const counted = stat.withStored(stored === 0n ? stat.size : stored);
     if (node) node.content = counted.content;
     return counted;
   }
