@@ -26,6 +26,20 @@ tell(open(other + '/file').read())`;
     expect(await told(program)).toEqual(['new']);
   });
 
+  itInPython('opens in place of a new file what another mount has just made, as the flags and its mode say', async () => {
+    const program = `
+def after(name, make, flags):
+    tried(lambda: os.stat(name)); make(other + '/' + name)
+    return tried(lambda: os.pread(os.open(name, os.O_CREAT | os.O_RDWR | flags), 9, 0).decode())
+def secret(name): store(name, 'text'); os.chmod(name, 0o600 if os.getuid() == 0 else 0)
+text = lambda name: store(name, 'text')
+seen = [after('a', text, 0), after('b', text, os.O_TRUNC), after('c', text, os.O_EXCL), after('d', os.mkdir, 0)]
+os.chmod('.', 0o777); tried(lambda: os.stat('e')); secret(other + '/e')
+if os.getuid() == 0: os.seteuid(1234)
+tell(*seen, tried(lambda: os.open('e', os.O_CREAT | os.O_RDONLY)))`;
+    expect(await told(program)).toEqual(['text', '', 'EEXIST', 'EISDIR', 'EACCES']);
+  });
+
   itInPython('removes no file for a folder that another mount has just replaced with it, nor the reverse', async () => {
     const program = `
 os.mkdir('a'); store('b'); os.stat('a'); os.stat('b')
@@ -173,6 +187,20 @@ store('file', version(0)); writer = threading.Thread(target=replace); writer.sta
 while writer.is_alive(): answers.add(tried(lambda: open('file').read() in map(version, range(26))))
 tell(*answers)`;
     expect(await told(program)).toEqual([true]);
+  });
+
+  itInPython('loses no line of a log that another mount exchanges for new ones without pause', async () => {
+    const program = `
+import threading
+def rotate():
+    for old in [other + '/log.%d' % number for number in range(60)]:
+        store(old); assert libc.renameat2(-100, old.encode(), -100, (other + '/log').encode(), 2) == 0
+def append():
+    with open('log', 'a') as file: return file.write('.')
+store('log'); rotator = threading.Thread(target=rotate); rotator.start(); answers = []
+while rotator.is_alive(): answers.append(tried(append))
+tell(sum(os.stat(other + '/' + name).st_size for name in os.listdir(other)) == answers.count(1), answers.count('ESTALE'))`;
+    expect(await told(program)).toEqual([true, 0]);
   });
 
   itInPython('follows an open file that another mount renames, writes on, empties and at last removes', async () => {

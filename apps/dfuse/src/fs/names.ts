@@ -11,6 +11,7 @@ import {
   type Shelter,
   type SpecialOptions,
 } from '@daos/dfs';
+import { assert } from '@daos/gurt';
 
 import { Opcode } from '../protocol/opcodes.js';
 import { absentReply, entryReply, openReply, type NodeEntry } from '../protocol/reply.js';
@@ -20,9 +21,12 @@ import { CACHING_OFF } from './caching.js';
 import { ErrnoError } from './errno.js';
 import type { Mounted } from './mounted.js';
 import type { Node } from './nodes/node_table.js';
+import { isFile } from './nodes/nodes.js';
 import { isRemovedName } from './removed_files.js';
 
 const O_EXCL = 0o200;
+const O_TRUNC = 0o1000;
+const OWNER_READS_AND_WRITES = 0o600;
 const S_ISGID = 0o2000;
 const RENAME_NOREPLACE = 1;
 const RENAME_EXCHANGE = 2;
@@ -81,10 +85,34 @@ export class NameRequests {
     const { nodes } = this.mounted;
     const folder = nodes.folder(request.node);
     const exclusive = (flags & O_EXCL) !== 0;
-    const file = await folder.createFile(name, { access: 'rw', exclusive, mode: mode & ~umask & 0o7777, ...this.ownerOf(request) });
-    // another mount was faster: the kernel looks again, and opens what is there
-    if (!file) throw new ErrnoError('ESTALE', name.toString());
-    return this.opened(request, nodes.refer(nodes.get(request.node), name, file, undefined), file, flags);
+    const options = { access: 'rw', exclusive, mode: mode & ~umask & 0o7777, ...this.ownerOf(request) } as const;
+    for (;;) {
+      const file = await folder.createFile(name, options);
+      if (file) return this.opened(request, nodes.refer(nodes.get(request.node), name, file, undefined), file, flags);
+      // another mount was faster
+      const entry = await nodes.lookup(request.node, name);
+      if (entry) return this.openTaken(request, entry, flags);
+    }
+  }
+
+  /**
+   * Opens what has a name that was to be created. The kernel takes it for new, checks no rights and empties nothing: where that matters, ESTALE
+   * makes it look again. It does so only once.
+   */
+  private async openTaken(request: Request, { node: id, stat }: NodeEntry, flags: number): Promise<Answer> {
+    const { nodes, source } = this.mounted;
+    try {
+      const isOwn = stat.isFile() && stat.uid === request.uid && (stat.mode & OWNER_READS_AND_WRITES) === OWNER_READS_AND_WRITES;
+      const node = isOwn && (flags & O_TRUNC) === 0 ? nodes.get(id) : undefined;
+      if (!node || !nodes.lostNames.mayTell(node, request)) throw new ErrnoError('ESTALE', 'a name that another mount has just made');
+      const { opened } = await nodes.openAsSeen(node, 'rw');
+      assert(isFile(opened), 'a node stays of its type');
+      node.cached = undefined;
+      return this.opened(request, node, opened, flags, stat);
+    } catch (error) {
+      source.surroundings.forget(id, 1);
+      throw error;
+    }
   }
 
   /** O_TMPFILE: as a file that was removed while it is open, until it gets a name. */
@@ -100,9 +128,9 @@ export class NameRequests {
     return this.opened(request, node, file, flags);
   }
 
-  /** Tells the kernel of a file that was just made, and is open. */
-  private opened(request: Request, node: Node, file: DfsFile, flags: number): Answer {
-    const stat = (node.lastStat = file.initialStat);
+  /** Tells the kernel of a file that was just made or found, and is open. */
+  private opened(request: Request, node: Node, file: DfsFile, flags: number, stat = file.initialStat): Answer {
+    node.lastStat = stat;
     const handle = this.mounted.openFile(node, file, flags);
     const entry = this.refer(request, { node: node.id, ino: node.ino, stat, isRemoved: node.isRemoved });
     const forget = request.undo;

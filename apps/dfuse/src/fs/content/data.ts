@@ -8,7 +8,7 @@ import type { Answer, Handler } from '../../protocol/session.js';
 import { ErrnoError } from '../errno.js';
 import { unlockAtClose, unlockAtLastClose } from '../locks/closing.js';
 import type { Mounted, OpenFile } from '../mounted.js';
-import { isNameGone, removalOf } from '../nodes/nameless.js';
+import { isNameGone, openWithoutName, removalOf } from '../nodes/nameless.js';
 import type { Node } from '../nodes/node_table.js';
 import { isFile } from '../nodes/nodes.js';
 import { Overlaps, type Span } from './overlaps.js';
@@ -69,7 +69,7 @@ export class DataRequests {
     const opening = needsStat ? nodes.openWithStat(node, access) : nodes.open(node, access);
     const { opened, stat } = await opening.catch((error: unknown) => {
       // the name has led to this file during the call
-      if (request.isFoundAgain && access === 'r' && isNameGone(error)) return nodes.openAsSeen(node, access);
+      if (request.isFoundAgain && !isCut && isNameGone(error)) return openWithoutName(nodes, node, access);
       throw error;
     });
     if (!isFile(opened)) throw new ErrnoError('EINVAL', opened.path);

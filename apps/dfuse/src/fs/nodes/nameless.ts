@@ -37,9 +37,15 @@ export async function statWithoutName(nodes: Nodes, node: Node, error: unknown):
 export async function truncateWithoutName(nodes: Nodes, node: Node, size: bigint, error: unknown): Promise<void> {
   if (!isNameGone(error)) throw error;
   await withFile(nodes, node, 'rw', async (file) => {
-    if ((await removalOfNameless(node, file)) !== undefined) throw new ErrnoError('ESTALE', `${node.path} was removed by another client`);
+    await checkRenamed(node, file);
     await file.truncate(size);
   });
+}
+
+/** Opens a file whose name has gone just now. One that was removed is only read: what is written there would take space for good. */
+export async function openWithoutName(nodes: Nodes, node: Node, access: FileAccess): ReturnType<Nodes['openAsSeen']> {
+  if (access !== 'r') await withFile(nodes, node, 'r', (file) => checkRenamed(node, file));
+  return nodes.openAsSeen(node, access);
 }
 
 /** For who has found nothing where data may have been: the epoch at which another client has removed the file; undefined: nobody has. */
@@ -63,6 +69,10 @@ async function removalOfNameless(node: Node, file: DfsFile): Promise<Epoch | und
   if (fate.kind === 'removed') return fate.epoch;
   node.seen = fate.seen;
   return undefined;
+}
+
+async function checkRenamed(node: Node, file: DfsFile): Promise<void> {
+  if ((await removalOfNameless(node, file)) !== undefined) throw new ErrnoError('ESTALE', `${node.path} was removed by another client`);
 }
 
 async function withFile<T>(nodes: Nodes, node: Node, access: FileAccess, use: (file: DfsFile) => Promise<T>): Promise<T> {
