@@ -112,9 +112,9 @@ describe('files by command, as a user types them', () => {
     await typed('tar c photos | daos fs put - daos://tank/home/photos.tar');
     await typed('mkdir out && daos fs get daos://tank/home/photos.tar - | tar x -C out && diff -r --no-dereference photos out/photos');
     expect(await typed('daos fs cat daos://tank/home/photos.tar | head -c 6')).toBe('photos');
-    await typed('head -c 9M /dev/urandom | daos fs put - daos://tank/home/long');
-    const cut = await type('daos fs cat daos://tank/home/long | { head -c 1; daos fs rm daos://tank/home/long; cat; } > part');
-    expect(cut).toMatchObject({ code: 1, err: expect.stringContaining('removed or replaced while it was open') as string });
+    await typed('head -c 9M /dev/urandom | tee long | daos fs put - daos://tank/home/long');
+    await typed('daos fs cat daos://tank/home/long | { head -c 1; daos fs rm daos://tank/home/long > /dev/null; cat; } > whole');
+    expect(sameContent(join(home, 'long'), join(home, 'whole'))).toBe(true);
   }, 120_000);
 
   it('keeps holes, times and owners on the way in and out', async () => {
