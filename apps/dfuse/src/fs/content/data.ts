@@ -8,7 +8,7 @@ import type { Answer, Handler } from '../../protocol/session.js';
 import { ErrnoError } from '../errno.js';
 import { unlockAtClose, unlockAtLastClose } from '../locks/closing.js';
 import type { Mounted, OpenFile } from '../mounted.js';
-import { isNameGone, openWithoutName, removalOf } from '../nodes/nameless.js';
+import { isNameGone, lookAtFirstContent, openWithoutName, removalOf } from '../nodes/nameless.js';
 import type { Node } from '../nodes/node_table.js';
 import { isFile } from '../nodes/nodes.js';
 import { Overlaps, type Span } from './overlaps.js';
@@ -132,6 +132,7 @@ export class DataRequests {
     open.hasWritten = true;
     open.node.lastStat = undefined;
     checkWrites(open);
+    lookAtFirstContent(this.mounted.nodes, open.node);
     if (kind & DROPS_SET_ID) await this.dropSetId(open.node);
     const isOfProgram = (kind & FROM_CACHE) === 0;
     const storing = this.store(open, data, offset, isOfProgram ? flags : undefined);

@@ -11,6 +11,9 @@ import { isFile, type Nodes } from './nodes.js';
  * removed file holds has zeros where its data were.
  */
 
+/** Most files are closed before. Well within the time in which a punch is sure to be found. */
+const FIRST_LOOK_MS = 3000;
+
 export interface NamelessStat {
   readonly stat: DfsStat;
   readonly isRemoved: boolean;
@@ -57,6 +60,18 @@ export async function removalOf(nodes: Nodes, node: Node, file: DfsFile): Promis
     if (!isNameGone(error)) throw error;
     return removalOfNameless(node, file);
   }
+}
+
+/** For who writes a file. One that was empty can be told from a removed one later only if its first content is seen soon. */
+export function lookAtFirstContent(nodes: Nodes, node: Node, afterMs = FIRST_LOOK_MS): void {
+  if (node.seen.epoch !== 0n || node.isLookDue) return;
+  node.isLookDue = true;
+  const look = async (): Promise<unknown> => {
+    node.isLookDue = false;
+    return node.openCount > 0 && nodes.stat(node).catch((error: unknown) => statWithoutName(nodes, node, error));
+  };
+  // after a failure the next write tries again
+  setTimeout(() => void look().catch(() => undefined), afterMs).unref();
 }
 
 export function isNameGone(error: unknown): boolean {

@@ -36,6 +36,8 @@ export class Node {
   /** Its attributes as they were last seen; undefined when this mount has written it since. */
   lastStat: DfsStat | undefined;
   seen: Sighting = { ms: performance.now(), epoch: 0n };
+  /** See `lookAtFirstContent`. */
+  isLookDue = false;
   /** Who may have locks of ranges, and through which open file. */
   rangeOwners: Map<string, bigint> | undefined;
   /** Ends with the last change of its names that has begun; see `NameChanges`. */
