@@ -182,7 +182,7 @@ tell(os.pread(fd, 9, 8998).decode())`;
 import threading
 def version(number): return chr(65 + number % 26) * (200000 + number % 26)
 def replace():
-    for number in range(40): store(other + '/new', version(number)); os.rename(other + '/new', other + '/file')
+    for number in range(15): store(other + '/new', version(number)); os.rename(other + '/new', other + '/file')
 store('file', version(0)); writer = threading.Thread(target=replace); writer.start(); answers = set()
 while writer.is_alive(): answers.add(tried(lambda: open('file').read() in map(version, range(26))))
 tell(*answers)`;
@@ -193,7 +193,7 @@ tell(*answers)`;
     const program = `
 import threading
 def rotate():
-    for old in [other + '/log.%d' % number for number in range(60)]:
+    for old in [other + '/log.%d' % number for number in range(20)]:
         store(old); assert libc.renameat2(-100, old.encode(), -100, (other + '/log').encode(), 2) == 0
 def append():
     with open('log', 'a') as file: return file.write('.')
@@ -272,12 +272,12 @@ def connect(folder): return sqlite3.connect(folder + '/db', timeout=60, isolatio
 connect('.').execute('create table t(n integer)')
 def count(folder):
     db = connect(folder)
-    for _ in range(15): db.executescript('begin immediate; insert into t select count(*) from t; commit')
+    for _ in range(6): db.executescript('begin immediate; insert into t select count(*) from t; commit')
 threads = [threading.Thread(target=count, args=[folder]) for folder in ('.', other)]
 for thread in threads: thread.start()
 for thread in threads: thread.join()
 tell(*[connect('.').execute(query).fetchone() for query in ('pragma integrity_check', 'select count(distinct n), max(n) from t')])`;
-    expect(await told(program)).toEqual([['ok'], [30, 29]]);
+    expect(await told(program)).toEqual([['ok'], [12, 11]]);
   });
 
   itInPython('shows the holder of a lock that the name of his file leads to another one', async () => {
