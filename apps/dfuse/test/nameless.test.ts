@@ -7,7 +7,7 @@ import type { Nodes } from '../src/fs/nodes/nodes.js';
 describe('a file that is written', () => {
   /** How often it is looked at in two periods with two writes each. */
   async function looks(epoch: bigint, openCount: number, failure?: Error): Promise<number> {
-    const node = { seen: { ms: 0, epoch }, openCount, isLookDue: false } as Node;
+    const node = { path: '/file', seen: { ms: 0, epoch }, openCount, isLookDue: false } as Node;
     let count = 0;
     const stat = (): Promise<unknown> => {
       count++;

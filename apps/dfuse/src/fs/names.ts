@@ -27,6 +27,8 @@ import { isRemovedName } from './removed_files.js';
 const O_EXCL = 0o200;
 const O_TRUNC = 0o1000;
 const OWNER_READS_AND_WRITES = 0o600;
+/** So often a name is tried that others make and take away again meanwhile. The kernel holds the lock of the folder for as long. */
+const CREATE_TRIES_MAX = 8;
 const S_ISGID = 0o2000;
 const RENAME_NOREPLACE = 1;
 const RENAME_EXCHANGE = 2;
@@ -86,13 +88,14 @@ export class NameRequests {
     const folder = nodes.folder(request.node);
     const exclusive = (flags & O_EXCL) !== 0;
     const options = { access: 'rw', exclusive, mode: mode & ~umask & 0o7777, ...this.ownerOf(request) } as const;
-    for (;;) {
+    for (let tries = 0; tries < CREATE_TRIES_MAX; tries++) {
       const file = await folder.createFile(name, options);
       if (file) return this.opened(request, nodes.refer(nodes.get(request.node), name, file, undefined), file, flags);
       // another mount was faster
       const entry = await nodes.lookup(request.node, name);
       if (entry) return this.openTaken(request, entry, flags);
     }
+    throw new ErrnoError('ESTALE', `others make and remove ${name.toString()} all the time`);
   }
 
   /**

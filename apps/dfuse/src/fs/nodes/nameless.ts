@@ -1,5 +1,6 @@
 import type { Epoch } from '@daos/common';
 import { isDfsError, type DfsFile, type DfsStat, type FileAccess } from '@daos/dfs';
+import { getLogger } from '@daos/gurt';
 
 import { ErrnoError } from '../errno.js';
 import type { Node } from './node_table.js';
@@ -13,6 +14,8 @@ import { isFile, type Nodes } from './nodes.js';
 
 /** Most files are closed before. Well within the time in which a punch is sure to be found. */
 const FIRST_LOOK_MS = 3000;
+
+const log = getLogger('dfuse');
 
 export interface NamelessStat {
   readonly stat: DfsStat;
@@ -71,7 +74,8 @@ export function lookAtFirstContent(nodes: Nodes, node: Node, afterMs = FIRST_LOO
     return node.openCount > 0 && nodes.stat(node).catch((error: unknown) => statWithoutName(nodes, node, error));
   };
   // after a failure the next write tries again
-  setTimeout(() => void look().catch(() => undefined), afterMs).unref();
+  const failed = (error: unknown): void => log.debug(`the first content of ${node.path} was not seen: ${String(error)}`);
+  setTimeout(() => void look().catch(failed), afterMs).unref();
 }
 
 export function isNameGone(error: unknown): boolean {
