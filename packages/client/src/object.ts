@@ -4,7 +4,9 @@ import {
   DcLease,
   dcObjFetch,
   dcObjInsert,
+  dcObjKeepRoster,
   dcObjKeyToAnchor,
+  dcObjLacks,
   dcObjListAkeys,
   dcObjListDkeys,
   dcObjListRecxs,
@@ -72,6 +74,14 @@ export class ClientObject implements DaosObject {
     } catch (error) {
       return Promise.reject(error as Error);
     }
+  }
+
+  keepRoster(): void {
+    dcObjKeepRoster(this.dc);
+  }
+
+  lacks(dkey: Key): boolean {
+    return this.at === undefined && dcObjLacks(this.dc, keyBytes(dkey));
   }
 
   async punch(tx: Tx | undefined, options?: OpOptions & { likelyDkey?: Key }): Promise<void> {

@@ -143,6 +143,13 @@ export interface DaosObject extends AsyncDisposable {
    */
   insert(dkey: Key, iods: readonly UpdateIod[], leases: readonly Lease[]): Promise<Epoch | undefined>;
   /**
+   * For a new object that this client is going to fill alone: it remembers which dkeys it writes, for `lacks`. While that is in use, the first
+   * modification by another client waits up to a quarter of a second, and ends it. Objects on more than one target get no roster.
+   */
+  keepRoster(): void;
+  /** True when the dkey is not there now, by the roster; false: it takes a fetch to know. */
+  lacks(dkey: Key): boolean;
+  /**
    * `likelyDkey`, in a transaction: the object may well have no other one. Its other groups are asked first, and take no part if they were never
    * written. What others write there before the commit stays, as if they had written after it.
    */

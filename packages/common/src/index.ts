@@ -30,7 +30,15 @@ export {
   type Recx,
   type ShardIod,
 } from './io.js';
-export { objectIdEquals, objectIdIsNil, objectIdParse, objectIdToString, type ObjectId, type UnitOid } from './object/object_id.js';
+export {
+  objectIdEquals,
+  objectIdIsNil,
+  objectIdParse,
+  objectIdToKey,
+  objectIdToString,
+  type ObjectId,
+  type UnitOid,
+} from './object/object_id.js';
 export { UUID_NIL, isUuid, uuidFromBytes, uuidGenerate, uuidToBytes, type Uuid } from './uuid.js';
 export { Crc64 } from './crc64.js';
 export { dkeyHash, dkeyHashInto, dkeyToEcStart, dkeyToGroup } from './object/dkey.js';

@@ -251,6 +251,12 @@ class FakeObject implements DaosObject {
     return new FakeLease(this, dkey, iods);
   }
 
+  keepRoster(): void {}
+
+  lacks(): boolean {
+    return false;
+  }
+
   async insert(dkey: Key, iods: readonly UpdateIod[], leases: readonly Lease[]): Promise<bigint | undefined> {
     const { container } = this;
     if (!container.grantsLeases) return undefined;

@@ -1,4 +1,4 @@
-import type { ObjectId } from '@daos/common';
+import { objectIdToKey, type ObjectId } from '@daos/common';
 
 const NOTHING: readonly never[] = [];
 
@@ -11,11 +11,11 @@ export class DkeyMap<V> {
   }
 
   get(oid: ObjectId, dkey: Uint8Array): V | undefined {
-    return this.objects.get(numberOf(oid))?.get(textOf(dkey));
+    return this.objects.get(objectIdToKey(oid))?.get(textOf(dkey));
   }
 
   set(oid: ObjectId, dkey: Uint8Array, value: V): void {
-    const number = numberOf(oid);
+    const number = objectIdToKey(oid);
     const dkeys = this.objects.get(number);
     if (dkeys) dkeys.set(textOf(dkey), value);
     else this.objects.set(number, new Map([[textOf(dkey), value]]));
@@ -23,7 +23,7 @@ export class DkeyMap<V> {
 
   /** That of a dkey, or without one all of the object. */
   touchedBy(oid: ObjectId, dkey: Uint8Array | undefined): readonly V[] {
-    const dkeys = this.objects.get(numberOf(oid));
+    const dkeys = this.objects.get(objectIdToKey(oid));
     if (!dkeys) return NOTHING;
     if (!dkey) return [...dkeys.values()];
     const value = dkeys.get(textOf(dkey));
@@ -37,11 +37,6 @@ export class DkeyMap<V> {
       if (dkeys.size === 0) this.objects.delete(number);
     }
   }
-}
-
-/** A `Map` tells large numbers apart by their low bits, and the objects of one mount differ in their high word. */
-function numberOf({ hi, lo }: ObjectId): bigint {
-  return (lo << 64n) | BigInt.asUintN(64, hi ^ lo);
 }
 
 function textOf(key: Uint8Array): string {

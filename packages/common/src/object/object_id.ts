@@ -18,6 +18,11 @@ export function objectIdToString(oid: ObjectId): string {
   return `${oid.hi}.${oid.lo}`;
 }
 
+/** An id as the key of a `Map`. That tells large numbers apart by their low bits, and the objects of one mount differ in their high word. */
+export function objectIdToKey({ hi, lo }: ObjectId): bigint {
+  return (lo << 64n) | BigInt.asUintN(64, hi ^ lo);
+}
+
 /** Parses `hi.lo`. Throws DER_INVAL when the text is anything else or a half exceeds 64 bits. */
 export function objectIdParse(text: string): ObjectId {
   const match = /^(\d{1,20})\.(\d{1,20})$/.exec(text);

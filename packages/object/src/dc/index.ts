@@ -15,6 +15,7 @@ export { dcObjUpdate, type ObjIoOptions } from './io.js';
 export type { ObjectLayout } from './layout.js';
 export { dcObjInsert } from './lease/insert.js';
 export { DcLease } from './lease/lease.js';
+export { dcObjKeepRoster, dcObjLacks } from './lease/rosters.js';
 export { dcObjLife, type ObjLife } from './life.js';
 export { DcObject, dcObjOpen } from './object.js';
 export { dcObjListAll } from './list/oids.js';

@@ -3,6 +3,7 @@ import type { Epoch, Iod } from '@daos/common';
 
 import { OBJ_REPLICATED_UPDATE, OBJ_UPDATE, type ObjAnswer } from '../rpc.js';
 import { modifyInTx } from './ec/modify.js';
+import { addToRoster } from './lease/rosters.js';
 import { callModifying } from './modify.js';
 import type { DcObject } from './object.js';
 import type { ObjOptions } from './retry.js';
@@ -65,7 +66,10 @@ export function callUpdating(
       data,
       options,
       notAfter,
-      make: (head, participants) => ({ head, dkey, dkeyChecksum, checksumType, checksumChunk, iods: wire, participants }),
+      make: (head, participants) => {
+        addToRoster(obj, dkey);
+        return { head, dkey, dkeyChecksum, checksumType, checksumChunk, iods: wire, participants };
+      },
     },
     dkey,
   );

@@ -22,6 +22,7 @@ import {
   OBJ_PUNCH_DKEYS,
   OBJ_QUERY_KEY,
   OBJ_RECX_ENUMERATE,
+  OBJ_ROSTER,
   OBJ_UPDATE,
   type ObjCpdIn,
 } from '../rpc.js';
@@ -31,6 +32,7 @@ import { provideMaps } from './ec/pool_rules.js';
 import { serveAkeys, serveDkeys, serveOids, serveRecxs } from './enumerate.js';
 import { serveFetch } from './fetch/fetch.js';
 import { serveLease } from './lease/serve_lease.js';
+import { serveRoster } from './lease/serve_roster.js';
 import { earlierLeasesOver } from './lease/target_leases.js';
 import { servePunch } from './punch.js';
 import { serveKeyToAnchor, serveLife, serveQuery, serveStripeQuery } from './query.js';
@@ -117,6 +119,7 @@ export function serveObjects(xs: Xstream, lookup?: HandleLookup): ObjTarget {
     metrics.keys('obj_enum', (request) => serveOids(target, request)),
   );
   xs.handle(OBJ_LEASE, (request) => serveLease(target, request));
+  xs.handle(OBJ_ROSTER, (request) => serveRoster(target, request));
   return target;
 }
 

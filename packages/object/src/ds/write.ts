@@ -113,7 +113,7 @@ export class LeaderWrite<Req extends WriteIn> implements ObjWrite<Req> {
       make: (dtx) => {
         if (tries++ > 0) target.metrics.restarted(head.pool);
         if ((head.flags & ObjFlag.NOT_AFTER) !== 0 && dtx.epoch > head.epoch) return Promise.reject(tooLate(head));
-        return target.leases.refusal(head.container, modifies, dtx.epoch) ?? make(dtx);
+        return target.leases.refusal(head, modifies, dtx.epoch) ?? make(dtx);
       },
       shard: task.container,
       send: (to, order) => this.send(to, order, messageFor(to)),
@@ -195,7 +195,7 @@ export class FollowerWrite<Req extends WriteIn> implements ObjWrite<Req> {
       isResent,
       isWide,
       modificationCount,
-      make: (handle) => leases.refusal(head.container, modifies, epoch) ?? make(handle),
+      make: (handle) => leases.refusal(head, modifies, epoch) ?? make(handle),
     });
     return prepared.then(
       () => {

@@ -128,7 +128,28 @@ export const OBJ_LEASE = defineRpc({
   reply: leased,
 });
 
+/** Of more dkeys a target does not check a roster. */
+export const ROSTER_MARKS_MAX = 256;
+
+/** Without `marks` (`rosterMark` of each dkey) the target has checked the roster before. */
+const roster = { head, marks: f.nullable(f.array(f.u32)) };
+/** No other client modifies the object within `ms`; 0: not now. `isShared`: another one has, or is about to. */
+const rosterLeased = { ...answer, ms: f.u32, isShared: f.bool };
+
+/** Not in DAOS: asks for a lease on a roster. The id of the head says who keeps that, and since when. */
+export const OBJ_ROSTER = defineRpc({
+  name: 'OBJ_ROSTER',
+  module: MODULE,
+  version: REPLICATED_VERSION,
+  index: 137,
+  callers: 'anyone',
+  request: roster,
+  reply: rosterLeased,
+});
+
 export type ObjCpdIn = MessageOf<typeof cpd>;
 export type ObjTxOp = ObjCpdIn['ops'][number];
 export type ObjLeaseIn = MessageOf<typeof lease>;
 export type ObjLeased = MessageOf<typeof leased>;
+export type ObjRosterIn = MessageOf<typeof roster>;
+export type ObjRosterLeased = MessageOf<typeof rosterLeased>;

@@ -6,6 +6,7 @@ import { DcLease, DcTx, dcObjFetch, dcObjInsert, dcObjOpen, dcObjPunch, dcObjPun
 import { dcObjUpdate, dcTxRely, dcTxRun, type DcObject } from '../../src/dc/index.js';
 import { LEASE_MS_MAX } from '../../src/rpc.js';
 import { EcSystem } from '../ec/ec_system.js';
+import { HeldTime } from './held_time.js';
 
 const DKEY = Buffer.from('folder');
 const AKEY = Buffer.from('a');
@@ -14,37 +15,6 @@ const put = (obj: DcObject, dkey: Uint8Array, value: string, tx?: DcTx) =>
   dcObjUpdate(obj, dkey, [iodOf(value.length)], [Buffer.from(value)], { tx });
 const get = async (obj: DcObject, dkey: Uint8Array, tx?: DcTx) =>
   Buffer.from((await dcObjFetch(obj, dkey, [iodOf(0)], [], { tx }))[0]?.data ?? []).toString();
-
-/** The clocks by which leases run out. They stand still while a test holds them, however busy the machine is. */
-class HeldTime {
-  private readonly realMs = performance.now.bind(performance);
-  private heldAtMs: number | undefined;
-  private lostMs = 0;
-  private wallAheadMs = Date.now() - performance.now();
-
-  rule({ targets }: EcSystem): void {
-    const nowMs = () => (this.heldAtMs ?? this.realMs()) - this.lostMs;
-    Object.defineProperty(performance, 'now', { value: nowMs, configurable: true });
-    targets.wallMs = () => Math.floor(nowMs() + this.wallAheadMs);
-  }
-
-  resign(): void {
-    Reflect.deleteProperty(performance, 'now');
-  }
-
-  hold(): void {
-    this.heldAtMs = this.realMs();
-  }
-
-  goOn(): void {
-    if (this.heldAtMs !== undefined) this.lostMs += this.realMs() - this.heldAtMs;
-    this.heldAtMs = undefined;
-  }
-
-  passEpochs(ms: number): void {
-    this.wallAheadMs += ms;
-  }
-}
 
 describe('a lease', () => {
   let system: EcSystem;

@@ -9,10 +9,7 @@ import { dataBytesOf, type TxOperation } from '../tx/operation.js';
 import { checkValues } from '../validate.js';
 import { checksummerFor, wireValues } from '../wire_iod.js';
 import { heldLeasesOf } from './held.js';
-import { Tenure, type Granted, type Grantors } from './tenure.js';
-
-/** An answer that takes longer is of no use. */
-const ANSWER_MS = 1000;
+import { ANSWER_MS, Tenure, type Granted, type Grantors } from './tenure.js';
 
 /**
  * Values that a client expects again and again. While it does, their targets promise not to change them for a moment, and need not be asked.

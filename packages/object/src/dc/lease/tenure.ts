@@ -11,6 +11,9 @@ const SPENT_AT = 0.85;
 /** So long nobody is asked after a refusal. */
 const REFUSED_MS = LEASE_MS_MAX / 4;
 
+/** An answer that takes longer is of no use. */
+export const ANSWER_MS = 1000;
+
 /** What targets have promised: values are there at these epochs, and for so long after they were asked. */
 export interface Granted {
   readonly from: Epoch;

@@ -2,11 +2,12 @@ import { targetTag } from '@daos/cart';
 import { DaosError, isDaosError, type Epoch } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
 
-import { OBJ_CPD, ObjFlag, type ObjAnswer, type ObjCpdIn, type ObjHead } from '../../rpc.js';
+import { OBJ_CPD, ObjFlag, TxOpKind, type ObjAnswer, type ObjCpdIn, type ObjHead } from '../../rpc.js';
 import type { ReplicaRoute } from '../replicas.js';
 import { clientIdOf, requestHead } from '../head.js';
 import { callRetrying, isIdRefused, isUndecided, type ObjOptions, type ShardAddress, type ShardCall, type ShardTarget } from '../retry.js';
 import type { Reliance } from '../lease/reliance.js';
+import { addToRoster } from '../lease/rosters.js';
 import { Scratch } from '../ec/scratch.js';
 import { spreadOperations } from '../ec/spread.js';
 import { checksummerFor } from '../wire_iod.js';
@@ -101,6 +102,7 @@ export class TxCommit implements ReplicaRoute {
   requestFor(head: ObjHead): ObjCpdIn {
     const plan = this.plan as TxPlan;
     const checksummer = checksummerFor(this.cont);
+    for (const { kind, obj, dkey } of this.operations) if (kind === TxOpKind.UPDATE && dkey) addToRoster(obj, dkey);
     return {
       head,
       participants: participantsOf(plan),

@@ -1,12 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { DaosError, type Epoch, type Hlc, type Uuid } from '@daos/common';
+import { DaosError, type Epoch, type Hlc } from '@daos/common';
 
-import { LEASE_MS_MAX } from '../../rpc.js';
+import { LEASE_MS_MAX, type ObjHead } from '../../rpc.js';
 import { LeaseGrants, REMEMBERED_MS, type LeasedKey, type ModifiedPart, type Moment } from './grants.js';
+import { RosterGrants, type Author } from './roster_grants.js';
 
 /** The leases of a target, by its clocks. */
 export class TargetLeases {
+  readonly rosters = new RosterGrants();
   private readonly grants = new LeaseGrants();
   private sweeper: NodeJS.Timeout | undefined;
 
@@ -17,8 +19,16 @@ export class TargetLeases {
     const now = { epoch, ms: performance.now() };
     const end = this.grants.grant(key, holder, written, now);
     if (!end) return undefined;
-    this.sweeper ??= setInterval(() => this.sweep(), REMEMBERED_MS).unref();
+    this.sweepLater();
     return { epoch: end.epoch, ms: Math.round(end.ms - now.ms) };
+  }
+
+  /** How long the lease of a roster lasts; 0: there is none. `isChecked`: it was compared with the dkeys in this turn. */
+  grantRoster(head: ObjHead, isChecked: boolean): number {
+    const nowMs = performance.now();
+    if (isChecked) this.rosters.watch(head, head.oid, nowMs);
+    this.sweepLater();
+    return this.rosters.grant(head, head.oid, nowMs);
   }
 
   takeBack(key: LeasedKey, holder: string): void {
@@ -26,19 +36,26 @@ export class TargetLeases {
   }
 
   /** Undefined when no lease is against a modification at this epoch. Else DER_TX_RESTART, once those are over that are. */
-  refusal(container: Uuid, parts: readonly ModifiedPart[], epoch: Epoch): Promise<never> | undefined {
-    if (!this.grants.mayHinder(epoch)) return undefined;
-    const waitMs = this.grants.waitMs(container, parts, epoch, this.now());
-    return waitMs === undefined ? undefined : refuseAfter(waitMs, epoch);
+  refusal(author: Author, parts: readonly ModifiedPart[], epoch: Epoch): Promise<never> | undefined {
+    const { grants, rosters } = this;
+    const forValues = grants.mayHinder(epoch) ? grants.waitMs(author.container, parts, epoch, this.now()) : undefined;
+    const forRosters = rosters.isEmpty ? undefined : rosters.waitMs(author, parts, performance.now());
+    if (forValues === undefined && forRosters === undefined) return undefined;
+    return refuseAfter(Math.max(forValues ?? 0, forRosters ?? 0), epoch);
   }
 
   private now(): Moment {
     return { epoch: this.hlc.get(), ms: performance.now() };
   }
 
+  private sweepLater(): void {
+    this.sweeper ??= setInterval(() => this.sweep(), REMEMBERED_MS).unref();
+  }
+
   private sweep(): void {
     this.grants.sweep(performance.now());
-    if (!this.grants.isEmpty) return;
+    this.rosters.sweep(performance.now());
+    if (!this.grants.isEmpty || !this.rosters.isEmpty) return;
     clearInterval(this.sweeper);
     this.sweeper = undefined;
   }
