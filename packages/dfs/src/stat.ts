@@ -32,7 +32,9 @@ export class DfsStat {
 
   withStored(storedBytes: bigint): DfsStat {
     const { mode, size, blockSize, uid, gid, mtimeNs, ctimeNs, extended, content } = this;
-    return new DfsStat(mode, size, blockSize, uid, gid, mtimeNs, ctimeNs, extended, { ...content, storedBytes });
+    // a spread would give each of them a shape of its own
+    const counted = content.epoch === undefined ? { storedBytes } : { epoch: content.epoch, storedBytes };
+    return new DfsStat(mode, size, blockSize, uid, gid, mtimeNs, ctimeNs, extended, counted);
   }
 
   /** Of a folder, after a change of its names at an epoch; this one when it tells of that already. */

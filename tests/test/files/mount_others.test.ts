@@ -26,6 +26,25 @@ tell(open(other + '/file').read())`;
     expect(await told(program)).toEqual(['new']);
   });
 
+  itInPython('finds at once what another mount has put into a folder that it is filling, however it came there', async () => {
+    const program = `
+import threading
+def filled(number, put):
+    folder, done = 'folder %d' % number, threading.Event()
+    os.mkdir(folder)
+    for name in range(60): store('%s/%d' % (folder, name))
+    def look():
+        name = 60
+        while not done.is_set(): os.path.exists('%s/%d' % (folder, name := name + 1))
+    looking = threading.Thread(target=look); looking.start()
+    put('%s/%s/new' % (other, folder)); found = os.path.lexists(folder + '/new')
+    done.set(); looking.join()
+    return found, all(os.path.exists('%s/%d' % (folder, name)) for name in range(60))
+def moved(path): store(other + '/moved'); os.rename(other + '/moved', path)
+tell(*[filled(*one) for one in enumerate([store, os.mkdir, moved, lambda path: os.symlink('to', path)])])`;
+    expect(await told(program)).toEqual(Array(4).fill([true, true]));
+  });
+
   itInPython('opens in place of a new file what another mount has just made, as the flags and its mode say', async () => {
     const program = `
 def after(name, make, flags):

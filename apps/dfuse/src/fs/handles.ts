@@ -1,21 +1,25 @@
+import { IntMap } from '@daos/gurt';
+
 /** Things that the kernel has open, by the numbers that it got for them. */
-export class Handles<T> {
-  private readonly open = new Map<bigint, T>();
-  private next = 1n;
+export class Handles<T extends object> {
+  private readonly open = new IntMap<T>();
+  private last = 0;
 
   add(value: T): bigint {
-    const handle = this.next++;
-    this.open.set(handle, value);
-    return handle;
+    // a file may stay open while all other numbers are given out
+    do this.last = (this.last + 1) >>> 0;
+    while (this.last === 0 || this.open.get(this.last));
+    this.open.set(this.last, value);
+    return BigInt(this.last);
   }
 
   get(handle: bigint): T | undefined {
-    return this.open.get(handle);
+    return this.open.get(Number(handle));
   }
 
   take(handle: bigint): T | undefined {
-    const value = this.open.get(handle);
-    this.open.delete(handle);
+    const value = this.get(handle);
+    this.open.delete(Number(handle));
     return value;
   }
 
@@ -23,7 +27,7 @@ export class Handles<T> {
     return this.open.size;
   }
 
-  values(): IterableIterator<T> {
+  values(): T[] {
     return this.open.values();
   }
 }

@@ -192,7 +192,7 @@ export class Mounted {
   /** Before the container is closed: what is open is closed, and what was removed goes. */
   async end(): Promise<void> {
     await this.nodes.writes.allSettled();
-    const hidden = new Set([...this.files.values()].flatMap(({ node }) => node.hidden ?? []));
+    const hidden = new Set(this.files.values().flatMap(({ node }) => node.hidden ?? []));
     await Promise.allSettled([...[...hidden].map((name) => this.removed.remove(name)), this.locks.close()]);
   }
 }

@@ -61,11 +61,15 @@ export class NameRequests {
     ];
   }
 
-  private async lookup(request: Request): Promise<Answer> {
-    const { nodes, caching } = this.mounted;
+  private lookup(request: Request): Answer | Promise<Answer> {
     const name = nameOf(request);
     // nothing gets such a name, since the kernel looks each one up before
     if (isRemovedName(name)) throw new ErrnoError('EINVAL', `${name.toString()} is a name for removed files`);
+    return this.mounted.nodes.folder(request.node).object.lacks(name) ? this.absent(request, name) : this.ask(request, name);
+  }
+
+  private async ask(request: Request, name: Buffer): Promise<Answer> {
+    const { nodes } = this.mounted;
     const entry = await nodes.lookup(request.node, name);
     const node = entry && nodes.table.get(entry.node);
     if (entry && node && !nodes.lostNames.mayTell(node, request)) {
@@ -74,7 +78,11 @@ export class NameRequests {
       return entryReply({ ...entry, node: nodes.table.unusedId() }, CACHING_OFF);
     }
     request.found = entry?.node;
-    if (entry) return this.refer(request, entry);
+    return entry ? this.refer(request, entry) : this.absent(request, name);
+  }
+
+  private absent(request: Request, name: Buffer): Answer {
+    const { caching } = this.mounted;
     request.endsWalk = true;
     if (caching.absentMs === 0) throw new ErrnoError('ENOENT', name.toString());
     return absentReply(caching.absentMs);
@@ -164,6 +172,8 @@ export class NameRequests {
     const { nodes } = this.mounted;
     const passedOn = this.groupOf(request.node) === undefined ? 0 : S_ISGID;
     const folder = await nodes.folder(request.node).mkdir(name, { mode: (mode & ~umask & 0o1777) | passedOn, ...this.ownerOf(request) });
+    // the kernel looks each name up before it creates it; a mount without caching is for folders that all write to
+    if (this.mounted.caching.absentMs > 0) folder.object.keepRoster();
     return this.refer(request, nodes.entry(nodes.get(request.node), name, folder, folder, folder.initialStat));
   }
 

@@ -38,8 +38,18 @@ export class ReplyWriter {
   }
 
   u32(value: number): this {
-    this.at = this.bytes.writeUInt32LE(value >>> 0, this.at);
+    const { bytes, at } = this;
+    bytes[at] = value;
+    bytes[at + 1] = value >>> 8;
+    bytes[at + 2] = value >>> 16;
+    bytes[at + 3] = value >>> 24;
+    this.at = at + 4;
     return this;
+  }
+
+  /** A field of 64 bits, for a whole number from 0 to 2^53. */
+  count(value: number): this {
+    return this.u32(value).u32(value / 2 ** 32);
   }
 
   u16(value: number): this {
@@ -59,10 +69,12 @@ export class ReplyWriter {
   }
 
   attributes({ ino, stat, isRemoved = false }: NodeAttributes): this {
-    const times = [stat.atimeNs, stat.mtimeNs, stat.ctimeNs].map(splitTime);
-    this.u64(ino).u64(stat.size).u64(stat.blocks);
-    for (const { sec } of times) this.u64(sec);
-    for (const { nsec } of times) this.u32(Number(nsec));
+    const { atimeNs, mtimeNs, ctimeNs } = stat;
+    const mtime = splitTime(mtimeNs);
+    const ctime = ctimeNs === mtimeNs ? mtime : splitTime(ctimeNs);
+    const atime = atimeNs === ctimeNs ? ctime : splitTime(atimeNs);
+    this.u64(ino).u64(stat.size).u64(stat.blocks).u64(atime.sec).u64(mtime.sec).u64(ctime.sec);
+    this.u32(Number(atime.nsec)).u32(Number(mtime.nsec)).u32(Number(ctime.nsec));
     return this.u32(stat.mode)
       .u32(isRemoved ? 0 : stat.isDirectory() ? 2 : stat.nlink)
       .u32(stat.uid)
@@ -74,9 +86,9 @@ export class ReplyWriter {
 
   entry(entry: NodeEntry, validity: Validity): this {
     return this.u64(entry.node)
-      .u64(0n)
-      .u64(secondsOf(validity.nameMs))
-      .u64(secondsOf(validity.attributesMs))
+      .count(0)
+      .count(secondsOf(validity.nameMs))
+      .count(secondsOf(validity.attributesMs))
       .u32(restNs(validity.nameMs))
       .u32(restNs(validity.attributesMs))
       .attributes(entry);
@@ -89,11 +101,11 @@ export function entryReply(entry: NodeEntry, validity: Validity): Buffer {
 
 /** Says that a name does not exist, for so long. */
 export function absentReply(nameMs: number): Buffer {
-  return new ReplyWriter(ENTRY_BYTES).u64(0n).u64(0n).u64(secondsOf(nameMs)).u64(0n).u32(restNs(nameMs)).bytes;
+  return new ReplyWriter(ENTRY_BYTES).count(0).count(0).count(secondsOf(nameMs)).count(0).u32(restNs(nameMs)).bytes;
 }
 
 export function attributesReply(attributes: NodeAttributes, validityMs: number): Buffer {
-  return new ReplyWriter(16 + ATTR_BYTES).u64(secondsOf(validityMs)).u32(restNs(validityMs)).u32(0).attributes(attributes).bytes;
+  return new ReplyWriter(16 + ATTR_BYTES).count(secondsOf(validityMs)).u32(restNs(validityMs)).u32(0).attributes(attributes).bytes;
 }
 
 export function openReply(handle: bigint, flags: number): Buffer {
@@ -156,8 +168,8 @@ export function listedEntry(listed: ListedName, entry: NodeEntry | undefined, va
   return Buffer.concat([entry ? entryReply(entry, validity) : Buffer.alloc(ENTRY_BYTES), listedName(listed)]);
 }
 
-function secondsOf(ms: number): bigint {
-  return BigInt(Math.floor(ms / 1000));
+function secondsOf(ms: number): number {
+  return Math.floor(ms / 1000);
 }
 
 function restNs(ms: number): number {

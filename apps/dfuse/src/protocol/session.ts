@@ -157,29 +157,53 @@ export class Session {
       request.isRetry = this.retries.isRetry(request, performance.now());
       request.isFoundAgain = request.isRetry && hasFound;
     }
-    void this.run(request, handler);
+    this.run(request, handler);
   }
 
-  private async run(request: Request, handler: Handler): Promise<void> {
-    const isSilent = SILENT.has(request.opcode);
+  /** What a handler knows at once is answered at once: a promise would cost more than most of those answers. */
+  private run(request: Request, handler: Handler): void {
     this.running.add(request);
+    let answer: ReturnType<Handler>;
     try {
-      const answer = await handler(request);
-      if (!isSilent && (request.isAbandoned || !this.answer(request, answer))) request.undo?.();
-      // after a failure somebody may still fill or send them
-      this.device.recycle(request.bytes);
-      if (request.answerBuffer) this.device.recycle(request.answerBuffer);
+      answer = handler(request);
     } catch (error) {
-      const { errno } = error as { errno?: unknown };
-      if (typeof errno !== 'number') log.error(`request ${request.opcode} of the kernel: ${String((error as Error).stack ?? error)}`);
-      else log.debug(String(error));
-      if (errno === ESTALE) await Promise.race([this.doubting, setTimeout(DOUBTING_MS, undefined, { ref: false })]);
-      if (!isSilent && !request.isAbandoned) this.fail(request, typeof errno === 'number' ? Math.abs(errno) : EIO);
-    } finally {
-      if (request.isRetry && request.found !== undefined) this.retries.found(request, request.found);
-      if (request.isRetry && request.endsWalk) this.retries.walkEnded(request);
-      this.running.delete(request);
+      void this.failed(request, error);
+      return;
     }
+    if (!(answer instanceof Promise)) this.succeeded(request, answer);
+    else
+      answer.then(
+        (later) => this.succeeded(request, later),
+        (error: unknown) => this.failed(request, error),
+      );
+  }
+
+  private succeeded(request: Request, answer: Answer): void {
+    try {
+      if (!SILENT.has(request.opcode) && (request.isAbandoned || !this.answer(request, answer))) request.undo?.();
+    } catch (error) {
+      void this.failed(request, error);
+      return;
+    }
+    // after a failure somebody may still fill or send them
+    this.device.recycle(request.bytes);
+    if (request.answerBuffer) this.device.recycle(request.answerBuffer);
+    this.ended(request);
+  }
+
+  private async failed(request: Request, error: unknown): Promise<void> {
+    const { errno } = error as { errno?: unknown };
+    if (typeof errno !== 'number') log.error(`request ${request.opcode} of the kernel: ${String((error as Error).stack ?? error)}`);
+    else log.debug(String(error));
+    if (errno === ESTALE) await Promise.race([this.doubting, setTimeout(DOUBTING_MS, undefined, { ref: false })]);
+    if (!SILENT.has(request.opcode) && !request.isAbandoned) this.fail(request, typeof errno === 'number' ? Math.abs(errno) : EIO);
+    this.ended(request);
+  }
+
+  private ended(request: Request): void {
+    if (request.isRetry && request.found !== undefined) this.retries.found(request, request.found);
+    if (request.isRetry && request.endsWalk) this.retries.walkEnded(request);
+    this.running.delete(request);
   }
 
   /** A system that does not answer must not hold a program that its user wants to end. */

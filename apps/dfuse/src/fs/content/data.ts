@@ -184,18 +184,18 @@ export class DataRequests {
     const flags = request.u32();
     const flockOwner = flags & RELEASES_FLOCK ? request.u64() : undefined;
     const unlocking = unlockAtLastClose(this.mounted, this.mounted.nodes.get(request.node), handle, flockOwner);
-    await Promise.all([unlocking, this.mounted.closeFile(handle)]);
+    const closing = this.mounted.closeFile(handle);
+    await (unlocking ? Promise.all([unlocking, closing]) : closing);
     return undefined;
   }
 
   /** A descriptor was closed: what was written is stored, and `fcntl` locks of its process go with it. */
-  private async flush(request: Request): Promise<Answer> {
+  private flush(request: Request): Answer | Promise<Answer> {
     const open = this.mounted.files.get(request.u64());
     request.skip(8);
-    await unlockAtClose(this.mounted, this.mounted.nodes.get(request.node), request.u64());
     // this may be a child that has inherited it: the failure stays for the next fsync
-    if (open?.hasWritten) checkWrites(open);
-    return undefined;
+    const check = (): undefined => void (open?.hasWritten && checkWrites(open));
+    return unlockAtClose(this.mounted, this.mounted.nodes.get(request.node), request.u64())?.then(check) ?? check();
   }
 
   /** SEEK_DATA or SEEK_HOLE. The kernel asks without sending what programs have written to its cache, which must not pass for a hole. */

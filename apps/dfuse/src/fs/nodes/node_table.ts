@@ -1,4 +1,4 @@
-import type { ObjectId } from '@daos/common';
+import { objectIdToKey, type ObjectId } from '@daos/common';
 import { sharedName, type ContentState, type DfsDirectory, type DfsStat, type FoundEntry, type Inode, type Sighting } from '@daos/dfs';
 
 import type { WriteFailure } from '../content/write_behind.js';
@@ -64,7 +64,7 @@ export class Node {
   constructor(
     readonly id: bigint,
     readonly ino: bigint,
-    readonly key: string,
+    readonly key: bigint,
     /** As it was when it was last seen. */
     public inode: Inode,
     /** Where it is found: the folder of its name, or of a file with several names what all of them lead to. Undefined for the root. */
@@ -96,7 +96,7 @@ export class NodeTable {
   /** Stands for the place where the inodes are that names share. The kernel never sees it. */
   private readonly shared: Node;
   private readonly byId = new Map<bigint, Node>();
-  private readonly byKey = new Map<string, Node>();
+  private readonly byKey = new Map<bigint, Node>();
   /** By folder and name, as far as this mount has heard. */
   private readonly byName = new Map<string, Node>();
   private nextId: bigint;
@@ -108,7 +108,7 @@ export class NodeTable {
     /** Hears of a name that another client has taken away, and when the kernel was last told of it. */
     private readonly onLost: (node: Node, way: Way, seenMs: number) => void = () => undefined,
   ) {
-    this.shared = new Node(0n, 0n, '', shared.inode, undefined, Buffer.alloc(0), shared);
+    this.shared = new Node(0n, 0n, 0n, shared.inode, undefined, Buffer.alloc(0), shared);
     const id = rootOf(part);
     this.nextId = id + 1n;
     this.root = new Node(id, BigInt(part) + 1n, keyOf(folder.inode), folder.inode, undefined, Buffer.from('/'), folder);
@@ -168,9 +168,10 @@ export class NodeTable {
   /** The node of an entry that was just read: another reference of the kernel. */
   refer(parent: Node, name: Buffer, found: Named, openFolder: () => DfsDirectory | undefined): Node {
     const { inode } = found;
-    let node = this.find(inode);
+    const key = keyOf(inode);
+    let node = this.byKey.get(key);
     if (!node) {
-      node = new Node(this.nextId++, inoOf(inode, this.part), keyOf(inode), inode, parent, Buffer.from(name), openFolder());
+      node = new Node(this.nextId++, inoOf(inode, this.part), key, inode, parent, Buffer.from(name), openFolder());
       this.byId.set(node.id, node);
       this.byKey.set(node.key, node);
     }
@@ -227,7 +228,7 @@ export class NodeTable {
     if (!node.parent) return;
     this.forgetNames(node);
     node.parent = parent;
-    node.name = Buffer.from(name);
+    if (!node.name.equals(name)) node.name = Buffer.from(name);
     this.addName(node, parent, name);
     const [own, above] = [node.folder, parent.folder];
     if (!own || !above || (own.parent === above && own.place.name.equals(name))) return;
@@ -290,6 +291,7 @@ export class NodeTable {
   }
 
   private forgetNames(node: Node): void {
+    if (node.ways.size === 0) return;
     for (const key of node.ways.keys()) {
       node.ways.remove(key);
       if (this.byName.get(key) === node) this.byName.delete(key);
@@ -304,8 +306,8 @@ function nameKey(parent: Node, name: Buffer): string {
   return wayKey({ parent: parent.id, name });
 }
 
-function keyOf({ oid }: Pick<Inode, 'oid'>): string {
-  return `${oid.hi.toString(36)}.${oid.lo.toString(36)}`;
+function keyOf({ oid }: Pick<Inode, 'oid'>): bigint {
+  return objectIdToKey(oid);
 }
 
 /** As DAOS numbers the files of a mounted container. */

@@ -37,9 +37,9 @@ export class Nodes {
   }
 
   folder(id: bigint): DfsDirectory {
-    const { folder, path } = this.get(id);
-    if (!folder) throw new ErrnoError('ENOTDIR', path);
-    return folder;
+    const node = this.get(id);
+    if (!node.folder) throw new ErrnoError('ENOTDIR', node.path);
+    return node.folder;
   }
 
   /** The node of a name, with its attributes; undefined when there is none. The kernel refers to it once more. */
