@@ -131,6 +131,7 @@ export class DataRequests {
     const data = request.data(length);
     open.hasWritten = true;
     open.node.lastStat = undefined;
+    open.node.stored?.written(length);
     checkWrites(open);
     lookAtFirstContent(this.mounted.nodes, open.node);
     if (kind & DROPS_SET_ID) await this.dropSetId(open.node);

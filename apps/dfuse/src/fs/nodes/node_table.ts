@@ -1,6 +1,7 @@
 import { objectIdToKey, type ObjectId } from '@daos/common';
-import { sharedName, type ContentState, type DfsDirectory, type DfsStat, type FoundEntry, type Inode, type Sighting } from '@daos/dfs';
+import { sharedName, type DfsDirectory, type DfsStat, type FoundEntry, type Inode, type Sighting } from '@daos/dfs';
 
+import type { StoredBytes } from '../content/stored_bytes.js';
 import type { WriteFailure } from '../content/write_behind.js';
 import { Ways, wayKey, wayOf, type Way } from './ways.js';
 
@@ -56,8 +57,8 @@ export class Node {
   forgetting: Promise<void> | undefined;
   /** Epoch and size of the content that the kernel's cache holds. */
   cached: string | undefined;
-  /** Its content as it was when its holes were last counted. */
-  content: ContentState | undefined;
+  /** Of a file that has, or had, content. */
+  stored: StoredBytes | undefined;
   /** Why bytes were not stored whose write had been answered. */
   writeFailure: WriteFailure | undefined;
 

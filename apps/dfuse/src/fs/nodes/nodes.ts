@@ -10,6 +10,7 @@ import { LostNames } from './lost_names.js';
 import { NameChanges } from './name_changes.js';
 import { inoOf, NodeTable, partOf, type Node } from './node_table.js';
 import { Trimmer } from './trimmer.js';
+import { StoredBytes } from '../content/stored_bytes.js';
 import { WriteBehind } from '../content/write_behind.js';
 
 type Opened = ReturnType<DfsDirectory['anyHandleOf']>;
@@ -85,7 +86,7 @@ export class Nodes {
     const isFolder = opened instanceof DfsDirectory;
     const known = this.table.find(opened.inode);
     const node = this.refer(parent, name, found, isFolder ? opened : undefined);
-    node.content = stat.content;
+    if (stat.content.storedBytes) node.stored ??= new StoredBytes(stat.content);
     node.lastStat = stat;
     node.wasSeen(stat);
     if (!isFolder || known) void opened.close().catch(() => undefined);
@@ -123,15 +124,15 @@ export class Nodes {
     }
   }
 
-  /** Attributes that tell what a file has stored. Holes are looked for once after each change. */
+  /** Attributes that tell what a file has stored. See `StoredBytes`. */
   async withStored(opened: Opened, stat: DfsStat): Promise<DfsStat> {
     if (!isFile(opened) || stat.content.storedBytes !== undefined) return stat;
     const node = this.table.find(opened.inode);
-    const isSame = node?.content?.epoch === stat.content.epoch;
-    const stored = (isSame ? node?.content?.storedBytes : undefined) ?? (await opened.storedBytes(stat.size));
+    const known = node?.stored?.known(stat, node.writerCount > 0, performance.now());
+    if (known) return stat.withStored(known);
     // the last byte is always stored: it was removed meanwhile, and `tar -S` would take it for one hole
-    const counted = stat.withStored(stored === 0n ? stat.size : stored);
-    if (node) node.content = counted.content;
+    const counted = stat.withStored((await opened.storedBytes(stat.size)) || stat.size);
+    if (node) (node.stored ??= new StoredBytes()).found(counted.content);
     return counted;
   }
 
