@@ -22,6 +22,8 @@ const SECOND_NS = 1_000_000_000n;
 const SPACE_KEPT_MS = 2000;
 /** Asked for at each write, or by each `ls -l`; never stored. */
 const NEVER_STORED = /^(security\.|system\.posix_acl_)/;
+/** A new error each time would take longer than a small write. */
+const NOT_STORED = new ErrnoError('ENODATA', 'security labels and access lists are not stored');
 /** Room for what the mount says of itself. */
 const OWN_BYTES_MAX = 4096;
 const XATTR_CREATE = 1;
@@ -105,14 +107,14 @@ export class AttributeRequests {
     return { totalBytes: sum((tier) => tier.totalBytes), freeBytes: sum((tier) => tier.freeBytes) };
   }
 
-  private async getXattr(request: Request): Promise<Answer> {
+  private getXattr(request: Request): Promise<Answer> | Answer {
     const room = request.u32();
     request.skip(4);
     const name = request.name().toString();
-    if (NEVER_STORED.test(name)) throw new ErrnoError('ENODATA', name);
+    if (NEVER_STORED.test(name)) throw NOT_STORED;
     if (isReservedXattr(name)) return this.getOwn(request.node, name, room);
     if (name === LINK_XATTR && this.isRoot(request)) return fitting(this.ownLink(), room);
-    return fitting(await this.readXattrs(request, (xattrs) => xattrs.get(name)), room);
+    return this.readXattrs(request, (xattrs) => xattrs.get(name)).then((value) => fitting(value, room));
   }
 
   private async listXattrs(request: Request): Promise<Answer> {
