@@ -1,3 +1,4 @@
+import { release } from 'node:os';
 import { join } from 'node:path';
 
 import { WORKSPACE } from '../../src/index.js';
@@ -43,6 +44,21 @@ def filled(number, put):
 def moved(path): store(other + '/moved'); os.rename(other + '/moved', path)
 tell(*[filled(*one) for one in enumerate([store, os.mkdir, moved, lambda path: os.symlink('to', path)])])`;
     expect(await told(program)).toEqual(Array(4).fill([true, true]));
+  });
+
+  itInPython('is read by a mount without caching with one request each time, which can map and run its files all the same', async () => {
+    const program = `
+import shutil, subprocess
+def asked(): return json.loads(os.getxattr(os.path.dirname(other), 'user.dfuse.query'))['statistics']['GETATTR']
+store('file', 'old'); shutil.copy(shutil.which('echo'), 'echo')
+read = os.open(other + '/file', os.O_RDONLY)
+before = asked(); seen = {os.pread(read, 2, 0).decode() for _ in range(100)}; looks = asked() - before
+store('file', 'longer')
+now = os.pread(read, 9, 0).decode()
+tell(*seen, now, mmap.mmap(read, 0, prot=mmap.PROT_READ)[:].decode(), subprocess.check_output([other + '/echo', 'runs'], text=True), looks < 10)`;
+    const [major = 0, minor = 0] = release().split('.').map(Number);
+    // older kernels would refuse the mapping
+    expect(await told(program)).toEqual(['ol', 'longer', 'longer', 'runs\n', major * 100 + minor >= 606]);
   });
 
   itInPython('opens in place of a new file what another mount has just made, as the flags and its mode say', async () => {

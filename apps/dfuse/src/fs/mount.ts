@@ -55,6 +55,7 @@ export class Mount {
         prune: async (nodes) => session()?.prune(nodes),
         forgetAttributes: async (node) => session()?.forgetAttributes(node),
         forgetContent: async (...range) => session()?.forgetContent(...range),
+        mapsAnyFile: () => session()?.mapsAnyFile ?? false,
         counts: () => session()?.counts() ?? {},
       };
       const pages = requestPages();

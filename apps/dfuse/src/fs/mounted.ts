@@ -18,6 +18,7 @@ import type { Writer } from './content/write_behind.js';
 
 const O_APPEND = 0o2000;
 const O_ACCMODE = 3;
+const O_RDONLY = 0;
 const O_WRONLY = 1;
 /** A program that opens a file so wants each write stored when it returns. O_SYNC includes O_DSYNC. */
 const WRITES_THROUGH = constants.O_DSYNC | constants.O_DIRECT | O_APPEND;
@@ -48,6 +49,8 @@ export interface Surroundings {
   forgetAttributes(node: bigint): Promise<void>;
   /** Makes the kernel drop attributes and content of a file, also where programs have it mapped. */
   forgetContent(node: bigint, offset?: bigint, length?: number): Promise<void>;
+  /** Whether programs can map a file that is open past the kernel's cache: from Linux 6.6 on. */
+  mapsAnyFile(): boolean;
   /** Answers extended attributes that are about the mount; undefined: there is none of that name. */
   ownXattr(node: bigint, name: string): Promise<string | undefined>;
 }
@@ -133,7 +136,14 @@ export class Mounted {
     const staysWhole = this.source.takesAnyTransfer || this.writesBehind(flags);
     if (staysWhole && !this.source.writesBack && (flags & O_ACCMODE) === O_WRONLY)
       return OpenFlag.DIRECT_IO | OpenFlag.PARALLEL_DIRECT_WRITES;
+    if ((flags & O_ACCMODE) === O_RDONLY && this.readsPastCache) return OpenFlag.DIRECT_IO;
     return isSame ? OpenFlag.KEEP_CACHE : 0;
+  }
+
+  /** Where the kernel may rely on nothing, it would ask for the attributes before each read through its cache: that takes longer than the read. */
+  private get readsPastCache(): boolean {
+    const { caching, writesBack, surroundings } = this.source;
+    return caching.attributesMs === 0 && !caching.keepsData && !writesBack && surroundings.mapsAnyFile();
   }
 
   /** Ends the use of a file. Where nothing is to be waited for, the next request finds it closed. */

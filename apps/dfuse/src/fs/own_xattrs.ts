@@ -21,6 +21,7 @@ export interface Notifier {
   prune(nodes: readonly bigint[]): Promise<void>;
   forgetAttributes(node: bigint): Promise<void>;
   forgetContent(node: bigint, offset?: bigint, length?: number): Promise<void>;
+  mapsAnyFile(): boolean;
   /** Requests so far, by what they ask. */
   counts(): Readonly<Record<string, number>>;
 }

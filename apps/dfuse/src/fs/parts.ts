@@ -112,6 +112,10 @@ export class Parts implements Surroundings {
     return this.notifier.forgetContent(node, offset, length);
   }
 
+  mapsAnyFile(): boolean {
+    return this.notifier.mapsAnyFile();
+  }
+
   ownXattr(node: bigint, name: string): Promise<string | undefined> {
     return this.own.get(node, name);
   }

@@ -59,6 +59,8 @@ export interface SessionOptions {
 
 /** The conversation with the kernel about one mount. */
 export class Session {
+  /** Programs can map a file that is open past the kernel's cache. */
+  mapsAnyFile = false;
   private readonly device: FuseDevice;
   private readonly running = new Running();
   private readonly retries = new Retries();
@@ -253,6 +255,7 @@ export class Session {
     const [major, minor, readAhead, offered] = [request.u32(), request.u32(), request.u32(), request.u32()];
     if (major !== MAJOR || minor < MINOR_MIN) throw new Error(`the kernel speaks FUSE ${major}.${minor}; ${MAJOR}.${MINOR_MIN} is needed`);
     const offered2 = offered & InitFlag.INIT_EXT ? request.u32() : 0;
+    this.mapsAnyFile = (offered2 & InitFlag2.DIRECT_IO_ALLOW_MMAP) !== 0;
     const wanted =
       InitFlag.ASYNC_READ |
       InitFlag.ATOMIC_O_TRUNC |
