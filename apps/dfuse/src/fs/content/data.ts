@@ -195,8 +195,12 @@ export class DataRequests {
     const open = this.mounted.files.get(request.u64());
     request.skip(8);
     // this may be a child that has inherited it: the failure stays for the next fsync
-    const check = (): undefined => void (open?.hasWritten && checkWrites(open));
-    return unlockAtClose(this.mounted, this.mounted.nodes.get(request.node), request.u64())?.then(check) ?? check();
+    const answer = (): Answer => {
+      if (open?.hasWritten) checkWrites(open);
+      return undefined;
+    };
+    const unlocking = unlockAtClose(this.mounted, this.mounted.nodes.get(request.node), request.u64());
+    return unlocking ? unlocking.then(answer) : answer();
   }
 
   /** SEEK_DATA or SEEK_HOLE. The kernel asks without sending what programs have written to its cache, which must not pass for a hole. */

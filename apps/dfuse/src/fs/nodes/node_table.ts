@@ -112,7 +112,7 @@ export class NodeTable {
     this.shared = new Node(0n, 0n, 0n, shared.inode, undefined, Buffer.alloc(0), shared);
     const id = rootOf(part);
     this.nextId = id + 1n;
-    this.root = new Node(id, BigInt(part) + 1n, keyOf(folder.inode), folder.inode, undefined, Buffer.from('/'), folder);
+    this.root = new Node(id, BigInt(part) + 1n, objectIdToKey(folder.inode.oid), folder.inode, undefined, Buffer.from('/'), folder);
     this.byId.set(id, this.root);
     this.byKey.set(this.root.key, this.root);
   }
@@ -163,13 +163,13 @@ export class NodeTable {
   }
 
   find(inode: Inode): Node | undefined {
-    return this.byKey.get(keyOf(inode));
+    return this.byOid(inode.oid);
   }
 
   /** The node of an entry that was just read: another reference of the kernel. */
   refer(parent: Node, name: Buffer, found: Named, openFolder: () => DfsDirectory | undefined): Node {
     const { inode } = found;
-    const key = keyOf(inode);
+    const key = objectIdToKey(inode.oid);
     let node = this.byKey.get(key);
     if (!node) {
       node = new Node(this.nextId++, inoOf(inode, this.part), key, inode, parent, Buffer.from(name), openFolder());
@@ -216,7 +216,7 @@ export class NodeTable {
   }
 
   byOid(oid: ObjectId): Node | undefined {
-    return this.byKey.get(keyOf({ oid }));
+    return this.byKey.get(objectIdToKey(oid));
   }
 
   /** What the kernel knows under a name. */
@@ -305,10 +305,6 @@ type Named = Pick<FoundEntry, 'inode' | 'sharedId'>;
 
 function nameKey(parent: Node, name: Buffer): string {
   return wayKey({ parent: parent.id, name });
-}
-
-function keyOf({ oid }: Pick<Inode, 'oid'>): bigint {
-  return objectIdToKey(oid);
 }
 
 /** As DAOS numbers the files of a mounted container. */
