@@ -3,7 +3,7 @@ export { DfsDirectory, type DirectoryEntry, type DirectoryEntryPlus, type OpenOp
 export { DfsError, ERRNO, errnoOfDer, isDfsError, type ErrnoName } from './error.js';
 export type { Fate, Sighting } from './handles/fate.js';
 export { DfsFile, PUNCH_TO_END, type FileAccess, type Offset } from './handles/file.js';
-export { DfsHandle, type AttributeChange, type EntryPlace } from './handles/handle.js';
+export { DfsHandle, needsLook, type AttributeChange, type EntryPlace, type SetAttributesOptions } from './handles/handle.js';
 export {
   CHUNK_SIZE_DEFAULT,
   NAME_BYTES_MAX,

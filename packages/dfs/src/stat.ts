@@ -1,5 +1,6 @@
 import { hlcToUnixNs } from '@daos/common';
 
+import type { InodeChange } from './entry.js';
 import { S_IFDIR, S_IFLNK, S_IFMT, S_IFREG, type Inode } from './layout.js';
 
 const LOGICAL_MASK = 0x3ffffn;
@@ -43,6 +44,15 @@ export class DfsStat {
     if (epoch <= (content.epoch ?? 0n)) return this;
     const changedNs = timeOfEpoch(epoch);
     return new DfsStat(mode, size, blockSize, uid, gid, changedNs, ctimeNs > changedNs ? ctimeNs : changedNs, extended, { epoch });
+  }
+
+  /** After fields of its inode were stored. */
+  withFields(fields: InodeChange): DfsStat {
+    const { size, blockSize, extended, content } = this;
+    const { mode = this.mode, uid = this.uid, gid = this.gid, mtimeNs = this.mtimeNs, ctimeNs = this.ctimeNs, atimeNs } = fields;
+    const writtenNs = content.epoch ? timeOfEpoch(content.epoch) : ctimeNs;
+    const more = atimeNs === undefined ? extended : { atimeNs, rdev: this.rdev, linkCount: this.nlink };
+    return new DfsStat(mode, size, blockSize, uid, gid, mtimeNs, ctimeNs > writtenNs ? ctimeNs : writtenNs, more, content);
   }
 
   /** Names of a file. */

@@ -110,8 +110,10 @@ export class XattrStore {
     const { path } = this.place;
     this.fs.requireWritable(syscall, path);
     await dfsCall(syscall, path, () =>
-      changeNames(this.fs, links, async ({ tx }) => {
+      changeNames(this.fs, links, async (change) => {
+        const { tx } = change;
         const holder = links.length === 0 ? await this.holder(syscall, tx) : this.place;
+        if (holder === this.place) change.alters(this.place);
         await entryChange(tx, holder.folder, holder.name, { ctimeNs: nowNs() }, await make(tx, holder));
       }),
     );

@@ -89,9 +89,27 @@ describe('round trips, with the folder known', () => {
         expect(await handle.setAttributes({ mode: 0o600, mtimeNs: 5n })).toMatchObject({ mode: 0o100600, mtimeNs: 5n, size: 3n });
     };
     expect((await roundTrips(opened, () => change())).map((round) => round.split(' ').sort().join(' '))).toEqual([
-      'arrayStat arrayStat fetch',
+      'arrayStat fetch',
       'commit',
     ]);
+  });
+  it.each([
+    [{ mode: 0o600, gid: 7 }, ['commit']],
+    [{ mtimeNs: 5n }, ['arrayStat fetch', 'commit']],
+  ])('%o of an open file whose attributes were just seen: %j, and the result is what is stored', async (fields, expected) => {
+    let change = nothing;
+    let compare = nothing;
+    const seen = async (mount: Mount) => {
+      await file(mount);
+      const handle = await mount.dfs.open('/d/f');
+      const lastSeen = await handle.stat();
+      change = async () => {
+        const { mode, uid, gid, size, mtimeNs, ctimeNs, atimeNs } = await handle.setAttributes(fields, { lastSeen });
+        compare = async () => expect(await handle.stat()).toMatchObject({ mode, uid, gid, size, mtimeNs, ctimeNs, atimeNs });
+      };
+    };
+    expect((await roundTrips(seen, () => change())).map((round) => round.split(' ').sort().join(' '))).toEqual(expected);
+    await compare();
   });
   it('readdir: one for the folder, one per 512 names', async () => {
     const fill = async ({ dfs }: Mount) => {

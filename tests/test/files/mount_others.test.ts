@@ -61,6 +61,45 @@ tell(*seen, now, mmap.mmap(read, 0, prot=mmap.PROT_READ)[:].decode(), subprocess
     expect(await told(program)).toEqual(['ol', 'longer', 'longer', 'runs\n', major * 100 + minor >= 606]);
   });
 
+  itInPython('shows what is stored after each new mode, whatever was done to the file or folder before', async () => {
+    const program = `
+def shown(name):
+    found = os.lstat(name)
+    return [getattr(found, 'st_' + field) for field in ('mode', 'nlink', 'size', 'gid', 'atime_ns', 'mtime_ns', 'ctime_ns')]
+def through(call, flags=os.O_RDWR):
+    def change(name):
+        descriptor = os.open(name, flags); os.fchmod(descriptor, 0o600); call(descriptor); os.fchmod(descriptor, 0o600); os.close(descriptor)
+    return change
+def mapped(descriptor):
+    with mmap.mmap(descriptor, 0) as pages: pages[0] = 1; os.fchmod(descriptor, 0o600); pages.flush()
+def by_other(then):
+    def change(name): store(other + '/' + name, 'longer than it was'); then(name)
+    return change
+def locked(name):
+    descriptor = os.open(name, os.O_RDWR); os.fchmod(descriptor, 0o600)
+    with open(other + '/' + name, 'a') as file: fcntl.flock(file, fcntl.LOCK_EX); file.write('more'); file.flush()
+    fcntl.flock(descriptor, fcntl.LOCK_EX); os.fchmod(descriptor, 0o600); os.close(descriptor)
+def within(call):
+    def change(name): store(name + '/a'); os.chmod(name, 0o700); call(name + '/a')
+    return change
+files = dict(
+    write=through(lambda fd: os.pwrite(fd, b'x', 9)), append=through(lambda fd: os.write(fd, b'x'), os.O_WRONLY | os.O_APPEND),
+    large=through(lambda fd: os.write(fd, bytes(1 << 20))), grow=through(lambda fd: os.posix_fallocate(fd, 0, 99)), mapped=through(mapped),
+    cut=lambda name: os.truncate(name, 1), emptied=lambda name: os.close(os.open(name, os.O_WRONLY | os.O_TRUNC)),
+    times=lambda name: os.utime(name, (1, 2)), link=lambda name: os.link(name, 'second name'), locked=locked,
+    opened=by_other(lambda name: open(name).close()), evicted=by_other(lambda name: os.getxattr(name, 'user.dfuse.evict')))
+folders = dict(
+    made=within(lambda path: os.mkdir(path + 'b')), renamed=within(lambda path: os.rename(path, path + 'b')), removed=within(os.unlink),
+    linked=within(lambda path: os.link(path, path + 'b')), entry=within(lambda path: os.chmod(path, 0o600)),
+    marked=within(lambda path: os.setxattr(path, 'user.a', b'')))
+def differs(name, change):
+    os.mkdir(name) if name in folders else store(name, 'text')
+    os.chmod(name, 0o700); change(name); os.chmod(name, 0o750)
+    return shown(name) != shown(other + '/' + name)
+tell(*[name for name, change in {**files, **folders}.items() if differs(name, change)])`;
+    expect(await told(program)).toEqual([]);
+  });
+
   itInPython('opens in place of a new file what another mount has just made, as the flags and its mode say', async () => {
     const program = `
 def after(name, make, flags):

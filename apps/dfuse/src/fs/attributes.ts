@@ -3,8 +3,10 @@ import {
   encodeContainerLink,
   LINK_XATTR,
   NAME_BYTES_MAX,
+  needsLook,
   type AttributeChange,
   type DfsStat,
+  type SetAttributesOptions,
   type XattrStore,
 } from '@daos/dfs';
 
@@ -47,12 +49,24 @@ export class AttributeRequests {
     ];
   }
 
-  private async get({ node: id, isFoundAgain }: Request): Promise<Answer> {
-    const { nodes, attributes, caching } = this.mounted;
-    const node = nodes.get(id);
+  private get(request: Request): Answer | Promise<Answer> {
+    const { nodes } = this.mounted;
+    const node = nodes.get(request.node);
+    const known = nodes.recent.of(node);
+    // unless this mount has changed a folder's entries since, the kernel has a reason of its own to ask
+    if (!known || known === node.recent) return this.ask(node, request);
+    const look = nodes.recent.begin(known);
+    nodes.recent.found(node, known.stat, look);
+    return tell(node, known.stat, nodes.recent.leftMs(look));
+  }
+
+  private async ask(node: Node, { isFoundAgain }: Request): Promise<Answer> {
+    const { nodes, caching } = this.mounted;
+    const look = nodes.recent.begin();
     try {
-      const { stat, validMs } = await attributes.of(node);
-      return tell(node, stat, validMs);
+      const stat = await nodes.stat(node);
+      nodes.recent.found(node, stat, look);
+      return tell(node, stat, caching.attributesMs);
     } catch (error) {
       // the name has led to these attributes during the call
       if (isFoundAgain && node.openCount === 0 && node.lastStat?.isFile() && isNameGone(error)) return tell(node, node.lastStat, 0);
@@ -69,10 +83,15 @@ export class AttributeRequests {
     const change = changeOf(request, valid);
     if (change.size !== undefined) node.cached = undefined;
     if (change.size !== undefined && !isOfOpenFile) await nodes.lostNames.check(node, request);
-    if (!node.parent) return tell(node, await nodes.folder(request.node).setAttributes(change), caching.attributesMs);
+    const known = needsLook(change) ? undefined : nodes.recent.of(node);
+    const look = nodes.recent.begin(known);
     try {
-      return await this.setByName(node, change);
+      const options = { lastSeen: known?.stat };
+      const stat = await (node.parent ? this.setByName(node, change, options) : nodes.folder(node.id).setAttributes(change, options));
+      nodes.recent.changed(node, stat, look);
+      return tell(node, stat, known ? nodes.recent.leftMs(look) : caching.attributesMs);
     } catch (error) {
+      nodes.recent.outdate(node);
       if (!isOfOpenFile || change.size === undefined || Object.keys(change).length > 1) throw error;
       await truncateWithoutName(nodes, node, change.size, error);
       const { stat, isRemoved } = await statWithoutName(nodes, node, error);
@@ -80,15 +99,15 @@ export class AttributeRequests {
     }
   }
 
-  private async setByName(node: Node, change: AttributeChange): Promise<Answer> {
-    const { nodes, caching } = this.mounted;
+  private async setByName(node: Node, change: AttributeChange, options: SetAttributesOptions): Promise<DfsStat> {
+    const { nodes } = this.mounted;
     // the commit sees to it that the name still leads to the node; a size is set before that
     const { opened } = await (change.size === undefined ? nodes.openAsSeen(node, 'rw') : nodes.open(node, 'rw'));
     try {
-      const set = await nodes.byName(node, () => opened.setAttributes(change));
-      const stat = await nodes.withStored(opened, change.size === 0n ? set : await nodes.confirmed(node, set));
+      const set = await nodes.byName(node, () => opened.setAttributes(change, options));
+      const stat = await nodes.withStored(opened, change.size === 0n || options.lastSeen ? set : await nodes.confirmed(node, set));
       node.inode = { ...node.inode, mode: stat.mode };
-      return tell(node, stat, caching.attributesMs);
+      return stat;
     } finally {
       void opened.close().catch(() => undefined);
     }
@@ -132,7 +151,7 @@ export class AttributeRequests {
     const node = this.mounted.nodes.get(request.node);
     const isLink = name === LINK_XATTR && decodeContainerLink(value, node.path).type === 'POSIX' && node.folder !== undefined;
     const options = { create: (flags & XATTR_CREATE) !== 0, replace: (flags & XATTR_REPLACE) !== 0 };
-    await this.mounted.nodes.byName(node, () => this.xattrsOf(request).set(name, value, options));
+    await this.changeXattrs(request, (xattrs) => xattrs.set(name, value, options));
     node.isLink = isLink;
     return undefined;
   }
@@ -140,8 +159,7 @@ export class AttributeRequests {
   private async removeXattr(request: Request): Promise<Answer> {
     const name = request.name().toString();
     this.checkChange(request, name);
-    const { nodes } = this.mounted;
-    await nodes.byName(nodes.get(request.node), () => this.xattrsOf(request).remove(name));
+    await this.changeXattrs(request, (xattrs) => xattrs.remove(name));
     return undefined;
   }
 
@@ -173,6 +191,13 @@ export class AttributeRequests {
     const { nodes } = this.mounted;
     const node = nodes.get(request.node);
     return nodes.byName(node, () => nodes.changes.steadily(node, () => read(this.xattrsOf(request))));
+  }
+
+  private changeXattrs(request: Request, change: (xattrs: XattrStore) => Promise<void>): Promise<void> {
+    const { nodes } = this.mounted;
+    const node = nodes.get(request.node);
+    const changing = nodes.byName(node, () => change(this.xattrsOf(request)));
+    return nodes.recent.outdatedBy(node, changing);
   }
 
   private xattrsOf({ node: id }: Request): XattrStore {

@@ -8,7 +8,6 @@ import { OpenFlag } from '../protocol/opcodes.js';
 import type { NodeEntry } from '../protocol/reply.js';
 
 import type { Caching } from './caching.js';
-import { FolderAttributes } from './folder_attributes.js';
 import { Handles } from './handles.js';
 import { LocalLocks, type Locks } from './locks/local_locks.js';
 import type { Node } from './nodes/node_table.js';
@@ -83,7 +82,6 @@ export interface MountSource extends MountPlace {
 /** A mounted container: what the handlers of all requests share. */
 export class Mounted {
   readonly nodes: Nodes;
-  readonly attributes: FolderAttributes;
   readonly files = new Handles<OpenFile>();
   readonly removed: RemovedFiles;
   /** They hold among all mounts, except where that is not wanted, or nothing can be written. */
@@ -91,7 +89,6 @@ export class Mounted {
 
   constructor(readonly source: MountSource) {
     this.nodes = new Nodes(source);
-    this.attributes = new FolderAttributes(source.caching.attributesMs, (node) => this.nodes.stat(node));
     this.removed = new RemovedFiles(source.dfs.root);
     this.locks =
       source.dfs.writable && source.sharesLocks

@@ -141,7 +141,9 @@ export class NameRequests {
 
   /** Tells the kernel of a file that was just made or found, and is open. */
   private opened(request: Request, node: Node, file: DfsFile, flags: number, stat = file.initialStat): Answer {
+    const { recent } = this.mounted.nodes;
     node.lastStat = stat;
+    if (node.recentAt === 0) recent.found(node, stat, recent.begin());
     const handle = this.mounted.openFile(node, file, flags);
     const entry = this.refer(request, { node: node.id, ino: node.ino, stat, isRemoved: node.isRemoved });
     const forget = request.undo;

@@ -77,9 +77,10 @@ export class OwnXattrs {
   /** The inode's number, as text: it need not fit a number of JSON. */
   private async evict(id: bigint): Promise<string> {
     for (const { mounted } of this.holdings.volumes()) {
-      const { table } = mounted.nodes;
+      const { table, recent } = mounted.nodes;
       const node = table.get(id);
       if (!node) continue;
+      for (const forgotten of node === table.root ? table.nodes() : [node]) recent.outdate(forgotten);
       if (node !== table.root) await this.forget(node, table.entrancesOf(node));
       else {
         const entrance = this.holdings.entranceOf(id);

@@ -73,8 +73,7 @@ export class Volume implements Part {
       new AttributeRequests(mounted),
       new LockRequests(mounted),
     ];
-    const handlers = requests.flatMap((group): [number, Handler][] => group.handlers());
-    this.handlers = new Map(handlers.map(([opcode, handler]) => [opcode, mounted.attributes.watching(opcode, handler)]));
+    this.handlers = new Map(requests.flatMap((group): [number, Handler][] => group.handlers()));
   }
 
   /** Opens a container. One that may only be read is opened so. */
@@ -131,7 +130,10 @@ export class Volume implements Part {
     const { root } = this.mounted.nodes.table;
     root.lookups++;
     try {
-      root.lastStat = await this.mounted.nodes.stat(root);
+      const { nodes } = this.mounted;
+      const look = nodes.recent.begin();
+      root.lastStat = await nodes.stat(root);
+      nodes.recent.found(root, root.lastStat, look);
       return { node: root.id, ino: root.ino, stat: root.lastStat };
     } catch (error) {
       root.lookups--;

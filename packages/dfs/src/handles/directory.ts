@@ -95,7 +95,7 @@ export class DfsDirectory extends DfsHandle {
     return this.ownLink;
   }
 
-  /** Epoch of the last entry that was created or removed through this handle, for `DfsStat.afterChange`; 0: there was none. */
+  /** Epoch of the last entry that was made, changed or removed through this handle, for `DfsStat.afterChange`; 0: there was none. */
   get lastOwnChange(): Epoch {
     return this.ownChange;
   }
@@ -287,7 +287,7 @@ export class DfsDirectory extends DfsHandle {
   entryPlace(name: PathLike, syscall: string): EntryPlace {
     this.requireOpen(syscall);
     const bytes = nameBytes(name, syscall);
-    return { folder: this.object, name: bytes, path: `${this.path === '/' ? '' : this.path}/${pathText(name)}` };
+    return { folder: this.object, name: bytes, path: `${this.path === '/' ? '' : this.path}/${pathText(name)}`, onChanged: this.onChanged };
   }
 
   /** The same for a change. It relies on `links`, by default on what shows that the folder is there. */
@@ -353,10 +353,6 @@ export class DfsDirectory extends DfsHandle {
 
   protected async statOf(inode: Inode | Promise<Inode>, tx?: Tx): Promise<DfsStat> {
     return statOfDirectory(...(await Promise.all([inode, this.object.queryMaxEpoch(tx)])));
-  }
-
-  protected maxEpoch(): Promise<bigint> {
-    return this.object.queryMaxEpoch(undefined);
   }
 
   protected async resize(): Promise<void> {

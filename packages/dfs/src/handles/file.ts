@@ -209,10 +209,6 @@ export class DfsFile extends DfsHandle {
     return isWhole ? stat.withStored(size) : stat;
   }
 
-  protected async maxEpoch(): Promise<bigint> {
-    return (await this.array.stat()).maxEpoch;
-  }
-
   protected async resize(size: Offset): Promise<void> {
     this.requireWrite('truncate');
     const { idx } = this.range('truncate', size, 0n);

@@ -1,5 +1,5 @@
 import type { DaosObject, FileOp, Tx } from '@daos/client';
-import { objectIdEquals, type ObjectId } from '@daos/common';
+import { objectIdEquals, type Epoch, type ObjectId } from '@daos/common';
 
 import { entryChange, type InodeChange } from '../entry.js';
 import { DfsError, dfsCall } from '../error.js';
@@ -18,6 +18,8 @@ export interface EntryPlace {
   readonly name: Buffer;
   /** For messages. */
   readonly path: string;
+  /** Hears the epoch at which the entry was made, changed or removed. */
+  readonly onChanged?: (epoch: Epoch) => void;
 }
 
 /** Attributes that `setAttributes` changes. Times in Unix nanoseconds; atime is stored with the POSIX extension only. */
@@ -33,6 +35,14 @@ export interface AttributeChange {
   readonly chunkSize?: number | null;
   /** Folders only: object class of what is made in it from now on, as `S1`; `null`: as the container has it. */
   readonly class?: string | null;
+}
+
+export interface SetAttributesOptions {
+  /**
+   * Attributes that are recent enough for the caller. The result of a new mode or owner is made of them, and the commit is the only round
+   * trip. What is stored does not depend on them.
+   */
+  readonly lastSeen?: DfsStat | undefined;
 }
 
 /**
@@ -73,8 +83,6 @@ export abstract class DfsHandle {
 
   /** An inode that is still being read may come later: what else there is to ask is asked meanwhile. */
   protected abstract statOf(inode: Inode | Promise<Inode>, tx?: Tx): Promise<DfsStat>;
-  /** Highest epoch of the object; 0n for a symlink, which has none. */
-  protected abstract maxEpoch(): Promise<bigint>;
   protected abstract resize(size: bigint): Promise<void>;
   /** Called after a change was stored. */
   protected changed(_fields: InodeChange): void {
@@ -94,25 +102,15 @@ export abstract class DfsHandle {
   }
 
   /** As `changeAttributes`; returns the attributes after the change. */
-  setAttributes(change: AttributeChange): Promise<DfsStat> {
-    return unlessGone('setattr', this.path, () => this.whereItIs(() => this.setWhile([this.link], change)));
+  setAttributes(change: AttributeChange, options: SetAttributesOptions = {}): Promise<DfsStat> {
+    return unlessGone('setattr', this.path, () => this.whereItIs(() => this.setWhile([this.link], change, options)));
   }
 
   /** As `setAttributes`, of an entry that links lead to: `BrokenLinks` when they do not hold. */
-  async setWhile(links: readonly Link[], change: AttributeChange): Promise<DfsStat> {
-    const { folder, name } = this.place;
+  async setWhile(links: readonly Link[], change: AttributeChange, { lastSeen }: SetAttributesOptions = {}): Promise<DfsStat> {
     const fields = await this.prepare(change);
-    const changing = this.store(links, change, fields, async (tx) => {
-      const found = await findEntry(this.fs, folder, name, tx);
-      if (!found || !objectIdEquals(found.inode.oid, this.oid)) throw new BrokenLinks([this.link]);
-      return found.inode;
-    });
-    const inode = changing.then(({ read, changed }) => ({ ...read, ...changed }));
-    // size and times of the data are asked for meanwhile
-    const stat = dfsCall('setattr', this.path, () => this.statOf(inode));
-    await Promise.allSettled([inode, stat]);
-    await inode;
-    return stat;
+    const isKnown = lastSeen !== undefined && !needsLook(change);
+    return this.store(links, change, fields, (tx) => (isKnown ? Promise.resolve(lastSeen) : this.statOf(this.ownInode(tx))));
   }
 
   /**
@@ -125,7 +123,8 @@ export abstract class DfsHandle {
 
   /** As `changeAttributes`, of an entry that links lead to: `BrokenLinks` when they do not hold. */
   async changeWhile(links: readonly Link[], change: AttributeChange): Promise<void> {
-    await this.store(links, change, await this.prepare(change), () => Promise.resolve());
+    const fields = await this.prepare(change);
+    await this.store(links, change, fields, () => (fields.mtimeNs === undefined ? Promise.resolve(undefined) : this.statOf(this.opened)));
   }
 
   chmod(mode: number): Promise<DfsStat> {
@@ -185,25 +184,37 @@ export abstract class DfsHandle {
     };
   }
 
-  /** Stores fields in one commit, in which `read` reads. */
-  private async store<T>(
+  /** `BrokenLinks` when the name is gone or names another object. */
+  private async ownInode(tx: Tx): Promise<Inode> {
+    const found = await findEntry(this.fs, this.place.folder, this.place.name, tx);
+    if (!found || !objectIdEquals(found.inode.oid, this.oid)) throw new BrokenLinks([this.link]);
+    return found.inode;
+  }
+
+  /** Stores fields in one commit. Returns the attributes that `look` has found before it, with the fields. An mtime needs a look at the data. */
+  private async store<Stat extends DfsStat | undefined>(
     links: readonly Link[],
     change: AttributeChange,
     fields: InodeChange,
-    read: (tx: Tx) => Promise<T>,
-  ): Promise<{ readonly read: T; readonly changed: InodeChange }> {
-    const result = await dfsCall('setattr', this.path, async () => {
-      if (Object.keys(fields).length === 0) return { read: await this.fs.read(read), changed: fields };
-      return changeNames(this.fs, links, async ({ tx }) => {
-        const [found, objectHlc] = await Promise.all([read(tx), fields.mtimeNs === undefined ? undefined : this.maxEpoch()]);
-        const changed = { ...fields, ...(objectHlc === undefined ? {} : { objectHlc }), ctimeNs: nowNs() };
-        await entryChange(tx, this.place.folder, this.place.name, changed);
-        return { read: found, changed };
+    look: (tx: Tx) => Promise<Stat>,
+  ): Promise<Stat> {
+    const stat = await dfsCall('setattr', this.path, async () => {
+      if (Object.keys(fields).length === 0) return this.fs.read(look);
+      return changeNames(this.fs, links, async (commit) => {
+        const before = await look(commit.tx);
+        const changed = {
+          ctimeNs: nowNs(),
+          ...(fields.mtimeNs === undefined ? {} : { objectHlc: before?.content.epoch ?? 0n }),
+          ...fields,
+        };
+        await entryChange(commit.tx, this.place.folder, this.place.name, changed);
+        commit.alters(this.place);
+        return before?.withFields(changed) as Stat;
       });
     });
-    this.changed(result.changed);
+    this.changed(fields);
     this.fs.metrics?.count(changeOp(change));
-    return result;
+    return stat;
   }
 
   private gone(syscall: string): DfsError {
@@ -235,6 +246,11 @@ export abstract class DfsHandle {
     if (mode & S_ISVTX) this.fs.requireExtension('chmod', this.path, 'sticky bits');
     return (mode & ~S_IFMT) | (this.opened.mode & S_IFMT);
   }
+}
+
+/** Whether `setAttributes` reads the attributes for this change, whatever was last seen. */
+export function needsLook({ size, mtimeNs, mode, uid, gid }: AttributeChange): boolean {
+  return size !== undefined || mtimeNs !== undefined || (mode ?? uid ?? gid) === undefined;
 }
 
 /** What a change of one kind is called; any other is a SETATTR. */

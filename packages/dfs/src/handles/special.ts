@@ -9,10 +9,6 @@ export class DfsSpecial extends DfsHandle {
     return statOfSpecial(await inode);
   }
 
-  protected async maxEpoch(): Promise<bigint> {
-    return 0n;
-  }
-
   protected async resize(): Promise<void> {
     throw new DfsError('EINVAL', 'setattr', this.path, 'only files have a size that can be set');
   }

@@ -19,10 +19,6 @@ export class DfsSymlink extends DfsHandle {
     return statOfSymlink(await inode);
   }
 
-  protected async maxEpoch(): Promise<bigint> {
-    return 0n;
-  }
-
   protected async resize(): Promise<void> {
     throw new DfsError('EIO', 'setattr', this.path, 'only files have a size that can be set');
   }

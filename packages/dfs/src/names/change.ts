@@ -1,5 +1,5 @@
 import { integerKey, type ArrayObject, type DaosObject, type OpOptions, type Transaction } from '@daos/client';
-import type { Epoch, ObjectId } from '@daos/common';
+import type { ObjectId } from '@daos/common';
 
 import { DfsError } from '../error.js';
 import type { FileSystem } from '../file_system.js';
@@ -19,14 +19,13 @@ export interface Spot extends EntryPlace {
   readonly links: readonly Link[];
   /** The folder's own link and those of all above it. */
   readonly ancestry: () => readonly Link[];
-  /** Hears the epoch at which the name was made or removed. */
-  readonly onChanged?: (epoch: Epoch) => void;
 }
 
 /** One try of a change: its transaction, and what it opens for as long. */
 export class Change {
   private readonly opened: (DaosObject | ArrayObject)[] = [];
   private readonly guesses: Link[] = [];
+  private readonly altered: EntryPlace[] = [];
 
   constructor(
     readonly fs: FileSystem,
@@ -49,6 +48,15 @@ export class Change {
   /** Finds out now. */
   checkGuesses(): Promise<void> {
     return checkLinks(this.tx, this.guesses);
+  }
+
+  /** Says that it writes to the entry of a place, which hears of the commit. */
+  alters(place: EntryPlace): void {
+    this.altered.push(place);
+  }
+
+  committed(): void {
+    for (const { onChanged } of this.altered) onChanged?.(this.tx.epoch);
   }
 
   openFolder(oid: ObjectId): DaosObject {
@@ -100,18 +108,20 @@ export async function changeNames<T>(fs: FileSystem, links: readonly Link[], mak
   };
   try {
     // all that is written stays as it is until the call is over
-    return await fs.container.runTx(attempt, { ...options, zeroCopy: true });
+    const made = await fs.container.runTx(attempt, { ...options, zeroCopy: true });
+    tries.at(-1)?.committed();
+    return made;
   } finally {
     for (const change of tries) await change.close();
   }
 }
 
 /** As `changeNames`, for a change that makes or removes the name of a spot. */
-export async function changeNameAt<T>(fs: FileSystem, spot: Spot, make: Make<T>): Promise<T> {
-  let last: Change | undefined;
-  const made = await changeNames(fs, spot.links, (change) => make((last = change)));
-  if (last) spot.onChanged?.(last.tx.epoch);
-  return made;
+export function changeNameAt<T>(fs: FileSystem, spot: Spot, make: Make<T>): Promise<T> {
+  return changeNames(fs, spot.links, (change) => {
+    change.alters(spot);
+    return make(change);
+  });
 }
 
 async function takenForGranted<T>(change: Change, links: readonly Link[], make: Make<T>): Promise<T> {

@@ -21,6 +21,7 @@ export async function linkEntry(fs: FileSystem, from: Spot, to: Spot, meant?: Ob
     if (!found || (meant && !leadsTo(found.inode.oid, meant))) throw new DfsError('ENOENT', 'link', from.path);
     if (isDirectory(found.inode)) throw new DfsError('EPERM', 'link', from.path, 'a folder has one name');
     if (taken) throw new DfsError('EEXIST', 'link', to.path);
+    change.alters(to);
     const isInode = objectIdEquals(from.folder.oid, fs.shared.oid);
     if (isInode || isReference(found.inode)) {
       const id = isInode ? sharedIdOf(found.inode.oid) : found.inode.oid;
@@ -34,6 +35,7 @@ export async function linkEntry(fs: FileSystem, from: Spot, to: Spot, meant?: Ob
     const id = sharedIdOf(found.inode.oid);
     await entryWrite(tx, fs.shared, sharedName(id), { ...found, inode: { ...found.inode, linkCount: 2, ctimeNs: nowNs() } });
     await entryRemove(tx, from.folder, from.name);
+    change.alters(from);
     await writeReference(change, from, id);
     await writeReference(change, to, id);
   });

@@ -40,6 +40,7 @@ export async function renameEntry(fs: FileSystem, from: Spot, to: Spot, { noRepl
     }
     await entryRemove(change.tx, from.folder, from.name);
     await entryWrite(change.tx, to.folder, to.name, await changedNow(change, moved));
+    for (const spot of [from, to]) change.alters(spot);
     return moved.inode;
   });
   if (isSheltered) shelter?.onUsed();
@@ -60,6 +61,7 @@ export function exchangeEntries(fs: FileSystem, a: Spot, b: Spot): Promise<reado
         entryWrite(change.tx, a.folder, a.name, await changedNow(change, second)),
         entryWrite(change.tx, b.folder, b.name, await changedNow(change, first)),
       ]);
+      for (const spot of [a, b]) change.alters(spot);
     }
     return [first.inode, second.inode];
   });

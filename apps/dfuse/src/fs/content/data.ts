@@ -56,6 +56,8 @@ export class DataRequests {
     } catch (error) {
       // the kernel looks the name up again, and creates the file if its program has asked for that
       throw isNameGone(error) ? new ErrnoError('ESTALE', node.path, { cause: error }) : error;
+    } finally {
+      this.mounted.nodes.recent.outdate(node);
     }
   }
 
@@ -134,10 +136,14 @@ export class DataRequests {
     open.node.stored?.written(length);
     checkWrites(open);
     lookAtFirstContent(this.mounted.nodes, open.node);
-    if (kind & DROPS_SET_ID) await this.dropSetId(open.node);
     const isOfProgram = (kind & FROM_CACHE) === 0;
-    const storing = this.store(open, data, offset, isOfProgram ? flags : undefined);
-    await (open.isDirect ? storing : this.overlaps.write(spanOf(open, offset, length), storing));
+    try {
+      if (kind & DROPS_SET_ID) await this.dropSetId(open.node);
+      const storing = this.store(open, data, offset, isOfProgram ? flags : undefined);
+      await (open.isDirect ? storing : this.overlaps.write(spanOf(open, offset, length), storing));
+    } finally {
+      this.mounted.nodes.recent.outdate(open.node);
+    }
     // A reader may have cached the old end since the kernel dropped these pages. With the new size it would find zeros behind that.
     if (isOfProgram && open.isDirect && open.node.cachingCount > (open.fillsCache ? 1 : 0)) {
       await this.mounted.source.surroundings.forgetContent(open.node.id, offset, length);
@@ -237,8 +243,9 @@ export class DataRequests {
     const kind = mode & ~FALLOC_KEEP_SIZE;
     if (kind !== 0 && kind !== FALLOC_PUNCH_HOLE && kind !== FALLOC_ZERO_RANGE)
       throw new ErrnoError('EOPNOTSUPP', `fallocate with mode ${mode}`);
-    if (kind !== 0) await file.clear(offset, length);
-    if ((mode & FALLOC_KEEP_SIZE) === 0) await file.grow(offset + length);
+    const { recent } = this.mounted.nodes;
+    if (kind !== 0) await recent.outdatedBy(open.node, file.clear(offset, length));
+    if ((mode & FALLOC_KEEP_SIZE) === 0) await recent.outdatedBy(open.node, file.grow(offset + length));
     return undefined;
   }
 

@@ -80,6 +80,7 @@ export class LockRequests {
    */
   private async catchUp(node: Node): Promise<void> {
     const { nodes, source } = this.mounted;
+    nodes.recent.outdate(node);
     await Promise.all([source.surroundings.forgetContent(node.id), nodes.lostNames.doubtLost(node)]);
   }
 }

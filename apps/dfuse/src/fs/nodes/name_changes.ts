@@ -7,9 +7,11 @@ type Changeable = Pick<Node, 'changing' | 'changedAt'>;
  * A node is found by its name, and the table hears of a new name later than the store. The kernel does not keep look-ups, `open` and `fstat` away
  * from a file that is being renamed or removed. So they wait for what this mount changes, and look again when it has come between.
  */
-export class NameChanges {
+export class NameChanges<Changed extends Changeable = Changeable> {
   /** Counts the changes that have ended. */
   private clock = 0;
+
+  constructor(private readonly onChanged: (node: Changed) => void = () => undefined) {}
 
   /** A moment, for `isSince`. */
   get now(): number {
@@ -17,7 +19,7 @@ export class NameChanges {
   }
 
   /** Changes names of nodes, in the store and in the table, after earlier changes of them. */
-  async during<T>(nodes: readonly (Changeable | undefined)[], change: () => Promise<T>): Promise<T> {
+  async during<T>(nodes: readonly (Changed | undefined)[], change: () => Promise<T>): Promise<T> {
     const own = nodes.filter((node) => node !== undefined);
     const earlier = own.flatMap(({ changing }) => changing ?? []);
     let end!: () => void;
@@ -30,6 +32,7 @@ export class NameChanges {
       this.clock++;
       for (const node of own) {
         node.changedAt = this.clock;
+        this.onChanged(node);
         if (node.changing === changing) node.changing = undefined;
       }
       end();

@@ -3,6 +3,7 @@ import { sharedName, type DfsDirectory, type DfsStat, type FoundEntry, type Inod
 
 import type { StoredBytes } from '../content/stored_bytes.js';
 import type { WriteFailure } from '../content/write_behind.js';
+import type { RecentStat } from './recent_attributes.js';
 import { Ways, wayKey, wayOf, type Way } from './ways.js';
 
 /** The kernel's number of the folder that is mounted. */
@@ -36,6 +37,9 @@ export class Node {
   isGone = false;
   /** Its attributes as they were last seen; undefined when this mount has written it since. */
   lastStat: DfsStat | undefined;
+  /** See `RecentAttributes`. */
+  recent: RecentStat | undefined;
+  recentAt = 0;
   seen: Sighting = { ms: performance.now(), epoch: 0n };
   /** See `lookAtFirstContent`. */
   isLookDue = false;

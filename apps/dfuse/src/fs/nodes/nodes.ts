@@ -9,6 +9,7 @@ import type { MountSource } from '../mounted.js';
 import { LostNames } from './lost_names.js';
 import { NameChanges } from './name_changes.js';
 import { inoOf, NodeTable, partOf, type Node } from './node_table.js';
+import { RecentAttributes, type Look } from './recent_attributes.js';
 import { Trimmer } from './trimmer.js';
 import { StoredBytes } from '../content/stored_bytes.js';
 import { WriteBehind } from '../content/write_behind.js';
@@ -19,13 +20,15 @@ type Opened = ReturnType<DfsDirectory['anyHandleOf']>;
 export class Nodes {
   readonly table: NodeTable;
   readonly writes = new WriteBehind();
-  readonly changes = new NameChanges();
+  readonly changes = new NameChanges<Node>((node) => this.recent.outdate(node));
+  readonly recent: RecentAttributes;
   private readonly trimmer: Trimmer;
   readonly lostNames: LostNames;
 
   constructor(private readonly source: Pick<MountSource, 'number' | 'dfs' | 'caching' | 'surroundings'>) {
     this.table = new NodeTable(source.dfs.root, source.dfs.shared, source.number, (...lost) => this.lostNames.found(...lost));
     this.lostNames = new LostNames(this.table, source.caching, source.surroundings);
+    this.recent = new RecentAttributes(source.caching.attributesMs);
     this.trimmer = new Trimmer(this.table, source.surroundings);
   }
 
@@ -48,6 +51,7 @@ export class Nodes {
     const parent = this.get(parentId);
     const folder = this.folder(parentId);
     const began = this.changes.now;
+    const look = this.recent.begin();
     const found = await folder.find(name, 'lookup');
     if (!found) return undefined;
     await this.writes.settled(this.table.find(found.inode));
@@ -63,7 +67,7 @@ export class Nodes {
     }
     const isThere = !mayBeRemoved(stat) || isOf(await folder.find(name, 'lookup'), found.inode);
     const known = this.table.find(found.inode);
-    if (isThere && !this.changes.isSince(known, began)) return this.entry(parent, name, found, opened, stat);
+    if (isThere && !this.changes.isSince(known, began)) return this.entry(parent, name, found, opened, stat, look);
     // the table must not go back to a name of before
     void opened.close().catch(() => undefined);
     await known?.changing;
@@ -82,12 +86,20 @@ export class Nodes {
   }
 
   /** Registers what was just looked up or made. */
-  entry(parent: Node, name: Buffer, found: Pick<FoundEntry, 'inode' | 'sharedId'>, opened: Opened, stat: DfsStat): NodeEntry {
+  entry(
+    parent: Node,
+    name: Buffer,
+    found: Pick<FoundEntry, 'inode' | 'sharedId'>,
+    opened: Opened,
+    stat: DfsStat,
+    look: Look = this.recent.begin(),
+  ): NodeEntry {
     const isFolder = opened instanceof DfsDirectory;
     const known = this.table.find(opened.inode);
     const node = this.refer(parent, name, found, isFolder ? opened : undefined);
     if (stat.content.storedBytes) node.stored ??= new StoredBytes(stat.content);
     node.lastStat = stat;
+    this.recent.found(node, stat, look);
     node.wasSeen(stat);
     if (!isFolder || known) void opened.close().catch(() => undefined);
     return { node: node.id, ino: node.ino, stat };
