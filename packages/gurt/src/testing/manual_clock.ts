@@ -24,6 +24,22 @@ export class ManualClock implements Clock {
     return this.timers.map(({ atMs }) => atMs - this.nowMs);
   }
 
+  sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => this.setTimer(ms, resolve));
+  }
+
+  /** Moves from timer to timer until work has ended that waits for nothing else. */
+  async runUntil<T>(work: Promise<T>): Promise<T> {
+    const state = { isOver: false };
+    const end = (): boolean => (state.isOver = true);
+    work.then(end, end);
+    while (!state.isOver) {
+      if (this.timers.length > 0) this.advance(Math.min(...this.pendingMs));
+      await new Promise(setImmediate);
+    }
+    return work;
+  }
+
   advance(ms: number): void {
     const end = this.nowMs + ms;
     for (;;) {

@@ -1,7 +1,7 @@
-import type { EcSystem } from '../ec/ec_system.js';
+import { EcSystem } from '../ec/ec_system.js';
 
 /** The clocks by which leases run out. They stand still while a test holds them, however busy the machine is. */
-export class HeldTime {
+class HeldTime {
   private readonly realMs = performance.now.bind(performance);
   private heldAtMs: number | undefined;
   private lostMs = 0;
@@ -34,4 +34,21 @@ export class HeldTime {
   passEpochs(ms: number): void {
     this.wallAheadMs += ms;
   }
+}
+
+/** For the tests of a `describe`: a system of four engines, and its clocks. These go on again after each test. */
+export function withHeldTime(onStarted: (system: EcSystem) => void): HeldTime {
+  const time = new HeldTime();
+  let system: EcSystem;
+  beforeAll(async () => {
+    system = await EcSystem.start(4);
+    time.rule(system);
+    onStarted(system);
+  });
+  afterAll(async () => {
+    time.resign();
+    await system.stop();
+  });
+  afterEach(() => time.goOn());
+  return time;
 }

@@ -5,8 +5,8 @@ import { DaosError, IodType, type Epoch, type Iod } from '@daos/common';
 import { DcLease, DcTx, dcObjFetch, dcObjInsert, dcObjOpen, dcObjPunch, dcObjPunchAkeys, dcObjPunchDkey } from '../../src/dc/index.js';
 import { dcObjUpdate, dcTxRely, dcTxRun, type DcObject } from '../../src/dc/index.js';
 import { LEASE_MS_MAX } from '../../src/rpc.js';
-import { EcSystem } from '../ec/ec_system.js';
-import { HeldTime } from './held_time.js';
+import type { EcSystem } from '../ec/ec_system.js';
+import { withHeldTime } from './held_time.js';
 
 const DKEY = Buffer.from('folder');
 const AKEY = Buffer.from('a');
@@ -26,17 +26,7 @@ describe('a lease', () => {
   let lease: DcLease;
   let calls: string[];
   let serial = 0;
-  const time = new HeldTime();
-
-  beforeAll(async () => {
-    system = await EcSystem.start(4);
-    time.rule(system);
-  });
-  afterAll(async () => {
-    time.resign();
-    await system.stop();
-  });
-  afterEach(() => time.goOn());
+  const time = withHeldTime((started) => (system = started));
 
   async function begin(className = 'S1'): Promise<void> {
     system.targets.onCall = (name) => void calls.push(name);

@@ -5,8 +5,8 @@ import { dcObjInsert, dcObjKeepRoster, dcObjLacks, dcObjOpen, dcObjUpdate, dcTxR
 import { MARKS_MIN } from '../../src/dc/lease/roster.js';
 import { REMEMBERED_MS } from '../../src/ds/lease/grants.js';
 import { LEASE_MS_MAX, ROSTER_MARKS_MAX } from '../../src/rpc.js';
-import { EcSystem } from '../ec/ec_system.js';
-import { HeldTime } from './held_time.js';
+import type { EcSystem } from '../ec/ec_system.js';
+import { withHeldTime } from './held_time.js';
 
 const IODS: Iod[] = [{ akey: Buffer.from('a'), type: IodType.SINGLE, size: 1, recxs: [] }];
 const VALUES = [Buffer.from('v')];
@@ -19,17 +19,7 @@ describe('a roster', () => {
   /** The same object, for another client. */
   let foreign: DcObject;
   let calls: string[];
-  const time = new HeldTime();
-
-  beforeAll(async () => {
-    system = await EcSystem.start(4);
-    time.rule(system);
-  });
-  afterAll(async () => {
-    time.resign();
-    await system.stop();
-  });
-  afterEach(() => time.goOn());
+  const time = withHeldTime((started) => (system = started));
 
   async function begin(className = 'S1', count = MARKS_MIN): Promise<void> {
     calls = [];
@@ -119,6 +109,27 @@ describe('a roster', () => {
     system.targets.onCall = () => undefined;
     time.goOn();
     await system.settled();
+  });
+
+  it('turns back a large update of another client that was on its way to the disk when it was checked', async () => {
+    await begin();
+    const { container } = system.targets.at(kept.placeOf(0).rank);
+    const value = Buffer.alloc(64 * 1024);
+    let writing: Promise<unknown> | undefined;
+    const isLeased = await new Promise((resolve) => {
+      container.update = (...given) => {
+        Reflect.deleteProperty(container, 'update');
+        // the roster is checked in this turn, and the disk answers in a later one
+        resolve(acquire());
+        return container.update(...given);
+      };
+      writing = dcObjUpdate(foreign, Buffer.from('new'), [{ ...(IODS[0] as Iod), size: value.length }], [value]);
+    });
+    expect(isLeased).toBe(true);
+    time.goOn();
+    await writing;
+    time.hold();
+    expect([await acquire(), lacks('new')]).toEqual([false, false]);
   });
 
   it('is renewed when it has more dkeys than a target checks, also after a pause', async () => {

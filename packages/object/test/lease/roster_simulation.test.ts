@@ -33,10 +33,6 @@ class World {
     return { container: 'c', dtiClient, dtiHlc: ++this.ids };
   }
 
-  sleep(ms: number): Promise<void> {
-    return new Promise((resolve) => this.clock.setTimer(ms, resolve));
-  }
-
   restart(): void {
     this.grants = new RosterGrants();
     this.servesFromMs = this.nowMs + LEASE_MS_MAX;
@@ -53,7 +49,7 @@ class World {
         return;
       }
       waitedMs += waitMs;
-      await this.sleep(waitMs);
+      await this.clock.sleep(waitMs);
     }
   }
 
@@ -76,11 +72,11 @@ class World {
   }
 
   private async served(): Promise<void> {
-    while (this.nowMs < this.servesFromMs) await this.sleep(this.servesFromMs - this.nowMs);
+    while (this.nowMs < this.servesFromMs) await this.clock.sleep(this.servesFromMs - this.nowMs);
   }
 
   private travel(): Promise<void> {
-    return this.sleep(this.random.below(this.random.below(15) === 0 ? 400 : 3));
+    return this.clock.sleep(this.random.below(this.random.below(15) === 0 ? 400 : 3));
   }
 }
 
@@ -88,7 +84,7 @@ class World {
 async function keep(world: World, client: string): Promise<void> {
   const { random } = world;
   const early = world.author(client);
-  const writes = random.below(4) === 0 ? [world.sleep(random.below(400)).then(() => world.write(early, random.below(NAMES)))] : [];
+  const writes = random.below(4) === 0 ? [world.clock.sleep(random.below(400)).then(() => world.write(early, random.below(NAMES)))] : [];
   const keeper = world.author(client);
   const roster = new Roster(world.clock, (marks) => world.ask(keeper, marks));
   for (let step = 0; step < STEPS; step++) {
@@ -97,7 +93,7 @@ async function keep(world: World, client: string): Promise<void> {
     if (roster.lacks(name)) world.relied++;
     roster.add(name);
     writes.push(world.write(world.author(client), name));
-    await world.sleep(random.below(60) === 0 ? random.below(2 * REMEMBERED_MS) : random.below(12));
+    await world.clock.sleep(random.below(60) === 0 ? random.below(2 * REMEMBERED_MS) : random.below(12));
   }
   await Promise.all(writes);
 }
@@ -105,20 +101,14 @@ async function keep(world: World, client: string): Promise<void> {
 async function simulate(seed: number): Promise<World> {
   const world = new World(seededRandom(seed));
   const { random } = world;
-  const later = (act: () => unknown): Promise<unknown> => world.sleep(random.below(random.below(2) === 0 ? 1000 : 30_000)).then(act);
+  const later = (act: () => unknown): Promise<unknown> => world.clock.sleep(random.below(random.below(2) === 0 ? 1000 : 30_000)).then(act);
   const actors = [
     keep(world, 'keeper'),
     ...(random.below(4) === 0 ? [later(() => keep(world, 'rival'))] : []),
     ...Array.from({ length: random.below(3) }, () => later(() => world.write(world.author('other'), random.below(NAMES)))),
     ...Array.from({ length: random.below(3) }, () => later(() => world.restart())),
   ];
-  let isOver = false;
-  const running = Promise.all(actors).finally(() => (isOver = true));
-  while (!isOver) {
-    world.clock.advance(Math.min(...world.clock.pendingMs));
-    await new Promise(setImmediate);
-  }
-  await running;
+  await world.clock.runUntil(Promise.all(actors));
   return world;
 }
 

@@ -61,13 +61,9 @@ class World {
     });
   }
 
-  sleep(ms: number): Promise<void> {
-    return new Promise((resolve) => this.clock.setTimer(ms, resolve));
-  }
-
   async travel(from: Hlc, to: Hlc): Promise<void> {
     const sent = from.get();
-    await this.sleep(this.random.below(this.random.below(12) === 0 ? 150 : 4));
+    await this.clock.sleep(this.random.below(this.random.below(12) === 0 ? 150 : 4));
     to.receive(sent);
   }
 
@@ -95,7 +91,7 @@ class Client {
     const { world } = this;
     while (world.nowMs < RUN_MS) {
       await (world.random.below(2) === 0 ? this.read() : this.write());
-      await world.sleep(1 + world.random.below(20));
+      await world.clock.sleep(1 + world.random.below(20));
     }
   }
 
@@ -114,7 +110,7 @@ class Client {
         world.changes.push({ tries, ms: world.nowMs - beganMs });
         return;
       }
-      await world.sleep((waitMs ?? 0) + 2);
+      await world.clock.sleep((waitMs ?? 0) + 2);
       await world.travel(world.holder, hlc);
     }
   }
@@ -173,18 +169,12 @@ async function simulate(seed: number): Promise<World> {
   const clients = Array.from({ length: 1 + world.random.below(CLIENTS) }, () => new Client(world));
   const changes = async (): Promise<void> => {
     while (world.nowMs < RUN_MS) {
-      await world.sleep(world.random.below(1500));
+      await world.clock.sleep(world.random.below(1500));
       await (clients[world.random.below(clients.length)] as Client).change();
     }
   };
-  let isOver = false;
   // each has two calls under way
-  const running = Promise.all([changes(), ...clients.flatMap((client) => [client.work(), client.work()])]).finally(() => (isOver = true));
-  while (!isOver) {
-    world.clock.advance(Math.min(...world.clock.pendingMs));
-    await new Promise(setImmediate);
-  }
-  await running;
+  await world.clock.runUntil(Promise.all([changes(), ...clients.flatMap((client) => [client.work(), client.work()])]));
   return world;
 }
 
