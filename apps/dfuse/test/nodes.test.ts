@@ -7,7 +7,7 @@ import { Nodes } from '../src/fs/nodes/nodes.js';
 const NAME = Buffer.from('file');
 
 /** A folder with one file of 4 bytes, which another client may replace between the reads of its name and of its size. */
-function folderWithFile() {
+function folderWithFile(caching = CACHING_DEFAULT) {
   const state = { current: 2n, isReplacedNext: false, isEmptied: false };
   const inodeOf = (lo: bigint, mode = S_IFREG) => ({ oid: { hi: 0n, lo }, mode }) as Inode;
   const root = {
@@ -26,7 +26,7 @@ function folderWithFile() {
       },
     }),
   };
-  return { state, nodes: new Nodes({ number: 0, dfs: { root, shared: root }, caching: CACHING_DEFAULT, surroundings: {} } as never) };
+  return { state, nodes: new Nodes({ number: 0, dfs: { root, shared: root }, caching, surroundings: {} } as never) };
 }
 
 describe('a file that is replaced while its attributes are read', () => {
@@ -43,5 +43,22 @@ describe('a file that is replaced while its attributes are read', () => {
     expect((await nodes.stat(node)).size).toBe(0n);
     state.isReplacedNext = true;
     await expect(nodes.stat(node)).rejects.toMatchObject({ code: 'ESTALE' });
+  });
+});
+
+describe('a name that the kernel was just told of', () => {
+  const HOUR_MS = 3_600_000;
+
+  it.each([
+    ['needs no look in a listing', HOUR_MS, HOUR_MS, { ino: 2n << 32n, mode: S_IFREG }],
+    ['does where names are not cached', 0, HOUR_MS, undefined],
+    ['does where attributes are not cached', HOUR_MS, 0, undefined],
+  ])('%s', async (_, nameMs, attributesMs, expected) => {
+    const { nodes } = folderWithFile({ ...CACHING_DEFAULT, nameMs, attributesMs });
+    expect(nodes.justSeen(ROOT_NODE, NAME)).toBeUndefined();
+    const node = nodes.get((await nodes.lookup(ROOT_NODE, NAME))!.node);
+    expect(nodes.justSeen(ROOT_NODE, NAME)).toEqual(expected);
+    await nodes.changes.during([node], () => Promise.resolve());
+    expect(nodes.justSeen(ROOT_NODE, NAME)).toBeUndefined();
   });
 });

@@ -29,6 +29,8 @@ export interface Lister {
   lookup(node: bigint, name: Buffer): Promise<NodeEntry | undefined>;
   /** Undefined: the name is gone. */
   identify?(node: bigint, name: Buffer): Promise<Identity | undefined>;
+  /** The same, where the kernel has just been told of the name. Nothing is asked. */
+  justSeen?(node: bigint, name: Buffer): Identity | undefined;
   /** Numbers of the folder and of the one above it. */
   dotsOf?(node: bigint): readonly [bigint, bigint];
   validityOf(stat: DfsStat): Validity;
@@ -98,9 +100,10 @@ export class FolderRequests {
     const referred: bigint[] = [];
     request.undo = () => referred.forEach((node) => lister.forget?.(node));
     const listed = async ({ rawName: name, next: offset }: ListedEntry): Promise<Buffer | undefined> => {
-      const entry = await lister.lookup(request.node, name);
+      const seen = lister.justSeen?.(request.node, name);
+      const entry = seen ? undefined : await lister.lookup(request.node, name);
       if (!entry) {
-        const identity = await this.identify(request.node, name);
+        const identity = seen ?? (await this.identify(request.node, name));
         return identity && listedEntry({ offset, name, ...identity }, undefined, NOT_VALID);
       }
       referred.push(entry.node);
@@ -111,7 +114,7 @@ export class FolderRequests {
 
   private async identify(node: bigint, name: Buffer): Promise<Identity | undefined> {
     if (!this.lister.identify) return UNKNOWN;
-    const identity = this.identities.get(name) ?? (await this.lister.identify(node, name));
+    const identity = this.identities.get(name) ?? this.lister.justSeen?.(node, name) ?? (await this.lister.identify(node, name));
     if (identity) this.identities.set(name, identity);
     return identity;
   }

@@ -63,6 +63,7 @@ export class Volume implements Part {
         listed: (node) => mounted.nodes.folder(node),
         lookup: (node, name) => orUnknown(mounted.nodes.lookup(node, name)),
         identify: (node, name) => mounted.nodes.identify(node, name),
+        justSeen: (node, name) => mounted.nodes.justSeen(node, name),
         dotsOf: (id) => {
           const { ino, parent } = mounted.nodes.get(id);
           return [ino, parent?.ino ?? ino];

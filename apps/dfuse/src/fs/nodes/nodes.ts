@@ -85,6 +85,19 @@ export class Nodes {
     }
   }
 
+  /**
+   * Number and type of what the kernel will take a name for, with its attributes, for at least half of their time. `rm -r` lists each folder twice.
+   * With less time left, whoever goes on to look at the files would soon ask for them one by one.
+   */
+  justSeen(parentId: bigint, name: Buffer): Identity | undefined {
+    const node = this.table.at(this.get(parentId), name);
+    const known = node && !node.isLink ? this.recent.of(node) : undefined;
+    if (!node || !known) return undefined;
+    const { nameMs, attributesMs } = this.validityOf(known.stat);
+    const isYoung = this.recent.leftMs(known) > attributesMs / 2 && node.ways.seenSince(performance.now() - nameMs / 2).length > 0;
+    return isYoung ? { ino: node.ino, mode: known.stat.mode } : undefined;
+  }
+
   /** Registers what was just looked up or made. */
   entry(
     parent: Node,

@@ -72,7 +72,7 @@ export class RecentAttributes {
   }
 
   /** For how long the kernel may rely on what a look has found. */
-  leftMs({ untilMs }: Look): number {
+  leftMs({ untilMs }: Look | RecentStat): number {
     return Math.max(0, Math.floor(untilMs - this.nowMs()));
   }
 }
