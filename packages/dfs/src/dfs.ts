@@ -1,16 +1,16 @@
-import type { Container, ListPage, Tx } from '@daos/client';
+import type { Container, ListPage } from '@daos/client';
 import { objectClassName, objectIdClass, type ObjectId } from '@daos/common';
 
-import type { DfsDirectory, DirectoryEntry, DirectoryEntryPlus, OpenOptions } from './handles/directory.js';
-import { entryFetchWithTarget, type FoundEntry } from './entry.js';
-import { DfsError, type ErrnoName } from './error.js';
+import type { DfsDirectory, OpenOptions } from './handles/directory.js';
+import type { DirectoryEntry, DirectoryEntryPlus } from './handles/listed.js';
+import type { FoundEntry } from './entry.js';
+import { DfsError } from './error.js';
 import { DfsFile, type FileAccess } from './handles/file.js';
 import type { FileSystem } from './file_system.js';
 import type { AttributeChange, DfsHandle } from './handles/handle.js';
 import { OTYPE_DIRECTORY, OTYPE_FILE } from './layout.js';
 import { FileLocks } from './locks/file_locks.js';
 import { contentBytes, isDotDot, pathText, type PathLike } from './name.js';
-import type { Spot } from './names/change.js';
 import {
   NameTaken,
   createFile,
@@ -22,9 +22,9 @@ import {
   type SpecialOptions,
 } from './names/create.js';
 import { linkEntry } from './names/hard_link.js';
-import type { Link } from './names/link.js';
 import { removeEntry, type RemoveOptions } from './names/remove.js';
 import { exchangeEntries, renameEntry } from './names/rename.js';
+import { PathEntries, spotOf, type PathSpot } from './path_entries.js';
 import { PathWalker, type Leaf, type WalkOptions } from './path_walk.js';
 import type { DfsStat } from './stat.js';
 import type { DfsSymlink } from './handles/symlink.js';
@@ -46,19 +46,6 @@ export interface AccessMask {
   readonly execute?: boolean;
 }
 
-/** A name in a folder that a path leads to. */
-interface PathSpot {
-  readonly folder: DfsDirectory;
-  readonly spot: Spot;
-}
-
-/** What has that name. The root has none (`name` undefined). */
-interface Found {
-  readonly folder: DfsDirectory;
-  readonly name: Buffer | undefined;
-  readonly found: FoundEntry;
-}
-
 const ENTRY: WalkOptions = { end: 'entry' };
 const TARGET: WalkOptions = { end: 'target' };
 const FOLDER: WalkOptions = { end: 'folder' };
@@ -69,6 +56,7 @@ const FOLDER: WalkOptions = { end: 'folder' };
  */
 export class Dfs {
   private readonly walker: PathWalker;
+  private readonly entries: PathEntries;
   private unmounted = false;
 
   constructor(
@@ -78,6 +66,7 @@ export class Dfs {
     readonly shared: DfsDirectory,
   ) {
     this.walker = new PathWalker(fs, root);
+    this.entries = new PathEntries(fs, this.walker);
   }
 
   get container(): Container {
@@ -105,14 +94,14 @@ export class Dfs {
   /** Opens or creates a regular file; a symlink at the end is followed. A create costs one round trip. */
   async open(path: PathLike, options: OpenOptions = {}): Promise<DfsFile> {
     if (options.create) return this.openOrCreate(path, options);
-    const { folder, name, found } = await this.found(path, 'open', TARGET);
+    const { folder, name, found } = await this.entries.find(path, 'open', TARGET);
     return folder.openFound(required(name, 'open', path), found, options);
   }
 
   /** Stores a whole file, in one round trip when it is small: then it is seen whole or not at all. Text is stored as UTF-8. */
   async writeFile(path: PathLike, data: Uint8Array | string, options: OpenOptions = {}): Promise<void> {
     const bytes = contentBytes(data, path);
-    await this.change('writeFile', 'EISDIR', [path], ([{ spot }]) => storeFile(this.fs, spot, bytes, options));
+    await this.entries.changeNames('writeFile', 'EISDIR', [path], ([{ spot }]) => storeFile(this.fs, spot, bytes, options));
   }
 
   /** The whole content of a file, with an encoding (`'utf8'`) as text; that of a small one (1 MiB) as it was at one moment. */
@@ -130,27 +119,27 @@ export class Dfs {
   /** With `recursive` also the folders above it that are missing, in the same commit; nothing when it is there. */
   async mkdir(path: PathLike, options: MkdirOptions & { recursive?: boolean } = {}): Promise<void> {
     if (options.recursive) return this.mkdirRecursive(path, options);
-    await this.change('mkdir', 'EEXIST', [path], ([place]) => this.makeFolders(place, [], options));
+    await this.entries.changeNames('mkdir', 'EEXIST', [path], ([place]) => this.makeFolders(place, [], options));
   }
 
   async symlink(target: PathLike, path: PathLike): Promise<void> {
-    await this.change('symlink', 'EEXIST', [path], ([{ spot }]) => createSymlink(this.fs, spot, target));
+    await this.entries.changeNames('symlink', 'EEXIST', [path], ([{ spot }]) => createSymlink(this.fs, spot, target));
   }
 
   /** Gives a file or symlink another name. EPERM for a folder, ENOTSUP unless the container has the POSIX extension. */
   async link(existingPath: PathLike, path: PathLike): Promise<void> {
     this.fs.requireExtension('link', pathText(existingPath), 'hard links');
-    await this.change('link', 'EPERM', [existingPath, path], ([from, to]) => linkEntry(this.fs, from.spot, to.spot));
+    await this.entries.changeNames('link', 'EPERM', [existingPath, path], ([from, to]) => linkEntry(this.fs, from.spot, to.spot));
   }
 
   /** Makes a FIFO, socket or device file. ENOTSUP unless the container has the POSIX extension. */
   async mknod(path: PathLike, options: SpecialOptions): Promise<void> {
-    await this.change('mknod', 'EEXIST', [path], ([{ spot }]) => createSpecial(this.fs, spot, options));
+    await this.entries.changeNames('mknod', 'EEXIST', [path], ([{ spot }]) => createSpecial(this.fs, spot, options));
   }
 
   /** EINVAL when the path names no symlink. */
   async readlink(path: PathLike): Promise<string> {
-    const { found } = await this.found(path, 'readlink', ENTRY);
+    const { found } = await this.entries.find(path, 'readlink', ENTRY);
     if (!found.target) throw new DfsError('EINVAL', 'readlink', pathText(path), 'not a symlink');
     this.fs.metrics?.count('READLINK');
     return found.target.toString();
@@ -158,7 +147,7 @@ export class Dfs {
 
   /** Opens whatever the path names. `follow` (default true): a symlink at the end is followed. Close the handle. */
   async lookup(path: PathLike, options: { follow?: boolean; access?: FileAccess } = {}): Promise<DfsDirectory | DfsFile | DfsSymlink> {
-    const { folder, name, found } = await this.found(path, 'lookup', options.follow === false ? ENTRY : TARGET);
+    const { folder, name, found } = await this.entries.find(path, 'lookup', options.follow === false ? ENTRY : TARGET);
     return name ? folder.handleOf(folder.entryPlace(name, 'lookup'), found, options.access ?? 'r') : folder.duplicate();
   }
 
@@ -174,7 +163,7 @@ export class Dfs {
 
   async setAttributes(path: PathLike, change: AttributeChange): Promise<DfsStat> {
     if (change.size !== undefined) return this.withFile(path, (file) => file.setAttributes(change));
-    return this.changeEntry(path, 'setattr', TARGET, (handle, links) => handle.setWhile(links, change));
+    return this.entries.change(path, 'setattr', TARGET, (handle, links) => handle.setWhile(links, change));
   }
   async chmod(path: PathLike, mode: number): Promise<void> {
     await this.changeAttributes(path, { mode });
@@ -208,19 +197,19 @@ export class Dfs {
    * others leave it alone. EBUSY for the root.
    */
   async remove(path: PathLike, options: RemoveOptions = {}): Promise<void> {
-    await this.change('remove', 'EBUSY', [path], ([{ spot }]) => removeEntry(this.fs, spot, options));
+    await this.entries.changeNames('remove', 'EBUSY', [path], ([{ spot }]) => removeEntry(this.fs, spot, options));
   }
 
   /** Renames in one step for all who look: they find the old name or the new one, and what either held. */
   async rename(from: PathLike, to: PathLike, options: { noReplace?: boolean } = {}): Promise<void> {
-    await this.change('rename', 'EBUSY', [from, to], async ([source, target]) => {
+    await this.entries.changeNames('rename', 'EBUSY', [from, to], async ([source, target]) => {
       target.folder.took(target.spot, await renameEntry(this.fs, source.spot, target.spot, options));
     });
   }
 
   /** Swaps what two names name, in one step. EINVAL when one of them does not exist. */
   async exchange(a: PathLike, b: PathLike): Promise<void> {
-    await this.change('exchange', 'EBUSY', [a, b], async ([first, second]) => {
+    await this.entries.changeNames('exchange', 'EBUSY', [a, b], async ([first, second]) => {
       const [fromFirst, fromSecond] = await exchangeEntries(this.fs, first.spot, second.spot);
       second.folder.took(second.spot, fromFirst);
       first.folder.took(first.spot, fromSecond);
@@ -239,16 +228,16 @@ export class Dfs {
   }
 
   setxattr(path: PathLike, name: string, value: Uint8Array, options: SetXattrOptions = {}): Promise<void> {
-    return this.changeEntry(path, 'setxattr', TARGET, ({ xattrs }, links) => xattrs.setWhile(links, name, value, options));
+    return this.entries.change(path, 'setxattr', TARGET, ({ xattrs }, links) => xattrs.setWhile(links, name, value, options));
   }
   getxattr(path: PathLike, name: string): Promise<Buffer> {
-    return this.readEntry(path, 'getxattr', TARGET, ({ xattrs }, tx) => xattrs.get(name, tx));
+    return this.entries.read(path, 'getxattr', TARGET, ({ xattrs }, tx) => xattrs.get(name, tx));
   }
   removexattr(path: PathLike, name: string): Promise<void> {
-    return this.changeEntry(path, 'removexattr', TARGET, ({ xattrs }, links) => xattrs.removeWhile(links, name));
+    return this.entries.change(path, 'removexattr', TARGET, ({ xattrs }, links) => xattrs.removeWhile(links, name));
   }
   listxattr(path: PathLike): Promise<string[]> {
-    return this.readEntry(path, 'listxattr', TARGET, ({ xattrs }, tx) => xattrs.list(tx));
+    return this.entries.read(path, 'listxattr', TARGET, ({ xattrs }, tx) => xattrs.list(tx));
   }
 
   /** Locks of files among all who use the container; close them before `umount`. `lost` hears of files whose locks others have got. */
@@ -278,7 +267,7 @@ export class Dfs {
   }
 
   private async contentOf(path: PathLike): Promise<Buffer> {
-    const whole = await this.readEntry(path, 'open', TARGET, (handle, tx) => {
+    const whole = await this.entries.read(path, 'open', TARGET, (handle, tx) => {
       if (handle instanceof DfsFile) return handle.readWhole(tx);
       throw new DfsError('EINVAL', 'open', pathText(path), 'not a regular file');
     });
@@ -298,25 +287,6 @@ export class Dfs {
   private resolvedClass(type: number, classId: number): string {
     const create = classId === 0 ? {} : { class: objectClassName(classId) };
     return objectIdClass(this.fs.container.generateOid({ hi: 0n, lo: 0n }, type, create)).name;
-  }
-
-  /** Looks for the names anew as often as it takes to find their folders where they are. `onRoot`: the answer to a path without a name. */
-  private async change<T, const P extends readonly PathLike[]>(
-    syscall: string,
-    onRoot: ErrnoName,
-    paths: P,
-    make: (places: { readonly [I in keyof P]: PathSpot }) => Promise<T>,
-  ): Promise<T> {
-    const [first = '/'] = paths;
-    this.fs.requireWritable(syscall, pathText(first));
-    return this.walker.steadily(first, syscall, async () => {
-      const leaves: readonly Leaf[] = await this.walker.walk(paths, syscall, { end: 'name' });
-      const places = leaves.map((leaf, i) => {
-        if (!leaf.name) throw new DfsError(onRoot, syscall, pathText(paths[i] ?? first));
-        return spotOf(leaf, leaf.name, syscall);
-      });
-      return make(places as { readonly [I in keyof P]: PathSpot });
-    });
   }
 
   private async openOrCreate(path: PathLike, options: OpenOptions): Promise<DfsFile> {
@@ -371,30 +341,8 @@ export class Dfs {
     }
   }
 
-  /** The entry that a path names, as of one moment. The root has one, too. */
-  private found(path: PathLike, syscall: string, end: WalkOptions): Promise<Found> {
-    return this.walker.read(path, syscall, end, (leaf, tx) => foundIn(leaf, syscall, path, tx));
-  }
-
-  private readEntry<T>(
-    path: PathLike,
-    syscall: string,
-    end: WalkOptions,
-    use: (handle: DfsHandle, tx: Tx, found: FoundEntry) => Promise<T>,
-  ): Promise<T> {
-    return this.walker.read(path, syscall, end, async (leaf, tx) => {
-      const found = await foundIn(leaf, syscall, path, tx);
-      const handle = handleOf(found, syscall, 'r');
-      try {
-        return await use(handle, tx, found.found);
-      } finally {
-        await handle.close();
-      }
-    });
-  }
-
   private statOf(path: PathLike, end: WalkOptions): Promise<DfsStat> {
-    return this.readEntry(path, 'stat', end, (handle, tx, { inode }) => handle.statFrom(inode, tx));
+    return this.entries.read(path, 'stat', end, (handle, tx, { inode }) => handle.statFrom(inode, tx));
   }
 
   /** What concerns data goes by the file, whatever becomes of its name. */
@@ -409,26 +357,7 @@ export class Dfs {
   }
 
   private changeAttributes(path: PathLike, change: AttributeChange, end = TARGET): Promise<void> {
-    return this.changeEntry(path, 'setattr', end, (handle, links) => handle.changeWhile(links, change));
-  }
-
-  /** Changes what a path leads to, as long as it leads there. */
-  private async changeEntry<T>(
-    path: PathLike,
-    syscall: string,
-    end: WalkOptions,
-    make: (handle: DfsHandle, links: readonly Link[]) => Promise<T>,
-  ): Promise<T> {
-    this.fs.requireWritable(syscall, pathText(path));
-    return this.walker.steadily(path, syscall, async () => {
-      const [leaf] = await this.walker.walk([path], syscall, end);
-      const handle = handleOf(await foundIn(leaf, syscall, path), syscall, 'rw');
-      try {
-        return await make(handle, leaf.name ? leaf.links : [handle.link]);
-      } finally {
-        await handle.close();
-      }
-    });
+    return this.entries.change(path, 'setattr', end, (handle, links) => handle.changeWhile(links, change));
   }
 
   private firstNames(path: PathLike): Promise<{ folder: DfsDirectory; names: ListPage<Uint8Array> }> {
@@ -444,25 +373,6 @@ function required(name: Buffer | undefined, syscall: string, path: PathLike): Bu
   return name;
 }
 
-function existing(found: FoundEntry | undefined, syscall: string, path: PathLike): FoundEntry {
-  if (!found) throw new DfsError('ENOENT', syscall, pathText(path));
-  return found;
-}
-
 function folderOf({ opened, folder }: Leaf): DfsDirectory {
   return opened ?? folder;
-}
-
-function spotOf({ folder, links }: Leaf, name: Buffer, syscall: string): PathSpot {
-  return { folder, spot: folder.spot(folder.entryPlace(name, syscall), links) };
-}
-
-async function foundIn({ folder, name, found }: Leaf, syscall: string, path: PathLike, tx?: Tx): Promise<Found> {
-  const entry = name ? found : await entryFetchWithTarget(folder.place.folder, folder.place.name, tx);
-  return { folder, name, found: existing(entry, syscall, path) };
-}
-
-/** The root's handle is another one of the same folder. */
-function handleOf({ folder, name, found }: Found, syscall: string, access: FileAccess): DfsHandle {
-  return name ? folder.anyHandleOf(folder.entryPlace(name, syscall), found, access) : folder.duplicate();
 }

@@ -1,5 +1,6 @@
 export { Dfs, type AccessMask, type DfsDefaults } from './dfs.js';
-export { DfsDirectory, type DirectoryEntry, type DirectoryEntryPlus, type OpenOptions } from './handles/directory.js';
+export { DfsDirectory, type OpenOptions } from './handles/directory.js';
+export type { DirectoryEntry, DirectoryEntryPlus } from './handles/listed.js';
 export { DfsError, ERRNO, errnoOfDer, isDfsError, type ErrnoName } from './error.js';
 export type { Fate, Sighting } from './handles/fate.js';
 export { DfsFile, PUNCH_TO_END, type FileAccess, type Offset } from './handles/file.js';

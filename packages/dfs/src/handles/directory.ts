@@ -1,7 +1,7 @@
 import type { DaosObject, ListPage, Tx } from '@daos/client';
 import { DaosError, type Epoch, type ObjectId } from '@daos/common';
 
-import { entryFetch, entryFetchOid, type FoundEntry, type InodeChange } from '../entry.js';
+import type { FoundEntry, InodeChange } from '../entry.js';
 import { DfsError, dfsCall } from '../error.js';
 import { DfsFile, type FileAccess } from './file.js';
 import type { FileSystem } from '../file_system.js';
@@ -23,17 +23,17 @@ import {
   type SpecialOptions,
 } from '../names/create.js';
 import { linkEntry } from '../names/hard_link.js';
-import { BrokenLinks, FolderLink, checkLinks, type Link } from '../names/link.js';
+import { BrokenLinks, FolderLink, anyLinkIn, isHolding, type Link } from '../names/link.js';
 import { removeEntry, type RemoveOptions } from '../names/remove.js';
 import { exchangeEntries, renameEntry, type RenameOptions } from '../names/rename.js';
-import { findEntry, isReference, placeOf } from '../names/shared_inodes.js';
+import { findEntry, placeOf } from '../names/shared_inodes.js';
+import { withInodes, type DirectoryEntry, type DirectoryEntryPlus } from './listed.js';
 import { DfsSpecial } from './special.js';
 import { statOfDirectory, type DfsStat } from '../stat.js';
 import { DfsSymlink } from './symlink.js';
 import { XattrStore } from '../xattr.js';
 
 const READDIR_PAGE = 512;
-const STAT_IN_FLIGHT = 32;
 /** Each try but the first follows a renaming of the folder by somebody else. */
 const TRIES_MAX = 32;
 
@@ -44,16 +44,6 @@ export interface OpenOptions extends CreateOptions {
   /** With `create`: EEXIST when the name is taken. */
   readonly exclusive?: boolean;
   readonly truncate?: boolean;
-}
-
-/** A name in a folder. `name` is the text; `rawName` the stored bytes, which need not be UTF-8. */
-export interface DirectoryEntry {
-  readonly name: string;
-  readonly rawName: Buffer;
-}
-
-export interface DirectoryEntryPlus extends DirectoryEntry {
-  readonly inode: Inode;
 }
 
 interface Creation {
@@ -273,14 +263,7 @@ export class DfsDirectory extends DfsHandle {
 
   /** As `readdir`, with the inode of each entry; entries removed meanwhile are left out. */
   async *readdirPlus(entries: AsyncIterable<DirectoryEntry> = this.readdir()): AsyncGenerator<DirectoryEntryPlus> {
-    let batch: DirectoryEntry[] = [];
-    for await (const entry of entries) {
-      batch.push(entry);
-      if (batch.length < STAT_IN_FLIGHT) continue;
-      yield* this.withInodes(batch);
-      batch = [];
-    }
-    yield* this.withInodes(batch);
+    yield* withInodes(this.fs, this.object, this.path, entries);
   }
 
   /** Where a name of this folder stands. Throws EINVAL or ENOTSUP for a bad name. */
@@ -383,19 +366,6 @@ export class DfsDirectory extends DfsHandle {
     return page;
   }
 
-  private async *withInodes(batch: readonly DirectoryEntry[]): AsyncGenerator<DirectoryEntryPlus> {
-    const inodes = await dfsCall('readdir', this.path, () => Promise.all(batch.map((entry) => this.inodeOf(entry))));
-    for (const [i, entry] of batch.entries()) {
-      const inode = inodes[i];
-      if (inode) yield { ...entry, inode };
-    }
-  }
-
-  private async inodeOf({ rawName }: DirectoryEntry): Promise<Inode | undefined> {
-    const inode = await entryFetch(this.object, rawName);
-    return inode && isReference(inode) ? (await findEntry(this.fs, this.object, rawName))?.inode : inode;
-  }
-
   /** Changes a name of this folder, and perhaps one of another, as often as it takes to find the folders where they are. */
   private async change<T>(syscall: string, entry: EntryPlace, make: (spot: Spot) => Promise<T>, other: DfsDirectory = this): Promise<T> {
     this.fs.requireWritable(syscall, entry.path);
@@ -424,31 +394,8 @@ export class DfsDirectory extends DfsHandle {
       this.proof = [link];
       return;
     }
-    const entry = await this.fs.read((tx) => this.anyEntry(tx));
+    const entry = await this.fs.read((tx) => anyLinkIn(this.object, tx));
     if (!entry) throw new DfsError('ENOENT', syscall, this.path, 'the folder was removed, or renamed by another client while it was empty');
     this.proof = [entry];
-  }
-
-  /**
-   * An entry shows that its folder is there, whatever its name: none is removed without what it holds. Others may take entries away
-   * meanwhile, so it takes a look as of one moment to say that there is none.
-   */
-  private async anyEntry(tx: Tx): Promise<Link | undefined> {
-    for await (const key of this.object.dkeys(tx)) {
-      const name = Buffer.from(key);
-      const oid = await entryFetchOid(this.object, name, tx);
-      if (oid) return { folder: this.object, name, oid };
-    }
-    return undefined;
-  }
-}
-
-async function isHolding(link: Link): Promise<boolean> {
-  try {
-    await checkLinks(undefined, [link]);
-    return true;
-  } catch (error) {
-    if (error instanceof BrokenLinks) return false;
-    throw error;
   }
 }

@@ -74,6 +74,29 @@ export async function checkLinks(tx: Tx | undefined, links: readonly Link[]): Pr
   if (broken.length > 0) throw new BrokenLinks(broken);
 }
 
+export async function isHolding(link: Link): Promise<boolean> {
+  try {
+    await checkLinks(undefined, [link]);
+    return true;
+  } catch (error) {
+    if (error instanceof BrokenLinks) return false;
+    throw error;
+  }
+}
+
+/**
+ * An entry shows that its folder is there, whatever its name: none is removed without what it holds. Others may take entries away
+ * meanwhile, so it takes a look as of one moment to say that there is none.
+ */
+export async function anyLinkIn(folder: DaosObject, tx: Tx): Promise<Link | undefined> {
+  for await (const key of folder.dkeys(tx)) {
+    const name = Buffer.from(key);
+    const oid = await entryFetchOid(folder, name, tx);
+    if (oid) return { folder, name, oid };
+  }
+  return undefined;
+}
+
 /** Reads the links beside what `make` reads. What `make` answers or throws counts only when they hold. */
 export async function whileLinksHold<T>(tx: Tx, links: readonly Link[], make: () => Promise<T>): Promise<T> {
   const [checked, made] = await Promise.allSettled([checkLinks(tx, links), make()]);

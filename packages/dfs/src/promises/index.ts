@@ -4,7 +4,7 @@ import type * as NodeFsPromises from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path/posix';
 
 import type { Dfs } from '../dfs.js';
-import type { DirectoryEntry, DirectoryEntryPlus } from '../handles/directory.js';
+import type { DirectoryEntry, DirectoryEntryPlus } from '../handles/listed.js';
 import { DfsError, isDfsError } from '../error.js';
 import { pathText, type PathLike } from '../name.js';
 import {

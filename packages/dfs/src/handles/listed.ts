@@ -1,0 +1,46 @@
+import type { DaosObject } from '@daos/client';
+
+import { entryFetch } from '../entry.js';
+import { dfsCall } from '../error.js';
+import type { FileSystem } from '../file_system.js';
+import type { Inode } from '../layout.js';
+import { findEntry, isReference } from '../names/shared_inodes.js';
+
+const INODES_IN_FLIGHT = 32;
+
+/** A name in a folder. `name` is the text; `rawName` the stored bytes, which need not be UTF-8. */
+export interface DirectoryEntry {
+  readonly name: string;
+  readonly rawName: Buffer;
+}
+
+export interface DirectoryEntryPlus extends DirectoryEntry {
+  readonly inode: Inode;
+}
+
+/** Listed names of a folder with their inodes; those that were removed meanwhile are left out. `path`: the folder's, for messages. */
+export async function* withInodes(
+  fs: FileSystem,
+  folder: DaosObject,
+  path: string,
+  entries: AsyncIterable<DirectoryEntry>,
+): AsyncGenerator<DirectoryEntryPlus> {
+  for await (const batch of inBatches(entries)) {
+    const inodes = await dfsCall('readdir', path, () => Promise.all(batch.map(({ rawName }) => inodeOf(fs, folder, rawName))));
+    for (const [i, entry] of batch.entries()) {
+      const inode = inodes[i];
+      if (inode) yield { ...entry, inode };
+    }
+  }
+}
+
+async function* inBatches(entries: AsyncIterable<DirectoryEntry>): AsyncGenerator<DirectoryEntry[]> {
+  const batch: DirectoryEntry[] = [];
+  for await (const entry of entries) if (batch.push(entry) === INODES_IN_FLIGHT) yield batch.splice(0);
+  yield batch;
+}
+
+async function inodeOf(fs: FileSystem, folder: DaosObject, name: Buffer): Promise<Inode | undefined> {
+  const inode = await entryFetch(folder, name);
+  return inode && isReference(inode) ? (await findEntry(fs, folder, name))?.inode : inode;
+}

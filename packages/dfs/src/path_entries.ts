@@ -1,0 +1,113 @@
+import type { Tx } from '@daos/client';
+
+import { entryFetchWithTarget, type FoundEntry } from './entry.js';
+import { DfsError, type ErrnoName } from './error.js';
+import type { FileSystem } from './file_system.js';
+import type { DfsDirectory } from './handles/directory.js';
+import type { FileAccess } from './handles/file.js';
+import type { DfsHandle } from './handles/handle.js';
+import { pathText, type PathLike } from './name.js';
+import type { Spot } from './names/change.js';
+import type { Link } from './names/link.js';
+import type { Leaf, PathWalker, WalkOptions } from './path_walk.js';
+
+/** A name in a folder that a path leads to. */
+export interface PathSpot {
+  readonly folder: DfsDirectory;
+  readonly spot: Spot;
+}
+
+/** What has that name. The root has none (`name` undefined). */
+export interface Found {
+  readonly folder: DfsDirectory;
+  readonly name: Buffer | undefined;
+  readonly found: FoundEntry;
+}
+
+/** Reads and changes what paths lead to, in such a way that they still lead there at that moment. */
+export class PathEntries {
+  constructor(
+    private readonly fs: FileSystem,
+    private readonly walker: PathWalker,
+  ) {}
+
+  /** The entry that a path names, as of one moment. The root has one, too. */
+  find(path: PathLike, syscall: string, end: WalkOptions): Promise<Found> {
+    return this.walker.read(path, syscall, end, (leaf, tx) => foundIn(leaf, syscall, path, tx));
+  }
+
+  /** Reads what a path leads to, as of one moment. */
+  read<T>(
+    path: PathLike,
+    syscall: string,
+    end: WalkOptions,
+    use: (handle: DfsHandle, tx: Tx, found: FoundEntry) => Promise<T>,
+  ): Promise<T> {
+    return this.walker.read(path, syscall, end, async (leaf, tx) => {
+      const found = await foundIn(leaf, syscall, path, tx);
+      const handle = handleOf(found, syscall, 'r');
+      try {
+        return await use(handle, tx, found.found);
+      } finally {
+        await handle.close();
+      }
+    });
+  }
+
+  /** Looks for the names anew as often as it takes to find their folders where they are. `onRoot`: the answer to a path without a name. */
+  async changeNames<T, const P extends readonly PathLike[]>(
+    syscall: string,
+    onRoot: ErrnoName,
+    paths: P,
+    make: (places: { readonly [I in keyof P]: PathSpot }) => Promise<T>,
+  ): Promise<T> {
+    const [first = '/'] = paths;
+    this.fs.requireWritable(syscall, pathText(first));
+    return this.walker.steadily(first, syscall, async () => {
+      const leaves: readonly Leaf[] = await this.walker.walk(paths, syscall, { end: 'name' });
+      const places = leaves.map((leaf, i) => {
+        if (!leaf.name) throw new DfsError(onRoot, syscall, pathText(paths[i] ?? first));
+        return spotOf(leaf, leaf.name, syscall);
+      });
+      return make(places as { readonly [I in keyof P]: PathSpot });
+    });
+  }
+
+  /** Changes what a path leads to, as long as it leads there. */
+  async change<T>(
+    path: PathLike,
+    syscall: string,
+    end: WalkOptions,
+    make: (handle: DfsHandle, links: readonly Link[]) => Promise<T>,
+  ): Promise<T> {
+    this.fs.requireWritable(syscall, pathText(path));
+    return this.walker.steadily(path, syscall, async () => {
+      const [leaf] = await this.walker.walk([path], syscall, end);
+      const handle = handleOf(await foundIn(leaf, syscall, path), syscall, 'rw');
+      try {
+        return await make(handle, leaf.name ? leaf.links : [handle.link]);
+      } finally {
+        await handle.close();
+      }
+    });
+  }
+}
+
+export function spotOf({ folder, links }: Leaf, name: Buffer, syscall: string): PathSpot {
+  return { folder, spot: folder.spot(folder.entryPlace(name, syscall), links) };
+}
+
+async function foundIn({ folder, name, found }: Leaf, syscall: string, path: PathLike, tx?: Tx): Promise<Found> {
+  const entry = name ? found : await entryFetchWithTarget(folder.place.folder, folder.place.name, tx);
+  return { folder, name, found: existing(entry, syscall, path) };
+}
+
+/** The root's handle is another one of the same folder. */
+function handleOf({ folder, name, found }: Found, syscall: string, access: FileAccess): DfsHandle {
+  return name ? folder.anyHandleOf(folder.entryPlace(name, syscall), found, access) : folder.duplicate();
+}
+
+function existing(found: FoundEntry | undefined, syscall: string, path: PathLike): FoundEntry {
+  if (!found) throw new DfsError('ENOENT', syscall, pathText(path));
+  return found;
+}
