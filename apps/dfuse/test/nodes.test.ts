@@ -62,3 +62,20 @@ describe('a name that the kernel was just told of', () => {
     expect(nodes.justSeen(ROOT_NODE, NAME)).toBeUndefined();
   });
 });
+
+describe('a file that gets name after name', () => {
+  it('has no more of them read before a change than the kernel may rely on', async () => {
+    const sharedId = { hi: 9n, lo: 9n };
+    const inodeOf = (linkCount: number) => ({ oid: { hi: 0n, lo: 2n }, mode: S_IFREG, linkCount }) as Inode;
+    let reads = 0;
+    const root = { inode: { oid: { hi: 0n, lo: 1n } }, find: () => Promise.resolve({ inode: inodeOf(++reads) }) };
+    const nodes = new Nodes({ number: 0, dfs: { root, shared: root }, caching: CACHING_DEFAULT, surroundings: {} } as never);
+    const counts = Array.from({ length: 1000 }, (_, i) => i + 1);
+    const [node] = counts.map((count) =>
+      nodes.refer(nodes.table.root, Buffer.from(`${count}`), { inode: inodeOf(count), sharedId }, undefined),
+    );
+    await nodes.lostNames.check(node!, { isRetry: false });
+    const trusted = counts.filter((count) => nodes.validityOf(new DfsStat(S_IFREG, 0n, 0, 0, 0, 0n, 0n, inodeOf(count))).nameMs > 0);
+    expect([reads, trusted.length, nodes.table.entrancesOf(node!).length]).toEqual([16, 16, 1000]);
+  });
+});

@@ -155,6 +155,22 @@ tell(rotated('a', os.rename, store), rotated('b', relink, store), rotated('c', o
     expect(await told(program)).toEqual(['old', 'old', 'old', 'old']);
   });
 
+  itInPython('changes no file by a name that another mount has just taken from it, however many names it has', async () => {
+    const program = `
+def after_loss(names, lost, call):
+    folder = '%d %d %s' % (names, lost, call.__name__); os.mkdir(folder); store(folder + '/0', 'old')
+    for name in range(1, names): os.link(folder + '/0', '%s/%d' % (folder, name))
+    path = '%s/%d' % (folder, lost); os.stat(path); os.unlink(other + '/' + path)
+    return tried(lambda: call(path)), open('%s/%s/1' % (other, folder)).read()
+def link(path): os.link(path, path + ' too')
+tell(*[after_loss(names, lost, call) for names in (16, 17, 20) for lost in (0, names - 1) for call in (store, link)])`;
+    const kept = [
+      [null, 'old'],
+      ['ENOENT', 'old'],
+    ];
+    expect(await told(program)).toEqual(Array(6).fill(kept).flat());
+  });
+
   itInPython('writes to the file that it has renamed, where another mount had just changed both names', async () => {
     const program = `
 store('from', 'open'); fd = os.open('from', os.O_RDONLY)

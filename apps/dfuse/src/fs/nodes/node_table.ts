@@ -4,7 +4,7 @@ import { sharedName, type DfsDirectory, type DfsStat, type FoundEntry, type Inod
 import type { StoredBytes } from '../content/stored_bytes.js';
 import type { WriteFailure } from '../content/write_behind.js';
 import type { RecentStat } from './recent_attributes.js';
-import { Ways, wayKey, wayOf, type Way } from './ways.js';
+import { NEVER_TRUSTED, TRUSTED_NAMES_MAX, Ways, wayKey, wayOf, type Way } from './ways.js';
 
 /** The kernel's number of the folder that is mounted. */
 export const ROOT_NODE = 1n;
@@ -146,7 +146,7 @@ export class NodeTable {
 
   /** Where the kernel sees a node. */
   entrancesOf(node: Node): Way[] {
-    return node.ways.seenSince(-Infinity);
+    return node.ways.keys().map(wayOf);
   }
 
   childrenOfRoot(): Node[] {
@@ -210,7 +210,7 @@ export class NodeTable {
       return;
     }
     this.share(node, sharedId);
-    this.addName(node, parent, name);
+    this.addName(node, parent, name, (inode.linkCount ?? 1) <= TRUSTED_NAMES_MAX);
   }
 
   private lose(node: Node, key: string): void {
@@ -247,15 +247,14 @@ export class NodeTable {
       this.move(node, newParent, newName);
       return;
     }
-    this.unnamed(node, parent, name);
-    this.addName(node, newParent, newName);
+    this.addName(node, newParent, newName, this.unnamed(node, parent, name) !== NEVER_TRUSTED);
   }
 
-  /** One of its names is gone. */
-  private unnamed(node: Node, parent: Node, name: Buffer): void {
+  /** One of its names is gone. Returns when the kernel was told of that one. */
+  private unnamed(node: Node, parent: Node, name: Buffer): number | undefined {
     const key = nameKey(parent, name);
-    node.ways.remove(key);
     if (this.byName.get(key) === node) this.byName.delete(key);
+    return node.ways.remove(key);
   }
 
   /** This mount has removed or replaced a name. */
@@ -287,11 +286,11 @@ export class NodeTable {
     void node.folder?.close().catch(() => undefined);
   }
 
-  private addName(node: Node, parent: Node, name: Buffer): void {
+  private addName(node: Node, parent: Node, name: Buffer, isTrusted = true): void {
     const key = nameKey(parent, name);
     // the kernel has dropped what it knew under that name
     this.byName.get(key)?.ways.remove(key);
-    node.ways.add(key, performance.now());
+    node.ways.add(key, isTrusted ? performance.now() : NEVER_TRUSTED);
     this.byName.set(key, node);
   }
 

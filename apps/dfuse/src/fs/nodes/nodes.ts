@@ -11,6 +11,7 @@ import { NameChanges } from './name_changes.js';
 import { inoOf, NodeTable, partOf, type Node } from './node_table.js';
 import { RecentAttributes, type Look } from './recent_attributes.js';
 import { Trimmer } from './trimmer.js';
+import { TRUSTED_NAMES_MAX } from './ways.js';
 import { StoredBytes } from '../content/stored_bytes.js';
 import { WriteBehind } from '../content/write_behind.js';
 
@@ -202,6 +203,7 @@ export class Nodes {
 
   validityOf(stat: DfsStat): Validity {
     const { attributesMs, nameMs, folderNameMs } = this.source.caching;
+    if (stat.nlink > TRUSTED_NAMES_MAX) return { attributesMs, nameMs: 0 };
     return { attributesMs, nameMs: stat.isDirectory() ? folderNameMs : nameMs };
   }
 
