@@ -30,6 +30,8 @@ describe('aggregation of a pool on one target', () => {
   let history: Omit<ContHistory, 'now'>;
   let leaderNow: () => Epoch;
   let questions: Uuid[];
+  /** The container that was worked on, for each pause beside clients. */
+  let rests: (Uuid | undefined)[];
   let aggregator: PoolAggregator;
   let failure: DaosError | undefined;
   let encoding: StripeEncoding | undefined;
@@ -50,6 +52,13 @@ describe('aggregation of a pool on one target', () => {
     questions = [];
     failure = undefined;
     encoding = undefined;
+    rests = [];
+    const own = turns();
+    const sleep = own.sleep.bind(own);
+    own.sleep = (ms) => {
+      rests.push(questions.at(-1));
+      return sleep(ms);
+    };
     aggregator = new PoolAggregator(
       {
         target: 0,
@@ -58,7 +67,7 @@ describe('aggregation of a pool on one target', () => {
         isIdle: () => isIdle,
         now: () => now,
         isDeparting: () => false,
-        turns: turns(),
+        turns: own,
         encoding: () => encoding,
         cellRecords: () => Promise.resolve(4096),
         history: async (of) => {
@@ -210,6 +219,19 @@ describe('aggregation of a pool on one target', () => {
     isIdle = true;
     await aggregator.round();
     expect(await read(15n)).toBe('');
+  });
+
+  it.each(['lazy', 'time'] as const)('does not rest beside clients whom the history of a container slows: %s', async (mode) => {
+    const other = uuidGenerate();
+    await vos.containerCreate(other);
+    await vos.containerOpen(other).update({ ...AT, epoch: 1n, iods: IODS, values: [Buffer.from('o')] });
+    const epochs = Array.from({ length: 500 }, (_, i) => BigInt(2 * i + 1));
+    await Promise.all(epochs.flatMap((epoch) => [write(epoch, 'a'), container.punch({ ...AT, epoch: epoch + 1n })]));
+    const keys = Array.from({ length: 100 }, (_, i) => Buffer.from(`key ${i}`));
+    await Promise.all(keys.map((dkey) => container.update({ ...AT, dkey, epoch: 1n, iods: IODS, values: [Buffer.from('k')] })));
+    [reclaim, isIdle, now] = [mode, false, 1000n + GAP];
+    await aggregator.round();
+    expect([container.query().hae, rests.filter((of) => of === uuid), questions.includes(other)]).toEqual([1000n, [], mode === 'time']);
   });
 
   const freeShare = (): number => vos.query().scm.freeBytes / vos.query().scm.totalBytes;

@@ -7,6 +7,8 @@ export interface VosContainerChange {
   readonly hae: Epoch;
   /** Highest epoch of a write. */
   readonly lastWrite: Epoch;
+  /** Requests have lost more time on its history than it would take to aggregate it. */
+  readonly isSlowed?: boolean;
 }
 
 /**

@@ -1,6 +1,8 @@
 import { DaosError, EPOCH_MAX, type Epoch, type Uuid } from '@daos/common';
 
 import { Exclusion } from './aggregate/exclusion.js';
+import { HistoryCost } from './aggregate/history_cost.js';
+import type { VosContainerChange } from './container_changes.js';
 import { ActiveRows } from './dtx/active_rows.js';
 import { CommittedRows } from './dtx/committed_rows.js';
 import type { DtxId } from './dtx/dtx_id.js';
@@ -35,6 +37,7 @@ export class Container {
   readonly committed: CommittedRows;
   readonly dtx: DtxTable;
   readonly holds = new ObjectHolds();
+  readonly historyCost = new HistoryCost();
   readonly exclusion: Exclusion;
   readonly newer: NewerSearch;
   readonly fresh: FreshWrites;
@@ -84,6 +87,7 @@ export class Container {
   /** Highest aggregated epoch: goes back only when older versions come in. */
   setHae(epoch: Epoch): void {
     if (epoch <= this.row.hae) return;
+    this.historyCost.aggregated();
     this.change({ hae: epoch });
   }
 
@@ -136,7 +140,14 @@ export class Container {
 
   /** Something was written at this epoch. */
   wrote(epoch: Epoch): void {
+    this.historyCost.wrote();
     if (epoch > this.lastWrite) this.lastWrite = epoch;
+  }
+
+  /** What aggregation has to know. */
+  get changed(): VosContainerChange {
+    const { uuid, hae, lastWrite } = this;
+    return this.historyCost.exceedsAggregation(this.objectCount) ? { uuid, hae, lastWrite, isSlowed: true } : { uuid, hae, lastWrite };
   }
 
   checkOpen(): void {

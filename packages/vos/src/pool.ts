@@ -108,7 +108,7 @@ export class PoolHandle implements VosPool {
   containersChanged(): VosContainerChange[] {
     this.checkOpen();
     const open = [...this.containers.values()].filter(({ lastWrite, hae }) => lastWrite > hae);
-    return [...this.changes.list(), ...open.map(({ uuid, hae, lastWrite }) => ({ uuid, hae, lastWrite }))];
+    return [...this.changes.list(), ...open.map(({ changed }) => changed)];
   }
 
   setCheckpointPolicy(policy: CheckpointPolicy): void {

@@ -130,8 +130,11 @@ export class Query {
     const to = new IndexKey().space(space).u48(parentNo).toPrefixEnd();
     for (const { value } of this.container.store.umem.range({ from, to, reverse: (flags & QueryFlag.MAX) !== 0 })) {
       const state = new LogState().reset(above);
-      logOf(value).parse(epoch, bound, view, state);
-      if (state.create !== 0n) yield { value, state };
+      const log = logOf(value);
+      log.parse(epoch, bound, view, state);
+      const exists = state.create !== 0n;
+      this.container.historyCost.passed(log.count, exists);
+      if (exists) yield { value, state };
     }
   }
 }

@@ -1,5 +1,6 @@
 import { DaosError, isDaosError, type Epoch, type UnitOid } from '@daos/common';
 
+import type { HistoryCost } from '../aggregate/history_cost.js';
 import type { DtxRecord } from '../dtx/active_dtx.js';
 import type { DtxTable } from '../dtx/dtx_table.js';
 import type { DtxHandle } from '../dtx/handle.js';
@@ -24,6 +25,7 @@ export interface WriteTarget {
   readonly store: Pick<Store, 'umem'>;
   readonly newer: Pick<NewerSearch, 'check'>;
   readonly fresh: Pick<FreshWrites, 'wrote'>;
+  readonly historyCost: Pick<HistoryCost, 'passed'>;
   timestampSet(id: DtxId): TimestampSet;
 }
 
@@ -160,6 +162,7 @@ export class WriteScope {
     if (action === LogAction.NONE) return false;
     if (owner !== 0 && action === LogAction.INSERT) this.record({ kind: 'log', place: head, epoch, minor, lo: 0n, hi: 0n });
     this.target.heads.modified(head);
+    this.target.historyCost.passed(head.log.count, true);
     return true;
   }
 

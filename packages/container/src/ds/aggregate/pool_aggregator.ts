@@ -84,6 +84,7 @@ const log = getLogger('cont');
 
 interface Current {
   readonly container: Uuid;
+  readonly isSlowed: boolean;
   readonly stopped: AbortController;
   readonly done: Promise<void>;
 }
@@ -96,7 +97,7 @@ interface Rest {
 /**
  * Aggregates the containers of one pool on one target, round after round, until it is stopped.
  *
- * One round: may it run (property `reclaim`; idle in lazy mode, unless space is short) → containers that were written to
+ * One round: may it run (property `reclaim`; idle in lazy mode, unless space is short or history slows requests) → containers that were written to
  * since they were aggregated, or that lost a snapshot → for each: ask the leader for its snapshots, then take the upper
  * bound, then have whole stripes encoded, then aggregate up to each snapshot and up to the bound. A container is looked at once
  * per gap, more often when space is short.
@@ -186,14 +187,23 @@ export class PoolAggregator {
   /** One round; for tests also from outside. */
   async round(): Promise<void> {
     const reclaim = this.host.reclaim();
-    if (reclaim === 'disabled' || (reclaim === 'lazy' && !this.isShort() && !this.host.isIdle())) return;
+    if (reclaim === 'disabled') return;
+    const slowed = this.slowed();
+    const waits = reclaim === 'lazy' && !this.isShort() && !this.host.isIdle();
+    if (waits && slowed.size === 0) return;
     const due = this.due();
     // all history is gone that may go: what is used now is in use
     if (due.size === 0 && !this.holds.isAll && this.holds.epoch === 0n) this.wasShort = false;
     for (const container of due) {
       if (this.stopped.signal.aborted || this.holds.isAll) return;
-      await this.container(container);
+      if (!waits || slowed.has(container)) await this.container(container, slowed.has(container));
     }
+  }
+
+  /** To give way to their clients would cost those more than it saves. Beside a hold the keys stay that are in their way. */
+  private slowed(): Set<Uuid> {
+    const changes = this.holds.epoch > 0n ? [] : this.host.vos.containersChanged();
+    return new Set(changes.filter(({ isSlowed }) => isSlowed).map(({ uuid }) => uuid));
   }
 
   private due(): Set<Uuid> {
@@ -220,10 +230,10 @@ export class PoolAggregator {
     return done > this.holds.epoch ? done : this.holds.epoch;
   }
 
-  private async container(uuid: Uuid): Promise<void> {
+  private async container(uuid: Uuid, isSlowed: boolean): Promise<void> {
     const stopped = new AbortController();
     const done = this.aggregate(uuid, AbortSignal.any([stopped.signal, this.stopped.signal]));
-    this.current = { container: uuid, stopped, done };
+    this.current = { container: uuid, isSlowed, stopped, done };
     await done;
     this.current = undefined;
   }
@@ -333,7 +343,7 @@ export class PoolAggregator {
     const reclaim = this.host.reclaim();
     const { turns } = this.host;
     if (reclaim === 'disabled' || signal.aborted) return 'stop';
-    if (this.isShort() || this.host.isIdle()) {
+    if (this.isShort() || this.current?.isSlowed || this.host.isIdle()) {
       await turns.yield();
       return 'tight';
     }

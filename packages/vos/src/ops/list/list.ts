@@ -253,7 +253,9 @@ export class List {
   private sees(log: IncarnationLog, state: LogState): boolean {
     const { epoch, bound, view } = this.scope;
     log.parse(epoch, bound, view, state);
-    return state.create !== 0n;
+    const exists = state.create !== 0n;
+    this.container.historyCost.passed(log.count, exists);
+    return exists;
   }
 
   /** Sets `from`; false when the anchor is at the end. */
