@@ -9,7 +9,13 @@ import type { ReclaimMode } from '@daos/pool/ds';
 import { DtxHandle, vosPoolCreate, vosPoolOpen, type VosContainer, type VosPool } from '@daos/vos';
 
 import type { StripeEncoding } from '../src/ds/aggregate/encoding.js';
-import { AGGREGATOR_TIMING, PoolAggregator, type AggregatorTurns, type ContHistory } from '../src/ds/aggregate/pool_aggregator.js';
+import {
+  AGGREGATOR_TIMING,
+  PoolAggregator,
+  SLOWED_REST_MS,
+  type AggregatorTurns,
+  type ContHistory,
+} from '../src/ds/aggregate/pool_aggregator.js';
 
 const GAP = 5n;
 const OID = { oid: { oid: { hi: 0n, lo: 1n }, shard: 0, layoutVersion: 1 } };
@@ -30,8 +36,7 @@ describe('aggregation of a pool on one target', () => {
   let history: Omit<ContHistory, 'now'>;
   let leaderNow: () => Epoch;
   let questions: Uuid[];
-  /** The container that was worked on, for each pause beside clients. */
-  let rests: (Uuid | undefined)[];
+  let ownTurns: AggregatorTurns;
   let aggregator: PoolAggregator;
   let failure: DaosError | undefined;
   let encoding: StripeEncoding | undefined;
@@ -52,13 +57,7 @@ describe('aggregation of a pool on one target', () => {
     questions = [];
     failure = undefined;
     encoding = undefined;
-    rests = [];
-    const own = turns();
-    const sleep = own.sleep.bind(own);
-    own.sleep = (ms) => {
-      rests.push(questions.at(-1));
-      return sleep(ms);
-    };
+    ownTurns = turns();
     aggregator = new PoolAggregator(
       {
         target: 0,
@@ -67,7 +66,7 @@ describe('aggregation of a pool on one target', () => {
         isIdle: () => isIdle,
         now: () => now,
         isDeparting: () => false,
-        turns: own,
+        turns: ownTurns,
         encoding: () => encoding,
         cellRecords: () => Promise.resolve(4096),
         history: async (of) => {
@@ -221,7 +220,7 @@ describe('aggregation of a pool on one target', () => {
     expect(await read(15n)).toBe('');
   });
 
-  it.each(['lazy', 'time'] as const)('does not rest beside clients whom the history of a container slows: %s', async (mode) => {
+  it.each(['lazy', 'time'] as const)('rests only shortly beside clients whom the history of a container slows: %s', async (mode) => {
     const other = uuidGenerate();
     await vos.containerCreate(other);
     await vos.containerOpen(other).update({ ...AT, epoch: 1n, iods: IODS, values: [Buffer.from('o')] });
@@ -229,9 +228,12 @@ describe('aggregation of a pool on one target', () => {
     await Promise.all(epochs.flatMap((epoch) => [write(epoch, 'a'), container.punch({ ...AT, epoch: epoch + 1n })]));
     const keys = Array.from({ length: 100 }, (_, i) => Buffer.from(`key ${i}`));
     await Promise.all(keys.map((dkey) => container.update({ ...AT, dkey, epoch: 1n, iods: IODS, values: [Buffer.from('k')] })));
+    const rests: number[] = [];
+    ownTurns.sleep = (ms) => Promise.resolve(void rests.push(ms));
     [reclaim, isIdle, now] = [mode, false, 1000n + GAP];
     await aggregator.round();
-    expect([container.query().hae, rests.filter((of) => of === uuid), questions.includes(other)]).toEqual([1000n, [], mode === 'time']);
+    expect([container.query().hae, questions.includes(other)]).toEqual([1000n, mode === 'time']);
+    expect(rests).toContain(SLOWED_REST_MS);
   });
 
   const freeShare = (): number => vos.query().scm.freeBytes / vos.query().scm.totalBytes;

@@ -72,6 +72,8 @@ const PRESSURE_SHARE = 0.2;
  * clients have left meanwhile, or it would never end.
  */
 const RELIEF_SHARE = 0.6;
+/** Between slices of a container that its history slows. Without a rest, each request of its clients would wait for a slice. */
+export const SLOWED_REST_MS = 4;
 /** How long a look at the space is good for: it is asked between all slices. */
 const SPACE_LOOK_MS = 100;
 /** A container that cannot be aggregated is left alone for this long. */
@@ -343,8 +345,12 @@ export class PoolAggregator {
     const reclaim = this.host.reclaim();
     const { turns } = this.host;
     if (reclaim === 'disabled' || signal.aborted) return 'stop';
-    if (this.isShort() || this.current?.isSlowed || this.host.isIdle()) {
+    if (this.isShort() || this.host.isIdle()) {
       await turns.yield();
+      return 'tight';
+    }
+    if (this.current?.isSlowed) {
+      await turns.sleep(SLOWED_REST_MS);
       return 'tight';
     }
     await turns.sleep(reclaim === 'lazy' ? this.timing.lazyRestMs : this.timing.busyRestMs);
