@@ -1,6 +1,6 @@
 import { DfsStat, S_IFDIR, S_IFREG } from '@daos/dfs';
 
-import { RecentAttributes } from '../src/fs/nodes/recent_attributes.js';
+import { READS_AFTER_WRITE_MAX, RecentAttributes } from '../src/fs/nodes/recent_attributes.js';
 
 const VALID_MS = 1000;
 const statOf = (size: bigint, linkCount = 1) => new DfsStat(S_IFREG, size, 0, 0, 0, 0n, 0n, { linkCount });
@@ -8,7 +8,7 @@ const [OLD, NEW] = [statOf(1n), statOf(2n)];
 
 function watched() {
   const time = { ms: 0 };
-  const node = { recent: undefined, recentAt: 0, folder: undefined };
+  const node = { recent: undefined, recentAt: 0, beforeWrites: undefined, folder: undefined };
   return { time, node, recent: new RecentAttributes(VALID_MS, () => time.ms) };
 }
 
@@ -79,5 +79,48 @@ describe('attributes that the kernel was told', () => {
     const folder = { ...node, folder: { lastOwnChange } as never };
     recent.found(folder, new DfsStat(S_IFDIR, 0n, 0, 0, 0, 0n, 0n), recent.begin());
     expect(recent.of(folder)?.stat.content.epoch).toBe(lastOwnChange);
+  });
+});
+
+describe('attributes for a read after writes', () => {
+  function written(stat = OLD) {
+    const all = watched();
+    all.recent.found(all.node, stat, all.recent.begin());
+    all.recent.writtenFromCache(all.node, 9n);
+    return all;
+  }
+
+  it('have the size that the writes give, stand in for no other look, and get no more time', () => {
+    const { time, node, recent } = written();
+    time.ms = VALID_MS - 1;
+    recent.writtenFromCache(node, 5n);
+    expect([recent.forRead(node)?.size, recent.of(node)]).toEqual([9n, undefined]);
+    time.ms = VALID_MS;
+    expect(recent.forRead(node)).toBeUndefined();
+  });
+
+  it('serve a number of reads after each write', () => {
+    const { node, recent } = written();
+    const served = () => Array.from({ length: 99 }, () => recent.forRead(node)).filter(Boolean).length;
+    expect(served()).toBe(READS_AFTER_WRITE_MAX);
+    recent.writtenFromCache(node, 1n);
+    expect(served()).toBe(READS_AFTER_WRITE_MAX);
+  });
+
+  it('end with any other change, and with a look that is not kept: the kernel may know more then', () => {
+    const [changed, looked] = [written(), written()];
+    changed.recent.outdate(changed.node);
+    const look = looked.recent.begin();
+    looked.recent.writtenFromCache(looked.node, 1n);
+    looked.recent.found(looked.node, statOf(99n), look);
+    for (const { node, recent } of [changed, looked]) {
+      recent.writtenFromCache(node, 1n);
+      expect(recent.forRead(node)).toBeUndefined();
+    }
+  });
+
+  it('are not told of a file with set-id bits', () => {
+    const { node, recent } = written(OLD.withFields({ mode: S_IFREG | 0o4755 }));
+    expect(recent.forRead(node)).toBeUndefined();
   });
 });

@@ -38,6 +38,11 @@ export class DfsStat {
     return new DfsStat(mode, size, blockSize, uid, gid, mtimeNs, ctimeNs, extended, counted);
   }
 
+  withSize(size: bigint): DfsStat {
+    const { mode, blockSize, uid, gid, mtimeNs, ctimeNs, extended, content } = this;
+    return new DfsStat(mode, size, blockSize, uid, gid, mtimeNs, ctimeNs, extended, content);
+  }
+
   /** Of a folder, after a change of its names at an epoch; this one when it tells of that already. */
   afterChange(epoch: bigint): DfsStat {
     const { mode, size, blockSize, uid, gid, ctimeNs, extended, content } = this;

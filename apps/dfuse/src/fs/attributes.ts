@@ -28,6 +28,8 @@ const NEVER_STORED = /^(security\.|system\.posix_acl_)/;
 const NOT_STORED = new ErrnoError('ENODATA', 'security labels and access lists are not stored');
 /** Room for what the mount says of itself. */
 const OWN_BYTES_MAX = 4096;
+/** Of GETATTR: the kernel wants the size, for a `read` or an `lseek`. Not set for `fstat`. */
+const OF_DESCRIPTOR = 1;
 const XATTR_CREATE = 1;
 const XATTR_REPLACE = 2;
 
@@ -52,6 +54,9 @@ export class AttributeRequests {
   private get(request: Request): Answer | Promise<Answer> {
     const { nodes } = this.mounted;
     const node = nodes.get(request.node);
+    const forRead = (request.u32() & OF_DESCRIPTOR) !== 0 ? nodes.recent.forRead(node) : undefined;
+    // valid for no time, so that `stat` asks again
+    if (forRead) return attributesReply({ ino: node.ino, stat: forRead, isRemoved: node.isRemoved }, 0);
     const known = nodes.recent.of(node);
     // unless this mount has changed a folder's entries since, the kernel has a reason of its own to ask
     if (!known || known === node.recent) return this.ask(node, request);
@@ -68,6 +73,7 @@ export class AttributeRequests {
       nodes.recent.found(node, stat, look);
       return tell(node, stat, caching.attributesMs);
     } catch (error) {
+      nodes.recent.outdate(node);
       // the name has led to these attributes during the call
       if (isFoundAgain && node.openCount === 0 && node.lastStat?.isFile() && isNameGone(error)) return tell(node, node.lastStat, 0);
       const { stat, isRemoved } = await statWithoutName(nodes, node, error);

@@ -123,6 +123,11 @@ export class Mounted {
     return this.source.writesBehind && this.caching.keepsData && (flags & WRITES_THROUGH) === 0;
   }
 
+  /** Whether the kernel keeps what is written through a descriptor where it is stored, and drops that at a new time of modification. */
+  cachesWrites({ isDirect }: OpenFile, flags: number): boolean {
+    return !isDirect && !this.source.writesBack && (flags & (constants.O_DIRECT | O_APPEND)) === 0;
+  }
+
   /**
    * Tells the kernel what to do with its cache for a descriptor. What is written would only fill it: the next to read drops all that is older
    * than the last change. `isSame`: what it holds of the file is good.

@@ -137,13 +137,17 @@ export class DataRequests {
     checkWrites(open);
     lookAtFirstContent(this.mounted.nodes, open.node);
     const isOfProgram = (kind & FROM_CACHE) === 0;
+    const { recent } = this.mounted.nodes;
     try {
       if (kind & DROPS_SET_ID) await this.dropSetId(open.node);
       const storing = this.store(open, data, offset, isOfProgram ? flags : undefined);
       await (open.isDirect ? storing : this.overlaps.write(spanOf(open, offset, length), storing));
-    } finally {
-      this.mounted.nodes.recent.outdate(open.node);
+    } catch (error) {
+      recent.outdate(open.node);
+      throw error;
     }
+    if (this.mounted.cachesWrites(open, flags)) recent.writtenFromCache(open.node, offset + BigInt(length));
+    else recent.outdate(open.node);
     // A reader may have cached the old end since the kernel dropped these pages. With the new size it would find zeros behind that.
     if (isOfProgram && open.isDirect && open.node.cachingCount > (open.fillsCache ? 1 : 0)) {
       await this.mounted.source.surroundings.forgetContent(open.node.id, offset, length);

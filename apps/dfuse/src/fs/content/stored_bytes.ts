@@ -5,8 +5,8 @@ export const COUNTS_MAX = 8;
 export const WINDOW_MS = 1000;
 
 /**
- * What a file has stored, without its holes. Counting that takes the longer the more pieces it has, and the kernel asks before each read that follows a
- * write, as in any database. So while programs of this mount write it, most answers are the last count and what they have written since.
+ * What a file has stored, without its holes. Counting that takes the longer the more pieces it has, and programs may ask after each write, as
+ * databases do. So while programs of this mount write it, most answers are the last count and what they have written since.
  */
 export class StoredBytes {
   private writtenBytes = 0;

@@ -3,7 +3,7 @@ import { sharedName, type DfsDirectory, type DfsStat, type FoundEntry, type Inod
 
 import type { StoredBytes } from '../content/stored_bytes.js';
 import type { WriteFailure } from '../content/write_behind.js';
-import type { RecentStat } from './recent_attributes.js';
+import type { RecentStat, StatBeforeWrites } from './recent_attributes.js';
 import { NEVER_TRUSTED, TRUSTED_NAMES_MAX, Ways, wayKey, wayOf, type Way } from './ways.js';
 
 /** The kernel's number of the folder that is mounted. */
@@ -40,6 +40,7 @@ export class Node {
   /** See `RecentAttributes`. */
   recent: RecentStat | undefined;
   recentAt = 0;
+  beforeWrites: StatBeforeWrites | undefined;
   seen: Sighting = { ms: performance.now(), epoch: 0n };
   /** See `lookAtFirstContent`. */
   isLookDue = false;

@@ -2,8 +2,12 @@ import type { DfsStat } from '@daos/dfs';
 
 import type { Node } from './node_table.js';
 
+/** So many reads after a write may each cost a request. Together they take about as long as a look, after which the kernel does not ask. */
+export const READS_AFTER_WRITE_MAX = 32;
+const SET_ID_BITS = 0o6000;
+
 /** What `RecentAttributes` keeps of a node. */
-type Watched = Pick<Node, 'recent' | 'recentAt' | 'folder'>;
+type Watched = Pick<Node, 'recent' | 'recentAt' | 'beforeWrites' | 'folder'>;
 
 /** A look at attributes, from when it begins. */
 export interface Look {
@@ -15,6 +19,11 @@ export interface Look {
 export interface RecentStat {
   readonly stat: DfsStat;
   readonly untilMs: number;
+}
+
+/** Attributes as they were before the writes through the kernel's cache since, but for the size. */
+export interface StatBeforeWrites extends RecentStat {
+  readsLeft: number;
 }
 
 /**
@@ -43,8 +52,27 @@ export class RecentAttributes {
     return stat === recent.stat ? recent : { stat, untilMs: recent.untilMs };
   }
 
+  /**
+   * What the kernel may be told when it only asks whether its cache of a file still holds: at a new time of modification it would drop all of that,
+   * though it has put the writes there itself. No program may see these times. Undefined: the store has to be asked.
+   */
+  forRead({ beforeWrites }: Watched): DfsStat | undefined {
+    return beforeWrites && beforeWrites.untilMs > this.nowMs() && beforeWrites.readsLeft-- > 0 ? beforeWrites.stat : undefined;
+  }
+
+  /** As `outdate`, after a write up to `end` whose bytes the kernel has in its cache. */
+  writtenFromCache(node: Watched, end: bigint): void {
+    const known = node.recent ?? node.beforeWrites;
+    this.outdate(node);
+    // the kernel takes set-id bits away by the mode that it is told
+    if (!known || (known.stat.mode & SET_ID_BITS) !== 0) return;
+    const stat = end > known.stat.size ? known.stat.withSize(end) : known.stat;
+    node.beforeWrites = { stat, untilMs: known.untilMs, readsLeft: READS_AFTER_WRITE_MAX };
+  }
+
   /** Keeps what a look has found, unless something else has come between: the kernel passes such an answer over, too. */
   found(node: Watched, stat: DfsStat, { moment, untilMs }: Look): void {
+    node.beforeWrites = undefined;
     if (node.recentAt > moment) return;
     // the kernel counts names itself, also those that the mount does not know as the file's
     node.recent = stat.nlink === 1 ? { stat, untilMs } : undefined;
@@ -59,6 +87,7 @@ export class RecentAttributes {
 
   outdate(node: Watched): void {
     node.recent = undefined;
+    node.beforeWrites = undefined;
     node.recentAt = ++this.clock;
   }
 
