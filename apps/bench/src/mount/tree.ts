@@ -18,7 +18,7 @@ export interface OpenFile {
 export interface Tree {
   makeFolder(name: string): Promise<void>;
   create(name: string): Promise<OpenFile>;
-  open(name: string): Promise<OpenFile>;
+  open(name: string, access?: 'r' | 'rw'): Promise<OpenFile>;
   stat(name: string): Promise<void>;
   unlink(name: string): Promise<void>;
   /** Makes the next read ask whoever keeps the files, where that is possible. */
@@ -33,7 +33,7 @@ export function hostTree(folder: string): Tree {
   return {
     makeFolder: async (name) => void (await mkdir(at(name))),
     create: async (name) => new HostFile(await open(at(name), 'wx')),
-    open: async (name) => new HostFile(await open(at(name), 'r')),
+    open: async (name, access) => new HostFile(await open(at(name), access === 'rw' ? 'r+' : 'r')),
     stat: async (name) => void (await stat(at(name))),
     unlink: (name) => unlink(at(name)),
     forget: (name) => {
@@ -74,7 +74,7 @@ export async function containerTree(pool: string, label: string, folder: string)
   return {
     makeFolder: (name) => dfs.mkdir(at(name)),
     create: async (name) => wrapped(await dfs.open(at(name), { create: true, exclusive: true, access: 'rw' })),
-    open: async (name) => wrapped(await dfs.open(at(name))),
+    open: async (name, access = 'r') => wrapped(await dfs.open(at(name), { access })),
     stat: async (name) => void (await dfs.stat(at(name))),
     unlink: (name) => dfs.remove(at(name)).then(() => undefined),
     forget: () => undefined,

@@ -6,11 +6,12 @@ const MIB = 1024 * 1024;
 const SMALL_BYTES = 4096;
 /** Requests under way in the workloads that have many. */
 const IN_FLIGHT = 16;
+const BUSY_PAGES = 64;
 
 export interface WorkloadSizes {
   /** Of the file that is written and read. */
   readonly fileMib: number;
-  /** 4 KiB reads, each of another block of the file; and as many writes of 4 KiB to another one. */
+  /** 4 KiB reads, each of another block of the file; as many writes of 4 KiB to another one; a fifth as many of both in turns. */
   readonly reads: number;
   /** Files that are created, looked at and removed. */
   readonly files: number;
@@ -84,6 +85,16 @@ export async function runWorkloads(
     buffers.push(buffer);
   });
   await random.close();
+
+  // as a database does with its busiest pages
+  const pages = await tree.open(file, 'rw');
+  const page = Buffer.alloc(SMALL_BYTES);
+  const pageAt = (i: number): number => ((i * stride) % BUSY_PAGES) * SMALL_BYTES;
+  await run('read and write 4 KiB, in turns', Math.ceil(reads / 5), 1, async (i) => {
+    await pages.read(page, pageAt(2 * i));
+    await pages.write(page, pageAt(2 * i + 1));
+  });
+  await pages.close();
   await tree.unlink(file);
 
   // each in a folder of its own, as the processes of mdtest: the kernel changes a folder for one caller at a time
