@@ -51,6 +51,18 @@ tell(soon, locked, os.pread(fd, 99, 8192).decode())`;
     expect(await told(program)).toEqual(['soon', 'lock', 'lock and more']);
   });
 
+  itInPython('shows what another mount has written before new attributes were set', async () => {
+    const program = `${CACHED}
+theirs = os.open(other + '/file', os.O_WRONLY)
+def shown(text, change):
+    os.pread(fd, 8192, 0); os.pwrite(fd, b'b', 0); os.pwrite(theirs, text.encode(), 5000); change()
+    end = time.monotonic() + 5
+    while (found := os.pread(fd, 4, 5000).decode()) != text and time.monotonic() < end: time.sleep(0.01)
+    return found
+tell(shown('mode', lambda: os.fchmod(fd, 0o600)), shown('time', lambda: os.utime(fd, (5, 5))), shown('size', lambda: os.ftruncate(fd, 8192)))`;
+    expect(await told(program)).toEqual(['mode', 'time', 'size']);
+  });
+
   itInPython('holds what was written, by whatever means', async () => {
     const program = `${CACHED}
 dice, model = random.Random(1), bytearray(b'a' * 8192)

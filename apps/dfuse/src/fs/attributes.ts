@@ -9,6 +9,7 @@ import {
   type SetAttributesOptions,
   type XattrStore,
 } from '@daos/dfs';
+import { getLogger } from '@daos/gurt';
 
 import { Opcode, SetAttrField } from '../protocol/opcodes.js';
 import { attributesReply, ReplyWriter, spaceReply, type SpaceInfo } from '../protocol/reply.js';
@@ -19,6 +20,8 @@ import type { Mounted } from './mounted.js';
 import { isNameGone, statWithoutName, truncateWithoutName } from './nodes/nameless.js';
 import type { Node } from './nodes/node_table.js';
 import { isReservedXattr } from './own_xattrs.js';
+
+const log = getLogger('dfuse');
 
 const SECOND_NS = 1_000_000_000n;
 const SPACE_KEPT_MS = 2000;
@@ -102,7 +105,19 @@ export class AttributeRequests {
       await truncateWithoutName(nodes, node, change.size, error);
       const { stat, isRemoved } = await statWithoutName(nodes, node, error);
       return tell(node, stat, caching.attributesMs, isRemoved);
+    } finally {
+      if (!known) this.dropContent(node);
     }
+  }
+
+  /**
+   * From the answer to SETATTR the kernel takes a new time of modification and keeps its cache, so it would never notice what others have written
+   * before. Nobody waits for this: while it cuts a file, the kernel holds back the pages that it has to store before it drops them.
+   */
+  private dropContent(node: Node): void {
+    const { surroundings, writesBack } = this.mounted.source;
+    if (node.cachingCount === 0 || writesBack) return;
+    surroundings.forgetContent(node.id).catch((error: unknown) => log.warn(`the kernel keeps its cache of ${node.path}: ${String(error)}`));
   }
 
   private async setByName(node: Node, change: AttributeChange, options: SetAttributesOptions): Promise<DfsStat> {
