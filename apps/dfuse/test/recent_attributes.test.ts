@@ -86,14 +86,14 @@ describe('attributes for a read after writes', () => {
   function written(stat = OLD) {
     const all = watched();
     all.recent.found(all.node, stat, all.recent.begin());
-    all.recent.writtenFromCache(all.node, 9n);
+    all.recent.writtenThroughCache(all.node, 9n);
     return all;
   }
 
   it('have the size that the writes give, stand in for no other look, and get no more time', () => {
     const { time, node, recent } = written();
     time.ms = VALID_MS - 1;
-    recent.writtenFromCache(node, 5n);
+    recent.writtenThroughCache(node, 5n);
     expect([recent.forRead(node)?.size, recent.of(node)]).toEqual([9n, undefined]);
     time.ms = VALID_MS;
     expect(recent.forRead(node)).toBeUndefined();
@@ -103,7 +103,7 @@ describe('attributes for a read after writes', () => {
     const { node, recent } = written();
     const served = () => Array.from({ length: 99 }, () => recent.forRead(node)).filter(Boolean).length;
     expect(served()).toBe(READS_AFTER_WRITE_MAX);
-    recent.writtenFromCache(node, 1n);
+    recent.writtenThroughCache(node, 1n);
     expect(served()).toBe(READS_AFTER_WRITE_MAX);
   });
 
@@ -111,10 +111,10 @@ describe('attributes for a read after writes', () => {
     const [changed, looked] = [written(), written()];
     changed.recent.outdate(changed.node);
     const look = looked.recent.begin();
-    looked.recent.writtenFromCache(looked.node, 1n);
+    looked.recent.writtenThroughCache(looked.node, 1n);
     looked.recent.found(looked.node, statOf(99n), look);
     for (const { node, recent } of [changed, looked]) {
-      recent.writtenFromCache(node, 1n);
+      recent.writtenThroughCache(node, 1n);
       expect(recent.forRead(node)).toBeUndefined();
     }
   });

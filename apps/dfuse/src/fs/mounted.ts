@@ -123,14 +123,17 @@ export class Mounted {
     return this.source.writesBehind && this.caching.keepsData && (flags & WRITES_THROUGH) === 0;
   }
 
-  /** Whether the kernel keeps what is written through a descriptor where it is stored, and drops that at a new time of modification. */
+  /**
+   * Whether a write leaves the kernel's cache as the file is stored. An append may land elsewhere than the kernel thinks; a kernel that writes back
+   * keeps its cache by itself.
+   */
   cachesWrites({ isDirect }: OpenFile, flags: number): boolean {
     return !isDirect && !this.source.writesBack && (flags & (constants.O_DIRECT | O_APPEND)) === 0;
   }
 
   /**
-   * Tells the kernel what to do with its cache for a descriptor. What is written would only fill it: the next to read drops all that is older
-   * than the last change. `isSame`: what it holds of the file is good.
+   * Tells the kernel what to do with its cache for a descriptor. One that only writes would fill it in vain: the next to open the file
+   * drops all that is older than the last change. `isSame`: what it holds of the file is good.
    */
   openFlags(flags: number, isSame = false): number {
     if (this.appends(flags)) return OpenFlag.DIRECT_IO;

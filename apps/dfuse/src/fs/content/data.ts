@@ -146,7 +146,7 @@ export class DataRequests {
       recent.outdate(open.node);
       throw error;
     }
-    if (this.mounted.cachesWrites(open, flags)) recent.writtenFromCache(open.node, offset + BigInt(length));
+    if (this.mounted.cachesWrites(open, flags)) recent.writtenThroughCache(open.node, offset + BigInt(length));
     else recent.outdate(open.node);
     // A reader may have cached the old end since the kernel dropped these pages. With the new size it would find zeros behind that.
     if (isOfProgram && open.isDirect && open.node.cachingCount > (open.fillsCache ? 1 : 0)) {

@@ -2,8 +2,8 @@ import type { DfsStat } from '@daos/dfs';
 
 import type { Node } from './node_table.js';
 
-/** So many reads after a write may each cost a request. Together they take about as long as a look, after which the kernel does not ask. */
-export const READS_AFTER_WRITE_MAX = 32;
+/** So many reads after a write may each cost a request. Together they take a little less than a look and a new read, which end the requests. */
+export const READS_AFTER_WRITE_MAX = 64;
 const SET_ID_BITS = 0o6000;
 
 /** What `RecentAttributes` keeps of a node. */
@@ -21,7 +21,7 @@ export interface RecentStat {
   readonly untilMs: number;
 }
 
-/** Attributes as they were before the writes through the kernel's cache since, but for the size. */
+/** The attributes that the kernel was last told, with the size that writes through its cache have given the file since. */
 export interface StatBeforeWrites extends RecentStat {
   readsLeft: number;
 }
@@ -61,7 +61,7 @@ export class RecentAttributes {
   }
 
   /** As `outdate`, after a write up to `end` whose bytes the kernel has in its cache. */
-  writtenFromCache(node: Watched, end: bigint): void {
+  writtenThroughCache(node: Watched, end: bigint): void {
     const known = node.recent ?? node.beforeWrites;
     this.outdate(node);
     // the kernel takes set-id bits away by the mode that it is told
