@@ -30,7 +30,7 @@ await step('Packing', async () => {
   cpSync(join(ROOT, 'LICENSE'), join(folder, 'LICENSE'));
   await (options.built ? declareTypes : checkTypes)(LIBRARY);
   await makeLibrary(join(folder, 'dist'));
-  cpSync(join(ROOT, 'docs', 'library.md'), join(folder, 'README.md'));
+  cpSync(join(ROOT, 'docs', 'getting-started', 'library.md'), join(folder, 'README.md'));
   const [command, ...args] = npmCommand();
   await run(command, [...args, 'pack', folder, '--pack-destination', release, '--ignore-scripts'], { what: 'npm pack' });
   rmSync(folder, { recursive: true, force: true });

@@ -22,14 +22,14 @@ const ELSEWHERE: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** Each machine has a root folder, users and an address of its own; packages are installed there as an administrator does it. */
-(missing === undefined ? describe : describe.skip)(`docs/deploy.md, followed on four machines${missing ? ` (${missing})` : ''}`, () => {
+(missing === undefined ? describe : describe.skip)(`the deployment guide on four machines${missing ? ` (${missing})` : ''}`, () => {
   let folder: string;
   let machines: Machines;
   let commands: string[];
 
   beforeAll(async () => {
     folder = await mkdtemp(join(tmpdir(), 'daos-deploy-'));
-    commands = await printedCommands('docs/deploy.md');
+    commands = await printedCommands('docs/operations/deployment.md');
     if (chosen === '1') await run(process.execPath, [join(WORKSPACE, 'scripts/release.mjs'), '--built', '--quick', '--to', folder]);
     else await cp(chosen, folder, { recursive: true });
     // all users of the machines see it
@@ -91,7 +91,7 @@ const ELSEWHERE: readonly (readonly [RegExp, string])[] = [
         ok(server, `${keep('daosCA.crt server.crt server.key clients', 'daos_server')} && ${configure} && ${small} && ${begin}`),
       ),
     );
-    const files = await printedBlocks('docs/deploy.md', 'yaml');
+    const files = await printedBlocks('docs/operations/deployment.md', 'yaml');
     for (const [name, key] of Object.entries({ 'daos_control.yml': 'hostlist:', 'daos_agent.yml': 'access_points:' })) {
       await writeFile(join(folder, name), files.find((text) => text.startsWith(key)) ?? '');
     }

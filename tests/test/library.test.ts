@@ -52,7 +52,7 @@ describe('the package for programs, in an empty folder', () => {
   });
 
   it('runs the programs of its own page, twice', async () => {
-    const [objects = '', files = ''] = await printedBlocks('docs/library.md', 'js');
+    const [objects = '', files = ''] = await printedBlocks('docs/getting-started/library.md', 'js');
     for (let round = 0; round < 2; round++) {
       expect(await runProgram('objects.mjs', objects)).toMatch(/^3\nrun\/1\n1002n\n(kv \w+\n)*array samples\n(kv \w+\n)*$/);
       expect(await runProgram('files.mjs', files)).toBe("it works\n[ 'today' ] 8\n");
@@ -60,7 +60,7 @@ describe('the package for programs, in an empty folder', () => {
   });
 
   it('runs the programs of the first steps', async () => {
-    const [files = '', object = ''] = await printedBlocks('docs/quickstart.md', 'js');
+    const [files = '', object = ''] = await printedBlocks('docs/getting-started/quickstart.md', 'js');
     expect(await runProgram('files.mjs', files)).toBe('hello\n');
     expect(await runProgram('object.mjs', object)).toBe('north gate\n');
   });

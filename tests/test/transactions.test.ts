@@ -5,11 +5,11 @@ import { join } from 'node:path';
 
 import { TempSystem, WORKSPACE } from '../src/index.js';
 
-/** The program of docs/quickstart.md that moves amounts. */
+/** The program of docs/getting-started/quickstart.md that moves amounts. */
 async function documentedProgram(): Promise<string> {
-  const document = await readFile(join(WORKSPACE, 'docs/quickstart.md'), 'utf8');
+  const document = await readFile(join(WORKSPACE, 'docs/getting-started/quickstart.md'), 'utf8');
   const [program] = [...document.matchAll(/```js\n([\s\S]*?)```/g)].map(([, code = '']) => code).filter((code) => code.includes('runTx'));
-  if (!program) throw new Error('docs/quickstart.md has no program with runTx');
+  if (!program) throw new Error('docs/getting-started/quickstart.md has no program with runTx');
   return program;
 }
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 
 import { WORKSPACE, printedCommands } from '../../src/index.js';
 
-const PAGES = ['README.md', 'docs/quickstart.md'];
+const PAGES = ['README.md', 'docs/getting-started/quickstart.md'];
 /** Who runs the commands that are not run here. */
 const ELSEWHERE: readonly (readonly [RegExp, string])[] = [
   [/^npm run demo/, 'demo.test.ts'],

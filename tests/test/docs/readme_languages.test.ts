@@ -48,7 +48,7 @@ describe('the English and the Chinese README', () => {
   });
 
   it('lead to the same pages', () => {
-    expect(english.links).toContain('docs/quickstart.md');
+    expect(english.links).toContain('docs/getting-started/quickstart.md');
     expect(chinese.links).toEqual(english.links);
   });
 });
