@@ -68,6 +68,15 @@ export function entryLease(folder: DaosObject, name: Buffer, oid: ObjectId): Lea
   return folder.lease(name, naming(oid));
 }
 
+/** What a new entry can inherit from its directory. */
+export type ModeAndGroup = Pick<Inode, 'mode' | 'gid'>;
+
+/** A lease on the entry's naming this object and having this mode and group. */
+export function entryGroupLease(folder: DaosObject, name: Buffer, oid: ObjectId, { mode, gid }: ModeAndGroup): Lease {
+  const fields = [...changedFields({ mode }), { offset: InodeOffset.OID, bytes: encodeOid(oid) }, ...changedFields({ gid })];
+  return folder.lease(name, [iodOfFields(fields)]);
+}
+
 function naming(oid: ObjectId | undefined): UpdateIod[] {
   return [{ akey: AKEY_INODE, type: 'array', recordSize: 1, recxs: OID_RECXS, value: oid ? encodeOid(oid) : null }];
 }
@@ -119,15 +128,18 @@ export async function entryChange(
   others: readonly UpdateIod[] = [],
 ): Promise<void> {
   const fields = changedFields(change);
-  const inode: UpdateIod = {
+  const iods = fields.length === 0 ? others : [iodOfFields(fields), ...others];
+  if (iods.length > 0) await folder.update(tx, name, iods);
+}
+
+function iodOfFields(fields: readonly { offset: number; bytes: Buffer }[]): UpdateIod {
+  return {
     akey: AKEY_INODE,
     type: 'array',
     recordSize: 1,
     recxs: fields.map(({ offset, bytes }) => ({ idx: BigInt(offset), nr: BigInt(bytes.length) })),
     value: Buffer.concat(fields.map(({ bytes }) => bytes)),
   };
-  const iods = fields.length === 0 ? others : [inode, ...others];
-  if (iods.length > 0) await folder.update(tx, name, iods);
 }
 
 function changedFields(change: InodeChange): { offset: number; bytes: Buffer }[] {

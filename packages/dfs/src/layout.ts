@@ -46,6 +46,8 @@ export const S_IFBLK = 0o060000;
 export const S_IFSOCK = 0o140000;
 /** Of an entry that leads to an inode which several names share. No type of Linux: DAOS's own tools leave such an entry alone. */
 export const S_IFSHARED = 0o070000;
+export const S_ISUID = 0o004000;
+export const S_ISGID = 0o002000;
 export const S_ISVTX = 0o001000;
 
 export interface Superblock {

@@ -47,6 +47,20 @@ describe('DFS', () => {
     return found.sort();
   }
 
+  it('applies the setgid bit of a directory from the moment that another client sets or clears it', async () => {
+    const other = await dfsMount(await pool.contOpen('posix', { mode: 'rw' }));
+    await dfs.mkdir('/team');
+    for (const [round, mode] of [0o755, 0o2755, 0o755].entries()) {
+      await other.setAttributes('/team', { mode, gid: 4321 });
+      // enough creates for the client to hold a lease on the directory
+      for (let i = 0; i < 30; i++) await dfs.mkdir(`/team/${round}.${i}`);
+      const expected = { mode: 0o40000 | mode, gid: mode === 0o755 ? process.getegid?.() : 4321 };
+      for (const i of [0, 29]) expect(await dfs.stat(`/team/${round}.${i}`)).toMatchObject(expected);
+    }
+    await other.umount();
+    await dfs.remove('/team', { force: true });
+  });
+
   it('of a new local system is made when the agent listens, however late', async () => {
     const late = join(temp.work, 'late');
     await mkdir(late);

@@ -316,7 +316,8 @@ export class NameRequests {
   private ownerOf({ node, uid, gid }: Request): OwnerOptions {
     const group = this.groupOf(node);
     if (this.mounted.source.isMultiUser) return { uid, gid: group ?? gid };
-    return group === undefined ? {} : { gid: group };
+    // Always explicit: the kernel's view of the directory decides, and DFS need not verify its mode.
+    return { gid: group ?? process.getegid?.() ?? gid };
   }
 
   /** The group that a folder with the set-group-id bit gives to all that is made in it. */

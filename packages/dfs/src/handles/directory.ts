@@ -1,5 +1,5 @@
 import type { DaosObject, ListPage, Tx } from '@daos/client';
-import { DaosError, type Epoch, type ObjectId } from '@daos/common';
+import { DaosError, objectIdEquals, type Epoch, type ObjectId } from '@daos/common';
 
 import type { FoundEntry, InodeChange } from '../entry.js';
 import { DfsError, dfsCall } from '../error.js';
@@ -77,7 +77,7 @@ export class DfsDirectory extends DfsHandle {
   ) {
     super(fs, place, opened);
     this.object = fs.openDirectoryObject(opened.oid);
-    this.ownLink = new FolderLink(place.folder, place.name, opened.oid);
+    this.ownLink = new FolderLink(place.folder, place.name, opened.oid, opened);
     this.proof = parent ? [this.ownLink] : [];
   }
 
@@ -283,9 +283,14 @@ export class DfsDirectory extends DfsHandle {
       path: entry.path,
       parent: isAsOpened ? opened : { ...opened, ...creation },
       links: links ?? this.proof,
+      parentLink: this.parent ? (links ?? this.proof).findLast((link) => this.isOwn(link)) : this.ownLink,
       ancestry: () => (links ? this.ancestry() : this.fs.folders.ancestry(this)),
       onChanged: this.onChanged,
     };
+  }
+
+  private isOwn(link: Link): link is FolderLink {
+    return link instanceof FolderLink && objectIdEquals(link.oid, this.oid);
   }
 
   /** The folder's link and those of all above it. */

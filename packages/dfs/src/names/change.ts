@@ -5,7 +5,7 @@ import { DfsError } from '../error.js';
 import type { FileSystem } from '../file_system.js';
 import type { EntryPlace } from '../handles/handle.js';
 import { isDirectory, isFile, type Inode } from '../layout.js';
-import { checkLinks, expectLinks, whileLinksHold, type Link } from './link.js';
+import { checkLinks, expectLinks, whileLinksHold, type FolderLink, type Link } from './link.js';
 
 /** A file up to this size is stored in the commit that names it, or that checks its name. */
 export const WHOLE_BYTES_MAX = 64 * 1024;
@@ -17,6 +17,8 @@ export interface Spot extends EntryPlace {
   readonly parent: Inode;
   /** What has to hold for the folder to be there, and to be the one that is meant. */
   readonly links: readonly Link[];
+  /** The directory's own entry; undefined when that is unknown because another client has renamed the open directory. */
+  readonly parentLink?: FolderLink | undefined;
   /** The folder's own link and those of all above it. */
   readonly ancestry: () => readonly Link[];
 }

@@ -18,6 +18,7 @@ import {
   type Inode,
 } from '../layout.js';
 import { toBytes, type PathLike } from '../name.js';
+import { Inheritance } from './inheritance.js';
 import { leasesOf } from './link.js';
 import { findEntry, placeOf } from './shared_inodes.js';
 import { changeNameAt, changeNames, WHOLE_BYTES_MAX, type Change, type Spot } from './change.js';
@@ -31,7 +32,10 @@ const WHOLE_CHUNKS_MAX = 16;
 /** A call that has failed does not go on for much longer. */
 const TIDY_UP_MS = 3000;
 
-/** Who a new entry belongs to; by default the user that this process runs as. */
+/**
+ * The owner of a new entry; by default the effective user and group of this process. Without `gid`, an entry in a setgid directory gets
+ * that directory's group, and a subdirectory also the setgid bit.
+ */
 export interface OwnerOptions {
   readonly uid?: number;
   readonly gid?: number;
@@ -76,8 +80,7 @@ export class NameTaken extends DfsError {
 
 /** Creates an empty file. Like all that create, it throws `NameTaken` when the name is taken, whatever has it. */
 export async function createFile(fs: FileSystem, spot: Spot, options: CreateOptions): Promise<Inode> {
-  const inode = await newFile(fs, spot, options);
-  await createEntry(fs, spot, 'open', { inode, target: undefined });
+  const { inode } = await createEntry(fs, spot, 'open', { inode: await newFile(fs, spot, options), target: undefined }, options);
   fs.metrics?.count('CREATE');
   return inode;
 }
@@ -90,15 +93,20 @@ export async function createFolders(
   options: MkdirOptions,
 ): Promise<[Inode, ...Inode[]]> {
   const top = await newFolder(fs, spot.parent, options);
-  const folders: [Inode, ...Inode[]] = [top];
-  for (let parent = top; folders.length <= below.length; folders.push(parent)) parent = await newFolder(fs, parent, options);
-  const store = async (change: Change): Promise<void> => {
-    for (const [i, name] of below.entries()) {
-      const [parent, inode] = [folders[i] as Inode, folders[i + 1] as Inode];
+  const nested: { name: Buffer; inode: Inode }[] = [];
+  for (const name of below) nested.push({ name, inode: await newFolder(fs, top, options) });
+  let stored: Inode[] = [];
+  const store: Store = async (change, created, inheritance) => {
+    stored = [];
+    for (const { name, inode: own } of nested) {
+      const parent = stored.at(-1) ?? created;
+      const inode = inheritance.apply(own, parent);
       await entryWrite(change.tx, change.openFolder(parent.oid), name, { inode, target: undefined, xattrs: [] });
+      stored.push(inode);
     }
   };
-  await createEntry(fs, spot, 'mkdir', { inode: top, target: undefined }, below.length > 0 ? store : undefined);
+  const { inode } = await createEntry(fs, spot, 'mkdir', { inode: top, target: undefined }, options, below.length > 0 ? store : undefined);
+  const folders: [Inode, ...Inode[]] = [inode, ...stored];
   for (const _ of folders) fs.metrics?.count('MKDIR');
   return folders;
 }
@@ -110,9 +118,9 @@ export async function createSymlink(fs: FileSystem, spot: Spot, target: PathLike
     throw new DfsError('EINVAL', 'symlink', spot.path, `a target has 1 to ${SYMLINK_TARGET_BYTES_MAX} bytes without NUL`);
   }
   const inode = { ...newInode(fs, MODE_SYMLINK, owner), oid: await fs.newDirectoryOid(spot.parent), valueLength: bytes.length };
-  await createEntry(fs, spot, 'symlink', { inode, target: bytes });
+  const created = await createEntry(fs, spot, 'symlink', { inode, target: bytes }, owner);
   fs.metrics?.count('SYMLINK');
-  return { inode, target: bytes };
+  return created;
 }
 
 /** Creates a FIFO, socket or device file. ENOTSUP without the POSIX extension. */
@@ -124,9 +132,9 @@ export async function createSpecial(fs: FileSystem, spot: Spot, options: Special
     oid: await fs.newDirectoryOid(spot.parent),
     rdev: type === 'fifo' || type === 'socket' ? 0 : rdev,
   };
-  await createEntry(fs, spot, 'mknod', { inode, target: undefined });
+  const created = await createEntry(fs, spot, 'mknod', { inode, target: undefined }, options);
   fs.metrics?.count('CREATE');
-  return { inode, target: undefined };
+  return created;
 }
 
 /**
@@ -143,7 +151,7 @@ export async function storeFile(
   const isWhole = fitsCommit(fs, inode, content);
   const store = isWhole && content.length > 0 ? (change: Change): Promise<void> => writeWhole(change, inode, content) : undefined;
   try {
-    await createEntry(fs, spot, 'writeFile', { inode, target: undefined }, store);
+    await createEntry(fs, spot, 'writeFile', { inode, target: undefined }, options, store);
   } catch (error) {
     if (options.exclusive || !(error instanceof NameTaken)) throw error;
     return overwrite(fs, spot, content, error.found);
@@ -157,35 +165,48 @@ export async function storeFile(
 export async function adoptObject(fs: FileSystem, spot: Spot, oid: ObjectId, options: { readonly chunkSize?: number }): Promise<void> {
   const type = objectIdType(oid) === OTYPE_FILE ? S_IFREG | 0o600 : S_IFDIR | 0o700;
   const chunkSize = checkedChunkSize(options.chunkSize ?? 0, 'relink', spot.path);
-  await createEntry(fs, spot, 'relink', { inode: { ...newInode(fs, type, {}), oid, chunkSize }, target: undefined });
+  await createEntry(fs, spot, 'relink', { inode: { ...newInode(fs, type, {}), oid, chunkSize }, target: undefined }, {});
 }
 
-/** One round trip: the first try takes the name for free. `store` adds what is in the new object. */
+/** Adds the content of a new object to the commit that creates its entry. */
+type Store = (change: Change, created: Inode, inheritance: Inheritance) => Promise<void>;
+
+/** One round trip: the first try takes the name for free. Returns the entry as it was stored. */
 async function createEntry(
   fs: FileSystem,
   spot: Spot,
   syscall: string,
   entry: FoundEntry,
-  store?: (change: Change) => Promise<void>,
-): Promise<void> {
+  owner: OwnerOptions,
+  store?: Store,
+): Promise<FoundEntry> {
   checkInodeFields(entry.inode, syscall, spot.path);
-  const leases = store ? undefined : leasesOf(spot.links);
+  const inheritance = new Inheritance(spot, owner.gid === undefined);
+  const inherited = (): FoundEntry => ({ inode: inheritance.apply(entry.inode), target: entry.target });
+  // Taken together: a concurrent create may refresh the parent's attributes at any await.
+  const [links, assumed] = [inheritance.links, inherited()];
+  const leases = store ? undefined : leasesOf(links);
   let seemsFree = true;
   try {
-    const epoch = leases && (await entryInsert(spot.folder, spot.name, entry, leases));
-    if (epoch !== undefined) return spot.onChanged?.(epoch);
+    const epoch = leases && (await entryInsert(spot.folder, spot.name, assumed, leases));
+    if (epoch !== undefined) {
+      spot.onChanged?.(epoch);
+      return assumed;
+    }
   } catch (error) {
     if (!isDaosError(error, 'EXIST')) throw error;
     seemsFree = false;
   }
-  await changeNameAt(fs, spot, async (change) => {
+  return changeNameAt(fs, { ...spot, links }, async (change) => {
     if (change.mayGuess && seemsFree) entryExpect(change.tx, spot.folder, spot.name, undefined);
     else {
       const found = await findEntry(fs, spot.folder, spot.name, change.tx);
       if (found) throw new NameTaken(syscall, spot.path, found);
     }
-    await entryWrite(change.tx, spot.folder, spot.name, { xattrs: [], ...entry });
-    await store?.(change);
+    const created = change.mayGuess ? assumed : await inheritance.refresh(change.tx).then(inherited);
+    await entryWrite(change.tx, spot.folder, spot.name, { xattrs: [], ...created });
+    await store?.(change, created.inode, inheritance);
+    return created;
   });
 }
 

@@ -1,7 +1,7 @@
 import type { DaosObject, Lease, Transaction, Tx } from '@daos/client';
 import { objectIdEquals, type ObjectId } from '@daos/common';
 
-import { entryExpect, entryFetchOid, entryLease } from '../entry.js';
+import { entryExpect, entryFetchOid, entryGroupLease, entryLease, type ModeAndGroup } from '../entry.js';
 import { DfsError } from '../error.js';
 
 /**
@@ -19,12 +19,31 @@ export interface Link {
 /** The link of an open folder. While it is in use, its target promises to keep it, and need not be asked by each call. */
 export class FolderLink implements Link {
   private own: Lease | undefined;
+  private strict: Link | undefined;
 
   constructor(
     readonly folder: DaosObject,
     readonly name: Buffer,
     readonly oid: ObjectId,
+    private seen: ModeAndGroup,
   ) {}
+
+  /** The directory's mode and group as they were last read. */
+  get group(): ModeAndGroup {
+    return this.seen;
+  }
+
+  /** The same link; a commit that relies on it also fails unless the directory still has `group`. */
+  get withGroup(): Link {
+    const { folder, name, oid } = this;
+    return (this.strict ??= { folder, name, oid, lease: entryGroupLease(folder, name, oid, this.seen) });
+  }
+
+  observe(current: ModeAndGroup): void {
+    if (current.mode === this.seen.mode && current.gid === this.seen.gid) return;
+    this.seen = current;
+    this.strict = undefined;
+  }
 
   get lease(): Lease {
     return (this.own ??= entryLease(this.folder, this.name, this.oid));
