@@ -24,8 +24,8 @@ interface Measured {
 
 export async function main(argv: readonly string[]): Promise<void> {
   const program = new Command('command_perf')
-    .description('Measures whole processes, from start to end, in turns with `node -e 0`.')
-    .argument('[rounds]', 'how often each is run', wholeNumber, ROUNDS_DEFAULT)
+    .description('Measures the wall-clock time of commands, alternating with `node -e 0`.')
+    .argument('[rounds]', 'number of runs of each command', wholeNumber, ROUNDS_DEFAULT)
     .parse([...argv]);
   await measure(program.processedArgs[0] as number);
 }

@@ -22,13 +22,13 @@ interface Options {
 
 export async function main(argv: readonly string[]): Promise<void> {
   const program = new Command('compare_perf')
-    .description('Measures this checkout in turns with another one, each with its own system and library.')
-    .argument('<checkout>', 'folder of the other one, built')
-    .option('--turns <n>', 'turns that count; the one with the median ratio is printed', wholeNumber, 7)
-    .option('--targets <n>', 'targets of each system', wholeNumber, 1)
-    .option('--only <text>', 'the workloads that have this in their names, such as "files" or "MiB"', '')
-    .option('--dir <dir>', 'where the systems are made', tmpdir())
-    .option('--json', 'one JSON object per figure')
+    .description('Compares this checkout with another in alternating runs, each with its own system and library.')
+    .argument('<checkout>', 'directory of the other checkout, already built')
+    .option('--turns <n>', 'number of measured rounds; the one with the median ratio is printed', wholeNumber, 7)
+    .option('--targets <n>', 'number of targets in each system', wholeNumber, 1)
+    .option('--only <text>', 'run only workloads whose name contains this text, such as "files" or "MiB"', '')
+    .option('--dir <dir>', 'directory in which the systems are created', tmpdir())
+    .option('--json', 'print one JSON object per result')
     .parse([...argv]);
   const options = program.opts<Options>();
   printFigures(await compare(resolve(program.args[0] ?? ''), options), options.json === true);

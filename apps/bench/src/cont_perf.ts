@@ -74,7 +74,7 @@ async function runClients(clients: readonly Client[], { number, pool: poolId }: 
   const run = async (name: string, operation: (client: Client, i: number) => Promise<unknown>): Promise<void> => {
     const measured = await measure(number, clients.length, async (i) => {
       const client = idle.pop();
-      if (!client) throw new Error('more operations under way than clients');
+      if (!client) throw new Error('more operations in flight than clients');
       await operation(client, i);
       idle.push(client);
     });
@@ -104,18 +104,18 @@ function figureOf(name: string, clients: number, { operations, seconds, latency 
 function counts(text: string): number[] {
   const list = text.split(',').map(Number);
   if (list.every((count) => Number.isInteger(count) && count >= 1 && count <= CLIENTS_MAX)) return list;
-  throw new InvalidArgumentError(`expected numbers from 1 to ${CLIENTS_MAX}, with commas between them`);
+  throw new InvalidArgumentError(`expected comma-separated numbers from 1 to ${CLIENTS_MAX}`);
 }
 
 export function contPerfProgram(): Command {
   return new Command('cont_perf')
-    .description('Measures the metadata service: pool connects; containers created, opened and closed, destroyed.')
+    .description('Measures the metadata service: pool connect and container create, open, close and destroy.')
     .option('-P, --pool <pool>', 'pool, by label or UUID', 'tank')
-    .option('--agent-dir <dir>', "folder of the agent's socket")
-    .option('-c, --clients <list>', 'numbers of clients, one run for each', counts, [1, 4])
+    .option('--agent-dir <dir>', 'directory of the agent socket')
+    .option('-c, --clients <list>', 'client counts, one run for each', counts, [1, 4])
     .option('-n, --number <n>', 'containers per run', wholeNumber, 100)
-    .option('-D, --dir <dir>', "folder on the engines' file system, for the reference", tmpdir())
-    .option('--json', 'one JSON object per figure');
+    .option('-D, --dir <dir>', "directory on the engines' file system for the baseline measurement", tmpdir())
+    .option('--json', 'print one JSON object per result');
 }
 
 /** The program: parses arguments, runs, prints. */

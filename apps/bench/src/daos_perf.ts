@@ -80,7 +80,7 @@ export async function runBreakdown(options: DaosPerfOptions): Promise<BreakdownC
 
 async function withContainer<T>(options: DaosPerfOptions, run: (pool: Pool, label: string) => Promise<T>): Promise<T> {
   if (options.type !== 'daos') throw new Error(`-T ${options.type}: only "daos" is supported`);
-  if (options.size < 4) throw new Error(`-s ${options.size}: a value has at least 4 bytes`);
+  if (options.size < 4) throw new Error(`-s ${options.size}: the value size must be at least 4 bytes`);
   const daos = await daosInit(options.agentDir === undefined ? {} : { agentDir: options.agentDir });
   try {
     const pool = await daos.poolConnect(options.pool);
@@ -158,7 +158,7 @@ function sleep(ms: number): Promise<void> {
 
 function wholeNumber(text: string): number {
   const match = /^(\d+)([kKmMgG]?)$/.exec(text);
-  if (!match?.[1]) throw new InvalidArgumentError('expected a whole number, with K, M or G if you like');
+  if (!match?.[1]) throw new InvalidArgumentError('expected an integer with an optional K, M or G suffix');
   const unit = { '': 1, k: 2 ** 10, m: 2 ** 20, g: 2 ** 30 }[(match[2] ?? '').toLowerCase()] ?? 1;
   return Number(match[1]) * unit;
 }
@@ -173,9 +173,9 @@ export function daosPerfProgram(): Command {
   return new Command('daos_perf')
     .description('Measures the object layer through the network: updates, fetches, verification.')
     .option('-P, --pool <pool>', 'pool, by label or UUID', 'tank')
-    .option('-u, --pool-uuid <pool>', 'the same')
+    .option('-u, --pool-uuid <pool>', 'alias of --pool')
     .option('-X, --cont <container>', 'existing container; default: a new one, destroyed afterwards')
-    .option('--agent-dir <dir>', "folder of the agent's socket")
+    .option('--agent-dir <dir>', 'directory of the agent socket')
     .option('-o, --objects <n>', 'objects', count, 1)
     .option('-d, --dkeys <n>', 'dkeys per object', count, 256)
     .option('-a, --akeys <n>', 'akeys per dkey', count, 16)
@@ -184,7 +184,7 @@ export function daosPerfProgram(): Command {
     .option('-A, --array [order]', 'array values; R: their extents in random order')
     .option('-G, --seed <n>', 'seed of the random order', wholeNumber, 0)
     .option('-c, --class <class>', 'TINY (S1), LARGE (SX), or a class name', 'LARGE')
-    .option('-C, --credits <n>', 'operations in flight, up to 1024; 0: one by one', wholeNumber, 16)
+    .option('-C, --credits <n>', 'operations in flight, up to 1024; 0: synchronous', wholeNumber, 16)
     .option('-T, --type <type>', 'daos (echo needs the echo classes, which do not exist yet)', 'daos')
     .option('-w, --wait <seconds>', 'pause before each command', wholeNumber, 0)
     .option(
@@ -193,10 +193,10 @@ export function daosPerfProgram(): Command {
         'O= D= a= n= fewer objects, dkeys, akeys, values, o= s= part of an array value',
       'U;p F;p',
     )
-    .option('--breakdown', 'where the time of updates and fetches goes, one by one and -C in flight; engines must be on this host')
-    .option('--socket-dir <dir>', "with --breakdown: folder of the engines' sockets, when it is not the agent's")
+    .option('--breakdown', 'break down update and fetch latency, with 1 and with -C operations in flight; engines must be on this host')
+    .option('--socket-dir <dir>', "with --breakdown: directory of the engine sockets, if different from the agent's")
     .option('--no-reference', 'do not measure the TCP echo')
-    .option('--json', 'one JSON object per figure');
+    .option('--json', 'print one JSON object per result');
 }
 
 /** The program: parses arguments, runs, prints. */

@@ -66,9 +66,9 @@ export class DaosWorkload {
   operations(command: PerfCommand): number {
     const { objects, dkeys, akeys, values } = this.counts(command);
     const { offset = 0, size = this.shape.size - offset } = command;
-    if (offset + size > this.shape.size) throw new Error(`-R: ${offset} + ${size} bytes do not fit into values of ${this.shape.size}`);
+    if (offset + size > this.shape.size) throw new Error(`-R: ${offset} + ${size} bytes do not fit in values of ${this.shape.size}`);
     if ((command.offset !== undefined || command.size !== undefined) && !this.shape.array) {
-      throw new Error('-R: a part of a value (o=, s=) needs array values (-A)');
+      throw new Error('-R: partial I/O (o=, s=) requires array values (-A)');
     }
     return objects * dkeys * akeys * values;
   }
@@ -127,7 +127,7 @@ export class DaosWorkload {
       : ({ akey: at.akey, type: 'single' } as const);
     const [found] = await at.object.fetch(undefined, at.dkey, [iod]);
     const whole = buffer ? found?.present.length === 1 && found.present[0]?.nr === recx.nr : found?.data.length === to - from;
-    if (!found || found.size === 0 || !whole) throw new Error(`${at.dkey}/${at.akey}: the value is not there as a whole`);
+    if (!found || found.size === 0 || !whole) throw new Error(`${at.dkey}/${at.akey}: the value is missing or incomplete`);
     if (command.letter === 'V' && to - from === this.shape.size && this.shape.size >= STAMPED_MIN) this.check(at, found.data);
     if (buffer) this.buffers.push(buffer);
   }
@@ -140,7 +140,7 @@ export class DaosWorkload {
   private check(at: Position, data: Uint8Array): void {
     const { array, values, objects } = this.shape;
     const expected = array ? at.stamp : at.stamp + (values - 1 - at.value) * objects;
-    if (!verifyValue(data, expected)) throw new Error(`${at.dkey}/${at.akey}: wrong content`);
+    if (!verifyValue(data, expected)) throw new Error(`${at.dkey}/${at.akey}: data mismatch`);
   }
 
   private part(at: Position, command: PerfCommand): { recx: { idx: bigint; nr: bigint }; from: number; to: number } {

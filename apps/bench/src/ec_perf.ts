@@ -188,12 +188,12 @@ function figureOf(name: string, total: Total, reference: string, other: Total): 
 
 export function ecPerfProgram(): Command {
   return new Command('ec_perf')
-    .description(`Measures objects with erasure code beside replicated ones, on a system of its own with ${ENGINES} engines.`)
+    .description(`Compares erasure-coded and replicated objects on a temporary system with ${ENGINES} engines.`)
     .option('-n, --values <n>', 'values of 1 MiB in each round', wholeNumber, DKEYS)
-    .option('-r, --rounds <n>', 'rounds that count', wholeNumber, 4)
+    .option('-r, --rounds <n>', 'number of measured rounds', wholeNumber, 4)
     .option('-C, --credits <n>', 'values in flight', wholeNumber, 8)
-    .option('-D, --dir <dir>', "folder for the system's storage", tmpdir())
-    .option('--json', 'one JSON object per figure');
+    .option('-D, --dir <dir>', "directory for the system's storage", tmpdir())
+    .option('--json', 'print one JSON object per result');
 }
 
 /** The program: parses arguments, runs, prints. */

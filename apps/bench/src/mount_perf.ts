@@ -33,13 +33,15 @@ interface Options extends WorkloadSizes {
 
 export async function main(argv: readonly string[]): Promise<void> {
   const program = new Command('mount_perf')
-    .description('Measures files in a mounted container beside the library, a plain folder and a pass-through mount, in turns.')
+    .description(
+      'Compares file I/O through a dfuse mount with the library, a local directory and a pass-through FUSE mount, in alternating runs.',
+    )
     .option('--file-mib <n>', 'size of the file that is written and read', wholeNumber, 256)
-    .option('--reads <n>', 'reads of 4 KiB, and writes', wholeNumber, 10_000)
-    .option('--files <n>', 'files that are created, looked at and removed', wholeNumber, 10_000)
-    .option('--rounds <n>', 'how often all is done; the best round counts', wholeNumber, 3)
-    .option('--dir <dir>', 'where the system and the plain folder are made', tmpdir())
-    .option('--json', 'one JSON object per figure')
+    .option('--reads <n>', 'number of 4 KiB reads and of 4 KiB writes', wholeNumber, 10_000)
+    .option('--files <n>', 'number of files to create, stat and remove', wholeNumber, 10_000)
+    .option('--rounds <n>', 'number of rounds; the best is reported', wholeNumber, 3)
+    .option('--dir <dir>', 'directory in which the system and the local baseline are created', tmpdir())
+    .option('--json', 'print one JSON object per result')
     .parse([...argv]);
   await measureAll(program.opts<Options>());
 }
@@ -85,7 +87,7 @@ function runWorker(task: Task, agentDir: string): Promise<Result[]> {
   const worker = fork(WORKER, { env });
   return new Promise((resolve, reject) => {
     worker.once('message', (results) => resolve(results as Result[]));
-    worker.once('exit', (code) => reject(new Error(`a worker ended with ${code}`)));
+    worker.once('exit', (code) => reject(new Error(`a worker exited with code ${code}`)));
     worker.send(task);
   });
 }

@@ -210,28 +210,28 @@ function levelOf(text: string): number {
 }
 
 function zeroOrMore(text: string): number {
-  if (!/^\d{1,10}$/.test(text)) throw new InvalidArgumentError('expected a whole number from 0 on');
+  if (!/^\d{1,10}$/.test(text)) throw new InvalidArgumentError('expected a non-negative integer');
   return Number(text);
 }
 
 export function placementPerfProgram(): Command {
   return new Command('placement_perf')
     .description(
-      'Measures where objects are placed on a cluster: speed of layouts, balance over targets, movement when a node comes or goes.',
+      'Measures object placement: layout computation speed, balance across targets, and data movement when a node is added or excluded.',
     )
     .option('-n, --nodes <list>', 'clusters to measure, by number of nodes', (text: string) => list(text).map(wholeNumber), [16])
     .option('-r, --ranks <n>', 'engines per node', wholeNumber, 1)
     .option('-t, --targets <n>', 'targets per engine', wholeNumber, 8)
-    .option('-p, --perf-domains <n>', 'performance domains that the nodes are divided over; 0: none', zeroOrMore, 0)
+    .option('-p, --perf-domains <n>', 'performance domains to divide the nodes among; 0: none', zeroOrMore, 0)
     .option('-a, --pda <n>', 'performance domain affinity; 4294967295: as much as possible', zeroOrMore, 0)
     .option('-c, --class <list>', 'object classes', list, ['RP_3G1'])
-    .option('-f, --rf <n>', 'redundancy factor that X classes keep a reserve for', zeroOrMore, 2)
-    .option('-l, --level <level>', 'groups spread over: rank or node', levelOf, ComponentType.NODE)
+    .option('-f, --rf <n>', 'redundancy factor for which X classes reserve targets', zeroOrMore, 2)
+    .option('-l, --level <level>', 'fault domain level of redundancy groups: rank or node', levelOf, ComponentType.NODE)
     .option('-o, --objects <n>', 'objects for balance and movement (movement: at most 200k)', wholeNumber, 100_000)
-    .option('-s, --shards <n>', 'shards that a speed is measured over', wholeNumber, 300_000)
+    .option('-s, --shards <n>', 'number of shards per speed measurement', wholeNumber, 300_000)
     .option('--no-balance', 'do not measure balance')
     .option('--no-movement', 'do not measure movement')
-    .option('--json', 'one JSON object per figure');
+    .option('--json', 'print one JSON object per result');
 }
 
 /** The program: parses arguments, runs, prints. */

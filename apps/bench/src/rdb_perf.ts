@@ -78,14 +78,14 @@ function figureOf(options: RdbPerfOptions, inFlight: number, runs: readonly { ou
 
 export function rdbPerfProgram(): Command {
   return new Command('rdb_perf')
-    .description('Measures durable updates of a replicated metadata database, beside etcd when it is installed.')
-    .option('-r, --replicas <n>', 'replicas, each in a process of its own', wholeNumber, 3)
+    .description('Measures durable updates of a replicated metadata database, and of etcd for comparison if it is installed.')
+    .option('-r, --replicas <n>', 'number of replicas, one process each', wholeNumber, 3)
     .option('-C, --in-flight <list>', 'updates in flight, one run for each number', '1,64')
     .option('-s, --size <bytes>', 'size of a value', byteCount, 256)
-    .option('-t, --seconds <n>', 'length of each run', wholeNumber, 6)
-    .option('-D, --dir <dir>', 'folder in which a temporary one is made', tmpdir())
-    .option('--no-reference', 'do not measure etcd beside it')
-    .option('--json', 'one JSON object per figure');
+    .option('-t, --seconds <n>', 'duration of each run', wholeNumber, 6)
+    .option('-D, --dir <dir>', 'parent of the temporary directory', tmpdir())
+    .option('--no-reference', 'skip the etcd comparison')
+    .option('--json', 'print one JSON object per result');
 }
 
 /** The program: parses arguments, runs, prints. */

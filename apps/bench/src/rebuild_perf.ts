@@ -135,7 +135,7 @@ class RebuildBench {
     await poolRebuildStart(this.admin, POOL);
     const { rebuild } = await this.whole();
     const seconds = (performance.now() - startMs) / 1000;
-    if (!rebuild) throw new Error('the pool says nothing of its rebuild');
+    if (!rebuild) throw new Error('the pool query returned no rebuild status');
     return { objects: Number(rebuild.objects), records: Number(rebuild.records), bytes: Number(rebuild.bytes), seconds };
   }
 
@@ -225,20 +225,20 @@ function sleep(ms: number): Promise<void> {
 function listOf(parse: (text: string) => number): (text: string) => number[] {
   return (text) => {
     const list = text.split(',').map(parse);
-    if (list.length === 0) throw new InvalidArgumentError('expected numbers with commas between them');
+    if (list.length === 0) throw new InvalidArgumentError('expected comma-separated numbers');
     return list;
   };
 }
 
 export function rebuildPerfProgram(): Command {
   return new Command('rebuild_perf')
-    .description('Measures how fast the replicas of a lost rank are restored, on a system of its own with three engines.')
-    .option('-s, --size <list>', 'sizes of values, one value an object', listOf(byteCount), [MIB, 4096])
-    .option('-b, --bytes <n>', 'bytes that are written for each size', byteCount, 512 * MIB)
-    .option('-n, --objects <n>', 'most objects for each size', wholeNumber, 20_000)
-    .option('-r, --records <list>', 'numbers of small records, to see how the cost of one grows', listOf(wholeNumber), [10_000])
-    .option('-D, --dir <dir>', "folder for the system's storage and the reference", tmpdir())
-    .option('--json', 'one JSON object per figure');
+    .description('Measures how fast the replicas of a lost rank are restored, on a temporary system with three engines.')
+    .option('-s, --size <list>', 'value sizes, one value per object', listOf(byteCount), [MIB, 4096])
+    .option('-b, --bytes <n>', 'bytes to write for each size', byteCount, 512 * MIB)
+    .option('-n, --objects <n>', 'maximum number of objects for each size', wholeNumber, 20_000)
+    .option('-r, --records <list>', 'counts of small records, to show how the cost per record scales', listOf(wholeNumber), [10_000])
+    .option('-D, --dir <dir>', "directory for the system's storage and the baseline measurement", tmpdir())
+    .option('--json', 'print one JSON object per result');
 }
 
 /** The program: parses arguments, runs, prints. */

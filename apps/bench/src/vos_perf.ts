@@ -109,10 +109,10 @@ async function pause(text: string): Promise<void> {
 
 export function vosPerfProgram(): Command {
   return new Command('vos_perf')
-    .description('Measures the versioned object store of one target, without network, beside plain LMDB.')
+    .description('Measures the versioned object store of one target, without the network, and plain LMDB for comparison.')
     .option('-P, --scm <bytes>', 'size of the index', byteCount, 2 * 2 ** 30)
     .option('-N, --nvme <bytes>', 'size of the data file for values of 4 KiB and more; 0: none', byteCount, 0)
-    .option('-D, --dir <dir>', 'folder in which a temporary one is made', tmpdir())
+    .option('-D, --dir <dir>', 'parent of the temporary directory', tmpdir())
     .option('-u, --pool <uuid>', 'UUID of the pool')
     .option('-X, --cont <uuid>', 'UUID of the container')
     .option('-o, --objects <n>', 'objects', wholeNumber, 1)
@@ -122,8 +122,8 @@ export function vosPerfProgram(): Command {
     .option('-s, --size <bytes>', 'size of a value', byteCount, 64)
     .option('-A, --array [order]', 'array values instead of single values; R: in random order')
     .option('-i, --integer-dkeys', 'uint64 dkeys')
-    .option('-I, --constant-akey', 'one name for all akeys')
-    .option('-C, --in-flight <n>', 'updates in flight; those of one turn share a flush', wholeNumber, 32)
+    .option('-I, --constant-akey', 'use the same name for all akeys')
+    .option('-C, --in-flight <n>', 'updates in flight; updates in the same event loop iteration share a flush', wholeNumber, 32)
     .option(
       '-R, --run <commands>',
       'U update, F fetch, V verify, Q query, I iterate, P punch, A aggregate, D discard, G garbage collection; parameters after ";": ' +
@@ -137,13 +137,14 @@ export function vosPerfProgram(): Command {
     .addOption(
       new Option(
         '--reference <writers>',
-        'how plain LMDB is written beside it; batches: whole ones, each a transaction; callers: as many as are in flight, each waits for its own put',
+        'write mode of the LMDB baseline; batches: one transaction per batch; callers: one caller per update in flight, each waiting ' +
+          'for its own put',
       )
         .choices(['batches', 'callers'])
         .default('batches'),
     )
-    .option('--no-reference', 'do not measure plain LMDB or a raw file beside it')
-    .option('--json', 'one JSON object per figure');
+    .option('--no-reference', 'skip the LMDB and raw file baselines')
+    .option('--json', 'print one JSON object per result');
 }
 
 /** The program: parses arguments, runs, prints. */
@@ -151,8 +152,9 @@ export async function main(argv: readonly string[]): Promise<void> {
   const options = vosPerfProgram()
     .parse([...argv])
     .opts<VosPerfOptions>();
-  if (options.size < 4) throw new Error(`-s ${options.size}: a value has at least 4 bytes`);
-  if (options.constantAkey && options.akeys !== 1) throw new Error('-I needs -a 1: one name is one akey');
-  if (options.array !== undefined && options.array !== true && options.array !== 'R') throw new Error('-A takes nothing, or R');
+  if (options.size < 4) throw new Error(`-s ${options.size}: the value size must be at least 4 bytes`);
+  if (options.constantAkey && options.akeys !== 1) throw new Error('-I requires -a 1: akeys with the same name are the same akey');
+  if (options.array !== undefined && options.array !== true && options.array !== 'R')
+    throw new Error('-A accepts only the optional argument R');
   printFigures(await runVosPerf(options), options.json === true);
 }

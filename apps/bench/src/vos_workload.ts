@@ -173,9 +173,9 @@ export class VosWorkload {
     const [found] = await this.fetch(number);
     const data = found?.pieces[0]?.data;
     if (data?.length !== this.options.size)
-      throw new Error(`value ${number}: ${data?.length ?? 0} of ${this.options.size} bytes came back`);
+      throw new Error(`value ${number}: ${data?.length ?? 0} of ${this.options.size} bytes were returned`);
     const expected = this.options.array ? number : (this.newest[this.keyIndex(object, dkey, akey)] as number);
-    if (this.options.size >= 16 && !verifyValue(data, expected)) throw new Error(`value ${number}: wrong content`);
+    if (this.options.size >= 16 && !verifyValue(data, expected)) throw new Error(`value ${number}: data mismatch`);
   }
 
   private query(number: number): void {

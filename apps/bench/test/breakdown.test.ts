@@ -59,7 +59,7 @@ describe('the breakdown of operations', () => {
   it('says where it has looked when no engine is there', async () => {
     const empty = mkdtempSync(join(tmpdir(), 'daos-b-'));
     await expect(breakDown(empty, [{ name: 'fetch', op: 'fetch', run: async () => undefined }], phasesOf(1))).rejects.toThrow(
-      `no engine of this host answers at ${empty}`,
+      `no engine on this host responds at ${empty}`,
     );
     rmSync(empty, { recursive: true });
   });

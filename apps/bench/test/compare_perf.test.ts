@@ -15,6 +15,6 @@ describe('compare_perf', () => {
   });
 
   it('says what to do with a folder that holds no built checkout', async () => {
-    await expect(main(['node', 'compare_perf', tmpdir()])).rejects.toThrow(/is no checkout that was built: .*npm run build/);
+    await expect(main(['node', 'compare_perf', tmpdir()])).rejects.toThrow(/is not a built checkout: .*npm run build/);
   });
 });

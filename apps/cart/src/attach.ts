@@ -78,10 +78,10 @@ async function readAttachFile(path: string, group: string): Promise<GroupMember[
   for (const [at, line] of text.split('\n').entries()) {
     const [word = '', value = ''] = line.trim().split(/\s+/);
     if (/^\d+$/.test(word) && value !== '') members.push({ rank: Number(word), uri: value });
-    else if (word === 'name' && value !== group) throw new DaosError('INVAL', `${path}: it is of group "${value}"`);
+    else if (word === 'name' && value !== group) throw new DaosError('INVAL', `${path}: the file is for group "${value}"`);
     else if (!['', 'name', 'size', 'all'].includes(word))
-      throw new DaosError('INVAL', `${path}, line ${at + 1}: "${line}" is no rank with its URI`);
+      throw new DaosError('INVAL', `${path}, line ${at + 1}: "${line}" is not a rank followed by a URI`);
   }
-  if (members.length === 0) throw new DaosError('INVAL', `${path} names no rank`);
+  if (members.length === 0) throw new DaosError('INVAL', `${path} lists no ranks`);
   return members;
 }

@@ -54,7 +54,7 @@ const COMMANDS: Readonly<Record<string, Ask>> = {
   },
   async add_log_msg(context, rank, { message }) {
     await context.call({ rank, tag: 0 }, CTL_ADD_LOG_MSG, { message: needed('add_log_msg', '-m MESSAGE', message) });
-    return ['the message is in the log'];
+    return ['message written to the log'];
   },
   async set_fi_attr(context, rank, { attr }) {
     const fault = needed('set_fi_attr', '--attr ID,MAX_FAULTS,PROBABILITY,ERR_CODE', attr);
@@ -78,22 +78,22 @@ const COMMANDS: Readonly<Record<string, Ask>> = {
 /** Runs cart_ctl with the words of a command line; the result is its exit code. */
 export function main(argv: readonly string[], streams = STREAMS): Promise<number> {
   const program = new Command('cart_ctl')
-    .description('Looks into the CaRT contexts of running engines.')
+    .description('Inspects the CaRT contexts of running engines.')
     .version(`cart_ctl version ${DAOS_VERSION}`, '--version', 'show the version')
-    .addArgument(new Argument('<command>', 'what to do').choices(Object.keys(COMMANDS)))
-    .option('--group-name <name>', 'the system', 'daos_server')
-    .addOption(new Option('--rank <ranks>', 'e.g. 0-3,7, or all').default('all'))
-    .option('--cfg_path <dir>', 'folder of the attach file GROUP.attach_info_tmp')
+    .addArgument(new Argument('<command>', 'command to run').choices(Object.keys(COMMANDS)))
+    .option('--group-name <name>', 'DAOS system name', 'daos_server')
+    .addOption(new Option('--rank <ranks>', 'ranks to query, e.g. 0-3,7, or all').default('all'))
+    .option('--cfg_path <dir>', 'directory of the attach file GROUP.attach_info_tmp')
     .option('-l, --log-mask <mask>', 'set_log: e.g. ERR or INFO,rpc=DEBUG')
-    .option('-m, --message <text>', 'add_log_msg: the line')
+    .option('-m, --message <text>', 'add_log_msg: the message to log')
     .option(
       '--attr <attribute>',
-      'set_fi_attr: id,max_faults,probability,err_code[,argument]; max_faults 0: without limit; probability in percent',
+      'set_fi_attr: id,max_faults,probability,err_code[,argument]; max_faults 0: unlimited; probability in percent',
       faultAttributeParse,
     )
-    .option('--use_daos_agent_env', 'addresses from the agent, whatever CRT_ATTACH_INFO_PATH says')
-    .option('-n, --no_sync', 'do not wait until all ranks of an attach file answer')
-    .addHelpText('after', '\nThe commands about faults need engines with a configuration of faults (D_FI_CONFIG).')
+    .option('--use_daos_agent_env', 'get addresses from the agent, ignoring CRT_ATTACH_INFO_PATH')
+    .option('-n, --no_sync', 'do not wait for all ranks in the attach file to respond')
+    .addHelpText('after', '\nThe fault injection commands require engines started with a fault configuration (D_FI_CONFIG).')
     .action((name: string, _, command: Command) => run(COMMANDS[name] as Ask, command.opts<Options>(), streams));
   return runProgram(program, argv, streams);
 }
@@ -119,7 +119,7 @@ function ranksOf(text: string, context: CartContext): readonly number[] {
   try {
     const { ranks } = RankSet.parse(text);
     if (ranks.length > 0) return ranks;
-    throw new DaosError('INVAL', '--rank names none; expected e.g. 0-3,7, or all');
+    throw new DaosError('INVAL', '--rank specifies no ranks; expected e.g. 0-3,7, or all');
   } catch (error) {
     if (error instanceof RankSetError) throw new DaosError('INVAL', `--rank: ${error.message}`);
     throw error;

@@ -15,7 +15,7 @@ export function endpointsParse(text: string): Endpoint[] {
       for (const tag of numbers(text, tags)) found.set(`${rank}:${tag}`, { rank, tag });
     }
   }
-  if (found.size === 0) throw bad(text, 'it names none');
+  if (found.size === 0) throw bad(text, 'no endpoints specified');
   return [...found.values()];
 }
 

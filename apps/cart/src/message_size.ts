@@ -32,7 +32,7 @@ export function messageSizesParse(text: string): MessageSize[] {
       .replace(/^\((.*)\)$/, '$1')
       .trim()
       .split(/\s+/);
-    if (send === undefined || reply === undefined || rest.length > 0) throw bad(text, `"${part}" is not one size or two`);
+    if (send === undefined || reply === undefined || rest.length > 0) throw bad(text, `"${part}" is not a size or a pair of sizes`);
     return { send: transfer(text, send), reply: transfer(text, reply) };
   });
 }
@@ -41,7 +41,7 @@ function transfer(text: string, word: string): TransferSize {
   const match = /^([bi]?)(\d+)([kmg]?)$/i.exec(word);
   const unit = { '': 1, k: 2 ** 10, m: 2 ** 20, g: 2 ** 30 }[(match?.[3] ?? '').toLowerCase()];
   const bytes = Number(match?.[2]) * (unit ?? Number.NaN);
-  if (!match || !(bytes <= DATA_BYTES_MAX)) throw bad(text, `"${word}" is no size from 0 to ${DATA_BYTES_MAX}`);
+  if (!match || !(bytes <= DATA_BYTES_MAX)) throw bad(text, `"${word}" is not a size from 0 to ${DATA_BYTES_MAX}`);
   if (bytes === 0) return { kind: 'EMPTY', bytes };
   return { kind: match[1]?.toLowerCase() === 'b' ? 'BULK' : 'IOV', bytes };
 }

@@ -54,46 +54,41 @@ function programOf(streams: Streams): Command {
   return new Command('self_test')
     .description('Measures RPCs between the ranks of a system: rate, bandwidth, latency.')
     .version(`self_test version ${DAOS_VERSION}`, '--version', 'show the version')
-    .option('-g, --group-name <name>', 'the system', 'daos_server')
+    .option('-g, --group-name <name>', 'DAOS system name', 'daos_server')
     .option(
       '-e, --endpoint <ranks:tags>',
-      'whom to test, e.g. 0-3:0,2 (tag 0: system, 2 + t: target t); again for more (default: all)',
+      'endpoints to test, e.g. 0-3:0,2 (tag 0: system, 2 + t: target t); repeatable (default: all)',
       gather,
     )
-    .option('-m, --master-endpoint <ranks:tags>', 'who sends; again for more (default: this program)', gather)
+    .option('-m, --master-endpoint <ranks:tags>', 'endpoints that send the RPCs; repeatable (default: this program)', gather)
     .addOption(
-      new Option('-s, --message-sizes <list>', 'bytes sent and replied: "N" or "SEND REPLY", separated by commas; b: as bulk')
+      new Option('-s, --message-sizes <list>', 'request and reply sizes in bytes: "N" or "SEND REPLY", separated by commas; b: as bulk')
         .argParser(messageSizesParse)
         .default(messageSizesParse(SIZES_DEFAULT), `"${SIZES_DEFAULT}"`),
     )
-    .option('-r, --repetitions-per-size <n>', 'calls per endpoint and size', wholeNumber(1, SELF_TEST_REPETITIONS_MAX), REPETITIONS_DEFAULT)
-    .option(
-      '-i, --max-inflight-rpcs <n>',
-      'calls on the way at a time, per sender',
-      wholeNumber(1, SELF_TEST_IN_FLIGHT_MAX),
-      IN_FLIGHT_DEFAULT,
-    )
+    .option('-r, --repetitions-per-size <n>', 'RPCs per endpoint and size', wholeNumber(1, SELF_TEST_REPETITIONS_MAX), REPETITIONS_DEFAULT)
+    .option('-i, --max-inflight-rpcs <n>', 'maximum RPCs in flight per sender', wholeNumber(1, SELF_TEST_IN_FLIGHT_MAX), IN_FLIGHT_DEFAULT)
     .option(
       '-a, --align <0-255>',
-      "last byte of the addresses of this program's buffers (default: as they come)",
+      "alignment of this program's buffers, as the low byte of their address (default: as allocated)",
       wholeNumber(0, ALIGN_MAX),
     )
     .option('-b, --Mbits', 'bandwidth in megabits, not megabytes')
-    .option('-q, --randomize-endpoints', 'in random order')
-    .option('-p, --path <dir>', 'folder of the attach file GROUP.attach_info_tmp')
-    .option('-u, --use-daos-agent-env', 'addresses from the agent, whatever CRT_ATTACH_INFO_PATH says')
-    .option('-n, --no-sync', 'do not wait until all ranks of an attach file answer')
+    .option('-q, --randomize-endpoints', 'send to the endpoints in random order')
+    .option('-p, --path <dir>', 'directory of the attach file GROUP.attach_info_tmp')
+    .option('-u, --use-daos-agent-env', 'get addresses from the agent, ignoring CRT_ATTACH_INFO_PATH')
+    .option('-n, --no-sync', 'do not wait for all ranks in the attach file to respond')
     .option('--json', 'one JSON object per size and sender; latencies in nanoseconds')
     .addHelpText(
       'after',
-      '\nData above 128 KiB is pulled by the receiver in pieces, all other travels with the RPC; "b" does not change that.',
+      '\nPayloads over 128 KiB are pulled by the receiver in chunks; smaller ones are sent inline with the RPC, with or without "b".',
     )
     .action((_, command: Command) => run(command.opts<Options>(), streams));
 }
 
 async function run(options: Options, streams: Streams): Promise<void> {
   if (options.align !== undefined && options.masterEndpoint)
-    throw new DaosError('INVAL', '-a is for buffers of this program: with -m others send');
+    throw new DaosError('INVAL', "-a cannot be used with -m: it applies only to this program's buffers");
   const context = await attach(options.groupName, { path: options.path, useAgent: options.useDaosAgentEnv, isHasty: !options.sync });
   const stop = new AbortController();
   // every call on the way listens to it
@@ -121,7 +116,7 @@ async function run(options: Options, streams: Streams): Promise<void> {
         );
       }
     }
-    if (failures > 0) throw new DaosError('MISC', `${failures} calls failed`);
+    if (failures > 0) throw new DaosError('MISC', `${failures} RPCs failed`);
   } finally {
     process.off('SIGINT', onSignal);
     await context.close();
@@ -186,7 +181,7 @@ function gather(text: string, before: Endpoint[] | undefined): Endpoint[] {
 function wholeNumber(min: number, max: number): (text: string) => number {
   return (text) => {
     const value = /^\d+$/.test(text) ? Number(text) : NaN;
-    if (!(value >= min && value <= max)) throw new InvalidArgumentError(`expected a whole number from ${min} to ${max}.`);
+    if (!(value >= min && value <= max)) throw new InvalidArgumentError(`expected an integer from ${min} to ${max}.`);
     return value;
   };
 }

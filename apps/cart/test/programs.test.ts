@@ -77,8 +77,8 @@ describe('self_test', () => {
   it('sends from, and receives into, buffers that are aligned as asked', async () => {
     const { code, out } = await run(selfTest, ...args('-a', '3', '-s', '100 4096,200K 200K'));
     expect([code, out.match(/RPC Failures: 0\n/g)?.length]).toEqual([0, 2]);
-    expect((await run(selfTest, ...args('-a', '256'))).err).toMatch(/whole number from 0 to 255/);
-    expect((await run(selfTest, ...args('-a', '0', '-m', '0:0'))).err).toMatch(/with -m others send/);
+    expect((await run(selfTest, ...args('-a', '256'))).err).toMatch(/an integer from 0 to 255/);
+    expect((await run(selfTest, ...args('-a', '0', '-m', '0:0'))).err).toMatch(/-a cannot be used with -m/);
   });
 
   it('waits for ranks that are still starting, but not with -n', async () => {
@@ -118,15 +118,15 @@ describe('self_test', () => {
   it('counts what fails, says why, and fails', async () => {
     const { code, out, err } = await run(selfTest, ...args('-e', '0,7:0', '-s', '16'));
     expect(code).toBe(1);
-    expect(err).toContain('20 calls failed');
+    expect(err).toContain('20 RPCs failed');
     expect(out).toContain('RPC Failures: 20');
     expect(out).toMatch(/First failure: DER_OOG.*rank 7/);
     expect(out).toMatch(/0:0 - \d+\n/);
   });
 
   it.each([
-    [['-r', '0'], /whole number from 1/],
-    [['-i', 'x'], /whole number from 1/],
+    [['-r', '0'], /an integer from 1/],
+    [['-i', 'x'], /an integer from 1/],
     [['-s', 'x'], /message sizes "x"/],
     [['-e', '1'], /endpoints "1"/],
     [['--nonsense'], /unknown option/],
@@ -143,7 +143,7 @@ describe('self_test', () => {
     await writeFile(join(dir, 'bad.attach_info_tmp'), 'name bad\nnonsense\n');
     expect((await run(selfTest, '-g', 'bad', '-p', dir)).err).toMatch(/bad.attach_info_tmp, line 2: "nonsense"/);
     await writeFile(join(dir, 'wrong.attach_info_tmp'), 'name mygroup\n');
-    expect((await run(selfTest, '-g', 'wrong', '-p', dir)).err).toContain('it is of group "mygroup"');
+    expect((await run(selfTest, '-g', 'wrong', '-p', dir)).err).toContain('the file is for group "mygroup"');
   });
 });
 
@@ -191,7 +191,7 @@ describe('cart_ctl', () => {
     [['set_log'], /set_log needs -l/],
     [['add_log_msg'], /add_log_msg needs -m/],
     [['get_pid', '--rank', 'x'], /--rank/],
-    [['get_pid', '--rank', ''], /--rank names none/],
+    [['get_pid', '--rank', ''], /--rank specifies no ranks/],
     [['get_pid', '--rank', '5'], /DER_OOG.*rank 5/],
     [['dance'], /Allowed choices/],
     [['add_log_msg', '-m', 'x'.repeat(1025)], /1025 characters/],

@@ -36,9 +36,9 @@ describe('daos pool query', () => {
   });
 
   it('says what to do without an agent, under the number that scripts know', async () => {
-    const lost = fakeSystem({ initFailure: new DaosError('AGENT_COMM', 'no daos_agent listens at /x; start one') });
+    const lost = fakeSystem({ initFailure: new DaosError('AGENT_COMM', 'no daos_agent is listening at /x; start one') });
     expect((await daos(lost, 'pool', 'list')).err).toBe(
-      'ERROR: daos: failed to initialize DAOS API: DER_MISC(-1025): Miscellaneous error (no daos_agent listens at /x; start one)\n',
+      'ERROR: daos: failed to initialize DAOS API: DER_MISC(-1025): Miscellaneous error (no daos_agent is listening at /x; start one)\n',
     );
     expect(JSON.parse((await daos(lost, '-j', 'pool', 'list')).out)).toMatchObject({ response: null, status: -1025 });
   });

@@ -14,7 +14,7 @@ export function featureFlags(names: string): bigint {
   for (const name of names.split(',')) {
     const bit = Object.hasOwn(COMPAT_BITS, name) ? COMPAT_BITS[name] : undefined;
     if (bit === undefined) {
-      throw new DaosError('INVAL', `unknown feature "${name}"; there are ${Object.keys(COMPAT_BITS).join(', ')}`);
+      throw new DaosError('INVAL', `unknown feature "${name}"; valid features: ${Object.keys(COMPAT_BITS).join(', ')}`);
     }
     flags |= bit;
   }

@@ -86,12 +86,12 @@ async function run(
 
 function programOf({ output, error }: DdbStreams): Command {
   return new Command('ddb')
-    .description('Looks into a pool shard that no engine has open, and repairs it. Without a command it is interactive.')
+    .description('Inspects and repairs a pool shard that no engine has open. Runs interactively if no command is given.')
     .argument('[vos_path]', 'shard to open: .../POOL_UUID/vos-N')
-    .argument('[command...]', 'command to run: ddb help shows them')
-    .option('-w, --write_mode', 'open the shard to modify it')
-    .option('-f, --cmd_file <path>', 'run the commands of a file')
-    .option('-p, --db_path <path>', "folder of the system's database")
+    .argument('[command...]', 'command to run; "ddb help" lists the commands')
+    .option('-w, --write_mode', 'open the shard for writing')
+    .option('-f, --cmd_file <path>', 'run the commands in a file')
+    .option('-p, --db_path <path>', 'directory of the system database')
     .option('-s, --vos_path <path>', 'shard to open')
     .version(`ddb version ${ddbVersion()}`, '-v, --version')
     .passThroughOptions()

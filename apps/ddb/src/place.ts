@@ -118,11 +118,11 @@ export function valuePlace(pool: DdbPool, path: string | undefined): AkeyPlace |
 }
 
 export function incomplete(place: Place, level: PathLevel): DaosError {
-  return new DaosError('INVAL', `incomplete path ${placeFormat(place)}: it must go down to the ${level}`);
+  return new DaosError('INVAL', `incomplete path ${placeFormat(place)}: it must include the ${level}`);
 }
 
 export function required(argument: string | undefined, what: string): string {
-  if (argument === undefined || argument === '') throw new DaosError('INVAL', `give the path of ${what}`);
+  if (argument === undefined || argument === '') throw new DaosError('INVAL', `specify the path of ${what}`);
   return argument;
 }
 

@@ -25,7 +25,7 @@ export function splitWords(line: string): string[] {
       word = (word ?? '') + char;
     }
   }
-  if (quote !== '') throw new DaosError('INVAL', `a ${quote} has no end: ${line}`);
+  if (quote !== '') throw new DaosError('INVAL', `unterminated ${quote} quote: ${line}`);
   if (word !== undefined) words.push(word);
   return words;
 }

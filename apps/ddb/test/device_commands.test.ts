@@ -12,7 +12,7 @@ describe('the commands for devices', () => {
   it('pass on what they are given, with the defaults of DAOS', async () => {
     await expect(test.run('dev_list /db')).rejects.toThrow('DER_BUSY');
     await test.run('close');
-    expect(await test.run('smd_sync')).toBe(`restored the table of devices in /mnt/daos\nDevice: ${OTHER}, state NORMAL, targets 0 1`);
+    expect(await test.run('smd_sync')).toBe(`restored the device table in /mnt/daos\nDevice: ${OTHER}, state NORMAL, targets 0 1`);
     await test.run('smd_sync /conf /db');
     expect(await test.run('dev_list /db')).toBe(`Device: ${OTHER}, state NORMAL, targets 0 1`);
     await test.run(`dev_replace /db ${OTHER} ${POOL}`);

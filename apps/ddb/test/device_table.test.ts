@@ -65,7 +65,7 @@ describe('smd_sync', () => {
     await expect(test.run(`smd_sync ${config} ${join(dir, 'none')}`)).rejects.toThrow('DER_INVAL');
     for (const text of ['not JSON', 'null', '{"filename": 5}']) {
       await writeFile(config, text);
-      await expect(test.run(`smd_sync ${config} ${storage}`)).rejects.toThrow(/DER_INVAL.*no block-device configuration/);
+      await expect(test.run(`smd_sync ${config} ${storage}`)).rejects.toThrow(/DER_INVAL.*not a valid block device configuration/);
     }
     expect(existsSync(join(storage, 'smd.mdb'))).toBe(false);
   });

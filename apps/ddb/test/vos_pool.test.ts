@@ -109,7 +109,7 @@ describe('a shard on disk', () => {
     expect(await test.run(`value_dump ${OBJECT_PATH}/d/array/{100-104}`)).toContain('abcde\n');
     expect(await test.run(`value_dump ${OBJECT_PATH}/d/over/{0-7}`)).toContain('aaaBBaaa\n');
     expect(await test.run(`value_dump ${OBJECT_PATH}/d/array/{98-101}`)).toContain('00000000  00006162');
-    expect(await test.run(`value_dump ${OBJECT_PATH}/d/array/{0-18446744073709551615}`)).toContain('and more: give a file');
+    expect(await test.run(`value_dump ${OBJECT_PATH}/d/array/{0-18446744073709551615}`)).toContain('output truncated; specify a file');
     const file = join(dir, 'value');
     await test.run(`value_dump ${OBJECT_PATH}/d/large/[0] ${file}`);
     expect((await readFile(file)).equals(LARGE)).toBe(true);
@@ -184,7 +184,8 @@ describe('a shard on disk', () => {
       `/${CONTAINER}/0.14.0.1`,
       ...['no', 'no/a', 'd/no', 'd/no/{0-3}', 'd/array/{4-7}', 'd/single/{0-3}'].map((path) => `${OBJECT_PATH}/${path}`),
     ];
-    for (const path of missing) await expect(test.run(`rm ${path}`)).rejects.toThrow(new RegExp(`DER_NONEXIST.* nothing is at ${path}$`));
+    for (const path of missing)
+      await expect(test.run(`rm ${path}`)).rejects.toThrow(new RegExp(`DER_NONEXIST.* nothing found at ${path}$`));
     expect(test.lines).toEqual([]);
     expect(await test.run(`ls -r ${OBJECT_PATH}`)).toMatch(/Length: 4 records[^]*Length: 4 bytes/);
   });

@@ -11,13 +11,13 @@ import { TELEMETRY_GROUP } from './telemetry/group.js';
 
 const GLOBAL_OPTIONS: readonly CliOption[] = [
   { flags: '--allow-proxy', description: 'keep proxy environment variables' },
-  { flags: '-i, --insecure', description: 'talk without certificates' },
-  { flags: '-d, --debug', description: 'tell of every request on stderr' },
-  { flags: '--log-file <file>', description: 'tell of every request in a file' },
+  { flags: '-i, --insecure', description: 'connect without TLS certificates' },
+  { flags: '-d, --debug', description: 'log every request to stderr' },
+  { flags: '--log-file <file>', description: 'log every request to a file' },
   { flags: '-j, --json', description: 'print JSON' },
   { flags: '-J, --json-logging', description: 'log in JSON' },
   { flags: '-o, --config-path <file>', description: 'configuration file' },
-  { flags: '-l, --host-list <hosts>', description: 'hosts, for verbs that take them', hidden: true, ofVerbs: true },
+  { flags: '-l, --host-list <hosts>', description: 'hosts, for commands that accept a host list', hidden: true, ofVerbs: true },
 ];
 
 const SERVER_VERSION: CliVerb = {
@@ -34,7 +34,7 @@ const VERSION: CliVerb = {
 
 const SET_OWNER: CliVerb = {
   name: 'set-owner',
-  description: 'give a container to another user or group',
+  description: 'change the owner user or group of a container',
   options: [
     { flags: '-u, --user <user>', description: 'owner' },
     { flags: '-g, --group <group>', description: 'owner group' },
@@ -48,10 +48,10 @@ const SET_OWNER: CliVerb = {
 
 const NETWORK_SCAN: CliVerb = {
   name: 'scan',
-  description: 'show interfaces that engines can use',
+  description: 'list the network interfaces available to engines',
   options: [
     { flags: '-l, --host-list <hosts>', description: 'hosts, such as node[1-3,7]:10001' },
-    { flags: '-p, --provider <provider>', description: 'only of this provider; all' },
+    { flags: '-p, --provider <provider>', description: 'show only interfaces of this provider, or "all"' },
   ],
   run: async (context) => (await import('./network/scan.js')).run(context),
 };

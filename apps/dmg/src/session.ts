@@ -68,8 +68,8 @@ function requireCertificates({ allow_insecure: insecure, ca_cert: path }: Transp
   if (insecure || existsSync(path)) return;
   const fault = clientFaults.faultMissingCertificate(path);
   const resolution =
-    'no configuration was found (~/.daos_control.yml, .daos/daos_control.yml in this folder, /etc/daos/daos_control.yml): ' +
-    'name the file of your system with -o FILE, or set DAOS_AGENT_DRPC_DIR to D/run for a system that "npm start" runs in D';
+    'no configuration was found (~/.daos_control.yml, .daos/daos_control.yml in the current directory, /etc/daos/daos_control.yml): ' +
+    'specify the configuration file with -o FILE, or set DAOS_AGENT_DRPC_DIR to DIR/run for a system that "npm start" runs in DIR';
   throw new SetupFailure(new Fault({ domain: fault.domain, code: fault.code, description: fault.description, resolution }));
 }
 

@@ -112,7 +112,7 @@ describe('dmg pool create', () => {
       resolution: 'on each rank',
     });
     expect((await dmg({ ...known, PoolCreate: small }, 'pool', 'create', '--size', '50%', 'p')).err).toMatch(
-      /resolution = "retry the request with a larger share: 50% is 400 B of SCM and 2\.5 kB of NVMe on each rank"/,
+      /resolution = "retry the request with a larger --size: 50% is 400 B of SCM and 2\.5 kB of NVMe on each rank"/,
     );
   });
 
@@ -167,7 +167,7 @@ describe('dmg pool create', () => {
     ],
     [
       ['--size', '50,5%', 'p1'],
-      'invalid argument for flag `-z, --size\' (expected main.poolSizeFlag): invalid size "50,5%": a share is a whole number of percent',
+      'invalid argument for flag `-z, --size\' (expected main.poolSizeFlag): invalid size "50,5%": a percentage must be an integer',
     ],
     [['--size', '1G', '-P', 'reclaim:lazy', '-P', 'reclaim:disabled', 'p1'], '"reclaim": same key was specified more than once'],
     [['--size', '10%', '--nranks', '1', 'p1'], '--size=% may not be mixed with --nranks'],

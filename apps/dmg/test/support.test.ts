@@ -51,7 +51,7 @@ describe('dmg config generate', () => {
     expect((await generate('-c', 'infiniband')).err).toMatch(/no network interface fits: the hosts have eth0 \(ofi\+tcp\), eth1/);
     expect((await generate('-c', 'token-ring')).err).toMatch(/invalid choice "token-ring"/);
     expect((await generate('-e', '2', '-f', '4000')).err).toMatch(/2 engines need as many fabric ports/);
-    expect((await generate('-m', '/x')).err).toMatch(/not in this release/);
+    expect((await generate('-m', '/x')).err).toMatch(/not supported in this release/);
   });
 });
 

@@ -158,7 +158,7 @@ it('names the way out where it finds neither a configuration nor certificates', 
     await runCli(PROGRAM, ['pool', 'list'], { stdout: { write: () => true }, stderr: { write: (text: string) => (err += text) } });
     expect(err).toMatch(/code = 901 description = "certificates are enabled, but \/etc\/daos\/certs\/daosCA.crt was not found"\n/);
     expect(err).toMatch(
-      /resolution = "no configuration was found .*: name the file of your system with -o FILE, or set DAOS_AGENT_DRPC_DIR to D\/run for a system that \\?"npm start\\?" runs in D"\n/,
+      /resolution = "no configuration was found .*: specify the configuration file with -o FILE, or set DAOS_AGENT_DRPC_DIR to DIR\/run for a system that \\?"npm start\\?" runs in DIR"\n/,
     );
   } finally {
     process.env.HOME = home;

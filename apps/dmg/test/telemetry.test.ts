@@ -124,7 +124,10 @@ engine_pool_ops_cont_create Counter   Total number of successful container creat
     [['metrics', 'query'], "the required flag `-l, --host' was not specified"],
     [['metrics', 'list', '-l', 'a,b'], '--host takes exactly one host, not 2'],
     [['metrics', 'list', '-l', 'a:10001'], '--host takes a host without a port, not "a:10001"; the port is --port'],
-    [['metrics', 'list', '-l', 'a', '-p', '65536'], 'invalid argument for flag `-p, --port\' (expected uint32): "65536" is no port'],
+    [
+      ['metrics', 'list', '-l', 'a', '-p', '65536'],
+      'invalid argument for flag `-p, --port\' (expected uint32): "65536" is not a valid port',
+    ],
     [['config'], "the required flag `-i, --install-dir' was not specified"],
     [['config', '-i', '/x', '-s', 'graphite'], /^telemetry system "graphite" is not supported/],
   ])('refuses %j', async (words, message) => {

@@ -23,7 +23,7 @@ export async function readEngineMetrics(socketDir: string, index: number, reques
 export async function readAllEngines(socketDir: string, path: string): Promise<readonly MetricSnapshot[]> {
   const replies = await Promise.allSettled((await engineSockets(socketDir)).map((socket) => readSocket(socket, { path, reset: false })));
   const answered = replies.flatMap((reply) => (reply.status === 'fulfilled' ? [reply.value.metrics] : []));
-  if (answered.length === 0) throw new DaosError('NONEXIST', `no engine of this host answers at ${socketDir}`);
+  if (answered.length === 0) throw new DaosError('NONEXIST', `no engine on this host responds at ${socketDir}`);
   return answered.flat();
 }
 
@@ -35,7 +35,7 @@ async function findEngine(socketDir: string, index: number): Promise<string> {
     if (found === index) return socket;
     if (found !== undefined) others.push(found);
   }
-  const there = others.length === 0 ? 'none runs' : `those that run are ${others.sort((a, b) => a - b).join(', ')}`;
+  const there = others.length === 0 ? 'no engines are running' : `the running engines are ${others.sort((a, b) => a - b).join(', ')}`;
   throw new DaosError('NONEXIST', `there is no engine ${index} at ${socketDir}: ${there}`);
 }
 
@@ -65,6 +65,6 @@ async function readSocket(socket: string, request: MetricsRequest): Promise<Metr
   try {
     return decodeMetricsReply(body);
   } catch (error) {
-    throw new DaosError('PROTO', `the answer of ${socket} is not understood`, { cause: daosErrorFrom(error) });
+    throw new DaosError('PROTO', `malformed response from ${socket}`, { cause: daosErrorFrom(error) });
   }
 }

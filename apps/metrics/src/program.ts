@@ -30,25 +30,25 @@ export interface MetricsStreams {
 
 export function metricsProgram(streams: MetricsStreams): Command {
   return new Command('daos_metrics')
-    .description('Prints the metrics of an engine that runs on this host.')
+    .description('Prints the metrics of an engine running on this host.')
     .version(`daos_metrics version ${DAOS_VERSION}`, '--version', 'show the version')
     .option('-S, --srv_idx <index>', 'index of the engine on this host', wholeNumber, 0)
-    .option('-s, --snapshot', 'timer snapshots')
-    .option('-c, --counter', 'counters')
-    .option('-d, --duration', 'durations')
-    .option('-t, --timestamp', 'timestamps')
-    .option('-g, --gauge', 'gauges')
-    .option('-p, --path <path>', 'metrics at and below this path', '')
-    .option('-i, --iterations <count>', 'how often to print; 0: without end', wholeNumber, 1)
-    .option('-D, --delay <seconds>', 'pause between two prints', wholeNumber, 1)
-    .option('-C, --csv', 'comma-separated values, one line per metric')
-    .option('-M, --meta', 'descriptions and units, too')
-    .option('-m, --meta_only', 'descriptions and units, no values')
-    .option('-T, --type', 'types, too')
-    .option('-r, --read', 'when the metrics were read, too')
-    .option('-e, --reset', 'let the metrics begin anew instead of printing them')
-    .option('--socket_dir <folder>', "folder of the engines' sockets", '/var/run/daos_server')
-    .addHelpText('after', '\nAll types are printed unless some are named.')
+    .option('-s, --snapshot', 'show timer snapshots')
+    .option('-c, --counter', 'show counters')
+    .option('-d, --duration', 'show durations')
+    .option('-t, --timestamp', 'show timestamps')
+    .option('-g, --gauge', 'show gauges')
+    .option('-p, --path <path>', 'show only metrics at and below this path', '')
+    .option('-i, --iterations <count>', 'number of iterations; 0: run until interrupted', wholeNumber, 1)
+    .option('-D, --delay <seconds>', 'delay between iterations', wholeNumber, 1)
+    .option('-C, --csv', 'print CSV, one line per metric')
+    .option('-M, --meta', 'also show descriptions and units')
+    .option('-m, --meta_only', 'show only descriptions and units')
+    .option('-T, --type', 'also show metric types')
+    .option('-r, --read', 'also show when the metrics were read')
+    .option('-e, --reset', 'reset the metrics instead of printing them')
+    .option('--socket_dir <dir>', 'directory of the engine sockets', '/var/run/daos_server')
+    .addHelpText('after', '\nAll types are printed unless specific types are selected.')
     .helpOption('-h, --help', 'print this help')
     .exitOverride()
     .configureOutput({ writeOut: (text) => streams.output.write(text), writeErr: (text) => streams.error.write(text) });
@@ -67,6 +67,6 @@ export function typesOf(flags: MetricsFlags): ReadonlySet<MetricType> | undefine
 
 function wholeNumber(text: string): number {
   const value = Number(text);
-  if (!/^\d+$/.test(text) || !Number.isSafeInteger(value)) throw new InvalidArgumentError('It is no whole number.');
+  if (!/^\d+$/.test(text) || !Number.isSafeInteger(value)) throw new InvalidArgumentError('Expected a non-negative integer.');
   return value;
 }

@@ -102,7 +102,7 @@ describe('daos_metrics', () => {
     expect(await run('-S', '2')).toEqual({
       code: 1,
       output: '',
-      error: `daos_metrics: DER_NONEXIST(-1005): there is no engine 2 at ${dir}: those that run are 0, 1\n`,
+      error: `daos_metrics: DER_NONEXIST(-1005): there is no engine 2 at ${dir}: the running engines are 0, 1\n`,
     });
   });
 
@@ -151,7 +151,7 @@ describe('daos_metrics', () => {
       code: 1,
       error: 'daos_metrics: DER_METRIC_NOT_FOUND(-1043): engine 0 has no metric nothing\n',
     });
-    expect(await run('-i', 'x')).toMatchObject({ code: 1, error: expect.stringContaining('It is no whole number') as string });
+    expect(await run('-i', 'x')).toMatchObject({ code: 1, error: expect.stringContaining('Expected a non-negative integer') as string });
     expect(await run('extra')).toMatchObject({ code: 1 });
     const nowhere = await run('--socket_dir', join(dir, 'none'));
     expect(nowhere).toMatchObject({ code: 1, error: expect.stringMatching(/^daos_metrics: DER_NONEXIST.*cannot read .*none/) as string });

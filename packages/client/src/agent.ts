@@ -56,7 +56,7 @@ export class Agent {
     );
     const info = GetAttachInfoResp.decode(answer);
     if (info.status !== 0) {
-      throw DaosError.fromStatus(info.status, `the agent at ${this.path} cannot tell about system "${system}"`);
+      throw DaosError.fromStatus(info.status, `the agent at ${this.path} could not get attach info for system "${system}"`);
     }
     return {
       system: info.sys || system,
@@ -87,8 +87,8 @@ export class Agent {
     const { status, path } = ClientTelemetryResp.decode(
       await this.reached(() => drpcCall(this.path, DrpcModule.MGMT, MgmtMethod.SETUP_CLIENT_TELEM, body, { timeoutMs: AGENT_TIMEOUT_MS })),
     );
-    if (status !== 0) throw DaosError.fromStatus(status, `the agent at ${this.path} takes no metrics`);
-    if (path === '') throw new DaosError('NOSYS', `the agent at ${this.path} is of another kind`);
+    if (status !== 0) throw DaosError.fromStatus(status, `the agent at ${this.path} rejected the client telemetry setup`);
+    if (path === '') throw new DaosError('NOSYS', `the agent at ${this.path} does not support this client's telemetry format`);
     return path;
   }
 
@@ -101,7 +101,7 @@ export class Agent {
     try {
       await drpcCall(this.path, DrpcModule.MGMT, method, encodeMessage(PoolMonitorReq, notice), { timeoutMs: NOTICE_TIMEOUT_MS });
     } catch (error) {
-      log.debug(`the daos_agent does not watch pool handle ${notice.poolHandleUUID}: ${String(error)}`);
+      log.debug(`cannot register with daos_agent a change to pool handle ${notice.poolHandleUUID}: ${String(error)}`);
     }
   }
 
@@ -114,9 +114,9 @@ export class Agent {
       throw new DaosError(
         'AGENT_COMM',
         isDaosError(error, 'NO_PERM')
-          ? `no permission to use the daos_agent at ${this.path}; it must let this user connect`
-          : `no daos_agent listens at ${this.path}; start one (daos_agent, or "npm start" for a local system), or set ` +
-              'DAOS_AGENT_DRPC_DIR to the folder of its socket (D/run for a system that "npm start" runs in D)',
+          ? `permission denied connecting to daos_agent at ${this.path}; check the permissions of the socket and its directory`
+          : `no daos_agent is listening at ${this.path}; start one (daos_agent, or "npm start" for a local system), or set ` +
+              'DAOS_AGENT_DRPC_DIR to its socket directory (DIR/run for a system that "npm start" runs in DIR)',
         { cause: error },
       );
     }

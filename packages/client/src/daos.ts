@@ -106,6 +106,6 @@ class ClientDaos implements Daos {
   }
 
   private check(): void {
-    if (this.closed) throw new DaosError('UNINIT', 'this attachment to the system was closed');
+    if (this.closed) throw new DaosError('UNINIT', 'this connection to the DAOS system was closed');
   }
 }

@@ -12,7 +12,10 @@ export function valueBytes(value: Value, of: string): Uint8Array {
   if (typeof value === 'string') return Buffer.from(value);
   if (value instanceof Uint8Array) return value;
   const kind = value === null ? 'null' : typeof value;
-  throw new DaosError('INVAL', `the value of ${of} is ${kind}, not text or bytes (a Uint8Array or Buffer); JSON.stringify makes text`);
+  throw new DaosError(
+    'INVAL',
+    `the value of ${of} is ${kind}, not a string or Uint8Array; serialize it first, for example with JSON.stringify`,
+  );
 }
 
 /** An integer key: 8 bytes, little-endian. */
@@ -24,7 +27,7 @@ export function integerKey(value: bigint | number): Buffer {
 
 /** Value of an integer key. */
 export function integerKeyValue(key: Uint8Array): bigint {
-  if (key.length !== 8) throw new DaosError('INVAL', `an integer key has 8 bytes, got ${key.length}`);
+  if (key.length !== 8) throw new DaosError('INVAL', `an integer key must be 8 bytes, got ${key.length}`);
   return new DataView(key.buffer, key.byteOffset, 8).getBigUint64(0, true);
 }
 

@@ -15,6 +15,6 @@ export class ClientLease implements Lease {
 
 /** A lease as the object service takes it. DER_INVAL for anything else. */
 export function leaseOf(lease: Lease): DcLease {
-  if (!(lease instanceof ClientLease)) throw new DaosError('INVAL', 'not a lease that this library has made');
+  if (!(lease instanceof ClientLease)) throw new DaosError('INVAL', 'the lease was not created by this library');
   return lease.dc;
 }

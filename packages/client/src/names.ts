@@ -35,7 +35,7 @@ export class ContainerNames {
       (await this.claim(name, 'array', options, async (tx) => (await this.container.arrayCreate({ ...options, ...shape, tx })).oid));
     const array = await this.container.arrayOpen(oid);
     if (cellSize === undefined || array.cellSize === cellSize) return array;
-    throw new DaosError('INVAL', `the cells of ${this.place(name)} have ${array.cellSize} bytes, not ${cellSize}`);
+    throw new DaosError('INVAL', `the cell size of ${this.place(name)} is ${array.cellSize} bytes, not ${cellSize}`);
   }
 
   async *list(options: OpOptions): AsyncGenerator<NamedObject> {
@@ -48,7 +48,7 @@ export class ContainerNames {
   async destroy(name: string, options: OpOptions): Promise<void> {
     await this.container.runTx(async (tx) => {
       const found = await this.table.get(name, { tx });
-      if (!found) throw new DaosError('NONEXIST', `there is no ${this.place(name)}`);
+      if (!found) throw new DaosError('NONEXIST', `${this.place(name)} does not exist`);
       await this.container.objOpen(decodeEntry(found).oid).punch(tx);
       await this.table.remove(name, { tx });
     }, options);
@@ -58,10 +58,10 @@ export class ContainerNames {
     const entry = await this.table.get(name, options);
     if (!entry) {
       if (options.create !== false && this.container.writable) return undefined;
-      throw new DaosError('NONEXIST', `there is no ${this.place(name)}`);
+      throw new DaosError('NONEXIST', `${this.place(name)} does not exist`);
     }
     const found = decodeEntry(entry);
-    if (found.kind !== kind) throw new DaosError('INVAL', `${this.place(name)} is of the kind "${found.kind}", not "${kind}"`);
+    if (found.kind !== kind) throw new DaosError('INVAL', `${this.place(name)} is of type "${found.kind}", not "${kind}"`);
     return found.oid;
   }
 
@@ -103,6 +103,6 @@ function encodeEntry({ hi, lo }: ObjectId, kind: NamedObject['kind']): Buffer {
 function decodeEntry(data: Uint8Array): Omit<NamedObject, 'name'> {
   const entry = Buffer.from(data.buffer, data.byteOffset, data.length);
   const kind = entry.length === ENTRY_BYTES ? KINDS[entry.readUInt32LE(16)] : undefined;
-  if (!kind) throw new DaosError('DF_INVAL', 'an entry among the names of objects is damaged');
+  if (!kind) throw new DaosError('DF_INVAL', 'an entry in the index of named objects is corrupt');
   return { kind, oid: { lo: entry.readBigUInt64LE(0), hi: entry.readBigUInt64LE(8) } };
 }

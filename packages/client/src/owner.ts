@@ -22,11 +22,11 @@ export async function ownerProps({ user, group, noCheck }: Parameters<ContainerM
     if (value === undefined) continue;
     if (!principalIsValid(value)) throw new DaosError('INVAL', `"${value}" is not a principal (name@)`);
     if (!noCheck && !(await isKnown(database, value.slice(0, value.indexOf('@'))))) {
-      throw new DaosError('NONEXIST', `this host knows no "${value}" (${database})`);
+      throw new DaosError('NONEXIST', `"${value}" was not found in the ${database} database of this host`);
     }
     props.push({ number, value });
   }
-  if (props.length === 0) throw new DaosError('INVAL', 'a user, a group or both are to be given');
+  if (props.length === 0) throw new DaosError('INVAL', 'specify a user, a group or both');
   return props;
 }
 
@@ -37,6 +37,6 @@ async function isKnown(database: 'passwd' | 'group', name: string): Promise<bool
     return true;
   } catch (error) {
     if ((error as { code?: unknown }).code === GETENT_UNKNOWN_KEY) return false;
-    throw new DaosError('MISC', `the name service of this host does not answer: ${String(error)}`, { cause: error });
+    throw new DaosError('MISC', `name service lookup failed: ${String(error)}`, { cause: error });
   }
 }

@@ -56,7 +56,7 @@ export class ClientPool implements Pool {
     const { signal, timeoutMs } = options;
     const dc = await dcContOpen(this.dc, labelOrUuid, { signal, timeoutMs, flags: openFlags(options) }).catch(
       sayHowToGetAccess(
-        (entry) => `its owner can give access: daos container update-acl --entry=${entry} ${this.label ?? this.uuid} ${labelOrUuid}`,
+        (entry) => `its owner can grant access: daos container update-acl --entry=${entry} ${this.label ?? this.uuid} ${labelOrUuid}`,
         CONTAINER_PERMISSIONS,
       ),
     );
@@ -145,7 +145,7 @@ export class ClientPool implements Pool {
 
 /** For users who may not connect to a pool, or create containers there. */
 export function poolAdvice(entry: string, pool: string): string {
-  return `an administrator can give access: dmg pool update-acl --entry=${entry} ${pool}`;
+  return `an administrator can grant access: dmg pool update-acl --entry=${entry} ${pool}`;
 }
 
 const MODES = { ro: ContOpenFlag.RO, rw: ContOpenFlag.RW, ex: ContOpenFlag.EX } as const;

@@ -38,7 +38,7 @@ export class ClientSystem implements DcSystem {
     const agent = new Agent(agentDir);
     const info = await agent.attachInfo(name, options.signal);
     if (info.members.length === 0) {
-      throw new DaosError('UNREACH', `system "${info.system}" has no engine that has joined; see: dmg system query`);
+      throw new DaosError('UNREACH', `system "${info.system}" has no joined engines; see: dmg system query`);
     }
     return new ClientSystem(info.system, agent, info, await threadMetrics(agent, info.system, environmentOf(info)));
   }

@@ -20,7 +20,7 @@ export class ClientTransaction implements Transaction {
 
   expect(object: DaosObject, dkey: Key, iods: readonly UpdateIod[]): void {
     const { dc } = object as { readonly dc?: unknown };
-    if (!(dc instanceof DcObject)) throw new DaosError('INVAL', 'not an object that this library has opened');
+    if (!(dc instanceof DcObject)) throw new DaosError('INVAL', 'the object was not opened by this library');
     dcTxExpect(this.dc, dc, keyBytes(dkey), iods.map(updateIod), iods.map(valueOf));
   }
 

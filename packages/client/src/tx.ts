@@ -8,7 +8,7 @@ import type { OpOptions, Tx } from './types.js';
 export class SnapshotTx implements Tx {
   /** DER_INVAL for 0 and the highest epoch, which name no moment. */
   constructor(readonly epoch: Epoch) {
-    if (epoch <= 0n || epoch >= EPOCH_MAX) throw new DaosError('INVAL', `epoch ${epoch} is not one of a snapshot`);
+    if (epoch <= 0n || epoch >= EPOCH_MAX) throw new DaosError('INVAL', `epoch ${epoch} is not a snapshot epoch`);
   }
 }
 
@@ -29,7 +29,7 @@ export function readOptions<T extends OpOptions>(tx: Tx | undefined, options: T 
 /** Options of a modification in a transaction, or on its own. DER_NO_PERM at a snapshot. */
 export function writeOptions<T extends OpOptions>(tx: Tx | undefined, options: T | undefined): InTx<T> {
   if (tx !== undefined && !(tx instanceof ClientTransaction)) {
-    throw new DaosError('NO_PERM', `a snapshot (epoch ${tx.epoch}) is for reading`);
+    throw new DaosError('NO_PERM', `a snapshot (epoch ${tx.epoch}) is read-only`);
   }
   return readOptions(tx, options);
 }

@@ -61,7 +61,7 @@ describe('KV', () => {
     expect(await kv.get('greeting', { encoding: 'hex' })).toBe(Buffer.from('grüß dich').toString('hex'));
     expect(await kv.get('greeting')).toEqual(Buffer.from('grüß dich'));
     expect(await kv.get('none', 'utf8')).toBeUndefined();
-    await expect(kv.put('a', { b: 1 } as unknown as string)).rejects.toThrow(/value of key "a" is object, not text or bytes/);
+    await expect(kv.put('a', { b: 1 } as unknown as string)).rejects.toThrow(/value of key "a" is object, not a string or Uint8Array/);
     const object = cont.objOpen(kv.oid);
     await object.update(undefined, 'd', [{ akey: 'a', type: 'single', value: 'über' }]);
     expect(text((await object.fetch(undefined, 'd', [{ akey: 'a', type: 'single' }]))[0]?.data)).toBe('über');

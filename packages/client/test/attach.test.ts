@@ -16,7 +16,9 @@ describe('attaching to a system', () => {
   afterEach(() => rm(dir, { recursive: true, force: true }));
 
   it('says where it looked for the agent and how to start one', async () => {
-    await expect(daosInit({ agentDir: dir })).rejects.toThrow(/DER_AGENT_COMM.*no daos_agent listens at .*daos_agent\.sock; start one/);
+    await expect(daosInit({ agentDir: dir })).rejects.toThrow(
+      /DER_AGENT_COMM.*no daos_agent is listening at .*daos_agent\.sock; start one/,
+    );
   });
 
   it('takes the folder of the socket from the environment', async () => {
@@ -43,7 +45,7 @@ describe('attaching to a system', () => {
     });
     const server = DrpcServer.listen(join(dir, 'daos_agent.sock'), { registry });
     try {
-      await expect(daosInit({ agentDir: dir })).rejects.toThrow(/DER_UNREACH.*has no engine/);
+      await expect(daosInit({ agentDir: dir })).rejects.toThrow(/DER_UNREACH.*has no joined engines/);
     } finally {
       await server.close();
     }

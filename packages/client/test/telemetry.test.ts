@@ -115,6 +115,6 @@ describe('the cells of metrics', () => {
       expect(new ClientMetrics(new Float64Array(1000).fill(garbage)).snapshot()).toEqual([]);
     }
     expect(new ClientMetrics(new Float64Array(4000).fill(2)).snapshot().length).toBeGreaterThan(0);
-    expect(() => readMetricsFile(new ArrayBuffer(METRICS_FILE_BYTES))).toThrow('another version');
+    expect(() => readMetricsFile(new ArrayBuffer(METRICS_FILE_BYTES))).toThrow('unsupported version');
   });
 });

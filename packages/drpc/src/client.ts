@@ -49,7 +49,7 @@ export class DrpcClient {
       if (options.signal?.aborted) throw new DaosError('CANCELED', `the connection to ${path} was cancelled`);
       const socket = tryConnect(path);
       if (socket) return new DrpcClient(socket, path);
-      if (Date.now() >= limit) throw new DaosError('TIMEDOUT', `${path} accepts no connection`);
+      if (Date.now() >= limit) throw new DaosError('TIMEDOUT', `${path} is not accepting connections`);
       await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
     }
   }
@@ -61,18 +61,18 @@ export class DrpcClient {
    * the connection is closed.
    */
   async call(module: number, method: number, body: Uint8Array, options: DrpcCallOptions = {}): Promise<Uint8Array> {
-    if (this.pending) throw new DaosError('BUSY', `a call is already running on this connection to ${this.path}`);
+    if (this.pending) throw new DaosError('BUSY', `a call is already in progress on this connection to ${this.path}`);
     if (!this.socket.isOpen) throw new DaosError('NO_HDL', `the connection to ${this.path} is closed`);
     const what = `dRPC module ${module} method ${method} at ${this.path}`;
     const sequence = this.sequence++;
     const message = callEncode({ module, method, sequence, body });
     if (message.length > REQUEST_BYTES_MAX) {
-      throw new DaosError('OVERFLOW', `a request of ${message.length} bytes; at most ${REQUEST_BYTES_MAX} are taken: ${what}`);
+      throw new DaosError('OVERFLOW', `request of ${message.length} bytes exceeds the limit of ${REQUEST_BYTES_MAX}: ${what}`);
     }
     const answered = new Promise<DrpcResponse>((resolve, reject) => (this.pending = { sequence, resolve, reject }));
     const { timeoutMs = CALL_TIMEOUT_MS, signal } = options;
     const timer = setTimeout(
-      () => this.fail(new DaosError('TIMEDOUT', `no answer within ${timeoutMs} ms: ${what}`)),
+      () => this.fail(new DaosError('TIMEDOUT', `no response within ${timeoutMs} ms: ${what}`)),
       Math.min(timeoutMs, TIMEOUT_MS_MAX),
     );
     const abort = (): void => this.fail(new DaosError('CANCELED', `cancelled: ${what}`));
@@ -99,9 +99,9 @@ export class DrpcClient {
       if (!message) return;
       const response = responseDecode(message);
       const { pending } = this;
-      if (!pending) throw new DaosError('PROTO', `${this.path} answered what was not asked`);
+      if (!pending) throw new DaosError('PROTO', `${this.path} sent an unsolicited response`);
       if (response.sequence !== pending.sequence && response.sequence !== -1n) {
-        throw new DaosError('PROTO', `${this.path} answered call ${response.sequence} instead of ${pending.sequence}`);
+        throw new DaosError('PROTO', `${this.path} responded to call ${response.sequence} instead of ${pending.sequence}`);
       }
       this.pending = undefined;
       pending.resolve(response);
@@ -112,7 +112,7 @@ export class DrpcClient {
 
   private lost(error: Error | undefined): DaosError {
     const why = error ? `: ${error.message}` : '';
-    return new DaosError('IO', `${this.path} closed the connection before it answered${why}`, { cause: error });
+    return new DaosError('IO', `${this.path} closed the connection before responding${why}`, { cause: error });
   }
 
   private fail(error: Error): void {
@@ -158,7 +158,7 @@ function checkStatus(status: DrpcStatus, what: string): void {
       throw new DaosError('NOSYS', `unknown method: ${what}`);
     case DrpcStatus.FAILED_UNMARSHAL_CALL:
     case DrpcStatus.FAILED_UNMARSHAL_PAYLOAD:
-      throw new DaosError('PROTO', `the request was not understood: ${what}`);
+      throw new DaosError('PROTO', `malformed request: ${what}`);
     default:
       throw new DaosError('IO', `failed (${DrpcStatus[status] ?? status}): ${what}`);
   }

@@ -16,7 +16,7 @@ export const REQUEST_BYTES_MAX = 4 * 1024 * 1024;
 /** The packets of a message, each as header and data; the data are views. Throws DER_OVERFLOW above the limit. */
 export function frameSplit(message: Uint8Array): (readonly [header: Uint8Array, data: Uint8Array])[] {
   if (message.length > MESSAGE_BYTES_MAX) {
-    throw new DaosError('OVERFLOW', `a dRPC message of ${message.length} bytes; at most ${MESSAGE_BYTES_MAX} are possible`);
+    throw new DaosError('OVERFLOW', `dRPC message of ${message.length} bytes exceeds the limit of ${MESSAGE_BYTES_MAX}`);
   }
   const count = Math.max(1, Math.ceil(message.length / CHUNK_BYTES_MAX));
   const packets: (readonly [Uint8Array, Uint8Array])[] = [];
@@ -63,21 +63,22 @@ export class FrameAssembler {
     const index = view.readUInt32LE(16);
     const packets = view.readUInt32LE(20);
     const data = view.subarray(HEADER_BYTES);
-    if (packets === 0) throw new DaosError('PROTO', 'a dRPC message of no packets');
+    if (packets === 0) throw new DaosError('PROTO', 'dRPC message has a packet count of zero');
     if (length !== data.length || length > CHUNK_BYTES_MAX) {
-      throw new DaosError('TRUNC', `a dRPC packet announces ${length} bytes and carries ${data.length}`);
+      throw new DaosError('TRUNC', `dRPC packet declares ${length} bytes but contains ${data.length}`);
     }
     if (total > this.messageBytesMax) {
-      throw new DaosError('OVERFLOW', `a dRPC message of ${total} bytes; at most ${this.messageBytesMax} are taken`);
+      throw new DaosError('OVERFLOW', `dRPC message of ${total} bytes exceeds the limit of ${this.messageBytesMax}`);
     }
     const partial = (this.partial ??= { total, packets, parts: [], received: 0 });
-    if (packets !== partial.packets) throw new DaosError('PROTO', `${partial.packets} dRPC packets became ${packets}`);
-    if (index >= packets) throw new DaosError('PROTO', `dRPC packet ${index} of ${packets}`);
+    if (packets !== partial.packets)
+      throw new DaosError('PROTO', `dRPC packet count changed from ${partial.packets} to ${packets} within a message`);
+    if (index >= packets) throw new DaosError('PROTO', `dRPC packet index ${index} is out of range for ${packets} packets`);
     if (index !== partial.parts.length) {
-      throw new DaosError('MISMATCH', `dRPC packet ${index} came where ${partial.parts.length} was due`);
+      throw new DaosError('MISMATCH', `received dRPC packet ${index}, expected ${partial.parts.length}`);
     }
     if (total !== partial.total || partial.received + length > total) {
-      throw new DaosError('TRUNC', `dRPC packets do not add up to the ${partial.total} bytes announced`);
+      throw new DaosError('TRUNC', `dRPC packets do not add up to the ${partial.total} bytes declared`);
     }
     return this.append(partial, data);
   }
@@ -85,12 +86,12 @@ export class FrameAssembler {
   private append(partial: Partial, data: Buffer): Buffer | undefined {
     const last = partial.parts.length + 1 === partial.packets;
     // only the last packet may be short: else a peer could send its message byte by byte, in millions of packets
-    if (!last && data.length !== CHUNK_BYTES_MAX) throw new DaosError('TRUNC', 'a dRPC packet before the last is not full');
+    if (!last && data.length !== CHUNK_BYTES_MAX) throw new DaosError('TRUNC', 'a non-final dRPC packet is not full');
     partial.parts.push(Buffer.from(data));
     partial.received += data.length;
     if (!last) return undefined;
     if (partial.received !== partial.total) {
-      throw new DaosError('TRUNC', `${partial.received} bytes of dRPC packets, ${partial.total} announced`);
+      throw new DaosError('TRUNC', `received ${partial.received} bytes of dRPC packets, expected ${partial.total}`);
     }
     this.partial = undefined;
     return partial.parts.length === 1 ? (partial.parts[0] as Buffer) : Buffer.concat(partial.parts);

@@ -41,7 +41,7 @@ function decode<T>(what: string, run: () => T): T {
   try {
     return run();
   } catch (error) {
-    throw new DaosError('PROTO', `not a dRPC ${what}: ${(error as Error).message}`, { cause: error });
+    throw new DaosError('PROTO', `malformed dRPC ${what}: ${(error as Error).message}`, { cause: error });
   }
 }
 

@@ -59,14 +59,14 @@ export class DrpcRegistry {
     const { sequence } = call;
     const response = responseEncode({ sequence, status, body });
     if (response.length <= MESSAGE_BYTES_MAX) return response;
-    this.complain(call, new DaosError('OVERFLOW', `an answer of ${body.length} bytes does not fit into a message`));
+    this.complain(call, new DaosError('OVERFLOW', `response of ${body.length} bytes exceeds the dRPC message size limit`));
     return responseEncode({ sequence, status: DrpcStatus.FAILED_MARSHAL, body: EMPTY });
   }
 
   private complain(call: DrpcCall, error: unknown): void {
     const text = error instanceof Error ? (isDaosError(error) ? error.message : error.stack) : String(error);
     this.complaints.run(`${call.module}.${call.method}`, (suppressed) => {
-      const more = suppressed > 0 ? ` (and ${suppressed} failures before)` : '';
+      const more = suppressed > 0 ? ` (${suppressed} similar messages suppressed)` : '';
       log.error(`dRPC module ${call.module} method ${call.method} failed: ${text}${more}`);
     });
   }
@@ -76,7 +76,7 @@ export class DrpcRegistry {
     if (!handler) return { status: DrpcStatus.UNKNOWN_MODULE, body: EMPTY };
     try {
       const body: unknown = await handler(call.method, call.body, peer);
-      if (!(body instanceof Uint8Array)) throw new TypeError(`its handler returned no bytes but ${typeof body}`);
+      if (!(body instanceof Uint8Array)) throw new TypeError(`the handler returned ${typeof body} instead of bytes`);
       return { status: DrpcStatus.SUCCESS, body };
     } catch (error) {
       this.complain(call, error);

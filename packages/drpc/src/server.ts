@@ -86,7 +86,7 @@ export class DrpcServer {
 
   private accept(socket: SeqPacketSocket): void {
     if (this.sessions.size >= SESSIONS_MAX) {
-      this.complain('full', `${SESSIONS_MAX} connections at ${this.path}; a new one is refused`);
+      this.complain('full', `connection limit of ${SESSIONS_MAX} reached at ${this.path}; refusing a new connection`);
       socket.close();
       return;
     }
@@ -94,7 +94,7 @@ export class DrpcServer {
       registry: this.registry,
       requestBytesMax: this.requestBytesMax,
       broken: ({ peer }, error) => {
-        this.complain(`${peer.pid}`, `process ${peer.pid} of user ${peer.uid} sent what is no dRPC: ${error.detail}`);
+        this.complain(`${peer.pid}`, `process ${peer.pid} of user ${peer.uid} sent an invalid dRPC message: ${error.detail}`);
       },
       ended: (ended) => this.sessions.delete(ended),
     });
@@ -103,7 +103,7 @@ export class DrpcServer {
 
   private complain(key: string, text: string): void {
     this.complaints.run(key, (suppressed) => {
-      log.error(suppressed > 0 ? `${text} (and ${suppressed} times before)` : text);
+      log.error(suppressed > 0 ? `${text} (${suppressed} similar messages suppressed)` : text);
     });
   }
 

@@ -12,9 +12,9 @@ export function socketError(error: unknown, path: string, what: 'connect' | 'lis
 function explain(code: string, what: 'connect' | 'listen'): [DerName, string] | undefined {
   switch (code) {
     case 'ENOENT':
-      return what === 'connect' ? ['UNREACH', 'there is no socket'] : ['NONEXIST', 'its folder does not exist'];
+      return what === 'connect' ? ['UNREACH', 'the socket does not exist'] : ['NONEXIST', 'its directory does not exist'];
     case 'ECONNREFUSED':
-      return ['UNREACH', 'nobody listens there'];
+      return ['UNREACH', 'no process is listening'];
     case 'EACCES':
     case 'EPERM':
       return ['NO_PERM', 'permission denied'];

@@ -65,7 +65,7 @@ describe('a dRPC call', () => {
     const client = await DrpcClient.connect(path);
     const refusal = await failure(client.call(0, 1, Buffer.alloc(5 * 1024 * 1024)));
     expect(refusal.der).toBe('OVERFLOW');
-    expect(refusal.message).toMatch(/a request of 52428\d\d bytes; at most 4194304 are taken: dRPC module 0 method 1 at /);
+    expect(refusal.message).toMatch(/request of 52428\d\d bytes exceeds the limit of 4194304: dRPC module 0 method 1 at /);
     expect(await client.call(0, 1, BYTES)).toEqual(BYTES);
     client.close();
   });
@@ -220,7 +220,9 @@ describe('a dRPC call', () => {
   });
 
   it('fails to connect with the path when nobody is there', async () => {
-    expect((await failure(drpcCall(path, 0, 1, BYTES))).message).toBe(`DER_UNREACH(-1006): cannot connect to ${path}: there is no socket`);
+    expect((await failure(drpcCall(path, 0, 1, BYTES))).message).toBe(
+      `DER_UNREACH(-1006): cannot connect to ${path}: the socket does not exist`,
+    );
     await writeFile(path, '');
     expect(await failure(drpcCall(path, 0, 1, BYTES))).toMatchObject({ der: 'UNREACH' });
     const long = join(dir, 'x'.repeat(108));

@@ -9,7 +9,7 @@ const log = getLogger('server');
  */
 export function endIfBroken(error: unknown): void {
   if (!(error instanceof AssertionError)) return;
-  log.crit(`broken invariant, this engine ends: ${error.stack ?? error.message}`);
+  log.crit(`assertion failed, terminating the engine: ${error.stack ?? error.message}`);
   // in every thread this is the only way that no other one goes on meanwhile
   process.kill(process.pid, 'SIGKILL');
 }

@@ -16,7 +16,7 @@ export type FaultChange =
 
 /** A place that a test may make fail: throws then, and does nothing otherwise. `failId`: a `FailId`. */
 export function failPoint(failId: number, der: DerName, what: string): void {
-  if (faults.check(failId)) throw new DaosError(der, `${what} was made to fail`);
+  if (faults.check(failId)) throw new DaosError(der, `${what} failed by fault injection`);
 }
 
 /** Takes over the faults that D_FI_CONFIG describes, in this thread. Throws INVAL or MISC that names file, line and key. */
@@ -49,7 +49,7 @@ function apply(change: FaultChange): void {
       faults.failNum = wholeNumber('fail number', change.failNum);
       return;
     case 'attribute':
-      if (!faults.isConfigured) throw new DaosError('NOSYS', 'fault injection has no configuration (D_FI_CONFIG)');
+      if (!faults.isConfigured) throw new DaosError('NOSYS', 'fault injection is not configured; set D_FI_CONFIG');
       faults.setAttribute(change.attribute);
       return;
     case 'enabled':
@@ -59,6 +59,6 @@ function apply(change: FaultChange): void {
 }
 
 function wholeNumber(name: string, value: number): number {
-  if (!Number.isSafeInteger(value) || value < 0) throw new DaosError('INVAL', `${value} is no ${name}`);
+  if (!Number.isSafeInteger(value) || value < 0) throw new DaosError('INVAL', `invalid ${name}: ${value}`);
   return value;
 }

@@ -83,7 +83,7 @@ function requestOf(body: Uint8Array): MetricsRequest {
   try {
     return decodeMetricsRequest(body);
   } catch (error) {
-    throw new DaosError('PROTO', 'the request for metrics is not understood', { cause: daosErrorFrom(error) });
+    throw new DaosError('PROTO', 'malformed metrics request', { cause: daosErrorFrom(error) });
   }
 }
 

@@ -32,7 +32,7 @@ const VERSIONS: Readonly<Record<number, Readonly<Record<string, ModuleVersion>>>
 /** RPC version of a module under a system protocol. DER_PROTO for an unknown protocol, DER_INVAL for an unknown module. */
 export function moduleVersion(protocol: number, moduleId: number): number {
   const modules = VERSIONS[protocol];
-  if (!modules) throw new DaosError('PROTO', `system protocol ${protocol} is not known, this engine has ${SYSTEM_PROTOCOL}`);
+  if (!modules) throw new DaosError('PROTO', `unsupported system protocol ${protocol}; this engine uses ${SYSTEM_PROTOCOL}`);
   const found = Object.values(modules).find(({ id }) => id === moduleId);
   if (!found) throw new DaosError('INVAL', `there is no module with id ${moduleId}`);
   return found.version;
@@ -41,7 +41,7 @@ export function moduleVersion(protocol: number, moduleId: number): number {
 /** Throws DER_INVAL when a module claims the name or id of one of DAOS's and is not that, or has another version. */
 export function checkModule({ name, id, version }: { readonly name: string; readonly id: number; readonly version: number }): void {
   if (!(Number.isInteger(id) && id >= 0 && id < MODULE_IDS_MAX)) {
-    throw new DaosError('INVAL', `module ${name} has id ${id}, possible are 0 to ${MODULE_IDS_MAX - 1}`);
+    throw new DaosError('INVAL', `module ${name} has invalid id ${id}: must be 0 to ${MODULE_IDS_MAX - 1}`);
   }
   const modules = Object.entries(VERSIONS[SYSTEM_PROTOCOL] ?? {});
   const known = modules.find(([knownName, module]) => knownName === name || module.id === id);

@@ -66,7 +66,7 @@ export function raiseImpostor(xs: TargetXstream, { rank, peer }: Impostor): void
     id: RasId.ENGINE_IMPOSTOR,
     type: RasType.INFO,
     severity: RasSeverity.WARNING,
-    msg: `refused ${peer}: it claims to be rank ${rank} and does not prove it`,
+    msg: `rejected ${peer}: it claims to be rank ${rank} but failed to authenticate`,
   });
 }
 
@@ -76,7 +76,7 @@ export async function raiseRasDone(xs: TargetXstream, notice: RasNotice): Promis
   try {
     await xs.onSystem<RasNotice, void>(RAISE, notice);
   } catch (error) {
-    log.info(`daos_server does not know of RAS event ${notice.id}: ${String(error)}`);
+    log.info(`cannot notify daos_server of RAS event ${notice.id}: ${String(error)}`);
   }
 }
 
@@ -86,7 +86,7 @@ export function serveRas(xs: SystemXstream): void {
   let sequence = 0n;
   xs.operation(RAISE, async ({ poolService, ...notice }: RasNotice) => {
     checkNotice(notice, poolService);
-    if (pending >= PENDING_MAX) return log.warn(`${pending} RAS events wait for daos_server: event ${notice.id} is not sent`);
+    if (pending >= PENDING_MAX) return log.warn(`${pending} RAS events are queued for daos_server; dropping event ${notice.id}`);
     pending++;
     try {
       const event = {
@@ -110,9 +110,9 @@ export function serveRas(xs: SystemXstream): void {
 
 /** Throws DER_INVAL for an event that would tell the administrator nothing. */
 function checkNotice({ id, msg, poolUuid }: RasNotice, poolService: RasNotice['poolService']): void {
-  if (id === 0 || msg === '') throw new DaosError('INVAL', 'a RAS event has a number and a message');
+  if (id === 0 || msg === '') throw new DaosError('INVAL', 'a RAS event requires an ID and a message');
   if (poolService && (!poolUuid || poolService.ranks.length === 0)) {
-    throw new DaosError('INVAL', `RAS event ${id} tells of a pool service without its pool, or without replicas`);
+    throw new DaosError('INVAL', `RAS event ${id} has pool service information but no pool UUID or no replicas`);
   }
 }
 

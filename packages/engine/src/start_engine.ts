@@ -265,7 +265,7 @@ class EngineRun implements RunningEngine {
 
   /** A target's thread ended by itself: the engine cannot go on. */
   private fail(error: Error): void {
-    log.crit(`${error.message}, the engine stops`);
+    log.crit(`${error.message}; stopping the engine`);
     this.end?.reject(error);
   }
 

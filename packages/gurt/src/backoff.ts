@@ -25,7 +25,10 @@ export class Backoff {
     private readonly random: Random = systemRandom,
   ) {
     const { zeros, firstMs, factor, maxMs } = options;
-    assert(zeros >= 0 && factor >= 1 && firstMs > 0 && firstMs <= maxMs, 'pauses of a backoff grow from something to its maximum');
+    assert(
+      zeros >= 0 && factor >= 1 && firstMs > 0 && firstMs <= maxMs,
+      'a backoff needs a positive initial delay that does not exceed its maximum',
+    );
     this.zerosLeft = zeros;
     this.limitMs = firstMs;
   }

@@ -16,7 +16,7 @@ export function envUnsigned(name: string, max = UINT32_MAX, env: Environment = p
   if (!text) return undefined;
   const value = Number(text);
   if (/^\d+$/.test(text) && value <= max) return value;
-  throw new GurtError('INVAL', `${name}="${text}" is not a whole number from 0 to ${max}`);
+  throw new GurtError('INVAL', `${name}="${text}" is not an integer from 0 to ${max}`);
 }
 
 /** What a switch in the environment says: 0 or 1, false or true, no or yes, off or on. As `envUnsigned` otherwise. */

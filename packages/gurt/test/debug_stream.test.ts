@@ -43,17 +43,17 @@ describe('debug streams', () => {
     streams.apply('mine');
     expect(shown(streams, 'mine', 'io')).toEqual(['mine']);
     for (const taken of ['mine', 'io', 'all', 'group_default', 'Bad name', '']) {
-      expect(() => streams.addStream(taken)).toThrow(/^DER_INVAL: .* cannot name/);
+      expect(() => streams.addStream(taken)).toThrow(/^DER_INVAL: .* is not a valid name/);
     }
     // DAOS's own eight count among the ten.
     streams.addStream('tenth');
-    expect(() => streams.addStream('eleventh')).toThrow(/no room for debug stream eleventh/);
+    expect(() => streams.addStream('eleventh')).toThrow(/cannot add debug stream eleventh/);
   });
 
   it('have ten groups at most, of streams that are known', () => {
     const streams = new DebugStreams();
     expect(() => streams.addGroup('g', ['io', 'nonsense'])).toThrow(/unknown stream "nonsense"/);
     for (let i = 3; i < 10; i++) streams.addGroup(`g${i}`, ['io']);
-    expect(() => streams.addGroup('g10', ['io'])).toThrow(/no room for debug group g10/);
+    expect(() => streams.addGroup('g10', ['io'])).toThrow(/cannot add debug group g10/);
   });
 });

@@ -20,7 +20,7 @@ describe('getenv: numbers', () => {
     'that are negative, overflow or have trailing garbage are refused: %j',
     (text) => {
       expect(() => envUnsigned('N', undefined, { N: text })).toThrow(
-        error('INVAL', /^DER_INVAL: N=".*" is not a whole number from 0 to 4294967295$/),
+        error('INVAL', /^DER_INVAL: N=".*" is not an integer from 0 to 4294967295$/),
       );
     },
   );

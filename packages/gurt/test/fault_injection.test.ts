@@ -86,7 +86,7 @@ fault_config:
 
   it.each([
     ['seed: [1]', 'INVAL', 'line 1: key "seed" is not a single value'],
-    ['seed: -1', 'INVAL', 'line 1: key "seed" is not a whole number'],
+    ['seed: -1', 'INVAL', 'line 1: key "seed" is not an integer'],
     ['sede: 1', 'INVAL', 'line 1: key "sede" unknown key'],
     ['- 1', 'INVAL', 'line 1: is not a map'],
     ['fault_config: 5', 'INVAL', 'line 1: key "fault_config" is not a list'],
@@ -96,7 +96,7 @@ fault_config:
     ['fault_config:\n  - id: 1\n    intervall: 2', 'INVAL', 'line 3: key "fault_config[0].intervall" unknown key'],
     ['thread_default: 3', 'INVAL', 'line 1: key "thread_default" is neither true nor false'],
     ['seed: 1\nseed: 2', 'INVAL', 'line 2: '],
-    ['fault_config:\n  - id: "1"', 'INVAL', 'line 2: key "fault_config[0].id" is not a whole number'],
+    ['fault_config:\n  - id: "1"', 'INVAL', 'line 2: key "fault_config[0].id" is not an integer'],
   ])('is refused when it says %j', (text, der, message) => {
     expect(() => parseFaultConfig(text, '/etc/fi.yaml')).toThrow(
       expect.objectContaining({
@@ -230,7 +230,7 @@ describe('a fail location', () => {
 
   it('is a number that is not negative', () => {
     const faults = new FaultInjection();
-    expect(() => faults.setFailLoc(-1)).toThrow(/^DER_INVAL: -1 is no fail location/);
+    expect(() => faults.setFailLoc(-1)).toThrow(/^DER_INVAL: invalid fail location -1/);
     expect(() => faults.setFailLoc(1.5)).toThrow(/DER_INVAL/);
   });
 

@@ -45,7 +45,7 @@ describe('metrics on their way to another process', () => {
       expect(() => decodeMetricsRequest(bytes(value))).toThrow(INVAL);
     }
     expect(() => decodeMetricsReply(bytes({ index: 0, metrics: [good, { ...good, unit: 5 }] }))).toThrow(
-      'metrics: reply.metrics[1].unit is missing or of a wrong type',
+      'metrics: reply.metrics[1].unit is missing or has the wrong type',
     );
   });
 });

@@ -7,8 +7,8 @@ describe('telemetry', () => {
     t.counter('events/dead_ranks').increment(2);
     expect(t.snapshot()).toMatchObject([{ path: 'events/dead_ranks', type: 'counter', value: 3 }]);
     expect(() => t.gauge('events/dead_ranks')).toThrow(/is a counter/);
-    expect(() => t.gauge('no//path')).toThrow(/cannot name/);
-    expect(() => t.gauge('x'.repeat(300))).toThrow(/cannot name/);
+    expect(() => t.gauge('no//path')).toThrow(/invalid metric path/);
+    expect(() => t.gauge('x'.repeat(300))).toThrow(/invalid metric path/);
   });
 
   it('keeps min, max and standard deviation, and a histogram with multiplier 2', () => {

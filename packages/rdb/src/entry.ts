@@ -131,7 +131,7 @@ class EntryReader {
   }
 
   private take(length: number): Buffer {
-    if (length > this.bytes.length - this.at) throw new DaosError('PROTO', 'RDB log entry ends too early');
+    if (length > this.bytes.length - this.at) throw new DaosError('PROTO', 'RDB log entry is truncated');
     const part = this.bytes.subarray(this.at, this.at + length);
     this.at += length;
     return part;

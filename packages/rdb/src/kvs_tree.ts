@@ -120,7 +120,7 @@ export class KvsTree extends KvsTreeView {
   private run(op: RdbOperation): void {
     switch (op.opcode) {
       case RdbOpcode.CREATE_ROOT:
-        if (this.head.rootClass) throw new DaosError('EXIST', 'RDB has a root KVS already');
+        if (this.head.rootClass) throw new DaosError('EXIST', 'the RDB root KVS already exists');
         this.head = { ...this.head, rootClass: op.kvsClass };
         return;
       case RdbOpcode.DESTROY_ROOT:
@@ -147,7 +147,7 @@ export class KvsTree extends KvsTreeView {
 
   private createKvs(path: RdbPath, key: Uint8Array, kvsClass: KvsClass): void {
     const row = this.rowOf(path, key);
-    if (this.table.get(row)) throw new DaosError('EXIST', `RDB has ${pathToString(path, key)} already`);
+    if (this.table.get(row)) throw new DaosError('EXIST', `${pathToString(path, key)} already exists in the RDB`);
     const id = this.head.nextKvsId;
     this.head = { ...this.head, nextKvsId: id + 1n };
     const value = Buffer.alloc(10);
@@ -190,7 +190,7 @@ export class KvsTree extends KvsTreeView {
     for (;;) {
       const rows = this.table.range(rowKey(kvs.id), rowKey(kvs.id + 1n), SCAN_PAGE);
       for (const { key, value } of rows) {
-        if (value[0] === TAG_KVS) throw new DaosError('INVAL', `${pathToString(path)} still holds a KVS`);
+        if (value[0] === TAG_KVS) throw new DaosError('INVAL', `${pathToString(path)} still contains a KVS`);
         this.drop(key, value);
       }
       if (rows.length === 0) return;

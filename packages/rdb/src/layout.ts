@@ -73,16 +73,16 @@ export function superblockOf(path: string, uuid: Uuid, meta: Table): RdbSuperblo
   if (!LAYOUT_VERSIONS.includes(superblock.layoutVersion)) {
     throw new DaosError(
       'DF_INCOMPT',
-      `RDB replica ${path} has layout version ${superblock.layoutVersion}, ` + `this program knows ${LAYOUT_VERSIONS.join(', ')}`,
+      `RDB replica ${path} has layout version ${superblock.layoutVersion}; this release supports ${LAYOUT_VERSIONS.join(', ')}`,
     );
   }
-  if (superblock.uuid !== uuid) throw new DaosError('ID_MISMATCH', `RDB replica ${path} is of ${superblock.uuid}, not ${uuid}`);
+  if (superblock.uuid !== uuid) throw new DaosError('ID_MISMATCH', `RDB replica ${path} belongs to ${superblock.uuid}, not ${uuid}`);
   return superblock;
 }
 
 export function stateGet(meta: Table): RdbState {
   const bytes = meta.get(KEY_STATE);
-  if (!bytes) throw new DaosError('DF_INVAL', 'the RDB replica lacks its state record');
+  if (!bytes) throw new DaosError('DF_INVAL', 'the RDB replica is missing its state record');
   const { head, ...rest } = stateCodec.decode(bytes);
   return { ...rest, head: headOf(head) };
 }
@@ -94,7 +94,7 @@ export function statePut(meta: Table, { applied, live, head }: RdbState): void {
 
 export function checkpointGet(meta: Table): RaftCheckpoint {
   const bytes = meta.get(KEY_CHECKPOINT);
-  if (!bytes) throw new DaosError('DF_INVAL', 'the RDB replica lacks its checkpoint');
+  if (!bytes) throw new DaosError('DF_INVAL', 'the RDB replica is missing its checkpoint');
   return checkpointDecode(bytes);
 }
 
@@ -172,6 +172,6 @@ export function isPresentLayout({ layoutVersion }: RdbSuperblock): boolean {
 function recordsV1(meta: Table, { uuid }: RdbSuperblock): { applied: MessageOf<typeof appliedFieldsV1>; term: number } {
   const term = meta.get(KEY_TERM_V1);
   const applied = meta.get(KEY_APPLIED_V1);
-  if (!term || !applied) throw new DaosError('DF_INVAL', `RDB replica of ${uuid} lacks records`);
+  if (!term || !applied) throw new DaosError('DF_INVAL', `RDB replica of ${uuid} is missing records`);
   return { applied: appliedCodecV1.decode(applied), term: termCodecV1.decode(term).term };
 }

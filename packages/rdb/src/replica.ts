@@ -310,9 +310,9 @@ export class RdbReplica implements RdbEndpoint {
 
   private readonly txHost = {
     checkTerm: (term: number): void => {
-      if (this.isStopping) throw new DaosError('CANCELED', `RDB ${this.uuid} stops`);
+      if (this.isStopping) throw new DaosError('CANCELED', `RDB ${this.uuid} is stopping`);
       if (!this.node.isLeader || this.node.term !== term) {
-        throw new DaosError('NOTLEADER', `this replica of ${this.uuid} does not lead in term ${term}`);
+        throw new DaosError('NOTLEADER', `this replica of ${this.uuid} is not the leader in term ${term}`);
       }
     },
     view: () => this.store.view(),
@@ -321,7 +321,7 @@ export class RdbReplica implements RdbEndpoint {
       try {
         await this.node.propose(term, entry);
       } catch (error) {
-        if (isDaosError(error, 'NOTLEADER')) log.debug(`RDB ${this.uuid}: a commit in term ${term} has no known outcome`);
+        if (isDaosError(error, 'NOTLEADER')) log.debug(`RDB ${this.uuid}: the outcome of a commit in term ${term} is unknown`);
         throw error;
       }
     },

@@ -16,7 +16,7 @@ export function replicaIdToText({ rank, generation }: RdbReplicaId): RaftId {
 /** Inverse of `replicaIdToText`. DER_PROTO for other text. */
 export function replicaIdOf(text: RaftId): RdbReplicaId {
   const [, rank, generation] = /^(\d{1,10})\.(\d{1,10})$/.exec(text) ?? [];
-  if (rank === undefined || generation === undefined) throw new DaosError('PROTO', `"${text}" names no RDB replica`);
+  if (rank === undefined || generation === undefined) throw new DaosError('PROTO', `"${text}" is not a valid RDB replica ID`);
   return { rank: Number(rank), generation: Number(generation) };
 }
 

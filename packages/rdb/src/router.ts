@@ -49,7 +49,7 @@ export class RdbRouter implements RdbTransport {
 
   /** DER_EXIST when a replica of the database runs here already. */
   attach(replica: RdbEndpoint): void {
-    if (this.replicas.has(replica.uuid)) throw new DaosError('EXIST', `a replica of RDB ${replica.uuid} runs already`);
+    if (this.replicas.has(replica.uuid)) throw new DaosError('EXIST', `a replica of RDB ${replica.uuid} is already running`);
     this.replicas.set(replica.uuid, replica);
   }
 
@@ -61,18 +61,18 @@ export class RdbRouter implements RdbTransport {
     const options = { data: [message], timeoutMs: this.timeoutMs };
     this.options.cart
       .call({ rank: to.rank, tag: TAG_SYSTEM }, rpcOf(message), { uuid, from, to }, options)
-      .catch((error: unknown) => log.debug(`RDB ${uuid}: a message to replica ${replicaIdToText(to)} is lost: ${String(error)}`));
+      .catch((error: unknown) => log.debug(`RDB ${uuid}: cannot send a message to replica ${replicaIdToText(to)}: ${String(error)}`));
   }
 
   private async serve(request: RpcRequest<RdbRequest>): Promise<{ output: object }> {
     const { uuid, from, to } = request.input;
     if (request.srcRank !== from.rank) {
-      throw new DaosError('PROTO', `rank ${request.srcRank} sends as replica ${replicaIdToText(from)} of RDB ${uuid}`);
+      throw new DaosError('PROTO', `rank ${request.srcRank} claims to be replica ${replicaIdToText(from)} of RDB ${uuid}`);
     }
     const message = await request.data();
     const replica = this.replicas.get(uuid);
-    if (!replica) throw new DaosError('NONEXIST', `no replica of RDB ${uuid} runs here`);
-    if (replica.isStopping) throw new DaosError('CANCELED', `the replica of RDB ${uuid} stops`);
+    if (!replica) throw new DaosError('NONEXIST', `no replica of RDB ${uuid} is running on this rank`);
+    if (replica.isStopping) throw new DaosError('CANCELED', `the replica of RDB ${uuid} is stopping`);
     if (!isSameReplica(replica.self, to)) {
       throw new DaosError('BAD_TARGET', `this is replica ${replicaIdToText(replica.self)} of RDB ${uuid}, not ${replicaIdToText(to)}`);
     }

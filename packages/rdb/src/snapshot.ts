@@ -22,7 +22,7 @@ export function snapshotRead(env: TableEnv, rows: Table, head: KvsTreeHead): Raf
   let first = [fieldOf(headEncode(head))];
   return {
     read: () => {
-      if (env.generation !== generation) throw new DaosError('AGAIN', `${env.file} was opened again: the snapshot has to begin anew`);
+      if (env.generation !== generation) throw new DaosError('AGAIN', `${env.file} was reopened; the snapshot transfer must restart`);
       const fields = first;
       first = [];
       let bytes = 0;
@@ -49,7 +49,7 @@ export class SnapshotRows {
   private found: KvsTreeHead | undefined;
 
   get head(): KvsTreeHead {
-    if (!this.found) throw new DaosError('PROTO', 'an RDB snapshot without its head');
+    if (!this.found) throw new DaosError('PROTO', 'RDB snapshot is missing its header');
     return this.found;
   }
 
@@ -59,7 +59,7 @@ export class SnapshotRows {
     let at = 0;
     const field = (): Buffer => {
       const length = at + 4 <= bytes.length ? bytes.readUInt32LE(at) : Infinity;
-      if (length > bytes.length - at - 4) throw new DaosError('PROTO', 'an RDB snapshot ends too early');
+      if (length > bytes.length - at - 4) throw new DaosError('PROTO', 'RDB snapshot is truncated');
       at += 4 + length;
       return bytes.subarray(at - length, at);
     };

@@ -44,7 +44,7 @@ export class Steps {
   }
 
   fail(error: Error): void {
-    log.error(`${this.subject} cannot go on: ${error.message}`);
+    log.error(`${this.subject} stopped after a fatal error: ${error.message}`);
     this.schedule(() => this.callbacks?.stop(error));
   }
 

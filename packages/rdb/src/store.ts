@@ -71,7 +71,7 @@ export class RdbStore implements RdbStorage {
 
   /** Makes the file. DER_EXIST when it is there. The first transaction holds all that makes it valid. */
   static create(path: string, uuid: Uuid, self: RdbReplicaId, bootstrap: readonly RdbReplicaId[], capacityBytes: number): RdbStore {
-    if (existsSync(path)) throw new DaosError('EXIST', `RDB replica ${path} exists`);
+    if (existsSync(path)) throw new DaosError('EXIST', `RDB replica ${path} already exists`);
     const env = TableEnv.open(path, capacityBytes * MAP_FACTOR);
     const checkpoint = checkpointOfNew(bootstrap.map(replicaIdToText));
     const { meta, superblock } = env.runDurably(`RDB replica ${path}`, () => {
@@ -89,7 +89,7 @@ export class RdbStore implements RdbStorage {
    * its log is damaged. Then nothing is changed.
    */
   static async open(path: string, uuid: Uuid): Promise<RdbStore> {
-    if (!existsSync(path)) throw new DaosError('NONEXIST', `no RDB replica ${path}`);
+    if (!existsSync(path)) throw new DaosError('NONEXIST', `RDB replica ${path} does not exist`);
     checkFile(path);
     const env = TableEnv.open(path);
     try {

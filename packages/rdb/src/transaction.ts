@@ -57,7 +57,7 @@ export class RdbTx extends RdbQueries {
   update(path: RdbPath, key: Uint8Array, value: Uint8Array): void {
     check(path, key);
     if (value.length === 0) throw new DaosError('INVAL', `the value of ${pathToString(path, key)} must not be empty`);
-    if (value.length > RDB_VALUE_MAX) throw new DaosError('OVERFLOW', `an RDB value has at most ${RDB_VALUE_MAX} bytes`);
+    if (value.length > RDB_VALUE_MAX) throw new DaosError('OVERFLOW', `an RDB value must be at most ${RDB_VALUE_MAX} bytes`);
     this.queue({ opcode: RdbOpcode.UPDATE, path, key, value });
   }
 
@@ -107,7 +107,7 @@ export class RdbTx extends RdbQueries {
   private queue(operation: RdbOperation): void {
     this.host.checkTerm(this.term);
     if (this.operations.length >= RDB_TX_OPS_MAX) {
-      throw new DaosError('OVERFLOW', `an RDB transaction has at most ${RDB_TX_OPS_MAX} operations`);
+      throw new DaosError('OVERFLOW', `an RDB transaction can have at most ${RDB_TX_OPS_MAX} operations`);
     }
     this.operations.push(operation);
   }

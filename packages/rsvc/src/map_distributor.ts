@@ -18,7 +18,7 @@ export class MapDistributor {
     clock: Clock = systemClock,
   ) {
     const work = async (): Promise<void> => void (this.distributed = await distribute());
-    const onFailure = (error: unknown): void => log.warn(`map distribution failed, next try in ${RETRY_MS / 1000} s: ${String(error)}`);
+    const onFailure = (error: unknown): void => log.warn(`map distribution failed, retrying in ${RETRY_MS / 1000} s: ${String(error)}`);
     this.upkeep = new Upkeep(work, { retryMs: RETRY_MS, onFailure, clock });
   }
 

@@ -14,8 +14,8 @@ export class NotLeaderError extends DaosError {
     /** Why there is no hint. */
     reason = '',
   ) {
-    const rest = hint ? `, but by rank ${hint.rank} (term ${hint.term})` : reason && `: ${reason}`;
-    super('NOTLEADER', `${subject} is not led here${rest}`);
+    const rest = hint ? `; the leader is rank ${hint.rank} (term ${hint.term})` : reason && `: ${reason}`;
+    super('NOTLEADER', `this rank is not the leader of ${subject}${rest}`);
   }
 }
 

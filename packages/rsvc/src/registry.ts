@@ -105,14 +105,14 @@ export class RsvcRegistry<L extends RsvcLeader> {
     if (service) return service;
     const name = this.kind.name(id);
     if (!RdbReplica.exists(this.kind.locate(id))) throw notReplica(name);
-    throw new NotLeaderError(name, undefined, 'its replica does not run; the log of this engine says why');
+    throw new NotLeaderError(name, undefined, 'its replica is not running; see the engine log for the cause');
   }
 
   private checkRunning(id: Uuid, options: RsvcStartOptions): void {
     const service = this.services.get(id);
     if (!service) return;
     if (options.callerTerm !== undefined) service.rdb.ping(options.callerTerm);
-    throw new DaosError('ALREADY', `${this.kind.name(id)} runs already`);
+    throw new DaosError('ALREADY', `${this.kind.name(id)} is already running`);
   }
 
   private async end(id: Uuid, { callerTerm, destroy, generation }: RsvcStopOptions): Promise<void> {
@@ -132,7 +132,7 @@ export class RsvcRegistry<L extends RsvcLeader> {
       return (await RdbReplica.glance({ path, uuid: id })).self.generation > generation;
     } catch (error) {
       // what cannot be read is no replica of anybody
-      log.warn(`${this.kind.name(id)}: the database cannot be read and goes: ${String(error)}`);
+      log.warn(`${this.kind.name(id)}: removing the unreadable database: ${String(error)}`);
       return false;
     }
   }

@@ -118,7 +118,7 @@ describe('services of a rank', () => {
       }
     };
     await until(() => refusal() !== undefined);
-    expect(refusal()).toMatchObject({ der: 'NOTLEADER', message: expect.stringContaining('does not run') as string });
+    expect(refusal()).toMatchObject({ der: 'NOTLEADER', message: expect.stringContaining('is not running') as string });
   });
 
   it('starts an existing database on create, and one whose creation was cut short anew', async () => {

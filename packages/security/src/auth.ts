@@ -30,7 +30,7 @@ export function authSysToToken(sys: AuthSys): Token {
 
 /** Throws DER_PROTO for another flavour or unreadable data, DER_INVAL for a machine name that none can have. */
 export function authSysFromToken(token: Token | undefined): AuthSys {
-  if (token?.flavor !== Flavor.AUTH_SYS) throw new DaosError('PROTO', 'the credential is not of flavour AUTH_SYS');
+  if (token?.flavor !== Flavor.AUTH_SYS) throw new DaosError('PROTO', 'the credential is not of flavor AUTH_SYS');
   let sys: Sys;
   try {
     sys = Sys.decode(token.data);

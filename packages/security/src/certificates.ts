@@ -144,6 +144,6 @@ async function keyPem(key: webcrypto.CryptoKey): Promise<string> {
 async function writeNew(path: string, text: string, mode: number): Promise<void> {
   await writeFile(path, text, { mode, flag: 'wx' }).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== 'EEXIST') throw error;
-    throw new DaosError('EXIST', `${path} exists; certificates are not overwritten`, { cause: error });
+    throw new DaosError('EXIST', `${path} already exists; certificates are not overwritten`, { cause: error });
   });
 }

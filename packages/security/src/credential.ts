@@ -38,7 +38,7 @@ function makeVerifier(token: Token, key: KeyObject | undefined): Buffer {
   const bytes = encodeMessage(Token, token);
   if (!key) return createHash(DIGEST).update(bytes).digest();
   if (key.asymmetricKeyType !== 'rsa' && key.asymmetricKeyType !== 'rsa-pss') {
-    throw new DaosError('BAD_CERT', `a key of type ${key.asymmetricKeyType ?? key.type} cannot sign credentials, RSA can`);
+    throw new DaosError('BAD_CERT', `a key of type ${key.asymmetricKeyType ?? key.type} cannot sign credentials; use an RSA key`);
   }
   const input: SignKeyObjectInput = {
     key,
@@ -60,13 +60,13 @@ export async function verifyCredential(credential: Credential | undefined, trust
   const token = credential?.token;
   const verifier = credential?.verifier;
   if (!credential || !token || !verifier || verifier.data.length === 0) {
-    throw new DaosError('INVAL', 'the credential has no identity or no proof');
+    throw new DaosError('INVAL', 'the credential is missing its identity token or verifier');
   }
   const bytes = encodeMessage(Token, token);
   const proven = trust.insecure
     ? sameBytes(createHash(DIGEST).update(bytes).digest(), verifier.data)
     : isSigned(bytes, verifier.data, await originKey(trust.clientCertDir, credential.origin));
-  if (!proven) throw new DaosError('NO_PERM', 'the proof of the credential does not match its identity');
+  if (!proven) throw new DaosError('NO_PERM', "the credential's verifier does not match its identity token");
   return token;
 }
 

@@ -15,7 +15,7 @@ const READY_WITHIN_S = 180;
 /** Throws unless a folder holds a checkout that was built. */
 export function checkBuilt(checkout: string): void {
   if (existsSync(join(checkout, 'apps/local/dist/src/main.js'))) return;
-  throw new Error(`${checkout} is no checkout that was built: clone this repository there, and run "npm run build" in it`);
+  throw new Error(`${checkout} is not a built checkout: clone this repository there, and run "npm run build" in it`);
 }
 
 /** A system that runs the programs of a checkout. */
@@ -69,7 +69,7 @@ export class Worker {
   answer(): Promise<Figure[]> {
     const { child } = this;
     return new Promise((resolve, reject) => {
-      const ended = (): void => reject(new Error('a process that measures has ended'));
+      const ended = (): void => reject(new Error('a benchmark worker exited unexpectedly'));
       child.once('exit', ended).once('message', (figures) => {
         child.off('exit', ended);
         resolve(figures as Figure[]);

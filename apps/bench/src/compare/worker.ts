@@ -25,7 +25,7 @@ async function turn(phases: readonly Phase[]): Promise<void> {
 }
 
 const workload = WORKLOADS.find((one) => one.name === name);
-if (!workload) throw new Error(`there is no workload "${name}"`);
+if (!workload) throw new Error(`unknown workload "${name}"`);
 const { daosInit } = (await load('client')) as typeof client;
 const { dfsMount } = (await load('dfs')) as typeof dfs;
 const daos = await daosInit();

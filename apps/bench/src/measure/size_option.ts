@@ -5,7 +5,7 @@ const UNITS: Readonly<Record<string, number>> = { '': 1, k: 2 ** 10, m: 2 ** 20,
 /** Parses a size on the command line: a whole number of bytes, with K, M, G or T. */
 export function byteCount(text: string): number {
   const match = /^(\d+)([kmgt]?)(?:i?b)?$/i.exec(text);
-  if (!match?.[1]) throw new InvalidArgumentError('expected bytes, with K, M, G or T if you like');
+  if (!match?.[1]) throw new InvalidArgumentError('expected a size in bytes with an optional K, M, G or T suffix');
   return Number(match[1]) * (UNITS[(match[2] ?? '').toLowerCase()] as number);
 }
 
@@ -13,6 +13,6 @@ export function byteCount(text: string): number {
 export function wholeNumber(text: string): number {
   const match = /^(\d+)([kmg]?)$/i.exec(text);
   const count = match?.[1] ? Number(match[1]) * (UNITS[(match[2] ?? '').toLowerCase()] as number) : 0;
-  if (count < 1) throw new InvalidArgumentError('expected a whole number from 1 on');
+  if (count < 1) throw new InvalidArgumentError('expected a positive integer');
   return count;
 }

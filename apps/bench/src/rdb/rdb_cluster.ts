@@ -61,7 +61,7 @@ export class RdbCluster implements PerfCluster {
 
 async function reportOf(process: ChildProcess): Promise<MemberReport> {
   const failed = once(process, 'exit').then(([code]) => {
-    throw new Error(`a replica ended with code ${String(code)}`);
+    throw new Error(`a replica exited with code ${String(code)}`);
   });
   const [message] = (await Promise.race([once(process, 'message'), failed])) as [MemberReport];
   return message;

@@ -10,12 +10,12 @@ const NVME_CONF_DEFAULT = '/mnt/daos/daos_nvme.conf';
 
 const smdSync: DdbCommand = {
   name: 'smd_sync',
-  description: 'restore the table of devices from what the devices say',
+  description: 'restore the device table (SMD) from the metadata on the devices',
   args: ['[nvme_conf]', '[db_path]'],
   async run(session, { args: [conf = NVME_CONF_DEFAULT, dbPath = DB_PATH_DEFAULT] }) {
     checkClosed(session.isOpen);
     const devices = await session.store.smdSync(conf, dbPath);
-    session.print(`restored the table of devices in ${dbPath}`);
+    session.print(`restored the device table in ${dbPath}`);
     printDevices(session, devices);
   },
 };
@@ -26,31 +26,31 @@ const devList: DdbCommand = {
   args: ['[db_path]'],
   async run(session, { args: [dbPath] }) {
     checkClosed(session.isOpen);
-    printDevices(session, await session.store.devices(required(dbPath, 'the database')));
+    printDevices(session, await session.store.devices(required(dbPath, 'database directory')));
   },
 };
 
 const devReplace: DdbCommand = {
   name: 'dev_replace',
-  description: 'put a new device in the place of an old one',
+  description: 'replace a device with a new one',
   args: ['[db_path]', '[old_dev]', '[new_dev]'],
   async run(session, { args: [dbPath, oldDevice, newDevice] }) {
     checkClosed(session.isOpen);
-    const path = required(dbPath, 'the database');
+    const path = required(dbPath, 'database directory');
     const [from, to] = [deviceArgument('old_dev', oldDevice), deviceArgument('new_dev', newDevice)];
-    if (from === to) throw new DaosError('INVAL', 'dev_replace: the devices are the same');
+    if (from === to) throw new DaosError('INVAL', 'dev_replace: the old and new device are the same');
     await session.store.deviceReplace(path, from, to);
-    session.print(`${to} takes the place of ${from}`);
+    session.print(`replaced device ${from} with ${to}`);
   },
 };
 
 const provMem: DdbCommand = {
   name: 'prov_mem',
-  description: 'not here: shards are opened where they are, without a copy in memory',
+  description: 'not needed: shards are opened in place, without an in-memory copy',
   args: ['[db_path]', '[tmpfs_mount]'],
-  options: [{ flags: '-s, --tmpfs_size <gib>', description: 'no effect' }],
+  options: [{ flags: '-s, --tmpfs_size <gib>', description: 'ignored; accepted for compatibility' }],
   run() {
-    throw new DaosError('NOTSUPPORTED', 'there is no memory to prepare: shards keep their metadata in files, open them where they are');
+    throw new DaosError('NOTSUPPORTED', 'no memory needs to be provisioned: shards keep their metadata in files and are opened in place');
   },
 };
 

@@ -14,8 +14,8 @@ const dtxDump: DdbCommand = {
   description: 'show the transactions of a container',
   args: ['[path]'],
   options: [
-    { flags: '-a, --active', description: 'only the active ones' },
-    { flags: '-c, --committed', description: 'only the committed ones' },
+    { flags: '-a, --active', description: 'show only active transactions' },
+    { flags: '-c, --committed', description: 'show only committed transactions' },
   ],
   run(session, { args: [path], options }) {
     const { pool } = session;
@@ -28,9 +28,9 @@ const dtxDump: DdbCommand = {
 
 const dtxStat: DdbCommand = {
   name: 'dtx_stat',
-  description: 'count the transactions of a container, or of all',
+  description: 'count the transactions of one container or of all containers',
   args: ['[path]'],
-  options: [{ flags: '-d, --details', description: 'also the times of commit' }],
+  options: [{ flags: '-d, --details', description: 'also show commit times' }],
   run(session, { args: [path], options }) {
     for (const container of containersOf(session.pool, path)) {
       let active = 0;
@@ -51,7 +51,7 @@ const dtxStat: DdbCommand = {
 
 const dtxCmtClear: DdbCommand = {
   name: 'dtx_cmt_clear',
-  description: 'forget the committed transactions of a container',
+  description: 'clear the committed transaction table of a container',
   args: ['[path]'],
   modifies: true,
   async run(session, { args: [path] }) {
@@ -88,7 +88,7 @@ const dtxActAbort: DdbCommand = {
 
 const dtxActDiscardInvalid: DdbCommand = {
   name: 'dtx_act_discard_invalid',
-  description: 'drop records of an active transaction, or of all, that are not there',
+  description: 'discard the invalid records of one or all active transactions',
   args: ['[path]', '[dtx_id]'],
   modifies: true,
   async run(session, { args: [path, text] }) {
@@ -104,11 +104,11 @@ const dtxActDiscardInvalid: DdbCommand = {
 
 const dtxAggr: DdbCommand = {
   name: 'dtx_aggr',
-  description: 'forget old committed transactions of a container, or of all',
+  description: 'remove old committed transactions of one container or of all containers',
   args: ['[path]'],
   options: [
-    { flags: '-t, --cmt_time <seconds>', description: 'those committed until this time, in seconds since 1970' },
-    { flags: '-d, --cmt_date <date>', description: "those committed until this date, 'YYYY-MM-DD hh:mm:ss' local time" },
+    { flags: '-t, --cmt_time <seconds>', description: 'remove transactions committed up to this time, in seconds since the Unix epoch' },
+    { flags: '-d, --cmt_date <date>', description: "remove transactions committed up to this date, 'YYYY-MM-DD hh:mm:ss' local time" },
   ],
   modifies: true,
   async run(session, { args: [path], options }) {
@@ -170,7 +170,7 @@ function containersOf(pool: DdbPool, path: string | undefined): Iterable<Uuid> {
 }
 
 function dtxArgument(text: string | undefined): DtxId {
-  if (text === undefined) throw new DaosError('INVAL', 'give the id of a transaction, UUID.HLC');
+  if (text === undefined) throw new DaosError('INVAL', 'specify a transaction ID in the form UUID.HLC');
   return dtxIdParse(text);
 }
 
@@ -184,10 +184,10 @@ function timeText(seconds: number): string {
 
 /** Seconds since 1970 that the options say; undefined: no limit. */
 function untilTime(seconds: string | boolean | undefined, date: string | boolean | undefined): number | undefined {
-  if (seconds !== undefined && date !== undefined) throw new DaosError('INVAL', 'dtx_aggr: give a time or a date, not both');
+  if (seconds !== undefined && date !== undefined) throw new DaosError('INVAL', 'dtx_aggr: specify a time or a date, not both');
   if (typeof seconds === 'string') {
     const value = /^\d+$/.test(seconds) ? Number(seconds) : NaN;
-    if (!Number.isSafeInteger(value)) throw new DaosError('INVAL', `"${seconds}" is no time in seconds`);
+    if (!Number.isSafeInteger(value)) throw new DaosError('INVAL', `"${seconds}" is not a time in seconds`);
     return value;
   }
   if (typeof date !== 'string') return undefined;
@@ -195,6 +195,6 @@ function untilTime(seconds: string | boolean | undefined, date: string | boolean
   const [year = 0, month = 0, day = 0, hour = 0, minute = 0, second = 0] = fields ?? [];
   const time = new Date(year, month - 1, day, hour, minute, second);
   const isReal = time.getMonth() === month - 1 && time.getDate() === day && hour < 24 && minute < 60 && second < 60;
-  if (!fields || !isReal) throw new DaosError('INVAL', `"${date}" is no date: expected 'YYYY-MM-DD hh:mm:ss'`);
+  if (!fields || !isReal) throw new DaosError('INVAL', `"${date}" is not a valid date: expected 'YYYY-MM-DD hh:mm:ss'`);
   return Math.floor(time.getTime() / 1000);
 }

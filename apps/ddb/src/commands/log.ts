@@ -20,7 +20,7 @@ const ilogDump: DdbCommand = {
 
 const ilogCommit: DdbCommand = {
   name: 'ilog_commit',
-  description: 'make all entries of an incarnation log committed',
+  description: 'commit all entries of an incarnation log',
   args: ['[path]'],
   modifies: true,
   async run(session, { args: [path] }) {

@@ -7,13 +7,13 @@ import { required } from '../place.js';
 import type { DdbPool } from '../pool/ddb_pool.js';
 import type { Session } from '../session.js';
 
-const DB_PATH_OPTION = { flags: '-p, --db_path <path>', description: "folder of the system's database" };
+const DB_PATH_OPTION = { flags: '-p, --db_path <path>', description: 'directory of the system database' };
 
 const open: DdbCommand = {
   name: 'open',
   description: 'open the shard at a path .../POOL_UUID/vos-N',
   args: ['[path]'],
-  options: [{ flags: '-w, --write_mode', description: 'to modify it' }, DB_PATH_OPTION],
+  options: [{ flags: '-w, --write_mode', description: 'open the shard for writing' }, DB_PATH_OPTION],
   async run(session, { args: [path], options }) {
     const dbPath = options['db_path'];
     const write = options['write_mode'] === true;
@@ -47,18 +47,18 @@ const superblockDump: DdbCommand = {
 
 const feature: DdbCommand = {
   name: 'feature',
-  description: 'show or change the features of a shard: the open one, or the one at a path',
+  description: 'show or change the features of the open shard or of the shard at a path',
   args: ['[path]'],
   options: [
-    { flags: '-e, --enable <names>', description: 'names, with commas between them' },
-    { flags: '-d, --disable <names>', description: 'names, with commas between them' },
-    { flags: '-s, --show', description: 'show them' },
+    { flags: '-e, --enable <names>', description: 'comma-separated feature names' },
+    { flags: '-d, --disable <names>', description: 'comma-separated feature names' },
+    { flags: '-s, --show', description: 'show the feature flags' },
     DB_PATH_OPTION,
   ],
   async run(session, { args: [path], options }) {
     const { enable, disable, show } = options;
     if ([enable, disable, show].filter((option) => option !== undefined).length !== 1) {
-      throw new DaosError('INVAL', 'feature: give one of --enable, --disable and --show');
+      throw new DaosError('INVAL', 'feature: specify one of --enable, --disable and --show');
     }
     const change = typeof enable === 'string' ? enable : typeof disable === 'string' ? disable : undefined;
     const flags = change === undefined ? 0n : featureFlags(change);
@@ -77,13 +77,13 @@ const feature: DdbCommand = {
 
 const rmPool: DdbCommand = {
   name: 'rm_pool',
-  description: 'remove a shard: the open one, or the one at a path',
+  description: 'remove the open shard or the shard at a path',
   args: ['[path]'],
   options: [DB_PATH_OPTION],
   async run(session, { args: [path], options }) {
     const dbPath = options['db_path'];
     const target = path === undefined ? session.path : vosPathParse(path, typeof dbPath === 'string' ? dbPath : undefined);
-    if (!target) throw new DaosError('INVAL', 'rm_pool: no shard is open; give the path of one');
+    if (!target) throw new DaosError('INVAL', 'rm_pool: no shard is open; specify a shard path');
     checkMayModify(session, 'rm_pool', path);
     if (path === undefined) await session.close();
     else if (session.isOpen) throw new DaosError('BUSY', 'a shard is open: close it first');
@@ -112,7 +112,7 @@ const veaUpdate: DdbCommand = {
   async run(session, { args: [offset, count] }) {
     const region = { offset: blockNumber('offset', offset), blocks: blockNumber('blk_cnt', count) };
     if (region.offset === 0 || region.blocks === 0) {
-      throw new DaosError('INVAL', 'vea_update: block 0 is never free, and a region has blocks');
+      throw new DaosError('INVAL', 'vea_update: the offset and the block count must be greater than 0');
     }
     await session.pool.freeRegionAdd(region);
     session.print(`marked ${region.blocks} blocks at ${region.offset} free`);
@@ -145,6 +145,6 @@ function checkMayModify(session: Session, command: string, path: string | undefi
 
 function blockNumber(what: string, text: string | undefined): number {
   const value = text !== undefined && /^\d+$/.test(text) ? Number(text) : NaN;
-  if (!Number.isSafeInteger(value)) throw new DaosError('INVAL', `vea_update: ${what} "${text ?? ''}" is no number of blocks`);
+  if (!Number.isSafeInteger(value)) throw new DaosError('INVAL', `vea_update: ${what} "${text ?? ''}" is not a valid number of blocks`);
   return value;
 }

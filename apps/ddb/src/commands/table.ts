@@ -22,7 +22,7 @@ const version: DdbCommand = {
 const quit: DdbCommand = {
   name: 'quit',
   aliases: ['q', 'exit'],
-  description: 'end ddb',
+  description: 'exit ddb',
   run(session) {
     session.isOver = true;
   },
@@ -30,7 +30,7 @@ const quit: DdbCommand = {
 
 const help: DdbCommand = {
   name: 'help',
-  description: 'show what there is; COMMAND --help shows more',
+  description: 'list the commands; use COMMAND --help for details',
   args: ['[command]'],
   async run(session, { args: [name] }) {
     if (name !== undefined) {
@@ -64,7 +64,7 @@ export function isCommand(name: string): boolean {
 /** DER_INVAL when there is no such command. */
 export function commandOf(name: string): DdbCommand {
   const command = BY_NAME.get(name);
-  if (!command) throw new DaosError('INVAL', `unknown command "${name}": help shows what there is`);
+  if (!command) throw new DaosError('INVAL', `unknown command "${name}"; run help to list the commands`);
   return command;
 }
 

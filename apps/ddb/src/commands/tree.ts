@@ -20,8 +20,8 @@ const ls: DdbCommand = {
   description: 'list containers, objects, dkeys, akeys or values',
   args: ['[path]'],
   options: [
-    { flags: '-r, --recursive', description: 'also what is below' },
-    { flags: '-d, --details', description: 'more of each item' },
+    { flags: '-r, --recursive', description: 'list recursively' },
+    { flags: '-d, --details', description: 'show details of each item' },
   ],
   run(session, { args: [path = ''], options }) {
     const place = placeOf(session.pool, path);
@@ -33,12 +33,12 @@ const ls: DdbCommand = {
 
 const rm: DdbCommand = {
   name: 'rm',
-  description: 'remove a container, object, dkey, akey or value, with all below it',
+  description: 'remove a container, object, dkey, akey or value, and everything under it',
   args: ['[path]'],
   modifies: true,
   async run(session, { args: [path] }) {
-    const place = placeOf(session.pool, required(path, 'what to remove'));
-    if (!hasContainer(place)) throw new DaosError('INVAL', 'the whole shard is removed with rm_pool');
+    const place = placeOf(session.pool, required(path, 'path to remove'));
+    if (!hasContainer(place)) throw new DaosError('INVAL', 'use rm_pool to remove the whole shard');
     if (!(await session.pool.remove(place))) throw nothingAt(place);
     session.print(`removed ${placeFormat(place)}`);
   },
@@ -47,7 +47,7 @@ const rm: DdbCommand = {
 export const TREE_COMMANDS: readonly DdbCommand[] = [ls, rm];
 
 function nothingAt(place: Place): DaosError {
-  return new DaosError('NONEXIST', `nothing is at ${placeFormat(place)}`);
+  return new DaosError('NONEXIST', `nothing found at ${placeFormat(place)}`);
 }
 
 /** Prints what is right below a place; the result is how much that is. */

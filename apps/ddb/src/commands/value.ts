@@ -27,7 +27,7 @@ const valueDump: DdbCommand = {
 
 const valueLoad: DdbCommand = {
   name: 'value_load',
-  description: 'write the content of a file as a value',
+  description: 'load a value from a file',
   args: ['[src]', '[dst]'],
   modifies: true,
   async run(session, { args: [src, dst] }) {
@@ -49,7 +49,7 @@ const csumDump: DdbCommand = {
   name: 'csum_dump',
   description: 'show the checksums of a value, or write them to a file',
   args: ['[path]', '[dst]'],
-  options: [{ flags: '-e, --epoch <epoch>', description: 'of what was visible at this epoch' }],
+  options: [{ flags: '-e, --epoch <epoch>', description: 'show the checksums of the data visible at this epoch' }],
   async run(session, { args: [path, dst], options }) {
     const place = valuePlace(session.pool, path);
     const found = await session.pool.checksums(place, epochOption(options['epoch']));
@@ -80,7 +80,7 @@ async function toScreen(session: Session, pieces: AsyncIterable<Uint8Array>): Pr
     if (isMore) break;
   }
   for (const line of screenLines(Buffer.concat(shown))) session.print(line);
-  if (isMore) session.print('... and more: give a file to write to');
+  if (isMore) session.print('... output truncated; specify a file to write all of it');
   return SCREEN_BYTES_MAX - room;
 }
 
@@ -112,19 +112,19 @@ async function toFile(path: string, pieces: AsyncIterable<Uint8Array> | Iterable
 }
 
 async function loadFile(path: string | undefined): Promise<Buffer> {
-  if (path === undefined || path === '') throw new DaosError('INVAL', 'give the file to load');
+  if (path === undefined || path === '') throw new DaosError('INVAL', 'specify the file to load');
   const found = await stat(path).catch((error: Error) => {
     throw new DaosError('INVAL', `cannot read ${path}: ${error.message}`, { cause: error });
   });
   if (!found.isFile() || found.size === 0 || found.size > LOAD_BYTES_MAX) {
-    throw new DaosError('INVAL', `${path} has ${found.size} bytes: a file of 1 to ${LOAD_BYTES_MAX} bytes can be loaded`);
+    throw new DaosError('INVAL', `${path} is ${found.size} bytes; the file size must be 1 to ${LOAD_BYTES_MAX} bytes`);
   }
   return readFile(path);
 }
 
 function epochOption(text: string | boolean | undefined): Epoch {
   if (typeof text !== 'string') return EPOCH_MAX;
-  if (!/^\d{1,20}$/.test(text) || BigInt(text) > EPOCH_MAX) throw new DaosError('INVAL', `"${text}" is no epoch`);
+  if (!/^\d{1,20}$/.test(text) || BigInt(text) > EPOCH_MAX) throw new DaosError('INVAL', `"${text}" is not a valid epoch`);
   return BigInt(text);
 }
 

@@ -55,9 +55,9 @@ function typedKey(text: string): Uint8Array {
   if (bytes === undefined || match?.[2] !== undefined) {
     throw invalidKey(text, 'expected {uint8|uint16|uint32|uint64: N} or {bin: 0xHH}');
   }
-  if (!/^(0x[0-9a-f]+|\d+)$/i.test(value)) throw invalidKey(text, `"${value}" is no number`);
+  if (!/^(0x[0-9a-f]+|\d+)$/i.test(value)) throw invalidKey(text, `"${value}" is not a number`);
   const number = BigInt(value.replace(/^0X/, '0x'));
-  if (number >> BigInt(8 * bytes) !== 0n) throw invalidKey(text, `the number does not fit ${type}`);
+  if (number >> BigInt(8 * bytes) !== 0n) throw invalidKey(text, `the number is out of range for ${type}`);
   const key = Buffer.alloc(8);
   key.writeBigUInt64LE(number);
   return key.subarray(0, bytes);
@@ -69,7 +69,7 @@ function binaryKey(text: string, value: string, length: string | undefined): Uin
   const key = Buffer.from(digits, 'hex');
   if (key.length > KEY_BYTES_MAX) throw invalidKey(text, `it is longer than ${KEY_BYTES_MAX} bytes`);
   if (length !== undefined && Number(length) !== key.length) {
-    throw invalidKey(text, `${key.length} bytes are given for a length of ${length}`);
+    throw invalidKey(text, `${key.length} bytes were given for a declared length of ${length}`);
   }
   return key;
 }
@@ -80,7 +80,7 @@ function textKey(text: string): Uint8Array {
   for (; at < text.length && text[at] !== '{'; at++) {
     if (text[at] === '}') throw invalidKey(text, 'write \\} for a brace that belongs to the key');
     if (text[at] === '\\') at++;
-    if (at === text.length) throw invalidKey(text, 'nothing follows the last backslash');
+    if (at === text.length) throw invalidKey(text, 'trailing backslash');
     plain += text.charAt(at);
   }
   const bytes = Buffer.from(plain);
@@ -89,7 +89,7 @@ function textKey(text: string): Uint8Array {
   if (size === undefined) throw invalidKey(text, 'expected a length, as in text{5}, or \\{ for a brace');
   const length = Number(size);
   if (length < bytes.length || length > KEY_BYTES_MAX) {
-    throw invalidKey(text, `a length of ${length}; give ${bytes.length} to ${KEY_BYTES_MAX}`);
+    throw invalidKey(text, `length ${length} is out of range (${bytes.length} to ${KEY_BYTES_MAX})`);
   }
   const key = Buffer.alloc(length);
   bytes.copy(key);

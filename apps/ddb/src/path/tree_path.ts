@@ -26,7 +26,7 @@ const INDEX_MAX = (1n << 64n) - 1n;
 export function treePathParse(text: string): TreePath {
   const parts = splitParts(text);
   if (parts.length > PATH_LEVELS.length) {
-    throw new DaosError('INVAL', `path "${text}" has ${parts.length} parts; ${PATH_LEVELS.join('/')} are all there are`);
+    throw new DaosError('INVAL', `path "${text}" has ${parts.length} parts; expected at most ${PATH_LEVELS.join('/')}`);
   }
   return parts.map((part, level) => partParse(part, PATH_LEVELS[level] as PathLevel));
 }

@@ -32,17 +32,17 @@ export function vosPathParse(path: string, dbPath?: string): VosPath {
   const [, parent = '', uuid = '', fileName = ''] = match ?? [];
   const name = FILE_NAME_RE.exec(fileName);
   if (!match || !isUuid(uuid) || !name) {
-    throw new DaosError('INVAL', `"${path}" is no path of a pool shard: expected .../POOL_UUID/vos-N`);
+    throw new DaosError('INVAL', `"${path}" is not a pool shard path: expected .../POOL_UUID/vos-N`);
   }
   const db = dbPath ?? (parent !== '' ? parent : path.startsWith('/') ? '/' : '.');
-  checkLength('path of the database', db, DB_PATH_BYTES_MAX);
+  checkLength('database path', db, DB_PATH_BYTES_MAX);
   checkLength('file name', fileName, FILE_NAME_BYTES_MAX);
   const target = name[1] === undefined ? SYSTEM_TARGET : Number(name[1]);
-  if (target > TARGET_MAX) throw new DaosError('OVERFLOW', `"${fileName}": target numbers end at ${TARGET_MAX}`);
+  if (target > TARGET_MAX) throw new DaosError('OVERFLOW', `"${fileName}": the maximum target index is ${TARGET_MAX}`);
   return { path, poolUuid: uuid.toLowerCase(), fileName, target, dbPath: db };
 }
 
 function checkLength(what: string, text: string, max: number): void {
   const length = Buffer.byteLength(text);
-  if (length > max) throw new DaosError('EXCEEDS_PATH_LEN', `the ${what} has ${length} bytes; ${max} are possible`);
+  if (length > max) throw new DaosError('EXCEEDS_PATH_LEN', `the ${what} is too long: ${length} bytes (maximum ${max})`);
 }

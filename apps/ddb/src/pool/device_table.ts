@@ -15,7 +15,7 @@ const SHARD_RE = /^vos-(\d{1,9})$/;
 export async function withDeviceTable<T>(dbPath: string, use: (db: SmdDb) => T): Promise<T> {
   const path = existsSync(join(dbPath, SMD_FILE)) ? join(dbPath, SMD_FILE) : dbPath;
   const found = statSync(path, { throwIfNoEntry: false });
-  if (!found?.isFile() || found.size === 0) throw new DaosError('INVAL', `${dbPath} holds no table of devices (${SMD_FILE})`);
+  if (!found?.isFile() || found.size === 0) throw new DaosError('INVAL', `${dbPath} contains no device table (${SMD_FILE})`);
   await checkFree(dirname(path), path);
   return withDb(await SmdDb.open(path, { mustExist: true }), use);
 }
@@ -27,10 +27,10 @@ export async function withDeviceTable<T>(dbPath: string, use: (db: SmdDb) => T):
  * shard, or not the device that targets are bound to; DER_DF_INVAL for a table that is damaged: remove it first; DER_BUSY.
  */
 export async function restoreDeviceTable(configPath: string, dbPath: string): Promise<DdbDevice[]> {
-  if (!statSync(dbPath, { throwIfNoEntry: false })?.isDirectory()) throw new DaosError('INVAL', `there is no folder ${dbPath}`);
+  if (!statSync(dbPath, { throwIfNoEntry: false })?.isDirectory()) throw new DaosError('INVAL', `directory ${dbPath} does not exist`);
   await checkFree(dbPath, dbPath);
   const targets = targetCountOf(dbPath);
-  if (targets === 0) throw new DaosError('NONEXIST', `no pool has a shard in ${dbPath}: the engine makes its table when it starts`);
+  if (targets === 0) throw new DaosError('NONEXIST', `no pool has a shard in ${dbPath}: the engine creates the device table at startup`);
   const uuids = await devicesIn(existsSync(configPath) ? dataFolderOf(configPath) : dbPath);
   return withDb(await SmdDb.open(join(dbPath, SMD_FILE)), (db) => {
     smdAssign(db, { devices: uuids.map((uuid) => ({ uuid, roles: DeviceRole.DATA })), targets, sysTarget: false });
@@ -75,7 +75,7 @@ async function devicesIn(folder: string): Promise<Uuid[]> {
 /** The folder for data that the block-device configuration of an engine names. DER_INVAL. */
 function dataFolderOf(configPath: string): string {
   const refuse = (why: string): never => {
-    throw new DaosError('INVAL', `${configPath} is no block-device configuration: ${why}`);
+    throw new DaosError('INVAL', `${configPath} is not a valid block device configuration: ${why}`);
   };
   let file: unknown;
   try {
@@ -83,7 +83,7 @@ function dataFolderOf(configPath: string): string {
   } catch (error) {
     return refuse((error as Error).message);
   }
-  return filenameIn(file) ?? refuse('it names no folder (filename)');
+  return filenameIn(file) ?? refuse('it specifies no directory (filename)');
 }
 
 /** The first `filename` anywhere in it. */

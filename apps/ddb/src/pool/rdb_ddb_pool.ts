@@ -167,7 +167,7 @@ export class RdbDdbPool implements DdbPool {
 
 /** Its methods that change something are there for the form: a session never gets to them. */
 function refuse(): never {
-  throw new DaosError('NOTSUPPORTED', "a replica of a pool's metadata is only read");
+  throw new DaosError('NOTSUPPORTED', 'a pool service (RDB) replica is read-only');
 }
 
 function objectOf(number: bigint): UnitOid {

@@ -145,7 +145,7 @@ export class VosDdbPool implements DdbPool {
     const isExtent = 'lo' in place;
     const records = isExtent ? place.hi - place.lo + 1n : 1n;
     if (isExtent && BigInt(data.length) % records !== 0n) {
-      throw new DaosError('INVAL', `${data.length} bytes do not divide into ${records} records`);
+      throw new DaosError('INVAL', `${data.length} bytes cannot be divided evenly into ${records} records`);
     }
     const size = Number(BigInt(data.length) / records);
     const iod = isExtent ? arrayIod(akey, size, place.lo, place.hi) : { ...singleIod(akey), size };
@@ -159,7 +159,7 @@ export class VosDdbPool implements DdbPool {
     if ('lo' in place) {
       const recordSize = this.recordSize(place, epoch);
       if ((place.hi - place.lo + 1n) * BigInt(recordSize) > CHECKSUMS_BYTES_MAX) {
-        throw new DaosError('INVAL', `{${place.lo}-${place.hi}} is too much at once: give parts of ${CHECKSUMS_BYTES_MAX} bytes`);
+        throw new DaosError('INVAL', `{${place.lo}-${place.hi}} is too large: specify ranges of at most ${CHECKSUMS_BYTES_MAX} bytes`);
       }
       iod = arrayIod(place.akey, recordSize, place.lo, place.hi);
     }

@@ -19,13 +19,14 @@ export class VosDdbStore implements DdbStore {
   async openPool(path: VosPath, { write }: { readonly write: boolean }): Promise<DdbPool> {
     await checkShard(path);
     if (isReplica(path)) {
-      if (write) throw new DaosError('NOTSUPPORTED', `${path.path} is a replica of a pool's metadata: it is only read, open it without -w`);
+      if (write)
+        throw new DaosError('NOTSUPPORTED', `${path.path} is a pool service (RDB) replica, which is read-only; open it without -w`);
       return RdbDdbPool.open(path.path, path.poolUuid);
     }
     try {
       return new VosDdbPool(await vosPoolOpen({ dir: path.path, uuid: path.poolUuid, readOnly: !write }));
     } catch (error) {
-      if (isDaosError(error, 'NONEXIST')) throw new DaosError('INVAL', `${path.path} holds no pool shard`, { cause: error });
+      if (isDaosError(error, 'NONEXIST')) throw new DaosError('INVAL', `${path.path} is not a pool shard`, { cause: error });
       throw error;
     }
   }
@@ -38,7 +39,7 @@ export class VosDdbStore implements DdbStore {
       await RdbReplica.destroy(path.path);
       return;
     }
-    if (!vosHoldsShard(path.path)) throw new DaosError('INVAL', `${path.path} holds no pool shard: nothing is removed`);
+    if (!vosHoldsShard(path.path)) throw new DaosError('INVAL', `${path.path} is not a pool shard; nothing was removed`);
     await vosPoolDestroy(path.path);
   }
 
@@ -60,7 +61,7 @@ function isReplica({ target }: VosPath): boolean {
 }
 
 async function checkShard(path: VosPath): Promise<void> {
-  if (!existsSync(path.path)) throw new DaosError('INVAL', `there is no ${path.path}`);
+  if (!existsSync(path.path)) throw new DaosError('INVAL', `${path.path} does not exist`);
   // a shard is a folder, a replica some files beside the shards
   await checkFree(isReplica(path) ? dirname(path.path) : path.path, path.path);
 }

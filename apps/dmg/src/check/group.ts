@@ -19,31 +19,31 @@ export const CHECK_GROUP: CliGroup = {
   commands: [
     {
       name: 'disable',
-      description: 'end checking: pools can be used again',
+      description: 'disable the checker and make pools available again',
       run: async (context) => (await import('./verbs.js')).runDisable(context),
     },
     {
       name: 'enable',
-      description: 'prepare a stopped system for checks',
+      description: 'enable the checker on a stopped system',
       run: async (context) => (await import('./verbs.js')).runEnable(context),
     },
     {
       name: 'get-policy',
-      description: 'show what is done about each class of inconsistencies',
-      options: [{ flags: '-L, --last', description: 'as it was at the last check' }],
+      description: 'show the repair policy for each inconsistency class',
+      options: [{ flags: '-L, --last', description: 'show the policies used by the last check' }],
       args: [{ name: 'class[,class...]' }],
       run: async (context) => (await import('./verbs.js')).runGetPolicy(context),
     },
     {
       name: 'query',
-      description: 'show how far the check is, and what it has found',
-      options: [{ flags: '-v, --verbose', description: 'every pool, and findings in full' }],
+      description: 'show the progress and findings of the check',
+      options: [{ flags: '-v, --verbose', description: 'show every pool and full reports' }],
       args: [POOLS],
       run: async (context) => (await import('./verbs.js')).runQuery(context),
     },
     {
       name: 'repair',
-      description: 'choose what to do about a finding',
+      description: 'choose the repair action for a finding',
       args: [
         { name: '<seq-num>', required: true },
         { name: '<action>', required: true },
@@ -52,10 +52,10 @@ export const CHECK_GROUP: CliGroup = {
     },
     {
       name: 'set-policy',
-      description: 'change what is done about classes of inconsistencies',
+      description: 'set the repair policy for inconsistency classes',
       options: [
-        { flags: '-d, --reset-defaults', description: 'the default for all' },
-        { flags: '-a, --all-interactive', description: 'ask about all' },
+        { flags: '-d, --reset-defaults', description: 'reset all policies to their defaults' },
+        { flags: '-a, --all-interactive', description: 'set all policies to interactive' },
       ],
       args: [{ name: 'class:action[,class:action...]' }],
       run: async (context) => (await import('./verbs.js')).runSetPolicy(context),
@@ -64,11 +64,11 @@ export const CHECK_GROUP: CliGroup = {
       name: 'start',
       description: 'start a check',
       options: [
-        { flags: '-n, --dry-run', description: 'only look' },
-        { flags: '-r, --reset', description: 'forget earlier checks' },
+        { flags: '-n, --dry-run', description: 'report inconsistencies without repairing them' },
+        { flags: '-r, --reset', description: 'discard the state of earlier checks' },
         onOff('-f, --failout <on|off>', 'stop at the first failure'),
         onOff('-a, --auto <on|off>', 'repair without asking'),
-        { flags: '-O, --find-orphans', description: 'look for pools that the system does not know' },
+        { flags: '-O, --find-orphans', description: 'find orphaned pools' },
         { flags: '-p, --policies <policies>', description: 'class:action[,class:action...]', parse: parsePolicies },
       ],
       args: [POOLS],

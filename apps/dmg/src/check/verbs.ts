@@ -103,8 +103,8 @@ export async function runSetPolicy(context: VerbContext): Promise<VerbResult> {
 /** Looks the finding up first: the number of an action counts among those that it offers. */
 export async function runRepair(context: VerbContext): Promise<VerbResult> {
   const [finding = '', choice = ''] = context.args;
-  if (!/^(0x[\da-f]+|\d+)$/i.test(finding)) throw new Error(`invalid number of a finding ${JSON.stringify(finding)}`);
-  if (!/^\d+$/.test(choice)) throw new Error(`invalid number of an action ${JSON.stringify(choice)}`);
+  if (!/^(0x[\da-f]+|\d+)$/i.test(finding)) throw new Error(`invalid sequence number ${JSON.stringify(finding)}`);
+  if (!/^\d+$/.test(choice)) throw new Error(`invalid action number ${JSON.stringify(choice)}`);
   const seq = BigInt(finding);
   const shown = `0x${seq.toString(16)}`;
   return change(context, 'Repair request sent', async (client) => {

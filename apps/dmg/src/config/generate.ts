@@ -13,13 +13,13 @@ import { jsonText, type VerbContext, type VerbResult } from '@daos/control/cli';
 import { hostsOption, unwrapSetup, withControl } from '../session.js';
 import { failOnHostErrors, groupHosts, hostsText } from '../storage/host_groups.js';
 
-const HEAD = '# Made by `dmg config generate`. Sizes (GiB) and folders are a start: adapt them to the disks of your servers.\n';
+const HEAD = "# Made by `dmg config generate`. Sizes (GiB) and directories are a starting point: adapt them to your servers' disks.\n";
 
 /** `dmg config generate`: one configuration for all hosts, which have to offer the same. */
 export async function run(context: VerbContext): Promise<VerbResult> {
   const { options } = context;
   if (options.controlMetadataPath !== undefined)
-    throw new Error('metadata on block devices (--control-metadata-path) is not in this release');
+    throw new Error('metadata on block devices (--control-metadata-path) is not supported in this release');
   const offer = await withControl(context, (client) => commonOffer(context, client)).catch(unwrapSetup);
   const config = planServerConfig(offer, {
     replicas: [String(options.msReplicas ?? options.accessPoints ?? 'localhost')],
@@ -43,10 +43,10 @@ async function commonOffer(context: VerbContext, client: ControlClient): Promise
   failOnHostErrors(context, storages.errors, null);
   const groups = groupHosts(networks, ({ interfaces, numacount, corespernuma }) => ({ interfaces, numacount, corespernuma }));
   const [first, ...others] = groups;
-  if (!first) throw new Error('no host answered');
+  if (!first) throw new Error('no host responded');
   if (others.length > 0) {
     const sets = groups.map(({ hosts: alike, value }) => `${hostsText(alike)}: ${jsonText(value.interfaces.map(({ device }) => device))}`);
-    throw new ContextError('hosts need the same network for one configuration', new Error(sets.join('; ')));
+    throw new ContextError('hosts must have the same network layout to share a configuration', new Error(sets.join('; ')));
   }
   const memory = storages.answers.map(({ response }) => (response.sysMemInfo?.memTotalKb ?? 0n) * 1024n);
   return { ...first.value, memoryBytes: memory.reduce((least, bytes) => (bytes < least ? bytes : least)) };

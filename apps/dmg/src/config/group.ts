@@ -12,7 +12,7 @@ function netClass(text: string): string {
 function ports(text: string): number[] {
   return text.split(',').map((part) => {
     const port = Number(part);
-    if (!/^\d+$/.test(part.trim()) || port < 1 || port > PORT_MAX) throw new Error(`${JSON.stringify(part)} is no port`);
+    if (!/^\d+$/.test(part.trim()) || port < 1 || port > PORT_MAX) throw new Error(`${JSON.stringify(part)} is not a valid port`);
     return port;
   });
 }
@@ -25,22 +25,22 @@ export const CONFIG_GROUP: CliGroup = {
     {
       name: 'generate',
       aliases: ['gen'],
-      description: 'write a daos_server.yml for the hosts',
+      description: 'generate a daos_server.yml for the hosts',
       options: [
         { flags: '-l, --host-list <hosts>', description: 'hosts, such as node[1-3,7]:10001' },
-        { flags: '-r, --ms-replicas <hosts>', description: 'servers of the management service, an odd number (localhost)' },
-        { flags: '-a, --access-points <hosts>', description: 'the same, as it was called before', hidden: true },
+        { flags: '-r, --ms-replicas <hosts>', description: 'management service replicas, an odd number of hosts (default: localhost)' },
+        { flags: '-a, --access-points <hosts>', description: 'former name of --ms-replicas', hidden: true },
         {
           flags: '-e, --num-engines <count>',
-          description: 'engines of a server (one for each NUMA node)',
+          description: 'number of engines per server (default: one per NUMA node)',
           parse: unsigned,
           typeName: 'int',
         },
-        { flags: '-s, --scm-only', description: 'no tier for bulk data' },
-        { flags: '-c, --net-class <class>', description: 'ethernet or infiniband (what there is)', parse: netClass },
+        { flags: '-s, --scm-only', description: 'configure only the SCM tier, with no data tier' },
+        { flags: '-c, --net-class <class>', description: 'network class: ethernet or infiniband (default: detected)', parse: netClass },
         { flags: '-p, --net-provider <provider>', description: 'fabric provider' },
-        { flags: '-t, --use-tmpfs-scm', description: 'a RAM disk for the first tier, not a folder' },
-        { flags: '-m, --control-metadata-path <folder>', description: 'not in this release' },
+        { flags: '-t, --use-tmpfs-scm', description: 'use a RAM disk (tmpfs) for the first tier instead of a directory' },
+        { flags: '-m, --control-metadata-path <dir>', description: 'not supported in this release' },
         { flags: '-f, --fabric-ports <ports>', description: 'first port of each engine', parse: ports },
       ],
       run: async (context) => (await import('./generate.js')).run(context),

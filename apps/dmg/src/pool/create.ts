@@ -175,7 +175,7 @@ async function withShare(context: VerbContext, client: ControlClient, params: Po
 function inShares(error: unknown, percent: number | undefined, [scm = 0n, nvme = 0n]: readonly bigint[] = []): unknown {
   if (percent === undefined || !isFault(error, FAULT_SCM_TOO_SMALL, FAULT_NVME_TOO_SMALL)) return error;
   const { domain, code, description } = error;
-  const resolution = `retry the request with a larger share: ${percent}% is ${formatBytes(scm)} of SCM and ${formatBytes(nvme)} of NVMe on each rank`;
+  const resolution = `retry the request with a larger --size: ${percent}% is ${formatBytes(scm)} of SCM and ${formatBytes(nvme)} of NVMe on each rank`;
   return new Fault({ domain, code, description, resolution }, { cause: error });
 }
 

@@ -8,9 +8,9 @@ import { parseMemRatio, parseTierRatio } from './ratio.js';
 const POOL: CliArgument = { name: '<pool label or UUID>', required: true };
 
 export const LIST_POOLS_OPTIONS: readonly CliOption[] = [
-  { flags: '-v, --verbose', description: 'UUIDs, replicas and tiers as well' },
-  { flags: '-n, --no-query', description: 'do not ask the pools for their space' },
-  { flags: '-r, --rebuild-only', description: 'only pools that are being rebuilt' },
+  { flags: '-v, --verbose', description: 'also show UUIDs, service replicas and storage tiers' },
+  { flags: '-n, --no-query', description: 'do not query the pools for space usage' },
+  { flags: '-r, --rebuild-only', description: 'list only pools that are rebuilding' },
 ];
 
 /** A size, or a share of all storage in whole percent. */
@@ -18,7 +18,7 @@ export type PoolSize = { readonly bytes: bigint } | { readonly percent: number }
 
 function poolSize(text: string): PoolSize {
   const share = /^\s*(\d+)\s*%\s*$/.exec(text);
-  if (!share && text.trim().endsWith('%')) throw new Error(`invalid size ${JSON.stringify(text)}: a share is a whole number of percent`);
+  if (!share && text.trim().endsWith('%')) throw new Error(`invalid size ${JSON.stringify(text)}: a percentage must be an integer`);
   if (!share) return { bytes: size(text) };
   const percent = Number(share[1]);
   if (percent <= 0 || percent > 100) {
@@ -51,21 +51,31 @@ const CREATE_OPTIONS: readonly CliOption[] = [
     typeName: 'main.PoolSetPropsFlag',
     repeatable: true,
   },
-  { flags: '-a, --acl-file <file>', description: 'access control list, an entry per line' },
-  { flags: '-z, --size <size>', description: 'size of the pool, or a share such as 80%', parse: poolSize, typeName: 'main.poolSizeFlag' },
+  { flags: '-a, --acl-file <file>', description: 'ACL file, one entry per line' },
+  {
+    flags: '-z, --size <size>',
+    description: 'size of the pool, or a percentage of the available storage such as 80%',
+    parse: poolSize,
+    typeName: 'main.poolSizeFlag',
+  },
   {
     flags: '-t, --tier-ratio <ratio>',
-    description: 'share of each storage tier, such as 6,94',
+    description: 'percentage of the size in each storage tier, such as 6,94',
     parse: parseTierRatio,
     typeName: 'main.tierRatioFlag',
   },
   { flags: '-k, --nranks <count>', description: 'number of ranks', parse: unsigned, typeName: 'uint32' },
   { flags: '-v, --nsvc <count>', description: 'number of service replicas', parse: unsigned, typeName: 'uint32' },
-  sizeOption('-s, --scm-size <size>', 'first tier, per rank'),
-  sizeOption('-n, --nvme-size <size>', 'second tier, per rank'),
-  sizeOption('--meta-size <size>', 'metadata, per rank'),
-  sizeOption('--data-size <size>', 'data, per rank'),
-  { flags: '--mem-ratio <ratio>', description: 'memory file as a share of metadata', parse: parseMemRatio, typeName: 'main.tierRatioFlag' },
+  sizeOption('-s, --scm-size <size>', 'SCM (tier 0) size per rank'),
+  sizeOption('-n, --nvme-size <size>', 'NVMe (tier 1) size per rank'),
+  sizeOption('--meta-size <size>', 'metadata size per rank'),
+  sizeOption('--data-size <size>', 'data size per rank'),
+  {
+    flags: '--mem-ratio <ratio>',
+    description: 'memory file size as a percentage of the metadata size',
+    parse: parseMemRatio,
+    typeName: 'main.tierRatioFlag',
+  },
   { flags: '-r, --ranks <ranks>', description: 'ranks of the pool', parse: ranks, typeName: 'ui.RankSetFlag' },
 ];
 
@@ -84,7 +94,7 @@ const RANKS: CliOption = {
 };
 const TARGETS: CliOption = {
   flags: '--target-idx <indices>',
-  description: 'only these targets of the ranks',
+  description: 'only these target indexes on each rank',
   parse: ranks,
   typeName: 'ui.RankSetFlag',
 };
@@ -111,35 +121,35 @@ export const POOL_GROUP: CliGroup = {
       name: 'destroy',
       description: 'destroy a pool and its data',
       options: [
-        { flags: '-r, --recursive', description: 'with its containers' },
-        { flags: '-f, --force', description: 'even when it is in use' },
+        { flags: '-r, --recursive', description: 'also destroy its containers' },
+        { flags: '-f, --force', description: 'destroy the pool even if it has open handles' },
       ],
       args: [POOL],
       run: async (context) => (await import('./destroy.js')).runDestroy(context),
     },
     {
       name: 'drain',
-      description: 'take ranks out of use in order',
+      description: 'drain ranks: migrate their data to other ranks',
       options: [RANKS, TARGETS],
       args: [POOL],
       run: async (context) => (await import('./change_ranks.js')).runDrain(context),
     },
     {
       name: 'evict',
-      description: 'close all handles of a pool',
+      description: 'evict all open handles of a pool',
       args: [POOL],
       run: async (context) => (await import('./destroy.js')).runEvict(context),
     },
     {
       name: 'exclude',
-      description: 'take ranks out of use at once',
-      options: [RANKS, TARGETS, { flags: '-f, --force', description: 'even when data is lost by it' }],
+      description: 'exclude ranks from a pool immediately',
+      options: [RANKS, TARGETS, { flags: '-f, --force', description: 'exclude even if it causes data loss' }],
       args: [POOL],
       run: async (context) => (await import('./change_ranks.js')).runExclude(context),
     },
     {
       name: 'extend',
-      description: 'add ranks',
+      description: 'extend a pool with more ranks',
       options: [RANKS],
       args: [POOL],
       run: async (context) => (await import('./extend.js')).run(context),
@@ -167,7 +177,7 @@ export const POOL_GROUP: CliGroup = {
     {
       name: 'overwrite-acl',
       description: 'replace the access control list',
-      options: [{ flags: '-a, --acl-file <file>', description: 'an entry per line', required: true }],
+      options: [{ flags: '-a, --acl-file <file>', description: 'ACL file, one entry per line', required: true }],
       args: [POOL],
       run: async (context) => (await import('./acl.js')).runOverwrite(context),
     },
@@ -175,10 +185,10 @@ export const POOL_GROUP: CliGroup = {
       name: 'query',
       description: 'show state, health and space',
       options: [
-        { flags: '-t, --health-only', description: 'without space' },
-        { flags: '-e, --show-enabled', description: 'ranks in use as well' },
-        { flags: '-w, --watch', description: 'show how far a rebuild is, until it has ended' },
-        { flags: '--no-self-heal-check', description: 'do not compare self-healing policies' },
+        { flags: '-t, --health-only', description: 'show health only, without space usage' },
+        { flags: '-e, --show-enabled', description: 'also show enabled ranks' },
+        { flags: '-w, --watch', description: 'show rebuild progress until the rebuild finishes' },
+        { flags: '--no-self-heal-check', description: 'do not check the pool and system self_heal policies' },
       ],
       args: [POOL],
       run: async (context) => (await import('./query.js')).run(context),
@@ -190,7 +200,7 @@ export const POOL_GROUP: CliGroup = {
         { flags: '--rank <rank>', description: 'rank of the targets', required: true, parse: unsigned, typeName: 'uint32' },
         {
           flags: '--target-idx <indices>',
-          description: 'targets, such as 0,2-3; all when absent',
+          description: 'target indexes, such as 0,2-3 (default: all)',
           parse: ranks,
           typeName: 'ui.RankSetFlag',
         },
@@ -204,14 +214,14 @@ export const POOL_GROUP: CliGroup = {
       commands: [
         {
           name: 'start',
-          description: 'start it again where it was stopped',
+          description: 'resume a stopped rebuild',
           args: [POOL],
           run: async (context) => (await import('./rebuild.js')).run(context, 'start'),
         },
         {
           name: 'stop',
-          description: 'stop it',
-          options: [{ flags: '-f, --force', description: 'even when it fails again and again' }],
+          description: 'stop a running rebuild',
+          options: [{ flags: '-f, --force', description: 'stop even a rebuild that is failing repeatedly' }],
           args: [POOL],
           run: async (context) => (await import('./rebuild.js')).run(context, 'stop'),
         },
@@ -220,30 +230,30 @@ export const POOL_GROUP: CliGroup = {
     {
       name: 'reintegrate',
       aliases: ['reint'],
-      description: 'take ranks into use again',
+      description: 'reintegrate ranks into a pool',
       options: [RANKS, TARGETS],
       args: [POOL],
       run: async (context) => (await import('./change_ranks.js')).runReintegrate(context),
     },
     {
       name: 'set-prop',
-      description: 'change properties',
+      description: 'set properties',
       args: [POOL, { name: '<key:val[,key:val1[;val2...]...]>', required: true }],
       run: async (context) => (await import('./properties.js')).runSet(context),
     },
     {
       name: 'update-acl',
-      description: 'add or change entries',
+      description: 'add or modify ACL entries',
       options: [
-        { flags: '-a, --acl-file <file>', description: 'an entry per line' },
-        { flags: '-e, --entry <entry>', description: 'one entry' },
+        { flags: '-a, --acl-file <file>', description: 'ACL file, one entry per line' },
+        { flags: '-e, --entry <entry>', description: 'a single ACL entry' },
       ],
       args: [POOL],
       run: async (context) => (await import('./acl.js')).runUpdate(context),
     },
     {
       name: 'upgrade',
-      description: "bring the pool's layout to this release's",
+      description: 'upgrade a pool to the format of this release',
       args: [POOL],
       run: async (context) => (await import('./upgrade.js')).run(context),
     },

@@ -8,19 +8,20 @@ const REASONS: readonly (readonly [Change, string, string])[] = [
   [
     'exclude',
     'DER_RF',
-    'Excluding it would cost the pool data that no other rank holds. If the rank can come back, wait for it; ' +
-      '--force excludes it all the same',
+    'Excluding this rank would lose data that no other rank holds. If the rank can be restarted, wait for it; use --force to exclude ' +
+      'it anyway',
   ],
   [
     'reintegrate',
     'DER_RF',
-    'What the rank holds is deleted when it is taken back, and another rank is away that may have the only other replicas. ' +
-      'Start that one first (dmg system query)',
+    'Reintegration discards the data on this rank, and another rank that is down may hold the only other replicas. Start that rank ' +
+      'first (see dmg system query)',
   ],
   [
     'reintegrate',
     'DER_NO_PERM',
-    'The rank missed what was written while it was excluded. Set the pool property reintegration:data_sync, and it is filled anew',
+    'The rank missed the writes made while it was excluded. Set the pool property reintegration:data_sync so that reintegration ' +
+      'rebuilds its data',
   ],
 ];
 

@@ -4,47 +4,56 @@ import { parseMemRatio } from '../pool/ratio.js';
 import { unsigned } from '../unsigned.js';
 
 const HOST_LIST: CliOption = { flags: '-l, --host-list <hosts>', description: 'hosts, such as node[1-3,7]:10001' };
-const PCI_ADDRESS: CliOption = { flags: '-a, --pci-address <address>', description: 'of the SSD, such as 0000:81:00.0', required: true };
-const VERBOSE: CliOption = { flags: '-v, --verbose', description: 'every device' };
+const PCI_ADDRESS: CliOption = {
+  flags: '-a, --pci-address <address>',
+  description: 'PCI address of the SSD, such as 0000:81:00.0',
+  required: true,
+};
+const VERBOSE: CliOption = { flags: '-v, --verbose', description: 'show every device' };
 
-const HOST: CliOption = { flags: '-l, --host <host>', description: 'the host, a single one', required: true };
-const RANK: CliOption = { flags: '-r, --rank <rank>', description: 'only of this rank', parse: unsigned, typeName: 'uint32' };
+const HOST: CliOption = { flags: '-l, --host <host>', description: 'a single host', required: true };
+const RANK: CliOption = { flags: '-r, --rank <rank>', description: 'only this rank', parse: unsigned, typeName: 'uint32' };
 const DEVICES: CliArgument = { name: '[ids]' };
 
 export const STORAGE_GROUP: CliGroup = {
   name: 'storage',
   aliases: ['sto'],
-  description: 'storage of hosts',
+  description: 'manage server storage',
   commands: [
     {
       name: 'format',
-      description: 'prepare storage for use',
+      description: 'format storage for use by DAOS',
       options: [
         HOST_LIST,
         VERBOSE,
-        { flags: '--force', description: 'format again what is formatted: destroys data' },
-        { flags: '--replace', description: 'take over the ranks that the engines had' },
+        { flags: '--force', description: 'reformat storage that is already formatted (destroys data)' },
+        { flags: '--replace', description: 'reuse the ranks that the engines had before' },
       ],
       run: async (context) => (await import('./format.js')).run(context),
     },
     {
       name: 'led',
-      description: 'device lights',
+      description: 'manage device LEDs',
       commands: [
         {
           name: 'check',
-          description: 'show whether they blink',
+          description: 'show the LED state',
           options: [HOST_LIST],
           args: [DEVICES],
           run: async (context) => (await import('./manage.js')).runLedCheck(context),
         },
         {
           name: 'identify',
-          description: 'let them blink',
+          description: 'blink the LED to identify a device',
           options: [
             HOST_LIST,
-            { flags: '--timeout <minutes>', description: 'for so long; 0: until a reset (2)', parse: unsigned, typeName: 'uint32' },
-            { flags: '--reset', description: 'end that' },
+            {
+              flags: '--timeout <minutes>',
+              description: 'minutes to blink; 0: until reset (default: 2)',
+              parse: unsigned,
+              typeName: 'uint32',
+            },
+            { flags: '--reset', description: 'stop blinking' },
           ],
           args: [DEVICES],
           run: async (context) => (await import('./manage.js')).runLedIdentify(context),
@@ -53,20 +62,20 @@ export const STORAGE_GROUP: CliGroup = {
     },
     {
       name: 'nvme-add-device',
-      description: 'give an SSD that was put in to an engine',
+      description: 'add a hot-plugged SSD to an engine',
       options: [
         HOST_LIST,
         PCI_ADDRESS,
         {
           flags: '-e, --engine-index <index>',
-          description: 'which engine of the host',
+          description: 'index of the engine on the host',
           required: true,
           parse: unsigned,
           typeName: 'uint32',
         },
         {
           flags: '-t, --tier-index <index>',
-          description: 'which storage tier (the first one of devices)',
+          description: 'index of the storage tier (default: the first block device tier)',
           parse: unsigned,
           typeName: 'int32',
         },
@@ -75,13 +84,13 @@ export const STORAGE_GROUP: CliGroup = {
     },
     {
       name: 'nvme-rebind',
-      description: 'give an SSD that was put in to the driver that engines use',
+      description: 'bind a hot-plugged SSD to the driver that engines use',
       options: [HOST_LIST, PCI_ADDRESS],
       run: async (context) => (await import('./nvme.js')).runRebind(context),
     },
     {
       name: 'query',
-      description: 'use of storage',
+      description: 'query storage usage and devices',
       commands: [
         {
           name: 'list-devices',
@@ -89,32 +98,32 @@ export const STORAGE_GROUP: CliGroup = {
           options: [
             HOST_LIST,
             RANK,
-            { flags: '-b, --health', description: 'errors so far as well' },
+            { flags: '-b, --health', description: 'also show health statistics' },
             { flags: '-u, --uuid <uuid>', description: 'only this device' },
-            { flags: '-e, --show-evicted', description: 'only faulty ones' },
+            { flags: '-e, --show-evicted', description: 'only faulty devices' },
           ],
           run: async (context) => (await import('./devices.js')).runDevices(context),
         },
         {
           name: 'list-pools',
-          description: "pools with data on engines' devices",
+          description: "list the pools with data on the engines' devices",
           options: [
             HOST_LIST,
             RANK,
             { flags: '-u, --uuid <uuid>', description: 'only this pool' },
-            { flags: '-v, --verbose', description: 'blobs as well' },
+            { flags: '-v, --verbose', description: 'also show blobs' },
           ],
           run: async (context) => (await import('./devices.js')).runPools(context),
         },
         {
           name: 'usage',
-          description: 'used and free space',
+          description: 'show used and free space',
           options: [
             HOST_LIST,
-            { flags: '-u, --show-usable', description: 'what new pools can take of it, where metadata is on SSDs' },
+            { flags: '-u, --show-usable', description: 'show the space usable by new pools (MD-on-SSD mode only)' },
             {
               flags: '--mem-ratio <ratio>',
-              description: 'for that: memory file as a share of metadata',
+              description: 'with --show-usable: memory file size as a percentage of the metadata size',
               parse: parseMemRatio,
               typeName: 'main.tierRatioFlag',
             },
@@ -129,11 +138,15 @@ export const STORAGE_GROUP: CliGroup = {
       commands: [
         {
           name: 'nvme',
-          description: 'put a device in the place of a faulty one',
+          description: 'replace a faulty device',
           options: [
             HOST,
-            { flags: '--old-uuid <uuid>', description: 'the faulty device', required: true },
-            { flags: '--new-uuid <uuid>', description: 'the new device; the same UUID brings the old one back', required: true },
+            { flags: '--old-uuid <uuid>', description: 'UUID of the faulty device', required: true },
+            {
+              flags: '--new-uuid <uuid>',
+              description: 'UUID of the new device; pass the old UUID to reuse the faulty device',
+              required: true,
+            },
           ],
           run: async (context) => (await import('./manage.js')).runReplace(context),
         },
@@ -142,20 +155,20 @@ export const STORAGE_GROUP: CliGroup = {
     {
       name: 'scan',
       description: 'show storage devices',
-      options: [HOST_LIST, VERBOSE, { flags: '-n, --nvme-health', description: 'health of SSDs' }],
+      options: [HOST_LIST, VERBOSE, { flags: '-n, --nvme-health', description: 'show SSD health statistics' }],
       run: async (context) => (await import('./scan.js')).run(context),
     },
     {
       name: 'set',
-      description: 'change devices',
+      description: 'set device state',
       commands: [
         {
           name: 'nvme-faulty',
-          description: 'take a device out of service for good',
+          description: 'permanently mark a device as faulty',
           options: [
             HOST,
-            { flags: '-u, --uuid <uuid>', description: 'the device', required: true },
-            { flags: '-f, --force', description: 'do not ask' },
+            { flags: '-u, --uuid <uuid>', description: 'UUID of the device', required: true },
+            { flags: '-f, --force', description: 'do not prompt for confirmation' },
           ],
           run: async (context) => (await import('./manage.js')).runSetFaulty(context),
         },

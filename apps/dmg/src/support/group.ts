@@ -7,7 +7,7 @@ export const SUPPORT_GROUP: CliGroup = {
   commands: [
     {
       name: 'collect-log',
-      description: 'gather logs, configuration and the state of the system in a folder',
+      description: 'collect logs, configuration and system state in a directory',
       options: [{ flags: '-l, --host-list <hosts>', description: 'hosts, such as node[1-3,7]:10001' }, ...COLLECT_LOG_OPTIONS],
       run: async (context) => (await import('./collect_log.js')).run(context),
     },

@@ -19,9 +19,9 @@ const SELECTION_OPTIONS: readonly CliOption[] = [
   { flags: '--rank-hosts <hosts>', description: 'ranks on these hosts' },
 ];
 
-const IGNORE_EXCLUDED: CliOption = { flags: '--ignore-admin-excluded', description: 'leave out ranks that were excluded by hand' };
+const IGNORE_EXCLUDED: CliOption = { flags: '--ignore-admin-excluded', description: 'skip administratively excluded ranks' };
 
-const POOL_NAMES: CliOption = { flags: '-v, --verbose', description: 'names of the pools as well' };
+const POOL_NAMES: CliOption = { flags: '-v, --verbose', description: 'also show pool names' };
 
 function keysArgument(what: string, required: boolean): CliArgument {
   const name = `system ${what} (key[,key...])`;
@@ -31,18 +31,18 @@ function keysArgument(what: string, required: boolean): CliArgument {
 export const SYSTEM_GROUP: CliGroup = {
   name: 'system',
   aliases: ['sys'],
-  description: 'members of the system',
+  description: 'manage the DAOS system and its ranks',
   commands: [
     {
       name: 'cleanup',
       description: 'close the pool handles that a client machine left open',
-      options: [{ flags: '-v, --verbose', description: 'how many, by pool' }],
+      options: [{ flags: '-v, --verbose', description: 'show the number of handles closed in each pool' }],
       args: [{ name: 'machine to cleanup', required: true }],
       run: async (context) => (await import('./cleanup.js')).run(context),
     },
     {
       name: 'clear-exclude',
-      description: 'let excluded ranks back in at their next start',
+      description: 'clear the administrative exclusion so that ranks can rejoin',
       options: SELECTION_OPTIONS,
       run: async (context) => (await import('./exclude.js')).run(context, true),
     },
@@ -54,18 +54,18 @@ export const SYSTEM_GROUP: CliGroup = {
     },
     {
       name: 'drain',
-      description: 'take ranks out of use in all pools, in order',
+      description: 'drain ranks from all pools',
       options: SELECTION_OPTIONS,
       run: async (context) => (await import('./drain.js')).run(context, false),
     },
     {
       name: 'erase',
-      description: 'forget members and pools: storage has to be formatted again',
+      description: "erase the system's membership and pool records; storage must then be reformatted",
       run: async (context) => (await import('./erase.js')).run(context),
     },
     {
       name: 'exclude',
-      description: 'keep ranks out of the system until they are cleared',
+      description: 'administratively exclude ranks until clear-exclude is run',
       options: SELECTION_OPTIONS,
       run: async (context) => (await import('./exclude.js')).run(context, false),
     },
@@ -84,7 +84,7 @@ export const SYSTEM_GROUP: CliGroup = {
     {
       name: 'leader-query',
       description: "show the management service's leader",
-      options: [{ flags: '-N, --down-replicas', description: 'only replicas that do not answer' }],
+      options: [{ flags: '-N, --down-replicas', description: 'show only unresponsive replicas' }],
       run: async (context) => (await import('./leader_query.js')).run(context),
     },
     {
@@ -98,7 +98,7 @@ export const SYSTEM_GROUP: CliGroup = {
       description: 'show ranks and their states',
       options: [
         ...SELECTION_OPTIONS,
-        { flags: '-v, --verbose', description: 'addresses, UUIDs and reasons as well' },
+        { flags: '-v, --verbose', description: 'also show addresses, UUIDs and reasons' },
         { flags: '--not-ok', description: 'only ranks that are not joined' },
         {
           flags: '--with-states <states>',
@@ -111,18 +111,18 @@ export const SYSTEM_GROUP: CliGroup = {
     },
     {
       name: 'rebuild',
-      description: 'rebuild of all pools',
+      description: 'control rebuild in all pools',
       commands: [
         {
           name: 'start',
-          description: 'start it again where it was stopped',
+          description: 'resume a stopped rebuild',
           options: [POOL_NAMES],
           run: async (context) => (await import('./rebuild.js')).run(context, 'start'),
         },
         {
           name: 'stop',
-          description: 'stop it',
-          options: [POOL_NAMES, { flags: '-f, --force', description: 'even when it fails again and again' }],
+          description: 'stop a running rebuild',
+          options: [POOL_NAMES, { flags: '-f, --force', description: 'stop even a rebuild that is failing repeatedly' }],
           run: async (context) => (await import('./rebuild.js')).run(context, 'stop'),
         },
       ],
@@ -130,7 +130,7 @@ export const SYSTEM_GROUP: CliGroup = {
     {
       name: 'reintegrate',
       aliases: ['reint'],
-      description: 'take ranks into use again in all pools',
+      description: 'reintegrate ranks into all pools',
       options: SELECTION_OPTIONS,
       run: async (context) => (await import('./drain.js')).run(context, true),
     },
@@ -140,7 +140,7 @@ export const SYSTEM_GROUP: CliGroup = {
       commands: [
         {
           name: 'eval',
-          description: 'do now what the policy says about ranks that are gone',
+          description: 'apply the self_heal policy to dead ranks now',
           run: async (context) => (await import('./self_heal.js')).run(context),
         },
       ],
@@ -153,7 +153,7 @@ export const SYSTEM_GROUP: CliGroup = {
     },
     {
       name: 'set-prop',
-      description: 'change properties',
+      description: 'set properties',
       args: [{ name: 'system properties to set (key:val[,key:val...])', required: true }],
       run: async (context) => (await import('./properties.js')).runSet(context),
     },
@@ -170,7 +170,7 @@ export const SYSTEM_GROUP: CliGroup = {
         ...SELECTION_OPTIONS,
         IGNORE_EXCLUDED,
         { flags: '--force', description: 'kill the engines (the default)' },
-        { flags: '--full', description: 'stop the engines in order', hidden: true },
+        { flags: '--full', description: 'shut the engines down gracefully', hidden: true },
       ],
       run: async (context) => (await import('./start_stop.js')).runStop(context),
     },

@@ -24,6 +24,6 @@ export async function run(context: VerbContext): Promise<VerbResult> {
   await mkdir(folder, { recursive: true });
   await writeFile(file, yamlText(content));
   context.io.print(`Wrote ${file}: start Prometheus with --config.file=${file}\n`);
-  context.io.notice(`Servers answer when their configuration has telemetry_port: ${METRICS_PORT_DEFAULT}`);
+  context.io.notice(`Servers export metrics only if their configuration sets telemetry_port: ${METRICS_PORT_DEFAULT}`);
   return { json: { config_file: file, targets: hosts } };
 }

@@ -72,14 +72,14 @@ export class ClientArray implements ArrayObject, ArrayShape {
     if (dc.type !== ObjectType.ARRAY) throw new DaosError('INVAL', `object ${objectIdToString(oid)} stores no array attributes`);
     const iod: Iod = { akey: ARRAY_AKEY, type: IodType.SINGLE, size: 0, recxs: NO_RECXS };
     const [found] = await dcObjFetch(dc, ATTR_DKEY, [iod], [], opOf(options));
-    if (!found || found.size === 0) throw new DaosError('NONEXIST', `there is no array ${objectIdToString(oid)}`);
+    if (!found || found.size === 0) throw new DaosError('NONEXIST', `array ${objectIdToString(oid)} does not exist`);
     const attr = Buffer.from(found.data.buffer, found.data.byteOffset, found.data.length);
     if (attr.length !== ATTR_BYTES || attr.readBigUInt64LE(0) !== ATTR_MAGIC) {
-      throw new DaosError('NO_PERM', `the attributes of array ${objectIdToString(oid)} are not an array's`);
+      throw new DaosError('NO_PERM', `array ${objectIdToString(oid)} has malformed attributes`);
     }
     const shape = { cellSize: Number(attr.readBigUInt64LE(8)), chunkSize: Number(attr.readBigUInt64LE(16)) };
     if (shape.cellSize === 0 || shape.chunkSize === 0) {
-      throw new DaosError('NO_PERM', `the attributes of array ${objectIdToString(oid)} have a size of zero`);
+      throw new DaosError('NO_PERM', `array ${objectIdToString(oid)} has a stored cell size or chunk size of zero`);
     }
     return new ClientArray(dc, shape.cellSize, shape.chunkSize);
   }
@@ -88,7 +88,7 @@ export class ClientArray implements ArrayObject, ArrayShape {
   static openWithAttr(cont: DcCont, oid: ObjectId, shape: ArrayShape, mode: 'ro' | 'rw', at?: Tx): ClientArray {
     const dc = openArray(cont, oid, mode);
     if (dc.type === ObjectType.ARRAY) {
-      throw new DaosError('INVAL', `array ${objectIdToString(oid)} stores its attributes; open it without giving them`);
+      throw new DaosError('INVAL', `array ${objectIdToString(oid)} stores its attributes; open it without specifying them`);
     }
     checkShape(shape);
     return new ClientArray(dc, shape.cellSize, shape.chunkSize, at);
@@ -162,7 +162,7 @@ export class ClientArray implements ArrayObject, ArrayShape {
   }
 
   async grow(size: bigint, options: OpOptions = {}): Promise<void> {
-    if (size < 0n) throw new DaosError('INVAL', `an array cannot have the size ${size}`);
+    if (size < 0n) throw new DaosError('INVAL', `invalid array size ${size}`);
     this.dc.check(true);
     if (size > (await this.getSize(options))) await growArray(this.dc, this, size, changeOf(options));
   }
@@ -185,7 +185,7 @@ export class ClientArray implements ArrayObject, ArrayShape {
   }
 
   async seek(what: 'data' | 'hole', from: bigint, options: ArrayOptions = {}): Promise<bigint | undefined> {
-    if (from < 0n) throw new DaosError('INVAL', `an array has no index ${from}`);
+    if (from < 0n) throw new DaosError('INVAL', `invalid array index ${from}: must not be negative`);
     const size = await this.getSize(options);
     if (from >= size) return undefined;
     const found = await (what === 'data' ? seekData : seekHole)(this.dc, BigInt(this.chunkSize), from, opOf(options, this.at));
@@ -198,7 +198,7 @@ export class ClientArray implements ArrayObject, ArrayShape {
    * first. A given transaction does not see what it has written itself.
    */
   async setSize(size: bigint, options: ArrayOptions = {}): Promise<void> {
-    if (size < 0n) throw new DaosError('INVAL', `an array cannot have the size ${size}`);
+    if (size < 0n) throw new DaosError('INVAL', `invalid array size ${size}`);
     this.dc.check(true);
     await (options.tx ? resizeArray : setArraySize)(this.dc, this, size, changeOf(options));
   }
@@ -222,10 +222,10 @@ export class ClientArray implements ArrayObject, ArrayShape {
       if (idx < 0n || nr < 0n) throw new DaosError('INVAL', `range {${idx},${nr}} is negative`);
     }
     if (bytes !== undefined && recordsOf(list) * BigInt(this.cellSize) !== BigInt(bytes)) {
-      throw new DaosError('INVAL', `ranges of ${recordsOf(list) * BigInt(this.cellSize)} bytes with a buffer of ${bytes} bytes`);
+      throw new DaosError('INVAL', `the ranges total ${recordsOf(list) * BigInt(this.cellSize)} bytes, but the buffer is ${bytes} bytes`);
     }
     if (list.length > LIST_IO_RANGES_MAX && list.every(({ nr }) => nr <= LIST_IO_SMALL_RECORDS)) {
-      throw new DaosError('NOTSUPPORTED', `${list.length} small ranges in one call, at most ${LIST_IO_RANGES_MAX} are possible`);
+      throw new DaosError('NOTSUPPORTED', `too many small ranges in one call: ${list.length} (maximum ${LIST_IO_RANGES_MAX})`);
     }
     return list;
   }
@@ -254,7 +254,7 @@ function checkShape({ cellSize, chunkSize }: ArrayShape): void {
     ['chunk', chunkSize],
   ] as const) {
     if (!Number.isInteger(value) || value < 1 || value > SHAPE_MAX) {
-      throw new DaosError('INVAL', `${name} size ${value}; possible are 1 to ${SHAPE_MAX}`);
+      throw new DaosError('INVAL', `invalid ${name} size ${value}: must be 1 to ${SHAPE_MAX}`);
     }
   }
 }

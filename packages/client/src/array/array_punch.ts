@@ -76,5 +76,5 @@ function spanOf({ idx, nr }: Recx, { chunkSize }: ArrayShape): bigint {
 function fittingTransaction(range: Recx, shape: ArrayShape): Recx {
   const span = spanOf(range, shape);
   if (span <= TX_OPS_MAX) return range;
-  throw new DaosError('OVERFLOW', `a transaction punches at most ${TX_OPS_MAX} chunks, not ${span}: punch them outside of one`);
+  throw new DaosError('OVERFLOW', `cannot punch ${span} chunks in a transaction (maximum ${TX_OPS_MAX}); punch them outside a transaction`);
 }

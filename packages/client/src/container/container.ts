@@ -136,7 +136,7 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
     try {
       if (await registry.find(at, options)) await registry.remove(at, options);
     } catch (error) {
-      log.warn(`the object id table of snapshot ${at} is left; oitDestroy removes it`, { error: String(error) });
+      log.warn(`cannot remove the object ID table of snapshot ${at}; remove it with oitDestroy`, { error: String(error) });
     }
   }
 
@@ -221,7 +221,7 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
 }
 
 function noTable(epoch: Epoch): DaosError {
-  return new DaosError('NONEXIST', `snapshot ${epoch} has no object id table; make one with oitCreate`);
+  return new DaosError('NONEXIST', `snapshot ${epoch} has no object ID table; create one with oitCreate`);
 }
 
 function classIdOf(name: string): number {
@@ -231,5 +231,5 @@ function classIdOf(name: string): number {
     .slice(0, 8)
     .map((known) => known.name)
     .join(', ');
-  throw new DaosError('INVAL', `unknown object class "${name}"; known are for example ${examples}`);
+  throw new DaosError('INVAL', `unknown object class "${name}"; valid classes include ${examples}`);
 }

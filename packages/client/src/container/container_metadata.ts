@@ -129,13 +129,13 @@ export abstract class ClientContainerMetadata implements ContainerMetadata {
   async destroySnapshot(epoch: Epoch | { readonly lo: Epoch; readonly hi: Epoch }, options?: OpOptions): Promise<void> {
     this.check();
     const { lo, hi } = typeof epoch === 'bigint' ? { lo: epoch, hi: epoch } : epoch;
-    if (lo !== hi || lo <= 0n) throw new DaosError('INVAL', `${lo}-${hi} is not the epoch of one snapshot`);
+    if (lo !== hi || lo <= 0n) throw new DaosError('INVAL', `${lo}-${hi} does not identify a single snapshot`);
     await dcContDestroySnapshot(this.dc, lo, options);
   }
 
   async rollback(epoch: Epoch): Promise<void> {
     this.check();
-    throw new DaosError('NOSYS', `a container cannot be rolled back (to epoch ${epoch})`);
+    throw new DaosError('NOSYS', `container rollback is not supported (requested epoch ${epoch})`);
   }
 
   async aggregate(epoch: Epoch = 0n, options?: OpOptions): Promise<void> {

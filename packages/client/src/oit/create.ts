@@ -25,7 +25,7 @@ export async function createOit(cont: DcCont, epoch: Epoch, user: ObjectId, opti
   if (await registry.finish(epoch, await fill(cont, epoch, oid, options), options)) return;
   // whoever it was has removed this table before its last ids came
   await dcObjPunch(dcObjOpen(cont, oid, { writable: true }), options);
-  throw new DaosError('BUSY', `somebody else makes or removes the object id table of snapshot ${epoch}`);
+  throw new DaosError('BUSY', `another client is creating or destroying the object id table of snapshot ${epoch}`);
 }
 
 async function fill(cont: DcCont, epoch: Epoch, oid: ObjectId, options: OpOptions): Promise<OitPlace> {

@@ -38,7 +38,7 @@ function encodePlace({ oid, buckets }: OitPlace): Buffer {
 function decodePlace(data: Uint8Array): OitPlace {
   const bytes = Buffer.from(data.buffer, data.byteOffset, data.length);
   if (bytes.length !== PLACE_BYTES)
-    throw new DaosError('DF_INVAL', `the place of an object id table has ${bytes.length} bytes, not ${PLACE_BYTES}`);
+    throw new DaosError('DF_INVAL', `corrupt object ID table location record: ${bytes.length} bytes, expected ${PLACE_BYTES}`);
   return { oid: { lo: bytes.readBigUInt64LE(0), hi: bytes.readBigUInt64LE(8) }, buckets: bytes.readUInt32LE(16) };
 }
 

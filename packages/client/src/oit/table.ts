@@ -36,7 +36,7 @@ function oidKey({ hi, lo }: ObjectId): Buffer {
 }
 
 function keyOid(key: Uint8Array): ObjectId {
-  if (key.length !== OID_BYTES) throw new DaosError('DF_INVAL', `an object id table has an id of ${key.length} bytes`);
+  if (key.length !== OID_BYTES) throw new DaosError('DF_INVAL', `corrupt object ID table: it contains an ID of ${key.length} bytes`);
   const view = new DataView(key.buffer, key.byteOffset, OID_BYTES);
   return { lo: view.getBigUint64(0, true), hi: view.getBigUint64(8, true) };
 }
@@ -66,8 +66,8 @@ export class ClientObjectIdTable implements ObjectIdTable {
 
   async list(options: ListOptions & { only?: Only } = {}): Promise<ListPage<ObjectId>> {
     const { anchor, limit = PAGE_IDS_DEFAULT, only, ...op } = options;
-    if (!Number.isInteger(limit) || limit < 1) throw new DaosError('INVAL', `a page of ${limit} ids`);
-    if (anchor && anchor.length < BUCKET_BYTES) throw new DaosError('INVAL', 'not an anchor of an object id table');
+    if (!Number.isInteger(limit) || limit < 1) throw new DaosError('INVAL', `invalid limit ${limit}: must be a positive integer`);
+    if (anchor && anchor.length < BUCKET_BYTES) throw new DaosError('INVAL', 'invalid anchor for an object ID table');
     let bucket = anchor ? Buffer.from(anchor).readUInt32LE() : 0;
     let inner = anchor && anchor.length > BUCKET_BYTES ? anchor.subarray(BUCKET_BYTES) : undefined;
     const items: ObjectId[] = [];
@@ -83,7 +83,7 @@ export class ClientObjectIdTable implements ObjectIdTable {
 
   async mark(oid: ObjectId, marker: Uint8Array | undefined, options?: OpOptions): Promise<void> {
     if (marker && (marker.length === 0 || marker.length > MARKER_BYTES_MAX)) {
-      throw new DaosError('INVAL', `a marker has 1 to ${MARKER_BYTES_MAX} bytes, not ${marker.length}`);
+      throw new DaosError('INVAL', `a marker must be 1 to ${MARKER_BYTES_MAX} bytes, not ${marker.length}`);
     }
     const value = marker ? Buffer.concat([UNMARKED, marker]) : UNMARKED;
     const akey = oidKey(oid);

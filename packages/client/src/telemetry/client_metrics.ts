@@ -139,7 +139,7 @@ export class ClientMetrics implements RequestMeter {
 
   private addBlock(kind: BlockKind, pool: Uuid = UUID_NIL, container: Uuid = UUID_NIL): void {
     if (!this.hasRoom()) {
-      if (!this.isFull) log.warn('this process has used so many pools and containers that no more have metrics', { pool, container });
+      if (!this.isFull) log.warn('client metrics limit reached: additional pools and containers will have no metrics', { pool, container });
       this.isFull = true;
       return;
     }

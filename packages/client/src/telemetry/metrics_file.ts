@@ -23,7 +23,8 @@ export function newMetricsFile(jobId: string): Uint8Array<ArrayBuffer> {
 /** The cells of a file that is memory. Throws INVAL when it is of another version. */
 export function metricsCells(file: ArrayBuffer): Float64Array {
   const header = Buffer.from(file, 0, HEADER_BYTES);
-  if (header.toString('latin1', 0, MAGIC.length) !== MAGIC) throw new GurtError('INVAL', 'a file of metrics has another version');
+  if (header.toString('latin1', 0, MAGIC.length) !== MAGIC)
+    throw new GurtError('INVAL', 'the client metrics file has an unsupported version');
   return new Float64Array(file, HEADER_BYTES);
 }
 

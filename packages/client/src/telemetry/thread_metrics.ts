@@ -55,7 +55,7 @@ async function sharedMemory(agent: Agent, system: string, jobId: string, thread:
     metricsCells(memory);
     return memory;
   } catch (error) {
-    log.warn(`the daos_agent does not export the metrics of this process: ${String(error)}`);
+    log.warn(`daos_agent cannot export the metrics of this process: ${String(error)}`);
     return undefined;
   }
 }
@@ -67,7 +67,7 @@ function dump(metrics: ClientMetrics, dir: string, jobId: string, thread: number
     mkdirSync(dir, { recursive: true, mode: DUMP_DIR_MODE });
     writeFileSync(join(dir, `${name.replaceAll('/', '_')}.csv`), formatMetricCsv(`${jobId}/${process.pid}`, all));
   } catch (error) {
-    log.warn(`the metrics of this process are lost: ${String(error)}`);
+    log.warn(`cannot save the metrics of this process: ${String(error)}`);
   }
 }
 

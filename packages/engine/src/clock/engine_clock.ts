@@ -101,7 +101,7 @@ export class EngineClock {
   private async passLatest(): Promise<void> {
     const leftMs = (): number => this.latestMs - this.own.reading().ms;
     if (leftMs() > LEAD_MS_MIN) {
-      log.note(`waiting ${Math.ceil(leftMs() / 1000)} s for this host's clock to pass the times of what is stored`);
+      log.note(`waiting ${Math.ceil(leftMs() / 1000)} s for this host's clock to pass the latest stored timestamp`);
     }
     while (leftMs() >= 0) await new Promise((resolve) => setTimeout(resolve, leftMs() + 1));
   }
@@ -121,7 +121,7 @@ export class EngineClock {
     const reading = this.own.reading();
     this.own.goOnFrom(reading);
     host.spread(reading).catch((error: unknown) => {
-      log.error(`a thread's clock was not told that the host's was set back: ${String(error)}`);
+      log.error(`cannot notify a thread that the host clock was set back: ${String(error)}`);
     });
     host.wasSetBack(aheadMs);
   }
@@ -133,7 +133,7 @@ export class EngineClock {
       await this.mark.write({ boundMs, nowMs, hostMs: nowMs - this.own.aheadMs(), leadMs: this.leadMs, ...hostRun() });
       this.boundMs = boundMs;
     } catch (error) {
-      this.complaints.run('', () => log.error(`how far the clock has come cannot be stored: ${String(error)}`));
+      this.complaints.run('', () => log.error(`cannot persist the clock's high-water mark: ${String(error)}`));
     }
   }
 }

@@ -47,7 +47,7 @@ export class IncastVariables {
   create({ group, classes, isChecking = false }: IvNamespaceSpec): IvNamespace<IvWireClass> {
     const { context, clock = systemClock } = this.options;
     if (this.aborter.signal.aborted) throw new DaosError('SHUTDOWN', `namespace ${group.id}: the engine is stopping`);
-    if (group.primary !== context.group) throw new DaosError('INVAL', `namespace ${group.id}: its group is of another context`);
+    if (group.primary !== context.group) throw new DaosError('INVAL', `namespace ${group.id}: its group belongs to another context`);
     const transport = new CartIvTransport({ context, group, classes, signal: this.aborter.signal });
     const namespace = new IvNamespace({ id: group.id, group, classes, transport, clock, isChecking });
     this.namespaces.add(namespace);
@@ -91,7 +91,8 @@ export class IncastVariables {
   /** Nothing is awaited before the namespace has the change: those below this node hear of it later. */
   private async serveSync(request: RpcRequest<RequestInput<typeof IV_SYNC>>): Promise<{ output: Record<string, never> }> {
     // of a collective RPC, that is the rank that the master has in the group here
-    if (request.srcRank === undefined) throw new DaosError('GRPVER', `group ${request.input.group} has no such master here yet`);
+    if (request.srcRank === undefined)
+      throw new DaosError('GRPVER', `the master of group ${request.input.group} is not yet known on this rank`);
     const message = variableFromWire(request.input);
     const data = request.data();
     const bytes = data instanceof Uint8Array ? data : await data;

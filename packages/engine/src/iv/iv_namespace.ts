@@ -138,7 +138,7 @@ export class IvNamespace<C extends IvClass = IvClass> {
 
   /** Changes a variable. Returns the master's value when the update is bidirectional, else the one that was given. */
   async update(classId: number, data: Uint8Array, value: unknown, options: IvUpdateOptions): Promise<unknown> {
-    assert(value !== undefined, 'an update has a value');
+    assert(value !== undefined, 'an update requires a value');
     return this.spread(classId, data, value, options);
   }
 
@@ -193,7 +193,8 @@ export class IvNamespace<C extends IvClass = IvClass> {
     const deadline = clock.monotonicMs() + PREPARE_MS_MAX;
     let stepMs: number = PREPARE_STEP_MS.first;
     while (this.underWay > 0) {
-      if (clock.monotonicMs() >= deadline) throw new DaosError('BUSY', `namespace ${this.id}: ${this.underWay} operations are under way`);
+      if (clock.monotonicMs() >= deadline)
+        throw new DaosError('BUSY', `namespace ${this.id}: too many operations in progress (${this.underWay})`);
       await pause(stepMs, undefined, clock);
       stepMs = Math.min(2 * stepMs, PREPARE_STEP_MS.max);
     }
@@ -217,7 +218,7 @@ export class IvNamespace<C extends IvClass = IvClass> {
     try {
       await this.spreadNow(classId, data, value, options, () => !isLast());
     } catch (error) {
-      if (isLast()) log.warn(`namespace ${this.id}: a change of class ${classId} was not spread: ${String(error)}`);
+      if (isLast()) log.warn(`namespace ${this.id}: cannot propagate a change of class ${classId}: ${String(error)}`);
     } finally {
       if (isLast()) this.lazy.delete(id);
     }
@@ -396,7 +397,7 @@ export class IvNamespace<C extends IvClass = IvClass> {
 
   private keyOf(classId: number, data: Uint8Array): IvKey {
     if (data.length > IV_KEY_DATA_MAX)
-      throw new DaosError('INVAL', `a key has at most ${IV_KEY_DATA_MAX} bytes of its class, got ${data.length}`);
+      throw new DaosError('INVAL', `the class-specific part of a key must be at most ${IV_KEY_DATA_MAX} bytes, got ${data.length}`);
     const kind = this.classes.get(classId);
     if (!kind) throw new DaosError('NONEXIST', `namespace ${this.id} has no class ${classId}`);
     return { rank: this.master, classId, version: kind.version, data };
@@ -430,7 +431,7 @@ export class IvNamespace<C extends IvClass = IvClass> {
   private checkGroup(version: number): void {
     const own = this.options.group.version;
     if (version !== own)
-      throw new DaosError('GRPVER', `group version ${version} of the sender, rank ${this.options.group.selfRank} has ${own}`);
+      throw new DaosError('GRPVER', `group version mismatch: the sender has ${version}, rank ${this.options.group.selfRank} has ${own}`);
   }
 
   private notLeader(key: IvKey): DaosError {

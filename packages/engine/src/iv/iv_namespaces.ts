@@ -9,7 +9,7 @@ export class IvNamespaces<C extends IvClass = IvClass> {
 
   /** DER_EXIST when there is one with the id. */
   add(namespace: IvNamespace<C>): void {
-    if (this.byId.has(namespace.id)) throw new DaosError('EXIST', `there is a namespace ${namespace.id}`);
+    if (this.byId.has(namespace.id)) throw new DaosError('EXIST', `namespace ${namespace.id} already exists`);
     this.byId.set(namespace.id, namespace);
   }
 
@@ -21,7 +21,7 @@ export class IvNamespaces<C extends IvClass = IvClass> {
   /** DER_NONEXIST. */
   get(id: string): IvNamespace<C> {
     const namespace = this.byId.get(id);
-    if (!namespace) throw new DaosError('NONEXIST', `there is no namespace ${id}`);
+    if (!namespace) throw new DaosError('NONEXIST', `namespace ${id} does not exist`);
     return namespace;
   }
 

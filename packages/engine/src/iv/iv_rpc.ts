@@ -67,8 +67,7 @@ export function variableToWire({ namespace, groupVersion, key }: IvFetchMessage)
 /** Throws DER_PROTO for a key that is too long. */
 export function variableFromWire(wire: MessageOf<typeof VARIABLE>): IvFetchMessage {
   const { group, groupVersion, master, classId, classVersion, data } = wire;
-  if (data.length > IV_KEY_DATA_MAX)
-    throw new DaosError('PROTO', `an IV key of ${data.length} bytes, at most ${IV_KEY_DATA_MAX} are allowed`);
+  if (data.length > IV_KEY_DATA_MAX) throw new DaosError('PROTO', `IV key of ${data.length} bytes exceeds the limit of ${IV_KEY_DATA_MAX}`);
   return { namespace: group, groupVersion, key: { rank: master, classId, version: classVersion, data: new Uint8Array(data) } };
 }
 

@@ -34,7 +34,7 @@ export class CartIvTransport implements IvTransport {
     const { context, signal } = this.options;
     const { output, data } = await context.call(this.endpoint(rank), IV_FETCH, variableToWire(message), { signal });
     const value = valueFromWire(this.codecOf(message.key), output, data);
-    if (value === undefined) throw new DaosError('PROTO', `rank ${rank} answered a fetch of class ${message.key.classId} without a value`);
+    if (value === undefined) throw new DaosError('PROTO', `rank ${rank} returned no value for a fetch of class ${message.key.classId}`);
     return value;
   }
 

@@ -159,7 +159,7 @@ export class XstreamScheduler implements SchedSide {
       const end = (): void => {
         timer.cancel();
         this.lost.delete(end);
-        reject(new DaosError('TIMEDOUT', 'the request was lost'));
+        reject(new DaosError('TIMEDOUT', 'the request was dropped'));
       };
       const timer = this.clock.setTimer(timeoutMs, end);
       this.lost.add(end);
@@ -190,7 +190,7 @@ export class XstreamScheduler implements SchedSide {
       if (refused === 0) return this.arm();
       this.metrics?.rejected.increment();
       if (kind.overloaded) resolve({ output: kind.overloaded(refused) });
-      else reject(new DaosError('TIMEDOUT', `too many requests wait on this target: ${this.core.queuedIo}`));
+      else reject(new DaosError('TIMEDOUT', `too many requests are queued on this target: ${this.core.queuedIo}`));
     });
   }
 
@@ -245,7 +245,7 @@ function relaxInterval(environment: NodeJS.ProcessEnv): number {
   if (text === undefined) return RELAX_MS.min;
   const ms = /^\d+$/.test(text) ? Number(text) : NaN;
   if (ms >= RELAX_MS.min && ms <= RELAX_MS.max) return ms;
-  log.warn(`DAOS_SCHED_RELAX_INTVL=${text} is not ${RELAX_MS.min} to ${RELAX_MS.max} ms: ${RELAX_MS.min} is used`);
+  log.warn(`DAOS_SCHED_RELAX_INTVL=${text} is not ${RELAX_MS.min} to ${RELAX_MS.max} ms; using ${RELAX_MS.min}`);
   return RELAX_MS.min;
 }
 

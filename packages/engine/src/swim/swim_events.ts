@@ -80,6 +80,6 @@ async function endExcluded(xs: SystemXstream, incarnation: bigint): Promise<void
     msg,
   });
   await Promise.race([told, new Promise((resolve) => setTimeout(resolve, LAST_WORDS_MS))]);
-  log.crit(`rank ${xs.engine.rank} was excluded from the system: this engine ends`);
+  log.crit(`rank ${xs.engine.rank} was excluded from the system; terminating the engine`);
   process.kill(process.pid, 'SIGKILL');
 }

@@ -84,11 +84,11 @@ function report({ kind, index, ms }: WatchEvent, { kills }: WatchSettings, compl
   const name = index === 0 ? 'the system xstream' : `target ${index - 1}`;
   if (kind === 'long') {
     complaints.run(name, (suppressed) => {
-      log.warn(`${name} was held by one piece of work for ${ms} ms`, suppressed > 0 ? { suppressed } : undefined);
+      log.warn(`${name} was blocked by a single task for ${ms} ms`, suppressed > 0 ? { suppressed } : undefined);
     });
     return;
   }
-  log.crit(`${name} makes no progress for ${ms} ms${kills ? ', the engine is killed' : ''}`);
+  log.crit(`${name} has made no progress for ${ms} ms${kills ? '; killing the engine' : ''}`);
   if (kills) process.kill(process.pid, 'SIGKILL');
 }
 
@@ -121,7 +121,7 @@ async function main(): Promise<void> {
     hlc.onLead = (leadMs) => tell(CLOCK_LEAD, leadMs);
     function tell(operation: string, event: SwimEvent | Impostor | number | undefined): void {
       // an engine that is going down needs to know nothing more
-      link.call(SYSTEM, operation, event).catch((error: unknown) => log.info(`${operation}: nobody hears of it: ${String(error)}`));
+      link.call(SYSTEM, operation, event).catch((error: unknown) => log.info(`${operation}: notification not delivered: ${String(error)}`));
     }
     startWatch(start);
     port.postMessage({ kind: 'started', error: undefined } satisfies ThreadStarted);

@@ -38,7 +38,7 @@ export function targetBitmap(targetCount: number, excluded: Iterable<number> = [
   for (let target = 0; target < targetCount; target++) flip(bitmap, target);
   for (const target of new Set(excluded)) {
     if (!(Number.isInteger(target) && target >= 0 && target < targetCount)) {
-      throw new DaosError('INVAL', `there is no target ${target} among ${targetCount}`);
+      throw new DaosError('INVAL', `target ${target} does not exist (target count ${targetCount})`);
     }
     flip(bitmap, target);
   }

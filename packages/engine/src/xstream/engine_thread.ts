@@ -75,12 +75,12 @@ export class EngineThread {
         log.crit(`${subject} failed: ${plain.stack ?? plain.message}`);
         reject(rebuildError(plain));
       });
-      worker.once('exit', (code) => reject(new Error(`the thread of ${subject} ended with code ${code}`)));
+      worker.once('exit', (code) => reject(new Error(`the thread of ${subject} exited with code ${code}`)));
     });
   }
 
   private onExit(code: number, onDeath: (error: Error) => void): void {
-    this.link.close(new DaosError('SHUTDOWN', `the thread of ${this.subject} has ended`));
-    if (!this.stopping) onDeath(new Error(`the thread of ${this.subject} ended with code ${code}`));
+    this.link.close(new DaosError('SHUTDOWN', `the thread of ${this.subject} has exited`));
+    if (!this.stopping) onDeath(new Error(`the thread of ${this.subject} exited with code ${code}`));
   }
 }

@@ -70,7 +70,7 @@ export class Offload {
   }
 
   close(): void {
-    for (const helper of this.helpers) helper.close(new DaosError('SHUTDOWN', 'the helper threads end'));
+    for (const helper of this.helpers) helper.close(new DaosError('SHUTDOWN', 'the helper threads are stopping'));
     for (const port of this.ports) port.close();
   }
 
@@ -96,5 +96,5 @@ function hasSharedMemory(value: unknown): boolean {
 }
 
 function refuse(): Promise<never> {
-  return Promise.reject(new DaosError('NO_PERM', 'a helper thread asks for nothing'));
+  return Promise.reject(new DaosError('NO_PERM', 'a helper thread cannot issue requests'));
 }

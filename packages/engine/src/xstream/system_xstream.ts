@@ -55,7 +55,7 @@ export class SystemXstream extends XstreamBase implements Xstream {
   protected runOn(to: number, name: string, args: unknown, timeoutMs?: number): Promise<unknown> {
     if (to === SYSTEM) return this.runHere(name, args);
     const thread = this.threadOf(to);
-    if (!thread) return Promise.reject(new DaosError('SHUTDOWN', `xstream ${to} does not run`));
+    if (!thread) return Promise.reject(new DaosError('SHUTDOWN', `xstream ${to} is not running`));
     return thread.link.call(to, name, args, timeoutMs);
   }
 
@@ -82,7 +82,7 @@ export class SystemXstream extends XstreamBase implements Xstream {
   }
 
   handleDrpc(module: number, handler: DrpcMethodHandler): void {
-    if (this.drpcHandlers.has(module)) throw new DaosError('EXIST', `dRPC module ${module} has a handler`);
+    if (this.drpcHandlers.has(module)) throw new DaosError('EXIST', `dRPC module ${module} already has a handler`);
     this.drpcHandlers.set(module, handler);
   }
 
@@ -117,7 +117,7 @@ export class SystemXstream extends XstreamBase implements Xstream {
   async setRank(rank: number, groupVersionMin: number, secret?: Uint8Array, isProofOptional = false): Promise<void> {
     if (this.engine.hasRank) {
       if (this.engine.rank === rank) return this.setSecret(secret, isProofOptional);
-      throw new DaosError('ALREADY', `this engine has rank ${this.engine.rank}, it cannot become ${rank}`);
+      throw new DaosError('ALREADY', `this engine already has rank ${this.engine.rank} and cannot become rank ${rank}`);
     }
     // The main thread renames the log file; the others go on in it.
     setLogRank(rank);
@@ -127,7 +127,10 @@ export class SystemXstream extends XstreamBase implements Xstream {
     await this.onAll(LIFECYCLE.setRank, args);
     await this.runHere(LIFECYCLE.setRank, args);
     log.info(`rank set to ${rank}`);
-    if (!secret) log.warn('this system has no secret by which engines know each other: any caller that claims to be one is believed');
+    if (!secret)
+      log.warn(
+        'engine authentication is disabled because this system has no shared secret: any caller that claims to be an engine is trusted',
+      );
   }
 
   private async setSecret(secret: Uint8Array | undefined, isProofOptional: boolean): Promise<void> {
@@ -135,8 +138,8 @@ export class SystemXstream extends XstreamBase implements Xstream {
     const args: SecretSet = { secret, isProofOptional };
     await this.onAll(LIFECYCLE.setSecret, args);
     await this.runHere(LIFECYCLE.setSecret, args);
-    if (isProofOptional) log.warn('engines that do not prove that they are some are believed: not all of the system can do so yet');
-    else log.info('engines have to prove that they are of this system');
+    if (isProofOptional) log.warn('unauthenticated engines are accepted until all servers of the system support engine authentication');
+    else log.info('engine authentication is required');
   }
 
   updateGroup(version: number, members: readonly GroupMember[]): Promise<boolean> {
@@ -209,7 +212,7 @@ export class SystemXstream extends XstreamBase implements Xstream {
 function clockSetBack(aheadMs: number): string {
   const seconds = Math.ceil(aheadMs / 1000);
   return (
-    `this host's clock was set back by ${seconds} s: what is written gets times from where the clock was, until the host's has ` +
-    `caught up in about ${Math.ceil(seconds / (1 - CATCH_UP_RATE))} s`
+    `this host's clock was set back by ${seconds} s: timestamps continue from the previous clock value until the host clock catches ` +
+    `up in about ${Math.ceil(seconds / (1 - CATCH_UP_RATE))} s`
   );
 }

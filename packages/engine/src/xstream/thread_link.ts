@@ -71,7 +71,7 @@ export class ThreadLink {
   call(to: number, name: string, args: unknown, timeoutMs = OPERATION_TIMEOUT_MS): Promise<unknown> {
     if (this.closedBy) return Promise.reject(this.closedBy);
     if (this.pending.size >= PENDING_MAX) {
-      return Promise.reject(new DaosError('OVERLOAD_RETRY', `${name}: ${PENDING_MAX} operations are waiting already`));
+      return Promise.reject(new DaosError('OVERLOAD_RETRY', `${name}: too many pending operations (${PENDING_MAX})`));
     }
     const id = this.nextId++;
     return new Promise((resolve, reject) => {
@@ -121,7 +121,7 @@ export class ThreadLink {
     for (const [id, pending] of this.pending) {
       if (now < pending.deadlineMs) continue;
       this.pending.delete(id);
-      pending.reject(new DaosError('TIMEDOUT', `operation ${pending.name}: no answer within ${pending.timeoutMs} ms`));
+      pending.reject(new DaosError('TIMEDOUT', `operation ${pending.name}: no response within ${pending.timeoutMs} ms`));
     }
     if (this.pending.size > 0) return;
     clearInterval(this.sweeper);

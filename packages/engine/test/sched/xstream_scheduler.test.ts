@@ -151,7 +151,7 @@ describe('the scheduler of an xstream', () => {
       expect([served, answers]).toEqual([['second'], []]);
       clock.advance(1);
       await turns();
-      expect(answers).toEqual([expect.stringMatching(/^first: .*DER_TIMEDOUT.*the request was lost/)]);
+      expect(answers).toEqual([expect.stringMatching(/^first: .*DER_TIMEDOUT.*the request was dropped/)]);
       lose('third');
       sched.stop();
       await turns();

@@ -22,7 +22,7 @@ describe('a broken invariant', () => {
       const signal = await new Promise((resolve) => child.once('exit', (_code, by) => resolve(by)));
       expect([signal, said]).toEqual(['SIGKILL', '']);
       const text = readFileSync(log, 'utf8');
-      expect(text).toContain('broken invariant, this engine ends: AssertionError: two and two are five');
+      expect(text).toContain('assertion failed, terminating the engine: AssertionError: two and two are five');
       expect(text).toMatch(/broken_module\.[jt]s/);
     } finally {
       rmSync(dir, { recursive: true });

@@ -114,7 +114,7 @@ class FaultConfigReader {
   private integer(key: string, node: Node | null, low: number, high: number): number {
     const value = this.scalar(key, node);
     if (typeof value === 'number' && Number.isInteger(value) && value >= low && value <= high) return value;
-    throw this.failureAt('INVAL', node, key, `is not a whole number from ${low} to ${high}`);
+    throw this.failureAt('INVAL', node, key, `is not an integer from ${low} to ${high}`);
   }
 
   private boolean(key: string, node: Node | null): boolean {

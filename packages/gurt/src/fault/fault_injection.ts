@@ -103,7 +103,7 @@ export class FaultInjection {
    * of the mode that its group had; 0 makes nothing fail any more. Throws INVAL.
    */
   setFailLoc(failLoc: number): void {
-    if (!Number.isSafeInteger(failLoc) || failLoc < 0) throw new GurtError('INVAL', `${failLoc} is no fail location`);
+    if (!Number.isSafeInteger(failLoc) || failLoc < 0) throw new GurtError('INVAL', `invalid fail location ${failLoc}`);
     const group = failLoc === 0 ? FailGroup.UNIT_TEST : failGroupOf(failLoc);
     const rule = failLoc === 0 ? NEVER : ruleOf(failLoc, this.failNum);
     if (rule) this.groups.set(group, new FaultAttribute({ id: group, ...rule }, this.seed));
@@ -135,7 +135,7 @@ export class FaultInjection {
   }
 
   private requireConfiguration(): void {
-    if (!this.configured) throw new GurtError('NOSYS', 'fault injection has no configuration (D_FI_CONFIG)');
+    if (!this.configured) throw new GurtError('NOSYS', 'fault injection is not configured; set D_FI_CONFIG');
   }
 
   private refresh(): void {

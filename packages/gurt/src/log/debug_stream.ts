@@ -24,7 +24,7 @@ export class DebugStreams {
   /** Adds a stream beside those of GURT. Throws INVAL for a bad or taken name and when there are ten already. */
   addStream(name: string): void {
     if (this.bits.size >= STREAMS.length + EXTRA_STREAMS_MAX) {
-      throw new GurtError('INVAL', `no room for debug stream ${name}: there are ${EXTRA_STREAMS_MAX} already`);
+      throw new GurtError('INVAL', `cannot add debug stream ${name}: limit of ${EXTRA_STREAMS_MAX} reached`);
     }
     this.requireNew(name);
     this.add(name);
@@ -32,7 +32,7 @@ export class DebugStreams {
 
   /** Names several streams and groups at once. Throws INVAL as `addStream`, and for a member that is not known. */
   addGroup(name: string, members: readonly string[]): void {
-    if (this.groups.size >= GROUPS_MAX) throw new GurtError('INVAL', `no room for debug group ${name}: there are ${GROUPS_MAX} already`);
+    if (this.groups.size >= GROUPS_MAX) throw new GurtError('INVAL', `cannot add debug group ${name}: limit of ${GROUPS_MAX} reached`);
     this.requireNew(name);
     let mask = 0;
     for (const member of members) {
@@ -74,7 +74,7 @@ export class DebugStreams {
 
   private requireNew(name: string): void {
     if (!NAME_RE.test(name) || this.maskOf(name) !== undefined)
-      throw new GurtError('INVAL', `"${name}" cannot name a debug stream or group`);
+      throw new GurtError('INVAL', `"${name}" is not a valid name for a debug stream or group`);
   }
 
   private add(name: string): void {

@@ -26,9 +26,9 @@ export class Duration extends StatsMetric {
 
   /** Ends the measurement. Throws DURATION_MISMATCH when none was begun, or one by another clock is meant. */
   markEnd(clock = this.clock): void {
-    if (this.startedAt === undefined) throw new GurtError('DURATION_MISMATCH', `duration ${this.path} ends, but did not start`);
+    if (this.startedAt === undefined) throw new GurtError('DURATION_MISMATCH', `duration ${this.path} was ended without being started`);
     if (clock !== this.clock) {
-      throw new GurtError('DURATION_MISMATCH', `duration ${this.path} goes by the clock ${this.clock}, not ${clock}`);
+      throw new GurtError('DURATION_MISMATCH', `duration ${this.path} uses clock ${this.clock}, not ${clock}`);
     }
     this.record(Math.round(this.read(clock) - this.startedAt));
     this.startedAt = undefined;

@@ -12,7 +12,7 @@ export interface HistogramShape {
 /** Upper bounds of the buckets, each above the values that it takes. Throws INVAL for a shape that makes no buckets. */
 export function bucketBounds(path: string, { buckets, initialWidth, multiplier }: HistogramShape): number[] {
   if (!(Number.isInteger(buckets) && buckets > 1 && initialWidth > 0 && multiplier > 0)) {
-    throw new GurtError('INVAL', `${path}: a histogram needs two buckets or more, of some width`);
+    throw new GurtError('INVAL', `${path}: a histogram needs at least two buckets of positive width`);
   }
   const bounds: number[] = [];
   let bound = 0;

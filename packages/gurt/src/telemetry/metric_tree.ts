@@ -62,7 +62,7 @@ export class MetricNode {
   place(names: readonly string[], metric: Metric): void {
     const { region } = this.deepest(names);
     if (region.metrics >= region.metricsMax) {
-      throw new GurtError('NO_SHMEM', `no room for metric ${metric.path}: there are ${region.metricsMax} already`);
+      throw new GurtError('NO_SHMEM', `cannot add metric ${metric.path}: limit of ${region.metricsMax} reached`);
     }
     this.obtain(names).held = metric;
     region.metrics++;
@@ -106,9 +106,9 @@ export class MetricNode {
 /** The levels of a path. Throws EXCEEDS_PATH_LEN, or INVAL. */
 export function metricPathNames(path: string): string[] {
   if (path.length > PATH_LENGTH_MAX) {
-    throw new GurtError('EXCEEDS_PATH_LEN', `"${path}" cannot name a metric: it has more than ${PATH_LENGTH_MAX} characters`);
+    throw new GurtError('EXCEEDS_PATH_LEN', `invalid metric path "${path}": longer than ${PATH_LENGTH_MAX} characters`);
   }
   const names = path.split('/');
-  if (!names.every((name) => NAME_RE.test(name))) throw new GurtError('INVAL', `"${path}" cannot name a metric`);
+  if (!names.every((name) => NAME_RE.test(name))) throw new GurtError('INVAL', `invalid metric path "${path}"`);
   return names;
 }

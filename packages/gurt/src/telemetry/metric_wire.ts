@@ -113,5 +113,5 @@ function number(fields: Fields, name: string, where: string): number {
 }
 
 function wrong(where: string): GurtError {
-  return new GurtError('INVAL', `metrics: ${where} is missing or of a wrong type`);
+  return new GurtError('INVAL', `metrics: ${where} is missing or has the wrong type`);
 }

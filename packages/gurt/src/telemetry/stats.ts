@@ -13,7 +13,7 @@ export abstract class StatsMetric extends Metric {
 
   /** From now on values are counted in the histogram, too. */
   useHistogram(histogram: Histogram): void {
-    if (this.histogram) throw new GurtError('OP_NOT_PERMITTED', `metric ${this.path} has a histogram already`);
+    if (this.histogram) throw new GurtError('OP_NOT_PERMITTED', `metric ${this.path} already has a histogram`);
     this.histogram = histogram;
   }
 

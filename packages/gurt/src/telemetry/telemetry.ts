@@ -52,7 +52,7 @@ export class Telemetry {
   duration(path: string, info: MetricInfo = {}, clock: MetricClock = 'realtime', histogram?: HistogramShape): Duration {
     const duration = this.obtain(path, Duration, () => new Duration(path, info, clock, this.readClock), histogram);
     if (duration.clock === clock) return duration;
-    throw new GurtError('DURATION_MISMATCH', `duration ${path} goes by the clock ${duration.clock}, not ${clock}`);
+    throw new GurtError('DURATION_MISMATCH', `duration ${path} uses clock ${duration.clock}, not ${clock}`);
   }
 
   timerSnapshot(path: string, info: MetricInfo = {}, clock: MetricClock = 'realtime'): TimerSnapshot {
@@ -85,13 +85,13 @@ export class Telemetry {
    */
   addEphemeralDirectory(path: string, metricsMax = EPHEMERAL_METRICS_MAX): void {
     const names = metricPathNames(path);
-    if (this.root.find(names)) throw new GurtError('EXIST', `there are metrics at ${path} already`);
+    if (this.root.find(names)) throw new GurtError('EXIST', `metrics already exist at ${path}`);
     this.root.obtain(names).linkRegion({ metricsMax, metrics: 0 });
   }
 
   /** Throws METRIC_NOT_FOUND when there is no ephemeral directory at the path. */
   deleteEphemeralDirectory(path: string): void {
-    if (this.find(path)?.type !== 'link') throw new GurtError('METRIC_NOT_FOUND', `there is no ephemeral directory ${path}`);
+    if (this.find(path)?.type !== 'link') throw new GurtError('METRIC_NOT_FOUND', `ephemeral directory ${path} does not exist`);
     this.remove(path);
   }
 
@@ -103,7 +103,7 @@ export class Telemetry {
   /** The metric at a path. Throws METRIC_NOT_FOUND. */
   metric(path: string): Metric {
     const metric = this.find(path)?.metric;
-    if (!metric) throw new GurtError('METRIC_NOT_FOUND', `there is no metric ${path}`);
+    if (!metric) throw new GurtError('METRIC_NOT_FOUND', `metric ${path} does not exist`);
     return metric;
   }
 

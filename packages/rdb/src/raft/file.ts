@@ -79,7 +79,7 @@ export class RaftFile<Result> implements RaftStorage<Result> {
    */
   static async open<Result>(options: RaftFileOptions<Result>): Promise<RaftFile<Result>> {
     const { path, name } = options;
-    if (!existsSync(path)) throw new DaosError('NONEXIST', `there is no ${path}`);
+    if (!existsSync(path)) throw new DaosError('NONEXIST', `${path} does not exist`);
     if (lmdbFileState(path) !== 'lmdb') throw new DaosError('DF_INVAL', `${path} is not a Raft file, or its creation was interrupted`);
     const env = TableEnv.open(path);
     try {
@@ -171,7 +171,7 @@ export class RaftFile<Result> implements RaftStorage<Result> {
 
 function openLog(path: string, meta: Table): Promise<RaftDisk> {
   const checkpoint = meta.get(KEY_CHECKPOINT);
-  if (!checkpoint) throw new DaosError('DF_INVAL', `${path} lacks its checkpoint`);
+  if (!checkpoint) throw new DaosError('DF_INVAL', `${path} is missing its checkpoint`);
   return RaftDisk.open(logFilesOf(path), checkpointDecode(checkpoint));
 }
 
@@ -207,9 +207,9 @@ function checkSuperblock(path: string, name: string, bytes: Buffer | undefined):
   if (!LAYOUT_VERSIONS.includes(superblock.layoutVersion)) {
     throw new DaosError(
       'DF_INCOMPT',
-      `${path} has layout version ${superblock.layoutVersion}, this program knows ${LAYOUT_VERSIONS.join(', ')}`,
+      `${path} has layout version ${superblock.layoutVersion}; this release supports ${LAYOUT_VERSIONS.join(', ')}`,
     );
   }
-  if (superblock.name !== name) throw new DaosError('ID_MISMATCH', `${path} is of ${superblock.name}, not ${name}`);
+  if (superblock.name !== name) throw new DaosError('ID_MISMATCH', `${path} belongs to ${superblock.name}, not ${name}`);
   return superblock.layoutVersion;
 }

@@ -110,14 +110,14 @@ export class Leader {
   change(change: RaftMemberChange, nowMs: number): readonly RaftId[] | undefined {
     const { members, membersIndex, commit } = this.log;
     if (this.joining || this.transfer || membersIndex > commit || this.log.termAt(commit) !== this.term) {
-      throw new DaosError('BUSY', 'another change of the group is under way');
+      throw new DaosError('BUSY', 'another membership change is in progress');
     }
     if ('remove' in change) {
-      if (!members.includes(change.remove)) throw new DaosError('INVAL', `${change.remove} is no member`);
+      if (!members.includes(change.remove)) throw new DaosError('INVAL', `${change.remove} is not a member`);
       if (members.length === 1) throw new DaosError('INVAL', 'the last member cannot be removed');
       return members.filter((id) => id !== change.remove);
     }
-    if (members.includes(change.add)) throw new DaosError('INVAL', `${change.add} is a member already`);
+    if (members.includes(change.add)) throw new DaosError('INVAL', `${change.add} is already a member`);
     this.joining = { id: change.add, target: this.log.lastIndex, roundMs: nowMs };
     this.followMembers(nowMs);
     return undefined;
@@ -144,7 +144,8 @@ export class Leader {
 
   /** Hands leadership to a member once it holds the whole log. DER_INVAL for one that cannot take it. */
   transferTo(to: RaftId, nowMs: number): void {
-    if (to === this.self || !this.log.members.includes(to)) throw new DaosError('INVAL', `${to} cannot lead next`);
+    if (to === this.self || !this.log.members.includes(to))
+      throw new DaosError('INVAL', `cannot transfer leadership to ${to}: it is the current leader or not a member`);
     this.transfer = { to, untilMs: nowMs + this.params.electionTimeoutMs, isSent: false };
   }
 

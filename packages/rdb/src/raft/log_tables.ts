@@ -16,7 +16,7 @@ const ENTRY_HEAD = 9;
 export function logTablesRead(meta: Table, log: Table): Omit<RaftStored, 'applied'> {
   const mustGet = (key: Buffer): Buffer => {
     const value = meta.get(key);
-    if (!value) throw new DaosError('DF_INVAL', `the replica lacks its ${key.toString()} record`);
+    if (!value) throw new DaosError('DF_INVAL', `the replica is missing its ${key.toString()} record`);
     return value;
   };
   const { term, vote } = hardStateCodec.decode(mustGet(KEY_HARD_STATE));

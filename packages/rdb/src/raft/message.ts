@@ -91,7 +91,7 @@ export function raftMessageDecode(bytes: Uint8Array): RaftMessage {
     case 'timeoutNow':
       return { kind, ...CODECS.timeoutNow.decode(fields) };
     default:
-      throw new DaosError('PROTO', 'a Raft message of unknown kind');
+      throw new DaosError('PROTO', 'unknown Raft message type');
   }
 }
 
@@ -105,7 +105,7 @@ function encodeFields(message: RaftMessage): Uint8Array {
       return CODECS.appendReply.encode({ ...message, stampUs: stampOf(message) });
     case 'snapshot': {
       const { content } = message;
-      if (!content) throw new DaosError('INVAL', 'a part of a snapshot without content');
+      if (!content) throw new DaosError('INVAL', 'snapshot chunk has no content');
       return CODECS.snapshot.encode({ ...message, ...content, stampUs: stampOf(message) });
     }
     case 'snapshotReply':
@@ -131,7 +131,7 @@ export function asStampMs(ms: number): number {
 
 export function entryKindOf(number: number): RaftEntryKind {
   const kind = ENTRY_KINDS[number];
-  if (!kind) throw new DaosError('PROTO', `a log entry of unknown kind ${number}`);
+  if (!kind) throw new DaosError('PROTO', `unknown log entry type ${number}`);
   return kind;
 }
 

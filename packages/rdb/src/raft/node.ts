@@ -118,14 +118,14 @@ export class RaftNode<Result = void> {
   }
 
   start(): void {
-    if (this.state !== 'new') throw new DaosError('ALREADY', `Raft replica ${this.id} was started before`);
+    if (this.state !== 'new') throw new DaosError('ALREADY', `Raft replica ${this.id} was already started`);
     this.state = 'running';
     this.wake();
   }
 
   /** Takes no more part. What waits fails with DER_CANCELED; a step that is being written ends first. */
   async stop(): Promise<void> {
-    this.halt(new DaosError('CANCELED', `Raft replica ${this.id} stops`));
+    this.halt(new DaosError('CANCELED', `Raft replica ${this.id} is stopping`));
     await this.working;
   }
 
@@ -133,8 +133,8 @@ export class RaftNode<Result = void> {
   receive(from: RaftId, bytes: Uint8Array): void {
     if (this.state !== 'running') return;
     const message = raftMessageDecode(bytes);
-    if (message.from !== from) throw new DaosError('PROTO', `a message of ${message.from} comes from ${from}`);
-    if (message.to !== this.id) throw new DaosError('BAD_TARGET', `a message for ${message.to} comes to ${this.id}`);
+    if (message.from !== from) throw new DaosError('PROTO', `a message that names sender ${message.from} was received from ${from}`);
+    if (message.to !== this.id) throw new DaosError('BAD_TARGET', `a message for ${message.to} was delivered to ${this.id}`);
     this.event((nowMs) => this.raft.step(message, nowMs));
   }
 
@@ -146,7 +146,7 @@ export class RaftNode<Result = void> {
   propose(term: number, data: Uint8Array): Promise<Result> {
     return this.waitFor((waiter) => {
       if (this.proposals.size >= RAFT_PROPOSALS_MAX) {
-        throw new DaosError('BUSY', `${RAFT_PROPOSALS_MAX} proposals wait for their commit`);
+        throw new DaosError('BUSY', `too many uncommitted proposals (${RAFT_PROPOSALS_MAX})`);
       }
       this.proposals.set(this.raft.propose(term, data), waiter);
     });
@@ -169,7 +169,7 @@ export class RaftNode<Result = void> {
    */
   changeMembers(change: RaftMemberChange): Promise<void> {
     return this.waitFor((waiter) => {
-      if (this.change) throw new DaosError('BUSY', 'another change of the group is under way');
+      if (this.change) throw new DaosError('BUSY', 'another membership change is in progress');
       this.raft.changeMembers(change, this.clock.monotonicMs());
       this.change = { ...waiter, index: Infinity };
     });
@@ -193,13 +193,13 @@ export class RaftNode<Result = void> {
   /** Adopts the term of a caller. DER_STALE when it is older than this replica's. */
   ping(callerTerm: number): void {
     if (callerTerm < this.raft.term) {
-      throw new DaosError('STALE', `the caller acts in term ${callerTerm}, the replica is in ${this.raft.term}`);
+      throw new DaosError('STALE', `the caller is in term ${callerTerm}, but the replica is in term ${this.raft.term}`);
     }
     this.event((nowMs) => this.raft.adoptTerm(callerTerm, nowMs));
   }
 
   private event(happen: (nowMs: number) => void): void {
-    if (this.state === 'stopped') throw new DaosError('CANCELED', `Raft replica ${this.id} stops`);
+    if (this.state === 'stopped') throw new DaosError('CANCELED', `Raft replica ${this.id} is stopping`);
     happen(this.clock.monotonicMs());
     this.observe();
     this.wake();
@@ -212,7 +212,7 @@ export class RaftNode<Result = void> {
   }
 
   private notLeader(): DaosError {
-    return new DaosError('NOTLEADER', `${this.id} does not lead${this.raft.leader ? `, but ${this.raft.leader}` : ''}`);
+    return new DaosError('NOTLEADER', `${this.id} is not the leader${this.raft.leader ? `; the leader is ${this.raft.leader}` : ''}`);
   }
 
   private wake(): void {
@@ -282,7 +282,7 @@ export class RaftNode<Result = void> {
         return await run();
       } catch (error) {
         if (!isDaosError(error, 'NOSPACE') || this.state !== 'running') throw error;
-        log.error(`Raft replica ${this.id} has no space: ${error.message}`);
+        log.error(`Raft replica ${this.id} is out of space: ${error.message}`);
         this.raft.resign(this.raft.term, this.clock.monotonicMs());
         this.observe();
         await new Promise<void>((resolve) => this.clock.setTimer(NOSPACE_RETRY_MS, resolve));
@@ -309,7 +309,7 @@ export class RaftNode<Result = void> {
     if (!this.change) return;
     if (change?.kind === 'logged') this.change.index = change.index;
     if (change?.kind === 'abandoned') {
-      this.change.reject(new DaosError('TIMEDOUT', 'the new member does not catch up'));
+      this.change.reject(new DaosError('TIMEDOUT', 'the new member failed to catch up with the log'));
       this.change = undefined;
     } else if (this.raft.log.applied >= this.change.index) {
       this.change.resolve();
@@ -378,7 +378,7 @@ export class RaftNode<Result = void> {
     this.working = undefined;
     if (this.state === 'stopped') return;
     // Others may still commit what was proposed here: that the storage failed is no answer to it.
-    this.halt(new DaosError('NOTLEADER', `${this.id} cannot go on: ${error.message}`, { cause: error }));
+    this.halt(new DaosError('NOTLEADER', `${this.id} stopped after a fatal error: ${error.message}`, { cause: error }));
     this.options.events?.failed?.(error);
   }
 }

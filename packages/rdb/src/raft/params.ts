@@ -51,7 +51,7 @@ export function raftParamsFromEnv(env: Environment = process.env): RaftParams {
     const text = env[name]?.trim();
     if (!text) return fallback;
     if (/^\d{1,9}$/.test(text) && Number(text) > 0) return Number(text);
-    log.warn(`${name}="${text}" is no number above 0: ${fallback} is used`);
+    log.warn(`${name}="${text}" is not a positive number; using ${fallback}`);
     return fallback;
   };
   return {

@@ -124,7 +124,7 @@ export class Raft {
   /** Appends an entry. DER_NOTLEADER unless this replica leads in `term` and does not hand over. */
   propose(term: number, data: Uint8Array): number {
     if (!this.leadership || term !== this.hard.term || this.leadership.isTransferring) {
-      throw new DaosError('NOTLEADER', `${this.id} does not lead in term ${term}`);
+      throw new DaosError('NOTLEADER', `${this.id} is not the leader in term ${term}`);
     }
     return this.append('data', data);
   }
@@ -132,8 +132,8 @@ export class Raft {
   /** Starts an election without waiting. DER_NO_PERM for a non-member, and while another leader may have a lease. */
   campaign(nowMs: number): void {
     if (this.leadership) return;
-    if (!this.canCampaign) throw new DaosError('NO_PERM', `${this.id} has no vote`);
-    if (this.isPromised(nowMs)) throw new DaosError('NO_PERM', `${this.id} follows a leader whose lease may last`);
+    if (!this.canCampaign) throw new DaosError('NO_PERM', `${this.id} is not a voting member`);
+    if (this.isPromised(nowMs)) throw new DaosError('NO_PERM', `${this.id} follows a leader whose lease may still be valid`);
     this.preCampaign(nowMs);
   }
 
@@ -267,7 +267,7 @@ export class Raft {
   }
 
   private leading(): Leader {
-    if (!this.leadership) throw new DaosError('NOTLEADER', `${this.id} does not lead`);
+    if (!this.leadership) throw new DaosError('NOTLEADER', `${this.id} is not the leader`);
     return this.leadership;
   }
 

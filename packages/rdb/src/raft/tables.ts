@@ -54,7 +54,7 @@ export class TableEnv {
 
   /** Sets blocks aside again, in the background, if there are any. */
   renewReserve(): void {
-    this.reserve.renew().catch((error: unknown) => log.debug(`${this.file} has no reserve: ${String(error)}`));
+    this.reserve.renew().catch((error: unknown) => log.debug(`cannot renew the space reserve of ${this.file}: ${String(error)}`));
   }
 
   /** Runs writes in one transaction, all or nothing. DER_NOSPACE when there is no room, DER_IO for other failures. */

@@ -28,10 +28,10 @@ export async function dcSecRequestCredential(
   try {
     response = GetCredResp.decode(body);
   } catch (error) {
-    throw new DaosError('PROTO', `the agent at ${agentSocketPath} answered no credential`, { cause: error });
+    throw new DaosError('PROTO', `the agent at ${agentSocketPath} returned a malformed credential response`, { cause: error });
   }
-  if (response.status !== 0) throw DaosError.fromStatus(response.status, `the agent at ${agentSocketPath} gives no credential`);
+  if (response.status !== 0) throw DaosError.fromStatus(response.status, `the agent at ${agentSocketPath} did not issue a credential`);
   const { cred } = response;
-  if (!cred?.token || !cred.verifier) throw new DaosError('PROTO', `the agent at ${agentSocketPath} answered an incomplete credential`);
+  if (!cred?.token || !cred.verifier) throw new DaosError('PROTO', `the agent at ${agentSocketPath} returned an incomplete credential`);
   return credentialEncode(cred);
 }

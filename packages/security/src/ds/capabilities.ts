@@ -22,7 +22,7 @@ import { allGroups, type AuthSys } from '../auth.js';
  */
 export function dsSecPoolCapabilities(acl: Acl | undefined, ownership: Ownership, who: AuthSys, flags: number): number {
   if (!poolConnectFlagsValid(flags)) {
-    throw new DaosError('INVAL', `${flags} is not a mode of a pool connection (1 read-only, 2 read-write, 4 exclusive)`);
+    throw new DaosError('INVAL', `invalid pool connection mode ${flags} (1 read-only, 2 read-write, 4 exclusive)`);
   }
   return poolCapabilities(aclPermissions(acl, ownership, requester(who)), flags);
 }
@@ -33,7 +33,7 @@ export function dsSecPoolCapabilities(acl: Acl | undefined, ownership: Ownership
  */
 export function dsSecContCapabilities(acl: Acl | undefined, ownership: Ownership, who: AuthSys, flags: number): number {
   if (!contOpenFlagsValid(flags)) {
-    throw new DaosError('INVAL', `0x${flags.toString(16)} are not flags with which a container can be opened`);
+    throw new DaosError('INVAL', `invalid container open flags 0x${flags.toString(16)}`);
   }
   const permissions = aclContainerPermissions(acl, ownership, requester(who));
   return contCapabilities(permissions, who.user === ownership.user, flags);

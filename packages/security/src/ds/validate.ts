@@ -17,7 +17,7 @@ export async function dsSecValidateCredential(xs: Pick<Xstream, 'callServer'>, c
   try {
     response = ValidateCredResp.decode(body);
   } catch (error) {
-    throw new DaosError('PROTO', 'daos_server answered no identity', { cause: error });
+    throw new DaosError('PROTO', 'daos_server returned no identity', { cause: error });
   }
   if (response.status !== 0) throw DaosError.fromStatus(response.status, 'the credential was not accepted by daos_server');
   return authSysFromToken(response.token);

@@ -90,7 +90,8 @@ export class RaftDisk {
   /** @param applied last entry that the stored state holds. Before the first `write`. */
   load(applied: number): RaftStored {
     assert(this.found, 'a log is loaded before it is written');
-    if (applied > this.lastIndex) throw new DaosError('IO', `the log ends at entry ${this.lastIndex}, but the state holds ${applied}`);
+    if (applied > this.lastIndex)
+      throw new DaosError('IO', `the log ends at entry ${this.lastIndex}, but entry ${applied} has been applied`);
     return { hardState: this.hardState, base: this.base, entries: this.found, applied };
   }
 
@@ -273,6 +274,6 @@ export class RaftDisk {
   }
 
   private damaged(number: number, at: number): DaosError {
-    return new DaosError('IO', `the log is damaged: ${this.nameOf(number)} at byte ${at}. Remove this replica and add it again.`);
+    return new DaosError('IO', `the log is corrupt: ${this.nameOf(number)} at byte ${at}. Remove this replica and add it again.`);
   }
 }

@@ -64,7 +64,7 @@ export function recordAt(file: Buffer, at: number, salt: number): { readonly seq
   if (HEADER_BYTES + bodyBytes > record.length || record.readUInt32LE(CRC_AT) !== sumOf(record, salt, bodyBytes)) return undefined;
   const version = record.readUInt16LE(4);
   if (version !== VERSION) {
-    throw new DaosError('DF_INCOMPT', `the log has records of version ${version}, this program knows ${VERSION}`);
+    throw new DaosError('DF_INCOMPT', `the log has records of version ${version}; this release supports ${VERSION}`);
   }
   return { sequence: record.readDoubleLE(SEQUENCE_AT), bytes: sectors(HEADER_BYTES + bodyBytes) };
 }
