@@ -46,6 +46,8 @@ export interface OneWayRpc<Req> extends RpcDef<Req, undefined> {
 
 /** Encoder and decoder of one message body: a msgpack array in declared field order. */
 export interface MessageCodec<T> {
+  /** The `Field`s that the message was declared with, by name. */
+  readonly fields?: Readonly<Record<string, unknown>>;
   /** The encoded message. Throws DER_INVAL when a value does not fit its field. */
   encode(value: T): Uint8Array;
   /** Same, behind what `out` already holds. */

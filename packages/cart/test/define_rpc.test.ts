@@ -4,7 +4,7 @@ import fc from 'fast-check';
 
 import { defineRpc, f } from '../src/index.js';
 
-const RPC = defineRpc({
+const SPEC = {
   name: 'SAMPLE',
   module: 4,
   version: 10,
@@ -22,7 +22,8 @@ const RPC = defineRpc({
     maybe: f.nullable(f.u64),
   },
   reply: {},
-});
+};
+const RPC = defineRpc(SPEC);
 
 type Request = Parameters<typeof RPC.request.encode>[0];
 
@@ -71,6 +72,13 @@ describe('defineRpc', () => {
     expect(RPC.opcode).toBe(0x040a0003);
     expect(defineRpc({ name: 'X', module: 0xfe, version: 2, index: 0, request: {}, reply: {} }).opcode).toBe(0xfe020000);
   });
+});
+
+describe.each([
+  ['object I/O', 4],
+  ['any other module', 2],
+])('a body of %s', (_, module) => {
+  const RPC = defineRpc({ ...SPEC, module });
 
   it.each(SEEDS)('decodes what it encoded: DAOS_SEED=%d', (seed) => {
     expect(RPC.request.decode(RPC.request.encode(sample))).toEqual({
@@ -102,6 +110,8 @@ describe('defineRpc', () => {
       { epoch: 1n << 64n },
       { epoch: -1n },
       { id: 'x' },
+      { text: 5 as never },
+      { key: 'x' as never },
     ]) {
       expect(() => RPC.request.encode({ ...sample, ...bad })).toThrow(expect.objectContaining({ der: 'INVAL' }));
     }
@@ -134,7 +144,7 @@ describe('defineRpc', () => {
   });
 
   it('refuses a huge declared length without allocating for it', () => {
-    const list = defineRpc({ name: 'L', module: 1, version: 1, index: 1, request: { l: f.array(f.u32) }, reply: {} });
+    const list = defineRpc({ name: 'L', module, version: 1, index: 1, request: { l: f.array(f.u32) }, reply: {} });
     expect(() => list.request.decode(Buffer.from([0x91, 0xdd, 0xff, 0xff, 0xff, 0xff]))).toThrow(expect.objectContaining({ der: 'PROTO' }));
   });
 });

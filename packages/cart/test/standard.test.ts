@@ -4,6 +4,8 @@ import { forSeeds, seedsOf } from '@daos/gurt/testing';
 import { Unpackr } from 'msgpackr';
 
 import { codecOf } from '../src/wire/define_rpc.js';
+import type { FieldType } from '../src/wire/field.js';
+import { msgpackrField } from '../src/wire/msgpackr_field.js';
 import { sampleOf, type Sample } from './sample_message.js';
 
 /** Reads numbers of 64 bits as bigint, as `Sample.plain` has them. */
@@ -49,4 +51,13 @@ it('any program that reads MessagePack reads the bodies of messages', () =>
     const bytes = codecOf(field).encode(value as never);
     expect(standard.unpack(bytes)).toEqual(plain);
     expect(codecOf(field).decode(bytes)).toEqual(value);
+  }));
+
+it('msgpackr and the codec of object I/O agree on the bytes of any type of field', () =>
+  forSeeds(seedsOf('standard', 100), (seed) => {
+    const { field, value } = randomSample(seededRandom(seed), DEPTH);
+    const codec = codecOf(msgpackrField(field.type as FieldType));
+    const bytes = codecOf(field).encode(value as never);
+    expect(Buffer.compare(codec.encode(value), bytes)).toBe(0);
+    expect(codec.decode(bytes)).toEqual(value);
   }));

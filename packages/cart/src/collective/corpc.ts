@@ -1,6 +1,6 @@
 import { DaosError } from '@daos/common';
 
-import { codecOf } from '../wire/define_rpc.js';
+import { codecOf, msgpackrStruct } from '../wire/define_rpc.js';
 import { f, type Field, type MessageOf } from '../wire/field.js';
 import { RpcFeature, type MessageCodec, type RpcDef, type RpcRequest } from '../types.js';
 import type { CollectiveScope } from './collective_plan.js';
@@ -20,7 +20,7 @@ const HEADER_FIELDS = {
   flags: f.u32,
   filterRanks: f.array(f.u32),
 };
-const HEADER = f.struct(HEADER_FIELDS);
+const HEADER = msgpackrStruct(HEADER_FIELDS);
 type Header = MessageOf<typeof HEADER_FIELDS>;
 
 /** A collective request: the RPC's own input, and whom it is for. */

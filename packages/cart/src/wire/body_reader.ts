@@ -117,7 +117,16 @@ export class BodyReader {
   }
 
   bytes(): Uint8Array {
-    const length = this.binLength();
+    return this.take(this.binLength());
+  }
+
+  /** A view of the unread bytes, valid until the buffer is reused. Does not advance. */
+  peek(): Uint8Array {
+    return this.buf.subarray(this.pos, this.end);
+  }
+
+  /** The next `length` bytes, which the caller has found to be there. They stay valid when the buffer is reused. */
+  take(length: number): Uint8Array {
     const at = this.pos;
     this.pos += length;
     return this.isShared ? copyOf(this.buf, at, length) : this.buf.subarray(at, at + length);
@@ -140,24 +149,6 @@ export class BodyReader {
     const length = this.strLength();
     const at = this.pos;
     this.pos += length;
-    if (length <= SHORT_STRING_LENGTH) {
-      const short = this.shortAscii(at, length);
-      if (short !== undefined) return short;
-    }
-    return this.utf8(at, length);
-  }
-
-  private shortAscii(at: number, length: number): string | undefined {
-    let out = '';
-    for (let i = at; i < at + length; i++) {
-      const code = this.buf[i] as number;
-      if (code >= 0x80) return undefined;
-      out += String.fromCharCode(code);
-    }
-    return out;
-  }
-
-  private utf8(at: number, length: number): string {
     try {
       return UTF8.decode(this.buf.subarray(at, at + length));
     } catch {
@@ -233,6 +224,6 @@ function copyOf(buf: Uint8Array, at: number, length: number): Buffer {
 
 const UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-function malformed(what: string): DaosError {
+export function malformed(what: string): DaosError {
   return new DaosError('PROTO', `malformed message: ${what}`);
 }

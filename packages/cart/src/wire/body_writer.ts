@@ -3,8 +3,6 @@ import { DaosError } from '@daos/common';
 const SLAB_BYTES = 256 * 1024;
 /** Slabs that no writer of this thread needs now. */
 const SLABS_KEPT = 16;
-/** Strings up to this length are encoded here; longer ones cost less in native code. */
-const SHORT_STRING_LENGTH = 40;
 const TWO_32 = 0x1_0000_0000;
 
 interface Slab {
@@ -91,6 +89,13 @@ export class BodyWriter {
     if (this.pos + bytes > this.buf.length) this.nextSlab(bytes);
   }
 
+  /** Copies bytes that are already encoded. */
+  encoded(bytes: Uint8Array): void {
+    this.ensure(bytes.length);
+    this.buf.set(bytes, this.pos);
+    this.pos += bytes.length;
+  }
+
   arrayHeader(count: number): void {
     this.ensure(5);
     if (count < 16) this.buf[this.pos++] = 0x90 | count;
@@ -159,30 +164,6 @@ export class BodyWriter {
 
   str(value: string): void {
     if (typeof value !== 'string') throw invalid(`${String(value)} is not text`);
-    if (value.length > SHORT_STRING_LENGTH || !this.shortAscii(value)) this.longString(value);
-  }
-
-  /** Writes a short ASCII string; false, leaving nothing behind, when it holds anything else. */
-  private shortAscii(value: string): boolean {
-    const length = value.length;
-    this.ensure(length + 2);
-    let at = this.pos;
-    if (length < 32) {
-      this.buf[at++] = 0xa0 | length;
-    } else {
-      this.buf[at++] = 0xd9;
-      this.buf[at++] = length;
-    }
-    for (let i = 0; i < length; i++) {
-      const code = value.charCodeAt(i);
-      if (code >= 0x80) return false;
-      this.buf[at++] = code;
-    }
-    this.pos = at;
-    return true;
-  }
-
-  private longString(value: string): void {
     const length = Buffer.byteLength(value);
     this.ensure(length + 5);
     if (length < 32) {
@@ -256,6 +237,6 @@ export class BodyWriter {
   }
 }
 
-function invalid(message: string): DaosError {
+export function invalid(message: string): DaosError {
   return new DaosError('INVAL', message);
 }

@@ -2,7 +2,8 @@ import { assert } from '@daos/gurt';
 
 import { BodyReader } from './body_reader.js';
 import { BodyWriter } from './body_writer.js';
-import { checkFieldNames, struct, type Field, type MessageOf } from './field.js';
+import { checkFieldNames, struct, structType, type Field, type MessageOf } from './field.js';
+import { msgpackrField } from './msgpackr_field.js';
 import { RpcFeature, type MessageCodec, type OneWayRpc, type RpcCallers, type RpcDef } from '../types.js';
 
 export interface RpcSpec<Req, Rep> {
@@ -28,9 +29,20 @@ export interface RpcFeatureSpec {
   readonly queueFront?: boolean;
 }
 
+/**
+ * The modules of object I/O: object (4) and DTX (10). Their bodies are encoded and decoded once or more per read and write, so they use
+ * the compiled codec (`BodyWriter`, `BodyReader`); `bench/codec_bench.ts` measures the gain. Every other body goes through msgpackr.
+ * Both produce the same bytes, so this choice is no part of the protocol.
+ */
+const OBJECT_IO_MODULES: readonly number[] = [4, 10];
+
 const SCRATCH_BYTES = 1024;
 
 type Fields = Readonly<Record<string, unknown>>;
+
+const EMPTY = messageCodec({});
+/** The reply codec of one-way RPCs: an empty message that has no value. */
+const NO_REPLY = codecOf<undefined>({ write: (out) => EMPTY.write(out, {}), read: (reader) => void EMPTY.read(reader) });
 
 /** `module << 24 | version << 16 | index`. */
 export function opcodeOf(module: number, version: number, index: number): number {
@@ -56,8 +68,8 @@ export function defineRpc<Req extends Fields, Rep extends Fields>(spec: RpcSpec<
     opcode: opcodeOf(spec.module, spec.version, spec.index),
     features: featureBits(spec.features),
     callers: spec.callers,
-    request: messageCodec(spec.request),
-    reply: messageCodec(spec.reply),
+    request: bodyCodec(spec.module, spec.request),
+    reply: bodyCodec(spec.module, spec.reply),
   };
 }
 
@@ -68,14 +80,8 @@ export function defineOneWayRpc<Req extends Fields>(spec: Omit<RpcSpec<Req, neve
     opcode: opcodeOf(spec.module, spec.version, spec.index),
     features: RpcFeature.NO_REPLY | featureBits(spec.features),
     callers: spec.callers,
-    request: messageCodec(spec.request),
-    reply: codecOf<undefined>({
-      write: (out) => out.arrayHeader(0),
-      read: (reader) => {
-        reader.expectArray(0);
-        return undefined;
-      },
-    }),
+    request: bodyCodec(spec.module, spec.request),
+    reply: NO_REPLY,
     oneWay: true,
   };
 }
@@ -84,15 +90,30 @@ function featureBits(spec: RpcFeatureSpec | undefined): number {
   return (spec?.noTimeout ? RpcFeature.NO_TIMEOUT : 0) | (spec?.queueFront ? RpcFeature.QUEUE_FRONT : 0);
 }
 
+function bodyCodec<M extends Fields>(module: number, fields: M): MessageCodec<MessageOf<M>> {
+  return OBJECT_IO_MODULES.includes(module) ? lazyCodec(fields, struct) : messageCodec(fields);
+}
+
 /** Codec of a message with the given fields; also for values that are stored rather than sent. */
 export function messageCodec<M extends Fields>(fields: M): MessageCodec<MessageOf<M>> {
+  return lazyCodec(fields, msgpackrStruct);
+}
+
+/** The fields as one array, encoded and decoded by msgpackr. A program's own `Field` can only be written by its own methods. */
+export function msgpackrStruct<M extends Fields>(fields: M): Field<MessageOf<M>> {
+  const type = structType(fields);
+  return type ? msgpackrField(type) : struct(fields);
+}
+
+/** Builds the codec at its first use: a program uses few of the messages that it loads. */
+function lazyCodec<M extends Fields>(fields: M, build: (fields: M) => Field<MessageOf<M>>): MessageCodec<MessageOf<M>> {
   checkFieldNames(fields);
-  // A program uses few of the messages that it loads.
-  let compiled: Field<MessageOf<M>> | undefined;
-  return codecOf({
-    write: (out, value) => (compiled ??= struct(fields)).write(out, value),
-    read: (reader) => (compiled ??= struct(fields)).read(reader),
+  let built: Field<MessageOf<M>> | undefined;
+  const codec = codecOf<MessageOf<M>>({
+    write: (out, value) => (built ??= build(fields)).write(out, value),
+    read: (reader) => (built ??= build(fields)).read(reader),
   });
+  return { ...codec, fields };
 }
 
 /** Codec of a message that one field describes. */

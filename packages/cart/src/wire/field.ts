@@ -4,8 +4,16 @@ import type { BodyReader } from './body_reader.js';
 import type { BodyWriter } from './body_writer.js';
 import { readUuid, writeUuid } from './uuid_codec.js';
 
-/** How one value of a message travels. */
+/** The declared type of a field, as data. */
+export type FieldType =
+  | { readonly kind: 'bool' | 'u32' | 'int' | 'u64' | 'str' | 'bytes' | 'uuid' | 'oid' }
+  | { readonly kind: 'array' | 'nullable'; readonly of: FieldType }
+  | { readonly kind: 'struct'; readonly members: readonly (readonly [name: string, type: FieldType])[] };
+
+/** How one value of a message travels. Object I/O calls `write` and `read`; all other messages go through msgpackr, by `type`. */
 export interface Field<T> {
+  /** Undefined when the field, or a part of it, is not built from `f`: only its own `write` and `read` know its format then. */
+  readonly type?: FieldType | undefined;
   /** Throws DER_INVAL when the value does not fit the type. */
   write(out: BodyWriter, value: T): void;
   /** Throws DER_PROTO for anything but one well-formed value. */
@@ -26,6 +34,7 @@ export type MessageOf<M> = {
 
 function array<T>(element: Field<T>): Field<readonly T[]> {
   return {
+    type: element.type && { kind: 'array', of: element.type },
     write(out, values) {
       out.arrayHeader(values.length);
       for (const value of values) element.write(out, value);
@@ -41,6 +50,7 @@ function array<T>(element: Field<T>): Field<readonly T[]> {
 
 function nullable<T>(inner: Field<T>): Field<T | undefined> {
   return {
+    type: inner.type && { kind: 'nullable', of: inner.type },
     write(out, value) {
       if (value === undefined) out.nil();
       else inner.write(out, value);
@@ -64,10 +74,22 @@ export function struct<M extends Readonly<Record<string, unknown>>>(fields: M): 
   const source = `'use strict';
 ${bind}
 return {
+  type,
   write(out, value) { out.arrayHeader(${names.length}); ${writes} },
   read(reader) { reader.expectArray(${names.length}); return { ${reads} }; },
 };`;
-  return new Function('codecs', source)(codecs) as Field<MessageOf<M>>;
+  return new Function('codecs', 'type', source)(codecs, structType(fields)) as Field<MessageOf<M>>;
+}
+
+/** The `type` of `struct(fields)`, without compiling it. */
+export function structType(fields: Readonly<Record<string, unknown>>): FieldType | undefined {
+  const members: [string, FieldType][] = [];
+  for (const [name, field] of Object.entries(fields)) {
+    const { type } = field as Field<unknown>;
+    if (type === undefined) return undefined;
+    members.push([name, type]);
+  }
+  return { kind: 'struct', members };
 }
 
 export function checkFieldNames(fields: object): void {
@@ -76,23 +98,24 @@ export function checkFieldNames(fields: object): void {
   }
 }
 
-const OID_BYTES = 16;
+export const OID_BYTES = 16;
 
 /** Types of message fields. */
 export const f = {
-  bool: { write: (out, value) => out.bool(value), read: (reader) => reader.bool() } as Field<boolean>,
+  bool: { type: { kind: 'bool' }, write: (out, value) => out.bool(value), read: (reader) => reader.bool() } as Field<boolean>,
   /** 0 .. 2^32 - 1. */
-  u32: { write: (out, value) => out.u32(value), read: (reader) => reader.u32() } as Field<number>,
+  u32: { type: { kind: 'u32' }, write: (out, value) => out.u32(value), read: (reader) => reader.u32() } as Field<number>,
   /** Any safe integer. */
-  int: { write: (out, value) => out.int(value), read: (reader) => reader.int() } as Field<number>,
+  int: { type: { kind: 'int' }, write: (out, value) => out.int(value), read: (reader) => reader.int() } as Field<number>,
   /** 0 .. 2^64 - 1 as bigint. */
-  u64: { write: (out, value) => out.u64(value), read: (reader) => reader.u64() } as Field<bigint>,
-  str: { write: (out, value) => out.str(value), read: (reader) => reader.str() } as Field<string>,
+  u64: { type: { kind: 'u64' }, write: (out, value) => out.u64(value), read: (reader) => reader.u64() } as Field<bigint>,
+  str: { type: { kind: 'str' }, write: (out, value) => out.str(value), read: (reader) => reader.str() } as Field<string>,
   /** Byte string. Decoded as a view of the received message: copy what is kept for long. */
-  bytes: { write: (out, value) => out.bytes(value), read: (reader) => reader.bytes() } as Field<Uint8Array>,
+  bytes: { type: { kind: 'bytes' }, write: (out, value) => out.bytes(value), read: (reader) => reader.bytes() } as Field<Uint8Array>,
   /** Text in the program, 16 bytes on the wire. */
-  uuid: { write: writeUuid, read: readUuid } as Field<Uuid>,
+  uuid: { type: { kind: 'uuid' }, write: writeUuid, read: readUuid } as Field<Uuid>,
   oid: {
+    type: { kind: 'oid' },
     write(out, value) {
       out.binHeader(OID_BYTES);
       out.view.setBigUint64(out.pos, value.hi);

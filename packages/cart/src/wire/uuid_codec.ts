@@ -21,7 +21,7 @@ interface Remembered {
   readonly text: Uuid;
 }
 
-const UUID_BYTES = 16;
+export const UUID_BYTES = 16;
 /** Emptied when it is full: to keep an order of use would cost more than a conversion. */
 const wordsByText = new Map<Uuid, Remembered>();
 
