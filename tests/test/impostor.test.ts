@@ -40,19 +40,21 @@ describe('a program that says that it is an engine', () => {
 
   it('gives no orders, is told nothing, and the administrator hears of it', async () => {
     const impostor = await caller(1);
-    const refused = /DER_NO_PERM.*says that it is rank 1 and does not prove it/;
+    const refused = /DER_NO_PERM.*claims to be rank 1 but failed to authenticate/;
     await expect(impostor.call(TO, MGMT_TGT_DESTROY, { poolUuid: pool })).rejects.toThrow(refused);
     const ask = { pool, handle: UUID_NIL, clientId: UUID_NIL, clientTime: 1n, body: { numbers: [] } };
     await expect(impostor.call(TO, POOL_PROP_GET, ask)).rejects.toThrow(refused);
     const log = join(temp.system.folder.logDir, 'daos_server.log');
-    const event = /RAS id: \[engine_impostor\].*refused .*it claims to be rank 1/;
+    const event = /RAS id: \[engine_impostor\].*rejected .*it claims to be rank 1/;
     while (!event.test(await readFile(log, 'utf8'))) await new Promise((resolve) => setTimeout(resolve, 50));
     expect(JSON.parse((await temp.dmg(['pool', 'query', 'tank', '--json'])).stdout)).toMatchObject({ status: 0 });
   }, 30_000);
 
   it('gets nowhere as a client either', async () => {
     const client = await caller();
-    await expect(client.call(TO, MGMT_TGT_DESTROY, { poolUuid: pool })).rejects.toThrow(/DER_NO_PERM.*MGMT_TGT_DESTROY is between servers/);
+    await expect(client.call(TO, MGMT_TGT_DESTROY, { poolUuid: pool })).rejects.toThrow(
+      /DER_NO_PERM.*MGMT_TGT_DESTROY is restricted to servers/,
+    );
   }, 30_000);
 
   it('finds the secret in no file that others may read', async () => {

@@ -59,7 +59,7 @@ export class Agent {
     const { transport_config: transport } = config;
     const key = transport.allow_insecure ? undefined : loadSigningKey(transport.key);
     const cacheOptions = { disabled: isCacheDisabled(config), expirationMinutes: config.cache_expiration };
-    const attachInfo = new AttachInfoCache(control, cacheOptions, (error) => log.debug(`attach info not renewed: ${textOf(error)}`));
+    const attachInfo = new AttachInfoCache(control, cacheOptions, (error) => log.debug(`cannot refresh the attach info: ${textOf(error)}`));
     const fabric = new FabricChooser(() => scanFabric(config));
     const agent = new Agent(config, log, control, new Credentials(config.credential_config, key), attachInfo, fabric);
     agent.listen();
@@ -154,10 +154,10 @@ export class Agent {
     const agentUid = process.getuid?.() ?? 0;
     try {
       const telemetry = await this.telemetry;
-      if (!telemetry) throw new DaosError('NOSYS', 'there is no telemetry_port');
+      if (!telemetry) throw new DaosError('NOSYS', 'telemetry_port is not configured');
       return encodeMessage(ClientTelemetryResp, { status: 0, agentUid, path: telemetry.register(peer, shmKey, jobid) });
     } catch (error) {
-      this.log.debug(`no metrics of process ${peer.pid}: ${textOf(error)}`);
+      this.log.debug(`cannot set up metrics for process ${peer.pid}: ${textOf(error)}`);
       const { status } = isDaosError(error) ? error : new DaosError('MISC');
       return encodeMessage(ClientTelemetryResp, { status, agentUid, path: '' });
     }
@@ -176,7 +176,7 @@ export class Agent {
 
   private async attachFor(request: GetAttachInfoReq, { pid }: PeerCredentials): Promise<GetAttachInfoResp> {
     if (request.sys !== '' && request.sys !== this.config.name) {
-      throw new DaosError('INVAL', `system "${request.sys}" was asked for, this agent serves "${this.config.name}"`);
+      throw new DaosError('INVAL', `system "${request.sys}" was requested, but this agent serves "${this.config.name}"`);
     }
     const info = await this.attachInfo.get();
     const hint = info.clientNetHint;
@@ -213,7 +213,7 @@ export class Agent {
     try {
       await this.control.callMs('SystemCleanupReq', SYSTEM_CLEANUP, request, { timeoutMs: CLEANUP_TIMEOUT_MS });
     } catch (error) {
-      this.log.error(`handles left by this machine could not be closed: ${textOf(error)}`);
+      this.log.error(`stale pool handles of this machine could not be closed: ${textOf(error)}`);
     }
   }
 
@@ -241,7 +241,7 @@ function decode<T>(type: { decode(bytes: Uint8Array): T }, body: Uint8Array): T 
   try {
     return type.decode(body);
   } catch (error) {
-    throw new DaosError('PROTO', 'the request cannot be read', { cause: error });
+    throw new DaosError('PROTO', 'malformed request', { cause: error });
   }
 }
 
@@ -249,7 +249,7 @@ function decode<T>(type: { decode(bytes: Uint8Array): T }, body: Uint8Array): T 
 function decodeNotice(body: Uint8Array): PoolMonitorReq {
   const notice = decode(PoolMonitorReq, body);
   if (isUuid(notice.poolUUID) && isUuid(notice.poolHandleUUID)) return notice;
-  throw new DaosError('PROTO', 'a pool and its handle are named by their UUIDs');
+  throw new DaosError('PROTO', 'the pool and the pool handle must be specified by UUID');
 }
 
 function textOf(error: unknown): string {

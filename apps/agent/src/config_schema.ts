@@ -101,7 +101,7 @@ function durationSchema() {
 }
 
 function patternSchema() {
-  return z.string().refine(isPattern, { message: 'is no regular expression' });
+  return z.string().refine(isPattern, { message: 'is not a valid regular expression' });
 }
 
 function isPattern(text: string): boolean {

@@ -98,7 +98,7 @@ export function loadSigningKey(path: string): KeyObject {
   try {
     return createPrivateKey(pem);
   } catch {
-    throw keyFault(903, `not a private key: ${path}`, 'create the certificates anew');
+    throw keyFault(903, `not a private key: ${path}`, 'regenerate the certificates');
   }
 }
 

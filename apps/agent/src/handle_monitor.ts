@@ -32,7 +32,7 @@ export class HandleMonitor {
   connected(pid: number, poolUuid: string, handle: string): void {
     const process = this.identify(pid);
     if (process) this.watch(process, poolUuid, [handle]);
-    else this.log.debug(`process ${pid} cannot be seen from here; its pool handle ${handle} is not watched`);
+    else this.log.debug(`process ${pid} is not visible to the agent; its pool handle ${handle} is not monitored`);
   }
 
   disconnected(pid: number, poolUuid: string, handle: string): void {
@@ -77,7 +77,9 @@ export class HandleMonitor {
     const handles = client.pools.get(poolUuid) ?? new Set<string>();
     for (const handle of added) {
       if (this.count >= HANDLES_MAX) {
-        this.log.error(`${HANDLES_MAX} pool handles are watched; handle ${handle} of process ${process.pid} is not`);
+        this.log.error(
+          `limit of ${HANDLES_MAX} monitored pool handles reached; handle ${handle} of process ${process.pid} is not monitored`,
+        );
         return;
       }
       if (!handles.has(handle)) this.count++;

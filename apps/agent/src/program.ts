@@ -2,12 +2,12 @@ import type { CliOption, CliProgram, CliVerb } from '@daos/control/cli';
 
 const GLOBALS: readonly CliOption[] = [
   { flags: '--allow-proxy', description: 'keep proxy environment variables' },
-  { flags: '-d, --debug', description: 'log more' },
+  { flags: '-d, --debug', description: 'enable debug logging' },
   { flags: '-j, --json', description: 'print JSON' },
   { flags: '-J, --json-logging', description: 'log in JSON' },
   { flags: '-o, --config-path <file>', description: 'configuration file' },
-  { flags: '-i, --insecure', description: 'work without certificates' },
-  { flags: '-s, --runtime_dir <dir>', description: 'folder of the socket' },
+  { flags: '-i, --insecure', description: 'run without TLS certificates' },
+  { flags: '-s, --runtime_dir <dir>', description: 'directory of the agent socket' },
   { flags: '-l, --logfile <file>', description: 'log file' },
 ];
 
@@ -43,7 +43,7 @@ const VERBS: readonly CliVerb[] = [
 
 export const PROGRAM: CliProgram = {
   name: 'daos_agent',
-  description: 'Gives the DAOS clients of this host their credentials and the way to the engines.',
+  description: 'Provides the DAOS clients on this host with credentials and engine addresses.',
   globals: GLOBALS,
   commands: VERBS,
 };

@@ -85,7 +85,7 @@ fabric_ifaces:
     [
       'names of processes that are no pattern',
       'telemetry_port: 9192\ntelemetry_enabled: true\ntelemetry_enabled_procs: "("\n',
-      /telemetry_enabled_procs.*no regular/,
+      /telemetry_enabled_procs.*not a valid regular/,
     ],
     [
       'processes both with and without metrics',

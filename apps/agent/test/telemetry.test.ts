@@ -147,7 +147,7 @@ describe('files of metrics', () => {
       [1, 'c'],
     ]);
     expect(new ClientFiles(memory).read()).toHaveLength(2);
-    expect(() => files.create({ ...ME, pid: 2 ** 30 }, 1, '')).toThrow('has ended');
+    expect(() => files.create({ ...ME, pid: 2 ** 30 }, 1, '')).toThrow('has exited');
   });
 
   it('are at most so many for one user, not counting those of processes that ended', async () => {

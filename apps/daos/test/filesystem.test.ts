@@ -120,5 +120,5 @@ it('completes its own commands in bash', async () => {
   const { out } = await daos(fakeSystem(), 'completion', 'bash');
   const ask = `${out}\nCOMP_WORDS=(daos fs m); COMP_CWORD=2; _daos_complete; echo "\${COMPREPLY[@]}"`;
   expect(execFileSync('bash', ['-c', ask], { encoding: 'utf8' })).toBe('mkdir mv\n');
-  expect((await daos(fakeSystem(), 'completion', 'fish')).err).toContain('there is one for bash and zsh');
+  expect((await daos(fakeSystem(), 'completion', 'fish')).err).toContain('supported shells are bash and zsh');
 });

@@ -51,7 +51,7 @@ describe('dmg pool query', () => {
 
   it('names ranks whose file systems are full, if they hold a part of the pool', async () => {
     const member = (rank: number, info: string) => ({ rank, info, state: 'joined' });
-    const why = 'takes no updates: /scm: the file system is full';
+    const why = 'engine is rejecting updates: /scm: the file system is full';
     const answers = {
       PoolQuery: ({ queryMask }: { queryMask: bigint }) => pool({ queryMask, enabledRanks: '0-1' }),
       SystemQuery: { members: [member(0, ''), member(1, why), member(2, why)] },

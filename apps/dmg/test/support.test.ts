@@ -48,9 +48,9 @@ describe('dmg config generate', () => {
     });
     expect((await generate('-r', 'a,b')).err).toMatch(/odd number of replicas, not 2/);
     expect((await generate('-r', 'a:1,b:2,c:1')).err).toMatch(/different control ports/);
-    expect((await generate('-c', 'infiniband')).err).toMatch(/no network interface fits: the hosts have eth0 \(ofi\+tcp\), eth1/);
+    expect((await generate('-c', 'infiniband')).err).toMatch(/no suitable network interface: the hosts have eth0 \(ofi\+tcp\), eth1/);
     expect((await generate('-c', 'token-ring')).err).toMatch(/invalid choice "token-ring"/);
-    expect((await generate('-e', '2', '-f', '4000')).err).toMatch(/2 engines need as many fabric ports/);
+    expect((await generate('-e', '2', '-f', '4000')).err).toMatch(/2 engines need one fabric port each/);
     expect((await generate('-m', '/x')).err).toMatch(/not supported in this release/);
   });
 });
@@ -100,7 +100,7 @@ describe('dmg support collect-log', () => {
     mkdirSync(folder);
     writeFileSync(`${folder}/thesis.tex`, 'x');
     const ran = await dmg({ CollectLog: { status: 0 } }, 'support', 'collect-log', '-z', '-t', folder);
-    expect(ran).toMatchObject({ code: 1, err: expect.stringMatching(/it holds "thesis.tex"/) });
+    expect(ran).toMatchObject({ code: 1, err: expect.stringMatching(/it contains "thesis.tex"/) });
     expect(readdirSync(folder)).toEqual(['DmgSystemLogs', 'thesis.tex']);
   });
 
@@ -113,9 +113,9 @@ describe('dmg support collect-log', () => {
 
   it('wants whole periods', async () => {
     const complaint = async (...argv: string[]): Promise<string> => (await dmg({}, 'support', 'collect-log', ...argv)).err;
-    expect(await complaint('-D', '2026-01-02')).toMatch(/have to be given together/);
-    expect(await complaint('-D', '2026-01-02', '-F', '2026-01-01')).toMatch(/end before they start/);
-    expect(await complaint('-S', '10:00:00')).toMatch(/need --start-date/);
+    expect(await complaint('-D', '2026-01-02')).toMatch(/must be used together/);
+    expect(await complaint('-D', '2026-01-02', '-F', '2026-01-01')).toMatch(/end of the log time range is before its start/);
+    expect(await complaint('-S', '10:00:00')).toMatch(/require --start-date/);
     expect(await complaint('-D', 'yesterday')).toMatch(/not of the form YYYY-MM-DD/);
     expect(await complaint('-e', 'client')).toMatch(/invalid log type "client"/);
   });

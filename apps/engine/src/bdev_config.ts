@@ -41,7 +41,7 @@ function dataFolder(file: BdevFile | null, path: string): string {
   const device = sections.flatMap(callsOf).find(({ method }) => method === 'bdev_aio_create');
   const folder = device?.params?.['filename'];
   if (typeof folder !== 'string') {
-    throw new DaosError('INVAL', `block-device configuration ${path} names no file or folder (bdev_aio_create)`);
+    throw new DaosError('INVAL', `block-device configuration ${path} specifies no file or directory (bdev_aio_create)`);
   }
   return folder;
 }

@@ -25,8 +25,8 @@ function complain(error: unknown): void {
 /** The engine goes when whoever started it is gone, so that no engine holds the storage on its own. */
 function watchParent(stop: (why: string) => void): void {
   if (process.env['DAOS_PARENT_WATCH'] !== '1') return;
-  process.stdin.on('end', () => stop('daos_server is gone'));
-  process.stdin.on('error', () => stop('daos_server is gone'));
+  process.stdin.on('end', () => stop('daos_server has exited'));
+  process.stdin.on('error', () => stop('daos_server has exited'));
   process.stdin.resume();
 }
 

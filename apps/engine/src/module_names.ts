@@ -37,12 +37,12 @@ export const MODULES_DEFAULT = 'vos,rdb,rsvc,security,mgmt,dtx,pool,cont,obj,reb
 /** Where the modules of a `-m` list are found, in the order in which they must start. Throws DER_INVAL or DER_NOSYS. */
 export function moduleSpecifiers(list: string): ModuleSpecifier[] {
   if (list.length > LIST_LENGTH_MAX) {
-    throw new DaosError('INVAL', `the module list has ${list.length} characters, at most ${LIST_LENGTH_MAX} are possible`);
+    throw new DaosError('INVAL', `the module list is too long: ${list.length} characters (maximum ${LIST_LENGTH_MAX})`);
   }
   const wanted = new Set(list.split(',').map((name) => ALIASES[name.trim()] ?? name.trim()));
   for (const name of wanted) {
-    if (NOT_YET.has(name)) throw new DaosError('NOSYS', `module "${name}" is not part of this version`);
-    if (!(name in MODULES)) throw new DaosError('INVAL', `there is no module "${name}"`);
+    if (NOT_YET.has(name)) throw new DaosError('NOSYS', `module "${name}" is not supported in this release`);
+    if (!(name in MODULES)) throw new DaosError('INVAL', `unknown module "${name}"`);
   }
   return Object.entries(MODULES).flatMap(([name, exportName]) =>
     exportName !== undefined && wanted.has(name) ? [{ url: new URL(`./modules/${name}.js`, import.meta.url).href, exportName }] : [],

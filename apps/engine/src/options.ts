@@ -38,7 +38,7 @@ function integer(min: number, max: number): (text: string) => number {
 
 function groupName(text: string): string {
   if (text === '' || text.length > GROUP_LENGTH_MAX) {
-    throw new InvalidArgumentError(`a system name has 1 to ${GROUP_LENGTH_MAX} characters.`);
+    throw new InvalidArgumentError(`a system name must be 1 to ${GROUP_LENGTH_MAX} characters.`);
   }
   return text;
 }
@@ -49,13 +49,13 @@ function program(): Command {
   return new Command('daos_engine')
     .description('data plane of one rank of a DAOS system; started by daos_server')
     .version(`daos_engine version ${DAOS_VERSION}`, '--version', 'show the version')
-    .option('-t, --targets <n>', 'number of targets, each with a thread of its own (default: 1)', integer(1, TARGETS_MAX))
+    .option('-t, --targets <n>', 'number of targets, one thread each (default: 1)', integer(1, TARGETS_MAX))
     .option('-c, --cores <n>', 'deprecated, same as --targets', integer(1, TARGETS_MAX))
     .option('-x, --xshelpernr <n>', 'number of helper threads, at most two per target (default: 0)', any)
     .option('-f, --firstcore <n>', 'first core to use (no effect: threads are not bound to cores)', any)
     .option('-g, --group <name>', 'system name', groupName, 'daos_server')
-    .option('-s, --storage <path>', 'folder of the SCM tier', '/mnt/daos')
-    .option('-d, --socket_dir <dir>', 'folder of the sockets shared with daos_server', '/var/run/daos_server')
+    .option('-s, --storage <path>', 'directory of the SCM tier', '/mnt/daos')
+    .option('-d, --socket_dir <dir>', 'directory of the sockets shared with daos_server', '/var/run/daos_server')
     .option('-n, --nvme <config>', 'block-device configuration file')
     .option('-I, --instance_idx <n>', 'index of this engine on its host', any, 0)
     .option('-p, --pinned_numa_node <n>', 'NUMA node to bind to (no effect)', any)
@@ -72,21 +72,21 @@ function program(): Command {
 const ENVIRONMENT_HELP = `
 Environment:
   D_PORT         port of tag 0; tag t listens on D_PORT + t (default 31416, 0 picks free ones)
-  D_ADDRESS      address to listen on; default the first one of D_INTERFACE, else 127.0.0.1
+  D_ADDRESS      address to listen on; default: the first address of D_INTERFACE, or 127.0.0.1
   D_INTERFACE    network interface
   D_PROVIDER     ofi+tcp (any other is refused)
   DAOS_VOS_AGG_GAP            age in seconds below which history is not aggregated (20 to 180, default 20)
-  DAOS_CSUM_SCRUB_DISABLED    1: stored data is not scrubbed, whatever pools say
-  DAOS_SCHED_PRIO_DISABLED    1: requests and background work run when they come, without shares
-  DAOS_SCHED_RELAX_INTVL      rest in ms of a target whose clients wait for space (1 to 100, default 1)
-  DAOS_SCHED_UNIT_RUNTIME_MAX ms that one piece of work may hold a thread before a warning (32, 0: never)
-  DAOS_SCHED_WATCHDOG_ALL     1: warns of targets' threads, too
-  DAOS_SCHED_INACTIVE_MAX     ms without progress after which a thread is stuck (300000, 0: never)
+  DAOS_CSUM_SCRUB_DISABLED    1: stored data is not scrubbed, regardless of pool properties
+  DAOS_SCHED_PRIO_DISABLED    1: requests and background work run in arrival order, without prioritization
+  DAOS_SCHED_RELAX_INTVL      pause in ms of a target whose clients are waiting for space (1 to 100, default 1)
+  DAOS_SCHED_UNIT_RUNTIME_MAX ms that a task may block a thread before a warning (default 32, 0: never)
+  DAOS_SCHED_WATCHDOG_ALL     1: also warn about target threads
+  DAOS_SCHED_INACTIVE_MAX     ms without progress after which a thread is considered stuck (default 300000, 0: never)
   DAOS_SCHED_MONITOR_KILL     0: a stuck thread is only reported, the engine is not killed
-  D_TLS_CA_CERT, D_TLS_CERT, D_TLS_KEY   files by which engines and clients prove to each other who they are;
+  D_TLS_CA_CERT, D_TLS_CERT, D_TLS_KEY   TLS files for mutual authentication of engines and clients;
                  without them, connections are neither encrypted nor authenticated
-  CRT_TIMEOUT    default deadline of an RPC in seconds (60)
-  D_FI_CONFIG    file of faults to inject, see @daos/gurt
+  CRT_TIMEOUT    RPC timeout in seconds (default 60)
+  D_FI_CONFIG    fault injection configuration file, see @daos/gurt
   D_LOG_MASK, D_LOG_FILE, DD_MASK, DD_SUBSYS, DD_STDERR, D_LOG_*   logging, as in DAOS, see @daos/gurt`;
 
 /**
@@ -97,10 +97,10 @@ export function engineOptions(argv: readonly string[], env: NodeJS.ProcessEnv): 
   const flags = program()
     .parse([...argv], { from: 'user' })
     .opts<Flags>();
-  if (flags.check) throw new DaosError('NOSYS', 'check mode (-C) is not part of this version');
+  if (flags.check) throw new DaosError('NOSYS', 'check mode (-C) is not supported in this release');
   const provider = env['D_PROVIDER'] || 'ofi+tcp';
   if (!/^ofi\+(tcp|sockets)(;ofi_rxm)?$/.test(provider)) {
-    throw new DaosError('NOTSUPPORTED', `D_PROVIDER=${provider}: this engine speaks ofi+tcp`);
+    throw new DaosError('NOTSUPPORTED', `D_PROVIDER=${provider}: only ofi+tcp is supported`);
   }
   const bdev = flags.nvme === undefined ? undefined : bdevConfig(flags.nvme);
   return {

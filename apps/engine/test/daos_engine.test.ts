@@ -198,7 +198,7 @@ describe('options of daos_engine', () => {
   });
 
   it('throw for what makes no engine', () => {
-    expect(() => engineOptions(['-m', 'nonsense'], env)).toThrow(/there is no module "nonsense"/);
+    expect(() => engineOptions(['-m', 'nonsense'], env)).toThrow(/unknown module "nonsense"/);
     expect(() => engineOptions(['-m', 'pipeline'], env)).toThrow(/DER_NOSYS/);
     expect(() => engineOptions(['-C'], env)).toThrow(/DER_NOSYS/);
     expect(() => engineOptions([], { D_INTERFACE: 'nosuch0' })).toThrow(/no such network interface/);

@@ -20,6 +20,6 @@ export async function runCertGenerate(context: VerbContext): Promise<VerbResult>
   await generateCertificates(dir);
   context.io.print(`Certificates are in ${dir}, valid for three years. Copy to ${CERTIFICATE_DIR_DEFAULT} of\n`);
   for (const [machine, files] of FILES_OF) context.io.print(`  ${`${machine}:`.padEnd(20)}${files}\n`);
-  context.io.print('Keep private/daosCA.key offline: whoever has it can make certificates that all servers trust.\n');
+  context.io.print('Keep private/daosCA.key offline: anyone who has it can issue certificates that all servers trust.\n');
   return { json: { dir, files: Object.fromEntries(FILES_OF.map(([machine, files]) => [machine, files.split(' ')])) } };
 }

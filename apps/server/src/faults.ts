@@ -79,7 +79,7 @@ export const faultDataPlaneNotStarted = () =>
 export const faultNoEngineRuns = (states: string) =>
   serverFault(
     600,
-    `no engine of this server runs: ${states}`,
+    `no engine is running on this server: ${states}`,
     'start the engines with `dmg system start`, or format their storage with `dmg storage format`',
   );
 
@@ -96,7 +96,7 @@ export const faultIncompatible = (self: string, other: string) =>
   serverFault(
     FAULT_INCOMPATIBLE,
     `components are not compatible: ${self} and ${other}`,
-    'install software versions that can work together on both sides',
+    'install compatible software versions on both sides',
   );
 
 export const faultIncompatibleInsecure = (self: string, other: string) =>
@@ -162,9 +162,10 @@ export const faultReplacedRankNotFound = (hint: string) =>
   new Fault({
     domain: 'system',
     code: 403,
-    description: `no rank to take over: no member has this host's address, fabric URI and fault domain${hint}`,
+    description: `no rank to replace: no member has this host's address, fabric URI and fault domain${hint}`,
     resolution:
-      'give the engine the address, fabric port and fault domain that the lost one had, or format without --replace: it becomes a new rank',
+      'configure the engine with the address, fabric port and fault domain of the lost engine, or format without --replace to join ' +
+      'as a new rank',
   });
 
 export const faultDomainDepth = (depth: number, expected: number) =>
@@ -195,7 +196,7 @@ export const faultStorageAlreadyFormatted = (mount: string) =>
     domain: 'storage',
     code: 101,
     description: `storage at ${mount} is already formatted`,
-    resolution: 'retry with --force to format it again: all data is lost',
+    resolution: 'retry with --force to reformat it, which destroys all data',
   });
 
 export const faultSocketInUse = (path: string) =>
@@ -210,6 +211,6 @@ export const faultNoHardware = (storageClass: string) =>
   new Fault({
     domain: 'storage',
     code: 100,
-    description: `storage class "${storageClass}" needs hardware or privileges that this server does not drive`,
+    description: `storage class "${storageClass}" requires hardware or privileges that this server does not support`,
     resolution: 'use class "file" for both tiers (and "ram" for tier 0 when running as root)',
   });

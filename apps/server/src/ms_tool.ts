@@ -87,10 +87,10 @@ async function keepServerOut(socketDir: string): Promise<ServerLock | undefined>
 
 async function askConsent(context: VerbContext, consequence: string): Promise<void> {
   if (context.options['force'] === true) return;
-  if (context.json || !process.stdin.isTTY) throw new Error(`${consequence} Give --force to do it without being asked.`);
+  if (context.json || !process.stdin.isTTY) throw new Error(`${consequence} Use --force to proceed without confirmation.`);
   const terminal = createInterface({ input: process.stdin, output: process.stdout });
   try {
-    const answer = await terminal.question(`${consequence}\nGo on? (yes/no): `, { signal: context.signal });
+    const answer = await terminal.question(`${consequence}\nContinue? (yes/no): `, { signal: context.signal });
     if (!/^y(es)?$/i.test(answer.trim())) throw new Error('not confirmed, nothing was changed');
   } finally {
     terminal.close();
@@ -105,7 +105,7 @@ function formatReport(report: ReplicaReport, address: string, others: readonly s
     ['Peers', others.join(', ') || 'none'],
     ['Database', `${identity.database}, generation ${identity.generation}`],
     ['Replica', identity.replica],
-    ['Replicas with a vote', voters.join(', ') || 'none'],
+    ['Voting replicas', voters.join(', ') || 'none'],
     ['Last log entry', `${index} (term ${term}): ${what}${time === '' ? '' : `, ${time}`}`],
     ['Last snapshot', lastSnapshot ? `${lastSnapshot.folder}, ${lastSnapshot.meta.time}` : 'none'],
     ['Members, pools', `${members}, ${pools}`],

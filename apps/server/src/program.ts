@@ -11,7 +11,7 @@ import { DAOS_VERSION } from '@daos/control';
 
 function wholeNumber(text: string): number {
   const value = Number(text);
-  if (!/^\d+$/.test(text) || !Number.isSafeInteger(value)) throw new Error(`"${text}" is not a whole number`);
+  if (!/^\d+$/.test(text) || !Number.isSafeInteger(value)) throw new Error(`"${text}" is not a non-negative integer`);
   return value;
 }
 
@@ -25,15 +25,15 @@ const start: CliVerb = {
     { flags: '-p, --port <number>', description: 'control port', parse: wholeNumber, typeName: 'uint16' },
     {
       flags: '-t, --targets <count>',
-      description: 'targets of each engine',
+      description: 'number of targets per engine',
       parse: wholeNumber,
       typeName: 'uint16',
     },
     { flags: '-m, --modules <list>', description: 'modules that engines load' },
     { flags: '-g, --group <name>', description: 'system name' },
-    { flags: '-d, --socket_dir <path>', description: 'folder of Unix sockets' },
+    { flags: '-d, --socket_dir <path>', description: 'directory for Unix sockets' },
     { flags: '-i, --insecure', description: 'run without certificates' },
-    { flags: '--auto-format', description: 'format storage without being asked' },
+    { flags: '--auto-format', description: 'format storage automatically' },
   ],
   run: async (context) => {
     const { runStart } = await import('./start.js');
@@ -43,39 +43,39 @@ const start: CliVerb = {
 
 const cert: CliGroup = {
   name: 'cert',
-  description: 'certificates of a system',
+  description: 'manage the certificates of a system',
   commands: [
     {
       name: 'generate',
-      description: 'make an authority and the certificates of servers, agents and administrators',
-      options: [{ flags: '--dir <path>', description: 'folder to put them into; default /etc/daos/certs' }],
+      description: 'generate a certificate authority and certificates for servers, agents and administrators',
+      options: [{ flags: '--dir <path>', description: 'output directory (default: /etc/daos/certs)' }],
       run: async (context) => (await import('./certificates.js')).runCertGenerate(context),
     },
   ],
 };
 
-const YES: CliOption = { flags: '-f, --force', description: 'do not ask' };
+const YES: CliOption = { flags: '-f, --force', description: 'do not prompt for confirmation' };
 
 const ms: CliGroup = {
   name: 'ms',
-  description: "this host's replica of the management service, while daos_server is stopped",
+  description: "manage this host's management service replica while daos_server is stopped",
   commands: [
     {
       name: 'status',
-      description: 'show what the replica holds',
+      description: 'show the status of the replica',
       options: [CONFIG],
       run: async (context) => (await import('./ms_tool.js')).runMsStatus(context),
     },
     {
       name: 'recover',
-      description: 'make this replica the only one, when a majority is lost for good',
+      description: 'make this replica the only one, after quorum is permanently lost',
       options: [CONFIG, YES],
       run: async (context) => (await import('./ms_tool.js')).runMsRecover(context),
     },
     {
       name: 'restore',
-      description: 'make this replica the only one, with the content of a snapshot',
-      options: [CONFIG, YES, { flags: '-p, --path <folder>', description: 'folder of the snapshot', required: true }],
+      description: 'restore this replica from a snapshot and make it the only one',
+      options: [CONFIG, YES, { flags: '-p, --path <dir>', description: 'snapshot directory', required: true }],
       run: async (context) => (await import('./ms_tool.js')).runMsRestore(context),
     },
   ],
@@ -87,7 +87,7 @@ const support: CliGroup = {
   commands: [
     {
       name: 'collect-log',
-      description: "gather this host's logs and configuration in a folder, also while daos_server is stopped",
+      description: "collect this host's logs and configuration in a directory, even while daos_server is stopped",
       options: [CONFIG, ...COLLECT_LOG_OPTIONS],
       run: async (context) => (await import('./support_tool.js')).runCollectLog(context),
     },
@@ -109,7 +109,7 @@ export const PROGRAM: CliProgram = {
     { flags: '-j, --json', description: 'JSON output' },
     { flags: '-J, --json-logging', description: 'log as JSON' },
     { flags: '-b, --debug', description: 'log debug messages' },
-    { flags: '--allow-proxy', description: 'keep proxy variables of the environment' },
+    { flags: '--allow-proxy', description: 'keep proxy environment variables' },
   ],
   commands: [start, cert, ms, support, { name: 'version', description: 'print the version', run: showVersion }],
 };

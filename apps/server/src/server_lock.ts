@@ -37,7 +37,7 @@ export class ServerLock {
       }
       rmSync(path, { force: true });
     }
-    throw new Error(`cannot take ${path}: other processes keep taking it`);
+    throw new Error(`cannot acquire ${path}: other processes keep acquiring it`);
   }
 
   release(): void {

@@ -69,7 +69,7 @@ export class Supervisor {
     }
     log.error(`instance ${instance.index} exited with status: ${exit.reason}`);
     if (exit.rank === undefined) {
-      log.error(`engine ${instance.index} did not start; it is not restarted by itself: mend the cause, then start daos_server again`);
+      log.error(`engine ${instance.index} did not start; it is not restarted by itself: fix the cause, then restart daos_server`);
       return;
     }
     const fields = { rank: exit.rank, incarnation: BigInt(exit.incarnation) };
@@ -81,7 +81,7 @@ export class Supervisor {
   private considerRestart(instance: EngineInstance, rank: number, wasReady: boolean): void {
     const { log } = this.options;
     const decision = wasReady ? this.restarts.decide(rank, Date.now()) : this.restarts.decideFailed(rank);
-    const event = `engine ${instance.index} (rank ${rank}) ${wasReady ? 'ended again' : 'did not start'}`;
+    const event = `engine ${instance.index} (rank ${rank}) ${wasReady ? 'exited again' : 'did not start'}`;
     const command = `dmg system start --ranks ${rank}`;
     switch (decision.action) {
       case 'now':
@@ -89,7 +89,7 @@ export class Supervisor {
         setImmediate(() => this.restart(instance, rank));
         break;
       case 'later':
-        log.notice(`${event}; it is restarted in ${Math.ceil(decision.delayMs / 1000)} s (or now with: ${command})`);
+        log.notice(`${event}; restarting it in ${Math.ceil(decision.delayMs / 1000)} s (to restart it now, run: ${command})`);
         this.cancel(rank);
         this.timers.set(
           rank,
@@ -97,7 +97,7 @@ export class Supervisor {
         );
         break;
       case 'never':
-        log.error(`${event}; it is not restarted by itself, but when the cause is mended with: ${command}`);
+        log.error(`${event}; it is not restarted by itself: fix the cause, then run: ${command}`);
     }
   }
 

@@ -83,7 +83,7 @@ describe('server configuration', () => {
     const [config] = load(file({}, engine({}, ` [{class: file, scm_mount: ${scm}, scm_size: ${12 / 1024}}]`))).engines;
     if (!config) throw new Error('no engine');
     const storage = new EngineStorage(config, () => Promise.resolve(5n * 2n ** 20n));
-    await expect(storage.checkFormattable()).rejects.toThrow(/configured for 12 MiB, but .* has room for 5.0 MiB/);
+    await expect(storage.checkFormattable()).rejects.toThrow(/configured for 12 MiB, but .* has only 5.0 MiB available/);
     mkdirSync(join(scm, 'control_raft'));
     writeFileSync(join(scm, 'control_raft', 'raft.db'), Buffer.alloc(8 * 2 ** 20, 1), { flush: true });
     await storage.checkFormattable();
@@ -201,7 +201,7 @@ describe('server configuration', () => {
     const text = file({ control_metadata: '{path: /var/daos/config}', provider: 'ofi+verbs;ofi_rxm' }, engine({}, tiers));
     const fault = faultOf(text);
     expect(fault.description).toBe(
-      'this release does not support what the configuration asks for: control_metadata; provider ofi+verbs;ofi_rxm; engine 0: class nvme, bdev_roles',
+      'the configuration uses settings that this release does not support: control_metadata; provider ofi+verbs;ofi_rxm; engine 0: class nvme, bdev_roles',
     );
     const storage = /engine 0: storage: (\[.*\])$/.exec(fault.resolution)?.[1] ?? '';
     expect(load(file({}, engine({}, ` ${storage}`))).engines[0]).toMatchObject({

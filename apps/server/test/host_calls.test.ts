@@ -79,7 +79,7 @@ describe('log collection', () => {
     expect(readdirSync(place).sort()).toEqual(['ControlLogs', 'DaosServerConfig']);
     expect(readFileSync(join(place, 'ControlLogs', 'server.log'), 'utf8')).toMatch(/joined the system/);
     expect(texts((await collectLog(system.client, 'logs', { folder: 'relative' })).errors)).toMatch(/DER_INVAL/);
-    expect(texts((await collectLog(system.client, 'logs', { ...params, kind: 'Diaries' })).errors)).toMatch(/no logs "Diaries"/);
+    expect(texts((await collectLog(system.client, 'logs', { ...params, kind: 'Diaries' })).errors)).toMatch(/unknown log type "Diaries"/);
   });
 
   it('copies the lines of a period with those that belong to them', async () => {

@@ -23,7 +23,7 @@ describe('collected logs', () => {
   it('stay where they are when the program fails, and its words say why', async () => {
     programThat('echo "no such bucket" >&2; exit 3');
     await expect(transferLogs({ folder: '/logs', adminHost: '', program, args: '' })).rejects.toThrow(
-      /send did not send the logs: no such bucket/,
+      /send failed to transfer the logs: no such bucket/,
     );
   });
 
@@ -35,13 +35,15 @@ describe('collected logs', () => {
     await expect(transferLogs({ folder: '/logs', adminHost: '', program: '', args: '-x' })).rejects.toThrow(
       /file_transfer_exec in daos_server.yml/,
     );
-    await expect(transferLogs({ folder: '/logs', adminHost: '-e sh', program: '', args: '' })).rejects.toThrow(/"-e sh" is no host name/);
+    await expect(transferLogs({ folder: '/logs', adminHost: '-e sh', program: '', args: '' })).rejects.toThrow(
+      /"-e sh" is not a valid host name/,
+    );
   });
 });
 
 it('arguments are split as a shell does', () => {
   expect(splitArguments(`  a "b c" d'e f'g "" `)).toEqual(['a', 'b c', 'de fg', '']);
   expect(splitArguments('')).toEqual([]);
-  expect(() => splitArguments('a "b')).toThrow(/a quote of "a "b" has no end/);
-  expect(() => splitArguments("it's")).toThrow(/has no end/);
+  expect(() => splitArguments('a "b')).toThrow(/unterminated quote in "a "b"/);
+  expect(() => splitArguments("it's")).toThrow(/unterminated quote/);
 });

@@ -58,7 +58,7 @@ describe('format and start', () => {
     await system.start();
     await system.waitFor(() => system.logText().includes('Metadata format required'));
     const { answers } = await storageFormat(system.client);
-    expect(answers[0]?.response.mrets[0]?.state?.error).toMatch(/cannot be formatted: it holds \\?"precious.txt/);
+    expect(answers[0]?.response.mrets[0]?.state?.error).toMatch(/cannot be formatted: it contains \\?"precious.txt/);
     expect(existsSync(join(system.mount(), 'precious.txt'))).toBe(true);
   });
 
@@ -80,7 +80,7 @@ describe('format and start', () => {
     system.server = await DaosServer.start({ ...config, engines }, await openNullLog());
     await system.waitJoined();
     const { answers } = await storageFormat(system.client, { reformat: true });
-    expect(answers[0]?.response.mrets[0]?.state?.error).toMatch(/configured for 1\.0 EiB, but .* has room for/);
+    expect(answers[0]?.response.mrets[0]?.state?.error).toMatch(/configured for 1\.0 EiB, but .* has only .* available/);
     expect((await poolList(system.client, { noQuery: true })).pools).toMatchObject([{ label: 'tank' }]);
   });
 

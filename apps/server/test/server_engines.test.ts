@@ -50,7 +50,7 @@ describe('engines', () => {
     await systemStart(system.client);
     await createPool(system, 'tank');
     await systemStop(system.client);
-    await expect(poolQuery(system.client, 'tank', [])).rejects.toThrow(/no engine of this server runs: engine 0: Stopped/);
+    await expect(poolQuery(system.client, 'tank', [])).rejects.toThrow(/no engine is running on this server: engine 0: Stopped/);
   });
 
   it('are restarted once when they die, then reported until the delay has passed or an administrator starts them', async () => {
@@ -68,7 +68,7 @@ describe('engines', () => {
     await system.waitFor(() => count(system, 'all 1 engines') === 2);
     process.kill(pid(system), 'SIGKILL');
     await system.waitFor(async () => (await systemQuery(system.client)).members[0]?.state === 'errored');
-    await system.waitFor(() => /it is restarted in \d+ s/.test(system.logText()));
+    await system.waitFor(() => /restarting it in \d+ s/.test(system.logText()));
     await expect(createPool(system, 'tank')).rejects.toMatchObject({ code: 606 });
     expect((await systemStart(system.client)).results).toMatchObject([{ rank: 0, errored: false }]);
     await createPool(system, 'tank');
@@ -78,7 +78,7 @@ describe('engines', () => {
     const system = await running(1, 'engine_auto_restart_min_delay: 1');
     system.tell('start_fails');
     process.kill(pid(system), 'SIGKILL');
-    await system.waitFor(() => count(system, 'engine 0 (rank 0) did not start; it is restarted in 1 s') === 2);
+    await system.waitFor(() => count(system, 'engine 0 (rank 0) did not start; restarting it in 1 s') === 2);
     system.tell('start_fails', false);
     await system.waitFor(() => count(system, 'all 1 engines') === 2);
   }, 60_000);

@@ -52,14 +52,14 @@ describe('without certificates, a server of another host', () => {
 
   it('is refused else, and told where its host has to stand', async () => {
     for (const host of ['10.0.0.9', '10.1.1.1', '[fe80::1]']) {
-      expect(await callFrom(`${host}:40000`, JOIN, hosts)).toMatch(/has to stand in 'transport_config.server_hosts'/);
+      expect(await callFrom(`${host}:40000`, JOIN, hosts)).toMatch(/must be listed in 'transport_config.server_hosts'/);
     }
     expect(await callFrom('10.0.0.9:40000', QUERY, hosts)).toBe('ok');
   });
 
   it('is nobody of this host: there the user counts', async () => {
     expect(await callFrom('10.0.0.9:40000', JOIN, hosts, 1001)).toBe('ok');
-    expect(await callFrom('10.0.0.7:40000', JOIN, hosts, 1002)).toMatch(/run as one user/);
+    expect(await callFrom('10.0.0.7:40000', JOIN, hosts, 1002)).toMatch(/run as the same user/);
   });
 
   it('stays known while its name cannot be resolved', async () => {

@@ -64,7 +64,7 @@ describe('the scraper of engines', () => {
     expect(text).toContain('engine_sched_total_time{xstream="2",rank="10"} 7');
     expect(text).not.toContain('engine_sched_total_time{xstream="2",rank="11"}');
     expect(text).toContain('engine_scrape_failures{rank="11"} 2');
-    expect(lines).toEqual([expect.stringMatching(/^engine 1 does not tell its metrics: .*DER_TIMEDOUT/)]);
+    expect(lines).toEqual([expect.stringMatching(/^cannot read the metrics of engine 1: .*DER_TIMEDOUT/)]);
     isStuck = false;
     expect(await scraper.text()).toContain('engine_sched_total_time{xstream="2",rank="11"} 7');
   });

@@ -97,7 +97,7 @@ export class BioFile {
   static async createOn(io: BlockIo, bytes: number, options: BioFileOptions = {}): Promise<BioFile> {
     const capacityBytes = Math.floor(bytes / BLOCK_BYTES) * BLOCK_BYTES;
     if (!Number.isSafeInteger(capacityBytes) || capacityBytes < CAPACITY_BYTES_MIN) {
-      throw new DaosError('INVAL', `a data file of ${bytes} bytes is not possible: ${io.path}`);
+      throw new DaosError('INVAL', `invalid data file size ${bytes}: ${io.path}`);
     }
     refuseFor(options.device, `create ${io.path}`);
     try {
@@ -140,7 +140,7 @@ export class BioFile {
   write(offset: number, data: readonly Uint8Array[]): Promise<void> {
     let length = 0;
     for (const buffer of data) length += buffer.length;
-    const refusal = this.refuse(offset, length) ?? (offset % BLOCK_BYTES === 0 ? undefined : 'not at the start of a block');
+    const refusal = this.refuse(offset, length) ?? (offset % BLOCK_BYTES === 0 ? undefined : 'not block-aligned');
     if (refusal !== undefined) return Promise.reject(this.invalid('write', offset, length, refusal));
     const broken = this.device?.refusal(`write to ${this.io.path}`);
     if (broken) return Promise.reject(broken);
@@ -277,7 +277,7 @@ export class BioFile {
   /** Checks a read and returns where it goes when the caller gave a place. */
   private readTarget(offset: number, length: number, into: Uint8Array | undefined): Uint8Array | undefined {
     this.checkRead(offset, length);
-    if (into && into.length < length) throw new DaosError('TRUNC', `a read of ${length} bytes into ${into.length}`);
+    if (into && into.length < length) throw new DaosError('TRUNC', `cannot read ${length} bytes into a buffer of ${into.length} bytes`);
     return into?.subarray(0, length);
   }
 
@@ -346,7 +346,7 @@ export class BioFile {
       throw this.readError(error, offset, into.length);
     }
     if (done < into.length) {
-      throw new DaosError('NVME_IO', `${this.io.path} ends ${into.length - done} bytes too early for a read at ${offset}`);
+      throw new DaosError('NVME_IO', `short read of ${this.io.path} at offset ${offset}: ${into.length - done} bytes are missing`);
     }
   }
 

@@ -108,10 +108,10 @@ export class BufferPool {
     const lease = this.tryTake(bytes);
     if (lease) return Promise.resolve(lease);
     if (classOf(bytes) > this.bytesMax) {
-      return Promise.reject(new DaosError('NOMEM', `a buffer of ${bytes} bytes from a pool of ${this.bytesMax}`));
+      return Promise.reject(new DaosError('NOMEM', `cannot allocate a buffer of ${bytes} bytes from a pool of ${this.bytesMax} bytes`));
     }
     if (this.waiters.length >= WAITERS_MAX) {
-      return Promise.reject(new DaosError('OVERLOAD_RETRY', `${WAITERS_MAX} transfers wait for a buffer`));
+      return Promise.reject(new DaosError('OVERLOAD_RETRY', `too many transfers (${WAITERS_MAX}) are waiting for a buffer`));
     }
     return new Promise((resolve, reject) => this.waiters.push({ bytes, resolve, reject }));
   }
@@ -182,7 +182,7 @@ export class BufferPool {
 
 /** Size that serves `bytes`: the next power of two, or whole pages beyond what is pooled. */
 function classOf(bytes: number): number {
-  assert(Number.isSafeInteger(bytes) && bytes >= 0, `a buffer of ${bytes} bytes`);
+  assert(Number.isSafeInteger(bytes) && bytes >= 0, `invalid buffer size ${bytes}`);
   if (bytes > POOLED_BYTES_MAX) return Math.ceil(bytes / BUFFER_ALIGNMENT_BYTES) * BUFFER_ALIGNMENT_BYTES;
   return bytes <= CLASS_BYTES_MIN ? CLASS_BYTES_MIN : 2 ** (32 - Math.clz32(bytes - 1));
 }

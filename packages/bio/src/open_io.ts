@@ -31,7 +31,7 @@ export function accessFromEnv(env: NodeJS.ProcessEnv = process.env): Access | un
   const name = env[ACCESS_VARIABLE];
   if (name === undefined || name === '') return undefined;
   const access = ACCESSES.find((known) => known === name);
-  if (!access) throw new DaosError('INVAL', `${ACCESS_VARIABLE}=${name}: one of ${ACCESSES.join(', ')}`);
+  if (!access) throw new DaosError('INVAL', `invalid ${ACCESS_VARIABLE}=${name}: must be one of ${ACCESSES.join(', ')}`);
   return access;
 }
 
@@ -51,7 +51,7 @@ export async function openIo(path: string, options: OpenIoOptions): Promise<Bloc
     } catch (error) {
       // a caller that asks for it gets it or an error; what is only our default gives way
       if (options.direct || (error as NodeJS.ErrnoException).code !== 'EINVAL') throw error;
-      log.info('a device is read and written through the page cache: it cannot do without', { path });
+      log.info('direct I/O is unavailable for a device; using the page cache', { path });
     }
   }
   return open({ create });

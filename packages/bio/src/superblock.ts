@@ -38,7 +38,7 @@ export function superblockDecode(block: Buffer, path: string): Superblock {
   }
   const version = block.readUInt32LE(4);
   if (version !== VERSION) {
-    throw new DaosError('DF_INCOMPT', `${path} has data format version ${version}, this program knows version ${VERSION}`);
+    throw new DaosError('DF_INCOMPT', `${path} has data format version ${version}; this release supports version ${VERSION}`);
   }
   if (!digest(block).equals(block.subarray(FIELDS_BYTES, FIELDS_BYTES + DIGEST_BYTES))) {
     throw new DaosError('DF_INVAL', `the superblock of ${path} is damaged`);

@@ -126,7 +126,7 @@ export class WriteQueue {
   refusal(bytes: number): DaosError | undefined {
     if (this.failure) return this.failure;
     if (this.bytes + bytes <= QUEUED_BYTES_MAX) return undefined;
-    return new DaosError('OVERLOAD_RETRY', `a write of ${bytes} bytes: ${this.bytes} bytes wait to be written to ${this.io.path}`);
+    return new DaosError('OVERLOAD_RETRY', `a write of ${bytes} bytes: ${this.bytes} bytes are already queued for ${this.io.path}`);
   }
 
   /** The error of the flush that may have lost what was written to a range; what is read there may be older. */

@@ -159,7 +159,7 @@ describe('a call', () => {
   it('to a tag that is no whole number is DER_INVAL', async () => {
     await expect(client.call({ rank: 0, tag: 0.5 }, ECHO, { text: '', replyBytes: 0 })).rejects.toMatchObject({
       der: 'INVAL',
-      detail: expect.stringContaining('0.5 is no tag') as string,
+      detail: expect.stringContaining('invalid tag 0.5') as string,
     });
   });
 

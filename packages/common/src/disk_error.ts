@@ -8,9 +8,9 @@ import { DaosError } from './error.js';
 
 /** Errors of writing and flushing that end when somebody makes room, with what to do. */
 const NO_ROOM: Readonly<Record<string, string>> = {
-  ENOSPC: 'the file system is full: remove files from it, or make it larger',
-  EDQUOT: 'the disk quota is used up: remove files of the user that runs this process, or raise the quota',
-  EFBIG: 'the file may not get larger: raise the limit of this process for the size of files',
+  ENOSPC: 'the file system is full: free up space or enlarge it',
+  EDQUOT: 'the disk quota is exceeded: remove files owned by the user that runs this process, or raise the quota',
+  EFBIG: 'the file size limit is exceeded: raise the limit for this process (ulimit -f)',
 };
 
 const OTHERS: Readonly<Record<string, DerName>> = {

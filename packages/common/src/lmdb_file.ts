@@ -33,7 +33,8 @@ export function lmdbFileState(path: string): LmdbFileState {
     if (lmdbLacksPages(fd)) {
       throw new DaosError(
         'DF_INVAL',
-        `${path}: the file was cut short and lacks pages in use. Restore it from a copy, or give it up and rebuild from replicas`,
+        `${path}: the file is truncated and is missing pages that are in use. Restore it from a backup, or discard it and rebuild ` +
+          'from replicas',
       );
     }
     return 'lmdb';
@@ -47,5 +48,5 @@ export function lmdbCheckRoom(path: string, bytes = ROOM_BYTES): void {
   if (existsSync(`${path}-lock`)) return;
   const { bavail, bsize } = statfsSync(dirname(path));
   if (bavail * bsize < bytes)
-    throw new DaosError('NOSPACE', `the file system of ${path} has ${bavail * bsize} bytes left, ${bytes} are needed to open it`);
+    throw new DaosError('NOSPACE', `the file system of ${path} has ${bavail * bsize} bytes free, but ${bytes} are needed to open it`);
 }

@@ -24,7 +24,7 @@ export function lmdbLockFile(path: string): () => void {
     const inMemory = lockInMemory(path, lock);
     // the link stays: there may be no room for another one at the next start
     if (inMemory !== undefined) return () => rmSync(inMemory, { force: true });
-    getLogger('common').warn(`${lock} cannot lie in ${MEMORY}: should the file system of ${path} be full, this process ends`);
+    getLogger('common').warn(`cannot place ${lock} in ${MEMORY}: this process will terminate if the file system of ${path} fills up`);
   }
   // a link of another file system leads nowhere
   if (linkOf(lock) !== undefined) rmSync(lock);

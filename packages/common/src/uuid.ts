@@ -51,7 +51,7 @@ export function uuidGenerate(random: (size: number) => Buffer = randomOfSystem):
 
 /** Text of 16 bytes. Throws DER_INVAL for any other length. */
 export function uuidFromBytes(bytes: Uint8Array): Uuid {
-  if (bytes.length !== 16) throw new DaosError('INVAL', `a UUID has 16 bytes, got ${bytes.length}`);
+  if (bytes.length !== 16) throw new DaosError('INVAL', `a UUID must be 16 bytes, got ${bytes.length}`);
   const hex = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('hex');
   return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-${hex.slice(12, 16)}-${hex.slice(16, 20)}-${hex.slice(20)}`;
 }

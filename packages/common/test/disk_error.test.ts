@@ -8,7 +8,7 @@ const numbered = (code: number): Error => Object.assign(new Error('it failed'), 
 
 describe('an error of writing', () => {
   it.each([
-    ['ENOSPC', 'remove files'],
+    ['ENOSPC', 'free up space'],
     ['EDQUOT', 'quota'],
     ['EFBIG', 'limit'],
   ])('%s is DER_NOSPACE, with what to do', (code, advice) => {

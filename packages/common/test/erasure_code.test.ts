@@ -61,7 +61,7 @@ describe('an erasure code', () => {
     [4, 0],
     [2.5, 1],
   ])('does not exist with %d data and %d parity cells: DER_INVAL', (k, p) => {
-    expect(() => new ErasureCode(k, p)).toThrow(new DaosError('INVAL', `an erasure code of ${k} data and ${p} parity cells`));
+    expect(() => new ErasureCode(k, p)).toThrow(new DaosError('INVAL', `unsupported erasure code: ${k} data and ${p} parity cells`));
   });
 
   it('refuses cells that do not fit: DER_INVAL', () => {
@@ -72,11 +72,11 @@ describe('an erasure code', () => {
     }).toThrow('a stripe has 2 data and 1 parity cells, not 1 and 1');
     expect(() => {
       code.encode([cell, new Uint8Array(7)], [cell]);
-    }).toThrow('cells of a stripe have 8 and 7 bytes');
+    }).toThrow('the cells of a stripe differ in size: 8 and 7 bytes');
     expect(() => code.recoveryOf([3])).toThrow('a stripe of 2+1 cells has no cell 3');
     expect(() => {
       code.recover(code.recoveryOf([0]), [cell], [cell]);
-    }).toThrow(/made from 2, not 1 from 1/);
+    }).toThrow(/reconstructed from 2, not 1 from 1/);
   });
 
   it('computes with what is installed', () => {

@@ -111,7 +111,7 @@ describe('class attributes', () => {
   it('refuse an object that survives fewer failures than its container demands', () => {
     const oid = objectIdEncode({ hi: 1n, lo: 2n }, 0, 8, 1);
     expect(() => objectIdCheckRedundancy(oid, 1)).not.toThrow();
-    expect(() => objectIdCheckRedundancy(oid, 2)).toThrow(/DER_INVAL.*RP_2G1 survives 1 failures.*demands 2/);
+    expect(() => objectIdCheckRedundancy(oid, 2)).toThrow(/DER_INVAL.*RP_2G1 tolerates 1 failures.*requires 2/);
     expect(() => objectIdCheckRedundancy({ hi: 0n, lo: 1n }, 0)).toThrow('DER_INVAL');
   });
 

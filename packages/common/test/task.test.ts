@@ -329,7 +329,7 @@ describe('a scheduler', () => {
     a.task.schedule();
     t.task('b').dependOn(a.task).schedule();
     const complete = t.scheduler.complete(BUSY);
-    expect(() => t.task('c').schedule()).toThrow(/DER_CANCELED.*: c comes too late/);
+    expect(() => t.task('c').schedule()).toThrow(/DER_CANCELED.*: c was rejected/);
     a.end();
     await complete;
     expect(t.trace).toEqual(['a', 'b', String(BUSY)]);

@@ -52,7 +52,10 @@ function readEntry(line: string): string {
   const principal = entry.split(':')[2] ?? '';
   const special = SPECIAL_PRINCIPALS.find((name) => name === principal.toUpperCase());
   if (special !== undefined && special !== principal) {
-    throw new DaosError('INVAL', `"${principal}" would be a user or group of that name: write ${special} (or give the entry with --entry)`);
+    throw new DaosError(
+      'INVAL',
+      `"${principal}" would refer to a user or group of that name: write ${special} (or specify the entry with --entry)`,
+    );
   }
   return entry;
 }

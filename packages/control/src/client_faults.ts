@@ -94,7 +94,7 @@ export function faultInvalidCertificate(what: string, cause?: unknown): Fault {
       domain: 'security',
       code: 903,
       description: `certificate is not valid: ${what}`,
-      resolution: 'verify the certificates of both sides and their dates',
+      resolution: 'verify the certificates on both sides and their validity periods',
     },
     { cause },
   );
@@ -107,8 +107,8 @@ export function faultMissingCertificate(path: string, cause?: unknown): Fault {
       code: 901,
       description: `certificates are enabled, but ${path} was not found`,
       resolution:
-        'make certificates with "daos_server cert generate" and copy them there; without them, the configurations of all machines need ' +
-        '"transport_config: {allow_insecure: true}"',
+        'generate certificates with "daos_server cert generate" and copy them there, or set "transport_config: {allow_insecure: ' +
+        'true}" in the configuration of every machine',
     },
     { cause },
   );

@@ -26,7 +26,8 @@ export async function archiveCollectedLogs(folder: string): Promise<void> {
   for (const name of await readdir(folder)) {
     if (name === DMG_LOG_FOLDER || (await isHostFolder(join(folder, name)))) continue;
     throw new Error(
-      `${folder} is not archived, as it would be removed: it holds "${name}", which log collection has not made; give a new folder`,
+      `cannot archive ${folder}, because archiving removes it and it contains "${name}", which log collection did not create; ` +
+        'specify a new directory',
     );
   }
   await promisify(execFile)('tar', ['-czf', `${folder}.tar.gz`, '-C', dirname(folder), basename(folder)]);

@@ -64,7 +64,7 @@ async function pageFor(source: MetricsSource, request: IncomingMessage): Promise
   if (request.method !== 'GET' && request.method !== 'HEAD') return failure(405, 'only GET and HEAD are served');
   const path = request.url?.split('?', 1)[0];
   if (path === '/') return { status: 200, type: HTML_TYPE, text: FRONT_PAGE };
-  if (path !== '/metrics') return failure(404, 'there is nothing here; see /metrics');
+  if (path !== '/metrics') return failure(404, 'not found; see /metrics');
   try {
     return { status: 200, type: PROMETHEUS_TYPE, text: await source() };
   } catch (error) {

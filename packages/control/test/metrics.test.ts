@@ -68,7 +68,7 @@ describe("Prometheus's text format", () => {
   });
 
   it.each(['<html>', 'name', 'name{x} 1', 'name{x="1} 1', 'name 1 x', 'name one'])('is not %j', (line) => {
-    expect(() => parsePrometheusText(`\n${line}\n`)).toThrow(new PrometheusTextError(`line 2 of the metrics is not understood: ${line}`));
+    expect(() => parsePrometheusText(`\n${line}\n`)).toThrow(new PrometheusTextError(`cannot parse line 2 of the metrics: ${line}`));
   });
 });
 
@@ -100,7 +100,7 @@ describe('metrics of a host', () => {
 
   it('fail in one line when nobody listens, or the answer is none', async () => {
     respond = (response) => response.writeHead(404).end('x');
-    await expect(metricsList(at())).rejects.toThrow(`Get "http://127.0.0.1:${port}/metrics": the answer is 404 Not Found`);
+    await expect(metricsList(at())).rejects.toThrow(`Get "http://127.0.0.1:${port}/metrics": HTTP status 404 Not Found`);
     respond = (response) => response.socket?.destroy();
     await expect(metricsList(at())).rejects.toThrow(/^Get .*: socket hang up$/);
     await new Promise((resolve) => server.close(resolve));
@@ -111,7 +111,7 @@ describe('metrics of a host', () => {
 
   it('end when the host does not, or the caller wants them to', async () => {
     respond = (response) => void response.write('# begun\n');
-    await expect(metricsList(at(), { timeoutMs: 50 })).rejects.toThrow(/no complete answer in 50 ms$/);
+    await expect(metricsList(at(), { timeoutMs: 50 })).rejects.toThrow(/no complete response within 50 ms$/);
     const abort = new AbortController();
     respond = () => abort.abort();
     await expect(metricsList(at(), { signal: abort.signal })).rejects.toThrow(/aborted/);

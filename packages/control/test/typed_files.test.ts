@@ -67,12 +67,12 @@ describe('a configuration', () => {
     [
       'typographic quotes',
       'port: 1\nname: “tank”\n',
-      'line 2: "“tank”" has typographic quotes: type it again, or put it into straight quotes if it is meant so',
+      'line 2: "“tank”" has typographic quotes: retype it, or enclose it in straight quotes if this is intended',
     ],
     [
       'full-width letters',
       'name: ｔａｎｋ\n',
-      'line 1: "ｔａｎｋ" has full-width letters: type it again, or put it into straight quotes if it is meant so',
+      'line 1: "ｔａｎｋ" has full-width letters: retype it, or enclose it in straight quotes if this is intended',
     ],
     ['an unknown key in capitals', 'port: 1\nBogus: 1\n', 'line 2: key "bogus": unknown key'],
     ['a key twice in two spellings', 'port: 1\nPort: 2\n', 'line 2: key "Port": unknown key'],
@@ -112,7 +112,7 @@ describe('an access control list', () => {
     expect(read(`${CLEAN}A::bob@:xyz\n`)).toBe(
       'update failed: DER_INVAL(-1003): Invalid parameters (FILE, line 5: invalid access control entry "A::bob@:xyz": unknown permission "x")',
     );
-    expect(read('A::owner@:rw\n')).toMatch(/line 1: "owner@" would be a user or group of that name: write OWNER@/);
+    expect(read('A::owner@:rw\n')).toMatch(/line 1: "owner@" would refer to a user or group of that name: write OWNER@/);
     expect(read('\r\n# nothing\r\n')).toBe("ACL file 'FILE' contains no entries");
   });
 });

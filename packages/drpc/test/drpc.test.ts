@@ -228,7 +228,7 @@ describe('a dRPC call', () => {
     const long = join(dir, 'x'.repeat(108));
     const error = await failure(drpcCall(long, 0, 1, BYTES));
     expect(error.der).toBe('INVAL');
-    expect(error.message).toContain(`has ${Buffer.byteLength(long)} bytes, at most 107`);
+    expect(error.message).toContain(`too long (${Buffer.byteLength(long)} bytes, at most 107`);
   });
 
   it('says so when the connection breaks or the answer is not one', async () => {

@@ -103,7 +103,7 @@ describe('parameters of running engines', () => {
     for (const rank of [0, undefined]) {
       await expect(set(3, 1, rank)).rejects.toMatchObject({
         der: 'INVAL',
-        message: expect.stringContaining('there is no parameter 3') as string,
+        message: expect.stringContaining('unknown parameter 3') as string,
       });
       await expect(set(1, -1, rank)).rejects.toMatchObject({ der: 'INVAL' });
     }

@@ -28,7 +28,7 @@ export function loadAddon(): unknown {
   const delivered = join(folder, `${machine}.node`);
   const built = join(folder, `${machine}-built.node`);
   const load = createRequire(import.meta.url);
-  let reason: unknown = `there is none for ${machine}`;
+  let reason: unknown = `no prebuilt addon for ${machine}`;
   for (const path of [delivered, built]) {
     if (!existsSync(path)) continue;
     try {
@@ -38,7 +38,7 @@ export function loadAddon(): unknown {
     }
   }
   const why = errorMessage(reason);
-  process.stderr.write(`daos: the native addon that came with the package does not fit (${why}); building it, once\n`);
+  process.stderr.write(`daos: the prebuilt native addon cannot be used (${why}); building it from source (first run only)\n`);
   compile(folder, built, why);
   return load(built);
 }

@@ -33,7 +33,7 @@ interface Outgoing {
 export function checkSocketPath(path: string): void {
   const length = Buffer.byteLength(path);
   if (length > 0 && length <= SOCKET_PATH_BYTES_MAX) return;
-  const text = `the socket path has ${length} bytes, at most ${SOCKET_PATH_BYTES_MAX} are possible: ${path}`;
+  const text = `the socket path is too long (${length} bytes, at most ${SOCKET_PATH_BYTES_MAX}): ${path}`;
   throw Object.assign(new Error(text), { code: 'ENAMETOOLONG' });
 }
 

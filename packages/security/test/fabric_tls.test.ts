@@ -65,11 +65,11 @@ describe('connections of CaRT with certificates', () => {
     contexts.push(peer, impostor);
     for (const context of [peer, impostor]) context.setGroup([{ rank: 0, uri: server.uri }]);
     expect(await sum(peer)).toMatchObject({ output: { srcRank: 1 } });
-    await expect(sum(impostor)).rejects.toThrow(/DER_NO_PERM.*"admin" speaks for rank 1/);
+    await expect(sum(impostor)).rejects.toThrow(/DER_NO_PERM.*"admin" claims to be rank 1/);
   });
 
   it('refuses a client without a certificate, and says what may be wrong', async () => {
-    await expect(sum(clientWith(undefined))).rejects.toThrow(/DER_UNREACH.*both sides, or neither, use certificates/);
+    await expect(sum(clientWith(undefined))).rejects.toThrow(/DER_UNREACH.*certificates are enabled on both sides or on neither/);
   });
 
   it('refuses the certificate of another authority', async () => {

@@ -46,13 +46,13 @@ export interface VeaFormat {
 export function veaDescriptor(format: VeaFormat): VeaDescriptor {
   const { capacityBytes, blockBytes = VEA_BLOCK_BYTES, headerBlocks = 1, bitmaps = true } = format;
   if (!isBlockSize(blockBytes)) {
-    throw new DaosError('INVAL', `blocks of ${blockBytes} bytes; a multiple of ${VEA_BLOCK_BYTES}, at most ${BLOCK_BYTES_MAX}`);
+    throw new DaosError('INVAL', `invalid block size ${blockBytes}: must be a multiple of ${VEA_BLOCK_BYTES}, at most ${BLOCK_BYTES_MAX}`);
   }
   if (!Number.isInteger(headerBlocks) || headerBlocks < 1) {
-    throw new DaosError('INVAL', `${headerBlocks} header blocks; a device has at least one`);
+    throw new DaosError('INVAL', `invalid header block count ${headerBlocks}: must be at least 1`);
   }
   if (!Number.isSafeInteger(capacityBytes) || capacityBytes < 0) {
-    throw new DaosError('INVAL', `a device of ${capacityBytes} bytes is not possible`);
+    throw new DaosError('INVAL', `invalid device capacity ${capacityBytes}`);
   }
   const totalBlocks = Math.floor(capacityBytes / blockBytes) - headerBlocks;
   checkTotal(totalBlocks);
@@ -62,7 +62,7 @@ export function veaDescriptor(format: VeaFormat): VeaDescriptor {
 /** DER_NOSPACE below 100 blocks, DER_INVAL above 2^32 - 1. */
 export function checkTotal(totalBlocks: number): void {
   if (!Number.isInteger(totalBlocks) || totalBlocks > VEA_BLOCKS_MAX) {
-    throw new DaosError('INVAL', `a device has at most ${VEA_BLOCKS_MAX} blocks, not ${totalBlocks}`);
+    throw new DaosError('INVAL', `a device can have at most ${VEA_BLOCKS_MAX} blocks, not ${totalBlocks}`);
   }
   if (totalBlocks < VEA_BLOCKS_MIN) {
     throw new DaosError('NOSPACE', `a device needs at least ${VEA_BLOCKS_MIN} usable blocks, not ${totalBlocks}`);
@@ -77,7 +77,7 @@ export function checkDescriptor(descriptor: VeaDescriptor, expectedBlocks: numbe
   const { magic, compat, blockBytes, headerBlocks, totalBlocks } = descriptor;
   if (magic !== VEA_MAGIC) throw new DaosError('UNINIT', `the space is not formatted: its magic is 0x${magic.toString(16)}`);
   if ((compat & ~COMPAT_KNOWN) !== 0) {
-    throw new DaosError('DF_INCOMPT', `the space has features 0x${compat.toString(16)}; this program knows 0x${COMPAT_KNOWN}`);
+    throw new DaosError('DF_INCOMPT', `the space has features 0x${compat.toString(16)}; this release supports 0x${COMPAT_KNOWN}`);
   }
   const isSize = Number.isInteger(totalBlocks) && totalBlocks >= VEA_BLOCKS_MIN && totalBlocks <= VEA_BLOCKS_MAX;
   if (!isBlockSize(blockBytes) || !Number.isInteger(headerBlocks) || headerBlocks < 0 || !isSize) {

@@ -176,5 +176,5 @@ export class FreeExtents {
 }
 
 function alreadyFree(offset: number, blocks: number): never {
-  throw new AssertionError(`of blocks ${offset} to ${offset + blocks - 1}, which become free, some are free already`);
+  throw new AssertionError(`double free: some of blocks ${offset} to ${offset + blocks - 1} are already free`);
 }

@@ -47,7 +47,8 @@ export class VeaHint {
     if (isRepeated || (published > sequenceMin && published < sequenceMax && !isInterleaved)) {
       throw new DaosError(
         'INVAL',
-        `stream ${this.id ?? 'without a name'}: sequence ${published} is published already, of ${sequenceMin} to ${sequenceMax}`,
+        `stream ${this.id ?? 'without a name'}: sequence ${published} is already published (reserved range ${sequenceMin} to ` +
+          `${sequenceMax})`,
       );
     }
     return published < sequenceMax;

@@ -161,7 +161,7 @@ export class Space {
     }
     for (const { offset, group, words } of this.store.loadWords()) {
       const chunk = chunks.get(offset);
-      if (chunk === undefined) throw new DaosError('DF_INVAL', `units of block ${offset} are allocated, where no chunk is`);
+      if (chunk === undefined) throw new DaosError('DF_INVAL', `units of block ${offset} are allocated outside any chunk`);
       chunk.loadGroup(group, words);
     }
     for (const chunk of chunks.values()) {
@@ -181,7 +181,7 @@ export class Space {
 
   private checkRow({ offset, blocks }: VeaExtent, isSane: boolean): void {
     if (isSane && Number.isInteger(offset) && offset >= 0 && offset + blocks <= this.totalBlocks) return;
-    throw new DaosError('DF_INVAL', `${blocks} blocks at block ${offset} contradict the rest of the free space`);
+    throw new DaosError('DF_INVAL', `${blocks} blocks at block ${offset} are inconsistent with the rest of the free space`);
   }
 }
 

@@ -137,7 +137,7 @@ export class Vea implements TxOwner {
       const { largestBlocks } = this.space.ready;
       throw new DaosError(
         'NOSPACE',
-        `no room for ${blocks} contiguous blocks: ${this.freeBlocks} of ${this.totalBlocks} free, largest extent ${largestBlocks}`,
+        `no free extent of ${blocks} contiguous blocks: ${this.freeBlocks} of ${this.totalBlocks} free, largest extent ${largestBlocks}`,
       );
     }
     this.reserved += blocks;

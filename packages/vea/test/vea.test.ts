@@ -37,7 +37,7 @@ describe('reserve', () => {
   it('says in DER_NOSPACE what is left', () => {
     const { vea } = makeExtentVea(1000);
     vea.reserve(600);
-    expect(() => vea.reserve(401)).toThrow('no room for 401 contiguous blocks: 400 of 1000 free, largest extent 400');
+    expect(() => vea.reserve(401)).toThrow('no free extent of 401 contiguous blocks: 400 of 1000 free, largest extent 400');
   });
 });
 

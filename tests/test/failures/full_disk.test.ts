@@ -31,7 +31,7 @@ describe('a system whose disk others fill', () => {
         if (status !== 0) throw new Error(`the program ended with ${status}: ${stderr}`);
         const report = JSON.parse(stdout) as Report;
         expect(report).toMatchObject({ read: { result: true }, removed: {}, wrong: [], sameEngines: true, orderly: true });
-        expect(report).toMatchObject({ reason: expect.stringMatching(/^takes no updates: .*is full/) as string });
+        expect(report).toMatchObject({ reason: expect.stringMatching(/^engine is rejecting updates: .*is full/) as string });
         expect(report).not.toMatchObject({ removed: { refusal: expect.anything() as string } });
         expect(report).not.toHaveProperty('died');
         for (const refusal of report.refusals) expect(refusal).toMatch(/^DER_NOSPACE.*(remove files|is full)/);

@@ -59,7 +59,7 @@ export class ClientFiles {
    */
   create({ uid, pid }: PeerCredentials, thread: number, jobId: string): string {
     const process = identifyProcess(pid);
-    if (!process) throw new DaosError('NONEXIST', `process ${pid} has ended`);
+    if (!process) throw new DaosError('NONEXIST', `process ${pid} has exited`);
     const startedAt = Number(process.startTicks);
     for (const file of this.files) {
       // two files with the same labels would spoil the metrics of all
@@ -68,7 +68,7 @@ export class ClientFiles {
     const ofUser = (): ClientFile[] => [...this.files].filter((file) => file.uid === uid);
     if (ofUser().length >= FILES_PER_USER_MAX) for (const file of ofUser()) if (hasEnded(file)) this.delete(file);
     if (ofUser().length >= FILES_PER_USER_MAX) {
-      throw new DaosError('AGAIN', `${FILES_PER_USER_MAX} threads of user ${uid} have metrics already`);
+      throw new DaosError('AGAIN', `user ${uid} has reached the limit of ${FILES_PER_USER_MAX} threads with metrics`);
     }
     const name = [uid, pid, startedAt, thread, randomBytes(SECRET_BYTES).toString('hex')].join('.');
     const path = join(this.dir, name);

@@ -19,7 +19,7 @@ export class FaultDomain {
     if (levels.length > LEVELS_MAX) throw faultTooManyLayers();
     const labelled = levels.filter((level) => level.includes('=')).length;
     if (labelled !== 0 && labelled !== levels.length) {
-      throw faultBadFaultDomain('either all levels have labels or none');
+      throw faultBadFaultDomain('either all levels or none must have labels');
     }
     return new FaultDomain(levels);
   }

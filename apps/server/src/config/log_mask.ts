@@ -14,7 +14,7 @@ export function checkLogMask(mask: string, bad: (text: string) => Error): void {
   for (const [index, item] of mask.split(',').entries()) {
     const [name, level, ...more] = item.split('=');
     if (more.length > 0) throw bad(`log_mask item "${item}" has more than one "="`);
-    if (level === undefined && index > 0) throw bad('the base level of log_mask comes first and once');
+    if (level === undefined && index > 0) throw bad('the base level of log_mask must come first and appear only once');
     if (level !== undefined && name?.toLowerCase() === 'all') {
       throw bad('log_mask may not name the subsystem "all"');
     }

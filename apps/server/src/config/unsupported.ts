@@ -28,7 +28,7 @@ export function refuseUnsupported(file: ServerFile): void {
   throw new Fault({
     domain: 'storage',
     code: 100,
-    description: `this release does not support what the configuration asks for: ${found.join('; ')}`,
+    description: `the configuration uses settings that this release does not support: ${found.join('; ')}`,
     resolution: adviceFor(file),
   });
 }
@@ -66,7 +66,7 @@ function adviceFor(file: ServerFile): string {
   return [
     ...(remove.length > 0 ? [`remove ${remove.join(' and ')}`] : []),
     ...(providers(file).some((name) => !PROVIDER.test(name)) ? ['set provider: ofi+tcp'] : []),
-    ...(sections.length > 0 ? [`store in folders of a file system (sizes in GiB), ${sections.join('; ')}`] : []),
+    ...(sections.length > 0 ? [`use directories on a file system (sizes in GiB), ${sections.join('; ')}`] : []),
   ].join('; ');
 }
 

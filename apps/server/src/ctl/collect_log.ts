@@ -18,7 +18,7 @@ const FORMER_KINDS: Readonly<Record<string, string | undefined>> = { EngineLogs:
 /** Puts logs, configuration or what the system says into `<target folder>/<this host>`. */
 export async function collectLog(context: LogSource, request: CollectLogReq): Promise<CollectLogResp> {
   const { TargetFolder: target, LogFunction: what, LogCmd: command } = request;
-  if (!isAbsolute(target)) throw new DaosError('INVAL', `the target folder "${target}" is not an absolute path`);
+  if (!isAbsolute(target)) throw new DaosError('INVAL', `the target directory "${target}" is not an absolute path`);
   const folder = async (name: string): Promise<string> => {
     const path = join(target, hostname().split('.')[0] ?? 'host', name);
     await mkdir(path, { recursive: true, mode: 0o700 });
@@ -72,7 +72,7 @@ function logsOf({ config }: LogSource, kind: string): { readonly files: readonly
     case SERVER_LOGS.admin:
       return { files: [config.helperLogFile], folder: HOST_LOG_FOLDERS.admin };
     default:
-      throw new DaosError('INVAL', `this server has no logs "${kind}": it has ${Object.values(SERVER_LOGS).join(', ')}`);
+      throw new DaosError('INVAL', `unknown log type "${kind}": valid types are ${Object.values(SERVER_LOGS).join(', ')}`);
   }
 }
 

@@ -29,18 +29,18 @@ export async function transferLogs({ folder, adminHost, program, args }: LogTran
   if (args !== '') {
     throw new DaosError(
       'INVAL',
-      `no program gets the arguments "${args}": name one as support_config: file_transfer_exec in daos_server.yml`,
+      `no transfer program is configured for the arguments "${args}": set support_config: file_transfer_exec in daos_server.yml`,
     );
   }
   const own = shortName(hostname());
   if (adminHost === '' || shortName(adminHost) === own) return;
-  if (!HOST_RE.test(adminHost)) throw new DaosError('INVAL', `"${adminHost}" is no host name`);
+  if (!HOST_RE.test(adminHost)) throw new DaosError('INVAL', `"${adminHost}" is not a valid host name`);
   await runTransfer('rsync', ['-a', '--blocking-io', '--', join(folder, own), `${adminHost}:${folder}`]);
 }
 
 /** Words as a shell separates them, with quotes; nothing else means anything. Throws DER_INVAL for a quote without end. */
 export function splitArguments(text: string): string[] {
-  if (/["']/.test(text.replaceAll(QUOTED, ''))) throw new DaosError('INVAL', `a quote of "${text}" has no end`);
+  if (/["']/.test(text.replaceAll(QUOTED, ''))) throw new DaosError('INVAL', `unterminated quote in "${text}"`);
   const words = text.match(/(?:[^\s"']|"[^"]*"|'[^']*')+/g) ?? [];
   return words.map((word) => word.replaceAll(QUOTED, (_, double?: string, single?: string) => double ?? single ?? ''));
 }
@@ -50,7 +50,7 @@ async function runTransfer(program: string, args: readonly string[]): Promise<vo
     await run(program, args, { timeout: TRANSFER_TIMEOUT_MS, maxBuffer: OUTPUT_BYTES_MAX });
   } catch (error) {
     const { stderr = '', message } = error as Error & { stderr?: string };
-    throw new DaosError('MISC', `${program} did not send the logs: ${stderr.trim() || message}`, { cause: error });
+    throw new DaosError('MISC', `${program} failed to transfer the logs: ${stderr.trim() || message}`, { cause: error });
   }
 }
 

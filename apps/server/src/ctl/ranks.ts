@@ -77,7 +77,7 @@ async function start(instance: EngineInstance, rank: number): Promise<RankResult
   const reached = await instance.waitState(['Ready', 'Stopped', 'AwaitFormat'], START_TIMEOUT_MS);
   if (reached && instance.state === 'Ready') return result('StartRanks', rank, 'ready');
   const why =
-    instance.state === 'AwaitFormat' ? 'storage needs a format' : instance.lastError === '' ? 'did not start in time' : instance.lastError;
+    instance.state === 'AwaitFormat' ? 'storage format required' : instance.lastError === '' ? 'did not start in time' : instance.lastError;
   return { ...result('StartRanks', rank, 'errored'), errored: true, msg: why };
 }
 
@@ -88,5 +88,5 @@ async function resetFormat(instance: EngineInstance, rank: number): Promise<Rank
   if (await instance.waitState(['AwaitFormat'], AWAIT_FORMAT_TIMEOUT_MS)) {
     return result('ResetFormatRanks', rank, 'awaitformat');
   }
-  throw new Error(instance.lastError === '' ? 'the instance does not wait for a format' : instance.lastError);
+  throw new Error(instance.lastError === '' ? 'the instance is not awaiting format' : instance.lastError);
 }

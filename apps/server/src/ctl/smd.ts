@@ -39,7 +39,7 @@ export async function smdQuery(context: ServerContext, request: SmdQueryReq): Pr
   const engines = runningEngines(context).filter(({ rank }) => request.rank === RANK_NONE || request.rank === rank);
   const ranks = await Promise.all(engines.map((engine) => queryOne(engine, request)));
   if (request.uuid !== '' && !request.omitDevices && ranks.filter(({ devices }) => devices.length > 0).length > 1) {
-    throw new Error(`device ${request.uuid} is on several ranks: name one`);
+    throw new Error(`device ${request.uuid} is on several ranks: specify one`);
   }
   return { status: 0, ranks };
 }
@@ -83,7 +83,11 @@ export function nvmeAddDevice({ harness }: ServerContext, { engineIndex }: NvmeA
 }
 
 function noSsds(doing: string): ResponseState {
-  return { status: ResponseStatus.CTL_ERR_NVME, error: `${doing}: this server stores in folders and drives no SSDs`, info: '' };
+  return {
+    status: ResponseStatus.CTL_ERR_NVME,
+    error: `${doing}: this server stores data in directories and does not manage SSDs`,
+    info: '',
+  };
 }
 
 interface FoundDevice extends RunningEngine {
@@ -92,7 +96,7 @@ interface FoundDevice extends RunningEngine {
 
 /** Switches lights, sets a device faulty or replaces it, on the engine that has it. */
 export async function smdManage(context: ServerContext, { op }: SmdManageReq): Promise<SmdManageResp> {
-  if (!op) throw new Error('no operation on devices is given');
+  if (!op) throw new Error('no device operation specified');
   switch (op.$case) {
     case 'led': {
       const found = await findDevices(context, op.value.ids);

@@ -26,9 +26,9 @@ export function storageFormat(context: ServerContext, request: StorageFormatReq)
 async function formatAll(context: ServerContext, request: StorageFormatReq): Promise<StorageFormatResp> {
   context.harness.requireStarted();
   const { instances } = context.harness;
-  if (request.replace && request.reformat) throw new Error('replace and reformat cannot both be asked for');
+  if (request.replace && request.reformat) throw new Error('replace and reformat are mutually exclusive');
   if (request.replace && instances.every(({ storage }) => storage.formatNeed() === 'none')) {
-    throw new Error('nothing to replace: the storage of all engines here is formatted');
+    throw new Error('nothing to replace: the storage of all engines on this host is formatted');
   }
   const results = await Promise.all(instances.map((instance) => formatInstance(context, instance, request)));
   return { mrets: results.map((result) => result.mount), crets: results.flatMap((result) => result.devices) };
@@ -83,7 +83,7 @@ async function becomeFormattable(context: ServerContext, instance: EngineInstanc
   await instance.storage.invalidate();
   instance.start();
   if (!(await instance.waitState(['AwaitFormat'], READY_FOR_FORMAT_TIMEOUT_MS))) {
-    throw new Error('the instance does not wait for a format');
+    throw new Error('the instance is not awaiting format');
   }
 }
 

@@ -49,7 +49,7 @@ export async function writeServerInfo({ harness }: LogSource, what: string, fold
       return write(folder, what, `DAOS Control Server version ${DAOS_VERSION}\n`);
     case 'daos_metrics': {
       const ready = harness.instances.filter(({ state }) => state === 'Ready');
-      if (ready.length === 0) throw new DaosError('UNREACH', 'no engine of this server runs: there are no metrics');
+      if (ready.length === 0) throw new DaosError('UNREACH', 'no engine is running on this server: there are no metrics');
       for (const instance of ready) {
         const metrics = await instance.requireClient().readMetrics(COMMAND_TIMEOUT_MS);
         await write(folder, `${what} -S ${instance.index}`, await prometheusText([{ labels: {}, metrics }]));

@@ -61,7 +61,7 @@ function notifyReady(context: ServerContext, notify: NotifyReadyReq): void {
   if (!instance) throw new DaosError('INVAL', `engine index ${notify.instanceIdx} is not configured`);
   const stat = lstatSync(notify.drpcListenerSock, { throwIfNoEntry: false });
   if (!stat?.isSocket()) {
-    throw new DaosError('INVAL', `engine ${notify.instanceIdx} named a socket that does not exist: ${notify.drpcListenerSock}`);
+    throw new DaosError('INVAL', `engine ${notify.instanceIdx} reported a socket that does not exist: ${notify.drpcListenerSock}`);
   }
   instance.notifyReady(notify);
 }

@@ -6,10 +6,12 @@ import { RasId, RasSeverity, RasType, rasEvent } from './ras_event.js';
 export function storageReports(events: EventHub): StorageWatchHooks {
   return {
     full: (rank, why) => {
-      events.publish(rasEvent(RasId.STORAGE_FULL, RasType.STATE_CHANGE, RasSeverity.ERROR, `takes no updates: ${why}`, { rank }));
+      events.publish(
+        rasEvent(RasId.STORAGE_FULL, RasType.STATE_CHANGE, RasSeverity.ERROR, `engine is rejecting updates: ${why}`, { rank }),
+      );
     },
     hasRoom: (rank) => {
-      const text = 'takes updates again: there is room on its storage';
+      const text = 'engine is accepting updates again: its storage has free space';
       events.publish(rasEvent(RasId.STORAGE_HAS_ROOM, RasType.STATE_CHANGE, RasSeverity.NOTICE, text, { rank }));
     },
   };

@@ -108,9 +108,9 @@ async function checkServer(peer: string, { localCallers, serverHosts }: ChainOpt
   if (isTrusted ?? (await serverHosts.has(peer))) return;
   const why =
     isTrusted === false
-      ? 'those of this host run as one user'
-      : `${hostOfPeer(peer)} has to stand in 'transport_config.server_hosts' of the hosts in 'mgmt_svc_replicas'`;
-  throw new RpcStatusError(GRPC_PERMISSION_DENIED, `${path} is for servers; without certificates, ${why}`);
+      ? 'servers on this host must run as the same user'
+      : `${hostOfPeer(peer)} must be listed in 'transport_config.server_hosts' on the hosts in 'mgmt_svc_replicas'`;
+  throw new RpcStatusError(GRPC_PERMISSION_DENIED, `${path} is restricted to servers; without certificates, ${why}`);
 }
 
 function checkCaller(call: ServerUnaryCall<unknown, unknown>, options: ChainOptions, component: Component | undefined): void {

@@ -10,7 +10,7 @@ type Grpc = typeof import('@grpc/grpc-js');
 
 const KEY_MODE_MAX = 0o400;
 const CERT_MODE_MAX = 0o664;
-const GUIDE = "make certificates with 'daos_server cert generate' and name them in transport_config, or set allow_insecure: true";
+const GUIDE = "generate certificates with 'daos_server cert generate' and set their paths in transport_config, or set allow_insecure: true";
 
 /** Credentials of the control port: mutual TLS, or none when the configuration allows that. Faults 901-903. */
 export function loadServerCredentials(grpc: Grpc, transport: TransportSection): ServerCredentials {
@@ -73,7 +73,7 @@ function checkCertificate(path: string, pem: Buffer): void {
   const now = Date.now();
   if (now > Date.parse(certificate.validTo)) throw invalid(path, `it expired on ${certificate.validTo}`);
   if (now < Date.parse(certificate.validFrom)) {
-    throw invalid(path, `it is valid from ${certificate.validFrom} only`);
+    throw invalid(path, `it is not valid before ${certificate.validFrom}`);
   }
 }
 
@@ -94,7 +94,7 @@ function requireFolder(path: string): void {
   throw new Fault({
     domain: 'security',
     code: 901,
-    description: `client_cert_dir ${path} is not a folder`,
-    resolution: 'name the folder that holds agent.crt in transport_config',
+    description: `client_cert_dir ${path} is not a directory`,
+    resolution: 'set client_cert_dir in transport_config to the directory that contains agent.crt',
   });
 }

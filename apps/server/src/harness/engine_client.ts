@@ -65,7 +65,7 @@ export class EngineClient {
     try {
       return decodeMetricsReply(answer).metrics;
     } catch (error) {
-      throw new DaosError('PROTO', 'the engine answered something unreadable', { cause: daosErrorFrom(error) });
+      throw new DaosError('PROTO', 'the engine returned a malformed response', { cause: daosErrorFrom(error) });
     }
   }
 
@@ -92,7 +92,7 @@ function decode<Resp>(type: MessageType<Resp>, body: Uint8Array): Resp {
   try {
     return type.decode(body);
   } catch (cause) {
-    throw new DaosError('PROTO', 'the engine answered something unreadable', { cause });
+    throw new DaosError('PROTO', 'the engine returned a malformed response', { cause });
   }
 }
 

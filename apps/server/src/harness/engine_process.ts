@@ -113,14 +113,14 @@ export async function clearStaleEngine(mount: string, log: ControlLog, waitMs = 
   if (!record || !isEngine(record.engine)) return;
   const { engine, server } = record;
   if (processState(server) === 'running' && server.pid !== process.pid) throw faultStorageInUse(mount, server.pid);
-  log.notice(`engine process ${engine.pid} of an earlier server still holds ${mount}; waiting for it to end`);
+  log.notice(`engine process ${engine.pid} of an earlier server still holds ${mount}; waiting for it to exit`);
   if (await waitForProcessEnd(engine, waitMs)) return;
   if (processState(engine) === 'running') {
     log.notice(`killing engine process ${engine.pid}`);
     process.kill(engine.pid, 'SIGKILL');
   }
   if (await waitForProcessEnd(engine, KILLED_EXIT_WAIT_MS)) return;
-  throw new Error(`engine process ${engine.pid} of an earlier server was killed, but does not end: it waits for a disk`);
+  throw new Error(`engine process ${engine.pid} of an earlier server was killed, but has not exited: it is blocked on disk I/O`);
 }
 
 /** Whether a process is there and was started as an engine. */

@@ -70,7 +70,7 @@ export class Harness {
     const states = this.instances
       .map(({ index, state, lastError }) => `engine ${index}: ${state}${lastError === '' ? '' : ` (${lastError})`}`)
       .join(', ');
-    if (this.options.yieldToOthers(`no engine runs (${states})`)) throw faultDataPlaneNotStarted();
+    if (this.options.yieldToOthers(`no engine is running (${states})`)) throw faultDataPlaneNotStarted();
     throw faultNoEngineRuns(states);
   }
 

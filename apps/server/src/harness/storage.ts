@@ -88,8 +88,8 @@ export class EngineStorage {
       throw new Fault({
         domain: 'storage',
         code: 304,
-        description: `${this.dataFolder} is not a folder`,
-        resolution: 'bdev_list of class "file" names a folder for data files; correct the configuration',
+        description: `${this.dataFolder} is not a directory`,
+        resolution: 'bdev_list of class "file" must be a directory for data files; correct the configuration',
       });
     }
     await rm(this.dataFolder, { recursive: true, force: true });
@@ -132,10 +132,10 @@ export class EngineStorage {
     if (!isFolder(this.mount)) throw notEmpty(this.mount, 'it is a file');
     if (hasSuperblock(this.mount) || hasFormerSuperblock(this.mount)) return;
     const foreign = readdirSync(this.mount).find((name) => !OWN_FILES.has(name));
-    if (foreign !== undefined) throw notEmpty(this.mount, `it holds "${foreign}"`);
+    if (foreign !== undefined) throw notEmpty(this.mount, `it contains "${foreign}"`);
     const { dataFolder } = this;
     if (dataFolder !== undefined && isFolder(dataFolder) && readdirSync(dataFolder).length > 0) {
-      throw notEmpty(dataFolder, 'it holds files');
+      throw notEmpty(dataFolder, 'it is not empty');
     }
   }
 
@@ -150,9 +150,9 @@ export class EngineStorage {
       throw new Fault({
         domain: 'storage',
         code: 201,
-        description: `engine ${this.config.index} is configured for ${formatBinaryBytes(
-          wanted,
-        )}, but ${this.mount} has room for ${formatBinaryBytes(free + freed)}`,
+        description:
+          `engine ${this.config.index} is configured for ${formatBinaryBytes(wanted)}, but ${this.mount} has ` +
+          `only ${formatBinaryBytes(free + freed)} available`,
         resolution: 'lower scm_size and bdev_size in the server config file, or use a larger disk, then restart daos_server',
       });
     }
@@ -193,7 +193,7 @@ function notEmpty(path: string, why: string): Fault {
     domain: 'storage',
     code: 105,
     description: `${path} cannot be formatted: ${why}`,
-    resolution: 'name an empty or new folder in the server config file, or empty it first',
+    resolution: 'specify an empty or new directory in the server config file, or empty it first',
   });
 }
 

@@ -42,7 +42,7 @@ export function readSuperblock(mount: string): Superblock {
   const value: unknown = parse(readFileSync(path, 'utf8'));
   const version = (value as { version?: unknown } | null)?.version;
   if (typeof version === 'number' && version > VERSION) {
-    throw new DaosError('DF_INCOMPT', `superblock ${path} has version ${version}, this server knows up to ${VERSION}`);
+    throw new DaosError('DF_INCOMPT', `superblock ${path} has version ${version}; this server supports versions up to ${VERSION}`);
   }
   const result = superblockSchema.safeParse(value);
   if (!result.success) {

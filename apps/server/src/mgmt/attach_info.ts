@@ -35,7 +35,7 @@ export function attachInfo(context: ServerContext, request: GetAttachInfoReq): G
 
 function clientNetHint(context: ServerContext): Partial<ClientNetHint> {
   const [engine] = context.config.engines;
-  if (!engine) throw new Error('this server has no engines and can give no network hints');
+  if (!engine) throw new Error('this server has no engines and cannot provide network hints');
   return {
     provider: engine.provider,
     crtTimeout: engine.crtTimeoutSeconds ?? CRT_TIMEOUT_SECONDS_DEFAULT,

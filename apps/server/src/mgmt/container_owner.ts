@@ -10,7 +10,7 @@ import type { UnaryHandler } from '../grpc/chain.js';
 export function setContainerOwner({ ms, harness }: ServerContext): UnaryHandler<ContSetOwnerReq, DaosResp> {
   return async (request, call) => {
     const pool = ms.requireReplica().findReadyPool(request.poolId);
-    if (request.ownerUser === '' && request.ownerGroup === '') throw new DaosError('INVAL', 'neither user nor group is given');
+    if (request.ownerUser === '' && request.ownerGroup === '') throw new DaosError('INVAL', 'no user or group specified');
     const engine = await harness.waitReadyClient();
     const filled = { ...request, poolId: pool.uuid, svcRanks: [...pool.replicas] };
     return engine.call(MgmtMethod.CONT_SET_OWNER, ContSetOwnerReq, filled, DaosResp, { signal: call.signal });

@@ -51,7 +51,7 @@ async function isEnabled(context: ServerContext, pool: PoolRecord, rank: number)
   } catch (error) {
     const why = errorMessage(error);
     context.log.notice(
-      `rank ${rank} waits for its replacement: pool ${pool.label || pool.uuid} does not tell whether it counts on it: ${why}`,
+      `rank ${rank} waits for its replacement: cannot determine whether it is still enabled in pool ${pool.label || pool.uuid}: ${why}`,
     );
     throw faultDataPlaneNotStarted();
   }

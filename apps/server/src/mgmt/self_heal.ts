@@ -45,7 +45,7 @@ async function excludeDeadRanks({ ms, harness, log }: ServerContext): Promise<vo
   const engine = await harness.waitReadyClient();
   const { deadRanks } = await engine.call(MgmtMethod.GROUP_STATUS_GET, GetGroupStatusReq, { mapVersion: 0 }, GetGroupStatusResp);
   const unknown = deadRanks.filter((rank) => !db.state.memberByRank(rank));
-  if (unknown.length > 0) throw new DaosError('NONEXIST', `ranks ${new RankSet(unknown)} are dead, but no members`);
+  if (unknown.length > 0) throw new DaosError('NONEXIST', `ranks ${new RankSet(unknown)} are reported dead but are not system members`);
   for (const rank of deadRanks) {
     await db.updateMember(rank, ({ state }) => {
       if (!isLegalTransition(state, 'Excluded')) return undefined;

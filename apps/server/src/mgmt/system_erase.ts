@@ -36,7 +36,7 @@ async function forgetEverywhere({ ms, hosts, log, config, transport }: ServerCon
   await Promise.all(
     ms.otherReplicas.map((replica) =>
       transport.call(replica, ERASE, message, { timeoutMs: PEER_TIMEOUT_MS }).catch((error: unknown) => {
-        log.error(`replica ${replica} may still hold the system: ${errorMessage(error)}`);
+        log.error(`replica ${replica} may still hold the system database: ${errorMessage(error)}`);
       }),
     ),
   );

@@ -44,7 +44,8 @@ export function setSystemProperties(context: ServerContext, locks: PoolLocks): U
         failures.push(`pool ${label}: ${describeError(error)}`);
       });
     }
-    if (failures.length > 0) throw new Error(`set for new pools, but not for all that exist: ${failures.join(', ')}`);
+    if (failures.length > 0)
+      throw new Error(`the property was set for new pools, but could not be applied to these existing pools: ${failures.join(', ')}`);
     return { status: 0 };
   };
 }

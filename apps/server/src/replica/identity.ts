@@ -46,7 +46,7 @@ export function readIdentity(folder: string): ReplicaIdentity | undefined {
   const value = parseJson(readFileSync(path, 'utf8'));
   const version = (value as { version?: unknown } | null)?.version;
   if (typeof version === 'number' && version > VERSION) {
-    throw new DaosError('DF_INCOMPT', `${path} has version ${version}, this server knows up to ${VERSION}`);
+    throw new DaosError('DF_INCOMPT', `${path} has version ${version}; this server supports versions up to ${VERSION}`);
   }
   const result = identitySchema.safeParse(value);
   if (!result.success) throw new DaosError('DF_INVAL', `${path} is damaged: ${result.error.issues[0]?.message ?? 'unreadable'}`);

@@ -73,7 +73,7 @@ export async function restoreReplica(folder: string, address: string, snapshotFo
 function requireIdentity(folder: string): ReplicaIdentity {
   const identity = readIdentity(folder);
   if (identity && identity.database !== '') return identity;
-  throw new DaosError('NONEXIST', `${folder} holds no copy of a system database`);
+  throw new DaosError('NONEXIST', `${folder} contains no system database replica`);
 }
 
 function offlineDb(): SystemDb {

@@ -30,7 +30,7 @@ export async function readOldDatabase(folder: string): Promise<SystemSnapshot | 
     let index = stored?.index ?? 0;
     for (const { key, value } of db.getRange({ start: ['log', index + 1], end: ['log', Number.MAX_SAFE_INTEGER] })) {
       index++;
-      if ((key as [string, number])[1] !== index) throw new DaosError('DF_INVAL', `system database lacks entry ${index}`);
+      if ((key as [string, number])[1] !== index) throw new DaosError('DF_INVAL', `system database is missing entry ${index}`);
       state.apply((value as { change: SystemChange }).change);
     }
     return state.snapshot();

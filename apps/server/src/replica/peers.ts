@@ -60,7 +60,7 @@ export class ReplicaPeers {
       this.met(answer.replica, answer.address);
       return answer;
     } catch (error) {
-      this.options.log.debug(`replica ${address} does not answer: ${errorMessage(error)}`);
+      this.options.log.debug(`replica ${address} is not responding: ${errorMessage(error)}`);
       return undefined;
     }
   }
@@ -84,7 +84,7 @@ export class ReplicaPeers {
       .call(this.addressOf(replica), DELIVER, packet, { timeoutMs: PACKET_TIMEOUT_MS })
       .then(
         () => {
-          if (this.unreachable.delete(replica)) this.options.log.info(`replica ${replica} answers again`);
+          if (this.unreachable.delete(replica)) this.options.log.info(`replica ${replica} is responding again`);
         },
         (error: unknown) => {
           this.lost(replica, error);
@@ -100,6 +100,6 @@ export class ReplicaPeers {
     if (this.unreachable.has(replica)) return;
     this.unreachable.add(replica);
     const why = errorMessage(error);
-    this.options.log.notice(`replica ${replica} at ${this.addressOf(replica)} does not answer: ${why}`);
+    this.options.log.notice(`replica ${replica} at ${this.addressOf(replica)} is not responding: ${why}`);
   }
 }

@@ -142,7 +142,7 @@ export class ReplicaHost {
     const { identity } = this;
     if (!identity || identity.database === '' || identity.database !== other.database) return;
     if (identity.generation >= other.generation) return;
-    this.options.log.notice('the system database was recovered on another replica: this copy is given up');
+    this.options.log.notice('the system database was recovered on another replica: discarding this copy');
     await this.current?.close();
     this.current = undefined;
     this.options.onFollow();
@@ -174,7 +174,7 @@ export class ReplicaHost {
 
   private async found(): Promise<void> {
     if (this.identity?.database !== '') return;
-    this.options.log.info('making a new system database');
+    this.options.log.info('creating a new system database');
     await this.begin(foundingIdentity(this.options.ownAddress));
   }
 
@@ -186,7 +186,7 @@ export class ReplicaHost {
     await createReplicaFile(this.folder, identity, Buffer.from(JSON.stringify(old)));
     await this.become(identity);
     await retireOldDatabase(this.folder);
-    this.options.log.notice('the system database has a replicated log now');
+    this.options.log.notice('the system database was migrated to a replicated log');
     return identity;
   }
 

@@ -100,7 +100,7 @@ export class SnapshotFolder {
 export function readSnapshot(folder: string): { meta: SnapshotMeta; state: Uint8Array } {
   const read = (name: string): Buffer => {
     const path = join(folder, name);
-    if (!existsSync(path)) throw new DaosError('NONEXIST', `${folder} is no snapshot of a system database: it has no ${name}`);
+    if (!existsSync(path)) throw new DaosError('NONEXIST', `${folder} is not a system database snapshot: ${name} is missing`);
     return readFileSync(path);
   };
   const state = read(STATE_FILE);

@@ -81,7 +81,7 @@ export class SystemReplica {
       if (++changes % CHANGES_PER_SNAPSHOT !== 0) return;
       const { database, generation } = identity;
       snapshots.save({ database, generation, version: db.version }, db.snapshot()).catch((error: unknown) => {
-        log.error(`no snapshot of the system database was written: ${errorMessage(error)}`);
+        log.error(`cannot write a snapshot of the system database: ${errorMessage(error)}`);
       });
     };
     const file = await openReplicaFile(folder, identity, db, onApplied);

@@ -57,7 +57,7 @@ export class VoterKeeper extends Upkeep {
   constructor(private readonly keeper: VoterKeeperOptions) {
     super(() => this.step(), {
       retryMs: PAUSE_MS,
-      onFailure: (error) => keeper.log.notice(`changing the replicas waits: ${errorMessage(error)}`),
+      onFailure: (error) => keeper.log.notice(`replica membership change postponed: ${errorMessage(error)}`),
     });
   }
 
@@ -67,7 +67,9 @@ export class VoterKeeper extends Upkeep {
     const change = nextVoterChange(view);
     if (!change) return view.voters.length === view.answers.length + 1 && view.answers.every((answer) => answer !== undefined);
     await this.keeper.change(change);
-    this.keeper.log.info('add' in change ? `replica ${change.add} has a vote now` : `replica ${change.remove} has no vote any more`);
+    this.keeper.log.info(
+      'add' in change ? `replica ${change.add} is now a voting member` : `replica ${change.remove} is no longer a voting member`,
+    );
     this.request();
     return true;
   }

@@ -19,7 +19,7 @@ export function encodeFaultDomains(members: readonly Member[], ranks: readonly n
   const wanted = new Set(ranks);
   const known = new Set(members.map((member) => member.rank));
   for (const rank of ranks) {
-    if (!known.has(rank)) throw new DaosError('INVAL', `rank ${rank} is no member of the system`);
+    if (!known.has(rank)) throw new DaosError('INVAL', `rank ${rank} is not a member of the system`);
   }
   const encoded = [depth > 2 ? 1 : 0];
   let layer: DomainNode[] = [root];

@@ -54,7 +54,7 @@ export class GroupUpdater extends Upkeep {
     // The same failure twice a second would fill the log.
     if (text !== this.lastFailure) {
       if (error instanceof DaosError) this.log.error(`group update failed: ${text}`);
-      else this.log.debug(`group update waits: ${text}`);
+      else this.log.debug(`group update postponed: ${text}`);
     }
     this.lastFailure = text;
   }

@@ -280,9 +280,7 @@ export class ManagementService {
     await db.commit((state) => noteProven(state, member.rank));
     const unproven = unprovenRanks(db.state);
     if (wasUnproven && unproven.length > 0) {
-      this.options.log.notice(
-        `engines believe each other without a proof until ranks ${unproven.join(',')} can give one, too: update their servers`,
-      );
+      this.options.log.notice(`engine authentication is not enforced until ranks ${unproven.join(',')} support it: upgrade their servers`);
     }
     return { fabricSecret: fabricSecretOf(db.state), isProofOptional: unproven.length > 0 };
   }

@@ -41,7 +41,7 @@ export function propertyAttributes(properties: Readonly<Record<string, string>>)
 export function checkAttributeKeys(keys: readonly string[]): void {
   for (const key of keys) {
     if (key === '' || key.length > KEY_LENGTH_MAX) {
-      throw new DaosError('INVAL', `a system attribute key has 1 to ${KEY_LENGTH_MAX} characters`);
+      throw new DaosError('INVAL', `a system attribute key must be 1 to ${KEY_LENGTH_MAX} characters`);
     }
     if (key.startsWith(PREFIX) || key.startsWith(INTERNAL_PREFIX)) {
       throw new DaosError('INVAL', `system attribute "${key}" is reserved`);

@@ -15,7 +15,7 @@ export interface Selection {
 
 /** `ranks` and `hosts` as in the request; at most one of them may be given. Host names without a port get `port`. */
 export function selectMembers(all: readonly Member[], ranks: string, hosts: string, port: number): Selection {
-  if (ranks !== '' && hosts !== '') throw new DaosError('INVAL', 'ranks and hosts cannot both be given');
+  if (ranks !== '' && hosts !== '') throw new DaosError('INVAL', 'ranks and hosts are mutually exclusive');
   if (ranks !== '') return byRanks(all, RankSet.parse(ranks));
   if (hosts !== '') return byHosts(all, hosts, port);
   return { members: all, absentRanks: RankSet.EMPTY, absentHosts: '', isExplicit: false };

@@ -84,14 +84,14 @@ export class SystemState {
   check(change: SystemChange): void {
     switch (change.op) {
       case SystemOp.ADD_MEMBER:
-        if (this.membersByUuid.has(change.member.uuid)) throw new Error(`member ${change.member.uuid} exists`);
-        if (this.membersByRank.has(change.member.rank)) throw new Error(`rank ${change.member.rank} exists`);
+        if (this.membersByUuid.has(change.member.uuid)) throw new Error(`member ${change.member.uuid} already exists`);
+        if (this.membersByRank.has(change.member.rank)) throw new Error(`rank ${change.member.rank} already exists`);
         break;
       case SystemOp.UPDATE_MEMBER:
         this.checkMemberUpdate(change.member);
         break;
       case SystemOp.ADD_POOL:
-        if (this.poolsByUuid.has(change.pool.uuid)) throw new Error(`pool ${change.pool.uuid} exists`);
+        if (this.poolsByUuid.has(change.pool.uuid)) throw new Error(`pool ${change.pool.uuid} already exists`);
         this.checkLabel(change.pool);
         break;
       case SystemOp.UPDATE_POOL:
@@ -146,7 +146,7 @@ export class SystemState {
 
   static restore(snapshot: SystemSnapshot): SystemState {
     if (snapshot.schemaVersion !== SCHEMA_VERSION) {
-      throw new Error(`system database has schema version ${snapshot.schemaVersion}; this server knows ${SCHEMA_VERSION}`);
+      throw new Error(`system database has schema version ${snapshot.schemaVersion}; this server supports ${SCHEMA_VERSION}`);
     }
     const state = new SystemState();
     for (const member of snapshot.members) state.apply({ op: SystemOp.ADD_MEMBER, member });
@@ -159,14 +159,14 @@ export class SystemState {
   }
 
   private checkMemberUpdate(member: Member): void {
-    if (!this.membersByRank.has(member.rank)) throw new Error(`rank ${member.rank} is no member`);
+    if (!this.membersByRank.has(member.rank)) throw new Error(`rank ${member.rank} is not a member`);
     const holder = this.membersByUuid.get(member.uuid);
     if (holder && holder.rank !== member.rank) throw new Error(`member ${member.uuid} has rank ${holder.rank}`);
   }
 
   private checkLabel(pool: PoolRecord): void {
     const holder = this.poolsByLabel.get(pool.label);
-    if (holder && holder.uuid !== pool.uuid) throw new Error(`pool label ${pool.label} exists`);
+    if (holder && holder.uuid !== pool.uuid) throw new Error(`pool label ${pool.label} already exists`);
   }
 
   private putMember(member: Member): void {

@@ -56,7 +56,7 @@ export class EngineScraper {
     } catch (error) {
       this.failures.set(index, (this.failures.get(index) ?? 0) + 1);
       this.complaints.run(String(index), () => {
-        this.options.log.error(`engine ${index} does not tell its metrics: ${errorMessage(error)}`);
+        this.options.log.error(`cannot read the metrics of engine ${index}: ${errorMessage(error)}`);
       });
       return [];
     }
@@ -64,5 +64,11 @@ export class EngineScraper {
 }
 
 function failureMetric(value: number): MetricSnapshot {
-  return { path: 'scrape_failures', type: 'counter', description: 'Scrapes that this engine did not answer', unit: '', value };
+  return {
+    path: 'scrape_failures',
+    type: 'counter',
+    description: 'Number of scrapes to which this engine did not respond',
+    unit: '',
+    value,
+  };
 }

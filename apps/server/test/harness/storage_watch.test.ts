@@ -51,5 +51,5 @@ it('room on a file system is found out by writing, and leaves nothing', async ()
   });
   // where the kernel has no such mounts
   if (status !== 0) return;
-  expect(JSON.parse(stdout)).toEqual(['room', expect.stringMatching(/^\/mnt: the file system is full: remove files/), ['ballast']]);
+  expect(JSON.parse(stdout)).toEqual(['room', expect.stringMatching(/^\/mnt: the file system is full: free up space/), ['ballast']]);
 });

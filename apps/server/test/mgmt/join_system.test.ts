@@ -60,6 +60,6 @@ describe('an engine that replaces another', () => {
   it('asks again while a pool cannot tell', async () => {
     const given = context(() => Promise.reject(new DaosError('TIMEDOUT')));
     await expect(join(given)).rejects.toThrow(/code = 611/);
-    expect(given.notices).toEqual([expect.stringMatching(/^rank 1 waits for its replacement: pool tank .*DER_TIMEDOUT/)]);
+    expect(given.notices).toEqual([expect.stringMatching(/^rank 1 waits for its replacement: .* in pool tank: .*DER_TIMEDOUT/)]);
   });
 });

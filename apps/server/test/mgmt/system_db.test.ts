@@ -71,7 +71,7 @@ describe('system database', () => {
     const { db, entries } = listDb();
     const pool = makePool('tank');
     await db.addPool(pool);
-    await expect(db.addPool(makePool('tank'))).rejects.toThrow(/label tank exists/);
+    await expect(db.addPool(makePool('tank'))).rejects.toThrow(/label tank already exists/);
     await expect(db.addPool({ ...makePool('other'), uuid: pool.uuid })).rejects.toThrow(/exists/);
     expect(entries).toHaveLength(1);
     await db.addPool(makePool('next'));
@@ -106,7 +106,7 @@ describe('system state', () => {
     state.apply({ op: 1, member });
     expect(() => {
       state.apply({ op: 1, member: makeMember(3) });
-    }).toThrow(/rank 3 exists/);
+    }).toThrow(/rank 3 already exists/);
     expect(() => {
       state.apply({ op: 1, member: { ...member, rank: 4 } });
     }).toThrow(/exists/);

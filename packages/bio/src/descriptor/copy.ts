@@ -37,8 +37,8 @@ export function copySgl(regions: readonly CopyRegion[], users: readonly (Uint8Ar
 }
 
 function userBuffer(users: readonly (Uint8Array | null | undefined)[], part: number): Uint8Array {
-  if (part >= users.length) throw new DaosError('REC2BIG', `the data does not fit the ${users.length} buffers of the user`);
+  if (part >= users.length) throw new DaosError('REC2BIG', `the data does not fit the caller's ${users.length} buffers`);
   const user = users[part];
-  if (!user || user.length === 0) throw new DaosError('INVAL', `buffer ${part} of the user is missing or empty`);
+  if (!user || user.length === 0) throw new DaosError('INVAL', `the caller's buffer ${part} is missing or empty`);
   return user;
 }

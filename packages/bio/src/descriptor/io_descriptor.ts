@@ -113,7 +113,7 @@ export class IoDescriptor {
     this.expect('prepared', 'copy');
     if (this.type === 'GETBUF') throw new DaosError('INVAL', 'a descriptor that only lends memory copies nothing');
     if (users.length !== this.prepared.length) {
-      throw new DaosError('INVAL', `${users.length} user lists for a descriptor of ${this.prepared.length}`);
+      throw new DaosError('INVAL', `got ${users.length} scatter-gather lists for a descriptor with ${this.prepared.length}`);
     }
     const direction: Direction = this.type === 'FETCH' ? 'toUser' : 'fromUser';
     const passed = this.prepared.map((regions, i) => copySgl(regions, users[i] ?? [], direction));
@@ -153,11 +153,11 @@ export class IoDescriptor {
   private checkRegion({ address, bytes }: BioRegion): void {
     const { media, offset, hole } = address;
     if (!Number.isSafeInteger(offset) || offset < 0 || !Number.isSafeInteger(bytes) || bytes < 0) {
-      throw new DaosError('INVAL', `a region of ${bytes} bytes at ${offset}`);
+      throw new DaosError('INVAL', `invalid region: ${bytes} bytes at offset ${offset}`);
     }
     if (hole) return;
     if (media === Media.SCM ? !this.media.scm : !this.media.file) {
-      throw new DaosError('INVAL', `a region on ${media === Media.SCM ? 'SCM' : 'NVMe'}, which this descriptor has not`);
+      throw new DaosError('INVAL', `a region on ${media === Media.SCM ? 'SCM' : 'NVMe'}, which this descriptor does not have`);
     }
   }
 

@@ -86,7 +86,7 @@ export class BioDevice {
     if (!(stallTimeoutMs >= STALL_TIMEOUT_MS_MIN && stallTimeoutMs <= STALL_TIMEOUT_MS_MAX)) {
       throw new DaosError(
         'INVAL',
-        `an I/O timeout of ${stallTimeoutMs} ms on device ${uuid}: ${STALL_TIMEOUT_MS_MIN} to ${STALL_TIMEOUT_MS_MAX}`,
+        `invalid I/O timeout of ${stallTimeoutMs} ms for device ${uuid}: must be ${STALL_TIMEOUT_MS_MIN} to ${STALL_TIMEOUT_MS_MAX}`,
       );
     }
     this.uuid = uuid;
@@ -182,7 +182,7 @@ export class BioDevice {
     switch (this.current) {
       case 'NORMAL':
         if (this.stalls.stalled(this.clock.monotonicMs())) {
-          this.declareFaulty(`an I/O takes longer than ${this.stallTimeoutMs / 1000} s`);
+          this.declareFaulty(`an I/O has been stalled for more than ${this.stallTimeoutMs / 1000} s`);
         } else if (this.awaitsReintegration && (await reactions.replaced(this)) === 'done') {
           this.awaitsReintegration = false;
         }
@@ -207,7 +207,7 @@ export class BioDevice {
       this.options.persistFaulty?.(this.uuid);
     } catch (error) {
       // It serves nobody from now on either way; after a restart its errors would have to be met again.
-      log.error('a device is faulty, but that could not be written down', { device: this.uuid, reason: String(error) });
+      log.error('cannot persist the faulty state of a device', { device: this.uuid, reason: String(error) });
     }
   }
 

@@ -80,7 +80,7 @@ export class DeviceSet {
   /** DER_NONEXIST. */
   get(uuid: Uuid): BioDevice {
     const device = this.devices.get(uuid);
-    if (!device) throw new DaosError('NONEXIST', `device ${uuid} is not there`);
+    if (!device) throw new DaosError('NONEXIST', `device ${uuid} is missing`);
     return device;
   }
 
@@ -99,14 +99,14 @@ export class DeviceSet {
     const { smd } = this.options;
     const row = smdDevGetById(smd, oldUuid);
     if (row.state !== 'FAULTY') {
-      throw new DaosError('INVAL', `device ${oldUuid} is ${row.state}: set it faulty before it is replaced`);
+      throw new DaosError('INVAL', `device ${oldUuid} is ${row.state}: set it faulty before replacing it`);
     }
     const old = this.devices.get(oldUuid);
     // one that was missing at start holds nothing open
     if (old && old.state !== 'OUT') throw new DaosError('BUSY', `device ${oldUuid} is ${old.state}, not yet OUT: try again`);
     if (oldUuid === newUuid) return this.revive(oldUuid);
     const replacement = this.devices.get(newUuid);
-    if (!replacement?.plugged) throw new DaosError('INVAL', `device ${newUuid} is not there: it cannot replace ${oldUuid}`);
+    if (!replacement?.plugged) throw new DaosError('INVAL', `device ${newUuid} is missing: it cannot replace ${oldUuid}`);
     smdDevReplace(smd, oldUuid, newUuid);
     replacement.awaitsReintegration = true;
     replacement.moveTo('SETUP', `it replaces ${oldUuid}`);
@@ -136,9 +136,9 @@ export class DeviceSet {
 
   private revive(uuid: Uuid): BioDevice {
     const device = this.devices.get(uuid);
-    if (!device?.plugged) throw new DaosError('INVAL', `device ${uuid} is not there: plug it in`);
+    if (!device?.plugged) throw new DaosError('INVAL', `device ${uuid} is missing: plug it in`);
     smdDevSetState(this.options.smd, uuid, 'NORMAL');
-    device.moveTo('SETUP', 'it was brought back');
+    device.moveTo('SETUP', 'it was returned to service');
     return device;
   }
 

@@ -31,7 +31,10 @@ export class DeviceLed {
   /** Blinks for `minutes` (0: until `reset`). DER_INVAL for a duration that is none. */
   identify(minutes = LED_IDENTIFY_MINUTES_DEFAULT): LedState {
     if (!Number.isInteger(minutes) || minutes < 0 || minutes > LED_IDENTIFY_MINUTES_MAX) {
-      throw new DaosError('INVAL', `a device cannot be identified for ${minutes} minutes: 0 (for ever) to ${LED_IDENTIFY_MINUTES_MAX}`);
+      throw new DaosError(
+        'INVAL',
+        `invalid LED identify duration of ${minutes} minutes: must be 0 (indefinitely) to ${LED_IDENTIFY_MINUTES_MAX}`,
+      );
     }
     this.reset();
     if (!this.present) return this.state;

@@ -13,7 +13,7 @@ export const ROLES: readonly RoleBit[] = [DeviceRole.DATA, DeviceRole.META, Devi
 export function checkRoles(roles: RoleBits): void {
   const all = DeviceRole.DATA | DeviceRole.META | DeviceRole.WAL;
   if (!Number.isInteger(roles) || roles <= 0 || (roles & ~all) !== 0) {
-    throw new DaosError('INVAL', `roles ${roles} of a device: a sum of data (1), meta (2) and wal (4)`);
+    throw new DaosError('INVAL', `invalid device roles ${roles}: must be a sum of data (1), meta (2) and wal (4)`);
   }
 }
 
@@ -24,6 +24,6 @@ export function checkRoles(roles: RoleBits): void {
 export function roleHolder(role: RoleBit, configured: RoleBits): RoleBit {
   const order = ROLES.filter((candidate) => candidate <= role).toReversed();
   const holder = order.find((candidate) => (configured & candidate) !== 0);
-  if (holder === undefined) throw new DaosError('NONEXIST', 'no device has the data role: give one to at least one device');
+  if (holder === undefined) throw new DaosError('NONEXIST', 'no device has the data role: assign it to at least one device');
   return holder;
 }

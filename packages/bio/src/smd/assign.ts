@@ -39,7 +39,7 @@ function checkPresent(db: SmdDb, { devices, unplugged }: AssignParams): void {
   for (const { uuid } of missing) unplugged?.(uuid);
   if (missing.length > 0) {
     const names = missing.map(({ uuid }) => uuid).join(', ');
-    throw new DaosError('NONEXIST', `device ${names} is not there: plug it in, or replace it`);
+    throw new DaosError('NONEXIST', `device ${names} is missing: plug it in, or replace it`);
   }
 }
 

@@ -49,7 +49,7 @@ export class SmdDb {
    */
   static async open(path: string, { mustExist = false }: { readonly mustExist?: boolean } = {}): Promise<SmdDb> {
     const isNew = checkFile(path) === 'new';
-    if (isNew && mustExist) throw new DaosError('NONEXIST', `${path} is missing or empty: it is no SMD store`);
+    if (isNew && mustExist) throw new DaosError('NONEXIST', `${path} is missing or empty: it is not an SMD store`);
     const env = openEnv(path);
     try {
       checkVersion(path, env.store, isNew);
@@ -139,7 +139,7 @@ function checkFile(path: string): 'new' | 'old' {
   } catch (error) {
     throw ioError(error, `open ${path}`);
   }
-  if (state === 'other') throw new DaosError('DF_INVAL', `${path} is no SMD store, or it was cut short`);
+  if (state === 'other') throw new DaosError('DF_INVAL', `${path} is not an SMD store, or is truncated`);
   return state === 'lmdb' ? 'old' : 'new';
 }
 
@@ -158,7 +158,7 @@ function openEnv(path: string): LmdbEnv<Store> {
     return LmdbEnv.open(path, () => lmdb.open<string, string>(path, options));
   } catch (error) {
     if (isNoRoom(error)) throw diskError(error, path);
-    throw new DaosError('DF_INVAL', `${path} is no SMD store: ${(error as Error).message}`, { cause: error });
+    throw new DaosError('DF_INVAL', `${path} is not an SMD store: ${(error as Error).message}`, { cause: error });
   }
 }
 
@@ -166,7 +166,7 @@ function checkVersion(path: string, store: Store, isNew: boolean): void {
   const version = store.get(VERSION_KEY);
   if (version === String(SMD_VERSION)) return;
   if (version !== undefined) {
-    throw new DaosError('DF_INCOMPT', `${path} has SMD version ${version}, this program knows version ${SMD_VERSION}`);
+    throw new DaosError('DF_INCOMPT', `${path} has SMD version ${version}; this release supports version ${SMD_VERSION}`);
   }
   // an empty file of ours is a creation that was interrupted
   const isEmpty = [...store.getKeys({ limit: 1 })].length === 0;

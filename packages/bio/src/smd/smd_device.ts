@@ -29,7 +29,7 @@ export function smdDevAddTgt(db: SmdDb, device: Uuid, target: number, role: Role
     const row = db.get('device', uuid, decodeDevice) ?? { state: 'NORMAL', targets: [] };
     if (!row.targets.includes(target)) {
       if (row.targets.length >= SMD_TARGETS_MAX) {
-        throw new DaosError('OVERFLOW', `device ${uuid} has ${row.targets.length} targets, the most it can have`);
+        throw new DaosError('OVERFLOW', `device ${uuid} already has the maximum of ${row.targets.length} targets`);
       }
       db.put('device', uuid, { ...row, targets: [...row.targets, target] });
     }
@@ -39,7 +39,7 @@ export function smdDevAddTgt(db: SmdDb, device: Uuid, target: number, role: Role
 
 /** Targets are never taken from a device one by one: DER_NOSYS. */
 export function smdDevDelTgt(_db: SmdDb, device: Uuid, target: number, _role: RoleBit): never {
-  throw new DaosError('NOSYS', `target ${target} cannot be taken from device ${device}: replace the device`);
+  throw new DaosError('NOSYS', `target ${target} cannot be unbound from device ${device}: replace the device`);
 }
 
 /** DER_NONEXIST for an unknown device. */
@@ -57,7 +57,7 @@ export function smdDevGetById(db: SmdDb, device: Uuid): SmdDevice {
 /** The device of a target for a role. DER_NONEXIST when the target is not bound for it. */
 export function smdDevGetByTgt(db: SmdDb, target: number, role: RoleBit): SmdDevice {
   const bound = db.get(TARGET_TABLE[role], target, decodeBinding);
-  if (!bound) throw new DaosError('NONEXIST', `target ${target} is bound to no device for role ${role}`);
+  if (!bound) throw new DaosError('NONEXIST', `target ${target} is not bound to a device for role ${role}`);
   return smdDevGetById(db, bound.device);
 }
 
@@ -88,7 +88,7 @@ export function smdDevReplace(db: SmdDb, oldDevice: Uuid, newDevice: Uuid, optio
       throw new DaosError('INVAL', `device ${newUuid} is in use: it cannot replace ${oldUuid}`);
     }
     if (row.state !== 'FAULTY' && !options.offline) {
-      throw new DaosError('INVAL', `device ${oldUuid} is ${row.state}: set it faulty before it is replaced`);
+      throw new DaosError('INVAL', `device ${oldUuid} is ${row.state}: set it faulty before replacing it`);
     }
     db.remove('device', oldUuid);
     db.put('device', newUuid, { ...row, state: options.offline ? row.state : 'NORMAL' });
@@ -115,7 +115,7 @@ export function keyOfUuid(uuid: Uuid): string {
 }
 
 export function checkTarget(target: number): void {
-  if (!Number.isInteger(target) || target < 0 || target >= 2 ** 31) throw new DaosError('INVAL', `${target} is no target id`);
+  if (!Number.isInteger(target) || target < 0 || target >= 2 ** 31) throw new DaosError('INVAL', `${target} is not a valid target ID`);
 }
 
 function deviceRow(db: SmdDb, uuid: string): DeviceRow {

@@ -108,18 +108,18 @@ function addTarget(db: SmdDb, family: Family, pool: Uuid, { target, role, blob, 
     const row = db.get(table, uuid, decodePool) ?? newRow(family, role, blobBytes);
     const name = `${family.name} ${uuid}`;
     if (row.blobBytes !== blobBytes) {
-      throw new DaosError('INVAL', `a blob of ${blobBytes} bytes for ${name}, whose others have ${row.blobBytes}`);
+      throw new DaosError('INVAL', `blob size ${blobBytes} differs from that of the other blobs of ${name} (${row.blobBytes} bytes)`);
     }
-    if (row.targets.includes(target)) throw new DaosError('EXIST', `${name} has a blob of target ${target} for role ${role}`);
+    if (row.targets.includes(target)) throw new DaosError('EXIST', `${name} already has a blob of target ${target} for role ${role}`);
     if (row.targets.length >= SMD_TARGETS_MAX)
-      throw new DaosError('OVERFLOW', `${name} has ${SMD_TARGETS_MAX} targets, the most it can have`);
+      throw new DaosError('OVERFLOW', `${name} already has the maximum of ${SMD_TARGETS_MAX} targets`);
     db.put(table, uuid, { ...row, targets: [...row.targets, target], blobs: [...row.blobs, blobText(blob)] });
     if (scmBytes !== undefined) db.put(family.scmTable, uuid, { bytes: scmBytes });
   });
 }
 
 function newRow(family: Family, role: RoleBit, blobBytes: number): PoolRow {
-  if (!Number.isSafeInteger(blobBytes) || blobBytes <= 0) throw new DaosError('INVAL', `a blob of ${blobBytes} bytes`);
+  if (!Number.isSafeInteger(blobBytes) || blobBytes <= 0) throw new DaosError('INVAL', `invalid blob size ${blobBytes}`);
   return { blobBytes, inCreation: family === POOLS && role === DeviceRole.META, targets: [], blobs: [] };
 }
 
@@ -158,6 +158,6 @@ function placeOf(family: Family, uuid: string, row: PoolRow, target: number): nu
 }
 
 function blobText(blob: bigint): string {
-  if (blob < 0n || blob >= 1n << 64n) throw new DaosError('INVAL', `${blob} is no blob id`);
+  if (blob < 0n || blob >= 1n << 64n) throw new DaosError('INVAL', `${blob} is not a valid blob ID`);
   return String(blob);
 }

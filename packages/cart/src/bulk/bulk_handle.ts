@@ -39,7 +39,7 @@ export class BulkHandle {
   /** The memory behind the handle. Throws DER_TRUNC, which tells how many there are, for more than `blocksMax` blocks. */
   access(blocksMax: number): readonly Uint8Array[] {
     if (this.blocks.length <= blocksMax) return this.blocks;
-    throw new DaosError('TRUNC', `the bulk handle has ${this.blocks.length} blocks, there is room for ${blocksMax}`);
+    throw new DaosError('TRUNC', `the bulk handle has ${this.blocks.length} blocks, more than the maximum of ${blocksMax}`);
   }
 
   /** Nobody can transfer the bytes any more. */
@@ -76,9 +76,9 @@ export class BulkTable {
    */
   part(id: bigint, use: 'ro' | 'wo', offset: number, length: number): readonly Uint8Array[] {
     const handle = this.handles.get(id);
-    if (!handle) throw new DaosError('NONEXIST', 'there is no such bulk handle (any more)');
+    if (!handle) throw new DaosError('NONEXIST', 'the bulk handle does not exist or was freed');
     if (handle.permission !== 'rw' && handle.permission !== use) {
-      throw new DaosError('NO_PERM', `the bulk handle is not for ${use === 'ro' ? 'reading' : 'writing'}`);
+      throw new DaosError('NO_PERM', `the bulk handle does not permit ${use === 'ro' ? 'reading' : 'writing'}`);
     }
     return partOf(handle.blocks, offset, length);
   }
@@ -88,7 +88,7 @@ export class BulkTable {
 export function partOf(blocks: readonly Uint8Array[], offset: number, length: number): readonly Uint8Array[] {
   const total = totalLength(blocks);
   if (!(offset >= 0 && length >= 0 && offset + length <= total)) {
-    throw new DaosError('INVAL', `bytes ${offset} to ${offset + length} are not within the ${total} of the bulk handle`);
+    throw new DaosError('INVAL', `bytes ${offset} to ${offset + length} are outside the ${total} bytes of the bulk handle`);
   }
   return sliceBlocks(blocks, offset, length);
 }

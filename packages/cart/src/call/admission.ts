@@ -20,7 +20,7 @@ export function deadlineOf(header: FrameHeader, wireVersion: number, now: number
 export function checkTarget(header: FrameHeader, rank: number, tag: number): void {
   const misrouted = header.dstRank !== NO_RANK && rank !== NO_RANK && header.dstRank !== rank;
   if (!misrouted && header.dstTag === tag) return;
-  throw new DaosError('BAD_TARGET', `request for rank ${header.dstRank} tag ${header.dstTag} came to rank ${rank} tag ${tag}`);
+  throw new DaosError('BAD_TARGET', `request for rank ${header.dstRank} tag ${header.dstTag} was delivered to rank ${rank} tag ${tag}`);
 }
 
 /**
@@ -36,7 +36,7 @@ export function checkRequest(
 ): void {
   if (wireVersion > 1) checkFlags(header.flags, rpc);
   checkDeadline(deadline, now, rpc.name);
-  if (header.bulk > DATA_BYTES_MAX) throw new DaosError('OVERFLOW', `${header.bulk} bytes of data are too many`);
+  if (header.bulk > DATA_BYTES_MAX) throw new DaosError('OVERFLOW', `request data of ${header.bulk} bytes exceeds the limit`);
 }
 
 function checkFlags(flags: number, rpc: RpcDef<unknown, unknown>): void {

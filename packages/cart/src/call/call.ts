@@ -45,10 +45,10 @@ export class Call {
     this.sink = options?.sink;
     this.features = rpc.features;
     if (this.dataLength > DATA_BYTES_MAX) {
-      throw new DaosError('OVERFLOW', `${rpc.name}: ${this.dataLength} bytes are above the limit of ${DATA_BYTES_MAX}`);
+      throw new DaosError('OVERFLOW', `${rpc.name}: ${this.dataLength} bytes exceed the limit of ${DATA_BYTES_MAX}`);
     }
     if (this.features & RpcFeature.NO_REPLY && this.dataLength > INLINE_BYTES_MAX) {
-      throw new DaosError('OVERFLOW', `${rpc.name}: ${this.dataLength} bytes are above the limit of ${INLINE_BYTES_MAX} of a one-way RPC`);
+      throw new DaosError('OVERFLOW', `${rpc.name}: ${this.dataLength} bytes exceed the limit of ${INLINE_BYTES_MAX} for a one-way RPC`);
     }
   }
 

@@ -194,5 +194,5 @@ export class CallRouter {
 }
 
 function notOver({ subject, timeoutMs }: Call): DaosError {
-  return new DaosError('TIMEDOUT', `${subject}: not over within ${timeoutMs} ms`);
+  return new DaosError('TIMEDOUT', `${subject}: did not complete within ${timeoutMs} ms`);
 }

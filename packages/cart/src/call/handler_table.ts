@@ -45,7 +45,7 @@ export class HandlerTable {
   add(registration: Registration): void {
     const { opcode, name } = registration.rpc;
     const other = this.find(opcode);
-    if (other) throw new DaosError('EXIST', `${name} has the opcode of ${other.rpc.name}`);
+    if (other) throw new DaosError('EXIST', `${name} has the same opcode as ${other.rpc.name}`);
     this.table.set(opcode | 0, registration);
     const module = moduleOf(opcode);
     const versions = this.versionsByModule.get(module) ?? new Set();
@@ -66,14 +66,14 @@ export class HandlerTable {
       }
     }
     if (this.versionsOf(module)?.has(version)) {
-      throw new DaosError('EXIST', `protocol ${name}: version ${version} of module ${module} is served already`);
+      throw new DaosError('EXIST', `protocol ${name}: version ${version} of module ${module} is already registered`);
     }
     for (const { rpc } of rpcs) {
       if (moduleOf(rpc.opcode) === module && versionOf(rpc.opcode) === version) continue;
-      throw new DaosError('INVAL', `protocol ${name}: ${rpc.name} is not of module ${module} version ${version}`);
+      throw new DaosError('INVAL', `protocol ${name}: ${rpc.name} does not belong to module ${module} version ${version}`);
     }
     if (new Set(rpcs.map(({ rpc }) => rpc.opcode)).size !== rpcs.length) {
-      throw new DaosError('INVAL', `protocol ${name}: two RPCs have one opcode`);
+      throw new DaosError('INVAL', `protocol ${name}: two RPCs have the same opcode`);
     }
     for (const registration of rpcs) this.add(registration);
   }

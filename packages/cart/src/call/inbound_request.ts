@@ -107,18 +107,18 @@ export class BulkPull {
     // A handler that does not look at the bytes does not have to look at their failure.
     this.done.catch(() => undefined);
     this.stopTimer = connection.side.timer.after(timeoutMs, () => {
-      this.fail(new DaosError('TIMEDOUT', `${this.received} of ${length} bytes of data came within ${timeoutMs} ms`));
+      this.fail(new DaosError('TIMEDOUT', `received only ${this.received} of ${length} bytes of data within ${timeoutMs} ms`));
     });
     if (connection.isClosed) {
       this.fail(new DaosError('HG', 'connection lost'));
       return;
     }
     if (connection.pulls.has(rpcId)) {
-      this.fail(new DaosError('PROTO', `RPC id ${rpcId} is used by two requests at a time`));
+      this.fail(new DaosError('PROTO', `RPC id ${rpcId} is used by two concurrent requests`));
       return;
     }
     if (connection.pulls.size >= SERVING_MAX) {
-      this.fail(new DaosError('OVERLOAD_RETRY', `the sender owes data of ${SERVING_MAX} requests`));
+      this.fail(new DaosError('OVERLOAD_RETRY', `too many requests (${SERVING_MAX}) are waiting for data from the sender`));
       return;
     }
     connection.pulls.set(rpcId, this);
@@ -133,7 +133,7 @@ export class BulkPull {
    */
   place(offset: number, length: number): Uint8Array | undefined {
     if (offset !== this.received || offset >= this.asked || length !== this.pieceLength(offset)) {
-      throw new DaosError('PROTO', 'data that was not asked for');
+      throw new DaosError('PROTO', 'unsolicited data');
     }
     if (this.isGranted) this.buffer ??= this.connection.side.pool.take(this.length);
     this.landing = this.buffer?.subarray(offset, offset + length);
@@ -144,7 +144,7 @@ export class BulkPull {
   pieceDone(status: number, length: number): void {
     this.piecesOut--;
     this.received += length;
-    if (status !== 0) this.fail(DaosError.fromStatus(status, 'the sender gave the request up'));
+    if (status !== 0) this.fail(DaosError.fromStatus(status, 'the sender canceled the request'));
     else if (this.received === this.length && this.buffer) this.complete(this.buffer);
     else this.askMore();
     this.forgetWhenIdle();
@@ -160,7 +160,7 @@ export class BulkPull {
   finish(sent: readonly Uint8Array[] | undefined): void {
     this.handlerDone = true;
     // An error costs more than all the rest of a request.
-    if (!this.isOver) this.fail(new DaosError('CANCELED', 'the request is answered'));
+    if (!this.isOver) this.fail(new DaosError('CANCELED', 'the request has already been replied to'));
     this.release(sent);
     this.forgetWhenIdle();
   }

@@ -25,7 +25,7 @@ export class ReplyWriter {
   reply(rpcId: number, rpc: RpcDef<unknown, unknown>, reply: RpcReply<unknown>): void {
     const dataLength = totalLength(reply.data);
     if (dataLength > DATA_BYTES_MAX) {
-      throw new DaosError('OVERFLOW', `${rpc.name}: a reply of ${dataLength} bytes is above the limit`);
+      throw new DaosError('OVERFLOW', `${rpc.name}: a reply of ${dataLength} bytes exceeds the limit`);
     }
     rpc.reply.write(this.writer.begin(), reply.output);
     this.stampReply(rpcId, rpc.opcode, 0);

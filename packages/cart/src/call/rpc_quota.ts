@@ -28,7 +28,7 @@ export class RpcQuota {
 
   /** Throws DER_INVAL for anything but a whole number from 0. */
   setMax(max: number): void {
-    if (!Number.isInteger(max) || max < 0) throw new DaosError('INVAL', `a quota of ${max} RPCs`);
+    if (!Number.isInteger(max) || max < 0) throw new DaosError('INVAL', `invalid RPC quota ${max}`);
     this.limit = max;
     this.startWaiting();
   }
@@ -36,7 +36,7 @@ export class RpcQuota {
   /** Calls `start` when it is the call's turn, unless the call is settled by then. */
   admit(call: Call, start: () => void): void {
     if (this.waiting.length >= QUEUE_MAX) {
-      call.fail(new DaosError('QUOTA_LIMIT', `${call.subject}: ${QUEUE_MAX} calls are waiting already`));
+      call.fail(new DaosError('QUOTA_LIMIT', `${call.subject}: too many queued RPCs (${QUEUE_MAX})`));
       return;
     }
     if (!this.hasRoom) this.metrics.quotaExceeded.increment();

@@ -82,7 +82,7 @@ export class Collectives {
   /** See `CartContext.collective`. */
   async start<Req, Rep>(rpc: RpcDef<Req, Rep>, input: Req, options: CollectiveOptions = {}): Promise<CollectiveResult<Rep>> {
     const { host } = this;
-    if (!host.isServing) throw new DaosError('NO_PERM', `${rpc.name}: only servers start collective RPCs`);
+    if (!host.isServing) throw new DaosError('NO_PERM', `${rpc.name}: only servers can start collective RPCs`);
     const corpc = this.registered.get(rpc.opcode) as Corpc<Req, Rep> | undefined;
     if (!corpc) throw new DaosError('UNREG', `${rpc.name} is not registered as a collective RPC here`);
     const group = this.groupOf(options.group ?? host.group.id);
@@ -114,7 +114,7 @@ export class Collectives {
     try {
       const outcome = await this.run(corpc, share);
       if (outcome.error) throw outcome.error;
-      if (outcome.output === undefined) throw new DaosError('NOREPLY', `${corpc.rpc.name}: its handler gave no reply`);
+      if (outcome.output === undefined) throw new DaosError('NOREPLY', `${corpc.rpc.name}: its handler did not reply`);
       return { output: outcome.output.output, data: [outcome.output.data] };
     } finally {
       if (corpc.ops.postReply) setImmediate(() => this.afterReply(corpc, view));
@@ -152,7 +152,7 @@ export class Collectives {
     try {
       const reply: RpcReply<Rep> | undefined = await handler(view);
       if (reply) return { error: undefined, output: { output: reply.output, data: joined(reply.data) } };
-      return { error: new DaosError('NOREPLY', `${rpc.name}: its handler gave no reply`) };
+      return { error: new DaosError('NOREPLY', `${rpc.name}: its handler did not reply`) };
     } catch (error) {
       if (!(error instanceof DaosError)) this.host.onInternalError?.(error);
       return { error: asDaosError(error, rpc.name) };
@@ -179,7 +179,7 @@ export class Collectives {
   private groupOf(id: string): PrimaryGroup | SecondaryGroup {
     const { group } = this.host;
     const found = id === group.id ? group : group.secondary(id);
-    if (!found) throw new DaosError('INVAL', `there is no group ${id} here`);
+    if (!found) throw new DaosError('INVAL', `group ${id} does not exist on this rank`);
     return found;
   }
 
@@ -201,7 +201,9 @@ export class Collectives {
       const stopTimer =
         rpc.features & RpcFeature.NO_TIMEOUT
           ? undefined
-          : this.host.timer.after(timeoutMs, () => reject(new DaosError('TIMEDOUT', `${rpc.name}: not over within ${timeoutMs} ms`)));
+          : this.host.timer.after(timeoutMs, () =>
+              reject(new DaosError('TIMEDOUT', `${rpc.name}: did not complete within ${timeoutMs} ms`)),
+            );
       run.then(resolve, reject).finally(() => {
         stopTimer?.();
         signal?.removeEventListener('abort', abort);
@@ -213,7 +215,7 @@ export class Collectives {
     try {
       ops.postReply?.(view);
     } catch (error) {
-      log.error(`${rpc.name}: after its reply: ${(error as Error)?.stack ?? String(error)}`);
+      log.error(`${rpc.name}: failed after replying: ${(error as Error)?.stack ?? String(error)}`);
     }
   }
 }

@@ -17,7 +17,7 @@ const TYPES = { flat: 1, kary: 2, knomial: 3 } as const;
 /** Throws DER_INVAL for an unknown type and for a ratio out of range. */
 export function checkTopology(topology: TreeTopology): void {
   const type: string = topology.type;
-  if (!(type in TYPES)) throw new DaosError('INVAL', `there is no tree topology "${type}"`);
+  if (!(type in TYPES)) throw new DaosError('INVAL', `unknown tree topology "${type}"`);
   if (topology.type !== 'flat') checkRatio(topology.ratio);
 }
 
@@ -38,7 +38,7 @@ export function topologyFromWire(value: number): TreeTopology {
     case TYPES.knomial:
       return { type: 'knomial', ratio: checkRatio(ratio) };
     default:
-      throw new DaosError('INVAL', `there is no tree topology 0x${value.toString(16)}`);
+      throw new DaosError('INVAL', `unknown tree topology 0x${value.toString(16)}`);
   }
 }
 
@@ -93,5 +93,5 @@ function range(from: number, to: number): number[] {
 
 function checkRatio(ratio: number): number {
   if (Number.isInteger(ratio) && ratio >= TREE_RATIO_MIN && ratio <= TREE_RATIO_MAX) return ratio;
-  throw new DaosError('INVAL', `a tree's ratio is ${TREE_RATIO_MIN} to ${TREE_RATIO_MAX}, not ${ratio}`);
+  throw new DaosError('INVAL', `the tree branching ratio must be ${TREE_RATIO_MIN} to ${TREE_RATIO_MAX}, not ${ratio}`);
 }

@@ -12,7 +12,7 @@ const URI_RE = /^[a-z0-9+_;]+:\/\/(\[[0-9a-f:.]+\]|[^:/\s]+):(\d{1,5})$/i;
 
 /** Address of a tag of the engine whose tag 0 is at `uri`: consecutive ports. Throws DER_INVAL for a bad URI or tag. */
 export function tagAddress(uri: string, tag: number): Address {
-  if (!Number.isInteger(tag)) throw new DaosError('INVAL', `${tag} is no tag: expected a whole number`);
+  if (!Number.isInteger(tag)) throw new DaosError('INVAL', `invalid tag ${tag}: expected a non-negative integer`);
   const match = URI_RE.exec(uri);
   const port = Number(match?.[2]) + tag;
   if (!match?.[1] || !(port > 0 && port < 65_536)) {

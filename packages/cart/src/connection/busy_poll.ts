@@ -25,7 +25,7 @@ function open(windowUs: number): BusyPoll | undefined {
   try {
     return BusyPoll.open(windowUs);
   } catch (error) {
-    log.debug(`no busy polling: ${(error as Error).message}`);
+    log.debug(`busy polling is unavailable: ${(error as Error).message}`);
     return undefined;
   }
 }

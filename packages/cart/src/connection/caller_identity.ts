@@ -51,7 +51,7 @@ export class CallerIdentity {
   prove(proof: Uint8Array): Uint8Array {
     const { secret, group, tag } = this.judge;
     const self = { rank: group.selfRankOnWire, tag };
-    if (!this.greeting) throw new DaosError('PROTO', 'a proof that was not asked for');
+    if (!this.greeting) throw new DaosError('PROTO', 'unsolicited authentication proof');
     const greeting = { ...this.greeting, server: self };
     this.greeting = undefined;
     const { rank } = greeting.caller;
@@ -70,13 +70,13 @@ export class CallerIdentity {
   /** DER_NO_PERM for a request in the name of a rank that it is not. */
   refusalOf(rank: number): DaosError {
     if (isEngine(this.component)) return notProven(rank);
-    return new DaosError('NO_PERM', `a peer with the certificate of "${String(this.component)}" speaks for rank ${rank}`);
+    return new DaosError('NO_PERM', `a peer with the certificate of "${String(this.component)}" claims to be rank ${rank}`);
   }
 }
 
 function notProven(rank: number): DaosError {
   return new DaosError(
     'NO_PERM',
-    `the caller says that it is rank ${rank} and does not prove it (is it of an older version, or another system?)`,
+    `the caller claims to be rank ${rank} but failed to authenticate (it may run an older version or belong to another system)`,
   );
 }

@@ -136,7 +136,7 @@ export class ClientConnection extends Connection {
   }
 
   landing = (header: FrameHeader): Uint8Array | undefined => {
-    if (header.type !== FrameType.REPLY) throw new DaosError('PROTO', 'data where none was expected');
+    if (header.type !== FrameType.REPLY) throw new DaosError('PROTO', 'unexpected data');
     const call = this.calls.find(header.rpcId);
     if (!call) return undefined;
     const place = typeof call.sink === 'function' ? call.sink(header.dataLength) : call.sink;
@@ -168,7 +168,8 @@ export class ClientConnection extends Connection {
 
   protected onClosed(cause: Error | undefined): void {
     const why = cause instanceof DaosError ? cause.detail : cause ? cause.message : 'closed by the peer';
-    const reason = this.greeted || cause instanceof DaosError ? why : `${why}; do both sides, or neither, use certificates?`;
+    const reason =
+      this.greeted || cause instanceof DaosError ? why : `${why}; check that certificates are enabled on both sides or on neither`;
     const error =
       cause instanceof DaosError && !this.isReady
         ? cause
@@ -258,7 +259,7 @@ export class ClientConnection extends Connection {
   }
 
   private onProof(header: FrameHeader, proof: Uint8Array): void {
-    if (!this.proof) throw new DaosError('PROTO', 'a proof that was not asked for');
+    if (!this.proof) throw new DaosError('PROTO', 'unsolicited authentication proof');
     if (header.value !== 0) throw DaosError.fromStatus(header.value, ERROR_BODY.read(this.reader).message);
     this.isProven = this.proof.check(proof);
     this.becomeReady();

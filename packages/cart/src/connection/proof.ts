@@ -31,7 +31,7 @@ export class SystemSecret {
   /** Throws DER_INVAL unless there are SECRET_BYTES of it. */
   constructor(key: Uint8Array) {
     if (key.length !== SECRET_BYTES) {
-      throw new DaosError('INVAL', `the secret of the system has ${key.length} bytes, expected ${SECRET_BYTES}`);
+      throw new DaosError('INVAL', `the system's shared secret is ${key.length} bytes, expected ${SECRET_BYTES}`);
     }
     this.#key = Buffer.from(key);
   }

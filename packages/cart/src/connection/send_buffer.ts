@@ -24,6 +24,6 @@ export function widenSendBuffer(socket: Socket): void {
     setSendBuffer(fd, SEND_BUFFER_BYTES);
   } catch (error) {
     isAvailable = false;
-    log.debug(`send buffers stay small: ${(error as Error).message}`);
+    log.debug(`cannot enlarge send buffers: ${(error as Error).message}`);
   }
 }

@@ -53,7 +53,7 @@ export class ServerConnection extends Connection {
     this.peerKey = socket.remoteAddress ?? 'same host';
     this.peer = socket.remoteAddress ? `${socket.remoteAddress}:${socket.remotePort}` : this.peerKey;
     this.stopHelloTimer = side.timer.after(HELLO_TIMEOUT_MS, () => {
-      if (!this.greeted) this.onMalformed(new Error(`said nothing for ${HELLO_TIMEOUT_MS} ms`));
+      if (!this.greeted) this.onMalformed(new Error(`no handshake within ${HELLO_TIMEOUT_MS} ms`));
     });
     this.start();
     this.regulate();
@@ -104,10 +104,10 @@ export class ServerConnection extends Connection {
   }
 
   landing = (header: FrameHeader): Uint8Array | undefined => {
-    if (!this.greeted) throw new DaosError('PROTO', 'data before a greeting');
+    if (!this.greeted) throw new DaosError('PROTO', 'data before the handshake');
     if (header.type === FrameType.REQUEST) return (this.inlineBuffer = this.inlineLanding(header.dataLength));
     if (header.type !== FrameType.BULK_DATA || header.dataLength > BULK_PIECE_BYTES) {
-      throw new DaosError('PROTO', 'data where none was expected');
+      throw new DaosError('PROTO', 'unexpected data');
     }
     return this.pullOf(header).place(header.bulk, header.dataLength);
   };
@@ -221,7 +221,7 @@ export class ServerConnection extends Connection {
     const { peer, side } = this;
     if (!side.secret) return;
     side.complaints.run(`${this.peerKey} rank`, () => {
-      log.warn(`refusing ${peer}: it says that it is rank ${rank} and does not prove it`);
+      log.warn(`refusing ${peer}: it claims to be rank ${rank} but failed to authenticate`);
       side.onImpostor?.({ rank, peer });
     });
   }
@@ -280,7 +280,7 @@ export class ServerConnection extends Connection {
     checkTarget(header, side.group.selfRankOnWire, side.tag);
     if (!registration) throw this.unregistered(header.opcode);
     if (header.srcRank === NO_RANK && registration.rpc.callers === 'servers') {
-      throw new DaosError('NO_PERM', `${registration.rpc.name} is between servers; it came from ${this.peer}`);
+      throw new DaosError('NO_PERM', `${registration.rpc.name} is restricted to servers, but was sent by ${this.peer}`);
     }
     checkRequest(header, this.wireVersion, registration.rpc, deadline, now);
     return registration.rpc.request.read(this.reader);
@@ -293,7 +293,7 @@ export class ServerConnection extends Connection {
       return;
     }
     this.side.complaints.run(`${this.peerKey} one-way`, () => {
-      log.warn(`one-way request of ${this.peer} refused: ${(error as Error).message}`);
+      log.warn(`one-way request from ${this.peer} refused: ${(error as Error).message}`);
     });
   }
 
@@ -372,7 +372,7 @@ export class ServerConnection extends Connection {
       return;
     }
     try {
-      if (!reply) throw error ?? new DaosError('NOREPLY', `${rpc.name}: its handler gave no reply`);
+      if (!reply) throw error ?? new DaosError('NOREPLY', `${rpc.name}: its handler did not reply`);
       this.replies.reply(rpcId, rpc, reply);
       this.side.metrics.replied.increment();
       this.touch();
@@ -398,7 +398,7 @@ export class ServerConnection extends Connection {
   /** Memory for data behind a request. What is announced is little: a peer gets no memory for words. */
   private inlineLanding(length: number): Buffer {
     if (length <= INLINE_BYTES_MAX) return this.side.pool.take(length);
-    throw new DaosError('PROTO', `inline data of ${length} bytes is above the limit of ${INLINE_BYTES_MAX}`);
+    throw new DaosError('PROTO', `inline data of ${length} bytes exceeds the limit of ${INLINE_BYTES_MAX}`);
   }
 
   private onPiece(header: FrameHeader, buf: Buffer, dataStart: number, landed: Uint8Array | undefined): void {
@@ -413,7 +413,7 @@ export class ServerConnection extends Connection {
 
   private pullOf(header: FrameHeader): BulkPull {
     const pull = this.pulls.get(header.rpcId);
-    if (!pull) throw new DaosError('PROTO', 'data that was not asked for');
+    if (!pull) throw new DaosError('PROTO', 'unsolicited data');
     return pull;
   }
 }

@@ -36,6 +36,9 @@ export class ServerProof {
 
   private notProven(): DaosError {
     const { rank } = this.to;
-    return new DaosError('UNREACH', `who answers for rank ${rank} does not prove to be it (is it of an older version, or another system?)`);
+    return new DaosError(
+      'UNREACH',
+      `the peer at the address of rank ${rank} failed to authenticate (it may run an older version or belong to another system)`,
+    );
   }
 }

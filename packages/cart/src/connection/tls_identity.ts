@@ -37,7 +37,7 @@ export class TlsIdentity {
   static load(files: TlsFiles): TlsIdentity {
     const mode = read(files.key, (path) => statSync(path).mode & 0o777);
     if ((mode & ~KEY_MODE_MAX) !== 0) {
-      throw new DaosError('NO_PERM', `${files.key} may be read by others (mode 0${mode.toString(8)}); do: chmod 0400 ${files.key}`);
+      throw new DaosError('NO_PERM', `${files.key} is readable by other users (mode 0${mode.toString(8)}); run: chmod 0400 ${files.key}`);
     }
     return new TlsIdentity({
       ca: read(files.caCert, readFileSync),

@@ -87,14 +87,14 @@ export function serveCtl(context: CartContext, host: CtlHost): void {
 }
 
 function faultsOf({ faults }: CtlHost): CtlFaults {
-  if (!faults) throw new DaosError('NOSYS', 'this process injects no faults');
+  if (!faults) throw new DaosError('NOSYS', 'fault injection is not enabled in this process');
   return faults;
 }
 
 function checkFault({ id, probabilityPercent, errorCode, argument = '' }: CtlFault): void {
   if (probabilityPercent > PERCENT_MAX)
-    throw new DaosError('INVAL', `fault ${id}: ${probabilityPercent} is no probability, expected 0 to ${PERCENT_MAX} percent`);
-  if (Math.abs(errorCode) > INT32_MAX) throw new DaosError('INVAL', `fault ${id}: ${errorCode} is no error number`);
+    throw new DaosError('INVAL', `fault ${id}: invalid probability ${probabilityPercent}, expected 0 to ${PERCENT_MAX} percent`);
+  if (Math.abs(errorCode) > INT32_MAX) throw new DaosError('INVAL', `fault ${id}: ${errorCode} is not a valid error number`);
   if (argument.length > MESSAGE_CHARS_MAX)
     throw new DaosError('INVAL', `fault ${id}: its argument has more than ${MESSAGE_CHARS_MAX} characters`);
 }

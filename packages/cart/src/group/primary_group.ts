@@ -146,10 +146,10 @@ export class PrimaryGroup {
     checkRanks(op, ranks, subject);
     checkVersion(version, subject);
     const named = op === 'remove' ? [] : this.membersOf(change, subject);
-    if (this.minimum === undefined) throw new DaosError('GRPVER', `${subject}: the version minimum is not set`);
-    if (version < this.minimum) throw new DaosError('GRPVER', `${subject}: below the version minimum ${this.minimum}`);
+    if (this.minimum === undefined) throw new DaosError('GRPVER', `${subject}: the minimum version is not set`);
+    if (version < this.minimum) throw new DaosError('GRPVER', `${subject}: below the minimum version ${this.minimum}`);
     if (version <= this.currentVersion) {
-      throw new DaosError('GRPVER', `${subject}: it has version ${this.currentVersion} already`);
+      throw new DaosError('GRPVER', `${subject}: it is already at version ${this.currentVersion}`);
     }
     return this.apply(named, ranksThatLeave(op, this.members.keys(), ranks), version);
   }
@@ -167,7 +167,7 @@ export class PrimaryGroup {
   /** Adds one rank to a client's view; the version stays. Throws DER_EXIST for a member, DER_INVAL for a bad URI. */
   rankAdd(rank: number, uri: string): void {
     const subject = `adding rank ${rank} to group ${this.id}`;
-    if (this.members.has(rank)) throw new DaosError('EXIST', `${subject}: it is a member`);
+    if (this.members.has(rank)) throw new DaosError('EXIST', `${subject}: it is already a member`);
     this.apply([this.member(rank, uri, NO_INCARNATION, subject)], [], this.currentVersion);
   }
 
@@ -196,7 +196,7 @@ export class PrimaryGroup {
 
   /** Makes a group of some of the ranks, under ranks of its own. Throws DER_EXIST when the id is taken. */
   secondaryCreate(id: string, options?: SecondaryGroupOptions): SecondaryGroup {
-    if (id === this.id || this.secondaries.has(id)) throw new DaosError('EXIST', `there is a group ${id} already`);
+    if (id === this.id || this.secondaries.has(id)) throw new DaosError('EXIST', `group ${id} already exists`);
     const group = new SecondaryGroup(this, id, options, () => this.secondaries.delete(id));
     this.secondaries.set(id, group);
     return group;
@@ -271,7 +271,7 @@ function callAll<T>(callbacks: ReadonlySet<(value: T) => void>, value: T): void 
     try {
       callback(value);
     } catch (error) {
-      log.error(`a callback of a group failed: ${(error as Error)?.stack ?? String(error)}`);
+      log.error(`a group callback failed: ${(error as Error)?.stack ?? String(error)}`);
     }
   }
 }

@@ -157,7 +157,7 @@ export class SecondaryGroup {
     const subject = `adding rank ${rank} to group ${this.id}`;
     checkRank(rank, subject);
     if (!this.primary.has(primaryRank)) throw new DaosError('OOG', `${subject}: there is no primary rank ${primaryRank}`);
-    if (primaryByRank.has(rank)) throw new DaosError('EXIST', `${subject}: it is a member`);
+    if (primaryByRank.has(rank)) throw new DaosError('EXIST', `${subject}: it is already a member`);
     if (rankByPrimary.has(primaryRank)) {
       throw new DaosError('EXIST', `${subject}: primary rank ${primaryRank} is rank ${rankByPrimary.get(primaryRank)}`);
     }

@@ -20,8 +20,8 @@ const LOOKUP_TRY_MS = 5000;
  */
 export function answerUriLookup(primary: PrimaryGroup, groupId: string, rank: number, tag: number): string {
   const secondary = groupId === primary.id ? undefined : primary.secondary(groupId);
-  if (groupId !== primary.id && !secondary) throw new DaosError('INVAL', `there is no group ${groupId} here`);
-  if (tag >= TAGS_OF_RANK_MAX) throw new DaosError('INVAL', `tag ${tag} is above the limit of ${TAGS_OF_RANK_MAX - 1}`);
+  if (groupId !== primary.id && !secondary) throw new DaosError('INVAL', `group ${groupId} does not exist on this rank`);
+  if (tag >= TAGS_OF_RANK_MAX) throw new DaosError('INVAL', `tag ${tag} exceeds the limit of ${TAGS_OF_RANK_MAX - 1}`);
   const primaryRank = secondary ? secondary.s2p(rank) : rank;
   const uri = primary.uriOf(primaryRank);
   if (uri === undefined) throw new DaosError('OOG', `rank ${rank} is not in group ${groupId} (version ${primary.version})`);
@@ -71,8 +71,8 @@ export class UriLookup {
     }
     throw new DaosError(
       'OOG',
-      `rank ${rank} is not in the group (version ${this.group.version}), ` +
-        `and none of ${members.length} members that were asked knows it`,
+      `rank ${rank} is not in the group (version ${this.group.version}), and none of the ${members.length} members queried knows its ` +
+        'address',
       { cause: failure },
     );
   }

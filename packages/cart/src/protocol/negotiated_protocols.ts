@@ -37,7 +37,8 @@ export class NegotiatedProtocols {
   async choose<T>(module: number, byVersion: Readonly<Record<number, T>>): Promise<T> {
     const version = await this.versionOf(module, Object.keys(byVersion).map(Number));
     const chosen = byVersion[version];
-    if (chosen === undefined) throw new DaosError('UNREG', `version ${version} of module ${module} is in use, which is not among these`);
+    if (chosen === undefined)
+      throw new DaosError('UNREG', `version ${version} of module ${module} is in use, but the caller does not support it`);
     return chosen;
   }
 
@@ -52,7 +53,7 @@ export class NegotiatedProtocols {
   }
 
   private async ask(module: number, versions: readonly number[]): Promise<number> {
-    let failure: unknown = new DaosError('UNREACH', `no rank is known that could tell the version of module ${module}`);
+    let failure: unknown = new DaosError('UNREACH', `no rank is available to query the version of module ${module}`);
     const options = this.timeoutMs === undefined ? {} : { timeoutMs: this.timeoutMs };
     for (const rank of this.peers.ranks()) {
       try {

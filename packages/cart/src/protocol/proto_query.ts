@@ -26,5 +26,5 @@ export async function protoQuery(
 ): Promise<number> {
   const { output } = await caller.call(to, PROTO_QUERY, { module, versions }, options);
   if (versions.includes(output.version)) return output.version;
-  throw new DaosError('PROTO', `rank ${to.rank} answered version ${output.version} of module ${module}, which was not asked for`);
+  throw new DaosError('PROTO', `rank ${to.rank} returned version ${output.version} of module ${module}, which was not requested`);
 }

@@ -54,7 +54,7 @@ class SelfTestService {
     context.handle(SELF_TEST_DATA, (request) => {
       const { sendBytes, replyBytes } = this.session(request.input.session);
       if (request.dataLength !== sendBytes) {
-        throw new DaosError('PROTO', `self-test: ${request.dataLength} bytes came in a session of ${sendBytes}`);
+        throw new DaosError('PROTO', `self-test: ${request.dataLength} bytes received, but the session expects ${sendBytes}`);
       }
       const reply = { output: {}, ...(replyBytes > 0 && { data: [this.content.subarray(0, replyBytes)] }) };
       const data = request.data();
@@ -90,7 +90,7 @@ class SelfTestService {
 
   private start(plan: SelfTestPlan): number {
     selfTestCheck(plan);
-    if (this.ends.size === RUNS_MAX) throw new DaosError('BUSY', `${RUNS_MAX} self-tests are running here`);
+    if (this.ends.size === RUNS_MAX) throw new DaosError('BUSY', `too many self-tests (${RUNS_MAX}) are running on this rank`);
     const number = ++this.lastNumber;
     const stop = new AbortController();
     // every call on the way listens to it
@@ -110,7 +110,7 @@ class SelfTestService {
 
   /** Undefined: it is still running. A result is told once. */
   private status(number: number): SelfTestResult | undefined {
-    if (!this.runs.has(number)) throw new DaosError('NONEXIST', `self-test ${number} is not known here`);
+    if (!this.runs.has(number)) throw new DaosError('NONEXIST', `self-test ${number} does not exist on this rank`);
     const result = this.runs.get(number);
     const end = this.ends.get(number);
     if (end) {

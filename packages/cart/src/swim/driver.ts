@@ -178,7 +178,7 @@ export class SwimDriver {
   /** Resolves when the core answers. Throws DER_INVAL for a sender without a rank, DER_UNINIT after `close`. */
   private async serve(from: number | undefined, hlc: bigint, request: SwimRequest): Promise<{ output: WireReply }> {
     if (from === undefined) throw new DaosError('INVAL', 'SWIM: the sender has no rank');
-    if (this.aborter.signal.aborted) throw new DaosError('UNINIT', 'SWIM has ended here');
+    if (this.aborter.signal.aborted) throw new DaosError('UNINIT', 'SWIM has stopped on this rank');
     const nowHlc = this.options.hlc.get();
     // The sender's clock may be ahead: its messages are let in whatever it says.
     const delayMs = hlc === 0n || hlc > nowHlc ? 0 : hlcToMs(nowHlc - hlc);

@@ -48,7 +48,7 @@ function integerOf(env: Env, name: string, min: number, max: number): number | u
   if (text === undefined || text === '') return undefined;
   const value = Number(text);
   if (!Number.isInteger(value) || value < min || value > max) {
-    throw new DaosError('INVAL', `${name}="${text}" is no whole number from ${min} to ${max}`);
+    throw new DaosError('INVAL', `${name}="${text}" is not an integer from ${min} to ${max}`);
   }
   return value;
 }

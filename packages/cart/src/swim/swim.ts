@@ -119,7 +119,7 @@ export class Swim {
   /** Adds a member. Throws DER_ALREADY when it is one. */
   add(nowMs: number, member: SwimMember): void {
     if (member.rank === this.beliefs.self || this.beliefs.members.get(member.rank)) {
-      throw new DaosError('ALREADY', `rank ${member.rank} is a member`);
+      throw new DaosError('ALREADY', `rank ${member.rank} is already a member`);
     }
     this.catchUp(nowMs);
     this.beliefs.addAll([member]);
@@ -128,7 +128,7 @@ export class Swim {
 
   /** Removes a member. Throws DER_NONEXIST when it is none. */
   remove(nowMs: number, rank: number): void {
-    if (!this.beliefs.members.get(rank)) throw new DaosError('NONEXIST', `rank ${rank} is no member`);
+    if (!this.beliefs.members.get(rank)) throw new DaosError('NONEXIST', `rank ${rank} is not a member`);
     this.catchUp(nowMs);
     this.beliefs.drop(rank);
     this.progress(nowMs);
@@ -152,7 +152,7 @@ export class Swim {
    */
   check(nowMs: number, rank: number, incarnation: bigint): void {
     if (rank !== this.beliefs.self && !this.beliefs.members.get(rank)) {
-      throw new DaosError('NONEXIST', `rank ${rank} is no member`);
+      throw new DaosError('NONEXIST', `rank ${rank} is not a member`);
     }
     this.catchUp(nowMs);
     this.beliefs.refresh(rank, incarnation);

@@ -21,7 +21,7 @@ export function wireTime(wallMs: number): number {
 export function checkDeadline(deadline: number | undefined, now: number, subject: string): void {
   if (deadline === undefined) return;
   const leftMs = (deadline - now) | 0;
-  if (leftMs < 0) throw new DaosError('TIMEDOUT', `${subject} came ${DEADLINE_GRACE_MS - leftMs} ms after its deadline`);
+  if (leftMs < 0) throw new DaosError('TIMEDOUT', `${subject} arrived ${DEADLINE_GRACE_MS - leftMs} ms after its deadline`);
 }
 
 /** Ms that are left for a request: at least 1, at most the longest timeout; Infinity without deadline. */

@@ -116,10 +116,10 @@ export class FrameParser {
     const header = this.header;
     if (!header.read(view, at)) throw new DaosError('PROTO', 'not a CaRT frame');
     if (header.bodyLength > BODY_BYTES_MAX) {
-      throw new DaosError('PROTO', `a body of ${header.bodyLength} bytes is above the limit of ${BODY_BYTES_MAX}`);
+      throw new DaosError('PROTO', `a body of ${header.bodyLength} bytes exceeds the limit of ${BODY_BYTES_MAX}`);
     }
     if (header.dataLength > DATA_BYTES_MAX) {
-      throw new DaosError('PROTO', `data of ${header.dataLength} bytes is above the limit of ${DATA_BYTES_MAX}`);
+      throw new DaosError('PROTO', `data of ${header.dataLength} bytes exceeds the limit of ${DATA_BYTES_MAX}`);
     }
     const data = header.dataLength <= LANDING_MIN ? header.dataLength : 0;
     return HEADER_BYTES + header.bodyLength + data;

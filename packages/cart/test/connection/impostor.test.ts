@@ -54,7 +54,7 @@ describe('an engine of a system with a secret', () => {
   it('serves clients, but takes no orders of them', async () => {
     const client = keep(clientOf(server));
     expect((await client.call(TO, ECHO, HELLO)).output.text).toBe('hello');
-    await expect(client.call(TO, ORDER, {})).rejects.toThrow(/DER_NO_PERM.*ORDER is between servers; it came from/);
+    await expect(client.call(TO, ORDER, {})).rejects.toThrow(/DER_NO_PERM.*ORDER is restricted to servers, but was sent by/);
     await client.call(TO, HINT, {});
     await client.call(TO, ECHO, HELLO);
     expect(orders).toBe(0);
@@ -62,7 +62,7 @@ describe('an engine of a system with a secret', () => {
 
   it('refuses whatever a program asks that only says that it is an engine, and tells of it once', async () => {
     const impostor = keep(claimant(server, 1));
-    await expect(impostor.call(TO, ORDER, {})).rejects.toThrow(/DER_NO_PERM.*says that it is rank 1 and does not prove it/);
+    await expect(impostor.call(TO, ORDER, {})).rejects.toThrow(/DER_NO_PERM.*claims to be rank 1 but failed to authenticate/);
     await expect(impostor.call(TO, ECHO, HELLO)).rejects.toThrow(/DER_NO_PERM/);
     expect(orders).toBe(0);
     expect(impostors).toEqual([{ rank: 1, peer: expect.stringContaining(`pid ${process.pid}`) as string }]);
@@ -70,7 +70,7 @@ describe('an engine of a system with a secret', () => {
 
   it('refuses an engine with the secret of another system', async () => {
     const stranger = keep(claimant(server, 1, Buffer.alloc(SECRET_BYTES, 2)));
-    await expect(stranger.call(TO, ORDER, {})).rejects.toThrow(/DER_NO_PERM.*does not prove it/);
+    await expect(stranger.call(TO, ORDER, {})).rejects.toThrow(/DER_NO_PERM.*but failed to authenticate/);
     expect(impostors).toMatchObject([{ rank: 1 }]);
   });
 
@@ -128,7 +128,7 @@ describe('an engine of a system with a secret', () => {
     const engine = keep(claimant(server, 1, SECRET));
     engine.setGroup([{ rank: 0, uri: `ofi+tcp://127.0.0.1:${(fake.address() as AddressInfo).port}` }]);
     await expect(engine.call(TO, ECHO, { text: 'confidential', replyBytes: 0 })).rejects.toThrow(
-      /DER_UNREACH.*who answers for rank 0 does not prove to be it/,
+      /DER_UNREACH.*the peer at the address of rank 0 failed to authenticate/,
     );
     expect(received.length).toBeGreaterThan(0);
     expect(received.toString()).not.toContain('confidential');
@@ -140,7 +140,7 @@ describe('an engine of a system with a secret', () => {
     late.handle(ORDER, ({ srcRank }) => ({ output: { from: srcRank ?? -1 } }));
     const other = keep(claimant(server, 1));
     const engine = keep(claimant(late, 2, SECRET));
-    await expect(engine.call(TO, ORDER, {})).rejects.toThrow(/DER_UNREACH.*does not prove to be it/);
+    await expect(engine.call(TO, ORDER, {})).rejects.toThrow(/DER_UNREACH.*the peer at .* failed to authenticate/);
 
     server.setSecret(SECRET, { isProofOptional: true });
     engine.setSecret(SECRET, { isProofOptional: true });

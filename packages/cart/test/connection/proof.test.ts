@@ -65,7 +65,7 @@ describe('two engines', () => {
     // rank 1 calls rank 4, in whose place somebody else answers with the nonce of rank 2
     const [victim, server] = [new ServerProof(SECRET, CALLER, { rank: 4, tag: 0 }), judge(SECRET)];
     const nonce = server.greeted(CALLER, victim.nonce);
-    expect(() => server.prove(victim.answer(nonce!)!)).toThrow(/DER_NO_PERM.*says that it is rank 1 and does not prove it/);
+    expect(() => server.prove(victim.answer(nonce!)!)).toThrow(/DER_NO_PERM.*claims to be rank 1 but failed to authenticate/);
     expect(server.isRank(1)).toBe(false);
   });
 
@@ -73,12 +73,12 @@ describe('two engines', () => {
     const [caller, server] = [new ServerProof(SECRET, CALLER, SERVER), judge(SECRET)];
     const proof = caller.answer(server.greeted(CALLER, caller.nonce)!)!;
     server.prove(proof);
-    expect(() => server.prove(proof)).toThrow(/DER_PROTO.*not asked for/);
+    expect(() => server.prove(proof)).toThrow(/DER_PROTO.*unsolicited/);
   });
 
   it('do not talk to who asks for no proof, or gives none', () => {
     const caller = new ServerProof(SECRET, CALLER, SERVER);
-    expect(() => caller.answer(Buffer.alloc(0))).toThrow(/DER_UNREACH.*who answers for rank 2 does not prove to be it/);
+    expect(() => caller.answer(Buffer.alloc(0))).toThrow(/DER_UNREACH.*the peer at the address of rank 2 failed to authenticate/);
     caller.answer(newNonce());
     expect(() => caller.check(Buffer.alloc(32))).toThrow(/DER_UNREACH/);
   });

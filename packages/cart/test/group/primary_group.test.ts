@@ -81,15 +81,15 @@ describe('primary group modify', () => {
     expect([group.version, group.ranks(), events]).toEqual([5, [0, 1, 2, 3], []]);
   });
 
-  it('throws DER_GRPVER for a stale version, below the version minimum, and before that is set', () => {
+  it('throws DER_GRPVER for a stale version, below the minimum version, and before that is set', () => {
     const group = new PrimaryGroup();
-    expect(() => group.modify(change('add', 5, 0))).toThrow(/DER_GRPVER.*minimum is not set/);
+    expect(() => group.modify(change('add', 5, 0))).toThrow(/DER_GRPVER.*minimum version is not set/);
     group.setSelf(0);
-    expect(() => group.modify(change('add', 5, 0))).toThrow(/DER_GRPVER.*minimum is not set/);
+    expect(() => group.modify(change('add', 5, 0))).toThrow(/DER_GRPVER.*minimum version is not set/);
     group.setSelf(0, 5);
-    expect(() => group.modify(change('add', 4, 0))).toThrow(/DER_GRPVER.*below the version minimum 5/);
+    expect(() => group.modify(change('add', 4, 0))).toThrow(/DER_GRPVER.*below the minimum version 5/);
     group.modify(change('add', 5, 0));
-    expect(() => group.modify(change('add', 5, 1))).toThrow(/DER_GRPVER.*has version 5 already/);
+    expect(() => group.modify(change('add', 5, 1))).toThrow(/DER_GRPVER.*is already at version 5/);
     expect(() => group.modify(change('add', 4, 1))).toThrow(expect.objectContaining({ der: 'GRPVER' }));
     expect(group.ranks()).toEqual([0]);
   });

@@ -87,7 +87,7 @@ describe('URI query', () => {
     );
     await expect(fifteen.call({ rank: 1, tag: 0 }, ECHO, INPUT)).rejects.toMatchObject({
       der: 'OOG',
-      message: expect.stringContaining('none of 10 members'),
+      message: expect.stringContaining('none of the 10 members'),
     });
   });
 

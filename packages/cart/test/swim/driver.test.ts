@@ -80,7 +80,7 @@ describe('SWIM on contexts', () => {
       swim.check(1, newer);
       expect(swim.stateOf(1)).toMatchObject({ incarnation: newer, status: SwimStatus.ALIVE });
       expect(events.at(-1)).toEqual({ rank: 1, incarnation: newer, type: 'ALIVE', source: 'SWIM' });
-      expect(() => swim.check(9, 1n)).toThrow('rank 9 is no member');
+      expect(() => swim.check(9, 1n)).toThrow('rank 9 is not a member');
     } finally {
       await stop(engines);
     }

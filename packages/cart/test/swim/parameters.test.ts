@@ -19,6 +19,6 @@ describe('parameters', () => {
     ['SWIM_SUBGROUP_SIZE', '1.5'],
     ['SWIM_SUSPECT_TIMEOUT', '-1'],
   ])('refuse %s=%s with its name', (name, value) => {
-    expect(() => swimParametersOf({ [name]: value })).toThrow(`DER_INVAL(-1003): ${name}="${value}" is no whole number`);
+    expect(() => swimParametersOf({ [name]: value })).toThrow(`DER_INVAL(-1003): ${name}="${value}" is not an integer`);
   });
 });

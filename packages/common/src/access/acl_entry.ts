@@ -161,7 +161,7 @@ export function aceFormat(entry: AclEntry): string {
   ].filter((word) => word !== undefined);
   const permissions = words[0] ?? 0;
   if (words.some((word) => word !== permissions)) {
-    throw new DaosError('INVAL', 'an entry whose access types have different permissions has no text form');
+    throw new DaosError('INVAL', 'an entry whose access types have different permissions cannot be represented as text');
   }
   const types = formatLetters(entry.accessTypes, ACCESS_LETTERS);
   const flags = formatLetters(entry.flags, FLAG_LETTERS);

@@ -33,7 +33,7 @@ export class Checksummer {
     private readonly skips: ChecksumSkips = NO_SKIPS,
   ) {
     this.algorithm = knownAlgorithm(type);
-    if (!(chunkBytes > 0)) throw new DaosError('INVAL', `checksums of chunks of ${chunkBytes} bytes`);
+    if (!(chunkBytes > 0)) throw new DaosError('INVAL', `invalid checksum chunk size: ${chunkBytes} bytes`);
     this.scratch = new Uint8Array(this.algorithm.length);
   }
 
@@ -67,7 +67,7 @@ export class Checksummer {
   verifyKey(key: Uint8Array, checksum: Uint8Array | undefined, what: string): void {
     if (this.skips.keyVerify || checksum === undefined) return;
     if (checksum.length !== this.algorithm.length || !this.matches(key, checksum)) {
-      throw new DaosError('CSUM', `a ${what} was changed on its way`);
+      throw new DaosError('CSUM', `${what} checksum mismatch: the key was corrupted in transit`);
     }
   }
 

@@ -24,7 +24,7 @@ export function checksumInfoCount(info: IodChecksums): number {
 export function checksumInfoAt(info: IodChecksums, index: number): Uint8Array {
   const from = index * info.length;
   if (index < 0 || from + info.length > info.bytes.length) {
-    throw new DaosError('INVAL', `checksum ${index} of ${checksumInfoCount(info)}`);
+    throw new DaosError('INVAL', `checksum index ${index} is out of range (count ${checksumInfoCount(info)})`);
   }
   return info.bytes.subarray(from, from + info.length);
 }
@@ -46,12 +46,12 @@ export function checksumInfoWrite(info: IodChecksums, into: Uint8Array, at: numb
 
 /** Reads what `checksumInfoWrite` wrote; the checksums are a view. Throws DER_INVAL when the bytes end early. */
 export function checksumInfoRead(bytes: Uint8Array, at: number): { info: IodChecksums; next: number } {
-  if (at + HEAD_BYTES > bytes.length) throw new DaosError('INVAL', 'stored checksums end within their head');
+  if (at + HEAD_BYTES > bytes.length) throw new DaosError('INVAL', 'stored checksums are truncated in their header');
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const length = view.getUint16(at + 2, true);
   const from = at + HEAD_BYTES;
   const next = from + length * view.getUint32(at + 8, true);
-  if (next > bytes.length) throw new DaosError('INVAL', `stored checksums end ${next - bytes.length} bytes early`);
+  if (next > bytes.length) throw new DaosError('INVAL', `stored checksums are truncated by ${next - bytes.length} bytes`);
   const info = {
     type: view.getUint16(at, true),
     chunkBytes: view.getUint32(at + 4, true),
@@ -75,7 +75,7 @@ export class ChecksumInfoList {
   append(info: IodChecksums): void {
     const end = this.end + checksumInfoBytes(info);
     if (end > CHECKSUM_LIST_BYTES_MAX) {
-      throw new DaosError('REC2BIG', `a list of checksums takes ${CHECKSUM_LIST_BYTES_MAX} bytes at most`);
+      throw new DaosError('REC2BIG', `a checksum list must be at most ${CHECKSUM_LIST_BYTES_MAX} bytes`);
     }
     if (end > this.buffer.length) {
       const grown = new Uint8Array(Math.max(end, 2 * this.buffer.length));
@@ -89,7 +89,7 @@ export class ChecksumInfoList {
   /** Entry `index`; it stays what it is while the list grows. Throws DER_INVAL when there is none. */
   at(index: number): IodChecksums {
     const start = this.starts[index];
-    if (start === undefined) throw new DaosError('INVAL', `entry ${index} of ${this.count} checksum lists`);
+    if (start === undefined) throw new DaosError('INVAL', `checksum list index ${index} is out of range (count ${this.count})`);
     return checksumInfoRead(this.buffer, start).info;
   }
 

@@ -30,7 +30,7 @@ export class ErasureCode {
   ) {
     const isWithin = (count: number, min: number, max: number): boolean => Number.isInteger(count) && count >= min && count <= max;
     const isPossible = isWithin(dataCells, 2, DATA_CELLS_MAX) && isWithin(parityCells, 1, Math.min(dataCells, PARITY_CELLS_MAX));
-    if (!isPossible) throw new DaosError('INVAL', `an erasure code of ${dataCells} data and ${parityCells} parity cells`);
+    if (!isPossible) throw new DaosError('INVAL', `unsupported erasure code: ${dataCells} data and ${parityCells} parity cells`);
     this.matrix = new Uint8Array((dataCells + parityCells) * dataCells);
     for (let cell = 0; cell < dataCells + parityCells; cell++) {
       for (let data = 0; data < dataCells; data++) {
@@ -83,7 +83,7 @@ export class ErasureCode {
     if (sources.length !== recovery.sources.length || lost.length !== recovery.lost.length) {
       throw new DaosError(
         'INVAL',
-        `${recovery.lost.length} cells are made from ${recovery.sources.length}, not ${lost.length} from ${sources.length}`,
+        `${recovery.lost.length} cells are reconstructed from ${recovery.sources.length}, not ${lost.length} from ${sources.length}`,
       );
     }
     checkLengths([...sources, ...lost]);
@@ -112,7 +112,7 @@ export function erasureSingleValue(dataCells: number, bytes: number): ErasureSin
 function checkLengths(cells: readonly Uint8Array[]): void {
   const length = cells[0]?.length;
   const odd = cells.find((cell) => cell.length !== length);
-  if (odd) throw new DaosError('INVAL', `cells of a stripe have ${length} and ${odd.length} bytes`);
+  if (odd) throw new DaosError('INVAL', `the cells of a stripe differ in size: ${length} and ${odd.length} bytes`);
 }
 
 /** A row times a square matrix. */

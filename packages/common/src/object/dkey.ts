@@ -14,7 +14,7 @@ export function dkeyHashInto(type: number, dkey: Uint8Array, out: Hash64): void 
     else murmur64(dkey, MURMUR_SEED_DKEY, out);
     return;
   }
-  if (dkey.length !== 8) throw new DaosError('INVAL', `an integer dkey has 8 bytes, got ${dkey.length}`);
+  if (dkey.length !== 8) throw new DaosError('INVAL', `an integer dkey must be 8 bytes, got ${dkey.length}`);
   out.lo = word(dkey, 0);
   out.hi = word(dkey, 4);
 }

@@ -254,7 +254,7 @@ export function objectIdCheckRedundancy(oid: ObjectId, redundancyFactor: number)
   if (allowedFailures >= redundancyFactor) return;
   throw new DaosError(
     'INVAL',
-    `object class ${name} survives ${allowedFailures} failures, the container demands ${redundancyFactor} (rd_fac)`,
+    `object class ${name} tolerates ${allowedFailures} failures, but the container requires ${redundancyFactor} (rd_fac)`,
   );
 }
 

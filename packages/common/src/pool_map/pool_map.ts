@@ -45,7 +45,7 @@ export class PoolMap {
    */
   static fromComponents(components: readonly PoolComponent[], version: number): PoolMap {
     if (components.length > COMPONENTS_MAX) {
-      throw new DaosError('NOSPACE', `pool map: ${components.length} components; at most ${COMPONENTS_MAX} are possible`);
+      throw new DaosError('NOSPACE', `pool map: ${components.length} components exceed the limit of ${COMPONENTS_MAX}`);
     }
     let type: number = ComponentType.MAX;
     for (const component of components) {
@@ -62,7 +62,7 @@ export class PoolMap {
 
   /** Reads the stored form. Throws DER_INVAL when it is damaged, DER_DF_INCOMPT when its format is unknown. */
   static decode(bytes: Uint8Array, version: number): PoolMap {
-    if (bytes.length < HEADER_BYTES) throw invalidMap(`${bytes.length} bytes are too few`);
+    if (bytes.length < HEADER_BYTES) throw invalidMap(`truncated at ${bytes.length} bytes`);
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     const word = (i: number): number => view.getUint32(4 * i, true);
     const format = word(0);
@@ -71,7 +71,7 @@ export class PoolMap {
     }
     const [count, domains, ranks, targets] = [word(3), word(4), word(5), word(6)];
     if (count > COMPONENTS_MAX || bytes.length < HEADER_BYTES + count * COMPONENT_BYTES) {
-      throw invalidMap(`${count} components do not fit into ${bytes.length} bytes`);
+      throw invalidMap(`${count} components do not fit in ${bytes.length} bytes`);
     }
     if (domains + ranks + targets !== count || ranks === 0 || targets === 0) {
       throw invalidMap(`counts disagree: ${domains} domains, ${ranks} ranks, ${targets} targets of ${count}`);

@@ -102,7 +102,7 @@ export function domainTreeParse(compressed: readonly number[], rankCount: number
           throw new DaosError('TRUNC', 'the fault domain tree ends inside a layer');
         }
         if (childLevel !== level - 1 || childCount === 0) {
-          throw new DaosError('INVAL', `fault domain ${id} stands at level ${childLevel} below level ${level}`);
+          throw new DaosError('INVAL', `fault domain ${id} is at level ${childLevel} below level ${level}`);
         }
         at += 3;
         const domain = { type: layerType(childLevel, depth, metadata), id, children: [], targetCount: 0 };

@@ -79,17 +79,17 @@ function componentEquals(a: PoolComponent, b: PoolComponent): boolean {
  * case the whole map has to be fetched; DER_INVAL when they are damaged, DER_DF_INCOMPT when their format is unknown.
  */
 export function poolMapDeltaApply(map: PoolMap, bytes: Uint8Array): PoolMap {
-  if (bytes.length < HEADER_BYTES) throw damaged(`${bytes.length} bytes are too few`);
+  if (bytes.length < HEADER_BYTES) throw damaged(`truncated at ${bytes.length} bytes`);
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const [format, from, to, runs] = [0, 4, 8, 12].map((at) => view.getUint32(at, true)) as [number, number, number, number];
   if (format !== FORMAT) throw new DaosError('DF_INCOMPT', `pool map changes of format ${format}; this version reads ${FORMAT}`);
   if (from !== map.version) throw new DaosError('MISMATCH', `pool map changes from version ${from}, the map has version ${map.version}`);
-  if (to < from) throw damaged(`they lead from version ${from} back to ${to}`);
+  if (to < from) throw damaged(`they go from version ${from} back to ${to}`);
   const before = map.components();
   const after: PoolComponent[] = [];
   let at = HEADER_BYTES;
   for (let run = 0; run < runs; run++) {
-    if (at + RUN_BYTES > bytes.length) throw damaged('they end within a run');
+    if (at + RUN_BYTES > bytes.length) throw damaged('truncated within a run');
     const start = view.getUint32(at, true);
     const count = view.getUint32(at + 4, true);
     at += RUN_BYTES;
@@ -100,10 +100,10 @@ export function poolMapDeltaApply(map: PoolMap, bytes: Uint8Array): PoolMap {
       for (let place = start; place < start + count; place++) after.push(before[place] as PoolComponent);
       continue;
     }
-    if (at + count * COMPONENT_BYTES > bytes.length) throw damaged('they end within a component');
+    if (at + count * COMPONENT_BYTES > bytes.length) throw damaged('truncated within a component');
     for (let i = 0; i < count; i++, at += COMPONENT_BYTES) after.push(componentRead(view, at));
   }
-  if (at !== bytes.length) throw damaged(`${bytes.length - at} bytes are left over`);
+  if (at !== bytes.length) throw damaged(`${bytes.length - at} trailing bytes`);
   return PoolMap.fromComponents(after, to);
 }
 

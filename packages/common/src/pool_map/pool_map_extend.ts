@@ -31,7 +31,7 @@ const { NEW, UP, UPIN, DOWN } = ComponentStatus;
 export function poolMapExtend(map: PoolMap, params: PoolMapBuildParams): MapExtension {
   const { ranks, version = map.version + 1 } = params;
   if (version <= map.version) {
-    throw new DaosError('NO_PERM', `pool map version ${map.version} cannot become ${version}: versions only grow`);
+    throw new DaosError('NO_PERM', `pool map version ${map.version} cannot become ${version}: the version must increase`);
   }
   const leaf = rankLeaves(ranks, params.targetsPerRank);
   const tree = params.faultDomains
@@ -47,7 +47,7 @@ export function poolMapExtend(map: PoolMap, params: PoolMapBuildParams): MapExte
 function onlyNode(map: PoolMap): Omit<DomainTree, 'children'> {
   const [node, ...others] = map.domainsOf(ComponentType.NODE);
   if (!node || others.length > 0 || node.parent !== 0) {
-    throw new DaosError('INVAL', 'a pool of several fault domains is extended with the fault domains of the new ranks');
+    throw new DaosError('INVAL', 'extending a pool with several fault domains requires the fault domains of the new ranks');
   }
   return { type: node.type, id: node.id, targetCount: 0 };
 }
@@ -59,7 +59,7 @@ function newTargetsOf(map: PoolMap, ranks: readonly number[]): number[] {
 
 function unfinished(map: PoolMap, ranks: readonly number[]): MapExtension {
   const newTargets = newTargetsOf(map, ranks);
-  if (newTargets.length === 0) throw new DaosError('ALREADY', `ranks ${ranks.join(', ')} are in the pool already`);
+  if (newTargets.length === 0) throw new DaosError('ALREADY', `ranks ${ranks.join(', ')} are already in the pool`);
   return { map, newTargets };
 }
 
@@ -95,7 +95,7 @@ class Growth {
         if (!layers.has(domain.type)) throw new DaosError('INVAL', `the pool map has no layer ${domain.type}`);
         const found = this.known.get(keyOf(domain.type, domain.id));
         if (found && found.parent !== parent) {
-          throw new DaosError('INVAL', `domain ${domain.id} of layer ${domain.type} stands elsewhere in the pool map`);
+          throw new DaosError('INVAL', `domain ${domain.id} of layer ${domain.type} has a different position in the pool map`);
         }
         const here = found ? attachable(found.domain) : this.add(domain, parent);
         for (const child of domain.children) next.push({ domain: child, parent: here });

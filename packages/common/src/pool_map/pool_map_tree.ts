@@ -83,8 +83,9 @@ function link(domains: MutableDomain[], targets: (PoolComponent & { parent: numb
       const child = children[i];
       if (!child || child.type >= domain.type || child.parent !== -1) throw invalidMap('parents and children disagree');
       const layer = layerBelow.get(domain.type) ?? child.type;
-      if (child.type !== layer) throw invalidMap(`layers ${layer} and ${child.type} both stand below layer ${domain.type}`);
-      if (isRank && child.rank !== domain.id) throw invalidMap(`target ${child.id} of rank ${child.rank} stands in rank ${domain.id}`);
+      if (child.type !== layer) throw invalidMap(`layers ${layer} and ${child.type} are both directly below layer ${domain.type}`);
+      if (isRank && child.rank !== domain.id)
+        throw invalidMap(`target ${child.id} of rank ${child.rank} is listed under rank ${domain.id}`);
       layerBelow.set(domain.type, layer);
       child.parent = domain.position;
     }

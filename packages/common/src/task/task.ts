@@ -112,7 +112,7 @@ export class Task {
    * wait. Throws INVAL when it is scheduled already, CANCELED when the scheduler takes no more tasks.
    */
   schedule({ delayMs = 0, instant = false }: { readonly delayMs?: number; readonly instant?: boolean } = {}): this {
-    if (this.state !== 'new') throw new DaosError('INVAL', `${this.name} is scheduled already`);
+    if (this.state !== 'new') throw new DaosError('INVAL', `${this.name} is already scheduled`);
     this.host.admit(this);
     this.wait(delayMs);
     if (instant && this.isIn('waiting') && !this.mustWait()) {

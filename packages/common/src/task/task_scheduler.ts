@@ -82,7 +82,7 @@ export class TaskScheduler {
   }
 
   private admit(task: Task): void {
-    if (this.closed) throw new DaosError('CANCELED', `${task.name} comes too late: the scheduler takes no more tasks`);
+    if (this.closed) throw new DaosError('CANCELED', `${task.name} was rejected: the scheduler no longer accepts tasks`);
     this.tasks.add(task);
   }
 

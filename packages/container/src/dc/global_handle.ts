@@ -45,7 +45,7 @@ export function dcContLocal2Global(cont: DcCont): Uint8Array {
 /** A handle that came from another process. DER_INVAL for other bytes or another pool, DER_NO_HDL when it is closed. */
 export async function dcContGlobal2Local(pool: DcPool, bytes: Uint8Array, options: DcOptions = {}): Promise<DcCont> {
   const found = decode(bytes);
-  if (found.pool !== pool.uuid) throw new DaosError('INVAL', `the handle is of a container of pool ${found.pool}, not of ${pool.uuid}`);
+  if (found.pool !== pool.uuid) throw new DaosError('INVAL', `the handle is for a container in pool ${found.pool}, not in ${pool.uuid}`);
   const { container, handle, flags } = found;
   const props = canGetProperties(found.capas, { acl: false, ownership: false, others: true }) ? [ContProp.EC_CELL_SZ] : undefined;
   const { body } = await pool.call(CONT_QUERY, { ...opened({ uuid: container, handle }), props }, options);
@@ -74,7 +74,7 @@ function decode(bytes: Uint8Array): ReturnType<typeof codec.decode> {
     const found = codec.decode(bytes);
     if (found.magic === MAGIC) return found;
   } catch (error) {
-    throw new DaosError('INVAL', 'these bytes are no container handle', { cause: error });
+    throw new DaosError('INVAL', 'the buffer is not a global container handle', { cause: error });
   }
-  throw new DaosError('INVAL', 'these bytes are no container handle');
+  throw new DaosError('INVAL', 'the buffer is not a global container handle');
 }

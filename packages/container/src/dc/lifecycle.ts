@@ -24,7 +24,7 @@ const MODES = ContOpenFlag.RO | ContOpenFlag.RW | ContOpenFlag.EX;
  */
 export async function dcContCreate(pool: DcPool, options: DcContCreateOptions = {}): Promise<Uuid> {
   const { uuid = uuidGenerate(), label, props = [] } = options;
-  if (label === CONTAINER_LABEL_NOT_SET) throw new DaosError('INVAL', `"${label}" stands for a container without a label`);
+  if (label === CONTAINER_LABEL_NOT_SET) throw new DaosError('INVAL', `"${label}" is reserved for containers without a label`);
   const body = { container: uuid, props: propsToWire(props), ...(label === undefined ? {} : { label }) };
   await pool.call(CONT_CREATE, body, options);
   return uuid;
@@ -98,5 +98,8 @@ function checkFlags(flags: number): void {
   const evicts = flags & (EVICT | EVICT_ALL);
   const isOne = mode === RO || mode === RW || mode === EX;
   if (isOne && evicts !== (EVICT | EVICT_ALL) && !(mode === EX && evicts === EVICT) && !(mode !== EX && evicts === EVICT_ALL)) return;
-  throw new DaosError('INVAL', `open flags 0x${flags.toString(16)}: exactly one of RO, RW, EX; EVICT with RO or RW; EVICT_ALL with EX`);
+  throw new DaosError(
+    'INVAL',
+    `invalid open flags 0x${flags.toString(16)}: specify exactly one of RO, RW and EX; EVICT requires RO or RW; EVICT_ALL requires EX`,
+  );
 }

@@ -122,7 +122,7 @@ function checkAvailable(props: readonly PropertyEntry[]): void {
   const missing = props.find(({ number, value }) => NOT_YET.includes(number) && value !== 0n);
   if (!missing) return;
   const name = CONTAINER_PROPERTIES.findNumber(missing.number)?.name;
-  throw new DaosError('NOSYS', `container property ${name}: this release stores data as it is; leave ${name} off`);
+  throw new DaosError('NOSYS', `container property ${name}: not supported in this release; leave ${name} off`);
 }
 
 /** DER_INVAL, DER_NO_PERM or DER_NOSYS when properties of an existing container cannot be changed so. */
@@ -133,7 +133,7 @@ export function contPropsCheckSet(props: readonly PropertyEntry[]): void {
     const name = CONTAINER_PROPERTIES.findNumber(number)?.name;
     if (FIXED_INVALID.includes(number)) throw new DaosError('INVAL', `container property ${name} cannot be set`);
     if (FIXED_AT_CREATE.includes(number))
-      throw new DaosError('NO_PERM', `container property ${name} is fixed when the container is created`);
+      throw new DaosError('NO_PERM', `container property ${name} cannot be changed after the container is created`);
     if (number === ContProp.STATUS && typeof value === 'bigint' && !contStatusUnpack(value).healthy) {
       throw new DaosError('INVAL', 'the status of a container can only be set to healthy');
     }
@@ -213,7 +213,7 @@ function get(tx: RdbTx, path: RdbPath, number: number): PropertyValue {
 
 function storedOf(number: number): readonly [number, Uint8Array, Kind] {
   const stored = STORED.find(([of]) => of === number);
-  if (!stored) throw new DaosError('INVAL', `there is no container property ${number}`);
+  if (!stored) throw new DaosError('INVAL', `unknown container property ${number}`);
   return stored;
 }
 
@@ -233,7 +233,7 @@ function decode(bytes: Uint8Array, kind: Kind): PropertyValue {
 }
 
 function encodeOids(texts: readonly string[]): Uint8Array {
-  if (texts.length > ROOTS_MAX) throw new DaosError('INVAL', `a container has at most ${ROOTS_MAX} root objects`);
+  if (texts.length > ROOTS_MAX) throw new DaosError('INVAL', `a container can have at most ${ROOTS_MAX} root objects`);
   const bytes = Buffer.alloc(texts.length * OID_BYTES);
   texts.forEach((text, i) => {
     const { hi, lo } = objectIdParse(text);

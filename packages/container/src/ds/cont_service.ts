@@ -104,7 +104,7 @@ export class ContService implements PoolServiceExtension {
     this.checkRedundancy().catch((error: unknown) => {
       // the next leader looks again
       if (isDaosError(error, 'NOTLEADER', 'SHUTDOWN', 'CANCELED')) return;
-      log.warn(`pool ${this.pool.uuid}: containers are not checked for lost redundancy: ${String(error)}`);
+      log.warn(`pool ${this.pool.uuid}: cannot check containers for lost redundancy: ${String(error)}`);
     });
   }
 
@@ -120,7 +120,7 @@ export class ContService implements PoolServiceExtension {
       return containers;
     });
     for (const uuid of lost) {
-      log.error(`container ${uuid} of pool ${this.pool.uuid} is unclean: more fault domains failed than it can lose`);
+      log.error(`container ${uuid} of pool ${this.pool.uuid} is unclean: more fault domains failed than its redundancy factor tolerates`);
       await this.tellStatus(uuid, true);
     }
   }

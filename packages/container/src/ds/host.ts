@@ -43,7 +43,7 @@ export class ContRanks implements ContServiceHost {
   }
 
   async statusChanged(ranks: readonly number[], pool: Uuid, container: Uuid, isUnclean: boolean): Promise<void> {
-    await this.tell(ranks, CONT_TGT_STATUS, { pool, container, isUnclean }, 'whether a container lost data');
+    await this.tell(ranks, CONT_TGT_STATUS, { pool, container, isUnclean }, "of a container's health status");
   }
 
   async snapshotDeleted(ranks: readonly number[], pool: Uuid, container: Uuid): Promise<void> {
@@ -58,7 +58,7 @@ export class ContRanks implements ContServiceHost {
   private async tell<Req, Rep>(ranks: readonly number[], rpc: RpcDef<Req, Rep>, input: Req, what: string): Promise<void> {
     const answers = await Promise.allSettled(ranks.map((rank) => this.one(rank, rpc, input)));
     answers.forEach((answer, i) => {
-      if (answer.status === 'rejected') log.warn(`rank ${ranks[i]} does not know ${what}: ${String(answer.reason)}`);
+      if (answer.status === 'rejected') log.warn(`cannot notify rank ${ranks[i]} ${what}: ${String(answer.reason)}`);
     });
   }
 

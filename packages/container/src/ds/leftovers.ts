@@ -77,13 +77,13 @@ export class ContLeftovers {
       await this.pool.change(async (tx) => {
         for (const container of containers) tx.delete(leftoversPath(rank), uuidToBytes(container));
       });
-      log.info(`pool ${this.pool.uuid}: rank ${rank} has removed ${containers.length} containers that were destroyed without it`);
+      log.info(`pool ${this.pool.uuid}: rank ${rank} has removed ${containers.length} containers that were destroyed while it was down`);
     }
   }
 
   private complain(error: unknown): void {
     if (isDaosError(error, 'NOTLEADER', 'SHUTDOWN', 'CANCELED')) return;
-    log.warn(`pool ${this.pool.uuid}: shards of destroyed containers are left: ${String(error)}`);
+    log.warn(`pool ${this.pool.uuid}: cannot remove the shards of destroyed containers: ${String(error)}`);
   }
 }
 

@@ -57,7 +57,7 @@ describe('container service: properties', () => {
       const props = [{ number, value: 1n }];
       await expect(alice.create('other', props)).rejects.toMatchObject({
         der: 'NOSYS',
-        detail: expect.stringMatching('stores data as it is'),
+        detail: expect.stringMatching('not supported in this release'),
       });
       await expect(contSetProps(fixture.service, fixture.op(), under, props)).rejects.toMatchObject({ der: 'NOSYS' });
       expect(await fixture.prop(under, number)).toBe(0n);

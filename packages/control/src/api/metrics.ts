@@ -54,7 +54,7 @@ function scrape({ host, port }: MetricsHost, { timeoutMs = TIMEOUT_MS, signal }:
   const ends = AbortSignal.any([timeout, ...(signal ? [signal] : [])]);
   return new Promise((resolve, reject) => {
     const fail = (error: Error): void => {
-      const why = timeout.aborted ? `no complete answer in ${timeoutMs} ms` : reasonOf(error, host, port);
+      const why = timeout.aborted ? `no complete response within ${timeoutMs} ms` : reasonOf(error, host, port);
       reject(new Error(`Get "${url}": ${why}`, { cause: error }));
     };
     try {
@@ -70,13 +70,13 @@ function scrape({ host, port }: MetricsHost, { timeoutMs = TIMEOUT_MS, signal }:
 async function textOf(response: IncomingMessage): Promise<string> {
   if (response.statusCode !== 200) {
     response.destroy();
-    throw new Error(`the answer is ${response.statusCode ?? '?'} ${response.statusMessage ?? ''}`);
+    throw new Error(`HTTP status ${response.statusCode ?? '?'} ${response.statusMessage ?? ''}`);
   }
   const pieces: Buffer[] = [];
   let bytes = 0;
   for await (const piece of response as AsyncIterable<Buffer>) {
     bytes += piece.length;
-    if (bytes > TEXT_BYTES_MAX) throw new Error(`the answer has more than ${TEXT_BYTES_MAX} bytes`);
+    if (bytes > TEXT_BYTES_MAX) throw new Error(`the response exceeds ${TEXT_BYTES_MAX} bytes`);
     pieces.push(piece);
   }
   return Buffer.concat(pieces).toString();

@@ -264,7 +264,7 @@ export async function poolList(
       if (params.noQuery || !isInService(pool.state)) return listedOnly(pool);
       try {
         const found = await poolQuery(client, pool.uuid, LIST_PARTS, options);
-        if (found.uuid !== pool.uuid) throw new Error(`pool query answered with UUID ${found.uuid} in place of ${pool.uuid}`);
+        if (found.uuid !== pool.uuid) throw new Error(`pool query returned UUID ${found.uuid} instead of ${pool.uuid}`);
         return { ...found, label: pool.label };
       } catch (error) {
         return { name: pool.label === '' ? pool.uuid : pool.label, error };

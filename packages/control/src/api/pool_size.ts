@@ -58,7 +58,7 @@ function addScm(host: string, response: StorageScanResp, wanted: RankSet, found:
   for (const { mount, blockdev } of namespaces) {
     if (!mount) throw new Error(`SCM ${blockdev} of host ${host} is not mounted`);
     if (!wanted.has(mount.rank)) continue;
-    if (found.has(mount.rank)) throw new Error(`rank ${mount.rank} has more than one SCM storage`);
+    if (found.has(mount.rank)) throw new Error(`rank ${mount.rank} has more than one SCM mount`);
     found.set(mount.rank, mount.usableBytes);
   }
 }

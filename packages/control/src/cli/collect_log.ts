@@ -10,19 +10,22 @@ const BAR_WIDTH = 100;
 
 /** What all programs that collect logs can be told. */
 export const COLLECT_LOG_OPTIONS: readonly CliOption[] = [
-  { flags: '-s, --stop-on-error', description: 'do not go on after a failure' },
-  { flags: '-t, --target-folder <folder>', description: 'where to, here and on every host (a new one in the temporary folder)' },
-  { flags: '-z, --archive', description: 'as <folder>.tar.gz' },
-  { flags: '-c, --extra-logs-dir <folder>', description: 'this folder of every host as well' },
-  formed('-D, --start-date <date>', 'only log lines from this day on', DATE, 'YYYY-MM-DD'),
-  formed('-F, --end-date <date>', 'only log lines up to this day', DATE, 'YYYY-MM-DD'),
-  formed('-S, --log-start-time <time>', 'time of the first day', TIME, 'HH:MM:SS'),
-  formed('-E, --log-end-time <time>', 'time of the last day', TIME, 'HH:MM:SS'),
+  { flags: '-s, --stop-on-error', description: 'stop at the first error' },
+  {
+    flags: '-t, --target-folder <dir>',
+    description: 'destination directory, locally and on every host (default: a new temporary directory)',
+  },
+  { flags: '-z, --archive', description: 'archive the destination directory as a .tar.gz file' },
+  { flags: '-c, --extra-logs-dir <dir>', description: 'also collect this directory from every host' },
+  formed('-D, --start-date <date>', 'collect only log lines from this date onward', DATE, 'YYYY-MM-DD'),
+  formed('-F, --end-date <date>', 'collect only log lines up to this date', DATE, 'YYYY-MM-DD'),
+  formed('-S, --log-start-time <time>', 'start time on the start date', TIME, 'HH:MM:SS'),
+  formed('-E, --log-end-time <time>', 'end time on the end date', TIME, 'HH:MM:SS'),
   {
     flags: '-T, --transfer-args <arguments>',
-    description: "then send the folder away by the server's file_transfer_exec, with these arguments",
+    description: "transfer the collected logs by running the server's file_transfer_exec with these arguments",
   },
-  { flags: '-e, --log-type <types>', description: 'only logs, of these: admin,control,server', parse: logTypes },
+  { flags: '-e, --log-type <types>', description: 'collect only logs of these types: admin,control,server', parse: logTypes },
 ];
 
 export interface CollectLogChoice {
@@ -51,10 +54,10 @@ export function collectLogChoice({ options }: VerbContext): CollectLogChoice {
     logTypes: text('logType') === '' ? undefined : text('logType').split(','),
   };
   const { startDate, endDate, startTime, endTime } = choice;
-  if ((startDate === '') !== (endDate === '')) throw new Error('--start-date and --end-date have to be given together');
+  if ((startDate === '') !== (endDate === '')) throw new Error('--start-date and --end-date must be used together');
   if (startDate === '' && (startTime !== '' || endTime !== ''))
-    throw new Error('--log-start-time and --log-end-time need --start-date and --end-date');
-  if (`${startDate} ${startTime}` > `${endDate} ${endTime || '24'}`) throw new Error('the logs would have to end before they start');
+    throw new Error('--log-start-time and --log-end-time require --start-date and --end-date');
+  if (`${startDate} ${startTime}` > `${endDate} ${endTime || '24'}`) throw new Error('the end of the log time range is before its start');
   return choice;
 }
 

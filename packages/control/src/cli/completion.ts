@@ -7,11 +7,11 @@ const SHELLS = ['bash', 'zsh'];
 export function completionVerb(name: string, program: () => CliProgram): CliVerb {
   return {
     name: 'completion',
-    description: `complete commands in a shell: source <(${name} completion bash)`,
+    description: `print a shell completion script: source <(${name} completion bash)`,
     args: [{ name: '<bash or zsh>', required: true }],
     run: ({ args: [shell = ''], io }) => {
       if (!SHELLS.includes(shell))
-        throw new UsageError(`no completion for ${JSON.stringify(shell)}; there is one for ${SHELLS.join(' and ')}`);
+        throw new UsageError(`no completion for ${JSON.stringify(shell)}; supported shells are ${SHELLS.join(' and ')}`);
       io.print(completionScript(program(), shell === 'zsh'));
       return Promise.resolve(undefined);
     },

@@ -94,7 +94,7 @@ function problemsOfTyping(document: Document, lines: LineCounter): ConfigProblem
     Scalar: (_key, node) => {
       const lookalikes = node.type === 'PLAIN' && typeof node.value === 'string' ? lookalikesIn(node.value) : undefined;
       if (lookalikes === undefined) return;
-      const text = `${JSON.stringify(node.value)} has ${lookalikes}: type it again, or put it into straight quotes if it is meant so`;
+      const text = `${JSON.stringify(node.value)} has ${lookalikes}: retype it, or enclose it in straight quotes if this is intended`;
       problems.push({ line: lines.linePos(startOf(node) ?? 0).line, key: '', text });
     },
   });

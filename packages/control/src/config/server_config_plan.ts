@@ -56,7 +56,7 @@ export function planServerConfig(offer: HostOffer, wishes: ServerConfigWishes): 
   const count = wishes.engines ?? chosen.length;
   if (count < 1) throw new Error('a server needs at least one engine');
   const ports = wishes.fabricPorts ?? Array.from({ length: count }, (_, index) => FABRIC_PORT_FIRST + index * FABRIC_PORT_STEP);
-  if (ports.length < count) throw new Error(`${count} engines need as many fabric ports, ${ports.length} are given`);
+  if (ports.length < count) throw new Error(`${count} engines need one fabric port each, but ${ports.length} were specified`);
   const cores = Math.floor((offer.numacount * offer.corespernuma) / count);
   // One core is for what an engine does beside its targets, where there is more than one.
   const targets = Math.min(TARGETS_MAX, Math.max(1, cores - 1));
@@ -86,7 +86,7 @@ function chooseInterfaces({ interfaces }: HostOffer, { netClass, provider }: Ser
   const [best] = fitting.filter(({ netdevclass }) => netdevclass !== NET_CLASS_LOOPBACK).concat(fitting);
   if (!best) {
     const known = interfaces.map((found) => `${found.device} (${found.provider})`).join(', ');
-    throw new Error(`no network interface fits: the hosts have ${known === '' ? 'none' : known}`);
+    throw new Error(`no suitable network interface: the hosts have ${known === '' ? 'none' : known}`);
   }
   const byNode = new Map<number, HostOffer['interfaces'][number]>();
   for (const found of fitting) {
@@ -107,8 +107,7 @@ function planStorage(offer: HostOffer, { tmpfs, scmOnly }: ServerConfigWishes, i
 /** Half of the memory for all engines together. */
 function ramDiskGib(memoryBytes: bigint, count: number): number {
   const gib = Number(memoryBytes / BigInt(2 * count) / 1024n ** 3n);
-  if (gib < SCM_GIB)
-    throw new Error(`the memory is too small for ${count} RAM disks of at least ${SCM_GIB} GiB: leave out --use-tmpfs-scm`);
+  if (gib < SCM_GIB) throw new Error(`not enough memory for ${count} RAM disks of at least ${SCM_GIB} GiB: omit --use-tmpfs-scm`);
   return gib;
 }
 
@@ -118,6 +117,6 @@ function readReplicas(given: readonly string[]): { replicas: string[]; port: num
   if (names.length % 2 === 0) throw new Error(`the management service needs an odd number of replicas, not ${names.length}`);
   const ports = new Set(names.map((name) => Number(/:(\d+)$/.exec(name)?.[1] ?? CONTROL_PORT_DEFAULT)));
   const [port = CONTROL_PORT_DEFAULT] = ports;
-  if (ports.size > 1) throw new Error(`the replicas name different control ports: ${[...ports].join(', ')}`);
+  if (ports.size > 1) throw new Error(`the replicas specify different control ports: ${[...ports].join(', ')}`);
   return { replicas: names.map((name) => name.replace(/:\d+$/, '')), port };
 }

@@ -39,7 +39,7 @@ export class GrpcTransport implements RpcTransport {
     options.signal?.throwIfAborted();
     const controller = new AbortController();
     const timeoutMs = Math.min(Math.max(1, Math.ceil(options.timeoutMs)), TIMEOUT_MS_MAX);
-    const late = (): void => controller.abort(new CallTimeoutError(`${address} did not answer in time`));
+    const late = (): void => controller.abort(new CallTimeoutError(`${address} did not respond in time`));
     const timer = setTimeout(late, timeoutMs);
     const abort = (): void => controller.abort(abortReason(options.signal));
     options.signal?.addEventListener('abort', abort, { once: true });
@@ -48,7 +48,7 @@ export class GrpcTransport implements RpcTransport {
       const headers = { 'x-daos-component': this.component, 'x-daos-version': DAOS_VERSION, 'grpc-timeout': `${timeoutMs}m` };
       const answer = await connection.call(method.path, headers, method.requestSerialize(request), controller.signal);
       if (answer.status !== CODE_OK) throw statusError(address, answer);
-      if (answer.body === undefined) throw new Error(`${address} sent an empty answer`);
+      if (answer.body === undefined) throw new Error(`${address} sent an empty response`);
       return method.responseDeserialize(answer.body);
     } catch (error) {
       if (controller.signal.aborted) throw controller.signal.reason;
@@ -116,7 +116,7 @@ function unlessAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
 function statusError(address: string, { status, message, details }: GrpcAnswer): Error {
   const decoded = decodeWireError(status, message, details);
   if (details !== undefined) return decoded;
-  if (status === CODE_DEADLINE_EXCEEDED) return new CallTimeoutError(`${address} did not answer in time`, { cause: decoded });
+  if (status === CODE_DEADLINE_EXCEEDED) return new CallTimeoutError(`${address} did not respond in time`, { cause: decoded });
   if (status === CODE_UNAVAILABLE || status === CODE_CANCELLED) return connectionFault(address, message, decoded) ?? decoded;
   return decoded;
 }

@@ -104,7 +104,7 @@ export class Http2Connection {
         chunks.push(chunk);
         received += chunk.length;
         if (received <= this.limits.receiveBytesMax) return;
-        const message = `the answer is longer than ${this.limits.receiveBytesMax} bytes`;
+        const message = `the response exceeds ${this.limits.receiveBytesMax} bytes`;
         end(() => resolve({ status: STATUS_RESOURCE_EXHAUSTED, message, details: undefined, body: undefined }));
         stream.close(constants.NGHTTP2_CANCEL);
       });
@@ -112,7 +112,7 @@ export class Http2Connection {
       stream.once('close', () => {
         if (--this.calls === 0) this.session.unref();
         if (found['grpc-status'] === undefined && found[':status'] === undefined) {
-          end(() => reject(new ConnectionError('connection closed before the answer came')));
+          end(() => reject(new ConnectionError('connection closed before the response arrived')));
         } else end(() => resolve(answerOf(found, Buffer.concat(chunks))));
       });
       const prefix = Buffer.alloc(PREFIX_BYTES);
@@ -133,7 +133,7 @@ export class Http2Connection {
   /** A connection whose other end is gone without a word is given up. */
   private ping(): void {
     if (this.calls === 0 || !this.isOpen) return;
-    const late = setTimeout(() => this.session.destroy(new Error('connection closed: no answer to a ping')), PING_MS_MAX);
+    const late = setTimeout(() => this.session.destroy(new Error('connection closed: no response to a ping')), PING_MS_MAX);
     this.session.ping(() => clearTimeout(late));
   }
 }
@@ -144,8 +144,8 @@ function answerOf(headers: IncomingHttpHeaders, received: Buffer): GrpcAnswer {
   const length = received.length < PREFIX_BYTES ? -1 : received.readUInt32BE(1);
   const isWhole = length === received.length - PREFIX_BYTES && received[0] === 0;
   if (status === undefined || (received.length > 0 && !isWhole)) {
-    const what = Number(headers[':status']) === HTTP_OK ? 'a broken answer' : `HTTP status ${String(headers[':status'])}`;
-    return { status: STATUS_UNKNOWN, message: `${what} instead of one of gRPC`, details: undefined, body: undefined };
+    const what = Number(headers[':status']) === HTTP_OK ? 'a malformed response' : `HTTP status ${String(headers[':status'])}`;
+    return { status: STATUS_UNKNOWN, message: `${what} instead of a gRPC response`, details: undefined, body: undefined };
   }
   return {
     status: Number(status),

@@ -120,7 +120,7 @@ async function askAll<Req, Resp>(
   const options = { timeoutMs, signal };
   const calls = hosts.map(async (host) => checkStatus(await context.transport.call(host, request.method, request.message, options)));
   const results = await settledOrEnough(calls);
-  enough.abort(new Error('another server has answered'));
+  enough.abort(new Error('another server has responded'));
   context.signal?.throwIfAborted();
   return pickOutcome(results);
 }
@@ -168,7 +168,7 @@ function pickOutcome<Resp>(results: readonly PromiseSettledResult<Resp>[]): Outc
     } else answered = preferRedirect(answered, result.reason);
   }
   if (best) return { response: best.response };
-  return { error: answered ?? unreachable ?? new Error('no server to ask') };
+  return { error: answered ?? unreachable ?? new Error('no server to send the request to') };
 }
 
 /** The way to the leader is worth more than any other failure, a known leader more than a list of replicas. */

@@ -15,4 +15,4 @@ export function isSystemName(text: string): boolean {
 }
 
 /** What is wrong with a text that is none. */
-export const SYSTEM_NAME_RULE = `invalid system name: it has 1 to ${SYSTEM_NAME_BYTES_MAX} characters (at most ${SYSTEM_NAME_BYTES_MAX} bytes)`;
+export const SYSTEM_NAME_RULE = `invalid system name: must be 1 to ${SYSTEM_NAME_BYTES_MAX} characters (at most ${SYSTEM_NAME_BYTES_MAX} bytes)`;

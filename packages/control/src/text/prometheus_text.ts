@@ -74,7 +74,7 @@ function readSample(line: string, lineNumber: number, sets: ReadonlyMap<string, 
   const value = numberOf(valueText);
   const labels = labelsOf(labelText);
   if (name === undefined || value === undefined || !labels)
-    throw new PrometheusTextError(`line ${lineNumber} of the metrics is not understood: ${line.slice(0, 80)}`);
+    throw new PrometheusTextError(`cannot parse line ${lineNumber} of the metrics: ${line.slice(0, 80)}`);
   const [, base = '', part = ''] = /^(.*)_(bucket|sum|count)$/.exec(name) ?? [];
   const whole = sets.get(base);
   if (whole?.isSampled === true) whole.addPart(part, labels, value);

@@ -37,7 +37,7 @@ export async function dcDebugSetParams(
 ): Promise<void> {
   const { rank, extra = 0 } = options;
   for (const number of [value, extra]) {
-    if (!Number.isSafeInteger(number) || number < 0) throw new DaosError('INVAL', `${param}: ${number} is no whole number from 0 on`);
+    if (!Number.isSafeInteger(number) || number < 0) throw new DaosError('INVAL', `${param}: ${number} is not a non-negative integer`);
   }
   const input = { key: KEYS[param], value, extra };
   if (rank === undefined) await callFirstRank(cart, ranks, MGMT_PARAMS_SET, input, options);
@@ -57,7 +57,7 @@ async function callFirstRank<Req, Rep>(
   input: Req,
   { signal, timeoutMs = TIMEOUT_MS_DEFAULT }: DcMgmtOptions,
 ): Promise<void> {
-  let failure: unknown = new DaosError('UNREACH', 'the system has no engine to ask');
+  let failure: unknown = new DaosError('UNREACH', 'the system has no engine to send the request to');
   for (const rank of ranks) {
     try {
       await cart.call({ rank, tag: TAG_SYSTEM }, rpc, input, { timeoutMs, ...(signal && { signal }) });

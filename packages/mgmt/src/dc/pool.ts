@@ -73,7 +73,7 @@ async function callAnyRank<Req, Rep>(
   input: Req,
   { signal, timeoutMs = TIMEOUT_MS_DEFAULT, findRanks = () => Promise.resolve(ranks) }: DcMgmtPoolOptions,
 ): Promise<Rep> {
-  if (ranks.length === 0) throw new DaosError('UNREACH', 'the system has no engine to ask');
+  if (ranks.length === 0) throw new DaosError('UNREACH', 'the system has no engine to send the request to');
   const betweenRounds = new Backoff({ zeros: 0, firstMs: BACKOFF_MS_FIRST, factor: 2, maxMs: BACKOFF_MS_MAX });
   let left = fromAnyOn(ranks);
   const rules: RetryRules = {

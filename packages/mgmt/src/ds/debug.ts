@@ -56,12 +56,12 @@ async function setParam(xs: Xstream, { key, value, extra }: Param): Promise<void
       await xs.changeFaults({ kind: 'number', failNum: value });
       break;
     default:
-      throw new DaosError('INVAL', `there is no parameter ${key}`);
+      throw new DaosError('INVAL', `unknown parameter ${key}`);
   }
   log.warn(`a client has set parameter ${key} to 0x${value.toString(16)}`);
 }
 
 function checkMark(mark: string): void {
   if (mark === '' || mark.length > MARK_CHARS_MAX)
-    throw new DaosError('INVAL', `a mark has 1 to ${MARK_CHARS_MAX} characters, not ${mark.length}`);
+    throw new DaosError('INVAL', `a log mark must be 1 to ${MARK_CHARS_MAX} characters, not ${mark.length}`);
 }

@@ -53,7 +53,7 @@ export function deviceMethods(xs: Xstream): ReadonlyMap<number, DrpcMethod> {
       MgmtMethod.DEV_REPLACE,
       drpcMethod('DEV_REPLACE', DevReplaceReq, DevManageResp, async (request) => {
         const { uuid } = await find(xs, request.oldDevUuid);
-        throw new DaosError('NOSYS', `device ${uuid} is a folder of files, which nothing can take the place of yet`);
+        throw new DaosError('NOSYS', `device ${uuid} is a directory of files; replacing such a device is not supported yet`);
       }),
     ],
     [
@@ -72,7 +72,7 @@ export function deviceMethods(xs: Xstream): ReadonlyMap<number, DrpcMethod> {
 }
 
 async function find(xs: Xstream, text: string): Promise<DeviceListing> {
-  if (!isUuid(text)) throw new DaosError('INVAL', `"${text}" is no UUID of a device`);
+  if (!isUuid(text)) throw new DaosError('INVAL', `"${text}" is not a valid device UUID`);
   const wanted: Uuid = text.toLowerCase();
   const device = (await dsDeviceList(xs)).find(({ uuid }) => uuid === wanted);
   if (!device) throw new DaosError('NONEXIST', `this engine has no device ${wanted}`);

@@ -49,7 +49,7 @@ function serveClients(xs: Xstream): void {
   xs.handle(MGMT_POOL_FIND, async ({ input }) => {
     const { uuid, label } = input;
     if ((uuid === undefined) === (label === undefined)) {
-      throw new DaosError('INVAL', 'give a UUID or a label');
+      throw new DaosError('INVAL', 'specify a UUID or a label');
     }
     const pool = uuid === undefined ? await findPoolByLabel(xs, label ?? '') : await findPoolByUuid(xs, uuid);
     return { output: poolOutput(pool) };
@@ -60,7 +60,7 @@ function serveClients(xs: Xstream): void {
 type Found = Awaited<ReturnType<typeof findPoolByUuid>>;
 
 function poolOutput(pool: Found): { uuid: string; label?: string; svcRanks: readonly number[] } {
-  if (!isUuid(pool.uuid)) throw new DaosError('PROTO', `daos_server named a pool "${pool.uuid}"`);
+  if (!isUuid(pool.uuid)) throw new DaosError('PROTO', `daos_server returned the invalid pool UUID "${pool.uuid}"`);
   return {
     uuid: pool.uuid,
     svcRanks: pool.svcRanks,

@@ -45,9 +45,9 @@ export async function mgmtPoolCreate(xs: Xstream, request: PoolCreateReq): Promi
       tierBytes: [BigInt(perTarget.scmBytesPerTarget) * targets, BigInt(perTarget.nvmeBytesPerTarget) * targets],
     };
   } catch (error) {
-    log.error(`pool ${poolUuid} cannot be created, removing its parts: ${errorMessage(error)}`);
+    log.error(`pool ${poolUuid} cannot be created, removing its shards: ${errorMessage(error)}`);
     await destroyTargets(xs, ranks, poolUuid).catch((cause: unknown) => {
-      log.error(`parts of pool ${poolUuid} are left behind: ${errorMessage(cause)}`);
+      log.error(`cannot remove all shards of pool ${poolUuid}: ${errorMessage(cause)}`);
     });
     throw error;
   }
@@ -81,7 +81,7 @@ export async function createTargets(xs: Xstream, ranks: readonly number[], input
   const scmBytes = input.scmBytesPerTarget * xs.engine.targetCount;
   const timeoutMs = CREATE_TIMEOUTS.find((row) => scmBytes < row.belowBytes)?.ms ?? SERVICE_CREATE_TIMEOUT_MS;
   await onAllRanks(ranks, (rank) => xs.cart.call({ rank, tag: TAG_SYSTEM }, MGMT_TGT_CREATE, input, { timeoutMs }));
-  failPoint(FailId.POOL_CREATE_FAIL_CORPC, 'TIMEDOUT', `making pool ${input.poolUuid} on its ranks`);
+  failPoint(FailId.POOL_CREATE_FAIL_CORPC, 'TIMEDOUT', `creating pool ${input.poolUuid} on its ranks`);
 }
 
 /** Removes a pool's storage from the ranks. A rank without it counts as done; the first failure is thrown at the end. */

@@ -41,7 +41,7 @@ export async function mgmtPoolReint(
   tierBytes: readonly bigint[],
 ): Promise<void> {
   const ranks = targets.map(({ rank }) => rank);
-  if (ranks.length === 0) throw new DaosError('INVAL', `pool ${pool.poolUuid}: no rank is named`);
+  if (ranks.length === 0) throw new DaosError('INVAL', `pool ${pool.poolUuid}: no ranks specified`);
   requireInGroup(xs, ranks);
   if (tierBytes.length > 0) await createTargets(xs, ranks, { poolUuid: pool.poolUuid, ...sizePerTarget(xs, pool.poolUuid, tierBytes) });
   await dsPoolSvcReint(xs, pool, targets);

@@ -46,7 +46,7 @@ async function call<Req, Resp>(
   try {
     return response.decode(body);
   } catch (cause) {
-    throw new DaosError('PROTO', `daos_server answered method ${method} with something unreadable`, {
+    throw new DaosError('PROTO', `daos_server returned a malformed response to method ${method}`, {
       cause,
     });
   }

@@ -61,7 +61,7 @@ export class DurableFile {
   /** Writes whole sectors at byte `at`; `from` must not change before. Throws RangeError for parts of sectors. */
   async write(from: Uint8Array, at: number): Promise<void> {
     if (from.length % SECTOR_BYTES !== 0 || at % SECTOR_BYTES !== 0) {
-      throw new RangeError(`${from.length} bytes at ${at} are not whole sectors of ${SECTOR_BYTES} bytes`);
+      throw new RangeError(`${from.length} bytes at ${at} are not aligned to sectors of ${SECTOR_BYTES} bytes`);
     }
     if (!this.isDirect || isAligned(from, SECTOR_BYTES)) return this.writeAll(from, at);
     const space = (from.length <= SPACE_BYTES && this.spaces.pop()) || alignedBuffer(Math.max(from.length, SPACE_BYTES), SECTOR_BYTES);
@@ -110,7 +110,8 @@ async function makeDirect(fd: number, path: string): Promise<boolean> {
   for (;;) {
     const answer = addon().makeDirect(fd, SECTOR_BYTES);
     if (answer >= 0) return answer === 1;
-    if (performance.now() >= deadline) throw Object.assign(new Error(`EBUSY: another process writes ${path}`), { code: 'EBUSY' });
+    if (performance.now() >= deadline)
+      throw Object.assign(new Error(`EBUSY: another process has ${path} open for writing`), { code: 'EBUSY' });
     await sleep(POLL_MS);
   }
 }

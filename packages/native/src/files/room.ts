@@ -71,6 +71,6 @@ export class GrowthReserve {
   private async lookForRoom(): Promise<Error | undefined> {
     const { bavail, bsize } = await statfs(dirname(this.path));
     if (bavail * bsize >= this.bytes) return undefined;
-    return Object.assign(new Error(`ENOSPC: ${bavail * bsize} bytes are left`), { code: 'ENOSPC', errno: -ENOSPC });
+    return Object.assign(new Error(`ENOSPC: only ${bavail * bsize} bytes are free`), { code: 'ENOSPC', errno: -ENOSPC });
   }
 }

@@ -19,7 +19,7 @@ const FLAGS = { ro: PoolConnectFlag.RO, rw: PoolConnectFlag.RW, ex: PoolConnectF
  * DER_BUSY when an exclusive handle is in the way or the pool is being destroyed.
  */
 export async function dcPoolConnect(system: DcSystem, labelOrUuid: string, options: DcPoolConnectOptions = {}): Promise<DcPool> {
-  if (labelOrUuid === '') throw new DaosError('INVAL', 'a pool is named by its label or UUID');
+  if (labelOrUuid === '') throw new DaosError('INVAL', 'specify a pool by label or UUID');
   const [found, credential] = await Promise.all([system.findPool(labelOrUuid, options), system.credential()]);
   const flags = FLAGS[options.mode ?? 'ro'];
   const handle = uuidGenerate();

@@ -121,7 +121,7 @@ export class PoolHandle implements DcPool {
   async queryTarget(rank: number, target: number, options: DcOptions = {}): Promise<PoolTargetInfo> {
     const { body } = await this.call(POOL_QUERY_INFO, { rank, targets: [target] }, options);
     const info = body.infos[0];
-    if (!info) throw new DaosError('PROTO', 'the reply tells of no target');
+    if (!info) throw new DaosError('PROTO', 'the reply contains no target information');
     return targetInfoFromWire(info);
   }
 

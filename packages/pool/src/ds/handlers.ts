@@ -164,7 +164,7 @@ async function listContainers(service: PoolService) {
 /** What every rank of a pool serves. */
 function serveRanks(system: PoolSystem): void {
   system.caller.handle(POOL_TGT_QUERY_MAP, ({ input }) => {
-    failPoint(FailId.POOL_FAIL_MAP_REFRESH, 'TIMEDOUT', `telling the map of pool ${input.pool}`);
+    failPoint(FailId.POOL_FAIL_MAP_REFRESH, 'TIMEDOUT', `distributing the map of pool ${input.pool}`);
     const { map } = system.lookup(input.pool);
     const isNewer = map !== undefined && map.version > input.version;
     return { output: { version: map?.version ?? 0 }, ...(isNewer ? { data: [map.encode()] } : {}) };

@@ -76,7 +76,7 @@ export function serveReplicaRpc<Req, Rep>(
 
 /** DER_NO_PERM unless the request comes from a server. */
 export function checkServer(name: string, request: { readonly srcRank: number | undefined; readonly peer: string }): void {
-  if (request.srcRank === undefined) throw new DaosError('NO_PERM', `${name} is between servers; it came from ${request.peer}`);
+  if (request.srcRank === undefined) throw new DaosError('NO_PERM', `${name} is restricted to servers, but was sent by ${request.peer}`);
 }
 
 /** DER_NO_HDL unless the pool handle is open; the administrator needs none. */

@@ -76,7 +76,7 @@ export class EngineServiceHost implements PoolServiceHost {
     const options = { sync: 'lazy', retry: true } as const;
     const { namespace } = this.system.lookup(pool).iv;
     namespace.update(IvClassId.POOL_PROP, POOL_PROP_KEY, poolPropValue(props), options).catch((error: unknown) => {
-      log.warn(`pool ${pool}: its properties are not spread: ${String(error)}`);
+      log.warn(`pool ${pool}: cannot distribute its properties: ${String(error)}`);
     });
   }
 
@@ -95,7 +95,7 @@ export class EngineServiceHost implements PoolServiceHost {
     try {
       value = SystemGetPropResp.decode(answer).properties[SELF_HEAL];
     } catch (cause) {
-      throw new DaosError('PROTO', 'daos_server answered a question for properties with something unreadable', { cause });
+      throw new DaosError('PROTO', 'daos_server returned a malformed response to a property request', { cause });
     }
     return value === undefined ? SYSTEM_SELF_HEAL_DEFAULT : systemSelfHealParse(value);
   }

@@ -231,7 +231,7 @@ export class PoolSystem {
   /** Properties come when they change; an engine that is new here asks for them. Until then targets have defaults. */
   private fetchProps(pool: Uuid, { namespace }: PoolIv): void {
     namespace.fetch(IvClassId.POOL_PROP, POOL_PROP_KEY, { retry: true }).catch((error: unknown) => {
-      if (!namespace.isStopping) log.warn(`properties of pool ${pool} are not known here: ${String(error)}`);
+      if (!namespace.isStopping) log.warn(`cannot fetch the properties of pool ${pool}: ${String(error)}`);
     });
   }
 

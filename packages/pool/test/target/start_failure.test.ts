@@ -41,7 +41,7 @@ describe('a pool that an engine cannot start', () => {
         .map((event) => event?.poolUuid)
         .sort(),
     ).toEqual(pools.map(({ poolUuid }) => poolUuid).sort());
-    expect(events()[0]?.msg).toMatch(/its replica of the metadata cannot be opened: .*DER_ID_MISMATCH/);
+    expect(events()[0]?.msg).toMatch(/its service replica cannot be opened: .*DER_ID_MISMATCH/);
   }, 30_000);
 
   it('has an event of its own for an unknown layout of the database, of the shards, and for anything else', () => {

@@ -91,6 +91,6 @@ describe('a file of LMDB that was cut short', () => {
   it('is DER_DF_INVAL as an index, by name and with what can be done', async () => {
     await make(undefined);
     await writeFile(path, (await readFile(path)).subarray(0, 10 * PAGE_BYTES));
-    expect(() => openLmdb(path, 1024 * 1024)).toThrow(/^DER_DF_INVAL\(-\d+\): .*cut-file-.*file was cut short.*copy/);
+    expect(() => openLmdb(path, 1024 * 1024)).toThrow(/^DER_DF_INVAL\(-\d+\): .*cut-file-.*file is truncated.*backup/);
   });
 });

@@ -78,5 +78,5 @@ function requireMember(db: SystemDb, rank: number): Member {
 
 /** A pool's service would wait for a rank that does not run, and then say less. */
 function requireRunning(member: Member): void {
-  if (!isAvailable(member)) throw new Error(`rank ${member.rank} is ${member.state}: it has to run before a pool can use it`);
+  if (!isAvailable(member)) throw new Error(`rank ${member.rank} is ${member.state}: it must be running before a pool can use it`);
 }

@@ -69,7 +69,7 @@ function ratioBytes(request: PoolCreateReq, rankCount: number, hasData: boolean)
 function tierRatios({ tierRatio }: PoolCreateReq, hasData: boolean): readonly [number, number] {
   if (!hasData) return [1, 0];
   const [scm, nvme] = tierRatio;
-  if (scm === undefined || nvme === undefined) throw new DaosError('INVAL', 'a total size needs a ratio for each tier');
+  if (scm === undefined || nvme === undefined) throw new DaosError('INVAL', 'a total size requires a ratio for each tier');
   return [scm, nvme];
 }
 

@@ -22,6 +22,6 @@ function gapSeconds(text: string | undefined): number {
   if (text === undefined) return GAP_SECONDS_MIN;
   const seconds = /^\d+$/.test(text) ? Number(text) : NaN;
   if (seconds >= GAP_SECONDS_MIN && seconds <= GAP_SECONDS_MAX) return seconds;
-  log.warn(`${AGG_GAP_VARIABLE}=${text} is not ${GAP_SECONDS_MIN} to ${GAP_SECONDS_MAX} seconds: ${GAP_SECONDS_MIN} are used`);
+  log.warn(`${AGG_GAP_VARIABLE}=${text} is not ${GAP_SECONDS_MIN} to ${GAP_SECONDS_MAX} seconds; using ${GAP_SECONDS_MIN}`);
   return GAP_SECONDS_MIN;
 }

@@ -55,7 +55,7 @@ function withLabel({ label, props }: CreateParams): readonly PropertyEntry[] {
 
 function labelOf(props: readonly PropertyEntry[]): string | undefined {
   const label = props.find(({ number }) => number === ContProp.LABEL)?.value;
-  if (label === CONTAINER_LABEL_NOT_SET) throw new DaosError('INVAL', `"${label}" stands for a container without a label`);
+  if (label === CONTAINER_LABEL_NOT_SET) throw new DaosError('INVAL', `"${label}" is reserved for containers without a label`);
   return label === undefined ? undefined : String(label);
 }
 
@@ -63,11 +63,11 @@ function labelOf(props: readonly PropertyEntry[]): string | undefined {
 function checkFree(service: ContService, tx: RdbTx, container: Uuid, label: string | undefined): void {
   const owner = label === undefined ? undefined : service.findLabel(tx, label);
   if (!tx.exists(contPath(container))) {
-    if (owner) throw new DaosError('EXIST', `pool ${service.pool.uuid} has a container "${label}" already`);
+    if (owner) throw new DaosError('EXIST', `pool ${service.pool.uuid} already has a container "${label}"`);
     if (service.leftovers.has(tx, container))
-      throw new DaosError('CONT_DESTROYING', `container ${container} was destroyed; ranks that are away still have data of it`);
+      throw new DaosError('CONT_DESTROYING', `container ${container} was destroyed; ranks that are down still hold its data`);
     return;
   }
-  if (label === undefined || contLabel(tx, container) === label) throw new DaosError('EXIST', `container ${container} exists already`);
-  throw new DaosError('INVAL', `container ${container} exists ref another label than "${label}"`);
+  if (label === undefined || contLabel(tx, container) === label) throw new DaosError('EXIST', `container ${container} already exists`);
+  throw new DaosError('INVAL', `container ${container} already exists with a label other than "${label}"`);
 }

@@ -33,12 +33,12 @@ export function contFilter(service: ContService, filter: ContFilter): Promise<Co
 
 function matcher({ parts, matchAny }: ContFilter): (info: ContInfo) => boolean {
   if (parts.length > FILTER_PARTS_MAX)
-    throw new DaosError('INVAL', `a filter has at most ${FILTER_PARTS_MAX} conditions, not ${parts.length}`);
+    throw new DaosError('INVAL', `a filter can have at most ${FILTER_PARTS_MAX} conditions, not ${parts.length}`);
   if (parts.length === 0) return () => true;
   const conditions = parts.map(({ key, func, value }) => {
     const read = KEYS.get(key);
     const compare = FUNCS.get(func);
-    if (!read || !compare) throw new DaosError('INVAL', `a filter has no key ${key} with function ${func}`);
+    if (!read || !compare) throw new DaosError('INVAL', `unsupported filter: key ${key} with function ${func}`);
     return (info: ContInfo): boolean => compare(read(info), value);
   });
   return (info) => (matchAny ? conditions.some((is) => is(info)) : conditions.every((is) => is(info)));

@@ -116,7 +116,8 @@ export function contAllocOids(service: ContService, ref: HandleRef, count: bigin
     openHandle(service, tx, ref);
     if (count <= 0n) throw new DaosError('INVAL', `cannot allocate ${count} object ids`);
     const first = contNumber(tx, ref.container, ContProp.ALLOCED_OID);
-    if ((first + count) >> 64n !== 0n) throw new DaosError('OVERFLOW', `container ${ref.container} has no ${count} object ids left`);
+    if ((first + count) >> 64n !== 0n)
+      throw new DaosError('OVERFLOW', `container ${ref.container} has fewer than ${count} object IDs left`);
     contPropsStore(tx, ref.container, [{ number: ContProp.ALLOCED_OID, value: first + count }]);
     return first;
   });
@@ -151,7 +152,7 @@ function statusToday(service: ContService, tx: RdbTx, { container }: HandleRef, 
 function relabel(service: ContService, tx: RdbTx, container: Uuid, label: string): void {
   const old = contLabel(tx, container);
   if (old === label) return;
-  if (service.findLabel(tx, label)) throw new DaosError('EXIST', `pool ${service.pool.uuid} has a container "${label}" already`);
+  if (service.findLabel(tx, label)) throw new DaosError('EXIST', `pool ${service.pool.uuid} already has a container "${label}"`);
   if (old !== undefined) {
     const owner = service.findLabel(tx, old);
     if (owner !== undefined && owner !== container)

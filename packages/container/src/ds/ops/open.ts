@@ -47,7 +47,7 @@ export function contOpen(service: ContService, op: OpId, params: OpenParams): Pr
     },
     (tx) => {
       const record = findHandle(tx, params.handle);
-      if (!record) throw new DaosError('NO_HDL', `container handle ${params.handle} was closed since`);
+      if (!record) throw new DaosError('NO_HDL', `container handle ${params.handle} has since been closed`);
       return describe(service, tx, record.container, record.capas);
     },
   );
@@ -59,7 +59,7 @@ async function open(service: ContService, tx: RdbTx, container: Uuid, params: Op
   const known = findHandle(tx, handle);
   if (known) {
     if (known.flags === flags && known.container === container) return describe(service, tx, container, known.capas);
-    throw new DaosError('EXIST', `container handle ${handle} is open otherwise`);
+    throw new DaosError('EXIST', `container handle ${handle} is already open with different parameters`);
   }
   if (service.isDestroying(tx, container)) throw new DaosError('CONT_DESTROYING', `container ${container} is being destroyed`);
   checkLayout(tx, container, flags);
@@ -98,7 +98,7 @@ function capabilities(tx: RdbTx, container: Uuid, pool: PoolHandleRecord, flags:
   const asked = flags & ~NEW_LAYOUT;
   const capas = dsSecContCapabilities(contAcl(tx, container), contOwner(tx, container), pool.user, asked);
   if (!canOpenContainer(capas, asked)) {
-    throw new DaosError('NO_PERM', `${pool.user.user} may not open container ${container} this way (flags 0x${asked.toString(16)})`);
+    throw new DaosError('NO_PERM', `${pool.user.user} may not open container ${container} with flags 0x${asked.toString(16)}`);
   }
   return capas;
 }
@@ -112,7 +112,7 @@ function victims(tx: RdbTx, container: Uuid, pool: PoolHandleRecord, flags: numb
 
 /** An exclusive handle is the only one: there can be one among the others only when there is one other. */
 function checkExclusive(tx: RdbTx, container: Uuid, evicted: readonly StoredHandle[], others: number, flags: number): void {
-  if (flags & EX && others > 0) throw new DaosError('BUSY', `container ${container} has ${others} other handles`);
+  if (flags & EX && others > 0) throw new DaosError('BUSY', `container ${container} has ${others} other open handles`);
   if (others !== 1) return;
   const gone = new Set(evicted.map(({ uuid }) => uuid));
   const other = handlesOf(tx, container).find(({ uuid }) => !gone.has(uuid));

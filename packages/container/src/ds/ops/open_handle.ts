@@ -45,5 +45,5 @@ export function checkWrites({ capas }: ContHandleRecord, what: string, ref: Hand
 }
 
 export function denied(what: string, { container }: HandleRef): DaosError {
-  return new DaosError('NO_PERM', `this handle does not allow to ${what} container ${container}`);
+  return new DaosError('NO_PERM', `this handle lacks permission to ${what} container ${container}`);
 }

@@ -15,7 +15,7 @@ export function contCreateSnapshot(service: ContService, op: OpId, ref: HandleRe
   return service.pool.write(
     op,
     async (tx) => {
-      checkWrites(openHandle(service, tx, ref), 'make snapshots of', ref);
+      checkWrites(openHandle(service, tx, ref), 'create snapshots of', ref);
       const epoch = service.pool.host.hlc.get();
       await service.host.snapshotTaken(service.ranks(), service.pool.uuid, container, epoch);
       tx.update(contSnapshotsPath(container), rdbIntegerKey(epoch), Buffer.of(1));
@@ -56,7 +56,7 @@ export async function contDestroySnapshot(service: ContService, op: OpId, ref: H
  */
 export function contAggregate(service: ContService, op: OpId, ref: HandleRef, epoch: Epoch): Promise<void> {
   return change(service, op, ref, (_tx, handle) => {
-    if (epoch === EPOCH_MAX) throw new DaosError('INVAL', 'a container cannot be aggregated beyond all epochs');
+    if (epoch === EPOCH_MAX) throw new DaosError('INVAL', 'invalid aggregation epoch: must be below the maximum epoch');
     checkWrites(handle, 'aggregate', ref);
   });
 }

@@ -64,7 +64,7 @@ export class PoolScrub {
   start(): void {
     const options = { source: this.source, sleep: this.sleep };
     this.running ??= scrubLoop(this.scrubber, options).catch((error: unknown) => {
-      log.error(`the scrubber of pool ${this.host.vos.uuid} ended: ${String(error)}`);
+      log.error(`the scrubber of pool ${this.host.vos.uuid} stopped: ${String(error)}`);
     });
   }
 

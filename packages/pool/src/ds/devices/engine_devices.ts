@@ -94,8 +94,8 @@ export class EngineDevices {
   async applyState(): Promise<void> {
     for (const { uuid, state } of this.list()) {
       if (state === 'NORMAL') continue;
-      log.error(`device ${uuid} is ${state} since an earlier run: it serves no data`);
-      await this.tellTargets({ device: uuid, state, reason: 'it was before the engine was started' });
+      log.error(`device ${uuid} was already ${state} at startup: it serves no data`);
+      await this.tellTargets({ device: uuid, state, reason: 'it was faulty before the engine started' });
     }
   }
 
@@ -160,7 +160,7 @@ export class EngineDevices {
       });
     }
     this.tellTargets({ device, state: to, reason }).catch((error: unknown) => {
-      log.error(`targets do not know that device ${device} is ${to}: ${String(error)}`);
+      log.error(`cannot notify the targets that device ${device} is ${to}: ${String(error)}`);
     });
   }
 

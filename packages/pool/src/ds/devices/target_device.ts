@@ -58,7 +58,7 @@ export function startTargetDevice(xs: TargetXstream, children: PoolChildren): { 
   let device: BioDevice | undefined;
   const report = (operation: string, args: unknown): void => {
     xs.onSystem(operation, args).catch((failure: unknown) => {
-      log.warn(`the engine does not know of an error of device ${device?.uuid}: ${String(failure)}`);
+      log.warn(`cannot notify the engine of an error on device ${device?.uuid}: ${String(failure)}`);
     });
   };
   xs.operation(DeviceOp.ATTACH, ({ uuid, roles }: DeviceAttach) => {

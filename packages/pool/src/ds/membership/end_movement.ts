@@ -26,7 +26,7 @@ export async function poolEndMovement(
     async (tx) => {
       const { map } = service;
       if (map.version !== version)
-        throw new DaosError('STALE', `pool ${service.uuid} has map ${map.version}, data were moved for ${version}`);
+        throw new DaosError('STALE', `pool ${service.uuid} is at map version ${map.version}, but data was moved for version ${version}`);
       const changed = poolMapUpdate(map, op, targets, { excludeRank: true }).map;
       note(tx);
       return { result: undefined, committed: service.replaceMap(tx, changed, op, undefined) };

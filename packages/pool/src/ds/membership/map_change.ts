@@ -61,7 +61,7 @@ function checkContainers(service: PoolService, tx: RdbTx, map: PoolMap): void {
   const [first, ...others] = service.containersAtRisk(tx, withoutReturning(map));
   if (first === undefined) return;
   const what = `container ${first}${others.length > 0 ? ` and ${others.length} more` : ''}`;
-  throw new DaosError('RF', `pool ${service.uuid}: ${what} would lose data without these targets; only --force excludes them all the same`);
+  throw new DaosError('RF', `pool ${service.uuid}: ${what} would lose data without these targets; use --force to exclude them anyway`);
 }
 
 /** DER_RF while a rank is away that may have the only other replicas. */
@@ -72,7 +72,7 @@ async function emptyReturning(service: PoolService, change: TargetsChange): Prom
   const returning = namedTargets(map, change).filter(({ status }) => (status & OUT) !== 0);
   const away = map.targets.find(({ rank, status }) => (status & HOLDING) !== 0 && !host.isMember(rank));
   if (away && returning.some(({ status }) => status === ComponentStatus.DOWN)) {
-    const why = `rank ${away.rank} is away and may have the only other replicas of what returning targets hold`;
+    const why = `rank ${away.rank} is down and may hold the only other replicas of the data on the reintegrating targets`;
     throw new DaosError('RF', `pool ${service.uuid}: ${why}; try again when it is back`);
   }
   const keepsReplicas = (await service.read((tx) => numberProp(tx, PoolProp.REINT_MODE))) === Number(REINT_INCREMENTAL);
@@ -94,7 +94,7 @@ function replace(service: PoolService, tx: RdbTx, { plan, op, source }: Replacem
   const { map, rebuildVersion } = plan;
   const result = { mapVersion: map.version, rebuildVersion };
   if (map === service.map) return { result, data: mapChangeEncode(result) };
-  if (map.rankDomain(service.host.rank)?.status !== ComponentStatus.UPIN) service.handOver(`rank ${service.host.rank} leaves the pool`);
+  if (map.rankDomain(service.host.rank)?.status !== ComponentStatus.UPIN) service.handOver(`rank ${service.host.rank} is leaving the pool`);
   const rebuild = planRebuild(op, rebuildVersion, source, rebuildRulesOf(service, tx));
   const adopt = service.replaceMap(tx, map, op, rebuild);
   const committed = () => {
@@ -116,8 +116,8 @@ export function rebuildRulesOf(service: PoolService, tx: RdbTx): RebuildRules & 
 
 function report(service: PoolService, map: PoolMap, op: MapOp, rebuild: RebuildRequest | undefined): void {
   const name = Object.entries(MapOp).find(([, number]) => number === op)?.[0];
-  const pending = rebuild ? `; its data is to be moved (rebuild ${rebuild.version})` : '';
-  log.info(`pool ${service.uuid}: ${name} gave map version ${map.version}${pending}`);
+  const pending = rebuild ? `; data movement is pending (rebuild ${rebuild.version})` : '';
+  log.info(`pool ${service.uuid}: ${name} produced map version ${map.version}${pending}`);
 }
 
 function rulesOf(tx: RdbTx): MapRules {

@@ -61,7 +61,7 @@ const LEAVING: readonly MapOp[] = [MapOp.EXCLUDE, MapOp.DRAIN];
  */
 export function planTargetsChange(map: PoolMap, change: TargetsChange, rules: MapRules): MapPlan {
   const { op, targets, source, force = false } = change;
-  if (targets.length === 0) throw new DaosError('INVAL', 'no targets are named');
+  if (targets.length === 0) throw new DaosError('INVAL', 'no targets specified');
   const ids = namedTargets(map, change).map(({ id }) => id);
   const plan = apply(map, op, ids, source, rules);
   if (LEAVING.includes(op) && plan.map !== map) checkHasPlaces(plan.map);
@@ -114,7 +114,8 @@ function checkMissedNothing(map: PoolMap, ids: readonly number[], readOnlyVersio
     if (!target || (target.status & OUT) === 0 || target.failSeq > readOnlyVersion) continue;
     throw new DaosError(
       'NO_PERM',
-      `rank ${target.rank} missed what was written before the pool had reintegration:no_data_sync; set data_sync, and its data are copied anew`,
+      `rank ${target.rank} missed writes made before the pool was set to reintegration:no_data_sync; set reintegration:data_sync to ` +
+        'rebuild its data',
     );
   }
 }

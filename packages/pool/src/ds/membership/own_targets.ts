@@ -41,7 +41,7 @@ export async function excludeOwnTargets(system: PoolSystem, targets: readonly nu
     } catch (error) {
       if (!isDaosError(error)) throw error;
       if (system.stopping.signal.aborted) return;
-      log.error(`pool ${pool} keeps targets ${targets.join(',')} of this engine, whose storage has failed: ${error.message}`);
+      log.error(`pool ${pool} cannot exclude targets ${targets.join(',')} of this engine, whose storage has failed: ${error.message}`);
     }
   };
   await Promise.all(system.poolIds().map(leave));

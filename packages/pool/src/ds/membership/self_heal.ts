@@ -67,7 +67,7 @@ export class SelfHeal {
     if (dead.length === 0) return 'done';
     const why = await this.objection();
     if (why !== undefined) {
-      log.warn(`pool ${service.uuid}: rank ${dead.join(',')} is dead and stays in the pool: ${why}`);
+      log.warn(`pool ${service.uuid}: rank ${dead.join(',')} is dead but remains in the pool: ${why}`);
       return 'held';
     }
     return this.exclude(dead);
@@ -81,7 +81,7 @@ export class SelfHeal {
       await poolChangeTargets(service, op, { op: MapOp.EXCLUDE, targets, source: 'detection' });
       return 'done';
     } catch (error) {
-      log.warn(`pool ${service.uuid}: rank ${dead.join(',')} is dead and not excluded: ${String(error)}`);
+      log.warn(`pool ${service.uuid}: rank ${dead.join(',')} is dead but could not be excluded: ${String(error)}`);
       if (isDaosError(error, 'RF', 'INVAL')) return 'held';
       throw error;
     }
@@ -97,7 +97,7 @@ export class SelfHeal {
     if ((selfHeal & PoolSelfHeal.EXCLUDE) === 0) return "the pool's self_heal lacks exclude";
     const isMoving = (selfHeal & (PoolSelfHeal.REBUILD | PoolSelfHeal.DELAY_REBUILD)) !== 0;
     if (isMoving && service.systemPolicy.rebuilds && !service.movesData)
-      return 'its data cannot be rebuilt yet (set self_heal:exclude to exclude it all the same)';
+      return 'its data cannot be rebuilt yet (set self_heal:exclude to exclude it anyway)';
     return undefined;
   }
 }

@@ -17,6 +17,6 @@ const FLAGS = ['exclude', 'pool_exclude', 'pool_rebuild'];
 export function systemSelfHealParse(text: string): SystemSelfHeal {
   const flags = text === 'none' ? [] : text.split(';');
   const unknown = flags.find((flag) => !FLAGS.includes(flag));
-  if (unknown !== undefined) throw new DaosError('INVAL', `the system's self_heal has no flag "${unknown}"`);
+  if (unknown !== undefined) throw new DaosError('INVAL', `unknown system self_heal flag "${unknown}"`);
   return { excludes: flags.includes('pool_exclude'), rebuilds: flags.includes('pool_rebuild') };
 }

@@ -41,7 +41,7 @@ export function poolHandles(tx: RdbTx): { uuid: Uuid; record: PoolHandleRecord }
 /** Opens a handle; returns its capabilities (PoolCapa bits). The rules stand in DAOS's order. */
 export async function poolConnect(service: PoolService, op: OpId, params: ConnectParams): Promise<number> {
   if (!FLAGS.includes(params.flags))
-    throw new DaosError('INVAL', `connect flags 0x${params.flags.toString(16)}: exactly one of RO, RW, EX`);
+    throw new DaosError('INVAL', `invalid connect flags 0x${params.flags.toString(16)}: specify exactly one of RO, RW and EX`);
   return service.write(
     op,
     async (tx) => connect(service, tx, params),
@@ -55,12 +55,12 @@ function connect(service: PoolService, tx: RdbTx, { handle, flags, user, layoutV
   if (known) {
     const record = handleDecode(known);
     if (record.flags === flags) return { result: record.capas };
-    throw new DaosError('EXIST', `pool handle ${handle} is open with other flags`);
+    throw new DaosError('EXIST', `pool handle ${handle} is already open with different flags`);
   }
   checkLayout(service, tx, layoutVersion);
   const capas = dsSecPoolCapabilities(poolAcl(tx), poolOwner(tx), user, flags);
   if (capas === 0) {
-    throw new DaosError('NO_PERM', `${user.user} may not connect to pool ${service.uuid} (its access control list grants too little)`);
+    throw new DaosError('NO_PERM', `${user.user} may not connect to pool ${service.uuid} (denied by its access control list)`);
   }
   const others = service.number(tx, PoolKey.NHANDLES);
   checkExclusive(service, tx, flags, others);
@@ -72,7 +72,7 @@ function connect(service: PoolService, tx: RdbTx, { handle, flags, user, layoutV
 
 /** An exclusive handle is the only one: there can be one among the others only when there is one other. */
 function checkExclusive(service: PoolService, tx: RdbTx, flags: number, others: number): void {
-  if (flags === PoolConnectFlag.EX && others > 0) throw new DaosError('BUSY', `pool ${service.uuid} has ${others} other handles`);
+  if (flags === PoolConnectFlag.EX && others > 0) throw new DaosError('BUSY', `pool ${service.uuid} has ${others} other open handles`);
   const other = others === 1 ? tx.fetchFirst(PATH_HANDLES) : undefined;
   if (other && handleDecode(other.value).flags === PoolConnectFlag.EX)
     throw new DaosError('BUSY', `pool ${service.uuid} is open exclusively`);
@@ -83,7 +83,8 @@ function checkLayout(service: PoolService, tx: RdbTx, clientVersion: number): vo
   if (clientVersion - version < 2 && version <= clientVersion) return;
   throw new DaosError(
     'NOTSUPPORTED',
-    `pool ${service.uuid} has layout ${version}, the client works with ${clientVersion}` + ` (this server with ${POOL_LAYOUT_VERSION})`,
+    `pool ${service.uuid} has layout version ${version}, but the client supports ${clientVersion} (this server supports ` +
+      `${POOL_LAYOUT_VERSION})`,
   );
 }
 

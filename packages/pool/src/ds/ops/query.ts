@@ -67,19 +67,19 @@ async function spaceOfRank(service: PoolService, rank: number): Promise<TargetSp
   try {
     return await service.host.queryRank(service.uuid, rank);
   } catch (error) {
-    log.warn(`pool ${service.uuid}: rank ${rank} does not tell its space: ${String(error)}`);
+    log.warn(`pool ${service.uuid}: cannot query the space of rank ${rank}: ${String(error)}`);
     return [];
   }
 }
 
 async function querySpace(service: PoolService): Promise<{ targets: TargetSpace[]; deadRanks: number[] }> {
-  failPoint(FailId.POOL_QUERY_FAIL_CORPC, 'TIMEDOUT', `asking the ranks of pool ${service.uuid}`);
+  failPoint(FailId.POOL_QUERY_FAIL_CORPC, 'TIMEDOUT', `querying the ranks of pool ${service.uuid}`);
   const ranks = service.map.enabledRanks();
   const answers = await Promise.allSettled(ranks.map((rank) => service.host.queryRank(service.uuid, rank)));
   const deadRanks: number[] = [];
   const targets = answers.flatMap((answer, i) => {
     if (answer.status === 'fulfilled') return answer.value;
-    log.warn(`pool ${service.uuid}: rank ${ranks[i]} does not tell its space: ${String(answer.reason)}`);
+    log.warn(`pool ${service.uuid}: cannot query the space of rank ${ranks[i]}: ${String(answer.reason)}`);
     deadRanks.push(ranks[i] ?? 0);
     return [];
   });

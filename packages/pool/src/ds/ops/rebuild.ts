@@ -40,6 +40,6 @@ export function serveRebuild(system: PoolSystem): void {
 
 /** DER_NOSYS where the engine runs without the rebuild module. */
 function rebuildOf({ rebuild, uuid }: PoolService): PoolRebuild {
-  if (!rebuild) throw new DaosError('NOSYS', `pool ${uuid}: its engines move no data (module rebuild is not loaded)`);
+  if (!rebuild) throw new DaosError('NOSYS', `pool ${uuid}: its engines cannot rebuild data (the rebuild module is not loaded)`);
   return rebuild;
 }

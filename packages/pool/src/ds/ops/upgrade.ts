@@ -30,7 +30,8 @@ async function upgrade(service: PoolService, tx: RdbTx, version: number): Promis
   if (version !== POOL_GLOBAL_VERSION - 1) {
     throw new DaosError(
       'NOTSUPPORTED',
-      `pool ${service.uuid} has layout ${version}; only ${POOL_GLOBAL_VERSION - 1} can become ${POOL_GLOBAL_VERSION}`,
+      `pool ${service.uuid} has layout version ${version}; only version ${POOL_GLOBAL_VERSION - 1} can be upgraded to ` +
+        `${POOL_GLOBAL_VERSION}`,
     );
   }
   await evictAll(service, tx);

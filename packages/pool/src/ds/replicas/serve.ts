@@ -74,6 +74,6 @@ function serveStartAndStop(system: PoolSystem): void {
 
 function upkeepOf(service: PoolService): ReplicaUpkeep {
   const { duties } = service;
-  if (!duties) throw new DaosError('NOTLEADER', `the service of pool ${service.uuid} steps down`);
+  if (!duties) throw new DaosError('NOTLEADER', `the service of pool ${service.uuid} is stepping down`);
   return duties.upkeep;
 }

@@ -67,7 +67,7 @@ export class ReplicaUpkeep {
         try {
           await change(rank);
         } catch (error) {
-          log.warn(`pool ${this.service.uuid}: the replica of rank ${rank} is not changed: ${String(error)}`);
+          log.warn(`pool ${this.service.uuid}: cannot change the service replica on rank ${rank}: ${String(error)}`);
           failed.push(rank);
         }
       }
@@ -99,7 +99,7 @@ export class ReplicaUpkeep {
       return true;
     } catch (error) {
       if (this.stopped.signal.aborted || isDaosError(error, 'NOTLEADER', 'CANCELED')) return true;
-      log.warn(`pool ${this.service.uuid}: its replicas are not as they should be: ${String(error)}`);
+      log.warn(`pool ${this.service.uuid}: cannot reconfigure the service replicas: ${String(error)}`);
       return false;
     }
   }
@@ -136,7 +136,7 @@ export class ReplicaUpkeep {
       if (!isIn) await host.destroyReplica(uuid, id, term).catch(() => undefined);
       throw error;
     }
-    log.info(`pool ${uuid}: rank ${rank} holds a replica of its service now`);
+    log.info(`pool ${uuid}: rank ${rank} now holds a service replica`);
   }
 
   private async removeOne(rank: number): Promise<void> {
@@ -144,7 +144,7 @@ export class ReplicaUpkeep {
     const id = this.replicaOf(rank);
     const { error } = await database.modifyReplicas('remove', [id]);
     if (error) throw error;
-    log.info(`pool ${uuid}: rank ${rank} holds no replica of its service any more`);
+    log.info(`pool ${uuid}: rank ${rank} no longer holds a service replica`);
     // one that cannot be reached hears of it when it is back
     const gone = host.destroyReplica(uuid, id, this.term).catch(() => undefined);
     // this one steps down first, and for that it waits for what runs here

@@ -58,7 +58,7 @@ export function poolBootstrap(tx: RdbTx, params: PoolBootstrap, capacityBytes: n
 
 function storeProps(tx: RdbTx, { label, owner, group, acl, props }: PoolBootstrap, map: PoolMap): void {
   if (label === POOL_PROPERTIES.findNumber(PoolProp.LABEL)?.defaultValue) {
-    throw new DaosError('INVAL', `"${label}" stands for a pool without a label`);
+    throw new DaosError('INVAL', `"${label}" is reserved for pools without a label`);
   }
   for (const principal of [owner, group]) {
     if (!principalIsValid(principal)) throw new DaosError('INVAL', `"${principal}" is not a principal (name@)`);

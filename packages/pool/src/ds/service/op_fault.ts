@@ -27,7 +27,7 @@ export class OpFault {
 
   /** DER_MISC, which is recorded as the outcome. */
   failIfWanted(): void {
-    if (this.fails) throw new DaosError('MISC', 'the operation was made to fail');
+    if (this.fails) throw new DaosError('MISC', 'the operation failed by fault injection');
   }
 
   /** Runs the operation and throws DER_TIMEDOUT, whatever came of it. */

@@ -63,11 +63,11 @@ function poolPropGet(tx: RdbTx, serviceRanks: readonly number[], number: number)
   if (number === PoolProp.SVC_LIST) return serviceRanks.map(String);
   const stored = STORED.find(([of]) => of === number);
   const property = POOL_PROPERTIES.findNumber(number);
-  if (!stored || !property) throw new DaosError('INVAL', `there is no pool property ${number}`);
+  if (!stored || !property) throw new DaosError('INVAL', `unknown pool property ${number}`);
   const bytes = tx.lookup(PATH_ROOT, stored[1]);
   if (bytes) return decode(bytes, stored[2]);
   if (property.defaultValue !== undefined) return property.defaultValue;
-  throw new DaosError('DF_INVAL', `the pool lacks its property ${property.name}`);
+  throw new DaosError('DF_INVAL', `the pool metadata is missing property ${property.name}`);
 }
 
 /** Queues the change of properties. DER_INVAL for bad ones, DER_NO_PERM for those fixed at creation; `svc_list` is passed over. */
@@ -75,7 +75,8 @@ export function poolPropsSet(tx: RdbTx, props: readonly PropertyEntry[], map: Po
   POOL_PROPERTIES.validate(props);
   for (const { number } of props) {
     const property = POOL_PROPERTIES.findNumber(number);
-    if (FIXED.includes(number)) throw new DaosError('NO_PERM', `pool property ${property?.name} is fixed when the pool is created`);
+    if (FIXED.includes(number))
+      throw new DaosError('NO_PERM', `pool property ${property?.name} cannot be changed after the pool is created`);
     if (property?.settable !== 'always' && number !== PoolProp.SVC_LIST) {
       throw new DaosError('INVAL', `pool property ${property?.name} cannot be set`);
     }
@@ -126,7 +127,7 @@ export function poolPropsComplete(tx: RdbTx, given: readonly PropertyEntry[]): v
 function store(tx: RdbTx, { number, value }: PropertyEntry): void {
   const stored = STORED.find(([of]) => of === number);
   if (stored) tx.update(PATH_ROOT, stored[1], encode(value, stored[2]));
-  else if (!ELSEWHERE.includes(number)) throw new DaosError('INVAL', `there is no pool property ${number}`);
+  else if (!ELSEWHERE.includes(number)) throw new DaosError('INVAL', `unknown pool property ${number}`);
 }
 
 function encode(value: PropertyValue, width: Width): Uint8Array {

@@ -186,7 +186,7 @@ export class PoolService implements RsvcLeader {
     const version = this.number(tx, PoolKey.GLOBAL_VERSION);
     if (version > POOL_GLOBAL_VERSION) {
       // It leads all the same: clients hear what is wrong instead of looking for a leader for ever.
-      const what = `pool ${this.uuid} has metadata of version ${version}, this program knows ${POOL_GLOBAL_VERSION}`;
+      const what = `pool ${this.uuid} has metadata of version ${version}; this release supports ${POOL_GLOBAL_VERSION}`;
       this.unusable = new DaosError('DF_INCOMPT', what);
       this.host.tellIncompatible(this.uuid, what);
       return 'up';
@@ -225,7 +225,7 @@ export class PoolService implements RsvcLeader {
   async bootstrap(params: PoolBootstrap): Promise<void> {
     await this.lock.write(async () => {
       const tx = await this.rdb().begin(this.term);
-      if (tx.exists(PATH_ROOT)) throw new DaosError('ALREADY', `pool ${this.uuid} has metadata already`);
+      if (tx.exists(PATH_ROOT)) throw new DaosError('ALREADY', `pool ${this.uuid} already has metadata`);
       poolBootstrap(tx, params, this.rdb().info().capacityBytes);
       for (const extension of this.extensions) extension.bootstrap(tx);
       await tx.commit();
@@ -299,8 +299,9 @@ export class PoolService implements RsvcLeader {
 
   /** Gives the lead to another replica: DER_NOTLEADER for the caller, who goes there. DER_INVAL when there is none. */
   handOver(reason: string): never {
-    if (this.serviceRanks().length < 2) throw new DaosError('INVAL', `pool ${this.uuid}: ${reason}, and nobody else leads`);
-    log.info(`pool ${this.uuid}: rank ${this.host.rank} gives up the lead: ${reason}`);
+    if (this.serviceRanks().length < 2)
+      throw new DaosError('INVAL', `pool ${this.uuid}: ${reason}, and there is no other replica to take over`);
+    log.info(`pool ${this.uuid}: rank ${this.host.rank} is stepping down as leader: ${reason}`);
     this.rdb().resign(this.term);
     throw new DaosError('NOTLEADER', `pool ${this.uuid}: ${reason}`);
   }
@@ -340,7 +341,7 @@ export class PoolService implements RsvcLeader {
       await tx.commit();
     } catch (failure) {
       endIfBroken(failure);
-      log.warn(`pool ${this.uuid}: the outcome of an operation is not recorded: ${String(failure)}`);
+      log.warn(`pool ${this.uuid}: cannot record the outcome of an operation: ${String(failure)}`);
     }
   }
 }

@@ -6,13 +6,13 @@ export type PoolPart = 'shards' | 'replica';
 
 /** Tells the administrator of a pool that an engine could not start: its data there is out of reach. */
 export function poolStartFailed(pool: Uuid, part: PoolPart, error: unknown): RasNotice {
-  const what = part === 'replica' ? 'its replica of the metadata' : 'its shards';
+  const what = part === 'replica' ? 'its service replica' : 'its shards';
   return {
     id: eventId(part, error),
     type: RasType.INFO,
     severity: RasSeverity.ERROR,
     poolUuid: pool,
-    msg: `pool ${pool} is not started, ${what} cannot be opened: ${String(error)}`,
+    msg: `cannot start pool ${pool}: ${what} cannot be opened: ${String(error)}`,
   };
 }
 
