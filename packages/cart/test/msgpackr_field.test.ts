@@ -87,7 +87,7 @@ describe('a message that msgpackr decodes', () => {
   it('does not read beyond its frame', () => {
     const buffer = Buffer.from('91c403616263', 'hex');
     const reader = new BodyReader().reset(buffer, new DataView(buffer.buffer, buffer.byteOffset), 0, buffer.length - 1);
-    expect(() => messageCodec({ key: f.bytes }).read(reader)).toThrow(proto('ends early'));
+    expect(() => messageCodec({ key: f.bytes }).read(reader)).toThrow(proto('truncated message'));
   });
 });
 

@@ -87,7 +87,7 @@ describe.each(['S1', 'RP_3G1', 'EC_2P1G1'])('the past of an object of class %s',
 
   it('is only read, and holds no epoch to come', () => {
     const now = obj.cont.pool.system.hlc.get();
-    expect(() => new DcTx(obj.cont, { at: now })).toThrow(/DER_INVAL.*add readOnly/);
-    for (const at of [0n, now * 2n]) expect(() => new DcTx(obj.cont, { at, readOnly: true })).toThrow(/DER_INVAL.*not one of the past/);
+    expect(() => new DcTx(obj.cont, { at: now })).toThrow(/DER_INVAL.*set readOnly/);
+    for (const at of [0n, now * 2n]) expect(() => new DcTx(obj.cont, { at, readOnly: true })).toThrow(/DER_INVAL.*not in the past/);
   });
 });

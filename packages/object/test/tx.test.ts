@@ -211,7 +211,7 @@ describe('the life of a transaction', () => {
     await expect(put(obj, 'd', 'v', reading)).rejects.toThrow(/DER_NO_PERM.*reading only/);
     expect(await get(obj, 'd', reading)).toBe('v');
     const foreign = new DcTx(new ScriptedCont(found).cont);
-    await expect(get(obj, 'd', foreign)).rejects.toThrow(/DER_INVAL.*another container/);
+    await expect(get(obj, 'd', foreign)).rejects.toThrow(/DER_INVAL.*not in the transaction's container/);
   });
 
   it('cannot be closed or committed again while it commits', async () => {
@@ -289,7 +289,7 @@ describe('the life of a transaction', () => {
     const system = new ScriptedCont(() => (silent ? error('TIMEDOUT') : undefined));
     const tx = new DcTx(system.cont);
     await put(system.open(), 'd', 'v', tx);
-    await expect(tx.commit({ timeoutMs: 20 })).rejects.toThrow(/DER_TIMEDOUT.*may have happened/);
+    await expect(tx.commit({ timeoutMs: 20 })).rejects.toThrow(/DER_TIMEDOUT.*may have been committed/);
     expect(tx.state).toBe('committing');
     silent = false;
     const before = system.asked.length;
@@ -312,7 +312,7 @@ describe('the life of a transaction', () => {
     const unheard = answers('TIMEDOUT', 'EP_OLD');
     const other = new DcTx(unheard.cont);
     await put(unheard.open(), 'd', 'v', other);
-    await expect(other.commit()).rejects.toThrow(/DER_EP_OLD.*nobody can tell/);
+    await expect(other.commit()).rejects.toThrow(/DER_EP_OLD.*can no longer be determined/);
     expect(unheard.asked).toHaveLength(2);
   });
 
@@ -377,7 +377,7 @@ describe('a function in a transaction', () => {
         },
         { timeoutMs: 30 },
       ),
-    ).rejects.toThrow(/DER_TX_RESTART.*others were faster in all \d+ tries within 0 s/);
+    ).rejects.toThrow(/DER_TX_RESTART.*conflicted with others in all \d+ attempts within 0 s/);
   });
 
   it('ends with its signal', async () => {
@@ -423,7 +423,7 @@ describe('a modification of its own', () => {
       expect(new Set(unsent.asked.map(({ head }) => head.dtiHlc)).size).toBe(2);
       for (const doubt of ['TIMEDOUT', 'HG', 'INPROGRESS', 'OOG'] as const) {
         const unheard = answers(doubt, 'EP_OLD');
-        await expect(put(unheard.open(), 'd', 'v', undefined, flags)).rejects.toThrow(/DER_EP_OLD.*nobody can tell/);
+        await expect(put(unheard.open(), 'd', 'v', undefined, flags)).rejects.toThrow(/DER_EP_OLD.*can no longer be determined/);
         expect(unheard.asked).toHaveLength(2);
       }
     }

@@ -48,7 +48,7 @@ const NO_AFFINITY: Affinity = { perfDomains: new Int32Array(0), shardsPerPerfDom
 export function layoutRequest(map: PoolMap, oid: ObjectId, options: PlaceOptions): LayoutRequest {
   const { layoutVersion = LAYOUT_VERSION, version = map.version } = options;
   if (layoutVersion !== 1 && layoutVersion !== 2) {
-    throw new DaosError('INVAL', `object layout version ${layoutVersion} is not supported; 1 and 2 are`);
+    throw new DaosError('INVAL', `object layout version ${layoutVersion} is not supported (supported: 1, 2)`);
   }
   const faultLevel = map.faultLevel(options.faultLevel || ComponentType.NODE);
   const domainCount = map.domainsOf(faultLevel).length;
@@ -95,7 +95,7 @@ export function specialTarget(map: PoolMap, oid: ObjectId): number {
   const index = Number((oid.hi >> 20n) & 0xfn);
   const target = map.targetOf(rank, index);
   if (!target)
-    throw new DaosError('INVAL', `object ${objectIdToString(oid)} names target ${index} of rank ${rank}, which the pool has not`);
+    throw new DaosError('INVAL', `object ${objectIdToString(oid)} refers to target ${index} of rank ${rank}, which is not in the pool`);
   return target.position;
 }
 

@@ -69,11 +69,14 @@ function shardText({ shard, rank, target, targetId, failSeq, rebuilding, reinteg
 export function layoutParse(text: string): { oid: ObjectId; layout: ObjectLayout } {
   const [head = '', ...lines] = text.replace(/\n$/, '').split('\n');
   const match = /^(\S+) v(\d+) groups (\d+) of (\d+)\/(\d+) peers (\d+)$/.exec(head);
-  if (!match) throw new DaosError('INVAL', `not the head of a layout: "${head}"`);
+  if (!match) throw new DaosError('INVAL', `invalid layout header: "${head}"`);
   const [version, groupCount, classGroupSize, groupSize, peers] = match.slice(2).map(Number) as [number, number, number, number, number];
   const shards = lines.flatMap((line) => line.split(' ').map(parseShard));
   if (lines.length !== groupCount || shards.length !== groupCount * groupSize) {
-    throw new DaosError('INVAL', `a layout of ${groupCount} groups of ${groupSize} with ${lines.length} lines and ${shards.length} shards`);
+    throw new DaosError(
+      'INVAL',
+      `inconsistent layout: ${groupCount} groups of ${groupSize} declared, but found ${lines.length} lines and ${shards.length} shards`,
+    );
   }
   return { oid: objectIdParse(match[1] ?? ''), layout: { version, groupCount, groupSize, classGroupSize, peers, shards } };
 }
@@ -81,7 +84,7 @@ export function layoutParse(text: string): { oid: ObjectId; layout: ObjectLayout
 function parseShard(text: string): ShardPlace {
   const match =
     text === '-' ? ['', '-1', '-1', '-1', '-1', '0', '', ''] : /^(-?\d+)@(-?\d+):(-?\d+)\((-?\d+)\)f(\d+)(\*?)(\+?)$/.exec(text);
-  if (!match) throw new DaosError('INVAL', `not a shard of a layout: "${text}"`);
+  if (!match) throw new DaosError('INVAL', `invalid layout shard: "${text}"`);
   const [shard, rank, target, targetId, failSeq] = match.slice(1, 6).map(Number) as [number, number, number, number, number];
   return { shard, rank, target, targetId, failSeq, rebuilding: match[6] === '*', reintegrating: match[7] === '+' };
 }

@@ -65,7 +65,7 @@ export class Placement implements PlacementMap {
   placeGroup(oid: ObjectId, group: number, options: PlaceOptions = {}): readonly ShardPlace[] {
     const request = layoutRequest(this.map, oid, options);
     if (!Number.isInteger(group) || group < 0 || group >= request.groupCount) {
-      throw new DaosError('INVAL', `object ${objectIdToString(oid)} has no group ${group} but ${request.groupCount} groups`);
+      throw new DaosError('INVAL', `object ${objectIdToString(oid)} has no group ${group} (group count ${request.groupCount})`);
     }
     // The width of extended groups is that of the widest: then all groups are needed.
     if (this.isChanging) {

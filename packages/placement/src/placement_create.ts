@@ -17,6 +17,6 @@ export function createPlacement(map: PoolMap, { type = PlacementType.JUMP, ...op
     case PlacementType.RING:
       return new RingPlacement(map, options);
     default:
-      throw new DaosError('INVAL', `unknown type of placement map ${String(type)}`);
+      throw new DaosError('INVAL', `unknown placement map type ${String(type)}`);
   }
 }

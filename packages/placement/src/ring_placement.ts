@@ -65,7 +65,7 @@ export class RingPlacement implements PlacementMap {
   ) {
     if (map.domainsOf(faultLevel).length === 0) throw new DaosError('INVAL', `the pool map has no layer of type ${faultLevel}`);
     if (!Number.isInteger(ringCount) || ringCount < 1 || ringCount > RINGS_MAX) {
-      throw new DaosError('INVAL', `a ring map of ${ringCount} rings; 1 to ${RINGS_MAX} are possible`);
+      throw new DaosError('INVAL', `invalid ring count ${ringCount}: must be 1 to ${RINGS_MAX}`);
     }
     this.domainType = faultLevel;
     this.rings = new Rings(map, faultLevel, ringCount);
@@ -78,7 +78,7 @@ export class RingPlacement implements PlacementMap {
   }
 
   placeObject(oid: ObjectId, options: PlaceOptions = {}): ObjectLayout {
-    if (options.mode !== undefined) throw new DaosError('NOSYS', 'a ring map knows one view of the pool only');
+    if (options.mode !== undefined) throw new DaosError('NOSYS', 'a ring map supports only one view of the pool');
     const request = this.request(oid);
     const { groupCount, groupSize } = request;
     const { shards } = this.fill(request, options.objectVersion ?? options.version ?? this.map.version);
@@ -88,7 +88,7 @@ export class RingPlacement implements PlacementMap {
   placeGroup(oid: ObjectId, group: number, options: PlaceOptions = {}): readonly ShardPlace[] {
     const { shards, groupSize, groupCount } = this.placeObject(oid, options);
     if (!Number.isInteger(group) || group < 0 || group >= groupCount) {
-      throw new DaosError('INVAL', `object ${objectIdToString(oid)} has no group ${group} but ${groupCount} groups`);
+      throw new DaosError('INVAL', `object ${objectIdToString(oid)} has no group ${group} (group count ${groupCount})`);
     }
     return shards.slice(group * groupSize, (group + 1) * groupSize);
   }
@@ -110,7 +110,7 @@ export class RingPlacement implements PlacementMap {
   }
 
   findUpgrade(): RebuildShard[] {
-    throw new DaosError('NOSYS', 'a ring map knows no layout versions');
+    throw new DaosError('NOSYS', 'a ring map does not support layout versions');
   }
 
   private inGroup({ shard }: ShardPlace, { groupSize }: RingRequest, { group }: RebuildOptions): boolean {
@@ -129,7 +129,7 @@ export class RingPlacement implements PlacementMap {
     const groupCount = found.groupCount === GROUPS_MAX ? groupsMax : Math.min(found.groupCount, groupsMax);
     const ring = this.rings.ringOf(oid.lo);
     const begin = found.specialRank ? ring.indexOf(specialTarget(this.map, oid)) : this.rings.slotOf(oid.lo);
-    if (begin < 0) throw new DaosError('INVAL', `object ${objectIdToString(oid)} names a target that is not on the ring`);
+    if (begin < 0) throw new DaosError('INVAL', `object ${objectIdToString(oid)} refers to a target that is not on the ring`);
     return { ring, begin, groupSize, groupCount };
   }
 

@@ -108,12 +108,12 @@ export async function vosFreeRegionAdd(pool: VosPool, { offset, blocks }: VosFre
 }
 
 function poolOf(pool: VosPool): PoolHandle {
-  if (!(pool instanceof PoolHandle)) throw new DaosError('INVAL', 'this is no shard on this host');
+  if (!(pool instanceof PoolHandle)) throw new DaosError('INVAL', 'not a local pool shard');
   return pool;
 }
 
 function headAt({ no, store: { heads } }: Container, { oid, flavours, dkey, akey }: VosLogPlace): Head {
-  if (akey && !dkey) throw new DaosError('INVAL', 'an akey without its dkey');
+  if (akey && !dkey) throw new DaosError('INVAL', 'an akey requires a dkey');
   const object = heads.findObject(no, oid);
   if (!object) throw new DaosError('NONEXIST', 'the object does not exist');
   if (!dkey) return object;

@@ -208,7 +208,11 @@ export class Container {
   /** DER_NO_PERM when it is above what is stable here, or below what was set before. */
   setGlobalStable(epoch: Epoch): void {
     if (epoch > this.lastStable || epoch < this.row.globalStable) {
-      throw new DaosError('NO_PERM', `a stable epoch of ${epoch}: here it is ${this.lastStable}, before it was ${this.row.globalStable}`);
+      throw new DaosError(
+        'NO_PERM',
+        `invalid global stable epoch ${epoch}: the local stable epoch is ${this.lastStable} and the previous global one is ` +
+          `${this.row.globalStable}`,
+      );
     }
     this.change({ globalStable: epoch });
   }

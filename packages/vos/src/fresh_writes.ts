@@ -60,7 +60,7 @@ export class FreshWrites {
   durable(object?: number, dkey?: number): Promise<void> | undefined {
     if (this.isEmpty || !this.has(object, dkey)) return undefined;
     return this.umem.durable().catch((error: unknown) => {
-      throw new DaosError('INPROGRESS', 'what was read is not durable yet', { cause: error });
+      throw new DaosError('INPROGRESS', 'the data read is not durable yet', { cause: error });
     });
   }
 

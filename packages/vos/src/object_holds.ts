@@ -31,7 +31,7 @@ export class ObjectHolds {
   /** DER_BUSY when the object is held. */
   checkFree(objectNo: number): void {
     const holder = this.held.get(objectNo);
-    if (holder) throw new DaosError('BUSY', `the object is held to ${holder} it`);
+    if (holder) throw new DaosError('BUSY', `the object is held in order to ${holder} it`);
   }
 
   isDiscarding(objectNo: number): boolean {

@@ -57,7 +57,7 @@ export class IndexSpace {
   /** Sets the share of the space that only rebuilds may use. DER_INVAL above 99 percent. */
   setRebuildPercent(percent: number): void {
     if (!Number.isInteger(percent) || percent < 0 || percent > REBUILD_PERCENT_MAX) {
-      throw new DaosError('INVAL', `${percent} % of the space for rebuilds; give 0 to ${REBUILD_PERCENT_MAX}`);
+      throw new DaosError('INVAL', `invalid rebuild space reservation of ${percent}%: must be 0 to ${REBUILD_PERCENT_MAX}`);
     }
     this.rebuildPercent = percent;
   }
@@ -67,7 +67,10 @@ export class IndexSpace {
     const indexMax = this.totalBytes - this.reserveBytes;
     const fileMax = this.data.totalBytes - this.data.reserveBytes;
     if (!(indexBytes >= 0 && indexBytes <= indexMax && fileBytes >= 0 && fileBytes <= fileMax)) {
-      throw new DaosError('INVAL', `${indexBytes} and ${fileBytes} bytes more for the system; there are ${indexMax} and ${fileMax}`);
+      throw new DaosError(
+        'INVAL',
+        `cannot reserve ${indexBytes} index bytes and ${fileBytes} data bytes for the system: the limits are ${indexMax} and ${fileMax}`,
+      );
     }
     this.extraIndexBytes = indexBytes;
     this.extraFileBytes = fileBytes;
@@ -84,13 +87,13 @@ export class IndexSpace {
     const isRebuild = (flags & VosFlag.REBUILD) !== 0;
     const index = this.systemBytes.index + (isRebuild ? 0 : this.rebuildShare(this.totalBytes));
     if (this.umem.usedBytes() + indexBytes > this.totalBytes - index) {
-      throw new DaosError('NOSPACE', `${this.freeBytes} of ${this.totalBytes} bytes of the index are left, ${index} are set aside`);
+      throw new DaosError('NOSPACE', `${this.freeBytes} of ${this.totalBytes} bytes of the index are free, ${index} are reserved`);
     }
     if (fileBytes === 0) return;
     const { freeBytes, totalBytes } = this.data;
     const file = this.systemBytes.file + (isRebuild ? 0 : this.rebuildShare(totalBytes));
     if (freeBytes - file < fileBytes) {
-      throw new DaosError('NOSPACE', `${freeBytes} of ${totalBytes} bytes of the data file are left, ${file} are set aside`);
+      throw new DaosError('NOSPACE', `${freeBytes} of ${totalBytes} bytes of the data file are free, ${file} are reserved`);
     }
   }
 
@@ -102,7 +105,7 @@ export class IndexSpace {
 
   /** Throws DER_NO_PERM when nothing may change. */
   checkWritable(): void {
-    if (this.isReadOnly) throw new DaosError('NO_PERM', 'the shard is open to be read');
+    if (this.isReadOnly) throw new DaosError('NO_PERM', 'the shard is open read-only');
   }
 
   private checkIndex(bytes: number): void {
@@ -118,7 +121,7 @@ export class IndexSpace {
     this.checkWritable();
     const pending = this.umem.pendingBytes() + this.data.pendingBytes;
     if (pending + indexBytes + (pending > 0 ? fileBytes : 0) > PENDING_BYTES_MAX) {
-      throw new DaosError('OVERLOAD_RETRY', `${pending} bytes wait to become durable`);
+      throw new DaosError('OVERLOAD_RETRY', `${pending} bytes are waiting to become durable`);
     }
   }
 }

@@ -36,7 +36,7 @@ export class BodyReader {
 
   /** Throws DER_PROTO when bytes are left over. */
   finish(): void {
-    if (this.pos !== this.end) throw malformed('bytes behind the last field');
+    if (this.pos !== this.end) throw malformed('trailing bytes after the last field');
   }
 
   /** Throws DER_PROTO unless an array of exactly `count` elements comes next. */
@@ -191,7 +191,7 @@ export class BodyReader {
   }
 
   private byte(): number {
-    if (this.pos >= this.end) throw malformed('message ends early');
+    if (this.pos >= this.end) throw malformed('truncated message');
     return this.buf[this.pos++] as number;
   }
 
@@ -210,7 +210,7 @@ export class BodyReader {
   }
 
   private need(bytes: number): void {
-    if (bytes > this.end - this.pos) throw malformed('message ends early');
+    if (bytes > this.end - this.pos) throw malformed('truncated message');
   }
 }
 

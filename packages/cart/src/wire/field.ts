@@ -94,7 +94,7 @@ export function structType(fields: Readonly<Record<string, unknown>>): FieldType
 
 export function checkFieldNames(fields: object): void {
   for (const name of Object.keys(fields)) {
-    if (!/^[A-Za-z][A-Za-z0-9]*$/.test(name)) throw new TypeError(`"${name}" cannot name a field`);
+    if (!/^[A-Za-z][A-Za-z0-9]*$/.test(name)) throw new TypeError(`"${name}" is not a valid field name`);
   }
 }
 

@@ -65,7 +65,7 @@ export class Dtx {
   /** Serves DTX_ABORT. `version` is that of the sender's pool map. DER_INPROGRESS while the transaction is being prepared here. */
   async abort(place: DtxPlace, tried: DtxTry, version: number): Promise<void> {
     checkMapVersion(this.host, place, version);
-    if (this.underWay.has(tried.id)) throw new DaosError('INPROGRESS', `transaction ${dtxIdText(tried.id)} is under way`);
+    if (this.underWay.has(tried.id)) throw new DaosError('INPROGRESS', `transaction ${dtxIdText(tried.id)} is in progress`);
     try {
       await this.host.withShard(place, (shard) => abortHere(shard, tried));
     } catch (error) {
@@ -94,7 +94,7 @@ export class Dtx {
   /** This target knows a new map of the pool: nobody waits any longer for targets that do not serve any more. */
   mapChanged(pool: Uuid): void {
     // without a map, calls end by their deadlines
-    this.calls.mapChanged(pool).catch((error: unknown) => log.warn(`the map of pool ${pool} cannot be looked at: ${String(error)}`));
+    this.calls.mapChanged(pool).catch((error: unknown) => log.warn(`cannot read the map of pool ${pool}: ${String(error)}`));
     this.resync.mapChanged(pool);
   }
 

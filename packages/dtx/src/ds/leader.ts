@@ -211,7 +211,7 @@ export class DtxLeader {
     if (await takeBack(this.host, this.calls, place, { id, epoch }, participants.slice(1))) throw error;
     this.resync.hurry(place);
     if (isDaosError(error, 'TIMEDOUT')) throw error;
-    throw new DaosError('INPROGRESS', `transaction ${dtxIdText(id)} is not taken back everywhere yet`, { cause: error });
+    throw new DaosError('INPROGRESS', `transaction ${dtxIdText(id)} is not yet aborted on all participants`, { cause: error });
   }
 
   /** Nobody else has heard of this try: it is made again, at a fresh epoch, when another transaction is in its way. */
@@ -252,7 +252,7 @@ export class DtxLeader {
     const answers = await Promise.allSettled(serving.map((to) => this.calls.check(to, place, [{ id, epoch: 0n }])));
     const isGone = (standing?: DtxStanding): boolean => standing === DtxStanding.UNKNOWN || standing === DtxStanding.FORGOTTEN;
     if (answers.every((answer) => answer.status === 'fulfilled' && isGone(answer.value[0]))) return;
-    throw new DaosError('INPROGRESS', `something is left of an earlier sending of transaction ${dtxIdText(id)}`, { cause });
+    throw new DaosError('INPROGRESS', `an earlier attempt of transaction ${dtxIdText(id)} has not been cleaned up yet`, { cause });
   }
 
   private known(place: DtxPlace, id: DtxId): Promise<DtxKnown> {
@@ -264,7 +264,7 @@ export class DtxLeader {
     const { standing, epoch } = await this.known(place, id);
     if (standing === DtxStanding.UNKNOWN) return undefined;
     const what = `transaction ${dtxIdText(id)}`;
-    if (standing === DtxStanding.FORGOTTEN) throw new DaosError('EP_OLD', `${what} is older than what this target remembers`);
+    if (standing === DtxStanding.FORGOTTEN) throw new DaosError('EP_OLD', `${what} is older than the transaction history of this target`);
     if (standing !== DtxStanding.COMMITTED) throw new DaosError('INPROGRESS', `${what} is not decided yet`);
     await this.host.withShard(place, (shard) => shard.flush());
     return epoch;
@@ -300,5 +300,5 @@ function markCommittable(shard: DtxShard, id: DtxId): void {
 /** A target that does not answer is no matter between it and the client, who shall look at the pool map and try again. */
 function silenceOf({ rank, target }: DtxParticipant, error: unknown): unknown {
   if (!isDaosError(error, ...SILENT)) return error;
-  return new DaosError('TIMEDOUT', `rank ${rank} target ${target}, which takes part, does not answer: ${error.detail}`, { cause: error });
+  return new DaosError('TIMEDOUT', `participant rank ${rank} target ${target} is not responding: ${error.detail}`, { cause: error });
 }

@@ -12,7 +12,7 @@ const LOOK_MS = 5;
  */
 export function checkMapVersion(host: DtxHost, place: DtxPlace, version: number): void {
   const known = host.mapVersion(place);
-  if (version < known) throw new DaosError('STALE', `pool map version ${version}, this target has ${known}`);
+  if (version < known) throw new DaosError('STALE', `stale pool map version ${version}: this target has ${known}`);
 }
 
 /**
@@ -23,7 +23,7 @@ export async function mapVersionComes(host: DtxHost, place: DtxPlace, version: n
   const { clock } = host;
   const endMs = clock.monotonicMs() + WAIT_MS_MAX;
   while (host.mapVersion(place) < version) {
-    if (clock.monotonicMs() >= endMs) throw new DaosError('INPROGRESS', `this target does not know version ${version} of the pool map yet`);
+    if (clock.monotonicMs() >= endMs) throw new DaosError('INPROGRESS', `this target has not received pool map version ${version} yet`);
     await new Promise<void>((resolve) => {
       clock.setTimer(LOOK_MS, resolve);
     });

@@ -78,7 +78,7 @@ function encode(participants: readonly DtxParticipant[], isWide: boolean): DtxMe
 export function participantsDecode({ targetCount, bytes }: DtxMembership): DtxParticipant[] {
   const { buffer, byteOffset, length } = bytes;
   if (length === 0 || length !== targetCount * WORDS * 4) {
-    throw new DaosError('IO', `a transaction of ${targetCount} targets names them in ${length} bytes`);
+    throw new DaosError('IO', `malformed participant list: ${targetCount} targets in ${length} bytes`);
   }
   const view = new DataView(buffer, byteOffset, length);
   const word = (i: number): number => view.getUint32(4 * i);

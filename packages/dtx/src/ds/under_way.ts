@@ -23,7 +23,7 @@ export class DtxUnderWay {
 
   /** Give the result to `end`. DER_INPROGRESS when it is under way already. */
   begin(id: DtxId): DtxWork {
-    if (this.has(id)) throw new DaosError('INPROGRESS', `transaction ${dtxIdText(id)} is under way`);
+    if (this.has(id)) throw new DaosError('INPROGRESS', `transaction ${dtxIdText(id)} is in progress`);
     const work = new DtxWork(id);
     this.works.add(work.key, work);
     return work;

@@ -236,7 +236,7 @@ export class SimShard implements DtxShard {
       if (known?.epoch === epoch && !handle.hasFailed) return known;
       throw new DaosError(this.committed.has(name) ? 'ALREADY' : 'AGAIN', `transaction ${name} was taken back or committed`);
     }
-    if (this.committed.has(name)) throw new DaosError('ALREADY', `transaction ${name} was committed before`);
+    if (this.committed.has(name)) throw new DaosError('ALREADY', `transaction ${name} was already committed`);
     if (known) {
       const der = known.epoch > epoch ? 'INPROGRESS' : known.epoch < epoch ? 'TX_ID_REUSED' : 'MISC';
       throw new DaosError(der, `transaction ${name} is open`);

@@ -102,7 +102,7 @@ function better(a: ObjQueryResult, b: ObjQueryResult, max: boolean): ObjQueryRes
 }
 
 function integerKey(key: Uint8Array): bigint {
-  if (key.length !== 8) throw new DaosError('IO', `a query was answered with an integer key of ${key.length} bytes`);
+  if (key.length !== 8) throw new DaosError('IO', `a query returned an integer key of ${key.length} bytes`);
   return new DataView(key.buffer, key.byteOffset, 8).getBigUint64(0, true);
 }
 

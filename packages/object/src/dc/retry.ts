@@ -180,7 +180,7 @@ async function metered<Req, Rep>(
 function accepted<Req, Rep extends ObjAnswer>(call: ShardCall<Req, Rep>, result: CallResult<Rep>): CallResult<Rep> {
   const { pool } = call.obj.cont;
   const { mapVersion, enqueueId } = result.output;
-  if (enqueueId !== 0) throw new Overloaded(`${where(call)}: too many requests wait on the target`, enqueueId);
+  if (enqueueId !== 0) throw new Overloaded(`${where(call)}: too many requests are queued on the target`, enqueueId);
   if (mapVersion > pool.mapVersion) pool.noteMapVersion(mapVersion);
   return result;
 }
@@ -219,9 +219,13 @@ async function retry<Req, Rep extends ObjAnswer>(
     if (isIdRefused(error)) {
       // made again under another id it could undo what others have written since
       if (mayBeMade)
-        throw new DaosError('EP_OLD', `${where(call)}: nobody can tell any more whether it was made; look before you repeat it`, {
-          cause: error,
-        });
+        throw new DaosError(
+          'EP_OLD',
+          `${where(call)}: the outcome can no longer be determined; check whether it was applied before retrying`,
+          {
+            cause: error,
+          },
+        );
       if (renamed) throw new DaosError('IO', `${where(call)}: the id of the modification was refused twice`, { cause: error });
       renamed = true;
       dti = newDti(obj);

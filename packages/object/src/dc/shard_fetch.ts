@@ -84,7 +84,7 @@ export async function fetchFrom(
       },
       seen,
     );
-    if (output.iods.length !== iods.length) throw new DaosError('PROTO', 'a fetch was answered with another number of values');
+    if (output.iods.length !== iods.length) throw new DaosError('PROTO', 'a fetch returned an unexpected number of values');
     if (options.sizeOnly) return output.iods.map((found, i) => sizesOf(iods[i] as Iod, found));
     try {
       return new FetchReader(obj, output, data).read(iods, into, sink);
@@ -129,7 +129,7 @@ function presentOf(iod: Iod, found: ObjFetchedIod): readonly number[] {
     const offset = present[i + 1] as number;
     const count = present[i + 2] as number;
     if (!recx || offset < 0 || count <= 0 || BigInt(offset) + BigInt(count) > recx.nr) {
-      throw new DaosError('PROTO', 'a fetch was answered with records that were not asked for');
+      throw new DaosError('PROTO', 'a fetch returned records that were not requested');
     }
   }
   return present;
@@ -173,13 +173,13 @@ class FetchReader {
       const found = this.output.iods[i] as ObjFetchedIod;
       return iod.type === IodType.SINGLE ? this.single(found) : this.array(iod, found, into[i], sink);
     });
-    if (this.at !== this.data.length) throw new DaosError('PROTO', 'a fetch reply has bytes that no value claims');
+    if (this.at !== this.data.length) throw new DaosError('PROTO', 'a fetch reply has trailing bytes');
     return all;
   }
 
   private take(length: number): Uint8Array {
     const end = this.at + length;
-    if (end > this.data.length) throw new DaosError('PROTO', 'a fetch reply ends early');
+    if (end > this.data.length) throw new DaosError('PROTO', 'a fetch reply is truncated');
     const bytes = this.at === 0 && end === this.data.length ? this.data : this.data.subarray(this.at, end);
     this.at = end;
     return bytes;
@@ -202,7 +202,7 @@ class FetchReader {
     if ((iod.size > 0 && iod.size < found.size) || (into && into.length < wanted)) {
       throw new DaosError(
         'REC2BIG',
-        `records of object ${objectIdToString(this.obj.oid)} have ${found.size} bytes, more than the buffer takes`,
+        `records of object ${objectIdToString(this.obj.oid)} have ${found.size} bytes, more than fit in the buffer`,
       );
     }
     const recxs = presentRecxs(iod, found);
@@ -239,7 +239,7 @@ class FetchReader {
     to = bytes.length,
   ): void {
     if (!checksums || !checksummer.matches(bytes, checksums, index * checksummer.algorithm.length, from, to)) {
-      throw new DaosError('CSUM', `data of object ${objectIdToString(this.obj.oid)} do not match their checksum`);
+      throw new DaosError('CSUM', `data of object ${objectIdToString(this.obj.oid)} does not match its checksum`);
     }
   }
 }

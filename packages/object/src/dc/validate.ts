@@ -21,7 +21,7 @@ export function checkKey(key: Uint8Array, flavour: KeyFlavour, what: 'dkey' | 'a
     throw new DaosError('INVAL', `this object's ${what}s are 64-bit integers of 8 bytes, got ${length} bytes`);
   }
   const max = flavour === 'lexical' ? LEXICAL_KEY_BYTES_MAX : KEY_BYTES_MAX;
-  if (length > max) throw new DaosError('KEY2BIG', `${what} of ${length} bytes, at most ${max} are possible`);
+  if (length > max) throw new DaosError('KEY2BIG', `${what} of ${length} bytes exceeds the limit of ${max}`);
 }
 
 export function checkDkey(obj: DcObject, dkey: Uint8Array): void {
@@ -83,9 +83,9 @@ export function checkPunchFlags(flags: number): void {
 }
 
 function checkFlags(flags: number, allowed: number, what: string): void {
-  if ((flags & ~allowed) !== 0) throw new DaosError('INVAL', `condition flags 0x${flags.toString(16)} do not fit ${what}`);
+  if ((flags & ~allowed) !== 0) throw new DaosError('INVAL', `condition flags 0x${flags.toString(16)} are not valid for ${what}`);
   if ((flags & Cond.PER_AKEY) !== 0 && (flags & AKEY_CONDITIONS) !== 0) {
-    throw new DaosError('INVAL', 'conditions per akey exclude akey conditions of the whole call');
+    throw new DaosError('INVAL', 'per-akey conditions cannot be combined with akey conditions on the whole call');
   }
 }
 
@@ -93,10 +93,10 @@ function checkIods(obj: DcObject, iods: readonly Iod[]): void {
   if (iods.length === 0) throw new DaosError('INVAL', 'no akey was given');
   for (const iod of iods) {
     checkAkey(obj, iod.akey);
-    if (!(iod.size >= 0) || !Number.isSafeInteger(iod.size)) throw new DaosError('INVAL', `value size ${iod.size}`);
+    if (!(iod.size >= 0) || !Number.isSafeInteger(iod.size)) throw new DaosError('INVAL', `invalid value size ${iod.size}`);
     if (iod.type === IodType.ARRAY) checkRecxs(iod.recxs);
-    else if (iod.type !== IodType.SINGLE) throw new DaosError('INVAL', `value type ${iod.type}`);
-    else if (iod.recxs.length > 0) throw new DaosError('INVAL', 'a single value has no extents');
+    else if (iod.type !== IodType.SINGLE) throw new DaosError('INVAL', `invalid value type ${iod.type}`);
+    else if (iod.recxs.length > 0) throw new DaosError('INVAL', 'a single value cannot have extents');
   }
 }
 
@@ -118,7 +118,7 @@ function checkOverlap(recxs: readonly Recx[]): void {
   const sorted = [...recxs].sort((a, b) => (a.idx < b.idx ? -1 : a.idx > b.idx ? 1 : 0));
   let end = 0n;
   for (const { idx, nr } of sorted) {
-    if (idx < end) throw new DaosError('INVAL', `extent {${idx},${nr}} overlaps another one of the same akey`);
+    if (idx < end) throw new DaosError('INVAL', `extent {${idx},${nr}} overlaps another extent of the same akey`);
     end = idx + nr;
   }
 }

@@ -122,7 +122,8 @@ class Comparison {
     const [rank, other] = [this.a, this.b].map((obj) => obj.placesOf(dkey ? obj.groupOf(dkey) : 0)[0]?.rank);
     return new DaosError(
       'MISMATCH',
-      `${this.a.subject}: its ${this.a.erasure ? 'cells' : `replicas on ranks ${rank} and ${other}`} have other ${what}${keys.length > 0 ? ` below ${keys.join('/')}` : ''}`,
+      `${this.a.subject}: its ${this.a.erasure ? 'cells' : `replicas on ranks ${rank} and ${other}`} have different ` +
+        `${what}${keys.length > 0 ? ` below ${keys.join('/')}` : ''}`,
     );
   }
 }

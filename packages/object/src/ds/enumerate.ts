@@ -15,7 +15,7 @@ function rangeOf(input: ObjEnumerateIn, admitted: AdmittedRead): EpochRange {
 }
 
 function limitOf(input: ObjEnumerateIn): number {
-  if (input.limit === 0) throw new DaosError('INVAL', 'a listing of no entries');
+  if (input.limit === 0) throw new DaosError('INVAL', 'a listing must request at least one entry');
   return Math.min(input.limit, PAGE_ITEMS_MAX);
 }
 

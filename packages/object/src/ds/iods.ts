@@ -14,7 +14,7 @@ const NO_RECXS: readonly Recx[] = [];
 /** Descriptors as VOS takes them. Throws DER_INVAL for one that no client library would send. */
 export function iodsOf(input: Pick<ObjValuesIn, 'dkey' | 'iods'>, { flavours, unit }: ObjPart): ShardIod[] {
   const { iods } = input;
-  if (iods.length > IODS_MAX) throw new DaosError('INVAL', `${iods.length} descriptors in one request`);
+  if (iods.length > IODS_MAX) throw new DaosError('INVAL', `invalid number of descriptors in one request: ${iods.length}`);
   checkKey(input.dkey, flavours.dkey, 'dkey');
   const out: ShardIod[] = [];
   for (const iod of iods) {
@@ -30,7 +30,7 @@ export function iodsOf(input: Pick<ObjValuesIn, 'dkey' | 'iods'>, { flavours, un
 function partOf({ akey, size, recxs, flags }: ObjIod, { oid }: UnitOid): ShardIod {
   const wholeSize = Number(recxs[0]);
   const isPart = recxs.length === 1 && objectIdClass(oid).kind === 'ec' && size > 0 && size < wholeSize && wholeSize <= SIZE_MAX;
-  if (!isPart) throw new DaosError('INVAL', 'a single value has no extents');
+  if (!isPart) throw new DaosError('INVAL', 'a single value cannot have extents');
   return { akey, type: IodType.SINGLE, size, recxs: NO_RECXS, flags, wholeSize };
 }
 
@@ -54,7 +54,7 @@ function typeOf(iod: ObjIod): IodType {
 function recxsOf(iod: ObjIod, unit: UnitOid): readonly Recx[] {
   const { recxs } = iod;
   if (iod.type === IodType.SINGLE) {
-    if (recxs.length > 0) throw new DaosError('INVAL', 'a single value has no extents');
+    if (recxs.length > 0) throw new DaosError('INVAL', 'a single value cannot have extents');
     return NO_RECXS;
   }
   if (recxs.length === 0 || recxs.length % 2 !== 0) throw new DaosError('INVAL', 'an array descriptor needs extents');
@@ -122,7 +122,7 @@ export function checksumsOf(
     const bytes = input.iods[i]?.checksums;
     if (iod.size === 0) return undefined;
     if (bytes?.length !== valueChecksumCount(chunkBytes, iod) * length) {
-      throw new DaosError('CSUM', `checksums of value ${i} are missing or have a wrong length`);
+      throw new DaosError('CSUM', `checksums of value ${i} are missing or have the wrong length`);
     }
     return { type, chunkBytes, length, bytes };
   });

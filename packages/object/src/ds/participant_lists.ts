@@ -40,7 +40,10 @@ export class ParticipantLists {
 
   private read(words: readonly number[]): ParticipantList {
     if (words.length > 3 * TX_TARGETS_MAX) {
-      throw new DaosError('INVAL', `a transaction has at most ${TX_TARGETS_MAX} targets, not ${Math.ceil(words.length / 3)}: split it`);
+      throw new DaosError(
+        'INVAL',
+        `a transaction can have at most ${TX_TARGETS_MAX} targets, not ${Math.ceil(words.length / 3)}: split it`,
+      );
     }
     if (words.length === 0 || words.length % 3 !== 0) throw unnamed();
     const participants = new Map<number, DtxParticipant>();
@@ -56,7 +59,7 @@ export class ParticipantLists {
 }
 
 export function unnamed(): DaosError {
-  return new DaosError('PROTO', 'a modification does not name its targets, the leader first');
+  return new DaosError('PROTO', 'a modification must list its targets, with the leader first');
 }
 
 function isSame(a: readonly number[], b: readonly number[]): boolean {

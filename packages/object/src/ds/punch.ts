@@ -17,7 +17,7 @@ export async function servePunch(target: ObjTarget, write: ObjWrite<PunchKeys & 
   const { head, dkey, akeys } = input;
   const looked = target.admitWrite(head);
   const admitted = looked instanceof Promise ? await looked : looked;
-  if ((head.apiFlags & ~Cond.PUNCH) !== 0) throw new DaosError('INVAL', 'flags do not belong to a punch');
+  if ((head.apiFlags & ~Cond.PUNCH) !== 0) throw new DaosError('INVAL', 'invalid flags for a punch');
   const keys = { ...(dkey && { dkey }), ...(akeys && { akeys }) };
   checkPunchKeys(keys, admitted);
   const {

@@ -18,7 +18,7 @@ export function serveUpdate(target: ObjTarget, write: ObjWrite<ObjUpdateIn>): Pr
 
 function receive(target: ObjTarget, write: ObjWrite<ObjUpdateIn>, admitted: Admitted): Promise<RpcReply<ObjAnswer>> {
   const { request } = write;
-  if ((request.input.head.apiFlags & ~CONDITIONS) !== 0) throw new DaosError('INVAL', 'flags do not belong to an update');
+  if ((request.input.head.apiFlags & ~CONDITIONS) !== 0) throw new DaosError('INVAL', 'invalid flags for an update');
   const coming = request.data();
   if (!(coming instanceof Promise)) return verify(target, write, admitted, coming, false);
   const startMs = performance.now();

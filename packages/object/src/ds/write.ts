@@ -76,7 +76,7 @@ export class LeaderWrite<Req extends WriteIn> implements ObjWrite<Req> {
       participants,
     } = request.input;
     if (epoch !== 0n && epoch !== EPOCH_MAX && (flags & ObjFlag.NOT_AFTER) === 0) {
-      throw new DaosError('NOSYS', 'the target that leads a modification chooses its epoch');
+      throw new DaosError('NOSYS', 'the epoch of a modification must be chosen by its leader');
     }
     if (participants) {
       const list = target.lists.of(participants);
@@ -147,7 +147,7 @@ export class LeaderWrite<Req extends WriteIn> implements ObjWrite<Req> {
 }
 
 function tooLate({ epoch }: ObjHead): DaosError {
-  return new DaosError('EP_RO', `the leases of a modification have ended with epoch ${epoch}`);
+  return new DaosError('EP_RO', `the leases of a modification expired at epoch ${epoch}`);
 }
 
 /** The head of a request as its leader sends it on. The leader has judged the conditions. */

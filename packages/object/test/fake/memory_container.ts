@@ -54,7 +54,7 @@ export class MemoryContainer implements VosObjects {
   dtxCheck({ hlc }: DtxId): DtxStatus {
     const known = this.transactions.get(hlc);
     if (known === undefined) throw new DaosError('NONEXIST', 'an unknown transaction');
-    if (known === 'under way') throw new DaosError('INPROGRESS', 'a transaction that is under way');
+    if (known === 'under way') throw new DaosError('INPROGRESS', 'a transaction that is in progress');
     return { state: 'committed', epoch: known, version: 0 };
   }
 

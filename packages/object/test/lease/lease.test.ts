@@ -202,7 +202,7 @@ describe('a lease', () => {
     await begin();
     await acquire();
     system.targets.onCall = () => {
-      throw new DaosError('NOSYS', 'the target that leads a modification chooses its epoch');
+      throw new DaosError('NOSYS', 'the epoch of a modification must be chosen by its leader');
     };
     expect(await insert('new')).toBeUndefined();
     system.targets.onCall = (name) => void calls.push(name);

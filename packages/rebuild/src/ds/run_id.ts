@@ -23,5 +23,5 @@ export function runText({ version, op, term, generation }: RunId): string {
 /** DER_NOSYS for an operation that engines do not know. */
 export function opOf({ op }: RunId): RebuildOp {
   if (op === 0 || op === 1 || op === 2) return op;
-  throw new DaosError('NOSYS', `operation ${op} of rebuilds is not supported`);
+  throw new DaosError('NOSYS', `rebuild operation ${op} is not supported`);
 }

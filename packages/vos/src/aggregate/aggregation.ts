@@ -66,7 +66,7 @@ export class Aggregation {
     range: EpochRange,
     private readonly options: AggregateOptions,
   ) {
-    assert(range.lo < range.hi && range.hi < EPOCH_MAX, `aggregation of epochs ${range.lo} to ${range.hi}`);
+    assert(range.lo < range.hi && range.hi < EPOCH_MAX, `invalid epoch range for aggregation: ${range.lo} to ${range.hi}`);
     const flags = options.flags ?? 0;
     const pacer = new Pacer(container.store.umem, () => this.checkMayGoOn(), options);
     const outcome = { isBusy: false, isOutOfSpace: false, checksumErrors: 0, contradictions: [] };
@@ -112,7 +112,7 @@ export class Aggregation {
       if (contradictions.length > 0) {
         throw new DaosError(
           'DATA_LOSS',
-          `${contradictions.length} merges were stopped and their extents left as they are, since ${contradictions[0]}`,
+          `${contradictions.length} merges were aborted and their extents left unchanged because ${contradictions[0]}`,
         );
       }
       if (checksumErrors > 0)

@@ -97,7 +97,7 @@ export class Pacer {
     }
     await new Promise((resolve) => setImmediate(resolve));
     const answer = await hook?.();
-    if (answer === 'stop' || signal?.aborted) throw new DaosError('OP_CANCELED', 'the work was stopped between two slices');
+    if (answer === 'stop' || signal?.aborted) throw new DaosError('OP_CANCELED', 'the task was stopped between slices');
     this.check();
     umem.checkWritable();
     this.pace = answer ?? 'tight';

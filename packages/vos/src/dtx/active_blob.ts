@@ -61,9 +61,9 @@ export function activeEncode(dtx: ActiveDtx): Uint8Array {
 /** DER_DF_INCOMPT for a format that this program does not know, DER_IO for anything that is not such a row. */
 export function activeDecode(bytes: Uint8Array): ActiveDtx {
   const view = viewOf(bytes);
-  if (bytes.length < FIXED_BYTES + 4 || view.getUint32(0) !== MAGIC) throw damaged('no such row');
+  if (bytes.length < FIXED_BYTES + 4 || view.getUint32(0) !== MAGIC) throw damaged('bad header');
   const format = view.getUint8(4);
-  if (format !== FORMAT && format !== FORMAT_STAGED) throw new DaosError('DF_INCOMPT', `format ${format} of an open transaction`);
+  if (format !== FORMAT && format !== FORMAT_STAGED) throw new DaosError('DF_INCOMPT', `unsupported active transaction format ${format}`);
   const uuid = uuidFromBytes(bytes.slice(8, 24));
   const hlc = view.getBigUint64(24);
   const owner = view.getUint32(72);
@@ -93,7 +93,7 @@ export function activeDecode(bytes: Uint8Array): ActiveDtx {
   if (count * RECORD_BYTES_MIN > bytes.length - at) throw damaged(`${count} records in ${bytes.length} bytes`);
   for (let i = 0; i < count; i++) at = decodeRecord(dtx, bytes, view, at);
   if (format === FORMAT_STAGED) dtx.staged = bytes.slice(at);
-  else if (at !== bytes.length) throw damaged('bytes behind the last record');
+  else if (at !== bytes.length) throw damaged('trailing bytes after the last record');
   return dtx;
 }
 
@@ -117,12 +117,12 @@ function encodeRecord({ kind, place, epoch, minor, lo, hi }: DtxRecord, bytes: U
 }
 
 function decodeRecord(dtx: ActiveDtx, bytes: Uint8Array, view: DataView, start: number): number {
-  if (start + RECORD_BYTES_MIN > bytes.length) throw damaged('a record is cut');
+  if (start + RECORD_BYTES_MIN > bytes.length) throw damaged('truncated record');
   const kind = KINDS[view.getUint8(start)];
   const keyBytes = view.getUint16(start + 1);
   const isExtent = kind === 'extent';
   const end = start + RECORD_BYTES_MIN + keyBytes + (isExtent ? 16 : 0);
-  if (kind === undefined || keyBytes === 0 || keyBytes > INDEX_KEY_BYTES_MAX || end > bytes.length) throw damaged('a record is none');
+  if (kind === undefined || keyBytes === 0 || keyBytes > INDEX_KEY_BYTES_MAX || end > bytes.length) throw damaged('invalid record');
   const indexKey = bytes.slice(start + 3, start + 3 + keyBytes);
   const at = start + 3 + keyBytes;
   const lo = isExtent ? view.getBigUint64(at + 10) : 0n;

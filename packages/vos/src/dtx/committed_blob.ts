@@ -22,7 +22,7 @@ export const COMMITTED_BLOB_ENTRIES_MAX = 4096;
 export function committedBlobEncode(entries: readonly CommittedDtx[]): Uint8Array {
   const count = entries.length;
   if (count === 0 || count > COMMITTED_BLOB_ENTRIES_MAX) {
-    throw new DaosError('INVAL', `a batch of ${count} committed transactions: give 1 to ${COMMITTED_BLOB_ENTRIES_MAX}`);
+    throw new DaosError('INVAL', `invalid batch size of ${count} committed transactions: must be 1 to ${COMMITTED_BLOB_ENTRIES_MAX}`);
   }
   const batch = new CommittedBatch(count);
   for (const { uuid, hlc, epoch, commitTime } of entries) batch.add(uuid, hlc, epoch, commitTime);
@@ -92,11 +92,11 @@ export class CommittedBlobReader {
 
   constructor(private readonly bytes: Uint8Array) {
     const view = viewOf(bytes);
-    if (bytes.length < HEAD_BYTES || view.getUint32(0) !== MAGIC) throw damaged('it is none');
-    if (bytes[4] !== FORMAT) throw damaged(`it has format ${bytes[4]}, this program knows format ${FORMAT}`);
+    if (bytes.length < HEAD_BYTES || view.getUint32(0) !== MAGIC) throw damaged('bad header');
+    if (bytes[4] !== FORMAT) throw damaged(`it has format ${bytes[4]}; this release supports format ${FORMAT}`);
     const count = view.getUint32(8);
     if (count === 0 || count > COMMITTED_BLOB_ENTRIES_MAX || bytes.length !== HEAD_BYTES + count * ENTRY_BYTES) {
-      throw damaged(`it counts ${count} entries in ${bytes.length} bytes`);
+      throw damaged(`it declares ${count} entries in ${bytes.length} bytes`);
     }
     this.view = view;
     this.count = count;

@@ -20,7 +20,7 @@ export function dtxIdParse(text: string): DtxId {
   const uuid = text.slice(0, UUID_CHARS);
   const hlc = text.slice(UUID_CHARS + 1);
   if (text[UUID_CHARS] !== '.' || !isUuid(uuid) || !HLC_RE.test(hlc)) {
-    throw new DaosError('INVAL', `"${text}" is no transaction id: give UUID.HLC, the HLC in hexadecimal`);
+    throw new DaosError('INVAL', `"${text}" is not a transaction ID: expected UUID.HLC, with the HLC in hexadecimal`);
   }
   return { uuid: uuid.toLowerCase(), hlc: BigInt(/^0x/i.test(hlc) ? hlc : `0x${hlc}`) };
 }

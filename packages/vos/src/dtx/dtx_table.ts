@@ -118,12 +118,12 @@ export class DtxTable implements OpenTransactions {
       return;
     }
     if (handle.epoch <= this.modBound()) {
-      throw new DaosError('TX_RESTART', `epoch ${handle.epoch} is older than what was promised not to change`);
+      throw new DaosError('TX_RESTART', `epoch ${handle.epoch} is not above the bound below which modifications are rejected`);
     }
     this.checkOpen(handle);
     if (handle.owner === 0 && handle.opSeq === 0 && handle.id) this.checkId(handle.id, handle.epoch);
     const openCount = this.owners.size + this.starting.size;
-    if (openCount >= ACTIVE_MAX) throw new DaosError('INPROGRESS', `${openCount} transactions are open`);
+    if (openCount >= ACTIVE_MAX) throw new DaosError('INPROGRESS', `too many active transactions (${openCount})`);
     handle.opSeq++;
     if (handle.coCommit.length > 0 && handle.opSeq === 1) this.commit(handle.coCommit);
   }
@@ -138,7 +138,7 @@ export class DtxTable implements OpenTransactions {
     const other = this.owners.get(holds.hinders(handle.owner, nameOfObject(oid), dkey && nameOfKey(dkey)) ?? 0);
     if (!other) return;
     if (handle.waitFor.length < DTX_REFRESH_MAX) handle.waitFor.push(other.id);
-    throw new DaosError('INPROGRESS', `transaction ${dtxIdText(other.id)} holds what is to be modified`);
+    throw new DaosError('INPROGRESS', `the modification conflicts with active transaction ${dtxIdText(other.id)}`);
   }
 
   /** True for a transaction whose only modification needs no look at others: it can be made in any way, and then `committedAtOnce`. */
@@ -195,7 +195,7 @@ export class DtxTable implements OpenTransactions {
     const dtx = found && (!handle.id || dtxIdEquals(found.id, handle.id)) ? found : undefined;
     if (dtx && !dtx.has(DtxFlag.PARTIAL_COMMITTED)) return;
     const what = `transaction ${handle.id ? dtxIdText(handle.id) : owner}`;
-    if (!dtx && !(handle.id && this.committed.has(handle.id))) throw new DaosError('AGAIN', `${what} was aborted or taken back`);
+    if (!dtx && !(handle.id && this.committed.has(handle.id))) throw new DaosError('AGAIN', `${what} was aborted or rolled back`);
     handle.wasCommitted = true;
     throw new DaosError('ALREADY', `${what} was committed before this modification`);
   }
@@ -318,9 +318,9 @@ export class DtxTable implements OpenTransactions {
       const committedAt = this.committed.epochOf(id);
       if (committedAt !== undefined) return { state: 'committed', epoch: committedAt, version: 0 };
       if (this.starting.size > 0 && this.starting.has(dtxIdText(id))) {
-        throw new DaosError('INPROGRESS', `transaction ${dtxIdText(id)} is about to write for the first time`);
+        throw new DaosError('INPROGRESS', `transaction ${dtxIdText(id)} is starting its first write`);
       }
-      if (!this.committed.isIndexed) throw new DaosError('INPROGRESS', 'committed transactions are still being read');
+      if (!this.committed.isIndexed) throw new DaosError('INPROGRESS', 'the committed transaction table is still loading');
       throw new DaosError('NONEXIST', `transaction ${dtxIdText(id)} is not known`);
     }
     if (dtx.has(DtxFlag.PARTIAL_COMMITTED)) return { state: 'committed', epoch: dtx.epoch, version: dtx.version };
@@ -352,7 +352,7 @@ export class DtxTable implements OpenTransactions {
   /** Marks an entry corrupted or orphaned: exactly one (DER_INVAL). DER_NONEXIST, DER_NO_PERM when it is decided. */
   setFlags(id: DtxId, flags: number): void {
     if (flags !== DtxFlag.CORRUPTED && flags !== DtxFlag.ORPHAN) {
-      throw new DaosError('INVAL', `flags ${flags} of a transaction: either corrupted or orphan`);
+      throw new DaosError('INVAL', `invalid transaction flags ${flags}: must be either corrupted or orphan`);
     }
     const dtx = this.undecided(id);
     this.rows.changed(dtx);
@@ -384,7 +384,7 @@ export class DtxTable implements OpenTransactions {
     const open = this.find(id);
     const old = open ?? (this.starting.size > 0 ? this.starting.get(dtxIdText(id)) : undefined);
     if (!old) {
-      if (this.committed.has(id)) throw new DaosError('ALREADY', `transaction ${dtxIdText(id)} was committed before`);
+      if (this.committed.has(id)) throw new DaosError('ALREADY', `transaction ${dtxIdText(id)} was already committed`);
       return;
     }
     const what = `transaction ${dtxIdText(id)} is open at epoch ${old.epoch}`;

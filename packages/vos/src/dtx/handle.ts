@@ -109,7 +109,7 @@ export class DtxHandle {
   constructor(params: DtxParams) {
     const { epoch, epochBound = epoch, modificationCount = 1 } = params;
     if (!Number.isInteger(modificationCount) || modificationCount < 0) {
-      throw new DaosError('INVAL', `a transaction of ${modificationCount} modifications`);
+      throw new DaosError('INVAL', `invalid modification count ${modificationCount} for a transaction`);
     }
     this.id = params.id;
     this.epoch = epoch;

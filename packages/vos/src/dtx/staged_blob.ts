@@ -51,7 +51,7 @@ export function stagedDecode(bytes: Uint8Array, oid: UnitOid, epoch: Epoch): Vos
     return decode(bytes, oid, epoch);
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;
-    throw new DaosError('IO', 'a staged update is damaged: it ends early', { cause: error });
+    throw new DaosError('IO', 'a staged update is damaged: it is truncated', { cause: error });
   }
 }
 
@@ -108,7 +108,7 @@ function flavoursOf(bits: number): KeyFlavours {
   let flavours = known.get(bits);
   if (flavours) return flavours;
   const [dkey, akey] = [FLAVOURS[bits & 3], FLAVOURS[(bits >> 2) & 3]];
-  if (!dkey || !akey) throw new DaosError('IO', `a staged update is damaged: flavours ${bits}`);
+  if (!dkey || !akey) throw new DaosError('IO', `a staged update is damaged: invalid key types ${bits}`);
   flavours = (bits & FLAT) === 0 ? { dkey, akey } : { dkey, akey, isFlat: true };
   known.set(bits, flavours);
   return flavours;

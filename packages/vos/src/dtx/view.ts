@@ -114,7 +114,7 @@ export class DtxView implements LogViewer {
   private damaged(isLog: boolean, error: 'DATA_LOSS' | 'TX_UNCERTAIN', dtx: ActiveDtx): Availability {
     if (this.isWriter && !isLog) return Availability.SHOWN;
     if (this.intent === Intent.MIGRATION || this.handle?.isMigration) return Availability.HIDDEN;
-    throw new DaosError(error, `what transaction ${dtxIdText(dtx.id)} wrote cannot be trusted`);
+    throw new DaosError(error, `the writes of transaction ${dtxIdText(dtx.id)} cannot be trusted`);
   }
 
   private wait(dtx: ActiveDtx): Availability {

@@ -68,7 +68,7 @@ export class IncarnationLog {
     for (let i = 0; i < count; i++) {
       const entry = at + i * ENTRY_BYTES;
       const epoch = view.getBigUint64(entry);
-      if (i > 0 && epoch <= (log.epochs[i - 1] as Epoch)) throw damaged(`epoch ${epoch} behind ${log.epochs[i - 1]}`);
+      if (i > 0 && epoch <= (log.epochs[i - 1] as Epoch)) throw damaged(`epoch ${epoch} follows ${log.epochs[i - 1]}`);
       log.insert(i, epoch, view.getUint32(entry + 8), view.getUint32(entry + 12));
     }
     log.notePlain();
@@ -220,7 +220,7 @@ export class IncarnationLog {
     if (isSameKind) return isPunch || minor <= updated ? LogAction.NONE : LogAction.CHANGE;
     if (minor <= updated || minor <= punched) {
       const what = isPunch ? 'a punch' : 'an update';
-      throw new DaosError('NO_PERM', `${what} at epoch ${epoch}, at which there is the opposite already`);
+      throw new DaosError('NO_PERM', `${what} at epoch ${epoch}conflicts with the opposite operation at the same epoch`);
     }
     return LogAction.CHANGE;
   }

@@ -81,17 +81,17 @@ function intentOf(flags: number, handle: DtxHandle | undefined): Intent {
 }
 
 function rangeOf({ lo, hi }: EpochRange, expr: EpochExpr): EpochRange {
-  if (lo < 0n || hi > EPOCH_MAX) throw new DaosError('INVAL', `epoch range ${lo}..${hi}`);
+  if (lo < 0n || hi > EPOCH_MAX) throw new DaosError('INVAL', `invalid epoch range ${lo}..${hi}`);
   switch (expr) {
     case EpochExpr.LE:
       return { lo: 0n, hi };
     case EpochExpr.GE:
       return { lo, hi: EPOCH_MAX };
     case EpochExpr.EQ:
-      if (lo !== hi) throw new DaosError('INVAL', `exactly one epoch, not ${lo}..${hi}`);
+      if (lo !== hi) throw new DaosError('INVAL', `expected a single epoch, not ${lo}..${hi}`);
       return { lo, hi };
     default:
-      if (lo > hi) throw new DaosError('INVAL', `epoch range ${lo}..${hi}`);
+      if (lo > hi) throw new DaosError('INVAL', `invalid epoch range ${lo}..${hi}`);
       return { lo, hi };
   }
 }

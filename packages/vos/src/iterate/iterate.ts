@@ -47,7 +47,7 @@ export async function vosIterate(
   handle?: DtxHandle,
 ): Promise<void> {
   if (isRecursive && type === VosIterType.COUUID)
-    throw new DaosError('NOSYS', 'an iteration from containers down: open each, and iterate in it');
+    throw new DaosError('NOSYS', 'recursive iteration over containers is not supported: open each container and iterate within it');
   const start = placeDecode(anchors[ANCHOR_OF[type]]);
   const opened = openLevel(params, type, handle);
   if (!opened) {
@@ -180,7 +180,7 @@ export class VosIterator {
   /** DER_NONEXIST when what is above the level does not exist; what `vosIterate` throws. */
   static prepare(params: VosIterParams, type: VosIterType, handle?: DtxHandle): VosIterator {
     const opened = openLevel(params, type, handle);
-    if (!opened) throw new DaosError('NONEXIST', 'what is above the entries does not exist');
+    if (!opened) throw new DaosError('NONEXIST', 'the parent of the entries does not exist');
     return new VosIterator(opened.level);
   }
 

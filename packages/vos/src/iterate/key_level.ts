@@ -125,7 +125,7 @@ export class KeyLevel implements Level {
       ...(below ? { below } : {}),
       delete: () => this.delete(indexKey, no),
       markCorrupt: () => {
-        throw new DaosError('INVAL', 'a single stored value can be marked: objects and keys are marked through their container');
+        throw new DaosError('INVAL', 'only a stored value can be marked here: objects and keys are marked through their container');
       },
       validate: () => this.context.store.heads.at(indexKey)?.no === no,
     };
@@ -182,7 +182,7 @@ export class KeyLevel implements Level {
 
   private delete(indexKey: Uint8Array, no: number): void {
     const head = this.context.store.heads.at(indexKey);
-    if (head?.no !== no) throw new DaosError('NONEXIST', 'it was removed already');
+    if (head?.no !== no) throw new DaosError('NONEXIST', 'it was already removed');
     this.context.container.detach(head);
   }
 }

@@ -48,5 +48,5 @@ export interface Level {
 }
 
 export function notOfLevel(what: string): DaosError {
-  return new DaosError('INVAL', `not an anchor of ${what}`);
+  return new DaosError('INVAL', `invalid anchor for ${what}`);
 }

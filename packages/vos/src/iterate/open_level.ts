@@ -32,7 +32,7 @@ export interface OpenedLevel {
 export function openLevel(params: VosIterParams, type: VosIterType, handle: DtxHandle | undefined): OpenedLevel | undefined {
   if (type === VosIterType.COUUID) return { level: new ContainerLevel(poolUmem(params)), context: undefined };
   const { container } = params;
-  if (!(container instanceof ContainerHandle)) throw new DaosError('INVAL', 'an iteration below a container, without an open container');
+  if (!(container instanceof ContainerHandle)) throw new DaosError('INVAL', 'iterating within a container requires an open container');
   const context = new IterContext(() => container.open(), params, handle);
   if (type === VosIterType.DTX) return { level: new DtxLevel(context), context };
   const parent = new ParentSearch(context, params, handle).find(type);
@@ -52,12 +52,12 @@ export function levelBelow(context: IterContext, type: VosIterType, parent: Pare
     case VosIterType.RECX:
       return recxLevel(context, parent);
     default:
-      throw new DaosError('INVAL', `nothing of type ${type} lies below a container's levels`);
+      throw new DaosError('INVAL', `invalid iterator type ${type} within a container`);
   }
 }
 
 function poolUmem({ pool }: VosIterParams): () => PoolHandle['store']['umem'] {
-  if (!(pool instanceof PoolHandle)) throw new DaosError('INVAL', 'an iteration over containers, without an open pool');
+  if (!(pool instanceof PoolHandle)) throw new DaosError('INVAL', 'iterating over containers requires an open pool');
   return () => pool.store.umem;
 }
 
@@ -103,7 +103,7 @@ class ParentSearch {
     const { heads } = container.store;
     if (type === VosIterType.OBJ) return { no: container.no, state: this.state, objectPunch: 0n, indexKey: EMPTY };
     const { oid, flavours, dkey, akey } = params;
-    if (!oid || !flavours) throw missing('object, and flavours of its keys');
+    if (!oid || !flavours) throw missing('object and key types');
     const object = heads.findObject(container.no, oid);
     scope.touch(TsLevel.OBJECT, object, heads.objectHash(container.no, oid));
     if (!this.sees(object)) return undefined;
@@ -141,5 +141,5 @@ class ParentSearch {
 }
 
 function missing(what: string): DaosError {
-  return new DaosError('INVAL', `an iteration without ${what}`);
+  return new DaosError('INVAL', `the iteration requires its ${what}`);
 }

@@ -47,10 +47,10 @@ export function placeEncode(place: Place): Uint8Array {
 /** Throws DER_INVAL for anything that is no anchor. */
 export function placeDecode(bytes: Uint8Array = EMPTY): Place {
   if (bytes[0] === RECORD) {
-    if (bytes.length !== RECORD_BYTES) throw new DaosError('INVAL', 'not an anchor of records');
+    if (bytes.length !== RECORD_BYTES) throw new DaosError('INVAL', 'invalid anchor for a record listing');
     const view = viewOf(bytes);
     const ref = { lo: view.getBigUint64(1), hi: view.getBigUint64(9), epoch: view.getBigUint64(17), minor: view.getUint16(25) };
-    if (ref.lo > ref.hi) throw new DaosError('INVAL', 'not an anchor of records');
+    if (ref.lo > ref.hi) throw new DaosError('INVAL', 'invalid anchor for a record listing');
     return { kind: 'record', ref, isInclusive: true };
   }
   const anchor = anchorDecode(bytes);

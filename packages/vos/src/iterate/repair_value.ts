@@ -20,7 +20,7 @@ export async function repairValue(store: Store, find: FindValue, bytes: Uint8Arr
   const { data, space, umem } = store;
   const now = (): NonNullable<ReturnType<FindValue>> => {
     const found = find();
-    if (!found) throw new DaosError('NONEXIST', 'the value was removed already');
+    if (!found) throw new DaosError('NONEXIST', 'the value was already removed');
     verify(found.record, bytes);
     return found;
   };
@@ -56,7 +56,7 @@ export async function repairValue(store: Store, find: FindValue, bytes: Uint8Arr
 }
 
 function verify({ isExtent, lo, nr, size, checksums }: ValueRecord, bytes: Uint8Array): void {
-  if (!checksums) throw new DaosError('CSUM', 'a value without checksums: nobody can tell whether it is right');
+  if (!checksums) throw new DaosError('CSUM', 'the value has no checksums and cannot be verified');
   if (isExtent) recxChecksumsVerify({ idx: lo, nr }, size, bytes, checksums);
   else iodChecksumsVerify({ akey: EMPTY, type: IodType.SINGLE, size, recxs: [] }, bytes, checksums);
 }

@@ -49,7 +49,7 @@ export function valueItem(
       dtxState,
       read: (from = record.isExtent ? pieceFrom : 0, length = record.isExtent ? pieceBytes : record.size) => {
         if (from < 0 || length < 0 || from + length > record.dataBytes) {
-          throw new DaosError('INVAL', `${length} bytes from byte ${from} on of a value of ${record.dataBytes} bytes`);
+          throw new DaosError('INVAL', `${length} bytes at offset ${from} are outside a value of ${record.dataBytes} bytes`);
         }
         return context.store.data.read(record, from, length);
       },
@@ -58,7 +58,8 @@ export function valueItem(
       ? { kind: 'record', ref: piece.isSorted ? { ...ref, lo: piece.lo, hi: piece.hi } : ref, isInclusive: true }
       : { kind: 'index', index: epoch, isInclusive: true },
     delete: () => {
-      if (record.isExtent && piece.isSorted) throw new DaosError('NOSYS', 'a piece of a sorted iteration: delete the extent it is of');
+      if (record.isExtent && piece.isSorted)
+        throw new DaosError('NOSYS', 'cannot delete a fragment of a sorted iteration: delete the extent that contains it');
       change(context, parent, (head) => {
         const { singles, extents } = context.store;
         return record.isExtent ? extents.delete(head, ref) : singles.delete(head, epoch);
@@ -78,6 +79,6 @@ function change(context: IterContext, parent: Parent, work: (head: AkeyHead) => 
   context.store.space.checkWritable();
   context.store.umem.touch();
   const head = akeyOf(context, parent);
-  if (!head || !work(head)) throw new DaosError('NONEXIST', 'the value was removed already');
+  if (!head || !work(head)) throw new DaosError('NONEXIST', 'the value was already removed');
   context.store.heads.modified(head);
 }

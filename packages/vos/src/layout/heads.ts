@@ -329,7 +329,7 @@ export class Heads {
       this.newPlaces.add(text);
       return place;
     }
-    throw new DaosError('OVERFLOW', `${COLLISIONS_MAX} keys with one hash`);
+    throw new DaosError('OVERFLOW', `too many keys (${COLLISIONS_MAX}) with the same hash`);
   }
 
   /** Listing anchors name a key with a long sort key by its number: keep the way back. */

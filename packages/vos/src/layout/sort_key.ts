@@ -17,11 +17,11 @@ export const COLLISIONS_MAX = 256;
 /** Throws DER_KEY2BIG or DER_INVAL when `key` cannot be one of this flavour. */
 export function checkKey(what: string, key: Uint8Array, flavour: KeyFlavour): void {
   const length = key.length;
-  if (length === 0) throw new DaosError('INVAL', `an empty ${what}`);
+  if (length === 0) throw new DaosError('INVAL', `the ${what} must not be empty`);
   if (flavour === 'uint64') {
-    if (length !== 8) throw new DaosError('INVAL', `a uint64 ${what} has 8 bytes, not ${length}`);
+    if (length !== 8) throw new DaosError('INVAL', `a uint64 ${what} must be 8 bytes, not ${length}`);
   } else if (length > (flavour === 'lexical' ? LEXICAL_BYTES_MAX : KEY_BYTES_MAX)) {
-    throw new DaosError('KEY2BIG', `a ${what} of ${length} bytes`);
+    throw new DaosError('KEY2BIG', `${what} of ${length} bytes is too long`);
   }
 }
 

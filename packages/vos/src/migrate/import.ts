@@ -111,7 +111,7 @@ class Import {
     for (const row of values) {
       const bytes = row.isBeside ? beside.next().value : row.record.data;
       if (bytes?.length !== row.record.dataBytes) {
-        throw new DaosError('PROTO', `${bytes?.length ?? 0} bytes came for a value of ${row.record.dataBytes}`);
+        throw new DaosError('PROTO', `${bytes?.length ?? 0} bytes were received for a value of ${row.record.dataBytes} bytes`);
       }
       if (bytes.length > 0 && data.takes(bytes.length)) {
         fileBytes += bytes.length;
@@ -303,6 +303,6 @@ class Import {
 
 /** What a row is below. DER_PROTO when that did not come before it. */
 function above<H extends Head>(head: H | undefined): H {
-  if (!head) throw new DaosError('PROTO', 'a part of a shard does not begin with its object');
+  if (!head) throw new DaosError('PROTO', 'a migrated shard part does not begin with its object');
   return head;
 }

@@ -156,7 +156,7 @@ export function partRows(rows: Uint8Array): PartRow[] {
     while (!reader.isAtEnd) found.push(reader.row());
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;
-    throw new DaosError('PROTO', `a part of a shard is cut off after ${found.length} rows`, { cause: error });
+    throw new DaosError('PROTO', `a migrated shard part is truncated after ${found.length} rows`, { cause: error });
   }
   return found;
 }
@@ -204,7 +204,7 @@ class PartReader {
       case Tag.VALUE:
         return this.value();
       default:
-        throw new DaosError('PROTO', `a part of a shard has a row of kind ${tag}`);
+        throw new DaosError('PROTO', `a migrated shard part has a row of unknown kind ${tag}`);
     }
   }
 
@@ -258,7 +258,7 @@ class PartReader {
 
 function flavourOf(code: number): KeyFlavour {
   const flavour = FLAVOURS[code];
-  if (!flavour) throw new DaosError('PROTO', `a part of a shard has keys of flavour ${code}`);
+  if (!flavour) throw new DaosError('PROTO', `a migrated shard part has keys of unknown type ${code}`);
   return flavour;
 }
 

@@ -51,6 +51,6 @@ export function placeDecode(bytes: Uint8Array): PartPlace {
     return { dkey, akey, value: { epoch, minor: view.getUint16(at + 8), lo: view.getBigUint64(at + 10), hi: view.getBigUint64(at + 18) } };
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;
-    throw new DaosError('INVAL', 'an anchor that is none', { cause: error });
+    throw new DaosError('INVAL', 'invalid anchor', { cause: error });
   }
 }

@@ -23,22 +23,22 @@ export function checkReadEpoch(epoch: Epoch): void {
  */
 export function checkIods(dkey: Uint8Array, iods: readonly Iod[], flavours: KeyFlavours): void {
   checkKey('dkey', dkey, flavours.dkey);
-  if (iods.length === 0) throw new DaosError('IO_INVAL', 'no iod');
-  if (iods.length > IODS_MAX) throw new DaosError('IO_INVAL', `${iods.length} iods in one request`);
+  if (iods.length === 0) throw new DaosError('IO_INVAL', 'the request has no I/O descriptors');
+  if (iods.length > IODS_MAX) throw new DaosError('IO_INVAL', `too many I/O descriptors in one request: ${iods.length}`);
   for (const iod of iods) {
     checkKey('akey', iod.akey, flavours.akey);
     if (!Number.isInteger(iod.size) || iod.size < 0 || iod.size > 0xffff_ffff) {
-      throw new DaosError('INVAL', `a value of ${iod.size} bytes`);
+      throw new DaosError('INVAL', `invalid value size ${iod.size}`);
     }
     if (iod.type === IodType.SINGLE) {
-      if (iod.recxs.length > 0) throw new DaosError('IO_INVAL', 'a single value has no extents');
+      if (iod.recxs.length > 0) throw new DaosError('IO_INVAL', 'a single value cannot have extents');
     } else if (iod.type === IodType.ARRAY) {
       for (const { idx, nr } of iod.recxs) {
         if (idx < 0n || nr < 0n || (nr > 0n && idx + nr - 1n > INDEX_MAX)) {
-          throw new DaosError('INVAL', `an extent of ${nr} records at ${idx}`);
+          throw new DaosError('INVAL', `invalid extent: ${nr} records at index ${idx}`);
         }
       }
-    } else throw new DaosError('IO_INVAL', `iod type ${String(iod.type)}`);
+    } else throw new DaosError('IO_INVAL', `invalid I/O descriptor type ${String(iod.type)}`);
   }
 }
 
@@ -71,13 +71,13 @@ export function checkValues(iods: readonly Iod[], values: readonly Uint8Array[])
     if (iod.type === IodType.ARRAY) {
       let records = 0n;
       for (const { nr } of iod.recxs) {
-        if (nr > EXTENT_RECORDS_MAX) throw new DaosError('NO_PERM', `an extent of ${nr} records`);
+        if (nr > EXTENT_RECORDS_MAX) throw new DaosError('NO_PERM', `extent of ${nr} records is too large`);
         records += nr;
       }
       expected = Number(records) * iod.size;
     }
     const given = values[i]?.length ?? 0;
-    if (given !== expected) throw new DaosError('IO_INVAL', `${given} bytes for a value of ${expected}`);
+    if (given !== expected) throw new DaosError('IO_INVAL', `got ${given} bytes for a value of ${expected} bytes`);
   }
 }
 

@@ -49,7 +49,7 @@ export class CheckRead {
     scope.begin(handle.epoch, handle);
     try {
       if (read.since < container.unchangedFrom) {
-        throw new DaosError('TX_RESTART', `what was there at epoch ${read.since} may have been aggregated since`);
+        throw new DaosError('TX_RESTART', `the data at epoch ${read.since} may have been aggregated`);
       }
       this.touch(read);
       // an older one, too: it may be refused where this was read, and count all the same when that server is excluded

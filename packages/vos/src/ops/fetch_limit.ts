@@ -28,5 +28,8 @@ export class FetchLimit {
 
 /** The rest of the fetch was not looked at. */
 function overflow(verb: 'return' | 'hold', bytes: number, bytesMax: number): DaosError {
-  return new DaosError('OVERFLOW', `a fetch would ${verb} ${bytes} bytes or more, above the limit of ${bytesMax}: ask for less at a time`);
+  return new DaosError(
+    'OVERFLOW',
+    `a fetch would ${verb} ${bytes} bytes or more, above the limit of ${bytesMax}: request less data per fetch`,
+  );
 }

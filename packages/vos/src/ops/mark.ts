@@ -61,8 +61,8 @@ function create(head: Head, epoch: Epoch): void {
 function checkKeys({ flavours, dkey, akeys }: VosMarkCorruption): void {
   if (dkey) checkKey('dkey', dkey, flavours.dkey);
   if (!akeys) return;
-  if (!dkey) throw new DaosError('INVAL', 'akeys without their dkey');
-  if (akeys.length === 0) throw new DaosError('INVAL', 'an empty list of akeys');
+  if (!dkey) throw new DaosError('INVAL', 'akeys require a dkey');
+  if (akeys.length === 0) throw new DaosError('INVAL', 'the akey list is empty');
   for (const akey of akeys) checkKey('akey', akey, flavours.akey);
-  if (flavours.isFlat) throw new DaosError('NO_PERM', 'an object without akeys: mark its dkeys');
+  if (flavours.isFlat) throw new DaosError('NO_PERM', 'the object has no akeys: mark its dkeys');
 }

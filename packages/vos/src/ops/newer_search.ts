@@ -145,7 +145,10 @@ export class NewerSearch {
     const rows = [...store.umem.range({ from, to, limit: left })];
     this.rows += rows.length;
     if (rows.length === left)
-      throw new DaosError('TX_RESTART', `the object has changed since epoch ${this.since}, and too much is below to look for it`);
+      throw new DaosError(
+        'TX_RESTART',
+        `the object has changed since epoch ${this.since}, and is too large to search for conflicting writes`,
+      );
     for (const { value } of rows) {
       if (space === Space.DKEY) {
         this.checkLog({ log: DkeyHead.logOf(value) }, true);
@@ -159,6 +162,6 @@ export class NewerSearch {
   }
 
   private newer(epoch: Epoch): DaosError {
-    return new DaosError('TX_RESTART', `there is something of epoch ${epoch}, newer than ${this.since}`);
+    return new DaosError('TX_RESTART', `found a write at epoch ${epoch}, newer than ${this.since}`);
   }
 }

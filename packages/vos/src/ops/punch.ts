@@ -54,10 +54,10 @@ export class Punch {
     const { dkey, akeys, epoch, flags, flavours } = request;
     checkWriteEpoch(epoch);
     if (dkey) checkKey('dkey', dkey, flavours.dkey);
-    else if (akeys) throw new DaosError('INVAL', 'akeys without their dkey');
-    if (akeys?.length === 0) throw new DaosError('INVAL', 'an empty list of akeys');
+    else if (akeys) throw new DaosError('INVAL', 'akeys require a dkey');
+    if (akeys?.length === 0) throw new DaosError('INVAL', 'the akey list is empty');
     for (const akey of akeys ?? []) checkKey('akey', akey, flavours.akey);
-    if (akeys && flavours.isFlat) throw new DaosError('INVAL', 'an object without akeys: punch its dkeys');
+    if (akeys && flavours.isFlat) throw new DaosError('INVAL', 'the object has no akeys: punch its dkeys');
     const { space, umem } = this.container.store;
     space.checkPunch(SPACE_PER_UPDATE_BYTES * (1 + (akeys?.length ?? 0)));
     const isReplay = (flags & VosFlag.REPLAY_PUNCH) !== 0;

@@ -45,7 +45,7 @@ export class Query {
       const state = new LogState();
       const found = scope.sees(object, state) && object ? this.inObject(request, object.no, state) : undefined;
       scope.checkCertain();
-      if (!found && !request.mayFindNothing) throw new DaosError('NONEXIST', 'nothing that qualifies');
+      if (!found && !request.mayFindNothing) throw new DaosError('NONEXIST', 'no key or extent matches the query');
       scope.succeed();
       return { maxWrite, ...found };
     } catch (error) {
@@ -151,22 +151,22 @@ function checkFlags({ flags, flavours, dkey, akey, stripe }: VosQuery): void {
   };
   const isMax = (flags & QueryFlag.MAX) !== 0;
   const isMin = (flags & QueryFlag.MIN) !== 0;
-  if (isMax === isMin) refuse('a query asks for either the maximum or the minimum');
-  if (!(flags & (QueryFlag.DKEY | QueryFlag.AKEY | QueryFlag.RECX))) refuse('a query names at least one level');
+  if (isMax === isMin) refuse('a query must ask for either the maximum or the minimum');
+  if (!(flags & (QueryFlag.DKEY | QueryFlag.AKEY | QueryFlag.RECX))) refuse('a query must specify at least one level');
   if (flags & QueryFlag.DKEY) {
     if (flavours.dkey !== 'uint64') refuse('only uint64 dkeys can be queried');
-  } else if (!dkey) refuse('a query below dkeys names its dkey');
+  } else if (!dkey) refuse('a query below the dkey level requires a dkey');
   else checkKey('dkey', dkey, flavours.dkey);
   if (flags & QueryFlag.AKEY) {
     if (flavours.akey !== 'uint64') refuse('only uint64 akeys can be queried');
   } else if (flags & QueryFlag.RECX) {
-    if (!akey) refuse('a query of extents names its akey');
+    if (!akey) refuse('an extent query requires an akey');
     else checkKey('akey', akey, flavours.akey);
   }
   if (!stripe) return;
   const { cellSize, stripeSize } = stripe;
-  if (!(flags & QueryFlag.RECX)) refuse('cells and stripes are for queries of extents');
+  if (!(flags & QueryFlag.RECX)) refuse('cell and stripe sizes apply only to extent queries');
   if (cellSize <= 0n || stripeSize < cellSize || stripeSize % cellSize !== 0n) {
-    refuse(`stripes of ${stripeSize} records are no whole number of cells of ${cellSize}`);
+    refuse(`stripe size ${stripeSize} is not a multiple of cell size ${cellSize}`);
   }
 }

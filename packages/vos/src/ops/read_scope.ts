@@ -31,11 +31,11 @@ export class ReadScope {
     this.view = dtx.view(handle?.isMigration ? Intent.MIGRATION : Intent.READ, handle);
     this.set = undefined;
     if (!handle) return;
-    if (epoch !== handle.epoch) throw new DaosError('INVAL', `epoch ${epoch} in a transaction of epoch ${handle.epoch}`);
+    if (epoch !== handle.epoch) throw new DaosError('INVAL', `epoch ${epoch} does not match the transaction's epoch ${handle.epoch}`);
     this.bound = handle.bound;
     if (!handle.id) return;
     if (epoch < this.container.unchangedFrom) {
-      throw new DaosError(handle.isOfPast ? 'EP_OLD' : 'TX_RESTART', `what was there at epoch ${epoch} may have been aggregated since`);
+      throw new DaosError(handle.isOfPast ? 'EP_OLD' : 'TX_RESTART', `the data at epoch ${epoch} may have been aggregated`);
     }
     this.set = this.container.timestampSet(handle.id);
     this.set.add(TsLevel.CONTAINER, no, no);
@@ -87,6 +87,6 @@ export class ReadScope {
   }
 
   private uncertain(): DaosError {
-    return new DaosError('TX_RESTART', `a write up to epoch ${this.bound} may be older than ${this.epoch}`);
+    return new DaosError('TX_RESTART', `epoch uncertainty: a write up to epoch ${this.bound} may be older than ${this.epoch}`);
   }
 }

@@ -13,9 +13,10 @@ import type { VosArrayRemove } from '../contract/requests.js';
 export function arrayRemove(container: Container, { oid, flavours, epr, dkey, akey, recx }: VosArrayRemove): Promise<void> {
   const { heads, extents, space, umem } = container.store;
   checkReadEpoch(epr.hi);
-  if (epr.lo > epr.hi) throw new DaosError('INVAL', `epoch range ${epr.lo}..${epr.hi}`);
+  if (epr.lo > epr.hi) throw new DaosError('INVAL', `invalid epoch range ${epr.lo}..${epr.hi}`);
   const hi = recx.idx + recx.nr - 1n;
-  if (recx.idx < 0n || recx.nr <= 0n || hi > INDEX_MAX) throw new DaosError('INVAL', `an extent of ${recx.nr} records at ${recx.idx}`);
+  if (recx.idx < 0n || recx.nr <= 0n || hi > INDEX_MAX)
+    throw new DaosError('INVAL', `invalid extent: ${recx.nr} records at index ${recx.idx}`);
   space.checkPunch(SPACE_PER_UPDATE_BYTES);
   const object = heads.findObject(container.no, oid);
   const dkeyHead = object && heads.findDkey(object.no, dkey, flavours.dkey);

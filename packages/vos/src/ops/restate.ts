@@ -80,11 +80,12 @@ function arrayOf(container: Container, { oid, flavours, dkey, akey, size, extent
   if (object && container.holds.isDiscarding(object.no)) throw new DaosError('UPDATE_AGAIN', 'the object is being discarded');
   const dkeyHead = object && heads.findDkey(object.no, dkey, flavours.dkey);
   const head = dkeyHead && heads.findAkey(dkeyHead.no, akey, flavours.akey);
-  if (!object || head?.kind !== IodType.ARRAY) throw new DaosError('NONEXIST', 'there is no such array');
-  if (head.recordSize !== size) throw new DaosError('INVAL', `records of ${size} bytes in an array of records of ${head.recordSize}`);
+  if (!object || head?.kind !== IodType.ARRAY) throw new DaosError('NONEXIST', 'the array does not exist');
+  if (head.recordSize !== size)
+    throw new DaosError('INVAL', `record size ${size} does not match the array's record size ${head.recordSize}`);
   for (const { recx, epoch } of extents) {
     const ref = { lo: recx.idx, hi: recx.idx + recx.nr - 1n, epoch, minor: MINOR_RESTATED };
-    if (stored.find(head, ref)) throw new DaosError('EXIST', `an extent at record ${recx.idx} of epoch ${epoch} is there already`);
+    if (stored.find(head, ref)) throw new DaosError('EXIST', `an extent at record ${recx.idx} of epoch ${epoch} already exists`);
   }
   return { object, head };
 }

@@ -72,7 +72,8 @@ export class Update implements StagedMaker {
     checkDistinctAkeys(request.iods);
     checkValues(request.iods, request.values);
     const fileBytes = this.space.check(request);
-    if (fileBytes > 0 && handle && !handle.isReal) throw new DaosError('NOTSUPPORTED', 'a value for the data file in a local transaction');
+    if (fileBytes > 0 && handle && !handle.isReal)
+      throw new DaosError('NOTSUPPORTED', 'a local transaction cannot write values to the data file');
     const {
       dtx,
       store: { umem },
@@ -319,7 +320,7 @@ export class Update implements StagedMaker {
     if ((mustNotExist || mustExist) && state.isUndecided) {
       throw new DaosError('INPROGRESS', `whether the ${what} exists depends on a transaction that is not decided yet`);
     }
-    if (exists && mustNotExist) throw new DaosError('EXIST', `the ${what} exists`);
+    if (exists && mustNotExist) throw new DaosError('EXIST', `the ${what} already exists`);
     if (exists) return;
     if (state.uncertainCreate !== 0n) throw new DaosError('TX_RESTART', `the ${what} may have been created before this operation`);
     if (mustExist) throw new DaosError('NONEXIST', `the ${what} does not exist`);

@@ -162,7 +162,7 @@ export function reserveValue(
   parts: Uint8Array[],
 ): readonly PlacedPiece[] {
   const pieceBytes = isSingle && bytes.length > GANG_PIECE_BYTES ? GANG_PIECE_BYTES : bytes.length;
-  if (bytes.length > pieceBytes * PIECES_MAX) throw new DaosError('REC2BIG', `a single value of ${bytes.length} bytes`);
+  if (bytes.length > pieceBytes * PIECES_MAX) throw new DaosError('REC2BIG', `single value of ${bytes.length} bytes is too large`);
   const pieces: PlacedPiece[] = [];
   for (let at = 0; at < bytes.length; at += pieceBytes) {
     const part = bytes.subarray(at, at + pieceBytes);

@@ -64,7 +64,7 @@ export class WriteScope {
       this.minor = isReplay ? MINOR_REPLAY : MINOR_MAX;
       return;
     }
-    if (epoch !== handle.epoch) throw new DaosError('INVAL', `epoch ${epoch} in a transaction of epoch ${handle.epoch}`);
+    if (epoch !== handle.epoch) throw new DaosError('INVAL', `epoch ${epoch} does not match the transaction's epoch ${handle.epoch}`);
     this.target.dtx.enter(handle);
     this.view = this.target.dtx.view(this.intent, handle);
     this.epoch = handle.epoch;
@@ -136,9 +136,9 @@ export class WriteScope {
   checkConflict(writeLevel: TsLevel, bound = this.bound): void {
     const { set } = this;
     if (!set || this.handle?.wasStaged) return;
-    if (set.checkWrite(writeLevel, this.epoch)) throw new DaosError('TX_RESTART', `epoch ${this.epoch} is older than a read of this`);
+    if (set.checkWrite(writeLevel, this.epoch)) throw new DaosError('TX_RESTART', `epoch ${this.epoch} is older than a conflicting read`);
     if (bound !== this.bound && set.checkUncertainty(this.epoch, bound)) {
-      throw new DaosError('TX_RESTART', `epoch ${this.epoch} is older than a write to this`);
+      throw new DaosError('TX_RESTART', `epoch ${this.epoch} is older than a conflicting write`);
     }
   }
 
@@ -200,7 +200,9 @@ export class WriteScope {
     if (set) {
       const isAnswer = isDaosError(error, 'NONEXIST', 'EXIST');
       if ((isAnswer || isDaosError(error, 'INPROGRESS')) && set.checkUncertainty(this.epoch, this.bound)) {
-        answer = new DaosError('TX_RESTART', `a write up to epoch ${this.bound} may be older than ${this.epoch}`, { cause: error });
+        answer = new DaosError('TX_RESTART', `epoch uncertainty: a write up to epoch ${this.bound} may be older than ${this.epoch}`, {
+          cause: error,
+        });
       } else if (isAnswer) set.updateReads(this.epoch);
       set.end();
       this.set = undefined;

@@ -22,7 +22,7 @@ export async function scrubLoop(scrubber: Scrubber, { source, sleep }: Pick<Scru
       await scrubber.run();
     } catch (error) {
       if (isDaosError(error, 'SHUTDOWN')) return;
-      log.error('a pass of the scrubber failed', { error: String(error) });
+      log.error('a scrubber pass failed', { error: String(error) });
       restMs = RETRY_INTERVAL_MS;
     }
     for (; restMs > 0 && !source.isStopping(); restMs -= CHECK_INTERVAL_MS) await sleep(CHECK_INTERVAL_MS);

@@ -58,7 +58,7 @@ export class Scrubber {
    */
   async run(): Promise<PassResult> {
     if (this.isShutDown) throw shutdown(this.found);
-    if (this.isRunning) throw new DaosError('BUSY', 'a pass of this scrubber is running');
+    if (this.isRunning) throw new DaosError('BUSY', 'a scrubber pass is already running');
     this.isRunning = true;
     try {
       if (!this.isDue()) return 'idle';
@@ -187,7 +187,7 @@ export class Scrubber {
   }
 
   private unreadable(value: ScrubValue, error: DaosError): void {
-    if (!this.readError) log.warn('the scrubber cannot read a value and goes on', { ...place(value), error: error.detail });
+    if (!this.readError) log.warn('the scrubber cannot read a value; skipping it', { ...place(value), error: error.detail });
     this.readError ??= error;
   }
 
@@ -206,7 +206,7 @@ export class Scrubber {
     const { threshold } = this.settings;
     if (threshold === 0 || this.found < threshold) return;
     this.isShutDown = true;
-    log.error('too many corrupted values: the drain of this target is asked for, and it is not scrubbed any more', {
+    log.error('too many corrupted values: requesting a drain of this target and stopping its scrubber', {
       found: this.found,
       threshold,
     });
@@ -224,9 +224,9 @@ export class Scrubber {
       if (!bytes || !value.stillThere()) return;
       await value.repair(bytes);
       this.statistics.repairs.add(1);
-      log.info('a corrupted value was made good', { container: uuid, ...place(value) });
+      log.info('a corrupted value was repaired', { container: uuid, ...place(value) });
     } catch (error) {
-      log.warn('a corrupted value could not be made good', { container: uuid, ...place(value), error: String(error) });
+      log.warn('a corrupted value could not be repaired', { container: uuid, ...place(value), error: String(error) });
     }
   }
 
@@ -257,7 +257,7 @@ export class Scrubber {
 }
 
 function shutdown(found: number): DaosError {
-  return new DaosError('SHUTDOWN', `${found} corrupted values reach the threshold: this target is not scrubbed any more`);
+  return new DaosError('SHUTDOWN', `${found} corrupted values reached the threshold: this target is no longer scrubbed`);
 }
 
 function place({ where, recx }: ScrubValue): Record<string, string> {

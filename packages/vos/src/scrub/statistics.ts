@@ -71,12 +71,12 @@ const metric = (path: string, type: ScrubMetric['type'], unit: string, descripti
 
 /** The statistics under DAOS's names, for whoever publishes them. */
 export const SCRUB_METRICS: readonly ScrubMetric[] = [
-  metric('scrubs_completed', 'counter', '', 'Passes over all values that ended', (s) => s.scrubsCompleted),
+  metric('scrubs_completed', 'counter', '', 'Number of completed scrubber passes', (s) => s.scrubsCompleted),
   metric('scrubber_started', 'timestamp', 's', 'Start of the current or last pass', (s) => Math.trunc(s.startedWallMs / 1000)),
   metric('next_csum_scrub', 'gauge', 'ms', 'Time until the next checksum is computed', (s) => s.nextCsumMs),
   metric('next_tree_scrub', 'gauge', 's', 'Time until the next pass may start', (s) => s.nextTreeSeconds),
-  metric('busy_time', 'gauge', 's', 'How long client I/O has held up the scrubber', (s) => s.busySeconds),
-  metric('prev_duration', 'gauge', 'us', 'How long the last pass took', (s) => Math.round(s.prevDurationMs * 1000)),
+  metric('busy_time', 'gauge', 's', 'Time the scrubber has been delayed by client I/O', (s) => s.busySeconds),
+  metric('prev_duration', 'gauge', 'us', 'Duration of the last pass', (s) => Math.round(s.prevDurationMs * 1000)),
   metric('csums/current', 'counter', '', 'Checksums computed in this pass', (s) => s.csums.current),
   metric('csums/prev', 'counter', '', 'Checksums computed in the last pass', (s) => s.csums.prev),
   metric('csums/total', 'counter', '', 'Checksums computed since the scrubber started', (s) => s.csums.total),
@@ -85,6 +85,6 @@ export const SCRUB_METRICS: readonly ScrubMetric[] = [
   metric('bytes_scrubbed/total', 'counter', 'bytes', 'Bytes verified since the scrubber started', (s) => s.bytes.total),
   metric('corruption/current', 'counter', '', 'Corrupted values found in this pass', (s) => s.corruption.current),
   metric('corruption/total', 'counter', '', 'Corrupted values known on this target', (s) => s.corruption.total),
-  metric('repaired/current', 'counter', '', 'Corrupted values that were made good in this pass', (s) => s.repairs.current),
-  metric('repaired/total', 'counter', '', 'Corrupted values that were made good since the scrubber started', (s) => s.repairs.total),
+  metric('repaired/current', 'counter', '', 'Corrupted values repaired in this pass', (s) => s.repairs.current),
+  metric('repaired/total', 'counter', '', 'Corrupted values repaired since the scrubber started', (s) => s.repairs.total),
 ];

@@ -37,7 +37,8 @@ export function vosPoolOpen(params: VosPoolOpenParams): Promise<VosPool> {
 /** As `vosPoolOpen`, with checkpoints as wanted. */
 export async function poolOpen(params: VosPoolOpenParams, tuning?: PoolOpenOptions, onUpgrade?: UpgradeListener): Promise<PoolHandle> {
   const { dir, uuid, flags = 0, readOnly = false } = params;
-  if (flags & VosPoolFlag.SKIP_UUID_CHECK) throw new DaosError('NOTSUPPORTED', `${dir} cannot be opened under any UUID`);
+  if (flags & VosPoolFlag.SKIP_UUID_CHECK)
+    throw new DaosError('NOTSUPPORTED', `${dir} cannot be opened: skipping the UUID check is not supported`);
   const folder = resolve(dir);
   const isExclusive = (flags & EXCLUSIVE_FLAGS) !== 0;
   let shard = shards.get(folder);
@@ -69,7 +70,7 @@ export async function vosPoolKill(dir: string): Promise<void> {
   if (!shard) return poolRemoveData(dir);
   shard.isDying = true;
   getLogger('vos').warn('pool defer destroy', { pool: shard.uuid, dir, handles: shard.references });
-  throw new DaosError('BUSY', `${dir} is open; its data goes with the last of its ${shard.references} handles`);
+  throw new DaosError('BUSY', `${dir} is open; its data will be removed when the last of its ${shard.references} handles is closed`);
 }
 
 /** Removes a shard and its data file. A missing one is fine. DER_BUSY while somebody has it open. */
@@ -84,7 +85,7 @@ function checkShareable(shard: OpenShard, dir: string, uuid: Uuid, isExclusive: 
   if (shard.uuid !== uuid.toLowerCase()) throw new DaosError('ID_MISMATCH', `${dir} holds a shard of pool ${shard.uuid}, not of ${uuid}`);
   const isQuery = (flags & VosPoolFlag.FOR_CHECK_QUERY) !== 0;
   if (!isQuery && (isExclusive || shard.isExclusive)) throw new DaosError('BUSY', `${dir} is open`);
-  if (shard.isReadOnly && !readOnly) throw new DaosError('BUSY', `${dir} is open to be read`);
+  if (shard.isReadOnly && !readOnly) throw new DaosError('BUSY', `${dir} is open read-only`);
 }
 
 async function release(shard: OpenShard, pool: PoolHandle): Promise<void> {

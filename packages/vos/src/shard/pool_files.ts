@@ -124,7 +124,7 @@ export async function vosPoolCreate(params: VosPoolCreateParams): Promise<void> 
   checkFormatVersion(version);
   const paths = pathsOf(dir, dataPath);
   await mkdir(dir, { recursive: true });
-  if (existsSync(paths.superblock)) throw new DaosError('EXIST', `${dir} holds a pool shard`);
+  if (existsSync(paths.superblock)) throw new DaosError('EXIST', `${dir} already contains a pool shard`);
   await removeFiles(paths);
   try {
     const dataBlocks = Math.floor(nvmeBytes / VEA_BLOCK_BYTES);
@@ -295,10 +295,10 @@ async function formatFreeSpace(paths: ShardPaths, scmBytes: number, blocks: numb
 function checkSizes({ uuid, scmBytes, nvmeBytes }: VosPoolCreateParams): void {
   if (!isUuid(uuid)) throw new DaosError('INVAL', `"${uuid}" is not a UUID`);
   if (!Number.isSafeInteger(scmBytes) || scmBytes < SCM_BYTES_MIN || scmBytes > SCM_BYTES_MAX) {
-    throw new DaosError('INVAL', `an index of ${scmBytes} bytes; at least ${SCM_BYTES_MIN}`);
+    throw new DaosError('INVAL', `invalid index size of ${scmBytes} bytes: must be at least ${SCM_BYTES_MIN}`);
   }
   if (!Number.isSafeInteger(nvmeBytes) || nvmeBytes < 0 || (nvmeBytes > 0 && nvmeBytes < VEA_BLOCKS_MIN * VEA_BLOCK_BYTES)) {
-    throw new DaosError('INVAL', `a data file of ${nvmeBytes} bytes; none, or at least ${VEA_BLOCKS_MIN * VEA_BLOCK_BYTES}`);
+    throw new DaosError('INVAL', `invalid data file size of ${nvmeBytes} bytes: must be 0 or at least ${VEA_BLOCKS_MIN * VEA_BLOCK_BYTES}`);
   }
 }
 

@@ -91,7 +91,7 @@ async function becomeOwner(dir: string, path: string, write: WriteText): Promise
   } finally {
     await rm(own, { force: true });
   }
-  throw new DaosError('BUSY', `${dir}: others open it at the same time`);
+  throw new DaosError('BUSY', `${dir}: other processes are opening it concurrently`);
 }
 
 async function isLinked(from: string, to: string): Promise<boolean> {
@@ -100,7 +100,7 @@ async function isLinked(from: string, to: string): Promise<boolean> {
     return true;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false;
-    throw new DaosError('IO', `the lock ${to} cannot be made: ${(error as Error).message}`, { cause: error });
+    throw new DaosError('IO', `cannot create lock ${to}: ${(error as Error).message}`, { cause: error });
   }
 }
 
@@ -113,7 +113,7 @@ async function removeStale(dir: string, path: string, { nonce }: Owner): Promise
     await rename(path, aside);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return;
-    throw new DaosError('IO', `the lock ${path} that was left cannot be removed: ${(error as Error).message}`, { cause: error });
+    throw new DaosError('IO', `cannot remove stale lock ${path}: ${(error as Error).message}`, { cause: error });
   }
   const moved = await readOwner(aside);
   // another process was faster, and this is its lock: give it back

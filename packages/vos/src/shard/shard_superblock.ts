@@ -64,7 +64,7 @@ export class ShardSuperblock {
   }
 
   private checkWritable(): void {
-    if (this.isReadOnly) throw new DaosError('NO_PERM', `${this.dir} is open to be read`);
+    if (this.isReadOnly) throw new DaosError('NO_PERM', `${this.dir} is open read-only`);
   }
 
   private inTurn(change: () => Promise<void>): Promise<void> {

@@ -45,13 +45,13 @@ export interface Superblock {
 /** DER_INVAL for a version that no pool can be made with, or upgraded to. */
 export function checkFormatVersion(version: number): void {
   if (Number.isInteger(version) && version >= DF_VERSION.V1 && version <= DF_VERSION.CURRENT) return;
-  throw new DaosError('INVAL', `durable format version ${version}; give ${DF_VERSION.V1} to ${DF_VERSION.CURRENT}`);
+  throw new DaosError('INVAL', `unsupported durable format version ${version}: must be ${DF_VERSION.V1} to ${DF_VERSION.CURRENT}`);
 }
 
 /** DER_INVAL for a flag that is none. */
 export function checkCompat(compat: bigint): void {
   if ((compat & ~POOL_COMPAT_ALL) === 0n) return;
-  throw new DaosError('INVAL', `compat flags 0x${compat.toString(16)}; known are 0x${POOL_COMPAT_ALL.toString(16)}`);
+  throw new DaosError('INVAL', `unknown compat flags 0x${compat.toString(16)}; the supported flags are 0x${POOL_COMPAT_ALL.toString(16)}`);
 }
 
 /** Writes the superblock durably, in the newest layout; it appears whole or not at all. */
@@ -87,7 +87,7 @@ export async function superblockRead(path: string): Promise<Superblock> {
   const layoutVersion = block.readUInt32LE(4);
   if (layoutVersion < LAYOUT_VERSION_MIN || layoutVersion > LAYOUT_VERSION) {
     const known = `versions ${LAYOUT_VERSION_MIN} to ${LAYOUT_VERSION}`;
-    throw new DaosError('DF_INCOMPT', `${path} has layout version ${layoutVersion}, this program knows ${known}`);
+    throw new DaosError('DF_INCOMPT', `${path} has layout version ${layoutVersion}; this release supports ${known}`);
   }
   if (block.readUInt32LE(BYTES - 4) !== crc32(block.subarray(0, BYTES - 4))) {
     throw new DaosError('DF_INVAL', `${path} is damaged`);
@@ -98,8 +98,8 @@ export async function superblockRead(path: string): Promise<Superblock> {
   if (formatVersion < DF_VERSION.V1 || formatVersion > DF_VERSION.CURRENT || incompat !== 0n) {
     throw new DaosError(
       'DF_INCOMPT',
-      `${path} has format version ${formatVersion} with features 0x${incompat.toString(16)}, ` +
-        `this program knows versions ${DF_VERSION.V1} to ${DF_VERSION.CURRENT} without any`,
+      `${path} has format version ${formatVersion} with features 0x${incompat.toString(16)}; this release supports versions ` +
+        `${DF_VERSION.V1} to ${DF_VERSION.CURRENT} without features`,
     );
   }
   return {
@@ -127,7 +127,7 @@ async function readBlock(path: string): Promise<Buffer> {
     throw new DaosError(missing ? 'NONEXIST' : 'IO', `superblock ${path}: ${error.message}`, { cause: error });
   });
   if (block.length < BYTES || block.readUInt32LE(0) !== MAGIC) {
-    throw new DaosError('DF_INVAL', `${path} is no superblock of a pool shard`);
+    throw new DaosError('DF_INVAL', `${path} is not a pool shard superblock`);
   }
   return block;
 }

@@ -186,7 +186,7 @@ export class TimestampSet {
     assert(this.isOpen, 'the set has ended');
     assert(place >= 0 && place < this.count, 'a place that add returned');
     const entry = this.entries[place] as PathEntry;
-    assert(entry.slot === NO_SLOT, 'the entity exists already');
+    assert(entry.slot === NO_SLOT, 'the entity already exists');
     entry.keyHi = keyUpperWord(no, this.poolTag);
     entry.keyLo = no >>> 0;
     entry.isCreated = true;

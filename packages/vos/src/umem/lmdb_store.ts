@@ -76,7 +76,7 @@ export function openLmdb(path: string, usableBytes: number, { isUnsynced = false
     maxDbs: 1,
   };
   try {
-    if (lmdbFileState(path) === 'other') throw new Error('it is no file of LMDB');
+    if (lmdbFileState(path) === 'other') throw new Error('it is not an LMDB file');
     closeSync(openInPlace(path, constants.O_RDWR | constants.O_CREAT, 0o664));
     return new LastingStore(LmdbEnv.open(path, () => lmdb.open(path, options) as unknown as LmdbStore));
   } catch (error) {

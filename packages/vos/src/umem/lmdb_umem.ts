@@ -396,7 +396,7 @@ export class LmdbUmem implements Umem {
 
   private fail(error: DaosError): void {
     if (this.failure) return;
-    getLogger('vos').error(`index ${this.path} takes no more modifications: ${error.message}`);
+    getLogger('vos').error(`index ${this.path} no longer accepts modifications: ${error.message}`);
     this.refuse(error);
     this.emit({ type: 'failed', error });
   }

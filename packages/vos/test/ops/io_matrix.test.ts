@@ -69,7 +69,7 @@ describe.each(MATRIX)('with $dkey dkeys, $akey akeys, checksums: $hasChecksums',
   }
 
   it('reads one record, ten records and a single value as they were written; at a later epoch, too', async () => {
-    const value = Buffer.from('a value of some bytes');
+    const value = Buffer.from('invalid value size some');
     await update(5n, 1, single(A, value.length), value);
     await update(5n, 2, array(A, 1, [7, 1]), Buffer.from('r'));
     await update(5n, 3, array(A, 4, [7, 10]), Buffer.alloc(40, 'abcd'));

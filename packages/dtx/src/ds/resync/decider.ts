@@ -148,14 +148,14 @@ export class DtxDecider {
         tries.map(({ id, epoch }) => ({ id, epoch })),
       );
     } catch (error) {
-      log.debug(`rank ${to.rank} target ${to.target} does not tell of ${tries.length} transactions: ${String(error)}`);
+      log.debug(`cannot query rank ${to.rank} target ${to.target} for the status of ${tries.length} transactions: ${String(error)}`);
       return tries.map(() => DtxStanding.UNDECIDED);
     }
   }
 
   /** Nobody remembers what became of it: readers of what it wrote here are told so, and ask another replica. */
   private async giveUp(place: DtxPlace, id: DtxId): Promise<void> {
-    log.error(`nobody knows any more whether transaction ${dtxIdText(id)} was committed: what it wrote here is not trusted`);
+    log.error(`the outcome of transaction ${dtxIdText(id)} can no longer be determined: its writes on this target are not trusted`);
     await this.host.withShard(place, (shard) => unlessDecided(() => shard.dtxSetFlags(id, DtxFlag.ORPHAN)));
   }
 }

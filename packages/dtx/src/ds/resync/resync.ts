@@ -104,7 +104,7 @@ export class DtxResync {
       dueCount = (await this.due(place, left)).length;
     } catch (error) {
       if (isDaosError(error, 'NONEXIST', 'NO_HDL')) openCount = 0;
-      else log.warn(`transactions of container ${place.container} cannot be looked at: ${String(error)}`);
+      else log.warn(`cannot resync the transactions of container ${place.container}: ${String(error)}`);
     }
     watched.isLooking = false;
     if (watched.isUrgent) this.schedule(watched, 0);

@@ -26,6 +26,6 @@ export async function expectCells(
     const { size, data, present } = found[i] as ObjFetched;
     const isWhole = iod.type === IodType.SINGLE || present.reduce((sum, { nr }) => sum + nr, 0n) === BigInt(iodRecords(iod));
     const isThere = size === iod.size && (size === 0 || (isWhole && Buffer.compare(data, exactValue(iod, values[i] as Uint8Array)) === 0));
-    if (!isThere) throw new DaosError('TX_RESTART', `value ${i} of a dkey is not the one that the transaction expects`);
+    if (!isThere) throw new DaosError('TX_RESTART', `value ${i} of a dkey does not match the value that the transaction expects`);
   });
 }

@@ -82,7 +82,7 @@ function contains(outer: Recx, { idx }: Recx): boolean {
 function arrayOf(obj: DcObject, iod: Iod, into: Uint8Array | undefined, size: number, pieces: readonly Present[]): Uint8Array {
   const wanted = (size || iod.size) * iodRecords(iod);
   if (size > 0 && ((iod.size > 0 && iod.size < size) || (into && into.length < wanted))) {
-    throw new DaosError('REC2BIG', `records of ${obj.subject} have ${size} bytes, more than the buffer takes`);
+    throw new DaosError('REC2BIG', `records of ${obj.subject} have ${size} bytes, more than fit in the buffer`);
   }
   const target = into ?? Buffer.alloc(wanted);
   let extent = 0;

@@ -35,7 +35,7 @@ export function anchorAt(anchor: Uint8Array = new Uint8Array(0)): Uint8Array {
 
 /** Keys that pages of one shard bring. */
 export function anchoredKeys(items: readonly Uint8Array[]): AnchoredKey[] {
-  if (items.length % 2 !== 0) throw new DaosError('PROTO', 'a page of keys lacks an anchor');
+  if (items.length % 2 !== 0) throw new DaosError('PROTO', 'a page of keys is missing its anchor');
   return Array.from({ length: items.length / 2 }, (_, i) => ({ key: items[2 * i] as Uint8Array, anchor: items[2 * i + 1] as Uint8Array }));
 }
 

@@ -45,12 +45,12 @@ export async function askPicture(
     },
     () => seen,
   );
-  if (output.iods.length !== iods.length) throw new DaosError('PROTO', 'a shard told of another number of arrays');
+  if (output.iods.length !== iods.length) throw new DaosError('PROTO', 'a shard returned an unexpected number of arrays');
   return output.iods.map(({ size, pieces }) => ({ size, pieces: piecesOf(pieces) }));
 }
 
 function piecesOf(flat: readonly bigint[]): ArrayPicture['pieces'] {
-  if (flat.length % 4 !== 0) throw new DaosError('PROTO', 'a picture of an array is malformed');
+  if (flat.length % 4 !== 0) throw new DaosError('PROTO', 'malformed extent map of an array');
   return Array.from({ length: flat.length / 4 }, (_, i) => {
     const [idx, nr, epoch, isParity] = flat.slice(4 * i, 4 * i + 4) as [bigint, bigint, bigint, bigint];
     return { recx: { idx, nr }, epoch, isParity: isParity !== 0n };

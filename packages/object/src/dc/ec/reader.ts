@@ -107,7 +107,7 @@ export class CellReader {
       } catch (error) {
         if (!isDaosError(error, 'FETCH_AGAIN')) throw error;
         if (tries < TRIES_MAX) continue;
-        const detail = `what is left of a lost shard of ${this.obj.subject} does not fit together: ${error.detail}`;
+        const detail = `cannot reconstruct a lost shard of ${this.obj.subject}: the surviving shards are inconsistent: ${error.detail}`;
         throw new DaosError('DATA_LOSS', detail, { cause: error });
       }
     }
@@ -129,7 +129,7 @@ export class CellReader {
       );
       // older copies show where newer ones have become parity
       const isAsTold = isDeepStrictEqual(await this.ask(teller, cell, iods), known);
-      if (!isAsTold) throw new DaosError('FETCH_AGAIN', 'copies have become parity while they were read');
+      if (!isAsTold) throw new DaosError('FETCH_AGAIN', 'replicated extents were encoded into parity during the read');
       copied.forEach((array, i) => {
         array.takeCopies(copies[i] as ObjFetched);
       });
@@ -178,7 +178,7 @@ export class CellReader {
       const bytes = sources.map((found) => {
         const { size, present, data } = found[i] as ObjFetched;
         if (size === array.known.size && countOf(present) === countOf(recxs)) return data;
-        throw new DaosError('DATA_LOSS', `a cell of ${obj.subject} is not as it was when its parity was made, at epoch ${epoch}`);
+        throw new DaosError('DATA_LOSS', `a cell of ${obj.subject} has changed since its parity was computed at epoch ${epoch}`);
       });
       const made = this.scratch.take(bytes[0]?.length ?? 0);
       erasure.code.recover(recovery, bytes, [made]);

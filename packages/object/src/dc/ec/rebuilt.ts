@@ -44,7 +44,7 @@ export class Rebuilt {
   takeCopies({ size, data, present }: ObjFetched): void {
     const isWhole =
       size === this.known.size && present.reduce((sum, { nr }) => sum + nr, 0n) === BigInt(iodRecords({ recxs: this.copies }));
-    if (!isWhole) throw new DaosError('FETCH_AGAIN', 'copies have changed since a shard of parity told of them');
+    if (!isWhole) throw new DaosError('FETCH_AGAIN', 'replicated extents have changed since a parity shard reported them');
     this.take(
       this.copies.map((recx) => this.own(recx)),
       data,
@@ -82,7 +82,7 @@ export class Rebuilt {
 
   private own(recx: Recx): Recx {
     const held = this.stripes.heldBy(this.cell, recx);
-    if (held?.nr !== recx.nr) throw new DaosError('PROTO', 'a shard of parity told of records of another cell');
+    if (held?.nr !== recx.nr) throw new DaosError('PROTO', 'a parity shard reported records of another cell');
     return held;
   }
 

@@ -39,5 +39,5 @@ export async function wholeValues(
 function partOf({ erasure }: CellReader, cell: number, wholeSize: number, found: ObjFetched | undefined): Uint8Array {
   const length = partBytes(erasure.dataCells.length, wholeSize, cell);
   if (found?.wholeSize === wholeSize && found.data.length === length) return found.data;
-  throw new DaosError('DATA_LOSS', `cell ${cell} has not its part of a single value of ${wholeSize} bytes`);
+  throw new DaosError('DATA_LOSS', `EC cell ${cell} is missing its fragment of a single value of ${wholeSize} bytes`);
 }

@@ -30,7 +30,7 @@ export async function* dcObjDkeysFrom(
   options: ObjOptions = {},
   limit = FIRST_PAGE_ITEMS,
 ): AsyncGenerator<bigint> {
-  if (obj.flavours.dkey !== 'uint64') throw new DaosError('INVAL', `the dkeys of ${obj.subject} are no integers`);
+  if (obj.flavours.dkey !== 'uint64') throw new DaosError('INVAL', `the dkeys of ${obj.subject} are not integers`);
   // to pass over a few keys costs less than to ask for a place
   const start = from <= PASSED_OVER_MAX ? undefined : await anchorOf(obj, from, options);
   const cursorOf = (group: number): Cursor => ({ group, anchor: anchorInGroup(start, group), limit, keys: [] });

@@ -43,20 +43,20 @@ const ANCHOR_BYTES_MAX = 120;
 
 function limitOf(options: ObjListOptions): number {
   const limit = options.limit ?? PAGE_ITEMS_DEFAULT;
-  if (!Number.isInteger(limit) || limit < 1) throw new DaosError('INVAL', `a page of ${limit} entries`);
+  if (!Number.isInteger(limit) || limit < 1) throw new DaosError('INVAL', `invalid page size ${limit}`);
   return Math.min(limit, PAGE_ITEMS_MAX);
 }
 
 function anchorOf(options: ObjListOptions): Uint8Array | undefined {
   const { anchor } = options;
-  if (anchor && anchor.length > ANCHOR_BYTES_MAX) throw new DaosError('INVAL', `anchor of ${anchor.length} bytes`);
+  if (anchor && anchor.length > ANCHOR_BYTES_MAX) throw new DaosError('INVAL', `invalid anchor of ${anchor.length} bytes`);
   return anchor;
 }
 
 function keysOf(page: ObjKeyPage, data: Uint8Array): Uint8Array[] {
   let at = 0;
   const keys = page.lengths.map((length) => data.subarray(at, (at += length)));
-  if (at !== data.length) throw new DaosError('PROTO', 'a page of keys has another length than its keys');
+  if (at !== data.length) throw new DaosError('PROTO', 'the length of a page of keys does not match its keys');
   return keys;
 }
 
@@ -102,7 +102,7 @@ export async function dcObjListDkeys(obj: DcObject, options: ObjListOptions = {}
   obj.check(false);
   const limit = limitOf(options);
   const outer = anchorOf(options);
-  if (outer && outer.length < GROUP_BYTES) throw new DaosError('INVAL', 'not an anchor of a dkey listing');
+  if (outer && outer.length < GROUP_BYTES) throw new DaosError('INVAL', 'invalid anchor for a dkey listing');
   const group = outer ? anchorGroup(outer) : 0;
   const anchor = outer && outer.length > GROUP_BYTES ? outer.subarray(GROUP_BYTES) : undefined;
   const ask: AskKeys = (route, from, count, flags) =>

@@ -130,10 +130,10 @@ export class TxCommit implements ReplicaRoute {
 
   /** What the caller is told. */
   private failed(error: unknown): unknown {
-    if (this.reliance.failed(error, !this.isUndecided)) return new DaosError('TX_RESTART', 'a lease is over', { cause: error });
+    if (this.reliance.failed(error, !this.isUndecided)) return new DaosError('TX_RESTART', 'a lease has expired', { cause: error });
     if (!this.isUndecided) return error;
     const { der, detail } = error instanceof DaosError ? error : new DaosError('MISC', String(error));
-    const what = isIdRefused(error) ? 'nobody can tell any more whether it happened' : 'it may have happened all the same';
+    const what = isIdRefused(error) ? 'its outcome can no longer be determined' : 'it may have been committed anyway';
     return new DaosError(der, `${detail}; ${what}`, { cause: error });
   }
 }

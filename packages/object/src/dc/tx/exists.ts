@@ -54,14 +54,14 @@ export async function checkUpdateConditions(
   let hasDkey = true;
   if ((flags & (Cond.DKEY_INSERT | Cond.DKEY_UPDATE)) !== 0) {
     hasDkey = await exists(obj, dkey, undefined, options);
-    if (hasDkey && (flags & Cond.DKEY_INSERT) !== 0) throw new DaosError('EXIST', `the dkey exists in ${obj.subject}`);
+    if (hasDkey && (flags & Cond.DKEY_INSERT) !== 0) throw new DaosError('EXIST', `the dkey already exists in ${obj.subject}`);
     if (!hasDkey && (flags & Cond.DKEY_UPDATE) !== 0) throw new DaosError('NONEXIST', `the dkey does not exist in ${obj.subject}`);
   }
   for (const iod of iods) {
     const conditions = (flags & Cond.PER_AKEY) !== 0 ? (iod.flags ?? 0) : flags;
     if ((conditions & (Cond.AKEY_INSERT | Cond.AKEY_UPDATE)) === 0) continue;
     const isThere = hasDkey && (await exists(obj, dkey, iod.akey, options));
-    if (isThere && (conditions & Cond.AKEY_INSERT) !== 0) throw new DaosError('EXIST', `the akey exists in ${obj.subject}`);
+    if (isThere && (conditions & Cond.AKEY_INSERT) !== 0) throw new DaosError('EXIST', `the akey already exists in ${obj.subject}`);
     if (!isThere && (conditions & Cond.AKEY_UPDATE) !== 0) throw new DaosError('NONEXIST', `the akey does not exist in ${obj.subject}`);
   }
 }

@@ -51,10 +51,10 @@ export class TxRecord {
   private checkLimits(more: number, bodyBytes: number): void {
     const { count = 0, bytes = 0 } = this.reads ?? {};
     refuseAbove(this.writes.length + count + more, TX_OPS_MAX, 'operations');
-    refuseAbove(bodyBytes + bytes, BODY_BYTES_MAX, 'bytes of keys and descriptions');
+    refuseAbove(bodyBytes + bytes, BODY_BYTES_MAX, 'bytes of keys and descriptors');
   }
 }
 
 function refuseAbove(wanted: number, max: number, what: string): void {
-  if (wanted > max) throw new DaosError('OVERFLOW', `a transaction of ${wanted} ${what}; at most ${max} are possible`);
+  if (wanted > max) throw new DaosError('OVERFLOW', `transaction too large: ${wanted} ${what} (maximum ${max})`);
 }

@@ -34,7 +34,11 @@ export async function dcTxRun<T>(cont: DcCont, body: (tx: DcTx) => Promise<T>, o
 
 function gaveUp(error: unknown, tries: number, timeoutMs: number): DaosError {
   const detail = isDaosError(error) ? error.detail : String(error);
-  return new DaosError('TX_RESTART', `others were faster in all ${tries} tries within ${Math.round(timeoutMs / 100) / 10} s: ${detail}`, {
-    cause: error,
-  });
+  return new DaosError(
+    'TX_RESTART',
+    `the transaction conflicted with others in all ${tries} attempts within ${Math.round(timeoutMs / 100) / 10} s: ${detail}`,
+    {
+      cause: error,
+    },
+  );
 }

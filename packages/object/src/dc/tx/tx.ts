@@ -167,7 +167,7 @@ export class DcTx {
       this.current = 'committing';
       if (this.underWay.size > 0) await Promise.allSettled(this.underWay);
       // a read that was under way may have failed
-      if ((this.current as TxState) === 'failed') throw new DaosError('TX_RESTART', 'something that the transaction has read has changed');
+      if ((this.current as TxState) === 'failed') throw new DaosError('TX_RESTART', 'transaction conflict: data that it read has changed');
       // what it has only read is true as of its epoch: nothing can be written before that any more
       if (!this.record.isReadOnly || this.leases.length > 0) {
         if (!this.sent) {
@@ -191,7 +191,7 @@ export class DcTx {
 
   /** DER_ALREADY the second time, DER_NO_PERM unless it is open. */
   abort(): void {
-    if (this.current === 'aborted') throw new DaosError('ALREADY', 'the transaction was aborted before');
+    if (this.current === 'aborted') throw new DaosError('ALREADY', 'the transaction was already aborted');
     if (this.current !== 'open') throw new DaosError('NO_PERM', `a transaction that is ${this.current} cannot be aborted`);
     this.current = 'aborted';
     this.forget();
@@ -257,9 +257,9 @@ export class DcTx {
   }
 
   private check(obj: DcObject): void {
-    if (obj.cont !== this.cont) throw new DaosError('INVAL', `${obj.subject} belongs to another container than the transaction`);
+    if (obj.cont !== this.cont) throw new DaosError('INVAL', `${obj.subject} is not in the transaction's container`);
     if (this.current === 'failed') {
-      throw new DaosError('NO_PERM', 'somebody else has changed what the transaction has read; restart it, then do all again');
+      throw new DaosError('NO_PERM', 'transaction conflict: data that it read has changed; call restart() and retry');
     }
     if (this.current !== 'open') throw new DaosError('NO_PERM', `the transaction is ${this.current}`);
     const { version } = this.cont.pool.map;
@@ -277,7 +277,7 @@ export class DcTx {
   private async sendEarly<Req, Rep extends ObjAnswer>(call: ShardCall<Req, Rep>): Promise<CallResult<Rep>> {
     while (this.readEpoch === 0n && this.choosing) {
       await this.choosing.catch(() => undefined);
-      if (this.current === 'failed') throw new DaosError('TX_RESTART', 'the transaction has failed meanwhile');
+      if (this.current === 'failed') throw new DaosError('TX_RESTART', 'the transaction has failed in the meantime');
     }
     if (this.readEpoch !== 0n) return this.sendAt(call, this.readEpoch);
     const first = this.sendFirst(call);
@@ -332,6 +332,6 @@ export class DcTx {
 
 /** Nothing could be written below an epoch to come that has been read. */
 function checkPast({ readOnly }: TxOptions, at: Epoch, now: Epoch): void {
-  if (!readOnly) throw new DaosError('INVAL', 'a transaction at a given epoch only reads: add readOnly');
-  if (at <= 0n || at > now) throw new DaosError('INVAL', `epoch ${at} is not one of the past: that is 1 to ${now}`);
+  if (!readOnly) throw new DaosError('INVAL', 'a transaction at a given epoch must be read-only: set readOnly');
+  if (at <= 0n || at > now) throw new DaosError('INVAL', `epoch ${at} is not in the past: must be 1 to ${now}`);
 }

@@ -38,7 +38,8 @@ export function servePicture(target: ObjTarget, request: RpcRequest<PictureIn>):
 }
 
 function stripesOf({ dataCells, cellRecords }: PictureIn): Stripes {
-  if (dataCells < 2 || cellRecords < 1) throw new DaosError('INVAL', `stripes of ${dataCells} cells of ${cellRecords} records`);
+  if (dataCells < 2 || cellRecords < 1)
+    throw new DaosError('INVAL', `invalid stripe geometry: ${dataCells} cells of ${cellRecords} records`);
   return new Stripes({ dataCells, parityCells: 1, cellRecords });
 }
 

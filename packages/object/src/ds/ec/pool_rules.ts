@@ -47,7 +47,7 @@ export class PoolRules {
     const { redundancyLevel: faultLevel, cellRecords } = await dsContPlacement(xs, pool, container);
     if (this.placement?.map.version !== this.mapVersion) {
       const known = await xs.onSystem<Uuid, KnownMap | undefined>(POOL_MAP, pool);
-      if (!known) throw new DaosError('BUSY', `the map of pool ${pool} is not here yet`);
+      if (!known) throw new DaosError('BUSY', `this target has not received the map of pool ${pool} yet`);
       this.placement = new Placement(PoolMap.decode(known.bytes, known.version));
     }
     return { placement: this.placement, faultLevel, cellRecords };

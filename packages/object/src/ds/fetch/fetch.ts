@@ -22,7 +22,7 @@ export function serveFetch(target: ObjTarget, request: RpcRequest<ObjUpdateIn>):
   const { head } = input;
   return target.read(request, (admitted) => {
     if ((head.flags & ObjFlag.CSUM_REPORT) !== 0) return corruptionReported(target, request, admitted);
-    if ((head.apiFlags & ~FETCH_CONDITIONS) !== 0) throw new DaosError('INVAL', 'flags do not belong to a fetch');
+    if ((head.apiFlags & ~FETCH_CONDITIONS) !== 0) throw new DaosError('INVAL', 'invalid flags for a fetch');
     const iods = iodsOf(input, admitted);
     const checksummer = checksummerFor(admitted);
     if (checksummer && input.checksumType !== 0) verifyKeys(input, checksummer);
@@ -52,14 +52,14 @@ export function serveFetch(target: ObjTarget, request: RpcRequest<ObjUpdateIn>):
         if ((head.flags & ObjFlag.OF_THIS_EPOCH) !== 0) checkEpoch(list, iods, admitted.epoch);
         const out = list.map((one, i) => {
           const iod = iods[i];
-          if (!iod) throw new DaosError('IO', 'more answers than descriptors');
+          if (!iod) throw new DaosError('IO', 'more results than descriptors');
           return sizeOnly ? fetchedIodSizes(iod, one) : fetchedIodReply(iod, one, checksummer, data);
         });
         const output = fetchOut(admitted, out, checksummer !== undefined);
         return loans.length > 0 ? { output, data, onSent: () => giveBack(loans) } : { output, data };
       } catch (error) {
         giveBack(loans);
-        if (isDaosError(error, 'CSUM')) logCorruption(target, request, 'stored data do not match their checksums', error);
+        if (isDaosError(error, 'CSUM')) logCorruption(target, request, 'stored data does not match its checksums', error);
         throw error;
       }
     };
@@ -77,7 +77,7 @@ function checkEpoch(list: readonly VosFetchedIod[], iods: readonly Iod[], epoch:
     const records = pieces.reduce((sum, { recx }) => sum + recx.nr, 0n);
     return pieces.every((piece) => piece.epoch === epoch) && records === BigInt(iodRecords(iods[i] as Iod));
   });
-  if (!isWhole) throw new DaosError('FETCH_AGAIN', `what was written at epoch ${epoch} has been written again since`);
+  if (!isWhole) throw new DaosError('FETCH_AGAIN', `the data written at epoch ${epoch} has since been overwritten`);
 }
 
 /** Parts are nothing to clients that know of none. */

@@ -69,7 +69,7 @@ export function extentsOfPieces(recxs: readonly Recx[], pieces: readonly VosPiec
   let seen = 0n;
   for (const { recx } of pieces) {
     while (recx.idx < seen || !overlaps(recxs[extent], recx)) {
-      if (++extent >= recxs.length) throw new DaosError('IO', 'a fetch found records that were not asked for');
+      if (++extent >= recxs.length) throw new DaosError('IO', 'a fetch found records that were not requested');
       seen = 0n;
     }
     seen = recx.idx + recx.nr;
@@ -159,7 +159,8 @@ class ChunkWriter {
     const { stored } = piece;
     const dataFrom = Number(piece.recx.idx - this.recx.idx);
     if (!this.isStored) return { piece, dataFrom, storedFrom: dataFrom, storedTo: dataFrom + Number(piece.recx.nr) };
-    if (!stored) throw new DaosError('CSUM', `the extent at record ${piece.recx.idx} was stored without checksums, others with`);
+    if (!stored)
+      throw new DaosError('CSUM', `the extent at record ${piece.recx.idx} was stored without checksums, unlike the other extents`);
     checkStored(this.checksummer, this.records, stored);
     const storedFrom = Number(stored.recx.idx - this.recx.idx);
     return { piece, dataFrom, storedFrom, storedTo: storedFrom + Number(stored.recx.nr) };

@@ -48,7 +48,7 @@ function singleChecksum(found: VosFetchedIod, checksummer: Checksummer): Uint8Ar
   }
   const { type, bytes } = piece.stored.checksums;
   if (type !== algorithm.type || bytes.length !== algorithm.length) {
-    throw new DaosError('CSUM', `a single value's stored checksum has type ${type}, the container ${algorithm.type}`);
+    throw new DaosError('CSUM', `a single value's stored checksum has type ${type}, but the container uses ${algorithm.type}`);
   }
   return bytes;
 }

@@ -12,8 +12,9 @@ import type { Moment } from './grants.js';
 export async function serveLease(target: ObjTarget, request: RpcRequest<ObjLeaseIn>): Promise<RpcReply<ObjLeased>> {
   const { input } = request;
   const { head, dkey } = input;
-  if (head.dtiHlc === 0n || head.epoch !== 0n) throw new DaosError('INVAL', 'a lease has a holder, and begins now');
-  if (request.dataLength > LEASED_BYTES_MAX) throw new DaosError('INVAL', `at most ${LEASED_BYTES_MAX} bytes of values are leased`);
+  if (head.dtiHlc === 0n || head.epoch !== 0n)
+    throw new DaosError('INVAL', 'a lease request requires a holder and must begin at the current epoch');
+  if (request.dataLength > LEASED_BYTES_MAX) throw new DaosError('INVAL', `at most ${LEASED_BYTES_MAX} bytes of values can be leased`);
   const data = await request.data();
   const key = { container: head.container, oid: head.oid, dkey };
   const holder = `${head.dtiClient} ${head.dtiHlc}`;

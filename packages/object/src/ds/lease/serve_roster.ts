@@ -11,8 +11,10 @@ type Reply = RpcReply<ObjRosterLeased>;
 /** Serves OBJ_ROSTER. */
 export function serveRoster(target: ObjTarget, request: RpcRequest<ObjRosterIn>): Reply | Promise<Reply> {
   const { head, marks } = request.input;
-  if (head.dtiHlc === 0n || head.epoch !== 0n) throw new DaosError('INVAL', 'a roster has a keeper, and its lease begins now');
-  if (marks && marks.length > ROSTER_MARKS_MAX) throw new DaosError('INVAL', `a roster of at most ${ROSTER_MARKS_MAX} dkeys is checked`);
+  if (head.dtiHlc === 0n || head.epoch !== 0n)
+    throw new DaosError('INVAL', 'a negative-lookup lease request requires a holder and must begin at the current epoch');
+  if (marks && marks.length > ROSTER_MARKS_MAX)
+    throw new DaosError('INVAL', `a negative-lookup lease can check at most ${ROSTER_MARKS_MAX} dkeys`);
   return target.read(request, (admitted) => {
     const { leases } = target;
     const reply = (ms: number, isShared: boolean): Reply => ({ output: { ms, isShared, ...answerOf(admitted, admitted.epoch) } });

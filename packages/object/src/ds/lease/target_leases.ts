@@ -64,7 +64,7 @@ export class TargetLeases {
 async function refuseAfter(waitMs: number, epoch: Epoch): Promise<never> {
   // timers and epochs count in steps of about 1 ms
   if (waitMs > 0) await sleep(waitMs + 2);
-  throw new DaosError('TX_RESTART', `what is to be modified was leased at epoch ${epoch}`);
+  throw new DaosError('TX_RESTART', `the data to be modified was leased at epoch ${epoch}`);
 }
 
 /** Resolves when the leases are over that the engine may have granted before it was restarted. Starting takes longer, as a rule. */

@@ -21,7 +21,7 @@ export function expectValues(
 export function compareValues({ iods, values }: ObjContent, found: readonly VosFetchedIod[]): void {
   for (let i = 0; i < iods.length; i++) {
     if (holds(iods[i] as Iod, values[i], found[i])) continue;
-    throw new DaosError('TX_RESTART', `value ${i} of a dkey is not the one that the transaction expects`);
+    throw new DaosError('TX_RESTART', `value ${i} of a dkey does not match the value that the transaction expects`);
   }
 }
 

@@ -17,7 +17,7 @@ import type { ObjWrite, WriteTask } from '../write.js';
 export async function serveTransaction(target: ObjTarget, write: ObjWrite<ObjCpdIn>): Promise<RpcReply<ObjAnswer>> {
   const { request, participants } = write;
   const { input } = request;
-  if (participants.length !== input.participants.length / 3) throw new DaosError('INVAL', 'a transaction names a target twice');
+  if (participants.length !== input.participants.length / 3) throw new DaosError('INVAL', 'a transaction lists a target twice');
   const onlyReads = isReadOnly(input, write.isLeader);
   const admit = (): Admitted | Promise<Admitted> => (onlyReads ? target.admitChecks(input.head) : target.admitWrite(input.head));
   // what goes on at once does: a small transaction waits for nothing but the disk

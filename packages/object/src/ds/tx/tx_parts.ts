@@ -25,7 +25,7 @@ export class TxParts {
   ) {
     const { ops, participants } = input;
     if (ops.length > TX_OPS_MAX)
-      throw new DaosError('INVAL', `a transaction has at most ${TX_OPS_MAX} operations, not ${ops.length}: split it`);
+      throw new DaosError('INVAL', `a transaction can have at most ${TX_OPS_MAX} operations, not ${ops.length}: split it`);
     this.parts = [];
     for (let i = 0; i < participants.length; i += 3) this.parts.push([]);
     let at = 0;
@@ -55,7 +55,8 @@ export class TxParts {
 
   private add(op: ObjTxOp, value: Uint8Array): void {
     const { places } = op;
-    if (places.length === 0 || places.length % 2 !== 0) throw new DaosError('INVAL', 'an operation of a transaction names no places');
+    if (places.length === 0 || places.length % 2 !== 0)
+      throw new DaosError('INVAL', 'an operation of a transaction has an invalid list of places');
     for (let i = 0; i < places.length; i += 2) {
       const parts = this.parts[places[i] as number];
       if (!parts) throw new DaosError('INVAL', `an operation is at place ${places[i]} of ${this.parts.length}`);

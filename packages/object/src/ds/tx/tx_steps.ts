@@ -30,9 +30,9 @@ export function stepsOf(target: ObjTarget, admitted: Admitted, input: ObjCpdIn, 
   checkPunchKeys(keys, first);
   if (kind === TxOpKind.READ) return objects.map((object) => readStep(input, op, object));
   if (kind === TxOpKind.PUNCH_OBJECT) return objects.map((object) => punchStep(object, {}));
-  if (!dkey) throw new DaosError('INVAL', 'an operation of a transaction lacks its dkey');
+  if (!dkey) throw new DaosError('INVAL', 'an operation of a transaction is missing its dkey');
   if (kind === TxOpKind.PUNCH_DKEY || kind === TxOpKind.PUNCH_AKEYS) return objects.map((object) => punchStep(object, keys));
-  throw new DaosError('INVAL', `operation ${kind} of a transaction is none`);
+  throw new DaosError('INVAL', `unknown transaction operation ${kind}`);
 }
 
 function valueSteps(

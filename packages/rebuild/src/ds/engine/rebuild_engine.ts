@@ -38,7 +38,7 @@ export class RebuildEngine {
       opOf(id);
       const known = this.runs.get(pool);
       const order = known ? compareRuns(id, known.id) : 1;
-      if (known && order < 0) throw new DaosError('STALE', `rank ${this.xs.engine.rank} works for ${runText(known.id)}`);
+      if (known && order < 0) throw new DaosError('STALE', `rank ${this.xs.engine.rank} is working on ${runText(known.id)}`);
       this.mapOf(pool, id);
       if (order > 0) {
         if (known) await this.endTargets(pool);
@@ -58,13 +58,13 @@ export class RebuildEngine {
       const map = this.mapOf(pool, id);
       await this.xs.onTargets<StartArgs, void>(RebuildTargetOp.START, { pool, run: id, op: opOf(id), epoch, map });
       run.isStarted = true;
-      log.info(`pool ${pool}: ${runText(id)} begins up to epoch ${epoch}`);
+      log.info(`pool ${pool}: ${runText(id)} started, covering data up to epoch ${epoch}`);
     });
   }
 
   /** The sum of all targets. DER_NONEXIST when the run was not started. */
   async status(pool: Uuid, id: RunId): Promise<TargetProgress> {
-    if (!this.running(pool, id).isStarted) throw new DaosError('NONEXIST', `${runText(id)} was not started here`);
+    if (!this.running(pool, id).isStarted) throw new DaosError('NONEXIST', `${runText(id)} was not started on this rank`);
     return sum(await this.xs.onTargets<Uuid, TargetProgress>(RebuildTargetOp.STATUS, pool));
   }
 
@@ -84,7 +84,10 @@ export class RebuildEngine {
       for (const index of targets) {
         const target = map?.targetOf(rank, index);
         if (target && (target.status & (DOWN | DOWNOUT | NEW)) === 0) {
-          throw new DaosError('BUSY', `target ${index} of rank ${rank} serves pool ${pool} (map ${map?.version}): exclude it first`);
+          throw new DaosError(
+            'BUSY',
+            `target ${index} of rank ${rank} is still in service in pool ${pool} (map ${map?.version}): exclude it first`,
+          );
         }
       }
       if (this.runs.has(pool)) await this.endTargets(pool);
@@ -104,8 +107,8 @@ export class RebuildEngine {
   private running(pool: Uuid, id: RunId): Run {
     const run = this.runs.get(pool);
     const order = run ? compareRuns(id, run.id) : 1;
-    if (run && order < 0) throw new DaosError('STALE', `rank ${this.xs.engine.rank} works for ${runText(run.id)}`);
-    if (!run || order > 0) throw new DaosError('NONEXIST', `rank ${this.xs.engine.rank} does not know ${runText(id)}: prepare it`);
+    if (run && order < 0) throw new DaosError('STALE', `rank ${this.xs.engine.rank} is working on ${runText(run.id)}`);
+    if (!run || order > 0) throw new DaosError('NONEXIST', `rank ${this.xs.engine.rank} has not prepared ${runText(id)}`);
     run.askedMs = systemClock.monotonicMs();
     return run;
   }
@@ -114,8 +117,13 @@ export class RebuildEngine {
   private mapOf(pool: Uuid, { version }: RunId): Uint8Array {
     const { record }: DsPool = dsPoolLookup(this.xs, pool);
     const own = record?.mapVersion ?? 0;
-    if (!record || own < version) throw new DaosError('BUSY', `rank ${this.xs.engine.rank} has pool map ${own}, not ${version} yet`);
-    if (own > version) throw new DaosError('STALE', `rank ${this.xs.engine.rank} has pool map ${own} already, the run is for ${version}`);
+    if (!record || own < version)
+      throw new DaosError('BUSY', `rank ${this.xs.engine.rank} has pool map version ${own} and has not received version ${version} yet`);
+    if (own > version)
+      throw new DaosError(
+        'STALE',
+        `rank ${this.xs.engine.rank} already has pool map version ${own}, but the run is for version ${version}`,
+      );
     return record.map;
   }
 
@@ -142,9 +150,9 @@ export class RebuildEngine {
       const now = systemClock.monotonicMs();
       for (const [pool, { id, askedMs }] of this.runs) {
         if (now - askedMs < FORSAKEN_MS) continue;
-        log.warn(`pool ${pool}: ${runText(id)} ends, since nobody asks for it any more`);
+        log.warn(`pool ${pool}: ${runText(id)} is stopping because the leader no longer polls it`);
         this.end(pool, id).catch((error: unknown) => {
-          if (!isDaosError(error, 'SHUTDOWN')) log.error(`pool ${pool}: ${runText(id)} cannot be ended: ${String(error)}`);
+          if (!isDaosError(error, 'SHUTDOWN')) log.error(`pool ${pool}: ${runText(id)} cannot be stopped: ${String(error)}`);
         });
       }
       if (this.runs.size > 0) this.watch();

@@ -69,7 +69,7 @@ async function watch(params: Omit<RunParams, 'onReady'>, rank: number, report: (
   const beganMs = clock.monotonicMs();
   for (;;) {
     const status = await asking(params, rank, () => engines.status(rank, run, signal));
-    if (status.status !== 0) throw DaosError.fromStatus(status.status, `rank ${rank} cannot move its part of the data`);
+    if (status.status !== 0) throw DaosError.fromStatus(status.status, `rank ${rank} cannot migrate its share of the data`);
     report(status);
     if (status.isDone) return;
     await pause(Math.min(PAUSE_MS, Math.max(PAUSE_MS_MIN, PAUSE_SHARE * (clock.monotonicMs() - beganMs))), signal, clock);
@@ -91,7 +91,7 @@ async function asking<T>({ name, clock, signal }: Asking, rank: number, call: ()
       if (signal.aborted) throw canceled();
       if (!isTransient(error)) throw error;
       if (!isTold && clock.monotonicMs() - sinceMs > SILENT_MS) {
-        log.warn(`${name} waits for rank ${rank}: ${error.message}`);
+        log.warn(`${name} is waiting for rank ${rank}: ${error.message}`);
         isTold = true;
       }
     }
@@ -101,7 +101,7 @@ async function asking<T>({ name, clock, signal }: Asking, rank: number, call: ()
 }
 
 function canceled(): DaosError {
-  return new DaosError('CANCELED', 'the run was ended');
+  return new DaosError('CANCELED', 'the rebuild run was stopped');
 }
 
 function sum(statuses: readonly RebuildCounts[]): RebuildCounts {

@@ -138,7 +138,7 @@ class PoolRebuilder implements PoolServiceExtension, PoolRebuild {
   private failed(error: unknown): void {
     endIfBroken(error);
     if (isDaosError(error, 'NOTLEADER', 'SHUTDOWN', 'CANCELED')) return;
-    log.error(`pool ${this.service.uuid} is not rebuilt by this leader: ${String(error)}`);
+    log.error(`this leader cannot rebuild pool ${this.service.uuid}: ${String(error)}`);
   }
 }
 

@@ -18,7 +18,7 @@ export function showRebuildMetrics(pool: Uuid, state: () => RebuildState): () =>
       telemetry.gauge(`${directory}/${path}`, { description, unit }).set(value);
     };
     gauge('version', 'Pool map version of the rebuild', version);
-    gauge('state', 'Rebuild: 0 in progress, 1 not started, 2 completed', STATES[name]);
+    gauge('state', 'Rebuild state: 0 in progress, 1 not started, 2 completed', STATES[name]);
     gauge('errno', 'First error of the rebuild, as a positive DER number', Math.abs(errorStatus));
     gauge('seconds', 'Duration of the rebuild', seconds, 's');
     gauge('toberb_obj_nr', 'Objects to be rebuilt', found);

@@ -156,10 +156,10 @@ export class RebuildLeader {
     const { current, agenda } = this;
     const isMoving = current?.run.op === RebuildOp.REBUILD;
     const isCleaning = this.record.isUnclean && !isMoving;
-    if (isCleaning && cleaningOp(pool.map) === RebuildOp.RECLAIM) throw new DaosError('BUSY', `${name}: the rebuild is about to end`);
+    if (isCleaning && cleaningOp(pool.map) === RebuildOp.RECLAIM) throw new DaosError('BUSY', `${name}: the rebuild is about to finish`);
     if (!isMoving && !isCleaning && agenda.dueMs === undefined) throw new DaosError('NONEXIST', `${name} is not being rebuilt`);
     if (isCleaning && agenda.dueMs !== undefined && this.failedVersion !== 0 && pool.map.version > this.failedVersion) {
-      throw new DaosError('NO_PERM', `${name}: another rebuild waits behind the one that is being ended`);
+      throw new DaosError('NO_PERM', `${name}: another rebuild is queued behind the one that is being stopped`);
     }
     await this.save({ stoppedVersion: pool.map.version });
     agenda.park();
@@ -324,10 +324,10 @@ export class RebuildLeader {
     if (targets.length === 0) return;
     try {
       await this.changeMap(current, { op: MapOp.REVERT_REBUILD, version: current.run.version, targets }, error);
-      log.warn(`${name}: targets ${targets.join(',')} are in their former state again`);
+      log.warn(`${name}: targets ${targets.join(',')} were reverted to their previous state`);
     } catch (failure) {
       if (!isDaosError(failure)) throw failure;
-      log.warn(`${name}: its targets keep their state: ${failure.message}`);
+      log.warn(`${name}: cannot revert the state of its targets: ${failure.message}`);
     }
   }
 

@@ -24,7 +24,7 @@ export function rebuildRecordEncode({ isUnclean, stoppedVersion, last }: Rebuild
 export function rebuildRecordDecode(value: Uint8Array): RebuildRecord {
   const bytes = Buffer.from(value.buffer, value.byteOffset, value.byteLength);
   if (bytes[0] !== FORMAT || (bytes.length !== SHORT_BYTES && bytes.length !== LONG_BYTES)) {
-    throw new DaosError('DF_INCOMPT', `the record of rebuild has format ${bytes[0]} and ${bytes.length} bytes`);
+    throw new DaosError('DF_INCOMPT', `unsupported rebuild record: format ${bytes[0]}, ${bytes.length} bytes`);
   }
   const last = bytes.length === LONG_BYTES ? outcome(bytes) : undefined;
   return { isUnclean: bytes[1] === 1, stoppedVersion: bytes.readUInt32LE(2), last };

@@ -140,7 +140,7 @@ export class Pull {
         return;
       } catch (error) {
         if (i + 1 === sources.length || !isDaosError(error, ...SOURCE_FAILURES)) throw error;
-        log.warn(`object ${shard.oidHi}.${shard.oidLo} cannot be read on rank ${source.rank}, another replica is tried: ${error.message}`);
+        log.warn(`object ${shard.oidHi}.${shard.oidLo} cannot be read on rank ${source.rank}, trying another replica: ${error.message}`);
       }
     }
   }
@@ -175,7 +175,9 @@ export class Pull {
         return;
       } catch (error) {
         if (!(error instanceof SourceLost) || sources.length <= objectIdClass(oid).dataCells) throw error;
-        log.warn(`object ${oid.hi}.${oid.lo} cannot be read on rank ${error.source.rank}, others make up for it: ${error.message}`);
+        log.warn(
+          `object ${oid.hi}.${oid.lo} cannot be read on rank ${error.source.rank}, reconstructing from other shards: ${error.message}`,
+        );
         sources = sources.filter((place) => place !== error.source);
       }
     }
@@ -225,7 +227,7 @@ export class Pull {
     const places: ShardPlace[] = [];
     for (let i = 0; i + 1 < sources.length; i += 2) {
       const target = map.targetById(sources[i] as number);
-      if (!target) throw new DaosError('PROTO', `object ${oidHi}.${oidLo} is on target ${sources[i]}, which the pool has not`);
+      if (!target) throw new DaosError('PROTO', `object ${oidHi}.${oidLo} is on target ${sources[i]}, which is not in the pool`);
       const { rank, index, id: targetId, failSeq } = target;
       places.push({ shard: sources[i + 1] as number, rank, target: index, targetId, failSeq, rebuilding: false, reintegrating: false });
     }

@@ -59,7 +59,11 @@ class RebuildTarget {
   /** DER_BUSY while this target does not know the map. */
   async prepare({ pool, version }: PrepareArgs): Promise<void> {
     const { mapVersion, vos } = dsPoolChildLookup(this.xs, pool);
-    if (mapVersion < version) throw new DaosError('BUSY', `target ${this.xs.target} has pool map ${mapVersion}, not ${version} yet`);
+    if (mapVersion < version)
+      throw new DaosError(
+        'BUSY',
+        `target ${this.xs.target} has pool map version ${mapVersion} and has not received version ${version} yet`,
+      );
     if (!this.still.has(pool)) this.still.set(pool, await dsContHoldStill(this.xs, pool));
     // what nobody has open may have transactions of an earlier run of this engine
     for (const container of vos.containerList()) dsDtx(this.xs).opened({ pool, container });
@@ -107,19 +111,19 @@ class RebuildTarget {
     const run = this.running(pool);
     const order = compareRuns(wanted, run.settings.run);
     if (order === 0) return run;
-    throw new DaosError(order < 0 ? 'STALE' : 'NONEXIST', `target ${this.xs.target} works for ${runText(run.settings.run)}`);
+    throw new DaosError(order < 0 ? 'STALE' : 'NONEXIST', `target ${this.xs.target} is working on ${runText(run.settings.run)}`);
   }
 
   /** DER_STALE unless this target works for the run. */
   checkRun(pool: Uuid, wanted: RunId): void {
     const run = this.runs.get(pool);
     if (run && compareRuns(wanted, run.settings.run) === 0) return;
-    throw new DaosError('STALE', `target ${this.xs.target} does not work for ${runText(wanted)}: begin anew`);
+    throw new DaosError('STALE', `target ${this.xs.target} is not working on ${runText(wanted)}: the run must restart`);
   }
 
   private running(pool: Uuid): TargetRun {
     const run = this.runs.get(pool);
-    if (!run) throw new DaosError('NONEXIST', `target ${this.xs.target} does nothing for pool ${pool}`);
+    if (!run) throw new DaosError('NONEXIST', `target ${this.xs.target} has no rebuild run for pool ${pool}`);
     return run;
   }
 }

@@ -61,7 +61,7 @@ export class RunContext {
 
   /** DER_OP_CANCELED when the run is to end. */
   checkRunning(): void {
-    if (this.signal.aborted) throw new DaosError('OP_CANCELED', 'the run was ended');
+    if (this.signal.aborted) throw new DaosError('OP_CANCELED', 'the rebuild run was stopped');
   }
 
   /** By which rules a container's objects are placed; undefined when it was destroyed. */

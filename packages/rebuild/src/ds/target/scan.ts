@@ -56,6 +56,6 @@ async function skipUnplaced({ oid: { oid } }: VosShardObject, look: () => void |
     await look();
   } catch (error) {
     if (!isDaosError(error, 'INVAL')) throw error;
-    log.warn(`object ${oid.hi}.${oid.lo} is left where it is: ${error.detail}`);
+    log.warn(`skipping object ${oid.hi}.${oid.lo}: ${error.detail}`);
   }
 }

@@ -130,7 +130,8 @@ export class ShardReads {
         { pool: this.pool, run: this.run, container, parts },
         { timeoutMs: TIMEOUT_MS, sink: lent?.sink },
       );
-      if (output.parts.length === 0) throw new DaosError('PROTO', `rank ${source.rank} answered nothing of ${asked.length} parts`);
+      if (output.parts.length === 0)
+        throw new DaosError('PROTO', `rank ${source.rank} returned none of the ${asked.length} requested parts`);
       let at = 0;
       output.parts.forEach(({ status, message, sizes, next }, i) => {
         const [rows = new Uint8Array(0), ...values] = sizes.map((size) => data.subarray(at, (at += size)));

@@ -95,6 +95,6 @@ export function appendAnchorKey(from: IndexKey, sortKey: Uint8Array, inclusive: 
 /** As `appendAnchorKey`, for a key that the anchor names by its number. DER_INVAL when that key is gone. */
 export function appendAnchorNo(umem: Umem, from: IndexKey, no: number, inclusive: boolean): void {
   const sortKey = umem.get(new IndexKey().space(Space.LONG_KEY).u48(no));
-  if (!sortKey) throw new DaosError('INVAL', 'the key of this anchor is gone');
+  if (!sortKey) throw new DaosError('INVAL', 'the key of this anchor no longer exists');
   appendAnchorKey(from, sortKey, inclusive);
 }

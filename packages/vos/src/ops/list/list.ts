@@ -152,7 +152,7 @@ export class List {
     const { no } = this.container;
     const from = this.from.space(Space.OBJECT).u48(no);
     if (start.kind === 'key') appendAnchorKey(from, start.sortKey, start.inclusive);
-    else if (start.kind !== 'start') throw new DaosError('INVAL', 'not an anchor of objects');
+    else if (start.kind !== 'start') throw new DaosError('INVAL', 'invalid anchor for an object listing');
     const to = this.to.space(Space.OBJECT).u48(no).toPrefixEnd();
     const items: UnitOid[] = [];
     const searches = this.searches(epr, handle, start);
@@ -181,7 +181,7 @@ export class List {
     scope.touch(TsLevel.AKEY, akey, tsKeyHash(params.akey));
     const state = new LogState().reset(above);
     if (start.kind === 'end' || !akey || !scope.sees(akey, state)) return END;
-    if (start.kind !== 'start' && start.kind !== 'index') throw new DaosError('INVAL', 'not an anchor of extents');
+    if (start.kind !== 'start' && start.kind !== 'index') throw new DaosError('INVAL', 'invalid anchor for an extent listing');
     if (akey.kind === IodType.SINGLE) return this.singleAsRecx(akey, params.epr, state, start.kind === 'start');
     const descending = params.descending === true;
     const from = start.kind === 'index' ? start.index : descending ? INDEX_MAX : 0n;
@@ -263,7 +263,7 @@ export class List {
     const from = this.from.space(level.space).u48(level.parentNo);
     if (anchor.kind === 'end') return false;
     if (anchor.kind === 'start') return true;
-    if (anchor.kind === 'index') throw new DaosError('INVAL', 'not an anchor of keys');
+    if (anchor.kind === 'index') throw new DaosError('INVAL', 'invalid anchor for a key listing');
     if (anchor.kind === 'key') appendAnchorKey(from, anchor.sortKey, anchor.inclusive);
     else appendAnchorNo(this.store.umem, from, anchor.no, anchor.inclusive);
     return true;
@@ -315,8 +315,8 @@ export class List {
 
 function checkList({ lo, hi }: EpochRange, limit: number): void {
   checkReadEpoch(hi);
-  if (lo < 0n || lo > hi) throw new DaosError('INVAL', `epoch range ${lo}..${hi}`);
-  if (!Number.isInteger(limit) || limit < 1 || limit > LIMIT_MAX) throw new DaosError('INVAL', `a page of ${limit} entries`);
+  if (lo < 0n || lo > hi) throw new DaosError('INVAL', `invalid epoch range ${lo}..${hi}`);
+  if (!Number.isInteger(limit) || limit < 1 || limit > LIMIT_MAX) throw new DaosError('INVAL', `invalid page size ${limit}`);
 }
 
 function anchorOf({ key, value }: UmemEntry, inclusive: boolean): Uint8Array {

@@ -22,12 +22,12 @@ const THRESHOLD_PERCENT_MAX = 75;
 /** Throws DER_INVAL for a policy that DAOS would not take. */
 export function checkCheckpointPolicy({ frequencySeconds, thresholdPercent }: CheckpointPolicy): void {
   if (!Number.isInteger(frequencySeconds) || frequencySeconds < 1 || frequencySeconds > FREQUENCY_SECONDS_MAX) {
-    throw new DaosError('INVAL', `a checkpoint frequency of ${frequencySeconds} s; give 1 to ${FREQUENCY_SECONDS_MAX}`);
+    throw new DaosError('INVAL', `invalid checkpoint frequency of ${frequencySeconds} s: must be 1 to ${FREQUENCY_SECONDS_MAX}`);
   }
   if (!(thresholdPercent >= THRESHOLD_PERCENT_MIN && thresholdPercent <= THRESHOLD_PERCENT_MAX)) {
     throw new DaosError(
       'INVAL',
-      `a checkpoint threshold of ${thresholdPercent} %; give ${THRESHOLD_PERCENT_MIN} to ${THRESHOLD_PERCENT_MAX}`,
+      `invalid checkpoint threshold of ${thresholdPercent}%: must be ${THRESHOLD_PERCENT_MIN} to ${THRESHOLD_PERCENT_MAX}`,
     );
   }
 }

@@ -28,7 +28,10 @@ export function positionRead(store: LmdbStore): LogPosition {
     const view = new DataView(row.buffer, row.byteOffset, row.length);
     const version = row.length >= 4 ? view.getUint32(0) : 0;
     if (version !== VERSION || row.length !== ROW_BYTES) {
-      throw new DaosError('DF_INCOMPT', `the index has a log of version ${version}; this software knows up to ${VERSION}: use a newer one`);
+      throw new DaosError(
+        'DF_INCOMPT',
+        `the index has a log of version ${version}; this release supports versions up to ${VERSION}: upgrade the software`,
+      );
     }
     return { generation: view.getUint32(4), sequence: view.getUint32(8) };
   }

@@ -97,7 +97,10 @@ export function recordExtent(header: Buffer, { generation, sequence }: RecordPla
   if (magic !== MAGIC || header.readUInt32LE(8) !== generation || header.readUInt32LE(12) !== sequence) return undefined;
   const version = header.readUInt16LE(4);
   if (version < VERSION_MIN || version > VERSION) {
-    throw new DaosError('DF_INCOMPT', `the log holds records of version ${version}; this software knows up to ${VERSION}: use a newer one`);
+    throw new DaosError(
+      'DF_INCOMPT',
+      `the log holds records of version ${version}; this release supports versions up to ${VERSION}: upgrade the software`,
+    );
   }
   return recordBytes(header.readUInt32LE(20), header.readUInt32LE(24));
 }

@@ -96,7 +96,7 @@ export class Room {
   lacks(error: Error): void {
     if (this.isClosed) return;
     if (!this.lack) {
-      this.lack = new DaosError('NOSPACE', `the index ${this.path} takes no updates: ${this.detailOf(error)}`, { cause: error });
+      this.lack = new DaosError('NOSPACE', `the index ${this.path} is rejecting updates: ${this.detailOf(error)}`, { cause: error });
       getLogger('vos').error(this.lack.message);
     }
     this.timer ??= setTimeout(() => {
@@ -130,13 +130,13 @@ export class Room {
     try {
       missing = await this.reserve?.renew();
     } catch (error) {
-      if (!this.isClosed) getLogger('vos').warn(`the index ${this.path} has no reserve: ${String(error)}`);
+      if (!this.isClosed) getLogger('vos').warn(`cannot renew the space reserve of index ${this.path}: ${String(error)}`);
     }
     if (this.isClosed) return;
-    if (missing ?? this.isStuck) this.lacks(missing ?? new Error('no room'));
+    if (missing ?? this.isStuck) this.lacks(missing ?? new Error('no free space'));
     else if (this.lack) {
       this.lack = undefined;
-      getLogger('vos').info(`the index ${this.path} has room again`);
+      getLogger('vos').info(`the index ${this.path} has free space again`);
     }
   }
 }

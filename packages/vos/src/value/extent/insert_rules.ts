@@ -15,10 +15,10 @@ export interface ExtentWrite extends ExtentRef {
 export function checkShape({ lo, hi, size }: ExtentWrite, recordSize: number): void {
   if (size === 0) return;
   if (hi - lo >= EXTENT_RECORDS_MAX) {
-    throw new DaosError('NO_PERM', `an extent of ${hi - lo + 1n} records; at most ${EXTENT_RECORDS_MAX}: write it in parts`);
+    throw new DaosError('NO_PERM', `extent of ${hi - lo + 1n} records exceeds the limit of ${EXTENT_RECORDS_MAX}: split the write`);
   }
   if (recordSize > 0 && recordSize !== size) {
-    throw new DaosError('INVAL', `records of ${size} bytes in an array of records of ${recordSize}`);
+    throw new DaosError('INVAL', `record size ${size} does not match the array's record size ${recordSize}`);
   }
 }
 
@@ -40,11 +40,11 @@ export function checkOverlaps(write: ExtentWrite, others: readonly ValueRecord[]
     if (isRebuild && other.minor >= MINOR_REBUILD_MIN && other.minor <= MINOR_REBUILD_MAX) {
       minor = Math.max(minor, other.minor + 1);
     } else if (other.minor === write.minor && !isSameExtent(other, write)) {
-      throw new DaosError('VOS_PARTIAL_UPDATE', `${show(write)} cuts ${show(other)}: write it at another epoch`);
+      throw new DaosError('VOS_PARTIAL_UPDATE', `${show(write)} partially overlaps ${show(other)}: write it at another epoch`);
     }
   }
   if (isRebuild && minor > MINOR_REBUILD_MAX) {
-    throw new DaosError('OVERFLOW', `${show(write)} was rebuilt too often: aggregate the array first`);
+    throw new DaosError('OVERFLOW', `${show(write)} was rebuilt too many times: aggregate the array first`);
   }
   return minor;
 }

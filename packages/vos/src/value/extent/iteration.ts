@@ -147,7 +147,7 @@ export function scanRecords(
   for (;;) {
     const record = source.next();
     if (isFirst && from && !(record && isSameExtent(record, from))) {
-      throw new DaosError('AGAIN', `${show(from)} is not there any more: begin the iteration again`);
+      throw new DaosError('AGAIN', `${show(from)} no longer exists: restart the iteration`);
     }
     isFirst = false;
     if (!record) return { entries, next: undefined };

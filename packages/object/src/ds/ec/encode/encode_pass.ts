@@ -100,7 +100,7 @@ export class EncodePass {
       if (!isDaosError(error) || isDaosError(error, ...ENDS)) throw error;
       const { host, container } = this.encoding;
       host.failed();
-      log.debug(`stripes of container ${container.uuid} are not encoded: ${String(error)}`);
+      log.debug(`cannot encode the stripes of container ${container.uuid}: ${String(error)}`);
       if (isDaosError(error, 'CSUM')) return;
       const before = epoch > 0n ? epoch - 1n : 0n;
       if (before < this.doneTo) this.doneTo = before;

@@ -78,7 +78,7 @@ async function readCell(group: GroupShards, stripes: Stripes, cell: number, ripe
     some.forEach((stripe, i) => {
       const one = found?.cells[i];
       if (!one || one.epoch > stripe.epoch)
-        throw new DaosError('TX_RESTART', `cell ${cell} of a stripe is not as its shard of parity has it`);
+        throw new DaosError('TX_RESTART', `cell ${cell} of a stripe does not match the state on its parity shard`);
       cells.set(stripe, one);
     });
   }

@@ -72,7 +72,7 @@ export class GroupShards {
     if (size === 0) return undefined;
     const length = size * cellRecords;
     if (data.length !== length * cells.length || epochs.length !== cells.length || (type !== 0 && checksums.length !== cells.length))
-      throw new DaosError('PROTO', 'cells of another length came than were asked for');
+      throw new DaosError('PROTO', 'the cells received do not have the requested length');
     return {
       size,
       cells: epochs.map((epoch, i) => ({

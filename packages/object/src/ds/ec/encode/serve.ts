@@ -42,7 +42,8 @@ export function serveEncoding(target: ObjTarget, withShard?: WithShard): void {
     const { input } = request;
     const { pool, container, dtiClient, dtiHlc, epoch, isResent, size, mapVersion: version } = input;
     const { participants } = target.lists.of(input.participants);
-    if (participants[0]?.rank !== request.srcRank) throw new DaosError('PROTO', 'an encoded stripe comes from a target that does not lead');
+    if (participants[0]?.rank !== request.srcRank)
+      throw new DaosError('PROTO', 'received an encoded stripe from a target that is not the leader');
     const cells = cellsOf(input.cells, size, input.checksumType, input.checksumChunk, await request.data());
     const array = arrayOf(input, 0);
     const phase = target.writes.begin();

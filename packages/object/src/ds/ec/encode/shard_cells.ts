@@ -38,6 +38,6 @@ export function restateCells(
 export function sumsOf(type: number, chunkBytes: number, bytes: Uint8Array | undefined): IodChecksums | undefined {
   if (type === 0 || !bytes) return undefined;
   const algorithm = checksumAlgorithm(type);
-  if (!algorithm) throw new DaosError('PROTO', `checksums of type ${type}`);
+  if (!algorithm) throw new DaosError('PROTO', `unknown checksum type ${type}`);
   return { type, chunkBytes, length: algorithm.length, bytes };
 }

@@ -18,8 +18,8 @@ function hostOf(target: ObjTarget, pool: Uuid): EncoderHost {
   const rules = new PoolRules(xs, pool);
   const counterOf = (name: string, description: string): Counter =>
     telemetry.counter(`pool/${pool}/EC_agg/${name}/tgt_${xs.target}`, { description });
-  const encoded = counterOf('stripes', 'Stripes of small writes that became parity');
-  const failed = counterOf('blocked', 'Attempts to encode stripes that had to be left for later');
+  const encoded = counterOf('stripes', 'Stripes of small writes that were encoded into parity');
+  const failed = counterOf('blocked', 'Stripe encoding attempts that were deferred');
   return {
     pool,
     rank: xs.engine.rank,

@@ -61,7 +61,7 @@ export class RestoredShard {
     const readMember: ReadMember = (member, request) => read(first + member, request);
     this.group = { erasure, flavours, lost: shard - first, members, read: readMember, inTurn, isAllCopied };
     if (members.length < erasure.dataCells.length) {
-      throw new DaosError('DATA_LOSS', `${members.length} shards of a group are left, of which ${erasure.dataCells.length} are needed`);
+      throw new DaosError('DATA_LOSS', `only ${members.length} shards of a group remain, but ${erasure.dataCells.length} are needed`);
     }
   }
 
@@ -74,7 +74,7 @@ export class RestoredShard {
     if (this.failure !== undefined) throw this.failure;
     try {
       if (!this.parts || (anchor && Buffer.from(anchor).readUInt32BE() !== this.count)) {
-        throw new DaosError('MISC', 'parts of a restored shard are asked for out of order');
+        throw new DaosError('MISC', 'parts of a restored shard were requested out of order');
       }
       const { value, done } = await this.parts.next();
       if (done) return { rows: new Uint8Array(0), data: [], records: 0, bytes: 0 };

@@ -101,7 +101,7 @@ function layerOf(versions: readonly VosVersion[]): Layer {
   const byMinor = new Map<number, Piece[]>();
   for (const version of versions) {
     const { recx, size, data: bytes, checksums: form, minor } = version;
-    if (!recx) throw new DaosError('MISC', 'an array with a single value');
+    if (!recx) throw new DaosError('MISC', 'found a single value in an array');
     const piece = { ...recx, size, bytes, isDamaged: isDamaged(version), form };
     const same = byMinor.get(minor);
     if (same) same.push(piece);
