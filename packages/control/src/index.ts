@@ -41,7 +41,8 @@ export {
   type ControlConfig,
 } from './config/control_config.js';
 export { CallTimeoutError, type CallOptions, type Component, type RpcTransport, type TransportConfig } from './rpc/transport.js';
-export { GrpcTransport, loadGrpc } from './rpc/grpc_transport.js';
+export { GrpcTransport } from './rpc/grpc_transport.js';
+export { loadGrpc } from './rpc/load_grpc.js';
 export { MsUnreachableError, invokeMs, isUnavailable, isUninitialized, type MsContext, type MsRequest } from './rpc/ms_request.js';
 export { HostErrors, invokeHosts, type HostResults } from './rpc/host_request.js';
 export { SYSTEM_TIMING, backoffMs, formatDuration, type Timing } from './rpc/timing.js';

@@ -104,7 +104,8 @@ export async function systemErase(client: ControlClient, options: ControlOptions
     throw new Error(`system erase requires the following ${running.size} rank${running.size === 1 ? '' : 's'} to be stopped: ${running}`);
   }
   const message = SystemEraseReq.fromPartial({ sys: client.sys });
-  return client.callMs('SystemEraseReq', SYSTEM_ERASE, message, { ...options, failOnUnavailable: true });
+  // A repetition could erase a system that was formatted in the meantime.
+  return client.callMs('SystemEraseReq', SYSTEM_ERASE, message, { ...options, failOnUnavailable: true, atMostOnce: true });
 }
 
 async function runningRanks(client: ControlClient, options: ControlOptions): Promise<RankSet> {

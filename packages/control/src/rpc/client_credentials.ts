@@ -1,30 +1,40 @@
 import { readFileSync, statSync } from 'node:fs';
-import { createSecureContext, type ConnectionOptions, type PeerCertificate } from 'node:tls';
+import { createSecureContext, type PeerCertificate, type SecureContext } from 'node:tls';
+
+import type { ChannelCredentials } from '@grpc/grpc-js';
 
 import { faultMissingCertificate, faultUnreadableCertificate } from '../client_faults.js';
+import type { Grpc } from './load_grpc.js';
 import type { TransportConfig } from './transport.js';
 
 /** The one subject name that a server's certificate carries; host names play no part. */
-const SERVER_COMMON_NAME = 'server';
+export const SERVER_COMMON_NAME = 'server';
 /** A key may be read by its owner (and group) only; a certificate may not be written by others. */
 const KEY_MODE_MAX = 0o440;
 const CERT_MODE_MAX = 0o664;
 /** DAOS's own components offer only static-RSA AES-256-GCM; ours prefer the forward-secret suites of TLS 1.2. */
 const CIPHERS = 'ECDHE-RSA-AES256-GCM-SHA384:ECDHE-ECDSA-AES256-GCM-SHA384:AES256-GCM-SHA384';
 
-/** How to connect to servers; undefined for plain text. Throws fault 901 or 902, or an error that names a file with a bad mode. */
-export function loadClientCredentials(config: TransportConfig): ConnectionOptions | undefined {
-  if (config.allow_insecure) return undefined;
-  const secureContext = createSecureContext({
-    ca: readPem(config.ca_cert, 'CA certificate', CERT_MODE_MAX),
-    cert: readPem(config.cert, 'cert', CERT_MODE_MAX),
-    key: readPem(config.key, 'key', KEY_MODE_MAX),
-    minVersion: 'TLSv1.2',
-    maxVersion: 'TLSv1.2',
-    ciphers: CIPHERS,
-  });
-  // Certificates name a component, never a host; TLS refuses an IP address as server name.
-  return { secureContext, servername: SERVER_COMMON_NAME, checkServerIdentity: checkServer };
+/** What a client needs for TLS; the certificates are PEM. */
+export interface ClientTls {
+  readonly secureContext: SecureContext;
+  readonly ca: Buffer;
+  readonly cert: Buffer;
+}
+
+/** Reads the files of `config`. Throws fault 901 or 902, or an error that names a file with a bad mode. */
+export function loadClientTls(config: TransportConfig): ClientTls {
+  const ca = readPem(config.ca_cert, 'CA certificate', CERT_MODE_MAX);
+  const cert = readPem(config.cert, 'cert', CERT_MODE_MAX);
+  const key = readPem(config.key, 'key', KEY_MODE_MAX);
+  const secureContext = createSecureContext({ ca, cert, key, minVersion: 'TLSv1.2', maxVersion: 'TLSv1.2', ciphers: CIPHERS });
+  return { secureContext, ca, cert };
+}
+
+/** `tls`: undefined for plain text. */
+export function channelCredentials(grpc: Grpc, tls: ClientTls | undefined): ChannelCredentials {
+  if (!tls) return grpc.credentials.createInsecure();
+  return grpc.credentials.createFromSecureContext(tls.secureContext, { checkServerIdentity: checkServer });
 }
 
 function checkServer(_host: string, certificate: PeerCertificate): Error | undefined {

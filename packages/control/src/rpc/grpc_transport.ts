@@ -1,16 +1,18 @@
+import type { ChannelOptions, Client, ServiceError, connectivityState } from '@grpc/grpc-js';
 import type { UnaryMethod } from '@daos/proto';
 
-import { connectionFault } from './connection_fault.js';
-import { loadClientCredentials } from './client_credentials.js';
-import { ConnectionError, Http2Connection, type GrpcAnswer } from './http2_connection.js';
-import { CallTimeoutError, type CallOptions, type Component, type RpcTransport, type TransportConfig } from './transport.js';
+import { ClientFault, faultConnectTimeout, faultInvalidCertificate } from '../client_faults.js';
+import { isFault } from '../fault.js';
 import { DAOS_VERSION } from '../version.js';
-import { RpcStatusError, decodeWireError } from '../wire_error.js';
+import { decodeWireError } from '../wire_error.js';
+import { SERVER_COMMON_NAME, channelCredentials, loadClientTls, type ClientTls } from './client_credentials.js';
+import { ReplyLostFault, connectionFault } from './connection_fault.js';
+import { findCertificateProblem } from './handshake_probe.js';
+import { loadGrpc, type Grpc } from './load_grpc.js';
+import { CallTimeoutError, type CallOptions, type Component, type RpcTransport, type TransportConfig } from './transport.js';
 
-const CODE_OK = 0;
-const CODE_CANCELLED = 1;
-const CODE_DEADLINE_EXCEEDED = 4;
-const CODE_UNAVAILABLE = 14;
+/** For name resolution and the TCP, TLS and HTTP/2 handshakes together; grpc-js has no such limit. */
+const CONNECT_MS_MAX = 20_000;
 /** Among our servers a lost one is noticed after this time without an answer to a ping. */
 const SERVER_KEEPALIVE_MS = 30_000;
 /**
@@ -18,17 +20,32 @@ const SERVER_KEEPALIVE_MS = 30_000;
  * one before, and the call that waits on it fails.
  */
 const KEEPALIVE_MS = 5 * 60_000 + 10_000;
+/** For finding out why a TLS handshake was closed. */
+const PROBE_MS_MAX = 5_000;
 const RECEIVE_BYTES_MAX = 64 * 1024 * 1024;
 /** Of `grpc-timeout`: eight digits. */
 const TIMEOUT_MS_MAX = 99_999_999;
 
+interface Limits {
+  /** As `Date.now()` counts. */
+  readonly deadline: number;
+  readonly signal: AbortSignal | undefined;
+}
+
+interface Connection {
+  readonly client: Client;
+  /** Runs from the first call that finds the connection not established. */
+  connectTimer?: NodeJS.Timeout | undefined;
+  hasTimedOut: boolean;
+}
+
 /**
- * gRPC to servers: one connection per address, made at the first call and again when it was lost. It speaks HTTP/2 itself, because a
- * command that asks one question would spend more time on loading a library for gRPC than on the question.
+ * gRPC to servers: one connection per address, made at the first call. A connection that could not be made is discarded, so that the next
+ * call dials at once instead of failing until the library's backoff ends: callers have their own.
  */
 export class GrpcTransport implements RpcTransport {
-  private readonly connections = new Map<string, Promise<Http2Connection>>();
-  private credentials: { readonly tls: ReturnType<typeof loadClientCredentials> } | undefined;
+  private readonly connections = new Map<string, Connection>();
+  private tls: ClientTls | undefined;
 
   constructor(
     private readonly config: TransportConfig,
@@ -36,54 +53,106 @@ export class GrpcTransport implements RpcTransport {
   ) {}
 
   async call<Req, Resp>(address: string, method: UnaryMethod<Req, Resp>, request: Req, options: CallOptions): Promise<Resp> {
-    options.signal?.throwIfAborted();
-    const controller = new AbortController();
-    const timeoutMs = Math.min(Math.max(1, Math.ceil(options.timeoutMs)), TIMEOUT_MS_MAX);
-    const late = (): void => controller.abort(new CallTimeoutError(`${address} did not respond in time`));
-    const timer = setTimeout(late, timeoutMs);
-    const abort = (): void => controller.abort(abortReason(options.signal));
-    options.signal?.addEventListener('abort', abort, { once: true });
+    const { signal } = options;
+    signal?.throwIfAborted();
+    const grpc = await loadGrpc();
+    const deadline = Date.now() + Math.min(Math.max(1, Math.ceil(options.timeoutMs)), TIMEOUT_MS_MAX);
     try {
-      const connection = await unlessAborted(this.connectionTo(address), controller.signal);
-      const headers = { 'x-daos-component': this.component, 'x-daos-version': DAOS_VERSION, 'grpc-timeout': `${timeoutMs}m` };
-      const answer = await connection.call(method.path, headers, method.requestSerialize(request), controller.signal);
-      if (answer.status !== CODE_OK) throw statusError(address, answer);
-      if (answer.body === undefined) throw new Error(`${address} sent an empty response`);
-      return method.responseDeserialize(answer.body);
+      return await this.send(grpc, address, method, request, { deadline, signal });
     } catch (error) {
-      if (controller.signal.aborted) throw controller.signal.reason;
-      if (!(error instanceof ConnectionError)) throw error;
-      throw connectionFault(address, error.message, error) ?? new RpcStatusError(CODE_UNAVAILABLE, error.message);
-    } finally {
-      clearTimeout(timer);
-      options.signal?.removeEventListener('abort', abort);
+      if (!this.tls || !isFault(error, ClientFault.CLOSED) || error instanceof ReplyLostFault) throw error;
+      const problem = await findCertificateProblem(address, this.tls, Math.min(PROBE_MS_MAX, deadline - Date.now()), signal);
+      signal?.throwIfAborted();
+      throw problem === undefined ? error : faultInvalidCertificate(`connection to ${address}: ${problem}`, error);
     }
   }
 
+  /** Calls that have been sent run to their end; those that wait for a connection fail. */
   close(): void {
-    for (const opening of this.connections.values()) {
-      opening.then(
-        (connection) => connection.close(),
-        () => undefined,
-      );
-    }
-    this.connections.clear();
+    for (const address of this.connections.keys()) this.discard(address);
   }
 
-  private async connectionTo(address: string): Promise<Http2Connection> {
-    const existing = this.connections.get(address);
-    const connection = await existing;
-    if (connection?.isOpen === true) return connection;
-    // Whoever comes first opens the next one.
-    if (this.connections.get(address) !== existing) return this.connectionTo(address);
-    this.credentials ??= { tls: loadClientCredentials(this.config) };
-    const limits = { keepaliveMs: keepaliveMs(this.component), receiveBytesMax: RECEIVE_BYTES_MAX };
-    const opening = Http2Connection.open(address, this.credentials.tls, limits);
-    this.connections.set(address, opening);
-    opening.catch(() => {
-      if (this.connections.get(address) === opening) this.connections.delete(address);
+  private send<Req, Resp>(
+    grpc: Grpc,
+    address: string,
+    method: UnaryMethod<Req, Resp>,
+    request: Req,
+    { deadline, signal }: Limits,
+  ): Promise<Resp> {
+    // A listener does not fire for an abort that came while the library was loaded.
+    signal?.throwIfAborted();
+    // Here, so that a request that cannot be encoded fails with its own error rather than a status.
+    const message = method.requestSerialize(request);
+    const connection = this.connectionTo(grpc, address);
+    const metadata = new grpc.Metadata();
+    metadata.set('x-daos-component', this.component);
+    metadata.set('x-daos-version', DAOS_VERSION);
+    return new Promise((resolve, reject) => {
+      const onEnd = (error: ServiceError | null, response?: Resp): void => {
+        signal?.removeEventListener('abort', cancel);
+        this.discardIfFailed(grpc, address);
+        // Without an error, grpc-js has received exactly one message.
+        if (!error) resolve(response as Resp);
+        else if (signal?.aborted) reject(abortReason(signal));
+        else reject(typedError(grpc, address, error, connection.hasTimedOut));
+      };
+      const { path, responseDeserialize } = method;
+      const call = connection.client.makeUnaryRequest(path, () => message, responseDeserialize, request, metadata, { deadline }, onEnd);
+      const cancel = (): void => call.cancel();
+      signal?.addEventListener('abort', cancel, { once: true });
     });
-    return opening;
+  }
+
+  private connectionTo(grpc: Grpc, address: string): Connection {
+    this.discardIfFailed(grpc, address);
+    const connection = this.connections.get(address) ?? this.open(grpc, address);
+    // Not `waitForReady`: its watchers outlive `close`, and keep the process alive.
+    if (stateOf(connection) !== grpc.connectivityState.READY) {
+      connection.connectTimer ??= setTimeout(() => {
+        connection.connectTimer = undefined;
+        connection.hasTimedOut = stateOf(connection) === grpc.connectivityState.CONNECTING;
+        if (connection.hasTimedOut) this.discard(address);
+        else this.discardIfFailed(grpc, address);
+      }, CONNECT_MS_MAX).unref();
+    }
+    return connection;
+  }
+
+  private open(grpc: Grpc, address: string): Connection {
+    if (!this.config.allow_insecure) this.tls ??= loadClientTls(this.config);
+    const credentials = channelCredentials(grpc, this.tls);
+    // Without the scheme, a host named "unix" or "dns" would be taken for one.
+    const connection = { client: new grpc.Client(`dns:///${address}`, credentials, this.channelOptions()), hasTimedOut: false };
+    this.connections.set(address, connection);
+    return connection;
+  }
+
+  private channelOptions(): ChannelOptions {
+    return {
+      'grpc.max_receive_message_length': RECEIVE_BYTES_MAX,
+      'grpc.keepalive_time_ms': keepaliveMs(this.component),
+      // `https_proxy` and its kin are set for the internet; servers are on the cluster's own network.
+      'grpc.enable_http_proxy': 0,
+      // No retry policy from DNS: the library then repeats only a call that the server is known not to have started.
+      'grpc.service_config_disable_resolution': 1,
+      // In the global pool a discarded connection's backoff would pass to its successor.
+      'grpc.use_local_subchannel_pool': 1,
+      'grpc.enable_channelz': 0,
+      // Certificates name a component, never a host; TLS refuses an IP address as server name.
+      ...(this.config.allow_insecure ? {} : { 'grpc.ssl_target_name_override': SERVER_COMMON_NAME }),
+    };
+  }
+
+  private discardIfFailed(grpc: Grpc, address: string): void {
+    const connection = this.connections.get(address);
+    if (connection && stateOf(connection) === grpc.connectivityState.TRANSIENT_FAILURE) this.discard(address);
+  }
+
+  private discard(address: string): void {
+    const connection = this.connections.get(address);
+    this.connections.delete(address);
+    clearTimeout(connection?.connectTimer);
+    connection?.client.close();
   }
 }
 
@@ -92,31 +161,23 @@ export function keepaliveMs(component: Component): number {
   return component === 'server' ? SERVER_KEEPALIVE_MS : KEEPALIVE_MS;
 }
 
-/** The library, for those who serve. Node lists a CommonJS package's names on the module, a bundler puts them under `default`. */
-export async function loadGrpc(): Promise<typeof import('@grpc/grpc-js')> {
-  const loaded: typeof import('@grpc/grpc-js') & { default?: typeof import('@grpc/grpc-js') } = await import('@grpc/grpc-js');
-  return loaded.default ?? loaded;
+function stateOf({ client }: Connection): connectivityState {
+  return client.getChannel().getConnectivityState(false);
 }
 
-function abortReason(signal: AbortSignal | undefined): Error {
-  return signal?.reason instanceof Error ? signal.reason : new Error('aborted');
+function abortReason(signal: AbortSignal): Error {
+  return signal.reason instanceof Error ? signal.reason : new Error('aborted');
 }
 
-/** The result of `work`, or a rejection when the signal is aborted first. */
-function unlessAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const abort = (): void => reject(signal.reason as Error);
-    if (signal.aborted) abort();
-    signal.addEventListener('abort', abort, { once: true });
-    work.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort));
-  });
-}
-
-/** Makes the status that a server sent a typed error. */
-function statusError(address: string, { status, message, details }: GrpcAnswer): Error {
-  const decoded = decodeWireError(status, message, details);
-  if (details !== undefined) return decoded;
-  if (status === CODE_DEADLINE_EXCEEDED) return new CallTimeoutError(`${address} did not respond in time`, { cause: decoded });
-  if (status === CODE_UNAVAILABLE || status === CODE_CANCELLED) return connectionFault(address, message, decoded) ?? decoded;
-  return decoded;
+/** The typed error for a failed call, whatever the cause: the server, the deadline or the connection. */
+function typedError(grpc: Grpc, address: string, error: ServiceError, hasConnectTimedOut: boolean): Error {
+  const [details] = error.metadata.get('grpc-status-details-bin');
+  if (typeof details === 'object') return decodeWireError(error.code, error.details, details);
+  const decoded = decodeWireError(error.code, error.details, undefined);
+  const { DEADLINE_EXCEEDED, UNAVAILABLE, CANCELLED, INTERNAL } = grpc.status;
+  if (error.code === DEADLINE_EXCEEDED) return new CallTimeoutError(`${address} did not respond in time`, { cause: decoded });
+  if (![UNAVAILABLE, CANCELLED, INTERNAL].includes(error.code)) return decoded;
+  const fault = connectionFault(address, error.details, decoded);
+  if (hasConnectTimedOut && fault && !(fault instanceof ReplyLostFault)) return faultConnectTimeout(address, decoded);
+  return fault ?? decoded;
 }

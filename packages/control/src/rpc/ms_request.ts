@@ -4,6 +4,7 @@ import type { UnaryMethod } from '@daos/proto';
 import { CONNECTION_FAULTS, faultRpcTimeout } from '../client_faults.js';
 import { isFault, type Fault } from '../fault.js';
 import { NotLeaderError, NotReplicaError, RpcStatusError, Sentinel } from '../wire_error.js';
+import { ReplyLostFault } from './connection_fault.js';
 import { backoffMs, formatDuration, type Timing } from './timing.js';
 import { CallTimeoutError, type RpcTransport } from './transport.js';
 
@@ -31,6 +32,11 @@ export interface MsRequest<Req, Resp> {
   readonly canRetry?: ((error: unknown, attempt: number) => boolean) | undefined;
   /** A failure of try number `attempt` that is in truth a success: its answer ends the loop. */
   readonly acceptError?: ((error: unknown, attempt: number) => Resp | undefined) | undefined;
+  /**
+   * A second execution could do harm, so a connection that is lost after the request was sent ends it with a `ReplyLostFault`. Other
+   * requests are idempotent, and are sent again.
+   */
+  readonly atMostOnce?: boolean | undefined;
   /** Do not wait for a management service that is not running. */
   readonly failOnUnavailable?: boolean | undefined;
 }
@@ -122,7 +128,12 @@ async function askAll<Req, Resp>(
   const results = await settledOrEnough(calls);
   enough.abort(new Error('another server has responded'));
   context.signal?.throwIfAborted();
-  return pickOutcome(results);
+  const outcome = pickOutcome(results);
+  if (request.atMostOnce && 'error' in outcome) {
+    // A follower's redirection must not hide that the leader may have executed the request.
+    for (const result of results) if (result.status === 'rejected' && result.reason instanceof ReplyLostFault) throw result.reason;
+  }
+  return outcome;
 }
 
 /** Outcomes of all calls, or, some time after the first success, of those that have one by then. */

@@ -1,0 +1,17 @@
+import { once } from 'node:events';
+import { createServer, type AddressInfo } from 'node:net';
+
+import { unaryMethod } from '@daos/proto';
+import { SystemQueryReq, SystemQueryResp } from '@daos/proto/mgmt/system';
+
+import { GrpcTransport } from '../src/index.js';
+
+it('a call to a server that accepts the connection and stays silent fails with fault 508 long before its deadline', async () => {
+  const server = createServer((socket) => socket.resume().unref()).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const transport = new GrpcTransport({ allow_insecure: true, ca_cert: '', cert: '', key: '' }, 'admin');
+  const method = unaryMethod('/mgmt.MgmtSvc/SystemQuery', SystemQueryReq, SystemQueryResp);
+  const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const call = transport.call(address, method, SystemQueryReq.fromPartial({}), { timeoutMs: 300_000 });
+  await expect(call.finally(() => (transport.close(), server.close()))).rejects.toMatchObject({ code: 508 });
+}, 120_000);
