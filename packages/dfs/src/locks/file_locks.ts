@@ -1,11 +1,11 @@
 import type { Container, DaosObject } from '@daos/client';
 import { objectIdToString, type ObjectId } from '@daos/common';
-import { getLogger } from '@daos/gurt';
+import { getLogger, systemClock } from '@daos/gurt';
 
 import { DfsError, dfsCall } from '../error.js';
 import { conflictOf, withLock, withoutRange, type Lock } from './lock_list.js';
 import { decodeLocks, encodeLocks, type LockRecord } from './lock_record.js';
-import { LockSession } from './session.js';
+import { LockSession, type LeaseClock } from './session.js';
 import { LockWaiters } from './waiters.js';
 
 const log = getLogger('dfs');
@@ -38,7 +38,7 @@ interface Kept {
 /**
  * Locks of files among all programs that use a container: one record per file beside the superblock, changed in transactions. They are
  * advisory. The only program that locks a file keeps its locks by itself, without a trip, until another one wants some. A program that dies
- * loses its locks after 20 s.
+ * or pauses loses its locks after 20 s: call `confirm` before each write that relies on one.
  */
 export class FileLocks {
   private session: LockSession;
@@ -61,29 +61,19 @@ export class FileLocks {
     private readonly object: DaosObject,
     private readonly lost: (oids: readonly ObjectId[]) => void = () => undefined,
     private readonly shared: (oid: ObjectId) => void = () => undefined,
+    private readonly clock: LeaseClock = systemClock,
   ) {
     this.session = this.newSession();
   }
 
   /** Locks, or returns the lock that is in the way. */
-  async tryLock(oid: ObjectId, request: LockRequest): Promise<Lock | undefined> {
-    const conflict = await this.change(oid, (locks) => {
-      const wanted = { ...request, session: this.session.id };
-      const found = conflictOf(locks, wanted);
-      if (found) return found;
-      if (locks.length >= LOCKS_MAX) throw new DfsError('ENOLCK', 'lock', objectIdToString(oid), `a file has at most ${LOCKS_MAX} locks`);
-      return withLock(locks, wanted);
-    });
-    if (conflict) return conflict;
-    this.remember(oid, request);
-    // it may have taken the place of an exclusive one
-    if (!request.isExclusive) this.freed(oid);
-    return undefined;
+  tryLock(oid: ObjectId, request: LockRequest): Promise<Lock | undefined> {
+    return this.acquire(oid, request, () => undefined);
   }
 
   /** Waits for a lock. False: `isWanted` said no meanwhile. EDEADLK when owners of this program would wait for each other for good. */
   lock(oid: ObjectId, request: LockRequest, isWanted: () => boolean = () => true): Promise<boolean> {
-    return this.waiters.wait(oid, request, () => this.tryLock(oid, request), isWanted);
+    return this.waiters.wait(oid, request, (commit) => this.acquire(oid, request, commit), isWanted);
   }
 
   /** The lock that is in the way of a wanted one; undefined: none. */
@@ -105,6 +95,16 @@ export class FileLocks {
     this.freed(oid);
   }
 
+  /**
+   * Makes sure that this client's locks of a file still hold; if they do not, `lost` is called before the result resolves. Undefined when
+   * that needs no RPC: the lease is valid, or the client has no lock of the file.
+   */
+  confirm(oid: ObjectId): Promise<void> | undefined {
+    if (this.owners.size === 0 || this.session.hasLease) return undefined;
+    const key = objectIdToString(oid);
+    return this.owners.has(key) ? dfsCall('lock', key, () => this.session.renew()) : undefined;
+  }
+
   /** Gives all locks back. */
   async close(): Promise<void> {
     clearInterval(this.timer);
@@ -124,12 +124,29 @@ export class FileLocks {
     await this.session.end();
   }
 
+  /** `commit` is called just before the lock is taken, and may prevent that by throwing. */
+  private async acquire(oid: ObjectId, request: LockRequest, commit: () => void): Promise<Lock | undefined> {
+    const conflict = await this.change(oid, (locks) => {
+      const wanted = { ...request, session: this.session.id };
+      const found = conflictOf(locks, wanted);
+      if (found) return found;
+      if (locks.length >= LOCKS_MAX) throw new DfsError('ENOLCK', 'lock', objectIdToString(oid), `a file has at most ${LOCKS_MAX} locks`);
+      commit();
+      return withLock(locks, wanted);
+    });
+    if (conflict) return conflict;
+    this.remember(oid, request);
+    // it may have taken the place of an exclusive one
+    if (!request.isExclusive) this.freed(oid);
+    return undefined;
+  }
+
   private freed(oid: ObjectId): void {
     this.waiters.changed(oid, this.kept.has(objectIdToString(oid)));
   }
 
   private newSession(): LockSession {
-    return new LockSession(this.object, () => {
+    return new LockSession(this.container, this.object, this.clock, () => {
       const files = [...this.owners.values()].map(({ oid }) => oid);
       this.owners.clear();
       this.kept.clear();
@@ -140,12 +157,16 @@ export class FileLocks {
 
   /** Changes the locks of a file, wherever they are. Returns what was in the way, if that is alive. */
   private async change(oid: ObjectId, make: Change): Promise<Lock | undefined> {
-    await this.session.start();
     const key = objectIdToString(oid);
     for (let pauseMs = PAUSE_MS_MIN; ; pauseMs = Math.min(RECALL_CHECK_MS, pauseMs * 2)) {
+      // a lost session is replaced, and its successor needs a lease, too
+      while (!this.session.hasLease) await dfsCall('lock', key, () => this.session.renew());
       const kept = this.kept.get(key);
       if (kept && !this.turns.has(key)) return changeKept(kept, make);
+      const { id } = this.session;
       const result = await this.inTurn(key, () => this.changeStored(key, oid, make));
+      // what a lost session was granted is void
+      if (id !== this.session.id) continue;
       if (result === 'done') return undefined;
       const { session } = result;
       if (!(await this.session.isAlive(session))) await this.inTurn(key, () => this.store(oid, (record) => without(record, session)));
@@ -181,7 +202,7 @@ export class FileLocks {
     });
     // only now: up to the commit others may have written
     this.shared(oid);
-    if (keeps) this.keep(key, oid, keeps);
+    if (keeps && id === this.session.id) this.keep(key, oid, keeps);
     return result;
   }
 
@@ -213,7 +234,9 @@ export class FileLocks {
 
   private async storeKept(key: string, kept: Kept): Promise<void> {
     if (this.kept.get(key) !== kept) return;
-    await this.store(kept.oid, () => ({ locks: kept.locks }));
+    const { id } = this.session;
+    // during a pause of this client, others may have taken the record over
+    await this.store(kept.oid, (record) => (record.keeper === id ? { locks: kept.locks } : record));
     this.kept.delete(key);
   }
 

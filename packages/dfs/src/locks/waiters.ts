@@ -7,8 +7,16 @@ import type { Lock } from './lock_list.js';
 const PAUSE_MS_MIN = 5;
 const PAUSE_MS_MAX = 500;
 
-/** One try to get a lock: undefined when that was done, else who is in the way. */
-export type LockTry = () => Promise<Pick<Lock, 'session' | 'owner'> | undefined>;
+/** An attempt that is blocked, by a paused client or an unreachable engine, is checked for cancellation at this interval. */
+const CANCEL_CHECK_MS = 500;
+
+type Holder = Pick<Lock, 'session' | 'owner'>;
+
+/**
+ * One attempt to get a lock: undefined on success, else the conflicting holder. If it can block, it calls `commit` before it takes the lock.
+ * That throws if the wait has been cancelled; otherwise the attempt can no longer be cancelled.
+ */
+export type LockTry = (commit: () => void) => Promise<Holder | undefined>;
 
 class Waiter {
   /** The owner in this session that is known to be in its way. */
@@ -29,14 +37,15 @@ export class LockWaiters {
 
   constructor(private readonly session: () => string) {}
 
-  /** Tries until it works; false: `isWanted` said no. EDEADLK when owners of this session would wait for each other's ranges in a circle. */
+  /** Tries until it works; false: `isWanted` said no, and no lock was taken. EDEADLK when owners of this session would wait for each other's ranges in a circle. */
   async wait(oid: ObjectId, { owner, kind }: Pick<Lock, 'owner' | 'kind'>, tryLock: LockTry, isWanted: () => boolean): Promise<boolean> {
     const waiter = new Waiter(objectIdToString(oid), owner);
     this.waiters.add(waiter);
     try {
-      for (let pauseMs = PAUSE_MS_MIN; isWanted(); pauseMs = Math.min(PAUSE_MS_MAX, pauseMs * 2)) {
-        const holder = await this.tryAs(waiter, tryLock);
+      for (let pauseMs = PAUSE_MS_MIN; ; pauseMs = Math.min(PAUSE_MS_MAX, pauseMs * 2)) {
+        const holder = await this.tryAs(waiter, tryLock, isWanted);
         if (!holder) return true;
+        if (holder === 'cancelled' || !isWanted()) return false;
         if (waiter.isOutdated) continue;
         waiter.behind = undefined;
         if (kind === 'range' && holder.session === this.session()) this.standBehind(waiter, holder.owner);
@@ -44,8 +53,8 @@ export class LockWaiters {
           const timer = setTimeout(resolve, pauseMs * (0.5 + Math.random() / 2));
           waiter.wake = () => resolve(clearTimeout(timer));
         });
+        if (!isWanted()) return false;
       }
-      return false;
     } finally {
       this.waiters.delete(waiter);
     }
@@ -63,15 +72,31 @@ export class LockWaiters {
     }
   }
 
-  private tryAs(waiter: Waiter, tryLock: LockTry): ReturnType<LockTry> {
+  private tryAs(waiter: Waiter, tryLock: LockTry, isWanted: () => boolean): Promise<Holder | 'cancelled' | undefined> {
     waiter.isOutdated = false;
-    return tryLock();
+    return new Promise((resolve, reject) => {
+      let isCancelled = false;
+      const timer = setInterval(() => {
+        if (isWanted()) return;
+        isCancelled = true;
+        clearInterval(timer);
+        resolve('cancelled');
+      }, CANCEL_CHECK_MS);
+      const commit = (): void => {
+        if (isCancelled) throw new Error('the wait for the lock was cancelled');
+        clearInterval(timer);
+      };
+      void tryLock(commit)
+        .then(resolve, reject)
+        .finally(() => clearInterval(timer));
+    });
   }
 
   private standBehind(waiter: Waiter, holder: string): void {
     const ahead = new Set([holder]);
     for (const owner of ahead) for (const other of this.waiters) if (other.owner === owner && other.behind) ahead.add(other.behind);
-    if (ahead.has(waiter.owner)) throw new DfsError('EDEADLK', 'lock', waiter.file, 'its holder waits for a lock that the caller has');
+    if (ahead.has(waiter.owner))
+      throw new DfsError('EDEADLK', 'lock', waiter.file, 'its holder is waiting for a lock that the caller holds');
     waiter.behind = holder;
   }
 }
