@@ -27,7 +27,8 @@ export async function runDemo(source: string, options: { keep?: boolean; engines
   const { engines = 1 } = options;
   if (engines !== 1 && engines < ENGINES_MIN) throw new Error(`a system that loses two engines needs ${ENGINES_MIN}, not ${engines}`);
   const folder = resolve(source);
-  if (!(await stat(folder).catch(() => undefined))?.isDirectory()) throw new Error(`${source} is not a folder; give a folder to copy`);
+  if (!(await stat(folder).catch(() => undefined))?.isDirectory())
+    throw new Error(`${source} is not a directory; name a directory to copy`);
   const work = await mkdtemp(join(tmpdir(), 'daos-demo-'));
   const demo = new Demo(folder, work, engines);
   const onSignal = () => demo.interrupt();
@@ -58,7 +59,7 @@ class Demo {
   async run(): Promise<number> {
     const size = await treeSize(this.source);
     say(
-      `Source: ${this.source}: ${size.files} files, ${size.folders} folders, ${size.symlinks} symlinks, ${(size.bytes / MB).toFixed(1)} MB`,
+      `Source: ${this.source}: ${size.files} files, ${size.folders} directories, ${size.symlinks} symlinks, ${(size.bytes / MB).toFixed(1)} MB`,
     );
     const outside = join(this.work, 'out');
     if (this.engines > 1) return this.loseEngines(size, outside);
@@ -81,9 +82,9 @@ class Demo {
     for (const rank of [1, 2]) {
       const killed = Date.now();
       await this.dmg(['system', 'stop', `--ranks=${rank}`, '--force']);
-      say(`Killed engine ${rank} for good`);
+      say(`Killed engine ${rank} permanently`);
       await this.waitRestored();
-      say(`All replicas are there again ${seconds(killed)} s later`);
+      say(`All replicas were rebuilt in ${seconds(killed)} s`);
     }
     await this.copy('Copied out', size, inside, outside);
     return this.compare(outside, size);

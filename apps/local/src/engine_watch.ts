@@ -25,7 +25,7 @@ export class EngineWatch {
       const errors = [...readFrom(file, start).matchAll(ERROR_RE)].map(([, text = '']) => text);
       const last = errors.findIndex((text) => text.includes(GIVEN_UP));
       if (last < 0) continue;
-      throw new Error(`an engine did not start; ${file} says:\n${errors.slice(Math.max(0, last - ERRORS_SHOWN), last).join('\n')}`);
+      throw new Error(`an engine did not start; from ${file}:\n${errors.slice(Math.max(0, last - ERRORS_SHOWN), last).join('\n')}`);
     }
   }
 }

@@ -14,7 +14,7 @@ export class FolderLock {
     mkdirSync(runDir, { recursive: true });
     const path = join(runDir, 'local.sock');
     if (await answers(path))
-      throw new Error(`a DAOS system is already running in ${folder}; stop it first, or give another folder with --dir`);
+      throw new Error(`a DAOS system is already running in ${folder}; stop it first, or choose another directory with --dir`);
     try {
       unlinkSync(path);
     } catch {

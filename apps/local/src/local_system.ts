@@ -134,7 +134,7 @@ export class LocalSystem {
 
   /** Starts the process of one server; returns at once. */
   startServer(index: number): void {
-    if (this.servers[index]?.isRunning) throw new Error(`server ${index} runs`);
+    if (this.servers[index]?.isRunning) throw new Error(`server ${index} is already running`);
     const name = index === 0 ? 'daos_server' : `daos_server.${index}`;
     const command = this.program('server', 'daos_server', 'start', '-o', this.folder.serverConfig(index));
     this.servers[index] = ManagedProcess.start(name, command, {

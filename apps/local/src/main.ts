@@ -17,24 +17,24 @@ function wholeNumber(text: string): number {
 }
 
 function buildProgram(): Command {
-  const program = new Command('daos_local').description('A whole DAOS system on this host, in one folder.');
+  const program = new Command('daos_local').description('Runs a complete DAOS system on this host, in one directory.');
   program
     .command('start', { isDefault: true })
-    .description('run a system in the foreground; Ctrl-C stops it in order')
-    .option('--dir <dir>', 'folder of the system: configuration, sockets, logs, data', '.daos')
+    .description('run a system in the foreground; Ctrl-C shuts it down cleanly')
+    .option('--dir <dir>', 'directory of the system: configuration, sockets, logs, data', '.daos')
     .option('--targets <n>', 'targets (threads) per engine, first start only; default 2', wholeNumber)
     .option('--engines <n>', 'engines (processes) of each server, first start only; default 1', wholeNumber)
     .option('--servers <n>', 'servers, each a replica of the management service, first start only; default 1', wholeNumber)
     .option('--port <port>', 'TCP port of the control plane; default: a free one', wholeNumber)
     .option('--fabric-port <port>', 'first TCP port of the engines; default: a free range', wholeNumber)
-    .option('--mount <folder>', 'show the container as a folder, until the system stops')
+    .option('--mount <directory>', 'mount the container there while the system runs')
     .action((options: StartOptions) => startCommand(options));
   program
     .command('demo')
-    .description('copy a folder in, kill every process, restart, copy it out and compare')
-    .argument('<folder>', 'folder to copy')
-    .option('--keep', 'keep the temporary folder')
-    .option('--engines <n>', 'with 4 or more: lose two of them for good, and have the replicas restored', wholeNumber)
+    .description('copy a directory in, kill every process, restart, copy it out and compare')
+    .argument('<directory>', 'directory to copy')
+    .option('--keep', 'keep the temporary directory')
+    .option('--engines <n>', 'with 4 or more: lose two of them permanently and rebuild their replicas', wholeNumber)
     .action(async (folder: string, options: { keep?: boolean; engines?: number }) => {
       process.exitCode = await runDemo(folder, options);
     });
@@ -68,22 +68,22 @@ async function startCommand({ mount: folder, ...options }: StartOptions): Promis
   process.exitCode = reason === 'interrupted' && orderly ? 0 : 1;
 }
 
-/** The system runs on without the folder when that cannot be had. */
-async function mountAt(system: LocalSystem, folder: string): Promise<LocalMount | undefined> {
+/** Stops the system if the mount fails. */
+async function mountAt(system: LocalSystem, directory: string): Promise<LocalMount> {
   try {
-    const mount = await LocalMount.start(system, folder);
-    process.stdout.write(`Container ${CONTAINER_LABEL} is the folder ${mount.directory}\n`);
+    const mount = await LocalMount.start(system, directory);
+    process.stdout.write(`Container ${CONTAINER_LABEL} is mounted at ${mount.directory}\n`);
     return mount;
   } catch (error) {
-    process.stderr.write(`ERROR: ${(error as Error).message}\n`);
-    return undefined;
+    await stopSystem(system);
+    throw error;
   }
 }
 
 async function stopSystem(system: LocalSystem): Promise<boolean> {
   process.stdout.write('\nStopping ... ');
   const orderly = await system.stop();
-  process.stdout.write(orderly ? 'stopped\n' : 'stopped, but not in order: see the logs\n');
+  process.stdout.write(orderly ? 'stopped\n' : 'stopped, but not cleanly: see the logs\n');
   return orderly;
 }
 
@@ -95,7 +95,7 @@ function printReady(system: LocalSystem, ms: number): void {
   process.stdout.write(
     [
       `DAOS system ready in ${(ms / 1000).toFixed(1)} s: pool ${POOL_LABEL}, container ${CONTAINER_LABEL}, data in ${folder}`,
-      'Try in another shell, from this folder:',
+      'Try in another shell, from this directory:',
       `  ${programPath('dmg')}${dmgOption} pool query ${POOL_LABEL}`,
       `  ${agentEnv}${programPath('daos')} filesystem copy --src docs --dst daos://${POOL_LABEL}/${CONTAINER_LABEL}/docs`,
       `  ${agentEnv}${programPath('daos')} container query ${POOL_LABEL} ${CONTAINER_LABEL}`,

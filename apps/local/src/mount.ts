@@ -1,8 +1,8 @@
-import { mkdirSync, readFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 
 import { CONTAINER_LABEL, POOL_LABEL, type LocalSystem } from './local_system.js';
+import { DFUSE_TYPE, mountsAt, prepareMountPoint } from './mount_point.js';
 import { ManagedProcess } from './process.js';
 
 const READY_TIMEOUT_MS = 60_000;
@@ -16,10 +16,9 @@ export class LocalMount {
     private readonly process: ManagedProcess,
   ) {}
 
-  /** Mounts at a folder, which is made when it is not there. Throws what dfuse says when it cannot. */
+  /** Mounts on a directory, which is created if necessary; see `prepareMountPoint`. Throws dfuse's error if that fails. */
   static async start(system: LocalSystem, path: string): Promise<LocalMount> {
-    const directory = resolve(path);
-    mkdirSync(directory, { recursive: true });
+    const directory = await prepareMountPoint(path, `daos://${POOL_LABEL}/${CONTAINER_LABEL}`);
     const { dir, logDir } = system.folder;
     const process = ManagedProcess.start('dfuse', system.program('dfuse', 'dfuse', '-f', directory, POOL_LABEL, CONTAINER_LABEL), {
       cwd: dir,
@@ -45,9 +44,5 @@ export class LocalMount {
 }
 
 function isMounted(directory: string): boolean {
-  // the table writes blanks as octal numbers
-  const written = directory.replace(/[ \t\n\\]/g, (char) => `\\${char.charCodeAt(0).toString(8).padStart(3, '0')}`);
-  return readFileSync('/proc/self/mounts', 'utf8')
-    .split('\n')
-    .some((line) => line.split(' ')[1] === written && line.includes(' fuse.daos '));
+  return mountsAt(directory).at(-1)?.type === DFUSE_TYPE;
 }

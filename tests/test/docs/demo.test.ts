@@ -42,7 +42,7 @@ describe('npm run demo', () => {
   it('refuses a folder that does not exist', async () => {
     const result = await runCommand('local', 'daos_local', ['demo', join(work, 'none')]);
     expect(result.code).toBe(1);
-    expect(result.stderr).toMatch(/none is not a folder/);
+    expect(result.stderr).toMatch(/none is not a directory/);
     expect(hasStackTrace(result)).toBe(false);
   });
 
