@@ -1,12 +1,28 @@
+import { parseArgs } from 'node:util';
+
 import { DAOS_VERSION } from '@daos/common';
 
+import { MOUNT_OPTIONS_HELP } from './mount_options.js';
 import { runDfuse } from './run.js';
 
-/** What `mount -t daos SOURCE FOLDER -o OPTIONS`, or a line of fstab, asks of dfuse. */
+/** What `mount -t daos SOURCE DIRECTORY -o OPTIONS`, or a line of fstab, asks of dfuse. */
 
-const USAGE = 'usage: mount -t daos daos://POOL/CONTAINER FOLDER [-o ro,multi_user]';
+const USAGE = 'usage: mount -t daos daos://[POOL[/CONTAINER]] DIRECTORY [-o OPTIONS]';
 /** Sources that name nothing: pool and container stand in the options, as DAOS has it. */
 const PLACEHOLDERS = new Set(['dfuse', 'daos', 'none']);
+
+/** See "External helpers" in mount(8). `-n` and `-t` need no action: nothing writes /etc/mtab, and there is one type. */
+const FLAGS = {
+  options: { type: 'string', short: 'o', multiple: true },
+  types: { type: 'string', short: 't' },
+  namespace: { type: 'string', short: 'N' },
+  sloppy: { type: 'boolean', short: 's' },
+  fake: { type: 'boolean', short: 'f' },
+  'no-mtab': { type: 'boolean', short: 'n' },
+  verbose: { type: 'boolean', short: 'v' },
+  'read-only': { type: 'boolean', short: 'r' },
+  rw: { type: 'boolean', short: 'w' },
+} as const;
 
 /** Runs as /sbin/mount.daos, which mount(8) calls; the result is its exit code. */
 export async function mountHelper(argv: readonly string[]): Promise<number> {
@@ -15,11 +31,11 @@ export async function mountHelper(argv: readonly string[]): Promise<number> {
     return 0;
   }
   if (argv.includes('--help')) {
-    process.stdout.write(`${USAGE}\n\nShows a container as a folder: mount(8) calls this program, see dfuse(1).\n`);
+    process.stdout.write(`${USAGE}\n\nMounts a POSIX container. mount(8) calls this program; see dfuse(1).\n\n${MOUNT_OPTIONS_HELP}\n`);
     return 0;
   }
   try {
-    const words = dfuseWords(argv);
+    const words = dfuseWords(argv, (line) => process.stdout.write(`mount.daos: ${line}\n`));
     return words ? await runDfuse(words, argv) : 0;
   } catch (error) {
     process.stderr.write(`mount.daos: ${(error as Error).message}\n`);
@@ -27,20 +43,22 @@ export async function mountHelper(argv: readonly string[]): Promise<number> {
   }
 }
 
-/** Words for dfuse from those that mount(8) gives its helpers; undefined: it only tries (`-f`), and nothing is to be mounted. */
-export function dfuseWords(argv: readonly string[]): string[] | undefined {
-  const names: string[] = [];
-  const options: string[] = [];
-  for (let i = 0; i < argv.length; i++) {
-    const word = argv[i] as string;
-    if (word === '-f') return undefined;
-    if (word === '-o') options.push(argv[++i] ?? '');
-    // the type, or a name space
-    else if (word === '-t' || word === '-N') i++;
-    else if (!word.startsWith('-')) names.push(word);
-  }
-  const [source, folder, ...more] = names;
-  if (source === undefined || folder === undefined || more.length > 0) throw new Error(USAGE);
-  const pool = PLACEHOLDERS.has(source) ? [] : ['--pool', source.includes('://') ? source : `daos://${source}`];
-  return [folder, ...pool, ...(options.length > 0 ? ['-o', options.join(',')] : [])];
+/**
+ * Arguments for dfuse from those that mount(8) passes to its helpers; undefined for a dry run (`-f`). With `-v`, `trace` gets the resulting
+ * command line.
+ */
+export function dfuseWords(argv: readonly string[], trace?: (line: string) => void): string[] | undefined {
+  const { values, positionals } = parseArgs({ args: [...argv], options: FLAGS, allowPositionals: true });
+  const [source, directory, ...more] = positionals;
+  if (source === undefined || directory === undefined || more.length > 0) throw new Error(USAGE);
+  if (values.namespace !== undefined) throw new Error('-N is not supported: run mount in that namespace, with nsenter --mount');
+  const options = [...(values.options ?? []), ...(values.rw ? ['rw'] : []), ...(values['read-only'] ? ['ro'] : [])];
+  const words = [
+    directory,
+    ...(PLACEHOLDERS.has(source) ? [] : ['--pool', source.includes('://') ? source : `daos://${source}`]),
+    ...(options.length > 0 ? ['-o', options.join(',')] : []),
+    ...(values.sloppy ? ['--sloppy'] : []),
+  ];
+  if (values.verbose) trace?.(`dfuse ${words.join(' ')}`);
+  return values.fake ? undefined : words;
 }

@@ -2,125 +2,143 @@ import { DAOS_VERSION, DaosError } from '@daos/common';
 import { dunsResolvePath } from '@daos/dfs';
 import { Command, type OutputConfiguration } from 'commander';
 
+import type { MountOptions } from './fs/mount.js';
+import { MOUNT_OPTIONS_HELP, parseMountOptions, type ListedOptions, type SwitchName } from './mount_options.js';
+
 /** What a command line asks for. */
-export interface DfuseFlags {
+export interface DfuseFlags extends Readonly<Partial<Record<SwitchName, boolean>>> {
   readonly mountpoint?: string;
   readonly pool?: string;
   readonly container?: string;
   readonly sysName?: string;
   readonly foreground?: boolean;
-  readonly disableCaching?: boolean;
-  readonly enableWbCache?: boolean;
-  readonly disableWbCache?: boolean;
-  readonly enableLocalFlock?: boolean;
-  readonly multiUser?: boolean;
-  readonly readOnly?: boolean;
   readonly o?: string;
+  readonly sloppy?: boolean;
   readonly path?: string;
   readonly snap?: string;
   readonly snapEpoch?: string;
   readonly dumpHandles?: string;
   readonly readHandles?: string;
+  readonly threadCount?: string;
+  readonly eqCount?: string;
 }
 
-const DAOS_URI = /^daos:\/\/([^/]+)\/([^/]+)\/?$/;
+const DAOS_URI = /^daos:\/\/(?:([^/]+)(?:\/([^/]+))?\/?)?$/;
 
 /** Names of DAOS's options, so that its scripts and fstab lines work. */
 export function dfuseProgram(output: OutputConfiguration): Command {
   return new Command('dfuse')
-    .description('Shows a POSIX container as a folder. Unmount it with: fusermount3 -u FOLDER, or umount FOLDER')
-    .version(`dfuse version ${DAOS_VERSION}`, '--version', 'show the version')
-    .argument('[mountpoint]', 'folder to mount at')
-    .argument('[pool]', 'label or UUID, or daos://pool/container')
+    .description('Mounts a POSIX container. To unmount: fusermount3 -u DIRECTORY, or umount DIRECTORY')
+    .version(`dfuse version ${DAOS_VERSION}`, '--version', 'print the version')
+    .argument('[mountpoint]', 'directory to mount on')
+    .argument('[pool]', 'label or UUID, or daos://POOL[/CONTAINER]')
     .argument('[container]', 'label or UUID')
-    .option('-m, --mountpoint <folder>', 'the same as the first argument')
+    .option('-m, --mountpoint <directory>', 'the same as the first argument')
     .option('--pool <pool>', 'the same as the second argument')
     .option('--container <container>', 'the same as the third argument')
-    .option('--path <path>', 'a folder that leads to the container, in place of pool and container')
+    .option('--path <path>', 'a directory linked to the container, instead of pool and container')
     .option('-G, --sys-name <name>', 'name of the DAOS system')
     .option('-f, --foreground', 'stay in the foreground; Ctrl-C unmounts')
-    .option('-M, --multi-user', 'other users may use the mount, and own what they make')
-    .option('-r, --read-only', 'change nothing')
-    .option('-N, --snap-epoch <epoch>', 'show a snapshot, by its epoch: daos container list-snap')
-    .option('-s, --snap <name>', 'show a snapshot by name; they have none yet')
-    .option('--dump-handles <file>', 'not in this release')
-    .option('--read-handles <file>', 'not in this release')
-    .option('--enable-caching', 'let the kernel remember names, attributes and content for a while (default)')
-    .option('--disable-caching', 'ask the system each time')
-    .option('--enable-wb-cache', 'let the kernel collect small writes; only when nobody else changes the files')
-    .option('--disable-wb-cache', 'store each write before it returns, also large ones and streams')
-    .option('--enable-local-flock', 'locks hold among the programs of this mount only, and cost no trip')
-    .option('-t, --thread-count <n>', 'taken for scripts of DAOS; one thread serves all requests')
-    .option('-e, --eq-count <n>', 'taken for scripts of DAOS')
-    .option('-o <options>', 'as mount and fstab give them: pool=, container=, ro, multi_user')
+    .option('-M, --multi-user', 'allow access by other users, who own the files that they create')
+    .option('-r, --read-only', 'mount read-only')
+    .option('-N, --snap-epoch <epoch>', 'mount a snapshot read-only; daos container list-snap lists the epochs')
+    .option('-s, --snap <name>', 'not supported: snapshots have no names')
+    .option('--dump-handles <file>', 'not supported')
+    .option('--read-handles <file>', 'not supported')
+    .option('--enable-caching', 'let the kernel cache directory entries, attributes and data (default)')
+    .option('--disable-caching', 'disable all caching and write buffering')
+    .option('--enable-wb-cache', "use the kernel's write-back cache; only if no other client modifies the files")
+    .option('--disable-wb-cache', 'make every write durable before it returns, including large and sequential ones')
+    .option('--enable-local-flock', 'keep file locks local to this mount; they then need no RPC')
+    .option('-t, --thread-count <n>', 'no effect; accepted for compatibility with DAOS')
+    .option('-e, --eq-count <n>', 'no effect; accepted for compatibility with DAOS')
+    .option('-o <options>', 'comma-separated mount options, see below', (list, earlier: string | undefined) => `${earlier ?? ''},${list}`)
+    .option('--sloppy', 'print a notice for an unknown mount option instead of failing, like mount -s')
+    .addHelpText('after', `\n${MOUNT_OPTIONS_HELP}`)
     .allowExcessArguments(false)
     .configureOutput(output)
     .exitOverride();
 }
 
-export interface MountRequest {
-  readonly directory: string;
-  /** Undefined: the root shows the pools of the system. */
-  readonly pool: string | undefined;
-  /** Undefined: the root shows the containers of the pool. */
-  readonly container: string | undefined;
-  readonly readOnly: boolean;
-  readonly isMultiUser: boolean;
-  readonly snapshot: bigint | undefined;
+export interface MountRequest extends MountOptions {
+  /** For the user: settings that have no effect. */
+  readonly notices: readonly string[];
 }
 
 /** Puts together what arguments, options and `-o` say. Throws when they do not fit, with what to do. */
 export function mountRequest(args: readonly (string | undefined)[], flags: DfuseFlags): MountRequest {
   if (flags.dumpHandles !== undefined || flags.readHandles !== undefined) {
-    throw new DaosError('NOSYS', 'handles of pools cannot be handed to other programs in this release');
+    throw new DaosError('NOSYS', '--dump-handles and --read-handles are not supported');
   }
-  const listed = new Map(
-    (flags.o ?? '')
-      .split(',')
-      .filter((part) => part !== '')
-      .map((part) => {
-        const [name = '', ...value] = part.split('=');
-        return [name.trim(), value.join('=')];
-      }),
-  );
+  const listed = parseMountOptions(flags.o ?? '', flags.sloppy);
   const directory = one('mountpoint', args[0], flags.mountpoint);
-  if (directory === undefined) throw new Error('no folder to mount at: dfuse FOLDER POOL CONTAINER');
-  let pool = one('pool', args[1], flags.pool, listed.get('pool'));
-  let container = one('container', args[2], flags.container, listed.get('container'));
-  if (flags.path !== undefined) {
-    if (pool !== undefined || container !== undefined) throw new Error('--path stands in place of pool and container');
-    const linked = dunsResolvePath(flags.path);
-    if (linked.path !== '/')
-      throw new Error(`${flags.path} is a folder in container ${linked.container}: only whole containers can be mounted`);
-    ({ pool, container } = linked);
-  }
-  const uri = DAOS_URI.exec(pool ?? '');
-  if (uri) {
-    if (container !== undefined) throw new Error(`the container is named twice: in ${pool} and as ${container}`);
-    [, pool, container] = uri;
-  }
-  if (pool === undefined && container !== undefined) throw new Error(`container ${container} is named without its pool`);
-  const snapshot = snapshotOf(flags);
+  if (directory === undefined) throw new Error('no mount point given: dfuse DIRECTORY POOL CONTAINER');
+  const { pool, container } = sourceOf(args, flags, listed);
+  if (flags.snap !== undefined)
+    throw new Error(`snapshot ${JSON.stringify(flags.snap)} not found: snapshots have no names, use --snap-epoch`);
+  // an empty epoch must not mount the live container
+  const snapshot = epochOf(one('snapshot epoch', flags.snapEpoch, ...(listed.values.snap_epoch ?? [])) ?? flags.snapEpoch);
   if (snapshot !== undefined && container === undefined)
-    throw new Error('a snapshot is one of a container: dfuse FOLDER POOL CONTAINER -N EPOCH');
+    throw new Error('a snapshot needs a container: dfuse DIRECTORY POOL CONTAINER -N EPOCH');
+
+  const has = (name: SwitchName): boolean => flags[name] === true || listed.switches[name] === true;
+  const writesThrough = has('sync') || has('disableWbCache') || has('disableCaching');
+  const notices = [...listed.notices];
+  if (flags.threadCount !== undefined) notices.push('--thread-count has no effect: one thread serves all requests');
+  if (flags.eqCount !== undefined) notices.push('--eq-count has no effect: there are no event queues');
+  if (has('enableCaching') && has('disableCaching')) notices.push('--enable-caching has no effect with --disable-caching');
+  if (has('enableWbCache') && writesThrough)
+    notices.push('--enable-wb-cache has no effect with sync, --disable-wb-cache or --disable-caching');
+  if (flags.readOnly && listed.switches.readOnly === false) notices.push('mount option rw has no effect with --read-only');
   return {
     directory,
     pool,
     container,
-    readOnly: flags.readOnly === true || listed.has('ro'),
-    isMultiUser: flags.multiUser === true || listed.has('multi_user'),
     snapshot,
+    system: one('system name', flags.sysName, ...(listed.values.sys_name ?? [])),
+    readOnly: has('readOnly'),
+    isMultiUser: has('multiUser'),
+    flags: { noExec: has('noExec'), sync: has('sync'), dirSync: has('dirSync') },
+    caches: !has('disableCaching'),
+    sharesLocks: !has('enableLocalFlock'),
+    writesBack: has('enableWbCache') && !writesThrough,
+    // where the kernel collects writes, it sends several at a time itself
+    writesBehind: !has('enableWbCache') && !writesThrough,
+    notices,
   };
 }
 
-function snapshotOf({ snap, snapEpoch }: DfuseFlags): bigint | undefined {
-  if (snap !== undefined) throw new Error(`snapshot ${JSON.stringify(snap)} not found: they have no names yet, use --snap-epoch`);
-  if (snapEpoch === undefined) return undefined;
-  if (!/^(0x[0-9a-f]{1,16}|[0-9]{1,20})$/i.test(snapEpoch)) throw new Error(`${JSON.stringify(snapEpoch)} is no epoch`);
-  return BigInt(snapEpoch);
+function sourceOf(
+  args: readonly (string | undefined)[],
+  flags: DfuseFlags,
+  { values }: ListedOptions,
+): Pick<MountOptions, 'pool' | 'container'> {
+  let pool = one('pool', args[1], flags.pool, ...(values.pool ?? []));
+  let container = one('container', args[2], flags.container, ...(values.container ?? []));
+  const path = one('path', flags.path, ...(values.path ?? [])) ?? flags.path;
+  if (path !== undefined) {
+    if (pool !== undefined || container !== undefined) throw new Error('--path cannot be combined with a pool or container');
+    const linked = dunsResolvePath(path);
+    if (linked.path !== '/') throw new Error(`${path} is inside container ${linked.container}: only whole containers can be mounted`);
+    return linked;
+  }
+  if (pool?.includes('://')) {
+    const uri = DAOS_URI.exec(pool);
+    if (!uri) throw new Error(`${pool} cannot be mounted: expected daos://POOL or daos://POOL/CONTAINER`);
+    if (container !== undefined && uri[2] !== undefined) throw new Error(`the container is named twice: in ${pool} and as ${container}`);
+    [pool, container] = [uri[1], uri[2] ?? container];
+  }
+  if (pool === undefined && container !== undefined) throw new Error(`container ${container} is named without its pool`);
+  return { pool, container };
 }
 
-/** A value that may be given in several places, but only as the same. */
+function epochOf(text: string | undefined): bigint | undefined {
+  if (text === undefined) return undefined;
+  if (!/^(0x[0-9a-f]{1,16}|[0-9]{1,20})$/i.test(text)) throw new Error(`${JSON.stringify(text)} is not an epoch`);
+  return BigInt(text);
+}
+
+/** A value that may be given in several places, but only as the same. An empty one, as from an unset shell variable, counts as absent. */
 function one(what: string, ...given: readonly (string | undefined)[]): string | undefined {
   const values = new Set(given.filter((value) => value !== undefined && value !== ''));
   if (values.size > 1) throw new Error(`the ${what} is given as ${[...values].join(' and as ')}`);

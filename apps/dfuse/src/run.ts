@@ -11,6 +11,9 @@ import { dfuseProgram, mountRequest, type DfuseFlags, type MountRequest } from '
 /** Tells the process in the background that somebody waits for its first message. */
 const BACKGROUND = 'DFUSE_BACKGROUND';
 
+/** That message. */
+type Outcome = { readonly notices: readonly string[] } | { readonly error: string };
+
 /**
  * Runs dfuse with the words of a command line; the result is its exit code. `words`: those that this process was started with, when they are
  * others.
@@ -23,7 +26,7 @@ export async function runDfuse(argv: readonly string[], words = argv): Promise<n
     const request = mountRequest(program.args, flags);
     const directory = await checkedFolder(request.directory);
     if (!flags.foreground && process.env[BACKGROUND] !== '1') return await inBackground(words);
-    await serve({ ...request, directory }, flags);
+    await serve({ ...request, directory });
     return 0;
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode;
@@ -32,18 +35,21 @@ export async function runDfuse(argv: readonly string[], words = argv): Promise<n
 }
 
 function report(error: unknown): number {
-  const text = `dfuse: ${describe(error)}`;
-  if (process.env[BACKGROUND] === '1' && process.send) process.send(text);
-  else process.stderr.write(`${text}\n`);
+  if (process.env[BACKGROUND] === '1' && process.send) process.send({ error: describe(error) } satisfies Outcome);
+  else print([describe(error)]);
   return 1;
+}
+
+function print(lines: readonly string[]): void {
+  for (const line of lines) process.stderr.write(`dfuse: ${line}\n`);
 }
 
 function describe(error: unknown): string {
   const { code, syscall, message } = error as NodeJS.ErrnoException;
-  if (syscall === 'spawn') return 'fusermount3 is not installed; it comes with the package fuse3. The superuser can mount without it';
+  if (syscall === 'spawn') return 'fusermount3 is not installed: install the package fuse3, or mount as root';
   if (syscall === 'open' && (code === 'ENOENT' || code === 'ENODEV')) return 'this machine has no /dev/fuse: load the kernel module fuse';
   if (syscall === 'mount' && code === 'EPERM' && !isDeviceOpen())
-    return `${message}: only the superuser may use /dev/fuse here (chmod 666 /dev/fuse)`;
+    return `${message}: only root may use /dev/fuse here (chmod 666 /dev/fuse)`;
   return message;
 }
 
@@ -60,33 +66,32 @@ function isDeviceOpen(): boolean {
 async function checkedFolder(path: string): Promise<string> {
   const directory = resolve(path);
   const found = await stat(directory).catch((error: NodeJS.ErrnoException) => {
-    if (error.code === 'ENOTCONN') throw new Error(`${directory} is a mount whose program is gone; first: fusermount3 -u ${directory}`);
-    throw new Error(error.code === 'ENOENT' ? `${directory} does not exist: make the folder first` : error.message);
+    if (error.code === 'ENOTCONN') throw new Error(`${directory} is a stale mount; remove it with: fusermount3 -u ${directory}`);
+    throw new Error(error.code === 'ENOENT' ? `${directory} does not exist: create the directory first` : error.message);
   });
-  if (!found.isDirectory()) throw new Error(`${directory} is no folder`);
+  if (!found.isDirectory()) throw new Error(`${directory} is not a directory`);
   return directory;
 }
 
 /** Mounts and serves until the folder is unmounted or a signal comes. */
-async function serve(request: MountRequest, flags: DfuseFlags): Promise<void> {
-  const mount = await Mount.open({
-    ...request,
-    system: flags.sysName,
-    caches: flags.disableCaching !== true,
-    sharesLocks: flags.enableLocalFlock !== true,
-    writesBack: flags.enableWbCache === true && flags.disableWbCache !== true && flags.disableCaching !== true,
-    // where the kernel collects writes, it sends several at a time itself
-    writesBehind: flags.disableWbCache !== true && flags.enableWbCache !== true,
-  });
+async function serve(request: MountRequest): Promise<void> {
+  const mount = await Mount.open(request);
+  const isDowngraded = !mount.isWritable && !request.readOnly && request.snapshot === undefined;
+  const notices = isDowngraded
+    ? [...request.notices, `no write permission for ${shownSource(request)}: mounted read-only`]
+    : request.notices;
   const stopped = new Promise<void>((done) => {
     // started by another program, it goes with that
     if (process.env['DAOS_PARENT_WATCH'] === '1') process.stdin.on('end', done).on('error', done).resume();
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => done());
   });
   if (process.env[BACKGROUND] === '1' && process.send) {
-    process.send('mounted');
+    process.send({ notices } satisfies Outcome);
     process.disconnect();
-  } else process.stdout.write(`${request.directory} shows ${shownSource(request)}; Ctrl-C unmounts it\n`);
+  } else {
+    print(notices);
+    process.stdout.write(`${request.directory} shows ${shownSource(request)}; Ctrl-C unmounts it\n`);
+  }
   try {
     await Promise.race([mount.ended, stopped]);
   } finally {
@@ -100,15 +105,15 @@ async function serve(request: MountRequest, flags: DfuseFlags): Promise<void> {
 function inBackground(words: readonly string[]): Promise<number> {
   const child = fork(process.argv[1] ?? '', words, { detached: true, stdio: 'ignore', env: { ...process.env, [BACKGROUND]: '1' } });
   return new Promise((done) => {
-    const finish = (code: number, text?: string): void => {
-      if (text !== undefined) process.stderr.write(`${text}\n`);
+    const finish = (outcome: Outcome): void => {
+      print('error' in outcome ? [outcome.error] : outcome.notices);
       child.removeAllListeners();
       if (child.connected) child.disconnect();
       child.unref();
-      done(code);
+      done('error' in outcome ? 1 : 0);
     };
-    child.once('message', (message) => (message === 'mounted' ? finish(0) : finish(1, String(message))));
-    child.once('error', (error) => finish(1, `dfuse: ${error.message}`));
-    child.once('exit', (code, signal) => finish(1, `dfuse: the program in the background ended (${signal ?? `code ${code}`})`));
+    child.once('message', finish);
+    child.once('error', (error) => finish({ error: error.message }));
+    child.once('exit', (code, signal) => finish({ error: `the background process exited (${signal ?? `code ${code}`})` }));
   });
 }

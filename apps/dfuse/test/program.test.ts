@@ -8,7 +8,20 @@ function parse(line: string) {
 }
 
 describe('the command line of dfuse', () => {
-  const wanted = { directory: '/mnt', pool: 'tank', container: 'home', readOnly: false, isMultiUser: false, snapshot: undefined };
+  const wanted = {
+    directory: '/mnt',
+    pool: 'tank',
+    container: 'home',
+    readOnly: false,
+    isMultiUser: false,
+    snapshot: undefined,
+    flags: { noExec: false, sync: false, dirSync: false },
+    caches: true,
+    sharesLocks: true,
+    writesBack: false,
+    writesBehind: true,
+    notices: [],
+  };
 
   it.each(['/mnt tank home', '-m /mnt --pool tank --container home', '/mnt daos://tank/home', '/mnt -o pool=tank,container=home,rw'])(
     'takes pool and container in each of the usual ways: %s',
@@ -36,6 +49,43 @@ describe('the command line of dfuse', () => {
     expect(parse((dfuseWords(line.split(' ')) ?? []).join(' '))).toEqual({ ...wanted, isMultiUser: true });
   });
 
+  it.each([
+    ['daos://tank', { container: undefined }],
+    ['daos://', { pool: undefined, container: undefined }],
+    ['daos://tank -o container=home', {}],
+    ['tank/home -o defaults,nosuid,nodev,noatime,noauto,user=me,_netdev,nofail,x-systemd.requires=a.service,X-note="a,b"', {}],
+    ['tank/home -o ro -o allow_other', { readOnly: true, isMultiUser: true }],
+    ['tank/home -nr', { readOnly: true }],
+    ['tank/home -o ro,noexec,sync,rw,exec,async', {}],
+    ['tank/home -o noexec,sync,dirsync', { flags: { noExec: true, sync: true, dirSync: true }, writesBehind: false }],
+    ['tank/home -o disable-caching,sys-name=other', { caches: false, writesBehind: false, system: 'other' }],
+    ['tank/home -o enable_wb_cache,enable_local_flock', { writesBack: true, writesBehind: false, sharesLocks: false }],
+    ['tank/home -o disable_wb_cache,snap_epoch=16', { writesBehind: false, snapshot: 16n }],
+    ['tank/home -s -o bogus', { notices: ['mount option bogus has no effect: it is unknown'] }],
+  ])('applies the source and options of mount(8): %s', (line, changed) => {
+    const [source = '', ...rest] = line.split(' ');
+    expect(parse((dfuseWords([source, '/mnt', ...rest]) ?? []).join(' '))).toEqual({ ...wanted, ...changed });
+  });
+
+  it.each([
+    ['-o suid', 'suid'],
+    ['-o dev', 'dev'],
+    ['-o relatime', 'relatime'],
+    ['-o lazytime', 'lazytime'],
+    ['-r -o rw', 'rw'],
+    ['-t 8', '--thread-count'],
+    ['-e 2', '--eq-count'],
+    ['--enable-caching --disable-caching', '--enable-caching'],
+    ['--enable-wb-cache -o sync', '--enable-wb-cache'],
+  ])('reports a setting that has no effect: %s', (line, name) => {
+    expect(parse(`/mnt tank home ${line}`).notices).toEqual([expect.stringContaining(`${name} has no effect`)]);
+  });
+
+  it('refuses flags of mount(8) that it cannot apply', () => {
+    expect(() => dfuseWords(['tank', '/mnt', '-N', '1'])).toThrow('-N is not supported');
+    expect(() => dfuseWords(['tank', '/mnt', '-x'])).toThrow("'-x'");
+  });
+
   it('mounts nothing when mount(8) only tries, and says how it is called', () => {
     expect(dfuseWords(['daos://tank/home', '/mnt', '-f'])).toBeUndefined();
     expect(() => dfuseWords(['/mnt'])).toThrow('usage: mount -t daos');
@@ -43,12 +93,20 @@ describe('the command line of dfuse', () => {
 
   it.each([
     ['/mnt --container home', 'container home is named without its pool'],
-    ['/mnt tank home --snap-epoch now', '"now" is no epoch'],
-    ['/mnt tank -N 0x10', 'a snapshot is one of a container'],
+    ['/mnt tank home --snap-epoch now', '"now" is not an epoch'],
+    ['/mnt tank -N 0x10', 'a snapshot needs a container'],
     ['/mnt tank home --snap first', 'snapshot "first" not found'],
-    ['/mnt --path /tmp --pool tank', '--path stands in place of pool and container'],
+    ['/mnt --path /tmp --pool tank', '--path cannot be combined'],
     ['/mnt tank home --dump-handles file', 'DER_NOSYS'],
     ['/mnt tank home --pool other', 'the pool is given as tank and as other'],
     ['/mnt daos://tank/home other', 'named twice'],
+    ['/mnt daos://tank/home/directory', 'expected daos://POOL or daos://POOL/CONTAINER'],
+    ['/mnt tank home -o noexce', 'unknown mount option "noexce"'],
+    ['/mnt tank home -o constructor', 'unknown mount option'],
+    ['/mnt tank home -o remount,ro --sloppy', 'remount is not supported'],
+    ['/mnt tank home -o ro=0', 'ro takes no value'],
+    ['/mnt tank -o container', 'container needs a value'],
+    ['/mnt -o pool=a,pool=b', 'the pool is given as a and as b'],
+    ['/mnt tank home --snap-epoch=', '"" is not an epoch'],
   ])('says what is missing or given twice: %s', (line, message) => expect(() => parse(line)).toThrow(message));
 });

@@ -48,8 +48,8 @@ describe('requests of the kernel', () => {
     const whole = requestOf(Buffer.from('name\0'));
     for (let length = 0; length < whole.length; length++) expect(() => new Request(whole.subarray(0, length))).toThrow(RangeError);
     const open = new Request(requestOf(Buffer.from('name')));
-    expect(() => open.name()).toThrow('has no end');
-    expect(() => open.data(5)).toThrow('cut short');
+    expect(() => open.name()).toThrow('unterminated name');
+    expect(() => open.data(5)).toThrow('truncated data');
   });
 });
 

@@ -17,8 +17,8 @@ class SlowFile {
   readonly sent: [offset: number, length: number][] = [];
   readonly underWay: ((error?: Error) => void)[] = [];
 
-  open(): Writer {
-    return { node: this.node, file: this, knownFailure: this.node.writeFailure };
+  open(fence: Writer['fence'] = () => undefined): Writer {
+    return { node: this.node, file: this, knownFailure: this.node.writeFailure, fence };
   }
 
   write(data: Uint8Array, offset: bigint): Promise<void> {
@@ -137,6 +137,17 @@ describe('writes that are answered before they are stored', () => {
       expect(() => reportWrites(writer)).not.toThrow();
     }
     expect(() => checkWrites(file.open())).not.toThrow();
+  });
+
+  it('are discarded, and fail the next fsync, if their lock is lost before they are sent', async () => {
+    const [writes, file] = [new WriteBehind(), new SlowFile()];
+    let isLost = false;
+    const writer = file.open(() => (isLost ? Promise.reject(new Error('lock lost')) : undefined));
+    await writes.write(writer, Buffer.alloc(BEHIND_BYTES_MIN), 0n);
+    isLost = true;
+    await file.during(writes.settled(file.node));
+    expect(file.sent).toEqual([]);
+    expect(() => reportWrites(writer)).toThrow('lock lost');
   });
 
   it('tell a failure to the fsync that follows one which was interrupted', async () => {

@@ -7,10 +7,16 @@ import { addon, type WatcherHandle } from './addon.js';
 /** Asks the kernel for a mount in the name of a user who may not mount; part of FUSE's own programs. */
 const HELPER = 'fusermount3';
 const READABLE = 1;
-const MS_RDONLY = 1;
 const MS_NOSUID = 2;
 const MS_NODEV = 4;
 const MS_NOATIME = 1024;
+/** Optional mount flags: their bits for mount(2), and their names for the helper. */
+const FLAGS = [
+  { option: 'readOnly', bit: 1, name: 'ro' },
+  { option: 'noExec', bit: 8, name: 'noexec' },
+  { option: 'sync', bit: 16, name: 'sync' },
+  { option: 'dirSync', bit: 128, name: 'dirsync' },
+] as const;
 /** Requests that are read before other work of the thread gets its turn. */
 const REQUESTS_PER_TURN_MAX = 64;
 /** A smaller request is copied, a larger one keeps the buffer that it was read into. */
@@ -26,6 +32,10 @@ export interface FuseMountOptions {
   /** Shown behind `fuse.`. */
   readonly subtype: string;
   readonly readOnly?: boolean;
+  /** As `noexec`, `sync` and `dirsync` of mount(8). */
+  readonly noExec?: boolean;
+  readonly sync?: boolean;
+  readonly dirSync?: boolean;
   /** Other users may use the mount, too. */
   readonly allowOther?: boolean;
   /** Largest request: data and what goes before it. */
@@ -66,19 +76,21 @@ export class FuseDevice {
    * the helper is not installed.
    */
   static mount(directory: string, options: FuseMountOptions, handlers: FuseHandlers): FuseDevice {
-    const { source, subtype, readOnly = false, allowOther = false } = options;
+    const { source, subtype, allowOther = false } = options;
+    const chosen = FLAGS.filter(({ option }) => options[option]);
     const common = `default_permissions,max_read=${options.readBytesMax}${allowOther ? ',allow_other' : ''}`;
     const uid = process.getuid?.() ?? 0;
     let fd: number;
     if (uid === 0) {
-      const flags = MS_NOSUID | MS_NODEV | MS_NOATIME | (readOnly ? MS_RDONLY : 0);
+      const flags = chosen.reduce((bits, { bit }) => bits | bit, MS_NOSUID | MS_NODEV | MS_NOATIME);
       const own = `rootmode=40000,user_id=0,group_id=${process.getgid?.() ?? 0},${common}`;
       fd = addon().fuseMount(directory, source, `fuse.${subtype}`, flags, own);
     } else {
       const escaped = source.replace(/[\\,]/g, '\\$&');
-      const list = `fsname=${escaped},subtype=${subtype},noatime,${common}${readOnly ? ',ro' : ''}`;
+      const list = `fsname=${escaped},subtype=${subtype},noatime,${common}${chosen.map(({ name }) => `,${name}`).join('')}`;
       fd = addon().fuseMountHelper(HELPER, directory, list);
-      if (fd < 0) throw Object.assign(new Error(`${HELPER} did not mount ${directory}`), { code: 'EPERM', syscall: 'mount' });
+      const hint = allowOther ? ' (access by other users needs user_allow_other in /etc/fuse.conf)' : '';
+      if (fd < 0) throw Object.assign(new Error(`${HELPER} failed to mount ${directory}${hint}`), { code: 'EPERM', syscall: 'mount' });
     }
     return new FuseDevice(fd, directory, options.requestBytesMax, handlers);
   }
@@ -93,7 +105,7 @@ export class FuseDevice {
     if (errno === 0) return true;
     // the mount may have ended, too
     if (errno === constants.errno.ENOENT || errno === constants.errno.ENODEV) return false;
-    throw new Error(`the kernel does not take a reply of ${parts.length} parts: error ${errno}`);
+    throw new Error(`the kernel rejected a FUSE reply of ${parts.length} parts: errno ${errno}`);
   }
 
   /**

@@ -24,7 +24,11 @@ def tell(*results): print(json.dumps(results))
 `;
 
 /** For the tests of a `describe`: one container as `first`, with the kernel's caches, and as `second`, without. Programs are in Python. */
-export function withTwoMounts(): { readonly temp: () => TempSystem; readonly told: (program: string) => Promise<unknown> } {
+export function withTwoMounts(): {
+  readonly temp: () => TempSystem;
+  readonly told: (program: string) => Promise<unknown>;
+  readonly firstPid: () => number | undefined;
+} {
   let temp: TempSystem;
   let mounts: ChildProcess[];
   let count = 0;
@@ -50,5 +54,5 @@ export function withTwoMounts(): { readonly temp: () => TempSystem; readonly tol
     return JSON.parse((await run('python3', ['-c', PRELUDE + program, join(temp.work, 'second', name)], { cwd })).stdout);
   }
 
-  return { temp: () => temp, told };
+  return { temp: () => temp, told, firstPid: () => mounts[0]?.pid };
 }

@@ -35,7 +35,7 @@ export function cachingOf(attributes: ReadonlyMap<string, string>, warn: (text: 
     const text = attributes.get(name);
     if (text === undefined) return undefined;
     const ms = parseTime(text);
-    if (ms === undefined) warn(`the container's attribute ${name} is "${text}"; a number with s, m, h or d behind it is expected`);
+    if (ms === undefined) warn(`container attribute ${name} is "${text}"; expected a number with the suffix s, m, h or d`);
     return ms ?? 0;
   };
   const times = Object.fromEntries(Object.entries(TIMES).map(([name, field]) => [field, timeOf(name)])) as Partial<

@@ -67,7 +67,7 @@ export class FolderRequests {
 
   private async read(request: Request, isPlus: boolean): Promise<Answer> {
     const listing = this.listings.get(request.u64());
-    if (!listing) throw new ErrnoError('EBADF', 'a folder that is not open');
+    if (!listing) throw new ErrnoError('EBADF', 'the directory is not open');
     let offset = request.u64();
     const room = request.u32();
     const first = offset < FIRST_OFFSET ? dots(this.lister.dotsOf?.(request.node), offset, isPlus) : [];

@@ -2,7 +2,7 @@ import { daosInit, type Daos } from '@daos/client';
 import { getLogger } from '@daos/gurt';
 
 import { requestPages, takesAnyTransfer } from '../protocol/request_pages.js';
-import { Session } from '../protocol/session.js';
+import { Session, type SessionOptions } from '../protocol/session.js';
 import type { Notifier } from './own_xattrs.js';
 import { Parts, type PartsOptions } from './parts.js';
 
@@ -11,6 +11,7 @@ const log = getLogger('dfuse');
 export interface MountOptions extends Omit<PartsOptions, 'takesAnyTransfer'> {
   readonly directory: string;
   readonly system?: string | undefined;
+  readonly flags: SessionOptions['flags'];
 }
 
 /** Containers in the place of a folder, until it is unmounted. */
@@ -23,7 +24,7 @@ export class Mount {
   private constructor(
     private readonly daos: Daos,
     private readonly parts: Parts,
-    isWritable: boolean,
+    readonly isWritable: boolean,
     pages: number,
     options: MountOptions,
   ) {
@@ -34,6 +35,7 @@ export class Mount {
       source: shownSource(options),
       readOnly: !isWritable,
       allowOther: options.isMultiUser,
+      flags: options.flags,
       requestPages: pages,
       writesBack: options.writesBack,
       locks: options.sharesLocks && isWritable,

@@ -9,6 +9,7 @@ import type { NodeEntry } from '../protocol/reply.js';
 
 import type { Caching } from './caching.js';
 import { Handles } from './handles.js';
+import { fence } from './locks/fence.js';
 import { LocalLocks, type Locks } from './locks/local_locks.js';
 import type { Node } from './nodes/node_table.js';
 import { Nodes } from './nodes/nodes.js';
@@ -110,7 +111,15 @@ export class Mounted {
     node.openCount++;
     if (fillsCache) node.cachingCount++;
     if (file.access !== 'r') node.writerCount++;
-    return this.files.add({ node, file, isDirect, fillsCache, hasWritten: false, knownFailure: node.writeFailure });
+    return this.files.add({
+      node,
+      file,
+      isDirect,
+      fillsCache,
+      hasWritten: false,
+      knownFailure: node.writeFailure,
+      fence: () => fence(this.locks, node),
+    });
   }
 
   /** Whether writes through a descriptor go to the end, wherever others have moved that. */

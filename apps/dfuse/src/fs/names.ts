@@ -64,7 +64,7 @@ export class NameRequests {
   private lookup(request: Request): Answer | Promise<Answer> {
     const name = nameOf(request);
     // nothing gets such a name, since the kernel looks each one up before
-    if (isRemovedName(name)) throw new ErrnoError('EINVAL', `${name.toString()} is a name for removed files`);
+    if (isRemovedName(name)) throw new ErrnoError('EINVAL', `${name.toString()} is reserved for unlinked open files`);
     return this.mounted.nodes.folder(request.node).object.lacks(name) ? this.absent(request, name) : this.ask(request, name);
   }
 
@@ -103,7 +103,7 @@ export class NameRequests {
       const entry = await nodes.lookup(request.node, name);
       if (entry) return this.openTaken(request, entry, flags);
     }
-    throw new ErrnoError('ESTALE', `others make and remove ${name.toString()} all the time`);
+    throw new ErrnoError('ESTALE', `other clients keep creating and removing ${name.toString()}`);
   }
 
   /**
@@ -115,7 +115,7 @@ export class NameRequests {
     try {
       const isOwn = stat.isFile() && stat.uid === request.uid && (stat.mode & OWNER_READS_AND_WRITES) === OWNER_READS_AND_WRITES;
       const node = isOwn && (flags & O_TRUNC) === 0 ? nodes.get(id) : undefined;
-      if (!node || !nodes.lostNames.mayTell(node, request)) throw new ErrnoError('ESTALE', 'a name that another mount has just made');
+      if (!node || !nodes.lostNames.mayTell(node, request)) throw new ErrnoError('ESTALE', 'another mount has just created the entry');
       const { opened } = await nodes.openAsSeen(node, 'rw');
       assert(isFile(opened), 'a node stays of its type');
       node.cached = undefined;
@@ -264,7 +264,7 @@ export class NameRequests {
     const node = nodes.get(request.u64());
     const name = nameOf(request);
     const link = async (): Promise<void> => {
-      if (!node.parent?.folder) throw new ErrnoError('EPERM', 'a folder has one name');
+      if (!node.parent?.folder) throw new ErrnoError('EPERM', 'hard link to a directory');
       // as for a rename
       await nodes.writes.settled(node);
       if (node.hidden) await this.reveal(node, node.hidden, request.node, name);

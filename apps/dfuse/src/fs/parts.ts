@@ -80,7 +80,7 @@ export class Parts implements Surroundings {
 
   async enter(link: ContainerLink, parent: bigint, name: Buffer): Promise<NodeEntry> {
     const entry = await this.enterContainer(link).catch((error: unknown) => {
-      throw isDaosError(error, 'NONEXIST') ? new ErrnoError('ENOLINK', `container ${link.container} is gone`) : asErrno(error);
+      throw isDaosError(error, 'NONEXIST') ? new ErrnoError('ENOLINK', `container ${link.container} does not exist`) : asErrno(error);
     });
     this.entrances.set(entry.node, { parent, name: Buffer.from(name) });
     return entry;
@@ -147,7 +147,7 @@ export class Parts implements Surroundings {
       return await volume.enter();
     } catch (error) {
       // it may have been destroyed, or this process evicted: whether it can be opened tells
-      log.info(`container ${container} is opened anew: ${String(error)}`);
+      log.info(`reopening container ${container}: ${String(error)}`);
       this.remove(volume);
       return (await this.container(pool, container)).enter();
     }

@@ -9,6 +9,7 @@ import { AttributeRequests } from './attributes.js';
 import { CACHING_ATTRIBUTES, CACHING_OFF, cachingOf, type Caching } from './caching.js';
 import { DataRequests } from './content/data.js';
 import { FolderRequests } from './folders.js';
+import { fenced } from './locks/fence.js';
 import { LockRequests } from './locks/requests.js';
 import { Mounted, type MountPlace, type MountSource } from './mounted.js';
 import { NameRequests } from './names.js';
@@ -74,7 +75,8 @@ export class Volume implements Part {
       new AttributeRequests(mounted),
       new LockRequests(mounted),
     ];
-    this.handlers = new Map(requests.flatMap((group): [number, Handler][] => group.handlers()));
+    const handlers = requests.flatMap((group): [number, Handler][] => group.handlers());
+    this.handlers = new Map(handlers.map(([opcode, handler]) => [opcode, fenced(mounted, opcode, handler)]));
   }
 
   /** Opens a container. One that may only be read is opened so. */
@@ -157,7 +159,7 @@ async function openContainer(pool: Pool, name: string, { readOnly, snapshot }: V
     return await pool.contOpen(name, { mode: 'rw' });
   } catch (error) {
     if (!isDaosError(error, 'NO_PERM')) throw error;
-    log.warn(`container ${name} may only be read`);
+    log.warn(`no write permission for container ${name}: opening it read-only`);
     return pool.contOpen(name, { mode: 'ro' });
   }
 }

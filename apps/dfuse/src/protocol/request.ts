@@ -20,6 +20,8 @@ export class Request {
   endsWalk = false;
   /** Takes back what the answer gives the kernel, a reference or an open file, when nobody waits for the answer any more. */
   undo: (() => void) | undefined;
+  /** The caller has received a signal. A handler that has changed nothing may fail with EINTR. */
+  isInterrupted = false;
   /** Nobody waits for the answer any more. */
   isAbandoned = false;
   /** What the answer is made of, to be used again once that is sent. */
@@ -33,7 +35,7 @@ export class Request {
     /** Gives a buffer for the answer, of at least so many bytes. */
     private readonly takeBuffer: (length: number) => Buffer = (length) => Buffer.allocUnsafe(length),
   ) {
-    if (bytes.length < HEADER_BYTES || bytes.readUInt32LE(0) !== bytes.length) throw new RangeError('a request of the kernel is cut short');
+    if (bytes.length < HEADER_BYTES || bytes.readUInt32LE(0) !== bytes.length) throw new RangeError('truncated FUSE request');
     this.opcode = bytes.readUInt32LE(4);
     this.id = u64At(bytes, 8);
     this.node = u64At(bytes, 16);
@@ -72,14 +74,14 @@ export class Request {
   /** Bytes up to the next zero. */
   name(): Buffer {
     const end = this.bytes.indexOf(0, this.at);
-    if (end < 0) throw new RangeError('a name in a request of the kernel has no end');
+    if (end < 0) throw new RangeError('unterminated name in a FUSE request');
     const name = this.bytes.subarray(this.at, end);
     this.at = end + 1;
     return name;
   }
 
   data(length: number): Buffer {
-    if (length > this.left) throw new RangeError('the data in a request of the kernel are cut short');
+    if (length > this.left) throw new RangeError('truncated data in a FUSE request');
     const data = this.bytes.subarray(this.at, this.at + length);
     this.at += length;
     return data;

@@ -1,9 +1,9 @@
-import { setTimeout as setTimer } from 'node:timers';
 import { setTimeout } from 'node:timers/promises';
 
 import { getLogger } from '@daos/gurt';
-import { FuseDevice } from '@daos/native';
+import { FuseDevice, type FuseMountOptions } from '@daos/native';
 
+import { Interrupts } from './interrupts.js';
 import { InitFlag, InitFlag2, Notification, Opcode } from './opcodes.js';
 import { widenReadAhead } from './read_ahead.js';
 import { ReplyWriter } from './reply.js';
@@ -25,8 +25,6 @@ const EIO = 5;
 const EINTR = 4;
 const ESTALE = 116;
 const EXPIRE_ONLY = 1;
-/** An interrupted call gets its answer, or EINTR after so long. Most calls end before: a program rarely expects EINTR of a file. */
-const INTERRUPTED_MS = 1000;
 /** So long unmounting waits for what the kernel is being told. */
 const NOTIFIED_MS = 2000;
 /** ESTALE waits so long for the kernel to doubt names. Not for good: that needs a lock which the caller may hold. */
@@ -47,6 +45,7 @@ export interface SessionOptions {
   readonly source: string;
   readonly readOnly: boolean;
   readonly allowOther: boolean;
+  readonly flags: Pick<FuseMountOptions, 'noExec' | 'sync' | 'dirSync'>;
   /** Pages that a request may have. */
   readonly requestPages: number;
   /** The kernel collects small writes and tells of failures at fsync and close. */
@@ -63,6 +62,7 @@ export class Session {
   mapsAnyFile = false;
   private readonly device: FuseDevice;
   private readonly running = new Running();
+  private readonly interrupts = new Interrupts((request) => this.fail(request, EINTR));
   private readonly retries = new Retries();
   /** Ends when the kernel knows of all names that it is to doubt. */
   private doubting = Promise.resolve();
@@ -73,10 +73,18 @@ export class Session {
   private readonly headerBytes = new Uint8Array(this.header.buffer);
 
   constructor(private readonly options: SessionOptions) {
-    const { directory, source, readOnly, allowOther, ended } = options;
+    const { directory, source, readOnly, allowOther, flags, ended } = options;
     this.device = FuseDevice.mount(
       directory,
-      { source, subtype: 'daos', readOnly, allowOther, requestBytesMax: TRANSFER_BYTES_MAX + PAGE_BYTES, readBytesMax: TRANSFER_BYTES_MAX },
+      {
+        ...flags,
+        source,
+        subtype: 'daos',
+        readOnly,
+        allowOther,
+        requestBytesMax: TRANSFER_BYTES_MAX + PAGE_BYTES,
+        readBytesMax: TRANSFER_BYTES_MAX,
+      },
       { request: (bytes) => this.receive(bytes), ended },
     );
   }
@@ -90,7 +98,9 @@ export class Session {
   doubtName(parent: bigint, name: Buffer): Promise<void> {
     // one at a time: each may keep a thread waiting, of which the process has few
     const told = this.doubting.then(() => this.notifyOfName(parent, name, EXPIRE_ONLY));
-    this.doubting = told.catch((error: unknown) => log.warn(`the kernel goes on trusting the name ${name.toString()}: ${String(error)}`));
+    this.doubting = told.catch((error: unknown) =>
+      log.warn(`failed to invalidate the kernel's entry ${name.toString()}: ${String(error)}`),
+    );
     return told;
   }
 
@@ -142,11 +152,13 @@ export class Session {
     this.asked[request.opcode] = (this.asked[request.opcode] ?? 0) + 1;
     if (request.opcode === Opcode.INIT) {
       this.answer(request, this.negotiate(request));
-      widenReadAhead(this.options.directory).catch((error: unknown) => log.debug(`read-ahead stays as it is: ${String(error)}`));
+      widenReadAhead(this.options.directory).catch((error: unknown) => log.debug(`failed to increase read-ahead: ${String(error)}`));
       return;
     }
     if (request.opcode === Opcode.INTERRUPT) {
-      this.interrupt(request.u64());
+      const id = request.u64();
+      const interrupted = this.running.all().find((one) => one.id === id);
+      if (interrupted) this.interrupts.interrupt(interrupted);
       return;
     }
     const handler = this.options.handlers.get(request.opcode);
@@ -159,7 +171,8 @@ export class Session {
       request.isRetry = this.retries.isRetry(request, performance.now());
       request.isFoundAgain = request.isRetry && hasFound;
     }
-    this.run(request, handler);
+    const turn = this.interrupts.turnOf(request);
+    this.run(request, turn ? () => turn.then(() => handler(request)) : handler);
   }
 
   /** What a handler knows at once is answered at once: a promise would cost more than most of those answers. */
@@ -172,12 +185,16 @@ export class Session {
       void this.failed(request, error);
       return;
     }
-    if (!(answer instanceof Promise)) this.succeeded(request, answer);
-    else
-      answer.then(
-        (later) => this.succeeded(request, later),
-        (error: unknown) => this.failed(request, error),
-      );
+    if (!(answer instanceof Promise)) {
+      this.succeeded(request, answer);
+      return;
+    }
+    // a killed process may have consumed its signal before it closes its files: then no INTERRUPT comes
+    if (request.opcode === Opcode.FLUSH) this.interrupts.watch(request);
+    answer.then(
+      (later) => this.succeeded(request, later),
+      (error: unknown) => this.failed(request, error),
+    );
   }
 
   private succeeded(request: Request, answer: Answer): void {
@@ -195,7 +212,8 @@ export class Session {
 
   private async failed(request: Request, error: unknown): Promise<void> {
     const { errno } = error as { errno?: unknown };
-    if (typeof errno !== 'number') log.error(`request ${request.opcode} of the kernel: ${String((error as Error).stack ?? error)}`);
+    if (typeof errno !== 'number')
+      log.error(`FUSE request with opcode ${request.opcode} failed: ${String((error as Error).stack ?? error)}`);
     else log.debug(String(error));
     if (errno === ESTALE) await Promise.race([this.doubting, setTimeout(DOUBTING_MS, undefined, { ref: false })]);
     if (!SILENT.has(request.opcode) && !request.isAbandoned) this.fail(request, typeof errno === 'number' ? Math.abs(errno) : EIO);
@@ -205,18 +223,8 @@ export class Session {
   private ended(request: Request): void {
     if (request.isRetry && request.found !== undefined) this.retries.found(request, request.found);
     if (request.isRetry && request.endsWalk) this.retries.walkEnded(request);
+    this.interrupts.ended(request);
     this.running.delete(request);
-  }
-
-  /** A system that does not answer must not hold a program that its user wants to end. */
-  private interrupt(id: bigint): void {
-    const timer = setTimer(() => {
-      const request = this.running.all().find((one) => one.id === id);
-      if (!request || request.isAbandoned) return;
-      request.isAbandoned = true;
-      this.fail(request, EINTR);
-    }, INTERRUPTED_MS);
-    timer.unref();
   }
 
   /** False when nobody waits for it any more. */
@@ -226,7 +234,7 @@ export class Session {
       return this.send(request, 0, parts);
     } catch (error) {
       // the program must not wait for good
-      log.error(`request ${request.opcode} of the kernel: ${String(error)}`);
+      log.error(`reply to FUSE request with opcode ${request.opcode} failed: ${String(error)}`);
       this.fail(request, EIO);
       return false;
     }
@@ -253,7 +261,8 @@ export class Session {
 
   private negotiate(request: Request): Buffer {
     const [major, minor, readAhead, offered] = [request.u32(), request.u32(), request.u32(), request.u32()];
-    if (major !== MAJOR || minor < MINOR_MIN) throw new Error(`the kernel speaks FUSE ${major}.${minor}; ${MAJOR}.${MINOR_MIN} is needed`);
+    if (major !== MAJOR || minor < MINOR_MIN)
+      throw new Error(`the kernel supports FUSE ${major}.${minor}; ${MAJOR}.${MINOR_MIN} or later is required`);
     const offered2 = offered & InitFlag.INIT_EXT ? request.u32() : 0;
     this.mapsAnyFile = (offered2 & InitFlag2.DIRECT_IO_ALLOW_MMAP) !== 0;
     const wanted =

@@ -7,6 +7,7 @@ import type { Request } from '../../protocol/request.js';
 import type { Answer, Handler } from '../../protocol/session.js';
 import { ErrnoError } from '../errno.js';
 import { unlockAtClose, unlockAtLastClose } from '../locks/closing.js';
+import { fence } from '../locks/fence.js';
 import type { Mounted, OpenFile } from '../mounted.js';
 import { isNameGone, lookAtFirstContent, openWithoutName, removalOf } from '../nodes/nameless.js';
 import type { Node } from '../nodes/node_table.js';
@@ -66,6 +67,7 @@ export class DataRequests {
     const { nodes, caching } = this.mounted;
     const isCut = (flags & O_TRUNC) !== 0;
     const access = (flags & O_ACCMODE) === 0 && !isCut ? 'r' : 'rw';
+    if (isCut) await fence(this.mounted.locks, node);
     if (access === 'rw') await nodes.lostNames.check(node, request);
     const needsStat = caching.keepsData || caching.attributesMs > 0 || isCut;
     const opening = needsStat ? nodes.openWithStat(node, access) : nodes.open(node, access);
@@ -160,6 +162,7 @@ export class DataRequests {
     const { writes } = this.mounted.nodes;
     if (flags !== undefined && this.mounted.appends(flags)) {
       await writes.settled(open.node);
+      await open.fence();
       // wherever the end is by now: others may have appended since the kernel looked
       await open.file.append(data);
     } else if (flags !== undefined && this.mounted.writesBehind(flags) && writes.takes(open, offset, data.length)) {
@@ -184,7 +187,7 @@ export class DataRequests {
   private async sync(request: Request): Promise<Answer> {
     const open = this.fileOf(request.u64());
     await this.mounted.nodes.writes.settled(open.node);
-    // a program that was interrupted hears nothing, and asks again
+    // a killed caller cannot receive the failure: it stays for the next fsync
     if (!request.isAbandoned) reportWrites(open);
     return undefined;
   }
@@ -216,12 +219,12 @@ export class DataRequests {
   /** SEEK_DATA or SEEK_HOLE. The kernel asks without sending what programs have written to its cache, which must not pass for a hole. */
   private async seek(request: Request): Promise<Answer> {
     // then the kernel takes all for data, up to the end as it knows it
-    if (this.mounted.source.writesBack) throw new ErrnoError('ENOSYS', 'holes of files that the kernel writes back');
+    if (this.mounted.source.writesBack) throw new ErrnoError('ENOSYS', 'SEEK_DATA and SEEK_HOLE with the write-back cache');
     const open = this.fileOf(request.u64());
     const offset = BigInt.asIntN(64, request.u64());
     const what = request.u32() === SEEK_DATA ? 'data' : 'hole';
     const found = offset < 0n ? undefined : await this.find(open, what, offset);
-    if (found === undefined) throw new ErrnoError('ENXIO', `${open.node.path} has no ${what} from ${offset} on`);
+    if (found === undefined) throw new ErrnoError('ENXIO', `${open.node.path} has no ${what} at or after offset ${offset}`);
     return offsetReply(found);
   }
 
@@ -256,7 +259,6 @@ export class DataRequests {
   private fileOf(handle: bigint): OpenFile {
     const open = this.mounted.files.get(handle);
     if (!open) throw new ErrnoError('EBADF', `file ${handle}`);
-    if (open.node.hasLostLocks) throw new ErrnoError('EIO', `${open.node.path}: its locks were given to others; close it`);
     return open;
   }
 }

@@ -28,6 +28,8 @@ export interface Writer {
   readonly file: Destination;
   /** The last failure of the file that it was told of, or that came before it was opened. */
   knownFailure: WriteFailure | undefined;
+  /** Called just before data is sent. Fails if the data was written under a lock that has been lost since. */
+  readonly fence: () => Promise<void> | undefined;
 }
 
 export interface WrittenFile {
@@ -100,7 +102,7 @@ export class WriteBehind {
   async writeThrough(writer: Writer, data: Uint8Array, offset: bigint): Promise<void> {
     const count = this.writesBefore(writer, offset) + 1;
     await this.settled(writer.node);
-    await writer.file.write(data, offset);
+    await writeFenced(writer, data, offset);
     this.runs.set(writer, { count, endOffset: offset + BigInt(data.length), endMs: this.nowMs() });
   }
 
@@ -165,14 +167,14 @@ export class WriteBehind {
     clearTimeout(piece.timer);
     piece.timer = undefined;
     const { writer, buffer, length, offset, after } = piece;
-    const write = (): Promise<void> => writer.file.write(buffer.subarray(0, length), offset);
+    const write = (): Promise<void> => writeFenced(writer, buffer.subarray(0, length), offset);
     void (after.length > 0 ? Promise.all(after).then(write) : write())
       .then(
         // after a failure somebody may still send it
         () => this.spareBuffers.push(buffer),
         (error: unknown) => {
           // its program may never ask
-          log.error(`${length} bytes at ${offset} were not stored, though their write was answered: ${String(error)}`);
+          log.error(`a buffered write of ${length} bytes at offset ${offset} was lost: ${String(error)}`);
           writer.node.writeFailure = { error, isReported: false };
         },
       )
@@ -181,6 +183,12 @@ export class WriteBehind {
         piece.end();
       });
   }
+}
+
+async function writeFenced({ fence, file }: Writer, data: Uint8Array, offset: bigint): Promise<void> {
+  const confirming = fence();
+  if (confirming) await confirming;
+  await file.write(data, offset);
 }
 
 /** Throws why bytes of the file were not stored, unless this descriptor has heard of it at an `fsync`. */

@@ -2,7 +2,7 @@ import type { ObjectId } from '@daos/common';
 import { LockWaiters, conflictOf, withLock, withoutRange, type FileLocks, type Lock, type LockRequest } from '@daos/dfs';
 
 /** Locks of files, wherever they are kept. */
-export type Locks = Pick<FileLocks, 'find' | 'lock' | 'tryLock' | 'unlock' | 'close'>;
+export type Locks = Pick<FileLocks, 'find' | 'lock' | 'tryLock' | 'unlock' | 'confirm' | 'close'>;
 
 const SESSION = '';
 
@@ -29,6 +29,11 @@ export class LocalLocks implements Locks {
   unlock(oid: ObjectId, freed: Omit<LockRequest, 'isExclusive' | 'pid'>): Promise<void> {
     this.keep(oid, withoutRange(this.of(oid), { ...freed, session: SESSION }));
     return Promise.resolve();
+  }
+
+  /** Local locks do not expire. */
+  confirm(): undefined {
+    return undefined;
   }
 
   close(): Promise<void> {

@@ -58,11 +58,11 @@ export class LockRequests {
       await locks.unlock(oid, wanted);
       return undefined;
     }
-    request.undo = () => void locks.unlock(oid, wanted).catch(() => undefined);
+    // no undo: if the caller is killed, the close of its file follows this request and releases the lock
     if (!waits) {
-      if (await locks.tryLock(oid, wanted)) throw new ErrnoError('EAGAIN', 'another program has a lock');
-    } else if (!(await locks.lock(oid, wanted, () => !request.isAbandoned)))
-      throw new ErrnoError('EINTR', 'nobody waits for the lock any more');
+      if (await locks.tryLock(oid, wanted)) throw new ErrnoError('EAGAIN', 'another process holds a conflicting lock');
+    } else if (!(await locks.lock(oid, wanted, () => !request.isInterrupted && !request.isAbandoned)))
+      throw new ErrnoError('EINTR', 'the wait for a lock was interrupted');
     if (node.isOutdated) {
       node.isOutdated = false;
       node.forgetting = this.catchUp(node).catch((error: unknown) => {

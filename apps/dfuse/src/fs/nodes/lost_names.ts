@@ -60,7 +60,7 @@ export class LostNames {
     const wasLost = node.ways.lostCount > 0 || performance.now() - node.ways.toldLostMs < SLACK_MS;
     const lost = this.table.isShared(node) ? await this.lostWays(node) : [];
     for (const way of lost) this.table.lost(node, way);
-    if (wasLost || lost.length > 0) throw new ErrnoError('ESTALE', `${node.path} has lost a name`);
+    if (wasLost || lost.length > 0) throw new ErrnoError('ESTALE', `${node.path} was renamed or unlinked by another client`);
   }
 
   /** Resolves when the kernel trusts no name of an open file that is gone. Only for callers that hold no lock of a folder. */

@@ -74,7 +74,7 @@ export function lookAtFirstContent(nodes: Nodes, node: Node, afterMs = FIRST_LOO
     return node.openCount > 0 && nodes.stat(node).catch((error: unknown) => statWithoutName(nodes, node, error));
   };
   // after a failure the next write tries again
-  const failed = (error: unknown): void => log.debug(`the first content of ${node.path} was not seen: ${String(error)}`);
+  const failed = (error: unknown): void => log.debug(`failed to stat ${node.path} after its first write: ${String(error)}`);
   setTimeout(() => void look().catch(failed), afterMs).unref();
 }
 

@@ -29,7 +29,7 @@ export class Trimmer {
     if (this.isTrimming || this.table.size <= NODES_MAX) return;
     this.isTrimming = true;
     void this.trim()
-      .catch((error: unknown) => log.warn(`forgetting files: ${String(error)}`))
+      .catch((error: unknown) => log.warn(`failed to evict cached inodes: ${String(error)}`))
       .finally(() => (this.isTrimming = false));
   }
 
