@@ -17,7 +17,7 @@ export function scanValue(bytes: Uint8Array, type: FieldType, visitor: ScanVisit
   let pos = 0;
 
   const skip = (length: number): number => {
-    if (length > bytes.length - pos) throw malformed('message ends early');
+    if (length > bytes.length - pos) throw malformed('truncated message');
     pos += length;
     return pos - length;
   };
