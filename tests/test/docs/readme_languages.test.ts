@@ -37,7 +37,7 @@ describe('the English and the Chinese README', () => {
     [english, chinese] = await Promise.all([pageOf('README.md'), pageOf('README.zh-CN.md')]);
   });
 
-  it('list the same things that work, and the same that do not yet', () => {
+  it('list the same features, limits and unsupported commands', () => {
     expect(english.lists).toHaveLength(2);
     expect(chinese.lists).toEqual(english.lists);
   });
