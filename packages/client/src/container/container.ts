@@ -49,6 +49,13 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
     return this.dc.writable;
   }
 
+  async poolSpace(options?: OpOptions): Promise<{ totalBytes: number; freeBytes: number }> {
+    this.check();
+    const { tiers } = await this.dc.pool.query(options);
+    const sum = (field: 'totalBytes' | 'freeBytes'): number => tiers.reduce((bytes, tier) => bytes + Number(tier[field]), 0);
+    return { totalBytes: sum('totalBytes'), freeBytes: sum('freeBytes') };
+  }
+
   async allocOids(count: number, options?: OpOptions): Promise<bigint> {
     this.check();
     return dcContAllocOids(this.dc, count, options);

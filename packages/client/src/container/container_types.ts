@@ -139,6 +139,8 @@ export interface Container extends ContainerMetadata, AsyncDisposable {
   readonly writable: boolean;
   /** Counts what is done in the file system here; undefined unless this process keeps metrics. Makes them when first read. */
   readonly fileMetrics?: FileMetrics | undefined;
+  /** Size and free space of the container's pool, summed over its tiers. */
+  poolSpace(options?: OpOptions): Promise<{ totalBytes: number; freeBytes: number }>;
   /** Reserves a range of object ids (`lo` values): the first of `count` consecutive ones. */
   allocOids(count: number, options?: OpOptions): Promise<bigint>;
   /** Encodes type, class and group count into the upper half of `hi`. `type`: DAOS_OT_* number. */
