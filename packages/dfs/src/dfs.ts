@@ -3,17 +3,15 @@ import { objectClassName, objectIdClass, type ObjectId } from '@daos/common';
 
 import type { DfsDirectory, OpenOptions } from './handles/directory.js';
 import type { DirectoryEntry, DirectoryEntryPlus } from './handles/listed.js';
-import type { FoundEntry } from './entry.js';
 import { DfsError } from './error.js';
-import { DfsFile, type FileAccess } from './handles/file.js';
-import type { FileSystem } from './file_system.js';
+import type { DfsFile, FileAccess } from './handles/file.js';
+import { checkMode, type FileSystem } from './file_system.js';
 import type { AttributeChange, DfsHandle } from './handles/handle.js';
 import { OTYPE_DIRECTORY, OTYPE_FILE } from './layout.js';
 import { FileLocks } from './locks/file_locks.js';
-import { contentBytes, isDotDot, pathText, type PathLike } from './name.js';
+import { contentBytes, isDot, isDotDot, pathText, type PathLike } from './name.js';
 import {
   NameTaken,
-  createFile,
   createFolders,
   createSpecial,
   createSymlink,
@@ -25,7 +23,8 @@ import { linkEntry } from './names/hard_link.js';
 import { removeEntry, type RemoveOptions } from './names/remove.js';
 import { exchangeEntries, renameEntry } from './names/rename.js';
 import { PathEntries, spotOf, type PathSpot } from './path_entries.js';
-import { PathWalker, type Leaf, type WalkOptions } from './path_walk.js';
+import { PathFiles, type PathOpenOptions } from './path_files.js';
+import { ENTRY, PathWalker, TARGET, type Leaf, type WalkOptions } from './path_walk.js';
 import type { DfsStat } from './stat.js';
 import type { DfsSymlink } from './handles/symlink.js';
 import type { SetXattrOptions } from './xattr.js';
@@ -46,27 +45,29 @@ export interface AccessMask {
   readonly execute?: boolean;
 }
 
-const ENTRY: WalkOptions = { end: 'entry' };
-const TARGET: WalkOptions = { end: 'target' };
 const FOLDER: WalkOptions = { end: 'folder' };
 
 /**
- * A mounted file system, by path. Paths are absolute; symlinks in the middle are followed, at the end where POSIX does. Folders are
+ * A mounted file system, by path. Paths are absolute; symlinks in the middle are followed, at the end where POSIX does. A path that
+ * ends in a slash must name a directory. Folders are
  * cached for speed; each call makes sure in its own commit or read that they are still where the path says.
  */
 export class Dfs {
   private readonly walker: PathWalker;
-  private readonly entries: PathEntries;
+  /** `entries`, `files` and `fs` are for `dfsPromises`, and not a stable interface. */
+  readonly entries: PathEntries;
+  readonly files: PathFiles;
   private unmounted = false;
 
   constructor(
-    private readonly fs: FileSystem,
+    readonly fs: FileSystem,
     readonly root: DfsDirectory,
     /** Files that have had several names, each under one that stays. For mounts; the names are not for people. */
     readonly shared: DfsDirectory,
   ) {
     this.walker = new PathWalker(fs, root);
     this.entries = new PathEntries(fs, this.walker);
+    this.files = new PathFiles(fs, this.walker, this.entries);
   }
 
   get container(): Container {
@@ -92,10 +93,8 @@ export class Dfs {
   }
 
   /** Opens or creates a regular file; a symlink at the end is followed. A create costs one round trip. */
-  async open(path: PathLike, options: OpenOptions = {}): Promise<DfsFile> {
-    if (options.create) return this.openOrCreate(path, options);
-    const { folder, name, found } = await this.entries.find(path, 'open', TARGET);
-    return folder.openFound(required(name, 'open', path), found, options);
+  open(path: PathLike, options: PathOpenOptions = {}): Promise<DfsFile> {
+    return this.files.open(path, options);
   }
 
   /** Stores a whole file, in one round trip when it is small: then it is seen whole or not at all. Text is stored as UTF-8. */
@@ -112,7 +111,7 @@ export class Dfs {
     options?: BufferEncoding | { readonly encoding?: BufferEncoding | null | undefined } | null,
   ): Promise<Buffer | string> {
     const encoding = typeof options === 'string' ? options : options?.encoding;
-    const content = await this.contentOf(path);
+    const content = (await this.files.readSmall(path)) ?? (await this.readLarge(path));
     return encoding ? content.toString(encoding) : content;
   }
 
@@ -166,6 +165,7 @@ export class Dfs {
     return this.entries.change(path, 'setattr', TARGET, (handle, links) => handle.setWhile(links, change));
   }
   async chmod(path: PathLike, mode: number): Promise<void> {
+    checkMode(mode, 'chmod', pathText(path));
     await this.changeAttributes(path, { mode });
   }
   /** `-1` keeps an id. `follow` false changes a symlink itself. */
@@ -179,6 +179,7 @@ export class Dfs {
     await this.changeAttributes(path, { mtimeNs });
   }
   async truncate(path: PathLike, size: bigint): Promise<void> {
+    if (size === undefined) throw new DfsError('EINVAL', 'truncate', pathText(path), 'the size is missing');
     await this.withFile(path, (file) => file.changeAttributes({ size }));
   }
 
@@ -249,6 +250,7 @@ export class Dfs {
   /** Closes the mount's handles. The container stays open: it belongs to the caller. */
   async umount(): Promise<void> {
     this.unmounted = true;
+    await this.fs.openInodes.close();
     await this.fs.folders.close();
     await this.root.close();
     await this.shared.close();
@@ -266,52 +268,14 @@ export class Dfs {
     return folder;
   }
 
-  private async contentOf(path: PathLike): Promise<Buffer> {
-    const whole = await this.entries.read(path, 'open', TARGET, (handle, tx) => {
-      if (handle instanceof DfsFile) return handle.readWhole(tx);
-      throw new DfsError('EINVAL', 'open', pathText(path), 'not a regular file');
-    });
-    if (whole) {
-      for (const op of ['OPEN', 'GETSIZE'] as const) this.fs.metrics?.count(op);
-      this.fs.metrics?.transferred('READ', whole.length);
-      return whole;
-    }
-    const file = await this.open(path);
-    try {
-      return await file.readRest(0);
-    } finally {
-      await file.close();
-    }
+  private async readLarge(path: PathLike): Promise<Buffer> {
+    await using file = await this.open(path);
+    return await file.readRest(0);
   }
 
   private resolvedClass(type: number, classId: number): string {
     const create = classId === 0 ? {} : { class: objectClassName(classId) };
     return objectIdClass(this.fs.container.generateOid({ hi: 0n, lo: 0n }, type, create)).name;
-  }
-
-  private async openOrCreate(path: PathLike, options: OpenOptions): Promise<DfsFile> {
-    this.fs.requireWritable('open', pathText(path));
-    return this.walker.steadily(path, 'open', async () => {
-      const [leaf] = await this.walker.walk([path], 'open', { end: 'name' });
-      const made = await this.createAt(leaf, path, options);
-      if (made instanceof DfsFile) return made;
-      if (!made.target) return leaf.folder.openFound(required(leaf.name, 'open', path), made, options);
-      // A symlink has the name: what it leads to is opened, or created.
-      const behind = await this.walker.read(path, 'open', { end: 'target', missing: 'end' }, (end) => Promise.resolve(end));
-      const found = behind.found ?? (await this.createAt(behind, path, options));
-      return found instanceof DfsFile ? found : behind.folder.openFound(required(behind.name, 'open', path), found, options);
-    });
-  }
-
-  /** Creates a file; returns what has the name when it is taken, unless `exclusive`. */
-  private async createAt(leaf: Leaf, path: PathLike, options: OpenOptions): Promise<DfsFile | FoundEntry> {
-    const { spot } = spotOf(leaf, required(leaf.name, 'open', path), 'open');
-    try {
-      return new DfsFile(this.fs, spot, await createFile(this.fs, spot, options), options.access ?? 'r');
-    } catch (error) {
-      if (options.exclusive || !(error instanceof NameTaken)) throw error;
-      return error.found;
-    }
   }
 
   private async mkdirRecursive(path: PathLike, options: MkdirOptions): Promise<void> {
@@ -323,9 +287,10 @@ export class Dfs {
   private async makeMissing(path: PathLike, options: MkdirOptions): Promise<boolean> {
     const leaf = await this.walker.read(path, 'mkdir', { end: 'folder', missing: 'any' }, (end) => Promise.resolve(end));
     if (leaf.opened || !leaf.name) return true;
-    const up = leaf.rest.findIndex(isDotDot);
+    const below = leaf.rest.filter((name) => !isDot(name));
+    const up = below.findIndex(isDotDot);
     try {
-      await this.makeFolders(spotOf(leaf, leaf.name, 'mkdir'), up < 0 ? leaf.rest : leaf.rest.slice(0, up), options);
+      await this.makeFolders(spotOf(leaf, leaf.name, 'mkdir'), up < 0 ? below : below.slice(0, up), options);
       return up < 0;
     } catch (error) {
       if (error instanceof NameTaken) return false;
@@ -366,11 +331,6 @@ export class Dfs {
       return { folder, names: await folder.firstNames(tx) };
     });
   }
-}
-
-function required(name: Buffer | undefined, syscall: string, path: PathLike): Buffer {
-  if (!name) throw new DfsError('EISDIR', syscall, pathText(path));
-  return name;
 }
 
 function folderOf({ opened, folder }: Leaf): DfsDirectory {

@@ -53,7 +53,7 @@ export async function entryFetchWithTarget(folder: DaosObject, name: Buffer, tx?
   if (!inode) return undefined;
   if ((inode.mode & S_IFMT) !== S_IFLNK) return { inode, target: undefined };
   if (link === undefined || link.size === 0 || link.size !== inode.valueLength) {
-    throw new DaosError('IO', 'the stored symlink target does not have the length that its inode says');
+    throw new DaosError('IO', 'the length of the stored symlink target does not match its inode');
   }
   return { inode, target: Buffer.from(link.data) };
 }

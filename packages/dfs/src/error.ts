@@ -1,11 +1,14 @@
 import { DaosError, type DerName } from '@daos/common';
 
+import { S_IFDIR, S_IFLNK, S_IFMT, type Inode } from './layout.js';
+
 /** POSIX error numbers (Linux) that DFS can answer with. */
 export const ERRNO = {
   EPERM: 1,
   ENOENT: 2,
   EIO: 5,
   E2BIG: 7,
+  EBADF: 9,
   EAGAIN: 11,
   ENOMEM: 12,
   EACCES: 13,
@@ -17,6 +20,7 @@ export const ERRNO = {
   EINVAL: 22,
   EFBIG: 27,
   ENOSPC: 28,
+  EROFS: 30,
   EMLINK: 31,
   ERANGE: 34,
   EDEADLK: 35,
@@ -79,17 +83,27 @@ const ERRNO_BY_DER: Partial<Record<DerName, ErrnoName>> = {
 export class DfsError extends Error {
   override readonly name = 'DfsError';
   readonly errno: number;
+  /** What Linux reports for the same fault. It differs from `code` where DFS follows DAOS's libdfs. */
+  readonly linuxCode: ErrnoName;
 
   constructor(
     readonly code: ErrnoName,
     readonly syscall: string,
     readonly path: string,
-    detail = '',
-    options?: { cause?: unknown },
+    readonly detail = '',
+    options?: { cause?: unknown; linuxCode?: ErrnoName },
   ) {
     super(`${code}: ${syscall} '${path}'${detail ? `: ${detail}` : ''}`, options);
     this.errno = ERRNO[code];
+    this.linuxCode = options?.linuxCode ?? code;
   }
+}
+
+/** The error of a call that needs a regular file and has found `inode`. */
+export function notRegularFile({ mode }: Pick<Inode, 'mode'>, syscall: string, path: string): DfsError {
+  const type = mode & S_IFMT;
+  const linuxCode = type === S_IFDIR ? 'EISDIR' : type === S_IFLNK ? 'ELOOP' : 'ENOTSUP';
+  return new DfsError('EINVAL', syscall, path, 'not a regular file', { linuxCode });
 }
 
 /** errno of a DAOS error; EIO when there is no closer one. */

@@ -3,8 +3,9 @@ import { DaosError, objectClassByName, objectClassName, type ObjectId } from '@d
 
 import { DfsError } from './error.js';
 import { FolderCache } from './folder_cache.js';
-import { CHUNK_SIZE_MAX, OTYPE_DIRECTORY, OTYPE_FILE, type Inode, type Superblock } from './layout.js';
+import { CHUNK_SIZE_MAX, EXTENSION_VERSION, OTYPE_DIRECTORY, OTYPE_FILE, SUPERBLOCK_DKEY, type Inode, type Superblock } from './layout.js';
 import { OidAllocator } from './oid_allocator.js';
+import { OpenInodes } from './open_inodes.js';
 
 /** Seconds are stored in 64 bits. */
 const TIME_NS_END = 2n ** 63n * 1_000_000_000n;
@@ -18,10 +19,11 @@ export class FileSystem {
   /** Absent when this process keeps no metrics. */
   readonly metrics: FileMetrics | undefined;
   readonly folders = new FolderCache();
+  readonly openInodes = new OpenInodes((oid) => this.freeObject(oid));
 
   constructor(
     readonly container: Container,
-    readonly superblock: Superblock,
+    public superblock: Superblock,
     readonly writable: boolean,
     /** Holds the root's inode, and those of files that have had several names. */
     readonly shared: DaosObject,
@@ -34,13 +36,27 @@ export class FileSystem {
 
   /** EPERM on a read-only mount. */
   requireWritable(syscall: string, path: string): void {
-    if (!this.writable) throw new DfsError('EPERM', syscall, path, 'the file system is mounted read-only');
+    if (!this.writable) throw new DfsError('EPERM', syscall, path, 'the file system is mounted read-only', { linuxCode: 'EROFS' });
   }
 
   /** ENOTSUP in a container that only holds what DAOS's layout has. */
   requireExtension(syscall: string, path: string, what: string): void {
     if (this.superblock.extension) return;
-    throw new DfsError('ENOTSUP', syscall, path, `this container stores no ${what}: mount it with the option "posix", or once with dfuse`);
+    throw new DfsError(
+      'ENOTSUP',
+      syscall,
+      path,
+      `${what} need the POSIX extension of the container: mount it with the option "posix", or once with dfuse`,
+    );
+  }
+
+  /** Enables the POSIX extension of the container, permanently. */
+  async enableExtension(): Promise<void> {
+    if (this.superblock.extension) return;
+    const version = Buffer.alloc(2);
+    version.writeUInt16LE(EXTENSION_VERSION);
+    await this.shared.update(undefined, SUPERBLOCK_DKEY, [{ akey: Buffer.from('DFS_EXTENSION'), type: 'single', value: version }]);
+    this.superblock = { ...this.superblock, extension: EXTENSION_VERSION };
   }
 
   /** Runs reads that belong together: all see the container as of one moment. `use` may run more than once. */
@@ -81,6 +97,11 @@ export class FileSystem {
   chunkSizeOf(inode: Inode): number {
     return inode.chunkSize || this.superblock.chunkSize;
   }
+
+  private async freeObject(oid: ObjectId): Promise<void> {
+    await using object = this.openDirectoryObject(oid);
+    await object.punch(undefined);
+  }
 }
 
 function classOptions(classId: number, className?: string): ObjectCreateOptions {
@@ -98,7 +119,13 @@ export function classId(name: string): number {
 /** EINVAL unless an array can have such chunks; 0 stands for those of the container. */
 export function checkedChunkSize(bytes: number, syscall: string, path: string): number {
   if (Number.isInteger(bytes) && bytes >= 0 && bytes <= CHUNK_SIZE_MAX) return bytes;
-  throw new DfsError('EINVAL', syscall, path, `chunk size ${bytes}`);
+  throw new DfsError('EINVAL', syscall, path, `invalid chunk size ${bytes}; expected an integer from 0 to ${CHUNK_SIZE_MAX}`);
+}
+
+/** EINVAL unless `mode` is a number that can hold type and permission bits. Bit operations would turn anything else into mode 0. */
+export function checkMode(mode: number, syscall: string, path: string): void {
+  if (Number.isInteger(mode) && mode >= 0 && mode < 2 ** 32) return;
+  throw new DfsError('EINVAL', syscall, path, `invalid mode ${String(mode)}; expected an integer such as 0o644`);
 }
 
 /** EINVAL unless an inode can hold these numbers as they are. */
@@ -106,13 +133,13 @@ export function checkInodeFields(fields: InodeNumbers, syscall: string, path: st
   for (const name of ['uid', 'gid', 'rdev'] as const) {
     const value = fields[name];
     if (value !== undefined && value >>> 0 !== value) {
-      throw new DfsError('EINVAL', syscall, path, `${name} ${value}; a whole number from 0 to ${2 ** 32 - 1} is possible`);
+      throw new DfsError('EINVAL', syscall, path, `invalid ${name} ${value}; expected an integer from 0 to ${2 ** 32 - 1}`);
     }
   }
   for (const name of ['mtimeNs', 'atimeNs'] as const) {
     const value = fields[name];
-    if (value !== undefined && (value < -TIME_NS_END || value >= TIME_NS_END)) {
-      throw new DfsError('EINVAL', syscall, path, `${name} ${value}; a time is within 2^63 seconds of 1970`);
+    if (value !== undefined && (typeof value !== 'bigint' || value < -TIME_NS_END || value >= TIME_NS_END)) {
+      throw new DfsError('EINVAL', syscall, path, `invalid ${name} ${value}; expected a bigint within 2^63 seconds of 1970`);
     }
   }
 }

@@ -121,7 +121,7 @@ export function isSuperblockLost([magic, version, layout]: readonly Uint8Array[]
  */
 export function decodeSuperblock(values: readonly Uint8Array[]): Superblock {
   const [magic, version, layout, chunk, oclass, dirClass, fileClass, mode, hints, extended] = values.map((value) => Buffer.from(value));
-  if (!magic?.length) throw new DaosError('NONEXIST', 'the container has no DFS superblock: "daos filesystem fix-sb" writes it anew');
+  if (!magic?.length) throw new DaosError('NONEXIST', 'the container has no DFS superblock: "daos filesystem fix-sb" rewrites it');
   if (magic.length !== 8 || magic.readBigUInt64LE() !== SUPERBLOCK_MAGIC) throw new DaosError('INVAL', 'wrong magic in the DFS superblock');
   if (version?.length !== 2 || version.readUInt16LE() > SUPERBLOCK_VERSION)
     throw new DaosError('INVAL', 'the DFS superblock is newer than this library');
@@ -259,7 +259,7 @@ export function encodeInode(inode: Inode): Buffer {
 export function decodeInode(bytes: Uint8Array): Inode {
   const { length } = bytes;
   if (length !== INODE_BYTES && length !== InodeOffset.RDEV && length !== INODE_BYTES_MAX) {
-    throw new DaosError('IO', `an inode record has ${INODE_BYTES} bytes, got ${length}`);
+    throw new DaosError('IO', `invalid inode record of ${length} bytes; expected ${INODE_BYTES}`);
   }
   record.set(bytes);
   return {

@@ -9,7 +9,6 @@ import { FileSystem, classId, effectiveGid, effectiveUid, nowNs } from './file_s
 import {
   CHUNK_SIZE_DEFAULT,
   CHUNK_SIZE_MAX,
-  EXTENSION_VERSION,
   MODE_BALANCED,
   MODE_RELAXED,
   OTYPE_DIRECTORY,
@@ -89,7 +88,7 @@ export async function dfsMount(container: Container, options: DfsMountOptions = 
   const label = container.label ?? container.uuid;
   const { snapshot } = options;
   const writable = (options.mode ?? 'rw') === 'rw' && container.writable && snapshot === undefined;
-  if (options.mode === 'rw' && snapshot !== undefined) throw new DfsError('EPERM', 'dfs_mount', label, 'a snapshot is for reading');
+  if (options.mode === 'rw' && snapshot !== undefined) throw new DfsError('EPERM', 'dfs_mount', label, 'a snapshot is read-only');
   if (options.mode === 'rw' && !container.writable) throw new DfsError('EPERM', 'dfs_mount', label, 'the container is open read-only');
   return dfsCall('dfs_mount', label, async () => {
     const roots = await readRoots(container, label);
@@ -98,11 +97,12 @@ export async function dfsMount(container: Container, options: DfsMountOptions = 
     }
     const at = snapshot === undefined ? undefined : container.txOpenSnap(snapshot);
     const superblockObject = container.objOpen(roots.superblock, { mode: writable ? 'rw' : 'ro', at });
-    const stored = await readSuperblock(superblockObject);
-    const superblock = options.posix && writable ? await extended(superblockObject, stored) : stored;
+    const superblock = await readSuperblock(superblockObject);
     const inode = await entryFetch(superblockObject, ROOT_NAME);
-    if (!inode) throw new DfsError('ENOENT', 'dfs_mount', label, 'the root folder has no entry: "daos filesystem fix-root" gives it one');
+    if (!inode)
+      throw new DfsError('ENOENT', 'dfs_mount', label, 'the root directory has no entry: "daos filesystem fix-root" recreates it');
     const fs = new FileSystem(container, superblock, writable, superblockObject, at);
+    if (options.posix && writable) await fs.enableExtension();
     fs.metrics?.mountedAt.record();
     const place = { folder: superblockObject, name: ROOT_NAME, path: '/' };
     const shared = new DfsDirectory(fs, place, { ...inode, oid: roots.superblock }, undefined);
@@ -110,24 +110,16 @@ export async function dfsMount(container: Container, options: DfsMountOptions = 
   });
 }
 
-async function extended(object: DaosObject, superblock: Superblock): Promise<Superblock> {
-  if (superblock.extension) return superblock;
-  const version = Buffer.alloc(2);
-  version.writeUInt16LE(EXTENSION_VERSION);
-  await object.update(undefined, SUPERBLOCK_DKEY, [{ akey: Buffer.from('DFS_EXTENSION'), type: 'single', value: version }]);
-  return { ...superblock, extension: EXTENSION_VERSION };
-}
-
 export function newSuperblock(options: DfsFormat, path: string): Superblock {
   const chunkSize = options.chunkSize ?? CHUNK_SIZE_DEFAULT;
   if (!Number.isInteger(chunkSize) || chunkSize <= 0 || chunkSize > CHUNK_SIZE_MAX)
-    throw new DfsError('EINVAL', 'dfs_cont_create', path, `chunk size ${chunkSize}`);
+    throw new DfsError('EINVAL', 'dfs_cont_create', path, `invalid chunk size ${chunkSize}; expected 1 to ${CHUNK_SIZE_MAX} bytes`);
   const hints = options.hints ?? '';
   if (
     Buffer.byteLength(hints) > HINTS_BYTES_MAX ||
     !/^$|^(file|dir|directory):(single|max)(,(file|dir|directory):(single|max))*$/i.test(hints)
   ) {
-    throw new DfsError('EINVAL', 'dfs_cont_create', path, `hints "${hints}"; expected e.g. "file:single,dir:max"`);
+    throw new DfsError('EINVAL', 'dfs_cont_create', path, `invalid hints "${hints}"; expected e.g. "file:single,dir:max"`);
   }
   const common = classOrNone(options.objectClass);
   return {

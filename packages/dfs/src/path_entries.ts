@@ -8,7 +8,7 @@ import type { FileAccess } from './handles/file.js';
 import type { DfsHandle } from './handles/handle.js';
 import { pathText, type PathLike } from './name.js';
 import type { Spot } from './names/change.js';
-import type { Link } from './names/link.js';
+import { checkLinks, type Link } from './names/link.js';
 import type { Leaf, PathWalker, WalkOptions } from './path_walk.js';
 
 /** A name in a folder that a path leads to. */
@@ -65,10 +65,17 @@ export class PathEntries {
     this.fs.requireWritable(syscall, pathText(first));
     return this.walker.steadily(first, syscall, async () => {
       const leaves: readonly Leaf[] = await this.walker.walk(paths, syscall, { end: 'name' });
-      const places = leaves.map((leaf, i) => {
-        if (!leaf.name) throw new DfsError(onRoot, syscall, pathText(paths[i] ?? first));
-        return spotOf(leaf, leaf.name, syscall);
-      });
+      let places: PathSpot[];
+      try {
+        places = leaves.map((leaf, i) => {
+          if (!leaf.name) throw new DfsError(onRoot, syscall, pathText(paths[i] ?? first), 'the path is the root, or ends in "." or ".."');
+          return spotOf(leaf, leaf.name, syscall);
+        });
+      } catch (error) {
+        // No commit will verify the cached directories that this error depends on.
+        for (const { links } of leaves) await checkLinks(undefined, links);
+        throw error;
+      }
       return make(places as { readonly [I in keyof P]: PathSpot });
     });
   }
@@ -83,9 +90,9 @@ export class PathEntries {
     this.fs.requireWritable(syscall, pathText(path));
     return this.walker.steadily(path, syscall, async () => {
       const [leaf] = await this.walker.walk([path], syscall, end);
-      const handle = handleOf(await foundIn(leaf, syscall, path), syscall, 'rw');
+      const handle = leaf.name ? handleOf(await foundIn(leaf, syscall, path), syscall, 'rw') : leaf.folder.duplicate();
       try {
-        return await make(handle, leaf.name ? leaf.links : [handle.link]);
+        return await make(handle, leaf.links.length > 0 ? leaf.links : [handle.link]);
       } finally {
         await handle.close();
       }
@@ -93,8 +100,9 @@ export class PathEntries {
   }
 }
 
-export function spotOf({ folder, links }: Leaf, name: Buffer, syscall: string): PathSpot {
-  return { folder, spot: folder.spot(folder.entryPlace(name, syscall), links) };
+export function spotOf({ folder, links, mustBeDirectory }: Leaf, name: Buffer, syscall: string): PathSpot {
+  const spot = folder.spot(folder.entryPlace(name, syscall), links);
+  return { folder, spot: mustBeDirectory ? { ...spot, mustBeDirectory } : spot };
 }
 
 async function foundIn({ folder, name, found }: Leaf, syscall: string, path: PathLike, tx?: Tx): Promise<Found> {

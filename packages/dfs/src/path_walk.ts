@@ -6,7 +6,7 @@ import { DfsError, errorOfCall } from './error.js';
 import type { FileSystem } from './file_system.js';
 import type { Way } from './folder_cache.js';
 import { PATH_BYTES_MAX, SYMLINK_DEPTH_MAX, S_IFLNK, S_IFMT, isDirectory } from './layout.js';
-import { isDotDot, pathComponents, pathText, splitComponents, toBytes, type PathLike } from './name.js';
+import { endsWithSlash, isDot, isDotDot, pathComponents, pathText, splitComponents, toBytes, type PathLike } from './name.js';
 import { BrokenLinks, checkLinks, unleased, whileLinksHold, type Link } from './names/link.js';
 import { findEntry, heldId } from './names/shared_inodes.js';
 
@@ -24,10 +24,15 @@ export interface WalkOptions {
   readonly missing?: 'end' | 'any' | undefined;
 }
 
-/** What a path leads to: a name in a folder, or the root itself (`name` undefined). */
+export const ENTRY: WalkOptions = { end: 'entry' };
+export const TARGET: WalkOptions = { end: 'target' };
+
+/** What a path leads to: a name in a directory, or a directory itself (`name` undefined) for the root and a final `.` or `..`. */
 export interface Leaf {
   readonly folder: DfsDirectory;
   readonly name: Buffer | undefined;
+  /** The name was not looked up, and a slash follows it. */
+  readonly mustBeDirectory?: boolean;
   /** The name's entry, when the walk has read it. */
   readonly found?: FoundEntry;
   /** The folder at the end, when that was wanted. */
@@ -84,7 +89,7 @@ export class PathWalker {
       } catch (error) {
         if (!(error instanceof BrokenLinks)) throw errorOfCall(error, syscall, pathText(path));
         if (walks === WALKS_MAX) {
-          throw new DfsError('ESTALE', syscall, pathText(path), 'folders on the way change all the time', { cause: error });
+          throw new DfsError('ESTALE', syscall, pathText(path), 'directories in the path keep changing; retry the call', { cause: error });
         }
         this.fs.folders.forget(error.links);
       }
@@ -140,19 +145,20 @@ export class PathWalker {
     /** So many of the last ones stand in the path itself, not in a symlink. */
     let own = pending.length;
     let folder = walk.from;
+    let mustBeDirectory = endsWithSlash(walk.path);
     for (let depth = 0; ;) {
       const [name] = pending;
       const rest = pending.length > 1 ? pending.slice(1) : NOTHING;
       if (!name) return { folder, name, opened: folder, rest, links };
-      if (isDotDot(name)) {
-        folder = folder.parent ?? this.root;
+      if (isDot(name) || isDotDot(name)) {
+        if (isDotDot(name)) folder = folder.parent ?? this.root;
         pending = rest;
         continue;
       }
       const isLast = rest.length === 0;
       if (isLast && own > 0 && walk.folderText !== undefined) this.fs.folders.setWay(walk.folderText, { folder, links: [...links] });
-      if (isLast && end === 'name') return { folder, name, rest, links };
-      const step = await this.enter(walk, folder, name, isLast);
+      if (isLast && (end === 'name' || (mustBeDirectory && missing === 'end'))) return { folder, name, mustBeDirectory, rest, links };
+      const step = await this.enter(walk, folder, name, isLast, mustBeDirectory);
       if (!step) {
         if (missing === 'any' ? pending.length <= own : missing && isLast) return { folder, name, rest, links };
         throw new DfsError('ENOENT', walk.syscall, walk.path);
@@ -160,6 +166,7 @@ export class PathWalker {
       if ('target' in step) {
         if (++depth > SYMLINK_DEPTH_MAX) throw new DfsError('ELOOP', walk.syscall, walk.path);
         if (step.target[0] === SLASH) folder = this.root;
+        mustBeDirectory ||= isLast && endsWithSlash(step.target);
         pending = [...splitComponents(step.target), ...rest];
         own = Math.min(own, rest.length);
       } else if ('found' in step) {
@@ -195,7 +202,7 @@ export class PathWalker {
   }
 
   /** Goes to what one component names. */
-  private async enter(walk: Walk, folder: DfsDirectory, name: Buffer, isLast: boolean): Promise<Step> {
+  private async enter(walk: Walk, folder: DfsDirectory, name: Buffer, isLast: boolean, mustBeDirectory: boolean): Promise<Step> {
     const wantsFolder = !isLast || walk.end === 'folder';
     const known = wantsFolder ? this.fs.folders.get(folder, name) : undefined;
     if (known) {
@@ -214,8 +221,10 @@ export class PathWalker {
       return { folder: opened };
     }
     walk.links.push({ folder: folder.object, name, oid: heldId(found) });
-    if ((inode.mode & S_IFMT) === S_IFLNK && (wantsFolder || walk.end === 'target')) return { target: toBytes(target ?? '') };
-    if (!wantsFolder) return { found };
-    throw new DfsError(isLast || walk.missing === 'any' ? 'ENOTDIR' : 'ENOENT', walk.syscall, walk.path, `${place.path} is not a folder`);
+    if ((inode.mode & S_IFMT) === S_IFLNK && (wantsFolder || mustBeDirectory || walk.end === 'target'))
+      return { target: toBytes(target ?? '') };
+    if (!wantsFolder && (!mustBeDirectory || isDirectory(inode))) return { found };
+    const code = isLast || walk.missing === 'any' ? 'ENOTDIR' : 'ENOENT';
+    throw new DfsError(code, walk.syscall, walk.path, `${place.path} is not a directory`, { linuxCode: 'ENOTDIR' });
   }
 }

@@ -49,7 +49,7 @@ export async function dfsRecreateSuperblock(container: Container, format: DfsFor
     if (!isSuperblockLost(stored)) {
       // of a newer library, say: that is none to be written over, either
       decodeSuperblock(stored);
-      throw new DfsError('EEXIST', 'fix-sb', label, 'there is a superblock');
+      throw new DfsError('EEXIST', 'fix-sb', label, 'the container already has a superblock');
     }
     await object.punchDkey(undefined, SUPERBLOCK_DKEY);
     await writeSuperblock(object, superblock);
@@ -91,7 +91,7 @@ export async function dfsFixType(folder: DfsDirectory, name: PathLike): Promise<
         'ENOTSUP',
         'fix-entry',
         folder.entryPlace(name, 'fix-entry').path,
-        'a special file has no object that tells its type',
+        'the type of a special file cannot be derived from its object',
       );
     }
     const [link] = await object.fetch(undefined, bytes, [{ akey: AKEY_SYMLINK, type: 'single' }]);
@@ -106,7 +106,8 @@ export async function dfsFixType(folder: DfsDirectory, name: PathLike): Promise<
 export async function dfsFixChunkSize(folder: DfsDirectory, name: PathLike, chunkSize: number): Promise<void> {
   await repair(folder, name, async (object, bytes, { oid, mode }) => {
     const { path } = folder.entryPlace(name, 'fix-entry');
-    if (objectIdType(oid) !== OTYPE_FILE || (mode & S_IFMT) !== S_IFREG) throw new DfsError('EINVAL', 'fix-entry', path, 'not a file');
+    if (objectIdType(oid) !== OTYPE_FILE || (mode & S_IFMT) !== S_IFREG)
+      throw new DfsError('EINVAL', 'fix-entry', path, 'not a regular file');
     await entryChange(undefined, object, bytes, { chunkSize: checkedChunkSize(chunkSize, 'fix-entry', path), ctimeNs: nowNs() });
   });
 }
@@ -120,7 +121,7 @@ async function repair<T>(
   return dfsCall('fix-entry', path, async () => {
     const inode = await entryFetch(object, bytes);
     if (!inode) throw new DfsError('ENOENT', 'fix-entry', path);
-    if (isReference(inode)) throw new DfsError('ENOTSUP', 'fix-entry', path, 'the file has, or had, several names');
+    if (isReference(inode)) throw new DfsError('ENOTSUP', 'fix-entry', path, 'the file has or had hard links');
     return change(object, bytes, inode);
   });
 }

@@ -53,6 +53,7 @@ export class FakeContainer implements Container {
   readonly uuid = uuidGenerate();
   readonly label = 'fake';
   readonly writable = true;
+  readonly poolSpace = () => Promise.resolve({ totalBytes: 2 ** 30, freeBytes: 2 ** 29 });
   fileMetrics: FileMetrics | undefined;
   /** Parts of each object, listed one after the other. */
   groups = 1;
@@ -402,7 +403,7 @@ class FakeArray implements ArrayObject {
 
   punch(range: readonly Recx[] | Recx, options?: InTx): Promise<void> {
     const { idx, nr } = only(range);
-    return this.change('arrayPunch', options, (data) => data.file.fill(0, Number(idx), Number(idx + nr)));
+    return this.change('arrayPunch', options, ({ file }) => file.subarray(Number(idx), Number(idx + nr)).fill(0));
   }
 
   clear({ idx, nr }: Recx): Promise<void> {

@@ -2,17 +2,21 @@ import type * as NodeFsPromises from 'node:fs/promises';
 import { text } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 
-import { dfsPromises, type DfsPromises } from '../src/index.js';
+import { dfsMount, dfsPromises, type DfsPromises } from '../src/index.js';
 import type { FsFileHandle } from '../src/promises/file_handle.js';
 import { fakeMount, treeOf } from './fake_mount.js';
 
 /** Programs for `fs.promises` take these functions as they are. */
 describe('a container in the shape of fs.promises', () => {
   let fs: DfsPromises;
+  let otherClient: DfsPromises;
+  let mount: Awaited<ReturnType<typeof fakeMount>>;
   let tree: () => Promise<Record<string, string>>;
 
   beforeEach(async () => {
-    const { dfs } = await fakeMount();
+    mount = await fakeMount();
+    const { container, dfs } = mount;
+    otherClient = dfsPromises(await dfsMount(container));
     fs = dfsPromises(dfs);
     tree = () => treeOf(dfs);
   });
@@ -41,8 +45,11 @@ describe('a container in the shape of fs.promises', () => {
         await change();
         return read(file).catch(({ code }: { code: string }) => code);
       };
-      expect(await after('text', () => fs.unlink('/f'))).toBe('ESTALE');
-      expect(await after('text', () => fs.rename('/new', '/f'))).toBe('ESTALE');
+      expect(await after('text', () => otherClient.unlink('/f'))).toBe('ESTALE');
+      expect(await after('text', () => otherClient.rename('/new', '/f'))).toBe('ESTALE');
+      expect(await after('text', () => otherClient.rename('/f', '/moved'))).toBe('text');
+      expect(await after('text', () => fs.unlink('/f'))).toBe('text');
+      expect(await after('text', () => fs.rename('/new', '/f'))).toBe('text');
       expect(await after('text', () => fs.rename('/f', '/moved'))).toBe('text');
       expect(await after('', () => fs.rename('/f', '/moved'))).toBe('');
       expect(await after('text', () => fs.truncate('/f'))).toBe('');
@@ -118,7 +125,7 @@ describe('a container in the shape of fs.promises', () => {
     await fs.mkdir('/from/below', { recursive: true });
     await fs.writeFile('/from/below/f', 'content');
     await fs.symlink('f', '/from/below/link');
-    await fs.cp('/from/', '/to', { recursive: true });
+    await fs.cp('/from/', '/to', { recursive: true, verbatimSymlinks: true });
     await fs.rename('/to/below/f', '/to/g');
     await fs.copyFile('/to/g', '/to/h');
     await expect(fs.copyFile('/to/g', '/to/h', fs.constants.COPYFILE_EXCL)).rejects.toMatchObject({ code: 'EEXIST' });
@@ -140,6 +147,56 @@ describe('a container in the shape of fs.promises', () => {
     const part: Buffer[] = [];
     for await (const chunk of (await fs.open('/f')).createReadStream({ start: 1, end: 4, highWaterMark: 3 })) part.push(chunk as Buffer);
     expect(Buffer.concat(part).toString()).toBe('ne\nt');
+  });
+
+  it('keeps an unlinked file usable until its last handle closes or the mount ends, and then frees it', async () => {
+    const unused = mount.container.liveObjects();
+    const [first, second, leaked] = [await fs.open('/f', 'w+'), await fs.open('/f'), await fs.open('/g', 'w')];
+    await Promise.all([first.write('before '), leaked.write('x')]);
+    await Promise.all([fs.unlink('/f'), fs.unlink('/g')]);
+    await first.write('after');
+    await first.close();
+    expect([await second.readFile('utf8'), (await second.stat()).nlink, await tree()]).toEqual(['before after', 0, {}]);
+    await second.close();
+    expect(mount.container.liveObjects()).toBe(unused + 1);
+    await mount.dfs.umount();
+    expect(mount.container.liveObjects()).toBe(unused);
+  });
+
+  it('runs concurrent writes of one handle in order, and finishes them before it closes', async () => {
+    const file = await fs.open('/f', 'w');
+    await Promise.all([file.write('one '), file.write('two '), file.write('three'), file.close()]);
+    expect([await fs.readFile('/f', 'utf8'), file.fd]).toEqual(['one two three', -1]);
+  });
+
+  it('stops a writeFile at the chunk after an abort', async () => {
+    const controller = new AbortController();
+    function* chunks() {
+      yield 'kept';
+      controller.abort('enough');
+      yield 'dropped';
+    }
+    await expect(fs.writeFile('/f', chunks(), { signal: controller.signal })).rejects.toMatchObject({ code: 'ABORT_ERR', cause: 'enough' });
+    expect(await tree()).toEqual({ '/f': 'kept' });
+  });
+
+  it('reads a directory entry by entry, and reports the space of the pool', async () => {
+    await fs.mkdir('/d');
+    const directory = await fs.opendir('.', { bufferSize: 1 });
+    expect([(await directory.read())?.name, await directory.read()]).toEqual(['d', null]);
+    await directory.close();
+    await expect(directory.read()).rejects.toMatchObject({ code: 'ERR_DIR_CLOSED' });
+    const { bsize, blocks, bavail } = await fs.statfs('/d');
+    expect([bsize * blocks, bsize * bavail]).toEqual([2 ** 30, 2 ** 29]);
+  });
+
+  it('has a web stream, and streams that close their handle', async () => {
+    await fs.writeFile('/f', 'content');
+    const [web, stream] = [await fs.open('/f'), await fs.open('/f', 'a')];
+    expect(await text(web.readableWebStream({ autoClose: true }))).toBe('content');
+    const output = stream.createWriteStream({ flush: true });
+    await pipeline(['!', '?'], output);
+    expect([web.fd, stream.fd, output.bytesWritten, await fs.readFile('/f', 'utf8')]).toEqual([-1, -1, 2, 'content!?']);
   });
 
   it('fits where the types of Node are wanted', async () => {

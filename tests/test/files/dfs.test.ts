@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { daosInit, type Container, type Daos, type Pool } from '@daos/client';
-import { dfsContCreate, dfsMount, isDfsError, PUNCH_TO_END, type Dfs, type ErrnoName } from '@daos/dfs';
+import { dfsContCreate, dfsMount, dfsPromises, isDfsError, PUNCH_TO_END, type Dfs, type ErrnoName } from '@daos/dfs';
+import { compareWithNode } from '@daos/dfs/testing';
 import { ensureContainer } from '@daos/local-app';
 
 import { TempSystem } from '../../src/index.js';
@@ -60,6 +61,14 @@ describe('DFS', () => {
     await other.umount();
     await dfs.remove('/team', { force: true });
   });
+
+  it('behaves like node:fs/promises through dfsPromises, in random calls', async () => {
+    await dfsContCreate(pool, { label: 'promises' });
+    await using container = await pool.contOpen('promises', { mode: 'rw' });
+    await using mount = await dfsMount(container);
+    const { succeeded, failed } = await compareWithNode(dfsPromises(mount), 1000, 100);
+    expect(Math.min(succeeded, failed)).toBeGreaterThan(15);
+  }, 180_000);
 
   it('of a new local system is made when the agent listens, however late', async () => {
     const late = join(temp.work, 'late');

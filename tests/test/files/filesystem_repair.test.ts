@@ -76,7 +76,7 @@ describe('a container that is damaged', () => {
       const inode = { akey: 'DFS_INODE', type: 'array' as const, recordSize: 1, recxs: [{ idx: 0n, nr: 4n }], value: NO_TYPE };
       await files.root.object.update(undefined, 'note', [inode]);
     });
-    expect((await temp.daos(['fs', 'ls', 'daos://tank/home'])).stderr).toContain('"daos filesystem fix-sb" writes it anew');
+    expect((await temp.daos(['fs', 'ls', 'daos://tank/home'])).stderr).toContain('"daos filesystem fix-sb" rewrites it');
     await fs('fix-sb', 'tank', 'home', '--chunk-size=64KiB');
     expect((await temp.daos(['fs', 'fix-sb', 'tank', 'home'])).stderr).toContain('Recreate SB failed: errno 17 (File exists)');
     expect(await fs('get-attr', 'daos://tank/home')).toContain('File Creation Chunk Size = 65536\n');

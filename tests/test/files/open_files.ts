@@ -2,13 +2,14 @@ import { randomBytes } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
 
 import type { Container } from '@daos/client';
-import { dfsPromises, type Dfs } from '@daos/dfs';
+import { dfsMount, dfsPromises, type Dfs } from '@daos/dfs';
 
 /** Tests of files that lose their names while they are open, for a `describe` that has a system. */
 export function itKeepsOpenFiles(mounted: () => { dfs: Dfs; cont: Container }): void {
   it('lets a reader finish a file that is replaced, unless somebody writes on', async () => {
-    const { dfs } = mounted();
-    const fs = dfsPromises(dfs);
+    const { dfs, cont } = mounted();
+    // another client, for which the file is really removed
+    const fs = dfsPromises(await dfsMount(cont));
     const content = randomBytes(5 << 19);
     await Promise.all([dfs.writeFile('/replaced', content), dfs.writeFile('/replacement', Buffer.from('new'))]);
     const [whole, streamed, late] = [await fs.open('/replaced'), await fs.open('/replaced'), await dfs.open('/replaced', { access: 'rw' })];

@@ -2,8 +2,8 @@ import type { DaosObject, ListPage, Tx } from '@daos/client';
 import { DaosError, objectIdEquals, type Epoch, type ObjectId } from '@daos/common';
 
 import type { FoundEntry, InodeChange } from '../entry.js';
-import { DfsError, dfsCall } from '../error.js';
-import { DfsFile, type FileAccess } from './file.js';
+import { DfsError, dfsCall, notRegularFile } from '../error.js';
+import { DfsFile, checkedAccess, type FileAccess } from './file.js';
 import type { FileSystem } from '../file_system.js';
 import { DfsHandle, type EntryPlace } from './handle.js';
 import { S_IFDIR, S_IFLNK, S_IFMT, S_IFREG, isDirectory, isFile, type Inode } from '../layout.js';
@@ -110,9 +110,10 @@ export class DfsDirectory extends DfsHandle {
   /** The file, or what had its name at that moment. */
   private async createOrFind(name: PathLike, options: OpenOptions): Promise<DfsFile | FoundEntry> {
     const entry = this.entryPlace(name, 'open');
+    const access = checkedAccess(options.access, entry.path);
     try {
       const inode = await this.change('open', entry, (spot) => createFile(this.fs, spot, options));
-      return new DfsFile(this.fs, entry, inode, options.access ?? 'r');
+      return new DfsFile(this.fs, entry, inode, access);
     } catch (error) {
       if (error instanceof NameTaken && !options.exclusive) return error.found;
       throw error;
@@ -122,9 +123,9 @@ export class DfsDirectory extends DfsHandle {
   /** Opens a regular file whose entry was just read. EINVAL when it is something else. */
   async openFound(name: PathLike, found: FoundEntry, options: OpenOptions = {}): Promise<DfsFile> {
     const entry = this.entryPlace(name, 'open');
-    const access = options.access ?? 'r';
+    const access = checkedAccess(options.access, entry.path);
     if (options.truncate || access !== 'r') this.fs.requireWritable('open', entry.path);
-    if (!isFile(found.inode)) throw new DfsError('EINVAL', 'open', entry.path, 'not a regular file');
+    if (!isFile(found.inode)) throw notRegularFile(found.inode, 'open', entry.path);
     const file = new DfsFile(this.fs, placeOf(this.fs, entry, found), found.inode, access);
     if (options.truncate) await file.truncate(0);
     this.fs.metrics?.count('OPEN');
@@ -330,7 +331,7 @@ export class DfsDirectory extends DfsHandle {
       case S_IFLNK:
         return new DfsSymlink(this.fs, entry, inode, target ?? Buffer.alloc(0));
       default:
-        throw new DfsError('EINVAL', 'lookup', entry.path, `mode 0${inode.mode.toString(8)} is of no file, folder or symlink`);
+        throw new DfsError('EINVAL', 'lookup', entry.path, `mode 0${inode.mode.toString(8)} is not that of a file, directory or symlink`);
     }
   }
 
@@ -344,7 +345,7 @@ export class DfsDirectory extends DfsHandle {
   }
 
   protected async resize(): Promise<void> {
-    throw new DfsError('EIO', 'setattr', this.path, 'only files have a size that can be set');
+    throw new DfsError('EIO', 'setattr', this.path, 'only a regular file can be truncated');
   }
 
   protected override changed({ chunkSize, objectClass }: InodeChange): void {
@@ -356,12 +357,12 @@ export class DfsDirectory extends DfsHandle {
 
   /** The object stays open, which costs nothing: what was opened in the folder goes on using it, and so do links that lead from it. */
   protected async closeObject(): Promise<void> {
-    if (this.isClosed) throw new DaosError('NO_HDL', `the folder ${this.path} was closed`);
+    if (this.isClosed) throw new DaosError('NO_HDL', `the directory ${this.path} is closed`);
     this.isClosed = true;
   }
 
   private requireOpen(syscall: string): void {
-    if (this.isClosed) throw new DfsError('EINVAL', syscall, this.path, 'the folder was closed');
+    if (this.isClosed) throw new DfsError('EINVAL', syscall, this.path, 'the directory is closed');
   }
 
   private async page(anchor: Uint8Array | undefined, tx?: Tx): Promise<ListPage<Uint8Array>> {
@@ -381,7 +382,7 @@ export class DfsDirectory extends DfsHandle {
         } catch (error) {
           if (!(error instanceof BrokenLinks)) throw error;
           if (tries === TRIES_MAX) {
-            throw new DfsError('ESTALE', syscall, entry.path, 'a folder above it was renamed: open it again', { cause: error });
+            throw new DfsError('ESTALE', syscall, entry.path, 'a parent directory was renamed: open the directory again', { cause: error });
           }
           this.fs.folders.forget(error.links);
         }
@@ -400,7 +401,8 @@ export class DfsDirectory extends DfsHandle {
       return;
     }
     const entry = await this.fs.read((tx) => anyLinkIn(this.object, tx));
-    if (!entry) throw new DfsError('ENOENT', syscall, this.path, 'the folder was removed, or renamed by another client while it was empty');
+    if (!entry)
+      throw new DfsError('ENOENT', syscall, this.path, 'the directory was removed, or renamed by another client while it was empty');
     this.proof = [entry];
   }
 }

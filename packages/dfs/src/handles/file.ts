@@ -1,3 +1,5 @@
+import { isUint8Array } from 'node:util/types';
+
 import type { ArrayObject, Tx } from '@daos/client';
 import { isDaosError, type Epoch } from '@daos/common';
 
@@ -19,6 +21,12 @@ const READ_AT_ONCE_MAX = 1_048_576n;
 const NEVER_SEEN: Sighting = { ms: -Infinity, epoch: 0n };
 /** Length of a punch that means "to the end, and set the size". */
 export const PUNCH_TO_END = 2n ** 64n - 1n;
+
+/** The access mode of an open, by default `r`. EINVAL for an unknown one. */
+export function checkedAccess(access: FileAccess | undefined, path: string): FileAccess {
+  if (['r', 'w', 'rw'].includes(access ?? 'r')) return access ?? 'r';
+  throw new DfsError('EINVAL', 'open', path, `invalid access "${access}"; expected "r", "w" or "rw"`);
+}
 
 /**
  * An open regular file. Writes are durable and visible to all readers when their promise resolves. A write or read
@@ -73,7 +81,7 @@ export class DfsFile extends DfsHandle {
   async checkEnd(end: Offset): Promise<void> {
     const { size, maxEpoch } = await dfsCall('read', this.path, () => this.array.stat());
     if (size > 0n || (maxEpoch === 0n && BigInt(end) === 0n)) return;
-    if (!(await this.hasName())) throw this.stale('read');
+    if (!(await this.isKnownToExist())) throw this.stale('read');
   }
 
   /** All from `offset` on, as `readOn` finds it. */
@@ -110,6 +118,7 @@ export class DfsFile extends DfsHandle {
   /** Writes all bytes at `offset`. EPERM for a read-only handle, ENOSPC when the pool is full. */
   async write(data: Uint8Array, offset: Offset): Promise<void> {
     this.requireWrite('write');
+    this.requireBytes(data);
     const range = this.range('write', offset, BigInt(data.length));
     if (data.length > 0) await dfsCall('write', this.path, () => this.array.write(range, data));
     this.fs.metrics?.transferred('WRITE', data.length);
@@ -121,6 +130,7 @@ export class DfsFile extends DfsHandle {
    */
   async append(data: Uint8Array): Promise<bigint> {
     this.requireWrite('write');
+    this.requireBytes(data);
     const offset = await dfsCall('write', this.path, () =>
       this.fs.container.runTx(async (tx) => {
         const idx = await this.array.getSize({ tx });
@@ -161,8 +171,8 @@ export class DfsFile extends DfsHandle {
    */
   async punch(offset: Offset, length: Offset): Promise<void> {
     this.requireWrite('punch');
-    const from = BigInt(offset);
-    const count = BigInt(length);
+    const from = this.range('punch', offset, 0n).idx;
+    const count = this.checkedOffset('punch', length);
     await dfsCall('punch', this.path, async () => {
       if (count === PUNCH_TO_END) return this.array.setSize(from);
       const isTail = (size: bigint): boolean => from < size && size <= from + count;
@@ -178,7 +188,7 @@ export class DfsFile extends DfsHandle {
   /** Frees a range, which reads as zeros then. The size stays. */
   async clear(offset: Offset, length: Offset): Promise<void> {
     this.requireWrite('punch');
-    const range = this.range('punch', offset, BigInt(length));
+    const range = this.range('punch', offset, this.checkedOffset('punch', length));
     await dfsCall('punch', this.path, () => this.array.clear(range));
   }
 
@@ -223,10 +233,13 @@ export class DfsFile extends DfsHandle {
   private async removal(): Promise<Epoch | undefined> {
     const fate = await this.fate(NEVER_SEEN);
     // earlier releases have emptied files by a punch alone
-    return fate.kind === 'removed' && !(await this.hasName()) ? fate.epoch : undefined;
+    return fate.kind === 'removed' && !(await this.isKnownToExist()) ? fate.epoch : undefined;
   }
 
-  private async hasName(): Promise<boolean> {
+  /** True when its entry is found, or this client keeps it open without one. */
+  private async isKnownToExist(): Promise<boolean> {
+    const open = this.fs.openInodes.find(this.oid);
+    if (open && ((await dfsCall('stat', this.path, () => open.locate(this.fs))) || !open.isLinked)) return true;
     try {
       await this.stat();
       return true;
@@ -253,7 +266,7 @@ export class DfsFile extends DfsHandle {
   }
 
   private stale(syscall: string, cause?: unknown): DfsError {
-    return new DfsError('ESTALE', syscall, this.path, 'it was removed or replaced while it was open', { cause });
+    return new DfsError('ESTALE', syscall, this.path, 'the file was removed or replaced while it was open', { cause });
   }
 
   private requireWrite(syscall: string): void {
@@ -261,10 +274,19 @@ export class DfsFile extends DfsHandle {
     if (this.access === 'r') throw new DfsError('EPERM', syscall, this.path, 'opened for reading only');
   }
 
+  private requireBytes(data: Uint8Array): void {
+    if (!isUint8Array(data)) throw new DfsError('EINVAL', 'write', this.path, 'the data must be a Uint8Array');
+  }
+
+  /** `BigInt` alone would take an empty string or `false` for 0, and a truncate would empty the file. */
+  private checkedOffset(syscall: string, value: Offset): bigint {
+    if ((typeof value === 'bigint' || Number.isInteger(value)) && value >= 0) return BigInt(value);
+    throw new DfsError('EINVAL', syscall, this.path, `invalid offset or length "${String(value)}"; expected a non-negative integer`);
+  }
+
   private range(syscall: string, offset: Offset, length: bigint): { idx: bigint; nr: bigint } {
-    const idx = BigInt(offset);
-    if (idx < 0n) throw new DfsError('EINVAL', syscall, this.path, `negative offset ${idx}`);
-    if (idx + length > OFFSET_MAX) throw new DfsError('EFBIG', syscall, this.path, 'beyond the largest file size');
+    const idx = this.checkedOffset(syscall, offset);
+    if (idx + length > OFFSET_MAX) throw new DfsError('EFBIG', syscall, this.path, 'the range exceeds the maximum file size');
     return { idx, nr: length };
   }
 }

@@ -4,7 +4,7 @@ import { objectIdEquals, type Epoch, type ObjectId } from '@daos/common';
 import { entryChange, type InodeChange } from '../entry.js';
 import { DfsError, dfsCall } from '../error.js';
 import type { FileSystem } from '../file_system.js';
-import { checkedChunkSize, checkInodeFields, classId, nowNs } from '../file_system.js';
+import { checkedChunkSize, checkInodeFields, checkMode, classId, nowNs } from '../file_system.js';
 import { S_IFMT, S_ISVTX, isDirectory, type Inode } from '../layout.js';
 import { changeNames } from '../names/change.js';
 import { BrokenLinks, unlessGone, type Link } from '../names/link.js';
@@ -218,7 +218,7 @@ export abstract class DfsHandle {
   }
 
   private gone(syscall: string): DfsError {
-    return new DfsError('ENOENT', syscall, this.path, 'it was removed, renamed or replaced');
+    return new DfsError('ENOENT', syscall, this.path, 'the entry was removed, renamed or replaced');
   }
 
   private async counted(stat: Promise<DfsStat>): Promise<DfsStat> {
@@ -231,7 +231,7 @@ export abstract class DfsHandle {
   private checkedCreation({ chunkSize, class: name }: AttributeChange): Pick<InodeChange, 'chunkSize' | 'objectClass'> {
     if (chunkSize === undefined && name === undefined) return {};
     if (!isDirectory(this.opened)) {
-      throw new DfsError('ENOTSUP', 'setattr', this.path, 'a file keeps the chunk size and class that it was made with');
+      throw new DfsError('ENOTSUP', 'setattr', this.path, 'the chunk size and object class of an existing file cannot change');
     }
     return {
       ...(chunkSize === undefined ? {} : { chunkSize: checkedChunkSize(chunkSize ?? 0, 'setattr', this.path) }),
@@ -241,6 +241,7 @@ export abstract class DfsHandle {
 
   private checkedMode(mode: number | undefined): number | undefined {
     if (mode === undefined) return undefined;
+    checkMode(mode, 'chmod', this.path);
     const type = mode & S_IFMT;
     if (type !== 0 && type !== (this.opened.mode & S_IFMT)) throw new DfsError('EINVAL', 'chmod', this.path, 'the file type cannot change');
     if (mode & S_ISVTX) this.fs.requireExtension('chmod', this.path, 'sticky bits');

@@ -24,8 +24,9 @@ export async function* withInodes(
   folder: DaosObject,
   path: string,
   entries: AsyncIterable<DirectoryEntry>,
+  batchSize = INODES_IN_FLIGHT,
 ): AsyncGenerator<DirectoryEntryPlus> {
-  for await (const batch of inBatches(entries)) {
+  for await (const batch of inBatches(entries, batchSize)) {
     const inodes = await dfsCall('readdir', path, () => Promise.all(batch.map(({ rawName }) => inodeOf(fs, folder, rawName))));
     for (const [i, entry] of batch.entries()) {
       const inode = inodes[i];
@@ -34,9 +35,9 @@ export async function* withInodes(
   }
 }
 
-async function* inBatches(entries: AsyncIterable<DirectoryEntry>): AsyncGenerator<DirectoryEntry[]> {
+async function* inBatches(entries: AsyncIterable<DirectoryEntry>, size: number): AsyncGenerator<DirectoryEntry[]> {
   const batch: DirectoryEntry[] = [];
-  for await (const entry of entries) if (batch.push(entry) === INODES_IN_FLIGHT) yield batch.splice(0);
+  for await (const entry of entries) if (batch.push(entry) === size) yield batch.splice(0);
   yield batch;
 }
 

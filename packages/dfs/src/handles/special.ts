@@ -10,7 +10,7 @@ export class DfsSpecial extends DfsHandle {
   }
 
   protected async resize(): Promise<void> {
-    throw new DfsError('EINVAL', 'setattr', this.path, 'only files have a size that can be set');
+    throw new DfsError('EINVAL', 'setattr', this.path, 'only a regular file can be truncated');
   }
 
   protected async closeObject(): Promise<void> {

@@ -20,7 +20,7 @@ export class DfsSymlink extends DfsHandle {
   }
 
   protected async resize(): Promise<void> {
-    throw new DfsError('EIO', 'setattr', this.path, 'only files have a size that can be set');
+    throw new DfsError('EIO', 'setattr', this.path, 'only a regular file can be truncated');
   }
 
   protected async closeObject(): Promise<void> {

@@ -5,6 +5,7 @@ import { DfsError } from '../error.js';
 import type { FileSystem } from '../file_system.js';
 import type { EntryPlace } from '../handles/handle.js';
 import { isDirectory, isFile, type Inode } from '../layout.js';
+import type { OpenInode } from '../open_inodes.js';
 import { checkLinks, expectLinks, whileLinksHold, type FolderLink, type Link } from './link.js';
 
 /** A file up to this size is stored in the commit that names it, or that checks its name. */
@@ -17,6 +18,8 @@ export interface Spot extends EntryPlace {
   readonly parent: Inode;
   /** What has to hold for the folder to be there, and to be the one that is meant. */
   readonly links: readonly Link[];
+  /** The path ends in a slash. */
+  readonly mustBeDirectory?: boolean;
   /** The directory's own entry; undefined when that is unknown because another client has renamed the open directory. */
   readonly parentLink?: FolderLink | undefined;
   /** The folder's own link and those of all above it. */
@@ -28,6 +31,7 @@ export class Change {
   private readonly opened: (DaosObject | ArrayObject)[] = [];
   private readonly guesses: Link[] = [];
   private readonly altered: EntryPlace[] = [];
+  private readonly unlinked: { readonly open: OpenInode; readonly inode: Inode }[] = [];
 
   constructor(
     readonly fs: FileSystem,
@@ -59,6 +63,17 @@ export class Change {
 
   committed(): void {
     for (const { onChanged } of this.altered) onChanged?.(this.tx.epoch);
+    for (const { open, inode } of this.unlinked) [open.place, open.inode] = [undefined, { ...inode, linkCount: 0 }];
+  }
+
+  /** For an inode that loses its last link. True when it is open in this client, which frees its object at the last close. */
+  keepsOpen(inode: Inode): boolean {
+    const open = this.fs.openInodes.find(inode.oid);
+    if (!open) return false;
+    // The change is a user too, so that a close before its commit does not leak the object.
+    open.users++;
+    this.unlinked.push({ open, inode });
+    return isFile(inode);
   }
 
   openFolder(oid: ObjectId): DaosObject {
@@ -91,6 +106,7 @@ export class Change {
 
   async close(): Promise<void> {
     await Promise.all(this.opened.map((object) => object.close()));
+    for (const { open } of this.unlinked) await this.fs.openInodes.release(open);
   }
 }
 

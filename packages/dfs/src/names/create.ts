@@ -1,9 +1,9 @@
 import { isDaosError, objectIdType, type ObjectId } from '@daos/common';
 
 import { entryExpect, entryInsert, entryRemove, entryWrite, type FoundEntry } from '../entry.js';
-import { DfsError } from '../error.js';
+import { DfsError, notRegularFile } from '../error.js';
 import { DfsFile } from '../handles/file.js';
-import { checkedChunkSize, checkInodeFields, effectiveGid, effectiveUid, nowNs, type FileSystem } from '../file_system.js';
+import { checkedChunkSize, checkInodeFields, checkMode, effectiveGid, effectiveUid, nowNs, type FileSystem } from '../file_system.js';
 import {
   OTYPE_FILE,
   S_IFBLK,
@@ -13,11 +13,12 @@ import {
   S_IFLNK,
   S_IFREG,
   S_IFSOCK,
+  isDirectory,
   isFile,
   SYMLINK_TARGET_BYTES_MAX,
   type Inode,
 } from '../layout.js';
-import { toBytes, type PathLike } from '../name.js';
+import { nameBytes, toBytes, type PathLike } from '../name.js';
 import { Inheritance } from './inheritance.js';
 import { leasesOf } from './link.js';
 import { findEntry, placeOf } from './shared_inodes.js';
@@ -92,9 +93,9 @@ export async function createFolders(
   below: readonly Buffer[],
   options: MkdirOptions,
 ): Promise<[Inode, ...Inode[]]> {
-  const top = await newFolder(fs, spot.parent, options);
+  const top = await newFolder(fs, spot, options);
   const nested: { name: Buffer; inode: Inode }[] = [];
-  for (const name of below) nested.push({ name, inode: await newFolder(fs, top, options) });
+  for (const name of below) nested.push({ name: nameBytes(name, 'mkdir'), inode: await newFolder(fs, spot, options) });
   let stored: Inode[] = [];
   const store: Store = async (change, created, inheritance) => {
     stored = [];
@@ -115,7 +116,7 @@ export async function createFolders(
 export async function createSymlink(fs: FileSystem, spot: Spot, target: PathLike, owner: OwnerOptions = {}): Promise<FoundEntry> {
   const bytes = toBytes(target);
   if (bytes.length === 0 || bytes.length > SYMLINK_TARGET_BYTES_MAX || bytes.includes(0)) {
-    throw new DfsError('EINVAL', 'symlink', spot.path, `a target has 1 to ${SYMLINK_TARGET_BYTES_MAX} bytes without NUL`);
+    throw new DfsError('EINVAL', 'symlink', spot.path, `the target must have 1 to ${SYMLINK_TARGET_BYTES_MAX} bytes and no NUL`);
   }
   const inode = { ...newInode(fs, MODE_SYMLINK, owner), oid: await fs.newDirectoryOid(spot.parent), valueLength: bytes.length };
   const created = await createEntry(fs, spot, 'symlink', { inode, target: bytes }, owner);
@@ -127,8 +128,11 @@ export async function createSymlink(fs: FileSystem, spot: Spot, target: PathLike
 export async function createSpecial(fs: FileSystem, spot: Spot, options: SpecialOptions): Promise<FoundEntry> {
   const { type, mode = MODE_FILE_DEFAULT, rdev = 0 } = options;
   fs.requireExtension('mknod', spot.path, 'special files');
+  if (!Object.hasOwn(SPECIAL_TYPES, type)) {
+    throw new DfsError('EINVAL', 'mknod', spot.path, `unknown type "${type}"; expected one of ${Object.keys(SPECIAL_TYPES).join(', ')}`);
+  }
   const inode = {
-    ...newInode(fs, SPECIAL_TYPES[type] | permissions(mode), options),
+    ...newInode(fs, SPECIAL_TYPES[type] | permissions(mode, 'mknod', spot.path), options),
     oid: await fs.newDirectoryOid(spot.parent),
     rdev: type === 'fifo' || type === 'socket' ? 0 : rdev,
   };
@@ -181,6 +185,7 @@ async function createEntry(
   store?: Store,
 ): Promise<FoundEntry> {
   checkInodeFields(entry.inode, syscall, spot.path);
+  if (spot.mustBeDirectory && !isDirectory(entry.inode)) return refuseSlash(fs, spot, syscall, entry.inode);
   const inheritance = new Inheritance(spot, owner.gid === undefined);
   const inherited = (): FoundEntry => ({ inode: inheritance.apply(entry.inode), target: entry.target });
   // Taken together: a concurrent create may refresh the parent's attributes at any await.
@@ -207,6 +212,14 @@ async function createEntry(
     await entryWrite(change.tx, spot.folder, spot.name, { xattrs: [], ...created });
     await store?.(change, created.inode, inheritance);
     return created;
+  });
+}
+
+/** Only a directory can be created at a path that ends in a slash. The errors are those of Linux. */
+function refuseSlash(fs: FileSystem, spot: Spot, syscall: string, inode: Inode): Promise<never> {
+  return changeNames(fs, spot.links, async ({ tx }) => {
+    const code = isFile(inode) ? 'EISDIR' : (await findEntry(fs, spot.folder, spot.name, tx)) ? 'EEXIST' : 'ENOENT';
+    throw new DfsError(code, syscall, spot.path, 'the path ends in "/"');
   });
 }
 
@@ -241,7 +254,7 @@ async function fill(fs: FileSystem, spot: Spot, inode: Inode, content: Uint8Arra
 
 async function overwrite(fs: FileSystem, spot: Spot, content: Uint8Array, found: FoundEntry): Promise<void> {
   const { inode } = found;
-  if (!isFile(inode)) throw new DfsError('EINVAL', 'writeFile', spot.path, 'not a regular file');
+  if (!isFile(inode)) throw notRegularFile(inode, 'writeFile', spot.path);
   const file = new DfsFile(fs, placeOf(fs, spot, found), inode, 'w');
   try {
     if (fitsCommit(fs, inode, content)) {
@@ -263,15 +276,15 @@ async function overwrite(fs: FileSystem, spot: Spot, content: Uint8Array, found:
 
 async function newFile(fs: FileSystem, { parent, path }: Spot, options: CreateOptions): Promise<Inode> {
   return {
-    ...newInode(fs, S_IFREG | permissions(options.mode ?? MODE_FILE_DEFAULT), options),
+    ...newInode(fs, S_IFREG | permissions(options.mode ?? MODE_FILE_DEFAULT, 'open', path), options),
     oid: await fs.newFileOid(parent, options.class),
     chunkSize: checkedChunkSize(options.chunkSize ?? parent.chunkSize, 'open', path),
   };
 }
 
-async function newFolder(fs: FileSystem, parent: Inode, options: MkdirOptions): Promise<Inode> {
+async function newFolder(fs: FileSystem, { parent, path }: Spot, options: MkdirOptions): Promise<Inode> {
   return {
-    ...newInode(fs, S_IFDIR | permissions(options.mode ?? MODE_DIRECTORY_DEFAULT), options),
+    ...newInode(fs, S_IFDIR | permissions(options.mode ?? MODE_DIRECTORY_DEFAULT, 'mkdir', path), options),
     oid: await fs.newDirectoryOid(parent, options.class),
     chunkSize: parent.chunkSize,
     objectClass: parent.objectClass,
@@ -295,6 +308,7 @@ function newInode({ superblock }: FileSystem, mode: number, { uid = effectiveUid
   };
 }
 
-function permissions(mode: number): number {
+function permissions(mode: number, syscall: string, path: string): number {
+  checkMode(mode, syscall, path);
   return mode & 0o7777;
 }

@@ -19,8 +19,10 @@ export async function linkEntry(fs: FileSystem, from: Spot, to: Spot, meant?: Ob
     const { tx } = change;
     const [found, taken] = await Promise.all([entryFetchWhole(from.folder, from.name, tx), entryFetch(to.folder, to.name, tx)]);
     if (!found || (meant && !leadsTo(found.inode.oid, meant))) throw new DfsError('ENOENT', 'link', from.path);
-    if (isDirectory(found.inode)) throw new DfsError('EPERM', 'link', from.path, 'a folder has one name');
+    if (isDirectory(found.inode)) throw new DfsError('EPERM', 'link', from.path, 'a directory cannot have hard links');
+    if (from.mustBeDirectory) throw new DfsError('ENOTDIR', 'link', from.path);
     if (taken) throw new DfsError('EEXIST', 'link', to.path);
+    if (to.mustBeDirectory) throw new DfsError('ENOENT', 'link', to.path);
     change.alters(to);
     const isInode = objectIdEquals(from.folder.oid, fs.shared.oid);
     if (isInode || isReference(found.inode)) {
@@ -49,7 +51,9 @@ export async function linkEntry(fs: FileSystem, from: Spot, to: Spot, meant?: Ob
 export async function dropNamed(change: Change, fs: FileSystem, entries: readonly Inode[]): Promise<void> {
   const references = new Map<string, { readonly id: ObjectId; count: number }>();
   // several lie on most targets, which are not worth asking then
-  const drop = (inode: Inode): Promise<void> => (entries.length === 1 ? change.dropUnnamed(inode) : change.dropObject(inode));
+  const drop = async (inode: Inode): Promise<void> => {
+    if (!change.keepsOpen(inode)) await (entries.length === 1 ? change.dropUnnamed(inode) : change.dropObject(inode));
+  };
   for (const inode of entries) {
     if (!isReference(inode)) {
       await drop(inode);
@@ -74,7 +78,7 @@ export async function dropNamed(change: Change, fs: FileSystem, entries: readonl
 
 export async function sharedInode(change: Change, id: ObjectId): Promise<Inode> {
   const inode = await entryFetch(change.fs.shared, sharedName(id), change.tx);
-  if (!inode) throw new DfsError('EIO', 'link', '/', 'a name leads to a shared inode that is not there');
+  if (!inode) throw new DfsError('EIO', 'link', '/', 'the inode of a hard link is missing');
   return inode;
 }
 

@@ -55,7 +55,7 @@ export class BrokenLinks extends Error {
   override readonly name = 'BrokenLinks';
 
   constructor(readonly links: readonly Link[]) {
-    super('names on the way were changed meanwhile');
+    super('entries in the path were changed concurrently');
   }
 }
 
@@ -130,6 +130,6 @@ export async function unlessGone<T>(syscall: string, path: string, change: () =>
     return await change();
   } catch (error) {
     if (!(error instanceof BrokenLinks)) throw error;
-    throw new DfsError('ENOENT', syscall, path, 'it was removed, renamed or replaced', { cause: error });
+    throw new DfsError('ENOENT', syscall, path, 'the entry was removed, renamed or replaced', { cause: error });
   }
 }

@@ -23,7 +23,7 @@ const ROUNDS_MAX = 8;
 /** A folder holds more than one commit removes, or more than stays as it is for as long. */
 class TooMuchAtOnce extends Error {
   constructor(readonly folder: Inode) {
-    super('a folder holds too much to be removed at once');
+    super('the directory is too large to remove in one transaction');
   }
 }
 
@@ -44,7 +44,8 @@ export async function removeEntry(fs: FileSystem, spot: Spot, options: RemoveOpt
       return await removeAtOnce(fs, spot, options);
     } catch (error) {
       if (!(error instanceof TooMuchAtOnce)) throw error;
-      if (rounds === ROUNDS_MAX) throw new DfsError('ENOTEMPTY', 'remove', spot.path, 'others fill it all the time', { cause: error });
+      if (rounds === ROUNDS_MAX)
+        throw new DfsError('ENOTEMPTY', 'remove', spot.path, 'other clients keep adding entries', { cause: error });
       await emptyFolder(fs, spot, error.folder);
     }
   }
@@ -65,6 +66,7 @@ async function removeAtOnce(fs: FileSystem, spot: Spot, { force, isFolder, lastS
     if (guess) entryExpect(change.tx, spot.folder, spot.name, guess.oid);
     const found = guess ?? (await entryFetch(spot.folder, spot.name, change.tx));
     if (!found) throw new DfsError('ENOENT', 'remove', spot.path);
+    if (spot.mustBeDirectory && !isDirectory(found)) throw new DfsError('ENOTDIR', 'remove', spot.path);
     if (isFolder !== undefined && isFolder !== isDirectory(found)) throw new DfsError(isFolder ? 'ENOTDIR' : 'EISDIR', 'remove', spot.path);
     if (isDirectory(found) && !isRecursive) await requireEmpty(change, spot, found);
     isSheltered = shelter !== undefined && (await takeShelter(change, spot, found, shelter));

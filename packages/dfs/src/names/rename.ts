@@ -30,12 +30,17 @@ export async function renameEntry(fs: FileSystem, from: Spot, to: Spot, { noRepl
       entryFetch(to.folder, to.name, change.tx),
     ]);
     if (!moved) throw new DfsError('ENOENT', 'rename', from.path);
+    if ((from.mustBeDirectory || to.mustBeDirectory) && !isDirectory(moved.inode)) throw new DfsError('ENOTDIR', 'rename', from.path);
     if (isSameName(from, to)) return moved.inode;
     await refuseBelow(change, moved.inode, to, from.path);
     if (existing) {
       // two names of one file: both stay
       if (isReference(existing) && !noReplace && objectIdEquals(existing.oid, moved.inode.oid)) return moved.inode;
       if (noReplace) throw new DfsError('EEXIST', 'rename', to.path);
+      if (isDirectory(existing) && !isDirectory(moved.inode)) {
+        const isAncestor = from.ancestry().some(({ oid }) => objectIdEquals(oid, existing.oid));
+        throw new DfsError('EISDIR', 'rename', to.path, '', { linuxCode: isAncestor ? 'ENOTEMPTY' : 'EISDIR' });
+      }
       isSheltered = await replace(change, to, existing, moved.inode, shelter);
     }
     await entryRemove(change.tx, from.folder, from.name);
@@ -44,15 +49,18 @@ export async function renameEntry(fs: FileSystem, from: Spot, to: Spot, { noRepl
     return moved.inode;
   });
   if (isSheltered) shelter?.onUsed();
+  fs.openInodes.moved(renamed.oid, to);
   fs.metrics?.count('RENAME');
   return renamed;
 }
 
 /** Swaps what two names name, with all attributes, in one commit. EINVAL when one of them does not exist. */
-export function exchangeEntries(fs: FileSystem, a: Spot, b: Spot): Promise<readonly [Inode, Inode]> {
-  return changeNames(fs, [...a.links, ...b.links], async (change) => {
+export async function exchangeEntries(fs: FileSystem, a: Spot, b: Spot): Promise<readonly [Inode, Inode]> {
+  const inodes = await changeNames(fs, [...a.links, ...b.links], async (change) => {
     const [first, second] = await Promise.all([entryFetchWhole(a.folder, a.name, change.tx), entryFetchWhole(b.folder, b.name, change.tx)]);
     if (!first || !second) throw new DfsError('EINVAL', 'exchange', first ? b.path : a.path, 'no such entry');
+    if (a.mustBeDirectory && !isDirectory(first.inode)) throw new DfsError('ENOTDIR', 'exchange', a.path);
+    if (b.mustBeDirectory && !isDirectory(second.inode)) throw new DfsError('ENOTDIR', 'exchange', b.path);
     if (!isSameName(a, b)) {
       await refuseBelow(change, first.inode, b, a.path);
       await refuseBelow(change, second.inode, a, b.path);
@@ -63,15 +71,17 @@ export function exchangeEntries(fs: FileSystem, a: Spot, b: Spot): Promise<reado
       ]);
       for (const spot of [a, b]) change.alters(spot);
     }
-    return [first.inode, second.inode];
+    return [first.inode, second.inode] as const;
   });
+  fs.openInodes.moved(inodes[0].oid, b);
+  fs.openInodes.moved(inodes[1].oid, a);
+  return inodes;
 }
 
 /** True when what had the name goes to its shelter. */
 async function replace(change: Change, spot: Spot, existing: Inode, moved: Inode, shelter: Shelter | undefined): Promise<boolean> {
   // Two names have one object when a rename was interrupted that was not yet one commit.
   const isSameObject = objectIdEquals(existing.oid, moved.oid);
-  if (isDirectory(existing) && !isDirectory(moved)) throw new DfsError('EISDIR', 'rename', spot.path);
   if (!isDirectory(existing) && isDirectory(moved)) throw new DfsError('ENOTDIR', 'rename', spot.path);
   if (isDirectory(existing) && !isSameObject) await requireEmpty(change, spot, existing);
   const isSheltered = !isSameObject && shelter !== undefined && (await takeShelter(change, spot, existing, shelter));
@@ -86,7 +96,7 @@ async function refuseBelow(change: Change, moved: Inode, to: Spot, path: string)
   const isMoved = ({ oid }: { readonly oid: ObjectId }): boolean => objectIdEquals(oid, moved.oid);
   const ancestry = to.ancestry();
   await change.relyOn(ancestry);
-  if (ancestry.some(isMoved)) throw new DfsError('EINVAL', 'rename', path, 'a folder cannot move below itself');
+  if (ancestry.some(isMoved)) throw new DfsError('EINVAL', 'rename', path, 'cannot move a directory into itself');
 }
 
 function isSameName(a: Spot, b: Spot): boolean {

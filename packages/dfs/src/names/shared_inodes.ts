@@ -58,7 +58,7 @@ export async function findEntry(
     // the last name has gone between the two reads; in a transaction both are as of one moment
     if (tx) break;
   }
-  throw new DaosError('IO', 'a name leads to a shared inode that is not there');
+  throw new DaosError('IO', 'the inode of a hard link is missing');
 }
 
 /** Where the inode of an entry stands that was found at a place. */

@@ -1,85 +1,115 @@
-import { constants } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { isDate, isUint8Array } from 'node:util/types';
 
-import type { OpenOptions } from '../handles/directory.js';
-import { DfsError } from '../error.js';
-import { pathText, toBytes, type PathLike } from '../name.js';
+import { nowNs } from '../file_system.js';
+import { toBytes, type PathLike } from '../name.js';
+import { invalidType, invalidValue, outOfRange } from './errors.js';
 
-/** What the functions of `node:fs/promises` take, in the words of `Dfs`. */
+/** Validation of the arguments of `node:fs/promises`, with Node's error codes. Callers may be untyped, so all values are `unknown`. */
 
-export type FsPath = string | Uint8Array | URL;
-export type Encoding = BufferEncoding | 'buffer' | null | undefined;
-export type EncodingOption = Encoding | { readonly encoding?: Encoding };
-export type FsData = string | NodeJS.ArrayBufferView;
-export type FsTime = number | string | Date;
+export type Options = Readonly<Record<string, unknown>>;
+export type Encoding = BufferEncoding | 'buffer' | undefined;
 
-const SLASH = Buffer.from('/');
-const MS_PER_S = 1000;
-const NS_PER_MS = 1_000_000;
-
-/** A relative path begins at the root, because a container has no working directory. */
-export function pathOf(path: FsPath): PathLike {
-  if (path instanceof URL) return fileURLToPath(path);
-  if (typeof path === 'string') return path.startsWith('/') ? path : `/${path}`;
-  if (!(path instanceof Uint8Array)) throw new TypeError(`a path is text, a Buffer or a URL, not ${typeof path}`);
-  return path[0] === SLASH[0] ? path : Buffer.concat([SLASH, path]);
+/** Options that may also be given as just the name of an encoding. */
+export interface EncodedOptions extends Options {
+  readonly encoding: Encoding;
+  readonly signal: AbortSignal | undefined;
 }
 
-export function encodingOf(options: EncodingOption | undefined): Encoding {
-  return typeof options === 'string' ? options : options?.encoding;
+export const INT32_MAX = 2 ** 31 - 1;
+export const UINT32_MAX = 2 ** 32 - 1;
+const NS_PER_US = 1000n;
+const US_PER_S = 1_000_000;
+
+export function pathArgument(value: unknown, name = 'path'): PathLike {
+  const path = isUrl(value) ? fileURLToPath(value) : value;
+  if (typeof path !== 'string' && !isUint8Array(path)) throw invalidType(name, 'a string, a Buffer or a URL', value);
+  if (typeof path === 'string' ? path.includes('\0') : path.includes(0)) throw invalidValue(name, 'a path without null bytes', value);
+  // A copy, because the caller may reuse its buffer while the call is in progress.
+  return typeof path === 'string' ? path : Buffer.from(path);
 }
 
-/** A name or target in the encoding that was asked for; text unless it was `buffer`. */
-export function named(bytes: PathLike, options: EncodingOption | undefined): string | Buffer {
-  const encoding = encodingOf(options) ?? 'utf8';
-  return encoding === 'buffer' ? toBytes(bytes) : toBytes(bytes).toString(encoding);
+function isUrl(value: unknown): value is URL {
+  return typeof value === 'object' && value !== null && 'href' in value && 'protocol' in value;
 }
 
-export function dataBytes(data: FsData, encoding?: Encoding): Uint8Array {
-  if (typeof data === 'string') return Buffer.from(data, encoding === 'buffer' ? 'utf8' : (encoding ?? 'utf8'));
-  if (ArrayBuffer.isView(data)) return new Uint8Array(data.buffer, data.byteOffset, data.byteLength);
-  throw new TypeError(`the data are text or bytes, not ${data === null ? 'null' : typeof data}`);
+export function objectArgument(value: unknown, name = 'options'): Options {
+  if (value === undefined) return {};
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) throw invalidType(name, 'an object', value);
+  return value as Options;
 }
 
-/** Unix nanoseconds of seconds, as `utimes` takes them, or of a date. */
-export function timeNs(time: FsTime): bigint {
-  const ms = time instanceof Date ? time.getTime() : Number(time) * MS_PER_S;
-  if (!Number.isFinite(ms)) throw new TypeError(`"${String(time)}" is no time`);
-  return BigInt(Math.trunc(ms)) * BigInt(NS_PER_MS) + BigInt(Math.round((ms % 1) * NS_PER_MS));
+export function encodedOptions(value: unknown): EncodedOptions {
+  const given = typeof value === 'string' ? { encoding: value } : typeof value === 'function' ? {} : (value ?? {});
+  if (typeof given !== 'object') throw invalidType('options', 'a string or an object', value);
+  const { encoding, signal } = given as Options;
+  if (encoding && encoding !== 'buffer' && !Buffer.isEncoding(encoding as string)) {
+    throw invalidValue('encoding', 'a known encoding', encoding);
+  }
+  if (signal !== undefined && (typeof signal !== 'object' || signal === null || !('aborted' in signal))) {
+    throw invalidType('options.signal', 'an AbortSignal', signal);
+  }
+  // Inherited options count too, so they are not copied.
+  return Object.create(given, { encoding: { value: encoding ? encoding : undefined } }) as EncodedOptions;
 }
 
-/** Permission bits, also as octal text. */
-export function modeOf(mode: number | string | null | undefined): number | undefined {
-  return typeof mode === 'string' ? parseInt(mode, 8) : (mode ?? undefined);
+export function booleanArgument(value: unknown, name: string): boolean {
+  if (typeof value !== 'boolean') throw invalidType(name, 'a boolean', value);
+  return value;
 }
 
-export interface OpenFlags extends OpenOptions {
-  readonly append: boolean;
+export function integerArgument(value: unknown, name: string, min = Number.MIN_SAFE_INTEGER, max = Number.MAX_SAFE_INTEGER): number {
+  if (typeof value !== 'number') throw invalidType(name, 'a number', value);
+  if (!Number.isInteger(value) || value < min || value > max) throw outOfRange(name, `an integer from ${min} to ${max}`, value);
+  return value;
 }
 
-const O = constants;
-const FLAG_WORDS: Readonly<Record<string, number>> = {
-  r: O.O_RDONLY,
-  'r+': O.O_RDWR,
-  w: O.O_WRONLY | O.O_CREAT | O.O_TRUNC,
-  'w+': O.O_RDWR | O.O_CREAT | O.O_TRUNC,
-  a: O.O_WRONLY | O.O_CREAT | O.O_APPEND,
-  'a+': O.O_RDWR | O.O_CREAT | O.O_APPEND,
-};
+/** Permission bits, as a number or an octal string. */
+export function modeArgument(value: unknown): number {
+  if (typeof value !== 'string') return integerArgument(value, 'mode', 0, UINT32_MAX) & 0o7777;
+  if (!/^[0-7]+$/.test(value)) throw invalidValue('mode', 'an unsigned 32-bit integer or an octal string', value);
+  return modeArgument(parseInt(value, 8));
+}
 
-/** `r`, `w+`, `ax`, `as` ..., or the sum of `O_*` constants. */
-export function openFlags(flags: string | number, mode: number | string | null | undefined, path: FsPath): OpenFlags {
-  const word = typeof flags === 'string' ? flags.replace(/[sx]/g, '') : '';
-  const bits = typeof flags === 'number' ? flags : FLAG_WORDS[word];
-  if (bits === undefined) throw new DfsError('EINVAL', 'open', pathText(pathOf(path)), `flags "${flags}"`);
-  const isExclusive = typeof flags === 'number' ? (flags & O.O_EXCL) !== 0 : flags.includes('x');
-  const permissions = modeOf(mode);
-  return {
-    access: bits & O.O_RDWR ? 'rw' : bits & O.O_WRONLY ? 'w' : 'r',
-    create: (bits & O.O_CREAT) !== 0,
-    truncate: (bits & O.O_TRUNC) !== 0,
-    exclusive: isExclusive,
-    append: (bits & O.O_APPEND) !== 0,
-    ...(permissions !== undefined && { mode: permissions }),
-  };
+/** The three flag bits of `access` and `copyFile`. Node drops a fraction. */
+export function maskArgument(value: unknown): number {
+  return integerArgument(typeof value === 'number' ? Math.trunc(value) : (value ?? 0), 'mode', 0, 7);
+}
+
+/** The ids that a chown changes: -1, also as an unsigned number, keeps one. */
+export function ownerArguments(uid: unknown, gid: unknown): { uid?: number; gid?: number } {
+  const [user, group] = [integerArgument(uid, 'uid', -1, UINT32_MAX) >>> 0, integerArgument(gid, 'gid', -1, UINT32_MAX) >>> 0];
+  return { ...(user !== UINT32_MAX && { uid: user }), ...(group !== UINT32_MAX && { gid: group }) };
+}
+
+/** The length of a truncate. Node takes a negative one for 0. */
+export function lengthArgument(value: unknown = 0): number {
+  return Math.max(0, integerArgument(value, 'len'));
+}
+
+/** Unix nanoseconds of a date or of seconds. Node takes a negative number for the current time. */
+export function timeArgument(value: unknown, name: string): bigint {
+  if (typeof value === 'number' && Number.isFinite(value) && value < 0) return nowNs();
+  const seconds = isDate(value) ? value.getTime() / 1000 : typeof value === 'string' ? Number(value) : value;
+  if (typeof seconds !== 'number' || !Number.isFinite(seconds)) throw invalidType(name, 'a valid Date or a time in seconds', value);
+  const whole = Math.floor(seconds);
+  // A double holds today's times to about a quarter of a microsecond.
+  return (BigInt(whole) * BigInt(US_PER_S) + BigInt(Math.round((seconds - whole) * US_PER_S))) * NS_PER_US;
+}
+
+/** The bytes of a string, or the memory of a typed array or DataView. */
+export function dataArgument(value: unknown, name: string, encoding?: Encoding): Uint8Array {
+  if (typeof value === 'string') return Buffer.from(value, encoding as BufferEncoding | undefined);
+  if (!ArrayBuffer.isView(value)) throw invalidType(name, 'a string, a Buffer, a TypedArray or a DataView', value);
+  return bufferArgument(value, name);
+}
+
+export function bufferArgument(value: unknown, name: string): Uint8Array {
+  if (!ArrayBuffer.isView(value)) throw invalidType(name, 'a Buffer, a TypedArray or a DataView', value);
+  return new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
+}
+
+/** A name, path or symlink target as the caller wants it: UTF-8 text by default. */
+export function encoded(name: PathLike, encoding: Encoding): string | Buffer {
+  return encoding === 'buffer' ? toBytes(name) : toBytes(name).toString(encoding);
 }

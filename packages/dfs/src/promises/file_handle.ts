@@ -1,217 +1,199 @@
+import { EventEmitter } from 'node:events';
+import type { BigIntStats, ReadStream, Stats, WriteStream } from 'node:fs';
+import type { CreateReadStreamOptions, CreateWriteStreamOptions } from 'node:fs/promises';
 import { createInterface, type Interface } from 'node:readline';
-import { Readable, Writable } from 'node:stream';
+import type { ReadableStream } from 'node:stream/web';
 
-import type { DfsFile } from '../handles/file.js';
-import { dataBytes, encodingOf, modeOf, timeNs, type EncodingOption, type FsData, type FsTime, type OpenFlags } from './arguments.js';
+import { INT32_MAX, booleanArgument, encodedOptions, lengthArgument, modeArgument, objectArgument, ownerArguments } from './arguments.js';
+import { fixedEdit, ownerEdit, timesEdit } from './attributes.js';
+import type { Descriptor } from './descriptor.js';
+import { codedError, systemCall } from './errors.js';
 import { FsStats } from './stats.js';
+import { readStream, webStream, writeStream } from './streams.js';
+import { buffersArgument, positionOf, readArguments, writeArguments } from './transfer_arguments.js';
+import { checkReadOptions, contentArgument, readDescriptor, writeDescriptor } from './whole_file.js';
 
-const CHUNK_BYTES = 1_048_576;
+type Bytes = NodeJS.ArrayBufferView;
+type Data = string | Bytes;
+type Position = number | bigint | null | undefined;
+type Time = number | string | Date;
+type FileOptions =
+  BufferEncoding | 'buffer' | null | { encoding?: BufferEncoding | 'buffer' | null | undefined; signal?: AbortSignal | undefined };
 
-interface Part {
-  readonly buffer?: NodeJS.ArrayBufferView;
+interface Range {
+  readonly buffer?: Bytes;
   readonly offset?: number | null | undefined;
   readonly length?: number | null | undefined;
-  readonly position?: number | bigint | null | undefined;
-}
-type Position = Part['position'];
-
-interface StreamOptions {
-  readonly encoding?: BufferEncoding | null;
-  readonly start?: number;
-  /** The last byte, counted in. */
-  readonly end?: number;
-  readonly highWaterMark?: number;
-  readonly autoClose?: boolean;
+  readonly position?: Position;
 }
 
-/** An open file as Node's `FileHandle` has it. What it writes is durable when the promise resolves, so `sync` has nothing to do. */
-export class FsFileHandle {
-  /** There is no descriptor: functions that take one cannot have this file. */
-  readonly fd = -1;
-  /** Of reads and writes without a position of their own. */
-  private at = 0;
-  private closing: Promise<void> | undefined;
+/** No process has a descriptor with this number, so `node:fs` fails with EBADF if it is given one. */
+const NO_KERNEL_FD = INT32_MAX;
 
-  constructor(
-    private readonly file: DfsFile,
-    private readonly flags: Pick<OpenFlags, 'append'>,
-  ) {}
+/** Node's `FileHandle`: validates arguments and passes the calls to a `Descriptor`. */
+export class FsFileHandle extends EventEmitter {
+  readonly #file: Descriptor;
+  readonly #pending = new Set<Promise<unknown>>();
+  #closing: Promise<void> | undefined;
+  #hasWebStream = false;
 
-  async read(
-    into?: NodeJS.ArrayBufferView | Part,
-    offset?: number | null | Part,
+  constructor(file: Descriptor) {
+    super();
+    this.#file = file;
+  }
+
+  /** -1 once it is closed. */
+  get fd(): number {
+    return this.#closing ? -1 : NO_KERNEL_FD;
+  }
+
+  read(
+    into?: Bytes | Range,
+    offset?: number | null | Range,
     length?: number | null,
-    position?: Position,
-  ): Promise<{ bytesRead: number; buffer: NodeJS.ArrayBufferView }> {
-    const part = partOf(into, offset, length, position);
-    const buffer = part.buffer ?? Buffer.alloc(16_384);
-    const bytes = slice(buffer, part);
-    const bytesRead = await this.file.readOn(bytes, this.positionOf(part.position));
-    if (!isGiven(part.position)) this.at += bytesRead;
-    return { bytesRead, buffer };
+    at?: Position,
+  ): Promise<{ bytesRead: number; buffer: Bytes }> {
+    return this.#call('read', async (file) => {
+      const { buffer, bytes, position } = readArguments(into, offset, length, at);
+      return { bytesRead: bytes.length === 0 ? 0 : await systemCall({ syscall: 'read' }, () => file.read(bytes, position)), buffer };
+    });
   }
 
-  async write(
-    data: FsData,
-    offset?: number | null | Part,
+  write(
+    data: Data,
+    offset?: Position | Range,
     length?: number | string | null,
-    position?: Position,
-  ): Promise<{ bytesWritten: number; buffer: FsData }> {
-    // Text: write(text, position, encoding).
-    const isText = typeof data === 'string';
-    const part = isText ? { position: offset as Position } : partOf(data, offset, length as number | null, position);
-    const bytes = isText ? dataBytes(data, length as BufferEncoding | null) : slice(data, part);
-    const end = this.flags.append ? await this.append(bytes) : await this.writeAt(bytes, this.positionOf(part.position));
-    if (!isGiven(part.position)) this.at = end;
-    return { bytesWritten: bytes.length, buffer: data };
+    at?: Position,
+  ): Promise<{ bytesWritten: number; buffer: Data }> {
+    return this.#call('write', async (file) => {
+      const { bytes, position } = writeArguments(data, offset, length, at);
+      if (typeof data === 'string' || data.byteLength > 0) await systemCall({ syscall: 'write' }, () => file.write(bytes, position));
+      return { bytesWritten: bytes.length, buffer: data };
+    });
   }
 
-  async readv(buffers: readonly NodeJS.ArrayBufferView[], position?: Position) {
-    const whole = Buffer.alloc(buffers.reduce((sum, { byteLength }) => sum + byteLength, 0));
-    const { bytesRead } = await this.read(whole, 0, whole.length, position);
-    let from = 0;
-    for (const buffer of buffers) {
-      const to = Math.min(from + buffer.byteLength, bytesRead);
-      dataBytes(buffer).set(whole.subarray(from, to));
-      from = to;
-    }
-    return { bytesRead, buffers };
+  readv<Buffers extends readonly Bytes[]>(buffers: Buffers, position?: Position): Promise<{ bytesRead: number; buffers: Buffers }> {
+    return this.#call('readv', async (file) => {
+      const parts = buffersArgument(buffers);
+      const whole = Buffer.alloc(parts.reduce((sum, { length }) => sum + length, 0));
+      const bytesRead = await systemCall({ syscall: 'read' }, () => file.read(whole, positionOf(position)));
+      let copied = 0;
+      for (const part of parts) copied += whole.copy(part, 0, copied, bytesRead);
+      return { bytesRead, buffers };
+    });
   }
 
-  async writev(buffers: readonly NodeJS.ArrayBufferView[], position?: Position) {
-    const { bytesWritten } = await this.write(Buffer.concat(buffers.map((buffer) => dataBytes(buffer))), 0, null, position);
-    return { bytesWritten, buffers };
+  writev<Buffers extends readonly Bytes[]>(buffers: Buffers, position?: Position): Promise<{ bytesWritten: number; buffers: Buffers }> {
+    return this.#call('writev', async (file) => {
+      const whole = Buffer.concat(buffersArgument(buffers));
+      if (buffers.length > 0) await systemCall({ syscall: 'write' }, () => file.write(whole, positionOf(position)));
+      return { bytesWritten: whole.length, buffers };
+    });
   }
 
-  /** All from the current position on. */
-  async readFile(options?: EncodingOption): Promise<string | Buffer> {
-    const content = await this.file.readRest(this.at);
-    this.at += content.length;
-    const encoding = encodingOf(options);
-    return encoding && encoding !== 'buffer' ? content.toString(encoding) : content;
+  /** Reads from the current position to the end. */
+  readFile(given?: FileOptions): Promise<string | Buffer> {
+    return this.#call('readFile', (file) => {
+      const options = encodedOptions(given);
+      checkReadOptions(options);
+      return readDescriptor(file, options);
+    });
   }
 
-  /** Writes all that comes at the current position. */
-  async writeFile(data: FsData | Iterable<FsData> | AsyncIterable<FsData>, options?: EncodingOption): Promise<void> {
-    for await (const part of partsOf(data)) await this.write(dataBytes(part, encodingOf(options)));
+  /** Writes at the current position, without truncating. */
+  writeFile(data: Data | Iterable<Data> | AsyncIterable<Data>, given?: FileOptions): Promise<void> {
+    return this.#call('writeFile', (file) => {
+      const options = encodedOptions(given);
+      return writeDescriptor(file, contentArgument(data, options), options);
+    });
   }
 
-  appendFile(data: FsData, options?: EncodingOption): Promise<void> {
+  /** As in Node, the flags of the open decide whether this appends. */
+  appendFile(data: Data | Iterable<Data> | AsyncIterable<Data>, options?: FileOptions): Promise<void> {
     return this.writeFile(data, options);
   }
 
-  async stat(options?: { bigint?: boolean }): Promise<FsStats> {
-    return new FsStats(await this.file.stat(), options);
-  }
-  async truncate(length = 0): Promise<void> {
-    await this.file.truncate(length);
-  }
-  async chmod(mode: number | string): Promise<void> {
-    await this.file.chmod(modeOf(mode) ?? 0);
-  }
-  async chown(uid: number, gid: number): Promise<void> {
-    await this.file.setAttributes({ ...(uid !== -1 && { uid }), ...(gid !== -1 && { gid }) });
-  }
-  async utimes(_atime: FsTime, mtime: FsTime): Promise<void> {
-    await this.file.utimes(timeNs(mtime));
-  }
-  async sync(): Promise<void> {
-    await Promise.resolve();
-  }
-  datasync(): Promise<void> {
-    return this.sync();
+  stat(options?: { bigint?: false | undefined }): Promise<Stats>;
+  stat(options: { bigint: true }): Promise<BigIntStats>;
+  stat(options?: { bigint?: boolean | undefined }): Promise<Stats | BigIntStats>;
+  stat(options?: { bigint?: boolean | undefined }): Promise<object> {
+    return this.#syscall('fstat', async (file) => new FsStats(file.dfs, await file.stat(), options?.bigint === true));
   }
 
-  close(): Promise<void> {
-    return (this.closing ??= this.file.close());
+  truncate(length?: number): Promise<void> {
+    return this.#syscall('ftruncate', (file) => file.truncate(lengthArgument(length)));
   }
+
+  chmod(mode: number | string): Promise<void> {
+    return this.#syscall('fchmod', (file) => file.edit(fixedEdit({ mode: modeArgument(mode) })));
+  }
+
+  chown(uid: number, gid: number): Promise<void> {
+    return this.#syscall('fchown', (file) => file.edit(ownerEdit(ownerArguments(uid, gid))));
+  }
+
+  utimes(atime: Time, mtime: Time): Promise<void> {
+    return this.#syscall('futimes', (file) => file.edit(timesEdit(atime, mtime)));
+  }
+
+  /** A write is durable when it resolves, so this only waits for those in progress. */
+  sync(): Promise<void> {
+    return this.#call('fsync', () => this.#idle());
+  }
+
+  datasync(): Promise<void> {
+    return this.#call('fdatasync', () => this.#idle());
+  }
+
+  /** Waits for the calls in progress. */
+  close(): Promise<void> {
+    if (this.#closing) return this.#closing;
+    this.#closing = this.#idle().then(() => systemCall({ syscall: 'close' }, () => this.#file.close()));
+    this.emit('close');
+    return this.#closing;
+  }
+
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
-  createReadStream({ encoding, start, end = Infinity, highWaterMark = CHUNK_BYTES, autoClose = true }: StreamOptions = {}): Readable {
-    return Readable.from(this.chunks(start ?? this.at, end, highWaterMark, autoClose), {
-      objectMode: false,
-      highWaterMark,
-      ...(encoding && { encoding }),
-    });
+  createReadStream(options?: CreateReadStreamOptions): ReadStream {
+    return readStream(this, { ...options });
   }
 
-  createWriteStream({ encoding, start, highWaterMark = CHUNK_BYTES, autoClose = true }: StreamOptions = {}): Writable {
-    if (start !== undefined) this.at = start;
-    const settle = (work: Promise<unknown>, done: (error?: Error | null) => void): void => {
-      work.then(() => done(), done);
-    };
-    return new Writable({
-      highWaterMark,
-      ...(encoding && { defaultEncoding: encoding }),
-      write: (chunk: Buffer, _encoding, done) => settle(this.write(chunk), done),
-      // the chunks that have piled up go in one write
-      writev: (chunks, done) => settle(this.write(Buffer.concat(chunks.map(({ chunk }) => chunk as Buffer))), done),
-      destroy: (error, done) => settle(autoClose ? this.close() : Promise.resolve(), (failure) => done(error ?? failure)),
-    });
+  createWriteStream(options?: CreateWriteStreamOptions): WriteStream {
+    return writeStream(this, { ...options });
   }
 
-  readLines(options?: StreamOptions): Interface {
+  readLines(options?: CreateReadStreamOptions): Interface {
     return createInterface({ input: this.createReadStream(options), crlfDelay: Infinity });
   }
 
-  private async *chunks(from: number, end: number, size: number, autoClose: boolean): AsyncGenerator<Buffer> {
+  /** A byte stream. A handle has at most one. */
+  readableWebStream(options?: { autoClose?: boolean | undefined }): ReadableStream<Uint8Array> {
+    if (this.#closing) throw codedError('ERR_INVALID_STATE', 'The FileHandle is closed');
+    if (this.#hasWebStream) throw codedError('ERR_INVALID_STATE', 'The FileHandle already has a web stream');
+    const stream = webStream(this, booleanArgument(objectArgument(options).autoClose ?? false, 'options.autoClose'));
+    this.#hasWebStream = true;
+    return stream;
+  }
+
+  async #idle(): Promise<void> {
+    await Promise.allSettled(this.#pending);
+  }
+
+  #syscall<T>(syscall: string, run: (file: Descriptor) => Promise<T>): Promise<T> {
+    return this.#call(syscall, (file) => systemCall({ syscall }, () => run(file)));
+  }
+
+  async #call<T>(syscall: string, run: (file: Descriptor) => Promise<T>): Promise<T> {
+    if (this.#closing) throw Object.assign(codedError('EBADF', 'file closed'), { syscall });
+    const result = run(this.#file);
+    this.#pending.add(result);
     try {
-      for (let at = from; at <= end;) {
-        const chunk = Buffer.alloc(Math.min(size, end - at + 1));
-        const read = await this.file.readOn(chunk, at);
-        if (read === 0) return;
-        yield chunk.subarray(0, read);
-        at += read;
-      }
+      return await result;
     } finally {
-      if (autoClose) await this.close();
+      this.#pending.delete(result);
     }
   }
-
-  /** Returns where the bytes end. */
-  private async writeAt(bytes: Uint8Array, position: number | bigint): Promise<number> {
-    await this.file.write(bytes, position);
-    return Number(position) + bytes.length;
-  }
-
-  /** As `writeAt`, behind all that others append meanwhile. They may come between its chunks. */
-  private async append(bytes: Uint8Array): Promise<number> {
-    for (let done = 0; ;) {
-      const chunk = bytes.subarray(done, (done += CHUNK_BYTES));
-      const end = Number(await this.file.append(chunk)) + chunk.length;
-      if (done >= bytes.length) return end;
-    }
-  }
-
-  private positionOf(position: Position): number | bigint {
-    return isGiven(position) ? position : this.at;
-  }
-}
-
-/** Node takes -1, like null, for "where the last one ended". */
-function isGiven(position: Position): position is number | bigint {
-  return position !== null && position !== undefined && position >= 0;
-}
-
-function partOf(
-  first: NodeJS.ArrayBufferView | Part | undefined,
-  offset: number | null | undefined | Part,
-  length: number | null | undefined,
-  position: Position,
-): Part {
-  if (!first || !ArrayBuffer.isView(first)) return first ?? {};
-  return typeof offset === 'object' && offset !== null ? { ...offset, buffer: first } : { buffer: first, offset, length, position };
-}
-
-function slice(buffer: NodeJS.ArrayBufferView, { offset, length }: Part): Uint8Array {
-  const from = offset ?? 0;
-  return dataBytes(buffer).subarray(from, from + (length ?? buffer.byteLength - from));
-}
-
-/** One piece, or all that an iterable or a stream yields. */
-async function* partsOf(data: FsData | Iterable<FsData> | AsyncIterable<FsData>): AsyncGenerator<FsData> {
-  if (typeof data === 'string' || ArrayBuffer.isView(data)) yield data;
-  else yield* data;
 }

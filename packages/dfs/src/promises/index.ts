@@ -1,210 +1,209 @@
-import { randomBytes } from 'node:crypto';
 import { constants } from 'node:fs';
 import type * as NodeFsPromises from 'node:fs/promises';
-import { dirname, join, resolve } from 'node:path/posix';
 
 import type { Dfs } from '../dfs.js';
-import type { DirectoryEntry, DirectoryEntryPlus } from '../handles/listed.js';
-import { DfsError, isDfsError } from '../error.js';
+import { isDirectory } from '../layout.js';
 import { pathText, type PathLike } from '../name.js';
 import {
-  dataBytes,
-  encodingOf,
-  modeOf,
-  named,
-  openFlags,
-  pathOf,
-  timeNs,
-  type Encoding,
-  type EncodingOption,
-  type FsData,
-  type FsPath,
-  type FsTime,
+  UINT32_MAX,
+  booleanArgument,
+  encoded,
+  encodedOptions,
+  integerArgument,
+  lengthArgument,
+  maskArgument,
+  modeArgument,
+  ownerArguments,
+  pathArgument,
+  type Options,
 } from './arguments.js';
-import { copyFile, copyTree, type CpOptions } from './copy.js';
+import { checkAccess, editPath, fixedEdit, inodeAt, ownerEdit, statPath, timesEdit, type Edit } from './attributes.js';
+import { TreeCopy, copyOptions } from './copy.js';
+import { copyFile } from './copy_file.js';
+import { codedError, invalidValue, systemCall, unless } from './errors.js';
 import { FsFileHandle } from './file_handle.js';
-import { realPath } from './real_path.js';
-import { FsDirent, FsStats } from './stats.js';
+import { FsDir, openListing, readDirectory } from './listing.js';
+import * as namespace from './namespace.js';
+import { flagsArgument } from './open_flags.js';
+import { absolute, realPath } from './paths.js';
+import { FsStats, statFs } from './stats.js';
+import { checkReadOptions, contentArgument, openPath, readPath, writePath } from './whole_file.js';
 
-interface WriteOptions {
-  readonly encoding?: Encoding;
-  readonly mode?: number | string;
-  readonly flag?: string | number;
-}
-type WriteData = FsData | Iterable<FsData> | AsyncIterable<FsData>;
+type FsPath = string | Uint8Array | URL;
 
-interface ReaddirOptions {
-  readonly encoding?: Encoding;
-  readonly withFileTypes?: boolean;
-  readonly recursive?: boolean;
-}
+const OPENDIR_BUFFER_DEFAULT = 32;
+/** Only Windows distinguishes them. */
+const SYMLINK_TYPES: readonly unknown[] = ['dir', 'file', 'junction', null, undefined];
 
 /** The functions of `node:fs/promises` that work on a container, with Node's types. */
-export type DfsPromises = Omit<
-  typeof NodeFsPromises,
-  'cp' | 'glob' | 'link' | 'opendir' | 'statfs' | 'watch' | 'lchmod' | 'default' | 'open'
-> & {
-  cp(source: FsPath, destination: FsPath, options?: CpOptions): Promise<void>;
-  link(existing: FsPath, path: FsPath): Promise<never>;
+export type DfsPromises = Omit<typeof NodeFsPromises, 'glob' | 'watch' | 'default' | 'open' | 'cp' | 'link'> & {
+  cp(source: FsPath, destination: FsPath, options?: Parameters<typeof NodeFsPromises.cp>[2]): Promise<void>;
+  link(existing: FsPath, path: FsPath): Promise<void>;
   open(path: FsPath, flags?: string | number, mode?: number | string): Promise<FsFileHandle>;
 };
 
 /**
- * A mounted container in the shape of Node's `fs.promises`, for programs that are written for it. Paths begin at the root of the
- * container, with or without a slash.
+ * A mounted container with the interface and behaviour of `node:fs/promises` on Linux. Paths start at the root of the container, with or
+ * without a slash. Permission bits are stored and reported but not enforced: the container's ACL controls access. The first hard link,
+ * access time or sticky bit enables the container's POSIX extension.
  */
 export function dfsPromises(dfs: Dfs): DfsPromises {
   return new PromisesOfDfs(dfs) as unknown as DfsPromises;
 }
 
-/** Its functions are fields, because programs take them out of the object (`const { readFile } = fs`). */
+/** Validates all arguments, then makes the call. The functions are fields because programs destructure them (`const { readFile } = fs`). */
 class PromisesOfDfs {
   readonly constants = constants;
+  readonly #dfs: Dfs;
 
-  constructor(private readonly dfs: Dfs) {}
+  constructor(dfs: Dfs) {
+    this.#dfs = dfs;
+  }
 
-  readonly open = async (path: FsPath, flags: string | number = 'r', mode?: number | string): Promise<FsFileHandle> => {
-    const options = openFlags(flags, mode, path);
-    return new FsFileHandle(await this.dfs.open(pathOf(path), options), options);
-  };
+  readonly open = async (path: unknown, flags?: unknown, mode?: unknown): Promise<FsFileHandle> =>
+    new FsFileHandle(await openPath(this.#dfs, pathArgument(path), flagsArgument(flags), mode));
 
-  readonly readFile = async (path: FsPath | FsFileHandle, options?: EncodingOption): Promise<string | Buffer> => {
+  readonly readFile = async (path: unknown, given?: unknown): Promise<string | Buffer> => {
+    const options = encodedOptions(given);
     if (path instanceof FsFileHandle) return path.readFile(options);
-    const encoding = encodingOf(options);
-    const content = await this.dfs.readFile(pathOf(path));
-    return encoding && encoding !== 'buffer' ? content.toString(encoding) : content;
+    checkReadOptions(options);
+    return readPath(this.#dfs, pathArgument(path), options);
   };
 
-  readonly writeFile = async (path: FsPath | FsFileHandle, data: WriteData, given?: WriteOptions | Encoding): Promise<void> => {
-    const options = typeof given === 'object' && given !== null ? given : { encoding: given };
-    if (path instanceof FsFileHandle) return path.writeFile(data, options);
-    const flag = options.flag ?? 'w';
-    if ((flag === 'w' || flag === 'wx') && (typeof data === 'string' || ArrayBuffer.isView(data))) {
-      const { exclusive = false, mode } = openFlags(flag, options.mode, path);
-      return this.dfs.writeFile(pathOf(path), dataBytes(data, options.encoding), { exclusive, ...(mode !== undefined && { mode }) });
-    }
-    const file = await this.open(path, flag, options.mode);
-    await file.writeFile(data, options).finally(() => file.close());
+  readonly writeFile = (path: unknown, data: unknown, options?: unknown): Promise<void> => this.#write(path, data, options, 'w');
+
+  readonly appendFile = (path: unknown, data: unknown, options?: unknown): Promise<void> => this.#write(path, data, options, 'a');
+
+  readonly truncate = async (path: unknown, length?: unknown): Promise<void> => {
+    await using file = await openPath(this.#dfs, pathArgument(path), constants.O_RDWR);
+    await systemCall({ syscall: 'ftruncate' }, () => file.truncate(lengthArgument(length)));
   };
 
-  readonly appendFile = (path: FsPath | FsFileHandle, data: FsData, given?: WriteOptions | Encoding): Promise<void> => {
-    const options = typeof given === 'object' && given !== null ? given : { encoding: given };
-    return this.writeFile(path, data, { flag: 'a', ...options });
+  readonly access = (path: unknown, mode?: unknown): Promise<void> =>
+    this.#call('access', path, (at) => checkAccess(this.#dfs, at, maskArgument(mode)));
+
+  readonly stat = (path: unknown, options?: Options): Promise<FsStats | undefined> =>
+    unless(options?.throwIfNoEntry === false ? ['ENOENT', 'ENOTDIR'] : [], this.#stat('stat', path, options));
+
+  readonly lstat = (path: unknown, options?: Options): Promise<FsStats> => this.#stat('lstat', path, options);
+
+  readonly statfs = (path: unknown, options?: Options): Promise<object> =>
+    this.#call('statfs', path, async (at) => {
+      await inodeAt(this.#dfs, at, true);
+      return statFs(this.#dfs, options?.bigint === true);
+    });
+
+  readonly readdir = async (path: unknown, given?: unknown): Promise<unknown[]> => {
+    const options = encodedOptions(given);
+    return readDirectory(this.#dfs, pathArgument(path), options);
   };
 
-  readonly access = async (path: FsPath, mode: number = constants.F_OK): Promise<void> => {
-    const has = (bit: number): boolean => (mode & bit) !== 0;
-    await this.dfs.access(pathOf(path), { read: has(constants.R_OK), write: has(constants.W_OK), execute: has(constants.X_OK) });
+  readonly opendir = async (path: unknown, given?: unknown): Promise<FsDir> => {
+    const at = pathArgument(path);
+    const { encoding, recursive, bufferSize = OPENDIR_BUFFER_DEFAULT } = encodedOptions(given);
+    const batchSize = integerArgument(bufferSize, 'options.bufferSize', 1, UINT32_MAX);
+    return new FsDir(at, await openListing(this.#dfs, at, { syscall: 'opendir', encoding, recursive: Boolean(recursive), batchSize }));
   };
 
-  readonly stat = async (path: FsPath, options?: { bigint?: boolean }): Promise<FsStats> =>
-    new FsStats(await this.dfs.stat(pathOf(path)), options);
-
-  readonly lstat = async (path: FsPath, options?: { bigint?: boolean }): Promise<FsStats> =>
-    new FsStats(await this.dfs.lstat(pathOf(path)), options);
-
-  readonly readdir = async (path: FsPath, given?: ReaddirOptions | Encoding): Promise<(string | Buffer | FsDirent)[]> => {
-    const options = typeof given === 'object' && given !== null ? given : { encoding: given };
-    const found: (string | Buffer | FsDirent)[] = [];
-    const visit = async (folder: PathLike, below: string): Promise<void> => {
-      const parent = pathText(pathOf(path));
-      const needsTypes = options.withFileTypes === true || options.recursive === true;
-      const entries: AsyncIterable<DirectoryEntry & Partial<DirectoryEntryPlus>> = needsTypes
-        ? this.dfs.readdirPlus(folder)
-        : this.dfs.readdir(folder);
-      for await (const entry of entries) {
-        const mode = entry.inode?.mode ?? 0;
-        const name = below && !options.withFileTypes ? Buffer.from(`${below}/${entry.name}`) : entry.rawName;
-        found.push(options.withFileTypes ? new FsDirent(named(name, options), join(parent, below), mode) : named(name, options));
-        if (options.recursive && new FsDirent('', '', mode).isDirectory()) {
-          await visit(join(pathText(folder), entry.name), join(below, entry.name));
-        }
-      }
-    };
-    await visit(pathOf(path), '');
-    return found;
+  /** With `recursive` it returns the first directory that it has created. */
+  readonly mkdir = async (path: unknown, given?: unknown): Promise<string | undefined> => {
+    const at = pathArgument(path);
+    const options = (typeof given === 'number' || typeof given === 'string' ? { mode: given } : (given ?? {})) as Options;
+    const { recursive = false } = options;
+    const make = booleanArgument(recursive, 'options.recursive') ? namespace.makeDirectories : namespace.makeDirectory;
+    const first = await make(this.#dfs, at, modeArgument(options.mode ?? 0o777));
+    return first ? pathText(absolute(first)) : undefined;
   };
 
-  /** With `recursive` it returns the first folder that it has made. */
-  readonly mkdir = async (
-    path: FsPath,
-    options?: { recursive?: boolean; mode?: number | string } | number | string | null,
-  ): Promise<string | undefined> => {
-    const { recursive = false, mode: given } = typeof options === 'object' && options !== null ? options : { mode: options ?? undefined };
-    const mode = modeOf(given);
-    const at = pathOf(path);
-    const first = recursive ? await this.firstMissing(pathText(at)) : undefined;
-    await this.dfs.mkdir(at, { recursive, ...(mode !== undefined && { mode }) });
-    return first;
+  readonly mkdtemp = async (prefix: unknown, options?: unknown): Promise<string | Buffer> => {
+    const { encoding } = encodedOptions(options);
+    return encoded(await namespace.makeTempDirectory(this.#dfs, pathArgument(prefix, 'prefix')), encoding);
   };
 
-  readonly mkdtemp = async (prefix: string, options?: EncodingOption): Promise<string | Buffer> => {
-    const path = `${prefix}${randomBytes(4).toString('base64url')}`;
-    await this.dfs.mkdir(pathOf(path), { mode: 0o700 });
-    return named(path, options);
+  readonly mkdtempDisposable = async (prefix: unknown, options?: unknown): Promise<AsyncDisposable & Options> => {
+    const { encoding } = encodedOptions(options);
+    const path = await namespace.makeTempDirectory(this.#dfs, pathArgument(prefix, 'prefix'));
+    const remove = (): Promise<void> => this.rm(path, { recursive: true, force: true });
+    return { path: encoded(path, encoding), remove, [Symbol.asyncDispose]: remove };
   };
 
-  readonly rm = async (path: FsPath, { force = false, recursive = false } = {}): Promise<void> => {
-    const at = pathOf(path);
-    try {
-      if (!recursive && (await this.dfs.lstat(at)).isDirectory())
-        throw new DfsError('EISDIR', 'rm', pathText(at), 'a folder needs "recursive"');
-      await this.dfs.remove(at, { force: recursive });
-    } catch (error) {
-      if (!force || !isDfsError(error, 'ENOENT')) throw error;
-    }
+  readonly rm = async (path: unknown, options?: unknown): Promise<void> =>
+    namespace.remove(this.#dfs, pathArgument(path), namespace.removeOptions(options));
+
+  readonly rmdir = async (path: unknown, given?: unknown): Promise<void> => {
+    const [at, options] = [pathArgument(path), namespace.removeOptions(given)];
+    const isTree = options.recursive && isDirectory(await this.#call('stat', at, () => inodeAt(this.#dfs, at, true)));
+    if (!isTree) return namespace.removeDirectory(this.#dfs, at);
+    await namespace.remove(this.#dfs, at, options);
   };
 
-  readonly unlink = async (path: FsPath): Promise<void> => this.dfs.remove(pathOf(path), { isFolder: false });
+  readonly unlink = async (path: unknown): Promise<void> => namespace.unlink(this.#dfs, pathArgument(path));
 
-  readonly rmdir = async (path: FsPath): Promise<void> => this.dfs.remove(pathOf(path), { isFolder: true });
-
-  readonly rename = (from: FsPath, to: FsPath): Promise<void> => this.dfs.rename(pathOf(from), pathOf(to));
-
-  readonly copyFile = (from: FsPath, to: FsPath, mode?: number): Promise<void> => copyFile(this.dfs, pathOf(from), pathOf(to), mode);
-
-  readonly cp = (from: FsPath, to: FsPath, options: CpOptions = {}): Promise<void> =>
-    copyTree(this.dfs, resolve('/', pathText(pathOf(from))), resolve('/', pathText(pathOf(to))), options);
-
-  readonly symlink = (target: FsPath, path: FsPath): Promise<void> =>
-    this.dfs.symlink(target instanceof URL ? pathOf(target) : target, pathOf(path));
-
-  readonly readlink = async (path: FsPath, options?: EncodingOption): Promise<string | Buffer> =>
-    named(await this.dfs.readlink(pathOf(path)), options);
-
-  /** ENOTSUP unless the container has the POSIX extension. */
-  readonly link = (existing: FsPath, path: FsPath): Promise<void> => this.dfs.link(pathOf(existing), pathOf(path));
-
-  readonly realpath = async (path: FsPath, options?: EncodingOption): Promise<string | Buffer> =>
-    named(await realPath(this.dfs, pathText(pathOf(path))), options);
-
-  readonly truncate = (path: FsPath, length = 0): Promise<void> => this.dfs.truncate(pathOf(path), BigInt(length));
-
-  readonly chmod = (path: FsPath, mode: number | string): Promise<void> => this.dfs.chmod(pathOf(path), modeOf(mode) ?? 0);
-
-  readonly chown = (path: FsPath, uid: number, gid: number): Promise<void> => this.dfs.chown(pathOf(path), uid, gid);
-
-  readonly lchown = (path: FsPath, uid: number, gid: number): Promise<void> => this.dfs.chown(pathOf(path), uid, gid, { follow: false });
-
-  /** The time of the last access is not stored. */
-  readonly utimes = (path: FsPath, _atime: FsTime, mtime: FsTime): Promise<void> => this.dfs.utimes(pathOf(path), timeNs(mtime));
-
-  readonly lutimes = async (path: FsPath, _atime: FsTime, mtime: FsTime): Promise<void> => {
-    const entry = await this.dfs.lookup(pathOf(path), { follow: false, access: 'rw' });
-    await entry.utimes(timeNs(mtime)).finally(() => entry.close());
+  readonly rename = async (from: unknown, to: unknown): Promise<void> => {
+    const [path, dest] = [pathArgument(from, 'oldPath'), pathArgument(to, 'newPath')];
+    await systemCall({ syscall: 'rename', path, dest }, () => this.#dfs.rename(absolute(path), absolute(dest)));
   };
 
-  private async firstMissing(path: string): Promise<string | undefined> {
-    let missing: string | undefined;
-    for (let at = resolve('/', path); at !== '/'; at = dirname(at)) {
-      try {
-        await this.dfs.stat(at);
-        return missing;
-      } catch (error) {
-        if (!isDfsError(error, 'ENOENT', 'ENOTDIR')) throw error;
-        missing = at;
-      }
-    }
-    return missing;
+  readonly link = async (existing: unknown, path: unknown): Promise<void> =>
+    namespace.makeHardLink(this.#dfs, pathArgument(existing, 'existingPath'), pathArgument(path, 'newPath'));
+
+  readonly symlink = async (target: unknown, path: unknown, type?: unknown): Promise<void> => {
+    if (!SYMLINK_TYPES.includes(type)) throw invalidValue('type', '"dir", "file", "junction" or null', type);
+    await namespace.makeSymlink(this.#dfs, pathArgument(target, 'target'), pathArgument(path));
+  };
+
+  readonly readlink = async (path: unknown, options?: unknown): Promise<string | Buffer> => {
+    const { encoding } = encodedOptions(options);
+    return encoded(await namespace.readSymlink(this.#dfs, pathArgument(path)), encoding);
+  };
+
+  readonly realpath = async (path: unknown, options?: unknown): Promise<string | Buffer> => {
+    const { encoding } = encodedOptions(options);
+    return encoded(await this.#call('realpath', path, (at) => realPath(this.#dfs, at)), encoding);
+  };
+
+  readonly copyFile = async (from: unknown, to: unknown, mode?: unknown): Promise<void> =>
+    copyFile(this.#dfs, pathArgument(from, 'src'), pathArgument(to, 'dest'), maskArgument(mode));
+
+  readonly cp = async (from: unknown, to: unknown, options?: unknown): Promise<void> =>
+    new TreeCopy(this.#dfs, copyOptions(options)).run(pathArgument(from, 'src'), pathArgument(to, 'dest'));
+
+  readonly chmod = (path: unknown, mode: unknown): Promise<void> =>
+    this.#edit('chmod', path, true, () => fixedEdit({ mode: modeArgument(mode) }));
+
+  readonly lchmod = (): Promise<never> => Promise.reject(codedError('ERR_METHOD_NOT_IMPLEMENTED', 'A symlink has no mode to change'));
+
+  readonly chown = (path: unknown, uid: unknown, gid: unknown): Promise<void> =>
+    this.#edit('chown', path, true, () => ownerEdit(ownerArguments(uid, gid)));
+
+  readonly lchown = (path: unknown, uid: unknown, gid: unknown): Promise<void> =>
+    this.#edit('lchown', path, false, () => ownerEdit(ownerArguments(uid, gid)));
+
+  readonly utimes = (path: unknown, atime: unknown, mtime: unknown): Promise<void> =>
+    this.#edit('utime', path, true, () => timesEdit(atime, mtime));
+
+  readonly lutimes = (path: unknown, atime: unknown, mtime: unknown): Promise<void> =>
+    this.#edit('lutime', path, false, () => timesEdit(atime, mtime));
+
+  async #write(path: unknown, data: unknown, given: unknown, flag: 'w' | 'a'): Promise<void> {
+    const options = encodedOptions(given);
+    const content = contentArgument(data, options);
+    if (path instanceof FsFileHandle) return path.writeFile(content as Uint8Array, options);
+    await writePath(this.#dfs, pathArgument(path), content, options, flag);
+  }
+
+  #stat(syscall: 'stat' | 'lstat', path: unknown, options: Options | undefined): Promise<FsStats> {
+    const dfs = this.#dfs;
+    return this.#call(syscall, path, async (at) => new FsStats(dfs, await statPath(dfs, at, syscall === 'stat'), options?.bigint === true));
+  }
+
+  /** `parse` validates the other arguments, after the path. */
+  #edit(syscall: string, path: unknown, follow: boolean, parse: () => Edit): Promise<void> {
+    return this.#call(syscall, path, (at) => editPath(this.#dfs, at, follow, parse()));
+  }
+
+  async #call<T>(syscall: string, given: unknown, run: (path: PathLike) => Promise<T>): Promise<T> {
+    const path = pathArgument(given);
+    return systemCall({ syscall, path }, () => run(path));
   }
 }

@@ -1,10 +1,21 @@
+import type { ObjectId } from '@daos/common';
+
+import type { Dfs } from '../dfs.js';
+import { S_IFBLK, S_IFCHR, S_IFDIR, S_IFIFO, S_IFLNK, S_IFMT, S_IFREG, S_IFSOCK, splitTime } from '../layout.js';
 import type { DfsStat } from '../stat.js';
-import { S_IFBLK, S_IFCHR, S_IFDIR, S_IFIFO, S_IFLNK, S_IFMT, S_IFREG, S_IFSOCK } from '../layout.js';
 
-const NS_PER_MS = 1_000_000n;
+const NS_PER_MS = 1_000_000;
 const BLOCK_BYTES = 4096;
+/** `f_type` of a FUSE mount, which is how a container appears to `statfs(2)`. */
+const FUSE_SUPER_MAGIC = 0x65735546;
 
-/** What Node's `Stats` and `Dirent` tell of the type of an entry. */
+/** Attributes with the identity of their inode. */
+export interface InodeStat {
+  readonly oid: ObjectId;
+  readonly stat: DfsStat;
+}
+
+/** The type predicates of Node's `Stats` and `Dirent`. */
 class TypedEntry {
   readonly #type: number;
 
@@ -35,48 +46,53 @@ class TypedEntry {
   }
 }
 
-/** An entry of a folder, with its type. */
+/** A directory entry with its type. */
 export class FsDirent extends TypedEntry {
   constructor(
-    readonly name: string | Buffer,
-    readonly parentPath: string,
+    public name: string | Buffer,
+    public parentPath: string | Uint8Array,
     mode: number,
   ) {
     super(mode);
   }
 
-  /** What `parentPath` was called before. */
-  get path(): string {
+  /** The name of `parentPath` in older releases of Node. */
+  get path(): string | Uint8Array {
     return this.parentPath;
   }
 }
 
-/** Sizes and times as Node has them: numbers, or all as bigint. There are no inode numbers: they are 0. */
+/** Node's `Stats`, or `BigIntStats`. `dev` comes from the container's UUID, and `ino` is the number that a mount shows. */
 export class FsStats extends TypedEntry {
-  readonly atime: Date;
-  readonly mtime: Date;
-  readonly ctime: Date;
-  readonly birthtime: Date;
+  declare readonly atime: Date;
+  declare readonly mtime: Date;
+  declare readonly ctime: Date;
+  declare readonly birthtime: Date;
 
-  constructor(stat: DfsStat, { bigint = false } = {}) {
+  constructor(dfs: Dfs, { oid, stat }: InodeStat, bigint: boolean) {
     super(stat.mode);
-    const { atimeNs, mtimeNs, ctimeNs } = stat;
-    const times = { atimeNs, mtimeNs, ctimeNs, birthtimeNs: mtimeNs < ctimeNs ? mtimeNs : ctimeNs };
-    const counts = { dev: 0, ino: 0, rdev: stat.rdev, nlink: stat.nlink, mode: stat.mode, uid: stat.uid, gid: stat.gid };
-    const sizes = { size: stat.size, blksize: stat.blockSize || BLOCK_BYTES, blocks: stat.blocks };
-    for (const [name, value] of Object.entries({ ...counts, ...sizes })) this.#set(name, bigint ? BigInt(value) : Number(value));
+    const { mode, nlink, uid, gid, rdev, size, blocks, atimeNs, mtimeNs, ctimeNs } = stat;
+    const dev = parseInt(dfs.container.uuid.slice(0, 8), 16);
+    const ino = BigInt.asUintN(64, (oid.hi & 0xffff_ffffn) ^ (oid.lo << 32n));
+    Object.assign(this, numbers({ dev, mode, nlink, uid, gid, rdev, blksize: stat.blockSize || BLOCK_BYTES, ino, size, blocks }, bigint));
+    // The creation time is not stored.
+    const times = { atime: atimeNs, mtime: mtimeNs, ctime: ctimeNs, birthtime: mtimeNs < ctimeNs ? mtimeNs : ctimeNs };
     for (const [name, ns] of Object.entries(times)) {
-      if (bigint) this.#set(name, ns);
-      this.#set(name.replace('Ns', 'Ms'), bigint ? ns / NS_PER_MS : Number(ns) / Number(NS_PER_MS));
+      const { sec, nsec } = splitTime(ns);
+      const ms = bigint ? ns / BigInt(NS_PER_MS) : Number(sec) * 1000 + Number(nsec) / NS_PER_MS;
+      Object.assign(this, { [`${name}Ms`]: ms, [name]: new Date(Math.round(Number(ms))) }, bigint && { [`${name}Ns`]: ns });
     }
-    const date = (ns: bigint): Date => new Date(Number(ns / NS_PER_MS));
-    this.atime = date(times.atimeNs);
-    this.mtime = date(times.mtimeNs);
-    this.ctime = date(times.ctimeNs);
-    this.birthtime = date(times.birthtimeNs);
   }
+}
 
-  #set(name: string, value: number | bigint): void {
-    Object.defineProperty(this, name, { value, enumerable: true });
-  }
+/** Node's `StatFs`: the space of the pool, which its containers share. Inodes are not counted. */
+export async function statFs(dfs: Dfs, bigint: boolean): Promise<Record<string, number | bigint>> {
+  const { totalBytes, freeBytes } = await dfs.container.poolSpace();
+  const [blocks, free] = [Math.floor(totalBytes / BLOCK_BYTES), Math.floor(freeBytes / BLOCK_BYTES)];
+  const sizes = { bsize: BLOCK_BYTES, frsize: BLOCK_BYTES };
+  return numbers({ type: FUSE_SUPER_MAGIC, ...sizes, blocks, bfree: free, bavail: free, files: 0, ffree: 0 }, bigint);
+}
+
+function numbers(fields: Record<string, number | bigint>, bigint: boolean): Record<string, number | bigint> {
+  return Object.fromEntries(Object.entries(fields).map(([name, value]) => [name, bigint ? BigInt(value) : Number(value)]));
 }
