@@ -1,6 +1,6 @@
 import { DaosError, uuidGenerate } from '@daos/common';
 import type { ControlLog } from '@daos/control';
-import { assert, errorMessage } from '@daos/gurt';
+import { assert, errorMessage, syncFolder } from '@daos/gurt';
 import type { NotifyReadyReq } from '@daos/proto/srv/srv';
 
 import type { EngineConfig } from '../config/engine_config.js';
@@ -283,6 +283,8 @@ export class EngineInstance {
     if (!hasSuperblock(mount)) {
       await writeSuperblock(mount, newSuperblock(uuidGenerate(), systemName, faultDomain));
     }
+    // a killed process may have renamed the superblock into place without syncing the directory
+    await syncFolder(mount);
     const block = readSuperblock(mount);
     if (block.system !== systemName) {
       throw new DaosError('ID_MISMATCH', `storage ${mount} belongs to system "${block.system}", this server to "${systemName}"`);

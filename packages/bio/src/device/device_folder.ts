@@ -2,7 +2,7 @@ import { mkdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { DaosError, isUuid, uuidGenerate, type Uuid } from '@daos/common';
-import { replaceFile } from '@daos/gurt';
+import { replaceFile, syncFolder } from '@daos/gurt';
 
 import { ioError } from '../io_error.js';
 
@@ -20,7 +20,10 @@ const LABEL_BYTES_MAX = 128;
 export async function deviceFolderFormat(dir: string, uuid: Uuid = uuidGenerate()): Promise<Uuid> {
   await mkdir(dir, { recursive: true });
   try {
-    return await deviceFolderRead(dir);
+    const found = await deviceFolderRead(dir);
+    // a killed process may have renamed the label into place without syncing the directory
+    await syncFolder(dir);
+    return found;
   } catch (error) {
     if (!(error instanceof DaosError && error.der === 'NONEXIST')) throw error;
   }

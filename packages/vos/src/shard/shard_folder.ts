@@ -1,3 +1,5 @@
+import { syncFolder } from '@daos/gurt';
+
 import { lockShard } from './shard_lock.js';
 import { superblockRead, superblockWrite, type Superblock } from './superblock.js';
 
@@ -13,7 +15,12 @@ export interface ShardFolder {
 /** A folder of the operating system. */
 export function folderOnDisk(dir: string, paths: { readonly superblock: string; readonly owner: string }): ShardFolder {
   return {
-    superblock: () => superblockRead(paths.superblock),
+    superblock: async () => {
+      const superblock = await superblockRead(paths.superblock);
+      // a killed process may have renamed it into place without syncing the directory
+      await syncFolder(dir);
+      return superblock;
+    },
     rewrite: (superblock) => superblockWrite(paths.superblock, superblock),
     lock: () => lockShard(dir, paths.owner),
   };

@@ -66,6 +66,8 @@ export class PoolStorage {
 
   /** Removes what creations and destructions cut short have left. */
   async clean(): Promise<void> {
+    // a killed process may have renamed a pool in or out without syncing: a power loss must not undo what is acted on now
+    await syncFolder(this.engine.storageDir).catch(emptyIfMissing);
     for (const folder of [NEWBORNS, ZOMBIES]) await rm(join(this.engine.storageDir, folder), { recursive: true, force: true });
     const { dataDir } = this.engine;
     if (dataDir === undefined) return;
@@ -115,6 +117,8 @@ export class PoolStorage {
   async readMap(pool: Uuid): Promise<PoolMapRecord | undefined> {
     const path = this.mapPath(pool);
     if (!existsSync(path)) return undefined;
+    // the map must not revert in a power loss after it was served
+    await syncFolder(this.dir(pool));
     const file = await open(path, 'r');
     try {
       const { magic, layoutVersion, ...record } = mapFileCodec.decode(await file.readFile());

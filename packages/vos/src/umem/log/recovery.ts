@@ -26,6 +26,8 @@ interface LogScan {
   readonly records: number;
   readonly logBytes: number;
   readonly isCut: boolean;
+  /** Data writes of accepted records that were verified by reading, but are not known to be durable. */
+  readonly verified: readonly DataSum[];
 }
 
 export interface Recovered {
@@ -41,9 +43,9 @@ export interface Recovered {
  *
  * Steps: 1. read the position row: a checkpoint has everything before it. 2. Find the last intact record, and the
  * highest number that any of them knew to be durable. 3. Verify the data of the records above that number; the first
- * one that fails, and all behind it, were never acknowledged. 4. Write what the log holds of the data file, but for blocks that
- * were given back later: others may have written there. 5. Apply, in slices by key. 6. In the last transaction, move the
- * position behind everything that is in the files.
+ * one that fails, and all behind it, were never acknowledged. 4. Make the accepted records and their data durable. 5. Write what
+ * the log holds of the data file, but for blocks that were given back later: others may have written there. 6. Apply, in slices
+ * by key. 7. In the last transaction, move the position behind everything that is in the files.
  *
  * Why a data write that was acknowledged never fails in step 3, although its block may have been freed and written
  * again since: a block is reused only after `Umem.sealed`, which resolves when a record is durable that says "all
@@ -57,7 +59,8 @@ export async function recover(
 ): Promise<Recovered> {
   const started = performance.now();
   const begin = positionRead(store);
-  const { records, logBytes, isCut } = await scanLog(files, begin, dataFile);
+  const { records, logBytes, isCut, verified } = await scanLog(files, begin, dataFile);
+  if (records > 0) await makeDurable(files, verified, dataFile);
   const entries = await apply(store, files, begin, records, dataFile);
   const position = {
     // beyond all that is in the files: what a torn record left there must never match a new one
@@ -73,7 +76,7 @@ async function scanLog(files: readonly [LogFile, LogFile], begin: LogPosition, d
   let logBytes = 0;
   let durable = sequenceAfter(begin.sequence, -1);
   /** Data of records that may be unacknowledged, with the log's extent before each. */
-  let unverified: { readonly sequence: number; readonly data: readonly DataSum[]; readonly before: LogScan }[] = [];
+  let unverified: { readonly sequence: number; readonly data: readonly DataSum[]; readonly before: Omit<LogScan, 'verified'> }[] = [];
   for await (const record of recordsFrom(files, begin)) {
     if (record.durable !== undefined && sequenceDistance(durable, record.durable) > 0) {
       const { durable: known } = record;
@@ -86,10 +89,25 @@ async function scanLog(files: readonly [LogFile, LogFile], begin: LogPosition, d
     records++;
     logBytes += record.bytes;
   }
+  const verified: DataSum[] = [];
   for (const { data, before } of unverified) {
-    for (const sum of data) if (!(await hasArrived(sum, dataFile))) return before;
+    for (const sum of data) if (!(await hasArrived(sum, dataFile))) return { ...before, verified };
+    for (const sum of data) verified.push(sum);
   }
-  return { records, logBytes, isCut: false };
+  return { records, logBytes, isCut: false, verified };
+}
+
+/**
+ * What a killed process has written may be in the page cache only: reads return it, a power loss discards it. The index must not
+ * refer to such data, and a partly applied log must be complete for the next recovery. The data is written again, because after a
+ * failed flush the kernel keeps the pages but considers them clean.
+ */
+async function makeDurable(files: readonly LogFile[], verified: readonly DataSum[], dataFile: UmemDataFile | undefined): Promise<void> {
+  for (const file of files) await file.sync();
+  if (verified.length === 0) return;
+  const file = needed(dataFile);
+  for (const { offset, bytes } of verified) await file.write(offset, [await file.read(offset, bytes)]);
+  await file.flush();
 }
 
 async function hasArrived({ offset, bytes, crc }: DataSum, dataFile: UmemDataFile | undefined): Promise<boolean> {
