@@ -8,13 +8,11 @@ import { OpenContainer } from './open_container.js';
 import type { AggregateStatistics, GcStatistics } from './contract/statistics.js';
 import type { Garbage } from './garbage.js';
 import { ContainerRows } from './layout/container_rows.js';
+import { VosFlag } from './ops/flags.js';
 import { storeClose, type Store } from './store.js';
 import type { Superblock } from './shard/superblock.js';
 import type { VosContainer, VosPool, VosPoolCtl, VosPoolInfo } from './types.js';
 import type { CheckpointPolicy } from './umem/checkpoint/checkpoint_policy.js';
-
-/** Larger values do not belong into the index, whatever an administrator may think. */
-const DATA_THRESHOLD_MAX = 1024 * 1024;
 
 /** What of a shard is outside of its index. */
 export interface ShardFiles {
@@ -55,7 +53,8 @@ export class PoolHandle implements VosPool {
     try {
       this.checkOpen();
       if (this.rows.get(uuid)) throw new DaosError('EXIST', `container ${uuid} exists`);
-      this.store.space.checkUpdate(64, 0, 0);
+      // a full pool must still admit rebuilds, and handles that delete
+      this.store.space.checkUpdate(64, 0, VosFlag.REBUILD);
       this.rows.put(uuid, { no: this.store.heads.takeNo(), hae: 0n, objectCount: 0, globalStable: 0n, dtxNewestForgotten: 0n });
       return this.store.umem.durable();
     } catch (error) {
@@ -145,10 +144,10 @@ export class PoolHandle implements VosPool {
     switch (setting.op) {
       case 'setDataThreshold': {
         const { bytes } = setting;
-        if (!Number.isInteger(bytes) || bytes < 1 || bytes > DATA_THRESHOLD_MAX) {
-          throw new DaosError('INVAL', `a threshold of ${bytes} bytes for the data file; give 1 to ${DATA_THRESHOLD_MAX}`);
+        if (!Number.isInteger(bytes) || bytes < 0) {
+          throw new DaosError('INVAL', `a data threshold of ${bytes} bytes is invalid; give a whole number, 0 or more`);
         }
-        return data.setThreshold(bytes);
+        return data.setThreshold(bytes === 0 ? Infinity : bytes);
       }
       case 'setSpaceRebuild':
         return space.setRebuildPercent(setting.percent);

@@ -43,7 +43,7 @@ export interface VosTierSpace {
 
 /** Settings of an open pool; none is kept. */
 export type VosPoolCtl =
-  /** Size in bytes from which on values go to the data file. Without one nothing changes. */
+  /** Size in bytes from which on values go to the data file; 0: none does. Without a data file nothing changes. */
   | { readonly op: 'setDataThreshold'; readonly bytes: number }
   /** Share of the space that only rebuilds may use, 0 to 99 percent. */
   | { readonly op: 'setSpaceRebuild'; readonly percent: number }

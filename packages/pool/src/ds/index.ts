@@ -1,5 +1,5 @@
 export type { PoolAcl, PoolEvictParams, PoolSvcCreateParams, PoolSvcTarget, PoolTgtCreateParams } from './api.js';
-export { POOL_CHILDREN, dsPoolChildLookup, type DsPoolChild } from './shard/child.js';
+export { POOL_CHILDREN, clientTiers, dsPoolChildLookup, type DsPoolChild } from './shard/child.js';
 export { decodeText, decodeU32, decodeU64, decodeUuid, encodeText, encodeU32, encodeU64, encodeUuid } from './service/codec.js';
 export { dsDeviceLed, dsDeviceList, dsDevicePools, dsDeviceSetFaulty, dsDeviceSpace, type DeviceListing } from './devices/device_orders.js';
 export { LocalCaller } from './local_caller.js';

@@ -1,6 +1,6 @@
 import { PoolProp } from '@daos/common';
 import { until } from '@daos/gurt/testing';
-import { dsPoolSvcExclude, dsPoolSvcExtend, dsPoolSvcSetProp, dsPoolTgtCreate, type PoolSvcTarget } from '@daos/pool/ds';
+import { dsPoolSvcExclude, dsPoolSvcExtend, dsPoolSvcReint, dsPoolSvcSetProp, dsPoolTgtCreate, type PoolSvcTarget } from '@daos/pool/ds';
 
 import { Cluster } from '../cluster.js';
 
@@ -46,5 +46,13 @@ describe('what the leader of a pool tells its engines', () => {
   it('is every version of the map', async () => {
     const { mapVersion } = await dsPoolSvcExclude(xs(), pool, [{ rank: 1 }]);
     await until(async () => (await versionOf(0)) === mapVersion && (await versionOf(2)) === mapVersion);
+  }, 20_000);
+
+  it('reaches a running engine that was excluded while the properties changed, when it is reintegrated', async () => {
+    const reserveOf = async (rank: number) => (await cluster.probe(rank, pool.poolUuid)).props.rebuildReservePercent;
+    await dsPoolSvcSetProp(xs(), pool, [{ number: PoolProp.SPACE_RB, value: 30n }]);
+    await until(async () => (await reserveOf(0)) === 30 && (await reserveOf(2)) === 30);
+    await dsPoolSvcReint(xs(), pool, [{ rank: 1 }]);
+    await until(async () => (await reserveOf(1)) === 30);
   }, 20_000);
 });

@@ -7,6 +7,8 @@ describe('properties for targets', () => {
       reclaim: 'lazy',
       scrub: { mode: 0, freqSeconds: 604_800, threshold: 0 },
       checkpoint: { mode: 'timed', frequencySeconds: 5, thresholdPercent: 50 },
+      rebuildReservePercent: 0,
+      dataThresholdBytes: 4096,
       isReadOnly: false,
     });
   });

@@ -69,7 +69,7 @@ describe('space set aside', () => {
     const free = (): number => test.pool.query().nvme.freeBytes;
     await write(5000);
     expect(free()).toBe(16 * MIB - 8192);
-    for (const size of [0, 2 * MIB, 1.5])
+    for (const size of [-1, 1.5])
       expect(() => test.pool.ctl({ op: 'setDataThreshold', bytes: size })).toThrow(expect.objectContaining({ der: 'INVAL' }));
     test.pool.ctl({ op: 'setDataThreshold', bytes: 32_768 });
     await write(20_000);
@@ -77,6 +77,9 @@ describe('space set aside', () => {
     expect(await object.fetchSingle(1n, bytes('d'), bytes('a'))).toBe('x'.repeat(20_000));
     await write(40_000);
     expect(free()).toBe(16 * MIB - 40_960);
+    test.pool.ctl({ op: 'setDataThreshold', bytes: 0 });
+    await write(50_000);
+    expect(free()).toBe(16 * MIB);
   });
 
   it('shows in a query with what the allocator knows', () => {

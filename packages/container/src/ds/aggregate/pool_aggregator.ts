@@ -1,8 +1,8 @@
 import { DaosError, isDaosError, objectIdClass, objectIdIsErasureCoded, type Epoch, type ObjectId, type Uuid } from '@daos/common';
 import type { SchedRequest } from '@daos/engine';
 import { getLogger, telemetry, type Duration } from '@daos/gurt';
-import type { ReclaimMode } from '@daos/pool/ds';
-import type { AggregateOptions, EcStripe, VosContainer, VosContainerChange, VosPool, VosPoolInfo, VosTierSpace } from '@daos/vos';
+import { clientTiers, type ReclaimMode } from '@daos/pool/ds';
+import type { AggregateOptions, EcStripe, VosContainer, VosContainerChange, VosPool, VosPoolInfo } from '@daos/vos';
 
 import { untilAborted } from '../background.js';
 import type { StripeEncoding } from './encoding.js';
@@ -386,9 +386,8 @@ export class PoolAggregator {
   }
 }
 
-function isShortOfSpace({ scm, nvme }: VosPoolInfo, share: number): boolean {
-  const isShort = ({ totalBytes, freeBytes }: VosTierSpace): boolean => freeBytes < totalBytes * share;
-  return isShort(scm) || isShort(nvme);
+function isShortOfSpace(info: VosPoolInfo, share: number): boolean {
+  return clientTiers(info).some(({ totalBytes, freeBytes }) => freeBytes < totalBytes * share);
 }
 
 /** How the arrays of an object are cut; undefined for one without erasure code. */

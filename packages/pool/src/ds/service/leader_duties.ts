@@ -13,7 +13,6 @@ export class LeaderDuties {
   private readonly selfHeal: SelfHeal;
   private readonly distributor = new MapDistributor(() => this.distributeMap());
   private readonly stopped = new AbortController();
-  private isSpread = false;
 
   constructor(
     private readonly service: PoolService,
@@ -88,10 +87,9 @@ export class LeaderDuties {
     // ranks that are away are told when they are back; an excluded one has to know it before it can be taken back
     const others = map.ranks().filter((rank) => rank !== host.rank && host.isMember(rank));
     const told = await Promise.allSettled([host.rank, ...others].map((rank) => host.pushMap(uuid, rank, record, signal)));
-    // a rank that has the map knows the master of the pool's variables: now it can hear of them
-    if (!this.isSpread) await this.spreadProps();
+    // with every map: a rank that returns or joins has missed the properties, and needs the map to receive them
+    await this.spreadProps();
     for (const result of told) if (result.status === 'rejected') throw result.reason;
-    this.isSpread = true;
     return map.version;
   }
 }

@@ -177,6 +177,8 @@ export class PoolChildren {
     const child = this.children.get(pool);
     if (!child) return;
     child.vos.setCheckpointPolicy(props.checkpoint);
+    child.vos.ctl({ op: 'setSpaceRebuild', percent: props.rebuildReservePercent });
+    child.vos.ctl({ op: 'setDataThreshold', bytes: props.dataThresholdBytes });
     child.props = props;
   }
 
@@ -197,7 +199,7 @@ export class PoolChildren {
   private async open(pool: Uuid, { dir, dataPath }: ShardPlace, { checkpoint }: PoolTargetProps): Promise<VosPool> {
     const { sched } = this;
     let opened: VosPool | undefined;
-    sched.addPool(pool, () => (opened ? tiersOf(opened.query()) : []));
+    sched.addPool(pool, () => (opened ? clientTiers(opened.query()) : []));
     openPoolMetrics(pool);
     try {
       opened = await vosPoolOpen({
@@ -230,8 +232,13 @@ export class PoolChildren {
   }
 }
 
-function tiersOf({ scm, nvme }: VosPoolInfo): readonly SchedTierSpace[] {
-  return [scm, nvme];
+/** The tiers of a shard as clients can fill them: without the rebuild reserve. */
+export function clientTiers({ scm, nvme }: VosPoolInfo): readonly SchedTierSpace[] {
+  return [scm, nvme].map(({ totalBytes, freeBytes, systemBytes, rebuildBytes }) => ({
+    totalBytes: totalBytes - rebuildBytes,
+    freeBytes: Math.max(0, freeBytes - rebuildBytes),
+    systemBytes,
+  }));
 }
 
 export const POOL_CHILDREN = tlsKey<PoolChildren>('pool.children', TlsTag.TGT);

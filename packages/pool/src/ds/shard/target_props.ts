@@ -14,6 +14,10 @@ export interface PoolTargetProps {
     readonly threshold: number;
   };
   readonly checkpoint: CheckpointPolicy;
+  /** `space_rb`: share of each tier that only rebuilds may fill, 0 to 99. */
+  readonly rebuildReservePercent: number;
+  /** `data_thresh`: values of at least this size go to the data tier; 0: none does. */
+  readonly dataThresholdBytes: number;
   /** Targets may come back without what was written while they were away (`reintegration:no_data_sync`), so nothing is. */
   readonly isReadOnly: boolean;
 }
@@ -28,10 +32,14 @@ export const TARGET_PROP_NUMBERS: readonly number[] = [
   PoolProp.CHECKPOINT_FREQ,
   PoolProp.CHECKPOINT_THRESH,
   PoolProp.REINT_MODE,
+  PoolProp.SPACE_RB,
+  PoolProp.DATA_THRESH,
 ];
 
 const RECLAIM_MODES: readonly ReclaimMode[] = ['disabled', 'lazy'];
 const NO_DATA_SYNC = 1;
+/** The limit of VOS. With the system's own reserve it leaves clients no space, as 100 does. */
+const REBUILD_RESERVE_PERCENT_MAX = 99;
 const CHECKPOINT_MODES: readonly CheckpointPolicy['mode'][] = ['disabled', 'timed', 'lazy'];
 
 /** The properties in the form in which targets use them; those not given have their defaults. */
@@ -52,6 +60,8 @@ export function poolTargetProps(entries: readonly PropertyEntry[]): PoolTargetPr
       frequencySeconds: number(PoolProp.CHECKPOINT_FREQ),
       thresholdPercent: number(PoolProp.CHECKPOINT_THRESH),
     },
+    rebuildReservePercent: Math.min(number(PoolProp.SPACE_RB), REBUILD_RESERVE_PERCENT_MAX),
+    dataThresholdBytes: number(PoolProp.DATA_THRESH),
     isReadOnly: number(PoolProp.REINT_MODE) === NO_DATA_SYNC,
   };
 }
