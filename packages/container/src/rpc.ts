@@ -1,7 +1,16 @@
 import { defineRpc, f } from '@daos/cart';
 import { defineServiceRpc, propField } from '@daos/pool/rpc';
 
-export { ContCapa, ContFilterFunc, ContFilterKey, ContOpenFlag, type ContChecksum, type ContFilter, type ContInfo } from './types.js';
+export {
+  ContCapa,
+  ContFilterFunc,
+  ContFilterKey,
+  ContOpenFlag,
+  ContStatusFlag,
+  type ContChecksum,
+  type ContFilter,
+  type ContInfo,
+} from './types.js';
 
 const cont = { module: 3, version: 9 };
 
@@ -280,6 +289,24 @@ export const CONT_PLACEMENT_FETCH = defineServiceRpc({
   callers: 'servers',
   request: { container: f.uuid },
   reply: { redundancyLevel: f.u32, cellRecords: f.u32 },
+});
+/** Server to server: a target queries a container's health under the leader's pool map, whose version is `mapVersion`. */
+export const CONT_HEALTH_FETCH = defineServiceRpc({
+  ...cont,
+  name: 'CONT_HEALTH_FETCH',
+  index: 72,
+  callers: 'servers',
+  request: { container: f.uuid },
+  reply: { isUnclean: f.bool, healthyVersion: f.u32, mapVersion: f.u32 },
+});
+/** Server to server: a rebuild cannot restore an object, so its container is unclean. */
+export const CONT_REPORT_LOSS = defineServiceRpc({
+  ...cont,
+  name: 'CONT_REPORT_LOSS',
+  index: 73,
+  callers: 'servers',
+  request: { container: f.uuid },
+  reply: {},
 });
 /** Server to server: a snapshot was deleted, what it kept apart can be merged. */
 export const CONT_TGT_SNAPSHOT_DELETED = defineRpc({

@@ -36,3 +36,9 @@ export interface ContFilter {
   /** One condition is enough; otherwise all have to hold. */
   readonly matchAny: boolean;
 }
+
+/** Flags of the status that a caller sets; see `contStatusPack`. */
+export const ContStatusFlag = {
+  /** Not in DAOS: sets the container healthy although excluded targets hold its data, which is lost by that. */
+  ACCEPT_LOSS: 1,
+} as const;

@@ -1,5 +1,5 @@
-import { ContProp, MapOp, contStatusUnpack, poolMapUpdate, type Uuid } from '@daos/common';
-import { ContOpenFlag } from '@daos/container/rpc';
+import { ContProp, MapOp, contStatusPack, contStatusUnpack, poolMapUpdate, type Uuid } from '@daos/common';
+import { ContOpenFlag, ContStatusFlag } from '@daos/container/rpc';
 
 import { contQuery, contSetProps } from '../src/ds/ops/metadata.js';
 import type { HandleRef } from '../src/ds/ops/open_handle.js';
@@ -7,6 +7,9 @@ import { ALICE, ContFixture } from './service_fixture.js';
 
 const { RW, FORCE } = ContOpenFlag;
 const HEALTHY = [{ number: ContProp.STATUS, value: 0n }];
+const ACCEPT_LOSS = [
+  { number: ContProp.STATUS, value: contStatusPack({ healthy: true, flags: ContStatusFlag.ACCEPT_LOSS, mapVersion: 0 }) },
+];
 /** Two nodes with two ranks each, as the control plane sends them. */
 const TWO_NODES = [0, 2, 0, 2, 1, 1, 2, 1, 2, 2, 0, 1, 2, 3];
 const LEVEL = { rank: 1n, node: 2n };
@@ -73,12 +76,36 @@ describe('redundancy of containers', () => {
     await exclude(1);
     await fixture.service.checkRedundancy();
     expect(await status(under)).toMatchObject({ healthy: false });
-    await contSetProps(fixture.service, fixture.op(), under, HEALTHY);
+    await expect(contSetProps(fixture.service, fixture.op(), under, HEALTHY)).rejects.toMatchObject({ der: 'RF' });
+    await contSetProps(fixture.service, fixture.op(), under, ACCEPT_LOSS);
     expect(await status(under)).toEqual({ healthy: true, flags: 0, mapVersion: fixture.poolService.mapVersion });
     expect(fixture.targets.unclean.get(under.container)).toBe(false);
     await expect(fixture.open(alice, under.container, RW)).resolves.toBeDefined();
     await exclude(2);
     expect(await status(under)).toMatchObject({ healthy: false });
+  });
+
+  it('cannot be set healthy until the failed ranks serve again; ranks that were lost earlier do not count', async () => {
+    const change = (op: MapOp, of: number): void => {
+      const { map } = fixture.poolService;
+      const ids = map.targets.filter(({ rank }) => rank === of).map(({ id }) => id);
+      fixture.replaceMap(poolMapUpdate(map, op, ids, {}).map);
+    };
+    await exclude(2);
+    change(MapOp.FINISH_REBUILD, 2);
+    const { under } = await fixture.open(alice, await make(0n), RW);
+    const set = (props = HEALTHY) => contSetProps(fixture.service, fixture.op(), under, props);
+    await exclude(1);
+    change(MapOp.FINISH_REBUILD, 1);
+    await expect(set()).rejects.toThrow(/DER_RF.*excluded rank 1;/);
+    change(MapOp.REINT, 1);
+    await expect(set(ACCEPT_LOSS)).rejects.toMatchObject({ der: 'BUSY' });
+    change(MapOp.REVERT_REBUILD, 1);
+    await expect(set()).rejects.toMatchObject({ der: 'RF' });
+    change(MapOp.REINT, 1);
+    change(MapOp.FINISH_REBUILD, 1);
+    await set();
+    expect(await status(under)).toMatchObject({ healthy: true });
   });
 
   it('counts failed ranks or failed nodes, as rd_lvl says', async () => {

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { ContProp, PoolProp, uuidGenerate, type Uuid } from '@daos/common';
+import { ContProp, contStatusPack, PoolProp, uuidGenerate, type Uuid } from '@daos/common';
 import {
   dcContAllocOids,
   dcContClose,
@@ -14,7 +14,7 @@ import {
   dcContSetAttrs,
   dcContSetProps,
 } from '@daos/container/dc';
-import { ContOpenFlag } from '@daos/container/rpc';
+import { ContOpenFlag, ContStatusFlag } from '@daos/container/rpc';
 import {
   dsPoolQueryTargets,
   dsPoolSvcCreate,
@@ -242,7 +242,8 @@ describe('pools and containers on two engines', () => {
     await dsPoolSvcExclude(system.engine(0).xs, system.svc, [{ rank: 1 }]);
     while (!(await isRefused())) await new Promise((resolve) => setTimeout(resolve, 50));
     await expect(dcContOpen(pool, 'lossy')).rejects.toMatchObject({ der: 'RF' });
-    await dcContSetProps(cont, [{ number: ContProp.STATUS, value: 0n }]);
+    const value = contStatusPack({ healthy: true, flags: ContStatusFlag.ACCEPT_LOSS, mapVersion: 0 });
+    await dcContSetProps(cont, [{ number: ContProp.STATUS, value }]);
     expect(await isRefused()).toBe(false);
     await dcContClose(await dcContOpen(pool, 'lossy'));
     await dcContClose(cont);

@@ -56,6 +56,14 @@ export class ContainerHandle implements VosContainer {
     return { objectCount, hae, dtxActive: dtx.openCount, dtxCommitted: committed.count, dtxNewestForgotten, globalStableEpoch };
   }
 
+  unchangedFrom(): Epoch {
+    return this.asItIs().unchangedFrom;
+  }
+
+  assumeAggregated(epoch: Epoch): void {
+    this.asItIs().aggregates(epoch);
+  }
+
   update(request: VosUpdate, handle?: DtxHandle): Promise<void> {
     try {
       return this.asItIs().updates.run(request, handle);

@@ -318,6 +318,10 @@ export interface VosObjects {
 /** A container's objects, and what is done with the container as a whole. */
 export interface VosContainer extends VosObjects {
   query(): VosContainerInfo;
+  /** Reads at this epoch and above are not affected by aggregation. At least the time at which the container was opened. */
+  unchangedFrom(): Epoch;
+  /** Raises `unchangedFrom`: the container holds copies from shards that may have been aggregated up to this epoch. */
+  assumeAggregated(epoch: Epoch): void;
   /** Undoes all versions of an extent in a range of epochs; older data shows again. */
   arrayRemove(request: VosArrayRemove): Promise<void>;
   /** Writes what is seen of an array once more, in its past. See `ops/restate.ts`. */

@@ -14,7 +14,7 @@ import type { PoolContainer } from '@daos/pool/rpc';
 import { RDB_ROOT, rdbIntegerOf, type RdbTx } from '@daos/rdb';
 
 import type { ContChecksum, ContInfo } from '../types.js';
-import { contLabel, contNumber, contPropsStore } from './cont_props.js';
+import { contLabel, contNumber } from './cont_props.js';
 import {
   ContKey,
   ContLife,
@@ -29,7 +29,7 @@ import {
 } from './layout.js';
 import { ContLeftovers } from './leftovers.js';
 import { mdTimesDecode, mdTimesEncode, selectHandles, type MdTimes, type StoredHandle } from './records.js';
-import { contIsMarkedUnclean, contIsUnclean, contStatusNow } from './redundancy.js';
+import { contHealth, contIsMarkedUnclean, contIsUnclean, contMarkUnclean, type ContHealth } from './redundancy.js';
 
 const log = getLogger('cont');
 /** Handles that one transaction removes. */
@@ -116,13 +116,34 @@ export class ContService implements PoolServiceExtension {
     if ((await this.pool.read((tx) => this.lost(tx))).length === 0) return;
     const lost = await this.pool.change(async (tx) => {
       const containers = this.lost(tx);
-      for (const uuid of containers) contPropsStore(tx, uuid, [contStatusNow(this.pool.map, false)]);
+      for (const uuid of containers) contMarkUnclean(tx, uuid);
       return containers;
     });
     for (const uuid of lost) {
       log.error(`container ${uuid} of pool ${this.pool.uuid} is unclean: more fault domains failed than its redundancy factor tolerates`);
       await this.tellStatus(uuid, true);
     }
+  }
+
+  /** DER_NONEXIST for an unknown container. */
+  health(container: Uuid): Promise<ContHealth> {
+    return this.pool.readCommitted((tx) => {
+      this.checkExists(tx, container);
+      return contHealth(tx, this.pool.map, container);
+    });
+  }
+
+  /** A rebuild cannot restore an object, although the failures may be within the redundancy factor: shards shared a fault domain. */
+  async objectLost(container: Uuid): Promise<void> {
+    const wasHealthy = await this.pool.change(async (tx) => {
+      this.checkExists(tx, container);
+      if (contIsMarkedUnclean(tx, container)) return false;
+      contMarkUnclean(tx, container);
+      return true;
+    });
+    if (!wasHealthy) return;
+    log.error(`container ${container} of pool ${this.pool.uuid} is unclean: an object has lost too many shards to be rebuilt`);
+    await this.tellStatus(container, true);
   }
 
   /** Containers that are unclean and not marked so. */

@@ -1,4 +1,4 @@
-import type { Uuid } from '@daos/common';
+import type { Epoch, Uuid } from '@daos/common';
 import type { VosObjects } from '@daos/vos';
 
 import type { ContChecksum } from '../types.js';
@@ -18,4 +18,13 @@ export interface DsContHandle {
   /** Version of the pool map this target knows now. */
   readonly poolMapVersion: number;
   readonly checksum: ContChecksum | undefined;
+  /** While the container is unclean: the pool map version at which it was last healthy. */
+  readonly uncleanSince?: number | undefined;
+  /**
+   * Resolves when the container's health is known for a request's pool map version, and `checkEpoch` can decide about `epoch`.
+   * Undefined when both are cached, which is the normal case.
+   */
+  prepare?(mapVersion: number, epoch: Epoch | undefined): Promise<void> | undefined;
+  /** DER_EP_OLD when aggregation may have removed what was visible at the epoch. Call it in the same turn as the read. */
+  checkEpoch?(epoch: Epoch): void;
 }

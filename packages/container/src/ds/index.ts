@@ -14,6 +14,7 @@ export {
   dsContOnOpen,
   dsContOnSnapshot,
   dsContPlacement,
+  dsContReportLoss,
   dsContShard,
 } from './target.js';
 export type { FindSoundBytes } from './scrub/target_scrub.js';

@@ -1,4 +1,5 @@
 import {
+  ComponentStatus,
   ContProp,
   DaosError,
   contStatusPack,
@@ -6,12 +7,22 @@ import {
   isDaosError,
   poolMapRedundancyVerify,
   type PoolMap,
+  type PoolTarget,
   type PropertyEntry,
   type Uuid,
 } from '@daos/common';
 import type { RdbTx } from '@daos/rdb';
 
-import { contNumber } from './cont_props.js';
+import { ContStatusFlag } from '../types.js';
+import { contNumber, contPropsStore } from './cont_props.js';
+
+/** A container's health under one version of the pool map. */
+export interface ContHealth {
+  readonly isUnclean: boolean;
+  /** The map version at which it was created, or last set healthy. */
+  readonly healthyVersion: number;
+  readonly mapVersion: number;
+}
 
 /**
  * A container is healthy as of a version of the pool map: when it was created, or stated so by its owner. It is unclean
@@ -26,7 +37,7 @@ export function contIsMarkedUnclean(tx: RdbTx, container: Uuid): boolean {
 export function contCheckRedundancy(tx: RdbTx, map: PoolMap, container: Uuid): void {
   const { healthy, mapVersion } = contStatusUnpack(contNumber(tx, container, ContProp.STATUS));
   if (!healthy) {
-    const advice = `once they are back in the pool: daos container set-prop POOL ${container} status:healthy`;
+    const advice = `once they are reintegrated and the rebuild is done: daos container set-prop POOL ${container} status:healthy`;
     throw new DaosError('RF', `container ${container} is unclean: too many fault domains had failed; ${advice}`);
   }
   const level = map.faultLevel(Number(contNumber(tx, container, ContProp.REDUN_LVL)));
@@ -41,6 +52,54 @@ export function contIsUnclean(tx: RdbTx, map: PoolMap, container: Uuid): boolean
     if (isDaosError(error, 'RF')) return true;
     throw error;
   }
+}
+
+export function contHealth(tx: RdbTx, map: PoolMap, container: Uuid): ContHealth {
+  return { isUnclean: contIsUnclean(tx, map, container), healthyVersion: healthyVersionOf(tx, container), mapVersion: map.version };
+}
+
+/** Keeps the version at which the container was last healthy: it identifies the failures that matter. */
+export function contMarkUnclean(tx: RdbTx, container: Uuid): void {
+  const value = contStatusPack({ healthy: false, flags: 0, mapVersion: healthyVersionOf(tx, container) });
+  contPropsStore(tx, container, [{ number: ContProp.STATUS, value }]);
+}
+
+/**
+ * Checks that an unclean container may be set healthy with the requested `status`. Until the targets that failed serve again, their
+ * data would read as absent. DER_BUSY while they are being reintegrated; DER_RF while they are excluded, unless the status has
+ * `ContStatusFlag.ACCEPT_LOSS`.
+ */
+export function contCheckMayBeHealthy(tx: RdbTx, map: PoolMap, container: Uuid, status: bigint): void {
+  if (!contIsUnclean(tx, map, container)) return;
+  const since = healthyVersionOf(tx, container);
+  const failed = map.targets.filter((target) => isOutAfterFailure(target, since));
+  const returning = failed.filter((target) => target.status === ComponentStatus.UP);
+  if (returning.length > 0) {
+    throw new DaosError(
+      'BUSY',
+      `container ${container} stays unclean while rank ${ranksOf(returning)} is being reintegrated; ` +
+        'retry when dmg pool query shows "Rebuild done"',
+    );
+  }
+  if (failed.length === 0 || (contStatusUnpack(status).flags & ContStatusFlag.ACCEPT_LOSS) !== 0) return;
+  throw new DaosError(
+    'RF',
+    `container ${container} may have data on excluded rank ${ranksOf(failed)}; run dmg pool reintegrate and wait for the rebuild, ` +
+      'or give that data up for good with --force',
+  );
+}
+
+/** Drained targets have no flags, and reintegration clears them when it finishes. */
+function isOutAfterFailure({ status, flags, inOutVersion }: PoolTarget, since: number): boolean {
+  return status === ComponentStatus.DOWN || (flags !== 0 && inOutVersion > since);
+}
+
+function ranksOf(targets: readonly PoolTarget[]): string {
+  return [...new Set(targets.map(({ rank }) => rank))].join(',');
+}
+
+function healthyVersionOf(tx: RdbTx, container: Uuid): number {
+  return contStatusUnpack(contNumber(tx, container, ContProp.STATUS)).mapVersion;
 }
 
 /** The status as it is stated for the present pool map. */

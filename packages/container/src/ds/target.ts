@@ -1,9 +1,10 @@
 import { LruMap } from '@daos/gurt';
-import { ContCapability, DaosError, isDaosError, type Uuid } from '@daos/common';
+import { DaosError, isDaosError, type Uuid } from '@daos/common';
 import { tlsKey, TlsTag, type TargetXstream } from '@daos/engine';
 import { POOL_CHILDREN, dsPoolChildLookup, type DsPoolChild } from '@daos/pool/ds';
-import type { VosContainer, VosObjects } from '@daos/vos';
+import type { VosContainer } from '@daos/vos';
 
+import { OpenContainer, TargetHandle } from './admission/target_handle.js';
 import type { StripeEncoding } from './aggregate/encoding.js';
 import type { AggregationHold } from './aggregate/holds.js';
 import { startAggregation, type TargetAggregation } from './aggregate/target_aggregation.js';
@@ -39,58 +40,11 @@ interface Background {
   readonly departing: Set<Uuid>;
 }
 
-interface OpenContainer {
-  readonly pool: Uuid;
-  readonly uuid: Uuid;
-  readonly vos: VosContainer;
-  handles: number;
-  isUnclean: boolean;
-}
-
-/** An open container on this target under one handle. */
-class TargetHandle implements DsContHandle {
-  readonly canRead: boolean;
-  readonly canWrite: boolean;
-  readonly containerUuid: Uuid;
-  readonly poolUuid: Uuid;
-  readonly handle: Uuid;
-  readonly container: VosObjects;
-
-  constructor(
-    private readonly child: DsPoolChild,
-    readonly open: OpenContainer,
-    readonly grant: ContGrant,
-  ) {
-    this.canRead = (grant.capas & ContCapability.READ_DATA) !== 0;
-    this.canWrite = (grant.capas & ContCapability.WRITE_DATA) !== 0;
-    this.containerUuid = grant.container;
-    this.poolUuid = grant.pool;
-    this.handle = grant.handle;
-    this.container = open.vos;
-  }
-
-  get poolMapVersion(): number {
-    return this.child.mapVersion;
-  }
-
-  get isPoolReadOnly(): boolean {
-    return this.child.props.isReadOnly;
-  }
-
-  get isRefused(): boolean {
-    return this.open.isUnclean && !this.grant.isForced;
-  }
-
-  get checksum(): ContGrant['checksum'] {
-    return this.grant.checksum;
-  }
-}
-
 /** Containers that are open on one target, and the handles that were granted there. */
 export class ContTarget {
   private readonly handles = new Map<Uuid, TargetHandle>();
   /** By pool and container UUID. */
-  private readonly containers = new Map<string, Promise<OpenContainer>>();
+  private readonly containers = new Map<string, OpenContainer>();
   private readonly fetching = new Map<Uuid, Promise<DsContHandle>>();
   private readonly revoked = new LruMap<Uuid, true>(REVOKED_MAX);
   private readonly unknown = new LruMap<Uuid, number>(UNKNOWN_MAX);
@@ -102,7 +56,9 @@ export class ContTarget {
   constructor(
     private readonly xs: TargetXstream,
     private readonly background: Background,
-  ) {}
+  ) {
+    background.aggregation.onHistory((pool, container, history) => this.containers.get(`${pool}/${container}`)?.epochs.update(history));
+  }
 
   /** See `dsContHandleLookup`. */
   lookup(pool: Uuid, handle: Uuid): DsContHandle | Promise<DsContHandle> {
@@ -119,15 +75,15 @@ export class ContTarget {
   /** The leader lets a handle in: also one that was taken away when its open failed half way. */
   async grant(grant: ContGrant): Promise<void> {
     this.revoked.delete(grant.handle);
-    await this.admit(grant);
+    await this.admit(grant, dsPoolChildLookup(this.xs, grant.pool).mapVersion);
   }
 
-  /** Opens the container here, making it when it is new, and lets the handle in. */
-  private async admit(grant: ContGrant): Promise<DsContHandle> {
+  /** Opens the container here, making it when it is new, and lets the handle in. `mapVersion`: not newer than the grant. */
+  private async admit(grant: ContGrant, mapVersion: number): Promise<DsContHandle> {
     const known = this.handles.get(grant.handle);
     if (known) return known;
     const child = dsPoolChildLookup(this.xs, grant.pool);
-    const open = await this.openContainer(child, grant.container);
+    const open = this.containers.get(`${grant.pool}/${grant.container}`) ?? (await this.openContainer(child, grant, mapVersion));
     // A close or another grant may have come meanwhile.
     const now = this.handles.get(grant.handle);
     if (now) return now;
@@ -136,7 +92,7 @@ export class ContTarget {
       throw noHandle(grant.handle);
     }
     open.handles++;
-    open.isUnclean = grant.isUnclean;
+    if (grant.isUnclean !== open.health.isUnclean) open.health.notified(grant.isUnclean);
     this.unknown.delete(grant.handle);
     const handle = new TargetHandle(child, open, grant);
     this.handles.set(grant.handle, handle);
@@ -206,9 +162,17 @@ export class ContTarget {
     return hold;
   }
 
-  async statusChanged({ pool, container, isUnclean }: ContStatusChange): Promise<void> {
-    const open = await this.containers.get(`${pool}/${container}`);
-    if (open) open.isUnclean = isUnclean;
+  statusChanged({ pool, container, isUnclean }: ContStatusChange): void {
+    this.containers.get(`${pool}/${container}`)?.health.notified(isUnclean);
+  }
+
+  /** Verifies the health of open containers while the leader that sent the map is likely to be reachable. */
+  mapChanged(pool: Uuid): void {
+    const { mapVersion } = dsPoolChildLookup(this.xs, pool);
+    for (const open of this.containers.values()) {
+      // after a failure the next request repeats the query and reports its error
+      if (open.pool === pool) open.health.verify(mapVersion)?.catch(() => undefined);
+    }
   }
 
   /** Removes the container and its data from this target. Nothing there is success. */
@@ -242,7 +206,8 @@ export class ContTarget {
 
   private async fetch(pool: Uuid, handle: Uuid): Promise<DsContHandle> {
     try {
-      return await this.admit(await this.xs.onSystem<HandleUuid, ContGrant>(ContTargetOp.FETCH, { pool, handle }));
+      const { mapVersion } = dsPoolChildLookup(this.xs, pool);
+      return await this.admit(await this.xs.onSystem<HandleUuid, ContGrant>(ContTargetOp.FETCH, { pool, handle }), mapVersion);
     } catch (error) {
       if (isDaosError(error, 'NO_HDL')) this.unknown.set(handle, performance.now() + UNKNOWN_MS);
       throw error;
@@ -254,17 +219,19 @@ export class ContTarget {
     return until !== undefined && performance.now() < until;
   }
 
-  private async openContainer(child: DsPoolChild, uuid: Uuid): Promise<OpenContainer> {
-    const key = `${child.uuid}/${uuid}`;
-    let open = this.containers.get(key);
-    if (!open) {
-      open = openContainer(child, uuid);
-      this.containers.set(key, open);
-      open.then(
-        () => this.openHooks.forEach((hook) => hook(child.uuid, uuid)),
-        () => this.containers.delete(key),
-      );
+  /** `mapVersion`: not newer than the grant. */
+  private async openContainer(child: DsPoolChild, grant: ContGrant, mapVersion: number): Promise<OpenContainer> {
+    const { pool, container } = grant;
+    const key = `${pool}/${container}`;
+    const vos = await openOrCreate(child.vos, container);
+    const known = this.containers.get(key);
+    if (known) {
+      vos.close();
+      return known;
     }
+    const open = new OpenContainer(this.xs, vos, grant, { mapVersion, gap: this.background.aggregation.poolWideGap });
+    this.containers.set(key, open);
+    for (const hook of this.openHooks) hook(pool, container);
     return open;
   }
 
@@ -281,10 +248,6 @@ export class ContTarget {
     this.containers.delete(`${open.pool}/${open.uuid}`);
     open.vos.close();
   }
-}
-
-async function openContainer(child: DsPoolChild, uuid: Uuid): Promise<OpenContainer> {
-  return { pool: child.uuid, uuid, vos: await openOrCreate(child.vos, uuid), handles: 0, isUnclean: false };
 }
 
 function noHandle(handle: Uuid): DaosError {
@@ -346,6 +309,11 @@ export function dsContPlacement(xs: TargetXstream, pool: Uuid, container: Uuid):
   return xs.onSystem<ContUuids, ContPlacement>(ContTargetOp.PLACEMENT, { pool, container });
 }
 
+/** Marks a container unclean because a rebuild cannot restore one of its objects. DER_NONEXIST when it is gone. */
+export function dsContReportLoss(xs: TargetXstream, pool: Uuid, container: Uuid): Promise<void> {
+  return xs.onSystem<ContUuids, void>(ContTargetOp.REPORT_LOSS, { pool, container });
+}
+
 export function startContTarget(xs: TargetXstream, options: ContModuleOptions): void {
   const departing = new Set<Uuid>();
   const aggregation = startAggregation(xs, options, departing);
@@ -357,5 +325,6 @@ export function startContTarget(xs: TargetXstream, options: ContModuleOptions): 
   xs.operation(ContTargetOp.SNAPSHOT_TAKEN, (args: ContSnapshotTaken) => target.snapshotTaken(args));
   xs.operation(ContTargetOp.STATUS, (args: ContStatusChange) => target.statusChanged(args));
   xs.operation(ContTargetOp.SNAPSHOT_DELETED, ({ pool, container }: ContUuids) => aggregation.snapshotDeleted(pool, container));
+  xs.tls(POOL_CHILDREN).onMapChange((pool) => target.mapChanged(pool));
   xs.tls(POOL_CHILDREN).onStop((pool) => target.closePool(pool));
 }

@@ -7,8 +7,10 @@ import { checkServer, servePoolRpc, type PoolSystem } from '@daos/pool/ds';
 
 import {
   CONT_HDL_FETCH,
+  CONT_HEALTH_FETCH,
   CONT_HISTORY_FETCH,
   CONT_PLACEMENT_FETCH,
+  CONT_REPORT_LOSS,
   CONT_TGT_CLOSE,
   CONT_TGT_DESTROY,
   CONT_TGT_OPEN,
@@ -23,6 +25,7 @@ import { contHistory } from './ops/history.js';
 import { contGrant } from './ops/open.js';
 import { contPlacement, type ContPlacement } from './ops/placement.js';
 import { findHandle } from './records.js';
+import type { ContHealth } from './redundancy.js';
 import type { HandleUuid } from './target.js';
 import { ContTargetOp, type ContUuids } from './target_op.js';
 
@@ -40,6 +43,7 @@ export function serveContainerTargets(system: PoolSystem, of: FindContService): 
   serveHandleFetch(system, of);
   serveAggregation(system, of);
   servePlacement(system, of);
+  serveHealth(system, of);
 }
 
 /** What the leader tells every engine goes on to all of its targets. */
@@ -115,5 +119,26 @@ function servePlacement(system: PoolSystem, of: FindContService): void {
   });
   system.xs.operation(ContTargetOp.PLACEMENT, async ({ pool, container }: ContUuids): Promise<ContPlacement> => {
     return (await dcRsvcCall(system.peer(pool), CONT_PLACEMENT_FETCH, UUID_NIL, { container }, fetchOptions(system))).body;
+  });
+}
+
+/** Targets query a container's health after each change of the pool map, and report objects that a rebuild cannot restore. */
+function serveHealth(system: PoolSystem, of: FindContService): void {
+  const serverOnly = { serverOnly: true };
+  servePoolRpc(system, CONT_HEALTH_FETCH, async (context) => ({ body: await of(context).health(context.body.container) }), serverOnly);
+  system.xs.operation(ContTargetOp.HEALTH, async ({ pool, container }: ContUuids): Promise<ContHealth> => {
+    return (await dcRsvcCall(system.peer(pool), CONT_HEALTH_FETCH, UUID_NIL, { container }, fetchOptions(system))).body;
+  });
+  servePoolRpc(
+    system,
+    CONT_REPORT_LOSS,
+    async (context) => {
+      await of(context).objectLost(context.body.container);
+      return { body: {} };
+    },
+    serverOnly,
+  );
+  system.xs.operation(ContTargetOp.REPORT_LOSS, async ({ pool, container }: ContUuids): Promise<void> => {
+    await dcRsvcCall(system.peer(pool), CONT_REPORT_LOSS, UUID_NIL, { container }, fetchOptions(system));
   });
 }

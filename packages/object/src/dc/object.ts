@@ -98,12 +98,19 @@ export class DcObject implements ShardTarget {
     return groupCount === 1 ? 0 : dkeyToGroup(this.type, dkey, groupCount);
   }
 
-  /** Where a group is asked and written. DER_IO when none of its shards has a target. */
+  /**
+   * Where a group is asked and written. DER_IO when none of its shards has a target; DER_STALE, which is retried with a newer
+   * pool map, while its only shard is being filled.
+   */
   address(group: number): ShardAddress {
-    const address = this.current().addresses[group];
+    const { addresses, layout } = this.current();
+    const address = addresses[group];
     if (!address) throw new DaosError('INVAL', `object ${objectIdToString(this.oid)} has no group ${group}`);
     if (address.endpoint.rank < 0) {
       throw new DaosError('IO', `shard ${address.shard} of object ${objectIdToString(this.oid)} has no target`);
+    }
+    if (layout.shards[group * layout.groupSize]?.reintegrating) {
+      throw new DaosError('STALE', `shard ${address.shard} of ${this.subject} is not available until its target is reintegrated`);
     }
     return address;
   }
@@ -127,13 +134,15 @@ export class DcObject implements ShardTarget {
   solePlace(group: number): ShardPlace | undefined {
     const { isPlain, layout } = this.current();
     const place = isPlain ? layout.shards[group] : undefined;
-    return place && place.shard >= 0 && place.rank >= 0 ? place : undefined;
+    return place && place.shard >= 0 && place.rank >= 0 && !place.reintegrating ? place : undefined;
   }
 
   /** A group without replicas has a second place, to which it moves. */
   isMoving(group: number): boolean {
     const { groupSize, classGroupSize } = this.layout;
-    return groupSize > classGroupSize && this.placesOf(group).filter(({ shard, rank }) => shard >= 0 && rank >= 0).length > 1;
+    if (groupSize === classGroupSize) return false;
+    const places = this.placesOf(group);
+    return !places[0]?.reintegrating && places.filter(({ shard, rank }) => shard >= 0 && rank >= 0).length > 1;
   }
 
   /** The only place of a group without replicas, or the one where it is until it has moved. DER_IO when that has no target. */

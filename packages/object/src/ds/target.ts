@@ -1,6 +1,15 @@
 import type { RpcReply, RpcRequest } from '@daos/cart';
 import { dsContHandleLookup, type DsContHandle } from '@daos/container/ds';
-import { DaosError, EPOCH_MAX, objectIdToString, type Checksummer, type Epoch, type UnitOid } from '@daos/common';
+import {
+  DaosError,
+  EPOCH_MAX,
+  isDaosError,
+  objectIdIsNil,
+  objectIdToString,
+  type Checksummer,
+  type Epoch,
+  type UnitOid,
+} from '@daos/common';
 import type { Xstream } from '@daos/engine';
 import { dsDtx, type Dtx } from '@daos/dtx/ds';
 import { RateLimit } from '@daos/gurt';
@@ -13,6 +22,7 @@ import { TargetLeases } from './lease/target_leases.js';
 import { ObjMetrics } from './metrics.js';
 import { ParticipantLists } from './participant_lists.js';
 import { readPatiently } from './read_patience.js';
+import { Salvage } from './salvage.js';
 import { WriteFence } from './write_fence.js';
 
 /** Finds the open container of a request on this target. */
@@ -35,6 +45,7 @@ export class ObjTarget {
   readonly leases: TargetLeases;
   /** Log lines about corrupted data, by object: readers may meet it again and again. */
   readonly corruptions = new RateLimit(CORRUPTION_LOG_INTERVAL_MS);
+  private readonly salvage: Salvage;
   private ownDtx: Dtx | undefined;
 
   constructor(
@@ -44,6 +55,7 @@ export class ObjTarget {
     this.metrics = new ObjMetrics(xs.target);
     this.lists = new ParticipantLists(xs);
     this.leases = new TargetLeases(xs.hlc);
+    this.salvage = new Salvage(xs);
   }
 
   /** The transactions of this target, looked up once. */
@@ -58,7 +70,7 @@ export class ObjTarget {
    */
   read<T>(request: ReadRequest, run: (admitted: AdmittedRead) => Reading<T>): Reading<T> {
     const { head } = request.input;
-    const found = this.lookup(this.xs, head.pool, head.handle);
+    const found = this.handleFor(head, true);
     const once = (admitted: AdmittedRead): Reading<T> => whenDurable(admitted, request.input.dkey ?? undefined, run);
     const runAs = (admitted: AdmittedRead): Reading<T> => (admitted.dtx ? readPatiently(() => once(admitted)) : once(admitted));
     if (found instanceof Promise) return found.then((handle) => runAs(this.readable(handle, request)));
@@ -67,19 +79,49 @@ export class ObjTarget {
 
   /** Admits a modification. What `check` throws, and DER_NO_PERM while nothing is written to the pool. */
   admitWrite(head: ObjHead): Admitted | Promise<Admitted> {
-    const found = this.lookup(this.xs, head.pool, head.handle);
+    const found = this.handleFor(head, false);
     return found instanceof Promise ? found.then((handle) => this.writable(handle, head)) : this.writable(found, head);
   }
 
   /** Admits a transaction that modifies nothing anywhere. What `check` throws. */
   async admitChecks(head: ObjHead): Promise<Admitted> {
-    const handle = await this.lookup(this.xs, head.pool, head.handle);
+    const handle = await this.handleFor(head, false);
     this.check(handle, head, handle.canRead, 'reading');
     return { handle, ...objectOf(head, head) };
   }
 
+  /** The request's handle, with all that admission needs to know. Synchronous unless the container service has to be queried. */
+  private handleFor(head: ObjHead, isRead: boolean): DsContHandle | Promise<DsContHandle> {
+    const found = this.lookup(this.xs, head.pool, head.handle);
+    if (!(found instanceof Promise)) return this.prepare(found, head, isRead);
+    return found.then(
+      (handle) => this.prepare(handle, head, isRead),
+      (error: unknown) => {
+        if (!isDaosError(error, 'NONEXIST')) throw error;
+        // clients take DER_NONEXIST for a missing key; with this error they try other shards
+        throw new DaosError('DATA_LOSS', `target ${this.xs.target} cannot serve pool ${head.pool}: ${error.detail}`, { cause: error });
+      },
+    );
+  }
+
+  private prepare(handle: DsContHandle, head: ObjHead, isRead: boolean): DsContHandle | Promise<DsContHandle> {
+    const preparing = handle.prepare?.(head.mapVersion, isRead ? pastEpochOf(head) : undefined);
+    return preparing || handle.uncleanSince !== undefined ? this.prepareSlowly(handle, head, isRead, preparing) : handle;
+  }
+
+  private async prepareSlowly(handle: DsContHandle, head: ObjHead, isRead: boolean, preparing?: Promise<void>): Promise<DsContHandle> {
+    await preparing;
+    const { uncleanSince, isRefused } = handle;
+    // a commit names no object: what the transaction depends on was checked when it was read
+    const isCommit = !isRead && objectIdIsNil(head.oid);
+    if (uncleanSince !== undefined && !isRefused && !isCommit) await this.salvage.check(handle, head, uncleanSince);
+    return handle;
+  }
+
   private readable(handle: DsContHandle, { input: { head }, hlc: sentAt }: ReadRequest): AdmittedRead {
     this.check(handle, head, handle.canRead, 'reading');
+    const past = pastEpochOf(head);
+    if (past !== undefined) handle.checkEpoch?.(past);
     const isOpen = head.epoch === 0n || head.epoch === EPOCH_MAX;
     const epoch = isOpen ? this.xs.hlc.get() : head.epoch;
     const { dtiClient: uuid, dtiHlc: hlc } = head;
@@ -122,6 +164,14 @@ export class ObjTarget {
       throw new DaosError('RF', `container ${head.container} may have lost data; its owner has to state it healthy`);
     }
   }
+}
+
+/**
+ * The epoch of a read that depends on retained history; undefined for a read of the present. VOS checks the epochs of transactions
+ * itself, and a fetch with OF_THIS_EPOCH fails unless it finds exactly the records that it names.
+ */
+function pastEpochOf({ epoch, dtiHlc, flags }: ObjHead): Epoch | undefined {
+  return epoch === 0n || epoch === EPOCH_MAX || dtiHlc !== 0n || (flags & ObjFlag.OF_THIS_EPOCH) !== 0 ? undefined : epoch;
 }
 
 /** The reply to a read, when what it rests on is durable: that may have been written a moment ago. */

@@ -14,6 +14,12 @@ export function aggregationGap(environment: NodeJS.ProcessEnv = process.env): Ep
   return secondsToEpochs(gapSeconds(environment[AGG_GAP_VARIABLE]));
 }
 
+/** A gap that holds for every target of a pool, whatever the others are configured with. */
+export function poolWideGap(own: Epoch): Epoch {
+  const least = secondsToEpochs(GAP_SECONDS_MIN);
+  return own < least ? own : least;
+}
+
 export function secondsToEpochs(seconds: number): Epoch {
   return nsToHlc(BigInt(Math.round(seconds * 1e9)));
 }

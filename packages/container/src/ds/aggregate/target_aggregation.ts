@@ -1,4 +1,4 @@
-import { hlcToMs, type Uuid } from '@daos/common';
+import { hlcToMs, type Epoch, type Uuid } from '@daos/common';
 import { IdleWatch, RasId, RasSeverity, RasType, ReqType, raiseRas, type TargetXstream } from '@daos/engine';
 import { POOL_CHILDREN, type DsPoolChild } from '@daos/pool/ds';
 
@@ -6,9 +6,11 @@ import type { ContModuleOptions } from '../options.js';
 import type { ContPlacement } from '../ops/placement.js';
 import { ContTargetOp, type ContUuids } from '../target_op.js';
 import type { StripeEncoding } from './encoding.js';
-import { aggregationGap } from './gap.js';
+import { aggregationGap, poolWideGap } from './gap.js';
 import type { AggregationHold } from './holds.js';
 import { AGGREGATOR_TIMING, PoolAggregator, type AggregatorTiming, type ContHistory } from './pool_aggregator.js';
+
+type HistoryListener = (pool: Uuid, container: Uuid, history: ContHistory) => void;
 
 /** Aggregation of all pools on one target: it begins and ends with each pool's shard. */
 export class TargetAggregation {
@@ -16,6 +18,7 @@ export class TargetAggregation {
   private readonly encodings = new Map<Uuid, StripeEncoding>();
   private readonly idle: IdleWatch;
   private makeEncoding: ((pool: Uuid) => StripeEncoding) | undefined;
+  private historyListener: HistoryListener | undefined;
 
   constructor(
     private readonly xs: TargetXstream,
@@ -30,11 +33,24 @@ export class TargetAggregation {
     this.makeEncoding = make;
   }
 
+  /** No target of a pool aggregates epochs that are younger than this. */
+  get poolWideGap(): Epoch {
+    return poolWideGap(this.timing.gap);
+  }
+
+  /** The listener gets every snapshot list before anything is aggregated according to it. */
+  onHistory(listener: HistoryListener): void {
+    this.historyListener = listener;
+  }
+
   begin(child: DsPoolChild): void {
     const { xs } = this;
     const { uuid: pool, vos } = child;
-    const history = (container: Uuid): Promise<ContHistory> =>
-      xs.onSystem<ContUuids, ContHistory>(ContTargetOp.HISTORY, { pool, container });
+    const history = async (container: Uuid): Promise<ContHistory> => {
+      const fetched = await xs.onSystem<ContUuids, ContHistory>(ContTargetOp.HISTORY, { pool, container });
+      this.historyListener?.(pool, container, fetched);
+      return fetched;
+    };
     const aggregator = new PoolAggregator(
       {
         target: xs.target,

@@ -10,7 +10,7 @@ import type { ContInfo } from '../../types.js';
 import { contAcl, contAclStore, contLabel, contNumber, contPropsCheckSet, contPropsGet, contPropsStore } from '../cont_props.js';
 import type { ContService } from '../cont_service.js';
 import { PATH_CUUIDS, contUserPath, labelKey } from '../layout.js';
-import { contIsMarkedUnclean, contIsUnclean, contStatusNow } from '../redundancy.js';
+import { contCheckMayBeHealthy, contIsMarkedUnclean, contIsUnclean, contStatusNow } from '../redundancy.js';
 import { change, checkWrites, denied, openHandle, readData, type HandleRef } from './open_handle.js';
 
 const OWNERSHIP: readonly number[] = [ContProp.OWNER, ContProp.OWNER_GROUP];
@@ -32,7 +32,7 @@ export function contQuery(
 
 /**
  * All or nothing. A status can be set to healthy only: that states it for the present pool map, and lets clients read and
- * write again. DER_INVAL, DER_NO_PERM, DER_EXIST for a label that is taken.
+ * write again. DER_INVAL, DER_NO_PERM, DER_EXIST for a label that is taken, and the errors of `contCheckMayBeHealthy`.
  */
 export async function contSetProps(service: ContService, op: OpId, ref: HandleRef, props: readonly PropertyEntry[]): Promise<void> {
   await change(service, op, ref, (tx, { capas }) => {
@@ -65,6 +65,8 @@ export async function contSetPropsAsAdmin(
 }
 
 function setProps(service: ContService, tx: RdbTx, container: Uuid, props: readonly PropertyEntry[]): void {
+  const status = props.find(({ number }) => number === ContProp.STATUS)?.value;
+  if (typeof status === 'bigint') contCheckMayBeHealthy(tx, service.pool.map, container, status);
   const label = props.find(({ number }) => number === ContProp.LABEL);
   if (label) relabel(service, tx, container, String(label.value));
   const stated = props.map((prop) => (prop.number === ContProp.STATUS ? contStatusNow(service.pool.map, true) : prop));

@@ -11,7 +11,7 @@ import { contAcl, contChecksum, contNumber, contOwner } from '../cont_props.js';
 import type { ContGrant, ContService } from '../cont_service.js';
 import { ContKey, PATH_CONT_HANDLES, contHandlesPath } from '../layout.js';
 import { findHandle, handleEncode, handlesOf, type ContHandleRecord, type StoredHandle } from '../records.js';
-import { contCheckRedundancy, contIsMarkedUnclean } from '../redundancy.js';
+import { contCheckRedundancy, contIsUnclean } from '../redundancy.js';
 
 export interface OpenParams {
   readonly poolHandle: Uuid;
@@ -89,7 +89,7 @@ export function contGrant(service: ContService, tx: RdbTx, handle: Uuid, record:
     handle,
     capas,
     checksum: contChecksum(tx, container),
-    isUnclean: contIsMarkedUnclean(tx, container),
+    isUnclean: contIsUnclean(tx, service.pool.map, container),
     isForced: (flags & FORCE) !== 0,
   };
 }

@@ -1,5 +1,14 @@
 import { targetTag } from '@daos/cart';
-import { ComponentStatus, ObjectType, isDaosError, type DerName, type ObjectId, type PoolDomain, type PoolTarget } from '@daos/common';
+import {
+  ComponentStatus,
+  DaosError,
+  ObjectType,
+  isDaosError,
+  type DerName,
+  type ObjectId,
+  type PoolDomain,
+  type PoolTarget,
+} from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
 
 import { OBJ_OID_LIST, PAGE_ITEMS_MAX } from '../../rpc.js';
@@ -7,9 +16,8 @@ import { objectIdClassBits } from '../../key_flavours.js';
 import { clientIdOf, requestHead } from '../head.js';
 import { OPERATION_TIMEOUT_MS, callRetrying, type ObjOptions, type ShardTarget } from '../retry.js';
 
-/** Redundancy and groups in an object id, and what they are when only one target knows the object. */
-const CLASS_MASK = 0xff_ffff;
-const ONE_SHARD = 0x01_0001;
+/** A listing starts over when the pool map changes under it; a membership change takes two maps. */
+const PASSES_MAX = 8;
 const READABLE = ComponentStatus.UPIN | ComponentStatus.DRAIN;
 /** What these should hold is elsewhere, or not all here yet. */
 const INCOMPLETE = ComponentStatus.UP | ComponentStatus.DOWN;
@@ -71,28 +79,37 @@ class LostDomains {
 /**
  * All objects of a container that hold data, each once, target after target. Not a snapshot, unless at an epoch: objects made or punched
  * meanwhile may or may not appear. Targets that do not answer are left out as long as replicas of all objects are elsewhere; else the error
- * names the rank. Ids of objects with several shards are remembered until the end.
+ * names the rank. All ids are remembered until the end. DER_STALE when the pool map keeps changing.
  */
 export async function* dcObjListAll(cont: DcCont, options: ObjOptions = {}): AsyncIterable<ObjectId> {
   const seen = new Set<string>();
+  for (let pass = 0; pass < PASSES_MAX; pass++) {
+    const { version } = cont.pool.map;
+    for await (const oids of listPages(cont, options)) {
+      for (const oid of oids) {
+        const text = `${oid.hi}.${oid.lo}`;
+        if (seen.has(text) || INTERNAL_TYPES.includes(objectIdClassBits(oid) >>> 24)) continue;
+        seen.add(text);
+        yield oid;
+      }
+    }
+    // otherwise objects may have moved to targets that were passed already, or that the earlier map did not list
+    if (cont.pool.map.version === version) return;
+  }
+  throw new DaosError('STALE', `the pool map kept changing while the objects of container ${cont.label ?? cont.uuid} were listed; retry`);
+}
+
+/** One pass over the targets of the present pool map. It ends early when the map changes. */
+async function* listPages(cont: DcCont, options: ObjOptions): AsyncIterable<readonly ObjectId[]> {
   const lost = new LostDomains(cont);
-  const { targets } = cont.pool.map;
-  const isMoving = targets.some(({ status }) => (status & (INCOMPLETE | ComponentStatus.DRAIN)) !== 0);
+  const { targets, version } = cont.pool.map;
   for (const target of targets) {
     if ((target.status & READABLE) === 0 || lost.covers(target)) continue;
     let anchor: Uint8Array | undefined;
     do {
+      if (cont.pool.map.version !== version) return;
       const page = await listPage(cont, target, anchor, lost, options);
-      for (const oid of page?.oids ?? []) {
-        const classBits = objectIdClassBits(oid);
-        if (INTERNAL_TYPES.includes(classBits >>> 24)) continue;
-        if (isMoving || (classBits & CLASS_MASK) !== ONE_SHARD) {
-          const text = `${oid.hi}.${oid.lo}`;
-          if (seen.has(text)) continue;
-          seen.add(text);
-        }
-        yield oid;
-      }
+      if (page) yield page.oids;
       anchor = page?.next;
     } while (anchor);
   }

@@ -237,6 +237,11 @@ export class PoolService implements RsvcLeader {
     return this.lock.read(async () => work(await this.begin()));
   }
 
+  /** Reads committed state without waiting for a running change: for queries that I/O waits for, since a change may wait for I/O. */
+  async readCommitted<T>(work: (tx: RdbTx) => T): Promise<T> {
+    return work(await this.begin());
+  }
+
   /**
    * Runs a changing operation alone and commits what it queued, with the record of its outcome. An operation that was
    * done before is not done again: a failure is thrown again, a success goes to `replay`.

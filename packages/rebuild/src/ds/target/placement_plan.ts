@@ -50,6 +50,27 @@ export function missingShards(placement: Placement, unit: UnitOid, self: Self, {
   return missing;
 }
 
+/**
+ * The unreplicated shard that clients wrote on this target while its own was down, if it has to move on: no layout lists such a stand-in
+ * as in service, so `missingShards` finds no source. `settled`: the placement without the targets that are being filled.
+ */
+export function standInShards(placement: Placement, settled: Placement, unit: UnitOid, self: Self, { faultLevel }: Rules): MissingShard[] {
+  const { oid, shard, layoutVersion } = unit;
+  if (!isUnreplicated(unit) || readableGroup(placement, unit, { faultLevel }).length > 0) return [];
+  const [own] = settled.placeGroup(oid, shard, { faultLevel, layoutVersion, forClients: true });
+  if (!own || !isAt(own, self)) return [];
+  const wanted = placement.findRebuild(oid, placement.map.version, { faultLevel, layoutVersion, group: shard });
+  return wanted.filter(({ targetId }) => targetId !== own.targetId).map((found) => ({ ...found, sources: [own] }));
+}
+
+/** Whether this target holds a shard of an erasure-coded group of which too few are left to restore the others. */
+export function isBeyondRepair(placement: Placement, unit: UnitOid, self: Self, rules: Rules): boolean {
+  const { kind, dataCells } = objectIdClass(unit.oid);
+  if (kind !== 'ec') return false;
+  const readable = readableGroup(placement, unit, rules);
+  return readable.length < dataCells && readable.some((place) => isAt(place, self) && place.shard === unit.shard);
+}
+
 /** Where a shard can be read, of the places of its group that are in service. */
 function sourcesOf({ oid }: UnitOid, shard: number, readable: readonly ShardPlace[]): ShardPlace[] {
   const same = readable.filter((place) => place.shard === shard);

@@ -1,12 +1,15 @@
-import { DaosError, isDaosError, ComponentStatus } from '@daos/common';
+import { DaosError, isDaosError, ComponentStatus, type Uuid } from '@daos/common';
+import { dsContReportLoss } from '@daos/container/ds';
 import type { TargetXstream } from '@daos/engine';
 import { endIfBroken } from '@daos/engine';
 import { getLogger } from '@daos/gurt';
+import { Placement } from '@daos/placement';
+import { withoutReturning } from '@daos/pool/ds';
 
 import { RebuildOp, type MissingShardMessage } from '../../rpc.js';
 import { runText } from '../run_id.js';
 import { forgetMissing, mayHaveEarlierState } from './earlier_state.js';
-import { missingShards } from './placement_plan.js';
+import { isBeyondRepair, missingShards, standInShards } from './placement_plan.js';
 import { Pull } from './pull.js';
 import { reclaim } from './reclaim.js';
 import { RunContext, type RunCounts, type RunSettings } from './run_context.js';
@@ -88,18 +91,35 @@ export class TargetRun {
     const { placement, self, counts, settings } = context;
     const status = settings.map.targetOf(self.rank, self.target)?.status ?? 0;
     if ((status & (UPIN | DRAIN)) !== 0) {
+      const settled = new Placement(withoutReturning(settings.map));
+      const damaged = new Set<Uuid>();
       await scanObjects(context, async (container, { oid: unit, since }, rules) => {
         // made since, and where it belongs
         if (since > settings.epoch) return;
-        for (const missing of missingShards(placement, unit, self, rules)) {
+        if (isBeyondRepair(placement, unit, self, rules)) damaged.add(container);
+        for (const missing of [...missingShards(placement, unit, self, rules), ...standInShards(placement, settled, unit, self, rules)]) {
           counts.found++;
           await lists.add({ ...missing, container, unit });
         }
       });
+      for (const container of damaged) await this.reportLoss(container);
     }
     context.checkRunning();
     this.isScanned = true;
     lists.end();
+  }
+
+  /** Once the run has finished, the empty shards of a lost object are in service: its container must be unclean by then. */
+  private async reportLoss(container: Uuid): Promise<void> {
+    const retry = this.context.patience(['TIMEDOUT', 'UNREACH', 'HG', 'NOTLEADER']);
+    for (;;) {
+      try {
+        return await dsContReportLoss(this.xs, this.settings.pool, container);
+      } catch (error) {
+        if (isDaosError(error, 'NONEXIST')) return;
+        await retry(error);
+      }
+    }
   }
 
   private fail(error: unknown): void {

@@ -1,0 +1,101 @@
+import { ContCapability, type Epoch, type Uuid } from '@daos/common';
+import type { TargetXstream } from '@daos/engine';
+import type { DsPoolChild } from '@daos/pool/ds';
+import type { VosContainer, VosObjects } from '@daos/vos';
+
+import type { ContHistory } from '../aggregate/pool_aggregator.js';
+import type { ContGrant } from '../cont_service.js';
+import type { DsContHandle } from '../handle.js';
+import type { ContHealth } from '../redundancy.js';
+import { ContTargetOp, type ContUuids } from '../target_op.js';
+import { CachedHealth } from './cached_health.js';
+import { ReadableEpochs } from './readable_epochs.js';
+
+/** What all handles of a container share on one target. */
+export class OpenContainer {
+  readonly pool: Uuid;
+  readonly uuid: Uuid;
+  readonly health: CachedHealth;
+  readonly epochs: ReadableEpochs;
+  handles = 0;
+
+  /** `mapVersion`: not newer than the grant. `gap`: see `EpochsHost`. */
+  constructor(
+    xs: TargetXstream,
+    readonly vos: VosContainer,
+    { pool, container, isUnclean }: ContGrant,
+    { mapVersion, gap }: { readonly mapVersion: number; readonly gap: Epoch },
+  ) {
+    this.pool = pool;
+    this.uuid = container;
+    this.epochs = new ReadableEpochs(container, {
+      vos,
+      gap,
+      now: () => xs.hlc.get(),
+      fetchSnapshots: () => xs.onSystem<ContUuids, ContHistory>(ContTargetOp.HISTORY, { pool, container }),
+    });
+    this.health = new CachedHealth(
+      container,
+      { isUnclean, mapVersion },
+      {
+        fetchHealth: () => xs.onSystem<ContUuids, ContHealth>(ContTargetOp.HEALTH, { pool, container }),
+        mapAdvanced: () => this.epochs.shardsMoved(),
+      },
+    );
+  }
+}
+
+/** An open container on this target under one handle. */
+export class TargetHandle implements DsContHandle {
+  readonly canRead: boolean;
+  readonly canWrite: boolean;
+  readonly containerUuid: Uuid;
+  readonly poolUuid: Uuid;
+  readonly handle: Uuid;
+  readonly container: VosObjects;
+
+  constructor(
+    private readonly child: DsPoolChild,
+    readonly open: OpenContainer,
+    readonly grant: ContGrant,
+  ) {
+    this.canRead = (grant.capas & ContCapability.READ_DATA) !== 0;
+    this.canWrite = (grant.capas & ContCapability.WRITE_DATA) !== 0;
+    this.containerUuid = grant.container;
+    this.poolUuid = grant.pool;
+    this.handle = grant.handle;
+    this.container = open.vos;
+  }
+
+  get poolMapVersion(): number {
+    return this.child.mapVersion;
+  }
+
+  get isPoolReadOnly(): boolean {
+    return this.child.props.isReadOnly;
+  }
+
+  get isRefused(): boolean {
+    return this.open.health.isUnclean && !this.grant.isForced;
+  }
+
+  get uncleanSince(): number | undefined {
+    const { health } = this.open;
+    return health.isUnclean ? health.healthyVersion : undefined;
+  }
+
+  get checksum(): ContGrant['checksum'] {
+    return this.grant.checksum;
+  }
+
+  prepare(mapVersion: number, epoch: Epoch | undefined): Promise<void> | undefined {
+    const { health, epochs } = this.open;
+    const verifying = health.verify(mapVersion);
+    if (epoch === undefined) return verifying;
+    return verifying ? verifying.then(() => epochs.prepare(epoch)) : epochs.prepare(epoch);
+  }
+
+  checkEpoch(epoch: Epoch): void {
+    this.open.epochs.check(epoch);
+  }
+}
