@@ -4,6 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
+import { until } from '@daos/gurt/testing';
+
 import { WORKSPACE, type CommandResult } from './commands.js';
 
 const SYSTEMCTL = join(WORKSPACE, 'tests/src/systemctl.sh');
@@ -103,7 +105,7 @@ export class Machines {
   /** Ends all that runs there. */
   async remove(): Promise<void> {
     this.holder.kill('SIGKILL');
-    while (this.holder.exitCode === null && this.holder.signalCode === null) await sleep(20);
+    await until(() => this.holder.exitCode !== null || this.holder.signalCode !== null, 20);
     // The kernel takes the mounts down after the last process.
     rmSync(this.folder, { recursive: true, force: true, maxRetries: 20, retryDelay: 100 });
   }

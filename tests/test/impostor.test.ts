@@ -3,6 +3,7 @@ import { join } from 'node:path';
 
 import { cartClient, PrimaryGroup, type CartContext } from '@daos/cart';
 import { daosInit } from '@daos/client';
+import { until } from '@daos/gurt/testing';
 import { MGMT_POOL_LIST, MGMT_TGT_DESTROY } from '@daos/mgmt/rpc';
 import { POOL_PROP_GET } from '@daos/pool/rpc';
 import { UUID_NIL } from '@daos/common';
@@ -46,7 +47,7 @@ describe('a program that says that it is an engine', () => {
     await expect(impostor.call(TO, POOL_PROP_GET, ask)).rejects.toThrow(refused);
     const log = join(temp.system.folder.logDir, 'daos_server.log');
     const event = /RAS id: \[engine_impostor\].*rejected .*it claims to be rank 1/;
-    while (!event.test(await readFile(log, 'utf8'))) await new Promise((resolve) => setTimeout(resolve, 50));
+    await until(async () => event.test(await readFile(log, 'utf8')), 50);
     expect(JSON.parse((await temp.dmg(['pool', 'query', 'tank', '--json'])).stdout)).toMatchObject({ status: 0 });
   }, 30_000);
 

@@ -7,6 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { daosInit, type Container } from '@daos/client';
 import type { ObjectId } from '@daos/common';
+import { until } from '@daos/gurt/testing';
 import { LocalSystem } from '@daos/local-app';
 
 import { WORKSPACE, runCommand } from '../src/index.js';
@@ -57,7 +58,7 @@ class Writers {
   /** Resolves when each of them has written so many more. */
   async progress(count = 50): Promise<void> {
     const before = [...this.acknowledged];
-    while (this.acknowledged.some((now, writer) => now < (before[writer] ?? 0) + count)) await sleep(50);
+    await until(() => !this.acknowledged.some((now, writer) => now < (before[writer] ?? 0) + count), 50);
   }
 
   /** Ends them, and looks whether everything is there that was acknowledged. */
@@ -155,7 +156,7 @@ class MixedSystem extends LocalSystem {
           await system.change(server, checkout);
           await writers.progress();
         }
-        while ((await system.provingEngines()) < 3) await sleep(500);
+        await until(async () => (await system.provingEngines()) >= 3, 500);
         await writers.progress();
         await writers.finish();
       },

@@ -8,6 +8,7 @@ import { promisify } from 'node:util';
 import { DaosError, uuidGenerate } from '@daos/common';
 import { ControlLog, Fault, clientFaults } from '@daos/control';
 import { DrpcModule, MgmtMethod, drpcCall } from '@daos/drpc';
+import { until } from '@daos/gurt/testing';
 import type { PoolEvictReq } from '@daos/proto/mgmt/pool';
 import { GetAttachInfoReq, GetAttachInfoResp, PoolMonitorReq } from '@daos/proto/mgmt/svc';
 import { verifyIdentity, credentialDecode } from '@daos/security/credential';
@@ -183,7 +184,7 @@ describe('pool handles', () => {
     const child = spawn(process.execPath, ['--input-type=module', '-e', code], { stdio: ['ignore', 'pipe', 'inherit'] });
     await once(child.stdout, 'data');
     child.kill('SIGKILL');
-    while (evictions().length === 0) await new Promise((resolve) => setTimeout(resolve, 50));
+    await until(() => evictions().length > 0, 50);
     expect(evictions()).toMatchObject([{ id: POOL, handles: [first, second] }]);
   });
 

@@ -1,4 +1,5 @@
 import { ControlClient } from '@daos/control';
+import { until } from '@daos/gurt/testing';
 import { GetAttachInfoResp } from '@daos/proto/mgmt/svc';
 
 import { AttachInfoCache } from '../src/attach_info.js';
@@ -20,7 +21,7 @@ describe('cached attach info', () => {
     servers.info = GetAttachInfoResp.fromPartial({ ...servers.info, rankUris: [{ ...old, uri: moved }], dataVersion: 1n });
     nowMs += 60_000;
     expect(await uri()).toBe(old?.uri);
-    while ((await uri()) !== moved) await new Promise((resolve) => setTimeout(resolve, 10));
+    await until(async () => (await uri()) === moved);
     expect(servers.calls).toHaveLength(2);
   });
 });

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 
 import { DaosError } from '@daos/common';
 import { configureLogging } from '@daos/gurt';
+import { until } from '@daos/gurt/testing';
 
 import { FrameFlag, FrameType } from '../src/wire/frame.js';
 import { cartClient, defineOneWayRpc, defineRpc, f, INLINE_BYTES_MAX, serve, type CartContext } from '../src/index.js';
@@ -30,11 +31,6 @@ const FIRST = defineRpc({
   reply: {},
   features: { queueFront: true },
 });
-
-async function until(condition: () => boolean): Promise<void> {
-  for (let i = 0; i < 1000 && !condition(); i++) await new Promise((resolve) => setTimeout(resolve, 5));
-  expect(condition()).toBe(true);
-}
 
 /** What is logged while `run` runs. */
 async function logged(run: () => Promise<void>): Promise<string> {

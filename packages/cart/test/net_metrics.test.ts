@@ -1,4 +1,5 @@
 import { telemetry } from '@daos/gurt';
+import { until } from '@daos/gurt/testing';
 
 import { cartClient, defineRpc, type CartContext } from '../src/index.js';
 import type { ServerConnection } from '../src/connection/server_connection.js';
@@ -7,11 +8,6 @@ import { clientOf, ECHO, FAIL, SLEEP, startServer, SUM } from './helpers.js';
 /** Of what is known elsewhere, and asked for when metrics are read. */
 function read(name: string, tag = 0): number {
   return telemetry.snapshot(`net/ofi+tcp/hg/${name}/ctx_${tag}`)[0]?.value ?? -1;
-}
-
-async function until(condition: () => boolean): Promise<void> {
-  for (let i = 0; i < 1000 && !condition(); i++) await new Promise((resolve) => setTimeout(resolve, 5));
-  expect(condition()).toBe(true);
 }
 
 /** Answers when its connection is gone. */
@@ -58,7 +54,7 @@ describe('the metrics of a context', () => {
     short.setGroup([{ rank: 0, uri: `ofi+tcp://127.0.0.1:${server.port - SERVER_TAG}` }]);
     server.handle(OUTLAST, async (request) => {
       const { connection } = request as unknown as { readonly connection: ServerConnection };
-      while (!connection.isClosed) await new Promise((resolve) => setTimeout(resolve, 5));
+      await until(() => connection.isClosed, 5);
       return { output: {} };
     });
     const lost = expect(short.call(to, OUTLAST, {})).rejects.toMatchObject({ der: 'CANCELED' });

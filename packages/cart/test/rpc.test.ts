@@ -3,6 +3,7 @@ import { createServer } from 'node:net';
 import { promisify } from 'node:util';
 
 import { Hlc, unixMsToHlc } from '@daos/common';
+import { until } from '@daos/gurt/testing';
 
 import { BULK_BUDGET_BYTES, BULK_PIECE_BYTES } from '../src/limits.js';
 import { cartClient, cartListen, INLINE_BYTES_MAX, type CartContext } from '../src/index.js';
@@ -240,7 +241,7 @@ describe('a connection', () => {
     const server = await startServer();
     const client = clientOf(server);
     const slow = client.call(TO, SLEEP, { ms: 100 });
-    while (server.serving === 0) await new Promise((resolve) => setTimeout(resolve, 1));
+    await until(() => server.serving !== 0, 1);
     const drained = server.drain(2000);
     await expect(client.call(TO, ECHO, { text: '', replyBytes: 0 })).rejects.toMatchObject({ der: 'UNREACH' });
     expect(await drained).toBe(true);
@@ -253,7 +254,7 @@ describe('a connection', () => {
     const other = await startServer();
     const caller = clientOf(other);
     const cut = expect(caller.call(TO, SLEEP, { ms: 10_000 })).rejects.toMatchObject({ der: 'HG' });
-    while (other.serving === 0) await new Promise((resolve) => setTimeout(resolve, 5));
+    await until(() => other.serving !== 0, 5);
     const drained = other.drain(60_000);
     await other.close();
     await drained;
@@ -329,7 +330,7 @@ describe('bulk data', () => {
     await Promise.all(clients.map((client) => client.close()));
     await Promise.all(calls);
     // the test's own limit ends it when they keep something
-    while (server.bulkBytes > 0 || server.serving > 0) await new Promise((resolve) => setTimeout(resolve, 10));
+    await until(() => server.bulkBytes === 0 && server.serving === 0);
     await server.close();
   });
 

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { DaosError, IodType, uuidGenerate, type Epoch, type Uuid } from '@daos/common';
 import { ReqType, XstreamScheduler } from '@daos/engine';
 import { telemetry } from '@daos/gurt';
+import { until } from '@daos/gurt/testing';
 import type { ReclaimMode } from '@daos/pool/ds';
 import { DtxHandle, vosPoolCreate, vosPoolOpen, type VosContainer, type VosPool } from '@daos/vos';
 
@@ -237,10 +238,6 @@ describe('aggregation of a pool on one target', () => {
   });
 
   const freeShare = (): number => vos.query().scm.freeBytes / vos.query().scm.totalBytes;
-  const until = async (isReached: () => boolean): Promise<void> => {
-    for (let tries = 0; tries < 100 && !isReached(); tries++) await new Promise((resolve) => setTimeout(resolve, 100));
-    expect(isReached()).toBe(true);
-  };
   /** Overwrites one value until no more than a share of the space is free. Returns the next epoch. */
   async function fill(share: number, from: Epoch, shard = 0): Promise<Epoch> {
     const big = { ...IODS[0], akey: Buffer.from('a'), type: IodType.SINGLE, size: 3000, recxs: [] };

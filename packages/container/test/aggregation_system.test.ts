@@ -1,6 +1,7 @@
 import { EPOCH_MAX, PoolProp } from '@daos/common';
 import { dcContCreate, dcContCreateSnapshot, dcContDestroySnapshot, dcContOpen } from '@daos/container/dc';
 import { ContOpenFlag } from '@daos/container/rpc';
+import { until } from '@daos/gurt/testing';
 import { dsPoolSvcSetProp, type PoolTargetProps } from '@daos/pool/ds';
 import type { VosPoolInfo } from '@daos/vos';
 
@@ -66,11 +67,3 @@ describe('space of a pool on an engine', () => {
     await pool.disconnect();
   }, 120_000);
 });
-
-async function until(condition: () => Promise<boolean>): Promise<void> {
-  const deadline = performance.now() + 120_000;
-  while (!(await condition())) {
-    if (performance.now() > deadline) throw new Error('it did not come true within two minutes');
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-}

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 
 import { ChecksumType, IodType, iodChecksums, uuidGenerate, type Uuid } from '@daos/common';
 import { ReqType, XstreamScheduler } from '@daos/engine';
+import { until } from '@daos/gurt/testing';
 import { ScrubMode, vosPoolCreate, vosPoolOpen, type ScrubSettings, type VosPool } from '@daos/vos';
 
 import type { ContHistory } from '../src/ds/aggregate/pool_aggregator.js';
@@ -131,11 +132,3 @@ describe('the scrubber of one pool', () => {
     await scrub.stop();
   });
 });
-
-async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
-  const deadline = performance.now() + 120_000;
-  while (!(await condition())) {
-    if (performance.now() > deadline) throw new Error('it did not come true within two minutes');
-    await new Promise((resolve) => setTimeout(resolve, 5));
-  }
-}

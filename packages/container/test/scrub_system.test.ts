@@ -5,6 +5,7 @@ import { ContProp, EPOCH_MAX, PoolProp } from '@daos/common';
 import { dcContCreate, dcContDestroy, dcContOpen } from '@daos/container/dc';
 import { ContOpenFlag } from '@daos/container/rpc';
 import type { MetricSnapshot } from '@daos/gurt';
+import { until } from '@daos/gurt/testing';
 import { dsPoolSvcSetProp } from '@daos/pool/ds';
 import { ClusterEventReq } from '@daos/proto/shared/event';
 
@@ -65,12 +66,4 @@ function damage(shard: string): void {
   expect(from).toBeGreaterThan(0);
   data[from + 100] = 0;
   writeFileSync(path, data);
-}
-
-async function until(condition: () => Promise<boolean>): Promise<void> {
-  const deadline = performance.now() + 120_000;
-  while (!(await condition())) {
-    if (performance.now() > deadline) throw new Error('it did not come true within two minutes');
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
 }

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { DaosError } from '@daos/common';
+import { until } from '@daos/gurt/testing';
 import { SeqPacketServer, SeqPacketSocket } from '@daos/native';
 
 import { FrameAssembler, frameSplit, MESSAGE_BYTES_MAX } from '../src/frame.js';
@@ -114,7 +115,7 @@ describe('a dRPC call', () => {
     client.close();
     expect(await call).toMatchObject({ der: 'CANCELED' });
     answer(BYTES);
-    while (server.sessionCount > 0) await new Promise((resolve) => setTimeout(resolve, 5));
+    await until(() => server.sessionCount === 0, 5);
   });
 
   it('sends a header and a marshalled call with its module, method, sequence from 0, and body', async () => {
@@ -314,9 +315,9 @@ describe('sessions', () => {
     }
     const client = await DrpcClient.connect(path);
     await client.call(0, 1, BYTES);
-    while (server.sessionCount > 1) await new Promise((resolve) => setTimeout(resolve, 5));
+    await until(() => server.sessionCount <= 1, 5);
     client.close();
-    while (server.sessionCount > 0) await new Promise((resolve) => setTimeout(resolve, 5));
+    await until(() => server.sessionCount === 0, 5);
   });
 
   it('answer FAILED_MARSHAL when a handler returns more than a message takes', async () => {

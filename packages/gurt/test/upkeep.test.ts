@@ -1,4 +1,5 @@
 import { Upkeep } from '../src/index.js';
+import { until } from '../src/testing/index.js';
 
 const RETRY_MS = 20;
 
@@ -68,5 +69,5 @@ function fail(reason: unknown): never {
 }
 
 async function idle(upkeep: Upkeep): Promise<void> {
-  while (!upkeep.isIdle) await new Promise((resolve) => setTimeout(resolve, 1));
+  await until(() => upkeep.isIdle, 1);
 }

@@ -10,6 +10,7 @@ import {
   type Epoch,
   type ObjectId,
 } from '@daos/common';
+import { until } from '@daos/gurt/testing';
 
 import {
   OBJ_REPLICATED_PUNCH_DKEYS,
@@ -108,7 +109,7 @@ describe('a modification of an object with three replicas', () => {
     }
   }
   async function allDecided(): Promise<void> {
-    while (REPLICAS.some((no) => system.at(no).container.query().dtxActive > 0)) await new Promise((resolve) => setTimeout(resolve, 10));
+    await until(() => !REPLICAS.some((no) => system.at(no).container.query().dtxActive > 0));
   }
   const everywhere = (key: string): Promise<string[]> => Promise.all(REPLICAS.map((no) => read(no, key)));
   /** Calls of this name to a replica fail; the result counts them. */

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 
+import { until } from '@daos/gurt/testing';
 import type { DcPool } from '@daos/pool/dc';
 import type { PoolSvcTarget } from '@daos/pool/ds';
 
@@ -56,6 +57,6 @@ describe('a pool whose service leader is killed', () => {
     const database = join(cluster.dir, `rank${killed}`, pool.poolUuid, 'rdb-pool');
     expect(existsSync(database)).toBe(true);
     await cluster.restartRank(killed);
-    while (existsSync(database)) await new Promise((resolve) => setTimeout(resolve, 100));
+    await until(() => !existsSync(database), 100);
   }, 60_000);
 });

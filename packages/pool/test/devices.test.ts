@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { DeviceRole, SmdDb, deviceFolderRead, smdDevGetByTgt } from '@daos/bio';
 import { uuidGenerate } from '@daos/common';
 import { startEngine, type RunningEngine } from '@daos/engine';
+import { until } from '@daos/gurt/testing';
 import { dsPoolTgtCreate } from '@daos/pool/ds';
 import { ClusterEventReq } from '@daos/proto/shared/event';
 
@@ -110,11 +111,3 @@ describe('the device under the data files of an engine', () => {
     ).rejects.toMatchObject({ der: 'NVME_IO' });
   }, 30_000);
 });
-
-async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
-  const deadline = performance.now() + 120_000;
-  while (!(await condition())) {
-    if (performance.now() > deadline) throw new Error('it did not come true within two minutes');
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
-}

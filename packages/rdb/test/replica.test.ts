@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 
 import { DaosError, uuidGenerate } from '@daos/common';
+import { until } from '@daos/gurt/testing';
 import { RdbReplica, RDB_ROOT, rdbIntegerKey, rdbIntegerOf, rdbStringKey } from '@daos/rdb';
 
 import { createReplica, reopenReplica, startReplica, testDb, type TestDb } from './helpers.js';
@@ -65,7 +66,7 @@ describe('RDB replica', () => {
     tx.update(RDB_ROOT, key('a'), Buffer.from('1'));
     rdb.resign(rdb.term);
     await expect(tx.commit()).rejects.toMatchObject({ der: 'NOTLEADER' });
-    while (!rdb.isLeader) await new Promise((resolve) => setTimeout(resolve, 10));
+    await until(() => rdb.isLeader);
     expect((await rdb.begin()).lookup(RDB_ROOT, key('a'))).toBeUndefined();
     await rdb.stop();
   });

@@ -7,6 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { daosInit, type Pool } from '@daos/client';
 import { isDaosError } from '@daos/common';
+import { until } from '@daos/gurt/testing';
 import { LocalSystem } from '@daos/local-app';
 
 import { TempSystem, WORKSPACE, runCommand } from '../../src/index.js';
@@ -96,7 +97,7 @@ describe('a system started here', () => {
       await using pool = await daos.poolConnect('tank');
       return pool.uuid;
     };
-    while (temp.system.agentPid === pid || (await connect().catch(() => undefined)) === undefined) await sleep(100);
+    await until(async () => temp.system.agentPid !== pid && (await connect().catch(() => undefined)) !== undefined, 100);
     expect(died).toBeUndefined();
   });
 
@@ -142,7 +143,7 @@ describe('npm start in the foreground', () => {
     try {
       const started = system.start();
       started.catch(() => undefined);
-      while (!steps.some((step) => step.startsWith('waiting'))) await sleep(50);
+      await until(() => steps.some((step) => step.startsWith('waiting')), 50);
       // without it the engines have more than a minute
       const cancelled = Date.now();
       system.cancelStart();

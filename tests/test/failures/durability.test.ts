@@ -1,7 +1,7 @@
 import { daosInit, type KvObject } from '@daos/client';
 import { ControlClient, loadControlConfig, systemQuery, systemStart } from '@daos/control';
 import { seededRandom } from '@daos/gurt';
-import { seedsOf } from '@daos/gurt/testing';
+import { seedsOf, until } from '@daos/gurt/testing';
 
 import { TempSystem } from '../../src/index.js';
 
@@ -68,7 +68,7 @@ describe('SIGKILL of the engine under load', () => {
         for (let round = 0; round < KILL_POINTS; round++) {
           const writer = new Writer(kv, round);
           const done = writer.start();
-          await waitFor(() => Promise.resolve(writer.acknowledged.size > 0), 30_000);
+          await until(() => writer.acknowledged.size > 0);
           await sleep(random.below(400));
           const [pid] = temp.system.enginePids();
           if (pid === undefined) throw new Error('no engine runs');
@@ -104,22 +104,14 @@ describe('SIGKILL of the engine under load', () => {
  */
 async function restartRank(temp: TempSystem, killedPid: number): Promise<void> {
   const admin = new ControlClient(await loadControlConfig(temp.system.controlConfig));
-  await waitFor(async () => {
+  await until(async () => {
     if (temp.system.enginePids().some((pid) => pid !== killedPid)) return true;
     if ((await systemQuery(admin)).members.some(({ state }) => state === 'errored')) await systemStart(admin);
     return false;
-  }, 30_000);
+  }, 20);
   admin.close();
 }
 
 function sleep(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
-}
-
-async function waitFor(condition: () => Promise<boolean>, timeoutMs: number): Promise<void> {
-  const deadline = Date.now() + timeoutMs;
-  while (!(await condition())) {
-    if (Date.now() > deadline) throw new Error(`condition not met within ${timeoutMs} ms`);
-    await sleep(20);
-  }
 }

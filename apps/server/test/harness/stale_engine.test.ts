@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { ControlLog } from '@daos/control';
 import { identifyProcess, processState, type ProcessIdentity } from '@daos/gurt';
-import { startEndingProcess } from '@daos/gurt/testing';
+import { startEndingProcess, until } from '@daos/gurt/testing';
 
 import { clearStaleEngine } from '../../src/harness/engine_process.js';
 import { ServerLock } from '../../src/server_lock.js';
@@ -26,7 +26,7 @@ async function orphan(word: string): Promise<ProcessIdentity> {
   child = spawn(process.execPath, ['-e', 'setInterval(() => {}, 1000)', word], { stdio: 'ignore' });
   await new Promise((resolve) => child?.once('spawn', resolve));
   // the kernel tells of the start some microseconds before the command line can be read
-  while (!readFileSync(`/proc/${child.pid}/cmdline`, 'utf8').includes(word)) await sleep(1);
+  await until(() => readFileSync(`/proc/${child?.pid}/cmdline`, 'utf8').includes(word), 1);
   const identity = identifyProcess(child.pid ?? 0);
   if (!identity) throw new Error('the child is gone');
   return identity;

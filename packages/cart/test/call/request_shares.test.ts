@@ -1,3 +1,5 @@
+import { until } from '@daos/gurt/testing';
+
 import { defineRpc, f, type CartContext } from '../../src/index.js';
 import { INBOUND_BYTES_MAX, INLINE_BYTES_MAX } from '../../src/limits.js';
 import { clientOf, startServer, SUM } from '../helpers.js';
@@ -52,7 +54,7 @@ describe('requests of engines', () => {
     const data = [Buffer.alloc(INLINE_BYTES_MAX)];
     const count = INBOUND_BYTES_MAX / INLINE_BYTES_MAX + 100;
     const held = Array.from({ length: count }, () => client.call({ rank: 0, tag: 0 }, HOLD, {}, { data }));
-    while (one.inboundBytes < INBOUND_BYTES_MAX) await new Promise((resolve) => setTimeout(resolve, 5));
+    await until(() => one.inboundBytes >= INBOUND_BYTES_MAX, 5);
     const late = clientOf(one).call({ rank: 0, tag: 0 }, SUM, {}, { timeoutMs: 200 });
     await expect(late).rejects.toMatchObject({ der: 'TIMEDOUT' });
     const { output } = await two.call({ rank: 0, tag: 0 }, SUM, {}, { data: [Buffer.alloc(1000, 1)], timeoutMs: TIMEOUT_MS });

@@ -1,5 +1,7 @@
 import { createServer } from 'node:net';
 
+import { until } from '@daos/gurt/testing';
+
 import { unixName, uriOf } from '../../src/connection/address.js';
 import { FrameType } from '../../src/wire/frame.js';
 import { HELLO_REPLY } from '../../src/wire/hello.js';
@@ -38,11 +40,6 @@ describe('a quota of calls', () => {
     for (const end of finish) end();
     await server.close();
   });
-
-  async function until(condition: () => boolean): Promise<void> {
-    for (let i = 0; i < 1000 && !condition(); i++) await new Promise((resolve) => setTimeout(resolve, 5));
-    expect(condition()).toBe(true);
-  }
 
   /** Lets handlers end one by one until all calls are through. */
   async function finishAll(calls: Promise<unknown>[]): Promise<void> {

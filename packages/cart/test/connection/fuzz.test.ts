@@ -2,7 +2,7 @@ import { createServer, type Server } from 'node:net';
 
 import { DaosError, isDaosError } from '@daos/common';
 import { seededRandom, type Random } from '@daos/gurt';
-import { seedsOf } from '@daos/gurt/testing';
+import { seedsOf, until } from '@daos/gurt/testing';
 import { mutate } from '@daos/simulation';
 
 import { BodyReader } from '../../src/wire/body_reader.js';
@@ -189,7 +189,7 @@ describe('a server', () => {
         for (let i = 0; i < CONNECTIONS; i++) await misbehave(random);
       };
       expect(await callDuring(attack())).toBeGreaterThan(CONNECTIONS / 10);
-      while (server.serving > 0) await new Promise((resolve) => setTimeout(resolve, 5));
+      await until(() => server.serving === 0, 5);
       expect({ bulk: server.bulkBytes, inbound: server.inboundBytes }).toEqual({ bulk: 0, inbound: 0 });
     },
     TIMEOUT_MS,

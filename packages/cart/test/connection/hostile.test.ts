@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { configureLogging, seededRandom } from '@daos/gurt';
-import { seedsOf } from '@daos/gurt/testing';
+import { seedsOf, until } from '@daos/gurt/testing';
 
 import { DEADLINE_GRACE_MS, wireTime } from '../../src/wire/deadline.js';
 import { FrameType, HEADER_BYTES, WIRE_VERSION, WIRE_VERSION_MIN } from '../../src/wire/frame.js';
@@ -235,7 +235,7 @@ describe('a server', () => {
     expect(served).toBeLessThan(50);
     peer.socket.removeAllListeners('data');
     peer.socket.resume();
-    while (served < 200) await new Promise((resolve) => setTimeout(resolve, 5));
+    await until(() => served >= 200, 5);
     peer.close();
     await busy.close();
   }, 30_000);

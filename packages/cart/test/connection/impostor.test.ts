@@ -1,6 +1,7 @@
 import { createServer, type AddressInfo, type Socket } from 'node:net';
 
 import { Hlc } from '@daos/common';
+import { until } from '@daos/gurt/testing';
 
 import { cartClient, cartListen, defineOneWayRpc, defineRpc, f, SECRET_BYTES, type CartContext, type Impostor } from '../../src/index.js';
 import { PrimaryGroup } from '../../src/group/primary_group.js';
@@ -190,7 +191,7 @@ async function hear(server: CartContext) {
   const engine = claimant(server, 1, SECRET);
   engine.setGroup([{ rank: 0, uri: `ofi+tcp://127.0.0.1:${(relay.address() as AddressInfo).port}` }]);
   const call = engine.call(TO, ECHO, HELLO).catch(() => undefined);
-  while (parts.length < 3) await new Promise((resolve) => setTimeout(resolve, 5));
+  await until(() => parts.length >= 3, 5);
   const [hello, proof] = parts;
   const peer = toServer!;
   // the answer to the call

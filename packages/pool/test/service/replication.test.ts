@@ -1,4 +1,5 @@
 import { PoolProp } from '@daos/common';
+import { until } from '@daos/gurt/testing';
 import type { DcPool } from '@daos/pool/dc';
 import {
   POOL_SYSTEM,
@@ -35,7 +36,7 @@ describe('the service of a pool on three engines', () => {
   const query = () => dsPoolSvcQuery(xs(), pool, 0);
   const setFactor = (value: bigint) => dsPoolSvcSetProp(xs(), pool, [{ number: PoolProp.SVC_REDUN_FAC, value }]);
   async function replicas(count: number): Promise<void> {
-    while ((await query()).serviceRanks.length !== count) await new Promise((resolve) => setTimeout(resolve, 20));
+    await until(async () => (await query()).serviceRanks.length === count, 20);
   }
   const fail = (id: number) => faults.setFailLoc(id | FailMode.ONCE);
 

@@ -107,7 +107,7 @@ describe('four engines', () => {
         .services.lookup(engines.pool)
         .leader.map.targets.filter((target) => target.rank === rank)
         .map(({ status }) => status);
-    while (!statesOf(2).includes(ComponentStatus.DOWN)) await new Promise((resolve) => setTimeout(resolve, 50));
+    await until(() => statesOf(2).includes(ComponentStatus.DOWN), 50);
     expect([0, 1].flatMap(statesOf)).toEqual([ComponentStatus.UPIN, ComponentStatus.UPIN]);
   }, 180_000);
 

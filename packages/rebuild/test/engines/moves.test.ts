@@ -14,6 +14,7 @@ import {
 } from '@daos/common';
 import { dcContClose, dcContCreate, dcContCreateSnapshot, dcContDestroy, dcContList, dcContOpen, type DcCont } from '@daos/container/dc';
 import { ContOpenFlag } from '@daos/container/rpc';
+import { until } from '@daos/gurt/testing';
 import { dcObjFetch, dcObjOpen, dcObjPunch, dcObjPunchAkeys, dcObjPunchDkey, dcObjUpdate, type DcObject } from '@daos/object/dc';
 import { Placement } from '@daos/placement';
 import type { DcPool } from '@daos/pool/dc';
@@ -233,7 +234,7 @@ describe('data that moves while clients write', () => {
         await engines.run(RebuildOp.RECLAIM, version, [1, 4]);
       });
       await dcObjPunch(gone);
-      while ((await holdersOf(gone, [0, 2, 3])).length > 0) await new Promise((resolve) => setTimeout(resolve, 100));
+      await until(async () => (await holdersOf(gone, [0, 2, 3])).length === 0, 100);
       expect(await holdersOf(gone, [1])).toEqual([1]);
       await engines.call(1, REBUILD_DISCARD, { pool: engines.pool, targets: [0], spared: [], keepsReplicas: true });
       const kept = await engines.objects(1, 0, container);

@@ -1,6 +1,7 @@
 import { BioFile } from '@daos/bio';
 import { FaultyIo, MemoryIo } from '@daos/bio/testing';
 import { DaosError } from '@daos/common';
+import { until } from '@daos/gurt/testing';
 
 import { IndexSpace } from '../../src/space.js';
 import { poolOpen } from '../../src/shard/open_shards.js';
@@ -100,7 +101,7 @@ describe('an update whose data the file does not take', () => {
     } finally {
       disarm();
     }
-    while (test.pool.store.umem.shortage) await new Promise((resolve) => setTimeout(resolve, 20));
+    await until(() => !test.pool.store.umem.shortage, 20);
     expect([meanwhile, await read('d')]).toEqual([value.toString(), value.toString()]);
   });
 
@@ -147,7 +148,7 @@ describe('a large update', () => {
     } finally {
       disarm();
     }
-    while (test.pool.store.umem.shortage) await new Promise((resolve) => setTimeout(resolve, 20));
+    await until(() => !test.pool.store.umem.shortage, 20);
     expect([meanwhile, await read('d')]).toEqual([LARGE.toString(), LARGE.toString()]);
     expect(test.pool.store.data.pendingBytes).toBe(0);
   });

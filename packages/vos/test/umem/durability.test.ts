@@ -1,4 +1,5 @@
 import { DaosError } from '@daos/common';
+import { until } from '@daos/gurt/testing';
 
 import { turn } from './faulty_disk.js';
 import { DATA, TestUmem } from './umem_fixture.js';
@@ -157,7 +158,7 @@ describe('recovery of data writes', () => {
     test = await TestUmem.create();
     const log = holdLogWrites();
     const written = async (count: number): Promise<void> => {
-      while (log.count() < count) await new Promise((resolve) => setTimeout(resolve, 5));
+      await until(() => log.count() >= count, 5);
       log.release(count - 1);
       await turns(10);
     };
