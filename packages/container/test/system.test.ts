@@ -15,6 +15,7 @@ import {
   dcContSetProps,
 } from '@daos/container/dc';
 import { ContOpenFlag, ContStatusFlag } from '@daos/container/rpc';
+import { until } from '@daos/gurt/testing';
 import {
   dsPoolQueryTargets,
   dsPoolSvcCreate,
@@ -228,7 +229,7 @@ describe('pools and containers on two engines', () => {
     };
     expect([await left(0), await left(1)]).toEqual([0, 2]);
     await system.restart(0);
-    while ((await left(1)) > 0) await new Promise((resolve) => setTimeout(resolve, 50));
+    await until(async () => (await left(1)) === 0, 50);
     await pool.disconnect();
   }, 30_000);
 
@@ -240,7 +241,7 @@ describe('pools and containers on two engines', () => {
       ((await lookup(0, cont.handle)) as { isRefused: boolean }[]).every((handle) => handle.isRefused);
     expect(await isRefused()).toBe(false);
     await dsPoolSvcExclude(system.engine(0).xs, system.svc, [{ rank: 1 }]);
-    while (!(await isRefused())) await new Promise((resolve) => setTimeout(resolve, 50));
+    await until(() => isRefused(), 50);
     await expect(dcContOpen(pool, 'lossy')).rejects.toMatchObject({ der: 'RF' });
     const value = contStatusPack({ healthy: true, flags: ContStatusFlag.ACCEPT_LOSS, mapVersion: 0 });
     await dcContSetProps(cont, [{ number: ContProp.STATUS, value }]);

@@ -29,7 +29,10 @@ const VERSIONS: Readonly<Record<number, Readonly<Record<string, ModuleVersion>>>
   },
 };
 
-/** RPC version of a module under a system protocol. DER_PROTO for an unknown protocol, DER_INVAL for an unknown module. */
+/**
+ * RPC version of a module under a system protocol. DER_PROTO for an unknown protocol, DER_INVAL for an unknown module.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function moduleVersion(protocol: number, moduleId: number): number {
   const modules = VERSIONS[protocol];
   if (!modules) throw new DaosError('PROTO', `unsupported system protocol ${protocol}; this engine uses ${SYSTEM_PROTOCOL}`);
@@ -54,7 +57,10 @@ export function checkModule({ name, id, version }: { readonly name: string; read
   );
 }
 
-/** An engine's version in 32 bits: major, minor, patch and system protocol, 8 bits each. */
+/**
+ * An engine's version in 32 bits: major, minor, patch and system protocol, 8 bits each.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function packEngineVersion(major: number, minor: number, patch: number, protocol = SYSTEM_PROTOCOL): number {
   return ((major << 24) | (minor << 16) | (patch << 8) | protocol) >>> 0;
 }

@@ -18,7 +18,10 @@ export interface LayoutJson {
   readonly shards: readonly { readonly replicas: readonly { readonly rank: number; readonly target: number }[] }[];
 }
 
-/** What of a layout is shown: empty slots are left out. Throws DER_INVAL when the id names no class. */
+/**
+ * What of a layout is shown: empty slots are left out. Throws DER_INVAL when the id names no class.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function layoutSummary(oid: ObjectId, layout: ObjectLayout): LayoutSummary {
   const groups = Array.from({ length: layout.groupCount }, (_, group) =>
     layoutGroup(layout, group)
@@ -52,6 +55,7 @@ export function layoutJson({ oid, version, className, groups }: LayoutSummary): 
  * A layout on one line per group, for tests and bug reports; nothing is lost. A shard is
  * `SHARD@RANK:TARGET(ID)fFAILSEQ` and then `*` when it is being rebuilt, `+` when its target returns or is new; an
  * empty slot is `-`.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
  */
 export function layoutFormat(oid: ObjectId, layout: ObjectLayout): string {
   const { version, groupCount, groupSize, classGroupSize, peers } = layout;
@@ -65,7 +69,10 @@ function shardText({ shard, rank, target, targetId, failSeq, rebuilding, reinteg
   return `${shard}@${rank}:${target}(${targetId})f${failSeq}${rebuilding ? '*' : ''}${reintegrating ? '+' : ''}`;
 }
 
-/** Reads `layoutFormat`'s text. Throws DER_INVAL when it is anything else. */
+/**
+ * Reads `layoutFormat`'s text. Throws DER_INVAL when it is anything else.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function layoutParse(text: string): { oid: ObjectId; layout: ObjectLayout } {
   const [head = '', ...lines] = text.replace(/\n$/, '').split('\n');
   const match = /^(\S+) v(\d+) groups (\d+) of (\d+)\/(\d+) peers (\d+)$/.exec(head);

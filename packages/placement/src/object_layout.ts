@@ -49,6 +49,7 @@ export function layoutGroup(layout: ObjectLayout, group: number): readonly Shard
 /**
  * Whether a layout keeps a shard on a target, given as rank and index. With `ignoreRebuilding`, a shard that is only
  * being filled there does not count.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
  */
 export function layoutContains(layout: ObjectLayout, rank: number, target: number, shard: number, ignoreRebuilding = false): boolean {
   return layout.shards.some(

@@ -9,7 +9,10 @@ export interface PlacementCreateOptions extends RingOptions {
   readonly type?: PlacementType;
 }
 
-/** The placement map of a pool map. DER_INVAL for an unknown type or options that the map does not allow. */
+/**
+ * The placement map of a pool map. DER_INVAL for an unknown type or options that the map does not allow.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function createPlacement(map: PoolMap, { type = PlacementType.JUMP, ...options }: PlacementCreateOptions = {}): PlacementMap {
   switch (type) {
     case PlacementType.JUMP:

@@ -52,6 +52,7 @@ interface Remap {
  * The ring map, an older way to place objects: shards take consecutive slots of a ring of all targets, spares are
  * searched backwards from the first. Pools do not use it; it knows failures, but neither drains, returns, extensions
  * nor layout versions: DER_NOSYS where these would be needed.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
  */
 export class RingPlacement implements PlacementMap {
   readonly type = PlacementType.RING;

@@ -3,7 +3,10 @@ import { ContCapability, ContOpenFlag, PoolCapability } from '@daos/common';
 const CONT_READ_CLASS = ContCapability.READ_DATA | ContCapability.GET_PROP | ContCapability.GET_ACL;
 const CONT_WRITE_CLASS = ContCapability.WRITE_DATA | ContCapability.SET_PROP | ContCapability.SET_ACL | ContCapability.SET_OWNER;
 
-/** Whether a pool handle with these capabilities may exist. */
+/**
+ * Whether a pool handle with these capabilities may exist.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function canConnectPool(capabilities: number): boolean {
   return (capabilities & PoolCapability.READ) !== 0;
 }

@@ -53,6 +53,7 @@ export function authSysFromToken(token: Token | undefined): AuthSys {
 /**
  * The identity that a credential claims, without any proof: for what needs only the claim (whose handle, which
  * machine), after the credential was validated once. Throws DER_PROTO, DER_INVAL.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
  */
 export function credentialOrigin(credential: Uint8Array): AuthSys {
   return authSysFromToken(credentialDecode(credential).token);

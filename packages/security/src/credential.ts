@@ -70,7 +70,10 @@ export async function verifyCredential(credential: Credential | undefined, trust
   return token;
 }
 
-/** `verifyCredential`, read as an identity. Throws DER_PROTO too, for a flavour other than AUTH_SYS. */
+/**
+ * `verifyCredential`, read as an identity. Throws DER_PROTO too, for a flavour other than AUTH_SYS.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export async function verifyIdentity(credential: Credential | undefined, trust: CredentialTrust): Promise<AuthSys> {
   return authSysFromToken(await verifyCredential(credential, trust));
 }

@@ -65,13 +65,6 @@ export const faultDuplicateMount = (index: number, seen: number) =>
     'ensure that each I/O Engine has a unique scm_mount value and restart',
   );
 
-export const faultDuplicateScmList = (index: number, seen: number) =>
-  configFault(
-    712,
-    `the scm_list value in I/O Engine ${index} is a duplicate of I/O Engine ${seen}`,
-    'ensure that each I/O Engine has a unique scm_list value and restart',
-  );
-
 export const faultOverlappingDevices = (index: number, seen: number) =>
   configFault(
     713,

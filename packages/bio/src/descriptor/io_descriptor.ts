@@ -47,6 +47,7 @@ interface PreparedRegion extends BioRegion {
  * One transfer between media and a caller. Life cycle: made with its regions; `prep` gives each region memory (the bytes
  * of SCM themselves, an aligned buffer for NVMe; FETCH reads now); the caller moves data (`copy`, or `buffer` for a
  * transport that fills and empties memory itself); `post` writes NVMe and lets go; `free`. A step out of order is DER_INVAL.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
  */
 export class IoDescriptor {
   private state: 'made' | 'preparing' | 'prepared' | 'posting' | 'posted' | 'freed' = 'made';

@@ -37,7 +37,10 @@ export function smdDevAddTgt(db: SmdDb, device: Uuid, target: number, role: Role
   });
 }
 
-/** Targets are never taken from a device one by one: DER_NOSYS. */
+/**
+ * Targets are never taken from a device one by one: DER_NOSYS.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function smdDevDelTgt(_db: SmdDb, device: Uuid, target: number, _role: RoleBit): never {
   throw new DaosError('NOSYS', `target ${target} cannot be unbound from device ${device}: replace the device`);
 }
@@ -54,7 +57,10 @@ export function smdDevGetById(db: SmdDb, device: Uuid): SmdDevice {
   return { uuid, ...deviceRow(db, uuid) };
 }
 
-/** The device of a target for a role. DER_NONEXIST when the target is not bound for it. */
+/**
+ * The device of a target for a role. DER_NONEXIST when the target is not bound for it.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function smdDevGetByTgt(db: SmdDb, target: number, role: RoleBit): SmdDevice {
   const bound = db.get(TARGET_TABLE[role], target, decodeBinding);
   if (!bound) throw new DaosError('NONEXIST', `target ${target} is not bound to a device for role ${role}`);
@@ -65,7 +71,10 @@ export function smdDevList(db: SmdDb): SmdDevice[] {
   return [...db.list('device', decodeDevice)].map(({ key, row }) => ({ uuid: key, ...row }));
 }
 
-/** Roles for which a device has targets. */
+/**
+ * Roles for which a device has targets.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function smdDevRoles(db: SmdDb, device: Uuid): RoleBits {
   const uuid = keyOfUuid(device);
   let roles = 0;
@@ -96,13 +105,19 @@ export function smdDevReplace(db: SmdDb, oldDevice: Uuid, newDevice: Uuid, optio
   });
 }
 
-/** What the drive says of itself. */
+/**
+ * What the drive says of itself.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function smdCtrlrSet(db: SmdDb, device: Uuid, controller: { model: string; serial: string }): void {
   const { model, serial } = controller;
   db.transaction(() => db.put('ctrlr_data', keyOfUuid(device), { model, serial }));
 }
 
-/** DER_NONEXIST when nothing is known. */
+/**
+ * DER_NONEXIST when nothing is known.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function smdCtrlrGet(db: SmdDb, device: Uuid): { model: string; serial: string } {
   const known = db.get('ctrlr_data', keyOfUuid(device), decodeController);
   if (!known) throw new DaosError('NONEXIST', `model and serial number of device ${device} are not known`);

@@ -32,32 +32,46 @@ const RDBS: Family = { name: 'service of pool', tables: RDB_TABLE, scmTable: 'ex
 /**
  * Notes the blob of a pool's target. Rows of the meta role count from `smdPoolMarkReady` on. DER_EXIST for a target that
  * is there, DER_INVAL for a blob of another size than the pool's others, DER_OVERFLOW beyond 64 targets.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
  */
 export function smdPoolAddTgt(db: SmdDb, pool: Uuid, blob: SmdBlob): void {
   addTarget(db, POOLS, pool, blob);
 }
 
-/** Forgets a target; with the last one the row goes. DER_NONEXIST for an unknown pool or target. */
+/**
+ * Forgets a target; with the last one the row goes. DER_NONEXIST for an unknown pool or target.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function smdPoolDelTgt(db: SmdDb, pool: Uuid, target: number, role: RoleBit): void {
   deleteTarget(db, POOLS, pool, target, role);
 }
 
-/** DER_NONEXIST for a pool without a row of the role. */
+/**
+ * DER_NONEXIST for a pool without a row of the role.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function smdPoolGetInfo(db: SmdDb, pool: Uuid, role: RoleBit = DeviceRole.DATA): SmdPool {
   const uuid = keyOfUuid(pool);
   return { uuid, ...poolRow(db, POOLS, uuid, role) };
 }
 
-/** Id of the blob of a target. DER_NONEXIST for an unknown pool or target. */
+/**
+ * Id of the blob of a target. DER_NONEXIST for an unknown pool or target.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function smdPoolGetBlob(db: SmdDb, pool: Uuid, target: number, role: RoleBit): bigint {
   return blobOf(db, POOLS, pool, target, role);
 }
 
+/** @deprecated Unused by DAOS itself; kept for compatibility. */
 export function smdPoolList(db: SmdDb, role: RoleBit = DeviceRole.DATA): SmdPool[] {
   return [...db.list(POOL_TABLE[role], decodePool)].map(({ key, row }) => ({ uuid: key, ...row }));
 }
 
-/** The pool's creation has come to its end. DER_NONEXIST for a pool without meta blobs. */
+/**
+ * The pool's creation has come to its end. DER_NONEXIST for a pool without meta blobs.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function smdPoolMarkReady(db: SmdDb, pool: Uuid): void {
   const uuid = keyOfUuid(pool);
   db.transaction(() => {
@@ -65,7 +79,10 @@ export function smdPoolMarkReady(db: SmdDb, pool: Uuid): void {
   });
 }
 
-/** Puts the blobs of `targets` in the place of the old ones, after a device was replaced. DER_NONEXIST, DER_INVAL. */
+/**
+ * Puts the blobs of `targets` in the place of the old ones, after a device was replaced. DER_NONEXIST, DER_INVAL.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function smdPoolReplaceBlobs(db: SmdDb, pool: Uuid, role: RoleBit, blobs: ReadonlyMap<number, bigint>): void {
   const uuid = keyOfUuid(pool);
   db.transaction(() => {
@@ -76,26 +93,39 @@ export function smdPoolReplaceBlobs(db: SmdDb, pool: Uuid, role: RoleBit, blobs:
   });
 }
 
-/** Bytes of the memory file of a pool whose metadata is bigger; undefined when they are the same. */
+/**
+ * Bytes of the memory file of a pool whose metadata is bigger; undefined when they are the same.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function smdPoolGetScmBytes(db: SmdDb, pool: Uuid): number | undefined {
   return db.get('ex_pool', keyOfUuid(pool), decodeBytes)?.bytes;
 }
 
-/** As `smdPoolAddTgt`, for the replica of a pool service. */
+/**
+ * As `smdPoolAddTgt`, for the replica of a pool service.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function smdRdbAddTgt(db: SmdDb, pool: Uuid, blob: SmdBlob): void {
   addTarget(db, RDBS, pool, blob);
 }
 
-/** As `smdPoolDelTgt`, for the replica of a pool service. */
+/**
+ * As `smdPoolDelTgt`, for the replica of a pool service.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function smdRdbDelTgt(db: SmdDb, pool: Uuid, target: number, role: RoleBit): void {
   deleteTarget(db, RDBS, pool, target, role);
 }
 
-/** As `smdPoolGetBlob`, for the replica of a pool service. */
+/**
+ * As `smdPoolGetBlob`, for the replica of a pool service.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function smdRdbGetBlob(db: SmdDb, pool: Uuid, target: number, role: RoleBit): bigint {
   return blobOf(db, RDBS, pool, target, role);
 }
 
+/** @deprecated Unused by DAOS itself; kept for compatibility. */
 export function smdRdbList(db: SmdDb, role: RoleBit = DeviceRole.DATA): SmdPool[] {
   return [...db.list(RDB_TABLE[role], decodePool)].map(({ key, row }) => ({ uuid: key, ...row }));
 }

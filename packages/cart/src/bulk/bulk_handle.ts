@@ -14,7 +14,10 @@ const REF_FIELDS = { rank: f.u32, tag: f.u32, id: f.u64, length: f.int };
 /** Names bytes of an engine, wherever the name gets to: whoever holds it can transfer them. */
 export type BulkRef = MessageOf<typeof REF_FIELDS>;
 
-/** Field of a message that carries such a name. */
+/**
+ * Field of a message that carries such a name.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export const BULK_REF = struct(REF_FIELDS);
 
 /** Bytes that an engine offers to others until it frees them. */

@@ -16,6 +16,7 @@ export interface ProtocolPeers {
 /**
  * The protocol versions that a client speaks with its system: each module's is asked for once, from the known ranks in
  * turn, when it is first needed, and used from then on.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
  */
 export class NegotiatedProtocols {
   private readonly versions = new Map<number, Promise<number>>();

@@ -73,7 +73,10 @@ export function defineRpc<Req extends Fields, Rep extends Fields>(spec: RpcSpec<
   };
 }
 
-/** Declares an RPC that nobody answers: a call is over when its request is sent. */
+/**
+ * Declares an RPC that nobody answers: a call is over when its request is sent.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function defineOneWayRpc<Req extends Fields>(spec: Omit<RpcSpec<Req, never>, 'reply'>): OneWayRpc<MessageOf<Req>> {
   return {
     name: spec.name,

@@ -5,7 +5,10 @@ import type { Recx } from '../io.js';
  * Chunks are aligned to index 0 of the array, so that any reader finds the same borders, and clipped by the extent.
  */
 
-/** Chunk size of a container that names none, in bytes. */
+/**
+ * Chunk size of a container that names none, in bytes.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export const CHECKSUM_CHUNK_BYTES_DEFAULT = 32768;
 
 const SAFE = BigInt(Number.MAX_SAFE_INTEGER);
@@ -15,7 +18,10 @@ export function checksumChunkRecords(chunkBytes: number, recordSize: number): nu
   return recordSize >= chunkBytes ? 1 : Math.trunc(chunkBytes / recordSize);
 }
 
-/** Bytes of one whole chunk. */
+/**
+ * Bytes of one whole chunk.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function checksumChunkBytes(chunkBytes: number, recordSize: number): number {
   return checksumChunkRecords(chunkBytes, recordSize) * recordSize;
 }
@@ -40,7 +46,10 @@ export function checksumChunkPhase(index: bigint, chunkRecords: number): number 
   return Number(index % BigInt(chunkRecords));
 }
 
-/** The records of an extent that its chunk number `chunk` covers, from 0. */
+/**
+ * The records of an extent that its chunk number `chunk` covers, from 0.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function checksumChunkRecx(recx: Recx, chunkRecords: number, chunk: number): Recx {
   const records = BigInt(chunkRecords);
   const end = recx.idx + recx.nr;

@@ -20,7 +20,10 @@ export function checksumInfoCount(info: IodChecksums): number {
   return info.bytes.length / info.length;
 }
 
-/** The checksum with number `index`, a view. Throws DER_INVAL when there is none. */
+/**
+ * The checksum with number `index`, a view. Throws DER_INVAL when there is none.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function checksumInfoAt(info: IodChecksums, index: number): Uint8Array {
   const from = index * info.length;
   if (index < 0 || from + info.length > info.bytes.length) {
@@ -61,7 +64,10 @@ export function checksumInfoRead(bytes: Uint8Array, at: number): { info: IodChec
   return { info, next };
 }
 
-/** Checksums of many values, one after the other in one buffer that grows. */
+/**
+ * Checksums of many values, one after the other in one buffer that grows.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export class ChecksumInfoList {
   private buffer = new Uint8Array(LIST_BYTES_START);
   private end = 0;

@@ -86,6 +86,7 @@ export function recxChecksums(type: number, chunkBytes: number, recordSize: numb
 /**
  * Checksums of a single value that lies in cells of `cellBytes` on several targets: one per cell, the last over what is
  * left. Throws DER_INVAL for an unknown type.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
  */
 export function cellChecksums(type: number, cellBytes: number, value: Uint8Array): IodChecksums {
   const algorithm = knownAlgorithm(type);

@@ -20,19 +20,28 @@ export function checksumTypeIsValid(type: number): boolean {
   return CHECKSUM_TYPE_NAMES[type] !== undefined;
 }
 
-/** A type that gives checksums: valid and not `off`. */
+/**
+ * A type that gives checksums: valid and not `off`.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function checksumTypeIsEnabled(type: number): boolean {
   return type !== ChecksumType.OFF && checksumTypeIsValid(type);
 }
 
-/** Type of a value of property `cksum`. Throws DER_INVAL for one that no version has written. */
+/**
+ * Type of a value of property `cksum`. Throws DER_INVAL for one that no version has written.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function checksumTypeOfProperty(value: bigint): number {
   const type = Number(value);
   if (!checksumTypeIsValid(type)) throw new DaosError('INVAL', `property cksum has the unknown value ${value}`);
   return type;
 }
 
-/** Value of property `cksum` for a type. Throws DER_INVAL for an unknown type. */
+/**
+ * Value of property `cksum` for a type. Throws DER_INVAL for an unknown type.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function checksumTypeToProperty(type: number): bigint {
   if (!checksumTypeIsValid(type)) throw new DaosError('INVAL', `unknown checksum type ${type}`);
   return BigInt(type);

@@ -29,7 +29,10 @@ export interface ObjectClass {
 export const GROUPS_MAX = 65535;
 /** Group size of RP_XSF: as many replicas as there are fault domains. */
 export const GROUP_SIZE_MAX = 65535;
-/** Longest class name. */
+/**
+ * Longest class name.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export const CLASS_NAME_MAX = 24;
 export const CLASS_ID_RP_XSF = 80;
 
@@ -151,14 +154,20 @@ export function objectClassIsValid(id: number): boolean {
   return BY_ID.has(id);
 }
 
-/** Failures of fault domains that objects of a class survive; 65535: all but one. Throws DER_INVAL for an unknown id. */
+/**
+ * Failures of fault domains that objects of a class survive; 65535: all but one. Throws DER_INVAL for an unknown id.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function objectClassAllowedFailures(id: number): number {
   const found = objectClassById(id);
   if (!found) throw new DaosError('INVAL', `unknown object class id ${id}`);
   return found.allowedFailures;
 }
 
-/** Names of all registered classes, each followed by ", ". */
+/**
+ * Names of all registered classes, each followed by ", ".
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function objectClassNames(): string {
   return CLASSES.map(({ name }) => `${name}, `).join('');
 }

@@ -38,7 +38,10 @@ export function objectIdEquals(a: ObjectId, b: ObjectId): boolean {
   return a.hi === b.hi && a.lo === b.lo;
 }
 
-/** Whether an id is all zero, which names no object. */
+/**
+ * Whether an id is all zero, which names no object.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function objectIdIsNil(oid: ObjectId): boolean {
   return oid.hi === 0n && oid.lo === 0n;
 }

@@ -258,7 +258,10 @@ export function objectIdCheckRedundancy(oid: ObjectId, redundancyFactor: number)
   );
 }
 
-/** Next user part of `hi` in a walk that visits all 2^32 values. */
+/**
+ * Next user part of `hi` in a walk that visits all 2^32 values.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function objectIdCycle(oid: ObjectId): ObjectId {
   return { hi: (oid.hi + 999_999_937n) & 0xffff_ffffn, lo: oid.lo };
 }

@@ -50,7 +50,10 @@ export function componentStatusName(status: number): string {
   return STATUS_NAMES[status] ?? 'UNKNOWN';
 }
 
-/** Status bit of a name in any case; undefined for an unknown name. */
+/**
+ * Status bit of a name in any case; undefined for an unknown name.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function componentStatusParse(name: string): number | undefined {
   const entry = Object.entries(STATUS_NAMES).find(([, known]) => known === name.toUpperCase());
   return entry ? Number(entry[0]) : undefined;

@@ -4,12 +4,18 @@ import type { PoolTarget } from './pool_map_tree.js';
 
 const { NEW, UP, DOWN, DOWNOUT, DRAIN } = ComponentStatus;
 
-/** Targets that failed, finished or not, by rising failure sequence. Draining ones still serve and are left out. */
+/**
+ * Targets that failed, finished or not, by rising failure sequence. Draining ones still serve and are left out.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function poolMapFailedTargets(map: PoolMap): PoolTarget[] {
   return map.targetsByStatus(DOWN | DOWNOUT);
 }
 
-/** Targets of a rank that failed or are being drained, by index; empty for an unknown rank. */
+/**
+ * Targets of a rank that failed or are being drained, by index; empty for an unknown rank.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function poolMapFailedTargetsOfRank(map: PoolMap, rank: number): PoolTarget[] {
   return poolMapTargetsOfRank(map, rank, DOWN | DOWNOUT | DRAIN);
 }
@@ -38,6 +44,7 @@ export interface PoolMapChanges {
   readonly minFailSeq: number;
 }
 
+/** @deprecated Unused by DAOS itself; kept for compatibility. */
 export function poolMapChanges(map: PoolMap): PoolMapChanges {
   let minInVersion = -1;
   let minFailSeq = -1;

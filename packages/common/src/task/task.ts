@@ -41,6 +41,7 @@ type TaskState = 'new' | 'waiting' | 'ready' | 'running' | 'completing' | 'compl
  * 5. completed: tasks that depend on it go on.
  *
  * The first error of a dependency, a callback or the body is the task's result. Each callback runs once.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
  */
 export class Task {
   readonly name: string;

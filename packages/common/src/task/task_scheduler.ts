@@ -9,6 +9,7 @@ export type SchedulerCallback = (error: Error | undefined) => void;
 /**
  * Runs tasks when what they wait for is over, those that are ready in the order in which they became so. Tasks run in a
  * microtask of their own, or when `progress` is called. One that is created and not scheduled is not waited for.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
  */
 export class TaskScheduler {
   private ready: Task[] = [];

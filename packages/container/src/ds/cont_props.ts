@@ -199,10 +199,6 @@ export function contChecksum(tx: RdbTx, container: Uuid): ContChecksum | undefin
   };
 }
 
-export function labelPropKey(): Uint8Array {
-  return storedOf(ContProp.LABEL)[1];
-}
-
 function get(tx: RdbTx, path: RdbPath, number: number): PropertyValue {
   const [, key, kind] = storedOf(number);
   const bytes = tx.lookup(path, key);

@@ -32,7 +32,10 @@ export async function runCollective<R>(
   return outcomes;
 }
 
-/** A bitmap of all targets but the listed ones. DER_INVAL for one that there is not. */
+/**
+ * A bitmap of all targets but the listed ones. DER_INVAL for one that there is not.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function targetBitmap(targetCount: number, excluded: Iterable<number> = []): Uint8Array {
   const bitmap = new Uint8Array(Math.ceil(targetCount / 8));
   for (let target = 0; target < targetCount; target++) flip(bitmap, target);

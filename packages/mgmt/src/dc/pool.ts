@@ -49,7 +49,10 @@ export async function dcMgmtPoolList(cart: RpcCaller, ranks: readonly number[], 
   return pools.map((pool) => ({ uuid: pool.uuid, label: pool.label, serviceRanks: pool.svcRanks }));
 }
 
-/** Ranks of a pool's service replicas, from the management service. DER_NONEXIST when there is no such pool. */
+/**
+ * Ranks of a pool's service replicas, from the management service. DER_NONEXIST when there is no such pool.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export async function dcMgmtPoolGetSvcRanks(
   cart: RpcCaller,
   ranks: readonly number[],

@@ -48,9 +48,15 @@ export function dsSecContCanDelete(acl: Acl | undefined, ownership: Ownership, w
   return (dsSecContCapabilities(acl, ownership, who, flags) & ContCapability.DELETE) !== 0;
 }
 
-/** Rebuild reads and writes data whatever the lists say. */
+/**
+ * Rebuild reads and writes data whatever the lists say.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export const REBUILD_CONT_CAPABILITIES = ContCapability.READ_DATA | ContCapability.WRITE_DATA;
-/** What the administrator may do. */
+/**
+ * What the administrator may do.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export const ADMIN_CONT_CAPABILITIES = Object.values(ContCapability).reduce((all: number, bit) => all | bit, 0);
 
 function requester(who: AuthSys): Requester {

@@ -64,6 +64,7 @@ export async function poolOpen(params: VosPoolOpenParams, tuning?: PoolOpenOptio
 /**
  * Takes a pool's data: the data file is removed at once, or when the last handle is closed. DER_BUSY while there are
  * some; from then on nobody can open it.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
  */
 export async function vosPoolKill(dir: string): Promise<void> {
   const shard = shards.get(resolve(dir));

@@ -16,21 +16,6 @@ export function chunkCount(lo: bigint, hi: bigint, perChunk: bigint): number {
   return Number(hi / perChunk - lo / perChunk) + 1;
 }
 
-/** Checksums of an extent; 0 when its records have no bytes: a hole has none. */
-export function extentChunkCount(lo: bigint, hi: bigint, recordBytes: number, chunkBytes: number): number {
-  return recordBytes === 0 ? 0 : chunkCount(lo, hi, recordsPerChunk(chunkBytes, recordBytes));
-}
-
-/** Bytes that the checksums of an extent take. */
-export function extentChecksumBytes(
-  lo: bigint,
-  hi: bigint,
-  recordBytes: number,
-  { chunkBytes, length }: Pick<IodChecksums, 'chunkBytes' | 'length'>,
-): number {
-  return extentChunkCount(lo, hi, recordBytes, chunkBytes) * length;
-}
-
 /** A selection of records, widened to whole chunks of the extent that it lies in. */
 export function alignToChunks(
   selection: { readonly lo: bigint; readonly hi: bigint },

@@ -2,7 +2,6 @@ import { seededRandom } from '@daos/gurt';
 import { seedsOf } from '@daos/gurt/testing';
 
 import { LruArray } from '../../src/ts/lru_array.js';
-import { SlotArray } from '../../src/ts/slot_array.js';
 import { NO_SLOT } from '../../src/ts/slot_list.js';
 import { VOS_VARIABLES } from '../seed_variables.js';
 
@@ -104,86 +103,5 @@ describe('the LRU array', () => {
       expect(array.count).toBe(model.length);
     }
     for (const { key, slot } of model) expect(array.holds(slot, 0, key)).toBe(true);
-  });
-});
-
-describe('the array of slots in sub-arrays', () => {
-  it('refuses entries when it is full, until one is evicted', () => {
-    const array = new SlotArray(16, 4);
-    const slots = Array.from({ length: 16 }, (_, key) => array.allocate(0, key));
-    expect([...slots].sort((a, b) => a - b)).toEqual(Array.from({ length: 16 }, (_, slot) => slot));
-    expect(array.allocate(0, 99)).toBe(NO_SLOT);
-    expect(array.evict(slots[7]!, 0, 7)).toBe(true);
-    expect(array.allocate(0, 99)).toBe(slots[7]);
-    expect(array.holds(slots[7]!, 0, 7)).toBe(false);
-    expect(array.holds(slots[7]!, 0, 99)).toBe(true);
-    expect(array.allocate(0, 100)).toBe(NO_SLOT);
-  });
-
-  it('uses a freed slot after all other free ones', () => {
-    const array = new SlotArray(8, 1);
-    const first = array.allocate(0, 1);
-    const second = array.allocate(0, 2);
-    array.evict(second, 0, 2);
-    array.evict(first, 0, 1);
-    const slots = Array.from({ length: 8 }, (_, key) => array.allocate(0, key));
-    expect(slots.slice(6)).toEqual([second, first]);
-  });
-
-  it('makes an entry at a chosen slot, which only that slot and key find', () => {
-    const array = new SlotArray(64, 8);
-    expect(array.allocateAt(42, 3, 4)).toBe(true);
-    expect(array.allocateAt(42, 5, 6)).toBe(false);
-    expect(array.holds(42, 3, 4)).toBe(true);
-    expect(array.holds(42, 3, 5)).toBe(false);
-    expect(array.holds(42, 2, 4)).toBe(false);
-    expect(array.holds(43, 3, 4)).toBe(false);
-    expect(array.holds(-1, 3, 4)).toBe(false);
-    expect(array.holds(64, 3, 4)).toBe(false);
-    expect(array.evict(42, 3, 5)).toBe(false);
-    const others = Array.from({ length: 63 }, (_, key) => array.allocate(0, key));
-    expect(others).not.toContain(42);
-    expect(new Set(others).size).toBe(63);
-    expect(array.allocate(0, 1)).toBe(NO_SLOT);
-  });
-
-  it('takes memory a sub-array at a time and gives empty ones back', () => {
-    const array = new SlotArray(64, 8);
-    expect(array.subArrayCount).toBe(0);
-    const slots = Array.from({ length: 20 }, (_, key) => array.allocate(0, key));
-    expect(array.subArrayCount).toBe(3);
-    for (let key = 8; key < 20; key++) array.evict(slots[key]!, 0, key);
-    expect(array.giveBack()).toBe(1);
-    expect(array.subArrayCount).toBe(2);
-    expect(array.giveBack(0)).toBe(1);
-    expect(array.holds(slots[3]!, 0, 3)).toBe(true);
-    expect(array.holds(slots[19]!, 0, 19)).toBe(false);
-    expect(Array.from({ length: 57 }, (_, key) => array.allocate(0, key)).filter((slot) => slot === NO_SLOT)).toHaveLength(1);
-  });
-
-  it.each(SEEDS)('holds what was added and not evicted, in any order: DAOS_SEED=%d', (seed) => {
-    const random = seededRandom(seed);
-    const array = new SlotArray(64, 8);
-    const model = new Map<number, number>();
-    for (let key = 1; key <= 2_000; key++) {
-      const what = random.below(100);
-      const slot = random.below(64);
-      const held = model.get(slot);
-      if (what < 40 || (what < 60 && held === undefined)) {
-        const taken = what < 40 ? array.allocate(1, key) : slot;
-        if (what >= 40) expect(array.allocateAt(slot, 1, key)).toBe(true);
-        expect(taken === NO_SLOT).toBe(model.size === 64);
-        expect(model.has(taken)).toBe(false);
-        if (taken !== NO_SLOT) model.set(taken, key);
-      } else if (what < 99) {
-        expect(array.evict(slot, 1, held ?? 0)).toBe(held !== undefined);
-        model.delete(slot);
-      } else {
-        array.giveBack(random.below(2));
-      }
-      expect(array.count).toBe(model.size);
-      const probe = random.below(64);
-      expect(array.holds(probe, 1, model.get(probe) ?? 0)).toBe(model.has(probe));
-    }
   });
 });

@@ -1,12 +1,5 @@
 import type { IodChecksums } from '../../src/index.js';
-import {
-  alignToChunks,
-  extentChecksumBytes,
-  extentChunkCount,
-  recordsPerChunk,
-  trimChecksums,
-  wholeChunks,
-} from '../../src/value/chunks.js';
+import { alignToChunks, chunkCount, recordsPerChunk, trimChecksums, wholeChunks } from '../../src/value/chunks.js';
 import { ValueRecord } from '../../src/value/value_record.js';
 
 const INDEX_MAX = (1n << 64n) - 1n;
@@ -24,15 +17,13 @@ const range = ([lo, hi]: readonly [number | bigint, number | bigint]) => ({ lo: 
 describe('checksum chunks of a stored extent', () => {
   it.each<[number, number, number, number, number]>([
     // lo, hi, record bytes, chunk bytes, chunks
-    [0, 0, 0, 4, 0],
     [0, 3, 1, 4, 1],
     [0, 3, 2, 4, 2],
     [1, 7, 1, 4, 2],
     [1, 9, 1, 4, 3],
     [0, 1024 ** 3 - 1, 16, 65536, 262_144],
   ])('of [%d, %d] with records of %d bytes in chunks of %d are %d', (lo, hi, recordBytes, chunkBytes, count) => {
-    expect(extentChunkCount(BigInt(lo), BigInt(hi), recordBytes, chunkBytes)).toBe(count);
-    expect(extentChecksumBytes(BigInt(lo), BigInt(hi), recordBytes, { chunkBytes, length: 8 })).toBe(8 * count);
+    expect(chunkCount(BigInt(lo), BigInt(hi), recordsPerChunk(chunkBytes, recordBytes))).toBe(count);
   });
 
   it.each<[readonly [number, number], readonly [number, number], number, readonly [number, number]]>([
@@ -62,7 +53,7 @@ describe('checksum chunks of a stored extent', () => {
     expect(alignToChunks(range([INDEX_MAX - 9n, INDEX_MAX]), range([INDEX_MAX - 5n, INDEX_MAX]), 4n)).toEqual(
       range([INDEX_MAX - 5n, INDEX_MAX]),
     );
-    expect(extentChunkCount(INDEX_MAX - 4n, INDEX_MAX, 1, 4)).toBe(2);
+    expect(chunkCount(INDEX_MAX - 4n, INDEX_MAX, recordsPerChunk(4, 1))).toBe(2);
   });
 
   it.each<[number, number, number, number, number[]]>([

@@ -63,7 +63,10 @@ export function dsPoolSvcExtend(
   return svcCall(xs, pool, POOL_EXTEND, { ranks, targetsPerRank, faultDomains });
 }
 
-/** Ranks of the pool, whatever their state. */
+/**
+ * Ranks of the pool, whatever their state.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export async function dsPoolSvcRanks(xs: Xstream, pool: PoolSvcTarget): Promise<number[]> {
   return [...(await svcCall(xs, pool, POOL_RANKS_GET, {})).ranks];
 }

@@ -9,17 +9,26 @@ import { svcCall } from '../svc_call.js';
  * until it looks again.
  */
 
-/** Returns the ranks on which none could be made. DER_BUSY while replicas are being changed. */
+/**
+ * Returns the ranks on which none could be made. DER_BUSY while replicas are being changed.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export async function dsPoolSvcAddReplicas(xs: Xstream, pool: PoolSvcTarget, ranks: readonly number[]): Promise<number[]> {
   return [...(await svcCall(xs, pool, POOL_REPLICAS_ADD, { ranks })).failed];
 }
 
-/** Returns the ranks whose replicas could not be removed. DER_NONEXIST for a rank without one. */
+/**
+ * Returns the ranks whose replicas could not be removed. DER_NONEXIST for a rank without one.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export async function dsPoolSvcRemoveReplicas(xs: Xstream, pool: PoolSvcTarget, ranks: readonly number[]): Promise<number[]> {
   return [...(await svcCall(xs, pool, POOL_REPLICAS_REMOVE, { ranks })).failed];
 }
 
-/** For tests: stops the replica that leads, until its engine starts again. */
+/**
+ * For tests: stops the replica that leads, until its engine starts again.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export async function dsPoolSvcStop(xs: Xstream, pool: PoolSvcTarget): Promise<void> {
   await svcCall(xs, pool, POOL_SVC_STOP, {});
 }

@@ -1,9 +1,6 @@
 import { ComponentStatus, ComponentType, type PoolMap } from '@daos/common';
 import { assert } from '@daos/gurt';
 
-/** Most failures that a service can be made for, and so most replicas. */
-export const SVC_REDUN_FAC_MAX = 4;
-
 /** Replicas of a service that goes on after so many have failed. */
 export function replicaCountOf(redundancyFactor: number): number {
   return 2 * redundancyFactor + 1;
