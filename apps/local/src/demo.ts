@@ -157,7 +157,7 @@ class Demo {
       child.once('exit', (code) => {
         if (code === 0) done(Buffer.concat(output).toString());
         else
-          fail(new Error(`${basename(program, '.mjs')} ${args.join(' ')} ended with code ${code}:\n${Buffer.concat(output).toString()}`));
+          fail(new Error(`${basename(program, '.mjs')} ${args.join(' ')} exited with code ${code}:\n${Buffer.concat(output).toString()}`));
       });
     });
   }

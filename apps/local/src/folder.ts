@@ -210,7 +210,7 @@ function planSizes(dir: string, engines: number): TierSizes {
 /** A whole number from the command line within bounds; the error names the option. */
 export function checkCount(option: string, value: number | undefined, max: number): void {
   if (value !== undefined && !(Number.isInteger(value) && value >= 1 && value <= max)) {
-    throw new Error(`${option} must be a whole number from 1 to ${max}`);
+    throw new Error(`${option} must be an integer from 1 to ${max}`);
   }
 }
 
@@ -218,7 +218,7 @@ export function checkFolderOptions(options: FolderOptions): void {
   checkCount('--targets', options.targets, TARGETS_MAX);
   checkCount('--engines', options.engines, ENGINES_MAX);
   checkCount('--servers', options.servers, SERVERS_MAX);
-  if ((options.servers ?? 1) % 2 === 0) throw new Error('--servers must be odd: a majority of an even number is no safer');
+  if ((options.servers ?? 1) % 2 === 0) throw new Error('--servers must be odd: an even number of replicas adds no fault tolerance');
   checkCount('--port', options.port, 65_535);
   checkCount('--fabric-port', options.fabricPort, 65_535);
 }

@@ -247,7 +247,7 @@ export class LocalSystem {
   private async whileRunning<T>(processes: readonly ManagedProcess[], work: Promise<T>): Promise<T> {
     const died = processes.map((process) =>
       process.exited.then(({ code, signal }) => {
-        throw new Error(`${process.name} ended with ${signal ?? `code ${code}`}:\n${process.logTail()}`);
+        throw new Error(`${process.name} exited with ${signal ?? `code ${code}`}:\n${process.logTail()}`);
       }),
     );
     return Promise.race([work, ...died]);
@@ -256,7 +256,7 @@ export class LocalSystem {
 
 async function describeEnd({ name, logFile, exited }: ManagedProcess): Promise<string> {
   const { code, signal } = await exited;
-  return `${name} ended with ${signal ?? `code ${code}`}; see ${logFile}`;
+  return `${name} exited with ${signal ?? `code ${code}`}; see ${logFile}`;
 }
 
 async function stopOne(process: ManagedProcess | undefined): Promise<boolean> {

@@ -242,7 +242,10 @@ export class ContainerHandle implements VosContainer {
     const state = this.openToWrite();
     const version = this.formatVersion();
     if (version < DF_VERSION.V2_8) {
-      throw new DaosError('NOTSUPPORTED', `a pool of format version ${version} keeps no stable epoch: upgrade it to ${DF_VERSION.V2_8}`);
+      throw new DaosError(
+        'NOTSUPPORTED',
+        `a pool of format version ${version} does not store a stable epoch: upgrade it to ${DF_VERSION.V2_8}`,
+      );
     }
     state.setGlobalStable(epoch);
     await state.store.umem.durable();
@@ -299,12 +302,12 @@ export class ContainerHandle implements VosContainer {
 
 /** The transactions of a container, see `stateOf`. */
 export function transactionsOf(container: VosContainer): DtxTable {
-  if (!(container instanceof ContainerHandle)) throw new DaosError('INVAL', 'this is no container of a shard on this host');
+  if (!(container instanceof ContainerHandle)) throw new DaosError('INVAL', 'not a container of a local pool shard');
   return container.asItIs().dtx;
 }
 
 /** What a container's handle works on. DER_INVAL when it is none of this store, DER_NO_HDL when it is closed. */
 export function stateOf(container: VosContainer): Container {
-  if (!(container instanceof ContainerHandle)) throw new DaosError('INVAL', 'this is no container of a shard on this host');
+  if (!(container instanceof ContainerHandle)) throw new DaosError('INVAL', 'not a container of a local pool shard');
   return container.open();
 }

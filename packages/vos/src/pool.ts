@@ -52,7 +52,7 @@ export class PoolHandle implements VosPool {
   containerCreate(uuid: Uuid): Promise<void> {
     try {
       this.checkOpen();
-      if (this.rows.get(uuid)) throw new DaosError('EXIST', `container ${uuid} exists`);
+      if (this.rows.get(uuid)) throw new DaosError('EXIST', `container ${uuid} already exists`);
       // a full pool must still admit rebuilds, and handles that delete
       this.store.space.checkUpdate(64, 0, VosFlag.REBUILD);
       this.rows.put(uuid, { no: this.store.heads.takeNo(), hae: 0n, objectCount: 0, globalStable: 0n, dtxNewestForgotten: 0n });
@@ -145,7 +145,7 @@ export class PoolHandle implements VosPool {
       case 'setDataThreshold': {
         const { bytes } = setting;
         if (!Number.isInteger(bytes) || bytes < 0) {
-          throw new DaosError('INVAL', `a data threshold of ${bytes} bytes is invalid; give a whole number, 0 or more`);
+          throw new DaosError('INVAL', `invalid data threshold of ${bytes} bytes: must be a non-negative integer`);
         }
         return data.setThreshold(bytes === 0 ? Infinity : bytes);
       }
@@ -231,7 +231,7 @@ export class PoolHandle implements VosPool {
     } catch (error) {
       if (!isDaosError(error)) throw error;
       // an index that has failed: it has told those who wait, and there is nothing that a close could do about it
-      getLogger('vos').warn(`container ${container.uuid} is closed with its last state unwritten: ${error.message}`);
+      getLogger('vos').warn(`container ${container.uuid} was closed without persisting its latest state: ${error.message}`);
     }
   }
 

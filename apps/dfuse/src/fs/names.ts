@@ -330,6 +330,6 @@ export class NameRequests {
 
 function nameOf(request: Request): Buffer {
   const name = request.name();
-  if (name.length > NAME_BYTES_MAX) throw new ErrnoError('ENAMETOOLONG', `a name of ${name.length} bytes`);
+  if (name.length > NAME_BYTES_MAX) throw new ErrnoError('ENAMETOOLONG', `name of ${name.length} bytes is too long`);
   return name;
 }

@@ -152,7 +152,7 @@ export class EngineInstance {
     this.process?.kill(signal);
     if (!this.running) return;
     const timer = setTimeout(() => {
-      this.options.log.error(`engine ${this.index} does not end after ${killAfterMs} ms, killing it`);
+      this.options.log.error(`engine ${this.index} did not exit within ${killAfterMs} ms, killing it`);
       this.process?.kill('SIGKILL');
     }, killAfterMs);
     try {
@@ -287,13 +287,16 @@ export class EngineInstance {
     await syncFolder(mount);
     const block = readSuperblock(mount);
     if (block.system !== systemName) {
-      throw new DaosError('ID_MISMATCH', `storage ${mount} belongs to system "${block.system}", this server to "${systemName}"`);
+      throw new DaosError(
+        'ID_MISMATCH',
+        `storage ${mount} belongs to system "${block.system}", but this server belongs to "${systemName}"`,
+      );
     }
     if (block.targets !== undefined && block.targets !== this.config.targets && this.storage.hasPools()) {
       throw new DaosError(
         'INVAL',
-        `storage ${mount} has pools on ${block.targets} targets, the configuration says targets: ${this.config.targets}; ` +
-          'the number cannot change after a format',
+        `storage ${mount} has pools on ${block.targets} targets, but the configuration sets targets: ${this.config.targets}; the ` +
+          'number cannot change after a format',
       );
     }
     this.superblock = block;
@@ -371,7 +374,7 @@ export class EngineInstance {
         if (known.fabricSecret.length === 0 || !found.isProofOptional) await client.setRank({ ...joined, ...found });
         known = found;
       } catch (error) {
-        log.debug(`engine ${this.index} has not learned the secret of the system yet: ${String(error)}`);
+        log.debug(`engine ${this.index} has not received the system's shared secret yet: ${String(error)}`);
       }
     }
     log.notice(`engine ${this.index} has others prove that they are engines of the system`);

@@ -71,7 +71,7 @@ describe('storage with pools', () => {
     const reasons: string[] = [];
     await startInstance({ exited: (_instance, { reason }) => reasons.push(reason) }, { targets: 3 });
     await system.waitFor(() => reasons.length > 0);
-    expect(reasons[0]).toMatch(/has pools on 2 targets, the configuration says targets: 3; the number cannot change after a format/);
+    expect(reasons[0]).toMatch(/has pools on 2 targets, but the configuration sets targets: 3; the number cannot change after a format/);
   });
 });
 

@@ -39,9 +39,9 @@ export async function deviceFolderRead(dir: string): Promise<Uuid> {
     throw ioError(error, `device ${dir}`);
   });
   const [magic, version, uuid = '', ...rest] = label.subarray(0, LABEL_BYTES_MAX).toString('latin1').trimEnd().split(' ');
-  if (magic !== MAGIC) throw new DaosError('DF_INVAL', `${path} is no label of a device`);
+  if (magic !== MAGIC) throw new DaosError('DF_INVAL', `${path} is not a device label`);
   if (version !== String(VERSION)) {
-    throw new DaosError('DF_INCOMPT', `${path} has version ${version}, this program knows version ${VERSION}`);
+    throw new DaosError('DF_INCOMPT', `${path} has version ${version}; this release supports version ${VERSION}`);
   }
   if (!isUuid(uuid) || rest.length > 0) throw new DaosError('DF_INVAL', `${path} is damaged`);
   return uuid;

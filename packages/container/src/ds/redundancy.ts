@@ -84,8 +84,8 @@ export function contCheckMayBeHealthy(tx: RdbTx, map: PoolMap, container: Uuid, 
   if (failed.length === 0 || (contStatusUnpack(status).flags & ContStatusFlag.ACCEPT_LOSS) !== 0) return;
   throw new DaosError(
     'RF',
-    `container ${container} may have data on excluded rank ${ranksOf(failed)}; run dmg pool reintegrate and wait for the rebuild, ` +
-      'or give that data up for good with --force',
+    `container ${container} may have data on excluded rank ${ranksOf(failed)}; run dmg pool reintegrate and wait for the rebuild, or ` +
+      'use --force to accept the loss of that data',
   );
 }
 

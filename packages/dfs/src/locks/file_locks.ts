@@ -130,7 +130,8 @@ export class FileLocks {
       const wanted = { ...request, session: this.session.id };
       const found = conflictOf(locks, wanted);
       if (found) return found;
-      if (locks.length >= LOCKS_MAX) throw new DfsError('ENOLCK', 'lock', objectIdToString(oid), `a file has at most ${LOCKS_MAX} locks`);
+      if (locks.length >= LOCKS_MAX)
+        throw new DfsError('ENOLCK', 'lock', objectIdToString(oid), `a file can have at most ${LOCKS_MAX} locks`);
       commit();
       return withLock(locks, wanted);
     });

@@ -42,7 +42,7 @@ export function copyOptions(given: unknown): CopyOptions {
   for (const name of Object.keys(SWITCHES)) booleanArgument(options[name], `options.${name}`);
   const mode = integerArgument(options.mode ?? 0, 'mode', 0, 7);
   if (options.dereference && options.verbatimSymlinks) {
-    throw codedError('ERR_INCOMPATIBLE_OPTION_PAIR', 'The options "dereference" and "verbatimSymlinks" exclude each other', TypeError);
+    throw codedError('ERR_INCOMPATIBLE_OPTION_PAIR', 'The options "dereference" and "verbatimSymlinks" are mutually exclusive', TypeError);
   }
   if (options.filter !== undefined && typeof options.filter !== 'function')
     throw invalidType('options.filter', 'a function', options.filter);

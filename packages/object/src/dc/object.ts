@@ -223,7 +223,8 @@ function notKnown({ name, allowedFailures }: ObjectClass): DaosError {
   const instead = `RP_${allowedFailures + 1}GX`;
   return new DaosError(
     'NOSYS',
-    `object class ${name} stores with erasure code, which the servers are too old for: upgrade them, or use ${instead}, which survives as many failures`,
+    `object class ${name} uses erasure coding, which these servers do not support: upgrade them, or use ${instead}, which tolerates ` +
+      'as many failures',
   );
 }
 

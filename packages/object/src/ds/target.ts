@@ -142,7 +142,7 @@ export class ObjTarget {
   private writable(handle: DsContHandle, head: ObjHead): Admitted {
     this.check(handle, head, handle.canWrite, 'writing');
     if (handle.isPoolReadOnly) {
-      throw new DaosError('NO_PERM', `nothing is written to pool ${head.pool} while it has the property reintegration:no_data_sync`);
+      throw new DaosError('NO_PERM', `pool ${head.pool} does not accept writes while it has the property reintegration:no_data_sync`);
     }
     const { flavours, unit } = objectOf(head, head);
     return { handle, flavours, unit };
@@ -157,11 +157,15 @@ export class ObjTarget {
       throw new DaosError('NONEXIST', `handle ${head.handle} does not belong to container ${head.container}`);
     }
     if (head.mapVersion < handle.poolMapVersion) {
-      throw new DaosError('STALE', `pool map version ${head.mapVersion}, this target has ${handle.poolMapVersion}`);
+      throw new DaosError('STALE', `stale pool map version ${head.mapVersion}: this target has ${handle.poolMapVersion}`);
     }
     if (!isAllowed) throw new DaosError('NO_PERM', `container ${head.container} is not open for ${what}`);
     if (handle.isRefused) {
-      throw new DaosError('RF', `container ${head.container} may have lost data; its owner has to state it healthy`);
+      throw new DaosError(
+        'RF',
+        `container ${head.container} may have lost data; its owner must mark it healthy (daos container set-prop POOL CONTAINER ` +
+          'status:healthy)',
+      );
     }
   }
 }
@@ -238,10 +242,10 @@ export function checksummerFor({ handle }: Admitted): Checksummer | undefined {
 export function checkKey(key: Uint8Array, flavour: KeyFlavours['dkey'], what: 'dkey' | 'akey'): void {
   if (key.length === 0) throw new DaosError('INVAL', `empty ${what}`);
   if (flavour === 'uint64' && key.length !== 8) {
-    throw new DaosError('INVAL', `an integer ${what} has 8 bytes, got ${key.length}`);
+    throw new DaosError('INVAL', `an integer ${what} must be 8 bytes, got ${key.length}`);
   }
   if (flavour === 'lexical' && key.length > LEXICAL_KEY_MAX) {
-    throw new DaosError('KEY2BIG', `a lexical ${what} has at most ${LEXICAL_KEY_MAX} bytes, got ${key.length}`);
+    throw new DaosError('KEY2BIG', `a lexical ${what} must be at most ${LEXICAL_KEY_MAX} bytes, got ${key.length}`);
   }
 }
 

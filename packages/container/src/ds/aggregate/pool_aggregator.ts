@@ -382,7 +382,7 @@ export class PoolAggregator {
     // its destruction is under way, on its own or until somebody repeats it
     if (isDaosError(error, 'NONEXIST')) return;
     if (isDaosError(error, 'CSUM', 'DATA_LOSS')) this.host.alarm?.(uuid, `aggregation: ${error.detail}`);
-    log.warn(`container ${uuid} is not aggregated for ${FAILURE_REST_MS / 1000} s: ${String(error)}`);
+    log.warn(`aggregation of container ${uuid} is suspended for ${FAILURE_REST_MS / 1000} s: ${String(error)}`);
   }
 }
 

@@ -227,7 +227,7 @@ export class PoolChildren {
 
   private place(places: readonly ShardPlace[]): ShardPlace {
     const place = places[this.target];
-    if (!place) throw new DaosError('INVAL', `no place for the shard of target ${this.target}`);
+    if (!place) throw new DaosError('INVAL', `no storage location for the shard of target ${this.target}`);
     return place;
   }
 }

@@ -123,7 +123,7 @@ export class PoolStorage {
     try {
       const { magic, layoutVersion, ...record } = mapFileCodec.decode(await file.readFile());
       if (magic !== MAP_FILE_MAGIC || layoutVersion !== MAP_FILE_VERSION) {
-        throw new DaosError('DF_INCOMPT', `${path} has layout ${magic} ${layoutVersion}, this program knows ${MAP_FILE_VERSION}`);
+        throw new DaosError('DF_INCOMPT', `${path} has layout ${magic} ${layoutVersion}; this release supports ${MAP_FILE_VERSION}`);
       }
       return record;
     } finally {

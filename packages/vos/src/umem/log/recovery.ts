@@ -116,7 +116,7 @@ async function hasArrived({ offset, bytes, crc }: DataSum, dataFile: UmemDataFil
 }
 
 function needed(dataFile: UmemDataFile | undefined): UmemDataFile {
-  if (!dataFile) throw new DaosError('INVAL', 'the log names data writes: opening the index needs the data file');
+  if (!dataFile) throw new DaosError('INVAL', 'the log refers to data writes: opening the index requires the data file');
   return dataFile;
 }
 
@@ -198,7 +198,7 @@ async function* firstRecords(files: readonly [LogFile, LogFile], begin: LogPosit
     yield record;
     if (--left === 0) return;
   }
-  throw new DaosError('NVME_IO', 'the log reads differently the second time');
+  throw new DaosError('NVME_IO', 'the log changed between two reads');
 }
 
 /** Intact records from a position on; a checkpoint that was under way had moved on to the next generation. */
