@@ -45,7 +45,6 @@ export type ErrnoName = keyof typeof ERRNO;
 const ERRNO_BY_DER: Partial<Record<DerName, ErrnoName>> = {
   NO_PERM: 'EPERM',
   EP_RO: 'EPERM',
-  EP_OLD: 'EPERM',
   CONT_DESTROYING: 'EPERM',
   NONEXIST: 'ENOENT',
   ENOENT: 'ENOENT',
