@@ -1,6 +1,7 @@
 export { AssertionError, assert, assertNever, unreachable } from './assert.js';
 export { Backoff, type BackoffOptions } from './backoff.js';
 export { BinaryHeap } from './binary_heap.js';
+export { decodeByteText, encodeByteText, printableByteText } from './byte_text.js';
 export { systemClock, type Clock, type Timer } from './clock.js';
 export { envBoolean, envUnsigned, type Environment } from './env.js';
 export {

@@ -48,12 +48,13 @@ interface Addon {
   lockTake(path: string): ProcessLockHandle;
   lockRelease(lock: ProcessLockHandle): void;
   userNames(uid: number, gid: number): Promise<UserNames>;
-  xattrList(path: Uint8Array): string[];
-  xattrGet(path: Uint8Array, name: string): Uint8Array;
-  xattrSet(path: Uint8Array, name: string, value: Uint8Array): void;
-  xattrRemove(path: Uint8Array, name: string): void;
+  xattrList(path: Uint8Array): Uint8Array[];
+  xattrGet(path: Uint8Array, name: Uint8Array): Uint8Array;
+  xattrSet(path: Uint8Array, name: Uint8Array, value: Uint8Array): void;
+  xattrRemove(path: Uint8Array, name: Uint8Array): void;
   seekData(fd: number, offset: number): readonly [number, number];
-  setModified(path: Uint8Array, seconds: number, nanoseconds: number): void;
+  makeNode(path: Uint8Array, mode: number, device: number): void;
+  setModified(path: Uint8Array, seconds: bigint, nanoseconds: number): void;
   watch(fd: number, callback: (ready: number) => void): WatcherHandle;
   watchSet(handle: WatcherHandle, events: number): void;
   watchClose(handle: WatcherHandle): void;

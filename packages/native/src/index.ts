@@ -3,7 +3,15 @@ export { BusyPoll } from './busy_poll.js';
 export { crc32c, crc32cChunks, crc32cImplementation, fastCrc32 } from './checksum.js';
 export { digestUpdate } from './digest.js';
 export { DurableFile } from './files/durable_file.js';
-export { fileXattr, fileXattrs, nextFileData, removeFileXattr, setFileModified, setFileXattr } from './files/file_attributes.js';
+export {
+  fileXattr,
+  fileXattrs,
+  makeSpecialFile,
+  nextFileData,
+  removeFileXattr,
+  setFileModified,
+  setFileXattr,
+} from './files/file_attributes.js';
 export { alignedBuffer, fileAllocate, fileRead, fileReadNow, fileSize, fileWrite, isAligned, type FileRun } from './files/file_io.js';
 export { FuseDevice, type FuseHandlers, type FuseMountOptions } from './fuse.js';
 export { galoisMultiply } from './galois.js';

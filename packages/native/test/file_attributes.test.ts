@@ -2,7 +2,7 @@ import { closeSync, lstatSync, mkdtempSync, openSync, rmSync, symlinkSync, trunc
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { fileXattrs, nextFileData, removeFileXattr, setFileModified, setFileXattr } from '../src/index.js';
+import { fileXattrs, makeSpecialFile, nextFileData, removeFileXattr, setFileModified, setFileXattr } from '../src/index.js';
 
 describe('what a file has besides its bytes', () => {
   let dir = '';
@@ -23,6 +23,20 @@ describe('what a file has besides its bytes', () => {
     expect(fileXattrs(path).has('user.colour')).toBe(false);
     expect(() => removeFileXattr(path, 'user.colour')).toThrow(expect.objectContaining({ code: 'ENODATA', syscall: 'lremovexattr' }));
     expect(() => fileXattrs(pathOf('none'))).toThrow(expect.objectContaining({ code: 'ENOENT' }));
+  });
+
+  it('keeps attribute names apart that differ in a byte that is not UTF-8', () => {
+    const path = pathOf('file');
+    writeFileSync(path, 'x');
+    setFileXattr(path, 'user.\udce4', Buffer.from('1'));
+    setFileXattr(path, 'user.\udcf6', Buffer.from('2'));
+    expect(['user.\udce4', 'user.\udcf6'].map((name) => String(fileXattrs(path).get(name)))).toEqual(['1', '2']);
+  });
+
+  it('creates a FIFO', () => {
+    makeSpecialFile(pathOf('fifo'), 0o010600, 0);
+    expect(lstatSync(pathOf('fifo')).mode).toBe(0o010600);
+    expect(() => makeSpecialFile(pathOf('fifo'), 0o010600, 0)).toThrow(expect.objectContaining({ code: 'EEXIST' }));
   });
 
   it('finds data between holes', () => {

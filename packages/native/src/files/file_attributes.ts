@@ -1,13 +1,15 @@
+import { decodeByteText, encodeByteText } from '@daos/gurt';
+
 import { addon } from '../addon.js';
 
 const NS_PER_SECOND = 1_000_000_000n;
 
-/** Extended attributes of a file by name, its own when it is a symlink. ENOTSUP where there are none. */
+/** Extended attributes of a file by name (byte text), its own when it is a symlink. ENOTSUP where there are none. */
 export function fileXattrs(path: Uint8Array): Map<string, Uint8Array> {
   const found = new Map<string, Uint8Array>();
   for (const name of addon().xattrList(path)) {
     try {
-      found.set(name, addon().xattrGet(path, name));
+      found.set(decodeByteText(name), addon().xattrGet(path, name));
     } catch (error) {
       // Removed since it was listed.
       if ((error as NodeJS.ErrnoException).code !== 'ENODATA') throw error;
@@ -19,7 +21,7 @@ export function fileXattrs(path: Uint8Array): Map<string, Uint8Array> {
 /** One extended attribute; undefined when there is none of that name. */
 export function fileXattr(path: Uint8Array, name: string): Uint8Array | undefined {
   try {
-    return addon().xattrGet(path, name);
+    return addon().xattrGet(path, encodeByteText(name));
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENODATA') return undefined;
     throw error;
@@ -27,11 +29,11 @@ export function fileXattr(path: Uint8Array, name: string): Uint8Array | undefine
 }
 
 export function setFileXattr(path: Uint8Array, name: string, value: Uint8Array): void {
-  addon().xattrSet(path, name, value);
+  addon().xattrSet(path, encodeByteText(name), value);
 }
 
 export function removeFileXattr(path: Uint8Array, name: string): void {
-  addon().xattrRemove(path, name);
+  addon().xattrRemove(path, encodeByteText(name));
 }
 
 /**
@@ -44,8 +46,13 @@ export function nextFileData(fd: number, offset: number): readonly [start: numbe
   return [start, end < 0 ? Number.POSITIVE_INFINITY : end];
 }
 
+/** Creates a FIFO, socket or device file, as mknod(2): `mode` includes the type, and the umask applies. */
+export function makeSpecialFile(path: Uint8Array, mode: number, device: number): void {
+  addon().makeNode(path, mode, device);
+}
+
 /** Sets when a file was last modified (Unix nanoseconds), its own time when it is a symlink. */
 export function setFileModified(path: Uint8Array, timeNs: bigint): void {
   const nanoseconds = ((timeNs % NS_PER_SECOND) + NS_PER_SECOND) % NS_PER_SECOND;
-  addon().setModified(path, Number((timeNs - nanoseconds) / NS_PER_SECOND), Number(nanoseconds));
+  addon().setModified(path, (timeNs - nanoseconds) / NS_PER_SECOND, Number(nanoseconds));
 }

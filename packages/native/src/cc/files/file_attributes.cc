@@ -18,7 +18,7 @@
 namespace daos {
 namespace {
 
-// Paths come as bytes: they need not be UTF-8.
+// Paths and attribute names come as bytes: they need not be UTF-8.
 std::string Text(const Napi::Value& value) {
   const Napi::Uint8Array bytes = value.As<Napi::Uint8Array>();
   return std::string(reinterpret_cast<const char*>(bytes.Data()), bytes.ByteLength());
@@ -53,7 +53,7 @@ Napi::Value XattrList(const Napi::CallbackInfo& info) {
   Napi::Array list = Napi::Array::New(info.Env());
   for (size_t at = 0; at < names.size();) {
     const std::string name(names.data() + at);
-    list.Set(list.Length(), Napi::String::New(info.Env(), name));
+    list.Set(list.Length(), Napi::Buffer<char>::Copy(info.Env(), name.data(), name.size()));
     at += name.size() + 1;
   }
   return list;
@@ -62,7 +62,7 @@ Napi::Value XattrList(const Napi::CallbackInfo& info) {
 // xattrGet(path, name): value
 Napi::Value XattrGet(const Napi::CallbackInfo& info) {
   const std::string path = Text(info[0]);
-  const std::string name = info[1].As<Napi::String>();
+  const std::string name = Text(info[1]);
   std::vector<char> value;
   const int failed =
       ReadAll(value, [&](char* data, size_t size) { return lgetxattr(path.c_str(), name.c_str(), data, size); });
@@ -72,7 +72,7 @@ Napi::Value XattrGet(const Napi::CallbackInfo& info) {
 
 // xattrSet(path, name, value)
 void XattrSet(const Napi::CallbackInfo& info) {
-  const std::string name = info[1].As<Napi::String>();
+  const std::string name = Text(info[1]);
   const Napi::Uint8Array value = info[2].As<Napi::Uint8Array>();
   if (lsetxattr(Text(info[0]).c_str(), name.c_str(), value.Data(), value.ByteLength(), 0) != 0) {
     throw ErrnoError(info.Env(), errno, "lsetxattr");
@@ -81,7 +81,7 @@ void XattrSet(const Napi::CallbackInfo& info) {
 
 // xattrRemove(path, name)
 void XattrRemove(const Napi::CallbackInfo& info) {
-  const std::string name = info[1].As<Napi::String>();
+  const std::string name = Text(info[1]);
   if (lremovexattr(Text(info[0]).c_str(), name.c_str()) != 0) throw ErrnoError(info.Env(), errno, "lremovexattr");
 }
 
@@ -119,11 +119,20 @@ Napi::Value SeekData(const Napi::CallbackInfo& info) {
 void SetModified(const Napi::CallbackInfo& info) {
   struct timespec times[2] = {};
   times[0].tv_nsec = UTIME_OMIT;
-  times[1].tv_sec = static_cast<time_t>(info[1].As<Napi::Number>().Int64Value());
+  bool is_lossless = false;
+  times[1].tv_sec = static_cast<time_t>(info[1].As<Napi::BigInt>().Int64Value(&is_lossless));
+  if (!is_lossless) throw ErrnoError(info.Env(), EOVERFLOW, "utimensat");
   times[1].tv_nsec = static_cast<long>(info[2].As<Napi::Number>().Int64Value());
   if (utimensat(AT_FDCWD, Text(info[0]).c_str(), times, AT_SYMLINK_NOFOLLOW) != 0) {
     throw ErrnoError(info.Env(), errno, "utimensat");
   }
+}
+
+// makeNode(path, mode, device)
+void MakeNode(const Napi::CallbackInfo& info) {
+  const mode_t mode = static_cast<mode_t>(info[1].As<Napi::Number>().Uint32Value());
+  const dev_t device = static_cast<dev_t>(info[2].As<Napi::Number>().Uint32Value());
+  if (mknod(Text(info[0]).c_str(), mode, device) != 0) throw ErrnoError(info.Env(), errno, "mknod");
 }
 
 }  // namespace
@@ -139,6 +148,7 @@ void InitFileAttributes(Napi::Env env, Napi::Object exports) {
     exports.Set(name, Napi::Function::New(env, XattrNone));
   }
 #endif
+  exports.Set("makeNode", Napi::Function::New(env, MakeNode));
   exports.Set("seekData", Napi::Function::New(env, SeekData));
   exports.Set("setModified", Napi::Function::New(env, SetModified));
 }
