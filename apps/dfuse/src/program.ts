@@ -73,11 +73,12 @@ export function mountRequest(args: readonly (string | undefined)[], flags: Dfuse
   const listed = parseMountOptions(flags.o ?? '', flags.sloppy);
   const directory = one('mountpoint', args[0], flags.mountpoint);
   if (directory === undefined) throw new Error('no mount point given: dfuse DIRECTORY POOL CONTAINER');
-  const { pool, container } = sourceOf(args, flags, listed);
+  const { pool, container, snapshot: linkedSnapshot } = sourceOf(args, flags, listed);
   if (flags.snap !== undefined)
     throw new Error(`snapshot ${JSON.stringify(flags.snap)} not found: snapshots have no names, use --snap-epoch`);
   // an empty epoch must not mount the live container
-  const snapshot = epochOf(one('snapshot epoch', flags.snapEpoch, ...(listed.values.snap_epoch ?? [])) ?? flags.snapEpoch);
+  const snapshot =
+    epochOf(one('snapshot epoch', flags.snapEpoch, ...(listed.values.snap_epoch ?? [])) ?? flags.snapEpoch) ?? linkedSnapshot;
   if (snapshot !== undefined && container === undefined)
     throw new Error('a snapshot needs a container: dfuse DIRECTORY POOL CONTAINER -N EPOCH');
 
@@ -112,7 +113,7 @@ function sourceOf(
   args: readonly (string | undefined)[],
   flags: DfuseFlags,
   { values }: ListedOptions,
-): Pick<MountOptions, 'pool' | 'container'> {
+): Pick<MountOptions, 'pool' | 'container' | 'snapshot'> {
   let pool = one('pool', args[1], flags.pool, ...(values.pool ?? []));
   let container = one('container', args[2], flags.container, ...(values.container ?? []));
   const path = one('path', flags.path, ...(values.path ?? [])) ?? flags.path;

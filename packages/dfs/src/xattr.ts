@@ -1,5 +1,6 @@
 import type { DaosObject, Tx, UpdateIod } from '@daos/client';
 import { Cond, isDaosError, type ObjectId } from '@daos/common';
+import { decodeByteText, encodeByteText } from '@daos/gurt';
 
 import { entryChange, entryFetchOid, entryFetchXattrs } from './entry.js';
 import { DfsError, dfsCall } from './error.js';
@@ -23,7 +24,10 @@ interface Holder {
   readonly name: Buffer;
 }
 
-/** Extended attributes of one entry: single values under akeys `x:NAME` of the entry's dkey. A change is one commit. */
+/**
+ * Extended attributes of one entry: single values under akeys `x:NAME` of the entry's dkey. A change is one commit. Names are byte text
+ * (`decodeByteText`), so a listed name that is not UTF-8 can be passed back as it is.
+ */
 export class XattrStore {
   constructor(
     private readonly fs: FileSystem,
@@ -127,7 +131,7 @@ export class XattrStore {
   }
 
   private akey(syscall: string, name: string): Buffer {
-    const bytes = Buffer.from(name);
+    const bytes = encodeByteText(name);
     if (bytes.length === 0 || bytes.length > XATTR_NAME_BYTES_MAX) {
       throw new DfsError('EINVAL', syscall, this.place.path, `an attribute name has 1 to ${XATTR_NAME_BYTES_MAX} bytes`);
     }
@@ -139,7 +143,7 @@ async function namesIn({ folder, name }: Holder, tx: Tx): Promise<string[]> {
   const names: string[] = [];
   for await (const akey of folder.akeys(name, tx)) {
     const bytes = Buffer.from(akey);
-    if (bytes.subarray(0, XATTR_PREFIX.length).equals(XATTR_PREFIX)) names.push(bytes.subarray(XATTR_PREFIX.length).toString());
+    if (bytes.subarray(0, XATTR_PREFIX.length).equals(XATTR_PREFIX)) names.push(decodeByteText(bytes.subarray(XATTR_PREFIX.length)));
   }
   return names;
 }

@@ -1,7 +1,10 @@
 import {
   decodeContainerLink,
   encodeContainerLink,
+  encodeMountedObject,
+  isEmptyDirectory,
   LINK_XATTR,
+  MOUNT_OBJECT_XATTR,
   NAME_BYTES_MAX,
   needsLook,
   type AttributeChange,
@@ -9,7 +12,7 @@ import {
   type SetAttributesOptions,
   type XattrStore,
 } from '@daos/dfs';
-import { getLogger } from '@daos/gurt';
+import { decodeByteText, encodeByteText, getLogger } from '@daos/gurt';
 
 import { Opcode, SetAttrField } from '../protocol/opcodes.js';
 import { attributesReply, ReplyWriter, spaceReply, type SpaceInfo } from '../protocol/reply.js';
@@ -150,27 +153,31 @@ export class AttributeRequests {
   private getXattr(request: Request): Promise<Answer> | Answer {
     const room = request.u32();
     request.skip(4);
-    const name = request.name().toString();
+    const name = decodeByteText(request.name());
     if (NEVER_STORED.test(name)) throw NOT_STORED;
+    if (name === MOUNT_OBJECT_XATTR) return fitting(this.objectOf(request), room);
     if (isReservedXattr(name)) return this.getOwn(request.node, name, room);
     if (name === LINK_XATTR && this.isRoot(request)) return fitting(this.ownLink(), room);
+    if (this.isHidden(request, name)) throw new ErrnoError('ENODATA', name);
     return this.readXattrs(request, (xattrs) => xattrs.get(name)).then((value) => fitting(value, room));
   }
 
   private async listXattrs(request: Request): Promise<Answer> {
     const room = request.u32();
-    const names = [...(await this.readXattrs(request, (xattrs) => xattrs.list())), ...(this.isRoot(request) ? [LINK_XATTR] : [])];
-    return fitting(Buffer.from(names.map((name) => `${name}\0`).join('')), room);
+    const names = (await this.readXattrs(request, (xattrs) => xattrs.list())).filter((name) => !this.isHidden(request, name));
+    return fitting(encodeByteText(names.map((name) => `${name}\0`).join('')), room);
   }
 
   private async setXattr(request: Request): Promise<Answer> {
     const [length, flags] = [request.u32(), request.u32()];
-    const name = request.name().toString();
+    const name = decodeByteText(request.name());
     if (NEVER_STORED.test(name)) throw new ErrnoError('EOPNOTSUPP', name);
     this.checkChange(request, name);
     const value = request.data(length);
     const node = this.mounted.nodes.get(request.node);
     const isLink = name === LINK_XATTR && decodeContainerLink(value, node.path).type === 'POSIX' && node.folder !== undefined;
+    if (isLink && node.folder && !(await isEmptyDirectory(node.folder)))
+      throw new ErrnoError('EOPNOTSUPP', `${name} of a non-empty directory`);
     const options = { create: (flags & XATTR_CREATE) !== 0, replace: (flags & XATTR_REPLACE) !== 0 };
     await this.changeXattrs(request, (xattrs) => xattrs.set(name, value, options));
     node.isLink = isLink;
@@ -178,7 +185,7 @@ export class AttributeRequests {
   }
 
   private async removeXattr(request: Request): Promise<Answer> {
-    const name = request.name().toString();
+    const name = decodeByteText(request.name());
     this.checkChange(request, name);
     await this.changeXattrs(request, (xattrs) => xattrs.remove(name));
     return undefined;
@@ -196,6 +203,19 @@ export class AttributeRequests {
   private ownLink(): Buffer {
     const { pool, container } = this.mounted.source;
     return encodeContainerLink({ type: 'POSIX', pool: pool.uuid, container: container.uuid });
+  }
+
+  private objectOf({ node }: Request): Buffer {
+    const { container, snapshot } = this.mounted.source;
+    return encodeMountedObject({ container: container.uuid, oid: this.mounted.nodes.get(node).oid, snapshot });
+  }
+
+  /**
+   * Attributes that a copy must not take along: an ACL that is stored but not enforced, and the link attribute of a directory, which would
+   * turn the copy into a link to the original.
+   */
+  private isHidden({ node }: Request, name: string): boolean {
+    return NEVER_STORED.test(name) || (name === LINK_XATTR && this.mounted.nodes.get(node).folder !== undefined);
   }
 
   /** What a mount says itself cannot be changed. */

@@ -68,6 +68,8 @@ export interface MountSource extends MountPlace {
   readonly number: number;
   readonly container: Container;
   readonly dfs: Dfs;
+  /** Epoch of the snapshot that `dfs` shows. */
+  readonly snapshot: bigint | undefined;
   readonly caching: Caching;
   /** New files belong to who makes them; else to the user of this process. */
   readonly isMultiUser: boolean;

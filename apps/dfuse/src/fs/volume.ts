@@ -92,6 +92,7 @@ export class Volume implements Part {
         number,
         container,
         dfs,
+        snapshot,
         caching,
         isMultiUser,
         writesBack,

@@ -45,14 +45,29 @@ export function isId(text: string | undefined): text is string {
   return text !== undefined && (isUuid(text) || isLabel(text));
 }
 
-/** The link that an entry of a folder holds; undefined: none, or one that is malformed. One round trip. */
+/**
+ * The link that a subdirectory carries; undefined when it has none or a malformed one. One round trip unless it has the attribute. A link
+ * is an empty directory: one with entries is a copy of a mount's root that took the attribute along. It loses the attribute
+ * here, or else it would turn into a link to the original once its files are removed.
+ */
 export async function fetchContainerLink(folder: DfsDirectory, name: Buffer): Promise<ContainerLink | undefined> {
   const { path } = folder;
   const [value] = await dfsCall('lookup', path, () => folder.object.fetch(undefined, name, [{ akey: LINK_AKEY, type: 'single' }]));
   if (!value || value.size === 0) return undefined;
+  await using directory = await folder.lookup(name);
+  if ('readdir' in directory && !(await isEmptyDirectory(directory))) {
+    // A read-only mount cannot remove it, and a lookup must not fail for that.
+    await directory.xattrs.remove(LINK_XATTR).catch(() => undefined);
+    return undefined;
+  }
   try {
     return decodeContainerLink(value.data, path);
   } catch {
     return undefined;
   }
+}
+
+export async function isEmptyDirectory(directory: DfsDirectory): Promise<boolean> {
+  for await (const _ of directory.readdir()) return false;
+  return true;
 }

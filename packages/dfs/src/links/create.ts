@@ -3,12 +3,14 @@ import { dirname } from 'node:path';
 
 import type { Container, Pool } from '@daos/client';
 import type { Uuid } from '@daos/common';
+import { encodeByteText } from '@daos/gurt';
 import { fileXattr, setFileXattr, userNames } from '@daos/native';
 
 import { DfsError, dfsCall } from '../error.js';
 import { dfsContCreate, type DfsContCreateOptions } from '../mount.js';
 import { encodeContainerLink, LINK_XATTR } from './container_link.js';
-import { asDfsError, dunsResolvePath } from './resolve.js';
+import { asDfsError } from './host_path.js';
+import { dunsResolvePath } from './resolve.js';
 
 /** Asked of a folder in a mount: who runs the program that serves it, as `{"uid":...}`. */
 export const MOUNT_USER_XATTR = 'user.dfuse.user';
@@ -59,8 +61,9 @@ export async function dunsDestroyPath(pool: Pool, path: string): Promise<void> {
 /** Removes the folder or file that is a link, not the container. ENOTEMPTY when other files stand in it. */
 export function dunsRemoveLink(path: string): void {
   try {
-    if (statSync(path).isDirectory()) rmdirSync(path);
-    else unlinkSync(path);
+    const bytes = encodeByteText(path);
+    if (statSync(bytes).isDirectory()) rmdirSync(bytes);
+    else unlinkSync(bytes);
   } catch (error) {
     throw asDfsError(error, path);
   }
@@ -70,8 +73,8 @@ export function dunsRemoveLink(path: string): void {
 async function withLink<T>(syscall: string, path: string, type: string, work: () => Promise<T>): Promise<T> {
   if (!TYPES.has(type)) throw new DfsError('EINVAL', syscall, path, `no path can lead to a container of type ${type}`);
   try {
-    if (type === 'POSIX') mkdirSync(path, { mode: 0o775 });
-    else writeFileSync(path, '', { flag: 'wx', mode: 0o644 });
+    if (type === 'POSIX') mkdirSync(encodeByteText(path), { mode: 0o775 });
+    else writeFileSync(encodeByteText(path), '', { flag: 'wx', mode: 0o644 });
   } catch (error) {
     throw asDfsError(error, path);
   }
@@ -86,7 +89,7 @@ async function withLink<T>(syscall: string, path: string, type: string, work: ()
 async function setLink(pool: Pool, uuid: Uuid, path: string, type: string): Promise<void> {
   await admitMount(pool, uuid, path);
   try {
-    setFileXattr(Buffer.from(path), LINK_XATTR, encodeContainerLink({ type, pool: pool.uuid, container: uuid }));
+    setFileXattr(encodeByteText(path), LINK_XATTR, encodeContainerLink({ type, pool: pool.uuid, container: uuid }));
   } catch (error) {
     throw asDfsError(error, path);
   }
@@ -104,7 +107,7 @@ async function admitMount(pool: Pool, uuid: Uuid, path: string): Promise<void> {
 
 function mountUser(folder: string): number | undefined {
   try {
-    const value = fileXattr(Buffer.from(folder), MOUNT_USER_XATTR);
+    const value = fileXattr(encodeByteText(folder), MOUNT_USER_XATTR);
     return value && (JSON.parse(Buffer.from(value).toString()) as { uid: number }).uid;
   } catch {
     return undefined;
