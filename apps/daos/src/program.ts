@@ -25,8 +25,8 @@ const OBJECT_GROUP: CliGroup = {
   commands: [
     {
       name: 'query',
-      description: 'show where an object lives',
-      options: [PATH_OPTION, { flags: '-i, --oid <oid>', description: 'object id, HI.LO' }],
+      description: "show an object's layout",
+      options: [PATH_OPTION, { flags: '-i, --oid <oid>', description: 'object ID, HI.LO' }],
       args: [...CONTAINER_ARGUMENTS, { name: '<DAOS object id (HI.LO)>' }],
       run: async (context) => (await import('./object/query.js')).run(context),
     },
@@ -40,7 +40,7 @@ const SYSTEM_GROUP: CliGroup = {
   commands: [
     {
       name: 'query',
-      description: 'show what this client knows of the system',
+      description: "show the system's name, provider and ranks",
       run: async (context) => (await import('./system/query.js')).run(context),
     },
   ],

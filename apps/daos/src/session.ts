@@ -3,7 +3,7 @@ import { ContextError, isLabelOrUuid } from '@daos/control';
 import type { VerbContext } from '@daos/control/cli';
 import { DaosError, isDaosError } from '@daos/common';
 
-import { isDaosUri, linkedUri, parseDaosUri } from './daos_uri.js';
+import { requireWritable, resolvePlace, type PathUse, type Place } from './place.js';
 
 /** How long a pool may take to answer: an engine restarts within a few seconds. */
 export const CONNECT_TIMEOUT_MS = 20_000;
@@ -86,7 +86,7 @@ export async function withPool<T>(
  */
 export async function connectPool(daos: Daos, id: string, mode: 'ro' | 'rw', signal: AbortSignal): Promise<Pool> {
   const timeoutMs = CONNECT_TIMEOUT_MS;
-  const late = new DaosError('TIMEDOUT', `no engine has answered for pool ${id} within ${timeoutMs / 1000} s; see: dmg system query`);
+  const late = new DaosError('TIMEDOUT', `no engine has responded for pool ${id} within ${timeoutMs / 1000} s; see: dmg system query`);
   return bounded(daos.poolConnect(id, { mode, signal, timeoutMs }), timeoutMs + CONNECT_GRACE_MS, late, signal);
 }
 
@@ -120,15 +120,18 @@ export interface ContainerTarget {
   /** As the user named it, for messages. */
   readonly name: string;
   readonly rest: readonly (string | undefined)[];
+  /** Set when `--path` has named it. */
+  readonly place?: Place;
 }
 
 /** Reads `POOL CONT ...` or `--path daos://pool/cont ...`. */
-export function containerTarget(context: VerbContext): ContainerTarget {
+export function containerTarget(context: VerbContext, use: PathUse = 'target'): ContainerTarget {
   const { path } = context.options;
   if (typeof path === 'string') {
-    const uri = isDaosUri(path) ? parseDaosUri(path) : linkedUri(path);
-    if (uri.container === '') throw new Error('no container label or UUID supplied');
-    return { pool: uri.pool, container: uri.container, name: path, rest: context.args };
+    const place = resolvePlace(path, use, { fileLinks: true });
+    // A mistyped link would otherwise stand for the container that holds it.
+    if (place.host?.isMissing) throw new Error(`${path}: no such file or directory`);
+    return { pool: place.pool, container: place.container, name: path, rest: context.args, place };
   }
   const [pool, container, ...rest] = context.args;
   if (pool === undefined || container === undefined || !isLabelOrUuid(container)) throw new Error('no container label or UUID supplied');
@@ -143,6 +146,7 @@ export async function withContainer<T>(
   work: (container: Container, pool: Pool) => Promise<T>,
   { force = false }: { readonly force?: boolean } = {},
 ): Promise<T> {
+  if (mode === 'rw' && target.place) requireWritable(target.place);
   // A container may be changed through a connection that only reads the pool.
   return withPool(context, target.pool, { mode: 'ro', naming: 'quoted' }, async (pool) => {
     const container = await pool.contOpen(target.container, { mode, force, signal: context.signal }).catch((error: unknown) => {

@@ -2,6 +2,7 @@ import {
   chmodSync,
   chownSync,
   existsSync,
+  linkSync,
   lstatSync,
   mkdirSync,
   readFileSync,
@@ -30,8 +31,9 @@ afterEach(() => removeScratch(dir));
 function options(changes: Partial<CopyOptions> = {}): CopyOptions {
   return {
     signal: new AbortController().signal,
-    isSameTree: true,
-    keepsSticky: true,
+    preserved: 'mode',
+    copiesXattrs: false,
+    onNotice: () => undefined,
     onUnsupported: () => undefined,
     onFailure: () => undefined,
     ...changes,
@@ -85,18 +87,38 @@ describe('copying a tree', () => {
     expect(readdirSync(Buffer.from(join(dir, 'out')), { encoding: 'buffer' })).toEqual([Buffer.from([0x6e, 0xff])]);
   });
 
-  it('leaves out special files and sticky bits that the target cannot store, and counts them', async () => {
-    mkdirSync(join(dir, 'src'));
-    mkdirSync(join(dir, 'src', 'tmp'));
+  it('copies special files and sticky bits', async () => {
+    mkdirSync(join(dir, 'src', 'tmp'), { recursive: true });
     chmodSync(join(dir, 'src', 'tmp'), 0o1777);
+    execFileSync('mkfifo', ['-m', '662', join(dir, 'src', 'pipe')]);
+    await copyDir(new Copier(options()));
+    expect(['tmp', 'pipe'].map((name) => lstatSync(join(dir, 'out', name)).mode)).toEqual([0o41777, 0o10662]);
+  });
+
+  it('reports special files and hard links that the target cannot store', async () => {
+    mkdirSync(join(dir, 'src'));
+    mkdirSync(join(dir, 'out'));
     execFileSync('mkfifo', [join(dir, 'src', 'pipe')]);
+    writeFileSync(join(dir, 'src', 'one'), 'text');
+    linkSync(join(dir, 'src', 'one'), join(dir, 'src', 'two'));
+    const refuse = { value: () => Promise.resolve(false) };
+    const plain = Object.create(LocalFolder.at(join(dir, 'out')), { makeSpecial: refuse, makeHardLink: refuse }) as TreeFolder;
     const left: string[] = [];
-    const copier = new Copier(options({ keepsSticky: false, onUnsupported: (path, what) => left.push(`${what} ${path}`) }));
-    await copyDir(copier);
-    expect(copier.stats.unsupported).toBe(2);
-    expect(left.sort()).toEqual([`special file ${dir}/src/pipe`, `sticky bit ${dir}/src/tmp`]);
-    expect(lstatSync(join(dir, 'out', 'tmp')).mode & 0o7777).toBe(0o777);
-    expect(existsSync(join(dir, 'out', 'pipe'))).toBe(false);
+    const copier = new Copier(options({ preserved: 'all', onUnsupported: (_, what) => left.push(what) }));
+    await copier.copyContents(LocalFolder.at(join(dir, 'src')), plain);
+    expect(left.sort()).toEqual(['hard link', 'special file']);
+    expect(copier.stats).toMatchObject({ unsupported: 2, files: 2 });
+    expect(readdirSync(join(dir, 'out')).map((name) => readFileSync(join(dir, 'out', name), 'utf8'))).toEqual(['text', 'text']);
+  });
+
+  it('separates hard links of an earlier copy that the source no longer has', async () => {
+    mkdirSync(join(dir, 'src'));
+    mkdirSync(join(dir, 'out'));
+    for (const name of ['one', 'two']) writeFileSync(join(dir, 'src', name), name);
+    writeFileSync(join(dir, 'out', 'one'), 'old');
+    linkSync(join(dir, 'out', 'one'), join(dir, 'out', 'two'));
+    await copyDir(new Copier(options({ preserved: 'all' })));
+    expect(describeTree(join(dir, 'out'))).toEqual(describeTree(join(dir, 'src')));
   });
 
   it('goes on after files that fail, tells of each, and leaves no part of them', async () => {
@@ -171,7 +193,7 @@ describe('copying a tree', () => {
     };
     const from = Object.create(LocalFolder.at(join(dir, 'src')), { openSource: { value: () => Promise.resolve(removed) } }) as TreeFolder;
     mkdirSync(join(dir, 'out'));
-    const copier = new Copier(options({ isSameTree: false }));
+    const copier = new Copier(options());
     await copier.copyContents(from, LocalFolder.at(join(dir, 'out')));
     expect(copier.stats).toMatchObject({ files: 0, bytes: 0, failed: 0, vanished: 2 });
     expect(readdirSync(join(dir, 'out'))).toEqual([]);
@@ -222,10 +244,10 @@ describe('copying a tree', () => {
       setFileXattr(Buffer.from(join(dir, 'src', name)), 'user.note', Buffer.from([i, 0, 255]));
       setFileModified(Buffer.from(join(dir, 'src', name)), 1_100_000_000_123_456_789n + BigInt(i));
     });
-    await copyDir(new Copier(options({ preserve: true })));
+    await copyDir(new Copier(options({ preserved: 'all' })));
     // A second time over a copy that has something else.
     setFileXattr(Buffer.from(join(dir, 'out', 'a')), 'user.other', Buffer.from('old'));
-    await copyDir(new Copier(options({ preserve: true })));
+    await copyDir(new Copier(options({ preserved: 'all' })));
     for (const name of files) {
       const [before, after] = ['src', 'out'].map((tree) => {
         const { uid, gid, mode, mtimeNs } = lstatSync(join(dir, tree, name), { bigint: true });
@@ -243,7 +265,7 @@ describe('copying a tree', () => {
     execFileSync('mkfifo', [join(dir, 'out', 'pipe')]);
     const copier = new Copier(options());
     await copyDir(copier);
-    expect(copier.failure?.message).toMatch(/out\/pipe'.*: a pipe that nobody reads$/);
+    expect(copier.failure?.message).toMatch(/out\/pipe'.*: a FIFO without a reader$/);
     if (process.getuid?.() !== 0) return;
     // A node of our own: the real one belongs to the system.
     const device = join(dir, 'null');
@@ -252,7 +274,9 @@ describe('copying a tree', () => {
     writeFileSync(join(dir, 'src', 'big'), randomBytes(5 << 20), { mode: 0o600 });
     for (const name of ['pipe', 'big']) {
       const node = await from.node(Buffer.from(name));
-      if (node) await new Copier(options()).copy(from, node, LocalFolder.at(dir), Buffer.from('null'));
+      for (const preserved of ['mode', 'all'] as const) {
+        if (node) await new Copier(options({ preserved })).copy(from, node, LocalFolder.at(dir), Buffer.from('null'));
+      }
     }
     expect(lstatSync(device).isCharacterDevice()).toBe(true);
     expect(lstatSync(device).mode & 0o777).toBe(0o666);
@@ -311,26 +335,12 @@ function failingFolder(inner: TreeFolder, begin: () => () => unknown, isFull: ()
     complete: (size) => target.complete(size),
     close: () => target.close(),
   });
-  return {
-    path: inner.path,
-    nodes: () => inner.nodes(),
-    node: (name) => inner.node(name),
-    identity: (name) => inner.identity(name),
-    openFolder: (node) => inner.openFolder(node),
-    openSource: (node) => inner.openSource(node),
-    readLink: (node) => inner.readLink(node),
-    storeFile: (name, data, mode) => watch(() => inner.storeFile(name, data, mode)),
-    createFile: async (name, mode) => file(await inner.createFile(name, mode)),
-    makeFolder: async (name, mode) => failingFolder(await inner.makeFolder(name, mode), begin, isFull, code),
-    makeLink: (name, target) => inner.makeLink(name, target),
-    setMode: (name, mode) => inner.setMode(name, mode),
-    attributes: (node) => inner.attributes(node),
-    readXattrs: (name) => inner.readXattrs(name),
-    writeXattrs: (name, xattrs, mode) => inner.writeXattrs(name, xattrs, mode),
-    setAttributes: (name, kind, attributes, mode) => inner.setAttributes(name, kind, attributes, mode),
-    remove: (name) => inner.remove(name),
-    close: () => inner.close(),
+  const watched: Partial<TreeFolder> = {
+    storeFile: (...args) => watch(() => inner.storeFile(...args)),
+    createFile: async (...args) => file(await inner.createFile(...args)),
+    makeFolder: async (...args) => failingFolder(await inner.makeFolder(...args), begin, isFull, code),
   };
+  return Object.assign(Object.create(inner) as TreeFolder, watched);
 }
 
 /** A folder that loses a file and a link as soon as they were listed. */

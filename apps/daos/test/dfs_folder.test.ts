@@ -1,6 +1,6 @@
 import type { Container } from '@daos/client';
 import { DaosError } from '@daos/common';
-import { DfsError, type DfsDirectory } from '@daos/dfs';
+import { DfsError, type Dfs, type DfsDirectory } from '@daos/dfs';
 
 import { optionsLike } from '../src/filesystem/copy/container_model.js';
 import { DfsFolder } from '../src/filesystem/copy/dfs_folder.js';
@@ -24,11 +24,11 @@ describe('a folder in a container, as the target of a copy', () => {
         return file;
       },
     };
-    const folder = new DfsFolder(existing as unknown as DfsDirectory);
-    await folder.storeFile(Buffer.from('f'), Buffer.from('new'), 0o600);
+    const folder = new DfsFolder({} as Dfs, existing as unknown as DfsDirectory, '/');
+    await folder.storeFile(Buffer.from('f'), Buffer.from('new'), 0o600, 'exact');
     expect(done).toEqual(['empty', 'mode 600', 'write new', 'close']);
     done.length = 0;
-    await (await folder.createFile(Buffer.from('f'), 0o640)).close();
+    await (await folder.createFile(Buffer.from('f'), 0o640, 'exact')).close();
     expect(done).toEqual(['empty', 'mode 640', 'close']);
   });
 });

@@ -16,21 +16,18 @@ describe('a place in a container', () => {
   it('is explained when it is written wrongly, before anything is asked for', async () => {
     const system = fakeSystem({ initFailure: new Error('not to be reached') });
     expect((await daos(system, 'fs', 'put', 'x', 'tank/home')).err).toContain('write daos://POOL/CONTAINER/PATH, as in daos://tank/home');
-    expect((await daos(system, 'fs', 'put', 'daos://a/b', 'daos://a/b')).err).toContain('"put" takes files of this host');
-    expect((await daos(system, 'fs', 'mv', 'daos://a/b/x', 'daos://a/c/x')).err).toContain('different containers');
+    expect((await daos(system, 'fs', 'put', 'daos://a/b', 'daos://a/b')).err).toContain('"put" takes local files');
     expect((await daos(system, 'fs', 'chown', 'nosuchuser', 'daos://a/b/x')).err).toContain(
-      'this host knows no user "nosuchuser"; its number will do',
+      'unknown user "nosuchuser" on this host; use numeric IDs',
     );
     expect((await daos(system, 'fs', 'chmod', '9', 'daos://a/b/x')).err).toContain('invalid mode: "9"; give it in octal digits');
-    expect((await daos(system, 'fs', 'cat', 'daos://a/b/x', '-j')).err).toContain('leave out --json');
+    expect((await daos(system, 'fs', 'cat', 'daos://a/b/x', '-j')).err).toContain('--json cannot be used');
   });
 
   it('that does not exist is answered with the command that shows what does', async () => {
-    expect(await refused('ls', 'daos://none/c1')).toContain('no pool "none" ("daos pool list" shows what there is): DER_NONEXIST(-1005)');
-    expect(await refused('ls', 'daos://dp/none')).toContain(
-      'no container "none" in pool dp ("daos container list dp" shows what there is)',
-    );
-    expect(await refused('ls', 'daos://dp/c1')).toContain('container "c1" holds no files: it is not of type POSIX');
+    expect(await refused('ls', 'daos://none/c1')).toContain('no pool "none" ("daos pool list" lists them): DER_NONEXIST(-1005)');
+    expect(await refused('ls', 'daos://dp/none')).toContain('no container "none" in pool dp ("daos container list dp" lists them)');
+    expect(await refused('ls', 'daos://dp/c1')).toContain('container "c1" has no file system: it is not of type POSIX');
   });
 });
 
@@ -63,7 +60,7 @@ describe('verbs of DAOS', () => {
 
 it('tells what failed about which file, and what to do', () => {
   expect(fileFailure('daos://t/h/x', new DfsError('ENOENT', 'open', '/x'))).toMatchObject({
-    message: 'daos://t/h/x: no such file or folder',
+    message: 'daos://t/h/x: no such file or directory',
   });
   expect(fileFailure('daos://t/h/x', new DfsError('EBUSY', 'remove', '/'), { EBUSY: 'the root' })).toMatchObject({
     message: 'daos://t/h/x: the root',
@@ -82,6 +79,8 @@ it('shows modes, sizes, times and names as other tools do', () => {
   ]);
   expect([0, 1023, 1024, 1500, 10_240, 20_000_000, 1n << 50n].map(humanSize)).toEqual(['0', '1023', '1.0K', '1.5K', '10K', '20M', '1.0P']);
   expect(timeText(1_700_000_000_000_000_001n, true)).toMatch(/^2023-11-1\d \d\d:\d\d:20\.000000001$/);
+  expect(timeText(9_000_000_000_000_000n * 1_000_000_000n)).toMatch(/^285200616-07-2\d /);
+  expect(timeText(-(2n ** 63n) * 1_000_000_000n)).toMatch(/^-292277022657-01-2\d /);
   expect(shown('a\nb\u001b[31mü')).toBe('a\\x0ab\\x1b[31mü');
 });
 

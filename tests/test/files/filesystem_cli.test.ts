@@ -144,7 +144,7 @@ describe('files by command, as a user types them', () => {
     await writeFile(join(home, 'some', 'two'), 'new');
     const { code, out, err } = await type('daos fs copy --src some --dst daos://tank/home');
     expect({ code, out }).toEqual({ code: 1, out: expect.stringMatching(/but not all\n.*: +1\n.*: +1\n.*: +0\n$/) });
-    expect(err).toMatch(/^ERROR: .*'\/some\/one'.*: a folder of this name exists\n/);
+    expect(err).toMatch(/^ERROR: .*'\/some\/one'.*: a directory of this name exists\n/);
     expect(await typed('daos fs cat daos://tank/home/some/two')).toBe('new');
     expect(await readFile(join(home, 'some', 'one'), 'utf8')).toBe('1\n');
   }, 120_000);
@@ -211,11 +211,11 @@ describe('files by command, as a user types them', () => {
     expect(await refusal('daos fs ls tank/home')).toContain('as in daos://tank/home');
     expect(await refusal('daos fs ls daos://tank')).toContain('daos container list tank');
     expect(await refusal('daos fs ls daos://tank/hoem')).toMatch(/no container "hoem" in pool tank .*daos container list tank/);
-    expect(await refusal('daos fs cat daos://tank/home/none')).toBe('ERROR: daos: daos://tank/home/none: no such file or folder\n');
-    expect(await refusal('daos fs mkdir daos://tank/home/a/b')).toContain('-p makes it');
+    expect(await refusal('daos fs cat daos://tank/home/none')).toBe('ERROR: daos: daos://tank/home/none: no such file or directory\n');
+    expect(await refusal('daos fs mkdir daos://tank/home/a/b')).toContain('-p creates it');
     expect(await refusal('daos fs mkdir daos://tank/home/box && daos fs rm daos://tank/home/box')).toContain('-r removes it');
     expect(await refusal('daos fs rm -rf daos://tank/home')).toContain('daos container destroy tank home');
-    expect(await refusal('daos fs put nothing daos://tank/home')).toMatch(/^ERROR: daos: nothing: no such file or folder\n$/);
+    expect(await refusal('daos fs put nothing daos://tank/home')).toMatch(/^ERROR: daos: nothing: no such file or directory\n$/);
     expect(await refusal('echo x | daos fs put - daos://tank/neu/x')).toContain('no container "neu"');
     expect(await refusal('daos fs lss daos://tank/home')).toContain("did you mean `ls'?");
   }, 180_000);

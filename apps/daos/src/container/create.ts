@@ -1,4 +1,4 @@
-import { dirname, resolve } from 'node:path';
+import { dirname } from 'node:path';
 
 import type { Pool } from '@daos/client';
 import { DaosError, type Uuid } from '@daos/common';
@@ -6,8 +6,8 @@ import { ContextError, describeError, formatEntity, isLabel, type EntityAttribut
 import { UsageError, type VerbContext, type VerbResult } from '@daos/control/cli';
 
 import { parseAttributes } from '../attributes.js';
-import { linkedUri } from '../daos_uri.js';
 import { daosErrorOf } from '../filesystem/copy/copy_error.js';
+import { resolvePlace } from '../place.js';
 import { failAs, withPool } from '../session.js';
 import { asPrincipal, readEntries } from './acl_entries.js';
 import { containerJson, readContainer } from './container_info.js';
@@ -32,7 +32,8 @@ interface CreateOptions {
 export async function run(context: VerbContext): Promise<VerbResult> {
   const options = context.options as CreateOptions;
   const [givenPool, labelArgument] = context.args;
-  const poolId = givenPool ?? (options.path === undefined ? undefined : linkedUri(dirname(resolve(options.path))).pool);
+  if (options.path === '') throw new UsageError('the path is empty');
+  const poolId = givenPool ?? (options.path === undefined ? undefined : resolvePlace(dirname(options.path), 'target').pool);
   if (poolId === undefined) throw new UsageError('no pool ID or dfs path supplied');
   const label = chooseLabel(labelArgument, options.properties?.label);
   const attrs = options.attrs === undefined ? undefined : parseAttributes(options.attrs);

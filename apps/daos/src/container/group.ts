@@ -7,8 +7,8 @@ const ATTR: CliOption = { flags: '-a, --attr <name>', description: 'one attribut
 const PROPERTIES: CliOption = { flags: '--properties <list>', description: 'properties (deprecated)', hidden: true };
 
 const EPOCH: CliOption = { flags: '-e, --epc <epoch>', description: 'epoch of a snapshot', parse: epoch, typeName: 'main.EpochFlag' };
-const SNAPSHOT: CliOption = { flags: '-s, --snap <name>', description: 'name of a snapshot (they have none yet)' };
-const ACL_FILE: CliOption = { flags: '-f, --acl-file <file>', description: 'file with entries' };
+const SNAPSHOT: CliOption = { flags: '-s, --snap <name>', description: 'snapshot name (not supported)' };
+const ACL_FILE: CliOption = { flags: '-f, --acl-file <file>', description: 'file with ACL entries' };
 
 const CREATE: CliVerb = {
   name: 'create',
@@ -16,7 +16,7 @@ const CREATE: CliVerb = {
   options: [
     {
       flags: '-t, --type <type>',
-      description: 'POSIX, HDF5, PYTHON, ...; unknown when absent',
+      description: 'POSIX, HDF5, PYTHON, ...; default: unknown',
       parse: containerType,
       typeName: 'main.ContTypeFlag',
     },
@@ -52,7 +52,7 @@ export const CONTAINER_GROUP: CliGroup = {
     {
       name: 'create-snap',
       aliases: ['snap'],
-      description: 'keep the present state readable',
+      description: 'create a snapshot',
       options: [PATH_OPTION, SNAPSHOT],
       args: CONTAINER_ARGUMENTS,
       run: async (context) => (await import('./snapshots.js')).runCreate(context),
@@ -78,13 +78,13 @@ export const CONTAINER_GROUP: CliGroup = {
     {
       name: 'destroy',
       description: 'destroy a container and its data',
-      options: [PATH_OPTION, { flags: '-f, --force', description: 'even when it is in use' }],
+      options: [PATH_OPTION, { flags: '-f, --force', description: 'destroy it even if it has open handles' }],
       args: CONTAINER_ARGUMENTS,
       run: async (context) => (await import('./destroy.js')).run(context),
     },
     {
       name: 'destroy-snap',
-      description: 'give up a snapshot',
+      description: 'destroy a snapshot',
       options: [
         PATH_OPTION,
         EPOCH,
@@ -96,8 +96,8 @@ export const CONTAINER_GROUP: CliGroup = {
     },
     {
       name: 'evict',
-      description: 'close handles that are open',
-      options: [PATH_OPTION, { flags: '-a, --all', description: "everyone's; for the owner" }],
+      description: 'evict open handles',
+      options: [PATH_OPTION, { flags: '-a, --all', description: 'evict the handles of all users (owner only)' }],
       args: CONTAINER_ARGUMENTS,
       run: async (context) => (await import('./evict.js')).run(context),
     },
@@ -106,9 +106,9 @@ export const CONTAINER_GROUP: CliGroup = {
       description: 'show the access control list',
       options: [
         PATH_OPTION,
-        { flags: '-O, --outfile <file>', description: 'write it there too' },
-        { flags: '-f, --force', description: 'over a file that exists' },
-        { flags: '-V, --verbose', description: 'explain entries' },
+        { flags: '-O, --outfile <file>', description: 'also write it to this file' },
+        { flags: '-f, --force', description: 'overwrite an existing file' },
+        { flags: '-V, --verbose', description: 'describe each entry' },
       ],
       args: CONTAINER_ARGUMENTS,
       run: async (context) => (await import('./acl.js')).runGet(context),
@@ -131,8 +131,8 @@ export const CONTAINER_GROUP: CliGroup = {
     },
     {
       name: 'link',
-      description: 'make a folder or file that leads to a container',
-      options: [{ flags: '-p, --path <path>', description: 'new path on this host, in a mount or not' }],
+      description: 'create a directory or file that links to a container',
+      options: [{ flags: '-p, --path <path>', description: 'path of the new link, in a mount or on a local file system' }],
       args: CONTAINER_ARGUMENTS,
       run: async (context) => (await import('./link.js')).run(context),
     },
@@ -140,7 +140,7 @@ export const CONTAINER_GROUP: CliGroup = {
       name: 'list',
       aliases: ['ls'],
       description: 'list containers of a pool',
-      options: [{ flags: '-v, --verbose', description: 'layout too' }],
+      options: [{ flags: '-v, --verbose', description: 'include the layout type' }],
       args: [POOL_ARGUMENT],
       run: async (context) => (await import('./list.js')).run(context),
     },
@@ -148,14 +148,14 @@ export const CONTAINER_GROUP: CliGroup = {
       name: 'list-attr',
       aliases: ['list-attrs', 'lsattr'],
       description: 'list attributes',
-      options: [PATH_OPTION, { flags: '-V, --verbose', description: 'values too' }],
+      options: [PATH_OPTION, { flags: '-V, --verbose', description: 'include values' }],
       args: CONTAINER_ARGUMENTS,
       run: async (context) => (await import('./attributes.js')).runList(context),
     },
     {
       name: 'list-objects',
       aliases: ['list-obj'],
-      description: 'list object ids',
+      description: 'list object IDs',
       options: [PATH_OPTION, EPOCH],
       args: CONTAINER_ARGUMENTS,
       run: async (context) => (await import('./list_objects.js')).run(context),
@@ -178,14 +178,14 @@ export const CONTAINER_GROUP: CliGroup = {
     },
     {
       name: 'query',
-      description: 'show what a container is',
+      description: 'show information about a container',
       options: [PATH_OPTION],
       args: CONTAINER_ARGUMENTS,
       run: async (context) => (await import('./query.js')).run(context),
     },
     {
       name: 'rollback',
-      description: 'go back to a snapshot (not supported, as in DAOS)',
+      description: 'roll back to a snapshot (not supported, as in DAOS)',
       options: [PATH_OPTION, EPOCH, SNAPSHOT],
       args: CONTAINER_ARGUMENTS,
       run: async (context) => (await import('./snapshots.js')).runRollback(context),
@@ -201,14 +201,14 @@ export const CONTAINER_GROUP: CliGroup = {
     {
       name: 'set-owner',
       aliases: ['chown'],
-      description: 'give the container to another user or group',
+      description: 'change the owner or group of a container',
       options: [
         PATH_OPTION,
         { flags: '-u, --user <name>', description: 'user' },
-        { flags: '--uid <number>', description: 'user by number on this host' },
+        { flags: '--uid <number>', description: 'numeric user ID on this host' },
         { flags: '-g, --group <name>', description: 'group' },
-        { flags: '--gid <number>', description: 'group by number on this host' },
-        { flags: '--no-check', description: 'also one that this host does not know' },
+        { flags: '--gid <number>', description: 'numeric group ID on this host' },
+        { flags: '--no-check', description: 'do not check that the user or group exists on this host' },
       ],
       args: CONTAINER_ARGUMENTS,
       run: async (context) => (await import('./owner.js')).run(context),

@@ -1,6 +1,7 @@
 import { objectIdToString } from '@daos/common';
 import type { VerbContext, VerbResult } from '@daos/control/cli';
 
+import { snapshotOf } from '../place.js';
 import { containerTarget, failAs, withContainer } from '../session.js';
 
 /** Ids of a page of output. */
@@ -10,7 +11,7 @@ const LINES_MAX = 1024;
 export async function run(context: VerbContext): Promise<VerbResult> {
   const target = containerTarget(context);
   const ids: string[] = [];
-  const { epc } = context.options;
+  const epc = context.options.epc ?? (target.place && snapshotOf(target.place));
   await withContainer(context, target, 'ro', async (container) => {
     let lines: string[] = [];
     for await (const oid of container.objects({

@@ -1,18 +1,21 @@
 import { objectClassName, objectIdClass, objectIdToString } from '@daos/common';
 import type { VerbContext, VerbResult } from '@daos/control/cli';
 import { DfsError, isDfsError, type Dfs } from '@daos/dfs';
+import { encodeByteText } from '@daos/gurt';
 
+import type { Place } from '../place.js';
 import { entryPlace, errnoFailure, errnoText } from './container_path.js';
-import { leafAt, type Entry } from './entries.js';
-import { withMounts } from './place.js';
+import { entryFor, type Entry } from './entries.js';
+import { currentUmask } from './file_mode.js';
+import { withMounts } from './mounts.js';
 
 /** `daos filesystem get-attr`: object, classes and chunk size of an entry. */
 export async function getAttributes(context: VerbContext): Promise<VerbResult> {
-  const place = entryPlace(context);
+  const place = entryPlace(context, 'target');
   return withMounts(context, 'ro', async (mounts) => {
     const files = await mounts.at(place);
-    const { entry } = await found(context, 'get-attr', files, place.path);
-    const oid = entry.inode?.oid ?? files.root.oid;
+    const entry = await found(context, 'get-attr', files, place);
+    const { oid } = entry.inode;
     const attributes = {
       oid: objectIdToString(oid),
       objectClass: objectIdClass(oid).name,
@@ -45,7 +48,7 @@ function textOf({ oid, objectClass, directoryClass, fileClass, chunkSize }: Show
 }
 
 /** What entries made in a folder get. */
-function creationOf(files: Dfs, { inode = files.root.inode }: Entry): Pick<Shown, 'directoryClass' | 'fileClass' | 'chunkSize'> {
+function creationOf(files: Dfs, { inode }: Entry): Pick<Shown, 'directoryClass' | 'fileClass' | 'chunkSize'> {
   const { directoryClass, fileClass, chunkSize } = files.defaults();
   const own = inode.objectClass ? objectClassName(inode.objectClass) : undefined;
   return { directoryClass: own ?? directoryClass, fileClass: own ?? fileClass, chunkSize: inode.chunkSize || chunkSize };
@@ -53,21 +56,29 @@ function creationOf(files: Dfs, { inode = files.root.inode }: Entry): Pick<Shown
 
 /** `daos filesystem set-attr`: of a folder for all that is made in it from now on, or of a new file, which it creates. */
 export async function setAttributes(context: VerbContext): Promise<VerbResult> {
-  const place = entryPlace(context);
+  const place = entryPlace(context, 'target');
   const { chunkSize, oclass } = context.options;
   const chosen = { ...(typeof chunkSize === 'number' && { chunkSize }), ...(typeof oclass === 'string' && { class: oclass }) };
   await withMounts(context, 'rw', async (mounts) => {
     const files = await mounts.at(place);
     try {
-      const existing = await leafAt(files, place.path).catch((error: unknown) => {
+      const existing = await entryFor(files, place, 'target').catch((error: unknown) => {
         if (isDfsError(error, 'ENOENT')) return undefined;
         throw error;
       });
       if (existing === undefined) {
-        await (await files.open(place.path, { create: true, exclusive: true, access: 'w', ...chosen })).close();
+        await (
+          await files.open(encodeByteText(place.path), {
+            create: true,
+            exclusive: true,
+            mode: 0o666 & ~currentUmask(),
+            access: 'w',
+            ...chosen,
+          })
+        ).close();
       } else if (chunkSize !== undefined || oclass !== undefined) {
-        refuseFile(context, existing.entry, chunkSize === undefined ? 'object class' : 'chunk size');
-        await files.setAttributes(place.path, chosen);
+        refuseFile(context, existing, chunkSize === undefined ? 'object class' : 'chunk size');
+        await files.setAttributes(encodeByteText(place.path), chosen);
       }
     } catch (error) {
       throw errnoFailure('set-attr failed', error);
@@ -79,13 +90,16 @@ export async function setAttributes(context: VerbContext): Promise<VerbResult> {
 /** Makes `reset-attr`, `reset-chunk-size` and `reset-oclass`: a folder gives its entries the container's defaults again. */
 export function resetAttributes(verb: string, what: { readonly chunkSize: boolean; readonly objectClass: boolean }) {
   return async (context: VerbContext): Promise<VerbResult> => {
-    const place = entryPlace(context);
+    const place = entryPlace(context, 'target');
     await withMounts(context, 'rw', async (mounts) => {
       const files = await mounts.at(place);
-      const { entry } = await found(context, verb, files, place.path);
+      const entry = await found(context, verb, files, place);
       try {
         refuseFile(context, entry, what.objectClass ? 'object class' : 'chunk size');
-        await files.setAttributes(place.path, { ...(what.chunkSize && { chunkSize: null }), ...(what.objectClass && { class: null }) });
+        await files.setAttributes(encodeByteText(place.path), {
+          ...(what.chunkSize && { chunkSize: null }),
+          ...(what.objectClass && { class: null }),
+        });
       } catch (error) {
         throw errnoFailure(`${verb} failed`, error);
       }
@@ -94,9 +108,9 @@ export function resetAttributes(verb: string, what: { readonly chunkSize: boolea
   };
 }
 
-async function found(context: VerbContext, verb: string, files: Dfs, path: string): ReturnType<typeof leafAt> {
-  return leafAt(files, path).catch((error: unknown) => {
-    if (isDfsError(error)) context.io.error(`failed to lookup ${path} (${errnoText(error.code)})`);
+async function found(context: VerbContext, verb: string, files: Dfs, place: Place): Promise<Entry> {
+  return entryFor(files, place, 'target').catch((error: unknown) => {
+    if (isDfsError(error)) context.io.error(`failed to lookup ${place.path} (${errnoText(error.code)})`);
     throw errnoFailure(`${verb} failed`, error);
   });
 }

@@ -3,37 +3,39 @@ import { UsageError, type VerbContext } from '@daos/control/cli';
 import { ERRNO, isDfsError, type ErrnoName } from '@daos/dfs';
 
 import { isDaosUri } from '../daos_uri.js';
+import { resolvePlace, type PathUse, type Place } from '../place.js';
 import { containerTarget } from '../session.js';
-import { parsePlace, type Place } from './place.js';
 
 /**
  * The entry that a verb of DAOS is about: `POOL CONT --dfs-path PATH`, `--path daos://pool/cont[/path]`, or, as the other
  * verbs take it, `daos://pool/cont/path`.
  */
-export function entryPlace(context: VerbContext): Place {
+export function entryPlace(context: VerbContext, use: PathUse): Place {
   const { dfsPath, dfsPrefix, path } = context.options;
-  const place = containerPlace(context);
+  const place = containerPlace(context, use);
   if (typeof dfsPath !== 'string') {
-    if (path === undefined && !isDaosUri(context.args[0] ?? '')) {
+    if (path === undefined && !isSinglePath(context)) {
       throw new UsageError('If not using --path, --dfs-path must be specified along with pool/container IDs');
     }
     return place;
   }
   if (!dfsPath.startsWith('/')) throw new UsageError(`--dfs-path ${dfsPath} must start with "/"`);
-  return { ...place, path: withoutPrefix(dfsPath, typeof dfsPrefix === 'string' ? dfsPrefix : '') };
+  const inside = withoutPrefix(dfsPath, typeof dfsPrefix === 'string' ? dfsPrefix : '');
+  return { ...place, text: dfsPath, path: inside.replace(/\/+$/, '') || '/' };
 }
 
 /** The container that a verb of DAOS is about. */
-export function containerPlace(context: VerbContext): Place {
-  const [first = ''] = context.args;
-  if (isDaosUri(first)) return parsePlace(first);
+export function containerPlace(context: VerbContext, use: PathUse = 'target'): Place {
   const { path } = context.options;
-  if (typeof path === 'string') {
-    const { name } = containerTarget(context);
-    return parsePlace(name);
-  }
+  if (isSinglePath(context)) return resolvePlace(context.args[0] ?? '', use);
+  if (typeof path === 'string') return resolvePlace(path, use);
   const { pool, container } = containerTarget(context);
-  return parsePlace(`daos://${pool}/${container}`);
+  return resolvePlace(`daos://${pool}/${container}`, use);
+}
+
+/** Whether the first argument is a path; a pool's label contains no slash. */
+function isSinglePath({ args: [first = ''] }: VerbContext): boolean {
+  return isDaosUri(first) || first.includes('/');
 }
 
 function withoutPrefix(path: string, prefix: string): string {

@@ -1,4 +1,3 @@
-import { basename, dirname } from 'node:path';
 import {
   DfsDirectory,
   DfsError,
@@ -9,51 +8,74 @@ import {
   isDfsError,
   splitTime,
   type Dfs,
+  type DfsHandle,
   type DfsStat,
+  type FileAccess,
+  type FoundEntry,
   type Inode,
 } from '@daos/dfs';
+import { decodeByteText, encodeByteText } from '@daos/gurt';
 
+import { followsLast, namesDirectory, pathBelow, splitPath, type PathUse, type Place } from '../place.js';
 import { groupName, learnOwner, userName } from './names.js';
 
 /** Entries asked about at once. */
 const STATS_IN_FLIGHT = 32;
+/** As in Linux. */
+const SYMLINKS_MAX = 40;
 const PERMISSION_LETTERS = 'rwxrwxrwx';
 
-/** An entry of a folder with all that listings show. */
+/** A directory entry with all that listings show. Names and targets are byte text. */
 export interface Entry {
-  readonly rawName: Buffer;
+  /** The directory that holds it; where a path ends without a name, the entry's own directory. */
+  readonly folder: DfsDirectory;
+  /** `.` where a path ends without a name. */
   readonly name: string;
+  readonly found: FoundEntry;
+  readonly inode: Inode;
   readonly stat: DfsStat;
-  /** Absent of the root only. */
-  readonly inode: Inode | undefined;
   /** Of a symlink. */
   readonly target: string | undefined;
 }
 
 /** The entry with a name; undefined when there is none. */
-export async function entryOf(folder: DfsDirectory, rawName: Buffer): Promise<Entry | undefined> {
+async function entryOf(folder: DfsDirectory, name: string): Promise<Entry | undefined> {
   try {
-    const found = await folder.find(rawName, 'stat');
+    const found = name === '.' ? { inode: folder.inode, target: undefined } : await folder.find(encodeByteText(name), 'stat');
     if (!found) return undefined;
-    const handle = folder.anyHandleOf(folder.entryPlace(rawName, 'stat'), found, 'r');
-    try {
-      const stat = await handle.statFrom(found.inode);
-      await learnOwner(stat);
-      return { rawName, name: rawName.toString(), stat, inode: found.inode, target: found.target?.toString() };
-    } finally {
-      await handle.close();
-    }
+    await using handle = handleOf({ folder, name, found }, 'r');
+    // The inode of an open directory is the one that it was opened with.
+    const stat = await (name === '.' ? handle.stat() : handle.statFrom(found.inode));
+    await learnOwner(stat);
+    return { folder, name, found, inode: found.inode, stat, target: found.target && decodeByteText(found.target) };
   } catch (error) {
     if (isDfsError(error, 'ENOENT')) return undefined;
     throw error;
   }
 }
 
-/** All entries of a folder by name; those that vanish meanwhile are left out. */
-export async function entriesOf(folder: DfsDirectory): Promise<Entry[]> {
+/** Opens an entry without a round trip; to be closed. */
+export function handleOf({ folder, name, found }: Pick<Entry, 'folder' | 'name' | 'found'>, access: FileAccess): DfsHandle {
+  return name === '.' ? folder.duplicate() : folder.anyHandleOf(folder.entryPlace(encodeByteText(name), 'open'), found, access);
+}
+
+/** Opens the directory that an entry is; to be closed. */
+export function openFolder(entry: Entry): DfsDirectory {
+  const handle = handleOf(entry, 'r');
+  if (handle instanceof DfsDirectory) return handle;
+  throw new DfsError('ENOTDIR', 'opendir', handle.path);
+}
+
+/** The names in a directory, in the order of their bytes. */
+export async function namesIn(folder: DfsDirectory): Promise<string[]> {
   const names: Buffer[] = [];
   for await (const { rawName } of folder.readdir()) names.push(rawName);
-  names.sort((a, b) => a.compare(b));
+  return names.sort((a, b) => a.compare(b)).map(decodeByteText);
+}
+
+/** All entries of a directory by name; those that vanish meanwhile are left out. */
+export async function entriesOf(folder: DfsDirectory): Promise<Entry[]> {
+  const names = await namesIn(folder);
   const entries: Entry[] = [];
   for (let i = 0; i < names.length; i += STATS_IN_FLIGHT) {
     const found = await Promise.all(names.slice(i, i + STATS_IN_FLIGHT).map((name) => entryOf(folder, name)));
@@ -62,12 +84,43 @@ export async function entriesOf(folder: DfsDirectory): Promise<Entry[]> {
   return entries;
 }
 
-/** Opens the folder that an entry is; to be closed. ENOENT or ENOTDIR when it is none any more. */
-export async function openFolder(parent: DfsDirectory, entry: Entry): Promise<DfsDirectory> {
-  const found = await parent.lookup(entry.rawName);
-  if (found instanceof DfsDirectory) return found;
-  await found.close();
-  throw new DfsError('ENOTDIR', 'opendir', found.path);
+/** The entry that a path names; a symlink at its end is not followed. ENOENT when there is none. */
+export async function entryAt(files: Dfs, path: string): Promise<Entry> {
+  const { folder, name } = splitPath(path);
+  const entry = await entryOf(await files.directory(encodeByteText(folder)), name);
+  if (!entry) throw new DfsError('ENOENT', 'stat', path);
+  return entry;
+}
+
+/** The entry that an argument names. ENOTDIR when it is not a directory although the spelling requires one. */
+export async function entryFor(files: Dfs, { path, text }: Place, use: PathUse): Promise<Entry> {
+  const entry = await entryAt(files, followsLast(text, use) ? await followPath(files, path) : path);
+  if (namesDirectory(text) && !entry.stat.isDirectory()) throw new DfsError('ENOTDIR', 'stat', path);
+  return entry;
+}
+
+/** Follows symlinks at the end of a path. The result need not exist. */
+export async function followPath(files: Dfs, path: string): Promise<string> {
+  for (let at = path, symlinks = 0; symlinks <= SYMLINKS_MAX; symlinks++) {
+    const { folder, name } = splitPath(at);
+    const parent = name === '.' ? undefined : await files.directory(encodeByteText(folder)).catch(orMissing);
+    const found = await parent?.find(encodeByteText(name), 'readlink');
+    if (!found?.target) return at;
+    // A trailing slash in the target requires a directory.
+    const target = decodeByteText(found.target).replace(/\/$/, '/.');
+    at = target.startsWith('/') ? target : pathBelow(folder, target);
+  }
+  throw new DfsError('ELOOP', 'stat', path);
+}
+
+/** Whether a path leads to a directory, through symlinks too. */
+export async function isDirectoryAt(files: Dfs, path: string): Promise<boolean> {
+  return (await files.directory(encodeByteText(path)).catch(orMissing)) !== undefined;
+}
+
+/** A rejection handler for a path that leads nowhere. */
+export function orMissing(error: unknown): undefined {
+  if (!isDfsError(error, 'ENOENT', 'ENOTDIR', 'ELOOP')) throw error;
 }
 
 /** Types that only containers with the POSIX extension have. */
@@ -101,13 +154,33 @@ export function modeText(mode: number): string {
   return type + letters.join('');
 }
 
+/** The Gregorian calendar repeats every 400 years. */
+const CYCLE_YEARS = 400n;
+const CYCLE_SECONDS = 146_097n * 86_400n;
+/** A `Date` ends 275,000 years from 1970; an inode's time reaches 2^63 seconds. */
+const DATE_SECONDS_MAX = 8_000_000_000_000n;
+
+/** A time as a `Date` and the whole calendar cycles, in years, that do not fit into one. */
+function dateOf(timeNs: bigint): { readonly date: Date; readonly moreYears: bigint } {
+  const { sec, nsec } = splitTime(timeNs);
+  const cycles = sec > DATE_SECONDS_MAX || sec < -DATE_SECONDS_MAX ? sec / CYCLE_SECONDS : 0n;
+  return { date: new Date(Number(sec - cycles * CYCLE_SECONDS) * 1000 + Math.floor(Number(nsec) / 1e6)), moreYears: cycles * CYCLE_YEARS };
+}
+
 /** Local time to the minute, as `ls -l` and `stat` of other systems show it: `2026-11-23 04:02`. */
 export function timeText(timeNs: bigint, withSeconds = false): string {
-  const { sec, nsec } = splitTime(timeNs);
-  const at = new Date(Number(sec) * 1000);
+  const { date: at, moreYears } = dateOf(timeNs);
   const two = (value: number): string => String(value).padStart(2, '0');
-  const minute = `${at.getFullYear()}-${two(at.getMonth() + 1)}-${two(at.getDate())} ${two(at.getHours())}:${two(at.getMinutes())}`;
-  return withSeconds ? `${minute}:${two(at.getSeconds())}.${String(nsec).padStart(9, '0')}` : minute;
+  const day = `${BigInt(at.getFullYear()) + moreYears}-${two(at.getMonth() + 1)}-${two(at.getDate())}`;
+  const minute = `${day} ${two(at.getHours())}:${two(at.getMinutes())}`;
+  return withSeconds ? `${minute}:${two(at.getSeconds())}.${String(splitTime(timeNs).nsec).padStart(9, '0')}` : minute;
+}
+
+/** ISO 8601 in UTC, with a signed year where four digits are not enough. */
+function isoText(timeNs: bigint): string {
+  const { date, moreYears } = dateOf(timeNs);
+  const year = BigInt(date.getUTCFullYear()) + moreYears;
+  return moreYears === 0n ? date.toISOString() : date.toISOString().replace(/^[-+]?\d+/, `${year > 0n ? '+' : ''}${year}`);
 }
 
 /** Sizes as people type `-h` for them: `1.5K`, powers of 1024. */
@@ -137,29 +210,8 @@ export function entryJson({ name, stat, target }: Pick<Entry, 'name' | 'stat' | 
     user: userName(stat.uid),
     group: groupName(stat.gid),
     size: stat.size,
-    modified: new Date(Number(stat.mtimeNs / 1_000_000n)).toISOString(),
+    links: stat.nlink,
+    modified: isoText(stat.mtimeNs),
     ...(target !== undefined && { target }),
   };
-}
-
-/** What a path names, with the folder that it is in; the root is in none. */
-export interface Leaf {
-  readonly folder: DfsDirectory | undefined;
-  readonly entry: Entry;
-}
-
-/** Finds what a path names; a symlink at its end is not followed. ENOENT when there is nothing. */
-export async function leafAt(files: Dfs, path: string): Promise<Leaf> {
-  const name = basename(path);
-  if (path === '/' || name === '..') {
-    const folder = await files.directory(path);
-    const stat = await folder.stat();
-    await learnOwner(stat);
-    // Only the root has no entry of its own that could be read here; what it was opened with is the mount's.
-    return { folder: undefined, entry: { rawName: Buffer.from('/'), name: '/', stat, inode: undefined, target: undefined } };
-  }
-  const folder = await files.directory(dirname(path));
-  const entry = await entryOf(folder, Buffer.from(name));
-  if (!entry) throw new DfsError('ENOENT', 'stat', path);
-  return { folder, entry };
 }

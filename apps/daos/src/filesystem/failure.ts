@@ -4,22 +4,21 @@ import { DfsError, type ErrnoName } from '@daos/dfs';
 
 import { daosErrorOf } from './copy/copy_error.js';
 
-/** What an errno says to somebody who has named a file. */
 const REASONS: Partial<Record<ErrnoName, string>> = {
-  ENOENT: 'no such file or folder',
-  ENOTDIR: 'not a folder',
-  EISDIR: 'a folder, not a file',
-  EEXIST: 'exists already',
-  ENOTEMPTY: 'a folder that is not empty',
-  EPERM: 'not permitted; "daos container get-acl" shows who may do what',
-  EACCES: 'not permitted by its mode',
+  ENOENT: 'no such file or directory',
+  ENOTDIR: 'not a directory',
+  EISDIR: 'is a directory',
+  EEXIST: 'file exists',
+  ENOTEMPTY: 'directory not empty',
+  EPERM: 'operation not permitted; see "daos container get-acl"',
+  EACCES: 'permission denied',
   ENOSPC: 'no space left in the pool',
-  ELOOP: 'its symlinks lead in a circle',
-  ETIMEDOUT: 'the system does not answer; see: dmg system query',
-  EHOSTUNREACH: 'the system does not answer; see: dmg system query',
+  ELOOP: 'too many levels of symbolic links',
+  ETIMEDOUT: 'the system is not responding; see "dmg system query"',
+  EHOSTUNREACH: 'the system is not responding; see "dmg system query"',
 };
 
-/** A failure told as `daos://tank/home/x: no such file or folder`; `advice` says what to do, per errno. */
+/** A failure in the form `daos://tank/home/x: no such file or directory`; `advice` says what to do, per errno. */
 export function fileFailure(place: string, error: unknown, advice: Partial<Record<ErrnoName, string>> = {}): unknown {
   if (!(error instanceof DfsError)) return error;
   const parts = [REASONS[error.code], advice[error.code]].filter((part) => part !== undefined);

@@ -1,9 +1,18 @@
+import { currentUmask, parseModeChange, type ModeChange } from './file_mode.js';
+
 const CHECK_FLAGS = ['print', 'remove', 'relink', 'verify', 'evict'];
 
 /** `750`, `0750`: the bits of a mode. */
 export function mode(text: string): number {
   if (!/^[0-7]{3,4}$/.test(text)) throw new Error(`invalid mode: "${text}"`);
   return Number.parseInt(text, 8);
+}
+
+/** A mode as chmod(1) takes it. */
+export function modeChange(text: string): ModeChange {
+  const change = parseModeChange(text, currentUmask());
+  if (!change) throw new Error(`invalid mode: "${text}"`);
+  return change;
 }
 
 /** Number of a file, as `ls -i` shows it. */
@@ -13,7 +22,7 @@ export function inode(text: string): bigint {
 }
 
 export function levels(text: string): number {
-  if (!/^\d{1,6}$/.test(text)) throw new Error(`"${text}" is no number of levels`);
+  if (!/^\d{1,6}$/.test(text)) throw new Error(`"${text}" is not a number of levels`);
   return Number(text);
 }
 

@@ -2,39 +2,45 @@ import { type CliArgument, type CliGroup, type CliOption, type CliVerb, type Ver
 
 import { CONTAINER_ARGUMENTS } from '../arguments.js';
 import { chunkSize, consistencyMode, objectClass } from '../container/flags.js';
-import { checkFlags, inode, levels, mode } from './flags.js';
+import { checkFlags, inode, levels, mode, modeChange } from './flags.js';
 
 const PLACE = 'daos://pool/container/path';
 const PLACES: readonly CliArgument[] = [{ name: `<${PLACE}>`, required: true, repeatable: true }];
-const PATH_OPTION: CliOption = { flags: '-p, --path <path>', description: 'daos://pool/container[/path] in place of the two arguments' };
+const PATH_OPTION: CliOption = {
+  flags: '-p, --path <path>',
+  description: 'daos://pool/container[/path] or a path in a mount, instead of pool and container',
+};
 const ENTRY_OPTIONS: readonly CliOption[] = [
   PATH_OPTION,
   { flags: '-H, --dfs-path <path>', description: 'path in the container' },
-  { flags: '-I, --dfs-prefix <path>', description: 'beginning of --dfs-path that is not in the container' },
+  { flags: '-I, --dfs-prefix <path>', description: 'prefix to remove from --dfs-path' },
 ];
-const ALL: CliOption = { flags: '-a, --all', description: 'also names that begin with a dot' };
-const HUMAN: CliOption = { flags: '-h, --human-readable', description: 'sizes as 1.5K, 20M' };
-const RECURSIVE: CliOption = { flags: '-R, --recursive', description: 'folders with all they hold' };
-const VERBOSE: CliOption = { flags: '-v, --verbose', description: 'tell of each step' };
-const IGNORE_UNSUPPORTED: CliOption = { flags: '--ignore-unsupported', description: 'leave out what the target cannot store' };
+const ALL: CliOption = { flags: '-a, --all', description: 'include names that begin with a dot' };
+const HUMAN: CliOption = { flags: '-h, --human-readable', description: 'print sizes like 1.5K and 20M' };
+const RECURSIVE: CliOption = { flags: '-R, --recursive', description: 'include directories and their contents' };
+const VERBOSE: CliOption = { flags: '-v, --verbose', description: 'print each entry that is changed' };
+const IGNORE_UNSUPPORTED: CliOption = {
+  flags: '--ignore-unsupported',
+  description: 'do not fail when the target cannot store an entry or attribute',
+};
 
 const CHUNK_SIZE: CliOption = {
   flags: '-z, --chunk-size <size>',
-  description: 'bytes that one target gets at a time',
+  description: 'chunk size: the bytes of a file that are stored together on one target',
   typeName: 'main.ChunkSizeFlag',
   parse: chunkSize,
 };
 const OBJECT_CLASS: CliOption = {
   flags: '-o, --oclass <class>',
-  description: 'object class, as S1 or RP_2GX',
+  description: 'object class, such as S1 or RP_2GX',
   typeName: 'main.ObjClassFlag',
   parse: objectClass,
 };
 
 const COPY_OPTIONS: readonly CliOption[] = [
-  { flags: '-p, --preserve', description: 'keep owners and times' },
-  { flags: '-r, --recursive', description: 'accepted: folders are always copied with all they hold' },
-  { flags: '-R', description: 'as -r' },
+  { flags: '-p, --preserve', description: 'preserve modes, owners, modification times, extended attributes and hard links' },
+  { flags: '-r, --recursive', description: 'copy symlinks and special files as such; directories are always copied recursively' },
+  { flags: '-R', description: 'same as -r' },
   IGNORE_UNSUPPORTED,
 ];
 
@@ -51,7 +57,7 @@ function unixVerb(
 
 const MODE: CliOption = {
   flags: '-m, --mode <mode>',
-  description: 'permission bits in octal digits, as 750',
+  description: 'permission bits in octal, such as 750',
   typeName: 'main.ModeBitsFlag',
   parse: mode,
 };
@@ -64,38 +70,38 @@ export const FILESYSTEM_GROUP: CliGroup = {
     unixVerb('cat', 'print files', [], async (context) => (await import('./stream.js')).run(context)),
     {
       name: 'check',
-      description: 'look for objects that belong to no file',
+      description: 'find leaked objects, which no directory entry refers to',
       options: [
         PATH_OPTION,
         {
           flags: '-f, --flags <flags>',
           description:
-            'print, remove, relink (put them below /lost+found), verify (compare the replicas of all objects), evict (close the container for others)',
+            'print, remove, relink (link them under /lost+found), verify (compare the replicas of all objects), evict (close the handles of other clients)',
           typeName: 'main.FsCheckFlag',
           parse: checkFlags,
         },
-        { flags: '-n, --dir-name <name>', description: 'folder for relinked objects below /lost+found; default: the time' },
+        { flags: '-n, --dir-name <name>', description: 'directory under /lost+found for relinked objects; default: the current time' },
       ],
       args: CONTAINER_ARGUMENTS,
       run: async (context) => (await import('./check/verb.js')).run(context),
     },
     unixVerb(
       'chmod',
-      'change permission bits: chmod 750 daos://...',
+      'change permission bits: chmod 750 PATH, or chmod u+x,go-w PATH',
       [...ENTRY_OPTIONS, MODE, RECURSIVE],
       async (context) => (await import('./verbs/chmod.js')).chmod(context),
       [{ name: 'mode' }, { name: PLACE, repeatable: true }],
     ),
     unixVerb(
       'chown',
-      'change owners: chown user:group daos://...',
+      'change owner and group: chown USER:GROUP PATH',
       [RECURSIVE],
       async (context) => (await import('./verbs/chmod.js')).chown(context),
       [{ name: '<user[:group]>', required: true }, ...PLACES],
     ),
     {
       name: 'copy',
-      description: 'copy files and folders in, out or between containers',
+      description: 'copy files and directories, with their modes, into, out of or between containers',
       options: [
         { flags: '-s, --src <path>', description: 'source: a path, daos://pool/container[/path], or - for standard input', required: true },
         {
@@ -103,54 +109,54 @@ export const FILESYSTEM_GROUP: CliGroup = {
           description: 'target: a path, daos://pool/container[/path], or - for standard output',
           required: true,
         },
-        { flags: '-m, --preserve-props <file>', description: 'properties file (not in this release)' },
-        { flags: '--preserve', description: 'keep owners and times' },
+        { flags: '-m, --preserve-props <file>', description: 'properties file (not supported)' },
+        { flags: '--preserve', description: 'preserve modes, owners, modification times, extended attributes and hard links' },
         IGNORE_UNSUPPORTED,
       ],
       run: async (context) => (await import('./copy/verb.js')).run(context),
     },
     unixVerb(
       'du',
-      'show how much is in folders, in KiB',
+      'show the space that directories use, in KiB',
       [
-        { flags: '-a, --all', description: 'show files, too' },
+        { flags: '-a, --all', description: 'list files as well as directories' },
         HUMAN,
-        { flags: '-b, --bytes', description: 'sizes in bytes' },
-        { flags: '-c, --total', description: 'end with the sum' },
-        { flags: '-d, --max-depth <levels>', description: 'show folders down to this level only', parse: levels },
-        { flags: '-s, --summarize', description: 'one line for each path' },
+        { flags: '-b, --bytes', description: 'print apparent sizes, including holes, in bytes' },
+        { flags: '-c, --total', description: 'print a grand total' },
+        { flags: '-d, --max-depth <levels>', description: 'list entries only down to this depth', parse: levels },
+        { flags: '-s, --summarize', description: 'print only a total for each path' },
       ],
       async (context) => (await import('./verbs/du.js')).run(context),
     ),
     {
       name: 'evict',
-      description: 'make a mount forget what it has cached of a file; of its root: of all that is in it',
+      description: "invalidate a mount's cache of a file, or of all files when given its root",
       args: [{ name: 'path', required: true }],
       run: async (context) => (await import('./of_mount.js')).evict(context),
     },
     {
       name: 'fix-entry',
-      description: 'mend the type or the chunk size that an entry tells',
-      options: [...ENTRY_OPTIONS, CHUNK_SIZE, { flags: '-t, --type', description: 'give it the type that its object has' }],
+      description: 'fix the type or chunk size in a directory entry',
+      options: [...ENTRY_OPTIONS, CHUNK_SIZE, { flags: '-t, --type', description: "set the entry's type from its object" }],
       args: CONTAINER_ARGUMENTS,
       run: async (context) => (await import('./check/repair.js')).fixEntry(context),
     },
     {
       name: 'fix-root',
-      description: 'link the root folder again',
+      description: 'relink the root directory',
       options: [PATH_OPTION],
       args: CONTAINER_ARGUMENTS,
       run: async (context) => (await import('./check/repair.js')).fixRoot(context),
     },
     {
       name: 'fix-sb',
-      description: 'write a lost superblock again, with what the container was created with',
+      description: 'recreate a lost superblock; pass the options that the container was created with',
       options: [
         PATH_OPTION,
         { flags: '-M, --mode <mode>', description: 'relaxed or balanced', parse: consistencyMode, typeName: 'main.ConsModeFlag' },
         CHUNK_SIZE,
         OBJECT_CLASS,
-        { ...OBJECT_CLASS, flags: '-D, --dir-oclass <class>', description: 'object class of folders' },
+        { ...OBJECT_CLASS, flags: '-D, --dir-oclass <class>', description: 'object class of directories' },
         { ...OBJECT_CLASS, flags: '-F, --file-oclass <class>', description: 'object class of files' },
         { flags: '-H, --hints <hints>', description: 'placement hints, such as dir:single,file:max' },
       ],
@@ -163,40 +169,44 @@ export const FILESYSTEM_GROUP: CliGroup = {
     ]),
     {
       name: 'get-attr',
-      description: 'show object, classes and chunk size of a file or folder',
+      description: 'show the object ID, object classes and chunk size of a file or directory',
       options: ENTRY_OPTIONS,
       args: CONTAINER_ARGUMENTS,
       run: async (context) => (await import('./attributes.js')).getAttributes(context),
     },
     unixVerb(
       'ls',
-      'list folders',
+      'list directories',
       [
-        { flags: '-l, --long', description: 'with mode, owner, size and time' },
+        { flags: '-l, --long', description: 'show mode, link count, owner, size and modification time' },
         ALL,
-        { flags: '-A, --almost-all', description: 'as -a' },
+        { flags: '-A, --almost-all', description: 'same as -a' },
         HUMAN,
         RECURSIVE,
-        { flags: '-d, --directory', description: 'folders themselves, not what they hold' },
-        { flags: '-t, --time', description: 'newest first' },
-        { flags: '-S, --size', description: 'largest first' },
-        { flags: '-r, --reverse', description: 'in reverse order' },
-        { flags: '-1, --one-per-line', description: 'accepted: it is always so' },
+        { flags: '-d, --directory', description: 'list directories themselves, not their contents' },
+        { flags: '-t, --time', description: 'sort by modification time, newest first' },
+        { flags: '-S, --size', description: 'sort by size, largest first' },
+        { flags: '-r, --reverse', description: 'reverse the order' },
+        { flags: '-1, --one-per-line', description: 'list one entry per line (the default)' },
       ],
       async (context) => (await import('./verbs/ls.js')).run(context),
     ),
     unixVerb(
       'mkdir',
-      'make folders',
-      [{ flags: '-p, --parents', description: 'also those above; those that exist are no failure' }, MODE, VERBOSE],
+      'create directories',
+      [
+        { flags: '-p, --parents', description: 'create missing parents, and accept an existing directory' },
+        { ...MODE, description: 'permission bits, as in chmod; default: 777 less the umask', parse: modeChange },
+        VERBOSE,
+      ],
       async (context) => (await import('./verbs/mkdir.js')).run(context),
     ),
     unixVerb(
       'mv',
-      'rename, or move into a folder',
+      'rename, or move into a directory',
       [
-        { flags: '-n, --no-clobber', description: 'replace nothing' },
-        { flags: '-f, --force', description: 'accepted: replaces without asking' },
+        { flags: '-n, --no-clobber', description: 'skip a source whose target exists' },
+        { flags: '-f, --force', description: 'replace without prompting (the default)' },
         VERBOSE,
       ],
       async (context) => (await import('./verbs/mv.js')).run(context),
@@ -208,14 +218,14 @@ export const FILESYSTEM_GROUP: CliGroup = {
     ]),
     {
       name: 'query',
-      description: 'show what a mount has open',
-      options: [{ flags: '--inode <inode>', description: 'say whether the mount knows this inode, too', typeName: 'uint64', parse: inode }],
+      description: 'show the inodes, files and containers that a mount has open',
+      options: [{ flags: '--inode <inode>', description: 'also report whether this inode is resident', typeName: 'uint64', parse: inode }],
       args: [{ name: 'path', required: true }],
       run: async (context) => (await import('./of_mount.js')).query(context),
     },
     {
       name: 'reset-attr',
-      description: 'give a folder the chunk size and class of its container again',
+      description: "reset a directory's chunk size and object class to the container's defaults",
       options: ENTRY_OPTIONS,
       args: CONTAINER_ARGUMENTS,
       run: async (context) =>
@@ -223,7 +233,7 @@ export const FILESYSTEM_GROUP: CliGroup = {
     },
     {
       name: 'reset-chunk-size',
-      description: 'give a folder the chunk size of its container again',
+      description: "reset a directory's chunk size to the container's default",
       options: ENTRY_OPTIONS,
       args: CONTAINER_ARGUMENTS,
       run: async (context) =>
@@ -231,7 +241,7 @@ export const FILESYSTEM_GROUP: CliGroup = {
     },
     {
       name: 'reset-oclass',
-      description: 'give a folder the object class of its container again',
+      description: "reset a directory's object class to the container's default",
       options: ENTRY_OPTIONS,
       args: CONTAINER_ARGUMENTS,
       run: async (context) =>
@@ -239,11 +249,11 @@ export const FILESYSTEM_GROUP: CliGroup = {
     },
     unixVerb(
       'rm',
-      'remove files, with -r folders, too',
+      'remove files or directories',
       [
-        { flags: '-r, --recursive', description: 'folders with all they hold' },
-        { flags: '-R', description: 'as -r' },
-        { flags: '-f, --force', description: 'what is missing is no failure' },
+        { flags: '-r, --recursive', description: 'include directories and their contents' },
+        { flags: '-R', description: 'same as -r' },
+        { flags: '-f, --force', description: 'ignore paths that do not exist' },
         VERBOSE,
       ],
       async (context) => (await import('./verbs/rm.js')).run(context),
@@ -251,27 +261,27 @@ export const FILESYSTEM_GROUP: CliGroup = {
     ),
     {
       name: 'scan',
-      description: 'count files, folders and bytes of a container',
-      options: [PATH_OPTION, { flags: '-n, --dir-name <path>', description: 'folder to begin with' }],
+      description: 'count the files, directories and bytes in a container',
+      options: [PATH_OPTION, { flags: '-n, --dir-name <path>', description: 'directory to start from' }],
       args: CONTAINER_ARGUMENTS,
       run: async (context) => (await import('./verbs/scan.js')).run(context),
     },
     {
       name: 'set-attr',
-      description: 'set chunk size and object class, of a new file or of all that a folder gets',
+      description: 'create a file with a chunk size and object class, or set them for new entries of a directory',
       options: [...ENTRY_OPTIONS, CHUNK_SIZE, OBJECT_CLASS],
       args: CONTAINER_ARGUMENTS,
       run: async (context) => (await import('./attributes.js')).setAttributes(context),
     },
-    unixVerb('stat', 'show all that is known of files and folders', [], async (context) => (await import('./verbs/stat.js')).run(context)),
+    unixVerb('stat', 'show the attributes of files and directories', [], async (context) => (await import('./verbs/stat.js')).run(context)),
     unixVerb(
       'tree',
-      'show folders as a tree',
+      'show directories as a tree',
       [
         ALL,
-        { flags: '-d, --directories-only', description: 'folders only' },
+        { flags: '-d, --directories-only', description: 'list directories only' },
         HUMAN,
-        { flags: '-L, --level <levels>', description: 'so many levels', parse: levels },
+        { flags: '-L, --level <levels>', description: 'maximum depth', parse: levels },
       ],
       async (context) => (await import('./tree.js')).run(context),
     ),

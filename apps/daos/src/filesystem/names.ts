@@ -26,9 +26,18 @@ export function groupName(gid: number): string {
 /** Number of a user or group by name or number; undefined when there is none. */
 export async function ownerId(kind: 'user' | 'group', text: string): Promise<number | undefined> {
   if (/^\d{1,10}$/.test(text)) return Number(text) < 2 ** 32 - 1 ? Number(text) : undefined;
+  return databaseField(kind === 'user' ? 'passwd' : 'group', text, 2);
+}
+
+/** Number of a user's primary group; undefined for an unknown user. */
+export function loginGroup(user: string): Promise<number | undefined> {
+  return databaseField('passwd', user, 3);
+}
+
+async function databaseField(database: 'passwd' | 'group', key: string, index: number): Promise<number | undefined> {
   try {
-    const { stdout } = await promisify(execFile)('getent', [kind === 'user' ? 'passwd' : 'group', '--', text]);
-    return Number(stdout.split(':')[2]);
+    const { stdout } = await promisify(execFile)('getent', [database, '--', key]);
+    return Number(stdout.split(':')[index]);
   } catch {
     return undefined;
   }

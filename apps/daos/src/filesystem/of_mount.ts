@@ -1,8 +1,8 @@
-import { realpathSync } from 'node:fs';
-
 import { DaosError, type DerName } from '@daos/common';
 import { ContextError } from '@daos/control';
-import type { VerbContext, VerbResult } from '@daos/control/cli';
+import { UsageError, type VerbContext, type VerbResult } from '@daos/control/cli';
+import { physicalPath } from '@daos/dfs/links';
+import { encodeByteText } from '@daos/gurt';
 import { fileXattr } from '@daos/native';
 
 /** What a mount says of itself; dfuse answers it as an extended attribute. */
@@ -38,8 +38,9 @@ function lines({ pools, containers, inodes, open_files }: Usage, indent: number)
 
 function ask<T>({ args }: VerbContext, what: 'query' | 'evict', more: string): T {
   const path = args[0] ?? '';
+  if (path === '') throw new UsageError('the path is empty');
   try {
-    const value = fileXattr(Buffer.from(realpathSync(path)), `user.dfuse.${what}${more}`);
+    const value = fileXattr(encodeByteText(physicalPath(path, true)), `user.dfuse.${what}${more}`);
     if (value) return JSON.parse(Buffer.from(value).toString()) as T;
   } catch (error) {
     const { code = '' } = error as NodeJS.ErrnoException;
@@ -48,5 +49,5 @@ function ask<T>({ args }: VerbContext, what: 'query' | 'evict', more: string): T
     if (code !== 'EOPNOTSUPP') throw error;
   }
   // as DAOS, whose number scripts know
-  throw new ContextError(`failed to ${what} ${path}`, new DaosError('MISC', 'it is in no folder that dfuse has mounted'));
+  throw new ContextError(`failed to ${what} ${path}`, new DaosError('MISC', 'it is not in a dfuse mount'));
 }

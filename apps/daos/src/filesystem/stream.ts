@@ -1,9 +1,17 @@
-import { UsageError, type VerbContext, type VerbResult } from '@daos/control/cli';
-import type { Dfs, DfsFile } from '@daos/dfs';
+import { fstatSync } from 'node:fs';
 
+import { UsageError, type VerbContext, type VerbResult } from '@daos/control/cli';
+import { DfsError, type Dfs, type DfsFile } from '@daos/dfs';
+import { physicalPath } from '@daos/dfs/links';
+import { encodeByteText } from '@daos/gurt';
+
+import { namesDirectory, resolvePlace, snapshotOf, type Place } from '../place.js';
 import { SparseFile } from './copy/holes.js';
+import { entryAt, entryFor, followPath, orMissing, type Entry } from './entries.js';
 import { failPlace, forEachWord } from './failure.js';
-import { parsePlace, withMounts, type Place } from './place.js';
+import { currentUmask } from './file_mode.js';
+import { hostIdentity, isSameFile, objectIdentity, type Identity } from './identity.js';
+import { withMounts, type Mounts } from './mounts.js';
 import { wordsOf } from './words.js';
 
 const PIECE_BYTES = 4 * 1024 * 1024;
@@ -14,6 +22,8 @@ export interface ByteStreams {
   readonly input: AsyncIterable<Uint8Array>;
   /** Resolves when more may come. */
   write(data: Uint8Array): Promise<void>;
+  /** The regular file that standard input (0) or output (1) is redirected to. */
+  fileOf?(fd: 0 | 1): Identity | undefined;
 }
 
 let streams: ByteStreams = {
@@ -24,6 +34,10 @@ let streams: ByteStreams = {
     new Promise((resolve, reject) => {
       process.stdout.write(data, (error) => (error ? reject(error) : resolve()));
     }),
+  fileOf: (fd) => {
+    const stats = fstatSync(fd, { bigint: true });
+    return stats.isFile() ? hostIdentity(physicalPath(`/proc/self/fd/${fd}`, true), stats) : undefined;
+  },
 };
 
 /** Replaces standard input and output for commands run from now on; tests do. */
@@ -35,36 +49,41 @@ export function useByteStreams(replacement: ByteStreams): void {
 export async function run(context: VerbContext): Promise<VerbResult> {
   const words = wordsOf(context);
   refuseJson(context);
-  await withMounts(context, 'ro', (mounts) =>
-    forEachWord(context, words, async (word) => writeOut(context, await mounts.at(parsePlace(word)), parsePlace(word))),
-  );
+  await withMounts(context, 'ro', (mounts) => forEachWord(context, words, (word) => writeOut(context, mounts, word)));
   return undefined;
 }
 
 /** A copy one end of which is `-`. */
 export async function copyStream(context: VerbContext, src: string, dst: string): Promise<VerbResult> {
-  if (src === '-' && dst === '-') throw new UsageError('one of source and target may be "-", not both');
+  if (src === '-' && dst === '-') throw new UsageError('source and target cannot both be "-"');
   if (dst === '-') {
     refuseJson(context);
-    const place = parsePlace(src);
-    await withMounts(context, 'ro', async (mounts) => writeOut(context, await mounts.at(place), place));
+    await withMounts(context, 'ro', (mounts) => writeOut(context, mounts, src));
     return undefined;
   }
-  const place = parsePlace(dst);
+  const place = resolvePlace(dst, 'target');
   const bytes = await withMounts(context, 'rw', async (mounts) => readIn(context, await mounts.at(place), place));
   return { json: { path: dst, size: bytes } };
 }
 
 function refuseJson(context: VerbContext): void {
-  if (context.json) throw new UsageError('standard output is for the contents of the file; leave out --json');
+  if (context.json) throw new UsageError('--json cannot be used when a file is written to standard output');
+}
+
+/** Through a mount, a standard stream can be the very file: it would be truncated before it is read, or grow without end. */
+function refuseSameFile(fd: 0 | 1, files: Dfs, place: Place, { inode }: Entry): void {
+  if (!isSameFile(streams.fileOf?.(fd), objectIdentity(files.container.uuid, inode.oid, snapshotOf(place)))) return;
+  throw new Error(`Source and destination are the same: ${place.text} is standard ${fd === 0 ? 'input' : 'output'}`);
 }
 
 /** Writes a file to standard output; the next piece is read while one is written. */
-async function writeOut(context: VerbContext, files: Dfs, place: Place): Promise<void> {
-  const advice = { EISDIR: `"daos filesystem ls ${place.text}" lists it` };
-  if ((await files.stat(place.path).catch(failPlace(place.text))).isDirectory())
-    throw new Error(`${place.text}: a folder, not a file; ${advice.EISDIR}`);
-  const file = await files.open(place.path).catch(failPlace(place.text));
+async function writeOut(context: VerbContext, mounts: Mounts, text: string): Promise<void> {
+  const place = resolvePlace(text, 'target');
+  const files = await mounts.at(place);
+  const entry = await entryFor(files, place, 'target').catch(failPlace(text));
+  if (entry.stat.isDirectory()) throw new Error(`${text}: is a directory; "daos filesystem ls ${text}" lists it`);
+  refuseSameFile(1, files, place, entry);
+  const file = await entry.folder.openFound(encodeByteText(entry.name), entry.found).catch(failPlace(text));
   try {
     let next = readPiece(file, 0);
     for (let offset = 0; ;) {
@@ -89,10 +108,14 @@ async function readPiece(file: DfsFile, offset: number): Promise<Buffer> {
 
 /** Stores standard input as a file. One that ends half-way leaves no file. Returns its bytes. */
 async function readIn(context: VerbContext, files: Dfs, place: Place): Promise<number> {
-  const existing = await files.stat(place.path).catch(() => undefined);
-  if (existing?.isDirectory()) throw new UsageError(`${place.text} is a folder; add the name that the file is to have`);
-  const advice = { ENOENT: 'the folder that is to hold it is missing; "daos filesystem mkdir -p" makes it' };
-  const file = await files.open(place.path, { create: true, truncate: true, access: 'w' }).catch(failPlace(place.text, advice));
+  const path = await followPath(files, place.path).catch(failPlace(place.text));
+  const existing = await entryAt(files, path).catch(orMissing);
+  if (existing?.stat.isDirectory()) throw new UsageError(`${place.text} is a directory; add the name of the file`);
+  if (namesDirectory(place.text) || namesDirectory(path)) failPlace(place.text)(new DfsError('ENOTDIR', 'open', path));
+  if (existing) refuseSameFile(0, files, place, existing);
+  const advice = { ENOENT: 'the parent directory is missing; "daos filesystem mkdir -p" creates it' };
+  const options = { create: true, truncate: true, access: 'w', mode: 0o666 & ~currentUmask() } as const;
+  const file = await files.open(encodeByteText(path), options).catch(failPlace(place.text, advice));
   let offset = 0;
   try {
     const target = new SparseFile(file, HOLE_BYTES);
@@ -103,7 +126,7 @@ async function readIn(context: VerbContext, files: Dfs, place: Place): Promise<n
     context.signal.throwIfAborted();
     await target.complete(offset);
   } catch (error) {
-    await files.remove(place.path).catch(() => undefined);
+    await files.remove(encodeByteText(path)).catch(() => undefined);
     return failPlace(place.text)(error);
   } finally {
     await file.close();

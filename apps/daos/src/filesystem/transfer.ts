@@ -1,8 +1,8 @@
 import { UsageError, type VerbContext, type VerbResult } from '@daos/control/cli';
 
 import { isDaosUri } from '../daos_uri.js';
+import { resolvePlace } from '../place.js';
 import { transfer } from './copy/verb.js';
-import { parsePlace } from './place.js';
 import { copyStream } from './stream.js';
 import { wordsOf } from './words.js';
 
@@ -10,9 +10,9 @@ import { wordsOf } from './words.js';
 export async function put(context: VerbContext): Promise<VerbResult> {
   const words = wordsOf(context);
   const [sources, dst] = [words.slice(0, -1), words.at(-1) ?? ''];
-  parsePlace(dst);
+  resolvePlace(dst, 'entry');
   const remote = sources.find(isDaosUri);
-  if (remote !== undefined) throw new UsageError(`${remote} is in a container; "put" takes files of this host, "copy" any`);
+  if (remote !== undefined) throw new UsageError(`${remote} is in a container; "put" takes local files, so use "copy"`);
   return copyOrStream(context, sources, dst);
 }
 
@@ -20,15 +20,14 @@ export async function put(context: VerbContext): Promise<VerbResult> {
 export async function get(context: VerbContext): Promise<VerbResult> {
   const words = wordsOf(context);
   const last = words.at(-1) ?? '';
-  const dst = isDaosUri(last) ? '.' : last;
-  const sources = isDaosUri(last) ? words : words.slice(0, -1);
-  if (sources.length === 0) parsePlace(last);
-  sources.forEach(parsePlace);
+  const hasTarget = words.length > 1 && !isDaosUri(last);
+  const [sources, dst] = hasTarget ? [words.slice(0, -1), last] : [words, '.'];
+  for (const source of sources) resolvePlace(source, 'entry');
   return copyOrStream(context, sources, dst);
 }
 
 function copyOrStream(context: VerbContext, sources: readonly string[], dst: string): Promise<VerbResult> {
   if (!sources.includes('-') && dst !== '-') return transfer(context, sources, dst);
-  if (sources.length !== 1) throw new UsageError('"-" stands for one file; give the others to a command of their own');
+  if (sources.length !== 1) throw new UsageError('"-" can be used with a single source only');
   return copyStream(context, sources[0] ?? '', dst);
 }

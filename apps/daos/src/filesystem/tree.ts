@@ -1,9 +1,10 @@
 import type { VerbContext, VerbResult } from '@daos/control/cli';
 import type { DfsDirectory } from '@daos/dfs';
 
-import { entriesOf, entryJson, humanSize, openFolder, shown, type Entry } from './entries.js';
+import { resolvePlace } from '../place.js';
+import { entriesOf, entryFor, entryJson, humanSize, openFolder, shown, type Entry } from './entries.js';
 import { failPlace, forEachWord } from './failure.js';
-import { parsePlace, withMounts } from './place.js';
+import { withMounts } from './mounts.js';
 import { wordsOf } from './words.js';
 
 interface TreeJson extends Record<string, unknown> {
@@ -17,9 +18,9 @@ export async function run(context: VerbContext): Promise<VerbResult> {
   const drawing = new Drawing(context);
   await withMounts(context, 'ro', (mounts) =>
     forEachWord(context, words, async (word) => {
-      const place = parsePlace(word);
+      const place = resolvePlace(word, 'target');
       const files = await mounts.at(place);
-      const folder = await files.directory(place.path).catch(failPlace(word));
+      await using folder = await entryFor(files, place, 'target').then(openFolder).catch(failPlace(word));
       context.io.print(`${shown(word)}\n`);
       json.push({ name: word, type: 'folder', contents: await drawing.below(folder, '', 1).catch(failPlace(word)) });
     }),
@@ -52,7 +53,7 @@ class Drawing {
       }
       this.folders++;
       if (typeof level === 'number' && depth >= level) continue;
-      const child = await openFolder(folder, entry);
+      const child = openFolder(entry);
       try {
         shownEntry.contents = await this.below(child, `${margin}${isLast ? '    ' : '│   '}`, depth + 1);
       } finally {

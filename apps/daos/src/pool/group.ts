@@ -4,7 +4,7 @@ import { POOL_ARGUMENT } from '../arguments.js';
 
 const KEY_VALUES: CliArgument = { name: 'key:val[,key:val...]' };
 const KEYS: CliArgument = { name: 'key[,key...]' };
-const VERBOSE: CliOption = { flags: '-v, --verbose', description: 'more detail' };
+const VERBOSE: CliOption = { flags: '-v, --verbose', description: 'show more detail' };
 
 export const POOL_GROUP: CliGroup = {
   name: 'pool',
@@ -29,14 +29,14 @@ export const POOL_GROUP: CliGroup = {
       name: 'list',
       aliases: ['ls'],
       description: 'list pools that this user may use',
-      options: [VERBOSE, { flags: '-n, --no-query', description: 'do not ask the pools for their space' }],
+      options: [VERBOSE, { flags: '-n, --no-query', description: 'do not query the pools for space usage' }],
       run: async (context) => (await import('./list.js')).run(context),
     },
     {
       name: 'list-attr',
       aliases: ['list-attrs', 'lsattr'],
       description: 'list attributes',
-      options: [{ flags: '-V, --verbose', description: 'values too' }],
+      options: [{ flags: '-V, --verbose', description: 'include values' }],
       args: [POOL_ARGUMENT],
       run: async (context) => (await import('./attributes.js')).runList(context),
     },
@@ -52,8 +52,8 @@ export const POOL_GROUP: CliGroup = {
       name: 'query',
       description: 'show state, health and space',
       options: [
-        { flags: '-e, --show-enabled', description: 'ranks in use as well' },
-        { flags: '-t, --health-only', description: 'without space' },
+        { flags: '-e, --show-enabled', description: 'include the enabled ranks' },
+        { flags: '-t, --health-only', description: 'omit space usage' },
       ],
       args: [POOL_ARGUMENT],
       run: async (context) => (await import('./query.js')).run(context),

@@ -3,16 +3,18 @@ import { isDaosError } from '@daos/common';
 import { ContextError } from '@daos/control';
 import type { VerbContext } from '@daos/control/cli';
 
+import { requireWritable, type Place } from '../../place.js';
 import { connectPool, withDaos } from '../../session.js';
-import type { Place } from '../place.js';
 
 /** Runs `work` with a container that nobody else uses meanwhile. `evict`: others lose it; without, it is refused when they have it open. */
 export async function withExclusive<T>(
   context: VerbContext,
-  { pool: poolId, container: id }: Place,
+  place: Place,
   { evict = false, advice = '' }: { readonly evict?: boolean; readonly advice?: string },
   work: (container: Container) => Promise<T>,
 ): Promise<T> {
+  const { pool: poolId, container: id } = place;
+  requireWritable(place);
   return withDaos(context, async (daos) => {
     const pool = await connectPool(daos, poolId, 'ro', context.signal);
     try {

@@ -1,9 +1,9 @@
-import { basename, dirname } from 'node:path';
-
 import { isDaosError } from '@daos/common';
 import { UsageError, type VerbContext, type VerbResult } from '@daos/control/cli';
 import { dfsFixChunkSize, dfsFixType, dfsMount, dfsRecreateSuperblock, dfsRelinkRoot, type DfsFormat } from '@daos/dfs';
+import { encodeByteText } from '@daos/gurt';
 
+import { splitPath } from '../../place.js';
 import { containerPlace, entryPlace, errnoFailure } from '../container_path.js';
 import { withExclusive } from './exclusive.js';
 
@@ -41,13 +41,14 @@ interface SuperblockOptions {
 
 /** `daos filesystem fix-entry`: an entry gets the type that its object has, or another chunk size. */
 export async function fixEntry(context: VerbContext): Promise<VerbResult> {
-  const place = entryPlace(context);
+  const place = entryPlace(context, 'name');
   const { type, chunkSize } = context.options;
-  if (place.path === '/') throw new UsageError('the root has no entry to mend; see "daos filesystem fix-root"');
+  if (place.path === '/') throw new UsageError('the root has no entry to fix; see "daos filesystem fix-root"');
   const fix = async (container: Parameters<typeof dfsMount>[0]): Promise<void> => {
     await using files = await dfsMount(container, { mode: 'rw' });
-    const folder = await files.directory(dirname(place.path));
-    const name = basename(place.path);
+    const parts = splitPath(place.path);
+    const folder = await files.directory(encodeByteText(parts.folder));
+    const name = encodeByteText(parts.name);
     if (type === true) {
       context.io.print(`Fixing entry type of: ${place.path}\n`);
       context.io.print(`Setting entry type to ${await dfsFixType(folder, name)}\n`);

@@ -1,15 +1,15 @@
 import { DaosError } from '@daos/common';
 
-import { CopyError, SourceGone, attempt, isHopeless } from './copy_error.js';
+import { isSameFile, type Identity } from '../identity.js';
+import { CopyError, SourceGone, attempt, errnoError, isHopeless } from './copy_error.js';
 import { FileCopier } from './file_copier.js';
-import { pathOf, type NodeAttributes, type TreeFolder, type TreeNode } from './folder.js';
+import { pathOf, SELF, type TreeFolder, type TreeNode } from './folder.js';
+import { HardLinks } from './hard_links.js';
+import { Metadata, type MetadataOptions } from './metadata.js';
 import { Slots } from './slots.js';
 
 /** Files under way at once. Small files spend their time waiting for servers; this many hide it. */
 const FILES_IN_FLIGHT = 64;
-const STICKY_BIT = 0o1000;
-/** What the owner needs to fill a folder. */
-const FILL_BITS = 0o700;
 
 /** What is at the target, and what is not. */
 export interface CopyStats {
@@ -17,34 +17,31 @@ export interface CopyStats {
   files: number;
   links: number;
   bytes: number;
-  /** Things that the target cannot store: special files and sticky bits. */
+  /** Entries and attributes that the target cannot store. */
   unsupported: number;
+  /** Entries whose owner or group could not be preserved. */
+  ownersLost: number;
   /** Entries that were gone from the source when it was their turn. */
   vanished: number;
   /** Entries that could not be copied; a folder counts as one. */
   failed: number;
 }
 
-export interface CopyOptions {
+export interface CopyOptions extends Omit<MetadataOptions, 'onOwnerLost'> {
   readonly signal: AbortSignal;
-  /** Source and target are in the same file system, where a file may turn out to be its own target. */
-  readonly isSameTree: boolean;
-  /** Whether the target keeps sticky bits. */
-  readonly keepsSticky: boolean;
-  /** Keep owners, times and extended attributes, too. */
-  readonly preserve?: boolean;
-  /** Told of everything that the target cannot store. */
-  readonly onUnsupported: (path: string, what: string) => void;
-  /** Told of everything that could not be copied. */
+  /** Called for everything that could not be copied. */
   readonly onFailure: (failure: CopyError) => void;
 }
 
-/** A target folder that waits for its contents before it gets its final mode and times. */
+/** A target directory that waits for its contents before it gets its final mode and times. */
 interface Finish {
   readonly folder: TreeFolder;
   readonly source: TreeFolder;
   readonly parent: Finish | undefined;
-  readonly complete: (() => Promise<void>) | undefined;
+  /** This copy has created it, so it holds nothing that could be overwritten. */
+  readonly isNew: boolean;
+  readonly complete: ((isEmpty: boolean) => Promise<void>) | undefined;
+  isEmpty: boolean;
   /** Children under way, and one for the listing itself. */
   open: number;
 }
@@ -58,26 +55,28 @@ interface Step {
   readonly parent: Finish | undefined;
 }
 
-interface Kept {
-  readonly attributes: NodeAttributes;
-  readonly xattrs: ReadonlyMap<string, Uint8Array>;
-}
-
 /** Copies trees. One instance makes one copy. What fails is told and left out; the rest is copied. */
 export class Copier {
-  readonly stats: CopyStats = { directories: 0, files: 0, links: 0, bytes: 0, unsupported: 0, vanished: 0, failed: 0 };
+  readonly stats: CopyStats = { directories: 0, files: 0, links: 0, bytes: 0, unsupported: 0, ownersLost: 0, vanished: 0, failed: 0 };
   /** The first entry that could not be copied. */
   failure: CopyError | undefined;
   private readonly slots = new Slots(FILES_IN_FLIGHT);
   private readonly files: FileCopier;
+  private readonly hardLinks = new HardLinks();
+  private readonly metadata: MetadataOptions;
   private readonly running = new Set<Promise<void>>();
   /** Nothing else would succeed either. */
   private isHopeless = false;
   /** Identity of the folder that the copy goes to. */
-  private made: string | undefined;
+  private made: Identity | undefined;
 
   constructor(private readonly options: CopyOptions) {
     this.files = new FileCopier(FILES_IN_FLIGHT, options.signal, (count) => (this.stats.bytes += count));
+    const onUnsupported = (path: string, what: string): void => {
+      this.stats.unsupported++;
+      options.onUnsupported(path, what);
+    };
+    this.metadata = { ...options, onUnsupported, onOwnerLost: () => this.stats.ownersLost++ };
   }
 
   /**
@@ -86,6 +85,7 @@ export class Copier {
    */
   async copy(from: TreeFolder, node: TreeNode, to: TreeFolder, name: Buffer): Promise<void> {
     const step = { from, node, to, name, parent: undefined };
+    this.made = undefined;
     if (node.kind === 'directory') {
       const entered = await this.tried(() => this.enter(step));
       if (entered) await this.walk([entered]);
@@ -96,9 +96,19 @@ export class Copier {
   /** Copies everything in `from` into the existing folder `to`. */
   async copyContents(from: TreeFolder, to: TreeFolder): Promise<void> {
     this.stats.directories++;
+    this.made = (await to.node(SELF))?.identity();
     // Both belong to the caller, so nothing is left to do when it is full.
-    await this.walk([{ folder: to, source: from, parent: undefined, complete: undefined, open: Number.MAX_SAFE_INTEGER }]);
+    const open = Number.MAX_SAFE_INTEGER;
+    await this.walk([{ folder: to, source: from, parent: undefined, isNew: false, complete: undefined, isEmpty: true, open }]);
     await this.settle();
+  }
+
+  /** Records and reports an entry that could not be copied. */
+  fail(failure: CopyError): void {
+    this.stats.failed++;
+    this.failure ??= failure;
+    this.options.onFailure(failure);
+    if (isHopeless(failure.status)) this.isHopeless = true;
   }
 
   /** Whether nothing new is to be begun. */
@@ -121,11 +131,7 @@ export class Copier {
         this.stats.vanished++;
         return undefined;
       }
-      const failure = error instanceof CopyError ? error : new CopyError('Failed to copy', undefined, error);
-      this.stats.failed++;
-      this.failure ??= failure;
-      this.options.onFailure(failure);
-      if (isHopeless(failure.status)) this.isHopeless = true;
+      this.fail(error instanceof CopyError ? error : new CopyError('Failed to copy', undefined, error));
       return undefined;
     }
   }
@@ -144,13 +150,14 @@ export class Copier {
     const { source, folder } = finish;
     const nodes = source.nodes()[Symbol.asyncIterator]();
     for (;;) {
-      const next = await attempt('Failed to read folder', source.path, () => nodes.next()).catch((error: CopyError) => {
+      const next = await attempt('Failed to read directory', source.path, () => nodes.next()).catch((error: CopyError) => {
         throw error.status.der === 'NONEXIST' ? new SourceGone(source.path) : error;
       });
       if (next.done || this.stopped) break;
       const node = next.value;
       const step: Step = { from: source, node, to: folder, name: node.name, parent: finish };
       finish.open++;
+      finish.isEmpty = false;
       if (node.kind !== 'directory') {
         await this.start(step);
         continue;
@@ -162,31 +169,30 @@ export class Copier {
     await nodes.return?.();
   }
 
-  /** Makes the target folder of a source folder. */
-  private async enter({ from, node, to, name, parent }: Step): Promise<Finish> {
-    await this.refuseItself(from, node, to, name);
-    const attributes = await this.attributesOf(from, node);
-    const source = await ofSource('Failed to open folder', from, node, () => from.openFolder(node));
+  /** Creates or opens the target of a source directory. */
+  private async enter(step: Step): Promise<Finish> {
+    const { from, node, to, name, parent } = step;
     const path = pathOf(to, name);
-    const mode = this.supportedMode(node, pathOf(from, node.name));
-    const folder = await attempt('Failed to create folder', path, () => to.makeFolder(name, mode | FILL_BITS));
+    const existing = await this.existingTarget(step);
+    const metadata = await ofSource('Failed to stat', from, node, () => Metadata.read(from, node, this.metadata));
+    const source = await ofSource('Failed to open directory', from, node, () => from.openFolder(node));
+    const folder = await attempt('Failed to create directory', path, () =>
+      to.makeFolder(name, metadata.initialMode(existing), metadata.policy),
+    );
     this.stats.directories++;
-    if (this.options.isSameTree && !parent) this.made = await attempt('Failed to stat', path, () => to.identity(name));
-    await copyXattrs(from, node, to, name);
-    const isFinal = (mode & FILL_BITS) === FILL_BITS;
-    const complete = async (): Promise<void> => {
-      if (!isFinal) await attempt('Failed to set mode of', path, () => to.setMode(name, mode));
-      if (attributes) await this.keep(attributes, { node, to, name, mode });
-    };
-    return { folder, source, parent, complete: isFinal && !attributes ? undefined : complete, open: 1 };
+    if (!parent) this.made = await attempt('Failed to stat', path, async () => (await to.node(name))?.identity());
+    const isNew = existing === undefined;
+    const complete = (isEmpty: boolean): Promise<void> =>
+      attempt('Failed to set attributes of', path, () => metadata.apply(to, name, { isNew, isEmpty }));
+    return { folder, source, parent, isNew, complete, isEmpty: true, open: 1 };
   }
 
   /** One child of a folder is done; the last one completes the folder, and so on upwards. */
   private async leave(finish: Finish): Promise<void> {
     for (let at: Finish | undefined = finish; at !== undefined && --at.open === 0; at = at.parent) {
-      const { complete, folder, source } = at;
+      const { complete, folder, source, isEmpty } = at;
       await this.tried(async () => {
-        await complete?.();
+        await complete?.(isEmpty);
         await Promise.all([folder.close(), source.close()]);
       });
     }
@@ -208,86 +214,79 @@ export class Copier {
     this.running.add(task);
   }
 
-  private async copyLeaf({ from, node, to, name }: Step): Promise<void> {
-    const path = pathOf(from, node.name);
-    if (node.kind === 'other') {
-      this.stats.unsupported++;
-      this.options.onUnsupported(path, 'special file');
-      return;
-    }
-    // A change while the file is read must show as one: its time is that of before.
-    const attributes = await this.attributesOf(from, node);
-    if (node.kind === 'symlink') {
-      const target = await ofSource('Failed to read link', from, node, () => from.readLink(node));
-      await attempt('Failed to create link', pathOf(to, name), () => to.makeLink(name, target));
-    } else {
-      await this.copyFile(from, node, to, name);
-      await copyXattrs(from, node, to, name);
-    }
-    if (attributes) await this.keep(attributes, { node, to, name, mode: this.options.keepsSticky ? node.mode : node.mode & ~STICKY_BIT });
-    if (node.kind === 'symlink') this.stats.links++;
-    else this.stats.files++;
-  }
-
-  private async copyFile(from: TreeFolder, node: TreeNode, to: TreeFolder, name: Buffer): Promise<void> {
-    const sourcePath = pathOf(from, node.name);
-    await this.refuseItself(from, node, to, name);
-    const mode = this.supportedMode(node, sourcePath);
-    const source = await ofSource('Failed to open', from, node, () => from.openSource(node));
-    try {
-      await this.files.copy({ source, sourcePath, listedSize: node.size, to, name, mode });
-    } finally {
-      await source.close();
-    }
-  }
-
-  /** What `--preserve` keeps of an entry, as it is before it is read. */
-  private async attributesOf(from: TreeFolder, node: TreeNode): Promise<Kept | undefined> {
-    if (!this.options.preserve) return undefined;
-    return ofSource('Failed to stat', from, node, async () => {
-      const [attributes, xattrs] = await Promise.all([from.attributes(node), from.readXattrs(node.name)]);
-      return { attributes, xattrs };
+  private copyLeaf(step: Step): Promise<void> {
+    const { node, to, name } = step;
+    const copy = (): Promise<void> => this.copyEntry(step);
+    if (this.options.preserved !== 'all') return copy();
+    return this.hardLinks.copyOrLink(node, { folder: to, name }, copy, async (first) => {
+      const path = pathOf(to, name);
+      if (await this.existingTarget(step)) await attempt('Failed to replace', path, () => to.remove(name));
+      if (await attempt('Failed to create hard link', path, () => to.makeHardLink(name, first))) return this.count(node);
+      this.metadata.onUnsupported(pathOf(step.from, node.name), 'hard link');
+      return copy();
     });
   }
 
-  private async keep(
-    { attributes, xattrs }: Kept,
-    { node, to, name, mode }: { node: TreeNode; to: TreeFolder; name: Buffer; mode: number },
-  ): Promise<void> {
+  private async copyEntry(step: Step): Promise<void> {
+    const { from, node, to, name } = step;
     const path = pathOf(to, name);
-    // A new owner clears some extended attributes; they in turn leave the time alone.
-    await attempt('Failed to set owner and time of', path, () => to.setAttributes(name, node.kind, attributes, mode));
-    for (const refused of await attempt('Failed to set extended attributes of', path, () => to.writeXattrs(name, xattrs, mode))) {
-      this.stats.unsupported++;
-      this.options.onUnsupported(path, `extended attribute ${refused}`);
+    const existing = await this.existingTarget(step);
+    const metadata = await ofSource('Failed to stat', from, node, () => Metadata.read(from, node, this.metadata));
+    const [mode, { policy }] = [metadata.initialMode(existing), metadata];
+    const makeWay = async (): Promise<void> => {
+      if (existing && this.isReplaced(existing, node)) await attempt('Failed to replace', path, () => to.remove(name));
+    };
+    if (node.kind === 'file') {
+      const source = await ofSource('Failed to open', from, node, () => from.openSource(node));
+      try {
+        await makeWay();
+        await this.files.copy({ source, sourcePath: pathOf(from, node.name), listedSize: node.size, to, name, mode, policy });
+      } finally {
+        await source.close();
+      }
+    } else if (node.kind === 'symlink') {
+      const target = await ofSource('Failed to read link', from, node, () => from.readLink(node));
+      await makeWay();
+      await attempt('Failed to create link', path, () => to.makeLink(name, target));
+    } else {
+      await makeWay();
+      const isMade = await attempt('Failed to create', path, () => to.makeSpecial(name, node, mode, policy));
+      if (!isMade) return this.metadata.onUnsupported(pathOf(from, node.name), 'special file');
     }
+    await attempt('Failed to set attributes of', path, () => metadata.apply(to, name, { isNew: !existing, isEmpty: false }));
+    this.count(node);
+  }
+
+  private count({ kind }: TreeNode): void {
+    if (kind === 'symlink') this.stats.links++;
+    else this.stats.files++;
   }
 
   /**
-   * A file that is its own target would be emptied before it is read, a folder that takes its own copy would never end.
-   * Links make that possible where the paths do not tell.
+   * Whether an existing entry is removed rather than written to. A symlink in the target could lead anywhere. Where hard links are
+   * preserved, those of an earlier copy need not hold any more.
    */
-  private async refuseItself(from: TreeFolder, node: TreeNode, to: TreeFolder, name: Buffer): Promise<void> {
-    if (!this.options.isSameTree) return;
-    const path = pathOf(from, node.name);
-    const [source, target] = await attempt('Failed to stat', path, () => Promise.all([from.identity(node.name), to.identity(name)]));
-    if (source === undefined || (source !== target && source !== this.made)) return;
-    throw new CopyError('Source and destination are the same:', path, new DaosError('INVAL'));
+  private isReplaced(existing: TreeNode, source: TreeNode): boolean {
+    return source.kind !== 'file' || existing.kind === 'symlink' || (this.options.preserved === 'all' && existing.hardLinks !== undefined);
   }
 
-  private supportedMode(node: TreeNode, path: string): number {
-    if (this.options.keepsSticky || (node.mode & STICKY_BIT) === 0) return node.mode;
-    this.stats.unsupported++;
-    this.options.onUnsupported(path, 'sticky bit');
-    return node.mode & ~STICKY_BIT;
+  /**
+   * The entry that the copy is going to overwrite. Fails if that is the source, which would be truncated before it is read, or the file
+   * that a source symlink leads to; and if a directory is about to receive its own copy, which would never end.
+   */
+  private existingTarget({ from, node, to, name, parent }: Step): Promise<TreeNode | undefined> {
+    const same = (): CopyError => new CopyError('Source and destination are the same:', pathOf(from, node.name), new DaosError('INVAL'));
+    return attempt('Failed to stat', pathOf(to, name), async () => {
+      if (node.kind === 'directory' && isSameFile(node.identity(), this.made)) throw same();
+      const existing = parent?.isNew ? undefined : await to.node(name);
+      if (!existing) return undefined;
+      const identity = existing.identity();
+      if (isSameFile(identity, node.identity())) throw same();
+      if (node.kind === 'symlink' && isSameFile(identity, await from.referent(node.name))) throw same();
+      if ((existing.kind === 'directory') === (node.kind === 'directory')) return existing;
+      throw new CopyError('Failed to create', pathOf(to, name), errnoError(existing.kind === 'directory' ? 'EISDIR' : 'ENOTDIR'));
+    });
   }
-}
-
-/** Extended attributes go from container to container only. */
-async function copyXattrs(from: TreeFolder, node: TreeNode, to: TreeFolder, name: Buffer): Promise<void> {
-  const source = from.xattrs?.(node.name);
-  const target = to.xattrs?.(name);
-  if (source && target) await attempt('Failed to copy extended attributes to', pathOf(to, name), () => target.copyFrom(source));
 }
 
 /** Runs a step that needs an entry of the source: when it fails because the entry is gone, that is told as such. */

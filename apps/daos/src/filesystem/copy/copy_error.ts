@@ -43,14 +43,20 @@ export class CopyError extends Error {
 
 /** What the DAOS status of some errors does not say. */
 const ERRNO_DETAIL: Readonly<Record<string, string>> = {
-  EISDIR: 'a folder of this name exists',
-  ELOOP: 'it is a symlink; name what it leads to',
-  ENXIO: 'a pipe that nobody reads',
+  EISDIR: 'a directory of this name exists',
+  ELOOP: 'too many levels of symbolic links',
+  ENXIO: 'a FIFO without a reader',
+  EROFS: 'Read-only file system (EROFS)',
 };
 
 function detailOf(cause: unknown): string {
   const detail = cause instanceof DaosError ? undefined : ERRNO_DETAIL[(cause as { code?: string } | undefined)?.code ?? ''];
   return detail === undefined ? '' : `: ${detail}`;
+}
+
+/** A failure in the form that the file systems of both ends report it. */
+export function errnoError(code: string): Error {
+  return Object.assign(new Error(code), { code });
 }
 
 /** An entry of the source was removed since it was listed. */

@@ -3,72 +3,82 @@ import {
   DfsDirectory,
   DfsError,
   DfsFile,
-  DfsSymlink,
-  S_IFDIR,
-  S_IFLNK,
   S_IFMT,
-  S_IFREG,
   isDfsError,
   type AttributeChange,
+  type Dfs,
+  type DfsHandle,
   type Inode,
+  type SpecialOptions,
   type XattrStore,
 } from '@daos/dfs';
+import { encodeByteText } from '@daos/gurt';
 
-import type { NodeAttributes, NodeKind, SourceFile, TargetFile, TreeFolder, TreeNode } from './folder.js';
+import { entryAt, followPath } from '../entries.js';
+import { currentUmask, PERMISSION_BITS, S_ISGID } from '../file_mode.js';
+import { objectIdentity, type Identity } from '../identity.js';
+import { isAclXattr } from './access.js';
+import {
+  kindOf,
+  pathOf,
+  SELF,
+  type FolderEntry,
+  type ModePolicy,
+  type SourceFile,
+  type TargetFile,
+  type TreeFolder,
+  type TreeNode,
+} from './folder.js';
 import { SparseFile, dataRuns } from './holes.js';
 
-const PERMISSION_BITS = 0o7777;
 /** A shorter hole costs more as two writes than as zeros. */
 const HOLE_BYTES = 64 * 1024;
+const SPECIAL_TYPES: Readonly<Record<number, SpecialOptions['type']>> = {
+  0o010000: 'fifo',
+  0o020000: 'character',
+  0o060000: 'block',
+  0o140000: 'socket',
+};
 
-/** What a container's folder knows of an entry: enough to open it without asking again. */
+/** An entry with its inode, which is enough to open it without another lookup. */
 interface DfsNode extends TreeNode {
   readonly inode: Inode;
 }
 
-/** A folder in a POSIX container. */
+/** A directory in a POSIX container. A container enforces no ACLs, so it neither accepts them nor passes on any that were stored. */
 export class DfsFolder implements TreeFolder {
   constructor(
+    private readonly files: Dfs,
     private readonly folder: DfsDirectory,
-    /** The mount's root belongs to the mount. */
-    private readonly borrowed = false,
+    readonly path: string,
   ) {}
 
-  get path(): string {
-    return this.folder.path;
-  }
-
   async *nodes(): AsyncGenerator<TreeNode> {
-    for await (const { rawName, inode } of this.folder.readdirPlus()) yield nodeOf(rawName, inode);
+    for await (const { rawName, inode } of this.folder.readdirPlus()) yield this.nodeOf(rawName, inode);
   }
 
   async node(name: Buffer): Promise<TreeNode | undefined> {
+    if (name.equals(SELF)) {
+      const { mode, uid, gid } = await this.folder.stat();
+      return this.nodeOf(name, { ...this.folder.inode, mode, uid, gid });
+    }
+    const found = await this.folder.find(name, 'stat');
+    return found && this.nodeOf(name, found.inode);
+  }
+
+  async referent(name: Buffer): Promise<Identity | undefined> {
     try {
-      const found = await this.folder.lookup(name);
-      try {
-        const { mode, size } = await found.stat();
-        return { name, kind: kindOf(mode), mode: mode & PERMISSION_BITS, size: Number(size) };
-      } finally {
-        await found.close();
-      }
+      const { inode } = await entryAt(this.files, await followPath(this.files, pathOf(this, name)));
+      return objectIdentity(this.files.container.uuid, inode.oid);
     } catch (error) {
-      if (isDfsError(error, 'ENOENT')) return undefined;
+      if (isDfsError(error, 'ENOENT', 'ENOTDIR', 'ELOOP')) return undefined;
       throw error;
     }
   }
 
-  async identity(name: Buffer): Promise<string | undefined> {
-    const found = await this.folder.find(name, 'stat');
-    return found && objectIdToString(found.inode.oid);
-  }
-
-  xattrs(name: Buffer): XattrStore {
-    return this.folder.xattrsOf(name);
-  }
-
   async openFolder(node: TreeNode): Promise<TreeFolder> {
     const found = await this.open(node);
-    if (found instanceof DfsDirectory) return new DfsFolder(found);
+    if (found instanceof DfsDirectory) return this.child(node.name, found);
     throw new DfsError('ENOTDIR', 'opendir', found.path);
   }
 
@@ -80,33 +90,39 @@ export class DfsFolder implements TreeFolder {
 
   async readLink(node: TreeNode): Promise<Buffer> {
     // The listing does not carry targets.
-    const found = await this.folder.lookup(node.name);
-    if (found instanceof DfsSymlink) return found.target;
-    throw new DfsError('EINVAL', 'readlink', found.path);
+    const found = await this.folder.find(node.name, 'readlink');
+    if (found?.target) return found.target;
+    throw new DfsError(found ? 'EINVAL' : 'ENOENT', 'readlink', pathOf(this, node.name));
   }
 
-  async attributes(node: TreeNode): Promise<NodeAttributes> {
-    const found = await this.folder.lookup(node.name);
-    try {
-      return await found.stat();
-    } finally {
-      await found.close();
-    }
+  async modifiedNs(node: TreeNode): Promise<bigint> {
+    await using found = await this.lookup(node.name, 'r');
+    return (await found.stat()).mtimeNs;
   }
 
-  async storeFile(name: Buffer, data: Uint8Array, mode: number): Promise<void> {
+  async readXattrs(name: Buffer): Promise<ReadonlyMap<string, Uint8Array>> {
+    const store = this.xattrsOf(name);
+    const names = (await store.list()).filter((key) => !isAclXattr(key));
+    return new Map(await Promise.all(names.map(async (key) => [key, await store.get(key)] as const)));
+  }
+
+  readAcls(): Promise<ReadonlyMap<string, Uint8Array>> {
+    return Promise.resolve(new Map());
+  }
+
+  async storeFile(name: Buffer, data: Uint8Array, mode: number, policy: ModePolicy): Promise<void> {
     const bytes = Buffer.from(data.buffer, data.byteOffset, data.byteLength);
     const [first] = dataRuns(bytes, HOLE_BYTES);
     const hasHoles = data.length > 0 && (first === undefined || first[1] - first[0] < data.length);
     if (!hasHoles) {
       try {
-        await this.folder.writeFile(name, data, { mode, exclusive: true });
+        await this.folder.writeFile(name, data, { mode: creationMode(mode, policy), exclusive: true });
         return;
       } catch (error) {
         if (!isDfsError(error, 'EEXIST')) throw error;
       }
     }
-    const file = await this.createFile(name, mode);
+    const file = await this.createFile(name, mode, policy);
     try {
       await file.write(data, 0);
       await file.complete(data.length);
@@ -118,74 +134,64 @@ export class DfsFolder implements TreeFolder {
     }
   }
 
-  async createFile(name: Buffer, mode: number): Promise<TargetFile> {
-    const made = await this.folder.createFile(name, { access: 'w', mode });
+  async createFile(name: Buffer, mode: number, policy: ModePolicy): Promise<TargetFile> {
+    const made = await this.folder.createFile(name, { access: 'w', mode: creationMode(mode, policy) });
     if (made) return new SparseFile(made, HOLE_BYTES);
-    const file = await this.emptyFile(name);
-    // An existing file has its old mode, which may let in more than the source does.
-    await file.changeAttributes({ mode });
+    const file = await this.folder.openFile(name, { access: 'w', truncate: true });
+    // An existing file has its old mode, which may grant more than the source does.
+    if (policy === 'exact') await file.changeAttributes({ mode });
     return new SparseFile(file, HOLE_BYTES);
   }
 
-  /** Opens the file that has the name and empties it; a symlink makes way for a new one. */
-  private async emptyFile(name: Buffer): Promise<DfsFile> {
+  async makeFolder(name: Buffer, mode: number, policy: ModePolicy): Promise<TreeFolder> {
     try {
-      return await this.folder.openFile(name, { access: 'w', truncate: true });
-    } catch (error) {
-      const taken = isDfsError(error, 'EINVAL') ? await this.folder.find(name, 'open') : undefined;
-      if (taken === undefined) throw error;
-      if (isKind(taken.inode, S_IFDIR))
-        throw new DfsError('EISDIR', 'open', this.folder.entryPlace(name, 'open').path, 'a folder of this name exists');
-      await this.folder.remove(name);
-      return this.folder.openFile(name, { access: 'w', create: true });
-    }
-  }
-
-  async makeFolder(name: Buffer, mode: number): Promise<TreeFolder> {
-    try {
-      return new DfsFolder(await this.folder.mkdir(name, { mode }));
+      if (!name.equals(SELF)) return this.child(name, await this.folder.mkdir(name, { mode: creationMode(mode, policy) }));
     } catch (error) {
       if (!isDfsError(error, 'EEXIST')) throw error;
-      const found = await this.folder.lookup(name, 'rw');
-      if (!(found instanceof DfsDirectory))
-        throw new DfsError('ENOTDIR', 'mkdir', found.path, 'a file of this name exists', { cause: error });
-      await found.changeAttributes({ mode });
-      return new DfsFolder(found);
     }
+    const found = await this.lookup(name, 'rw');
+    if (!(found instanceof DfsDirectory)) throw new DfsError('ENOTDIR', 'mkdir', found.path, 'a file of this name exists');
+    if (policy === 'exact') await found.changeAttributes({ mode: mode | (found.inode.mode & S_ISGID) });
+    return this.child(name, found);
   }
 
   async makeLink(name: Buffer, target: Buffer): Promise<void> {
-    try {
-      await this.folder.symlink(name, target);
-    } catch (error) {
-      if (!isDfsError(error, 'EEXIST')) throw error;
-      const existing = await this.folder.find(name, 'symlink');
-      if (existing?.target?.equals(target)) return;
-      if (existing && isKind(existing.inode, S_IFDIR)) throw new DfsError('EISDIR', 'symlink', this.path, 'a folder of this name exists');
-      await this.remove(name);
-      await this.folder.symlink(name, target);
-    }
+    await this.folder.symlink(name, target);
   }
 
-  async setMode(name: Buffer, mode: number): Promise<void> {
-    await this.change(name, { mode });
+  async makeSpecial(name: Buffer, source: TreeNode, mode: number, policy: ModePolicy): Promise<boolean> {
+    const type = SPECIAL_TYPES[source.type];
+    if (type === undefined) return false;
+    await this.folder.mknod(name, { type, mode: creationMode(mode, policy), rdev: source.rdev });
+    return true;
   }
 
-  async setAttributes(name: Buffer, _kind: NodeKind, { uid, gid, mtimeNs }: NodeAttributes): Promise<void> {
-    await this.change(name, { uid, gid, mtimeNs });
+  async makeHardLink(name: Buffer, existing: FolderEntry): Promise<boolean> {
+    await this.files.link(encodeByteText(pathOf(existing.folder, existing.name)), encodeByteText(pathOf(this, name)));
+    return true;
   }
 
-  async readXattrs(name: Buffer): Promise<ReadonlyMap<string, Uint8Array>> {
-    const store = this.folder.xattrsOf(name);
-    const names = await store.list();
-    return new Map(await Promise.all(names.map(async (key) => [key, await store.get(key)] as const)));
+  setMode(name: Buffer, mode: number): Promise<void> {
+    return this.change(name, { mode });
+  }
+
+  async setOwner(name: Buffer, { type, uid, gid }: TreeNode): Promise<TreeNode | undefined> {
+    await using found = await this.lookup(name, 'rw');
+    if ((found.inode.mode & S_IFMT) !== type) return undefined;
+    if (found.inode.uid !== uid || found.inode.gid !== gid) await found.changeAttributes({ uid, gid });
+    return this.nodeOf(name, { ...found.inode, uid, gid });
+  }
+
+  async setModified(name: Buffer, mtimeNs: bigint): Promise<boolean> {
+    await this.change(name, { mtimeNs });
+    return true;
   }
 
   async writeXattrs(name: Buffer, xattrs: ReadonlyMap<string, Uint8Array>): Promise<string[]> {
-    const store = this.folder.xattrsOf(name);
-    for (const key of await store.list()) if (!xattrs.has(key)) await store.remove(key);
-    for (const [key, value] of xattrs) await store.set(key, value);
-    return [];
+    const store = this.xattrsOf(name);
+    for (const key of await store.list()) if (!xattrs.has(key) || isAclXattr(key)) await store.remove(key);
+    for (const [key, value] of xattrs) if (!isAclXattr(key)) await store.set(key, value);
+    return [...xattrs.keys()].filter(isAclXattr);
   }
 
   async remove(name: Buffer): Promise<void> {
@@ -196,22 +202,53 @@ export class DfsFolder implements TreeFolder {
     }
   }
 
+  close(): Promise<void> {
+    return this.folder.close();
+  }
+
   private async change(name: Buffer, change: AttributeChange): Promise<void> {
-    const found = await this.folder.lookup(name, 'rw');
-    try {
-      await found.changeAttributes(change);
-    } finally {
-      await found.close();
-    }
+    await using found = await this.lookup(name, 'rw');
+    await found.changeAttributes(change);
   }
 
-  async close(): Promise<void> {
-    if (!this.borrowed) await this.folder.close();
+  private child(name: Buffer, folder: DfsDirectory): DfsFolder {
+    return new DfsFolder(this.files, folder, pathOf(this, name));
   }
 
-  private open(node: TreeNode): Promise<DfsDirectory | DfsFile | DfsSymlink> {
-    if (!isDfsNode(node)) return this.folder.lookup(node.name);
+  private xattrsOf(name: Buffer): XattrStore {
+    return name.equals(SELF) ? this.folder.xattrs : this.folder.xattrsOf(name);
+  }
+
+  private async lookup(name: Buffer, access: 'r' | 'rw'): Promise<DfsHandle> {
+    if (name.equals(SELF)) return this.folder.duplicate();
+    const found = await this.folder.find(name, 'lookup');
+    if (!found) throw new DfsError('ENOENT', 'lookup', pathOf(this, name));
+    return this.folder.anyHandleOf(this.folder.entryPlace(name, 'lookup'), found, access);
+  }
+
+  private open(node: TreeNode): Promise<DfsHandle> {
+    if (!isDfsNode(node) || node.name.equals(SELF)) return this.lookup(node.name, 'r');
     return Promise.resolve(this.folder.handleOf(this.folder.entryPlace(node.name, 'open'), { inode: node.inode, target: undefined }, 'r'));
+  }
+
+  private nodeOf(name: Buffer, inode: Inode): DfsNode {
+    const { mode, uid, gid, oid, rdev = 0, linkCount = 1 } = inode;
+    const { uuid } = this.files.container;
+    const hardLinks = linkCount > 1 ? { key: `${uuid}/${objectIdToString(oid)}`, count: linkCount } : undefined;
+    const identity = (): Identity => objectIdentity(uuid, oid);
+    return {
+      name,
+      kind: kindOf(mode),
+      type: mode & S_IFMT,
+      mode: mode & PERMISSION_BITS,
+      uid,
+      gid,
+      rdev,
+      size: undefined,
+      hardLinks,
+      identity,
+      inode,
+    };
   }
 }
 
@@ -253,27 +290,10 @@ class DfsSource implements SourceFile {
   }
 }
 
-function nodeOf(name: Buffer, inode: Inode): DfsNode {
-  return { name, kind: kindOf(inode.mode), mode: inode.mode & PERMISSION_BITS, size: undefined, inode };
-}
-
-function isKind(inode: Inode, type: number): boolean {
-  return (inode.mode & S_IFMT) === type;
+function creationMode(mode: number, policy: ModePolicy): number {
+  return policy === 'umask' ? mode & ~currentUmask() : mode;
 }
 
 function isDfsNode(node: TreeNode): node is DfsNode {
   return 'inode' in node;
-}
-
-function kindOf(mode: number): NodeKind {
-  switch (mode & S_IFMT) {
-    case S_IFREG:
-      return 'file';
-    case S_IFDIR:
-      return 'directory';
-    case S_IFLNK:
-      return 'symlink';
-    default:
-      return 'other';
-  }
 }

@@ -1,5 +1,5 @@
 import { CopyError, SourceGone, attempt, isHopeless } from './copy_error.js';
-import { pathOf, type SourceFile, type TargetFile, type TreeFolder } from './folder.js';
+import { pathOf, type ModePolicy, type SourceFile, type TargetFile, type TreeFolder } from './folder.js';
 import { dataRuns } from './holes.js';
 import { BufferPool } from './slots.js';
 
@@ -22,6 +22,7 @@ export interface FileStep {
   readonly to: TreeFolder;
   readonly name: Buffer;
   readonly mode: number;
+  readonly policy: ModePolicy;
 }
 
 /** Copies the contents of files. What fails or ends half-way leaves no part of a file. */
@@ -45,14 +46,14 @@ export class FileCopier {
   }
 
   /** Copies a file that fits one buffer; false when it turns out not to. */
-  private async copySmall({ source, sourcePath, to, name, mode }: FileStep): Promise<boolean> {
+  private async copySmall({ source, sourcePath, to, name, mode, policy }: FileStep): Promise<boolean> {
     const buffer = await this.small.take();
     try {
       const length = await attempt('File read failed:', sourcePath, () => source.read(buffer, 0));
       if (length === buffer.length) return false;
       const data = buffer.subarray(0, length);
       if (mayBeOfRemoved(data)) await requirePresent(source, sourcePath);
-      await attempt('File write failed:', pathOf(to, name), () => to.storeFile(name, data, mode));
+      await attempt('File write failed:', pathOf(to, name), () => to.storeFile(name, data, mode, policy));
       this.onBytes(length);
       return true;
     } finally {
@@ -61,10 +62,10 @@ export class FileCopier {
   }
 
   private async copyLarge(step: FileStep): Promise<void> {
-    const { source, sourcePath, to, name, mode } = step;
+    const { source, sourcePath, to, name, mode, policy } = step;
     const targetPath = pathOf(to, name);
     const size = await attempt('Failed to stat', sourcePath, () => source.size());
-    const target = await attempt('Failed to create', targetPath, () => to.createFile(name, mode));
+    const target = await attempt('Failed to create', targetPath, () => to.createFile(name, mode, policy));
     const run = new PieceRun(step, target, targetPath, this.onBytes);
     try {
       try {
@@ -78,7 +79,7 @@ export class FileCopier {
     } catch (error) {
       this.onBytes(-run.copied);
       // Best effort: the failure that is told is the first one.
-      if (!(error instanceof CopyError && isHopeless(error.status))) await to.remove(name).catch(() => undefined);
+      if (!(error instanceof CopyError && isHopeless(error.status))) await removeFile(to, name).catch(() => undefined);
       throw error;
     }
   }
@@ -159,6 +160,11 @@ class PieceRun {
     this.copied += bytes;
     this.onBytes(bytes);
   }
+}
+
+/** A device that was written to stays. */
+async function removeFile(folder: TreeFolder, name: Buffer): Promise<void> {
+  if ((await folder.node(name))?.kind === 'file') await folder.remove(name);
 }
 
 /** Whether data could be what is read of a file in a container after its removal: nothing, or zeros in place of chunks. */

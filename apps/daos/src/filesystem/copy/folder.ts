@@ -1,17 +1,45 @@
-import type { XattrStore } from '@daos/dfs';
+import { S_IFDIR, S_IFLNK, S_IFMT, S_IFREG } from '@daos/dfs';
+import { decodeByteText } from '@daos/gurt';
 
-export type NodeKind = 'file' | 'directory' | 'symlink' | 'other';
+import { pathBelow } from '../../place.js';
+import type { Identity } from '../identity.js';
 
-/** An entry of a folder, as far as copying needs to know it. */
+export type NodeKind = 'file' | 'directory' | 'symlink' | 'special';
+
+/** As a name: the directory itself. */
+export const SELF = Buffer.from('.');
+
+/** An entry of a directory, as far as copying needs to know it. */
 export interface TreeNode {
   /** Bytes as stored; they need not be UTF-8. */
   readonly name: Buffer;
   readonly kind: NodeKind;
+  /** The `S_IFMT` bits. */
+  readonly type: number;
   /** Permission bits. */
   readonly mode: number;
-  /** Bytes of a file, where the folder knows them without asking. */
+  readonly uid: number;
+  readonly gid: number;
+  /** Number of a device. */
+  readonly rdev: number;
+  /** Bytes of a file, where the listing includes them. */
   readonly size: number | undefined;
+  /** Set when it is not a directory and has several hard links; `key` is the same for all of them. */
+  readonly hardLinks: { readonly key: string; readonly count: number } | undefined;
+  /** A function, because on this host it costs a system call. */
+  identity(): Identity;
 }
+
+export interface FolderEntry {
+  readonly folder: TreeFolder;
+  readonly name: Buffer;
+}
+
+/**
+ * `exact`: a new or existing entry gets the mode, and no access ACL; a directory keeps a setgid bit that it has or inherits.
+ * `umask`: as open(2) and mkdir(2); the umask or a default ACL applies to a new entry, and an existing one is left as it is.
+ */
+export type ModePolicy = 'exact' | 'umask';
 
 /** A file open for reading. */
 export interface SourceFile {
@@ -37,50 +65,60 @@ export interface TargetFile {
   close(): Promise<void>;
 }
 
-/** What `--preserve` keeps of an entry beyond its mode. */
-export interface NodeAttributes {
-  readonly uid: number;
-  readonly gid: number;
-  /** Unix nanoseconds. */
-  readonly mtimeNs: bigint;
-}
-
-/** One folder of a tree to copy from or to: on this host or in a container. */
+/** One directory of a tree to copy from or to: on this host or in a container. */
 export interface TreeFolder {
-  /** For messages. */
+  /** Absolute in its tree, as byte text. */
   readonly path: string;
   nodes(): AsyncIterable<TreeNode>;
   /** The entry with this name, symlinks not followed; undefined when there is none. */
   node(name: Buffer): Promise<TreeNode | undefined>;
-  /** Tells entries of one tree apart, whatever path leads to them; undefined when there is none. */
-  identity(name: Buffer): Promise<string | undefined>;
-  /** Extended attributes of an entry in a container, which other containers take over in one step. */
-  xattrs?(name: Buffer): XattrStore;
+  /** The identity of what a symlink leads to; undefined when it leads nowhere. */
+  referent(name: Buffer): Promise<Identity | undefined>;
   openFolder(node: TreeNode): Promise<TreeFolder>;
   openSource(node: TreeNode): Promise<SourceFile>;
   readLink(node: TreeNode): Promise<Buffer>;
-  attributes(node: TreeNode): Promise<NodeAttributes>;
-  /** Stores a whole small file; an existing one is overwritten. */
-  storeFile(name: Buffer, data: Uint8Array, mode: number): Promise<void>;
-  /** Creates a file, or empties an existing one, for writing. */
-  createFile(name: Buffer, mode: number): Promise<TargetFile>;
-  /** Creates a folder, or opens an existing one and gives it the mode. */
-  makeFolder(name: Buffer, mode: number): Promise<TreeFolder>;
-  /** Creates a symlink; anything but a folder makes way for it. */
-  makeLink(name: Buffer, target: Buffer): Promise<void>;
-  setMode(name: Buffer, mode: number): Promise<void>;
-  /** Gives an entry owner and time; of the owner, what this user may give. `mode` is what the entry has. */
-  setAttributes(name: Buffer, kind: NodeKind, attributes: NodeAttributes, mode: number): Promise<void>;
-  /** Extended attributes by name; none where there cannot be any. */
+  /** Unix nanoseconds. */
+  modifiedNs(node: TreeNode): Promise<bigint>;
+  /** Extended attributes by name, with the ACLs that are in effect; none where there cannot be any. */
   readXattrs(name: Buffer): Promise<ReadonlyMap<string, Uint8Array>>;
-  /** Gives an entry exactly these; returns the names of those that it cannot have here. `mode` is what the entry has. */
-  writeXattrs(name: Buffer, xattrs: ReadonlyMap<string, Uint8Array>, mode: number): Promise<string[]>;
-  /** Removes a file or symlink. */
+  /** Only the ACLs among them. */
+  readAcls(node: TreeNode): Promise<ReadonlyMap<string, Uint8Array>>;
+  /** Stores a whole small file; an existing one is overwritten. */
+  storeFile(name: Buffer, data: Uint8Array, mode: number, policy: ModePolicy): Promise<void>;
+  /** Creates a file, or truncates an existing one, for writing. */
+  createFile(name: Buffer, mode: number, policy: ModePolicy): Promise<TargetFile>;
+  /** Creates a directory, or opens an existing one. */
+  makeFolder(name: Buffer, mode: number, policy: ModePolicy): Promise<TreeFolder>;
+  makeLink(name: Buffer, target: Buffer): Promise<void>;
+  /** Creates a FIFO, socket or device like `source`; false where that is not possible or not permitted. */
+  makeSpecial(name: Buffer, source: TreeNode, mode: number, policy: ModePolicy): Promise<boolean>;
+  /** Links to an entry of the same tree; false where that is not possible. */
+  makeHardLink(name: Buffer, existing: FolderEntry): Promise<boolean>;
+  setMode(name: Buffer, mode: number): Promise<void>;
+  /** Sets owner and group to those of `source` as far as permitted, and returns the entry. Undefined, and no change, if the types differ. */
+  setOwner(name: Buffer, source: TreeNode): Promise<TreeNode | undefined>;
+  /** False when the time is out of the file system's range. */
+  setModified(name: Buffer, timeNs: bigint): Promise<boolean>;
+  /** Gives an entry exactly these; returns the names of those that it cannot have here. */
+  writeXattrs(name: Buffer, xattrs: ReadonlyMap<string, Uint8Array>): Promise<string[]>;
+  /** Removes an entry that is not a directory. */
   remove(name: Buffer): Promise<void>;
   close(): Promise<void>;
 }
 
-/** Path of an entry, for messages. */
 export function pathOf(folder: TreeFolder, name: Buffer): string {
-  return `${folder.path === '/' ? '' : folder.path}/${name.toString()}`;
+  return name.equals(SELF) ? folder.path : pathBelow(folder.path, decodeByteText(name));
+}
+
+export function kindOf(mode: number): NodeKind {
+  switch (mode & S_IFMT) {
+    case S_IFREG:
+      return 'file';
+    case S_IFDIR:
+      return 'directory';
+    case S_IFLNK:
+      return 'symlink';
+    default:
+      return 'special';
+  }
 }

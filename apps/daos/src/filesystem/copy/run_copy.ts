@@ -1,23 +1,29 @@
-import type { Container, Daos } from '@daos/client';
+import type { Daos } from '@daos/client';
 import { DaosError } from '@daos/common';
 import { InterruptedError, type VerbContext } from '@daos/control/cli';
+import { encodeByteText } from '@daos/gurt';
 
 import { isDaosUri } from '../../daos_uri.js';
+import { followsLast, lastName, namesDirectory, pathBelow, splitPath } from '../../place.js';
 import { withDaos } from '../../session.js';
+import { isSameFile, type Identity } from '../identity.js';
 import { Census } from './census.js';
 import { Copier, type CopyStats } from './copier.js';
-import { CopyError } from './copy_error.js';
-import { pathOf, type TreeFolder } from './folder.js';
+import { attempt, CopyError, errnoError, isHopeless } from './copy_error.js';
+import { SELF, type FolderEntry, type TreeFolder, type TreeNode } from './folder.js';
+import type { Preserved } from './metadata.js';
 import type { CopyProgress } from './progress.js';
-import { daosEnd, localEnd, splitPath, type TreeEnd } from './tree_end.js';
+import { containerPlaceOf, daosEnd, localEnd, type DaosEndOptions, type TreeEnd } from './tree_end.js';
 
 export interface CopyRequest {
-  /** Paths on this host or `daos://pool/container[/path]`; with several, the target must be a folder. */
+  /** Paths on this host or `daos://pool/container[/path]`; with several, the target must be a directory. */
   readonly sources: readonly string[];
   readonly dst: string;
-  readonly preserve: boolean;
+  readonly preserved: Preserved;
+  /** As `cp -R`: a source that is a symlink or a special file is copied as such. */
+  readonly isRecursive: boolean;
   readonly ignoreUnsupported: boolean;
-  /** Whether a target container that is missing is made. */
+  /** Whether a missing target container is created. */
   readonly mayCreate: boolean;
 }
 
@@ -28,8 +34,15 @@ export interface CopyReport {
   readonly failure: CopyError | undefined;
   readonly source: TreeEnd;
   readonly target: TreeEnd;
-  /** The target is a folder that has taken the copy inside. */
+  /** The target is a directory that has received the copy under the source's name. */
   readonly isInside: boolean;
+}
+
+/** A source as it was found. `name` is what the copy is called in an existing directory; `.` stands for the source's contents. */
+interface Source {
+  readonly from: TreeFolder;
+  readonly node: TreeNode;
+  readonly name: string;
 }
 
 /**
@@ -37,13 +50,16 @@ export interface CopyReport {
  * the copy cannot begin, and with an `InterruptedError` after Ctrl-C.
  */
 export async function runCopy(context: VerbContext, request: CopyRequest): Promise<CopyReport> {
-  if (![...request.sources, request.dst].some(isDaosUri)) return new CopyRun(context, request, undefined).run();
+  const isLocal = [...request.sources, request.dst].every((text) => !containerPlaceOf(text));
+  if (isLocal) return new CopyRun(context, request, undefined).run();
   return withDaos(context, (daos) => new CopyRun(context, request, daos).run());
 }
 
 class CopyRun {
   private readonly copier: Copier;
   private readonly census: Census;
+  /** The sources that were copied into the target directory, by name. */
+  private readonly copied = new Map<string, Identity>();
   private isInside = false;
   private progress: CopyProgress | undefined;
   private source: TreeEnd | undefined;
@@ -54,18 +70,15 @@ class CopyRun {
     private readonly request: CopyRequest,
     private readonly daos: Daos | undefined,
   ) {
-    const trees = (): boolean => this.source?.tree === this.target?.tree;
     this.copier = new Copier({
       signal: context.signal,
-      get isSameTree() {
-        return trees();
-      },
-      keepsSticky: !isDaosUri(request.dst),
-      preserve: request.preserve,
+      preserved: request.preserved,
+      copiesXattrs: [...request.sources, request.dst].every((text) => containerPlaceOf(text)),
       onUnsupported: (path, what) => {
-        if (!request.ignoreUnsupported) this.tell(`${what} not supported on destination: '${path}'`);
+        if (!request.ignoreUnsupported) this.report('error', `${what} not supported on destination: '${path}'`);
       },
-      onFailure: (failure) => this.tell(failure.message),
+      onNotice: (path, what) => this.report('notice', `${what} not copied: '${path}'`),
+      onFailure: (failure) => this.report('error', failure.message),
     });
     this.census = new Census(context.signal);
   }
@@ -73,7 +86,8 @@ class CopyRun {
   async run(): Promise<CopyReport> {
     const { sources, dst } = this.request;
     try {
-      for (const [i, src] of sources.entries()) await this.copySource(src, i);
+      if (sources.length > 1) await this.copySeveral();
+      else for (const text of sources) await this.copySource(text);
     } catch (error) {
       if (this.context.signal.aborted) throw interrupted(this.copier.stats, dst);
       throw error;
@@ -82,115 +96,139 @@ class CopyRun {
       if (this.source) await closeQuietly(this.source);
       if (this.target) await closeQuietly(this.target);
     }
-    if (!this.source || !this.target) throw new Error('nothing to copy was named');
+    if (!this.source || !this.target) throw this.copier.failure ?? new Error('no source was given');
     return { stats: this.copier.stats, failure: this.copier.failure, source: this.source, target: this.target, isInside: this.isInside };
   }
 
-  private async copySource(src: string, index: number): Promise<void> {
-    const { sources, dst } = this.request;
+  /** A source that fails does not keep the others from being copied. */
+  private async copySeveral(): Promise<void> {
+    const target = (this.target = await this.open(this.request.dst, { role: 'destination' }));
+    if (!(await target.isFolder(target.path))) {
+      throw new CopyError('With several sources, the target must be an existing directory:', target.path, new DaosError('NOTDIR'));
+    }
+    for (const text of this.request.sources) {
+      await this.copySource(text).catch((error: unknown) => {
+        if (!(error instanceof CopyError) || isHopeless(error.status)) throw error;
+        this.copier.fail(error);
+      });
+    }
+  }
+
+  private async copySource(text: string): Promise<void> {
     if (this.source) await closeQuietly(this.source);
-    const source = (this.source = await this.open(src, 'source'));
-    // A source that is not there must not cost a new container.
-    await requireSource(source);
-    const target = (this.target ??= await this.open(dst, 'destination', source.container));
-    refuseOverlap(source, target);
-    if (index === 0 && sources.length > 1 && !(await target.isFolder(target.path))) {
-      throw new CopyError('With several sources, the target must be a folder that exists:', target.path, new DaosError('NOTDIR'));
+    const end = (this.source = await this.open(text, { role: 'source' }));
+    // A missing source must not leave a new container behind.
+    const source = await this.findSource(end, text);
+    const target = (this.target ??= await this.open(this.request.dst, {
+      role: 'destination',
+      ...(end.container && { model: end.container }),
+    }));
+    const to = await this.findTarget(source, target);
+    if (source.node.kind === 'directory') await refuseInside(source.node, target, to.folder);
+    if (this.isInside && this.isRepeated(source, to)) return;
+    await this.showProgress(source);
+    // An existing directory takes the attributes of `source/.` as with `cp -a`, but not those of a container's root.
+    const isSpelledOut = lastName(text) === '.' && this.request.preserved === 'all';
+    if (to.name.equals(SELF) && !isSpelledOut && target.createdContainer === undefined) {
+      return this.copier.copyContents(await source.from.openFolder(source.node), to.folder);
     }
-    if (index === 0 && this.context.io.stderrIsTerminal && !this.context.json) await this.showProgress();
-    await this.copyTree(source, target);
-  }
-
-  private open(text: string, role: 'source' | 'destination', model?: Container): Promise<TreeEnd> {
-    if (!isDaosUri(text) || !this.daos) return Promise.resolve(localEnd(text));
-    return daosEnd(this.daos, text, { role, signal: this.context.signal, mayCreate: this.request.mayCreate, ...(model && { model }) });
-  }
-
-  /** An existing folder as the target takes the source inside; any other target is the copy's own name. */
-  private async copyTree(source: TreeEnd, target: TreeEnd): Promise<void> {
-    const from = splitPath(source.path);
-    const existing = (await target.isFolder(target.path)) ? await target.folder(target.path) : undefined;
-    if (from.name === '') {
-      const root = await source.folder('/');
-      this.count(source, (own) => this.census.countFolder(own), '/');
-      return this.copier.copyContents(root, existing ?? (await makeTarget(target)));
-    }
-    const parent = await source.folder(from.folder);
-    const node = await parent.node(Buffer.from(from.name));
-    if (!node) throw new CopyError('Failed to stat', source.path, new DaosError('NONEXIST'));
-    this.count(source, (own) => this.census.count(own, node), from.folder);
-    this.isInside = existing !== undefined;
-    if (existing) return this.copier.copy(parent, node, existing, node.name);
-    const to = await targetParent(target);
-    await this.copier.copy(parent, node, to.folder, to.name);
+    await this.copier.copy(source.from, source.node, to.folder, to.name);
     const { stats } = this.copier;
-    if (stats.vanished === 1 && stats.directories + stats.files + stats.links + stats.failed === 0) {
-      throw new CopyError('Failed to stat', source.path, new DaosError('NONEXIST'));
+    if (stats.vanished === 1 && stats.directories + stats.files + stats.links + stats.failed === 0) throw missing(end.path);
+  }
+
+  private async open(text: string, options: Pick<DaosEndOptions, 'role' | 'model'>): Promise<TreeEnd> {
+    const place = containerPlaceOf(text);
+    if (!place || !this.daos) return attempt('Failed to stat', text, async () => localEnd(text));
+    return daosEnd(this.daos, place, { ...options, signal: this.context.signal, mayCreate: this.request.mayCreate });
+  }
+
+  private findSource(end: TreeEnd, text: string): Promise<Source> {
+    const { isRecursive } = this.request;
+    return attempt('Failed to stat', end.path, async () => {
+      const { folder, name } = splitPath(followsLast(text, isRecursive ? 'entry' : 'target') ? await end.follow(end.path) : end.path);
+      const from = await end.folder(folder);
+      const node = await from.node(encodeByteText(name));
+      if (!node) throw missing(end.path);
+      if (namesDirectory(text) && node.kind !== 'directory') throw errnoError('ENOTDIR');
+      if (node.kind === 'special' && !isRecursive) {
+        throw new CopyError('Not a regular file (-r copies the node; "-" as the source reads a stream):', end.path, errnoError('EINVAL'));
+      }
+      return { from, node, name: isDaosUri(text) && end.path === '/' ? '.' : lastName(text) };
+    });
+  }
+
+  /** An existing directory receives the copy; any other target is the copy's own name. */
+  private async findTarget({ node, name: sourceName }: Source, target: TreeEnd): Promise<FolderEntry> {
+    const isFolder = await target.isFolder(target.path);
+    this.isInside = isFolder && sourceName !== '.';
+    const named = isFolder ? pathBelow(await target.follow(target.path), sourceName) : target.path;
+    if (!isFolder && node.kind !== 'directory' && namesDirectory(this.request.dst)) {
+      throw new CopyError('Failed to create', named, errnoError('ENOTDIR'));
     }
+    // As with cp, a file is written through a symlink that the command names, unless that dangles.
+    const path = node.kind === 'file' ? await attempt('Failed to stat', named, () => target.follow(named)) : named;
+    const parts = splitPath(path);
+    const folder = await attempt('Failed to stat', parts.folder, () => target.folder(parts.folder));
+    const name = encodeByteText(parts.name);
+    if (path !== named && !(await folder.node(name)))
+      throw new CopyError('Not writing through dangling symlink', named, errnoError('EEXIST'));
+    return { folder, name };
   }
 
-  private async showProgress(): Promise<void> {
+  /** True for a source that was named twice. Fails for another one of the same name, which would overwrite the first copy. */
+  private isRepeated({ node, name }: Source, to: FolderEntry): boolean {
+    const earlier = this.copied.get(name);
+    if (isSameFile(earlier, node.identity())) return true;
+    if (earlier && node.kind !== 'directory') {
+      throw new CopyError('Will not overwrite just-created', pathBelow(to.folder.path, name), errnoError('EEXIST'));
+    }
+    this.copied.set(name, node.identity());
+    return false;
+  }
+
+  /** On a terminal, also counts what there is to copy. */
+  private async showProgress({ from, node }: Source): Promise<void> {
+    if (!this.context.io.stderrIsTerminal || this.context.json) return;
     const { CopyProgress } = await import('./progress.js');
-    this.progress = await CopyProgress.start(this.copier.stats, this.census);
+    this.progress ??= await CopyProgress.start(this.copier.stats, this.census);
+    void this.census.count(from, node).then(
+      () => (this.census.isComplete = this.request.sources.length === 1),
+      () => undefined,
+    );
   }
 
-  /** Counts what there is to copy, when somebody watches. */
-  private count(source: TreeEnd, count: (folder: TreeFolder) => Promise<void>, path: string): void {
-    if (!this.progress) return;
-    const isLast = this.request.sources.length === 1;
-    void source
-      .folder(path)
-      .then(count)
-      .then(
-        () => (this.census.isComplete = isLast),
-        () => undefined,
-      );
-  }
-
-  private tell(text: string): void {
+  private report(level: 'error' | 'notice', text: string): void {
     this.progress?.makeWay();
-    this.context.io.error(text);
+    this.context.io[level](text);
   }
 }
 
-async function requireSource(source: TreeEnd): Promise<void> {
-  const { folder, name } = splitPath(source.path);
-  try {
-    const parent = await source.folder(folder);
-    if (name === '' || (await parent.node(Buffer.from(name)))) return;
-  } catch (error) {
-    throw new CopyError('Failed to stat', source.path, error);
+/** Refuses to copy a directory into itself: it must be neither `folder` nor above it. */
+async function refuseInside(source: TreeNode, target: TreeEnd, folder: TreeFolder): Promise<void> {
+  const identity = source.identity();
+  let below: Identity | undefined;
+  for (let { path } = folder; ; path = pathBelow(path, '..')) {
+    // The copy cannot descend through a directory that may not be searched either.
+    const found = await target
+      .folder(path)
+      .then((at) => at.node(SELF))
+      .catch(() => undefined);
+    const current = found?.identity();
+    if (!current || isSameFile(current, below)) return;
+    if (isSameFile(current, identity)) {
+      throw new CopyError(
+        'Source and destination are the same, or the destination is inside the source:',
+        target.path,
+        new DaosError('INVAL'),
+      );
+    }
+    below = current;
   }
-  throw new CopyError('Failed to stat', source.path, new DaosError('NONEXIST'));
 }
 
-function refuseOverlap(source: TreeEnd, target: TreeEnd): void {
-  if (source.tree !== target.tree) return;
-  const inside = source.path === '/' ? '/' : `${source.path}/`;
-  if (target.path === source.path || target.path.startsWith(inside)) {
-    throw new CopyError('Destination lies inside the source', target.path, new DaosError('INVAL'));
-  }
-}
-
-async function makeTarget(target: TreeEnd): Promise<TreeFolder> {
-  const to = await targetParent(target);
-  return to.folder.makeFolder(to.name, 0o755);
-}
-
-/** Where the copy gets its own name. */
-async function targetParent(target: TreeEnd): Promise<{ folder: TreeFolder; name: Buffer }> {
-  const { folder: path, name: text } = splitPath(target.path);
-  const name = Buffer.from(text);
-  const folder = await target.folder(path).catch((error: unknown) => {
-    throw new CopyError('Failed to stat', path, error);
-  });
-  // Links inside a tree make way for the copy; one that the user named may be a device of the system.
-  if ((await folder.node(name))?.kind === 'symlink') throw new CopyError('Failed to create', pathOf(folder, name), symlinkError());
-  return { folder, name };
-}
-
-function symlinkError(): Error {
-  return Object.assign(new Error('a symlink'), { code: 'ELOOP' });
+function missing(path: string): CopyError {
+  return new CopyError('Failed to stat', path, new DaosError('NONEXIST'));
 }
 
 function interrupted(stats: CopyStats, dst: string): InterruptedError {

@@ -1,13 +1,17 @@
-import { lstat, stat } from 'node:fs/promises';
-import { basename, dirname, resolve } from 'node:path';
+import { stat } from 'node:fs/promises';
 import type { Container, Daos, Pool } from '@daos/client';
 import { isDaosError, isUuid } from '@daos/common';
-import { dfsContCreate, dfsMount, isDfsError, type Dfs } from '@daos/dfs';
+import { dfsContCreate, dfsMount, type Dfs } from '@daos/dfs';
+import { physicalPath } from '@daos/dfs/links';
+import { encodeByteText } from '@daos/gurt';
 
-import { parseDaosUri, type DaosUri } from '../../daos_uri.js';
+import { isDaosUri, type DaosUri } from '../../daos_uri.js';
+import { resolvePlace, type Place } from '../../place.js';
 import { connectPool } from '../../session.js';
+import { followPath, isDirectoryAt } from '../entries.js';
+import { mountOptions } from '../mounts.js';
 import { optionsLike } from './container_model.js';
-import { CopyError, daosErrorOf, reasonText } from './copy_error.js';
+import { daosErrorOf, errnoError, reasonText } from './copy_error.js';
 import { DfsFolder } from './dfs_folder.js';
 import type { TreeFolder } from './folder.js';
 import { LocalFolder } from './local_folder.js';
@@ -15,10 +19,10 @@ import { LocalFolder } from './local_folder.js';
 /** One end of a copy: a tree and a place in it. */
 export interface TreeEnd {
   readonly uri: DaosUri | undefined;
-  /** Absolute path in the tree. */
+  /** Absolute path in the tree, as byte text. Its last component may be a symlink. */
   readonly path: string;
-  /** Identity of the tree: ends with the same one are the same file system. */
-  readonly tree: string;
+  /** Follows symlinks at the end of a path. The result need not exist. */
+  follow(path: string): Promise<string>;
   /** The folder at a path in the tree. */
   folder(path: string): Promise<TreeFolder>;
   /** Whether a path leads to a folder, through symlinks, too. */
@@ -30,19 +34,33 @@ export interface TreeEnd {
   close(): Promise<void>;
 }
 
+/**
+ * The place of an end that is accessed as a container: a URI, or a path below a link. Undefined for any other path. One in a mount goes
+ * through the kernel, so that the copy sees the mount's unwritten data, its permissions and the containers that are linked into it.
+ */
+export function containerPlaceOf(text: string): Place | undefined {
+  try {
+    const place = resolvePlace(text, 'entry');
+    return place.host?.via === 'mount' ? undefined : place;
+  } catch (error) {
+    if (text === '' || isDaosUri(text)) throw error;
+    // If the path cannot be accessed either, the copy reports that.
+    return undefined;
+  }
+}
+
 /** A path on this host. */
 export function localEnd(text: string): TreeEnd {
   return {
     uri: undefined,
-    path: resolve(text),
-    tree: 'local',
+    path: physicalPath(text, false),
+    follow: async (path) => physicalPath(path, true),
     folder: async (path) => {
-      const found = await lstat(path);
-      if (!found.isDirectory() && !found.isSymbolicLink()) throw Object.assign(new Error('not a folder'), { code: 'ENOTDIR' });
+      if (!(await stat(encodeByteText(path))).isDirectory()) throw errnoError('ENOTDIR');
       return LocalFolder.at(path);
     },
     isFolder: (path) =>
-      stat(path).then(
+      stat(encodeByteText(path)).then(
         (found) => found.isDirectory(),
         () => false,
       ),
@@ -73,10 +91,8 @@ export interface DaosEndOptions {
 }
 
 /** A place in a container. */
-export async function daosEnd(daos: Daos, text: string, options: DaosEndOptions): Promise<TreeEnd> {
+export async function daosEnd(daos: Daos, uri: Place, options: DaosEndOptions): Promise<TreeEnd> {
   const { role, signal } = options;
-  const uri = parseDaosUri(text);
-  if (uri.container === '') throw new CopyError('No container in', text, Object.assign(new Error('container missing'), { code: 'EINVAL' }));
   const mode = modeOf(role);
   const pool = await step(`failed to connect to ${role} pool`, () => connectPool(daos, uri.pool, mode, signal));
   let container: Container | undefined;
@@ -84,7 +100,7 @@ export async function daosEnd(daos: Daos, text: string, options: DaosEndOptions)
     const opened = await step(`failed to open ${role} container`, () => openContainer(pool, uri, options));
     container = opened.container;
     const open = container;
-    const mount = await step(`dfs_mount on ${role} failed`, () => dfsMount(open, { mode }));
+    const mount = await step(`dfs_mount on ${role} failed`, () => dfsMount(open, mountOptions(uri, mode)));
     return new ContainerEnd(uri, pool, open, mount, opened.created);
   } catch (error) {
     await container?.close();
@@ -103,7 +119,7 @@ async function openContainer(
     return { container: await pool.contOpen(id, { mode, signal }), created: undefined };
   } catch (error) {
     if (role === 'source' || isUuid(id) || !isDaosError(error, 'NONEXIST')) throw error;
-    if (!mayCreate) throw new ConnectError(`no container "${id}"; "daos container create ${poolId} ${id} --type POSIX" makes it`, error);
+    if (!mayCreate) throw new ConnectError(`no container "${id}"; "daos container create ${poolId} ${id} --type POSIX" creates it`, error);
     const created = await dfsContCreate(pool, { ...(model && (await optionsLike(model, signal))), label: id });
     return { container: await pool.contOpen(created, { mode, signal }), created };
   }
@@ -134,22 +150,16 @@ class ContainerEnd implements TreeEnd {
     return this.uri.path;
   }
 
-  get tree(): string {
-    return `${this.pool.uuid}/${this.container.uuid}`;
+  follow(path: string): Promise<string> {
+    return followPath(this.mount, path);
   }
 
   async folder(path: string): Promise<TreeFolder> {
-    return new DfsFolder(await this.mount.directory(path), true);
+    return new DfsFolder(this.mount, await this.mount.directory(encodeByteText(path)), path);
   }
 
-  async isFolder(path: string): Promise<boolean> {
-    try {
-      await this.mount.directory(path);
-      return true;
-    } catch (error) {
-      if (isDfsError(error, 'ENOENT', 'ENOTDIR', 'ELOOP')) return false;
-      throw error;
-    }
+  isFolder(path: string): Promise<boolean> {
+    return isDirectoryAt(this.mount, path);
   }
 
   async close(): Promise<void> {
@@ -157,9 +167,4 @@ class ContainerEnd implements TreeEnd {
     await this.container.close();
     await this.pool.close();
   }
-}
-
-/** Folder and name that a path consists of; the root has no name. */
-export function splitPath(path: string): { readonly folder: string; readonly name: string } {
-  return { folder: dirname(path), name: path === '/' ? '' : basename(path) };
 }

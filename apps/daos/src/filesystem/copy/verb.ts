@@ -1,12 +1,12 @@
-import { resolve } from 'node:path';
 import { DaosError } from '@daos/common';
 import { ContextError } from '@daos/control';
 import { InterruptedError, VerbFailure, type VerbContext, type VerbResult } from '@daos/control/cli';
 
-import { isDaosUri, parseDaosUri } from '../../daos_uri.js';
+import { isDaosUri } from '../../daos_uri.js';
+import { lastName, pathBelow } from '../../place.js';
 import { CopyError, daosErrorOf, reasonText } from './copy_error.js';
-import { runCopy, type CopyReport } from './run_copy.js';
-import { ConnectError, splitPath } from './tree_end.js';
+import { runCopy, type CopyReport, type CopyRequest } from './run_copy.js';
+import { ConnectError, containerPlaceOf, localEnd } from './tree_end.js';
 
 /** `daos filesystem copy`. */
 export async function run(context: VerbContext): Promise<VerbResult> {
@@ -22,7 +22,7 @@ export async function run(context: VerbContext): Promise<VerbResult> {
     context.io.error(`fs copy failed${error instanceof ConnectError ? ' to connect' : ''}: ${reasonText(status)}`);
     throw new ContextError(`failed to copy ${src} -> ${dst}`, status);
   };
-  return copyAndReport(context, [src], dst, { mayCreate: true, failed });
+  return copyAndReport(context, [src], dst, { preserved: 'mode', isRecursive: true, mayCreate: true, failed });
 }
 
 /** Copies for `put` and `get`: a failure to begin is one line, and no container is made. */
@@ -32,23 +32,24 @@ export function transfer(context: VerbContext, sources: readonly string[], dst: 
     const text = transferFailure(error, sources, dst);
     throw new VerbFailure(new Error(text), null, new ContextError(text, daosErrorOf(error)));
   };
-  return copyAndReport(context, sources, dst, { mayCreate: false, failed });
+  const isRecursive = context.options.recursive === true || context.options.R === true;
+  return copyAndReport(context, sources, dst, { preserved: 'nothing', isRecursive, mayCreate: false, failed });
 }
 
 function transferFailure(error: Error, sources: readonly string[], dst: string): string {
   if (!(error instanceof CopyError) || error.status.der !== 'NONEXIST') return error.message;
   const missing = sources.find((source) => pathIn(source) === error.path);
-  if (missing !== undefined) return `${missing}: no such file or folder`;
-  return `${dst}: there is no folder ${error.path}; "${isDaosUri(dst) ? 'daos filesystem ' : ''}mkdir -p" makes it`;
+  if (missing !== undefined) return `${missing}: no such file or directory`;
+  return `${dst}: the directory ${error.path} does not exist; "${isDaosUri(dst) ? 'daos filesystem ' : ''}mkdir -p" creates it`;
 }
 
 /** The path behind what the user named, on this host or in its container. */
 function pathIn(text: string): string {
-  return isDaosUri(text) ? parseDaosUri(text).path : resolve(text);
+  return (containerPlaceOf(text) ?? localEnd(text)).path;
 }
 
-interface CopyStyle {
-  readonly mayCreate: boolean;
+/** `preserved` applies without `--preserve`. */
+interface CopyStyle extends Pick<CopyRequest, 'preserved' | 'isRecursive' | 'mayCreate'> {
   /** Tells that a copy could not begin. */
   readonly failed: (error: unknown) => never;
 }
@@ -58,10 +59,16 @@ async function copyAndReport(
   context: VerbContext,
   sources: readonly string[],
   dst: string,
-  { mayCreate, failed }: CopyStyle,
+  { failed, ...style }: CopyStyle,
 ): Promise<VerbResult> {
   const ignoreUnsupported = context.options.ignoreUnsupported === true;
-  const request = { sources, dst, preserve: context.options.preserve === true, ignoreUnsupported, mayCreate };
+  const request: CopyRequest = {
+    ...style,
+    sources,
+    dst,
+    ignoreUnsupported,
+    ...(context.options.preserve === true && { preserved: 'all' }),
+  };
   const report = await runCopy(context, request).catch((error: unknown) => {
     if (error instanceof InterruptedError) throw error;
     return failed(error);
@@ -77,6 +84,8 @@ async function copyAndReport(
   }
   if (target.createdContainer !== undefined) context.io.print(`Successfully created container ${target.createdContainer}\n`);
   if (stats.vanished > 0) context.io.notice(`${counted(stats.vanished, 'entry', 'entries')} of the source vanished before being copied`);
+  if (stats.ownersLost > 0)
+    context.io.notice(`not permitted to preserve the owner or group of ${counted(stats.ownersLost, 'entry', 'entries')}`);
   const json = reportJson(report);
   if (failure) {
     const which = stats.failed === 1 && !isAny ? '' : ` for ${counted(stats.failed, 'entry', 'entries')}, named above`;
@@ -85,15 +94,15 @@ async function copyAndReport(
   }
   if (stats.unsupported > 0 && !ignoreUnsupported) {
     throw new Error(
-      `${counted(stats.unsupported, 'unsupported feature', 'unsupported features')} left out; --ignore-unsupported accepts that`,
+      `${counted(stats.unsupported, 'unsupported feature', 'unsupported features')} not copied; --ignore-unsupported accepts that`,
     );
   }
   return { json };
 }
 
 /** What the copy is called: a folder that was there has it inside. */
-function copiedTo({ isInside, source }: CopyReport, sources: readonly string[], dst: string): string {
-  return isInside && sources.length === 1 ? `${dst.replace(/\/+$/, '')}/${splitPath(source.path).name}` : dst;
+function copiedTo({ isInside }: CopyReport, sources: readonly string[], dst: string): string {
+  return isInside && sources.length === 1 ? pathBelow(dst, lastName(sources[0] ?? '')) : dst;
 }
 
 function reportJson({ source, target, stats }: CopyReport): unknown {

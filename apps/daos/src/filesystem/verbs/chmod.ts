@@ -1,32 +1,32 @@
 import { UsageError, type VerbContext, type VerbResult } from '@daos/control/cli';
-import { ERRNO, isDfsError, type AttributeChange, type Dfs } from '@daos/dfs';
+import { ERRNO, isDfsError, type AttributeChange, type Dfs, type DfsStat } from '@daos/dfs';
 
-import { isDaosUri } from '../../daos_uri.js';
+import { resolvePlace, type PathUse, type Place } from '../../place.js';
 import { entryPlace, errnoFailure, errnoText } from '../container_path.js';
-import { entriesOf, openFolder } from '../entries.js';
+import { entriesOf, entryFor, handleOf, openFolder, type Entry } from '../entries.js';
 import { failPlace, forEachWord } from '../failure.js';
-import { mode as parseMode } from '../flags.js';
-import { ownerId } from '../names.js';
-import { parsePlace, withMounts } from '../place.js';
+import { currentUmask, parseModeChange, PERMISSION_BITS, S_ISGID, S_ISUID } from '../file_mode.js';
+import { withMounts } from '../mounts.js';
+import { loginGroup, ownerId } from '../names.js';
 import { wordsOf } from '../words.js';
 
-/** `daos filesystem chmod`, in DAOS's form or as `chmod 750 daos://pool/container/path ...`. */
+/** The change for one entry; undefined leaves it alone. */
+type Change = (stat: DfsStat) => AttributeChange | undefined;
+
+/** `daos filesystem chmod`, in DAOS's form or as `chmod MODE PATH...`. */
 export async function chmod(context: VerbContext): Promise<VerbResult> {
   const words = wordsOf(context);
-  if (words.length > 1 && words.slice(1).every(isDaosUri)) {
-    await changeAll(context, words.slice(1), { mode: modeOf(words[0] ?? '') });
-    return undefined;
+  const { mode, path, dfsPath } = context.options;
+  const hasPaths = words.length > 0 && path === undefined && dfsPath === undefined;
+  if (typeof mode !== 'number') {
+    if (!hasPaths || words.length < 2) throw new UsageError("the required flag `-m, --mode' was not specified");
+    return changeAll(context, words.slice(1), 'target', modeChange(words[0] ?? ''));
   }
-  const { mode } = context.options;
-  if (typeof mode !== 'number') throw new UsageError("the required flag `-m, --mode' was not specified");
-  if (words.length > 0 && words.every(isDaosUri)) {
-    await changeAll(context, words, { mode });
-    return undefined;
-  }
-  const place = entryPlace(context);
+  const change: Change = (stat) => (stat.isSymbolicLink() ? undefined : { mode });
+  if (hasPaths) return changeAll(context, words, 'target', change);
+  const place = entryPlace(context, 'target');
   await withMounts(context, 'rw', async (mounts) => {
-    const files = await mounts.at(place);
-    await change(files, place.path, { mode }, context.options.recursive === true).catch((error: unknown) => {
+    await changeTree(context, await mounts.at(place), place, 'target', change).catch((error: unknown) => {
       if (isDfsError(error))
         context.io.error(`failed to change mode bits for path ${place.path}: ${errnoText(error.code)} (${ERRNO[error.code]})`);
       throw errnoFailure('chmod failed', error);
@@ -35,60 +35,58 @@ export async function chmod(context: VerbContext): Promise<VerbResult> {
   return undefined;
 }
 
-/** `daos filesystem chown USER[:GROUP] daos://pool/container/path ...`. */
+/** `daos filesystem chown USER[:GROUP] PATH...`. As in coreutils, `-R` changes symlinks themselves and follows none. */
 export async function chown(context: VerbContext): Promise<VerbResult> {
-  const [owner = '', ...words] = wordsOf(context);
-  await changeAll(context, words, await parseOwner(owner));
-  return undefined;
+  const [text = '', ...words] = wordsOf(context);
+  const owner = await parseOwner(text);
+  return changeAll(context, words, context.options.recursive === true ? 'entry' : 'target', (stat) => {
+    // As in Linux, a program does not run with the privileges of its new owner. Setgid without group execute is not such a bit.
+    const cleared = stat.isDirectory() ? 0 : stat.mode & (S_ISUID | ((stat.mode & 0o010) === 0 ? 0 : S_ISGID));
+    return cleared === 0 ? owner : { ...owner, mode: stat.mode & PERMISSION_BITS & ~cleared };
+  });
 }
 
-function modeOf(text: string): number {
-  try {
-    return parseMode(text);
-  } catch {
-    throw new UsageError(`invalid mode: ${JSON.stringify(text)}; give it in octal digits, as in 750`);
-  }
+function modeChange(text: string): Change {
+  const change = parseModeChange(text, currentUmask());
+  if (!change) throw new UsageError(`invalid mode: ${JSON.stringify(text)}; give it in octal digits, as in 750, or as in u+x,go-w`);
+  return (stat) => (stat.isSymbolicLink() ? undefined : { mode: change(stat.mode & PERMISSION_BITS, stat.isDirectory()) });
 }
 
 async function parseOwner(text: string): Promise<AttributeChange> {
-  const [user = '', group = ''] = text.split(':');
-  if (user === '' && group === '') throw new UsageError(`${JSON.stringify(text)} names no owner; write USER, USER:GROUP or :GROUP`);
-  return { ...(user !== '' && { uid: await knownId('user', user) }), ...(group !== '' && { gid: await knownId('group', group) }) };
+  const [user = '', group, ...more] = text.split(':');
+  if ((user === '' && !group) || more.length > 0)
+    throw new UsageError(`invalid owner ${JSON.stringify(text)}; write USER, USER:GROUP or :GROUP`);
+  const uid = user === '' ? undefined : known(await ownerId('user', user), 'user', user);
+  if (group === undefined) return { ...(uid !== undefined && { uid }) };
+  const gid = group === '' ? known(await loginGroup(user), 'user', user) : known(await ownerId('group', group), 'group', group);
+  return { ...(uid !== undefined && { uid }), gid };
 }
 
-async function knownId(kind: 'user' | 'group', name: string): Promise<number> {
-  const id = await ownerId(kind, name);
-  if (id === undefined) throw new UsageError(`this host knows no ${kind} ${JSON.stringify(name)}; its number will do`);
+function known(id: number | undefined, kind: 'user' | 'group', name: string): number {
+  if (id === undefined) throw new UsageError(`unknown ${kind} ${JSON.stringify(name)} on this host; use numeric IDs`);
   return id;
 }
 
-function changeAll(context: VerbContext, words: readonly string[], attributes: AttributeChange): Promise<void> {
-  return withMounts(context, 'rw', (mounts) =>
+async function changeAll(context: VerbContext, words: readonly string[], use: PathUse, change: Change): Promise<VerbResult> {
+  await withMounts(context, 'rw', (mounts) =>
     forEachWord(context, words, async (word) => {
-      const place = parsePlace(word);
-      const files = await mounts.at(place);
-      await change(files, place.path, attributes, context.options.recursive === true).catch(failPlace(word));
+      const place = resolvePlace(word, use);
+      await changeTree(context, await mounts.at(place), place, use, change).catch(failPlace(word));
     }),
   );
+  return undefined;
 }
 
-/** Changes an entry and, `isRecursive`, what is below it; symlinks below it are left alone. */
-async function change(files: Dfs, path: string, attributes: AttributeChange, isRecursive: boolean): Promise<void> {
-  const changed = await files.setAttributes(path, attributes);
-  if (!isRecursive || !changed.isDirectory()) return;
-  const folders = [(await files.directory(path)).duplicate()];
-  for (let folder = folders.pop(); folder !== undefined; folder = folders.pop()) {
-    try {
-      for (const entry of await entriesOf(folder)) {
-        if (entry.stat.isSymbolicLink()) continue;
-        if (!entry.inode) continue;
-        const place = folder.entryPlace(entry.rawName, 'chmod');
-        const handle = folder.anyHandleOf(place, { inode: entry.inode, target: undefined }, 'rw');
-        await handle.changeAttributes(attributes).finally(() => handle.close());
-        if (entry.stat.isDirectory()) folders.push(await openFolder(folder, entry));
-      }
-    } finally {
-      await folder.close();
-    }
-  }
+/** Changes an entry and, with `-R`, everything below it. */
+async function changeTree(context: VerbContext, files: Dfs, place: Place, use: PathUse, change: Change): Promise<void> {
+  const apply = async (entry: Entry): Promise<void> => {
+    context.signal.throwIfAborted();
+    const attributes = change(entry.stat);
+    await using handle = handleOf(entry, 'rw');
+    if (attributes) await handle.changeAttributes(attributes);
+    if (context.options.recursive !== true || !entry.stat.isDirectory()) return;
+    await using folder = openFolder(entry);
+    for (const child of await entriesOf(folder)) await apply(child);
+  };
+  await apply(await entryFor(files, place, use));
 }

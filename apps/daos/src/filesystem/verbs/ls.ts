@@ -1,10 +1,23 @@
-import type { VerbContext, VerbResult } from '@daos/control/cli';
+import { UsageError, type VerbContext, type VerbResult } from '@daos/control/cli';
 import type { DfsDirectory } from '@daos/dfs';
 
-import { entriesOf, entryJson, humanSize, leafAt, modeText, openFolder, shown, timeText, type Entry } from '../entries.js';
+import { pathBelow, resolvePlace, type PathUse } from '../../place.js';
+import {
+  entriesOf,
+  entryFor,
+  entryJson,
+  humanSize,
+  modeText,
+  namesIn,
+  openFolder,
+  orMissing,
+  shown,
+  timeText,
+  type Entry,
+} from '../entries.js';
 import { failPlace, forEachWord } from '../failure.js';
+import { withMounts, type Mounts } from '../mounts.js';
 import { groupName, userName } from '../names.js';
-import { parsePlace, placeBelow, withMounts, type Mounts } from '../place.js';
 import { wordsOf } from '../words.js';
 
 /** `daos filesystem ls`. */
@@ -25,19 +38,24 @@ class Listing {
   ) {}
 
   async show(mounts: Mounts, word: string): Promise<void> {
-    const place = parsePlace(word);
-    const files = await mounts.at(place);
     const { long, directory } = this.context.options;
-    const { entry } = await leafAt(files, place.path);
-    // A link to a folder is shown as the folder, unless its details are asked for.
-    const isFollowed =
-      entry.target !== undefined && long !== true && (await files.stat(place.path).catch(() => undefined))?.isDirectory() === true;
-    if (directory === true || !(entry.stat.isDirectory() || isFollowed)) {
-      this.json.push({ ...entryJson(entry), path: word });
-      this.context.io.print(this.lines([{ ...entry, name: word }]));
+    const find = async (use: PathUse): Promise<Entry> => {
+      const place = resolvePlace(word, use);
+      return entryFor(await mounts.at(place), place, use);
+    };
+    const named = await find('entry');
+    // A symlink to a directory is shown as the directory, unless its details are asked for.
+    const isFollowed = named.target !== undefined && long !== true && directory !== true;
+    const entry = isFollowed
+      ? await find('target').catch((error: unknown) => (error instanceof UsageError ? undefined : orMissing(error)))
+      : named;
+    if (directory === true || !entry?.stat.isDirectory()) {
+      this.json.push({ ...entryJson({ ...named, name: named.name === '.' ? '/' : named.name }), path: word });
+      this.context.io.print(this.lines([{ ...named, name: word }]));
       return;
     }
-    await this.showFolder(await files.directory(place.path), word);
+    await using folder = openFolder(entry);
+    await this.showFolder(folder, word);
   }
 
   private async showFolder(folder: DfsDirectory, title: string): Promise<void> {
@@ -54,9 +72,9 @@ class Listing {
     context.io.print(this.lines(entries));
     if (context.options.recursive !== true) return;
     for (const entry of entries.filter(({ stat }) => stat.isDirectory())) {
-      const child = await openFolder(folder, entry);
+      const child = openFolder(entry);
       try {
-        await this.showFolder(child, placeBelow(title, entry.name));
+        await this.showFolder(child, pathBelow(title, entry.name));
       } finally {
         await child.close();
       }
@@ -65,9 +83,7 @@ class Listing {
 
   /** Names alone need no question per entry. */
   private async showNames(folder: DfsDirectory, title: string): Promise<void> {
-    const names: string[] = [];
-    for await (const { name } of folder.readdir()) if (this.isShown(name)) names.push(name);
-    names.sort(byBytes);
+    const names = (await namesIn(folder)).filter((name) => this.isShown(name));
     if (this.context.options.reverse === true) names.reverse();
     this.title(title);
     this.context.io.print(names.map((name) => `${shown(name)}\n`).join(''));
@@ -94,13 +110,15 @@ class Listing {
     if (this.context.options.long !== true) return entries.map(({ name }) => `${shown(name)}\n`).join('');
     const sizeText = (size: bigint): string => (this.context.options.humanReadable === true ? humanSize(size) : String(size));
     const rows = entries.map(({ name, stat, target }) => ({
-      cells: [modeText(stat.mode), '1', userName(stat.uid), groupName(stat.gid), sizeText(stat.size)],
+      cells: [modeText(stat.mode), String(stat.nlink), userName(stat.uid), groupName(stat.gid), sizeText(stat.size)],
       rest: `${timeText(stat.mtimeNs)} ${shown(name)}${target === undefined ? '' : ` -> ${shown(target)}`}`,
     }));
     const widths = [0, 1, 2, 3, 4].map((column) => Math.max(0, ...rows.map(({ cells }) => cells[column]?.length ?? 0)));
     return rows
       .map(({ cells, rest }) => {
-        const padded = cells.map((cell, column) => (column === 4 ? cell.padStart(widths[column] ?? 0) : cell.padEnd(widths[column] ?? 0)));
+        const padded = cells.map((cell, column) =>
+          column === 1 || column === 4 ? cell.padStart(widths[column] ?? 0) : cell.padEnd(widths[column] ?? 0),
+        );
         return `${padded.join(' ')} ${rest}\n`;
       })
       .join('');
@@ -109,8 +127,4 @@ class Listing {
 
 function compare(a: bigint, b: bigint): number {
   return a < b ? -1 : a > b ? 1 : 0;
-}
-
-function byBytes(a: string, b: string): number {
-  return Buffer.from(a).compare(Buffer.from(b));
 }

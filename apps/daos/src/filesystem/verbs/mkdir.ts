@@ -1,24 +1,55 @@
 import type { VerbContext, VerbResult } from '@daos/control/cli';
+import { DfsError, isDfsError, type Dfs } from '@daos/dfs';
+import { encodeByteText } from '@daos/gurt';
 
+import { lastName, resolvePlace, type Place } from '../../place.js';
+import { isDirectoryAt } from '../entries.js';
 import { failPlace, forEachWord } from '../failure.js';
-import { parsePlace, withMounts } from '../place.js';
+import { currentUmask, S_ISGID, type ModeChange } from '../file_mode.js';
+import { withMounts } from '../mounts.js';
 import { wordsOf } from '../words.js';
+
+/** Whatever the umask, the owner can create entries in a directory that `-p` adds. */
+const PARENT_BITS = 0o300;
 
 /** `daos filesystem mkdir`. */
 export async function run(context: VerbContext): Promise<VerbResult> {
-  const words = wordsOf(context);
-  const { parents, mode } = context.options;
-  const options = { recursive: parents === true, ...(typeof mode === 'number' && { mode }) };
   await withMounts(context, 'rw', (mounts) =>
-    forEachWord(context, words, async (word) => {
-      const place = parsePlace(word);
-      const files = await mounts.at(place);
-      await files
-        .mkdir(place.path, options)
-        .catch(failPlace(word, { ENOENT: 'the folder that is to hold it is missing; -p makes it, too' }));
-      // With `recursive`, a file of that name may have been in the way.
-      if (parents === true && !(await files.stat(place.path)).isDirectory()) throw new Error(`${word}: exists already and is a file`);
+    forEachWord(context, wordsOf(context), async (word) => {
+      const place = resolvePlace(word, 'name');
+      const advice = context.options.parents === true ? {} : { ENOENT: 'the parent directory is missing; -p creates it' };
+      await create(context, await mounts.at(place), place).catch(failPlace(word, advice));
     }),
   );
   return undefined;
+}
+
+async function create({ options, io }: VerbContext, files: Dfs, { path, text }: Place): Promise<void> {
+  const change = options.mode as ModeChange | undefined;
+  const usual = 0o777 & ~currentUmask();
+  const names = path.split('/').slice(1);
+  for (let depth = options.parents === true ? 1 : names.length; depth <= names.length; depth++) {
+    const at = `/${names.slice(0, depth).join('/')}`;
+    const isLast = depth === names.length;
+    const mode = isLast ? (change?.(0o777, true) ?? usual) : usual | PARENT_BITS;
+    if (!(await createOne(files, at, mode))) {
+      if (options.parents === true && (await isDirectoryAt(files, at))) continue;
+      throw new DfsError(isLast ? 'EEXIST' : 'ENOTDIR', 'mkdir', at);
+    }
+    // An inherited setgid bit stays unless the mode clears it explicitly.
+    if (isLast && change && (change(S_ISGID, true) & S_ISGID) === 0) await files.chmod(encodeByteText(at), mode);
+    if (options.verbose === true) io.print(`created directory ${isLast ? text : at}\n`);
+  }
+}
+
+/** False when the name is taken. */
+async function createOne(files: Dfs, path: string, mode: number): Promise<boolean> {
+  if (lastName(path) === '.') return files.directory(encodeByteText(path)).then(() => false);
+  try {
+    await files.mkdir(encodeByteText(path), { mode });
+    return true;
+  } catch (error) {
+    if (isDfsError(error, 'EEXIST')) return false;
+    throw error;
+  }
 }

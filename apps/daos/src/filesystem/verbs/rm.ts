@@ -1,8 +1,11 @@
 import { UsageError, type VerbContext, type VerbResult } from '@daos/control/cli';
 import { isDfsError } from '@daos/dfs';
+import { encodeByteText } from '@daos/gurt';
 
+import { lastName, resolvePlace, type Place } from '../../place.js';
+import { entryFor } from '../entries.js';
 import { failPlace, forEachWord } from '../failure.js';
-import { parsePlace, withMounts } from '../place.js';
+import { withMounts, type Mounts } from '../mounts.js';
 import { wordsOf } from '../words.js';
 
 /** `daos filesystem rm`. */
@@ -10,24 +13,26 @@ export async function run(context: VerbContext): Promise<VerbResult> {
   const words = wordsOf(context);
   if (words.length === 0 && context.options.force !== true)
     throw new UsageError('the required argument `<daos://pool/container/path>` was not provided');
-  const isRecursive = context.options.recursive === true || context.options.R === true;
-  await withMounts(context, 'rw', (mounts) =>
-    forEachWord(context, words, async (word) => {
-      const place = parsePlace(word);
-      const files = await mounts.at(place);
-      try {
-        // An empty folder goes only when folders were meant.
-        if (!isRecursive && (await files.lstat(place.path)).isDirectory())
-          throw new Error(`${word}: a folder; -r removes it with all it holds`);
-        await files.remove(place.path, { force: isRecursive });
-        if (context.options.verbose === true) context.io.print(`removed ${word}\n`);
-      } catch (error) {
-        if (context.options.force === true && isDfsError(error, 'ENOENT')) return;
-        failPlace(word, { EBUSY: `it is the container itself, which "daos container destroy ${place.pool} ${place.container}" removes` })(
-          error,
-        );
-      }
-    }),
-  );
+  await withMounts(context, 'rw', (mounts) => forEachWord(context, words, (word) => remove(context, mounts, resolvePlace(word, 'name'))));
   return undefined;
+}
+
+async function remove({ options, io }: VerbContext, mounts: Mounts, place: Place): Promise<void> {
+  const { text, pool, container } = place;
+  const isRecursive = options.recursive === true || options.R === true;
+  const files = await mounts.at(place);
+  const entry = await entryFor(files, place, 'name').catch((error: unknown) => {
+    if (options.force === true && isDfsError(error, 'ENOENT', 'ENOTDIR')) return undefined;
+    return failPlace(text)(error);
+  });
+  if (!entry) return;
+  if (entry.stat.isDirectory() && !isRecursive) throw new Error(`${text}: is a directory; -r removes it with its contents`);
+  if (lastName(text) === '.') throw new Error(`${text}: refusing to remove "." or ".."; name the directory itself`);
+  try {
+    await files.remove(encodeByteText(place.path), { force: isRecursive });
+    if (options.verbose === true) io.print(`removed ${text}\n`);
+  } catch (error) {
+    if (options.force === true && isDfsError(error, 'ENOENT')) return;
+    failPlace(text, { EBUSY: `it is the root of a container; "daos container destroy ${pool} ${container}" removes that` })(error);
+  }
 }

@@ -1,9 +1,10 @@
 import type { VerbContext, VerbResult } from '@daos/control/cli';
 import type { DfsDirectory } from '@daos/dfs';
+import { encodeByteText } from '@daos/gurt';
 
 import { containerPlace, errnoFailure } from '../container_path.js';
 import { entriesOf, openFolder } from '../entries.js';
-import { withMounts } from '../place.js';
+import { withMounts } from '../mounts.js';
 
 /** `daos filesystem scan`: what a container holds, in figures. */
 export async function run(context: VerbContext): Promise<VerbResult> {
@@ -16,7 +17,7 @@ export async function run(context: VerbContext): Promise<VerbResult> {
   const figures = new Figures();
   await withMounts(context, 'ro', async (mounts) => {
     const files = await mounts.at(place);
-    await figures.addFolder(await files.directory(path), 1, context.signal);
+    await figures.addFolder(await files.directory(encodeByteText(path)), 1, context.signal);
   }).catch((error: unknown) => {
     throw errnoFailure('failed to scan', error);
   });
@@ -69,7 +70,7 @@ class Figures {
     for (const entry of entries) {
       if (entry.stat.isSymbolicLink()) this.symlinks++;
       else if (entry.stat.isDirectory()) {
-        const child = await openFolder(folder, entry);
+        const child = openFolder(entry);
         await this.addFolder(child, depth + 1, signal).finally(() => child.close());
       } else {
         this.fileCount++;

@@ -1,0 +1,79 @@
+import { close, closeSync, ftruncate, ftruncateSync, write, writeSync } from 'node:fs';
+import type { FileHandle } from 'node:fs/promises';
+import { promisify } from 'node:util';
+
+import { nextFileData } from '@daos/native';
+
+import type { SourceFile, TargetFile } from './folder.js';
+import { SparseFile, dataRuns } from './holes.js';
+
+/** File systems keep space in blocks of this size. */
+const HOLE_BYTES = 4096;
+
+const writeAt = promisify(write);
+const truncateTo = promisify(ftruncate);
+const closeFile = promisify(close);
+
+/** An empty regular file or a device, open for writing. */
+export interface OpenTarget {
+  readonly fd: number;
+  readonly isFile: boolean;
+}
+
+/** A file of this host, open for reading. */
+export class LocalSource implements SourceFile {
+  constructor(private readonly file: FileHandle) {}
+
+  async read(into: Uint8Array, offset: number): Promise<number> {
+    let done = 0;
+    while (done < into.length) {
+      const { bytesRead } = await this.file.read(into, done, into.length - done, offset + done);
+      if (bytesRead === 0) break;
+      done += bytesRead;
+    }
+    return done;
+  }
+
+  async size(): Promise<number> {
+    return (await this.file.stat()).size;
+  }
+
+  nextData(offset: number): number | undefined {
+    return nextFileData(this.file.fd, offset)?.[0];
+  }
+
+  close(): Promise<void> {
+    return this.file.close();
+  }
+}
+
+export function localTarget({ fd, isFile }: OpenTarget): TargetFile {
+  const file = {
+    write: async (data: Uint8Array, offset: number): Promise<void> => {
+      for (let done = 0; done < data.length;) done += (await writeAt(fd, data, done, data.length - done, offset + done)).bytesWritten;
+    },
+    truncate: (size: number): Promise<void> => truncateTo(fd, size),
+    close: (): Promise<void> => closeFile(fd),
+  };
+  // A device has neither holes nor a size.
+  return isFile ? new SparseFile(file, HOLE_BYTES) : { ...file, complete: () => Promise.resolve() };
+}
+
+/** Writes the whole content and closes the file. */
+export function storeSync({ fd, isFile }: OpenTarget, data: Uint8Array): void {
+  try {
+    if (!isFile) return writeAllSync(fd, data, 0, data.length, null);
+    let written = 0;
+    for (const [start, end] of dataRuns(Buffer.from(data.buffer, data.byteOffset, data.byteLength), HOLE_BYTES)) {
+      writeAllSync(fd, data, start, end, start);
+      written = end;
+    }
+    if (written < data.length) ftruncateSync(fd, data.length);
+  } finally {
+    closeSync(fd);
+  }
+}
+
+function writeAllSync(fd: number, data: Uint8Array, start: number, end: number, position: number | null): void {
+  for (let at = start; at < end;) at += writeSync(fd, data, at, end - at, position === null ? null : position + at - start);
+}

@@ -1,0 +1,124 @@
+import { LINK_XATTR } from '@daos/dfs/links';
+
+import { SET_ID_BITS } from '../file_mode.js';
+import { ACCESS_ACL_XATTR, isAclXattr, modeForOtherGroup, modeForOwner, modeWithoutAcl } from './access.js';
+import { pathOf, type ModePolicy, type NodeKind, type TreeFolder, type TreeNode } from './folder.js';
+
+/** What the owner needs to fill a directory. */
+const FILL_BITS = 0o700;
+/** The bits that `cp` passes on without `-p`. */
+const CREATION_BITS: Readonly<Record<NodeKind, number>> = { file: 0o777, directory: 0o1777, symlink: 0o777, special: 0o7777 };
+
+/**
+ * What a copy takes from its source besides the content:
+ * - `nothing`: as `cp -R`; a new entry gets the source's mode less the umask, an existing one keeps its own;
+ * - `mode`: the permission bits;
+ * - `all`: as `cp -a`; also owner, modification time, extended attributes, ACLs and hard links.
+ */
+export type Preserved = 'nothing' | 'mode' | 'all';
+
+export interface MetadataOptions {
+  readonly preserved: Preserved;
+  /** Extended attributes are copied even when not all is preserved. */
+  readonly copiesXattrs: boolean;
+  /** Something that was asked for and that the target cannot store. */
+  readonly onUnsupported: (path: string, what: string) => void;
+  /** A difference that `cp` accepts too. */
+  readonly onNotice: (path: string, what: string) => void;
+  readonly onOwnerLost: () => void;
+}
+
+/** The metadata of one source entry. It is read before the content, so that a concurrent change shows as a newer time on the source. */
+export class Metadata {
+  private constructor(
+    private readonly options: MetadataOptions,
+    private readonly source: TreeNode,
+    private readonly path: string,
+    private readonly xattrs: ReadonlyMap<string, Uint8Array>,
+    private readonly mtimeNs: bigint | undefined,
+  ) {}
+
+  static async read(from: TreeFolder, node: TreeNode, options: MetadataOptions): Promise<Metadata> {
+    const isAll = options.preserved === 'all';
+    const [xattrs, mtimeNs] = await Promise.all([
+      isAll || options.copiesXattrs ? from.readXattrs(node.name) : from.readAcls(node),
+      isAll ? from.modifiedNs(node) : undefined,
+    ]);
+    return new Metadata(options, node, pathOf(from, node.name), xattrs, mtimeNs);
+  }
+
+  get policy(): ModePolicy {
+    return this.options.preserved === 'nothing' ? 'umask' : 'exact';
+  }
+
+  /** The mode while the copy is being written. It grants no more than the final one, except to the owner. */
+  initialMode(existing: TreeNode | undefined): number {
+    const { kind } = this.source;
+    const mode = this.plainMode;
+    const fill = kind === 'directory' ? FILL_BITS : 0;
+    switch (this.options.preserved) {
+      case 'nothing':
+        return (mode & CREATION_BITS[kind]) | fill;
+      case 'mode':
+        return kind === 'directory' ? mode | fill : mode & ~SET_ID_BITS;
+      case 'all':
+        // Until the owner is set, the group bits would apply to another group.
+        return kind === 'directory' ? ((existing?.mode ?? 0) & mode) | fill : 0o600;
+    }
+  }
+
+  /** Gives the finished copy its metadata. `isNew`: the entry did not exist before. `isEmpty`: the source is a directory without entries. */
+  async apply(to: TreeFolder, name: Buffer, { isNew, isEmpty }: { readonly isNew: boolean; readonly isEmpty: boolean }): Promise<void> {
+    const xattrs = new Map(this.xattrs);
+    // With the attribute, removing the copy through a mount would empty the linked container.
+    if (this.source.kind === 'directory' && xattrs.delete(LINK_XATTR) && isEmpty) {
+      this.options.onUnsupported(this.path, 'link to a container');
+    }
+    if (this.mtimeNs !== undefined) return this.applyAll(to, name, xattrs, this.mtimeNs);
+    for (const key of xattrs.keys()) if (isAclXattr(key) && xattrs.delete(key)) this.options.onNotice(this.path, describe(key));
+    if (xattrs.size > 0) await this.writeXattrs(to, name, new Map([...(await to.readXattrs(name)), ...xattrs]));
+    if (isNew || this.options.preserved === 'mode') await this.completeMode(to, name);
+  }
+
+  private get plainMode(): number {
+    return modeWithoutAcl(this.source.mode, this.xattrs.get(ACCESS_ACL_XATTR));
+  }
+
+  /** Takes back what was only needed to fill a directory, and adds the set-ID bits of a file. */
+  private async completeMode(to: TreeFolder, name: Buffer): Promise<void> {
+    const { source, plainMode } = this;
+    const surplus = source.kind === 'directory' ? FILL_BITS & ~plainMode : 0;
+    const setIds = source.kind !== 'directory' && this.options.preserved === 'mode' ? plainMode & SET_ID_BITS : 0;
+    const copy = surplus + setIds === 0 ? undefined : await to.node(name);
+    if (copy?.kind !== source.kind) return;
+    const allowed = modeForOwner(setIds, source, copy);
+    if (allowed !== setIds) this.options.onNotice(this.path, 'set-ID bit');
+    await to.setMode(name, (copy.mode & ~surplus) | allowed);
+  }
+
+  /** In this order, because a new owner clears set-ID bits and capabilities, and writing attributes requires write permission. */
+  private async applyAll(to: TreeFolder, name: Buffer, xattrs: Map<string, Uint8Array>, mtimeNs: bigint): Promise<void> {
+    const { source, options } = this;
+    const copy = await to.setOwner(name, source);
+    // A device that was written to is not a copy.
+    if (!copy) return;
+    const hasGroup = copy.gid === source.gid;
+    if (!hasGroup || copy.uid !== source.uid) options.onOwnerLost();
+    for (const key of xattrs.keys())
+      if (!hasGroup && isAclXattr(key) && xattrs.delete(key)) options.onUnsupported(this.path, describe(key));
+    const refused = await this.writeXattrs(to, name, xattrs);
+    const mode = xattrs.has(ACCESS_ACL_XATTR) && !refused.includes(ACCESS_ACL_XATTR) ? source.mode : this.plainMode;
+    if (source.kind !== 'symlink') await to.setMode(name, modeForOwner(hasGroup ? mode : modeForOtherGroup(mode), source, copy));
+    if (!(await to.setModified(name, mtimeNs))) options.onUnsupported(this.path, 'modification time');
+  }
+
+  private async writeXattrs(to: TreeFolder, name: Buffer, xattrs: ReadonlyMap<string, Uint8Array>): Promise<string[]> {
+    const refused = await to.writeXattrs(name, xattrs);
+    for (const key of refused) this.options.onUnsupported(this.path, describe(key));
+    return refused;
+  }
+}
+
+function describe(xattr: string): string {
+  return `${isAclXattr(xattr) ? 'POSIX ACL' : 'extended attribute'} ${xattr}`;
+}

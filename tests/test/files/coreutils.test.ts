@@ -1,0 +1,18 @@
+import { seedsOf } from '@daos/gurt/testing';
+
+import { TempSystem } from '../../src/index.js';
+import { compareWithCoreutils } from './coreutils_comparison.js';
+
+describe('daos fs, compared with coreutils', () => {
+  let temp: TempSystem;
+  beforeAll(async () => {
+    temp = await TempSystem.start();
+  }, 120_000);
+  afterAll(() => temp.remove(), 60_000);
+
+  it.each(seedsOf('coreutils', 2))(
+    'gives the same trees and results for random commands: seed %i',
+    (seed) => compareWithCoreutils(temp, seed, 40),
+    180_000,
+  );
+});
