@@ -205,6 +205,7 @@ export {
   type ContStatus,
 } from './property/container_property.js';
 export { CONTAINER_LABEL_NOT_SET, POOL_LABEL_NOT_SET, isLabel } from './property/label.js';
+export { noEffectNotices, type NoEffect } from './property/no_effect.js';
 export { EC_CELL, OWNER_NOBODY, POOL_PROPERTIES, PoolProp } from './property/pool_property.js';
 export { type Property, type PropertySettable, type PropertyValue } from './property/property.js';
 export { PROPERTIES_MAX, PropertyTable, propertiesMerge, type PropertyEntry } from './property/property_table.js';

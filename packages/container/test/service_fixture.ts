@@ -121,7 +121,11 @@ export class ContFixture {
     return { clientId: this.clientId, clientTime: this.hlc.get() };
   }
 
-  async create(acl: readonly string[] = ['A::EVERYONE@:rw'], faultDomains: readonly number[] = []): Promise<void> {
+  async create(
+    acl: readonly string[] = ['A::EVERYONE@:rw'],
+    faultDomains: readonly number[] = [],
+    props: readonly PropertyEntry[] = [],
+  ): Promise<void> {
     await this.registry.create(this.pool, 0);
     const replica = this.registry.lookup(this.pool);
     await replica.bootstrap((service) =>
@@ -129,7 +133,7 @@ export class ContFixture {
         label: 'tank',
         ranks: this.ranks,
         targetsPerRank: 2,
-        props: [],
+        props,
         owner: 'alice@',
         group: 'team@',
         acl,

@@ -1,6 +1,6 @@
 import { ACL_CONTAINER_DEFAULT } from '../access/acl.js';
 import { CONTAINER_LABEL_NOT_SET } from './label.js';
-import { aclTextsFault, EC_CELL, OWNER_NOBODY } from './pool_property.js';
+import { aclTextsFault, EC_CELL, NO_PERF_DOMAINS, OWNER_NOBODY } from './pool_property.js';
 import {
   choiceProperty,
   labelProperty,
@@ -10,6 +10,7 @@ import {
   textProperty,
   U32_MAX,
   type Property,
+  type PropertyNoEffect,
   type PropertyValue,
 } from './property.js';
 import { PropertyTable } from './property_table.js';
@@ -89,6 +90,7 @@ export function contStatusUnpack(value: bigint): ContStatus {
 }
 
 const C = ContProp;
+const WITHOUT_CHECKSUMS: PropertyNoEffect = { reason: 'cksum is off', when: (value, given) => value !== 0n && given.get(C.CSUM) === 0n };
 
 function statusProperty(): Property {
   const format = (value: PropertyValue): string => (typeof value === 'bigint' && !contStatusUnpack(value).healthy ? 'UNCLEAN' : 'HEALTHY');
@@ -144,6 +146,7 @@ export const CONTAINER_PROPERTIES = new PropertyTable([
     defaultValue: 1n,
     max: 0xffffn,
     settable: 'never',
+    noEffect: { reason: 'it is only stored, for applications to read' },
   }),
   choiceProperty({
     number: C.CSUM,
@@ -161,6 +164,7 @@ export const CONTAINER_PROPERTIES = new PropertyTable([
     min: 1n,
     max: U32_MAX,
     settable: 'create',
+    noEffect: WITHOUT_CHECKSUMS,
   }),
   choiceProperty({
     number: C.CSUM_SERVER_VERIFY,
@@ -169,6 +173,7 @@ export const CONTAINER_PROPERTIES = new PropertyTable([
     defaultValue: 0n,
     settable: 'create',
     choices: { off: 0n, on: 1n },
+    noEffect: WITHOUT_CHECKSUMS,
   }),
   choiceProperty({
     number: C.REDUN_FAC,
@@ -187,8 +192,16 @@ export const CONTAINER_PROPERTIES = new PropertyTable([
     settable: 'create',
     choices: { '1': 1n, rank: 1n, '2': 2n, node: 2n },
     hidden: { fault: 3n },
+    noEffect: { reason: 'the level rank is used instead', when: (value) => value === 3n },
   }),
-  numberProperty({ number: C.SNAPSHOT_MAX, name: 'max_snapshot', description: 'Max Snapshot', defaultValue: 0n, settable: 'never' }),
+  numberProperty({
+    number: C.SNAPSHOT_MAX,
+    name: 'max_snapshot',
+    description: 'Max Snapshot',
+    defaultValue: 0n,
+    settable: 'never',
+    noEffect: { reason: 'the number of snapshots is not limited' },
+  }),
   listProperty({
     number: C.ACL,
     name: 'acl',
@@ -240,6 +253,7 @@ export const CONTAINER_PROPERTIES = new PropertyTable([
     min: 4096n,
     max: U32_MAX,
     settable: 'create',
+    noEffect: { reason: 'data is not deduplicated' },
   }),
   listProperty({ number: C.ROOTS, name: 'root_oids', description: 'Root OIDs', settable: 'never' }),
   statusProperty(),
@@ -261,6 +275,7 @@ export const CONTAINER_PROPERTIES = new PropertyTable([
     max: U32_MAX,
     settable: 'create',
     jsonText: true,
+    noEffect: NO_PERF_DOMAINS,
   }),
   numberProperty({
     number: C.RP_PDA,
@@ -270,6 +285,7 @@ export const CONTAINER_PROPERTIES = new PropertyTable([
     max: U32_MAX,
     settable: 'create',
     jsonText: true,
+    noEffect: NO_PERF_DOMAINS,
   }),
   numberProperty({
     number: C.GLOBAL_VERSION,
@@ -297,5 +313,6 @@ export const CONTAINER_PROPERTIES = new PropertyTable([
     choices: { root: 255n, group: 200n },
     hidden: { inherit: 0n },
     shown: { root: 'root (255)', group: 'group (200)' },
+    noEffect: NO_PERF_DOMAINS,
   }),
 ]);

@@ -59,6 +59,10 @@ const SELF_HEAL_CHOICES = {
   delay_rebuild: 4n,
   'exclude;delay_rebuild': 5n,
 };
+const RECLAIM_AS_TIME = { snapshot: 2n, batch: 3n };
+const SET_BY_SERVICE = { reason: 'the pool service maintains it' };
+/** Shared with the container properties of the same names. */
+export const NO_PERF_DOMAINS = { reason: 'objects are placed by fault domain only, without performance domains' };
 const P = PoolProp;
 
 /** Properties of pools. */
@@ -87,7 +91,11 @@ export const POOL_PROPERTIES = new PropertyTable([
     description: 'Reclaim strategy',
     defaultValue: 1n,
     choices: { disabled: 0n, lazy: 1n, time: 4n },
-    hidden: { snapshot: 2n, batch: 3n },
+    hidden: RECLAIM_AS_TIME,
+    noEffect: {
+      reason: 'the strategy time is used instead',
+      when: (value) => value === RECLAIM_AS_TIME.snapshot || value === RECLAIM_AS_TIME.batch,
+    },
   }),
   textProperty({ number: P.OWNER, name: 'owner', description: 'Owner', defaultValue: OWNER_NOBODY, settable: 'never' }),
   textProperty({ number: P.OWNER_GROUP, name: 'group', description: 'Group', defaultValue: OWNER_NOBODY, settable: 'never' }),
@@ -109,6 +117,7 @@ export const POOL_PROPERTIES = new PropertyTable([
     defaultValue: 1n,
     min: 1n,
     max: U32_MAX,
+    noEffect: NO_PERF_DOMAINS,
   }),
   numberProperty({
     number: P.RP_PDA,
@@ -117,6 +126,7 @@ export const POOL_PROPERTIES = new PropertyTable([
     defaultValue: U32_MAX,
     min: 1n,
     max: U32_MAX,
+    noEffect: NO_PERF_DOMAINS,
   }),
   numberProperty({
     number: P.GLOBAL_VERSION,
@@ -125,6 +135,7 @@ export const POOL_PROPERTIES = new PropertyTable([
     defaultValue: 4n,
     max: U32_MAX,
     settable: 'never',
+    noEffect: SET_BY_SERVICE,
   }),
   choiceProperty({
     number: P.UPGRADE_STATUS,
@@ -133,6 +144,7 @@ export const POOL_PROPERTIES = new PropertyTable([
     defaultValue: 0n,
     settable: 'never',
     choices: { 'not started': 0n, 'in progress': 1n, completed: 2n, failed: 3n },
+    noEffect: SET_BY_SERVICE,
   }),
   choiceProperty({
     number: P.SCRUB_MODE,
@@ -151,6 +163,7 @@ export const POOL_PROPERTIES = new PropertyTable([
     defaultValue: 2n,
     max: U32_MAX,
     settable: 'never',
+    noEffect: { reason: 'each container has an object version of its own' },
   }),
   choiceProperty({
     number: P.PERF_DOMAIN,
@@ -158,6 +171,7 @@ export const POOL_PROPERTIES = new PropertyTable([
     description: 'Pool performance domain',
     defaultValue: 255n,
     choices: { root: 255n, group: 200n },
+    noEffect: NO_PERF_DOMAINS,
   }),
   choiceProperty({
     number: P.CHECKPOINT_MODE,

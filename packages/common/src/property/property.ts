@@ -1,5 +1,6 @@
 import { DaosError } from '../error.js';
 import { isLabel } from './label.js';
+import type { NoEffect } from './no_effect.js';
 import { formatBinaryBytes, parseSize } from './size.js';
 
 /**
@@ -10,6 +11,9 @@ export type PropertyValue = bigint | string | readonly string[];
 
 /** When a user may give a property a value: at any time, only when the entity is created, never. */
 export type PropertySettable = 'always' | 'create' | 'never';
+
+/** `when` gets the value, and the values of all properties that were given with it, by number. */
+export type PropertyNoEffect = NoEffect<[value: PropertyValue, given: ReadonlyMap<number, PropertyValue>]>;
 
 /** One property of pools or containers: its number on the wire, its name for users, its rules. */
 export interface Property {
@@ -22,6 +26,8 @@ export interface Property {
   /** Value of an entity that was created without one; undefined: decided by the service at creation. */
   readonly defaultValue: PropertyValue | undefined;
   readonly settable: PropertySettable;
+  /** Present when the property, or some of its values, is only stored. */
+  readonly noEffect?: PropertyNoEffect | undefined;
   /** Value of the text a user gave. Throws DER_INVAL in the tools' words. */
   parse(text: string): PropertyValue;
   /** What is wrong with a value, or undefined when it is in the property's domain. */
@@ -40,6 +46,7 @@ export interface PropertySpec {
   readonly description: string;
   readonly defaultValue?: PropertyValue;
   readonly settable?: PropertySettable;
+  readonly noEffect?: PropertyNoEffect;
 }
 
 export const U32_MAX = 0xffff_ffffn;
@@ -48,9 +55,9 @@ export const U64_MAX = 0xffff_ffff_ffff_ffffn;
 /** Largest number that JSON output shows as a number without loss. */
 const JSON_NUMBER_MAX = BigInt(Number.MAX_SAFE_INTEGER);
 
-function base(spec: PropertySpec): Pick<Property, 'number' | 'name' | 'aliases' | 'description' | 'defaultValue' | 'settable'> {
-  const { number, name, description, aliases = [], defaultValue, settable = 'always' } = spec;
-  return { number, name, aliases, description, defaultValue, settable };
+function base(spec: PropertySpec): Omit<Property, 'parse' | 'fault' | 'format' | 'toJson'> {
+  const { number, name, description, aliases = [], defaultValue, settable = 'always', noEffect } = spec;
+  return { number, name, aliases, description, defaultValue, settable, noEffect };
 }
 
 function jsonNumber(value: PropertyValue): number | string {

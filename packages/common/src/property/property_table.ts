@@ -1,4 +1,5 @@
 import { DaosError } from '../error.js';
+import { noEffectNotices } from './no_effect.js';
 import type { Property, PropertyValue } from './property.js';
 
 /** Most properties of one call. */
@@ -66,6 +67,15 @@ export class PropertyTable {
       const fault = property.fault(value);
       if (fault !== undefined) throw new DaosError('INVAL', `property ${property.name} ${fault}`);
     }
+  }
+
+  /** A notice for each of the entries that is stored without having an effect. */
+  notices(entries: readonly PropertyEntry[]): string[] {
+    const given = new Map(entries.map(({ number, value }) => [number, value]));
+    return entries.flatMap(({ number, value }) => {
+      const property = this.byNumber.get(number);
+      return property ? noEffectNotices(`property ${property.name}:${property.format(value)}`, property.noEffect, value, given) : [];
+    });
   }
 
   /** Default of every property that has one. */
