@@ -98,7 +98,7 @@ export class CartContext implements RpcCaller {
     private readonly options: CartOptions,
     listen: CartListenOptions | undefined,
   ) {
-    const { inFlightMax, timeoutMs, rpcQuota, bulkQuota } = callLimitsOf(options, listen !== undefined);
+    const { inFlightMax, timeoutMs, rpcQuota, bulkQuota } = callLimitsOf(options, listen !== undefined, options.environment);
     this.inFlightMax = inFlightMax;
     this.timeoutMs = timeoutMs;
     this.tag = listen?.tag ?? 0;

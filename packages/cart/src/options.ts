@@ -1,5 +1,5 @@
 import type { Hlc } from '@daos/common';
-import type { Random } from '@daos/gurt';
+import type { Environment, Random } from '@daos/gurt';
 
 import type { CallLimits } from './call/call_limits.js';
 import type { TlsFiles } from './connection/tls_identity.js';
@@ -8,6 +8,8 @@ import type { PrimaryGroup } from './group/primary_group.js';
 import type { Impostor } from './types.js';
 
 export interface CartOptions extends Partial<CallLimits> {
+  /** Variables from which limits that are not given are taken; default the process's. */
+  readonly environment?: Environment;
   /** The process's clock. Servers always have one; a client without one only forwards what servers sent. */
   readonly hlc?: Hlc;
   /** The ranks that can be called; default one of this context's own. Contexts of a process may share one. */

@@ -63,12 +63,7 @@ export class Agent {
       members: info.rankUris.map(({ rank, uri }) => ({ rank, uri })),
       managementRanks: info.msRanks,
       provider: info.clientNetHint?.provider ?? '',
-      environment: Object.fromEntries(
-        (info.clientNetHint?.envVars ?? []).map((pair) => {
-          const split = pair.indexOf('=');
-          return [pair.slice(0, split), pair.slice(split + 1)];
-        }),
-      ),
+      environment: environmentOf(info.clientNetHint),
       serverVersion: info.buildInfo ? `${info.buildInfo.major}.${info.buildInfo.minor}.${info.buildInfo.patch}` : 'unknown',
     };
   }
@@ -121,6 +116,16 @@ export class Agent {
       );
     }
   }
+}
+
+/** The servers' `crt_timeout`, overridden by their `client_env_vars`. */
+function environmentOf(hint: GetAttachInfoResp['clientNetHint']): Record<string, string> {
+  const environment: Record<string, string> = hint?.crtTimeout ? { CRT_TIMEOUT: String(hint.crtTimeout) } : {};
+  for (const pair of hint?.envVars ?? []) {
+    const split = pair.indexOf('=');
+    environment[pair.slice(0, split)] = pair.slice(split + 1);
+  }
+  return environment;
 }
 
 /** Socket paths are short; a folder that is a link to a shorter path is followed. */

@@ -9,7 +9,7 @@ import type { ClientContainer } from './container/container.js';
 import { allFound, countersOf } from './container/container_metadata.js';
 import type { Container, ContainerCounters, ContainerFilter, ContainerOpenOptions } from './container/container_types.js';
 import { attrBytes } from './keys.js';
-import { propEntries } from './properties.js';
+import { propEntries, warnOfNoEffect } from './properties.js';
 import type { ClientMetrics } from './telemetry/client_metrics.js';
 import type { OpOptions, Pool, PoolInfo, Value } from './types.js';
 
@@ -47,6 +47,7 @@ export class ClientPool implements Pool {
     const created = await dcContCreate(this.dc, { signal, timeoutMs, uuid, label, props }).catch(
       sayHowToGetAccess((entry) => poolAdvice(entry, this.label ?? this.uuid)),
     );
+    warnOfNoEffect(label ?? created, props);
     if (attrs && Object.keys(attrs).length > 0) await this.setFirstAttrs(created, attrs);
     return created;
   }

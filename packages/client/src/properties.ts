@@ -1,4 +1,5 @@
 import { CONTAINER_PROPERTIES, ContProp, DaosError, type Property } from '@daos/common';
+import { getLogger } from '@daos/gurt';
 import type { PropEntry } from '@daos/pool/rpc';
 
 import type { PropValue } from './container/container_types.js';
@@ -6,6 +7,8 @@ import type { PropValue } from './container/container_types.js';
 /** The library's own name of the root objects of a container; tools call them `root_oids`. */
 const ROOTS_NAME = 'roots';
 const LISTS: readonly number[] = [ContProp.ROOTS, ContProp.ACL];
+
+const log = getLogger('cont');
 
 /** DER_INVAL for a name that no container property has. */
 export function containerProperty(name: string): Property {
@@ -24,6 +27,11 @@ export function propEntries(props: Readonly<Record<string, string>>): PropEntry[
     if (LISTS.includes(property.number)) return { number: property.number, value: text.split(',').filter(Boolean) };
     return { number: property.number, value: property.parse(text) };
   });
+}
+
+/** Logs a warning for each property that a container was given and that has no effect. */
+export function warnOfNoEffect(container: string, entries: readonly PropEntry[]): void {
+  for (const notice of CONTAINER_PROPERTIES.notices(entries)) log.warn(`container ${container}: ${notice}`);
 }
 
 /** Values under the names they were asked by, or their own names. */

@@ -28,8 +28,9 @@ export class ClientSystem implements DcSystem {
     private readonly attached: AttachInfo,
     readonly meter: ClientMetrics | undefined,
   ) {
-    this.tls = tlsFilesOf(environmentOf(attached));
-    this.cart = cartClient(this.tls && { tls: this.tls });
+    const environment = environmentOf(attached);
+    this.tls = tlsFilesOf(environment);
+    this.cart = cartClient({ environment, ...(this.tls && { tls: this.tls }) });
     this.setMembers(attached.members);
   }
 

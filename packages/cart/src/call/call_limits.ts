@@ -1,3 +1,5 @@
+import type { Environment } from '@daos/gurt';
+
 import { BULK_QUOTA_CLIENT, IN_FLIGHT_DEFAULT, IN_FLIGHT_MAX, TIMEOUT_DEFAULT_MS, TIMEOUT_MAX_MS } from '../limits.js';
 import { numberEnv } from '../number_env.js';
 
@@ -14,13 +16,13 @@ export interface CallLimits {
 }
 
 /** The limits that are given, else those of the environment, else the defaults. */
-export function callLimitsOf(given: Partial<CallLimits>, isServer: boolean): CallLimits {
-  const timeoutMs = given.timeoutMs ?? (numberEnv('CRT_TIMEOUT') ?? 0) * 1000;
+export function callLimitsOf(given: Partial<CallLimits>, isServer: boolean, environment?: Environment): CallLimits {
+  const timeoutMs = given.timeoutMs ?? (numberEnv('CRT_TIMEOUT', environment) ?? 0) * 1000;
   return {
-    inFlightMax: creditsOf(given.inFlightMax ?? numberEnv('CRT_CREDIT_EP_CTX') ?? IN_FLIGHT_DEFAULT),
+    inFlightMax: creditsOf(given.inFlightMax ?? numberEnv('CRT_CREDIT_EP_CTX', environment) ?? IN_FLIGHT_DEFAULT),
     timeoutMs: timeoutMs > 0 ? Math.min(timeoutMs, TIMEOUT_MAX_MS) : TIMEOUT_DEFAULT_MS,
-    rpcQuota: given.rpcQuota ?? numberEnv('D_QUOTA_RPCS') ?? 0,
-    bulkQuota: given.bulkQuota ?? numberEnv('D_QUOTA_BULKS') ?? (isServer ? 0 : BULK_QUOTA_CLIENT),
+    rpcQuota: given.rpcQuota ?? numberEnv('D_QUOTA_RPCS', environment) ?? 0,
+    bulkQuota: given.bulkQuota ?? numberEnv('D_QUOTA_BULKS', environment) ?? (isServer ? 0 : BULK_QUOTA_CLIENT),
   };
 }
 

@@ -20,7 +20,7 @@ import type { ContInfo } from '@daos/container/rpc';
 import type { ContainerAcl, ContainerCounters, ContainerInfo, ContainerMetadata, PropValue } from './container_types.js';
 import { attrBytes } from '../keys.js';
 import { ownerProps } from '../owner.js';
-import { containerProperty, propEntries, propValues } from '../properties.js';
+import { containerProperty, propEntries, propValues, warnOfNoEffect } from '../properties.js';
 import type { OpOptions, Value } from '../types.js';
 
 /** What the container service keeps of an open container: properties, attributes, access control, snapshots. */
@@ -57,7 +57,9 @@ export abstract class ClientContainerMetadata implements ContainerMetadata {
 
   async setProps(props: Readonly<Record<string, string>>, options?: OpOptions): Promise<void> {
     this.check();
-    await dcContSetProps(this.dc, propEntries(props), options);
+    const entries = propEntries(props);
+    await dcContSetProps(this.dc, entries, options);
+    warnOfNoEffect(this.label ?? this.uuid, entries);
   }
 
   async getAcl(options?: OpOptions): Promise<ContainerAcl> {
