@@ -56,6 +56,12 @@ export class ControlLog {
     this.write('TRACE', message);
   }
 
+  /** A notice that whoever starts the program must see: `print` shows it when the log does not reach the console. */
+  announce(message: string, print: (message: string) => void): void {
+    this.notice(message);
+    if (!this.toConsole || !this.enabled('NOTICE')) print(message);
+  }
+
   enabled(level: ControlLogLevel): boolean {
     return CONTROL_LOG_MASKS.indexOf(level) <= this.mask;
   }

@@ -14,6 +14,7 @@ export {
   decodeWireError,
   type AnnotatedError,
 } from './wire_error.js';
+export { CLIENT_TRANSPORT_NO_EFFECT, configNotices, type NoEffectKeys } from './config/config_notices.js';
 export { HostList, HostListError } from './config/host_list.js';
 export { RankSet, RankSetError, formatRanges } from './rank_set.js';
 export { formatBinaryBytes, formatBytes, parseSize, sizeComplaint } from './text/size.js';

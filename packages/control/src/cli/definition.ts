@@ -1,3 +1,4 @@
+import type { NoEffect } from '@daos/common';
 import { errorMessage } from '@daos/gurt';
 
 /** An option of a command, declared as users see it. */
@@ -15,6 +16,8 @@ export interface CliOption {
   readonly ofVerbs?: boolean;
   /** May be given several times; the values are collected. */
   readonly repeatable?: boolean;
+  /** A user who gives the option gets a notice. `when` gets the values of all options. */
+  readonly noEffect?: NoEffect<[options: VerbContext['options']]>;
 }
 
 export interface CliArgument {

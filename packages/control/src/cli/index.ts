@@ -15,6 +15,7 @@ export { COLLECT_LOG_OPTIONS, collectLogChoice, collectLogProgress, type Collect
 export { closestWord } from './closest.js';
 export { completionVerb } from './completion.js';
 export { jsonText } from './json_text.js';
+export { ALLOW_PROXY_OPTION } from './option_notices.js';
 export { unsupportedVerb, /** @deprecated */ unsupportedVerb as later } from './unsupported_verb.js';
 export { parseCommandLine, type ParsedCommand } from './parser.js';
 export { requireConsent } from './consent.js';

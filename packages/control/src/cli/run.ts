@@ -1,6 +1,7 @@
 import { describeError, jsonStatus, resolutionOf } from '../text/error_text.js';
 import { InterruptedError, UsageError, VerbFailure, type CliOutput, type CliProgram, type VerbContext } from './definition.js';
 import { jsonText } from './json_text.js';
+import { optionNotices } from './option_notices.js';
 import { parseCommandLine } from './parser.js';
 
 const EXIT_FAILURE = 1;
@@ -41,6 +42,7 @@ export async function runCli(
     json = parsed.options.json === true;
     if (parsed.options.allowProxy !== true) clearProxies();
     const context: VerbContext = { options: parsed.options, args: parsed.args, json, io: makeOutput(streams, json), signal };
+    for (const notice of optionNotices(program, parsed.verb, parsed.options)) context.io.notice(notice);
     const result = await parsed.verb.run(context);
     if (json) streams.stdout.write(envelope(result?.json ?? null, null, 0));
     return 0;
