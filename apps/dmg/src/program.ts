@@ -1,4 +1,4 @@
-import type { CliGroup, CliOption, CliProgram, CliVerb } from '@daos/control/cli';
+import { ALLOW_PROXY_OPTION, type CliGroup, type CliOption, type CliProgram, type CliVerb } from '@daos/control/cli';
 
 import { CHECK_GROUP } from './check/group.js';
 import { CONFIG_GROUP } from './config/group.js';
@@ -10,12 +10,19 @@ import { SYSTEM_GROUP } from './system/group.js';
 import { TELEMETRY_GROUP } from './telemetry/group.js';
 
 const GLOBAL_OPTIONS: readonly CliOption[] = [
-  { flags: '--allow-proxy', description: 'keep proxy environment variables' },
+  ALLOW_PROXY_OPTION,
   { flags: '-i, --insecure', description: 'connect without TLS certificates' },
   { flags: '-d, --debug', description: 'log every request to stderr' },
   { flags: '--log-file <file>', description: 'log every request to a file' },
   { flags: '-j, --json', description: 'print JSON' },
-  { flags: '-J, --json-logging', description: 'log in JSON' },
+  {
+    flags: '-J, --json-logging',
+    description: 'log requests in JSON',
+    noEffect: {
+      reason: 'nothing is logged without --debug or --log-file',
+      when: ({ debug, logFile }) => debug === undefined && logFile === undefined,
+    },
+  },
   { flags: '-o, --config-path <file>', description: 'configuration file' },
   { flags: '-l, --host-list <hosts>', description: 'hosts, for commands that accept a host list', hidden: true, ofVerbs: true },
 ];

@@ -8,6 +8,7 @@ export class LoggingTransport implements RpcTransport {
   constructor(
     private readonly inner: RpcTransport,
     private readonly file: string | undefined,
+    private readonly json: boolean,
   ) {}
 
   async call<Req, Resp>(address: string, method: UnaryMethod<Req, Resp>, request: Req, options: CallOptions): Promise<Resp> {
@@ -29,7 +30,8 @@ export class LoggingTransport implements RpcTransport {
   }
 
   private write(text: string): void {
-    const line = `DEBUG ${new Date().toISOString()} ${text}\n`;
+    const time = new Date().toISOString();
+    const line = this.json ? `${JSON.stringify({ level: 'DEBUG', time, message: text })}\n` : `DEBUG ${time} ${text}\n`;
     if (this.file === undefined) process.stderr.write(line);
     else appendFileSync(this.file, line);
   }

@@ -1,11 +1,13 @@
 import { existsSync } from 'node:fs';
 
 import {
+  CLIENT_TRANSPORT_NO_EFFECT,
   ContextError,
   ControlClient,
   Fault,
   GrpcTransport,
   clientFaults,
+  configNotices,
   controlConfigFailure,
   isLabelOrUuid,
   loadControlConfig,
@@ -51,13 +53,15 @@ export async function withControl<T>(context: VerbContext, work: (client: Contro
   const loaded = await loadControlConfig(typeof configPath === 'string' ? configPath : undefined).catch((error: unknown) => {
     throw new SetupFailure(error instanceof Error && error.name === 'Fault' ? error : new Error(controlConfigFailure(error)));
   });
+  for (const notice of configNotices(loaded.path ?? '', loaded, CLIENT_TRANSPORT_NO_EFFECT)) context.io.notice(notice);
   const transportConfig = { ...loaded.transport_config, ...(insecure === true ? { allow_insecure: true } : {}) };
   if (loaded.path === undefined) requireCertificates(transportConfig);
   const config = { ...loaded, transport_config: transportConfig };
   let transport = transportFactory(transportConfig) ?? new GrpcTransport(transportConfig, 'admin');
   if (context.options.debug === true || context.options.logFile !== undefined) {
     const { LoggingTransport } = await import('./request_log.js');
-    transport = new LoggingTransport(transport, typeof context.options.logFile === 'string' ? context.options.logFile : undefined);
+    const { logFile, jsonLogging } = context.options;
+    transport = new LoggingTransport(transport, typeof logFile === 'string' ? logFile : undefined, jsonLogging === true);
   }
   using client = new ControlClient(config, { transport, signal: context.signal });
   return await work(client);

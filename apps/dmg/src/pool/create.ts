@@ -1,3 +1,4 @@
+import { PoolProp, noEffectNotices, type NoEffect } from '@daos/common';
 import {
   ContextError,
   Fault,
@@ -18,7 +19,7 @@ import type { PoolCreateResp, PoolProperty } from '@daos/proto/mgmt/pool';
 import { failAs, withControl } from '../session.js';
 import type { PoolSize } from './group.js';
 import { currentOwner, principal } from './owner.js';
-import { labelProperty, propertyName } from './property_values.js';
+import { labelProperty, propertyName, propertyNotices } from './property_values.js';
 import { percentText } from './ratio.js';
 
 const TIER_RATIO_DEFAULT = [0.06, 0.94];
@@ -27,6 +28,15 @@ const FAULT_NVME_TOO_SMALL = 605;
 /** A first tier below this share of the pool leaves too little room for metadata. */
 const SCM_SHARE_MIN = 0.01;
 const BAD_COMBINATION = 'unsupported option combination, use (--scm-size and --nvme-size) or (--meta-size and --data-size) or (--size)';
+
+const SVC_RF_WITH_NSVC: NoEffect<[CreateOptions]> = {
+  reason: '--nsvc decides the number of service replicas',
+  when: ({ nsvc = 0, properties = [] }) => nsvc > 0 && properties.flat().some(({ number }) => number === PoolProp.SVC_REDUN_FAC),
+};
+const RATIO_WITHOUT_DATA_TIER: NoEffect<[CreateOptions, PoolCreateResp]> = {
+  reason: 'the ranks have no data tier',
+  when: ({ tierRatio = [] }, { tierBytes }) => (tierRatio[1] ?? 0) > 0 && (tierBytes[1] ?? 0n) === 0n,
+};
 
 interface CreateOptions {
   readonly size?: PoolSize;
@@ -88,6 +98,12 @@ export async function run(context: VerbContext): Promise<VerbResult> {
     if (error instanceof ContextError) throw error;
     return failAs('pool create failed')(error);
   });
+  const notices = [
+    ...propertyNotices(properties),
+    ...noEffectNotices('property svc_rf', SVC_RF_WITH_NSVC, options),
+    ...noEffectNotices('--tier-ratio', RATIO_WITHOUT_DATA_TIER, options, created),
+  ];
+  for (const notice of notices) context.io.notice(notice);
   warnSmallScm(context, created);
   context.io.print(createdText(created));
   return { json: createdJson(created) };

@@ -2,7 +2,7 @@ import { formatTable, parseKeys, poolGetProp, poolSetProp } from '@daos/control'
 import type { VerbContext, VerbResult } from '@daos/control/cli';
 
 import { failAs, poolArgument, unwrapSetup, withControl } from '../session.js';
-import { gettableNumbers, parseSettableProperties, showProperties } from './property_values.js';
+import { gettableNumbers, parseSettableProperties, propertyNotices, showProperties } from './property_values.js';
 
 /** `dmg pool get-prop`. */
 export async function runGet(context: VerbContext): Promise<VerbResult> {
@@ -25,6 +25,7 @@ export async function runSet(context: VerbContext): Promise<VerbResult> {
   await withControl(context, (client) => poolSetProp(client, id, properties)).catch(
     failAs(context.json ? 'pool set-prop failed' : 'pool set-prop failed: pool set-prop failed'),
   );
+  for (const notice of propertyNotices(properties)) context.io.notice(notice);
   context.io.print('pool set-prop succeeded\n');
   return undefined;
 }

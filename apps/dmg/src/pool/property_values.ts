@@ -74,6 +74,13 @@ function toWire(value: PropertyValue): WireValue {
   return { $case: 'strval', value: typeof value === 'string' ? value : value.join(',') };
 }
 
+/** A notice for each of the properties that has no effect. */
+export function propertyNotices(properties: readonly PoolProperty[]): string[] {
+  return POOL_PROPERTIES.notices(
+    properties.flatMap(({ number, value }) => (value && value.$case !== 'byteval' ? [{ number, value: value.value }] : [])),
+  );
+}
+
 export function propertyName({ number }: PoolProperty): string {
   return POOL_PROPERTIES.findNumber(number)?.name ?? String(number);
 }
