@@ -1,7 +1,10 @@
+import { inspect } from 'node:util';
+
 import type { Container, Daos, Pool } from '@daos/client';
 import { ContextError, isLabelOrUuid } from '@daos/control';
 import type { VerbContext } from '@daos/control/cli';
 import { DaosError, isDaosError } from '@daos/common';
+import { configureLogging, getLogger } from '@daos/gurt';
 
 import { requireWritable, resolvePlace, type PathUse, type Place } from './place.js';
 
@@ -9,6 +12,8 @@ import { requireWritable, resolvePlace, type PathUse, type Place } from './place
 export const CONNECT_TIMEOUT_MS = 20_000;
 /** What the library may take to report its own timeout. */
 const CONNECT_GRACE_MS = 1_000;
+
+const log = getLogger('client');
 
 /** Opens the way into a system; tests put a fake here. */
 export type DaosOpener = (system: string | undefined) => Promise<Daos>;
@@ -25,12 +30,17 @@ export function useDaos(replacement: DaosOpener): void {
 
 /** Runs `work` with a client; closes it afterwards. */
 export async function withDaos<T>(context: VerbContext, work: (daos: Daos) => Promise<T>): Promise<T> {
-  const { sysName } = context.options;
+  const { sysName, debug } = context.options;
+  if (debug === true && !process.env['D_LOG_MASK']) configureLogging({ mask: 'DEBUG' });
   const daos = await opener(typeof sysName === 'string' ? sysName : undefined).catch((error: unknown) => {
     throw new ContextError('failed to initialize DAOS API', asInitFailure(error));
   });
   try {
+    log.debug(`attached to system ${daos.system}`);
     return await work(daos);
+  } catch (error) {
+    log.debug(inspect(error));
+    throw error;
   } finally {
     await closeQuietly(daos);
   }

@@ -12,6 +12,7 @@ import { failAs, withPool } from '../session.js';
 import { asPrincipal, readEntries } from './acl_entries.js';
 import { containerJson, readContainer } from './container_info.js';
 import type { ContainerType } from './flags.js';
+import { propertyNotices } from './property_names.js';
 
 interface CreateOptions {
   readonly type?: ContainerType;
@@ -41,6 +42,7 @@ export async function run(context: VerbContext): Promise<VerbResult> {
   return withPool(context, poolId, { mode: 'rw', naming: 'none' }, async (pool) => {
     const uuid = await createAt(pool, label, options, access);
     if (attrs) await setAttributes(context, pool, uuid, label, attrs);
+    for (const notice of propertyNotices(options.properties ?? {})) context.io.notice(notice);
     const type = options.type ?? 'unknown';
     const rows: EntityAttribute[] = [['Container UUID', uuid]];
     if (label !== undefined) rows.push(['Container Label', label]);

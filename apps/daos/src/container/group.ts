@@ -10,6 +10,19 @@ const EPOCH: CliOption = { flags: '-e, --epc <epoch>', description: 'epoch of a 
 const SNAPSHOT: CliOption = { flags: '-s, --snap <name>', description: 'snapshot name (not supported)' };
 const ACL_FILE: CliOption = { flags: '-f, --acl-file <file>', description: 'file with ACL entries' };
 
+const POSIX_OPTIONS: readonly CliOption[] = [
+  { flags: '-z, --chunk-size <size>', description: 'chunk size of files', parse: chunkSize, typeName: 'main.ChunkSizeFlag' },
+  { flags: '-o, --oclass <class>', description: 'object class', parse: objectClass, typeName: 'main.ObjClassFlag' },
+  { flags: '-d, --dir-oclass <class>', description: 'object class of folders', parse: objectClass, typeName: 'main.ObjClassFlag' },
+  { flags: '-f, --file-oclass <class>', description: 'object class of files', parse: objectClass, typeName: 'main.ObjClassFlag' },
+  { flags: '-H, --hints <hints>', description: 'placement hints, such as dir:single,file:max' },
+  { flags: '-M, --mode <mode>', description: 'relaxed or balanced', parse: consistencyMode, typeName: 'main.ConsModeFlag' },
+];
+const UNLESS_POSIX: NonNullable<CliOption['noEffect']> = {
+  reason: 'it applies to containers of --type POSIX only',
+  when: ({ type }) => type !== 'POSIX',
+};
+
 const CREATE: CliVerb = {
   name: 'create',
   description: 'create a container',
@@ -21,18 +34,13 @@ const CREATE: CliVerb = {
       typeName: 'main.ContTypeFlag',
     },
     PATH_OPTION,
-    { flags: '-z, --chunk-size <size>', description: 'chunk size of files', parse: chunkSize, typeName: 'main.ChunkSizeFlag' },
-    { flags: '-o, --oclass <class>', description: 'object class', parse: objectClass, typeName: 'main.ObjClassFlag' },
-    { flags: '-d, --dir-oclass <class>', description: 'object class of folders', parse: objectClass, typeName: 'main.ObjClassFlag' },
-    { flags: '-f, --file-oclass <class>', description: 'object class of files', parse: objectClass, typeName: 'main.ObjClassFlag' },
-    { flags: '-H, --hints <hints>', description: 'placement hints, such as dir:single,file:max' },
+    ...POSIX_OPTIONS.map((option) => ({ ...option, noEffect: UNLESS_POSIX })),
     {
       flags: '--properties <list>',
       description: 'properties, key:val[,key:val...]',
       parse: createProperties,
       typeName: 'main.CreatePropertiesFlag',
     },
-    { flags: '-M, --mode <mode>', description: 'relaxed or balanced', parse: consistencyMode, typeName: 'main.ConsModeFlag' },
     { flags: '-A, --acl-file <file>', description: 'file with the access control list' },
     { flags: '-g, --group <group>', description: 'owner group' },
     { flags: '-a, --attrs <list>', description: 'user attributes, key:val[,key:val...]' },
@@ -87,9 +95,12 @@ export const CONTAINER_GROUP: CliGroup = {
       description: 'destroy a snapshot',
       options: [
         PATH_OPTION,
-        EPOCH,
+        { ...EPOCH, noEffect: { reason: '--epcrange selects the snapshots', when: ({ epcrange }) => epcrange !== undefined } },
         { flags: '-r, --epcrange <range>', description: 'epochs A-B', parse: epochRange, typeName: 'main.EpochRangeFlag' },
-        SNAPSHOT,
+        {
+          ...SNAPSHOT,
+          noEffect: { reason: 'the epoch selects the snapshot', when: ({ epc, epcrange }) => (epc ?? epcrange) !== undefined },
+        },
       ],
       args: CONTAINER_ARGUMENTS,
       run: async (context) => (await import('./snapshots.js')).runDestroy(context),

@@ -1,15 +1,15 @@
 import type { Container, PropValue } from '@daos/client';
-import { CONTAINER_PROPERTIES, DaosError, type Property } from '@daos/common';
+import { CONTAINER_PROPERTIES, DaosError, noEffectNotices, type Property } from '@daos/common';
 import { ContextError, formatTable, parseKeys } from '@daos/control';
 import { UsageError, type VerbContext, type VerbResult } from '@daos/control/cli';
 
-import { containerTarget, failAs, withContainer } from '../session.js';
-import { SHOWN_PROPERTIES, parsePropertyList } from './property_names.js';
+import { containerTarget, failAs, withContainer, type ContainerTarget } from '../session.js';
+import { SHOWN_PROPERTIES, parsePropertyList, propertyNotices } from './property_names.js';
 
 /** `daos container get-prop`. */
 export async function runGet(context: VerbContext): Promise<VerbResult> {
   const target = containerTarget(context);
-  const list = target.rest[0] ?? context.options.properties;
+  const list = propertyList(context, target);
   const wanted = typeof list === 'string' ? parseKeys(list) : SHOWN_PROPERTIES.map((property) => property.name);
   const print = async (container: Container): Promise<VerbResult> => {
     const shown = wanted.map((name) => knownProperty(name, target.name));
@@ -33,7 +33,7 @@ export async function runGet(context: VerbContext): Promise<VerbResult> {
 /** `daos container set-prop`. */
 export async function runSet(context: VerbContext): Promise<VerbResult> {
   const target = containerTarget(context);
-  const list = target.rest[0] ?? context.options.properties;
+  const list = propertyList(context, target);
   if (typeof list !== 'string') throw new UsageError('property name and value are required');
   const props = parsePropertyList(list, 'set');
   const set = (container: Container): Promise<void> =>
@@ -45,8 +45,19 @@ export async function runSet(context: VerbContext): Promise<VerbResult> {
     });
   // `status:healthy` is for those that nobody can open otherwise
   await withContainer(context, target, 'rw', set, { force: true });
+  for (const notice of propertyNotices(props)) context.io.notice(notice);
   context.io.print('Properties were successfully set\n');
   return undefined;
+}
+
+/** The argument, else the deprecated flag. */
+function propertyList({ options, io }: VerbContext, { rest: [argument] }: ContainerTarget): unknown {
+  const superseded = {
+    reason: 'the list in the arguments is used',
+    when: () => argument !== undefined && options.properties !== undefined,
+  };
+  for (const notice of noEffectNotices('--properties', superseded)) io.notice(notice);
+  return argument ?? options.properties;
 }
 
 function knownProperty(name: string, container: string): Property {

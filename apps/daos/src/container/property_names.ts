@@ -20,6 +20,11 @@ export function parsePropertyList(text: string, when: 'create' | 'set'): Record<
   return found;
 }
 
+/** A notice for each property of a parsed list that has no effect. */
+export function propertyNotices(props: Readonly<Record<string, string>>): string[] {
+  return CONTAINER_PROPERTIES.notices(Object.entries(props).map(([name, text]) => CONTAINER_PROPERTIES.parse(name, text, 'create')));
+}
+
 function checkValue(property: Property, text: string): void {
   try {
     property.parse(text);
