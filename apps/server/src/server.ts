@@ -40,6 +40,7 @@ import { ControlPort } from './grpc/control_port.js';
 import { storageReports } from './events/storage_reports.js';
 import { LocalCallers } from './grpc/local_caller.js';
 import { ServerHosts } from './grpc/server_hosts.js';
+import { setCoreDumpFilter } from './harness/core_dump.js';
 import { loadServerCredentials } from './grpc/server_credentials.js';
 import { ctlHandlers, mgmtHandlers, raftHandlers } from './grpc/services.js';
 import { parseVersion } from './grpc/version_check.js';
@@ -171,6 +172,7 @@ export class DaosServer {
   private async run(socketPath: string): Promise<void> {
     const { config, log } = this;
     for (const notice of config.notices) log.notice(notice);
+    setCoreDumpFilter(config.coreDumpFilter, log);
     const grpc = await loadGrpc();
     const credentials = loadServerCredentials(grpc, config.transport);
     const self = parseVersion(DAOS_VERSION);
@@ -260,7 +262,7 @@ export class DaosServer {
   private writeActiveConfig(): void {
     const path = join(this.config.socketDir, '.daos_server.active.yml');
     try {
-      const { notices: _notices, ...active } = this.config;
+      const { notices: _notices, noEffectNotices: _noEffect, ...active } = this.config;
       const text = JSON.stringify(active, (_, value: unknown) => (typeof value === 'bigint' ? Number(value) : value), 2);
       writeFileSync(path, `# Configuration in use, completed.\n${text}\n`, { mode: 0o644 });
     } catch (error) {

@@ -19,6 +19,7 @@ export async function runStart(context: VerbContext): Promise<VerbResult> {
   const config = loadServerConfig(findConfig(text(options['config'])), overrides(options));
   context.io.print(`DAOS Server config loaded from ${config.path}\n`);
   const log = await openLog(config, options, context);
+  for (const notice of config.noEffectNotices) log.announce(notice, (text) => context.io.notice(text));
   let server: DaosServer | undefined;
   try {
     server = await DaosServer.start(config, log, { autoFormat: options['autoFormat'] === true });

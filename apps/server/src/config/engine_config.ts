@@ -66,14 +66,15 @@ export function completeEngine(file: ServerFile, section: EngineSection, index: 
     throw bad(`fabric_iface_port ${fabricPort} leaves no ports for ${section.targets} targets`);
   }
   if (section.nr_xs_helpers < 0) throw bad('helper stream count must not be negative');
-  if (section.first_core < 0) throw bad('first_core must not be negative');
+  const firstCore = section.first_core ?? 0;
+  if (firstCore < 0) throw bad('first_core must not be negative');
   checkLogMask(section.log_mask, bad);
   const tiers = completeTiers(section.storage, bad);
   return {
     index,
     targets: section.targets,
     helpers: section.nr_xs_helpers,
-    firstCore: section.first_core,
+    firstCore,
     pinnedNumaNode: section.pinned_numa_node,
     provider,
     fabricInterface,

@@ -3,7 +3,7 @@ import { z } from 'zod';
 
 import { isSubnet } from '../grpc/server_hosts.js';
 
-/** The shape of `daos_server.yml`. Strict: an unknown key anywhere is an error that names file, line and key. */
+/** The shape of `daos_server.yml`. Strict: an unknown key anywhere is an error that names file, line and key. See also `SERVER_NO_EFFECT`. */
 
 const port = z.int();
 const whole = z.int();
@@ -46,7 +46,6 @@ const storageTier = z.strictObject({
   bdev_list: z.array(z.string()).optional(),
   /** GiB per entry of `bdev_list`. */
   bdev_size: z.number().nonnegative().optional(),
-  /** DAOS knows the key, and makes no use of it either. */
   bdev_number: whole.optional(),
   bdev_busid_range: z.string().optional(),
   bdev_roles: z.array(z.enum(['data', 'meta', 'wal'])).optional(),
@@ -67,7 +66,7 @@ const engine = z.strictObject({
   ...engineFabric,
   targets: whole.default(0),
   nr_xs_helpers: whole.default(0),
-  first_core: whole.default(0),
+  first_core: whole.optional(),
   pinned_numa_node: whole.optional(),
   log_file: z.string().default(''),
   log_mask: z.string().default(''),
@@ -112,7 +111,7 @@ export const serverSchema = z.strictObject({
     .default('INFO'),
   control_log_file: z.string().default(''),
   control_log_json: z.boolean().default(false),
-  helper_log_file: z.string().default(''),
+  helper_log_file: z.string().optional(),
   firmware_helper_log_file: z.string().optional(),
   telemetry_port: port.default(0),
   client_env_vars: z.array(keyValue).default([]),
@@ -127,18 +126,18 @@ export const serverSchema = z.strictObject({
   disable_engine_auto_restart: z.boolean().default(false),
   engine_auto_restart_min_delay: whole.min(0).default(0),
   support_config: z.strictObject({ file_transfer_exec: z.string().optional() }).optional(),
-  system_ram_reserved: whole.default(64),
-  nr_hugepages: whole.default(0),
-  disable_hugepages: z.boolean().default(false),
-  allow_numa_imbalance: z.boolean().default(false),
-  allow_thp: z.boolean().default(false),
-  disable_vfio: z.boolean().default(false),
+  system_ram_reserved: whole.optional(),
+  nr_hugepages: whole.optional(),
+  disable_hugepages: z.boolean().optional(),
+  allow_numa_imbalance: z.boolean().optional(),
+  allow_thp: z.boolean().optional(),
+  disable_vfio: z.boolean().optional(),
   disable_vmd: z.boolean().optional(),
   disable_hotplug: z.boolean().optional(),
   enable_hotplug: z.boolean().optional(),
   bdev_exclude: z.array(z.string()).default([]),
-  hyperthreads: z.boolean().default(false),
-  kernel_config_path: z.string().default(''),
+  hyperthreads: z.boolean().optional(),
+  kernel_config_path: z.string().optional(),
 });
 
 export type ServerFile = z.infer<typeof serverSchema>;

@@ -2,7 +2,7 @@ import { isIPv4 } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { dirname, resolve } from 'node:path';
 
-import { HostList, loadConfig } from '@daos/control';
+import { HostList, configNotices, loadConfig } from '@daos/control';
 import { errorMessage } from '@daos/gurt';
 
 import {
@@ -24,6 +24,7 @@ import {
 import { checkEnginesTogether } from './cross_engine.js';
 import { completeEngine, type EngineConfig } from './engine_config.js';
 import { FaultDomain } from './fault_domain.js';
+import { SERVER_NO_EFFECT } from './no_effect.js';
 import { isForMetadataOnSsd, refuseUnsupported } from './unsupported.js';
 import { serverSchema, type ControlLogMask, type ServerFile, type TransportSection } from './schema.js';
 
@@ -63,11 +64,14 @@ export interface ServerConfig {
   readonly logJson: boolean;
   readonly faultDomain: FaultDomain;
   readonly clientEnv: readonly string[];
+  readonly coreDumpFilter: number;
   readonly autoRestart: boolean;
   readonly autoRestartMinDelayMs: number;
   readonly engines: readonly EngineConfig[];
   /** Told to the administrator at start. */
   readonly notices: readonly string[];
+  /** One for each key of the file that has no effect. */
+  readonly noEffectNotices: readonly string[];
 }
 
 /** Reads, completes and validates `daos_server.yml`. Throws `ConfigError` (file, line, key) or a fault. */
@@ -101,7 +105,7 @@ export function completeConfig(path: string, file: ServerFile): ServerConfig {
   if (file.control_metadata?.device && !file.control_metadata.path) throw faultMetadataNoPath();
   // Before the checks of single tiers: their advice would lead on to the next thing that is not supported.
   if (isForMetadataOnSsd(file)) refuseUnsupported(file);
-  if (file.system_ram_reserved <= 0) throw faultReserveZero();
+  if (file.system_ram_reserved !== undefined && file.system_ram_reserved <= 0) throw faultReserveZero();
   if (file.enable_hotplug !== undefined && file.disable_hotplug !== undefined) throw faultHotplugBoth();
   if (file.engines.length === 0) throw faultInsufficient('no engines configured');
   if (file.transport_config.secure_fabric && file.transport_config.allow_insecure) {
@@ -131,16 +135,18 @@ export function completeConfig(path: string, file: ServerFile): ServerConfig {
     socketDir: file.socket_dir,
     telemetryPort: file.telemetry_port,
     logFile: file.control_log_file,
-    helperLogFile: file.helper_log_file,
+    helperLogFile: file.helper_log_file ?? '',
     fileTransferExec: file.support_config?.file_transfer_exec ?? '',
     logMask: file.control_log_mask,
     logJson: file.control_log_json,
     faultDomain: faultDomain(file),
     clientEnv: file.client_env_vars,
+    coreDumpFilter: file.core_dump_filter,
     autoRestart: !file.disable_engine_auto_restart,
     autoRestartMinDelayMs: (file.engine_auto_restart_min_delay || RESTART_DELAY_SECONDS_DEFAULT) * 1000,
     engines,
     notices,
+    noEffectNotices: configNotices(path, file, SERVER_NO_EFFECT),
   };
 }
 
@@ -183,9 +189,9 @@ function checkReplicaCount(replicas: readonly string[], notices: string[]): void
   notices.push('Configuration includes only one MS replica. This provides no redundancy in the event of a MS replica failure.');
 }
 
-function checkHugepages(file: ServerFile): void {
-  if (file.nr_hugepages < 0 || file.nr_hugepages > 0x7fffffff) throw faultHugepagesRange(file.nr_hugepages);
-  if (file.disable_hugepages && file.nr_hugepages > 0) throw faultHugepagesDisabledCount();
+function checkHugepages({ nr_hugepages: count = 0, disable_hugepages: isDisabled }: ServerFile): void {
+  if (count < 0 || count > 0x7fffffff) throw faultHugepagesRange(count);
+  if (isDisabled && count > 0) throw faultHugepagesDisabledCount();
 }
 
 function faultDomain(file: ServerFile): FaultDomain {

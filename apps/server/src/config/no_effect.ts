@@ -1,0 +1,58 @@
+import type { NoEffectKeys } from '@daos/control';
+
+const HUGE_PAGES = { reason: 'engines do not use huge pages' };
+const SPDK = { reason: 'engines store data in files and do not use SPDK' };
+const AFFINITY = { reason: 'threads are not bound to cores or NUMA nodes; start daos_server under taskset or numactl instead' };
+const HELPER = { reason: 'there is no privileged helper process' };
+
+/** Variables that the client library takes from the system; it reads all others from its own environment only. */
+const CLIENT_VARIABLE = /^(CRT_TIMEOUT|CRT_CREDIT_EP_CTX|D_QUOTA_(RPCS|BULKS)|D_TLS_\w+|D_CLIENT_METRICS_\w+|DAOS_JOBID(_ENV)?)=/;
+
+/** Keys that stand in an engine's section, or at the top for all engines. */
+const FABRIC: NoEffectKeys = {
+  provider: { reason: 'ofi+tcp is used instead of ofi+sockets', when: (name) => String(name).startsWith('ofi+sockets') },
+  disable_srx: { reason: 'the fabric is plain TCP, without shared receive contexts' },
+  fabric_auth_key: { reason: 'the fabric is plain TCP; transport_config.secure_fabric authenticates its connections' },
+  secondary_provider_endpoints: { reason: 'there are no secondary providers' },
+  bypass_health_chk: { reason: 'engines do not poll the health of devices' },
+};
+
+/** Keys of `daos_server.yml` that are accepted so that files written for DAOS load, and change nothing. */
+export const SERVER_NO_EFFECT: NoEffectKeys = {
+  ...FABRIC,
+  ...Object.fromEntries(Object.entries(FABRIC).map(([key, declared]) => [`engines[].${key}`, declared])),
+  'client_env_vars[]': {
+    reason:
+      'clients take only CRT_TIMEOUT, CRT_CREDIT_EP_CTX, D_QUOTA_*, D_TLS_*, D_CLIENT_METRICS_* and DAOS_JOBID* from the servers; ' +
+      "set this variable in the clients' environment",
+    when: (pair) => !CLIENT_VARIABLE.test(String(pair)),
+  },
+  helper_log_file: HELPER,
+  firmware_helper_log_file: HELPER,
+  'control_metadata.allow_spdk_conf_override': SPDK,
+  system_ram_reserved: { reason: 'a RAM disk has scm_size, or half of the memory without it' },
+  nr_hugepages: HUGE_PAGES,
+  disable_hugepages: HUGE_PAGES,
+  allow_thp: { reason: 'daos_server does not check for transparent huge pages' },
+  kernel_config_path: { reason: 'daos_server does not read the configuration of the kernel' },
+  allow_numa_imbalance: AFFINITY,
+  hyperthreads: AFFINITY,
+  disable_vfio: SPDK,
+  disable_vmd: SPDK,
+  disable_hotplug: SPDK,
+  enable_hotplug: SPDK,
+  bdev_exclude: SPDK,
+  'engines[].first_core': AFFINITY,
+  'engines[].pinned_numa_node': AFFINITY,
+  'engines[].acceleration': SPDK,
+  'engines[].spdk_rpc_server': SPDK,
+  'engines[].spdk_iobuf': SPDK,
+  'engines[].bdev_auto_faulty': {
+    reason: 'it applies to the data tier, and this engine has none',
+    when: (_, engine) => (engine['storage'] as readonly unknown[]).length < 2,
+  },
+  'engines[].storage[].scm_list': { reason: 'engines do not use persistent memory devices' },
+  'engines[].storage[].scm_hugepages_disabled': HUGE_PAGES,
+  'engines[].storage[].bdev_number': { reason: 'a tier has the devices of its bdev_list' },
+  'engines[].storage[].bdev_busid_range': SPDK,
+};
