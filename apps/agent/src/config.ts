@@ -1,7 +1,15 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { CONTROL_PORT_DEFAULT, SYSTEM_NAME_DEFAULT, loadConfig, localConfigPaths, type TransportConfig } from '@daos/control';
+import {
+  CLIENT_TRANSPORT_NO_EFFECT,
+  CONTROL_PORT_DEFAULT,
+  SYSTEM_NAME_DEFAULT,
+  loadConfig,
+  localConfigPaths,
+  type NoEffectKeys,
+  type TransportConfig,
+} from '@daos/control';
 import { errorMessage } from '@daos/gurt';
 
 const FILE_NAME = 'daos_agent.yml';
@@ -52,6 +60,16 @@ export interface FabricDeviceConfig {
   readonly iface: string;
   readonly domain: string;
 }
+
+const ROUTED = { reason: 'clients connect through the interface that the routing table selects; it changes only what net-scan lists' };
+
+/** Keys of `daos_agent.yml` that are accepted so that files written for DAOS load, and change nothing for clients. */
+export const AGENT_NO_EFFECT: NoEffectKeys = {
+  ...CLIENT_TRANSPORT_NO_EFFECT,
+  include_fabric_ifaces: ROUTED,
+  exclude_fabric_ifaces: ROUTED,
+  fabric_ifaces: ROUTED,
+};
 
 export function defaultAgentConfig(): AgentConfig {
   return {

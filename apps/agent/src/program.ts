@@ -1,7 +1,7 @@
-import type { CliOption, CliProgram, CliVerb } from '@daos/control/cli';
+import { ALLOW_PROXY_OPTION, type CliOption, type CliProgram, type CliVerb } from '@daos/control/cli';
 
 const GLOBALS: readonly CliOption[] = [
-  { flags: '--allow-proxy', description: 'keep proxy environment variables' },
+  ALLOW_PROXY_OPTION,
   { flags: '-d, --debug', description: 'enable debug logging' },
   { flags: '-j, --json', description: 'print JSON' },
   { flags: '-J, --json-logging', description: 'log in JSON' },

@@ -1,8 +1,9 @@
-import { DAOS_VERSION, describeError, isFault } from '@daos/control';
+import { DAOS_VERSION, configNotices, describeError, isFault } from '@daos/control';
 import type { VerbContext, VerbResult } from '@daos/control/cli';
 import { steadyOutput } from '@daos/gurt';
 
 import { Agent } from '../agent.js';
+import { AGENT_NO_EFFECT } from '../config.js';
 import { connectControl, loadSession, openLog } from '../session.js';
 
 /** `daos_agent start`: serves until SIGINT or SIGTERM. */
@@ -11,6 +12,7 @@ export async function start(context: VerbContext): Promise<VerbResult> {
   const { config, path } = await loadSession(context);
   const log = await openLog(context, config);
   if (path !== undefined) log.info(`loaded agent config from path: ${path}`);
+  for (const notice of configNotices(path ?? '', config, AGENT_NO_EFFECT)) log.announce(notice, (text) => context.io.notice(text));
   const control = connectControl(config);
   let agent: Agent;
   try {
