@@ -142,12 +142,8 @@ export class FakeContainer implements Container {
     for (const [name, value] of Object.entries(props)) this.props.set(name, value);
     return Promise.resolve();
   }
-  close(): Promise<void> {
-    return Promise.resolve();
-  }
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
-  }
+  async close(): Promise<void> {}
+  async [Symbol.asyncDispose](): Promise<void> {}
 
   readonly namesOid = { hi: 0n, lo: 0n };
   kv = refuse;

@@ -199,6 +199,15 @@ describe('a container in the shape of fs.promises', () => {
     expect([web.fd, stream.fd, output.bytesWritten, await fs.readFile('/f', 'utf8')]).toEqual([-1, -1, 2, 'content!?']);
   });
 
+  it.each([true, false])('writes what a stream has buffered before its handle closes (autoClose: %s)', async (autoClose) => {
+    const file = await fs.open('/f', 'w');
+    await pipeline([''], file.createWriteStream({ autoClose: false }));
+    const [output, input] = [file.createWriteStream({ autoClose }), file.createReadStream({ autoClose })];
+    for (const word of ['one ', 'two ', 'three']) output.write(word);
+    await file.close();
+    expect([await fs.readFile('/f', 'utf8'), file.fd, input.destroyed]).toEqual(['one two three', -1, true]);
+  });
+
   it('fits where the types of Node are wanted', async () => {
     const store = async (to: Pick<typeof NodeFsPromises, 'writeFile' | 'mkdir' | 'readdir' | 'stat'>): Promise<string[]> => {
       await to.mkdir('/d');

@@ -1,5 +1,5 @@
 import { EventEmitter } from 'node:events';
-import type { BigIntStats, ReadStream, Stats, WriteStream } from 'node:fs';
+import { createReadStream, createWriteStream, type BigIntStats, type ReadStream, type Stats, type WriteStream } from 'node:fs';
 import type { CreateReadStreamOptions, CreateWriteStreamOptions } from 'node:fs/promises';
 import { createInterface, type Interface } from 'node:readline';
 import type { ReadableStream } from 'node:stream/web';
@@ -9,7 +9,7 @@ import { fixedEdit, ownerEdit, timesEdit } from './attributes.js';
 import type { Descriptor } from './descriptor.js';
 import { codedError, systemCall } from './errors.js';
 import { FsStats } from './stats.js';
-import { readStream, webStream, writeStream } from './streams.js';
+import { HandleStreams, webStream } from './streams.js';
 import { buffersArgument, positionOf, readArguments, writeArguments } from './transfer_arguments.js';
 import { checkReadOptions, contentArgument, readDescriptor, writeDescriptor } from './whole_file.js';
 
@@ -34,7 +34,9 @@ const NO_KERNEL_FD = INT32_MAX;
 export class FsFileHandle extends EventEmitter {
   readonly #file: Descriptor;
   readonly #pending = new Set<Promise<unknown>>();
+  readonly #streams = new HandleStreams(this);
   #closing: Promise<void> | undefined;
+  #isClosed = false;
   #hasWebStream = false;
 
   constructor(file: Descriptor) {
@@ -44,7 +46,7 @@ export class FsFileHandle extends EventEmitter {
 
   /** -1 once it is closed. */
   get fd(): number {
-    return this.#closing ? -1 : NO_KERNEL_FD;
+    return this.#isClosed ? -1 : NO_KERNEL_FD;
   }
 
   read(
@@ -145,10 +147,17 @@ export class FsFileHandle extends EventEmitter {
     return this.#call('fdatasync', () => this.#idle());
   }
 
-  /** Waits for the calls in progress. */
+  /** Ends its streams, and waits for them and for the calls in progress. */
   close(): Promise<void> {
     if (this.#closing) return this.#closing;
-    this.#closing = this.#idle().then(() => systemCall({ syscall: 'close' }, () => this.#file.close()));
+    this.#isClosed = this.#streams.isEmpty;
+    // Deferred, because a stream that ends calls this method again.
+    this.#closing = Promise.resolve().then(async () => {
+      await this.#streams.close();
+      this.#isClosed = true;
+      await this.#idle();
+      await systemCall({ syscall: 'close' }, () => this.#file.close());
+    });
     this.emit('close');
     return this.#closing;
   }
@@ -158,11 +167,11 @@ export class FsFileHandle extends EventEmitter {
   }
 
   createReadStream(options?: CreateReadStreamOptions): ReadStream {
-    return readStream(this, { ...options });
+    return this.#streams.create<ReadStream>(createReadStream, { ...options });
   }
 
   createWriteStream(options?: CreateWriteStreamOptions): WriteStream {
-    return writeStream(this, { ...options });
+    return this.#streams.create<WriteStream>(createWriteStream, { ...options });
   }
 
   readLines(options?: CreateReadStreamOptions): Interface {
@@ -187,7 +196,7 @@ export class FsFileHandle extends EventEmitter {
   }
 
   async #call<T>(syscall: string, run: (file: Descriptor) => Promise<T>): Promise<T> {
-    if (this.#closing) throw Object.assign(codedError('EBADF', 'file closed'), { syscall });
+    if (this.#isClosed) throw Object.assign(codedError('EBADF', 'file closed'), { syscall });
     const result = run(this.#file);
     this.#pending.add(result);
     try {

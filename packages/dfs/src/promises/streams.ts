@@ -1,5 +1,5 @@
-import type { EventEmitter } from 'node:events';
-import { createReadStream, createWriteStream, type ReadStream, type WriteStream } from 'node:fs';
+import { errorMonitor, type EventEmitter } from 'node:events';
+import type { ReadStream, WriteStream } from 'node:fs';
 import { ReadableStream } from 'node:stream/web';
 
 import type { Options } from './arguments.js';
@@ -10,12 +10,44 @@ const CHUNK_BYTES = 1_048_576;
 
 type Callback = (error: unknown, count?: number, buffer?: unknown) => void;
 
-export function readStream(handle: FsFileHandle, options: Options | undefined): ReadStream {
-  return closingWith(handle, createReadStream('', streamOptions(handle, options)));
-}
+/** The streams of one file handle. They are Node's own classes, which do their I/O through the `fs` option. */
+export class HandleStreams {
+  /** The streams that still use the handle, each with the promise of its release. */
+  private readonly open = new Map<ReadStream | WriteStream, Promise<void>>();
 
-export function writeStream(handle: FsFileHandle, options: Options | undefined): WriteStream {
-  return closingWith(handle, createWriteStream('', streamOptions(handle, options)));
+  constructor(private readonly handle: FsFileHandle) {}
+
+  get isEmpty(): boolean {
+    return this.open.size === 0;
+  }
+
+  create<Stream extends ReadStream | WriteStream>(make: (path: string, options: object) => Stream, options: Options): Stream {
+    const { handle } = this;
+    let release = (): void => undefined;
+    const close = (_fd: number, done: Callback): void => {
+      this.open.delete(stream);
+      release();
+      handle.close().then(() => done(null), done);
+    };
+    const fs = { ...transfersOf(handle), close };
+    const stream = make('', { ...options, highWaterMark: options.highWaterMark ?? CHUNK_BYTES, fd: handle.fd, fs });
+    this.open.set(stream, new Promise((resolve) => (release = resolve)));
+    return stream;
+  }
+
+  /** Ends all streams. A write stream first writes what it has buffered. */
+  async close(): Promise<void> {
+    const open = [...this.open];
+    for (const [stream] of open) {
+      // Without `autoClose`, a stream that has finished or failed does not release the handle by itself.
+      if (stream.errored || ('writableFinished' in stream && stream.writableFinished)) stream.destroy();
+      else {
+        (stream as EventEmitter).once(errorMonitor, () => stream.destroy());
+        stream.close();
+      }
+    }
+    await Promise.all(open.map(([, released]) => released));
+  }
 }
 
 export function webStream(handle: FsFileHandle, autoClose: boolean): ReadableStream<Uint8Array> {
@@ -36,10 +68,8 @@ export function webStream(handle: FsFileHandle, autoClose: boolean): ReadableStr
   });
 }
 
-/** Node's own stream classes do their I/O through the `fs` option, so all their options and events work unchanged. */
-function streamOptions(handle: FsFileHandle, options: Options | undefined): object {
-  const settle = (call: Promise<unknown>, done: Callback): void => void call.then(() => done(null), done);
-  const fs = {
+function transfersOf(handle: FsFileHandle): object {
+  return {
     read(_fd: number, buffer: Buffer, offset: number, length: number, position: number | undefined, done: Callback): void {
       handle.read(buffer, offset, length, position).then(({ bytesRead }) => done(null, bytesRead, buffer), done);
     },
@@ -49,15 +79,8 @@ function streamOptions(handle: FsFileHandle, options: Options | undefined): obje
     writev(_fd: number, buffers: Buffer[], position: number | undefined, done: Callback): void {
       handle.writev(buffers, position).then(({ bytesWritten }) => done(null, bytesWritten, buffers), done);
     },
-    fsync: (_fd: number, done: Callback): void => settle(handle.sync(), done),
-    close: (_fd: number, done: Callback): void => settle(handle.close(), done),
+    fsync(_fd: number, done: Callback): void {
+      handle.sync().then(() => done(null), done);
+    },
   };
-  return { ...options, highWaterMark: options?.highWaterMark ?? CHUNK_BYTES, fd: handle.fd, fs };
-}
-
-function closingWith<Stream extends ReadStream | WriteStream>(handle: FsFileHandle, stream: Stream): Stream {
-  const close = (): void => stream.close();
-  handle.once('close', close);
-  (stream as EventEmitter).once('close', () => handle.off('close', close));
-  return stream;
 }

@@ -41,6 +41,14 @@ const DIFFERENCES: Readonly<Record<string, (situation: Situation) => boolean>> =
   },
   'two faulty paths: which error comes first is not specified': ({ name, path, dest }) =>
     ['rename', 'cp'].includes(name) && lookupError(path) !== undefined && (dest === '' || (lookupError(dest) ?? 'ENOENT') !== 'ENOENT'),
+  'rename of a file onto its ancestor, with a trailing slash: the error depends on the kernel': ({ name, path, dest, route }) =>
+    name === 'rename' &&
+    [path, dest].some((given) => given.endsWith('/')) &&
+    route(path)
+      .slice(0, -2)
+      .includes(route(dest).at(-1) ?? ''),
+  'lutimes of a symlink that its own path follows, which updates its access time': ({ name, path, route }) =>
+    name === 'lutimes' && route(path).some((entry, i, entries) => isSymlink(entry) && entries.indexOf(entry) < i),
   "mkdtemp with an empty prefix, which names the process's working directory": ({ name, args }) => name === 'mkdtemp' && args[0] === '',
   'a Buffer path where Node needs a string': (situation) => {
     const { name, args } = situation;
