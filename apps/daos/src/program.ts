@@ -7,7 +7,11 @@ import { POOL_GROUP } from './pool/group.js';
 
 const GLOBAL_OPTIONS: readonly CliOption[] = [
   { flags: '--debug', description: 'log debug messages and the causes of a failure, unless D_LOG_MASK is set' },
-  { flags: '--verbose', description: 'more detail, of commands that have any', noEffect: { reason: 'this command has no verbose output' } },
+  {
+    flags: '--verbose',
+    description: 'verbose output, for commands that support it',
+    noEffect: { reason: 'this command has no verbose output' },
+  },
   { flags: '-j, --json', description: 'print JSON' },
   { flags: '-G, --sys-name <name>', description: 'system name' },
 ];

@@ -136,7 +136,7 @@ export class CartContext implements RpcCaller {
   /** URI of tag 0 if this context's tag were 0: where it listens itself. Throws DER_UNINIT for a client. */
   get uri(): string {
     const { address } = this.listener;
-    if (!address) throw new DaosError('UNINIT', 'this context does not listen');
+    if (!address) throw new DaosError('UNINIT', 'this context is not listening');
     return uriOf(address);
   }
 
@@ -210,7 +210,7 @@ export class CartContext implements RpcCaller {
 
   /** Sets the deadline of calls that have none of their own; at most an hour. Throws DER_INVAL unless above 0. */
   setTimeout(timeoutMs: number): void {
-    if (!(timeoutMs > 0)) throw new DaosError('INVAL', `a timeout of ${timeoutMs} ms`);
+    if (!(timeoutMs > 0)) throw new DaosError('INVAL', `invalid timeout: ${timeoutMs} ms`);
     this.timeoutMs = Math.min(timeoutMs, TIMEOUT_MAX_MS);
   }
 
@@ -272,7 +272,7 @@ export class CartContext implements RpcCaller {
     const { resolve, reject } = settlers;
     try {
       const timeoutMs = Math.min(options?.timeoutMs ?? this.timeoutMs, TIMEOUT_MAX_MS);
-      if (Number.isNaN(timeoutMs)) throw new DaosError('INVAL', `${rpc.name}: a timeout of NaN ms`);
+      if (Number.isNaN(timeoutMs)) throw new DaosError('INVAL', `${rpc.name}: invalid timeout: NaN ms`);
       const deadlineMs = rpc.features & RpcFeature.NO_TIMEOUT ? Infinity : this.timer.now() + timeoutMs;
       const call = new Call(
         rpc as unknown as RpcDef<unknown, unknown>,
@@ -321,8 +321,8 @@ export class CartContext implements RpcCaller {
     if (!this.listens || rank === undefined) {
       this.metrics.bulkFailed.increment();
       throw this.listens
-        ? new DaosError('UNINIT', 'a bulk handle needs a rank to be found at')
-        : new DaosError('NO_PERM', 'only servers offer bulk handles');
+        ? new DaosError('UNINIT', 'cannot create a bulk handle before this context has a rank')
+        : new DaosError('NO_PERM', 'only servers can create bulk handles');
     }
     return this.bulks.create({ rank, tag: this.tag }, blocks, permission);
   }
@@ -389,9 +389,9 @@ export class CartContext implements RpcCaller {
   }
 
   private refuse(error: Error, socket: Socket): void {
-    const peer = socket.remoteAddress ?? 'a peer that is gone';
+    const peer = socket.remoteAddress ?? 'a disconnected peer';
     this.serverSide.complaints.run(`${peer} certificate`, () =>
-      log.warn(`refusing ${peer}, which has no good certificate: ${error.message}`),
+      log.warn(`refusing ${peer}, which has no valid certificate: ${error.message}`),
     );
   }
 

@@ -46,7 +46,12 @@ export class XattrStore {
     const { path } = this.place;
     const akey = this.akey('setxattr', name);
     if (value.length > XATTR_VALUE_BYTES_MAX) {
-      throw new DfsError('EINVAL', 'setxattr', path, `a value has at most ${XATTR_VALUE_BYTES_MAX} bytes, got ${value.length}`);
+      throw new DfsError(
+        'EINVAL',
+        'setxattr',
+        path,
+        `an attribute value must be at most ${XATTR_VALUE_BYTES_MAX} bytes, got ${value.length}`,
+      );
     }
     await this.change('setxattr', links, async (tx, holder) => {
       if (options.create || options.replace) {
@@ -133,7 +138,7 @@ export class XattrStore {
   private akey(syscall: string, name: string): Buffer {
     const bytes = encodeByteText(name);
     if (bytes.length === 0 || bytes.length > XATTR_NAME_BYTES_MAX) {
-      throw new DfsError('EINVAL', syscall, this.place.path, `an attribute name has 1 to ${XATTR_NAME_BYTES_MAX} bytes`);
+      throw new DfsError('EINVAL', syscall, this.place.path, `an attribute name must be 1 to ${XATTR_NAME_BYTES_MAX} bytes`);
     }
     return Buffer.concat([XATTR_PREFIX, bytes]);
   }

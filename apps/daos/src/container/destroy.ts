@@ -25,7 +25,7 @@ export async function run(context: VerbContext): Promise<VerbResult> {
 /** Checks that `--path` names a container itself. Returns the link that it is; undefined for a URI. */
 function linkToRemove({ args }: VerbContext, place: Place): string | undefined {
   const { text, container, path, host } = place;
-  if (args.some((word) => word !== undefined)) throw new UsageError('give either --path or a pool and a container, not both');
+  if (args.some((word) => word !== undefined)) throw new UsageError('specify either --path or a pool and a container, not both');
   if (path !== '/' || lastName(text) === '.') throw new Error(`${text} is in container ${container}, not a link to one`);
   requireWritable(place);
   return host?.root;

@@ -31,7 +31,7 @@ const SPACE_KEPT_MS = 2000;
 /** Asked for at each write, or by each `ls -l`; never stored. */
 const NEVER_STORED = /^(security\.|system\.posix_acl_)/;
 /** A new error each time would take longer than a small write. */
-const NOT_STORED = new ErrnoError('ENODATA', 'security labels and access lists are not stored');
+const NOT_STORED = new ErrnoError('ENODATA', 'security labels and POSIX ACLs are not stored');
 /** Room for what the mount says of itself. */
 const OWN_BYTES_MAX = 4096;
 /** Of GETATTR: the kernel wants the size, for a `read` or an `lseek`. Not set for `fstat`. */
@@ -120,7 +120,9 @@ export class AttributeRequests {
   private dropContent(node: Node): void {
     const { surroundings, writesBack } = this.mounted.source;
     if (node.cachingCount === 0 || writesBack) return;
-    surroundings.forgetContent(node.id).catch((error: unknown) => log.warn(`the kernel keeps its cache of ${node.path}: ${String(error)}`));
+    surroundings
+      .forgetContent(node.id)
+      .catch((error: unknown) => log.warn(`failed to invalidate the kernel's cache of ${node.path}: ${String(error)}`));
   }
 
   private async setByName(node: Node, change: AttributeChange, options: SetAttributesOptions): Promise<DfsStat> {

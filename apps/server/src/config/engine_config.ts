@@ -140,10 +140,10 @@ function completeData(tier: StorageTier, bad: Complain): DataTier {
     throw bad('scm_mount and scm_size belong to tier 0');
   }
   if (devices.length === 0) throw bad(`class ${storageClass} requires non-empty bdev_list`);
-  if (new Set(devices).size !== devices.length) throw bad('bdev_list names a device twice');
+  if (new Set(devices).size !== devices.length) throw bad('bdev_list contains a duplicate device');
   if (storageClass !== 'file') return { storageClass, devices, sizeBytes: 0n };
   if (!tier.bdev_size) throw bad('class file requires non-zero bdev_size');
-  if (devices.length > 1) throw bad('class file takes one entry in bdev_list: the folder of the data files');
+  if (devices.length > 1) throw bad('class file takes one entry in bdev_list: the directory for the data files');
   return {
     storageClass,
     devices: devices.map((path) => resolve(path)),

@@ -35,7 +35,7 @@ export function decodeContainerLink(value: Uint8Array, path: string): ContainerL
       'EINVAL',
       'duns_parse_attr',
       path,
-      `${LINK_XATTR} is ${JSON.stringify(text.slice(0, LINK_BYTES_MAX))}, no link to a container`,
+      `${LINK_XATTR} is ${JSON.stringify(text.slice(0, LINK_BYTES_MAX))}, which is not a container link`,
     );
   }
   return { type, pool, container };

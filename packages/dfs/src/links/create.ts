@@ -53,7 +53,7 @@ export async function dunsLinkCont(pool: Pool, container: Container, path: strin
 /** Removes a link and destroys its container with all that is in it. */
 export async function dunsDestroyPath(pool: Pool, path: string): Promise<void> {
   const { container } = dunsResolvePath(path, { noReverseLookup: true });
-  if (container === undefined) throw new DfsError('EINVAL', 'duns_destroy_path', path, 'no container is named');
+  if (container === undefined) throw new DfsError('EINVAL', 'duns_destroy_path', path, 'no container specified');
   if (!path.startsWith('daos://')) dunsRemoveLink(path);
   await dfsCall('duns_destroy_path', path, () => pool.contDestroy(container, { force: true }));
 }
@@ -71,7 +71,7 @@ export function dunsRemoveLink(path: string): void {
 
 /** Makes the folder or file for a link, and takes it back when `work` fails. */
 async function withLink<T>(syscall: string, path: string, type: string, work: () => Promise<T>): Promise<T> {
-  if (!TYPES.has(type)) throw new DfsError('EINVAL', syscall, path, `no path can lead to a container of type ${type}`);
+  if (!TYPES.has(type)) throw new DfsError('EINVAL', syscall, path, `cannot link a path to a container of type ${type}`);
   try {
     if (type === 'POSIX') mkdirSync(encodeByteText(path), { mode: 0o775 });
     else writeFileSync(encodeByteText(path), '', { flag: 'wx', mode: 0o644 });
