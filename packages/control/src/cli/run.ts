@@ -3,6 +3,7 @@ import { InterruptedError, UsageError, VerbFailure, type CliOutput, type CliProg
 import { jsonText } from './json_text.js';
 import { optionNotices } from './option_notices.js';
 import { parseCommandLine } from './parser.js';
+import { byteTextStream, processArguments } from './process_bytes.js';
 
 const EXIT_FAILURE = 1;
 const EXIT_INTERRUPTED = 130;
@@ -76,7 +77,8 @@ export async function runCliProcess(program: CliProgram): Promise<void> {
     process.stderr.write(`ERROR: ${program.name}: internal error: ${debugText(error)}\n`);
     process.exit(EXIT_FAILURE);
   });
-  const code = await runCli(program, process.argv.slice(2), process, controller.signal);
+  const streams = { stdout: byteTextStream(process.stdout), stderr: byteTextStream(process.stderr) };
+  const code = await runCli(program, processArguments(), streams, controller.signal);
   // What a failed call may have left open must not keep the process; what was printed must not be lost.
   await Promise.all([written(process.stdout), written(process.stderr)]);
   process.exit(code);
