@@ -13,7 +13,7 @@ const ACL_FILE: CliOption = { flags: '-f, --acl-file <file>', description: 'file
 const POSIX_OPTIONS: readonly CliOption[] = [
   { flags: '-z, --chunk-size <size>', description: 'chunk size of files', parse: chunkSize, typeName: 'main.ChunkSizeFlag' },
   { flags: '-o, --oclass <class>', description: 'object class', parse: objectClass, typeName: 'main.ObjClassFlag' },
-  { flags: '-d, --dir-oclass <class>', description: 'object class of folders', parse: objectClass, typeName: 'main.ObjClassFlag' },
+  { flags: '-d, --dir-oclass <class>', description: 'object class of directories', parse: objectClass, typeName: 'main.ObjClassFlag' },
   { flags: '-f, --file-oclass <class>', description: 'object class of files', parse: objectClass, typeName: 'main.ObjClassFlag' },
   { flags: '-H, --hints <hints>', description: 'placement hints, such as dir:single,file:max' },
   { flags: '-M, --mode <mode>', description: 'relaxed or balanced', parse: consistencyMode, typeName: 'main.ConsModeFlag' },
