@@ -195,6 +195,7 @@ describe('container properties', () => {
     expect((await daos(system(), 'container', 'set-prop', 'dp', 'c1', 'status:bogus')).err).toBe(
       'ERROR: daos: properties: invalid choice "bogus" for status (valid: healthy)\n',
     );
+    expect((await daos(system(), 'container', 'set-prop', '--force', 'dp', 'c1', 'label:c1x')).err).toContain('status:healthy only');
     expect((await daos(system(), 'container', 'set-prop', 'dp', 'c1')).err).toBe('ERROR: daos: property name and value are required\n');
     expect((await daos(system(), 'container', 'get-prop', 'dp', 'c1', 'bogus')).err).toMatch(
       /^ERROR: daos: failed to fetch properties for container c1: properties: unknown property "bogus" \(valid: acl,alloc_oid,cksum,.*,srv_cksum,status\)\n$/,

@@ -228,7 +228,7 @@ export const CONTAINER_GROUP: CliGroup = {
       name: 'set-prop',
       aliases: ['setprop'],
       description: 'change properties',
-      options: [PATH_OPTION, PROPERTIES],
+      options: [PATH_OPTION, PROPERTIES, { flags: '--force', description: 'with status:healthy: give up the data on excluded ranks' }],
       args: [...CONTAINER_ARGUMENTS, { name: 'key:val[,key:val...]' }],
       run: async (context) => (await import('./properties.js')).runSet(context),
     },

@@ -36,12 +36,15 @@ export async function runSet(context: VerbContext): Promise<VerbResult> {
   const list = propertyList(context, target);
   if (typeof list !== 'string') throw new UsageError('property name and value are required');
   const props = parsePropertyList(list, 'set');
+  const { signal } = context;
+  const force = context.options.force === true;
+  if (force && Object.keys(props).join() !== 'status')
+    throw new UsageError('--force applies to status:healthy only; set other properties separately');
   const set = (container: Container): Promise<void> =>
-    container.setProps(props, { signal: context.signal }).catch((error: unknown) => {
-      throw new ContextError(
-        `failed to set properties on container ${target.name}`,
-        new ContextError('failed to set container properties', error),
-      );
+    (force ? container.clearStatus({ signal, force }) : container.setProps(props, { signal })).catch((error: unknown) => {
+      // DER_BUSY is printed without its detail, which says what to wait for
+      const reason = error instanceof DaosError && error.der === 'BUSY' ? error.detail : 'failed to set container properties';
+      throw new ContextError(`failed to set properties on container ${target.name}`, new ContextError(reason, error));
     });
   // `status:healthy` is for those that nobody can open otherwise
   await withContainer(context, target, 'rw', set, { force: true });

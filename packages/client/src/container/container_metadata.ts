@@ -1,4 +1,4 @@
-import { ContProp, DaosError, containerLayoutName, type Epoch, type Uuid } from '@daos/common';
+import { ContProp, DaosError, contStatusPack, containerLayoutName, type Epoch, type Uuid } from '@daos/common';
 import {
   dcContAggregate,
   dcContCreateSnapshot,
@@ -15,7 +15,7 @@ import {
   dcContUpdateAcl,
   type DcCont,
 } from '@daos/container/dc';
-import type { ContInfo } from '@daos/container/rpc';
+import { ContStatusFlag, type ContInfo } from '@daos/container/rpc';
 
 import type { ContainerAcl, ContainerCounters, ContainerInfo, ContainerMetadata, PropValue } from './container_types.js';
 import { attrBytes } from '../keys.js';
@@ -93,9 +93,10 @@ export abstract class ClientContainerMetadata implements ContainerMetadata {
     await dcContSetProps(this.dc, await ownerProps(owner), options);
   }
 
-  async clearStatus(options?: OpOptions): Promise<void> {
+  async clearStatus({ force = false, ...options }: OpOptions & { readonly force?: boolean } = {}): Promise<void> {
     this.check();
-    await dcContSetProps(this.dc, [{ number: ContProp.STATUS, value: 0n }], options);
+    const value = contStatusPack({ healthy: true, flags: force ? ContStatusFlag.ACCEPT_LOSS : 0, mapVersion: 0 });
+    await dcContSetProps(this.dc, [{ number: ContProp.STATUS, value }], options);
   }
 
   async setAttrs(attrs: Readonly<Record<string, Value>>, options?: OpOptions): Promise<void> {

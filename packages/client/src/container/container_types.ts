@@ -89,8 +89,11 @@ export interface ContainerMetadata {
   deleteAcl(principal: string, options?: OpOptions): Promise<void>;
   /** Principals, `name@`; at least one. DER_NONEXIST for one that this host does not know, unless `noCheck`. */
   setOwner(owner: { readonly user?: string; readonly group?: string; readonly noCheck?: boolean }, options?: OpOptions): Promise<void>;
-  /** States that the container is healthy, after more failures than it can lose: clients read and write again. */
-  clearStatus(options?: OpOptions): Promise<void>;
+  /**
+   * Sets an unclean container healthy: clients read and write again. DER_BUSY while a rank that failed is being reintegrated. DER_RF
+   * while it is excluded, unless `force` gives up the data that it holds.
+   */
+  clearStatus(options?: OpOptions & { readonly force?: boolean }): Promise<void>;
   /** Keeps the present state readable at the epoch that it returns. DER_NO_PERM without write access. */
   createSnapshot(options?: OpOptions): Promise<Epoch>;
   /** Epochs, ascending. */
