@@ -245,8 +245,8 @@ describe('copying a tree', () => {
       setFileModified(Buffer.from(join(dir, 'src', name)), 1_100_000_000_123_456_789n + BigInt(i));
     });
     await copyDir(new Copier(options({ preserved: 'all' })));
-    // A second time over a copy that has something else.
-    setFileXattr(Buffer.from(join(dir, 'out', 'a')), 'user.other', Buffer.from('old'));
+    // A second time over a copy that has another value.
+    setFileXattr(Buffer.from(join(dir, 'out', 'a')), 'user.note', Buffer.from('old'));
     await copyDir(new Copier(options({ preserved: 'all' })));
     for (const name of files) {
       const [before, after] = ['src', 'out'].map((tree) => {

@@ -20,6 +20,8 @@ export interface Command {
 }
 
 const SYMBOLIC_MODES = ['u+s', 'g+s', 'g-s', '+t', 'go=', 'a+X', 'o=g', 'g=u,o-w', '+w', '00755', ...(IS_ROOT ? ['=r', 'u-x+w', '7'] : [])];
+/** With a symbolic mode that names a set-ID bit, `mkdir` may leave out write permissions. */
+const MKDIR_MODES = [...MODES.map((mode) => mode.toString(8)), 'go=', 'g=u,o-w', '00755'];
 const OWNERS = ['1000', '1001:2000', ':2001', '0:0', 'root:'];
 
 /** Draws commands that fit the present state of the trees below `root`, in which coreutils works. */
@@ -36,7 +38,7 @@ export class Commands {
       () => this.copy('put', 'host', 'container'),
       () => this.copy('get', 'container', 'host'),
       () => this.copy('copy', 'container', 'container'),
-      () => this.same('mkdir', ...this.maybe('-p'), ...this.maybe('-m', this.mode()), ...this.operands('container')),
+      () => this.same('mkdir', ...this.maybe('-p'), ...this.maybe('-m', pick(this.random, MKDIR_MODES)), ...this.operands('container')),
       () => this.same('mv', ...(this.random.below(6) === 0 ? ['-n'] : []), ...this.operands('container'), this.operand('container')),
       () => this.same('chmod', ...this.maybe('-R'), this.mode(), ...this.operands('container')),
       () => (IS_ROOT ? this.same('chown', ...this.maybe('-R'), pick(this.random, OWNERS), this.operand('container')) : undefined),
@@ -87,7 +89,7 @@ export class Commands {
     const isPlain = sources.every((source) => this.look(this.pathOf(source), true)?.isFile() ?? true);
     const isRecursive = verb === 'copy' || !isPlain || this.random.below(2) === 0;
     if (sources.some((source) => !this.isComparable(source, target, isRecursive))) return undefined;
-    // Two sources may write through symlinks or hard links to the same file, or be links to one.
+    // `cp -p` also links two sources that lead to one file through symlinks.
     if (sources.length > 1 && preserves) return undefined;
     const coreutils = ['cp', ...(isRecursive ? ['-R'] : []), ...(preserves ? ['--preserve=all'] : []), ...sources, target];
     if (verb === 'copy') return { daos: [verb, '--preserve', '-s', ...sources, '-d', target], coreutils };
@@ -104,6 +106,8 @@ export class Commands {
     const [found, existing] = [this.look(from, !isRecursive || from.endsWith('/')), this.look(copy, true)];
     // `cp` waits for a reader of a FIFO.
     if (existing?.isFIFO() && found?.isFile()) return false;
+    // `cp -p` may leave the set-ID bits of a file that it overwrites.
+    if (existing?.isFile() && existing.mode > 0o100777) return false;
     if (!found?.isDirectory()) return true;
     // `cp` notices a copy of a directory into itself only half-way.
     if (`${physical(copy)}/`.startsWith(`${physical(from)}/`)) return false;
@@ -113,7 +117,7 @@ export class Commands {
 
   private isPlainTree(path: string): boolean {
     const found = this.look(path, false);
-    if (!found?.isDirectory()) return found?.isFile() === true && found.nlink === 1;
+    if (!found?.isDirectory()) return found?.isFile() === true && found.nlink === 1 && found.mode <= 0o100777;
     return namesIn(path).every((name) => this.isPlainTree(`${path}/${name}`));
   }
 

@@ -189,7 +189,6 @@ export class DfsFolder implements TreeFolder {
 
   async writeXattrs(name: Buffer, xattrs: ReadonlyMap<string, Uint8Array>): Promise<string[]> {
     const store = this.xattrsOf(name);
-    for (const key of await store.list()) if (!xattrs.has(key) || isAclXattr(key)) await store.remove(key);
     for (const [key, value] of xattrs) if (!isAclXattr(key)) await store.set(key, value);
     return [...xattrs.keys()].filter(isAclXattr);
   }

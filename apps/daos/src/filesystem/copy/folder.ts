@@ -99,7 +99,7 @@ export interface TreeFolder {
   setOwner(name: Buffer, source: TreeNode): Promise<TreeNode | undefined>;
   /** False when the time is out of the file system's range. */
   setModified(name: Buffer, timeNs: bigint): Promise<boolean>;
-  /** Gives an entry exactly these; returns the names of those that it cannot have here. */
+  /** Sets these, and removes ACLs that are not among them; other attributes stay. Returns the names of those that cannot be stored. */
   writeXattrs(name: Buffer, xattrs: ReadonlyMap<string, Uint8Array>): Promise<string[]>;
   /** Removes an entry that is not a directory. */
   remove(name: Buffer): Promise<void>;

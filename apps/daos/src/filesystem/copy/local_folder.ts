@@ -169,7 +169,7 @@ export class LocalFolder implements TreeFolder {
 
   async writeXattrs(name: Buffer, xattrs: ReadonlyMap<string, Uint8Array>): Promise<string[]> {
     const path = this.child(name);
-    for (const key of (await this.readXattrs(name)).keys()) if (!xattrs.has(key)) removeFileXattr(path, key);
+    for (const key of [ACCESS_ACL_XATTR, DEFAULT_ACL_XATTR]) if (!xattrs.has(key) && aclOf(path, key)) removeFileXattr(path, key);
     const refused: string[] = [];
     // ACLs come last: they may take away the write permission that the others require.
     for (const [key, value] of [...xattrs].sort(([a], [b]) => Number(isAclXattr(a)) - Number(isAclXattr(b)))) {

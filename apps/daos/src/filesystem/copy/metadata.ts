@@ -6,6 +6,7 @@ import { pathOf, type ModePolicy, type NodeKind, type TreeFolder, type TreeNode 
 
 /** What the owner needs to fill a directory. */
 const FILL_BITS = 0o700;
+const SPECIAL_BITS = 0o7000;
 /** The bits that `cp` passes on without `-p`. */
 const CREATION_BITS: Readonly<Record<NodeKind, number>> = { file: 0o777, directory: 0o1777, symlink: 0o777, special: 0o7777 };
 
@@ -63,7 +64,7 @@ export class Metadata {
         return kind === 'directory' ? mode | fill : mode & ~SET_ID_BITS;
       case 'all':
         // Until the owner is set, the group bits would apply to another group.
-        return kind === 'directory' ? ((existing?.mode ?? 0) & mode) | fill : 0o600;
+        return kind === 'directory' ? ((existing?.mode ?? 0) & (mode | SPECIAL_BITS)) | fill : 0o600;
     }
   }
 
@@ -76,7 +77,7 @@ export class Metadata {
     }
     if (this.mtimeNs !== undefined) return this.applyAll(to, name, xattrs, this.mtimeNs);
     for (const key of xattrs.keys()) if (isAclXattr(key) && xattrs.delete(key)) this.options.onNotice(this.path, describe(key));
-    if (xattrs.size > 0) await this.writeXattrs(to, name, new Map([...(await to.readXattrs(name)), ...xattrs]));
+    if (xattrs.size > 0) await this.writeXattrs(to, name, xattrs);
     if (isNew || this.options.preserved === 'mode') await this.completeMode(to, name);
   }
 
@@ -108,7 +109,9 @@ export class Metadata {
       if (!hasGroup && isAclXattr(key) && xattrs.delete(key)) options.onUnsupported(this.path, describe(key));
     const refused = await this.writeXattrs(to, name, xattrs);
     const mode = xattrs.has(ACCESS_ACL_XATTR) && !refused.includes(ACCESS_ACL_XATTR) ? source.mode : this.plainMode;
-    if (source.kind !== 'symlink') await to.setMode(name, modeForOwner(hasGroup ? mode : modeForOtherGroup(mode), source, copy));
+    // As with cp, a directory keeps an inherited setgid bit, unless the source has special bits of its own.
+    const kept = source.kind === 'directory' && (mode & SPECIAL_BITS) === 0 ? copy.mode & SPECIAL_BITS : 0;
+    if (source.kind !== 'symlink') await to.setMode(name, kept | modeForOwner(hasGroup ? mode : modeForOtherGroup(mode), source, copy));
     if (!(await to.setModified(name, mtimeNs))) options.onUnsupported(this.path, 'modification time');
   }
 
