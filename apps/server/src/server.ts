@@ -155,7 +155,7 @@ export class DaosServer {
     const socketPath = prepareSocketDir(config.socketDir);
     const own = await findOwnAddress(config.listenHost, config.port, config.replicas);
     const lock = await ServerLock.take(config.socketDir, (pid) => {
-      log.notice(`daos_server process ${pid} was killed and still waits for its disk; waiting for it to end`);
+      log.notice(`daos_server process ${pid} was killed but is still blocked on disk I/O; waiting for it to exit`);
     });
     let server: DaosServer | undefined;
     try {

@@ -40,7 +40,7 @@ export function findConfig(given: string | undefined): string {
   if (given !== undefined) return given;
   const found = CONFIG_PATHS.find((path) => existsSync(path));
   if (found === undefined) {
-    throw new Error(`no configuration file: name one with -o, or write ${CONFIG_PATHS.join(' or ')}`);
+    throw new Error(`no configuration file: specify one with -o, or create ${CONFIG_PATHS.join(' or ')}`);
   }
   return found;
 }

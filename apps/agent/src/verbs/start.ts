@@ -44,7 +44,7 @@ function watchSignals(agent: Agent, tell: (text: string) => void): () => void {
     void agent.evictAll();
   };
   const onUser2 = (): void => {
-    tell('SIGUSR2: caches emptied');
+    tell('SIGUSR2: caches cleared');
     agent.refresh();
   };
   process.on('SIGUSR1', onUser1).on('SIGUSR2', onUser2);
