@@ -93,7 +93,7 @@ describe('a container that is damaged', () => {
     await withContainer('home', async (cont) => {
       await (await dfsMount(cont)).root.place.folder.punchDkey(undefined, '/');
     });
-    expect((await temp.daos(['fs', 'ls', 'daos://tank/home'])).stderr).toContain('"daos filesystem fix-root" gives it one');
+    expect((await temp.daos(['fs', 'ls', 'daos://tank/home'])).stderr).toContain('"daos filesystem fix-root" recreates it');
     expect(await fs('fix-root', 'tank', 'home')).toBe('Root object linked in SB\n');
     expect(await fs('cat', 'daos://tank/home/note')).toBe('it works');
   }, 300_000);
