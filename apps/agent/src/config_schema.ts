@@ -1,4 +1,5 @@
 import { SYSTEM_NAME_RULE, isSystemName } from '@daos/control';
+import { parseUnsigned } from '@daos/gurt';
 import * as z from 'zod';
 
 import type { AgentConfig } from './config.js';
@@ -113,7 +114,7 @@ function isPattern(text: string): boolean {
 }
 
 function userKeySchema() {
-  return z.string().refine((key) => key === 'default' || (/^\d+$/.test(key) && Number(key) < UID_NONE), {
+  return z.string().refine((key) => key === 'default' || parseUnsigned(key, 0, UID_NONE - 1) !== undefined, {
     message: 'is neither a user id nor "default"',
   });
 }

@@ -1,8 +1,9 @@
-import { Command, InvalidArgumentError } from 'commander';
+import { Command } from 'commander';
 import { daosInit, type Container, type Pool } from '@daos/client';
 
 import { breakDown, breakdownJson, breakdownTable, phasesOf, type BreakdownColumn } from './breakdown/breakdown.js';
 import { DaosWorkload } from './daos_workload.js';
+import { scaledCount, wholeNumber } from './measure/size_option.js';
 import { ECHO_REFERENCE, measureEcho } from './references/echo_reference.js';
 import { measure, type Measured } from './measure/latency.js';
 import { parseCommands, type PerfCommand } from './measure/perf_command.js';
@@ -156,19 +157,6 @@ function sleep(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
-function wholeNumber(text: string): number {
-  const match = /^(\d+)([kKmMgG]?)$/.exec(text);
-  if (!match?.[1]) throw new InvalidArgumentError('expected an integer with an optional K, M or G suffix');
-  const unit = { '': 1, k: 2 ** 10, m: 2 ** 20, g: 2 ** 30 }[(match[2] ?? '').toLowerCase()] ?? 1;
-  return Number(match[1]) * unit;
-}
-
-function count(text: string): number {
-  const value = wholeNumber(text);
-  if (value < 1) throw new InvalidArgumentError('expected at least 1');
-  return value;
-}
-
 export function daosPerfProgram(): Command {
   return new Command('daos_perf')
     .description('Measures the object layer through the network: updates, fetches, verification.')
@@ -176,17 +164,17 @@ export function daosPerfProgram(): Command {
     .option('-u, --pool-uuid <pool>', 'alias of --pool')
     .option('-X, --cont <container>', 'existing container; default: a new one, destroyed afterwards')
     .option('--agent-dir <dir>', 'directory of the agent socket')
-    .option('-o, --objects <n>', 'objects', count, 1)
-    .option('-d, --dkeys <n>', 'dkeys per object', count, 256)
-    .option('-a, --akeys <n>', 'akeys per dkey', count, 16)
-    .option('-n, --values <n>', 'values or extents per akey', count, 16)
-    .option('-s, --size <bytes>', 'size of a value', wholeNumber, 64)
+    .option('-o, --objects <n>', 'objects', wholeNumber, 1)
+    .option('-d, --dkeys <n>', 'dkeys per object', wholeNumber, 256)
+    .option('-a, --akeys <n>', 'akeys per dkey', wholeNumber, 16)
+    .option('-n, --values <n>', 'values or extents per akey', wholeNumber, 16)
+    .option('-s, --size <bytes>', 'size of a value', scaledCount, 64)
     .option('-A, --array [order]', 'array values; R: their extents in random order')
-    .option('-G, --seed <n>', 'seed of the random order', wholeNumber, 0)
+    .option('-G, --seed <n>', 'seed of the random order', scaledCount, 0)
     .option('-c, --class <class>', 'TINY (S1), LARGE (SX), or a class name', 'LARGE')
-    .option('-C, --credits <n>', 'operations in flight, up to 1024; 0: synchronous', wholeNumber, 16)
+    .option('-C, --credits <n>', 'operations in flight, up to 1024; 0: synchronous', scaledCount, 16)
     .option('-T, --type <type>', 'daos (echo needs the echo classes, which do not exist yet)', 'daos')
-    .option('-w, --wait <seconds>', 'pause before each command', wholeNumber, 0)
+    .option('-w, --wait <seconds>', 'pause before each command', scaledCount, 0)
     .option(
       '-R, --run <commands>',
       'U update, F fetch, V verify; parameters after ";": p print, v verbose, i=N iterations, k new keys each, ' +

@@ -1,4 +1,5 @@
 import { ComponentType, type PoolMap } from '@daos/common';
+import { unsignedOption } from '@daos/gurt';
 import { Placement, type PlaceOptions } from '@daos/placement';
 import Table from 'cli-table3';
 import { Command, InvalidArgumentError } from 'commander';
@@ -209,10 +210,7 @@ function levelOf(text: string): number {
   return level;
 }
 
-function zeroOrMore(text: string): number {
-  if (!/^\d{1,10}$/.test(text)) throw new InvalidArgumentError('expected a non-negative integer');
-  return Number(text);
-}
+const zeroOrMore = unsignedOption(InvalidArgumentError);
 
 export function placementPerfProgram(): Command {
   return new Command('placement_perf')

@@ -4,7 +4,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { cartClient, PROTO_QUERY, type CartContext, type GroupMember, type TlsFiles } from '@daos/cart';
 import { daosInit } from '@daos/client';
-import { DaosError, isDaosError } from '@daos/common';
+import { DaosError, Retry } from '@daos/common';
+import { parseUnsigned } from '@daos/gurt';
 
 /** Where the addresses of a group come from. */
 export interface AttachOptions {
@@ -54,7 +55,7 @@ async function untilThere(context: CartContext, rank: number): Promise<void> {
       await context.call({ rank, tag: 0 }, PROTO_QUERY, { module: 0, versions: [] }, { timeoutMs: ANSWER_TIMEOUT_MS });
       return;
     } catch (error) {
-      if (!isDaosError(error, 'UNREACH', 'HG', 'TIMEDOUT')) return;
+      if (!Retry.isNotListening(error)) return;
       if (performance.now() > deadline) throw error;
     }
   }
@@ -77,7 +78,8 @@ async function readAttachFile(path: string, group: string): Promise<GroupMember[
   const members: GroupMember[] = [];
   for (const [at, line] of text.split('\n').entries()) {
     const [word = '', value = ''] = line.trim().split(/\s+/);
-    if (/^\d+$/.test(word) && value !== '') members.push({ rank: Number(word), uri: value });
+    const rank = parseUnsigned(word);
+    if (rank !== undefined && value !== '') members.push({ rank, uri: value });
     else if (word === 'name' && value !== group) throw new DaosError('INVAL', `${path}: the file is for group "${value}"`);
     else if (!['', 'name', 'size', 'all'].includes(word))
       throw new DaosError('INVAL', `${path}, line ${at + 1}: "${line}" is not a rank followed by a URI`);

@@ -14,6 +14,7 @@ import {
   type SelfTestResult,
 } from '@daos/cart';
 import { DAOS_VERSION, DaosError } from '@daos/common';
+import { unsignedOption } from '@daos/gurt';
 import { Command, InvalidArgumentError, Option } from 'commander';
 
 import { attach } from './attach.js';
@@ -66,12 +67,22 @@ function programOf(streams: Streams): Command {
         .argParser(messageSizesParse)
         .default(messageSizesParse(SIZES_DEFAULT), `"${SIZES_DEFAULT}"`),
     )
-    .option('-r, --repetitions-per-size <n>', 'RPCs per endpoint and size', wholeNumber(1, SELF_TEST_REPETITIONS_MAX), REPETITIONS_DEFAULT)
-    .option('-i, --max-inflight-rpcs <n>', 'maximum RPCs in flight per sender', wholeNumber(1, SELF_TEST_IN_FLIGHT_MAX), IN_FLIGHT_DEFAULT)
+    .option(
+      '-r, --repetitions-per-size <n>',
+      'RPCs per endpoint and size',
+      unsignedOption(InvalidArgumentError, 1, SELF_TEST_REPETITIONS_MAX),
+      REPETITIONS_DEFAULT,
+    )
+    .option(
+      '-i, --max-inflight-rpcs <n>',
+      'maximum RPCs in flight per sender',
+      unsignedOption(InvalidArgumentError, 1, SELF_TEST_IN_FLIGHT_MAX),
+      IN_FLIGHT_DEFAULT,
+    )
     .option(
       '-a, --align <0-255>',
       "alignment of this program's buffers, as the low byte of their address (default: as allocated)",
-      wholeNumber(0, ALIGN_MAX),
+      unsignedOption(InvalidArgumentError, 0, ALIGN_MAX),
     )
     .option('-b, --Mbits', 'bandwidth in megabits, not megabytes')
     .option('-q, --randomize-endpoints', 'send to the endpoints in random order')
@@ -176,12 +187,4 @@ function pause(signal: AbortSignal): Promise<void> {
 
 function gather(text: string, before: Endpoint[] | undefined): Endpoint[] {
   return [...(before ?? []), ...endpointsParse(text)];
-}
-
-function wholeNumber(min: number, max: number): (text: string) => number {
-  return (text) => {
-    const value = /^\d+$/.test(text) ? Number(text) : NaN;
-    if (!(value >= min && value <= max)) throw new InvalidArgumentError(`expected an integer from ${min} to ${max}.`);
-    return value;
-  };
 }

@@ -1,6 +1,8 @@
+import { parseUnsigned } from '@daos/gurt';
+
 /** Parses a 32-bit number of an option. */
 export function unsigned(text: string): number {
-  if (!/^\d+$/.test(text) || Number(text) > 0xffff_ffff)
-    throw new Error(`strconv.ParseUint: parsing ${JSON.stringify(text)}: invalid syntax`);
-  return Number(text);
+  const value = parseUnsigned(text, 0, 0xffff_ffff);
+  if (value === undefined) throw new Error(`strconv.ParseUint: parsing ${JSON.stringify(text)}: invalid syntax`);
+  return value;
 }

@@ -2,6 +2,7 @@ import { networkInterfaces } from 'node:os';
 
 import { DAOS_VERSION, DaosError } from '@daos/common';
 import type { EngineOptions } from '@daos/engine';
+import { unsignedOption } from '@daos/gurt';
 import { Command, InvalidArgumentError } from 'commander';
 
 import { bdevConfig } from './bdev_config.js';
@@ -26,16 +27,6 @@ interface Flags {
   readonly check?: boolean;
 }
 
-function integer(min: number, max: number): (text: string) => number {
-  return (text) => {
-    const value = Number(text);
-    if (!/^\d+$/.test(text) || value < min || value > max) {
-      throw new InvalidArgumentError(`expected a number from ${min} to ${max}.`);
-    }
-    return value;
-  };
-}
-
 function groupName(text: string): string {
   if (text === '' || text.length > GROUP_LENGTH_MAX) {
     throw new InvalidArgumentError(`a system name must be 1 to ${GROUP_LENGTH_MAX} characters.`);
@@ -45,12 +36,12 @@ function groupName(text: string): string {
 
 /** The options of DAOS's engine. Those marked "no effect" are accepted because daos_server passes them. */
 function program(): Command {
-  const any = integer(0, 0xffff_ffff);
+  const any = unsignedOption(InvalidArgumentError, 0, 0xffff_ffff);
   return new Command('daos_engine')
     .description('data plane of one rank of a DAOS system; started by daos_server')
     .version(`daos_engine version ${DAOS_VERSION}`, '--version', 'show the version')
-    .option('-t, --targets <n>', 'number of targets, one thread each (default: 1)', integer(1, TARGETS_MAX))
-    .option('-c, --cores <n>', 'deprecated, same as --targets', integer(1, TARGETS_MAX))
+    .option('-t, --targets <n>', 'number of targets, one thread each (default: 1)', unsignedOption(InvalidArgumentError, 1, TARGETS_MAX))
+    .option('-c, --cores <n>', 'deprecated, same as --targets', unsignedOption(InvalidArgumentError, 1, TARGETS_MAX))
     .option('-x, --xshelpernr <n>', 'number of helper threads, at most two per target (default: 0)', any)
     .option('-f, --firstcore <n>', 'first core to use (no effect: threads are not bound to cores)', any)
     .option('-g, --group <name>', 'system name', groupName, 'daos_server')
@@ -62,7 +53,7 @@ function program(): Command {
     .option('-b, --bypass_health_chk', 'do not check device health (no effect)')
     .option('-r, --mem_size <MiB>', 'huge page memory (no effect)', any)
     .option('-H, --hugepage_size <MiB>', 'huge page size (no effect)', any)
-    .option('-T, --storage_tiers <n>', 'number of storage tiers', integer(1, TIERS_MAX), 2)
+    .option('-T, --storage_tiers <n>', 'number of storage tiers', unsignedOption(InvalidArgumentError, 1, TIERS_MAX), 2)
     .option('-m, --modules <list>', 'modules to load', MODULES_DEFAULT)
     .option('-C, --check', 'start in check mode (not supported yet)')
     .helpOption('-h, --help', 'show this help')

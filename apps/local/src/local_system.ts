@@ -2,7 +2,7 @@ import { existsSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-import { PortClaims } from '@daos/gurt';
+import { PortClaims, pollUntil } from '@daos/gurt';
 
 import { Administrator, ensureContainer } from './administrator.js';
 import { EngineWatch } from './engine_watch.js';
@@ -208,7 +208,7 @@ export class LocalSystem {
       cwd: this.folder.dir,
       logFile: join(this.folder.logDir, 'daos_agent.out'),
     });
-    await this.whileRunning([this.agent], waitForPath(socket, Date.now() + READY_TIMEOUT_MS));
+    await this.whileRunning([this.agent], waitForPath(socket));
   }
 
   private async keepAgent(): Promise<string> {
@@ -267,11 +267,9 @@ function appScript(app: string, bin: string): string {
   return resolve(fileURLToPath(import.meta.url), '../../../..', app, 'bin', `${bin}.mjs`);
 }
 
-async function waitForPath(path: string, deadline: number): Promise<void> {
-  while (!existsSync(path)) {
-    if (Date.now() > deadline) throw new Error(`${path} did not appear within ${READY_TIMEOUT_MS / 1000} s`);
-    await new Promise((resolvePromise) => setTimeout(resolvePromise, 20));
-  }
+async function waitForPath(path: string): Promise<void> {
+  const exists = await pollUntil(() => existsSync(path), { everyMs: 20, timeoutMs: READY_TIMEOUT_MS });
+  if (!exists) throw new Error(`${path} did not appear within ${READY_TIMEOUT_MS / 1000} s`);
 }
 
 function killPid(pid: number): void {

@@ -1,7 +1,7 @@
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-import { errorMessage, steadyOutput } from '@daos/gurt';
+import { errorMessage, steadyOutput, unsignedOption } from '@daos/gurt';
 import { Command, InvalidArgumentError } from 'commander';
 
 import { runDemo } from './demo.js';
@@ -11,22 +11,18 @@ import { CONTAINER_LABEL, LocalSystem, POOL_LABEL, type LocalSystemOptions } fro
 const EXIT_INTERRUPTED = 130;
 const PROGRAMS = fileURLToPath(new URL('../../../../node_modules/.bin', import.meta.url));
 
-function wholeNumber(text: string): number {
-  if (!/^\d+$/.test(text)) throw new InvalidArgumentError('not a whole number');
-  return Number(text);
-}
-
 function buildProgram(): Command {
+  const unsigned = unsignedOption(InvalidArgumentError);
   const program = new Command('daos_local').description('Runs a complete DAOS system on this host, in one directory.');
   program
     .command('start', { isDefault: true })
     .description('run a system in the foreground; Ctrl-C shuts it down cleanly')
     .option('--dir <dir>', 'directory of the system: configuration, sockets, logs, data', '.daos')
-    .option('--targets <n>', 'targets (threads) per engine, first start only; default 2', wholeNumber)
-    .option('--engines <n>', 'engines (processes) of each server, first start only; default 1', wholeNumber)
-    .option('--servers <n>', 'servers, each a replica of the management service, first start only; default 1', wholeNumber)
-    .option('--port <port>', 'TCP port of the control plane; default: a free one', wholeNumber)
-    .option('--fabric-port <port>', 'first TCP port of the engines; default: a free range', wholeNumber)
+    .option('--targets <n>', 'targets (threads) per engine, first start only; default 2', unsigned)
+    .option('--engines <n>', 'engines (processes) of each server, first start only; default 1', unsigned)
+    .option('--servers <n>', 'servers, each a replica of the management service, first start only; default 1', unsigned)
+    .option('--port <port>', 'TCP port of the control plane; default: a free one', unsigned)
+    .option('--fabric-port <port>', 'first TCP port of the engines; default: a free range', unsigned)
     .option('--mount <directory>', 'mount the container there while the system runs')
     .action((options: StartOptions) => startCommand(options));
   program
@@ -34,7 +30,7 @@ function buildProgram(): Command {
     .description('copy a directory in, kill every process, restart, copy it out and compare')
     .argument('<directory>', 'directory to copy')
     .option('--keep', 'keep the temporary directory')
-    .option('--engines <n>', 'with 4 or more: lose two of them permanently and rebuild their replicas', wholeNumber)
+    .option('--engines <n>', 'with 4 or more: lose two of them permanently and rebuild their replicas', unsigned)
     .action(async (folder: string, options: { keep?: boolean; engines?: number }) => {
       process.exitCode = await runDemo(folder, options);
     });

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
-import { setTimeout } from 'node:timers/promises';
+
+import { pollUntil } from '@daos/gurt';
 
 import { CONTAINER_LABEL, POOL_LABEL, type LocalSystem } from './local_system.js';
 import { DFUSE_TYPE, mountsAt, prepareMountPoint } from './mount_point.js';
@@ -25,8 +26,8 @@ export class LocalMount {
       logFile: join(logDir, 'dfuse.out'),
       env: { DAOS_AGENT_DRPC_DIR: system.agentDir },
     });
-    for (const deadline = Date.now() + READY_TIMEOUT_MS; !isMounted(directory); await setTimeout(LOOK_MS)) {
-      if (process.isRunning && Date.now() < deadline) continue;
+    await pollUntil(() => isMounted(directory) || !process.isRunning, { everyMs: LOOK_MS, timeoutMs: READY_TIMEOUT_MS });
+    if (!isMounted(directory)) {
       await process.stop(STOP_TIMEOUT_MS);
       throw new Error(`${directory} could not be mounted: ${process.logTail(1)}`);
     }

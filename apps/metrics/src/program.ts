@@ -1,5 +1,5 @@
 import { DAOS_VERSION } from '@daos/common';
-import type { MetricType } from '@daos/gurt';
+import { unsignedOption, type MetricType } from '@daos/gurt';
 import { Command, InvalidArgumentError } from 'commander';
 
 /** Words of the command line. */
@@ -29,18 +29,19 @@ export interface MetricsStreams {
 }
 
 export function metricsProgram(streams: MetricsStreams): Command {
+  const unsigned = unsignedOption(InvalidArgumentError);
   return new Command('daos_metrics')
     .description('Prints the metrics of an engine running on this host.')
     .version(`daos_metrics version ${DAOS_VERSION}`, '--version', 'show the version')
-    .option('-S, --srv_idx <index>', 'index of the engine on this host', wholeNumber, 0)
+    .option('-S, --srv_idx <index>', 'index of the engine on this host', unsigned, 0)
     .option('-s, --snapshot', 'show timer snapshots')
     .option('-c, --counter', 'show counters')
     .option('-d, --duration', 'show durations')
     .option('-t, --timestamp', 'show timestamps')
     .option('-g, --gauge', 'show gauges')
     .option('-p, --path <path>', 'show only metrics at and below this path', '')
-    .option('-i, --iterations <count>', 'number of iterations; 0: run until interrupted', wholeNumber, 1)
-    .option('-D, --delay <seconds>', 'delay between iterations', wholeNumber, 1)
+    .option('-i, --iterations <count>', 'number of iterations; 0: run until interrupted', unsigned, 1)
+    .option('-D, --delay <seconds>', 'delay between iterations', unsigned, 1)
     .option('-C, --csv', 'print CSV, one line per metric')
     .option('-M, --meta', 'also show descriptions and units')
     .option('-m, --meta_only', 'show only descriptions and units')
@@ -63,10 +64,4 @@ export function typesOf(flags: MetricsFlags): ReadonlySet<MetricType> | undefine
   if (flags.snapshot) types.add('timer_snapshot');
   if (flags.gauge) types.add('gauge').add('stats_gauge');
   return types.size === 0 ? undefined : types;
-}
-
-function wholeNumber(text: string): number {
-  const value = Number(text);
-  if (!/^\d+$/.test(text) || !Number.isSafeInteger(value)) throw new InvalidArgumentError('Expected a non-negative integer.');
-  return value;
 }

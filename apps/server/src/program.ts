@@ -8,12 +8,7 @@ import {
   type VerbResult,
 } from '@daos/control/cli';
 import { DAOS_VERSION } from '@daos/control';
-
-function wholeNumber(text: string): number {
-  const value = Number(text);
-  if (!/^\d+$/.test(text) || !Number.isSafeInteger(value)) throw new Error(`"${text}" is not a non-negative integer`);
-  return value;
-}
+import { unsignedOption } from '@daos/gurt';
 
 const CONFIG: CliOption = { flags: '-o, --config <path>', description: 'configuration file' };
 
@@ -22,11 +17,11 @@ const start: CliVerb = {
   description: 'start daos_server and its engines',
   options: [
     CONFIG,
-    { flags: '-p, --port <number>', description: 'control port', parse: wholeNumber, typeName: 'uint16' },
+    { flags: '-p, --port <number>', description: 'control port', parse: unsignedOption(Error), typeName: 'uint16' },
     {
       flags: '-t, --targets <count>',
       description: 'number of targets per engine',
-      parse: wholeNumber,
+      parse: unsignedOption(Error),
       typeName: 'uint16',
     },
     { flags: '-m, --modules <list>', description: 'modules that engines load' },

@@ -1,7 +1,7 @@
 export { DAOS_VERSION } from './daos_version.js';
 export { DER, DER_UNKNOWN, derDescription, derName, type DerName } from './der.js';
 export { DaosError, daosErrorFrom, isDaosError } from './error.js';
-export { isTransient, isUnreachable, pause, retrying, type RetryClock, type RetryRules } from './retry.js';
+export { Retry, isTransient, isUnreachable, pause, retrying, type RetryClock, type RetryRules } from './retry.js';
 export {
   HLC_EPSILON_DEFAULT,
   Hlc,

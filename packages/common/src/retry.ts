@@ -3,20 +3,70 @@ import { systemClock, type Backoff, type Clock } from '@daos/gurt';
 import type { DerName } from './der.js';
 import { DaosError, isDaosError } from './error.js';
 
-const UNREACHABLE: readonly DerName[] = ['TIMEDOUT', 'UNREACH', 'HG', 'NOREPLY', 'CANCELED', 'OOG', 'GRPVER', 'EXCLUDED'];
-const NOT_NOW: readonly DerName[] = ['AGAIN', 'BUSY', 'NOTLEADER'];
+/** The connection could not be made, or broke. */
+const DISCONNECTED = ['UNREACH', 'HG'] as const;
+const SILENT = [...DISCONNECTED, 'OOG', 'TIMEDOUT', 'NOREPLY'] as const;
+const UNREACHABLE = [...SILENT, 'CANCELED', 'GRPVER', 'EXCLUDED'] as const;
+const TRANSIENT = [...UNREACHABLE, 'AGAIN', 'BUSY', 'NOTLEADER'] as const;
+const DAMAGED = ['CSUM', 'NVME_IO', 'DATA_LOSS', 'TX_UNCERTAIN'] as const;
+const CONTENDED = ['INPROGRESS', 'UPDATE_AGAIN', 'OVERLOAD_RETRY'] as const;
 
-/**
- * No answer came, or the peer's idea of the system is another one: nobody knows whether the request was carried out. Sent again,
- * there or to another peer, it may get through.
- */
+/** Every class of errors that decides about a retry or a failover. The first group is general; the second is the policy of one caller each. */
+const CLASSES = {
+  /** The engine may listen at another address now. */
+  isMisaddressed: [...DISCONNECTED, 'OOG'],
+  /** The engine may still be starting. */
+  isNotListening: [...DISCONNECTED, 'TIMEDOUT'],
+  /** A replicated service has no reachable leader for now. */
+  isLeaderless: [...DISCONNECTED, 'TIMEDOUT', 'NOTLEADER'],
+  /** One peer did not reply; another one may. */
+  isSilent: SILENT,
+  /** No reply came, or the peer has another view of the system. The request may or may not have been executed. */
+  isUnreachable: UNREACHABLE,
+  /** The same request may succeed later. */
+  isTransient: TRANSIENT,
+  /** One replica cannot deliver the data; another one may. */
+  isDamaged: DAMAGED,
+
+  /** Object I/O: refresh the pool map, then retry. */
+  needsMapRefresh: [...UNREACHABLE, 'STALE'],
+  /** Object I/O: retry with the same pool map. */
+  isTargetBusy: [...CONTENDED, 'TX_BUSY', 'TX_RESTART', 'CHKPT_BUSY', 'NOTLEADER', 'AGAIN'],
+  /** Object I/O: the modification may have been applied, or may still be. */
+  isUpdateUndecided: ['HG', 'OOG', 'TIMEDOUT', 'NOREPLY', 'CANCELED', 'HLC_SYNC', 'INPROGRESS'],
+  /** Two-phase commit: a participant did not vote. */
+  isParticipantSilent: [...DISCONNECTED, 'OOG', 'TIMEDOUT', 'CANCELED', 'GRPVER'],
+  /** Two-phase commit: a participant refused for now, not because of the transaction's content. */
+  isParticipantBusy: ['INPROGRESS', 'AGAIN', 'TX_RESTART'],
+  /** Rebuild: a target retries the same step. */
+  canRetryRebuildStep: [...CONTENDED, 'TX_BUSY', 'BUSY', 'AGAIN', 'NOMEM'],
+  /** Rebuild: the leader starts another run. */
+  canRetryRebuildRun: [...TRANSIENT, ...CONTENDED, 'TX_RESTART', 'STALE', 'NONEXIST', 'SHUTDOWN', 'NOMEM', 'VOS_PARTIAL_UPDATE'],
+  /** Pool service: the outcome is unknown, or a resend may change it. DER_BUSY and DER_AGAIN are decisions. */
+  isServiceOpUndecided: [...UNREACHABLE, 'NOTLEADER', 'SHUTDOWN', 'NOSPACE'],
+  /** Management RPC of a client: ask another engine. */
+  canAskAnotherEngine: [...DISCONNECTED, 'OOG', 'TIMEDOUT', 'CANCELED', 'EXCLUDED', 'AGAIN', 'BUSY', 'IO', 'AGENT_COMM', 'SHUTDOWN'],
+  /** Pool request of the control plane: retry when engines, leaders and group maps have settled. */
+  isSystemSettling: ['UNREACH', 'OOG', 'TIMEDOUT', 'GRPVER', 'EXCLUDED', 'AGAIN'],
+  /** dRPC to an engine: the connection may have failed, so the outcome is unknown. */
+  isDrpcUnanswered: ['UNREACH', 'TIMEDOUT', 'CANCELED', 'IO', 'PROTO'],
+  /** Bulk commands: give up, because every further item would wait for the same failure. */
+  isSystemLost: [...DISCONNECTED, 'OOG', 'TIMEDOUT', 'EXCLUDED', 'NO_HDL', 'AGENT_COMM', 'SHUTDOWN', 'CONT_DESTROYING'],
+} as const satisfies Record<string, readonly DerName[]>;
+
+/** A predicate for each class: `Retry.isSilent(error)`. */
+export const Retry = Object.fromEntries(
+  Object.entries(CLASSES).map(([name, members]) => [name, (error: unknown): boolean => isDaosError(error, ...members)]),
+) as Readonly<Record<keyof typeof CLASSES, (error: unknown) => boolean>>;
+
+/** `Retry.isUnreachable`, as a type guard. */
 export function isUnreachable(error: unknown): error is DaosError {
-  return isDaosError(error, ...UNREACHABLE);
+  return Retry.isUnreachable(error);
 }
 
-/** The same request may succeed later: the peer is unreachable, or has answered that it cannot do it now. */
+/** `Retry.isTransient`, as a type guard. */
 export function isTransient(error: unknown): error is DaosError {
-  return isDaosError(error, ...UNREACHABLE, ...NOT_NOW);
+  return Retry.isTransient(error);
 }
 
 /** What waiting needs of a clock. */

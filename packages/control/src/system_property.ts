@@ -1,3 +1,5 @@
+import { parseUnsigned } from '@daos/gurt';
+
 /** A property of the whole system, as `dmg system set-prop` and `get-prop` know it. */
 export interface SystemProperty {
   readonly description: string;
@@ -41,6 +43,6 @@ export function checkSystemProperty(key: string, value: string): void {
   };
   if (values === undefined) fail('computed property values may not be set');
   else if (values === 'whole number') {
-    if (!/^\d{1,10}$/.test(value)) fail(`invalid value ${JSON.stringify(value)} (valid: a whole number)`);
+    if (parseUnsigned(value, 0, 9_999_999_999) === undefined) fail(`invalid value ${JSON.stringify(value)} (valid: a whole number)`);
   } else if (!values.includes(value)) fail(`invalid value ${JSON.stringify(value)} (valid: ${values.join(',')})`);
 }

@@ -18,7 +18,7 @@ export {
   splitTime,
   type Inode,
 } from './layout.js';
-export { forEachLimit } from './limit.js';
+export { forEachLimit } from '@daos/gurt';
 export { MOUNT_USER_XATTR, dunsCreateLinked, dunsCreatePath, dunsDestroyPath, dunsLinkCont, dunsRemoveLink } from './links/create.js';
 export * from './links/index.js';
 export { FileLocks, type LockRequest } from './locks/file_locks.js';

@@ -2,10 +2,10 @@ import { join } from 'node:path';
 
 import type { Pool } from '@daos/client';
 import { DaosError, objectIdClass } from '@daos/common';
+import { forEachLimit } from '@daos/gurt';
 
 import { DfsError, dfsCall } from '../src/error.js';
 import { dfsContCreate, dfsMount, type Dfs } from '../src/index.js';
-import { forEachLimit } from '../src/limit.js';
 import { nameBytes, pathComponents } from '../src/name.js';
 import { OidAllocator } from '../src/oid_allocator.js';
 import { effectiveTimes, timeOfEpoch } from '../src/stat.js';

@@ -1,4 +1,5 @@
 import { GurtError } from './error.js';
+import { parseUnsigned } from './integer.js';
 
 const UINT32_MAX = 0xffff_ffff;
 const TRUE_WORDS = new Set(['1', 'true', 'yes', 'on']);
@@ -14,8 +15,8 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 export function envUnsigned(name: string, max = UINT32_MAX, env: Environment = process.env): number | undefined {
   const text = env[name]?.trim();
   if (!text) return undefined;
-  const value = Number(text);
-  if (/^\d+$/.test(text) && value <= max) return value;
+  const value = parseUnsigned(text);
+  if (value !== undefined && value <= max) return value;
   throw new GurtError('INVAL', `${name}="${text}" is not an integer from 0 to ${max}`);
 }
 

@@ -3,6 +3,7 @@ export { Backoff, type BackoffOptions } from './backoff.js';
 export { BinaryHeap } from './binary_heap.js';
 export { decodeByteText, encodeByteText, printableByteText } from './byte_text.js';
 export { systemClock, type Clock, type Timer } from './clock.js';
+export { Semaphore, forEachLimit } from './concurrency.js';
 export { envBoolean, envUnsigned, type Environment } from './env.js';
 export {
   addDebugGroup,
@@ -21,7 +22,9 @@ export { steadyOutput } from './log/steady_output.js';
 export { LOG_FACILITIES, LogLevel, LogMask, logLevelParse } from './log/log_mask.js';
 export { PortClaims, findFreePorts, portsAreFree, type FreePortsOptions } from './free_ports.js';
 export { IntChains, IntMap, intKeyOf, type Chained } from './int_map.js';
+export { parseUnsigned, parseUnsignedBig, unsignedOption } from './integer.js';
 export { LruMap } from './lru_map.js';
+export { pollUntil, type PollOptions } from './poll.js';
 export { identifyProcess, processState, waitForProcessEnd, type ProcessIdentity, type ProcessState } from './process_identity.js';
 export { seededRandom, systemRandom, type Random } from './random.js';
 export { RateLimit } from './rate_limit.js';

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
-import { setTimeout as sleep } from 'node:timers/promises';
+
+import { pollUntil } from './poll.js';
 
 /** A process of this host that cannot be mistaken for another one that got its pid later, until the next boot. */
 export interface ProcessIdentity {
@@ -37,13 +38,8 @@ export function processState({ pid, startTicks }: ProcessIdentity): ProcessState
 }
 
 /** Resolves to true when all of a process has ended, to false when it has not after `timeoutMs`. */
-export async function waitForProcessEnd(process: ProcessIdentity, timeoutMs: number): Promise<boolean> {
-  const deadline = performance.now() + timeoutMs;
-  while (processState(process) !== 'ended') {
-    if (performance.now() >= deadline) return false;
-    await sleep(POLL_MS);
-  }
-  return true;
+export function waitForProcessEnd(process: ProcessIdentity, timeoutMs: number): Promise<boolean> {
+  return pollUntil(() => processState(process) === 'ended', { everyMs: POLL_MS, timeoutMs });
 }
 
 function readStat(pid: number): ProcessStat | undefined {

@@ -1,3 +1,4 @@
+import { parseUnsigned } from '@daos/gurt';
 import { InvalidArgumentError } from 'commander';
 
 const UNITS: Readonly<Record<string, number>> = { '': 1, k: 2 ** 10, m: 2 ** 20, g: 2 ** 30, t: 2 ** 40 };
@@ -9,10 +10,17 @@ export function byteCount(text: string): number {
   return Number(match[1]) * (UNITS[(match[2] ?? '').toLowerCase()] as number);
 }
 
-/** Parses a count of at least 1. */
+/** Parses a count, with K, M or G. */
+export function scaledCount(text: string): number {
+  const unit = /[kmg]$/i.exec(text)?.[0] ?? '';
+  const count = parseUnsigned(text.slice(0, text.length - unit.length));
+  if (count === undefined) throw new InvalidArgumentError('expected an integer with an optional K, M or G suffix');
+  return count * (UNITS[unit.toLowerCase()] as number);
+}
+
+/** As `scaledCount`, at least 1. */
 export function wholeNumber(text: string): number {
-  const match = /^(\d+)([kmg]?)$/i.exec(text);
-  const count = match?.[1] ? Number(match[1]) * (UNITS[(match[2] ?? '').toLowerCase()] as number) : 0;
+  const count = scaledCount(text);
   if (count < 1) throw new InvalidArgumentError('expected a positive integer');
   return count;
 }

@@ -1,3 +1,5 @@
+import { parseUnsigned, parseUnsignedBig } from '@daos/gurt';
+
 import { currentUmask, parseModeChange, type ModeChange } from './file_mode.js';
 
 const CHECK_FLAGS = ['print', 'remove', 'relink', 'verify', 'evict'];
@@ -17,13 +19,15 @@ export function modeChange(text: string): ModeChange {
 
 /** Number of a file, as `ls -i` shows it. */
 export function inode(text: string): bigint {
-  if (!/^\d{1,20}$/.test(text)) throw new Error(`strconv.ParseUint: parsing ${JSON.stringify(text)}: invalid syntax`);
-  return BigInt(text);
+  const value = parseUnsignedBig(text);
+  if (value === undefined) throw new Error(`strconv.ParseUint: parsing ${JSON.stringify(text)}: invalid syntax`);
+  return value;
 }
 
 export function levels(text: string): number {
-  if (!/^\d{1,6}$/.test(text)) throw new Error(`"${text}" is not a number of levels`);
-  return Number(text);
+  const value = parseUnsigned(text, 0, 999_999);
+  if (value === undefined) throw new Error(`"${text}" is not a number of levels`);
+  return value;
 }
 
 export function checkFlags(text: string): readonly string[] {

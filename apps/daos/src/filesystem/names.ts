@@ -1,5 +1,6 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
+import { parseUnsigned } from '@daos/gurt';
 import { userNames } from '@daos/native';
 
 const users = new Map<number, string>();
@@ -25,7 +26,7 @@ export function groupName(gid: number): string {
 
 /** Number of a user or group by name or number; undefined when there is none. */
 export async function ownerId(kind: 'user' | 'group', text: string): Promise<number | undefined> {
-  if (/^\d{1,10}$/.test(text)) return Number(text) < 2 ** 32 - 1 ? Number(text) : undefined;
+  if (parseUnsigned(text) !== undefined) return parseUnsigned(text, 0, 2 ** 32 - 2);
   return databaseField(kind === 'user' ? 'passwd' : 'group', text, 2);
 }
 

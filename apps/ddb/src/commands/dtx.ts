@@ -1,4 +1,5 @@
 import { DaosError, type Uuid } from '@daos/common';
+import { parseUnsigned } from '@daos/gurt';
 import { dtxIdParse, dtxIdText, type DtxId } from '@daos/vos';
 
 import type { DdbCommand } from '../command.js';
@@ -186,8 +187,8 @@ function timeText(seconds: number): string {
 function untilTime(seconds: string | boolean | undefined, date: string | boolean | undefined): number | undefined {
   if (seconds !== undefined && date !== undefined) throw new DaosError('INVAL', 'dtx_aggr: specify a time or a date, not both');
   if (typeof seconds === 'string') {
-    const value = /^\d+$/.test(seconds) ? Number(seconds) : NaN;
-    if (!Number.isSafeInteger(value)) throw new DaosError('INVAL', `"${seconds}" is not a time in seconds`);
+    const value = parseUnsigned(seconds);
+    if (value === undefined) throw new DaosError('INVAL', `"${seconds}" is not a time in seconds`);
     return value;
   }
   if (typeof date !== 'string') return undefined;

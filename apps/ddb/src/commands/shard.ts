@@ -1,4 +1,5 @@
 import { DaosError, formatBinaryBytes } from '@daos/common';
+import { parseUnsigned } from '@daos/gurt';
 
 import type { DdbCommand } from '../command.js';
 import { featureFlags, featureNames } from '../features.js';
@@ -144,7 +145,7 @@ function checkMayModify(session: Session, command: string, path: string | undefi
 }
 
 function blockNumber(what: string, text: string | undefined): number {
-  const value = text !== undefined && /^\d+$/.test(text) ? Number(text) : NaN;
-  if (!Number.isSafeInteger(value)) throw new DaosError('INVAL', `vea_update: ${what} "${text ?? ''}" is not a valid number of blocks`);
+  const value = parseUnsigned(text);
+  if (value === undefined) throw new DaosError('INVAL', `vea_update: ${what} "${text ?? ''}" is not a valid number of blocks`);
   return value;
 }

@@ -1,6 +1,7 @@
 import { open, readFile, stat } from 'node:fs/promises';
 
 import { DaosError, EPOCH_MAX, checksumAlgorithm, type Epoch } from '@daos/common';
+import { parseUnsignedBig } from '@daos/gurt';
 
 import type { DdbCommand } from '../command.js';
 import { hasAkey, hasExtent, incomplete, placeFormat, placeOf, required, valuePlace } from '../place.js';
@@ -124,8 +125,9 @@ async function loadFile(path: string | undefined): Promise<Buffer> {
 
 function epochOption(text: string | boolean | undefined): Epoch {
   if (typeof text !== 'string') return EPOCH_MAX;
-  if (!/^\d{1,20}$/.test(text) || BigInt(text) > EPOCH_MAX) throw new DaosError('INVAL', `"${text}" is not a valid epoch`);
-  return BigInt(text);
+  const epoch = parseUnsignedBig(text, 0n, EPOCH_MAX);
+  if (epoch === undefined) throw new DaosError('INVAL', `"${text}" is not a valid epoch`);
+  return epoch;
 }
 
 function printChecksums(session: Session, { value, checksums }: DdbChecksums): void {

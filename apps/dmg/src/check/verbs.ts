@@ -1,3 +1,4 @@
+import { parseUnsigned } from '@daos/gurt';
 import { CheckFlag, CheckInconsistAction, CheckInconsistClass } from '@daos/proto/chk/chk';
 import {
   formatTable,
@@ -104,7 +105,7 @@ export async function runSetPolicy(context: VerbContext): Promise<VerbResult> {
 export async function runRepair(context: VerbContext): Promise<VerbResult> {
   const [finding = '', choice = ''] = context.args;
   if (!/^(0x[\da-f]+|\d+)$/i.test(finding)) throw new Error(`invalid sequence number ${JSON.stringify(finding)}`);
-  if (!/^\d+$/.test(choice)) throw new Error(`invalid action number ${JSON.stringify(choice)}`);
+  if (parseUnsigned(choice) === undefined) throw new Error(`invalid action number ${JSON.stringify(choice)}`);
   const seq = BigInt(finding);
   const shown = `0x${seq.toString(16)}`;
   return change(context, 'Repair request sent', async (client) => {

@@ -1,4 +1,5 @@
 import type { CliGroup } from '@daos/control/cli';
+import { parseUnsigned } from '@daos/gurt';
 
 import { unsigned } from '../unsigned.js';
 
@@ -11,8 +12,8 @@ function netClass(text: string): string {
 
 function ports(text: string): number[] {
   return text.split(',').map((part) => {
-    const port = Number(part);
-    if (!/^\d+$/.test(part.trim()) || port < 1 || port > PORT_MAX) throw new Error(`${JSON.stringify(part)} is not a valid port`);
+    const port = parseUnsigned(part.trim(), 1, PORT_MAX);
+    if (port === undefined) throw new Error(`${JSON.stringify(part)} is not a valid port`);
     return port;
   });
 }

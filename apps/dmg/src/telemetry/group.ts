@@ -1,5 +1,6 @@
 import { METRICS_PORT_DEFAULT } from '@daos/control';
 import type { CliGroup, CliOption } from '@daos/control/cli';
+import { parseUnsigned } from '@daos/gurt';
 
 const PORT_MAX = 65_535;
 
@@ -9,8 +10,8 @@ const PORT: CliOption = {
   description: `telemetry_port of the host's server (default: ${METRICS_PORT_DEFAULT})`,
   typeName: 'uint32',
   parse: (text) => {
-    const port = Number(text);
-    if (!/^\d+$/.test(text) || port < 1 || port > PORT_MAX) throw new Error(`"${text}" is not a valid port`);
+    const port = parseUnsigned(text, 1, PORT_MAX);
+    if (port === undefined) throw new Error(`"${text}" is not a valid port`);
     return port;
   },
 };

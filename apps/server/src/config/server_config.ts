@@ -1,9 +1,9 @@
 import { isIPv4 } from 'node:net';
 import { networkInterfaces } from 'node:os';
-import { dirname, resolve } from 'node:path';
+import { resolve } from 'node:path';
 
 import { HostList, configNotices, loadConfig } from '@daos/control';
-import { errorMessage } from '@daos/gurt';
+import { errorMessage, parseUnsigned } from '@daos/gurt';
 
 import {
   faultBadControlIface,
@@ -173,7 +173,7 @@ function completeReplicas(hosts: readonly string[], port: number): string[] {
     const [host = '', portText, ...more] = entry.trim().split(':');
     if (host === '' || more.length > 0) throw faultBadReplicas(`"${entry}" is not host or host:port`);
     if (portText === undefined) return `${host}:${port}`;
-    if (!/^\d+$/.test(portText) || Number(portText) < 1 || Number(portText) > PORT_MAX) {
+    if (parseUnsigned(portText, 1, PORT_MAX) === undefined) {
       throw faultBadControlPort();
     }
     return `${host}:${portText}`;
@@ -223,9 +223,4 @@ function isLoopback(host: string): boolean {
 function compareIpv4(a: string, b: string): number {
   const number = (text: string) => text.split('.').reduce((sum, part) => sum * 256 + Number(part), 0);
   return number(a) - number(b);
-}
-
-/** Folder of the configuration file: relative helpers live beside it. */
-export function configFolder(config: ServerConfig): string {
-  return dirname(config.path);
 }

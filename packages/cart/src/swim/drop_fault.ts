@@ -1,4 +1,4 @@
-import { faults, systemClock, type Clock } from '@daos/gurt';
+import { faults, parseUnsigned, systemClock, type Clock } from '@daos/gurt';
 
 import type { FaultHook } from '../fault.js';
 import { SWIM_MODULE } from './rpc.js';
@@ -29,5 +29,5 @@ function numberIn(argument: string | undefined, name: string): number | undefine
     ?.split(',')
     .find((part) => part.startsWith(`${name}=`))
     ?.slice(name.length + 1);
-  return value !== undefined && /^\d+$/.test(value) ? Number(value) : undefined;
+  return parseUnsigned(value);
 }

@@ -1,4 +1,5 @@
 import { DaosError } from '@daos/common';
+import { parseUnsigned } from '@daos/gurt';
 
 export interface SwimParameters {
   /** One member is pinged per period. */
@@ -46,8 +47,8 @@ export function swimParametersOf(env: Env): SwimParameters {
 function integerOf(env: Env, name: string, min: number, max: number): number | undefined {
   const text = env[name];
   if (text === undefined || text === '') return undefined;
-  const value = Number(text);
-  if (!Number.isInteger(value) || value < min || value > max) {
+  const value = parseUnsigned(text.trim(), min, max);
+  if (value === undefined) {
     throw new DaosError('INVAL', `${name}="${text}" is not an integer from ${min} to ${max}`);
   }
   return value;

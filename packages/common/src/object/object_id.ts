@@ -38,10 +38,7 @@ export function objectIdEquals(a: ObjectId, b: ObjectId): boolean {
   return a.hi === b.hi && a.lo === b.lo;
 }
 
-/**
- * Whether an id is all zero, which names no object.
- * @deprecated Unused by DAOS itself; kept for compatibility.
- */
+/** Whether an id is all zero, which names no object. */
 export function objectIdIsNil(oid: ObjectId): boolean {
   return oid.hi === 0n && oid.lo === 0n;
 }

@@ -1,3 +1,5 @@
+import { parseUnsignedBig } from '@daos/gurt';
+
 import { DaosError } from '../error.js';
 import { isLabel } from './label.js';
 import type { NoEffect } from './no_effect.js';
@@ -70,8 +72,8 @@ function inRange(value: PropertyValue, min: bigint, max: bigint): string | undef
 }
 
 function parseWhole(name: string, text: string, min: bigint, max: bigint): bigint {
-  const value = /^\d{1,20}$/.test(text) ? BigInt(text) : undefined;
-  if (value === undefined || value < min || value > max) {
+  const value = parseUnsignedBig(text, min, max);
+  if (value === undefined) {
     throw new DaosError('INVAL', `invalid value ${JSON.stringify(text)} for ${name} (valid: ${min}-${max})`);
   }
   return value;

@@ -84,7 +84,10 @@ export class PropertyTable {
   }
 }
 
-/** Two lists in one; entries of the second win. */
+/**
+ * Two lists in one; entries of the second win.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function propertiesMerge(old: readonly PropertyEntry[], added: readonly PropertyEntry[]): PropertyEntry[] {
   const merged = new Map(old.map((entry) => [entry.number, entry]));
   for (const entry of added) merged.set(entry.number, entry);

@@ -1,4 +1,4 @@
-import { uuidGenerate, isDaosError } from '@daos/common';
+import { Retry, uuidGenerate } from '@daos/common';
 import { unaryMethod } from '@daos/proto';
 import {
   ListPoolsReq,
@@ -47,7 +47,7 @@ const FAULT_POOL_LOCKED = 402;
 /** Failures of a pool request that pass when engines, leaders or group maps have settled. */
 export function canRetryPool(error: unknown): boolean {
   if (isFault(error, FAULT_DATA_PLANE_NOT_STARTED, FAULT_POOL_LOCKED)) return true;
-  return isDaosError(error, 'TIMEDOUT', 'GRPVER', 'AGAIN', 'OOG', 'UNREACH', 'EXCLUDED');
+  return Retry.isSystemSettling(error);
 }
 
 export interface PoolCreateParams {

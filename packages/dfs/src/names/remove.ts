@@ -1,11 +1,11 @@
 import type { DaosObject } from '@daos/client';
 import { isDaosError, objectIdToString } from '@daos/common';
+import { forEachLimit } from '@daos/gurt';
 
 import { entryExpect, entryFetch, entryRemove } from '../entry.js';
 import { DfsError } from '../error.js';
 import type { FileSystem } from '../file_system.js';
 import { isDirectory, isFile, type Inode } from '../layout.js';
-import { forEachLimit } from '../limit.js';
 import { changeNameAt, type Change, type Spot } from './change.js';
 import { dropNamed } from './hard_link.js';
 import { takeShelter, type Shelter } from './shelter.js';

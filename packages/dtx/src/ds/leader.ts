@@ -1,4 +1,4 @@
-import { DaosError, isDaosError, type Epoch } from '@daos/common';
+import { DaosError, Retry, isDaosError, type Epoch } from '@daos/common';
 import { assert } from '@daos/gurt';
 import { DtxHandle, dtxIdText, type DtxId } from '@daos/vos';
 
@@ -16,10 +16,6 @@ import type { DtxUnderWay, DtxWork } from './under_way.js';
 
 /** A modification whose epoch comes too late on a target is tried again so often, each time with a fresh one. */
 const TRIES_MAX = 3;
-/** Errors of a participant that say nothing of the transaction itself. */
-const PASSING = ['INPROGRESS', 'AGAIN', 'TX_RESTART'] as const;
-/** Errors of a participant that say nothing at all. */
-const SILENT = ['UNREACH', 'HG', 'TIMEDOUT', 'OOG', 'CANCELED', 'GRPVER'] as const;
 
 /** This target's part of a transaction, made but perhaps not durable yet. */
 interface Made {
@@ -273,7 +269,7 @@ export class DtxLeader {
 
 /** The error that the client hears: of those that say something of the transaction itself the first. */
 function gravest(errors: readonly unknown[]): unknown {
-  return errors.find((one) => !isDaosError(one, ...PASSING)) ?? errors.find((one) => isDaosError(one, 'TX_RESTART')) ?? errors[0];
+  return errors.find((one) => !Retry.isParticipantBusy(one)) ?? errors.find((one) => isDaosError(one, 'TX_RESTART')) ?? errors[0];
 }
 
 /** As `markCommittable`; false when the container is not open under this handle any more, or the transaction not there. */
@@ -299,6 +295,6 @@ function markCommittable(shard: DtxShard, id: DtxId): void {
 
 /** A target that does not answer is no matter between it and the client, who shall look at the pool map and try again. */
 function silenceOf({ rank, target }: DtxParticipant, error: unknown): unknown {
-  if (!isDaosError(error, ...SILENT)) return error;
+  if (!isDaosError(error) || !Retry.isParticipantSilent(error)) return error;
   return new DaosError('TIMEDOUT', `participant rank ${rank} target ${target} is not responding: ${error.detail}`, { cause: error });
 }

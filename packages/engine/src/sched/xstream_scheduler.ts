@@ -1,6 +1,6 @@
 import type { RpcHandler, RpcReply, RpcRequest } from '@daos/cart';
 import { DaosError } from '@daos/common';
-import { FailId, faults, getLogger, systemClock, type Clock, type Timer } from '@daos/gurt';
+import { FailId, faults, getLogger, parseUnsigned, systemClock, type Clock, type Timer } from '@daos/gurt';
 
 import { endIfBroken } from '../broken_invariant.js';
 import type { PoolRequests, SchedItem } from './pool_requests.js';
@@ -243,8 +243,8 @@ function relaxInterval(environment: NodeJS.ProcessEnv): number {
   if (environment['DAOS_SCHED_RELAX_MODE'] === 'disabled') return 0;
   const text = environment['DAOS_SCHED_RELAX_INTVL'];
   if (text === undefined) return RELAX_MS.min;
-  const ms = /^\d+$/.test(text) ? Number(text) : NaN;
-  if (ms >= RELAX_MS.min && ms <= RELAX_MS.max) return ms;
+  const ms = parseUnsigned(text, RELAX_MS.min, RELAX_MS.max);
+  if (ms !== undefined) return ms;
   log.warn(`DAOS_SCHED_RELAX_INTVL=${text} is not ${RELAX_MS.min} to ${RELAX_MS.max} ms; using ${RELAX_MS.min}`);
   return RELAX_MS.min;
 }

@@ -1,4 +1,5 @@
 import { DaosError } from '@daos/common';
+import { parseUnsigned } from '@daos/gurt';
 
 import { BEAT_MS, type Heartbeats } from './heartbeat.js';
 
@@ -105,8 +106,9 @@ export class XstreamWatch {
 function milliseconds(environment: NodeJS.ProcessEnv, name: string, fallback: number): number {
   const text = environment[name];
   if (text === undefined || text === '') return fallback;
-  if (!/^\d{1,9}$/.test(text)) throw new DaosError('INVAL', `${name}=${text} is not a number of milliseconds`);
-  return Number(text);
+  const ms = parseUnsigned(text, 0, 999_999_999);
+  if (ms === undefined) throw new DaosError('INVAL', `${name}=${text} is not a number of milliseconds`);
+  return ms;
 }
 
 function flag(environment: NodeJS.ProcessEnv, name: string, fallback: boolean): boolean {

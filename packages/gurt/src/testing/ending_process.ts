@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { setTimeout as sleep } from 'node:timers/promises';
 
 import { identifyProcess, processState, type ProcessIdentity } from '../process_identity.js';
+import { until } from './until.js';
 
 /** System call that ends one thread, by machine. */
 const SYS_EXIT: Partial<Record<NodeJS.Architecture, number>> = { x64: 60, arm64: 93 };
@@ -37,7 +37,7 @@ export async function startEndingProcess(...locked: string[]): Promise<EndingPro
   const identity = identifyProcess(child.pid ?? 0);
   if (!identity) throw new Error('the process ended at once');
   // it has said so, and does it next
-  while (processState(identity) === 'running') await sleep(1);
+  await until(() => processState(identity) !== 'running', 1);
   return {
     identity,
     letGo: async () => {

@@ -1,5 +1,5 @@
 import { TAG_SYSTEM, type RpcCaller, type RpcDef } from '@daos/cart';
-import { DaosError, isDaosError, isUuid, retrying, type RetryRules, type Uuid } from '@daos/common';
+import { DaosError, Retry, isUuid, retrying, type RetryRules, type Uuid } from '@daos/common';
 import { Backoff } from '@daos/gurt';
 
 import { MGMT_POOL_FIND, MGMT_POOL_GET_SVCRANKS, MGMT_POOL_LIST } from '../rpc.js';
@@ -63,11 +63,6 @@ export async function dcMgmtPoolGetSvcRanks(
   return svcRanks;
 }
 
-/** Errors that say that this engine, or its daos_server, cannot answer now; another one may. */
-function mayAskAnother(error: unknown): boolean {
-  return isDaosError(error, 'UNREACH', 'TIMEDOUT', 'HG', 'OOG', 'EXCLUDED', 'AGAIN', 'BUSY', 'IO', 'AGENT_COMM', 'SHUTDOWN', 'CANCELED');
-}
-
 /** Asks the ranks one after another, from a random one on, round and round with growing pauses. */
 async function callAnyRank<Req, Rep>(
   cart: RpcCaller,
@@ -82,7 +77,7 @@ async function callAnyRank<Req, Rep>(
   const rules: RetryRules = {
     timeoutMs,
     signal,
-    mayPass: (error) => !signal?.aborted && mayAskAnother(error),
+    mayPass: (error) => !signal?.aborted && Retry.canAskAnotherEngine(error),
     pauses: { nextMs: () => (left.length > 0 ? 0 : betweenRounds.nextMs()) },
   };
   return retrying(rules, async (leftMs) => {

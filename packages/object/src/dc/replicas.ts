@@ -1,5 +1,5 @@
 import { targetTag } from '@daos/cart';
-import { DaosError, isDaosError, type DerName } from '@daos/common';
+import { DaosError, Retry, isDaosError } from '@daos/common';
 import type { ShardPlace } from '@daos/placement';
 
 import type { ShardAddress } from './retry.js';
@@ -41,10 +41,6 @@ export class SilentRanks {
     return false;
   }
 }
-
-/** Failures of one replica, or of the way to it, that say nothing of the others. */
-export const SILENT: readonly DerName[] = ['UNREACH', 'HG', 'TIMEDOUT', 'OOG', 'NOREPLY'];
-export const DAMAGED: readonly DerName[] = ['CSUM', 'NVME_IO', 'TX_UNCERTAIN', 'DATA_LOSS'];
 
 /** Whether a shard is in service: those that are being filled are written only. */
 export function isReadable({ shard, rebuilding, reintegrating }: ShardPlace): boolean {
@@ -146,8 +142,8 @@ export class ReadRoute implements ReplicaRoute {
       this.toLeader = true;
       return !this.failed.has(leaderOf(this.source(), this.hash).shard);
     }
-    const isSilent = isDaosError(error, ...SILENT);
-    if (!isSilent && !isDaosError(error, ...DAMAGED)) return false;
+    const isSilent = Retry.isSilent(error);
+    if (!isSilent && !Retry.isDamaged(error)) return false;
     const source = this.source();
     if (isSilent) source.silentRanks.add(last.rank);
     this.toLeader = false;

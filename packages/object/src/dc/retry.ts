@@ -1,5 +1,5 @@
 import type { CallResult, Endpoint, RpcDef } from '@daos/cart';
-import { DaosError, isDaosError, type DerName, type Epoch } from '@daos/common';
+import { DaosError, Retry, isDaosError, type Epoch } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
 import type { RequestMeter } from '@daos/pool/dc';
 
@@ -28,24 +28,6 @@ const REFRESH_TIMEOUT_MS = 5000;
 const CSUM_RETRIES_MAX = 10;
 const STARVING_AFTER = 10;
 const DELAY_MS_MAX = 3000;
-
-/** Failures after which the pool map is fetched again before the next attempt. */
-const REFRESH: readonly DerName[] = ['STALE', 'TIMEDOUT', 'EXCLUDED', 'GRPVER', 'HG', 'UNREACH', 'CANCELED', 'NOREPLY', 'OOG'];
-/** Failures that may mean that the engine listens elsewhere now. */
-const UNREACHABLE: readonly DerName[] = ['UNREACH', 'HG', 'OOG'];
-/** Other failures that pass. */
-const TRANSIENT: readonly DerName[] = [
-  'INPROGRESS',
-  'TX_BUSY',
-  'NOTLEADER',
-  'UPDATE_AGAIN',
-  'CHKPT_BUSY',
-  'OVERLOAD_RETRY',
-  'TX_RESTART',
-  'AGAIN',
-];
-/** No answer came, or that it is not decided yet: the modification may have been made, or may still be. */
-const UNDECIDED: readonly DerName[] = ['TIMEDOUT', 'HG', 'CANCELED', 'NOREPLY', 'OOG', 'HLC_SYNC', 'INPROGRESS'];
 
 /** Where one shard of an object is reached. */
 export interface ShardAddress {
@@ -82,11 +64,6 @@ export interface ShardCall<Req, Rep> {
 
 /** The request as the present layout of the object wants it; asked before each attempt. */
 export type PresentCall<Req, Rep> = () => ShardCall<Req, Rep>;
-
-/** Whether a modification that failed so may have been made all the same. */
-export function isUndecided(error: unknown): boolean {
-  return isDaosError(error, ...UNDECIDED);
-}
 
 /** Whether a target refused a modification for its id: it cannot tell what became of it, or another one has the id. */
 export function isIdRefused(error: unknown): boolean {
@@ -214,7 +191,7 @@ async function retry<Req, Rep extends ObjAnswer>(
   for (let retries = 1; ; retries++) {
     const turns = call.options.signal?.aborted !== true && call.route?.turnsFrom(error) === true;
     if (isDaosError(error, 'CSUM')) damaged++;
-    if (isUndecided(error)) mayBeMade = true;
+    if (Retry.isUpdateUndecided(error)) mayBeMade = true;
     if (!turns) checkFinal(call, error, damaged);
     if (isIdRefused(error)) {
       // made again under another id it could undo what others have written since
@@ -231,11 +208,11 @@ async function retry<Req, Rep extends ObjAnswer>(
       dti = newDti(obj);
       resend = 0;
     }
-    const isHasty = turns || (isDaosError(error, ...REFRESH) && retries === 1 && !call.write);
+    const isHasty = turns || (Retry.needsMapRefresh(error) && retries === 1 && !call.write);
     const delay = isHasty ? 0 : delayMs(call.write, error, retries);
     if (performance.now() + delay >= deadline) throw gaveUp(call, error, retries, totalMs);
     await sleep(delay, call.options.signal);
-    if (!turns && isDaosError(error, ...REFRESH)) await refresh(call, error, deadline);
+    if (!turns && Retry.needsMapRefresh(error)) await refresh(call, error, deadline);
     try {
       call = present?.() ?? given;
       const starving = retries >= STARVING_AFTER ? ObjFlag.MAYBE_STARVE : 0;
@@ -263,7 +240,7 @@ function checkFinal<Req, Rep>(call: ShardCall<Req, Rep>, error: unknown, damaged
   if (!isDaosError(error)) throw error;
   if (call.tx?.hasRead && isDaosError(error, 'TX_RESTART')) throw error;
   if (call.tx && isIdRefused(error)) throw error;
-  if (isDaosError(error, ...REFRESH, ...TRANSIENT)) return;
+  if (Retry.needsMapRefresh(error) || Retry.isTargetBusy(error)) return;
   if (call.write) {
     if (isDaosError(error, 'CSUM') && damaged <= CSUM_RETRIES_MAX) return;
     if (isDaosError(error, 'NVME_IO') || isIdRefused(error)) return;
@@ -275,7 +252,7 @@ async function refresh<Req, Rep>(call: ShardCall<Req, Rep>, error: unknown, dead
   const timeoutMs = Math.min(REFRESH_TIMEOUT_MS, deadline - performance.now());
   if (timeoutMs <= 0) return;
   const { pool } = call.obj.cont;
-  if (isDaosError(error, ...UNREACHABLE)) await pool.system.refreshRanks?.();
+  if (Retry.isMisaddressed(error)) await pool.system.refreshRanks?.();
   try {
     await pool.refreshMap({ timeoutMs, signal: call.options.signal });
   } catch (failure) {

@@ -1,4 +1,4 @@
-import { getLogger, type Environment } from '@daos/gurt';
+import { getLogger, parseUnsigned, type Environment } from '@daos/gurt';
 
 /** Times and sizes of a Raft group. Times in milliseconds. */
 export interface RaftParams {
@@ -50,7 +50,8 @@ export function raftParamsFromEnv(env: Environment = process.env): RaftParams {
   const of = (name: string, fallback: number): number => {
     const text = env[name]?.trim();
     if (!text) return fallback;
-    if (/^\d{1,9}$/.test(text) && Number(text) > 0) return Number(text);
+    const value = parseUnsigned(text, 1, 999_999_999);
+    if (value !== undefined) return value;
     log.warn(`${name}="${text}" is not a positive number; using ${fallback}`);
     return fallback;
   };

@@ -1,4 +1,4 @@
-import { forEachLimit } from '@daos/dfs';
+import { forEachLimit } from '@daos/gurt';
 
 import type { TreeFolder, TreeNode } from './folder.js';
 

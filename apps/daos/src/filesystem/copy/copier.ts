@@ -1,4 +1,5 @@
 import { DaosError } from '@daos/common';
+import { Semaphore } from '@daos/gurt';
 
 import { isSameFile, type Identity } from '../identity.js';
 import { CopyError, SourceGone, attempt, errnoError, isHopeless } from './copy_error.js';
@@ -6,7 +7,6 @@ import { FileCopier } from './file_copier.js';
 import { pathOf, SELF, type TreeFolder, type TreeNode } from './folder.js';
 import { HardLinks } from './hard_links.js';
 import { Metadata, type MetadataOptions } from './metadata.js';
-import { Slots } from './slots.js';
 
 /** Files under way at once. Small files spend their time waiting for servers; this many hide it. */
 const FILES_IN_FLIGHT = 64;
@@ -60,7 +60,7 @@ export class Copier {
   readonly stats: CopyStats = { directories: 0, files: 0, links: 0, bytes: 0, unsupported: 0, ownersLost: 0, vanished: 0, failed: 0 };
   /** The first entry that could not be copied. */
   failure: CopyError | undefined;
-  private readonly slots = new Slots(FILES_IN_FLIGHT);
+  private readonly slots = new Semaphore(FILES_IN_FLIGHT);
   private readonly files: FileCopier;
   private readonly hardLinks = new HardLinks();
   private readonly metadata: MetadataOptions;

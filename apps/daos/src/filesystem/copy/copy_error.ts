@@ -1,4 +1,4 @@
-import { DaosError, type DerName } from '@daos/common';
+import { DaosError, Retry, type DerName } from '@daos/common';
 import { statusText } from '@daos/control';
 import { errorMessage } from '@daos/gurt';
 
@@ -76,11 +76,8 @@ export async function attempt<T>(what: string, path: string, step: () => Promise
   }
 }
 
-/** Statuses that say that the system does not answer, or not to us any more: each further file would wait for them. */
-const HOPELESS = new Set<string>(['TIMEDOUT', 'UNREACH', 'NO_HDL', 'AGENT_COMM', 'EXCLUDED', 'HG', 'OOG', 'SHUTDOWN', 'CONT_DESTROYING']);
-
 export function isHopeless(status: DaosError): boolean {
-  return HOPELESS.has(status.der);
+  return Retry.isSystemLost(status);
 }
 
 /** `No space on storage target (-1007)`. */

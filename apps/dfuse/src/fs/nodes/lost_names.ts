@@ -1,4 +1,4 @@
-import { forEachLimit } from '@daos/dfs';
+import { forEachLimit } from '@daos/gurt';
 
 import type { Request } from '../../protocol/request.js';
 import type { Caching } from '../caching.js';

@@ -1,5 +1,5 @@
 import { nsToHlc, type Epoch } from '@daos/common';
-import { getLogger } from '@daos/gurt';
+import { getLogger, parseUnsigned } from '@daos/gurt';
 
 /** Minimum age of what is aggregated, in seconds. */
 export const AGG_GAP_VARIABLE = 'DAOS_VOS_AGG_GAP';
@@ -26,8 +26,8 @@ export function secondsToEpochs(seconds: number): Epoch {
 
 function gapSeconds(text: string | undefined): number {
   if (text === undefined) return GAP_SECONDS_MIN;
-  const seconds = /^\d+$/.test(text) ? Number(text) : NaN;
-  if (seconds >= GAP_SECONDS_MIN && seconds <= GAP_SECONDS_MAX) return seconds;
+  const seconds = parseUnsigned(text, GAP_SECONDS_MIN, GAP_SECONDS_MAX);
+  if (seconds !== undefined) return seconds;
   log.warn(`${AGG_GAP_VARIABLE}=${text} is not ${GAP_SECONDS_MIN} to ${GAP_SECONDS_MAX} seconds; using ${GAP_SECONDS_MIN}`);
   return GAP_SECONDS_MIN;
 }

@@ -1,7 +1,7 @@
-import { DaosError, isDaosError } from '@daos/common';
+import { DaosError, Retry } from '@daos/common';
 import type { ShardPlace } from '@daos/placement';
 
-import { addressOf, DAMAGED, SILENT, type ReplicaRoute } from '../replicas.js';
+import { addressOf, type ReplicaRoute } from '../replicas.js';
 import type { DcObject } from '../object.js';
 import type { ShardAddress } from '../retry.js';
 import type { Erasure } from './erasure.js';
@@ -43,8 +43,8 @@ export class MemberRoute implements ReplicaRoute {
 
   turnsFrom(error: unknown): boolean {
     if (error instanceof MemberLost) return false;
-    const isSilent = isDaosError(error, ...SILENT);
-    if (!isSilent && !isDaosError(error, ...DAMAGED)) return false;
+    const isSilent = Retry.isSilent(error);
+    if (!isSilent && !Retry.isDamaged(error)) return false;
     if (isSilent && this.last) this.obj.replicasOf(this.group).silentRanks.add(this.last.rank);
     this.failure = error;
     return true;

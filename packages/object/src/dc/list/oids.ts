@@ -1,14 +1,5 @@
 import { targetTag } from '@daos/cart';
-import {
-  ComponentStatus,
-  DaosError,
-  ObjectType,
-  isDaosError,
-  type DerName,
-  type ObjectId,
-  type PoolDomain,
-  type PoolTarget,
-} from '@daos/common';
+import { ComponentStatus, DaosError, ObjectType, Retry, type ObjectId, type PoolDomain, type PoolTarget } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
 
 import { OBJ_OID_LIST, PAGE_ITEMS_MAX } from '../../rpc.js';
@@ -23,7 +14,6 @@ const READABLE = ComponentStatus.UPIN | ComponentStatus.DRAIN;
 const INCOMPLETE = ComponentStatus.UP | ComponentStatus.DOWN;
 /** How long a target is waited for when others know its objects as well. */
 const DISPENSABLE_TIMEOUT_MS = 5000;
-const SILENT: readonly DerName[] = ['UNREACH', 'HG', 'TIMEDOUT', 'OOG', 'NOREPLY'];
 /** Tables of object ids: of the container itself, no user's. */
 const INTERNAL_TYPES: readonly number[] = [ObjectType.OIT, ObjectType.OIT_V2];
 
@@ -138,7 +128,7 @@ async function listPage(
     });
     return output;
   } catch (error) {
-    if (!isDispensable || !isDaosError(error, ...SILENT)) throw error;
+    if (!isDispensable || !Retry.isSilent(error)) throw error;
     lost.add(target);
     return undefined;
   }

@@ -1,11 +1,11 @@
 import { targetTag } from '@daos/cart';
-import { DaosError, isDaosError, type Epoch } from '@daos/common';
+import { DaosError, Retry, isDaosError, type Epoch } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
 
 import { OBJ_CPD, ObjFlag, TxOpKind, type ObjAnswer, type ObjCpdIn, type ObjHead } from '../../rpc.js';
 import type { ReplicaRoute } from '../replicas.js';
 import { clientIdOf, requestHead } from '../head.js';
-import { callRetrying, isIdRefused, isUndecided, type ObjOptions, type ShardAddress, type ShardCall, type ShardTarget } from '../retry.js';
+import { callRetrying, isIdRefused, type ObjOptions, type ShardAddress, type ShardCall, type ShardTarget } from '../retry.js';
 import type { Reliance } from '../lease/reliance.js';
 import { addToRoster } from '../lease/rosters.js';
 import { Scratch } from '../ec/scratch.js';
@@ -119,7 +119,7 @@ export class TxCommit implements ReplicaRoute {
   }
 
   private judge(error: unknown): void {
-    if (isUndecided(error)) {
+    if (Retry.isUpdateUndecided(error)) {
       this.isUndecided = true;
       if (this.plan) this.before = this.plan.targets.slice(0, Math.max(1, this.plan.writers));
     } else if (isDaosError(error, ...DECIDED)) {

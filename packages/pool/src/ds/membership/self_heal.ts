@@ -1,6 +1,6 @@
 import type { RankEvent } from '@daos/cart';
 import { ComponentStatus, MapOp, PoolProp, isDaosError, uuidGenerate } from '@daos/common';
-import { getLogger } from '@daos/gurt';
+import { getLogger, parseUnsigned } from '@daos/gurt';
 
 import { poolGetProps } from '../ops/props.js';
 import type { PoolService } from '../service/pool_service.js';
@@ -108,5 +108,5 @@ function isIn(service: PoolService, rank: number): boolean {
 }
 
 function quietMsOf(text: string | undefined): number {
-  return 1000 * (text !== undefined && /^\d{1,5}$/.test(text) ? Number(text) : QUIET_S_DEFAULT);
+  return 1000 * (parseUnsigned(text, 0, 99_999) ?? QUIET_S_DEFAULT);
 }

@@ -1,5 +1,5 @@
 import { FailId, assert, getLogger } from '@daos/gurt';
-import { DaosError, PoolMap, isDaosError, isUnreachable, type Hlc, type MapOp, type PropertyEntry, type Uuid } from '@daos/common';
+import { DaosError, PoolMap, Retry, type Hlc, type MapOp, type PropertyEntry, type Uuid } from '@daos/common';
 import { endIfBroken, failPoint } from '@daos/engine';
 import type { RdbReplica, RdbReplicaId, RdbTx } from '@daos/rdb';
 import { RwLock, type RsvcLeader } from '@daos/rsvc';
@@ -340,7 +340,7 @@ export class PoolService implements RsvcLeader {
 
   /** Failures that a resend may overcome are not kept. */
   private async saveFailure(tx: RdbTx, op: OpId, error: unknown): Promise<void> {
-    if (!(error instanceof DaosError) || isUndecided(error)) return;
+    if (!(error instanceof DaosError) || Retry.isServiceOpUndecided(error)) return;
     try {
       opSave(tx, op, { status: error.status, data: NOTHING }, this.host.hlc.get());
       await tx.commit();
@@ -349,9 +349,4 @@ export class PoolService implements RsvcLeader {
       log.warn(`pool ${this.uuid}: cannot record the outcome of an operation: ${String(failure)}`);
     }
   }
-}
-
-/** Nothing is known of the outcome, or a resend may overcome it. DER_BUSY and DER_AGAIN are answers: the operation was decided. */
-function isUndecided(error: DaosError): boolean {
-  return isUnreachable(error) || isDaosError(error, 'NOTLEADER', 'SHUTDOWN', 'NOSPACE');
 }

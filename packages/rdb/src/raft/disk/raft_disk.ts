@@ -1,5 +1,5 @@
 import { DaosError, isDaosError } from '@daos/common';
-import { assert } from '@daos/gurt';
+import { assert, parseUnsigned } from '@daos/gurt';
 
 import { membersEncode } from '../members.js';
 import type { RaftBase, RaftEntry, RaftHardState, RaftId, RaftStored, RaftWrite } from '../types.js';
@@ -186,7 +186,7 @@ export class RaftDisk {
 
   private numberOf(name: string): number | undefined {
     const { prefix } = this.options;
-    return name.startsWith(prefix) && /^\d{1,15}$/.test(name.slice(prefix.length)) ? Number(name.slice(prefix.length)) : undefined;
+    return name.startsWith(prefix) ? parseUnsigned(name.slice(prefix.length)) : undefined;
   }
 
   /** On a full disk the present file gets longer, as far as it has blocks. */

@@ -1,4 +1,4 @@
-import { DaosError, MapOp, isDaosError, isTransient, pause, type DerName, type RetryClock } from '@daos/common';
+import { DaosError, MapOp, Retry, isDaosError, pause, type RetryClock } from '@daos/common';
 import { assert, getLogger } from '@daos/gurt';
 
 import { RebuildOp } from '../../rpc.js';
@@ -24,18 +24,6 @@ const RETRY_MS = 5000;
 const RETRY_MS_MAX = 60_000;
 const NOTHING: RebuildCounts = { found: 0, objects: 0, records: 0, bytes: 0 };
 const STOPPED = new DaosError('OP_CANCELED').status;
-/** Beside those of `isTransient`: the next run may do without them. Others are the end of what can be taken back. */
-const MAY_PASS: readonly DerName[] = [
-  'STALE',
-  'NONEXIST',
-  'SHUTDOWN',
-  'NOMEM',
-  'INPROGRESS',
-  'TX_RESTART',
-  'UPDATE_AGAIN',
-  'OVERLOAD_RETRY',
-  'VOS_PARTIAL_UPDATE',
-];
 const log = getLogger('rebuild');
 
 export interface RebuildLeaderOptions {
@@ -309,7 +297,7 @@ export class RebuildLeader {
     if (!isEnded) {
       if (this.lastError?.der !== error.der) tell({ kind: 'failed', version: current.run.version, error: error.message });
       this.lastError = error;
-      if (!mayPass(error)) await this.revert(current, error);
+      if (!Retry.canRetryRebuildRun(error)) await this.revert(current, error);
       delayMs = this.retryMs;
       this.retryMs = Math.min(2 * delayMs, RETRY_MS_MAX);
     }
@@ -354,8 +342,4 @@ export class RebuildLeader {
     const seconds = Math.round((this.options.clock.monotonicMs() - beganMs) / 1000);
     return { version: run.version, errorStatus: error?.status ?? 0, seconds, ...counts };
   }
-}
-
-function mayPass(error: DaosError): boolean {
-  return isTransient(error) || isDaosError(error, ...MAY_PASS);
 }

@@ -1,5 +1,5 @@
 import { targetTag } from '@daos/cart';
-import { ComponentStatus, isDaosError, type DerName, type UnitOid, type Uuid } from '@daos/common';
+import { ComponentStatus, Retry, isDaosError, type UnitOid, type Uuid } from '@daos/common';
 import { dsContShard } from '@daos/container/ds';
 import type { ShardPlace } from '@daos/placement';
 import type { VosShardDigests, VosShardDigestsRequest } from '@daos/vos';
@@ -14,7 +14,6 @@ const TIMEOUT_MS = 30_000;
 const DIGESTS_TIMEOUT_MS = 180_000;
 /** Shards that are asked about together. */
 const ASKED_MAX = 512;
-const UNREACHABLE: readonly DerName[] = ['TIMEDOUT', 'UNREACH', 'HG', 'OOG', 'NOREPLY', 'NONEXIST', 'STALE'];
 
 /** A target that comes back, or joins, may have objects as they were earlier: whatever has changed since is found out. */
 export function mayHaveEarlierState({ settings: { map }, self }: RunContext): boolean {
@@ -66,7 +65,7 @@ export async function forgetMissing(context: RunContext): Promise<void> {
 async function forgetOf(context: RunContext, { container, source, own, theirs }: Asked): Promise<void> {
   const { xs, settings } = context;
   const { pool, run, epoch } = settings;
-  const retry = context.patience(UNREACHABLE);
+  const retry = context.patience((error) => Retry.isSilent(error) || isDaosError(error, 'NONEXIST', 'STALE'));
   const to = { rank: source.rank, tag: targetTag(source.target) };
   for (;;) {
     context.checkRunning();

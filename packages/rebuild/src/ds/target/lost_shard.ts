@@ -1,11 +1,11 @@
-import { DaosError, isDaosError, type DerName, type UnitOid, type Uuid } from '@daos/common';
+import { DaosError, Retry, type UnitOid, type Uuid } from '@daos/common';
+import { Semaphore } from '@daos/gurt';
 import { RestoredShard } from '@daos/object/ds';
 import type { ShardPlace } from '@daos/placement';
 import type { VosExported, VosShardExport } from '@daos/vos';
 
 import type { RunContext } from './run_context.js';
 import { flavoursOf } from './serve_reads.js';
-import { Slots } from './slots.js';
 
 /** Objects that are computed at a time: of each a part of the keys of every source is in memory. */
 const OBJECTS_MAX = 16;
@@ -27,14 +27,10 @@ export type ReadSource = (source: ShardPlace, unit: UnitOid, request: VosShardEx
 
 /** Makes erasure-coded shards that nobody has any more. */
 export class LostShards {
-  private readonly objects = new Slots(OBJECTS_MAX);
-  private readonly dkeys = new Slots(DKEYS_MAX);
+  private readonly objects = new Semaphore(OBJECTS_MAX);
+  private readonly dkeys = new Semaphore(DKEYS_MAX);
 
-  constructor(
-    private readonly context: RunContext,
-    /** Failures of one source that say nothing of the others. */
-    private readonly sourceFailures: readonly DerName[],
-  ) {}
+  constructor(private readonly context: RunContext) {}
 
   /** Makes one shard when there is room for it. */
   inTurn(work: () => Promise<void>): Promise<void> {
@@ -51,7 +47,7 @@ export class LostShards {
     sources: readonly ShardPlace[],
     readSource: ReadSource,
   ): Promise<RestoredShard | undefined> {
-    const { context, sourceFailures } = this;
+    const { context } = this;
     const rules = await context.placeRules(container);
     if (!rules) return undefined;
     const flavours = flavoursOf(unit.oid);
@@ -68,7 +64,7 @@ export class LostShards {
           try {
             return await readSource(source, there, { ...request, oid: there, flavours });
           } catch (error) {
-            if (isDaosError(error, ...sourceFailures)) throw new SourceLost(source, error as DaosError);
+            if (Retry.isSilent(error) || Retry.isDamaged(error)) throw new SourceLost(source, error as DaosError);
             await retry(error);
           }
         }

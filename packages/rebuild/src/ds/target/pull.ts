@@ -2,16 +2,16 @@ import { targetTag } from '@daos/cart';
 import {
   ComponentStatus,
   DaosError,
+  Retry,
   isDaosError,
   objectIdClass,
   objectIdIsErasureCoded,
-  type DerName,
   type UnitOid,
   type Uuid,
 } from '@daos/common';
 import { dsContShard } from '@daos/container/ds';
 import { ReqType } from '@daos/engine';
-import { getLogger } from '@daos/gurt';
+import { Semaphore, getLogger } from '@daos/gurt';
 import type { ShardPlace } from '@daos/placement';
 import { vosShardCopy, type VosContainer, type VosExported, type VosShardCopy, type VosShardExport } from '@daos/vos';
 
@@ -23,7 +23,6 @@ import { isUnreplicated } from './placement_plan.js';
 import type { RunContext } from './run_context.js';
 import { flavoursOf } from './serve_reads.js';
 import { ShardReads } from './shard_reads.js';
-import { Slots } from './slots.js';
 import { Turns } from './turns.js';
 
 /**
@@ -34,11 +33,6 @@ const OBJECTS_MAX = 128;
 const LIST_TIMEOUT_MS = 10_000;
 const LIST_PAUSE_MS_MIN = 5;
 const LIST_PAUSE_MS_MAX = 500;
-/** The sources' engines may begin a little later, or be busy for a while; one that is gone ends the run from outside. */
-const UNREACHABLE: readonly DerName[] = ['TIMEDOUT', 'UNREACH', 'HG', 'OOG', 'NOREPLY'];
-const LIST_RETRIES: readonly DerName[] = ['NONEXIST', ...UNREACHABLE];
-/** Failures of one source that say nothing of the others. */
-const SOURCE_FAILURES: readonly DerName[] = [...UNREACHABLE, 'CSUM', 'NVME_IO', 'DATA_LOSS', 'TX_UNCERTAIN'];
 const { UPIN, DRAIN } = ComponentStatus;
 
 const log = getLogger('rebuild');
@@ -48,7 +42,7 @@ type CopyOrigin = Pick<VosShardCopy, 'settled' | 'read' | 'digests' | 'written'>
 
 /** Fills the shards that this target is to have: asks all others for them, and copies each from where it can be read. */
 export class Pull {
-  private readonly slots = new Slots(OBJECTS_MAX);
+  private readonly slots = new Semaphore(OBJECTS_MAX);
   private readonly turns: Turns;
   private readonly reads: ShardReads;
   private readonly lost: LostShards;
@@ -63,7 +57,7 @@ export class Pull {
     const clients = new ClientWatch(() => xs.sched.clientIoCount(pool));
     this.turns = new Turns(xs.sched.request({ type: ReqType.MIGRATE, pool }), clients);
     this.reads = new ShardReads(xs, pool, run, clients);
-    this.lost = new LostShards(context, SOURCE_FAILURES);
+    this.lost = new LostShards(context);
   }
 
   /** Resolves when all shards are filled; throws the first failure when nothing goes on any more. */
@@ -93,13 +87,13 @@ export class Pull {
 
   /** Resolves when there is room to begin, not when the shard is filled. */
   private async begin(shard: MissingShardMessage): Promise<void> {
-    await this.slots.take();
+    await this.slots.acquire();
     const copying: Promise<void> = this.fill(shard)
       .catch((error: unknown) => {
         this.failure ??= error;
       })
       .finally(() => {
-        this.slots.give();
+        this.slots.release();
         this.copying.delete(copying);
       });
     this.copying.add(copying);
@@ -107,7 +101,8 @@ export class Pull {
 
   /** One that cannot be reached is waited for: if it is gone for good, the run is ended from outside. */
   private async fill(shard: MissingShardMessage): Promise<void> {
-    const retry = this.context.patience(UNREACHABLE);
+    // a source may start a little later, or be busy; one that is gone ends the run from outside
+    const retry = this.context.patience(Retry.isSilent);
     while (!this.failure) {
       try {
         await this.fillOnce(shard);
@@ -139,7 +134,7 @@ export class Pull {
         context.counts.objects++;
         return;
       } catch (error) {
-        if (i + 1 === sources.length || !isDaosError(error, ...SOURCE_FAILURES)) throw error;
+        if (i + 1 === sources.length || !isDaosError(error) || !(Retry.isSilent(error) || Retry.isDamaged(error))) throw error;
         log.warn(`object ${shard.oidHi}.${shard.oidLo} cannot be read on rank ${source.rank}, trying another replica: ${error.message}`);
       }
     }
@@ -286,7 +281,7 @@ class ListReader {
     const own = map.targetOf(self.rank, self.target);
     if (!own) return { shards: [], isEnd: true };
     const to = { rank: this.rank, tag: targetTag(this.index) };
-    const retry = context.patience(LIST_RETRIES);
+    const retry = context.patience((error) => Retry.isSilent(error) || isDaosError(error, 'NONEXIST'));
     for (;;) {
       context.checkRunning();
       try {

@@ -1,4 +1,4 @@
-import { DaosError, isDaosError, type DerName, type Epoch, type PoolMap, type Uuid } from '@daos/common';
+import { DaosError, Retry, isDaosError, type Epoch, type PoolMap, type Uuid } from '@daos/common';
 import { dsContPlacement } from '@daos/container/ds';
 import type { TargetXstream } from '@daos/engine';
 import { Placement } from '@daos/placement';
@@ -24,8 +24,6 @@ export interface RunSettings {
   readonly map: PoolMap;
 }
 
-/** These end by themselves: what was refused is tried again. */
-const PASSING: readonly DerName[] = ['INPROGRESS', 'UPDATE_AGAIN', 'OVERLOAD_RETRY', 'BUSY', 'AGAIN', 'TX_BUSY', 'NOMEM'];
 /** Nothing that is waited for takes so long unless it never ends. */
 const PATIENCE_MS = 300_000;
 const PAUSE_MS_MIN = 10;
@@ -77,7 +75,7 @@ export class RunContext {
 
   /** As `placeRules`, from the container's service: whether it is there at this moment. */
   async placeRulesNow(container: Uuid): Promise<PlaceRules | undefined> {
-    const retry = this.patience(['TIMEDOUT', 'UNREACH', 'HG', 'NOTLEADER']);
+    const retry = this.patience(Retry.isLeaderless);
     for (;;) {
       this.checkRunning();
       try {
@@ -107,11 +105,11 @@ export class RunContext {
   }
 
   /** For one piece of work: what waits after a failure that passes, and throws any other. */
-  patience(also: readonly DerName[] = []): (error: unknown) => Promise<void> {
+  patience(also?: (error: unknown) => boolean): (error: unknown) => Promise<void> {
     const untilMs = performance.now() + PATIENCE_MS;
     let pauseMs = PAUSE_MS_MIN;
     return async (error) => {
-      if (!isDaosError(error, ...PASSING, ...also) || performance.now() > untilMs) throw error;
+      if (!(Retry.canRetryRebuildStep(error) || also?.(error)) || performance.now() > untilMs) throw error;
       await this.sleep(pauseMs);
       pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX);
     };

@@ -1,4 +1,4 @@
-import { DaosError, isDaosError, ComponentStatus, type Uuid } from '@daos/common';
+import { DaosError, Retry, isDaosError, ComponentStatus, type Uuid } from '@daos/common';
 import { dsContReportLoss } from '@daos/container/ds';
 import type { TargetXstream } from '@daos/engine';
 import { endIfBroken } from '@daos/engine';
@@ -111,7 +111,7 @@ export class TargetRun {
 
   /** Once the run has finished, the empty shards of a lost object are in service: its container must be unclean by then. */
   private async reportLoss(container: Uuid): Promise<void> {
-    const retry = this.context.patience(['TIMEDOUT', 'UNREACH', 'HG', 'NOTLEADER']);
+    const retry = this.context.patience(Retry.isLeaderless);
     for (;;) {
       try {
         return await dsContReportLoss(this.xs, this.settings.pool, container);

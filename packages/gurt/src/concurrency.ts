@@ -1,0 +1,73 @@
+/** A counting semaphore. Waiters are admitted in the order of their arrival. */
+export class Semaphore {
+  private readonly waiting: (() => void)[] = [];
+
+  constructor(private free: number) {}
+
+  /** Resolves with true when the caller has a permit, which it must `release`; with false if `signal` aborts before that. */
+  acquire(signal?: AbortSignal): Promise<boolean> {
+    if (signal?.aborted) return Promise.resolve(false);
+    if (this.free > 0) {
+      this.free--;
+      return Promise.resolve(true);
+    }
+    return new Promise((resolve) => {
+      const leave = (): void => {
+        this.waiting.splice(this.waiting.indexOf(enter), 1);
+        resolve(false);
+      };
+      const enter = (): void => {
+        signal?.removeEventListener('abort', leave);
+        resolve(true);
+      };
+      this.waiting.push(enter);
+      signal?.addEventListener('abort', leave, { once: true });
+    });
+  }
+
+  release(): void {
+    const next = this.waiting.shift();
+    if (next) next();
+    else this.free++;
+  }
+
+  /** Runs `work` with a permit. */
+  async run<T>(work: () => Promise<T>): Promise<T> {
+    await this.acquire();
+    try {
+      return await work();
+    } finally {
+      this.release();
+    }
+  }
+}
+
+/** Runs `work` for every item, at most `limit` at a time. The first failure stops new work, and is thrown when all started work has ended. */
+export async function forEachLimit<T>(
+  items: AsyncIterable<T> | Iterable<T>,
+  limit: number,
+  work: (item: T) => Promise<unknown>,
+): Promise<void> {
+  const permits = new Semaphore(Math.max(1, limit));
+  const running = new Set<Promise<void>>();
+  let failure: { readonly error: unknown } | undefined;
+  const run = async (item: T): Promise<void> => {
+    try {
+      await work(item);
+    } catch (error) {
+      failure ??= { error };
+    }
+    permits.release();
+  };
+  try {
+    for await (const item of items) {
+      await permits.acquire();
+      if (failure) break;
+      const task = run(item).then(() => void running.delete(task));
+      running.add(task);
+    }
+  } finally {
+    await Promise.all(running);
+  }
+  if (failure) throw failure.error;
+}
