@@ -116,6 +116,14 @@ describe('container service: properties', () => {
     await set(ContProp.STATUS, 0n);
   });
 
+  it('keeps the fault domain level that the objects were placed with', async () => {
+    const { under } = await alice.open(await alice.create('home'), RW);
+    const set = (value: bigint) => contSetProps(fixture.service, fixture.op(), under, [{ number: ContProp.REDUN_LVL, value }]);
+    await expect(set(1n)).rejects.toMatchObject({ der: 'NO_PERM' });
+    await set(2n);
+    expect(await fixture.prop(under, ContProp.REDUN_LVL)).toBe(2n);
+  });
+
   it('keeps the checksums that the data was stored with: changing them is DER_NO_PERM', async () => {
     const { under } = await alice.open(await alice.create('home'), RW);
     const changes = [

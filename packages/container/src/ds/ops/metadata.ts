@@ -67,6 +67,11 @@ export async function contSetPropsAsAdmin(
 function setProps(service: ContService, tx: RdbTx, container: Uuid, props: readonly PropertyEntry[]): void {
   const status = props.find(({ number }) => number === ContProp.STATUS)?.value;
   if (typeof status === 'bigint') contCheckMayBeHealthy(tx, service.pool.map, container, status);
+  const level = props.find(({ number }) => number === ContProp.REDUN_LVL);
+  if (level && level.value !== contNumber(tx, container, ContProp.REDUN_LVL)) {
+    const remedy = 'create a container with that level and copy the data';
+    throw new DaosError('NO_PERM', `rd_lvl of container ${container} cannot be changed, because placement depends on it; ${remedy}`);
+  }
   const label = props.find(({ number }) => number === ContProp.LABEL);
   if (label) relabel(service, tx, container, String(label.value));
   const stated = props.map((prop) => (prop.number === ContProp.STATUS ? contStatusNow(service.pool.map, true) : prop));
