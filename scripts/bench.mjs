@@ -4,4 +4,4 @@ import { checkNode, ensureBuilt, ensureInstalled } from './lib/workspace.mjs';
 checkNode();
 await ensureInstalled();
 await ensureBuilt();
-await import('../apps/bench/dist/src/selection.js');
+await import('../apps/bench/dist/src/measure/selection.js');
