@@ -14,10 +14,6 @@ const RPC_WITHOUT_CALLERS = {
   message: "Say who may call the RPC: `callers: 'servers'` or `callers: 'anyone'`.",
 };
 const DEFAULT_EXPORT = { selector: 'ExportDefaultDeclaration', message: 'No default exports: name what you export.' };
-const CHANGING_EXPORT = {
-  selector: 'ExportNamedDeclaration > VariableDeclaration[kind!="const"]',
-  message: 'Bundles take what is exported once, when they are loaded: export a function that tells it.',
-};
 
 /** One configuration per folder of the layer table; a more specific folder overrides the one above it. */
 function layerRules() {
@@ -81,7 +77,7 @@ export default tseslint.config(
   },
   {
     files: ['{packages,apps}/*/src/**/*.ts'],
-    rules: { 'no-restricted-syntax': ['error', DEFAULT_EXPORT, CHANGING_EXPORT, RPC_WITHOUT_CALLERS] },
+    rules: { 'no-restricted-syntax': ['error', DEFAULT_EXPORT, RPC_WITHOUT_CALLERS] },
   },
   { files: ['**/src/**/*.ts'], rules: { 'daos/max-files': ['warn', 18] } },
   {
@@ -102,11 +98,8 @@ export default tseslint.config(
       },
     },
   },
-  {
-    files: ['**/*.cjs'],
-    languageOptions: { globals: { process: 'readonly', require: 'readonly', module: 'writable', __dirname: 'readonly' } },
-    rules: { '@typescript-eslint/no-require-imports': 'off' },
-  },
+  // Only `require` is lazy, synchronous and visible to a bundler.
+  { files: ['**/*.cts'], rules: { '@typescript-eslint/no-require-imports': 'off' } },
   {
     files: ['**/test/**/*.ts'],
     rules: {

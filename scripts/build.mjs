@@ -1,6 +1,7 @@
+// @ts-check
 // npm run build
-import { build, checkNode, ensureInstalled } from './lib/workspace.mjs';
+import { checkNode, ensureBuilt, ensureInstalled } from './lib/workspace.mjs';
 
 checkNode();
 await ensureInstalled();
-await build();
+await ensureBuilt();

@@ -1,11 +1,11 @@
+// @ts-check
 // npm run pack [-- --built] [-- --to DIR]: leaves the package for programs as release/daos-VERSION.tgz, with the addon for this platform.
 // --built packs what is compiled already.
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 
-import { makeLibrary } from './lib/library.mjs';
-import { LIBRARY, ROOT, build, checkNode, checkTypes, declareTypes, ensureInstalled, npmCommand, run, step } from './lib/workspace.mjs';
+import { ROOT, checkNode, ensureBuilt, ensureInstalled, npm, step } from './lib/workspace.mjs';
 
 /** What `package.json` of the repository says for those who install it, too. */
 const SHARED = ['name', 'version', 'description', 'license', 'engines', 'type', 'main', 'types', 'exports', 'files'];
@@ -15,8 +15,10 @@ const { values: options } = parseArgs({ options: { built: { type: 'boolean' }, t
 checkNode();
 if (!options.built) {
   await ensureInstalled();
-  await build({ only: 'library' });
+  await ensureBuilt(['@daos/dfs']);
 }
+// It imports esbuild, which an empty clone has only now.
+const { declareLibrary, makeLibrary } = await import('./lib/library.mjs');
 
 const manifest = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
 const release = resolve(options.to ?? join(ROOT, 'release'));
@@ -28,11 +30,10 @@ await step('Packing', async () => {
   const shared = Object.fromEntries(SHARED.map((name) => [name, manifest[name]]));
   writeFileSync(join(folder, 'package.json'), `${JSON.stringify({ ...shared, ...PLATFORMS }, null, 2)}\n`);
   cpSync(join(ROOT, 'LICENSE'), join(folder, 'LICENSE'));
-  await (options.built ? declareTypes : checkTypes)(LIBRARY);
-  await makeLibrary(join(folder, 'dist'));
+  await declareLibrary();
+  await makeLibrary({ target: join(folder, 'dist'), types: true });
   cpSync(join(ROOT, 'docs', 'getting-started', 'library.md'), join(folder, 'README.md'));
-  const [command, ...args] = npmCommand();
-  await run(command, [...args, 'pack', folder, '--pack-destination', release, '--ignore-scripts'], { what: 'npm pack' });
+  await npm(['pack', folder, '--pack-destination', release, '--ignore-scripts']);
   rmSync(folder, { recursive: true, force: true });
 });
 process.stdout.write(`\n${relative(process.cwd(), tarball)}\nnpm install ${tarball}\n`);

@@ -1,5 +1,9 @@
-// npm runs this where it installs the repository by a git URL: compiles and bundles the package for programs, and nothing else.
-import { build, checkNode } from './lib/workspace.mjs';
+// @ts-check
+// npm runs this when it installs the repository from a git URL: builds the client library with its types, and nothing else.
+import { declareLibrary, makeLibrary } from './lib/library.mjs';
+import { checkNode, ensureBuilt } from './lib/workspace.mjs';
 
 checkNode();
-await build({ only: 'library' });
+await ensureBuilt(['@daos/dfs']);
+await declareLibrary();
+await makeLibrary({ types: true });

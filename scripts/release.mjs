@@ -5,17 +5,16 @@ import { cpSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 
-import { ESBUILD_ENV, ROOT, build, checkNode, ensureInstalled, fail, run, step } from './lib/workspace.mjs';
+import { ROOT, checkNode, ensureBuilt, ensureInstalled, fail, run, step } from './lib/workspace.mjs';
 
 const { values: options } = parseArgs({
   options: { built: { type: 'boolean' }, to: { type: 'string' }, 'no-node': { type: 'boolean' }, quick: { type: 'boolean' } },
 });
 checkNode();
-Object.assign(process.env, { ...ESBUILD_ENV, ...process.env });
 if (!options['no-node']) checkNodeAlone();
 if (!options.built) {
   await ensureInstalled();
-  await build();
+  await ensureBuilt();
 }
 // These load what is compiled.
 const { PACKAGES } = await import('./lib/release/contents.mjs');

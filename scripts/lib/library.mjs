@@ -1,3 +1,4 @@
+// @ts-check
 // Makes the package for programs in `dist/`: client and files in one file, their types, and the addon with its sources.
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -5,10 +6,9 @@ import { dirname, join, relative } from 'node:path';
 
 import { build } from 'esbuild';
 
-import { CARRY_ADDON, bundleRare, rareBeside } from '../../packages/control/scripts/carried.mjs';
-import { pastBarrels } from '../../packages/control/scripts/past_barrels.mjs';
 import { nodeHeadersDir } from '../../packages/native/scripts/headers.mjs';
-import { ROOT } from './workspace.mjs';
+import { PORTABLE_ADDON } from './bundle.mjs';
+import { ROOT, run } from './workspace.mjs';
 
 /** What `import ... from 'daos'` offers: read as JavaScript and as types. */
 const ENTRY = `export * from '@daos/client';
@@ -22,8 +22,20 @@ const CPP_HEADERS = ['napi.h', 'napi-inl.h', 'napi-inl.deprecated.h'];
 /** The folder is CommonJS, whatever the package around it is; an ES module beside it passes everything on. */
 const PASS_ON = "export * from './index.js';\n";
 
-/** Bundles what is compiled into `target`, with types where declarations were written. Takes about a second. */
-export async function makeLibrary(target = join(ROOT, 'dist')) {
+/**
+ * Writes the declarations that `makeLibrary` copies, unless they are up to date.
+ * @returns {Promise<void>}
+ */
+export function declareLibrary() {
+  return run(process.execPath, ['node_modules/typescript/bin/tsc', '--build', '--noCheck', 'packages/dfs'], { what: 'tsc' });
+}
+
+/**
+ * Bundles the compiled packages into `target`.
+ * @param {{ target?: string, types?: boolean }} [options] `types` requires `declareLibrary`
+ * @returns {Promise<void>}
+ */
+export async function makeLibrary({ target = join(ROOT, 'dist'), types = false } = {}) {
   rmSync(target, { recursive: true, force: true });
   await build({
     stdin: { contents: ENTRY, resolveDir: ROOT },
@@ -32,33 +44,30 @@ export async function makeLibrary(target = join(ROOT, 'dist')) {
     format: 'cjs',
     platform: 'node',
     target: 'node20',
+    external: ['msgpackr-extract'],
     legalComments: 'linked',
     define: { 'import.meta.url': '__bundleUrl' },
     banner: { js: "const __bundleUrl = require('node:url').pathToFileURL(__filename).href;" },
     logLevel: 'warning',
-    plugins: [CARRY_ADDON, pastBarrels({ change: rareBeside })],
+    plugins: [PORTABLE_ADDON],
   });
-  await bundleRare(target);
   writeFileSync(join(target, 'package.json'), '{ "type": "commonjs" }\n');
   writeFileSync(join(target, 'index.mjs'), PASS_ON);
-  writeFileSync(join(target, 'index.d.mts'), PASS_ON);
-  if (existsSync(declarationOf('@daos/dfs'))) writeTypesUnlessOutdated(target);
+  if (types) {
+    writeFileSync(join(target, 'index.d.mts'), PASS_ON);
+    writeTypes(target);
+  }
   copyAddon(join(target, 'native'));
 }
 
-/** What runs needs no declarations. Those of an older build may lead to files that are gone: then there are none until they are written anew. */
-function writeTypesUnlessOutdated(target) {
-  try {
-    writeTypes(target);
-  } catch (error) {
-    if (error.code !== 'ENOENT') throw error;
-    for (const name of ['types', 'index.d.ts']) rmSync(join(target, name), { recursive: true, force: true });
-  }
-}
-
-/** Copies the declarations that the entry leads to, package by package, with relative paths between them. */
+/**
+ * Copies the declarations that the entry leads to, package by package, with relative paths between them.
+ * @param {string} target
+ * @returns {void}
+ */
 function writeTypes(target) {
   const done = new Set();
+  /** @type {(source: string, text: string) => void} */
   const copy = (source, text) => {
     const from = placeOf(source);
     const moved = text
@@ -79,13 +88,21 @@ function writeTypes(target) {
   copy(join(ROOT, 'index.d.ts'), ENTRY_TYPES);
 }
 
-/** `packages/dfs/dist/src/stat.d.ts` goes to `types/dfs/stat.d.ts`. */
+/**
+ * `packages/dfs/dist/src/stat.d.ts` goes to `types/dfs/stat.d.ts`.
+ * @param {string} source
+ * @returns {string}
+ */
 function placeOf(source) {
-  const [, name, path] = /packages\/([^/]+)\/dist\/src\/(.*)$/.exec(source) ?? [];
+  const [, name, path = ''] = /packages\/([^/]+)\/dist\/src\/(.*)$/.exec(source) ?? [];
   return name === undefined ? 'index.d.ts' : join('types', name, path);
 }
 
-/** undefined for what is not ours. */
+/**
+ * @param {string} specifier
+ * @param {string} from
+ * @returns {string | undefined} undefined for third-party modules
+ */
 function declarationOf(specifier, from) {
   if (specifier.startsWith('.')) return join(dirname(from), specifier.replace(/\.js$/, '.d.ts'));
   const [, name, path = ''] = /^@daos\/([^/]+)(\/.*)?$/.exec(specifier) ?? [];
@@ -94,11 +111,16 @@ function declarationOf(specifier, from) {
   return join(folder, JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')).exports[`.${path}`].types);
 }
 
-/** The addon for this platform, and what a compiler needs to make it for another. */
-export function copyAddon(target) {
+/**
+ * The addon for this platform, and what a compiler needs to build it for another.
+ * @param {string} target
+ * @returns {void}
+ */
+function copyAddon(target) {
   const source = join(ROOT, 'packages', 'native');
   cpSync(join(source, 'build/Release/daos_native.node'), join(target, `${process.platform}-${process.arch}.node`));
   cpSync(join(source, 'src/cc'), join(target, 'src'), { recursive: true });
+  /** @type {[string, string[]][]} */
   const headers = [
     [dirname(createRequire(join(source, 'package.json')).resolve('node-addon-api/package.json')), CPP_HEADERS],
     [nodeHeadersDir(), NODE_HEADERS],

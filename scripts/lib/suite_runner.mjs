@@ -1,11 +1,13 @@
 // Runs one suite with given seeds in processes of its own, all of which end with it.
 import { spawn } from 'node:child_process';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-const JEST = fileURLToPath(new URL('../jest.mjs', import.meta.url));
+import { patternOf } from './suites.mjs';
+
+const JEST = fileURLToPath(new URL('../../node_modules/.bin/jest', import.meta.url));
 /** A suite that takes longer hangs. */
 const RUN_MS_MAX = 15 * 60_000;
 const OUTPUT_BYTES_MAX = 4 * 1024 * 1024;
@@ -20,14 +22,11 @@ export class SuiteRunner {
   }
 
   /** Resolves to `{ passed, output }`. */
-  async run({ folder, file }, seed, seeds) {
-    const cwd = join(this.root, folder);
-    const test = join('dist', 'test', `${file}.test.js`);
-    // jest passes when there is nothing to run
-    if (!existsSync(join(cwd, test))) throw new Error(`${join(cwd, test)} is not built`);
-    const child = spawn(process.execPath, [JEST, '--runInBand', '--runTestsByPath', test], {
-      cwd,
-      env: { ...process.env, DAOS_SEED: String(seed), DAOS_SEEDS: String(seeds), TMPDIR: this.#temporary, FORCE_COLOR: '0' },
+  async run(suite, seed, seeds) {
+    const seeded = { DAOS_SEED: String(seed), DAOS_SEEDS: String(seeds) };
+    const child = spawn(process.execPath, ['--experimental-vm-modules', JEST, patternOf(suite)], {
+      cwd: this.root,
+      env: { ...process.env, ...seeded, DAOS_BUILT: '1', TMPDIR: this.#temporary, FORCE_COLOR: '0' },
       stdio: ['ignore', 'pipe', 'pipe'],
       // a group of its own, which can be ended as one
       detached: true,
@@ -46,6 +45,8 @@ export class SuiteRunner {
     const status = await new Promise((resolve, reject) => child.once('error', reject).once('close', resolve));
     clearTimeout(timer);
     this.#running = undefined;
+    // That is no failure of the seed, which would be kept.
+    if (output.startsWith('No tests found')) throw new Error(`${suite.name} is not built`);
     return { passed: status === 0, output };
   }
 

@@ -2,19 +2,21 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
 
-const TEST_FILE = /\.test\.ts$/;
+const TEST_FILE = /(\.long)?\.test\.ts$/;
 
 /** All suites below `root`: `{ name: 'vos/aggregate/model', folder: 'packages/vos', file: 'aggregate/model' }`. */
 export function suitesIn(root) {
   const folders = ['packages', 'apps'].flatMap((group) => namesIn(join(root, group)).map((name) => [name, join(group, name)]));
   return [...folders, ['tests', 'tests']].flatMap(([name, folder]) => {
     const tests = join(root, folder, 'test');
-    return namesIn(tests, { recursive: true })
+    const suites = namesIn(tests, { recursive: true })
       .filter((path) => TEST_FILE.test(path))
       .flatMap((path) => {
         const file = path.replace(TEST_FILE, '').split(sep).join('/');
         return takesSeeds(readFileSync(join(tests, path), 'utf8'), file) ? [{ name: `${name}/${file}`, folder, file }] : [];
       });
+    // A suite may have a file in each tier.
+    return [...new Map(suites.map((suite) => [suite.name, suite])).values()];
   });
 }
 
@@ -35,8 +37,13 @@ export function chosenFrom(suites, words) {
 }
 
 /** How to see a seed of a suite again; `seeds` of them where one alone does not fail. */
-export function replayOf({ folder, file }, seed, seeds = 1) {
-  return `(cd ${folder} && DAOS_SEED=${seed} DAOS_SEEDS=${seeds} npm test -- test/${file}.test)`;
+export function replayOf(suite, seed, seeds = 1) {
+  return `DAOS_SEED=${seed} DAOS_SEEDS=${seeds} npx jest '${patternOf(suite)}'`;
+}
+
+/** What jest finds a suite by, in either tier. */
+export function patternOf({ folder, file }) {
+  return `${folder}/dist/test/${file}(.long)?.test.js`;
 }
 
 /** Adds a seed to those that the suite runs every time, in `test/seeds.json` of its package. Returns the file. */

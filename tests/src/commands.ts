@@ -55,6 +55,13 @@ function asUser(uid: number): string[] {
   return ['setpriv', '--reuid', String(uid), '--regid', String(uid), '--clear-groups', '--inh-caps', caps, '--ambient-caps', caps];
 }
 
+/** The environment for npm and for building another checkout, which the variables of the surrounding test run would misdirect. */
+export function outsideNx(): NodeJS.ProcessEnv {
+  const isOfTestRun = (name: string): boolean => /^(NX_|NODE_OPTIONS$|FORCE_COLOR$|npm_config_local_prefix$)/.test(name);
+  const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !isOfTestRun(name)));
+  return { ...env, NODE_EXTRA_CA_CERTS: env['DAOS_TEST_CA_CERTS'] };
+}
+
 /** True when a text looks like a stack trace, which no user of ours should ever see. */
 export function hasStackTrace(result: CommandResult): boolean {
   return /\n\s+at .+[(:]\d+/.test(result.stdout + result.stderr);

@@ -2,7 +2,6 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { afterTestFile } from '@daos/gurt/testing';
 import { LocalSystem, type LocalSystemOptions } from '@daos/local-app';
 
 import { runCommand, type CommandOptions, type CommandResult } from './commands.js';
@@ -17,13 +16,15 @@ const ENGINE_ENV = { CRT_EVENT_DELAY: '600', D_BUSY_POLL: '0', DAOS_SCHED_UNIT_R
 export interface TempSystemOptions extends Partial<LocalSystemOptions> {
   /** Its servers talk to each other over this network. */
   readonly network?: TestNetwork;
+  /** Leaves out the engine settings that suit a machine shared by many tests. */
+  readonly productionDefaults?: boolean;
 }
 
 /** Systems that were started and not removed. */
 const open = new Set<TempSystem>();
 
 /** A hook that took too long leaves its system behind, whose processes would keep the test run from ending. */
-afterTestFile(() => Promise.all([...open].map((temp) => temp.remove())));
+afterAll(() => Promise.all([...open].map((temp) => temp.remove())));
 
 /** A local system in a temporary folder of its own, with the commands that talk to it. */
 export class TempSystem {
@@ -32,12 +33,12 @@ export class TempSystem {
     readonly system: LocalSystem,
   ) {}
 
-  static async start({ network, engineEnv, ...options }: TempSystemOptions = {}): Promise<TempSystem> {
+  static async start({ network, engineEnv, productionDefaults, ...options }: TempSystemOptions = {}): Promise<TempSystem> {
     const work = await mkdtemp(join(tmpdir(), 'daos-test-'));
     const serverEnv = network && ((server: number) => network.serverEnv(server));
     const system = new LocalSystem({
       dir: join(work, 'system'),
-      engineEnv: { ...ENGINE_ENV, ...engineEnv },
+      engineEnv: { ...(!productionDefaults && ENGINE_ENV), ...engineEnv },
       ...(serverEnv && { serverEnv }),
       ...options,
     });

@@ -24,11 +24,11 @@ describe('bytes that are no CaRT frames', () => {
     const engine = temp.system.folder.readPlan()[0]?.engines[0];
     if (!engine) throw new Error('no engine');
     ports = [engine.fabricPort, ...Array.from({ length: engine.targets }, (_, target) => engine.fabricPort + 2 + target)];
-  }, 60_000);
+  });
   afterAll(async () => {
     await daos.close();
     await temp.remove();
-  }, 60_000);
+  });
 
   const random = seededRandom(1);
   it.each([

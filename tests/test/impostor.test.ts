@@ -33,11 +33,11 @@ describe('a program that says that it is an engine', () => {
     const client = await caller();
     const { output } = await client.call(TO, MGMT_POOL_LIST, {});
     pool = output.pools[0]?.uuid ?? '';
-  }, 120_000);
+  });
   afterAll(async () => {
     await Promise.all(contexts.map((context) => context.close()));
     await temp.remove();
-  }, 60_000);
+  });
 
   it('gives no orders, is told nothing, and the administrator hears of it', async () => {
     const impostor = await caller(1);
@@ -49,14 +49,14 @@ describe('a program that says that it is an engine', () => {
     const event = /RAS id: \[engine_impostor\].*rejected .*it claims to be rank 1/;
     await until(async () => event.test(await readFile(log, 'utf8')), 50);
     expect(JSON.parse((await temp.dmg(['pool', 'query', 'tank', '--json'])).stdout)).toMatchObject({ status: 0 });
-  }, 30_000);
+  });
 
   it('gets nowhere as a client either', async () => {
     const client = await caller();
     await expect(client.call(TO, MGMT_TGT_DESTROY, { poolUuid: pool })).rejects.toThrow(
       /DER_NO_PERM.*MGMT_TGT_DESTROY is restricted to servers/,
     );
-  }, 30_000);
+  });
 
   it('finds the secret in no file that others may read', async () => {
     const secret = await secretOf(temp.system.folder.dir);
@@ -64,7 +64,7 @@ describe('a program that says that it is an engine', () => {
     for (const path of await filesBelow(temp.system.folder.dir, (mode) => (mode & 0o004) !== 0)) {
       expect((await readFile(path)).includes(secret) && path).toBe(false);
     }
-  }, 30_000);
+  });
 });
 
 /** As the system database has it on the disk. */

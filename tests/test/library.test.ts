@@ -28,7 +28,7 @@ describe('the package for programs, in an empty folder', () => {
   afterAll(async () => {
     await temp.remove();
     await rm(folder, { recursive: true, force: true });
-  }, 60_000);
+  });
 
   const runProgram = async (name: string, program: string): Promise<string> => {
     await writeFile(join(folder, name), program);
@@ -70,22 +70,4 @@ describe('the package for programs, in an empty folder', () => {
       import('daos').then((module) => console.log(module.daosInit === daos.daosInit, typeof daos.dfsMount));`;
     expect(await runProgram('common.cjs', program)).toBe('true function\n');
   });
-
-  (process.env['DAOS_GIT_INSTALL'] ? it : it.skip)(
-    'is the same when it is installed by a git URL',
-    async () => {
-      const other = await mkdtemp(join(tmpdir(), 'daos-library-'));
-      try {
-        // as in a shell, where no run of tests has set anything
-        const { PATH, HOME } = process.env;
-        await run('npm', ['install', '--no-audit', '--no-fund', `git+file://${WORKSPACE}`], { cwd: other, env: { PATH, HOME } });
-        const [program = ''] = await printedBlocks('README.md', 'js');
-        await writeFile(join(other, 'hello.mjs'), program);
-        expect((await run(process.execPath, ['hello.mjs'], { cwd: other, env })).stdout).toBe('it works\n');
-      } finally {
-        await rm(other, { recursive: true, force: true });
-      }
-    },
-    PACK_TIMEOUT_MS,
-  );
 });

@@ -16,11 +16,11 @@ describe('a system whose engines and clients use certificates', () => {
     const made = await runCommand('server', 'daos_server', ['cert', 'generate', '--dir', certificates]);
     expect(made).toMatchObject({ code: 0 });
     temp = await TempSystem.start({ engines: 2, targets: 1, certificates });
-  }, 120_000);
+  });
   afterAll(async () => {
     await temp.remove();
     await rm(certificates, { recursive: true, force: true });
-  }, 60_000);
+  });
 
   it('has all its engines, and serves clients, which learn from their agent what to show', async () => {
     const query = await temp.dmg(['system', 'query', '--json']);
@@ -33,7 +33,7 @@ describe('a system whose engines and clients use certificates', () => {
     const values = [100, 300_000].map((length) => Buffer.alloc(length, 'x'));
     for (const [i, value] of values.entries()) await kv.put(`key ${i}`, value);
     for (const [i, value] of values.entries()) expect(Buffer.compare((await kv.get(`key ${i}`)) ?? Buffer.alloc(0), value)).toBe(0);
-  }, 60_000);
+  });
 
   it('is looked into and measured by cart_ctl and self_test, which ask the agent, too', async () => {
     const env = { DAOS_AGENT_DRPC_DIR: temp.system.agentDir };
@@ -42,7 +42,7 @@ describe('a system whose engines and clients use certificates', () => {
     const measured = await runCommand('cart', 'self_test', ['-s', '16', '-r', '10', '--json'], { env });
     expect(measured).toMatchObject({ code: 0, stderr: '' });
     expect(JSON.parse(measured.stdout)).toMatchObject({ calls: 40, failures: 0 });
-  }, 60_000);
+  });
 
   it('does not talk to who shows none', async () => {
     await using daos = await daosInit({ agentDir: temp.system.agentDir });
@@ -54,5 +54,5 @@ describe('a system whose engines and clients use certificates', () => {
     } finally {
       await stranger.close();
     }
-  }, 60_000);
+  });
 });

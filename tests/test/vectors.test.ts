@@ -40,7 +40,7 @@ describe('npm run vectors', () => {
     expect(reported.map((line) => line.split(':')[0]).sort()).toEqual(families.sort());
     for (const line of reported) expect(line).toMatch(/: \d+ passed, 0 failed$/);
     expect(status).toBe(0);
-  }, 60_000);
+  });
 
   it('fails, and tells what differs, when one value of one case is another', () => {
     const data = JSON.parse(readFileSync(join(VECTORS, 'hashing.json'), 'utf8')) as { cases: { fn: string; bucket?: number }[] };

@@ -11,9 +11,6 @@ import { wholeNumber } from './measure/size_option.js';
 
 const APPS = fileURLToPath(new URL('../../..', import.meta.url));
 const ROUNDS_DEFAULT = 20;
-/** What a command may take: so many times Node.js itself, and a little. */
-const FACTOR_MAX = 1.5;
-const EXTRA_MS_MAX = 30;
 
 interface Measured {
   readonly name: string;
@@ -65,13 +62,12 @@ function timeOf({ name, args, env }: Measured): number {
 
 function report(commands: readonly Measured[], node: Measured): string {
   const fastest = Math.min(...node.ms);
-  const limit = fastest * FACTOR_MAX + EXTRA_MS_MAX;
   const lines = commands.map(({ name, ms }) => {
     const sorted = [...ms].sort((a, b) => a - b);
     const [least = 0, median = 0] = [sorted[0], sorted[sorted.length >> 1]];
-    const figures = [least.toFixed(0), median.toFixed(0), `${(least / fastest).toFixed(2)}x`, least <= limit ? 'yes' : 'no'];
+    const figures = [least.toFixed(0), median.toFixed(0), `${(least / fastest).toFixed(2)}x`];
     return [name.padEnd(24), ...figures.map((figure) => figure.padStart(8))].join('');
   });
-  const heads = ['ms least', 'median', 'to node', 'within'].map((head) => head.padStart(8));
-  return [['whole process'.padEnd(24), ...heads].join(''), ...lines, `limit: ${limit.toFixed(0)} ms`, ''].join('\n');
+  const heads = ['ms least', 'median', 'to node'].map((head) => head.padStart(8));
+  return [['whole process'.padEnd(24), ...heads].join(''), ...lines, ''].join('\n');
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-import { sayNotBuilt } from '../../../packages/control/scripts/not_built.mjs';
+import { sayNotBuilt } from '../../../scripts/lib/not_built.mjs';
 
 void import('../dist/src/cart_ctl.js')
   .then(({ main }) => main(process.argv.slice(2)))

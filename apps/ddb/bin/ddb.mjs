@@ -1,4 +1,4 @@
 #!/usr/bin/env node
-import { sayNotBuilt } from '../../../packages/control/scripts/not_built.mjs';
+import { sayNotBuilt } from '../../../scripts/lib/not_built.mjs';
 
 void import('../dist/src/main.js').then(({ main }) => main(process.argv.slice(2))).then((code) => (process.exitCode = code), sayNotBuilt);

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-import { sayNotBuilt } from '../../../packages/control/scripts/not_built.mjs';
+import { sayNotBuilt } from '../../../scripts/lib/not_built.mjs';
 
 void import('../dist/src/mount_helper.js')
   .then(({ mountHelper }) => mountHelper(process.argv.slice(2)))

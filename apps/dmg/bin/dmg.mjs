@@ -1,4 +1,4 @@
 #!/usr/bin/env node
-import { launch } from '../../../packages/control/scripts/launch.mjs';
+import { launch } from '../../../scripts/lib/launch.mjs';
 
 await launch(import.meta.url);

@@ -112,7 +112,8 @@ const POOL_LABEL_PROPERTY = 1;
 
 /** Creates a POSIX container unless the label is taken. */
 export async function ensureContainer(agentDir: string, poolLabel: string, label: string): Promise<void> {
-  const [{ daosInit }, { dfsContCreate }] = await Promise.all([import('@daos/client'), import('@daos/dfs')]);
+  const { daosInit } = await import('@daos/client');
+  const { dfsContCreate } = await import('@daos/dfs');
   const mayPass = (error: unknown): boolean => isDaosError(error, 'AGENT_COMM');
   const rules = { pauses: { nextMs: () => POLL_MS }, timeoutMs: AGENT_LISTENS_WITHIN_MS, mayPass };
   const daos = await retrying(rules, () => daosInit({ agentDir }));

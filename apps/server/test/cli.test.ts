@@ -41,7 +41,7 @@ describe('daos_server cert generate', () => {
     } finally {
       rmSync(dir, { recursive: true });
     }
-  }, 60_000);
+  });
 });
 
 describe('daos_server ms', () => {
@@ -70,7 +70,7 @@ describe('daos_server ms', () => {
     expect(await status()).toMatchObject({ code: 0, err: '' });
     await system.start();
     await system.waitJoined();
-  }, 60_000);
+  });
 
   it('refuses on a host that is no replica', async () => {
     system.leaderPort = system.port + 1;

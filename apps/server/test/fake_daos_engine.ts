@@ -1,4 +1,3 @@
-//! @bundled
 // A program that behaves towards daos_server like daos_engine, with pools in memory only. Run as a child process.
 import { existsSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';

@@ -72,7 +72,7 @@ describe('engines', () => {
     await expect(createPool(system, 'tank')).rejects.toMatchObject({ code: 606 });
     expect((await systemStart(system.client)).results).toMatchObject([{ rank: 0, errored: false }]);
     await createPool(system, 'tank');
-  }, 60_000);
+  });
 
   it('are restarted again when their restart fails', async () => {
     const system = await running(1, 'engine_auto_restart_min_delay: 1');
@@ -81,5 +81,5 @@ describe('engines', () => {
     await system.waitFor(() => count(system, 'engine 0 (rank 0) did not start; restarting it in 1 s') === 2);
     system.tell('start_fails', false);
     await system.waitFor(() => count(system, 'all 1 engines') === 2);
-  }, 60_000);
+  });
 });

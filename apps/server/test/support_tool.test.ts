@@ -43,7 +43,7 @@ engines:
     expect(await collect('all')).toEqual({ code: 0, err: '' });
     expect(readdirSync(folderOf('all')).sort()).toEqual(KINDS);
     expect(readFileSync(join(folderOf('all'), 'DaosServerConfig', 'daos_server.yml'), 'utf8')).toContain('allow_insecure');
-  }, 60_000);
+  });
 
   it('takes logs of one kind and time, and sends them away with the arguments that were given', async () => {
     const wanted = ['-e', 'control', '-D', '2026-01-02', '-F', '2026-01-02', '--transfer-args=--bucket "a b"'];

@@ -280,7 +280,7 @@ describe('Transactions', () => {
       return value;
     });
     expect([result, await numberOf(kv, 'n')]).toEqual([2, 20]);
-  }, 60_000);
+  });
 
   it('punch an object of several groups for all at the same moment', async () => {
     const object = await newObject();

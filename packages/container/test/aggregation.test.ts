@@ -395,7 +395,7 @@ describe('aggregation of a pool on one target', () => {
       await new Promise((resolve) => setTimeout(resolve, 20));
     }
     expect([await read(25n), await read(45n)]).toEqual(['', 'd']);
-  }, 60_000);
+  });
 
   it('rests when the leader does not know the container any more', async () => {
     await history4();

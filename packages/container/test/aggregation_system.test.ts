@@ -15,7 +15,7 @@ describe('space of a pool on an engine', () => {
   beforeAll(async () => {
     await system.start(1);
     await system.createPool(64);
-  }, 30_000);
+  });
   afterAll(() => system.stop());
 
   const onTarget0 = async <R>(name: string, args: unknown): Promise<R> => (await system.engine(0).xs.onTarget(0, name, args)) as R;
@@ -36,7 +36,7 @@ describe('space of a pool on an engine', () => {
     await system.restart(0);
     await until(async () => (await props()).checkpoint.frequencySeconds === 2);
     expect(await props()).toMatchObject(expected);
-  }, 60_000);
+  });
 
   it('comes back from what was overwritten, while snapshots stay readable', async () => {
     const pool = await system.connect();
@@ -65,5 +65,5 @@ describe('space of a pool on an engine', () => {
     expect(await read(second)).toBe(201);
     expect(await read(EPOCH_MAX - 1n)).toBe(191);
     await pool.disconnect();
-  }, 120_000);
+  });
 });

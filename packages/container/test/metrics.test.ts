@@ -14,7 +14,7 @@ describe('metrics of a pool', () => {
   beforeAll(async () => {
     await system.start(1);
     await system.createPool();
-  }, 30_000);
+  });
   afterAll(() => system.stop());
 
   /** By their paths below the pool's. */

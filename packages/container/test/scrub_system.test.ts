@@ -19,7 +19,7 @@ describe('the scrubber of a pool on an engine', () => {
   beforeAll(async () => {
     await system.start(1);
     await system.createPool(64);
-  }, 30_000);
+  });
   afterAll(() => system.stop());
 
   const onTarget0 = async <R>(name: string, args: unknown): Promise<R> => (await system.engine(0).xs.onTarget(0, name, args)) as R;
@@ -50,7 +50,7 @@ describe('the scrubber of a pool on an engine', () => {
     await expect(onTarget0('probe.read', { ...at, epoch: EPOCH_MAX - 1n })).rejects.toMatchObject({ der: 'CSUM' });
     await dcContDestroy(pool, uuid, { force: true });
     await pool.disconnect();
-  }, 60_000);
+  });
 
   const metric = async (path: string): Promise<MetricSnapshot | undefined> => {
     const all = await onTarget0<MetricSnapshot[]>('probe.metrics', undefined);

@@ -21,7 +21,7 @@ describe('the space properties of a pool', () => {
     await system.createPool(64);
     pool = await system.connect();
     cont = await dcContOpen(pool, await dcContCreate(pool), { flags: ContOpenFlag.RW });
-  }, 30_000);
+  });
   afterAll(() => system.stop());
 
   const onTarget = async <R>(name: string, args: unknown): Promise<R> => (await system.engine(0).xs.onTarget(0, name, args)) as R;
@@ -52,7 +52,7 @@ describe('the space properties of a pool', () => {
     await set(1, 64 * KIB);
     expect(await dataTierBytesOf(16 * KIB)).toBe(0);
     expect(await dataTierBytesOf(64 * KIB)).toBe(64 * KIB);
-  }, 30_000);
+  });
 
   it('keep clients out of space_rb, also after a restart', async () => {
     await set(50, 64 * KIB);
@@ -64,7 +64,7 @@ describe('the space properties of a pool', () => {
     await expect(fill()).rejects.toMatchObject({ der: 'NOSPACE' });
     const { freeBytes, totalBytes } = await dataTier();
     expect(Math.floor((freeBytes - totalBytes / 2) / MIB)).toBe(0);
-  }, 60_000);
+  });
 
   it('let containers be opened and destroyed when clients have no space at all', async () => {
     await set(100, 4 * KIB);
@@ -72,5 +72,5 @@ describe('the space properties of a pool', () => {
     await dcContOpen(pool, await dcContCreate(pool));
     await dcContDestroy(pool, cont.uuid, { force: true });
     await until(async () => (await dataTier()).freeBytes > 63 * MIB);
-  }, 60_000);
+  });
 });

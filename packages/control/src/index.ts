@@ -123,14 +123,8 @@ export { planServerConfig, type HostOffer, type NetClass, type ServerConfigWishe
 export { networkScan } from './api/network.js';
 export { checkLogWords, type LogWords } from './log_names.js';
 export { setEngineLogMasks, type LogMaskOptions } from './api/log_masks.js';
-export {
-  METRICS_PORT_DEFAULT,
-  MetricNotFoundError,
-  metricsList,
-  metricsQuery,
-  type MetricsHost,
-  type MetricsOptions,
-} from './api/metrics.js';
+export { MetricNotFoundError, metricsList, metricsQuery, type MetricsHost, type MetricsOptions } from './api/metrics.js';
+export { METRICS_PORT_DEFAULT } from './metrics_port.js';
 export {
   PrometheusTextError,
   isSampled,

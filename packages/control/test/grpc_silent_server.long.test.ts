@@ -14,4 +14,4 @@ it('a call to a server that accepts the connection and stays silent fails with f
   const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
   const call = transport.call(address, method, SystemQueryReq.fromPartial({}), { timeoutMs: 300_000 });
   await expect(call.finally(() => (transport.close(), server.close()))).rejects.toMatchObject({ code: 508 });
-}, 120_000);
+});

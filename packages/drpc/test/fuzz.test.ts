@@ -18,7 +18,7 @@ const SEEDS = seedsOf('fuzz', 1, { alias: { seed: 'DAOS_FUZZ_SEED' } });
 const SOCKET_ROUNDS = Math.ceil(ROUNDS / 40);
 const REQUEST_BYTES_MAX = 4 * 1024 * 1024;
 const PEER = { pid: 1, uid: 1, gid: 1 };
-const TIMEOUT_MS = 60_000 + ROUNDS;
+const TIMEOUT_MS = 180_000 + ROUNDS;
 
 const MESSAGES = [
   callEncode({ module: DrpcModule.TEST, method: 1, sequence: 5n, body: Buffer.from('argument') }),

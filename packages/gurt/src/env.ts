@@ -1,5 +1,5 @@
 import { GurtError } from './error.js';
-import { parseUnsigned } from './integer.js';
+import { parseUnsigned } from './text/integer.js';
 
 const UINT32_MAX = 0xffff_ffff;
 const TRUE_WORDS = new Set(['1', 'true', 'yes', 'on']);

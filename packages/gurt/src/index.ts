@@ -1,7 +1,7 @@
 export { AssertionError, assert, assertNever, unreachable } from './assert.js';
 export { Backoff, type BackoffOptions } from './backoff.js';
 export { BinaryHeap } from './binary_heap.js';
-export { decodeByteText, encodeByteText, printableByteText } from './byte_text.js';
+export { decodeByteText, encodeByteText, printableByteText } from './text/byte_text.js';
 export { systemClock, type Clock, type Timer } from './clock.js';
 export { Semaphore, forEachLimit } from './concurrency.js';
 export { envBoolean, envUnsigned, type Environment } from './env.js';
@@ -22,7 +22,7 @@ export { steadyOutput } from './log/steady_output.js';
 export { LOG_FACILITIES, LogLevel, LogMask, logLevelParse } from './log/log_mask.js';
 export { PortClaims, findFreePorts, portsAreFree, type FreePortsOptions } from './free_ports.js';
 export { IntChains, IntMap, intKeyOf, type Chained } from './int_map.js';
-export { parseUnsigned, parseUnsignedBig, unsignedOption } from './integer.js';
+export { parseUnsigned, parseUnsignedBig, unsignedOption } from './text/integer.js';
 export { LruMap } from './lru_map.js';
 export { pollUntil, type PollOptions } from './poll.js';
 export { identifyProcess, processState, waitForProcessEnd, type ProcessIdentity, type ProcessState } from './process_identity.js';

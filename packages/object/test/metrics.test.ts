@@ -1,5 +1,3 @@
-//! @own-process: it expects all metrics that there are
-
 import { DaosError, IodType, ObjectType, objectIdEncode, type Iod } from '@daos/common';
 import { telemetry, type MetricSnapshot } from '@daos/gurt';
 

@@ -299,7 +299,7 @@ describe('a transaction', () => {
     await Promise.all(Array.from({ length: CLIENTS }, (_, i) => add(i % 2)));
     await now();
     expect((await all('sum')).slice(0, 2)).toEqual([String(CLIENTS), String(CLIENTS)]);
-  }, 30_000);
+  });
 
   it.each<[string, DerName, (input: ObjCpdIn) => Partial<ObjCpdIn>]>([
     ['does not name this target first', 'PROTO', ({ participants }) => ({ participants: [0, 1, 0, ...participants] })],

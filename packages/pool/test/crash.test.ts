@@ -22,7 +22,7 @@ describe('a pool whose service leader is killed', () => {
     await cluster.start(1, 3);
     pool = await cluster.createPool([0, 1, 2, 3], { svcRanks: [1, 2, 3] });
     handle = await cluster.connect(pool);
-  }, 90_000);
+  });
   afterAll(() => cluster.stop());
 
   it('takes all changes that were under way, each once, and answers again within seconds', async () => {
@@ -37,12 +37,12 @@ describe('a pool whose service leader is killed', () => {
     expect(performance.now() - start).toBeLessThan(20_000);
     expect(leaderRank).not.toBe(killed);
     expect((await handle.listAttrs()).sort()).toEqual([...names].sort());
-  }, 60_000);
+  });
 
   it('is connected to through the new leader', async () => {
     const other = await cluster.connect(pool, 'ro');
     await other.disconnect();
-  }, 30_000);
+  });
 
   it('gets another replica for that of the dead rank', async () => {
     await cluster.updateGroup();
@@ -51,12 +51,12 @@ describe('a pool whose service leader is killed', () => {
       if (serviceRanks.length === 3 && !serviceRanks.includes(killed)) break;
       await new Promise((resolve) => setTimeout(resolve, 100));
     }
-  }, 60_000);
+  });
 
   it('has the rank remove what it held, when it is back', async () => {
     const database = join(cluster.dir, `rank${killed}`, pool.poolUuid, 'rdb-pool');
     expect(existsSync(database)).toBe(true);
     await cluster.restartRank(killed);
     await until(() => !existsSync(database), 100);
-  }, 60_000);
+  });
 });

@@ -57,7 +57,7 @@ describe('the device under the data files of an engine', () => {
   beforeAll(async () => {
     engine = await start();
     await dsPoolTgtCreate(engine.xs, { poolUuid: pool, scmBytesPerTarget: 16 * MIB, nvmeBytesPerTarget: 16 * MIB });
-  }, 30_000);
+  });
   afterAll(async () => {
     await engine.stop();
     rmSync(dir, { recursive: true, force: true });
@@ -109,5 +109,5 @@ describe('the device under the data files of an engine', () => {
     await expect(
       dsPoolTgtCreate(engine.xs, { poolUuid: uuidGenerate(), scmBytesPerTarget: 16 * MIB, nvmeBytesPerTarget: 16 * MIB }),
     ).rejects.toMatchObject({ der: 'NVME_IO' });
-  }, 30_000);
+  });
 });

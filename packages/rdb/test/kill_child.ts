@@ -1,4 +1,3 @@
-//! @bundled
 // Commits a counter in two keys as fast as it can and reports each commit; killed by its parent.
 import { RdbReplica, RDB_ROOT, rdbIntegerKey, rdbIntegerOf, rdbStringKey } from '@daos/rdb';
 

@@ -45,7 +45,7 @@ describe('connections of CaRT with certificates', () => {
       const data = await request.data();
       return { output: { n: request.input.n, length: data.length, srcRank: request.srcRank }, data: [Buffer.from(data)] };
     });
-  }, 60_000);
+  });
 
   afterAll(async () => {
     await Promise.all([...contexts, server].map((context) => context.close()));

@@ -1,4 +1,5 @@
 import { DaosError } from '@daos/common';
+import { parseUnsigned } from '@daos/gurt';
 import { seedsOf } from '@daos/gurt/testing';
 
 import { isFault, type Fault } from './fault.js';
@@ -66,7 +67,7 @@ interface Outcome {
   readonly lines: readonly string[];
 }
 
-const TEST_MS = 60_000;
+const TEST_MS = 180_000;
 
 /**
  * Time that a test which runs seeds may take, in ms: a day when DAOS_SIM_SEEDS asks for a soak, a minute for each of DAOS_SEEDS.
@@ -107,7 +108,7 @@ function seedsToRun<M>(
   const only = integerOf(env, 'DAOS_SIM_SEED');
   if (only !== undefined) return [only];
   const count = integerOf(env, 'DAOS_SIM_SEEDS') ?? seeds;
-  // the name comes from scripts/lib/test_file.mjs
+  // the name comes from scripts/jest/setup.mjs
   const suite = env['DAOS_TEST_SUITE'];
   return suite === undefined ? Array.from({ length: count }, (_, i) => first + i) : seedsOf(suite, count, { first, env });
 }
@@ -147,8 +148,8 @@ async function runOnce<M>(scenario: Scenario<M>, seed: number, faults: readonly 
 function integerOf(env: Readonly<Record<string, string | undefined>>, name: string): number | undefined {
   const text = env[name];
   if (text === undefined || text === '') return undefined;
-  const value = Number(text);
-  if (!Number.isSafeInteger(value) || value < 0) throw new DaosError('INVAL', `${name}="${text}" is no number of seeds`);
+  const value = parseUnsigned(text);
+  if (value === undefined) throw new DaosError('INVAL', `${name}="${text}" is no number of seeds`);
   return value;
 }
 

@@ -1,15 +1,12 @@
 // What a release holds: the programs of each package, and what else they need.
-import { engineEntryPoints } from '../../../apps/engine/scripts/entry_points.mjs';
+import { join } from 'node:path';
 
-/** `app`: folder below `apps`. `start`: its entry, a file that runs the program; the others are loaded by URL from beside it. `isQuick`: see bundle_program.mjs. */
-const program = (name, app, section, { start = `apps/${app}/dist/src/main.js`, beside = () => ({}), isQuick = false } = {}) => ({
-  name,
-  app,
-  section,
-  isQuick,
-  entryPoints: () => ({ main: start, ...beside() }),
-});
-const tool = (name, app, section) => program(name, app, section, { start: `apps/${app}/bin/${name}.mjs` });
+import { entryPointsOf } from '../bundle.mjs';
+import { ROOT } from '../workspace.mjs';
+
+/** `app`: directory below `apps`. `section`: of the manual. */
+const program = (name, app, section) => ({ name, app, section, entryPoints: entryPointsOf(app) });
+const tool = (name, app, section) => ({ name, app, section, entryPoints: { index: join(ROOT, 'apps', app, 'bin', `${name}.mjs`) } });
 
 export const PACKAGES = [
   {
@@ -20,7 +17,7 @@ export const PACKAGES = [
     needsLmdb: true,
     programs: [
       program('daos_server', 'server', 8),
-      program('daos_engine', 'engine', 8, { beside: engineEntryPoints, isQuick: true }),
+      program('daos_engine', 'engine', 8),
       tool('daos_metrics', 'metrics', 8),
       tool('ddb', 'ddb', 8),
     ],
@@ -30,8 +27,9 @@ export const PACKAGES = [
     summary: 'agent and commands for users of a DAOS system',
     unit: 'daos_agent',
     user: 'daos_agent',
+    recommends: ['fuse3'],
     programs: [
-      program('daos', 'daos', 1, { isQuick: true }),
+      program('daos', 'daos', 1),
       program('daos_agent', 'agent', 8),
       program('dfuse', 'dfuse', 1),
       tool('mount.daos', 'dfuse', 8),
@@ -39,5 +37,5 @@ export const PACKAGES = [
       tool('cart_ctl', 'cart', 1),
     ],
   },
-  { name: 'daos-admin', summary: 'command for administrators of a DAOS system', programs: [program('dmg', 'dmg', 8, { isQuick: true })] },
+  { name: 'daos-admin', summary: 'command for administrators of a DAOS system', programs: [program('dmg', 'dmg', 8)] },
 ];

@@ -4,7 +4,7 @@ import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, readdirSync, sy
 import { createRequire } from 'node:module';
 import { dirname, join, relative } from 'node:path';
 
-import { bundleForRelease } from '../../../packages/control/scripts/bundle_program.mjs';
+import { bundleProgram } from '../bundle.mjs';
 import { ROOT } from '../workspace.mjs';
 import { writeCompletions, writeManuals } from './manual.mjs';
 
@@ -12,6 +12,7 @@ const LIB = 'usr/lib/daos';
 /** `daos_server` finds the engine where the workspace has it. */
 const ENGINE_FOLDER = `${LIB}/node_modules/@daos/engine-app`;
 const ENGINE_START = 'bin/daos_engine.mjs';
+const START = 'start.mjs';
 const PACKAGING = join(ROOT, 'packaging');
 
 export async function makeTree(root, { name, programs, needsLmdb }, version) {
@@ -28,23 +29,23 @@ export async function makeTree(root, { name, programs, needsLmdb }, version) {
 }
 
 /** `owner`: the package, whose programs share one addon. */
-async function addProgram(root, owner, { name, app, isQuick, entryPoints }) {
+async function addProgram(root, owner, { name, app, entryPoints }) {
   const isEngine = name === 'daos_engine';
   // As deep as in the workspace: programs look for the package.json of their app.
   const folder = isEngine ? join(ENGINE_FOLDER, 'dist/bundle') : join(LIB, app, 'dist/bundle', name);
   const bundle = join(root, folder);
-  const entries = Object.entries(entryPoints()).map(([place, file]) => [place, join(ROOT, file.replace(ROOT, ''))]);
-  const first = await bundleForRelease(bundle, Object.fromEntries(entries), isQuick);
+  await bundleProgram(bundle, entryPoints, { portable: true });
+  cpSync(join(PACKAGING, START), join(bundle, START));
   const addon = join(root, LIB, `${owner}.node`);
   if (!existsSync(addon)) cpSync(join(ROOT, 'packages/native/build/Release/daos_native.node'), addon);
   mkdirSync(join(bundle, 'native'));
   symlinkSync(relative(join(bundle, 'native'), addon), join(bundle, 'native', `${process.platform}-${process.arch}.node`));
   if (isEngine) {
     write(join(root, ENGINE_FOLDER, 'package.json'), '{ "type": "module" }\n');
-    write(join(root, ENGINE_FOLDER, ENGINE_START), `import start from '../dist/bundle/${first}';\nstart.runBundle(start.folder);\n`);
+    write(join(root, ENGINE_FOLDER, ENGINE_START), `import '../dist/bundle/${START}';\n`);
   }
   const starter = readFileSync(join(PACKAGING, 'program.sh'), 'utf8');
-  const start = join(folder.slice(LIB.length + 1), first);
+  const start = join(folder.slice(LIB.length + 1), START);
   write(join(root, 'usr/bin', name), starter.replaceAll('PROGRAM', name).replace('START', start));
   chmodSync(join(root, 'usr/bin', name), 0o755);
   if (!name.startsWith('mount.')) return;

@@ -37,7 +37,7 @@ describe('npm run demo', () => {
     expect(result.code === 0 ? 0 : result).toBe(0);
     expect(result.stdout).toMatch(/EQUAL: .* of all 155 files/);
     expect(result.stdout.match(/MB\/s/g)).toHaveLength(2);
-  }, 150_000);
+  });
 
   it('refuses a folder that does not exist', async () => {
     const result = await runCommand('local', 'daos_local', ['demo', join(work, 'none')]);

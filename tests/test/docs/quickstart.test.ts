@@ -20,10 +20,10 @@ describe('a system started here', () => {
 
   beforeAll(async () => {
     temp = await TempSystem.start();
-  }, 60_000);
+  });
   afterAll(async () => {
     await temp.remove();
-  }, 60_000);
+  });
 
   it('has the pool tank, as dmg pool list shows', async () => {
     const result = await temp.dmg(['pool', 'list']);
@@ -131,7 +131,7 @@ describe('npm start in the foreground', () => {
     } finally {
       await rm(work, { recursive: true, force: true });
     }
-  }, 120_000);
+  });
 
   it('ends at Ctrl-C also while it waits for engines that do not come', async () => {
     const work = await mkdtemp(join(tmpdir(), 'daos-start-'));
@@ -153,7 +153,7 @@ describe('npm start in the foreground', () => {
       await system.stop();
       await rm(work, { recursive: true, force: true });
     }
-  }, 120_000);
+  });
 });
 
 /** Starts a system in `cwd`, runs `use` with the printed commands once it is ready, then interrupts it as Ctrl-C does. */

@@ -23,12 +23,12 @@ describe('files with erasure code', () => {
     temp = await TempSystem.start({ engines: ENGINES, targets: 1, engineEnv: { CRT_EVENT_DELAY: '1' } });
     daos = await daosInit({ agentDir: temp.system.agentDir });
     admin = new ControlClient(await loadControlConfig(temp.system.controlConfig));
-  }, 120_000);
+  });
   afterAll(async () => {
     admin.close();
     await daos.close();
     await temp.remove();
-  }, 60_000);
+  });
 
   it('outlive an engine that is lost for good, and then another one', async () => {
     const props = '--properties=rd_fac:1,rd_lvl:rank,ec_cell_sz:64KiB';

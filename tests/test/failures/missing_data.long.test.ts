@@ -12,11 +12,11 @@ describe('a container without replicas whose rank was excluded', () => {
   beforeAll(async () => {
     temp = await TempSystem.start({ engines: 3, targets: 1 });
     daos = await daosInit({ agentDir: temp.system.agentDir });
-  }, 120_000);
+  });
   afterAll(async () => {
     await daos.close();
     await temp.remove();
-  }, 60_000);
+  });
 
   const setHealthy = (container: string, ...flags: string[]) =>
     temp.daos(['container', 'set-prop', ...flags, 'tank', container, 'status:healthy']);

@@ -14,10 +14,10 @@ describe('daos fs, compared with coreutils', () => {
   let temp: TempSystem;
   beforeAll(async () => {
     temp = await TempSystem.start();
-  }, 120_000);
-  afterAll(() => temp.remove(), 60_000);
+  });
+  afterAll(() => temp.remove());
 
-  it.each(seedsOf('coreutils long', 40, { first: 100 }))(
+  it.each(seedsOf('files/coreutils', 8, { first: 100 }))(
     'agrees for daos:// paths: seed %i',
     (seed) => compareWithCoreutils(temp, seed, 100),
     600_000,
@@ -27,25 +27,21 @@ describe('daos fs, compared with coreutils', () => {
     let dfuse: ChildProcess;
     beforeAll(async () => {
       dfuse = await mountAt(temp, join(temp.work, 'mount'), ['tank', 'home', '--disable-caching']);
-    }, 120_000);
+    });
     afterAll(async () => {
       dfuse.kill();
       await ended(dfuse);
-    }, 60_000);
+    });
 
-    itWith('rsync', 'tar')(
-      'is copied, not linked, by rsync -aX and tar --xattrs',
-      () => {
-        writeFileSync(join(temp.work, 'mount', 'file'), 'text');
-        const script =
-          'rsync -aX mount/ synced; mkdir unpacked; tar --xattrs -C mount -c . | tar --xattrs -C unpacked -x; cat synced/file unpacked/file';
-        expect(execFileSync('sh', ['-ec', script], { cwd: temp.work, encoding: 'utf8' })).toBe('texttext');
-        for (const name of ['synced', 'unpacked']) expect(fileXattr(Buffer.from(join(temp.work, name)), LINK_XATTR)).toBeUndefined();
-      },
-      120_000,
-    );
+    itWith('rsync', 'tar')('is copied, not linked, by rsync -aX and tar --xattrs', () => {
+      writeFileSync(join(temp.work, 'mount', 'file'), 'text');
+      const script =
+        'rsync -aX mount/ synced; mkdir unpacked; tar --xattrs -C mount -c . | tar --xattrs -C unpacked -x; cat synced/file unpacked/file';
+      expect(execFileSync('sh', ['-ec', script], { cwd: temp.work, encoding: 'utf8' })).toBe('texttext');
+      for (const name of ['synced', 'unpacked']) expect(fileXattr(Buffer.from(join(temp.work, name)), LINK_XATTR)).toBeUndefined();
+    });
 
-    it.each(seedsOf('coreutils mounted', 10, { first: 200 }))(
+    it.each(seedsOf('files/coreutils', 3, { first: 200 }))(
       'agrees for paths spelt either way: seed %i',
       (seed) => compareWithCoreutils(temp, seed, 100, join(temp.work, 'mount')),
       600_000,

@@ -7,10 +7,10 @@ describe('daos fs, compared with coreutils', () => {
   let temp: TempSystem;
   beforeAll(async () => {
     temp = await TempSystem.start();
-  }, 120_000);
-  afterAll(() => temp.remove(), 60_000);
+  });
+  afterAll(() => temp.remove());
 
-  it.each(seedsOf('coreutils', 2))(
+  it.each(seedsOf('files/coreutils', 2))(
     'gives the same trees and results for random commands: seed %i',
     (seed) => compareWithCoreutils(temp, seed, 40),
     180_000,

@@ -78,7 +78,11 @@ export async function compareWithCoreutils(temp: TempSystem, seed: number, count
 function runCoreutils(words: readonly string[], umask: number, input = ''): Outcome {
   const quoted = words.map((word) => `$'${encodeByteText(word).toString('hex').replace(/../g, '\\x$&')}'`);
   const script = `umask ${umask.toString(8)}; exec ${quoted.join(' ')}`;
-  const { status, stdout, stderr } = spawnSync('bash', ['-c', script], { input, env: { ...process.env, LC_ALL: 'C' }, timeout: 60_000 });
+  const { status, stdout, stderr } = spawnSync('bash', ['--norc', '-c', script], {
+    input,
+    env: { ...process.env, LC_ALL: 'C' },
+    timeout: 60_000,
+  });
   if (status === null) throw new Error(`${words.join(' ')} did not end`);
   const err = stderr.toString();
   // Only coreutils 9.2 to 9.4 count a file that `mv -n` has skipped as a failure.

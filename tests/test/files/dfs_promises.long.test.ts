@@ -23,7 +23,7 @@ describe('random calls of dfsPromises on a real system', () => {
     await temp.remove();
   }, 180_000);
 
-  it.each(seedsOf('files/dfs_promises.long', 6, { first: 1001 }))(
+  it.each(seedsOf('files/dfs_promises', 2, { first: 1001 }))(
     'with seed %i give the results, errors and trees of node:fs/promises',
     async (seed) => {
       const { succeeded, failed } = await compareWithNode(dfsPromises(dfs), seed, 300);

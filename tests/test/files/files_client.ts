@@ -1,4 +1,3 @@
-//! @bundled
 import { daosInit } from '@daos/client';
 import { dfsMount, isDfsError } from '@daos/dfs';
 import { FileClient, type FileAnswer, type FileCall } from '@daos/dfs/testing';

@@ -36,7 +36,7 @@ if (missing) it.skip(`daos with paths of this host: not here, ${missing}`, () =>
   async function shell(script: string): Promise<string> {
     const daos = `daos() { "${process.execPath}" "${join(WORKSPACE, 'apps/daos/bin/daos.mjs')}" "$@"; }`;
     const env = { ...process.env, NODE_OPTIONS: '', LC_ALL: 'C', DAOS_AGENT_DRPC_DIR: temp.system.agentDir };
-    return (await promisify(execFile)('bash', ['-ec', `${daos}\n${script}`], { cwd: temp.work, env, encoding: 'latin1' })).stdout;
+    return (await promisify(execFile)('bash', ['--norc', '-ec', `${daos}\n${script}`], { cwd: temp.work, env, encoding: 'latin1' })).stdout;
   }
 
   async function done(...words: string[]): Promise<string> {
@@ -62,7 +62,7 @@ if (missing) it.skip(`daos with paths of this host: not here, ${missing}`, () =>
     for (const child of mounts) child.kill('SIGINT');
     await Promise.all(mounts.map(ended));
     await temp.remove();
-  }, 60_000);
+  });
 
   it('removes and moves a symlink, not its target, and rejects an empty path', async () => {
     await shell('mkdir -p m/rm/run; cd m/rm; echo data > run/f; ln -s run latest; ln -s run/f link; ln -s /nowhere out');
@@ -79,7 +79,7 @@ if (missing) it.skip(`daos with paths of this host: not here, ${missing}`, () =>
     ];
     for (const words of empty) expect(await refused(...words)).toContain('the path is empty');
     expect([readdirSync(at('m/rm')), await stored('/rm/run/f')]).toEqual([['run'], 'data\n']);
-  }, 120_000);
+  });
 
   it('reads a mounted snapshot and changes nothing through it', async () => {
     await files.writeFile('/day', 'monday');
@@ -103,7 +103,7 @@ if (missing) it.skip(`daos with paths of this host: not here, ${missing}`, () =>
     expect(await stored('/day')).toBe('tuesday');
     await done('fs', 'copy', '-s', day, '-d', `${HOME}/day`);
     expect(await stored('/day')).toBe('monday');
-  }, 120_000);
+  });
 
   it('refuses a copy onto itself or into itself, however each side is spelt', async () => {
     await mount('second', 'home');
@@ -122,14 +122,14 @@ if (missing) it.skip(`daos with paths of this host: not here, ${missing}`, () =>
       expect(await refused('fs', 'copy', '-s', src, '-d', dst)).toContain('Source and destination are the same');
     await expect(shell(`daos fs put - ${HOME}/self/f < m/self/hard`)).rejects.toThrow('Source and destination are the same');
     expect([await stored('/self/f'), readdirSync(at('m/self/d'))]).toEqual(['data\n', []]);
-  }, 120_000);
+  });
 
   describe('a backup of the root of a mount', () => {
     beforeAll(async () => {
       await done('container', 'create', 'tank', 'original', '--type', 'POSIX');
       await mount('original', 'original', '--disable-caching');
       writeFileSync(at('original/f'), 'monday');
-    }, 120_000);
+    });
 
     it('is a copy, not a link', async () => {
       expect(fileXattrs(bytesAt('original')).has(LINK_XATTR)).toBe(false);
@@ -138,7 +138,7 @@ if (missing) it.skip(`daos with paths of this host: not here, ${missing}`, () =>
       for (const path of ['/one', '/two']) expect(await files.listxattr(path)).toEqual([]);
       await shell('rm -r m/one m/two three');
       expect(readdirSync(at('original'))).toEqual(['f']);
-    }, 120_000);
+    });
 
     it('does not lead to the original when it has the link attribute from an earlier release', async () => {
       const link = fileXattr(bytesAt('original'), LINK_XATTR) ?? Buffer.alloc(0);
@@ -160,7 +160,7 @@ if (missing) it.skip(`daos with paths of this host: not here, ${missing}`, () =>
       expect(await done('fs', 'cat', at('m/old/f'))).toBe('backup');
       await shell('rm m/old/*; rm -f m/old/*; rm -r m/old');
       expect(readFileSync(at('original/f'), 'utf8')).toBe('monday');
-    }, 120_000);
+    });
   });
 
   it('goes through a link on a local disk, and destroys a container only by the link itself', async () => {
@@ -174,7 +174,7 @@ if (missing) it.skip(`daos with paths of this host: not here, ${missing}`, () =>
     await done('container', 'destroy', '--path', at('link'));
     expect(existsSync(at('link'))).toBe(false);
     expect(await done('container', 'list', 'tank')).not.toContain('linked');
-  }, 120_000);
+  });
 
   it('grants no access that an ACL has denied, and revives none that was stored', async () => {
     writeFileSync(at('private'), 'text');
@@ -199,7 +199,7 @@ if (missing) it.skip(`daos with paths of this host: not here, ${missing}`, () =>
     for (const path of ['out', 'kept', 'inheriting/new']) {
       expect([statSync(at(path)).mode & 0o777, fileXattr(bytesAt(path), ACCESS_ACL)]).toEqual([0o640, undefined]);
     }
-  }, 120_000);
+  });
 
   it("gives a copy of a container's root that root's mode", async () => {
     await done('container', 'create', 'tank', 'closed', '--type', 'POSIX');
@@ -211,14 +211,14 @@ if (missing) it.skip(`daos with paths of this host: not here, ${missing}`, () =>
     chmodSync(at('closed'), 0o751);
     await done('fs', 'copy', '--preserve', '-s', 'daos://tank/closed', '-d', at('closed'));
     expect(statSync(at('closed')).mode & 0o777).toBe(0o751);
-  }, 120_000);
+  });
 
   it('keeps bytes that are not UTF-8 in arguments, listings and attribute names', async () => {
     const script = `mkdir m/bytes; echo one > m/bytes/$'\\xe8'; echo two | daos fs put - m/bytes/$'\\xe9'; daos fs ls ${HOME}/bytes; cat m/bytes/*`;
     expect(await shell(script)).toBe('\xe8\n\xe9\none\ntwo\n');
     for (const name of ['user.\udce4', 'user.\udcf6']) setFileXattr(bytesAt('m/bytes'), name, Buffer.from(JSON.stringify(name)));
     expect([...fileXattrs(bytesAt('m/bytes'))].map(([name, value]) => JSON.stringify(name) === String(value))).toEqual([true, true]);
-  }, 120_000);
+  });
 
   it('lists link counts and extreme times, and counts stored bytes once', async () => {
     await shell('mkdir m/odd; cd m/odd; printf data > a; truncate -s 1T a; ln a b; touch -d @9000000000000000 a');
@@ -227,5 +227,5 @@ if (missing) it.skip(`daos with paths of this host: not here, ${missing}`, () =>
     expect(await done('fs', 'du', `${HOME}/odd`)).toBe(`1\t${HOME}/odd\n`);
     await done('fs', 'copy', '--preserve', '-s', at('m/odd/a'), '-d', `${HOME}/odd/c`);
     expect((await files.stat('/odd/c')).mtimeNs).toBe(9_000_000_000_000_000n * 1_000_000_000n);
-  }, 120_000);
+  });
 });

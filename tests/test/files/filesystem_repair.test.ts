@@ -16,7 +16,7 @@ describe('a container that is damaged', () => {
   }, 180_000);
   afterAll(async () => {
     await temp.remove();
-  }, 60_000);
+  });
 
   /** Output of `daos filesystem ...`, which must succeed. */
   async function fs(...args: string[]): Promise<string> {

@@ -27,11 +27,11 @@ const obstacle = mountObstacle();
   beforeAll(async () => {
     temp = await TempSystem.start({ targets: 1 });
     await mkdir((directory = join(temp.work, 'mounted')));
-  }, 120_000);
+  });
   afterEach(async () => {
     for (const _ of mounts()) await (process.getuid?.() === 0 ? run('umount', ['-cl', directory]) : run('fusermount3', ['-uz', directory]));
   });
-  afterAll(() => temp.remove(), 60_000);
+  afterAll(() => temp.remove());
 
   it('applies options, reports those without effect once, and refuses a remount', async () => {
     const mounted = await helper('daos://tank/home', 'rw,noexec,sync,dirsync,suid,_netdev,nofail,disable_caching');
@@ -41,13 +41,13 @@ const obstacle = mountObstacle();
     await expect(run(join(directory, 'script'))).rejects.toMatchObject({ code: 'EACCES' });
     expect(await helper('daos://tank/home', 'ro,remount')).toMatchObject({ code: 1, stderr: expect.stringContaining('remount') });
     expect(mounts()).toHaveLength(1);
-  }, 60_000);
+  });
 
   it('takes a pool as the source, and the name of the system as an option', async () => {
     expect((await helper('daos://tank', 'sys_name=other')).code).toBe(1);
     expect((await helper('daos://tank', 'sys_name=daos_server')).code).toBe(0);
     expect(await readdir(directory)).toEqual(['home']);
-  }, 60_000);
+  });
 
   it('for a local system replaces its own stale mount, also through a symbolic link', async () => {
     const killed = await mountAt(temp, directory, ['tank', 'home']);
@@ -58,7 +58,7 @@ const obstacle = mountObstacle();
     const mount = await LocalMount.start(temp.system, join(temp.work, 'link'));
     expect([await readFile(join(directory, 'file'), 'utf8'), mounts().length]).toEqual(['data', 1]);
     expect(await mount.stop()).toBe(true);
-  }, 60_000);
+  });
 
   it('for a local system leaves the stale mount of something else alone', async () => {
     const killed = await mountAt(temp, directory, ['tank']);
@@ -66,7 +66,7 @@ const obstacle = mountObstacle();
     await ended(killed);
     await expect(LocalMount.start(temp.system, directory)).rejects.toThrow('is a stale mount of daos://tank; remove it with');
     expect(mounts()).toHaveLength(1);
-  }, 60_000);
+  });
 
   it('for a local system leaves a live mount alone, and the start fails without reporting ready', async () => {
     const live = await mountAt(temp, directory, ['tank', 'home']);
@@ -80,5 +80,5 @@ const obstacle = mountObstacle();
     expect(mounts()).toHaveLength(1);
     live.kill('SIGINT');
     expect(await ended(live)).toBe(0);
-  }, 120_000);
+  });
 });

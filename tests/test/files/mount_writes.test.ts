@@ -31,12 +31,12 @@ if (missing) it.skip(`writes to a mounted container: not here, ${missing}`, () =
     temp = await TempSystem.start();
     folder = join(temp.work, 'mounted');
     dfuse = await mountAt(folder);
-  }, 120_000);
+  });
   afterAll(async () => {
     dfuse.kill('SIGINT');
     await ended(dfuse);
     await temp.remove();
-  }, 60_000);
+  });
 
   it('that are large are seen by whoever looks while they are on their way, and by another mount after fsync, a lock or a new name', async () => {
     const other = join(temp.work, 'watching');

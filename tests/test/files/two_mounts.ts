@@ -39,12 +39,12 @@ export function withTwoMounts(): {
       mountAt(temp, join(temp.work, 'first'), ['tank', 'home', ...(isRoot ? ['-M'] : [])]),
       mountAt(temp, join(temp.work, 'second'), ['tank', 'home', '--disable-caching']),
     ]);
-  }, 120_000);
+  });
   afterAll(async () => {
     for (const mount of mounts) mount.kill('SIGINT');
     await Promise.all(mounts.map(ended));
     await temp.remove();
-  }, 60_000);
+  });
 
   /** Runs a program in a new folder of the first mount; the result is what it tells. */
   async function told(program: string): Promise<unknown> {

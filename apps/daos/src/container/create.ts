@@ -110,7 +110,7 @@ async function create(
 
 function plainType(type: ContainerType | undefined): 'HDF5' | 'PYTHON' | 'unknown' {
   if (type === undefined || type === 'HDF5' || type === 'PYTHON' || type === 'unknown') return type ?? 'unknown';
-  throw new DaosError('NOSYS', `containers of type ${type} are not in this release`);
+  throw new DaosError('NOSYS', `containers of type ${type} are not supported in this release`);
 }
 
 /** A container that cannot get its attributes is taken back. */

@@ -1,5 +1,5 @@
 import { objectClassByName, type Epoch } from '@daos/common';
-import { parseSize, sizeComplaint } from '@daos/control';
+import { parseSize, sizeComplaint } from '@daos/control/arguments';
 
 import { parsePropertyList } from './property_names.js';
 

@@ -1,5 +1,5 @@
 import { CONTAINER_PROPERTIES, DaosError, type Property } from '@daos/common';
-import { KeyValueError, parseKeyValues } from '@daos/control';
+import { KeyValueError, parseKeyValues } from '@daos/control/arguments';
 import { UsageError } from '@daos/control/cli';
 
 /** Container properties in the order of output. */

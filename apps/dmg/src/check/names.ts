@@ -1,6 +1,7 @@
 import { errorMessage } from '@daos/gurt';
 import { CheckInconsistAction, CheckInconsistClass } from '@daos/proto/chk/chk';
-import { parseKeyValues, parseKeys, type CheckPolicy } from '@daos/control';
+import type { CheckPolicy } from '@daos/control';
+import { parseKeyValues, parseKeys } from '@daos/control/arguments';
 import { UsageError } from '@daos/control/cli';
 
 /** Names of an enumeration without the letters that all of them begin with: `CIC_POOL_BAD_LABEL` is POOL_BAD_LABEL. */

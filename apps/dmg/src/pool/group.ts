@@ -1,4 +1,4 @@
-import { RankSet, parseSize, sizeComplaint } from '@daos/control';
+import { RankSet, parseSize, sizeComplaint } from '@daos/control/arguments';
 import type { CliArgument, CliGroup, CliOption } from '@daos/control/cli';
 
 import { unsigned } from '../unsigned.js';

@@ -1,5 +1,5 @@
 import { DaosError, POOL_PROPERTIES, PoolProp, type Property, type PropertyValue } from '@daos/common';
-import { RankSet, parseKeyValues, quoteText } from '@daos/control';
+import { RankSet, parseKeyValues, quoteText } from '@daos/control/arguments';
 import { UsageError } from '@daos/control/cli';
 import { errorMessage } from '@daos/gurt';
 import type { PoolProperty } from '@daos/proto/mgmt/pool';

@@ -1,4 +1,4 @@
-import { parseMemberStates, RankSet } from '@daos/control';
+import { parseMemberStates, RankSet } from '@daos/control/arguments';
 import type { CliArgument, CliGroup, CliOption } from '@daos/control/cli';
 
 import { LIST_POOLS_OPTIONS } from '../pool/group.js';

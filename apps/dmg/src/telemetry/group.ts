@@ -1,4 +1,4 @@
-import { METRICS_PORT_DEFAULT } from '@daos/control';
+import { METRICS_PORT_DEFAULT } from '@daos/control/arguments';
 import type { CliGroup, CliOption } from '@daos/control/cli';
 import { parseUnsigned } from '@daos/gurt';
 

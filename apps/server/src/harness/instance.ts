@@ -365,7 +365,7 @@ export class EngineInstance {
   /** Goes on until all engines of the system can prove that they are of it: some have an older version, or had a leader that has. */
   private async learnSecret(client: EngineClient, joined: JoinOutcome, signal: AbortSignal): Promise<void> {
     const { log, hooks } = this.options;
-    log.notice(`engine ${this.index} believes whoever says that they are an engine, until all servers of the system are of this version`);
+    log.notice(`engine ${this.index} accepts unauthenticated engines until all servers of the system are upgraded to this version`);
     for (let known: FabricSecret = joined; needsSecret(known);) {
       await abortable(new Promise((resolve) => setTimeout(resolve, SECRET_PAUSE_MS).unref()), signal).catch(() => undefined);
       if (signal.aborted || this.client !== client) return;
@@ -377,7 +377,7 @@ export class EngineInstance {
         log.debug(`engine ${this.index} has not received the system's shared secret yet: ${String(error)}`);
       }
     }
-    log.notice(`engine ${this.index} has others prove that they are engines of the system`);
+    log.notice(`engine ${this.index} now requires other engines to authenticate`);
   }
 
   private async exitReason(): Promise<string> {

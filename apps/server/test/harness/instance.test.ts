@@ -89,7 +89,7 @@ describe('an engine of this host', () => {
     await system.waitFor(() => isWaiting);
     await instance.stop('SIGINT', 1_000);
     expect(instance.state).toBe('Stopped');
-  }, 30_000);
+  });
 
   it('does not go on asking to join when its process has ended', async () => {
     let asked: AbortSignal | undefined;
@@ -103,7 +103,7 @@ describe('an engine of this host', () => {
     process.kill(instance.pid, 'SIGKILL');
     await instance.waitState(['Stopped'], 10_000);
     expect([instance.state, asked?.aborted]).toEqual(['Stopped', true]);
-  }, 30_000);
+  });
 
   it('is not left running when its server cannot note who it is', async () => {
     const word = `marked-${process.pid}`;

@@ -28,7 +28,7 @@ describe('replicas of the management service', () => {
     expect(await cluster.join(second)).toBe(1);
     await cluster.until(() => leader.voterAddresses.includes(second));
     expect(leader.voterAddresses).toEqual([first, second]);
-  }, 30_000);
+  });
 
   it('elect another leader when it is lost; a leader that is cut off changes nothing', async () => {
     cluster = await ReplicaCluster.create(3);
@@ -51,7 +51,7 @@ describe('replicas of the management service', () => {
     await cluster.until(() => value(old, 'when') === 'after');
     for (const service of cluster.services.values()) expect(value(service, 'when')).toBe('after');
     expect(cluster.stepUps.at(-1)).toBe(next.ownAddress);
-  }, 30_000);
+  });
 
   it('send callers to the leader, and answer what may be read', async () => {
     cluster = await ReplicaCluster.create(3);
@@ -62,7 +62,7 @@ describe('replicas of the management service', () => {
     await cluster.until(() => follower.requireReplica().state.members.length === 3);
     const stranger = await cluster.start('10.0.0.9:10001');
     expect(() => stranger.requireReplica()).toThrow(NotReplicaError);
-  }, 30_000);
+  });
 
   it('ask to try again until the leader has stepped up: what was true before a restart is not told as news', async () => {
     cluster = await ReplicaCluster.create(1);
@@ -76,7 +76,7 @@ describe('replicas of the management service', () => {
     expect(() => restarted.requireReplica()).toThrow(Sentinel.STEP_UP);
     await cluster.untilLeader();
     expect(restarted.requireReplica().state.members[0]?.state).toBe('Stopped');
-  }, 30_000);
+  });
 
   it('say why the only one has stopped, instead of sending callers to look for a leader', async () => {
     cluster = await ReplicaCluster.create(1);
@@ -87,7 +87,7 @@ describe('replicas of the management service', () => {
     await cluster.until(() => !leader.leads);
     expect(() => leader.requireReplica()).toThrow(/system database has stopped \(.*mangled/);
     expect(() => leader.requireLeader()).toThrow(/and restart it/);
-  }, 30_000);
+  });
 
   it('leave reads, and refuse changes, without a majority', async () => {
     cluster = await ReplicaCluster.create(3);
@@ -97,7 +97,7 @@ describe('replicas of the management service', () => {
     await cluster.until(() => !leader.leads);
     expect(leader.requireReplica().state.members).toHaveLength(3);
     expect(() => leader.requireLeader()).toThrow(NotLeaderError);
-  }, 30_000);
+  });
 
   it('catch up by a snapshot when they were away for long, and keep everything over a restart of all', async () => {
     cluster = await ReplicaCluster.create(3);
@@ -112,7 +112,7 @@ describe('replicas of the management service', () => {
     for (const address of cluster.addresses) await cluster.start(address);
     const { state } = (await cluster.untilLeader()).requireLeader();
     expect(state.snapshot()).toMatchObject({ members: before.members, attributes: before.attributes });
-  }, 40_000);
+  });
 
   it('give storage that was formatted anew a new copy, and never begin a second system on it', async () => {
     cluster = await ReplicaCluster.create(3);
@@ -124,7 +124,7 @@ describe('replicas of the management service', () => {
     const formatted = await cluster.start(first);
     await cluster.until(() => value(formatted, 'kept') === 'yes');
     await cluster.until(() => cluster.leader.voterAddresses.length === 3);
-  }, 30_000);
+  });
 
   it('that start while others have not looked at their storage yet do not take that for empty', async () => {
     cluster = await ReplicaCluster.create(3);
@@ -139,7 +139,7 @@ describe('replicas of the management service', () => {
     expect(formatted.leads).toBe(false);
     await Promise.all(starting.map((service) => service.openDb(cluster.folder(service.ownAddress))));
     await cluster.until(() => value(formatted, 'kept') === 'yes');
-  }, 30_000);
+  });
 
   it('drop a replica that is not configured any more', async () => {
     cluster = await ReplicaCluster.create(5);
@@ -149,7 +149,7 @@ describe('replicas of the management service', () => {
     for (const address of left) await cluster.start(address, left);
     await cluster.until(() => cluster.leader.voterAddresses.length === 3);
     expect([...cluster.leader.voterAddresses].sort()).toEqual(left);
-  }, 40_000);
+  });
 });
 
 describe('the system database of a server without replicas', () => {
@@ -174,7 +174,7 @@ describe('the system database of a server without replicas', () => {
     await cluster.stop(address);
     const again = await cluster.start(address);
     expect(value(again, 'a')).toBe('2');
-  }, 30_000);
+  });
 
   it('is refused when it is of a newer kind, and not changed', async () => {
     cluster = await ReplicaCluster.create(1);
@@ -208,7 +208,7 @@ describe('recovery of the system database', () => {
     await cluster.until(() => leader.voterAddresses.length === 3);
     await cluster.until(() => [...cluster.services.values()].every((one) => value(one, 'alone') === 'yes'));
     expect(cluster.leader).toBe(leader);
-  }, 40_000);
+  });
 
   it('restores a snapshot that a replica wrote, on storage that held nothing', async () => {
     cluster = await ReplicaCluster.create(1);
@@ -228,7 +228,7 @@ describe('recovery of the system database', () => {
     await cluster.start(address);
     const { state } = (await cluster.untilLeader()).requireReplica();
     expect([state.poolByLabel('tank')?.label, state.attributes.get('round')]).toEqual(['tank', '61']);
-  }, 30_000);
+  });
 
   it('writes the last of several snapshots that come while one is being written', async () => {
     cluster = await ReplicaCluster.create(1);

@@ -43,7 +43,7 @@ describe('requests of engines', () => {
     for (const { output } of await Promise.all(calls)) expect(output.sum).toBe(MIB);
     expect([one.bulkBytes, two.bulkBytes]).toEqual([0, 0]);
     await Promise.all([client, one, two].map((context) => context.close()));
-  }, 30_000);
+  });
 
   it('are read while those of clients hold so much that nothing more is read of them', async () => {
     const [one, two] = await startPair(2 * MIB);
@@ -63,5 +63,5 @@ describe('requests of engines', () => {
     await Promise.all(held);
     expect(one.inboundBytes).toBe(0);
     await Promise.all([client, one, two].map((context) => context.close()));
-  }, 30_000);
+  });
 });

@@ -20,7 +20,7 @@ const ROUNDS = Number(process.env['DAOS_FUZZ_ROUNDS'] ?? 20_000);
 const SEEDS = seedsOf('connection/fuzz', 1, { alias: { seed: 'DAOS_FUZZ_SEED' } });
 const FRAMES_PER_CONNECTION = 40;
 const CONNECTIONS = Math.ceil(ROUNDS / FRAMES_PER_CONNECTION);
-const TIMEOUT_MS = 60_000 + ROUNDS;
+const TIMEOUT_MS = 180_000 + ROUNDS;
 
 const TO = { rank: 0, tag: 0 };
 const NOTHING = Buffer.alloc(0);

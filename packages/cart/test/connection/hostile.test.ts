@@ -238,7 +238,7 @@ describe('a server', () => {
     await until(() => served >= 200, 5);
     peer.close();
     await busy.close();
-  }, 30_000);
+  });
 });
 
 describe('a client', () => {

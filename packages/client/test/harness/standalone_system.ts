@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { DaosError, uuidGenerate, type Uuid } from '@daos/common';
 import { DrpcModule, DrpcRegistry, DrpcServer, MgmtMethod, SecAgentMethod, SrvMethod } from '@daos/drpc';
 import { startEngine, type ModuleSpecifier, type RunningEngine } from '@daos/engine';
-import { afterTestFile } from '@daos/gurt/testing';
 import { POOL_SYSTEM, dsPoolSvcUpgrade, encodeU32 } from '@daos/pool/ds';
 import { encodeMessage } from '@daos/proto';
 import { PoolCreateReq, PoolCreateResp } from '@daos/proto/mgmt/pool';
@@ -34,7 +33,7 @@ export interface StandaloneSystemOptions {
 const open = new Set<StandaloneSystem>();
 
 /** A hook that took too long leaves its system behind, which would keep the test run from ending. */
-afterTestFile(() => Promise.all([...open].map((system) => system.remove())));
+afterAll(() => Promise.all([...open].map((system) => system.remove())));
 
 /**
  * A system of one real engine in this process, without daos_server and daos_agent: their parts towards engine and

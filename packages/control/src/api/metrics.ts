@@ -2,7 +2,6 @@ import { get, type IncomingMessage } from 'node:http';
 
 import { parsePrometheusText, type MetricSet } from '../text/prometheus_text.js';
 
-export const METRICS_PORT_DEFAULT = 9191;
 const TIMEOUT_MS = 30_000;
 /** Larger than what a host with many engines and pools tells. */
 const TEXT_BYTES_MAX = 256 * 1024 * 1024;

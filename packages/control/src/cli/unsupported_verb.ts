@@ -4,11 +4,15 @@ import type { CliVerb } from './definition.js';
 export function unsupportedVerb(group: string, name: string): CliVerb {
   return {
     name,
-    description: 'not in this release',
+    description: 'not supported in this release',
     acceptsAnything: true,
     run: async () => {
-      const [{ DaosError }, { ContextError }] = await Promise.all([import('@daos/common'), import('../text/error_text.js')]);
-      throw new ContextError(`${group} ${name}`, new DaosError('NOSYS', 'this release cannot do it yet; --help lists what it can'));
+      const { DaosError } = await import('@daos/common');
+      const { ContextError } = await import('../text/error_text.js');
+      throw new ContextError(
+        `${group} ${name}`,
+        new DaosError('NOSYS', 'not supported in this release; see --help for the supported commands'),
+      );
     },
   };
 }

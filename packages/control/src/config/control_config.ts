@@ -61,7 +61,8 @@ export async function loadControlConfig(path?: string): Promise<ControlConfig> {
   const found = path ?? searchPaths().find((candidate) => existsSync(candidate));
   if (found === undefined) return defaultControlConfig();
   // YAML and zod are loaded only when there is a file to read.
-  const [{ loadConfig }, { controlConfigSchema }] = await Promise.all([import('./config_file.js'), import('./control_schema.js')]);
+  const { loadConfig } = await import('./config_file.js');
+  const { controlConfigSchema } = await import('./control_schema.js');
   const read = loadConfig(found, controlConfigSchema(defaultControlConfig()) as ConfigSchema<Omit<ControlConfig, 'path'>>);
   return checked({ ...read, path: found });
 }

@@ -54,7 +54,7 @@ describe('engines of one group', () => {
     dir = mkdtempSync(join(tmpdir(), 'daos-swim-'));
     engines = await Promise.all([0, 1, 2].map(start));
     await setGroup(2, membersOf(engines));
-  }, 60_000);
+  });
   beforeEach(() => {
     events = [];
     onEvent = () => undefined;
@@ -62,7 +62,7 @@ describe('engines of one group', () => {
   afterAll(async () => {
     await Promise.all(engines.map((engine) => engine.stop()));
     rmSync(dir, { recursive: true });
-  }, 60_000);
+  });
 
   it('end one that they have excluded, after its last words', async () => {
     await setGroup(5, membersOf(engines));
@@ -71,7 +71,7 @@ describe('engines of one group', () => {
     const said = text(child.stdout);
     const signal = await new Promise((resolve) => child.once('exit', (_code, by) => resolve(by)));
     expect([signal, (await said).trim()]).toEqual(['SIGKILL', String(RAS.SELF_TERMINATED)]);
-  }, 60_000);
+  });
 
   it('report a peer whose clock is too far ahead, once', async () => {
     const reported = new Promise<void>((resolve) => (onEvent = resolve));
@@ -88,7 +88,7 @@ describe('engines of one group', () => {
     expect(events.map(({ by, event: { id, rank, msg } }) => ({ by, id, rank, msg }))).toEqual([
       { by: 0, id: RAS.CLOCK_DRIFT, rank: 0, msg: 'clock drift detected' },
     ]);
-  }, 60_000);
+  });
 
   it('hear each other in time while all their targets and system threads are held', async () => {
     const held = engines.map(({ xs }) => xs.onTarget(0, 'test.hold', 4000));
@@ -100,7 +100,7 @@ describe('engines of one group', () => {
     }
     await Promise.all(held);
     expect(events).toEqual([]);
-  }, 60_000);
+  });
 
   it('report one that is gone, each of them, with its incarnation', async () => {
     const reported = new Promise<void>((resolve) => {
@@ -115,5 +115,5 @@ describe('engines of one group', () => {
       expect(event.incarnation).toBeGreaterThan(0n);
     }
     expect(new Set(events.map(({ by }) => by))).toEqual(new Set([0, 2]));
-  }, 60_000);
+  });
 });

@@ -1,9 +1,9 @@
 import { readFileSync, statSync } from 'node:fs';
-import { createRequire } from 'node:module';
 
 import type { LineCounter, Node, Pair, YAMLMap } from 'yaml';
 
 import { GurtError, type GurtErrorName } from '../error.js';
+import lazyModules from '../lazy_modules.cjs';
 import type { FaultAttributeOptions } from './fault_attribute.js';
 
 /** What a file of faults says. */
@@ -41,7 +41,7 @@ function readConfigText(path: string): string {
 /** As `loadFaultConfig`, from text; `path` only names the file in errors. */
 export function parseFaultConfig(text: string, path: string): FaultConfig {
   // Only a program that injects faults pays for loading yaml.
-  const yaml = createRequire(import.meta.url)('yaml') as Yaml;
+  const yaml = lazyModules.yaml();
   return new FaultConfigReader(yaml, text, path).read();
 }
 

@@ -1,8 +1,8 @@
-import { createRequire } from 'node:module';
 import { isMainThread } from 'node:worker_threads';
 
 import type { Logger as PinoLogger } from 'pino';
 
+import lazyModules from '../lazy_modules.cjs';
 import { formatLogLine, logHost, type LogFields } from './log_line.js';
 import { LogLevel } from './log_mask.js';
 import { logSettingsFrom, type LogFormat } from './log_settings.js';
@@ -101,17 +101,26 @@ export function markLog(text: string): void {
   emit(LogLevel.EMIT, 'misc', `mark: ${text}`, undefined);
 }
 
-/** Adds a debug stream beside DAOS's. Throws INVAL for a bad or taken name and when there are ten. */
+/**
+ * Adds a debug stream beside DAOS's. Throws INVAL for a bad or taken name and when there are ten.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function addDebugStream(name: string): void {
   settings.streams.addStream(name);
 }
 
-/** Names several debug streams and groups at once. Throws INVAL for a bad name or member and when there are ten. */
+/**
+ * Names several debug streams and groups at once. Throws INVAL for a bad name or member and when there are ten.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function addDebugGroup(name: string, members: readonly string[]): void {
   settings.streams.addGroup(name, members);
 }
 
-/** Level from which a facility is logged now. */
+/**
+ * Level from which a facility is logged now.
+ * @deprecated Unused by DAOS itself; kept for compatibility.
+ */
 export function logLevelOf(facility: string): LogLevel {
   return settings.mask.levelOf(facility);
 }
@@ -222,7 +231,7 @@ function openWriter(): LogWriter {
 /** pino costs some 20 ms to load: only a program that writes JSON records pays for it. */
 function pinoLogger(writer: LogWriter): PinoLogger {
   if (!state.pino) {
-    const pino = createRequire(import.meta.url)('pino') as typeof import('pino').default;
+    const pino = lazyModules.pino();
     const base = { ident: settings.ident, pid: process.pid, host: logHost() };
     state.pino = pino({ level: 'trace', base }, { write: (line) => writer.write(line) });
   }

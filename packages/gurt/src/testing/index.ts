@@ -1,4 +1,3 @@
-export { afterTestFile } from './after_test_file.js';
 export { startEndingProcess, type EndingProcess } from './ending_process.js';
 export { ManualClock } from './manual_clock.js';
 export { forSeeds, seedsOf, type SeedsOptions } from './seeds.js';

@@ -12,18 +12,18 @@ export interface SeedsOptions {
   readonly first?: number;
   /** What DAOS_SEED and DAOS_SEEDS are also called in this suite. */
   readonly alias?: { readonly seed: string; readonly seeds?: string };
-  /** Folder of the package; default the current one, which is that of the tests that run. */
+  /** Directory of the package; by default that of the running test file (scripts/jest/setup.mjs). */
   readonly folder?: string;
   readonly env?: Environment;
 }
 
 /**
  * The seeds that a suite runs, the same every time: those that failed once, then `count` more. `suite` is the path of its file
- * below `test/`, without `.test.ts`. DAOS_SEED=s begins at s and leaves out the kept ones, DAOS_SEEDS=n makes them n. Throws INVAL
+ * below `test/`, without `[.long].test.ts`. DAOS_SEED=s begins at s and leaves out the kept ones, DAOS_SEEDS=n makes them n. Throws INVAL
  * when one of them, or the file of kept seeds, cannot be read.
  */
 export function seedsOf(suite: string, count: number, options: SeedsOptions = {}): number[] {
-  const { first = 1, alias, folder = '.', env } = options;
+  const { first = 1, alias, folder = process.env['DAOS_TEST_PACKAGE'] ?? '.', env } = options;
   const asked = firstOf(env, 'DAOS_SEED', alias?.seed);
   const number = firstOf(env, 'DAOS_SEEDS', alias?.seeds) ?? count;
   if (number === 0) throw new GurtError('INVAL', `${suite}: DAOS_SEEDS is 0, and a suite needs one seed at least`);

@@ -4,7 +4,7 @@ import { Cluster } from '../cluster.js';
 
 describe('the pool map that leaders hand to an engine', () => {
   const cluster = new Cluster();
-  beforeAll(() => cluster.start(1), 60_000);
+  beforeAll(() => cluster.start(1));
   afterAll(() => cluster.stop());
 
   it('is the newest one, in memory and on disk, when several come at the same time', async () => {

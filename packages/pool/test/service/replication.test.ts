@@ -28,7 +28,7 @@ describe('the service of a pool on three engines', () => {
     await cluster.start(3);
     pool = await cluster.createPool([0, 1, 2]);
     handle = await cluster.connect(pool);
-  }, 60_000);
+  });
   afterAll(() => cluster.stop());
   afterEach(() => faults.reset());
 
@@ -52,19 +52,19 @@ describe('the service of a pool on three engines', () => {
     expect(await dsPoolSvcEvict(xs(), pool, {})).toBe(3);
     expect(await dsPoolSvcEvict(xs(), pool, {})).toBe(0);
     handle = await cluster.connect(pool);
-  }, 30_000);
+  });
 
   it('sets a property once when the reply is lost with the leader', async () => {
     fail(FailId.MD_OP_PASS_NOREPLY_NEWLDR);
     await dsPoolSvcSetProp(xs(), pool, [{ number: PoolProp.SPACE_RB, value: 7n }]);
     expect(await handle.getProps([PoolProp.SPACE_RB])).toEqual([{ number: PoolProp.SPACE_RB, value: 7n }]);
-  }, 30_000);
+  });
 
   it('gives the original error of an operation that failed, whose reply was lost with the leader', async () => {
     fail(FailId.MD_OP_FAIL_NOREPLY_NEWLDR);
     await expect(handle.setAttrs({ name: Buffer.from('x') })).rejects.toMatchObject({ der: 'MISC' });
     expect(await handle.listAttrs()).toEqual([]);
-  }, 30_000);
+  });
 
   it('becomes one replica, and three again, as svc_rf says', async () => {
     await handle.setAttrs({ name: Buffer.from('kept') });
@@ -73,7 +73,7 @@ describe('the service of a pool on three engines', () => {
     await setFactor(1n);
     await replicas(3);
     expect((await handle.getAttrs(['name']))[0]?.toString()).toBe(Buffer.from('kept').toString());
-  }, 60_000);
+  });
 
   it('completes a change of its replicas that a change of the leader interrupted, and takes changes afterwards', async () => {
     await setFactor(0n);
@@ -84,7 +84,7 @@ describe('the service of a pool on three engines', () => {
     leader.rdb.resign(leader.rdb.term);
     await replicas(3);
     await handle.setAttrs({ after: Buffer.from('it') });
-  }, 60_000);
+  });
 
   it('has replicas added and removed by hand; what is none is DER_NONEXIST', async () => {
     const { leaderRank } = await query();
@@ -93,12 +93,12 @@ describe('the service of a pool on three engines', () => {
     await expect(dsPoolSvcRemoveReplicas(xs(), pool, [other])).rejects.toMatchObject({ der: 'NONEXIST' });
     expect(await dsPoolSvcAddReplicas(xs(), pool, [other])).toEqual([]);
     expect((await query()).serviceRanks).toHaveLength(3);
-  }, 30_000);
+  });
 
   it('is queried through a new leader after the old one was stopped (MDR1), and open handles go on (MDR2)', async () => {
     const { leaderRank } = await query();
     await dsPoolSvcStop(xs(), pool);
     expect((await handle.query({ bits: 0 })).leaderRank).not.toBe(leaderRank);
     await handle.setAttrs({ name: Buffer.from('x') });
-  }, 30_000);
+  });
 });

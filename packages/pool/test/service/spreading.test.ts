@@ -13,7 +13,7 @@ describe('what the leader of a pool tells its engines', () => {
   beforeAll(async () => {
     await cluster.start(3);
     pool = await cluster.createPool([0, 1], { svcRanks: [0] });
-  }, 60_000);
+  });
   afterAll(() => cluster.stop());
 
   const xs = () => cluster.engine(0).xs;
@@ -23,14 +23,14 @@ describe('what the leader of a pool tells its engines', () => {
   it('is which properties the pool has, when they change', async () => {
     await dsPoolSvcSetProp(xs(), pool, [{ number: PoolProp.RECLAIM, value: 0n }]);
     await until(async () => (await reclaimOf(0)) === 'disabled' && (await reclaimOf(1)) === 'disabled');
-  }, 20_000);
+  });
 
   it('reaches engines that were away', async () => {
     await cluster.stopRank(1);
     await dsPoolSvcSetProp(xs(), pool, [{ number: PoolProp.RECLAIM, value: 2n }]);
     await cluster.restartRank(1);
     await until(async () => (await reclaimOf(1)) === 'time');
-  }, 30_000);
+  });
 
   it('reaches engines that join, map and properties', async () => {
     await dsPoolTgtCreate(cluster.engine(2).xs, {
@@ -41,12 +41,12 @@ describe('what the leader of a pool tells its engines', () => {
     const { mapVersion } = await dsPoolSvcExtend(xs(), pool, { ranks: [2], targetsPerRank: 1 });
     await until(async () => (await versionOf(2)) === mapVersion && (await reclaimOf(2)) === 'time');
     expect(await versionOf(1)).toBe(mapVersion);
-  }, 20_000);
+  });
 
   it('is every version of the map', async () => {
     const { mapVersion } = await dsPoolSvcExclude(xs(), pool, [{ rank: 1 }]);
     await until(async () => (await versionOf(0)) === mapVersion && (await versionOf(2)) === mapVersion);
-  }, 20_000);
+  });
 
   it('reaches a running engine that was excluded while the properties changed, when it is reintegrated', async () => {
     const reserveOf = async (rank: number) => (await cluster.probe(rank, pool.poolUuid)).props.rebuildReservePercent;
@@ -54,5 +54,5 @@ describe('what the leader of a pool tells its engines', () => {
     await until(async () => (await reserveOf(0)) === 30 && (await reserveOf(2)) === 30);
     await dsPoolSvcReint(xs(), pool, [{ rank: 1 }]);
     await until(async () => (await reserveOf(1)) === 30);
-  }, 20_000);
+  });
 });

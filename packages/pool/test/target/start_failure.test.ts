@@ -12,7 +12,7 @@ import { clusterEvents } from '../cluster_options.js';
 
 describe('a pool that an engine cannot start', () => {
   const cluster = new Cluster();
-  beforeAll(() => cluster.start(1), 30_000);
+  beforeAll(() => cluster.start(1));
   afterAll(() => cluster.stop());
 
   /** Gives each of two pools the database of the other. */
@@ -42,7 +42,7 @@ describe('a pool that an engine cannot start', () => {
         .sort(),
     ).toEqual(pools.map(({ poolUuid }) => poolUuid).sort());
     expect(events()[0]?.msg).toMatch(/its service replica cannot be opened: .*DER_ID_MISMATCH/);
-  }, 30_000);
+  });
 
   it('has an event of its own for an unknown layout of the database, of the shards, and for anything else', () => {
     const idOf = (...[part, der]: [Parameters<typeof poolStartFailed>[1], ConstructorParameters<typeof DaosError>[0]]) =>

@@ -179,5 +179,5 @@ describe('a large container', () => {
     expect(rig.stored(0, hi, rig.akey(DKEY, bytes('big')))).toHaveLength(1);
     // a slice ends after 2 ms of work; what is longer, the machine has given to others
     expect(sliceLengths.percentile(50)).toBeLessThan(5);
-  }, 60_000);
+  });
 });

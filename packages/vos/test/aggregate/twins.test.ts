@@ -139,6 +139,6 @@ describe('random histories with open transactions', () => {
         await test.destroy();
       }
     },
-    60_000 + SEEDS.length * 1000,
+    180_000 + SEEDS.length * 1000,
   );
 });

@@ -1,4 +1,3 @@
-//! @bundled
 import { poolOpen } from '../../src/shard/open_shards.js';
 import { apply } from './durability_workload.js';
 import { BUSY_TUNING } from '../fixture.js';

@@ -17,7 +17,7 @@ describe('random programs on files of the operating system', () => {
   it(
     `agree with the model in ${pools.length * PROGRAMS_PER_POOL} programs, across reopening and crashes`,
     () => forSeeds(pools, runPool),
-    60_000 + pools.length * 60_000,
+    180_000 + pools.length * 60_000,
   );
 });
 

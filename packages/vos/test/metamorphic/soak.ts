@@ -1,4 +1,3 @@
-//! @bundled
 import { newCoverage, runCrashProgram } from './crash_program.js';
 import { newTemplate } from './faulty_shard.js';
 

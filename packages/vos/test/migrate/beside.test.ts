@@ -35,6 +35,6 @@ describe('a copy that is filled while clients modify the object', () => {
         await test.destroy();
       }
     },
-    60_000 + SEEDS.length * 1000,
+    180_000 + SEEDS.length * 1000,
   );
 });

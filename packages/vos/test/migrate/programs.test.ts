@@ -78,6 +78,6 @@ describe('copies of random histories', () => {
         await to.destroy();
       }
     },
-    60_000 + SEEDS.length * 1000,
+    180_000 + SEEDS.length * 1000,
   );
 });

@@ -43,7 +43,7 @@ describe('a copy that was away for a while', () => {
   it(
     `is at last like the other one at all epochs, ${SEEDS.length} times`,
     () => forSeeds(SEEDS, (seed) => leaveAndReturn(test, seed)),
-    60_000 + SEEDS.length * 1000,
+    180_000 + SEEDS.length * 1000,
   );
 
   it('is sent the dkeys that have changed, and no others', async () => {

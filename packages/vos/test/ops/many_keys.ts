@@ -1,4 +1,3 @@
-//! @bundled
 // Writes and reads more keys of each kind than 16 bits can count, and says which were not as they should be. A program of its own: under jest it would take seven times as long.
 import { MIB, TestObject, TestPool, bytes } from '../fixture.js';
 

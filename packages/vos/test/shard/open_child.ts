@@ -1,4 +1,3 @@
-//! @bundled
 /** Opens a shard and keeps it: open_child DIR UUID. */
 import { vosPoolOpen } from '../../src/index.js';
 

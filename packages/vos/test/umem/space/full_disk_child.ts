@@ -1,4 +1,3 @@
-//! @bundled
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 

@@ -1,0 +1,1 @@
+export const METRICS_PORT_DEFAULT = 9191;

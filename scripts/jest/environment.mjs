@@ -1,0 +1,20 @@
+// @ts-check
+import { runInContext } from 'node:vm';
+
+import { TestEnvironment } from 'jest-environment-node';
+
+/** Built-ins that the data path uses. Those that fake timers replace (`Date`, `performance`) must stay properties of the global object. */
+const BUILT_INS = `Array, ArrayBuffer, BigInt, BigInt64Array, BigUint64Array, Buffer, DataView, Float64Array, Int32Array, JSON, Map, Math,
+  Number, Object, Promise, Set, String, Symbol, Uint8Array, Uint16Array, Uint32Array`;
+
+/**
+ * Jest's Node.js environment with fast access to built-ins. In a vm context, each use of a global calls an interceptor that V8 cannot
+ * optimize. This does for ES modules what the option `sandboxInjectedGlobals` does for CommonJS.
+ */
+export default class Environment extends TestEnvironment {
+  /** @override */
+  async setup() {
+    await super.setup();
+    if (this.context) runInContext(`const { ${BUILT_INS} } = globalThis;`, this.context);
+  }
+}

@@ -1,0 +1,78 @@
+// @ts-check
+// Bundles programs with esbuild, so that a command or an engine thread opens a few files instead of hundreds of modules.
+import { readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { build } from 'esbuild';
+
+import { ROOT } from './workspace.mjs';
+
+/** @typedef {Record<string, string>} EntryPoints compiled modules by their path in the bundle, without extension */
+
+/** Packages that locate a native addon relative to their own files. msgpackr works without its optional addon. */
+const NATIVE_PACKAGES = ['lmdb', 'msgpackr-extract', '@node-rs/crc32'];
+const ENGINE_THREADS = ['swim/swim_thread', 'xstream/helper_thread', 'xstream/target_worker'];
+const NATIVE = join(ROOT, 'packages/native/dist/src');
+
+/** CommonJS dependencies call `require` for Node's own modules, and an ES module has none. */
+const REQUIRE = "import { createRequire as __createRequire } from 'node:module'; const require = __createRequire(import.meta.url);";
+
+/**
+ * For bundles that run without the workspace: loads our addon from `native/` beside the bundle, and uses its checksums.
+ * @type {import('esbuild').Plugin}
+ */
+export const PORTABLE_ADDON = {
+  name: 'portable-addon',
+  setup(esbuild) {
+    esbuild.onResolve({ filter: /\/load_addon\.js$/ }, () => ({ path: join(NATIVE, 'carried_addon.js') }));
+    esbuild.onResolve({ filter: /^@node-rs\/crc32$/ }, () => ({ path: join(NATIVE, 'checksum.js') }));
+  },
+};
+
+/**
+ * The main module of an app. The engine also loads its thread scripts and its modules by URL.
+ * @param {string} app directory below `apps`
+ * @returns {EntryPoints}
+ */
+export function entryPointsOf(app) {
+  const compiled = join(ROOT, 'apps', app, 'dist/src');
+  /** @type {EntryPoints} */
+  const entryPoints = { index: join(compiled, 'main.js') };
+  if (app !== 'engine') return entryPoints;
+  for (const thread of ENGINE_THREADS) entryPoints[thread] = join(ROOT, 'packages/engine/dist/src', `${thread}.js`);
+  for (const file of readdirSync(join(compiled, 'modules'))) {
+    if (file.endsWith('.js')) entryPoints[`modules/${file.slice(0, -'.js'.length)}`] = join(compiled, 'modules', file);
+  }
+  return entryPoints;
+}
+
+/**
+ * Replaces `outdir` with a bundle. Code that is imported dynamically gets chunks of its own, which are loaded on first use.
+ * @param {string} outdir
+ * @param {EntryPoints} entryPoints
+ * @param {{ portable?: boolean }} [options] `portable`: for a release, see `PORTABLE_ADDON`
+ * @returns {Promise<void>}
+ */
+export async function bundleProgram(outdir, entryPoints, { portable = false } = {}) {
+  rmSync(outdir, { recursive: true, force: true });
+  await build({
+    entryPoints,
+    outdir,
+    chunkNames: 'chunk-[hash]',
+    bundle: true,
+    splitting: true,
+    format: 'esm',
+    platform: 'node',
+    target: 'node20',
+    external: NATIVE_PACKAGES,
+    plugins: portable ? [PORTABLE_ADDON] : [],
+    banner: { js: REQUIRE },
+    minifySyntax: true,
+    minifyWhitespace: true,
+    sourcemap: !portable,
+    sourcesContent: false,
+    legalComments: 'linked',
+    logLevel: 'warning',
+    logOverride: { 'ignored-bare-import': 'silent' },
+  });
+}

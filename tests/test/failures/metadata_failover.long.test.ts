@@ -1,0 +1,78 @@
+import { daosInit, type Daos } from '@daos/client';
+import { until } from '@daos/gurt/testing';
+
+import { runCommand, TempSystem } from '../../src/index.js';
+
+const CLIENTS = 4;
+/** Per client. The more there are, the more likely a reply is lost. */
+const CONTAINERS = Number(process.env['DAOS_TEST_CONTAINERS'] ?? 1000) / CLIENTS;
+const RESUMED_WITHIN_MS = 30_000;
+
+/** Creates its containers one after another and remembers the longest time between two of them. */
+class Creator {
+  readonly uuids = new Map<string, string>();
+  longestGapMs = 0;
+
+  constructor(
+    private readonly daos: Daos,
+    private readonly name: string,
+  ) {}
+
+  async run(): Promise<void> {
+    const pool = await this.daos.poolConnect('tank');
+    let last = performance.now();
+    for (let number = 0; number < CONTAINERS; number++) {
+      const label = `${this.name}-${number}`;
+      this.uuids.set(label, await pool.contCreate({ label, timeoutMs: 2 * RESUMED_WITHIN_MS }));
+      this.longestGapMs = Math.max(this.longestGapMs, performance.now() - last);
+      last = performance.now();
+    }
+  }
+}
+
+describe('a pool whose service has three replicas', () => {
+  let temp: TempSystem;
+  let clients: Daos[];
+
+  beforeAll(async () => {
+    temp = await TempSystem.start({ engines: 3, targets: 1 });
+    clients = await Promise.all(Array.from({ length: CLIENTS }, () => daosInit({ agentDir: temp.system.agentDir })));
+  });
+  afterAll(async () => {
+    await Promise.allSettled(clients.map((daos) => daos.close()));
+    await temp.remove();
+  });
+
+  it(`loses and doubles none of ${CLIENTS * CONTAINERS} containers when its leader's engine is killed meanwhile`, async () => {
+    const creators = clients.map((daos, client) => new Creator(daos, `client${client}`));
+    const done = Promise.all(creators.map((creator) => creator.run()));
+    const created = () => creators.reduce((sum, { uuids }) => sum + uuids.size, 0);
+    await Promise.race([done, until(() => created() > (CLIENTS * CONTAINERS) / 4)]);
+    const { svc_ldr: leader, svc_reps: replicas } = await service();
+    expect(replicas).toHaveLength(3);
+    process.kill(await pidOf(leader), 'SIGKILL');
+    await done;
+    const pauses = creators.map(({ longestGapMs }) => Math.round(longestGapMs));
+    process.stdout.write(`longest pause of each client: ${pauses.join(', ')} ms\n`);
+
+    const listed = await (await clients[0]!.poolConnect('tank')).contList();
+    const made = new Map(listed.filter(({ label }) => label?.startsWith('client')).map(({ label, uuid }) => [label, uuid]));
+    expect(listed.length).toBe(new Set(listed.map(({ label }) => label)).size);
+    expect(made).toEqual(new Map(creators.flatMap(({ uuids }) => [...uuids])));
+    expect(Math.max(...pauses)).toBeLessThan(RESUMED_WITHIN_MS);
+  }, 180_000);
+
+  /** Ranks that lead and replicate the service of the pool. */
+  async function service(): Promise<{ svc_ldr: number; svc_reps: number[] }> {
+    const { stdout } = await temp.dmg(['pool', 'query', 'tank', '--json']);
+    return (JSON.parse(stdout) as { response: { svc_ldr: number; svc_reps: number[] } }).response;
+  }
+
+  async function pidOf(rank: number): Promise<number> {
+    const env = { DAOS_AGENT_DRPC_DIR: temp.system.agentDir };
+    const { stdout, stderr } = await runCommand('cart', 'cart_ctl', ['get_pid', '--rank', String(rank)], { env });
+    const pid = /pid: (\d+)/.exec(stdout)?.[1];
+    if (pid === undefined) throw new Error(`cart_ctl does not tell the process of rank ${rank}: ${stderr}`);
+    return Number(pid);
+  }
+});
