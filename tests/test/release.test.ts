@@ -1,42 +1,25 @@
-//! @long
 import { execFile } from 'node:child_process';
-import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, readFile, readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 
-import { TempSystem, WORKSPACE } from '../src/index.js';
+import { InstalledRelease, TempSystem, WORKSPACE } from '../src/index.js';
+import { itWith } from '../src/mounts.js';
 
 const run = promisify(execFile);
 const INSTALLED_BYTES_MAX = 40_000_000;
 
-/** Debian packages or, where there is no dpkg, the archive, unpacked into a root folder that holds nothing else. */
 describe('a release, installed in a fresh root folder', () => {
-  let folder: string;
+  let release: InstalledRelease;
   let root: string;
-  let temp: TempSystem | undefined;
 
   beforeAll(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'daos-release-'));
-    root = join(folder, 'root');
-    await run(process.execPath, [join(WORKSPACE, 'scripts/release.mjs'), '--built', '--no-node', '--quick', '--to', folder]);
-    const files = await readdir(folder);
-    const debs = files.filter((name) => name.endsWith('.deb'));
-    await run('mkdir', [root]);
-    for (const deb of debs) await run('dpkg-deb', ['-x', join(folder, deb), root]);
-    const [archive = ''] = files.filter((name) => name.endsWith('.tar.gz'));
-    if (debs.length === 0) await run('tar', ['-C', root, '--strip-components=1', '-xzf', join(folder, archive)]);
+    release = await InstalledRelease.make();
+    ({ root } = release);
   }, 900_000);
-  afterAll(async () => {
-    await temp?.remove();
-    await rm(folder, { recursive: true, force: true });
-  }, 60_000);
+  afterAll(() => release.remove());
 
-  /** Without anything of the workspace but its Node.js. */
-  const installed = async (name: string, args: readonly string[], env: NodeJS.ProcessEnv = {}): Promise<string> => {
-    const { stdout } = await run(join(root, 'usr/bin', name), args, { env: { PATH: '/bin', DAOS_NODE: process.execPath, ...env } });
-    return stdout;
-  };
+  const installed: InstalledRelease['run'] = (...args) => release.run(...args);
 
   it('takes at most 40 MB', async () => {
     const { stdout } = await run('du', ['-sb', root]);
@@ -74,14 +57,35 @@ describe('a release, installed in a fresh root folder', () => {
     await rm(own, { recursive: true });
   });
 
-  it('runs a system with certificates that it has made', async () => {
-    const certificates = join(folder, 'certificates');
+  itWith('dpkg-deb', 'objdump')('declares the newest glibc that the binaries of each package need', async () => {
+    expect(release.debs).toHaveLength(3);
+    for (const deb of release.debs) {
+      const unpacked = `${deb}.files`;
+      await run('dpkg-deb', ['-x', deb, unpacked]);
+      const { stdout: headers } = await run('find', [unpacked, '-type', 'f', '-name', '*.node', '-exec', 'objdump', '-p', '{}', '+']);
+      const needed = Math.max(...[...headers.matchAll(/ GLIBC_2\.(\d+)/g)].map(([, minor]) => Number(minor)));
+      const { stdout: depends } = await run('dpkg-deb', ['-f', deb, 'Depends']);
+      expect(depends).toMatch(new RegExp(`^libc6 \\(>= 2\\.${needed}\\), libstdc\\+\\+6 \\(>= \\d+\\)$`, 'm'));
+    }
+  });
+
+  it('runs a system with production defaults and with certificates that it has generated', async () => {
+    delete process.env['D_BUSY_POLL'];
+    delete process.env['DAOS_SCHED_UNIT_RUNTIME_MAX'];
+    process.env['NODE_OPTIONS'] = '';
+    const certificates = join(release.directory, 'certificates');
     await installed('daos_server', ['cert', 'generate', '--dir', certificates]);
-    temp = await TempSystem.start({ certificates, programsDir: join(root, 'usr/bin') });
-    const { agentDir, controlConfig } = temp.system;
-    expect(await installed('dmg', ['-o', controlConfig, 'system', 'query'])).toMatch(/Joined/);
-    const env = { DAOS_AGENT_DRPC_DIR: agentDir };
-    await installed('daos', ['filesystem', 'put', join(WORKSPACE, 'LICENSE'), 'daos://tank/home/licence'], env);
-    expect(await installed('daos', ['filesystem', 'cat', 'daos://tank/home/licence'], env)).toMatch(/BSD/);
-  }, 120_000);
+    const temp = await TempSystem.start({ certificates, programsDir: release.programsDir, productionDefaults: true });
+    try {
+      const [engine] = temp.system.enginePids();
+      expect(await readFile(`/proc/${engine}/environ`, 'latin1')).not.toMatch(/D_BUSY_POLL|DAOS_SCHED_UNIT_RUNTIME_MAX|CRT_EVENT_DELAY/);
+      const { agentDir, controlConfig } = temp.system;
+      expect(await installed('dmg', ['-o', controlConfig, 'system', 'query'])).toMatch(/Joined/);
+      const env = { DAOS_AGENT_DRPC_DIR: agentDir };
+      await installed('daos', ['filesystem', 'put', join(WORKSPACE, 'LICENSE'), 'daos://tank/home/licence'], env);
+      expect(await installed('daos', ['filesystem', 'cat', 'daos://tank/home/licence'], env)).toMatch(/BSD/);
+    } finally {
+      await temp.remove();
+    }
+  });
 });

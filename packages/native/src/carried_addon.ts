@@ -9,7 +9,7 @@ import { errorMessage } from '@daos/gurt';
 /** Both as in `binding.gyp`. */
 export const UNITS = ['bindings', 'checksum/crc', 'checksum/digest_kernels', 'erasure/galois_kernel'];
 const COMPILER_OPTIONS = [
-  ...['-std=gnu++20', '-O3', '-fPIC', '-shared', '-s', '-pthread'],
+  ...['-std=gnu++17', '-O3', '-fPIC', '-shared', '-s', '-pthread'],
   ...['-DNAPI_VERSION=8', '-DNODE_ADDON_API_CPP_EXCEPTIONS', '-DNODE_API_SWALLOW_UNTHROWABLE_EXCEPTIONS'],
   ...['-DNODE_GYP_MODULE_NAME=daos_native', '-DBUILDING_NODE_EXTENSION'],
 ];
@@ -38,6 +38,10 @@ export function loadAddon(): unknown {
     }
   }
   const why = errorMessage(reason);
+  // Only the package for programs carries the sources.
+  if (!existsSync(join(folder, 'src'))) {
+    throw (failure = new Error(`the native addon does not load (${why}): build the release on this distribution with "npm run release"`));
+  }
   process.stderr.write(`daos: the prebuilt native addon cannot be used (${why}); building it from source (first run only)\n`);
   compile(folder, built, why);
   return load(built);

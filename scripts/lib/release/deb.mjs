@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { chmodSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
+import { systemLibrariesOf } from './system_libraries.mjs';
 import { write } from './tree.mjs';
 
 const ARCHITECTURES = { x64: 'amd64', arm64: 'arm64' };
@@ -12,7 +13,7 @@ export function hasDpkg() {
 }
 
 /** Packs a tree; returns the file. `quick`: compresses nothing. */
-export function makeDeb(root, { name, summary, unit, user }, version, release, { quick = false } = {}) {
+export function makeDeb(root, { name, summary, unit, user, recommends = [] }, version, release, { quick = false } = {}) {
   const architecture = ARCHITECTURES[process.arch] ?? process.arch;
   const control = join(root, 'DEBIAN');
   mkdirSync(control);
@@ -24,8 +25,8 @@ export function makeDeb(root, { name, summary, unit, user }, version, release, {
     Section: 'admin',
     Priority: 'optional',
     // A Node.js that was installed otherwise does as well.
-    ...(name === 'daos-node' ? {} : { Recommends: 'nodejs (>= 20.17) | daos-node' }),
-    Depends: 'libc6 (>= 2.33), libstdc++6',
+    ...(name === 'daos-node' ? {} : { Recommends: ['nodejs (>= 20.17) | daos-node', ...recommends].join(', ') }),
+    Depends: systemLibrariesOf(root).join(', '),
     Description: `${summary}\n DAOS keeps objects, key-value stores and files on many servers.`,
   };
   write(
