@@ -187,7 +187,9 @@ store(other + '/new'); os.setxattr(other + '/new', 'user.a', b'theirs'); os.rena
 calls = [lambda: os.setxattr(fd, 'user.a', b'ours'), lambda: os.removexattr(fd, 'user.a'), lambda: os.getxattr(fd, 'user.a').decode(),
          lambda: os.listxattr(fd), lambda: os.link('/proc/self/fd/%d' % fd, 'link', src_dir_fd=0, follow_symlinks=True)]
 tell(*map(tried, calls), os.getxattr('file', 'user.a').decode(), os.listdir(other))`;
-    expect(await told(program)).toEqual([...Array<string>(5).fill('ESTALE'), 'theirs', ['file']]);
+    // Once its cached attributes have expired, the kernel refuses the link itself, as it does for a removed file on a disk.
+    const linkError = expect.stringMatching(/^(ESTALE|ENOENT)$/);
+    expect(await told(program)).toEqual([...Array<string>(4).fill('ESTALE'), linkError, 'theirs', ['file']]);
   });
 
   itInPython('takes nothing else for an open file that it removes or replaces', async () => {
