@@ -30,7 +30,7 @@ const GLOBAL_OPTIONS: readonly CliOption[] = [
 const SERVER_VERSION: CliVerb = {
   name: 'server-version',
   description: "show the servers' version",
-  run: async (context) => (await import('./version.js')).showServerVersion(context),
+  run: async (context) => (await import('./server_version.js')).showServerVersion(context),
 };
 
 const VERSION: CliVerb = {
