@@ -2,11 +2,11 @@
 // source: chk/chk.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
+import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 
-export const protobufPackage = 'chk';
+export const protobufPackage = "chk";
 
-export const protobufFileName = 'chk/chk.proto';
+export const protobufFileName = "chk/chk.proto";
 
 export enum CheckInconsistClass {
   CIC_NONE = 0,
@@ -130,15 +130,15 @@ function createBaseCheckReport(): CheckReport {
     result: 0,
     rank: 0,
     target: 0,
-    poolUuid: '',
-    poolLabel: '',
-    contUuid: '',
-    contLabel: '',
-    objid: '',
-    dkey: '',
-    akey: '',
-    timestamp: '',
-    msg: '',
+    poolUuid: "",
+    poolLabel: "",
+    contUuid: "",
+    contLabel: "",
+    objid: "",
+    dkey: "",
+    akey: "",
+    timestamp: "",
+    msg: "",
     actChoices: [],
     actDetails: [],
     actMsgs: [],
@@ -149,7 +149,7 @@ export const CheckReport: MessageFns<CheckReport> = {
   encode(message: CheckReport, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.seq !== 0n) {
       if (BigInt.asUintN(64, message.seq) !== message.seq) {
-        throw new globalThis.Error('value provided for field message.seq of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.seq of type uint64 too large");
       }
       writer.uint32(8).uint64(message.seq);
     }
@@ -168,31 +168,31 @@ export const CheckReport: MessageFns<CheckReport> = {
     if (message.target !== 0) {
       writer.uint32(48).uint32(message.target);
     }
-    if (message.poolUuid !== '') {
+    if (message.poolUuid !== "") {
       writer.uint32(58).string(message.poolUuid);
     }
-    if (message.poolLabel !== '') {
+    if (message.poolLabel !== "") {
       writer.uint32(66).string(message.poolLabel);
     }
-    if (message.contUuid !== '') {
+    if (message.contUuid !== "") {
       writer.uint32(74).string(message.contUuid);
     }
-    if (message.contLabel !== '') {
+    if (message.contLabel !== "") {
       writer.uint32(82).string(message.contLabel);
     }
-    if (message.objid !== '') {
+    if (message.objid !== "") {
       writer.uint32(90).string(message.objid);
     }
-    if (message.dkey !== '') {
+    if (message.dkey !== "") {
       writer.uint32(98).string(message.dkey);
     }
-    if (message.akey !== '') {
+    if (message.akey !== "") {
       writer.uint32(106).string(message.akey);
     }
-    if (message.timestamp !== '') {
+    if (message.timestamp !== "") {
       writer.uint32(114).string(message.timestamp);
     }
-    if (message.msg !== '') {
+    if (message.msg !== "") {
       writer.uint32(122).string(message.msg);
     }
     if (message.actChoices.length !== 0) {
@@ -215,7 +215,7 @@ export const CheckReport: MessageFns<CheckReport> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -395,21 +395,21 @@ export const CheckReport: MessageFns<CheckReport> = {
   },
   fromPartial(object: DeepPartial<CheckReport>): CheckReport {
     const message = createBaseCheckReport();
-    message.seq = object.seq !== undefined && object.seq !== null ? BigInt(object.seq) : 0n;
+    message.seq = (object.seq !== undefined && object.seq !== null) ? BigInt(object.seq) : 0n;
     message.class = object.class ?? 0;
     message.action = object.action ?? 0;
     message.result = object.result ?? 0;
     message.rank = object.rank ?? 0;
     message.target = object.target ?? 0;
-    message.poolUuid = object.poolUuid ?? '';
-    message.poolLabel = object.poolLabel ?? '';
-    message.contUuid = object.contUuid ?? '';
-    message.contLabel = object.contLabel ?? '';
-    message.objid = object.objid ?? '';
-    message.dkey = object.dkey ?? '';
-    message.akey = object.akey ?? '';
-    message.timestamp = object.timestamp ?? '';
-    message.msg = object.msg ?? '';
+    message.poolUuid = object.poolUuid ?? "";
+    message.poolLabel = object.poolLabel ?? "";
+    message.contUuid = object.contUuid ?? "";
+    message.contLabel = object.contLabel ?? "";
+    message.objid = object.objid ?? "";
+    message.dkey = object.dkey ?? "";
+    message.akey = object.akey ?? "";
+    message.timestamp = object.timestamp ?? "";
+    message.msg = object.msg ?? "";
     message.actChoices = object.actChoices?.map((e) => e) || [];
     message.actDetails = object.actDetails?.map((e) => e) || [];
     message.actMsgs = object.actMsgs?.map((e) => e) || [];
@@ -419,19 +419,12 @@ export const CheckReport: MessageFns<CheckReport> = {
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | bigint | undefined;
 
-export type DeepPartial<T> = T extends bigint
-  ? string | number | bigint
-  : T extends Builtin
-    ? T
-    : T extends globalThis.Array<infer U>
-      ? globalThis.Array<DeepPartial<U>>
-      : T extends ReadonlyArray<infer U>
-        ? ReadonlyArray<DeepPartial<U>>
-        : T extends { $case: string; value: unknown }
-          ? { $case: T['$case']; value?: DeepPartial<T['value']> }
-          : T extends {}
-            ? { [K in keyof T]?: DeepPartial<T[K]> }
-            : Partial<T>;
+export type DeepPartial<T> = T extends bigint ? string | number | bigint
+  : T extends Builtin ? T : T extends globalThis.Array<infer U> ? globalThis.Array<DeepPartial<U>>
+  : T extends ReadonlyArray<infer U> ? ReadonlyArray<DeepPartial<U>>
+  : T extends { $case: string; value: unknown } ? { $case: T["$case"]; value?: DeepPartial<T["value"]> }
+  : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
+  : Partial<T>;
 
 export interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;

@@ -2,12 +2,12 @@
 // source: ctl/check.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
-import { CheckActReq, CheckActResp } from '../mgmt/check.js';
+import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
+import { CheckActReq, CheckActResp } from "../mgmt/check.js";
 
-export const protobufPackage = 'ctl';
+export const protobufPackage = "ctl";
 
-export const protobufFileName = 'ctl/check.proto';
+export const protobufFileName = "ctl/check.proto";
 
 export interface CheckEngineActReq {
   rank: number;
@@ -38,7 +38,7 @@ export const CheckEngineActReq: MessageFns<CheckEngineActReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -81,7 +81,7 @@ export const CheckEngineActReq: MessageFns<CheckEngineActReq> = {
   fromPartial(object: DeepPartial<CheckEngineActReq>): CheckEngineActReq {
     const message = createBaseCheckEngineActReq();
     message.rank = object.rank ?? 0;
-    message.req = object.req !== undefined && object.req !== null ? CheckActReq.fromPartial(object.req) : undefined;
+    message.req = (object.req !== undefined && object.req !== null) ? CheckActReq.fromPartial(object.req) : undefined;
     return message;
   },
 };
@@ -105,7 +105,7 @@ export const CheckEngineActResp: MessageFns<CheckEngineActResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -148,26 +148,21 @@ export const CheckEngineActResp: MessageFns<CheckEngineActResp> = {
   fromPartial(object: DeepPartial<CheckEngineActResp>): CheckEngineActResp {
     const message = createBaseCheckEngineActResp();
     message.rank = object.rank ?? 0;
-    message.resp = object.resp !== undefined && object.resp !== null ? CheckActResp.fromPartial(object.resp) : undefined;
+    message.resp = (object.resp !== undefined && object.resp !== null)
+      ? CheckActResp.fromPartial(object.resp)
+      : undefined;
     return message;
   },
 };
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | bigint | undefined;
 
-export type DeepPartial<T> = T extends bigint
-  ? string | number | bigint
-  : T extends Builtin
-    ? T
-    : T extends globalThis.Array<infer U>
-      ? globalThis.Array<DeepPartial<U>>
-      : T extends ReadonlyArray<infer U>
-        ? ReadonlyArray<DeepPartial<U>>
-        : T extends { $case: string; value: unknown }
-          ? { $case: T['$case']; value?: DeepPartial<T['value']> }
-          : T extends {}
-            ? { [K in keyof T]?: DeepPartial<T[K]> }
-            : Partial<T>;
+export type DeepPartial<T> = T extends bigint ? string | number | bigint
+  : T extends Builtin ? T : T extends globalThis.Array<infer U> ? globalThis.Array<DeepPartial<U>>
+  : T extends ReadonlyArray<infer U> ? ReadonlyArray<DeepPartial<U>>
+  : T extends { $case: string; value: unknown } ? { $case: T["$case"]; value?: DeepPartial<T["value"]> }
+  : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
+  : Partial<T>;
 
 export interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;

@@ -2,11 +2,11 @@
 // source: ctl/common.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
+import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 
-export const protobufPackage = 'ctl';
+export const protobufPackage = "ctl";
 
-export const protobufFileName = 'ctl/common.proto';
+export const protobufFileName = "ctl/common.proto";
 
 export enum ResponseStatus {
   CTL_SUCCESS = 0,
@@ -20,7 +20,8 @@ export enum ResponseStatus {
   CTL_NO_IMPL = -6,
 }
 
-export interface EmptyReq {}
+export interface EmptyReq {
+}
 
 export interface FilePath {
   path: string;
@@ -45,7 +46,7 @@ export const EmptyReq: MessageFns<EmptyReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -76,12 +77,12 @@ export const EmptyReq: MessageFns<EmptyReq> = {
 };
 
 function createBaseFilePath(): FilePath {
-  return { path: '' };
+  return { path: "" };
 }
 
 export const FilePath: MessageFns<FilePath> = {
   encode(message: FilePath, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.path !== '') {
+    if (message.path !== "") {
       writer.uint32(10).string(message.path);
     }
     return writer;
@@ -91,7 +92,7 @@ export const FilePath: MessageFns<FilePath> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -125,13 +126,13 @@ export const FilePath: MessageFns<FilePath> = {
   },
   fromPartial(object: DeepPartial<FilePath>): FilePath {
     const message = createBaseFilePath();
-    message.path = object.path ?? '';
+    message.path = object.path ?? "";
     return message;
   },
 };
 
 function createBaseResponseState(): ResponseState {
-  return { status: 0, error: '', info: '' };
+  return { status: 0, error: "", info: "" };
 }
 
 export const ResponseState: MessageFns<ResponseState> = {
@@ -139,10 +140,10 @@ export const ResponseState: MessageFns<ResponseState> = {
     if (message.status !== 0) {
       writer.uint32(8).int32(message.status);
     }
-    if (message.error !== '') {
+    if (message.error !== "") {
       writer.uint32(18).string(message.error);
     }
-    if (message.info !== '') {
+    if (message.info !== "") {
       writer.uint32(26).string(message.info);
     }
     return writer;
@@ -152,7 +153,7 @@ export const ResponseState: MessageFns<ResponseState> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -203,27 +204,20 @@ export const ResponseState: MessageFns<ResponseState> = {
   fromPartial(object: DeepPartial<ResponseState>): ResponseState {
     const message = createBaseResponseState();
     message.status = object.status ?? 0;
-    message.error = object.error ?? '';
-    message.info = object.info ?? '';
+    message.error = object.error ?? "";
+    message.info = object.info ?? "";
     return message;
   },
 };
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | bigint | undefined;
 
-export type DeepPartial<T> = T extends bigint
-  ? string | number | bigint
-  : T extends Builtin
-    ? T
-    : T extends globalThis.Array<infer U>
-      ? globalThis.Array<DeepPartial<U>>
-      : T extends ReadonlyArray<infer U>
-        ? ReadonlyArray<DeepPartial<U>>
-        : T extends { $case: string; value: unknown }
-          ? { $case: T['$case']; value?: DeepPartial<T['value']> }
-          : T extends {}
-            ? { [K in keyof T]?: DeepPartial<T[K]> }
-            : Partial<T>;
+export type DeepPartial<T> = T extends bigint ? string | number | bigint
+  : T extends Builtin ? T : T extends globalThis.Array<infer U> ? globalThis.Array<DeepPartial<U>>
+  : T extends ReadonlyArray<infer U> ? ReadonlyArray<DeepPartial<U>>
+  : T extends { $case: string; value: unknown } ? { $case: T["$case"]; value?: DeepPartial<T["value"]> }
+  : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
+  : Partial<T>;
 
 export interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;

@@ -2,12 +2,12 @@
 // source: ctl/control.proto
 
 /* eslint-disable */
-import type { handleUnaryCall, UntypedServiceImplementation } from '@grpc/grpc-js';
-import { CheckEngineActReq, CheckEngineActResp } from './check.js';
-import { NetworkScanReq, NetworkScanResp } from './network.js';
-import { RanksReq, RanksResp } from './ranks.js';
-import { SetLogMasksReq, SetLogMasksResp } from './server.js';
-import { SmdManageReq, SmdManageResp, SmdQueryReq, SmdQueryResp } from './smd.js';
+import type { handleUnaryCall, UntypedServiceImplementation } from "@grpc/grpc-js";
+import { CheckEngineActReq, CheckEngineActResp } from "./check.js";
+import { NetworkScanReq, NetworkScanResp } from "./network.js";
+import { RanksReq, RanksResp } from "./ranks.js";
+import { SetLogMasksReq, SetLogMasksResp } from "./server.js";
+import { SmdManageReq, SmdManageResp, SmdQueryReq, SmdQueryResp } from "./smd.js";
 import {
   NvmeAddDeviceReq,
   NvmeAddDeviceResp,
@@ -17,17 +17,17 @@ import {
   StorageFormatResp,
   StorageScanReq,
   StorageScanResp,
-} from './storage.js';
-import { CollectLogReq, CollectLogResp } from './support.js';
+} from "./storage.js";
+import { CollectLogReq, CollectLogResp } from "./support.js";
 
-export const protobufPackage = 'ctl';
+export const protobufPackage = "ctl";
 
-export const protobufFileName = 'ctl/control.proto';
+export const protobufFileName = "ctl/control.proto";
 
 export type CtlSvcService = typeof CtlSvcService;
 export const CtlSvcService = {
   storageScan: {
-    path: '/ctl.CtlSvc/StorageScan' as const,
+    path: "/ctl.CtlSvc/StorageScan" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: StorageScanReq): Buffer => Buffer.from(StorageScanReq.encode(value).finish()),
@@ -36,7 +36,7 @@ export const CtlSvcService = {
     responseDeserialize: (value: Buffer): StorageScanResp => StorageScanResp.decode(value),
   },
   storageFormat: {
-    path: '/ctl.CtlSvc/StorageFormat' as const,
+    path: "/ctl.CtlSvc/StorageFormat" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: StorageFormatReq): Buffer => Buffer.from(StorageFormatReq.encode(value).finish()),
@@ -45,7 +45,7 @@ export const CtlSvcService = {
     responseDeserialize: (value: Buffer): StorageFormatResp => StorageFormatResp.decode(value),
   },
   storageNvmeRebind: {
-    path: '/ctl.CtlSvc/StorageNvmeRebind' as const,
+    path: "/ctl.CtlSvc/StorageNvmeRebind" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: NvmeRebindReq): Buffer => Buffer.from(NvmeRebindReq.encode(value).finish()),
@@ -54,7 +54,7 @@ export const CtlSvcService = {
     responseDeserialize: (value: Buffer): NvmeRebindResp => NvmeRebindResp.decode(value),
   },
   storageNvmeAddDevice: {
-    path: '/ctl.CtlSvc/StorageNvmeAddDevice' as const,
+    path: "/ctl.CtlSvc/StorageNvmeAddDevice" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: NvmeAddDeviceReq): Buffer => Buffer.from(NvmeAddDeviceReq.encode(value).finish()),
@@ -63,7 +63,7 @@ export const CtlSvcService = {
     responseDeserialize: (value: Buffer): NvmeAddDeviceResp => NvmeAddDeviceResp.decode(value),
   },
   networkScan: {
-    path: '/ctl.CtlSvc/NetworkScan' as const,
+    path: "/ctl.CtlSvc/NetworkScan" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: NetworkScanReq): Buffer => Buffer.from(NetworkScanReq.encode(value).finish()),
@@ -72,7 +72,7 @@ export const CtlSvcService = {
     responseDeserialize: (value: Buffer): NetworkScanResp => NetworkScanResp.decode(value),
   },
   smdQuery: {
-    path: '/ctl.CtlSvc/SmdQuery' as const,
+    path: "/ctl.CtlSvc/SmdQuery" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: SmdQueryReq): Buffer => Buffer.from(SmdQueryReq.encode(value).finish()),
@@ -81,7 +81,7 @@ export const CtlSvcService = {
     responseDeserialize: (value: Buffer): SmdQueryResp => SmdQueryResp.decode(value),
   },
   smdManage: {
-    path: '/ctl.CtlSvc/SmdManage' as const,
+    path: "/ctl.CtlSvc/SmdManage" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: SmdManageReq): Buffer => Buffer.from(SmdManageReq.encode(value).finish()),
@@ -90,7 +90,7 @@ export const CtlSvcService = {
     responseDeserialize: (value: Buffer): SmdManageResp => SmdManageResp.decode(value),
   },
   setEngineLogMasks: {
-    path: '/ctl.CtlSvc/SetEngineLogMasks' as const,
+    path: "/ctl.CtlSvc/SetEngineLogMasks" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: SetLogMasksReq): Buffer => Buffer.from(SetLogMasksReq.encode(value).finish()),
@@ -99,7 +99,7 @@ export const CtlSvcService = {
     responseDeserialize: (value: Buffer): SetLogMasksResp => SetLogMasksResp.decode(value),
   },
   prepShutdownRanks: {
-    path: '/ctl.CtlSvc/PrepShutdownRanks' as const,
+    path: "/ctl.CtlSvc/PrepShutdownRanks" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: RanksReq): Buffer => Buffer.from(RanksReq.encode(value).finish()),
@@ -108,7 +108,7 @@ export const CtlSvcService = {
     responseDeserialize: (value: Buffer): RanksResp => RanksResp.decode(value),
   },
   stopRanks: {
-    path: '/ctl.CtlSvc/StopRanks' as const,
+    path: "/ctl.CtlSvc/StopRanks" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: RanksReq): Buffer => Buffer.from(RanksReq.encode(value).finish()),
@@ -117,7 +117,7 @@ export const CtlSvcService = {
     responseDeserialize: (value: Buffer): RanksResp => RanksResp.decode(value),
   },
   resetFormatRanks: {
-    path: '/ctl.CtlSvc/ResetFormatRanks' as const,
+    path: "/ctl.CtlSvc/ResetFormatRanks" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: RanksReq): Buffer => Buffer.from(RanksReq.encode(value).finish()),
@@ -126,7 +126,7 @@ export const CtlSvcService = {
     responseDeserialize: (value: Buffer): RanksResp => RanksResp.decode(value),
   },
   startRanks: {
-    path: '/ctl.CtlSvc/StartRanks' as const,
+    path: "/ctl.CtlSvc/StartRanks" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: RanksReq): Buffer => Buffer.from(RanksReq.encode(value).finish()),
@@ -135,7 +135,7 @@ export const CtlSvcService = {
     responseDeserialize: (value: Buffer): RanksResp => RanksResp.decode(value),
   },
   collectLog: {
-    path: '/ctl.CtlSvc/CollectLog' as const,
+    path: "/ctl.CtlSvc/CollectLog" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: CollectLogReq): Buffer => Buffer.from(CollectLogReq.encode(value).finish()),
@@ -144,7 +144,7 @@ export const CtlSvcService = {
     responseDeserialize: (value: Buffer): CollectLogResp => CollectLogResp.decode(value),
   },
   checkEngineRepair: {
-    path: '/ctl.CtlSvc/CheckEngineRepair' as const,
+    path: "/ctl.CtlSvc/CheckEngineRepair" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: CheckEngineActReq): Buffer => Buffer.from(CheckEngineActReq.encode(value).finish()),

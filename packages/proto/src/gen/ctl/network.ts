@@ -2,11 +2,11 @@
 // source: ctl/network.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
+import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 
-export const protobufPackage = 'ctl';
+export const protobufPackage = "ctl";
 
-export const protobufFileName = 'ctl/network.proto';
+export const protobufFileName = "ctl/network.proto";
 
 export interface NetworkScanReq {
   provider: string;
@@ -28,15 +28,15 @@ export interface FabricInterface {
 }
 
 function createBaseNetworkScanReq(): NetworkScanReq {
-  return { provider: '', excludeinterfaces: '' };
+  return { provider: "", excludeinterfaces: "" };
 }
 
 export const NetworkScanReq: MessageFns<NetworkScanReq> = {
   encode(message: NetworkScanReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.provider !== '') {
+    if (message.provider !== "") {
       writer.uint32(10).string(message.provider);
     }
-    if (message.excludeinterfaces !== '') {
+    if (message.excludeinterfaces !== "") {
       writer.uint32(18).string(message.excludeinterfaces);
     }
     return writer;
@@ -46,7 +46,7 @@ export const NetworkScanReq: MessageFns<NetworkScanReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -88,8 +88,8 @@ export const NetworkScanReq: MessageFns<NetworkScanReq> = {
   },
   fromPartial(object: DeepPartial<NetworkScanReq>): NetworkScanReq {
     const message = createBaseNetworkScanReq();
-    message.provider = object.provider ?? '';
-    message.excludeinterfaces = object.excludeinterfaces ?? '';
+    message.provider = object.provider ?? "";
+    message.excludeinterfaces = object.excludeinterfaces ?? "";
     return message;
   },
 };
@@ -116,7 +116,7 @@ export const NetworkScanResp: MessageFns<NetworkScanResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -174,15 +174,15 @@ export const NetworkScanResp: MessageFns<NetworkScanResp> = {
 };
 
 function createBaseFabricInterface(): FabricInterface {
-  return { provider: '', device: '', numanode: 0, priority: 0, netdevclass: 0 };
+  return { provider: "", device: "", numanode: 0, priority: 0, netdevclass: 0 };
 }
 
 export const FabricInterface: MessageFns<FabricInterface> = {
   encode(message: FabricInterface, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.provider !== '') {
+    if (message.provider !== "") {
       writer.uint32(10).string(message.provider);
     }
-    if (message.device !== '') {
+    if (message.device !== "") {
       writer.uint32(18).string(message.device);
     }
     if (message.numanode !== 0) {
@@ -201,7 +201,7 @@ export const FabricInterface: MessageFns<FabricInterface> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -267,8 +267,8 @@ export const FabricInterface: MessageFns<FabricInterface> = {
   },
   fromPartial(object: DeepPartial<FabricInterface>): FabricInterface {
     const message = createBaseFabricInterface();
-    message.provider = object.provider ?? '';
-    message.device = object.device ?? '';
+    message.provider = object.provider ?? "";
+    message.device = object.device ?? "";
     message.numanode = object.numanode ?? 0;
     message.priority = object.priority ?? 0;
     message.netdevclass = object.netdevclass ?? 0;
@@ -278,19 +278,12 @@ export const FabricInterface: MessageFns<FabricInterface> = {
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | bigint | undefined;
 
-export type DeepPartial<T> = T extends bigint
-  ? string | number | bigint
-  : T extends Builtin
-    ? T
-    : T extends globalThis.Array<infer U>
-      ? globalThis.Array<DeepPartial<U>>
-      : T extends ReadonlyArray<infer U>
-        ? ReadonlyArray<DeepPartial<U>>
-        : T extends { $case: string; value: unknown }
-          ? { $case: T['$case']; value?: DeepPartial<T['value']> }
-          : T extends {}
-            ? { [K in keyof T]?: DeepPartial<T[K]> }
-            : Partial<T>;
+export type DeepPartial<T> = T extends bigint ? string | number | bigint
+  : T extends Builtin ? T : T extends globalThis.Array<infer U> ? globalThis.Array<DeepPartial<U>>
+  : T extends ReadonlyArray<infer U> ? ReadonlyArray<DeepPartial<U>>
+  : T extends { $case: string; value: unknown } ? { $case: T["$case"]; value?: DeepPartial<T["value"]> }
+  : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
+  : Partial<T>;
 
 export interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;

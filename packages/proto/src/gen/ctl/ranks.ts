@@ -2,12 +2,12 @@
 // source: ctl/ranks.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
-import { RankResult } from '../shared/ranks.js';
+import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
+import { RankResult } from "../shared/ranks.js";
 
-export const protobufPackage = 'ctl';
+export const protobufPackage = "ctl";
 
-export const protobufFileName = 'ctl/ranks.proto';
+export const protobufFileName = "ctl/ranks.proto";
 
 export interface RanksReq {
   force: boolean;
@@ -20,7 +20,7 @@ export interface RanksResp {
 }
 
 function createBaseRanksReq(): RanksReq {
-  return { force: false, ranks: '', checkMode: false };
+  return { force: false, ranks: "", checkMode: false };
 }
 
 export const RanksReq: MessageFns<RanksReq> = {
@@ -28,7 +28,7 @@ export const RanksReq: MessageFns<RanksReq> = {
     if (message.force !== false) {
       writer.uint32(24).bool(message.force);
     }
-    if (message.ranks !== '') {
+    if (message.ranks !== "") {
       writer.uint32(34).string(message.ranks);
     }
     if (message.checkMode !== false) {
@@ -41,7 +41,7 @@ export const RanksReq: MessageFns<RanksReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -92,7 +92,7 @@ export const RanksReq: MessageFns<RanksReq> = {
   fromPartial(object: DeepPartial<RanksReq>): RanksReq {
     const message = createBaseRanksReq();
     message.force = object.force ?? false;
-    message.ranks = object.ranks ?? '';
+    message.ranks = object.ranks ?? "";
     message.checkMode = object.checkMode ?? false;
     return message;
   },
@@ -114,7 +114,7 @@ export const RanksResp: MessageFns<RanksResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -155,19 +155,12 @@ export const RanksResp: MessageFns<RanksResp> = {
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | bigint | undefined;
 
-export type DeepPartial<T> = T extends bigint
-  ? string | number | bigint
-  : T extends Builtin
-    ? T
-    : T extends globalThis.Array<infer U>
-      ? globalThis.Array<DeepPartial<U>>
-      : T extends ReadonlyArray<infer U>
-        ? ReadonlyArray<DeepPartial<U>>
-        : T extends { $case: string; value: unknown }
-          ? { $case: T['$case']; value?: DeepPartial<T['value']> }
-          : T extends {}
-            ? { [K in keyof T]?: DeepPartial<T[K]> }
-            : Partial<T>;
+export type DeepPartial<T> = T extends bigint ? string | number | bigint
+  : T extends Builtin ? T : T extends globalThis.Array<infer U> ? globalThis.Array<DeepPartial<U>>
+  : T extends ReadonlyArray<infer U> ? ReadonlyArray<DeepPartial<U>>
+  : T extends { $case: string; value: unknown } ? { $case: T["$case"]; value?: DeepPartial<T["value"]> }
+  : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
+  : Partial<T>;
 
 export interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;

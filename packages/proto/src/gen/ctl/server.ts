@@ -2,11 +2,11 @@
 // source: ctl/server.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
+import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 
-export const protobufPackage = 'ctl';
+export const protobufPackage = "ctl";
 
-export const protobufFileName = 'ctl/server.proto';
+export const protobufFileName = "ctl/server.proto";
 
 export interface SetLogMasksReq {
   sys: string;
@@ -25,10 +25,10 @@ export interface SetLogMasksResp {
 
 function createBaseSetLogMasksReq(): SetLogMasksReq {
   return {
-    sys: '',
-    masks: '',
-    streams: '',
-    subsystems: '',
+    sys: "",
+    masks: "",
+    streams: "",
+    subsystems: "",
     resetMasks: false,
     resetStreams: false,
     resetSubsystems: false,
@@ -37,16 +37,16 @@ function createBaseSetLogMasksReq(): SetLogMasksReq {
 
 export const SetLogMasksReq: MessageFns<SetLogMasksReq> = {
   encode(message: SetLogMasksReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
-    if (message.masks !== '') {
+    if (message.masks !== "") {
       writer.uint32(18).string(message.masks);
     }
-    if (message.streams !== '') {
+    if (message.streams !== "") {
       writer.uint32(26).string(message.streams);
     }
-    if (message.subsystems !== '') {
+    if (message.subsystems !== "") {
       writer.uint32(34).string(message.subsystems);
     }
     if (message.resetMasks !== false) {
@@ -65,7 +65,7 @@ export const SetLogMasksReq: MessageFns<SetLogMasksReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -147,10 +147,10 @@ export const SetLogMasksReq: MessageFns<SetLogMasksReq> = {
   },
   fromPartial(object: DeepPartial<SetLogMasksReq>): SetLogMasksReq {
     const message = createBaseSetLogMasksReq();
-    message.sys = object.sys ?? '';
-    message.masks = object.masks ?? '';
-    message.streams = object.streams ?? '';
-    message.subsystems = object.subsystems ?? '';
+    message.sys = object.sys ?? "";
+    message.masks = object.masks ?? "";
+    message.streams = object.streams ?? "";
+    message.subsystems = object.subsystems ?? "";
     message.resetMasks = object.resetMasks ?? false;
     message.resetStreams = object.resetStreams ?? false;
     message.resetSubsystems = object.resetSubsystems ?? false;
@@ -177,7 +177,7 @@ export const SetLogMasksResp: MessageFns<SetLogMasksResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -227,19 +227,12 @@ export const SetLogMasksResp: MessageFns<SetLogMasksResp> = {
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | bigint | undefined;
 
-export type DeepPartial<T> = T extends bigint
-  ? string | number | bigint
-  : T extends Builtin
-    ? T
-    : T extends globalThis.Array<infer U>
-      ? globalThis.Array<DeepPartial<U>>
-      : T extends ReadonlyArray<infer U>
-        ? ReadonlyArray<DeepPartial<U>>
-        : T extends { $case: string; value: unknown }
-          ? { $case: T['$case']; value?: DeepPartial<T['value']> }
-          : T extends {}
-            ? { [K in keyof T]?: DeepPartial<T[K]> }
-            : Partial<T>;
+export type DeepPartial<T> = T extends bigint ? string | number | bigint
+  : T extends Builtin ? T : T extends globalThis.Array<infer U> ? globalThis.Array<DeepPartial<U>>
+  : T extends ReadonlyArray<infer U> ? ReadonlyArray<DeepPartial<U>>
+  : T extends { $case: string; value: unknown } ? { $case: T["$case"]; value?: DeepPartial<T["value"]> }
+  : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
+  : Partial<T>;
 
 export interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;

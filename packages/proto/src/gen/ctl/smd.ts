@@ -2,11 +2,11 @@
 // source: ctl/smd.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
+import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 
-export const protobufPackage = 'ctl';
+export const protobufPackage = "ctl";
 
-export const protobufFileName = 'ctl/smd.proto';
+export const protobufFileName = "ctl/smd.proto";
 
 export enum NvmeDevState {
   UNKNOWN = 0,
@@ -129,14 +129,16 @@ export interface SmdDevice {
   ctrlrNamespaceId: number;
 }
 
-export interface SmdDevReq {}
+export interface SmdDevReq {
+}
 
 export interface SmdDevResp {
   status: number;
   devices: SmdDevice[];
 }
 
-export interface SmdPoolReq {}
+export interface SmdPoolReq {
+}
 
 export interface SmdPoolResp {
   status: number;
@@ -196,14 +198,10 @@ export interface DevManageResp {
 }
 
 export interface SmdManageReq {
-  op:
-    | { $case: 'led'; value: LedManageReq }
-    | { $case: 'replace'; value: DevReplaceReq }
-    | {
-        $case: 'faulty';
-        value: SetFaultyReq;
-      }
-    | undefined;
+  op: { $case: "led"; value: LedManageReq } | { $case: "replace"; value: DevReplaceReq } | {
+    $case: "faulty";
+    value: SetFaultyReq;
+  } | undefined;
 }
 
 export interface SmdManageResp {
@@ -221,23 +219,23 @@ export interface SmdManageResp_RankResp {
 }
 
 function createBaseBioHealthReq(): BioHealthReq {
-  return { devUuid: '', metaSize: 0n, rdbSize: 0n };
+  return { devUuid: "", metaSize: 0n, rdbSize: 0n };
 }
 
 export const BioHealthReq: MessageFns<BioHealthReq> = {
   encode(message: BioHealthReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.devUuid !== '') {
+    if (message.devUuid !== "") {
       writer.uint32(10).string(message.devUuid);
     }
     if (message.metaSize !== 0n) {
       if (BigInt.asUintN(64, message.metaSize) !== message.metaSize) {
-        throw new globalThis.Error('value provided for field message.metaSize of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.metaSize of type uint64 too large");
       }
       writer.uint32(16).uint64(message.metaSize);
     }
     if (message.rdbSize !== 0n) {
       if (BigInt.asUintN(64, message.rdbSize) !== message.rdbSize) {
-        throw new globalThis.Error('value provided for field message.rdbSize of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.rdbSize of type uint64 too large");
       }
       writer.uint32(24).uint64(message.rdbSize);
     }
@@ -248,7 +246,7 @@ export const BioHealthReq: MessageFns<BioHealthReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -298,9 +296,9 @@ export const BioHealthReq: MessageFns<BioHealthReq> = {
   },
   fromPartial(object: DeepPartial<BioHealthReq>): BioHealthReq {
     const message = createBaseBioHealthReq();
-    message.devUuid = object.devUuid ?? '';
-    message.metaSize = object.metaSize !== undefined && object.metaSize !== null ? BigInt(object.metaSize) : 0n;
-    message.rdbSize = object.rdbSize !== undefined && object.rdbSize !== null ? BigInt(object.rdbSize) : 0n;
+    message.devUuid = object.devUuid ?? "";
+    message.metaSize = (object.metaSize !== undefined && object.metaSize !== null) ? BigInt(object.metaSize) : 0n;
+    message.rdbSize = (object.rdbSize !== undefined && object.rdbSize !== null) ? BigInt(object.rdbSize) : 0n;
     return message;
   },
 };
@@ -327,7 +325,7 @@ function createBaseBioHealthResp(): BioHealthResp {
     readOnlyWarn: false,
     volatileMemWarn: false,
     status: 0,
-    devUuid: '',
+    devUuid: "",
     totalBytes: 0n,
     availBytes: 0n,
     programFailCntNorm: 0,
@@ -365,7 +363,7 @@ export const BioHealthResp: MessageFns<BioHealthResp> = {
   encode(message: BioHealthResp, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.timestamp !== 0n) {
       if (BigInt.asUintN(64, message.timestamp) !== message.timestamp) {
-        throw new globalThis.Error('value provided for field message.timestamp of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.timestamp of type uint64 too large");
       }
       writer.uint32(24).uint64(message.timestamp);
     }
@@ -377,37 +375,37 @@ export const BioHealthResp: MessageFns<BioHealthResp> = {
     }
     if (message.ctrlBusyTime !== 0n) {
       if (BigInt.asUintN(64, message.ctrlBusyTime) !== message.ctrlBusyTime) {
-        throw new globalThis.Error('value provided for field message.ctrlBusyTime of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.ctrlBusyTime of type uint64 too large");
       }
       writer.uint32(56).uint64(message.ctrlBusyTime);
     }
     if (message.powerCycles !== 0n) {
       if (BigInt.asUintN(64, message.powerCycles) !== message.powerCycles) {
-        throw new globalThis.Error('value provided for field message.powerCycles of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.powerCycles of type uint64 too large");
       }
       writer.uint32(64).uint64(message.powerCycles);
     }
     if (message.powerOnHours !== 0n) {
       if (BigInt.asUintN(64, message.powerOnHours) !== message.powerOnHours) {
-        throw new globalThis.Error('value provided for field message.powerOnHours of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.powerOnHours of type uint64 too large");
       }
       writer.uint32(72).uint64(message.powerOnHours);
     }
     if (message.unsafeShutdowns !== 0n) {
       if (BigInt.asUintN(64, message.unsafeShutdowns) !== message.unsafeShutdowns) {
-        throw new globalThis.Error('value provided for field message.unsafeShutdowns of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.unsafeShutdowns of type uint64 too large");
       }
       writer.uint32(80).uint64(message.unsafeShutdowns);
     }
     if (message.mediaErrs !== 0n) {
       if (BigInt.asUintN(64, message.mediaErrs) !== message.mediaErrs) {
-        throw new globalThis.Error('value provided for field message.mediaErrs of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.mediaErrs of type uint64 too large");
       }
       writer.uint32(88).uint64(message.mediaErrs);
     }
     if (message.errLogEntries !== 0n) {
       if (BigInt.asUintN(64, message.errLogEntries) !== message.errLogEntries) {
-        throw new globalThis.Error('value provided for field message.errLogEntries of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.errLogEntries of type uint64 too large");
       }
       writer.uint32(96).uint64(message.errLogEntries);
     }
@@ -444,18 +442,18 @@ export const BioHealthResp: MessageFns<BioHealthResp> = {
     if (message.status !== 0) {
       writer.uint32(184).int32(message.status);
     }
-    if (message.devUuid !== '') {
+    if (message.devUuid !== "") {
       writer.uint32(194).string(message.devUuid);
     }
     if (message.totalBytes !== 0n) {
       if (BigInt.asUintN(64, message.totalBytes) !== message.totalBytes) {
-        throw new globalThis.Error('value provided for field message.totalBytes of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.totalBytes of type uint64 too large");
       }
       writer.uint32(200).uint64(message.totalBytes);
     }
     if (message.availBytes !== 0n) {
       if (BigInt.asUintN(64, message.availBytes) !== message.availBytes) {
-        throw new globalThis.Error('value provided for field message.availBytes of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.availBytes of type uint64 too large");
       }
       writer.uint32(208).uint64(message.availBytes);
     }
@@ -464,7 +462,7 @@ export const BioHealthResp: MessageFns<BioHealthResp> = {
     }
     if (message.programFailCntRaw !== 0n) {
       if (BigInt.asUintN(64, message.programFailCntRaw) !== message.programFailCntRaw) {
-        throw new globalThis.Error('value provided for field message.programFailCntRaw of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.programFailCntRaw of type uint64 too large");
       }
       writer.uint32(224).uint64(message.programFailCntRaw);
     }
@@ -473,7 +471,7 @@ export const BioHealthResp: MessageFns<BioHealthResp> = {
     }
     if (message.eraseFailCntRaw !== 0n) {
       if (BigInt.asUintN(64, message.eraseFailCntRaw) !== message.eraseFailCntRaw) {
-        throw new globalThis.Error('value provided for field message.eraseFailCntRaw of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.eraseFailCntRaw of type uint64 too large");
       }
       writer.uint32(240).uint64(message.eraseFailCntRaw);
     }
@@ -491,31 +489,31 @@ export const BioHealthResp: MessageFns<BioHealthResp> = {
     }
     if (message.endtoendErrCntRaw !== 0n) {
       if (BigInt.asUintN(64, message.endtoendErrCntRaw) !== message.endtoendErrCntRaw) {
-        throw new globalThis.Error('value provided for field message.endtoendErrCntRaw of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.endtoendErrCntRaw of type uint64 too large");
       }
       writer.uint32(280).uint64(message.endtoendErrCntRaw);
     }
     if (message.crcErrCntRaw !== 0n) {
       if (BigInt.asUintN(64, message.crcErrCntRaw) !== message.crcErrCntRaw) {
-        throw new globalThis.Error('value provided for field message.crcErrCntRaw of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.crcErrCntRaw of type uint64 too large");
       }
       writer.uint32(288).uint64(message.crcErrCntRaw);
     }
     if (message.mediaWearRaw !== 0n) {
       if (BigInt.asUintN(64, message.mediaWearRaw) !== message.mediaWearRaw) {
-        throw new globalThis.Error('value provided for field message.mediaWearRaw of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.mediaWearRaw of type uint64 too large");
       }
       writer.uint32(296).uint64(message.mediaWearRaw);
     }
     if (message.hostReadsRaw !== 0n) {
       if (BigInt.asUintN(64, message.hostReadsRaw) !== message.hostReadsRaw) {
-        throw new globalThis.Error('value provided for field message.hostReadsRaw of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.hostReadsRaw of type uint64 too large");
       }
       writer.uint32(304).uint64(message.hostReadsRaw);
     }
     if (message.workloadTimerRaw !== 0n) {
       if (BigInt.asUintN(64, message.workloadTimerRaw) !== message.workloadTimerRaw) {
-        throw new globalThis.Error('value provided for field message.workloadTimerRaw of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.workloadTimerRaw of type uint64 too large");
       }
       writer.uint32(312).uint64(message.workloadTimerRaw);
     }
@@ -524,49 +522,49 @@ export const BioHealthResp: MessageFns<BioHealthResp> = {
     }
     if (message.thermalThrottleEventCnt !== 0n) {
       if (BigInt.asUintN(64, message.thermalThrottleEventCnt) !== message.thermalThrottleEventCnt) {
-        throw new globalThis.Error('value provided for field message.thermalThrottleEventCnt of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.thermalThrottleEventCnt of type uint64 too large");
       }
       writer.uint32(328).uint64(message.thermalThrottleEventCnt);
     }
     if (message.retryBufferOverflowCnt !== 0n) {
       if (BigInt.asUintN(64, message.retryBufferOverflowCnt) !== message.retryBufferOverflowCnt) {
-        throw new globalThis.Error('value provided for field message.retryBufferOverflowCnt of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.retryBufferOverflowCnt of type uint64 too large");
       }
       writer.uint32(336).uint64(message.retryBufferOverflowCnt);
     }
     if (message.pllLockLossCnt !== 0n) {
       if (BigInt.asUintN(64, message.pllLockLossCnt) !== message.pllLockLossCnt) {
-        throw new globalThis.Error('value provided for field message.pllLockLossCnt of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.pllLockLossCnt of type uint64 too large");
       }
       writer.uint32(344).uint64(message.pllLockLossCnt);
     }
     if (message.nandBytesWritten !== 0n) {
       if (BigInt.asUintN(64, message.nandBytesWritten) !== message.nandBytesWritten) {
-        throw new globalThis.Error('value provided for field message.nandBytesWritten of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.nandBytesWritten of type uint64 too large");
       }
       writer.uint32(352).uint64(message.nandBytesWritten);
     }
     if (message.hostBytesWritten !== 0n) {
       if (BigInt.asUintN(64, message.hostBytesWritten) !== message.hostBytesWritten) {
-        throw new globalThis.Error('value provided for field message.hostBytesWritten of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.hostBytesWritten of type uint64 too large");
       }
       writer.uint32(360).uint64(message.hostBytesWritten);
     }
     if (message.clusterSize !== 0n) {
       if (BigInt.asUintN(64, message.clusterSize) !== message.clusterSize) {
-        throw new globalThis.Error('value provided for field message.clusterSize of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.clusterSize of type uint64 too large");
       }
       writer.uint32(368).uint64(message.clusterSize);
     }
     if (message.metaWalSize !== 0n) {
       if (BigInt.asUintN(64, message.metaWalSize) !== message.metaWalSize) {
-        throw new globalThis.Error('value provided for field message.metaWalSize of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.metaWalSize of type uint64 too large");
       }
       writer.uint32(376).uint64(message.metaWalSize);
     }
     if (message.rdbWalSize !== 0n) {
       if (BigInt.asUintN(64, message.rdbWalSize) !== message.rdbWalSize) {
-        throw new globalThis.Error('value provided for field message.rdbWalSize of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.rdbWalSize of type uint64 too large");
       }
       writer.uint32(384).uint64(message.rdbWalSize);
     }
@@ -595,7 +593,7 @@ export const BioHealthResp: MessageFns<BioHealthResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1029,15 +1027,25 @@ export const BioHealthResp: MessageFns<BioHealthResp> = {
   },
   fromPartial(object: DeepPartial<BioHealthResp>): BioHealthResp {
     const message = createBaseBioHealthResp();
-    message.timestamp = object.timestamp !== undefined && object.timestamp !== null ? BigInt(object.timestamp) : 0n;
+    message.timestamp = (object.timestamp !== undefined && object.timestamp !== null) ? BigInt(object.timestamp) : 0n;
     message.warnTempTime = object.warnTempTime ?? 0;
     message.critTempTime = object.critTempTime ?? 0;
-    message.ctrlBusyTime = object.ctrlBusyTime !== undefined && object.ctrlBusyTime !== null ? BigInt(object.ctrlBusyTime) : 0n;
-    message.powerCycles = object.powerCycles !== undefined && object.powerCycles !== null ? BigInt(object.powerCycles) : 0n;
-    message.powerOnHours = object.powerOnHours !== undefined && object.powerOnHours !== null ? BigInt(object.powerOnHours) : 0n;
-    message.unsafeShutdowns = object.unsafeShutdowns !== undefined && object.unsafeShutdowns !== null ? BigInt(object.unsafeShutdowns) : 0n;
-    message.mediaErrs = object.mediaErrs !== undefined && object.mediaErrs !== null ? BigInt(object.mediaErrs) : 0n;
-    message.errLogEntries = object.errLogEntries !== undefined && object.errLogEntries !== null ? BigInt(object.errLogEntries) : 0n;
+    message.ctrlBusyTime = (object.ctrlBusyTime !== undefined && object.ctrlBusyTime !== null)
+      ? BigInt(object.ctrlBusyTime)
+      : 0n;
+    message.powerCycles = (object.powerCycles !== undefined && object.powerCycles !== null)
+      ? BigInt(object.powerCycles)
+      : 0n;
+    message.powerOnHours = (object.powerOnHours !== undefined && object.powerOnHours !== null)
+      ? BigInt(object.powerOnHours)
+      : 0n;
+    message.unsafeShutdowns = (object.unsafeShutdowns !== undefined && object.unsafeShutdowns !== null)
+      ? BigInt(object.unsafeShutdowns)
+      : 0n;
+    message.mediaErrs = (object.mediaErrs !== undefined && object.mediaErrs !== null) ? BigInt(object.mediaErrs) : 0n;
+    message.errLogEntries = (object.errLogEntries !== undefined && object.errLogEntries !== null)
+      ? BigInt(object.errLogEntries)
+      : 0n;
     message.bioReadErrs = object.bioReadErrs ?? 0;
     message.bioWriteErrs = object.bioWriteErrs ?? 0;
     message.bioUnmapErrs = object.bioUnmapErrs ?? 0;
@@ -1049,38 +1057,67 @@ export const BioHealthResp: MessageFns<BioHealthResp> = {
     message.readOnlyWarn = object.readOnlyWarn ?? false;
     message.volatileMemWarn = object.volatileMemWarn ?? false;
     message.status = object.status ?? 0;
-    message.devUuid = object.devUuid ?? '';
-    message.totalBytes = object.totalBytes !== undefined && object.totalBytes !== null ? BigInt(object.totalBytes) : 0n;
-    message.availBytes = object.availBytes !== undefined && object.availBytes !== null ? BigInt(object.availBytes) : 0n;
+    message.devUuid = object.devUuid ?? "";
+    message.totalBytes = (object.totalBytes !== undefined && object.totalBytes !== null)
+      ? BigInt(object.totalBytes)
+      : 0n;
+    message.availBytes = (object.availBytes !== undefined && object.availBytes !== null)
+      ? BigInt(object.availBytes)
+      : 0n;
     message.programFailCntNorm = object.programFailCntNorm ?? 0;
-    message.programFailCntRaw =
-      object.programFailCntRaw !== undefined && object.programFailCntRaw !== null ? BigInt(object.programFailCntRaw) : 0n;
+    message.programFailCntRaw = (object.programFailCntRaw !== undefined && object.programFailCntRaw !== null)
+      ? BigInt(object.programFailCntRaw)
+      : 0n;
     message.eraseFailCntNorm = object.eraseFailCntNorm ?? 0;
-    message.eraseFailCntRaw = object.eraseFailCntRaw !== undefined && object.eraseFailCntRaw !== null ? BigInt(object.eraseFailCntRaw) : 0n;
+    message.eraseFailCntRaw = (object.eraseFailCntRaw !== undefined && object.eraseFailCntRaw !== null)
+      ? BigInt(object.eraseFailCntRaw)
+      : 0n;
     message.wearLevelingCntNorm = object.wearLevelingCntNorm ?? 0;
     message.wearLevelingCntMin = object.wearLevelingCntMin ?? 0;
     message.wearLevelingCntMax = object.wearLevelingCntMax ?? 0;
     message.wearLevelingCntAvg = object.wearLevelingCntAvg ?? 0;
-    message.endtoendErrCntRaw =
-      object.endtoendErrCntRaw !== undefined && object.endtoendErrCntRaw !== null ? BigInt(object.endtoendErrCntRaw) : 0n;
-    message.crcErrCntRaw = object.crcErrCntRaw !== undefined && object.crcErrCntRaw !== null ? BigInt(object.crcErrCntRaw) : 0n;
-    message.mediaWearRaw = object.mediaWearRaw !== undefined && object.mediaWearRaw !== null ? BigInt(object.mediaWearRaw) : 0n;
-    message.hostReadsRaw = object.hostReadsRaw !== undefined && object.hostReadsRaw !== null ? BigInt(object.hostReadsRaw) : 0n;
-    message.workloadTimerRaw =
-      object.workloadTimerRaw !== undefined && object.workloadTimerRaw !== null ? BigInt(object.workloadTimerRaw) : 0n;
+    message.endtoendErrCntRaw = (object.endtoendErrCntRaw !== undefined && object.endtoendErrCntRaw !== null)
+      ? BigInt(object.endtoendErrCntRaw)
+      : 0n;
+    message.crcErrCntRaw = (object.crcErrCntRaw !== undefined && object.crcErrCntRaw !== null)
+      ? BigInt(object.crcErrCntRaw)
+      : 0n;
+    message.mediaWearRaw = (object.mediaWearRaw !== undefined && object.mediaWearRaw !== null)
+      ? BigInt(object.mediaWearRaw)
+      : 0n;
+    message.hostReadsRaw = (object.hostReadsRaw !== undefined && object.hostReadsRaw !== null)
+      ? BigInt(object.hostReadsRaw)
+      : 0n;
+    message.workloadTimerRaw = (object.workloadTimerRaw !== undefined && object.workloadTimerRaw !== null)
+      ? BigInt(object.workloadTimerRaw)
+      : 0n;
     message.thermalThrottleStatus = object.thermalThrottleStatus ?? 0;
     message.thermalThrottleEventCnt =
-      object.thermalThrottleEventCnt !== undefined && object.thermalThrottleEventCnt !== null ? BigInt(object.thermalThrottleEventCnt) : 0n;
+      (object.thermalThrottleEventCnt !== undefined && object.thermalThrottleEventCnt !== null)
+        ? BigInt(object.thermalThrottleEventCnt)
+        : 0n;
     message.retryBufferOverflowCnt =
-      object.retryBufferOverflowCnt !== undefined && object.retryBufferOverflowCnt !== null ? BigInt(object.retryBufferOverflowCnt) : 0n;
-    message.pllLockLossCnt = object.pllLockLossCnt !== undefined && object.pllLockLossCnt !== null ? BigInt(object.pllLockLossCnt) : 0n;
-    message.nandBytesWritten =
-      object.nandBytesWritten !== undefined && object.nandBytesWritten !== null ? BigInt(object.nandBytesWritten) : 0n;
-    message.hostBytesWritten =
-      object.hostBytesWritten !== undefined && object.hostBytesWritten !== null ? BigInt(object.hostBytesWritten) : 0n;
-    message.clusterSize = object.clusterSize !== undefined && object.clusterSize !== null ? BigInt(object.clusterSize) : 0n;
-    message.metaWalSize = object.metaWalSize !== undefined && object.metaWalSize !== null ? BigInt(object.metaWalSize) : 0n;
-    message.rdbWalSize = object.rdbWalSize !== undefined && object.rdbWalSize !== null ? BigInt(object.rdbWalSize) : 0n;
+      (object.retryBufferOverflowCnt !== undefined && object.retryBufferOverflowCnt !== null)
+        ? BigInt(object.retryBufferOverflowCnt)
+        : 0n;
+    message.pllLockLossCnt = (object.pllLockLossCnt !== undefined && object.pllLockLossCnt !== null)
+      ? BigInt(object.pllLockLossCnt)
+      : 0n;
+    message.nandBytesWritten = (object.nandBytesWritten !== undefined && object.nandBytesWritten !== null)
+      ? BigInt(object.nandBytesWritten)
+      : 0n;
+    message.hostBytesWritten = (object.hostBytesWritten !== undefined && object.hostBytesWritten !== null)
+      ? BigInt(object.hostBytesWritten)
+      : 0n;
+    message.clusterSize = (object.clusterSize !== undefined && object.clusterSize !== null)
+      ? BigInt(object.clusterSize)
+      : 0n;
+    message.metaWalSize = (object.metaWalSize !== undefined && object.metaWalSize !== null)
+      ? BigInt(object.metaWalSize)
+      : 0n;
+    message.rdbWalSize = (object.rdbWalSize !== undefined && object.rdbWalSize !== null)
+      ? BigInt(object.rdbWalSize)
+      : 0n;
     message.linkPortId = object.linkPortId ?? 0;
     message.linkMaxSpeed = object.linkMaxSpeed ?? 0;
     message.linkMaxWidth = object.linkMaxWidth ?? 0;
@@ -1093,34 +1130,34 @@ export const BioHealthResp: MessageFns<BioHealthResp> = {
 
 function createBaseNvmeController(): NvmeController {
   return {
-    model: '',
-    serial: '',
-    pciAddr: '',
-    fwRev: '',
+    model: "",
+    serial: "",
+    pciAddr: "",
+    fwRev: "",
     socketId: 0,
     healthStats: undefined,
     namespaces: [],
     smdDevices: [],
     devState: 0,
     ledState: 0,
-    pciDevType: '',
-    vendorId: '',
-    pciCfg: '',
+    pciDevType: "",
+    vendorId: "",
+    pciCfg: "",
   };
 }
 
 export const NvmeController: MessageFns<NvmeController> = {
   encode(message: NvmeController, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.model !== '') {
+    if (message.model !== "") {
       writer.uint32(10).string(message.model);
     }
-    if (message.serial !== '') {
+    if (message.serial !== "") {
       writer.uint32(18).string(message.serial);
     }
-    if (message.pciAddr !== '') {
+    if (message.pciAddr !== "") {
       writer.uint32(26).string(message.pciAddr);
     }
-    if (message.fwRev !== '') {
+    if (message.fwRev !== "") {
       writer.uint32(34).string(message.fwRev);
     }
     if (message.socketId !== 0) {
@@ -1141,13 +1178,13 @@ export const NvmeController: MessageFns<NvmeController> = {
     if (message.ledState !== 0) {
       writer.uint32(80).int32(message.ledState);
     }
-    if (message.pciDevType !== '') {
+    if (message.pciDevType !== "") {
       writer.uint32(90).string(message.pciDevType);
     }
-    if (message.vendorId !== '') {
+    if (message.vendorId !== "") {
       writer.uint32(98).string(message.vendorId);
     }
-    if (message.pciCfg !== '') {
+    if (message.pciCfg !== "") {
       writer.uint32(106).string(message.pciCfg);
     }
     return writer;
@@ -1157,7 +1194,7 @@ export const NvmeController: MessageFns<NvmeController> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1287,26 +1324,27 @@ export const NvmeController: MessageFns<NvmeController> = {
   },
   fromPartial(object: DeepPartial<NvmeController>): NvmeController {
     const message = createBaseNvmeController();
-    message.model = object.model ?? '';
-    message.serial = object.serial ?? '';
-    message.pciAddr = object.pciAddr ?? '';
-    message.fwRev = object.fwRev ?? '';
+    message.model = object.model ?? "";
+    message.serial = object.serial ?? "";
+    message.pciAddr = object.pciAddr ?? "";
+    message.fwRev = object.fwRev ?? "";
     message.socketId = object.socketId ?? 0;
-    message.healthStats =
-      object.healthStats !== undefined && object.healthStats !== null ? BioHealthResp.fromPartial(object.healthStats) : undefined;
+    message.healthStats = (object.healthStats !== undefined && object.healthStats !== null)
+      ? BioHealthResp.fromPartial(object.healthStats)
+      : undefined;
     message.namespaces = object.namespaces?.map((e) => NvmeController_Namespace.fromPartial(e)) || [];
     message.smdDevices = object.smdDevices?.map((e) => SmdDevice.fromPartial(e)) || [];
     message.devState = object.devState ?? 0;
     message.ledState = object.ledState ?? 0;
-    message.pciDevType = object.pciDevType ?? '';
-    message.vendorId = object.vendorId ?? '';
-    message.pciCfg = object.pciCfg ?? '';
+    message.pciDevType = object.pciDevType ?? "";
+    message.vendorId = object.vendorId ?? "";
+    message.pciCfg = object.pciCfg ?? "";
     return message;
   },
 };
 
 function createBaseNvmeController_Namespace(): NvmeController_Namespace {
-  return { id: 0, size: 0n, ctrlrPciAddr: '' };
+  return { id: 0, size: 0n, ctrlrPciAddr: "" };
 }
 
 export const NvmeController_Namespace: MessageFns<NvmeController_Namespace> = {
@@ -1316,11 +1354,11 @@ export const NvmeController_Namespace: MessageFns<NvmeController_Namespace> = {
     }
     if (message.size !== 0n) {
       if (BigInt.asUintN(64, message.size) !== message.size) {
-        throw new globalThis.Error('value provided for field message.size of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.size of type uint64 too large");
       }
       writer.uint32(16).uint64(message.size);
     }
-    if (message.ctrlrPciAddr !== '') {
+    if (message.ctrlrPciAddr !== "") {
       writer.uint32(26).string(message.ctrlrPciAddr);
     }
     return writer;
@@ -1330,7 +1368,7 @@ export const NvmeController_Namespace: MessageFns<NvmeController_Namespace> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1381,15 +1419,15 @@ export const NvmeController_Namespace: MessageFns<NvmeController_Namespace> = {
   fromPartial(object: DeepPartial<NvmeController_Namespace>): NvmeController_Namespace {
     const message = createBaseNvmeController_Namespace();
     message.id = object.id ?? 0;
-    message.size = object.size !== undefined && object.size !== null ? BigInt(object.size) : 0n;
-    message.ctrlrPciAddr = object.ctrlrPciAddr ?? '';
+    message.size = (object.size !== undefined && object.size !== null) ? BigInt(object.size) : 0n;
+    message.ctrlrPciAddr = object.ctrlrPciAddr ?? "";
     return message;
   },
 };
 
 function createBaseSmdDevice(): SmdDevice {
   return {
-    uuid: '',
+    uuid: "",
     tgtIds: [],
     totalBytes: 0n,
     availBytes: 0n,
@@ -1408,7 +1446,7 @@ function createBaseSmdDevice(): SmdDevice {
 
 export const SmdDevice: MessageFns<SmdDevice> = {
   encode(message: SmdDevice, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.uuid !== '') {
+    if (message.uuid !== "") {
       writer.uint32(10).string(message.uuid);
     }
     if (message.tgtIds.length !== 0) {
@@ -1420,19 +1458,19 @@ export const SmdDevice: MessageFns<SmdDevice> = {
     }
     if (message.totalBytes !== 0n) {
       if (BigInt.asUintN(64, message.totalBytes) !== message.totalBytes) {
-        throw new globalThis.Error('value provided for field message.totalBytes of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.totalBytes of type uint64 too large");
       }
       writer.uint32(48).uint64(message.totalBytes);
     }
     if (message.availBytes !== 0n) {
       if (BigInt.asUintN(64, message.availBytes) !== message.availBytes) {
-        throw new globalThis.Error('value provided for field message.availBytes of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.availBytes of type uint64 too large");
       }
       writer.uint32(56).uint64(message.availBytes);
     }
     if (message.clusterSize !== 0n) {
       if (BigInt.asUintN(64, message.clusterSize) !== message.clusterSize) {
-        throw new globalThis.Error('value provided for field message.clusterSize of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.clusterSize of type uint64 too large");
       }
       writer.uint32(64).uint64(message.clusterSize);
     }
@@ -1444,31 +1482,31 @@ export const SmdDevice: MessageFns<SmdDevice> = {
     }
     if (message.metaSize !== 0n) {
       if (BigInt.asUintN(64, message.metaSize) !== message.metaSize) {
-        throw new globalThis.Error('value provided for field message.metaSize of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.metaSize of type uint64 too large");
       }
       writer.uint32(88).uint64(message.metaSize);
     }
     if (message.metaWalSize !== 0n) {
       if (BigInt.asUintN(64, message.metaWalSize) !== message.metaWalSize) {
-        throw new globalThis.Error('value provided for field message.metaWalSize of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.metaWalSize of type uint64 too large");
       }
       writer.uint32(96).uint64(message.metaWalSize);
     }
     if (message.rdbSize !== 0n) {
       if (BigInt.asUintN(64, message.rdbSize) !== message.rdbSize) {
-        throw new globalThis.Error('value provided for field message.rdbSize of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.rdbSize of type uint64 too large");
       }
       writer.uint32(104).uint64(message.rdbSize);
     }
     if (message.rdbWalSize !== 0n) {
       if (BigInt.asUintN(64, message.rdbWalSize) !== message.rdbWalSize) {
-        throw new globalThis.Error('value provided for field message.rdbWalSize of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.rdbWalSize of type uint64 too large");
       }
       writer.uint32(112).uint64(message.rdbWalSize);
     }
     if (message.usableBytes !== 0n) {
       if (BigInt.asUintN(64, message.usableBytes) !== message.usableBytes) {
-        throw new globalThis.Error('value provided for field message.usableBytes of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.usableBytes of type uint64 too large");
       }
       writer.uint32(120).uint64(message.usableBytes);
     }
@@ -1485,7 +1523,7 @@ export const SmdDevice: MessageFns<SmdDevice> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1633,19 +1671,33 @@ export const SmdDevice: MessageFns<SmdDevice> = {
   },
   fromPartial(object: DeepPartial<SmdDevice>): SmdDevice {
     const message = createBaseSmdDevice();
-    message.uuid = object.uuid ?? '';
+    message.uuid = object.uuid ?? "";
     message.tgtIds = object.tgtIds?.map((e) => e) || [];
-    message.totalBytes = object.totalBytes !== undefined && object.totalBytes !== null ? BigInt(object.totalBytes) : 0n;
-    message.availBytes = object.availBytes !== undefined && object.availBytes !== null ? BigInt(object.availBytes) : 0n;
-    message.clusterSize = object.clusterSize !== undefined && object.clusterSize !== null ? BigInt(object.clusterSize) : 0n;
+    message.totalBytes = (object.totalBytes !== undefined && object.totalBytes !== null)
+      ? BigInt(object.totalBytes)
+      : 0n;
+    message.availBytes = (object.availBytes !== undefined && object.availBytes !== null)
+      ? BigInt(object.availBytes)
+      : 0n;
+    message.clusterSize = (object.clusterSize !== undefined && object.clusterSize !== null)
+      ? BigInt(object.clusterSize)
+      : 0n;
     message.rank = object.rank ?? 0;
     message.roleBits = object.roleBits ?? 0;
-    message.metaSize = object.metaSize !== undefined && object.metaSize !== null ? BigInt(object.metaSize) : 0n;
-    message.metaWalSize = object.metaWalSize !== undefined && object.metaWalSize !== null ? BigInt(object.metaWalSize) : 0n;
-    message.rdbSize = object.rdbSize !== undefined && object.rdbSize !== null ? BigInt(object.rdbSize) : 0n;
-    message.rdbWalSize = object.rdbWalSize !== undefined && object.rdbWalSize !== null ? BigInt(object.rdbWalSize) : 0n;
-    message.usableBytes = object.usableBytes !== undefined && object.usableBytes !== null ? BigInt(object.usableBytes) : 0n;
-    message.ctrlr = object.ctrlr !== undefined && object.ctrlr !== null ? NvmeController.fromPartial(object.ctrlr) : undefined;
+    message.metaSize = (object.metaSize !== undefined && object.metaSize !== null) ? BigInt(object.metaSize) : 0n;
+    message.metaWalSize = (object.metaWalSize !== undefined && object.metaWalSize !== null)
+      ? BigInt(object.metaWalSize)
+      : 0n;
+    message.rdbSize = (object.rdbSize !== undefined && object.rdbSize !== null) ? BigInt(object.rdbSize) : 0n;
+    message.rdbWalSize = (object.rdbWalSize !== undefined && object.rdbWalSize !== null)
+      ? BigInt(object.rdbWalSize)
+      : 0n;
+    message.usableBytes = (object.usableBytes !== undefined && object.usableBytes !== null)
+      ? BigInt(object.usableBytes)
+      : 0n;
+    message.ctrlr = (object.ctrlr !== undefined && object.ctrlr !== null)
+      ? NvmeController.fromPartial(object.ctrlr)
+      : undefined;
     message.ctrlrNamespaceId = object.ctrlrNamespaceId ?? 0;
     return message;
   },
@@ -1664,7 +1716,7 @@ export const SmdDevReq: MessageFns<SmdDevReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1713,7 +1765,7 @@ export const SmdDevResp: MessageFns<SmdDevResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1774,7 +1826,7 @@ export const SmdPoolReq: MessageFns<SmdPoolReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1823,7 +1875,7 @@ export const SmdPoolResp: MessageFns<SmdPoolResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1872,12 +1924,12 @@ export const SmdPoolResp: MessageFns<SmdPoolResp> = {
 };
 
 function createBaseSmdPoolResp_Pool(): SmdPoolResp_Pool {
-  return { uuid: '', tgtIds: [], blobs: [] };
+  return { uuid: "", tgtIds: [], blobs: [] };
 }
 
 export const SmdPoolResp_Pool: MessageFns<SmdPoolResp_Pool> = {
   encode(message: SmdPoolResp_Pool, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.uuid !== '') {
+    if (message.uuid !== "") {
       writer.uint32(10).string(message.uuid);
     }
     if (message.tgtIds.length !== 0) {
@@ -1891,7 +1943,7 @@ export const SmdPoolResp_Pool: MessageFns<SmdPoolResp_Pool> = {
       writer.uint32(26).fork();
       for (const v of message.blobs) {
         if (BigInt.asUintN(64, v) !== v) {
-          throw new globalThis.Error('a value provided in array field blobs of type uint64 is too large');
+          throw new globalThis.Error("a value provided in array field blobs of type uint64 is too large");
         }
         writer.uint64(v);
       }
@@ -1904,7 +1956,7 @@ export const SmdPoolResp_Pool: MessageFns<SmdPoolResp_Pool> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1974,7 +2026,7 @@ export const SmdPoolResp_Pool: MessageFns<SmdPoolResp_Pool> = {
   },
   fromPartial(object: DeepPartial<SmdPoolResp_Pool>): SmdPoolResp_Pool {
     const message = createBaseSmdPoolResp_Pool();
-    message.uuid = object.uuid ?? '';
+    message.uuid = object.uuid ?? "";
     message.tgtIds = object.tgtIds?.map((e) => e) || [];
     message.blobs = object.blobs?.map((e) => BigInt(e)) || [];
     return message;
@@ -1982,7 +2034,7 @@ export const SmdPoolResp_Pool: MessageFns<SmdPoolResp_Pool> = {
 };
 
 function createBaseSmdQueryReq(): SmdQueryReq {
-  return { omitDevices: false, omitPools: false, includeBioHealth: false, uuid: '', rank: 0 };
+  return { omitDevices: false, omitPools: false, includeBioHealth: false, uuid: "", rank: 0 };
 }
 
 export const SmdQueryReq: MessageFns<SmdQueryReq> = {
@@ -1996,7 +2048,7 @@ export const SmdQueryReq: MessageFns<SmdQueryReq> = {
     if (message.includeBioHealth !== false) {
       writer.uint32(24).bool(message.includeBioHealth);
     }
-    if (message.uuid !== '') {
+    if (message.uuid !== "") {
       writer.uint32(34).string(message.uuid);
     }
     if (message.rank !== 0) {
@@ -2009,7 +2061,7 @@ export const SmdQueryReq: MessageFns<SmdQueryReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2078,7 +2130,7 @@ export const SmdQueryReq: MessageFns<SmdQueryReq> = {
     message.omitDevices = object.omitDevices ?? false;
     message.omitPools = object.omitPools ?? false;
     message.includeBioHealth = object.includeBioHealth ?? false;
-    message.uuid = object.uuid ?? '';
+    message.uuid = object.uuid ?? "";
     message.rank = object.rank ?? 0;
     return message;
   },
@@ -2103,7 +2155,7 @@ export const SmdQueryResp: MessageFns<SmdQueryResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2152,12 +2204,12 @@ export const SmdQueryResp: MessageFns<SmdQueryResp> = {
 };
 
 function createBaseSmdQueryResp_Pool(): SmdQueryResp_Pool {
-  return { uuid: '', tgtIds: [], blobs: [] };
+  return { uuid: "", tgtIds: [], blobs: [] };
 }
 
 export const SmdQueryResp_Pool: MessageFns<SmdQueryResp_Pool> = {
   encode(message: SmdQueryResp_Pool, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.uuid !== '') {
+    if (message.uuid !== "") {
       writer.uint32(10).string(message.uuid);
     }
     if (message.tgtIds.length !== 0) {
@@ -2171,7 +2223,7 @@ export const SmdQueryResp_Pool: MessageFns<SmdQueryResp_Pool> = {
       writer.uint32(26).fork();
       for (const v of message.blobs) {
         if (BigInt.asUintN(64, v) !== v) {
-          throw new globalThis.Error('a value provided in array field blobs of type uint64 is too large');
+          throw new globalThis.Error("a value provided in array field blobs of type uint64 is too large");
         }
         writer.uint64(v);
       }
@@ -2184,7 +2236,7 @@ export const SmdQueryResp_Pool: MessageFns<SmdQueryResp_Pool> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2254,7 +2306,7 @@ export const SmdQueryResp_Pool: MessageFns<SmdQueryResp_Pool> = {
   },
   fromPartial(object: DeepPartial<SmdQueryResp_Pool>): SmdQueryResp_Pool {
     const message = createBaseSmdQueryResp_Pool();
-    message.uuid = object.uuid ?? '';
+    message.uuid = object.uuid ?? "";
     message.tgtIds = object.tgtIds?.map((e) => e) || [];
     message.blobs = object.blobs?.map((e) => BigInt(e)) || [];
     return message;
@@ -2283,7 +2335,7 @@ export const SmdQueryResp_RankResp: MessageFns<SmdQueryResp_RankResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2341,12 +2393,12 @@ export const SmdQueryResp_RankResp: MessageFns<SmdQueryResp_RankResp> = {
 };
 
 function createBaseLedManageReq(): LedManageReq {
-  return { ids: '', ledAction: 0, ledState: 0, ledDurationMins: 0 };
+  return { ids: "", ledAction: 0, ledState: 0, ledDurationMins: 0 };
 }
 
 export const LedManageReq: MessageFns<LedManageReq> = {
   encode(message: LedManageReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.ids !== '') {
+    if (message.ids !== "") {
       writer.uint32(10).string(message.ids);
     }
     if (message.ledAction !== 0) {
@@ -2365,7 +2417,7 @@ export const LedManageReq: MessageFns<LedManageReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2423,7 +2475,7 @@ export const LedManageReq: MessageFns<LedManageReq> = {
   },
   fromPartial(object: DeepPartial<LedManageReq>): LedManageReq {
     const message = createBaseLedManageReq();
-    message.ids = object.ids ?? '';
+    message.ids = object.ids ?? "";
     message.ledAction = object.ledAction ?? 0;
     message.ledState = object.ledState ?? 0;
     message.ledDurationMins = object.ledDurationMins ?? 0;
@@ -2432,15 +2484,15 @@ export const LedManageReq: MessageFns<LedManageReq> = {
 };
 
 function createBaseDevReplaceReq(): DevReplaceReq {
-  return { oldDevUuid: '', newDevUuid: '' };
+  return { oldDevUuid: "", newDevUuid: "" };
 }
 
 export const DevReplaceReq: MessageFns<DevReplaceReq> = {
   encode(message: DevReplaceReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.oldDevUuid !== '') {
+    if (message.oldDevUuid !== "") {
       writer.uint32(10).string(message.oldDevUuid);
     }
-    if (message.newDevUuid !== '') {
+    if (message.newDevUuid !== "") {
       writer.uint32(18).string(message.newDevUuid);
     }
     return writer;
@@ -2450,7 +2502,7 @@ export const DevReplaceReq: MessageFns<DevReplaceReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2492,19 +2544,19 @@ export const DevReplaceReq: MessageFns<DevReplaceReq> = {
   },
   fromPartial(object: DeepPartial<DevReplaceReq>): DevReplaceReq {
     const message = createBaseDevReplaceReq();
-    message.oldDevUuid = object.oldDevUuid ?? '';
-    message.newDevUuid = object.newDevUuid ?? '';
+    message.oldDevUuid = object.oldDevUuid ?? "";
+    message.newDevUuid = object.newDevUuid ?? "";
     return message;
   },
 };
 
 function createBaseSetFaultyReq(): SetFaultyReq {
-  return { uuid: '' };
+  return { uuid: "" };
 }
 
 export const SetFaultyReq: MessageFns<SetFaultyReq> = {
   encode(message: SetFaultyReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.uuid !== '') {
+    if (message.uuid !== "") {
       writer.uint32(10).string(message.uuid);
     }
     return writer;
@@ -2514,7 +2566,7 @@ export const SetFaultyReq: MessageFns<SetFaultyReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2548,7 +2600,7 @@ export const SetFaultyReq: MessageFns<SetFaultyReq> = {
   },
   fromPartial(object: DeepPartial<SetFaultyReq>): SetFaultyReq {
     const message = createBaseSetFaultyReq();
-    message.uuid = object.uuid ?? '';
+    message.uuid = object.uuid ?? "";
     return message;
   },
 };
@@ -2572,7 +2624,7 @@ export const DevManageResp: MessageFns<DevManageResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2615,7 +2667,9 @@ export const DevManageResp: MessageFns<DevManageResp> = {
   fromPartial(object: DeepPartial<DevManageResp>): DevManageResp {
     const message = createBaseDevManageResp();
     message.status = object.status ?? 0;
-    message.device = object.device !== undefined && object.device !== null ? SmdDevice.fromPartial(object.device) : undefined;
+    message.device = (object.device !== undefined && object.device !== null)
+      ? SmdDevice.fromPartial(object.device)
+      : undefined;
     return message;
   },
 };
@@ -2627,13 +2681,13 @@ function createBaseSmdManageReq(): SmdManageReq {
 export const SmdManageReq: MessageFns<SmdManageReq> = {
   encode(message: SmdManageReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     switch (message.op?.$case) {
-      case 'led':
+      case "led":
         LedManageReq.encode(message.op.value, writer.uint32(10).fork()).join();
         break;
-      case 'replace':
+      case "replace":
         DevReplaceReq.encode(message.op.value, writer.uint32(18).fork()).join();
         break;
-      case 'faulty':
+      case "faulty":
         SetFaultyReq.encode(message.op.value, writer.uint32(26).fork()).join();
         break;
     }
@@ -2644,7 +2698,7 @@ export const SmdManageReq: MessageFns<SmdManageReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2658,7 +2712,7 @@ export const SmdManageReq: MessageFns<SmdManageReq> = {
               break;
             }
 
-            message.op = { $case: 'led', value: LedManageReq.decode(reader, reader.uint32()) };
+            message.op = { $case: "led", value: LedManageReq.decode(reader, reader.uint32()) };
             continue;
           }
           case 2: {
@@ -2666,7 +2720,7 @@ export const SmdManageReq: MessageFns<SmdManageReq> = {
               break;
             }
 
-            message.op = { $case: 'replace', value: DevReplaceReq.decode(reader, reader.uint32()) };
+            message.op = { $case: "replace", value: DevReplaceReq.decode(reader, reader.uint32()) };
             continue;
           }
           case 3: {
@@ -2674,7 +2728,7 @@ export const SmdManageReq: MessageFns<SmdManageReq> = {
               break;
             }
 
-            message.op = { $case: 'faulty', value: SetFaultyReq.decode(reader, reader.uint32()) };
+            message.op = { $case: "faulty", value: SetFaultyReq.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -2695,21 +2749,21 @@ export const SmdManageReq: MessageFns<SmdManageReq> = {
   fromPartial(object: DeepPartial<SmdManageReq>): SmdManageReq {
     const message = createBaseSmdManageReq();
     switch (object.op?.$case) {
-      case 'led': {
+      case "led": {
         if (object.op?.value !== undefined && object.op?.value !== null) {
-          message.op = { $case: 'led', value: LedManageReq.fromPartial(object.op.value) };
+          message.op = { $case: "led", value: LedManageReq.fromPartial(object.op.value) };
         }
         break;
       }
-      case 'replace': {
+      case "replace": {
         if (object.op?.value !== undefined && object.op?.value !== null) {
-          message.op = { $case: 'replace', value: DevReplaceReq.fromPartial(object.op.value) };
+          message.op = { $case: "replace", value: DevReplaceReq.fromPartial(object.op.value) };
         }
         break;
       }
-      case 'faulty': {
+      case "faulty": {
         if (object.op?.value !== undefined && object.op?.value !== null) {
-          message.op = { $case: 'faulty', value: SetFaultyReq.fromPartial(object.op.value) };
+          message.op = { $case: "faulty", value: SetFaultyReq.fromPartial(object.op.value) };
         }
         break;
       }
@@ -2734,7 +2788,7 @@ export const SmdManageResp: MessageFns<SmdManageResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2792,7 +2846,7 @@ export const SmdManageResp_Result: MessageFns<SmdManageResp_Result> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2835,7 +2889,9 @@ export const SmdManageResp_Result: MessageFns<SmdManageResp_Result> = {
   fromPartial(object: DeepPartial<SmdManageResp_Result>): SmdManageResp_Result {
     const message = createBaseSmdManageResp_Result();
     message.status = object.status ?? 0;
-    message.device = object.device !== undefined && object.device !== null ? SmdDevice.fromPartial(object.device) : undefined;
+    message.device = (object.device !== undefined && object.device !== null)
+      ? SmdDevice.fromPartial(object.device)
+      : undefined;
     return message;
   },
 };
@@ -2859,7 +2915,7 @@ export const SmdManageResp_RankResp: MessageFns<SmdManageResp_RankResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2909,19 +2965,12 @@ export const SmdManageResp_RankResp: MessageFns<SmdManageResp_RankResp> = {
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | bigint | undefined;
 
-export type DeepPartial<T> = T extends bigint
-  ? string | number | bigint
-  : T extends Builtin
-    ? T
-    : T extends globalThis.Array<infer U>
-      ? globalThis.Array<DeepPartial<U>>
-      : T extends ReadonlyArray<infer U>
-        ? ReadonlyArray<DeepPartial<U>>
-        : T extends { $case: string; value: unknown }
-          ? { $case: T['$case']; value?: DeepPartial<T['value']> }
-          : T extends {}
-            ? { [K in keyof T]?: DeepPartial<T[K]> }
-            : Partial<T>;
+export type DeepPartial<T> = T extends bigint ? string | number | bigint
+  : T extends Builtin ? T : T extends globalThis.Array<infer U> ? globalThis.Array<DeepPartial<U>>
+  : T extends ReadonlyArray<infer U> ? ReadonlyArray<DeepPartial<U>>
+  : T extends { $case: string; value: unknown } ? { $case: T["$case"]; value?: DeepPartial<T["value"]> }
+  : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
+  : Partial<T>;
 
 export interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;

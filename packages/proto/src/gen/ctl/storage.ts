@@ -2,14 +2,14 @@
 // source: ctl/storage.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
-import { ResponseState } from './common.js';
-import { FormatNvmeReq, NvmeControllerResult, ScanNvmeReq, ScanNvmeResp } from './storage_nvme.js';
-import { FormatScmReq, ScanScmReq, ScanScmResp, ScmMountResult } from './storage_scm.js';
+import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
+import { ResponseState } from "./common.js";
+import { FormatNvmeReq, NvmeControllerResult, ScanNvmeReq, ScanNvmeResp } from "./storage_nvme.js";
+import { FormatScmReq, ScanScmReq, ScanScmResp, ScmMountResult } from "./storage_scm.js";
 
-export const protobufPackage = 'ctl';
+export const protobufPackage = "ctl";
 
-export const protobufFileName = 'ctl/storage.proto';
+export const protobufFileName = "ctl/storage.proto";
 
 export interface StorageScanReq {
   nvme: ScanNvmeReq | undefined;
@@ -93,7 +93,7 @@ export const StorageScanReq: MessageFns<StorageScanReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -135,8 +135,10 @@ export const StorageScanReq: MessageFns<StorageScanReq> = {
   },
   fromPartial(object: DeepPartial<StorageScanReq>): StorageScanReq {
     const message = createBaseStorageScanReq();
-    message.nvme = object.nvme !== undefined && object.nvme !== null ? ScanNvmeReq.fromPartial(object.nvme) : undefined;
-    message.scm = object.scm !== undefined && object.scm !== null ? ScanScmReq.fromPartial(object.scm) : undefined;
+    message.nvme = (object.nvme !== undefined && object.nvme !== null)
+      ? ScanNvmeReq.fromPartial(object.nvme)
+      : undefined;
+    message.scm = (object.scm !== undefined && object.scm !== null) ? ScanScmReq.fromPartial(object.scm) : undefined;
     return message;
   },
 };
@@ -160,37 +162,37 @@ export const MemInfo: MessageFns<MemInfo> = {
     }
     if (message.hugepagesTotal !== 0n) {
       if (BigInt.asUintN(64, message.hugepagesTotal) !== message.hugepagesTotal) {
-        throw new globalThis.Error('value provided for field message.hugepagesTotal of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.hugepagesTotal of type uint64 too large");
       }
       writer.uint32(16).uint64(message.hugepagesTotal);
     }
     if (message.hugepagesFree !== 0n) {
       if (BigInt.asUintN(64, message.hugepagesFree) !== message.hugepagesFree) {
-        throw new globalThis.Error('value provided for field message.hugepagesFree of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.hugepagesFree of type uint64 too large");
       }
       writer.uint32(24).uint64(message.hugepagesFree);
     }
     if (message.hugepagesSurplus !== 0n) {
       if (BigInt.asUintN(64, message.hugepagesSurplus) !== message.hugepagesSurplus) {
-        throw new globalThis.Error('value provided for field message.hugepagesSurplus of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.hugepagesSurplus of type uint64 too large");
       }
       writer.uint32(32).uint64(message.hugepagesSurplus);
     }
     if (message.memTotalKb !== 0n) {
       if (BigInt.asUintN(64, message.memTotalKb) !== message.memTotalKb) {
-        throw new globalThis.Error('value provided for field message.memTotalKb of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.memTotalKb of type uint64 too large");
       }
       writer.uint32(40).uint64(message.memTotalKb);
     }
     if (message.memFreeKb !== 0n) {
       if (BigInt.asUintN(64, message.memFreeKb) !== message.memFreeKb) {
-        throw new globalThis.Error('value provided for field message.memFreeKb of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.memFreeKb of type uint64 too large");
       }
       writer.uint32(48).uint64(message.memFreeKb);
     }
     if (message.memUsedKb !== 0n) {
       if (BigInt.asUintN(64, message.memUsedKb) !== message.memUsedKb) {
-        throw new globalThis.Error('value provided for field message.memUsedKb of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.memUsedKb of type uint64 too large");
       }
       writer.uint32(56).uint64(message.memUsedKb);
     }
@@ -201,7 +203,7 @@ export const MemInfo: MessageFns<MemInfo> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -284,13 +286,20 @@ export const MemInfo: MessageFns<MemInfo> = {
   fromPartial(object: DeepPartial<MemInfo>): MemInfo {
     const message = createBaseMemInfo();
     message.numaNodeIndex = object.numaNodeIndex ?? 0;
-    message.hugepagesTotal = object.hugepagesTotal !== undefined && object.hugepagesTotal !== null ? BigInt(object.hugepagesTotal) : 0n;
-    message.hugepagesFree = object.hugepagesFree !== undefined && object.hugepagesFree !== null ? BigInt(object.hugepagesFree) : 0n;
-    message.hugepagesSurplus =
-      object.hugepagesSurplus !== undefined && object.hugepagesSurplus !== null ? BigInt(object.hugepagesSurplus) : 0n;
-    message.memTotalKb = object.memTotalKb !== undefined && object.memTotalKb !== null ? BigInt(object.memTotalKb) : 0n;
-    message.memFreeKb = object.memFreeKb !== undefined && object.memFreeKb !== null ? BigInt(object.memFreeKb) : 0n;
-    message.memUsedKb = object.memUsedKb !== undefined && object.memUsedKb !== null ? BigInt(object.memUsedKb) : 0n;
+    message.hugepagesTotal = (object.hugepagesTotal !== undefined && object.hugepagesTotal !== null)
+      ? BigInt(object.hugepagesTotal)
+      : 0n;
+    message.hugepagesFree = (object.hugepagesFree !== undefined && object.hugepagesFree !== null)
+      ? BigInt(object.hugepagesFree)
+      : 0n;
+    message.hugepagesSurplus = (object.hugepagesSurplus !== undefined && object.hugepagesSurplus !== null)
+      ? BigInt(object.hugepagesSurplus)
+      : 0n;
+    message.memTotalKb = (object.memTotalKb !== undefined && object.memTotalKb !== null)
+      ? BigInt(object.memTotalKb)
+      : 0n;
+    message.memFreeKb = (object.memFreeKb !== undefined && object.memFreeKb !== null) ? BigInt(object.memFreeKb) : 0n;
+    message.memUsedKb = (object.memUsedKb !== undefined && object.memUsedKb !== null) ? BigInt(object.memUsedKb) : 0n;
     return message;
   },
 };
@@ -313,25 +322,25 @@ export const SysMemInfo: MessageFns<SysMemInfo> = {
   encode(message: SysMemInfo, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.hugepagesTotal !== 0n) {
       if (BigInt.asUintN(64, message.hugepagesTotal) !== message.hugepagesTotal) {
-        throw new globalThis.Error('value provided for field message.hugepagesTotal of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.hugepagesTotal of type uint64 too large");
       }
       writer.uint32(8).uint64(message.hugepagesTotal);
     }
     if (message.hugepagesFree !== 0n) {
       if (BigInt.asUintN(64, message.hugepagesFree) !== message.hugepagesFree) {
-        throw new globalThis.Error('value provided for field message.hugepagesFree of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.hugepagesFree of type uint64 too large");
       }
       writer.uint32(16).uint64(message.hugepagesFree);
     }
     if (message.hugepagesReserved !== 0n) {
       if (BigInt.asUintN(64, message.hugepagesReserved) !== message.hugepagesReserved) {
-        throw new globalThis.Error('value provided for field message.hugepagesReserved of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.hugepagesReserved of type uint64 too large");
       }
       writer.uint32(24).uint64(message.hugepagesReserved);
     }
     if (message.hugepagesSurplus !== 0n) {
       if (BigInt.asUintN(64, message.hugepagesSurplus) !== message.hugepagesSurplus) {
-        throw new globalThis.Error('value provided for field message.hugepagesSurplus of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.hugepagesSurplus of type uint64 too large");
       }
       writer.uint32(32).uint64(message.hugepagesSurplus);
     }
@@ -340,19 +349,19 @@ export const SysMemInfo: MessageFns<SysMemInfo> = {
     }
     if (message.memTotalKb !== 0n) {
       if (BigInt.asUintN(64, message.memTotalKb) !== message.memTotalKb) {
-        throw new globalThis.Error('value provided for field message.memTotalKb of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.memTotalKb of type uint64 too large");
       }
       writer.uint32(48).uint64(message.memTotalKb);
     }
     if (message.memFreeKb !== 0n) {
       if (BigInt.asUintN(64, message.memFreeKb) !== message.memFreeKb) {
-        throw new globalThis.Error('value provided for field message.memFreeKb of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.memFreeKb of type uint64 too large");
       }
       writer.uint32(56).uint64(message.memFreeKb);
     }
     if (message.memAvailableKb !== 0n) {
       if (BigInt.asUintN(64, message.memAvailableKb) !== message.memAvailableKb) {
-        throw new globalThis.Error('value provided for field message.memAvailableKb of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.memAvailableKb of type uint64 too large");
       }
       writer.uint32(64).uint64(message.memAvailableKb);
     }
@@ -366,7 +375,7 @@ export const SysMemInfo: MessageFns<SysMemInfo> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -464,16 +473,26 @@ export const SysMemInfo: MessageFns<SysMemInfo> = {
   },
   fromPartial(object: DeepPartial<SysMemInfo>): SysMemInfo {
     const message = createBaseSysMemInfo();
-    message.hugepagesTotal = object.hugepagesTotal !== undefined && object.hugepagesTotal !== null ? BigInt(object.hugepagesTotal) : 0n;
-    message.hugepagesFree = object.hugepagesFree !== undefined && object.hugepagesFree !== null ? BigInt(object.hugepagesFree) : 0n;
-    message.hugepagesReserved =
-      object.hugepagesReserved !== undefined && object.hugepagesReserved !== null ? BigInt(object.hugepagesReserved) : 0n;
-    message.hugepagesSurplus =
-      object.hugepagesSurplus !== undefined && object.hugepagesSurplus !== null ? BigInt(object.hugepagesSurplus) : 0n;
+    message.hugepagesTotal = (object.hugepagesTotal !== undefined && object.hugepagesTotal !== null)
+      ? BigInt(object.hugepagesTotal)
+      : 0n;
+    message.hugepagesFree = (object.hugepagesFree !== undefined && object.hugepagesFree !== null)
+      ? BigInt(object.hugepagesFree)
+      : 0n;
+    message.hugepagesReserved = (object.hugepagesReserved !== undefined && object.hugepagesReserved !== null)
+      ? BigInt(object.hugepagesReserved)
+      : 0n;
+    message.hugepagesSurplus = (object.hugepagesSurplus !== undefined && object.hugepagesSurplus !== null)
+      ? BigInt(object.hugepagesSurplus)
+      : 0n;
     message.hugepageSizeKb = object.hugepageSizeKb ?? 0;
-    message.memTotalKb = object.memTotalKb !== undefined && object.memTotalKb !== null ? BigInt(object.memTotalKb) : 0n;
-    message.memFreeKb = object.memFreeKb !== undefined && object.memFreeKb !== null ? BigInt(object.memFreeKb) : 0n;
-    message.memAvailableKb = object.memAvailableKb !== undefined && object.memAvailableKb !== null ? BigInt(object.memAvailableKb) : 0n;
+    message.memTotalKb = (object.memTotalKb !== undefined && object.memTotalKb !== null)
+      ? BigInt(object.memTotalKb)
+      : 0n;
+    message.memFreeKb = (object.memFreeKb !== undefined && object.memFreeKb !== null) ? BigInt(object.memFreeKb) : 0n;
+    message.memAvailableKb = (object.memAvailableKb !== undefined && object.memAvailableKb !== null)
+      ? BigInt(object.memAvailableKb)
+      : 0n;
     message.numaNodes = object.numaNodes?.map((e) => MemInfo.fromPartial(e)) || [];
     return message;
   },
@@ -501,7 +520,7 @@ export const StorageScanResp: MessageFns<StorageScanResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -551,10 +570,13 @@ export const StorageScanResp: MessageFns<StorageScanResp> = {
   },
   fromPartial(object: DeepPartial<StorageScanResp>): StorageScanResp {
     const message = createBaseStorageScanResp();
-    message.nvme = object.nvme !== undefined && object.nvme !== null ? ScanNvmeResp.fromPartial(object.nvme) : undefined;
-    message.scm = object.scm !== undefined && object.scm !== null ? ScanScmResp.fromPartial(object.scm) : undefined;
-    message.sysMemInfo =
-      object.sysMemInfo !== undefined && object.sysMemInfo !== null ? SysMemInfo.fromPartial(object.sysMemInfo) : undefined;
+    message.nvme = (object.nvme !== undefined && object.nvme !== null)
+      ? ScanNvmeResp.fromPartial(object.nvme)
+      : undefined;
+    message.scm = (object.scm !== undefined && object.scm !== null) ? ScanScmResp.fromPartial(object.scm) : undefined;
+    message.sysMemInfo = (object.sysMemInfo !== undefined && object.sysMemInfo !== null)
+      ? SysMemInfo.fromPartial(object.sysMemInfo)
+      : undefined;
     return message;
   },
 };
@@ -584,7 +606,7 @@ export const StorageFormatReq: MessageFns<StorageFormatReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -642,8 +664,10 @@ export const StorageFormatReq: MessageFns<StorageFormatReq> = {
   },
   fromPartial(object: DeepPartial<StorageFormatReq>): StorageFormatReq {
     const message = createBaseStorageFormatReq();
-    message.nvme = object.nvme !== undefined && object.nvme !== null ? FormatNvmeReq.fromPartial(object.nvme) : undefined;
-    message.scm = object.scm !== undefined && object.scm !== null ? FormatScmReq.fromPartial(object.scm) : undefined;
+    message.nvme = (object.nvme !== undefined && object.nvme !== null)
+      ? FormatNvmeReq.fromPartial(object.nvme)
+      : undefined;
+    message.scm = (object.scm !== undefined && object.scm !== null) ? FormatScmReq.fromPartial(object.scm) : undefined;
     message.reformat = object.reformat ?? false;
     message.replace = object.replace ?? false;
     return message;
@@ -669,7 +693,7 @@ export const StorageFormatResp: MessageFns<StorageFormatResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -718,12 +742,12 @@ export const StorageFormatResp: MessageFns<StorageFormatResp> = {
 };
 
 function createBaseNvmeRebindReq(): NvmeRebindReq {
-  return { pciAddr: '' };
+  return { pciAddr: "" };
 }
 
 export const NvmeRebindReq: MessageFns<NvmeRebindReq> = {
   encode(message: NvmeRebindReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.pciAddr !== '') {
+    if (message.pciAddr !== "") {
       writer.uint32(10).string(message.pciAddr);
     }
     return writer;
@@ -733,7 +757,7 @@ export const NvmeRebindReq: MessageFns<NvmeRebindReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -767,7 +791,7 @@ export const NvmeRebindReq: MessageFns<NvmeRebindReq> = {
   },
   fromPartial(object: DeepPartial<NvmeRebindReq>): NvmeRebindReq {
     const message = createBaseNvmeRebindReq();
-    message.pciAddr = object.pciAddr ?? '';
+    message.pciAddr = object.pciAddr ?? "";
     return message;
   },
 };
@@ -788,7 +812,7 @@ export const NvmeRebindResp: MessageFns<NvmeRebindResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -822,18 +846,20 @@ export const NvmeRebindResp: MessageFns<NvmeRebindResp> = {
   },
   fromPartial(object: DeepPartial<NvmeRebindResp>): NvmeRebindResp {
     const message = createBaseNvmeRebindResp();
-    message.state = object.state !== undefined && object.state !== null ? ResponseState.fromPartial(object.state) : undefined;
+    message.state = (object.state !== undefined && object.state !== null)
+      ? ResponseState.fromPartial(object.state)
+      : undefined;
     return message;
   },
 };
 
 function createBaseNvmeAddDeviceReq(): NvmeAddDeviceReq {
-  return { pciAddr: '', engineIndex: 0, storageTierIndex: 0 };
+  return { pciAddr: "", engineIndex: 0, storageTierIndex: 0 };
 }
 
 export const NvmeAddDeviceReq: MessageFns<NvmeAddDeviceReq> = {
   encode(message: NvmeAddDeviceReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.pciAddr !== '') {
+    if (message.pciAddr !== "") {
       writer.uint32(10).string(message.pciAddr);
     }
     if (message.engineIndex !== 0) {
@@ -849,7 +875,7 @@ export const NvmeAddDeviceReq: MessageFns<NvmeAddDeviceReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -899,7 +925,7 @@ export const NvmeAddDeviceReq: MessageFns<NvmeAddDeviceReq> = {
   },
   fromPartial(object: DeepPartial<NvmeAddDeviceReq>): NvmeAddDeviceReq {
     const message = createBaseNvmeAddDeviceReq();
-    message.pciAddr = object.pciAddr ?? '';
+    message.pciAddr = object.pciAddr ?? "";
     message.engineIndex = object.engineIndex ?? 0;
     message.storageTierIndex = object.storageTierIndex ?? 0;
     return message;
@@ -922,7 +948,7 @@ export const NvmeAddDeviceResp: MessageFns<NvmeAddDeviceResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -956,26 +982,21 @@ export const NvmeAddDeviceResp: MessageFns<NvmeAddDeviceResp> = {
   },
   fromPartial(object: DeepPartial<NvmeAddDeviceResp>): NvmeAddDeviceResp {
     const message = createBaseNvmeAddDeviceResp();
-    message.state = object.state !== undefined && object.state !== null ? ResponseState.fromPartial(object.state) : undefined;
+    message.state = (object.state !== undefined && object.state !== null)
+      ? ResponseState.fromPartial(object.state)
+      : undefined;
     return message;
   },
 };
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | bigint | undefined;
 
-export type DeepPartial<T> = T extends bigint
-  ? string | number | bigint
-  : T extends Builtin
-    ? T
-    : T extends globalThis.Array<infer U>
-      ? globalThis.Array<DeepPartial<U>>
-      : T extends ReadonlyArray<infer U>
-        ? ReadonlyArray<DeepPartial<U>>
-        : T extends { $case: string; value: unknown }
-          ? { $case: T['$case']; value?: DeepPartial<T['value']> }
-          : T extends {}
-            ? { [K in keyof T]?: DeepPartial<T[K]> }
-            : Partial<T>;
+export type DeepPartial<T> = T extends bigint ? string | number | bigint
+  : T extends Builtin ? T : T extends globalThis.Array<infer U> ? globalThis.Array<DeepPartial<U>>
+  : T extends ReadonlyArray<infer U> ? ReadonlyArray<DeepPartial<U>>
+  : T extends { $case: string; value: unknown } ? { $case: T["$case"]; value?: DeepPartial<T["value"]> }
+  : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
+  : Partial<T>;
 
 export interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;

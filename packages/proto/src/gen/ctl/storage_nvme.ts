@@ -2,13 +2,13 @@
 // source: ctl/storage_nvme.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
-import { ResponseState } from './common.js';
-import { NvmeController } from './smd.js';
+import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
+import { ResponseState } from "./common.js";
+import { NvmeController } from "./smd.js";
 
-export const protobufPackage = 'ctl';
+export const protobufPackage = "ctl";
 
-export const protobufFileName = 'ctl/storage_nvme.proto';
+export const protobufFileName = "ctl/storage_nvme.proto";
 
 export interface NvmeControllerResult {
   pciAddr: string;
@@ -31,15 +31,16 @@ export interface ScanNvmeResp {
   state: ResponseState | undefined;
 }
 
-export interface FormatNvmeReq {}
+export interface FormatNvmeReq {
+}
 
 function createBaseNvmeControllerResult(): NvmeControllerResult {
-  return { pciAddr: '', state: undefined, roleBits: 0 };
+  return { pciAddr: "", state: undefined, roleBits: 0 };
 }
 
 export const NvmeControllerResult: MessageFns<NvmeControllerResult> = {
   encode(message: NvmeControllerResult, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.pciAddr !== '') {
+    if (message.pciAddr !== "") {
       writer.uint32(10).string(message.pciAddr);
     }
     if (message.state !== undefined) {
@@ -55,7 +56,7 @@ export const NvmeControllerResult: MessageFns<NvmeControllerResult> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -105,8 +106,10 @@ export const NvmeControllerResult: MessageFns<NvmeControllerResult> = {
   },
   fromPartial(object: DeepPartial<NvmeControllerResult>): NvmeControllerResult {
     const message = createBaseNvmeControllerResult();
-    message.pciAddr = object.pciAddr ?? '';
-    message.state = object.state !== undefined && object.state !== null ? ResponseState.fromPartial(object.state) : undefined;
+    message.pciAddr = object.pciAddr ?? "";
+    message.state = (object.state !== undefined && object.state !== null)
+      ? ResponseState.fromPartial(object.state)
+      : undefined;
     message.roleBits = object.roleBits ?? 0;
     return message;
   },
@@ -129,13 +132,13 @@ export const ScanNvmeReq: MessageFns<ScanNvmeReq> = {
     }
     if (message.MetaSize !== 0n) {
       if (BigInt.asUintN(64, message.MetaSize) !== message.MetaSize) {
-        throw new globalThis.Error('value provided for field message.MetaSize of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.MetaSize of type uint64 too large");
       }
       writer.uint32(32).uint64(message.MetaSize);
     }
     if (message.RdbSize !== 0n) {
       if (BigInt.asUintN(64, message.RdbSize) !== message.RdbSize) {
-        throw new globalThis.Error('value provided for field message.RdbSize of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.RdbSize of type uint64 too large");
       }
       writer.uint32(40).uint64(message.RdbSize);
     }
@@ -152,7 +155,7 @@ export const ScanNvmeReq: MessageFns<ScanNvmeReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -237,8 +240,8 @@ export const ScanNvmeReq: MessageFns<ScanNvmeReq> = {
     message.Health = object.Health ?? false;
     message.Meta = object.Meta ?? false;
     message.Basic = object.Basic ?? false;
-    message.MetaSize = object.MetaSize !== undefined && object.MetaSize !== null ? BigInt(object.MetaSize) : 0n;
-    message.RdbSize = object.RdbSize !== undefined && object.RdbSize !== null ? BigInt(object.RdbSize) : 0n;
+    message.MetaSize = (object.MetaSize !== undefined && object.MetaSize !== null) ? BigInt(object.MetaSize) : 0n;
+    message.RdbSize = (object.RdbSize !== undefined && object.RdbSize !== null) ? BigInt(object.RdbSize) : 0n;
     message.MemRatio = object.MemRatio ?? 0;
     message.LinkStats = object.LinkStats ?? false;
     return message;
@@ -264,7 +267,7 @@ export const ScanNvmeResp: MessageFns<ScanNvmeResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -307,7 +310,9 @@ export const ScanNvmeResp: MessageFns<ScanNvmeResp> = {
   fromPartial(object: DeepPartial<ScanNvmeResp>): ScanNvmeResp {
     const message = createBaseScanNvmeResp();
     message.ctrlrs = object.ctrlrs?.map((e) => NvmeController.fromPartial(e)) || [];
-    message.state = object.state !== undefined && object.state !== null ? ResponseState.fromPartial(object.state) : undefined;
+    message.state = (object.state !== undefined && object.state !== null)
+      ? ResponseState.fromPartial(object.state)
+      : undefined;
     return message;
   },
 };
@@ -325,7 +330,7 @@ export const FormatNvmeReq: MessageFns<FormatNvmeReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -357,19 +362,12 @@ export const FormatNvmeReq: MessageFns<FormatNvmeReq> = {
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | bigint | undefined;
 
-export type DeepPartial<T> = T extends bigint
-  ? string | number | bigint
-  : T extends Builtin
-    ? T
-    : T extends globalThis.Array<infer U>
-      ? globalThis.Array<DeepPartial<U>>
-      : T extends ReadonlyArray<infer U>
-        ? ReadonlyArray<DeepPartial<U>>
-        : T extends { $case: string; value: unknown }
-          ? { $case: T['$case']; value?: DeepPartial<T['value']> }
-          : T extends {}
-            ? { [K in keyof T]?: DeepPartial<T[K]> }
-            : Partial<T>;
+export type DeepPartial<T> = T extends bigint ? string | number | bigint
+  : T extends Builtin ? T : T extends globalThis.Array<infer U> ? globalThis.Array<DeepPartial<U>>
+  : T extends ReadonlyArray<infer U> ? ReadonlyArray<DeepPartial<U>>
+  : T extends { $case: string; value: unknown } ? { $case: T["$case"]; value?: DeepPartial<T["value"]> }
+  : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
+  : Partial<T>;
 
 export interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;

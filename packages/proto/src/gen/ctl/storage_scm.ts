@@ -2,12 +2,12 @@
 // source: ctl/storage_scm.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
-import { ResponseState } from './common.js';
+import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
+import { ResponseState } from "./common.js";
 
-export const protobufPackage = 'ctl';
+export const protobufPackage = "ctl";
 
-export const protobufFileName = 'ctl/storage_scm.proto';
+export const protobufFileName = "ctl/storage_scm.proto";
 
 export interface ScmModule {
   channelid: number;
@@ -72,7 +72,8 @@ export interface ScanScmResp {
   state: ResponseState | undefined;
 }
 
-export interface FormatScmReq {}
+export interface FormatScmReq {
+}
 
 function createBaseScmModule(): ScmModule {
   return {
@@ -82,10 +83,10 @@ function createBaseScmModule(): ScmModule {
     socketid: 0,
     physicalid: 0,
     capacity: 0n,
-    uid: '',
-    partNumber: '',
-    firmwareRevision: '',
-    healthState: '',
+    uid: "",
+    partNumber: "",
+    firmwareRevision: "",
+    healthState: "",
   };
 }
 
@@ -108,20 +109,20 @@ export const ScmModule: MessageFns<ScmModule> = {
     }
     if (message.capacity !== 0n) {
       if (BigInt.asUintN(64, message.capacity) !== message.capacity) {
-        throw new globalThis.Error('value provided for field message.capacity of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.capacity of type uint64 too large");
       }
       writer.uint32(48).uint64(message.capacity);
     }
-    if (message.uid !== '') {
+    if (message.uid !== "") {
       writer.uint32(58).string(message.uid);
     }
-    if (message.partNumber !== '') {
+    if (message.partNumber !== "") {
       writer.uint32(66).string(message.partNumber);
     }
-    if (message.firmwareRevision !== '') {
+    if (message.firmwareRevision !== "") {
       writer.uint32(74).string(message.firmwareRevision);
     }
-    if (message.healthState !== '') {
+    if (message.healthState !== "") {
       writer.uint32(82).string(message.healthState);
     }
     return writer;
@@ -131,7 +132,7 @@ export const ScmModule: MessageFns<ScmModule> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -242,28 +243,28 @@ export const ScmModule: MessageFns<ScmModule> = {
     message.controllerid = object.controllerid ?? 0;
     message.socketid = object.socketid ?? 0;
     message.physicalid = object.physicalid ?? 0;
-    message.capacity = object.capacity !== undefined && object.capacity !== null ? BigInt(object.capacity) : 0n;
-    message.uid = object.uid ?? '';
-    message.partNumber = object.partNumber ?? '';
-    message.firmwareRevision = object.firmwareRevision ?? '';
-    message.healthState = object.healthState ?? '';
+    message.capacity = (object.capacity !== undefined && object.capacity !== null) ? BigInt(object.capacity) : 0n;
+    message.uid = object.uid ?? "";
+    message.partNumber = object.partNumber ?? "";
+    message.firmwareRevision = object.firmwareRevision ?? "";
+    message.healthState = object.healthState ?? "";
     return message;
   },
 };
 
 function createBaseScmNamespace(): ScmNamespace {
-  return { uuid: '', blockdev: '', dev: '', numaNode: 0, size: 0n, mount: undefined };
+  return { uuid: "", blockdev: "", dev: "", numaNode: 0, size: 0n, mount: undefined };
 }
 
 export const ScmNamespace: MessageFns<ScmNamespace> = {
   encode(message: ScmNamespace, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.uuid !== '') {
+    if (message.uuid !== "") {
       writer.uint32(10).string(message.uuid);
     }
-    if (message.blockdev !== '') {
+    if (message.blockdev !== "") {
       writer.uint32(18).string(message.blockdev);
     }
-    if (message.dev !== '') {
+    if (message.dev !== "") {
       writer.uint32(26).string(message.dev);
     }
     if (message.numaNode !== 0) {
@@ -271,7 +272,7 @@ export const ScmNamespace: MessageFns<ScmNamespace> = {
     }
     if (message.size !== 0n) {
       if (BigInt.asUintN(64, message.size) !== message.size) {
-        throw new globalThis.Error('value provided for field message.size of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.size of type uint64 too large");
       }
       writer.uint32(40).uint64(message.size);
     }
@@ -285,7 +286,7 @@ export const ScmNamespace: MessageFns<ScmNamespace> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -359,41 +360,43 @@ export const ScmNamespace: MessageFns<ScmNamespace> = {
   },
   fromPartial(object: DeepPartial<ScmNamespace>): ScmNamespace {
     const message = createBaseScmNamespace();
-    message.uuid = object.uuid ?? '';
-    message.blockdev = object.blockdev ?? '';
-    message.dev = object.dev ?? '';
+    message.uuid = object.uuid ?? "";
+    message.blockdev = object.blockdev ?? "";
+    message.dev = object.dev ?? "";
     message.numaNode = object.numaNode ?? 0;
-    message.size = object.size !== undefined && object.size !== null ? BigInt(object.size) : 0n;
-    message.mount = object.mount !== undefined && object.mount !== null ? ScmNamespace_Mount.fromPartial(object.mount) : undefined;
+    message.size = (object.size !== undefined && object.size !== null) ? BigInt(object.size) : 0n;
+    message.mount = (object.mount !== undefined && object.mount !== null)
+      ? ScmNamespace_Mount.fromPartial(object.mount)
+      : undefined;
     return message;
   },
 };
 
 function createBaseScmNamespace_Mount(): ScmNamespace_Mount {
-  return { path: '', totalBytes: 0n, availBytes: 0n, deviceList: [], class: '', rank: 0, usableBytes: 0n };
+  return { path: "", totalBytes: 0n, availBytes: 0n, deviceList: [], class: "", rank: 0, usableBytes: 0n };
 }
 
 export const ScmNamespace_Mount: MessageFns<ScmNamespace_Mount> = {
   encode(message: ScmNamespace_Mount, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.path !== '') {
+    if (message.path !== "") {
       writer.uint32(10).string(message.path);
     }
     if (message.totalBytes !== 0n) {
       if (BigInt.asUintN(64, message.totalBytes) !== message.totalBytes) {
-        throw new globalThis.Error('value provided for field message.totalBytes of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.totalBytes of type uint64 too large");
       }
       writer.uint32(16).uint64(message.totalBytes);
     }
     if (message.availBytes !== 0n) {
       if (BigInt.asUintN(64, message.availBytes) !== message.availBytes) {
-        throw new globalThis.Error('value provided for field message.availBytes of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.availBytes of type uint64 too large");
       }
       writer.uint32(24).uint64(message.availBytes);
     }
     for (const v of message.deviceList) {
       writer.uint32(34).string(v!);
     }
-    if (message.class !== '') {
+    if (message.class !== "") {
       writer.uint32(42).string(message.class);
     }
     if (message.rank !== 0) {
@@ -401,7 +404,7 @@ export const ScmNamespace_Mount: MessageFns<ScmNamespace_Mount> = {
     }
     if (message.usableBytes !== 0n) {
       if (BigInt.asUintN(64, message.usableBytes) !== message.usableBytes) {
-        throw new globalThis.Error('value provided for field message.usableBytes of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.usableBytes of type uint64 too large");
       }
       writer.uint32(56).uint64(message.usableBytes);
     }
@@ -412,7 +415,7 @@ export const ScmNamespace_Mount: MessageFns<ScmNamespace_Mount> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -494,13 +497,19 @@ export const ScmNamespace_Mount: MessageFns<ScmNamespace_Mount> = {
   },
   fromPartial(object: DeepPartial<ScmNamespace_Mount>): ScmNamespace_Mount {
     const message = createBaseScmNamespace_Mount();
-    message.path = object.path ?? '';
-    message.totalBytes = object.totalBytes !== undefined && object.totalBytes !== null ? BigInt(object.totalBytes) : 0n;
-    message.availBytes = object.availBytes !== undefined && object.availBytes !== null ? BigInt(object.availBytes) : 0n;
+    message.path = object.path ?? "";
+    message.totalBytes = (object.totalBytes !== undefined && object.totalBytes !== null)
+      ? BigInt(object.totalBytes)
+      : 0n;
+    message.availBytes = (object.availBytes !== undefined && object.availBytes !== null)
+      ? BigInt(object.availBytes)
+      : 0n;
     message.deviceList = object.deviceList?.map((e) => e) || [];
-    message.class = object.class ?? '';
+    message.class = object.class ?? "";
     message.rank = object.rank ?? 0;
-    message.usableBytes = object.usableBytes !== undefined && object.usableBytes !== null ? BigInt(object.usableBytes) : 0n;
+    message.usableBytes = (object.usableBytes !== undefined && object.usableBytes !== null)
+      ? BigInt(object.usableBytes)
+      : 0n;
     return message;
   },
 };
@@ -524,7 +533,7 @@ export const ScmModuleResult: MessageFns<ScmModuleResult> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -567,18 +576,20 @@ export const ScmModuleResult: MessageFns<ScmModuleResult> = {
   fromPartial(object: DeepPartial<ScmModuleResult>): ScmModuleResult {
     const message = createBaseScmModuleResult();
     message.physicalid = object.physicalid ?? 0;
-    message.state = object.state !== undefined && object.state !== null ? ResponseState.fromPartial(object.state) : undefined;
+    message.state = (object.state !== undefined && object.state !== null)
+      ? ResponseState.fromPartial(object.state)
+      : undefined;
     return message;
   },
 };
 
 function createBaseScmMountResult(): ScmMountResult {
-  return { mntpoint: '', state: undefined, instanceidx: 0 };
+  return { mntpoint: "", state: undefined, instanceidx: 0 };
 }
 
 export const ScmMountResult: MessageFns<ScmMountResult> = {
   encode(message: ScmMountResult, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.mntpoint !== '') {
+    if (message.mntpoint !== "") {
       writer.uint32(10).string(message.mntpoint);
     }
     if (message.state !== undefined) {
@@ -594,7 +605,7 @@ export const ScmMountResult: MessageFns<ScmMountResult> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -644,8 +655,10 @@ export const ScmMountResult: MessageFns<ScmMountResult> = {
   },
   fromPartial(object: DeepPartial<ScmMountResult>): ScmMountResult {
     const message = createBaseScmMountResult();
-    message.mntpoint = object.mntpoint ?? '';
-    message.state = object.state !== undefined && object.state !== null ? ResponseState.fromPartial(object.state) : undefined;
+    message.mntpoint = object.mntpoint ?? "";
+    message.state = (object.state !== undefined && object.state !== null)
+      ? ResponseState.fromPartial(object.state)
+      : undefined;
     message.instanceidx = object.instanceidx ?? 0;
     return message;
   },
@@ -667,7 +680,7 @@ export const PrepareScmReq: MessageFns<PrepareScmReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -728,7 +741,7 @@ export const PrepareScmResp: MessageFns<PrepareScmResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -779,7 +792,9 @@ export const PrepareScmResp: MessageFns<PrepareScmResp> = {
   fromPartial(object: DeepPartial<PrepareScmResp>): PrepareScmResp {
     const message = createBasePrepareScmResp();
     message.namespaces = object.namespaces?.map((e) => ScmNamespace.fromPartial(e)) || [];
-    message.state = object.state !== undefined && object.state !== null ? ResponseState.fromPartial(object.state) : undefined;
+    message.state = (object.state !== undefined && object.state !== null)
+      ? ResponseState.fromPartial(object.state)
+      : undefined;
     message.rebootrequired = object.rebootrequired ?? false;
     return message;
   },
@@ -801,7 +816,7 @@ export const ScanScmReq: MessageFns<ScanScmReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -862,7 +877,7 @@ export const ScanScmResp: MessageFns<ScanScmResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -914,7 +929,9 @@ export const ScanScmResp: MessageFns<ScanScmResp> = {
     const message = createBaseScanScmResp();
     message.modules = object.modules?.map((e) => ScmModule.fromPartial(e)) || [];
     message.namespaces = object.namespaces?.map((e) => ScmNamespace.fromPartial(e)) || [];
-    message.state = object.state !== undefined && object.state !== null ? ResponseState.fromPartial(object.state) : undefined;
+    message.state = (object.state !== undefined && object.state !== null)
+      ? ResponseState.fromPartial(object.state)
+      : undefined;
     return message;
   },
 };
@@ -932,7 +949,7 @@ export const FormatScmReq: MessageFns<FormatScmReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -964,19 +981,12 @@ export const FormatScmReq: MessageFns<FormatScmReq> = {
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | bigint | undefined;
 
-export type DeepPartial<T> = T extends bigint
-  ? string | number | bigint
-  : T extends Builtin
-    ? T
-    : T extends globalThis.Array<infer U>
-      ? globalThis.Array<DeepPartial<U>>
-      : T extends ReadonlyArray<infer U>
-        ? ReadonlyArray<DeepPartial<U>>
-        : T extends { $case: string; value: unknown }
-          ? { $case: T['$case']; value?: DeepPartial<T['value']> }
-          : T extends {}
-            ? { [K in keyof T]?: DeepPartial<T[K]> }
-            : Partial<T>;
+export type DeepPartial<T> = T extends bigint ? string | number | bigint
+  : T extends Builtin ? T : T extends globalThis.Array<infer U> ? globalThis.Array<DeepPartial<U>>
+  : T extends ReadonlyArray<infer U> ? ReadonlyArray<DeepPartial<U>>
+  : T extends { $case: string; value: unknown } ? { $case: T["$case"]; value?: DeepPartial<T["value"]> }
+  : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
+  : Partial<T>;
 
 export interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;

@@ -2,11 +2,11 @@
 // source: ctl/support.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
+import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 
-export const protobufPackage = 'ctl';
+export const protobufPackage = "ctl";
 
-export const protobufFileName = 'ctl/support.proto';
+export const protobufFileName = "ctl/support.proto";
 
 export interface CollectLogReq {
   TargetFolder: string;
@@ -29,30 +29,30 @@ export interface CollectLogResp {
 
 function createBaseCollectLogReq(): CollectLogReq {
   return {
-    TargetFolder: '',
-    ExtraLogsDir: '',
-    AdminNode: '',
+    TargetFolder: "",
+    ExtraLogsDir: "",
+    AdminNode: "",
     JsonOutput: false,
     LogFunction: 0,
-    LogCmd: '',
-    LogStartDate: '',
-    LogEndDate: '',
-    LogStartTime: '',
-    LogEndTime: '',
+    LogCmd: "",
+    LogStartDate: "",
+    LogEndDate: "",
+    LogStartTime: "",
+    LogEndTime: "",
     StopOnError: false,
-    FileTransferExecArgs: '',
+    FileTransferExecArgs: "",
   };
 }
 
 export const CollectLogReq: MessageFns<CollectLogReq> = {
   encode(message: CollectLogReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.TargetFolder !== '') {
+    if (message.TargetFolder !== "") {
       writer.uint32(10).string(message.TargetFolder);
     }
-    if (message.ExtraLogsDir !== '') {
+    if (message.ExtraLogsDir !== "") {
       writer.uint32(18).string(message.ExtraLogsDir);
     }
-    if (message.AdminNode !== '') {
+    if (message.AdminNode !== "") {
       writer.uint32(26).string(message.AdminNode);
     }
     if (message.JsonOutput !== false) {
@@ -61,25 +61,25 @@ export const CollectLogReq: MessageFns<CollectLogReq> = {
     if (message.LogFunction !== 0) {
       writer.uint32(40).int32(message.LogFunction);
     }
-    if (message.LogCmd !== '') {
+    if (message.LogCmd !== "") {
       writer.uint32(50).string(message.LogCmd);
     }
-    if (message.LogStartDate !== '') {
+    if (message.LogStartDate !== "") {
       writer.uint32(58).string(message.LogStartDate);
     }
-    if (message.LogEndDate !== '') {
+    if (message.LogEndDate !== "") {
       writer.uint32(66).string(message.LogEndDate);
     }
-    if (message.LogStartTime !== '') {
+    if (message.LogStartTime !== "") {
       writer.uint32(74).string(message.LogStartTime);
     }
-    if (message.LogEndTime !== '') {
+    if (message.LogEndTime !== "") {
       writer.uint32(82).string(message.LogEndTime);
     }
     if (message.StopOnError !== false) {
       writer.uint32(88).bool(message.StopOnError);
     }
-    if (message.FileTransferExecArgs !== '') {
+    if (message.FileTransferExecArgs !== "") {
       writer.uint32(98).string(message.FileTransferExecArgs);
     }
     return writer;
@@ -89,7 +89,7 @@ export const CollectLogReq: MessageFns<CollectLogReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -211,18 +211,18 @@ export const CollectLogReq: MessageFns<CollectLogReq> = {
   },
   fromPartial(object: DeepPartial<CollectLogReq>): CollectLogReq {
     const message = createBaseCollectLogReq();
-    message.TargetFolder = object.TargetFolder ?? '';
-    message.ExtraLogsDir = object.ExtraLogsDir ?? '';
-    message.AdminNode = object.AdminNode ?? '';
+    message.TargetFolder = object.TargetFolder ?? "";
+    message.ExtraLogsDir = object.ExtraLogsDir ?? "";
+    message.AdminNode = object.AdminNode ?? "";
     message.JsonOutput = object.JsonOutput ?? false;
     message.LogFunction = object.LogFunction ?? 0;
-    message.LogCmd = object.LogCmd ?? '';
-    message.LogStartDate = object.LogStartDate ?? '';
-    message.LogEndDate = object.LogEndDate ?? '';
-    message.LogStartTime = object.LogStartTime ?? '';
-    message.LogEndTime = object.LogEndTime ?? '';
+    message.LogCmd = object.LogCmd ?? "";
+    message.LogStartDate = object.LogStartDate ?? "";
+    message.LogEndDate = object.LogEndDate ?? "";
+    message.LogStartTime = object.LogStartTime ?? "";
+    message.LogEndTime = object.LogEndTime ?? "";
     message.StopOnError = object.StopOnError ?? false;
-    message.FileTransferExecArgs = object.FileTransferExecArgs ?? '';
+    message.FileTransferExecArgs = object.FileTransferExecArgs ?? "";
     return message;
   },
 };
@@ -243,7 +243,7 @@ export const CollectLogResp: MessageFns<CollectLogResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -284,19 +284,12 @@ export const CollectLogResp: MessageFns<CollectLogResp> = {
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | bigint | undefined;
 
-export type DeepPartial<T> = T extends bigint
-  ? string | number | bigint
-  : T extends Builtin
-    ? T
-    : T extends globalThis.Array<infer U>
-      ? globalThis.Array<DeepPartial<U>>
-      : T extends ReadonlyArray<infer U>
-        ? ReadonlyArray<DeepPartial<U>>
-        : T extends { $case: string; value: unknown }
-          ? { $case: T['$case']; value?: DeepPartial<T['value']> }
-          : T extends {}
-            ? { [K in keyof T]?: DeepPartial<T[K]> }
-            : Partial<T>;
+export type DeepPartial<T> = T extends bigint ? string | number | bigint
+  : T extends Builtin ? T : T extends globalThis.Array<infer U> ? globalThis.Array<DeepPartial<U>>
+  : T extends ReadonlyArray<infer U> ? ReadonlyArray<DeepPartial<U>>
+  : T extends { $case: string; value: unknown } ? { $case: T["$case"]; value?: DeepPartial<T["value"]> }
+  : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
+  : Partial<T>;
 
 export interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;

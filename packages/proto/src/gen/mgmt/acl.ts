@@ -2,11 +2,11 @@
 // source: mgmt/acl.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
+import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 
-export const protobufPackage = 'mgmt';
+export const protobufPackage = "mgmt";
 
-export const protobufFileName = 'mgmt/acl.proto';
+export const protobufFileName = "mgmt/acl.proto";
 
 export interface AccessControlList {
   entries: string[];
@@ -40,7 +40,7 @@ export interface DeleteACLReq {
 }
 
 function createBaseAccessControlList(): AccessControlList {
-  return { entries: [], ownerUser: '', ownerGroup: '' };
+  return { entries: [], ownerUser: "", ownerGroup: "" };
 }
 
 export const AccessControlList: MessageFns<AccessControlList> = {
@@ -48,10 +48,10 @@ export const AccessControlList: MessageFns<AccessControlList> = {
     for (const v of message.entries) {
       writer.uint32(10).string(v!);
     }
-    if (message.ownerUser !== '') {
+    if (message.ownerUser !== "") {
       writer.uint32(18).string(message.ownerUser);
     }
-    if (message.ownerGroup !== '') {
+    if (message.ownerGroup !== "") {
       writer.uint32(26).string(message.ownerGroup);
     }
     return writer;
@@ -61,7 +61,7 @@ export const AccessControlList: MessageFns<AccessControlList> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -112,8 +112,8 @@ export const AccessControlList: MessageFns<AccessControlList> = {
   fromPartial(object: DeepPartial<AccessControlList>): AccessControlList {
     const message = createBaseAccessControlList();
     message.entries = object.entries?.map((e) => e) || [];
-    message.ownerUser = object.ownerUser ?? '';
-    message.ownerGroup = object.ownerGroup ?? '';
+    message.ownerUser = object.ownerUser ?? "";
+    message.ownerGroup = object.ownerGroup ?? "";
     return message;
   },
 };
@@ -137,7 +137,7 @@ export const ACLResp: MessageFns<ACLResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -180,21 +180,23 @@ export const ACLResp: MessageFns<ACLResp> = {
   fromPartial(object: DeepPartial<ACLResp>): ACLResp {
     const message = createBaseACLResp();
     message.status = object.status ?? 0;
-    message.acl = object.acl !== undefined && object.acl !== null ? AccessControlList.fromPartial(object.acl) : undefined;
+    message.acl = (object.acl !== undefined && object.acl !== null)
+      ? AccessControlList.fromPartial(object.acl)
+      : undefined;
     return message;
   },
 };
 
 function createBaseGetACLReq(): GetACLReq {
-  return { sys: '', id: '', svcRanks: [] };
+  return { sys: "", id: "", svcRanks: [] };
 }
 
 export const GetACLReq: MessageFns<GetACLReq> = {
   encode(message: GetACLReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
-    if (message.id !== '') {
+    if (message.id !== "") {
       writer.uint32(18).string(message.id);
     }
     if (message.svcRanks.length !== 0) {
@@ -211,7 +213,7 @@ export const GetACLReq: MessageFns<GetACLReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -271,23 +273,23 @@ export const GetACLReq: MessageFns<GetACLReq> = {
   },
   fromPartial(object: DeepPartial<GetACLReq>): GetACLReq {
     const message = createBaseGetACLReq();
-    message.sys = object.sys ?? '';
-    message.id = object.id ?? '';
+    message.sys = object.sys ?? "";
+    message.id = object.id ?? "";
     message.svcRanks = object.svcRanks?.map((e) => e) || [];
     return message;
   },
 };
 
 function createBaseModifyACLReq(): ModifyACLReq {
-  return { sys: '', id: '', entries: [], svcRanks: [] };
+  return { sys: "", id: "", entries: [], svcRanks: [] };
 }
 
 export const ModifyACLReq: MessageFns<ModifyACLReq> = {
   encode(message: ModifyACLReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
-    if (message.id !== '') {
+    if (message.id !== "") {
       writer.uint32(18).string(message.id);
     }
     for (const v of message.entries) {
@@ -307,7 +309,7 @@ export const ModifyACLReq: MessageFns<ModifyACLReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -375,8 +377,8 @@ export const ModifyACLReq: MessageFns<ModifyACLReq> = {
   },
   fromPartial(object: DeepPartial<ModifyACLReq>): ModifyACLReq {
     const message = createBaseModifyACLReq();
-    message.sys = object.sys ?? '';
-    message.id = object.id ?? '';
+    message.sys = object.sys ?? "";
+    message.id = object.id ?? "";
     message.entries = object.entries?.map((e) => e) || [];
     message.svcRanks = object.svcRanks?.map((e) => e) || [];
     return message;
@@ -384,18 +386,18 @@ export const ModifyACLReq: MessageFns<ModifyACLReq> = {
 };
 
 function createBaseDeleteACLReq(): DeleteACLReq {
-  return { sys: '', id: '', principal: '', svcRanks: [] };
+  return { sys: "", id: "", principal: "", svcRanks: [] };
 }
 
 export const DeleteACLReq: MessageFns<DeleteACLReq> = {
   encode(message: DeleteACLReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
-    if (message.id !== '') {
+    if (message.id !== "") {
       writer.uint32(18).string(message.id);
     }
-    if (message.principal !== '') {
+    if (message.principal !== "") {
       writer.uint32(26).string(message.principal);
     }
     if (message.svcRanks.length !== 0) {
@@ -412,7 +414,7 @@ export const DeleteACLReq: MessageFns<DeleteACLReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -480,9 +482,9 @@ export const DeleteACLReq: MessageFns<DeleteACLReq> = {
   },
   fromPartial(object: DeepPartial<DeleteACLReq>): DeleteACLReq {
     const message = createBaseDeleteACLReq();
-    message.sys = object.sys ?? '';
-    message.id = object.id ?? '';
-    message.principal = object.principal ?? '';
+    message.sys = object.sys ?? "";
+    message.id = object.id ?? "";
+    message.principal = object.principal ?? "";
     message.svcRanks = object.svcRanks?.map((e) => e) || [];
     return message;
   },
@@ -490,19 +492,12 @@ export const DeleteACLReq: MessageFns<DeleteACLReq> = {
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | bigint | undefined;
 
-export type DeepPartial<T> = T extends bigint
-  ? string | number | bigint
-  : T extends Builtin
-    ? T
-    : T extends globalThis.Array<infer U>
-      ? globalThis.Array<DeepPartial<U>>
-      : T extends ReadonlyArray<infer U>
-        ? ReadonlyArray<DeepPartial<U>>
-        : T extends { $case: string; value: unknown }
-          ? { $case: T['$case']; value?: DeepPartial<T['value']> }
-          : T extends {}
-            ? { [K in keyof T]?: DeepPartial<T[K]> }
-            : Partial<T>;
+export type DeepPartial<T> = T extends bigint ? string | number | bigint
+  : T extends Builtin ? T : T extends globalThis.Array<infer U> ? globalThis.Array<DeepPartial<U>>
+  : T extends ReadonlyArray<infer U> ? ReadonlyArray<DeepPartial<U>>
+  : T extends { $case: string; value: unknown } ? { $case: T["$case"]; value?: DeepPartial<T["value"]> }
+  : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
+  : Partial<T>;
 
 export interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;

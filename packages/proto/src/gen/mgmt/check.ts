@@ -2,12 +2,19 @@
 // source: mgmt/check.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
-import { CheckInconsistAction, CheckInconsistClass, CheckInstStatus, CheckPoolStatus, CheckReport, CheckScanPhase } from '../chk/chk.js';
+import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
+import {
+  CheckInconsistAction,
+  CheckInconsistClass,
+  CheckInstStatus,
+  CheckPoolStatus,
+  CheckReport,
+  CheckScanPhase,
+} from "../chk/chk.js";
 
-export const protobufPackage = 'mgmt';
+export const protobufPackage = "mgmt";
 
-export const protobufFileName = 'mgmt/check.proto';
+export const protobufFileName = "mgmt/check.proto";
 
 export interface CheckInconsistPolicy {
   inconsistCas: CheckInconsistClass;
@@ -147,7 +154,7 @@ export const CheckInconsistPolicy: MessageFns<CheckInconsistPolicy> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -196,12 +203,12 @@ export const CheckInconsistPolicy: MessageFns<CheckInconsistPolicy> = {
 };
 
 function createBaseCheckEnableReq(): CheckEnableReq {
-  return { sys: '' };
+  return { sys: "" };
 }
 
 export const CheckEnableReq: MessageFns<CheckEnableReq> = {
   encode(message: CheckEnableReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
     return writer;
@@ -211,7 +218,7 @@ export const CheckEnableReq: MessageFns<CheckEnableReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -245,18 +252,18 @@ export const CheckEnableReq: MessageFns<CheckEnableReq> = {
   },
   fromPartial(object: DeepPartial<CheckEnableReq>): CheckEnableReq {
     const message = createBaseCheckEnableReq();
-    message.sys = object.sys ?? '';
+    message.sys = object.sys ?? "";
     return message;
   },
 };
 
 function createBaseCheckDisableReq(): CheckDisableReq {
-  return { sys: '' };
+  return { sys: "" };
 }
 
 export const CheckDisableReq: MessageFns<CheckDisableReq> = {
   encode(message: CheckDisableReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
     return writer;
@@ -266,7 +273,7 @@ export const CheckDisableReq: MessageFns<CheckDisableReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -300,18 +307,18 @@ export const CheckDisableReq: MessageFns<CheckDisableReq> = {
   },
   fromPartial(object: DeepPartial<CheckDisableReq>): CheckDisableReq {
     const message = createBaseCheckDisableReq();
-    message.sys = object.sys ?? '';
+    message.sys = object.sys ?? "";
     return message;
   },
 };
 
 function createBaseCheckStartReq(): CheckStartReq {
-  return { sys: '', flags: 0, ranks: [], uuids: [], policies: [] };
+  return { sys: "", flags: 0, ranks: [], uuids: [], policies: [] };
 }
 
 export const CheckStartReq: MessageFns<CheckStartReq> = {
   encode(message: CheckStartReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
     if (message.flags !== 0) {
@@ -337,7 +344,7 @@ export const CheckStartReq: MessageFns<CheckStartReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -413,7 +420,7 @@ export const CheckStartReq: MessageFns<CheckStartReq> = {
   },
   fromPartial(object: DeepPartial<CheckStartReq>): CheckStartReq {
     const message = createBaseCheckStartReq();
-    message.sys = object.sys ?? '';
+    message.sys = object.sys ?? "";
     message.flags = object.flags ?? 0;
     message.ranks = object.ranks?.map((e) => e) || [];
     message.uuids = object.uuids?.map((e) => e) || [];
@@ -438,7 +445,7 @@ export const CheckStartResp: MessageFns<CheckStartResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -478,12 +485,12 @@ export const CheckStartResp: MessageFns<CheckStartResp> = {
 };
 
 function createBaseCheckStopReq(): CheckStopReq {
-  return { sys: '', uuids: [] };
+  return { sys: "", uuids: [] };
 }
 
 export const CheckStopReq: MessageFns<CheckStopReq> = {
   encode(message: CheckStopReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
     for (const v of message.uuids) {
@@ -496,7 +503,7 @@ export const CheckStopReq: MessageFns<CheckStopReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -538,7 +545,7 @@ export const CheckStopReq: MessageFns<CheckStopReq> = {
   },
   fromPartial(object: DeepPartial<CheckStopReq>): CheckStopReq {
     const message = createBaseCheckStopReq();
-    message.sys = object.sys ?? '';
+    message.sys = object.sys ?? "";
     message.uuids = object.uuids?.map((e) => e) || [];
     return message;
   },
@@ -560,7 +567,7 @@ export const CheckStopResp: MessageFns<CheckStopResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -600,12 +607,12 @@ export const CheckStopResp: MessageFns<CheckStopResp> = {
 };
 
 function createBaseCheckQueryReq(): CheckQueryReq {
-  return { sys: '', uuids: [], shallow: false, seqs: [] };
+  return { sys: "", uuids: [], shallow: false, seqs: [] };
 }
 
 export const CheckQueryReq: MessageFns<CheckQueryReq> = {
   encode(message: CheckQueryReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
     for (const v of message.uuids) {
@@ -618,7 +625,7 @@ export const CheckQueryReq: MessageFns<CheckQueryReq> = {
       writer.uint32(34).fork();
       for (const v of message.seqs) {
         if (BigInt.asUintN(64, v) !== v) {
-          throw new globalThis.Error('a value provided in array field seqs of type uint64 is too large');
+          throw new globalThis.Error("a value provided in array field seqs of type uint64 is too large");
         }
         writer.uint64(v);
       }
@@ -631,7 +638,7 @@ export const CheckQueryReq: MessageFns<CheckQueryReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -699,7 +706,7 @@ export const CheckQueryReq: MessageFns<CheckQueryReq> = {
   },
   fromPartial(object: DeepPartial<CheckQueryReq>): CheckQueryReq {
     const message = createBaseCheckQueryReq();
-    message.sys = object.sys ?? '';
+    message.sys = object.sys ?? "";
     message.uuids = object.uuids?.map((e) => e) || [];
     message.shallow = object.shallow ?? false;
     message.seqs = object.seqs?.map((e) => BigInt(e)) || [];
@@ -715,13 +722,13 @@ export const CheckQueryTime: MessageFns<CheckQueryTime> = {
   encode(message: CheckQueryTime, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.startTime !== 0n) {
       if (BigInt.asUintN(64, message.startTime) !== message.startTime) {
-        throw new globalThis.Error('value provided for field message.startTime of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.startTime of type uint64 too large");
       }
       writer.uint32(8).uint64(message.startTime);
     }
     if (message.miscTime !== 0n) {
       if (BigInt.asUintN(64, message.miscTime) !== message.miscTime) {
-        throw new globalThis.Error('value provided for field message.miscTime of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.miscTime of type uint64 too large");
       }
       writer.uint32(16).uint64(message.miscTime);
     }
@@ -732,7 +739,7 @@ export const CheckQueryTime: MessageFns<CheckQueryTime> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -774,8 +781,8 @@ export const CheckQueryTime: MessageFns<CheckQueryTime> = {
   },
   fromPartial(object: DeepPartial<CheckQueryTime>): CheckQueryTime {
     const message = createBaseCheckQueryTime();
-    message.startTime = object.startTime !== undefined && object.startTime !== null ? BigInt(object.startTime) : 0n;
-    message.miscTime = object.miscTime !== undefined && object.miscTime !== null ? BigInt(object.miscTime) : 0n;
+    message.startTime = (object.startTime !== undefined && object.startTime !== null) ? BigInt(object.startTime) : 0n;
+    message.miscTime = (object.miscTime !== undefined && object.miscTime !== null) ? BigInt(object.miscTime) : 0n;
     return message;
   },
 };
@@ -805,7 +812,7 @@ export const CheckQueryInconsist: MessageFns<CheckQueryInconsist> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -899,7 +906,7 @@ export const CheckQueryTarget: MessageFns<CheckQueryTarget> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -968,22 +975,23 @@ export const CheckQueryTarget: MessageFns<CheckQueryTarget> = {
     message.rank = object.rank ?? 0;
     message.target = object.target ?? 0;
     message.status = object.status ?? 0;
-    message.inconsistency =
-      object.inconsistency !== undefined && object.inconsistency !== null
-        ? CheckQueryInconsist.fromPartial(object.inconsistency)
-        : undefined;
-    message.time = object.time !== undefined && object.time !== null ? CheckQueryTime.fromPartial(object.time) : undefined;
+    message.inconsistency = (object.inconsistency !== undefined && object.inconsistency !== null)
+      ? CheckQueryInconsist.fromPartial(object.inconsistency)
+      : undefined;
+    message.time = (object.time !== undefined && object.time !== null)
+      ? CheckQueryTime.fromPartial(object.time)
+      : undefined;
     return message;
   },
 };
 
 function createBaseCheckQueryPool(): CheckQueryPool {
-  return { uuid: '', status: 0, phase: 0, inconsistency: undefined, time: undefined, targets: [] };
+  return { uuid: "", status: 0, phase: 0, inconsistency: undefined, time: undefined, targets: [] };
 }
 
 export const CheckQueryPool: MessageFns<CheckQueryPool> = {
   encode(message: CheckQueryPool, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.uuid !== '') {
+    if (message.uuid !== "") {
       writer.uint32(10).string(message.uuid);
     }
     if (message.status !== 0) {
@@ -1008,7 +1016,7 @@ export const CheckQueryPool: MessageFns<CheckQueryPool> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1082,14 +1090,15 @@ export const CheckQueryPool: MessageFns<CheckQueryPool> = {
   },
   fromPartial(object: DeepPartial<CheckQueryPool>): CheckQueryPool {
     const message = createBaseCheckQueryPool();
-    message.uuid = object.uuid ?? '';
+    message.uuid = object.uuid ?? "";
     message.status = object.status ?? 0;
     message.phase = object.phase ?? 0;
-    message.inconsistency =
-      object.inconsistency !== undefined && object.inconsistency !== null
-        ? CheckQueryInconsist.fromPartial(object.inconsistency)
-        : undefined;
-    message.time = object.time !== undefined && object.time !== null ? CheckQueryTime.fromPartial(object.time) : undefined;
+    message.inconsistency = (object.inconsistency !== undefined && object.inconsistency !== null)
+      ? CheckQueryInconsist.fromPartial(object.inconsistency)
+      : undefined;
+    message.time = (object.time !== undefined && object.time !== null)
+      ? CheckQueryTime.fromPartial(object.time)
+      : undefined;
     message.targets = object.targets?.map((e) => CheckQueryTarget.fromPartial(e)) || [];
     return message;
   },
@@ -1141,7 +1150,7 @@ export const CheckQueryResp: MessageFns<CheckQueryResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1234,11 +1243,12 @@ export const CheckQueryResp: MessageFns<CheckQueryResp> = {
     message.reqStatus = object.reqStatus ?? 0;
     message.insStatus = object.insStatus ?? 0;
     message.insPhase = object.insPhase ?? 0;
-    message.inconsistency =
-      object.inconsistency !== undefined && object.inconsistency !== null
-        ? CheckQueryInconsist.fromPartial(object.inconsistency)
-        : undefined;
-    message.time = object.time !== undefined && object.time !== null ? CheckQueryTime.fromPartial(object.time) : undefined;
+    message.inconsistency = (object.inconsistency !== undefined && object.inconsistency !== null)
+      ? CheckQueryInconsist.fromPartial(object.inconsistency)
+      : undefined;
+    message.time = (object.time !== undefined && object.time !== null)
+      ? CheckQueryTime.fromPartial(object.time)
+      : undefined;
     message.pools = object.pools?.map((e) => CheckQueryPool.fromPartial(e)) || [];
     message.reports = object.reports?.map((e) => CheckReport.fromPartial(e)) || [];
     message.leader = object.leader ?? 0;
@@ -1247,12 +1257,12 @@ export const CheckQueryResp: MessageFns<CheckQueryResp> = {
 };
 
 function createBaseCheckSetPolicyReq(): CheckSetPolicyReq {
-  return { sys: '', flags: 0, policies: [] };
+  return { sys: "", flags: 0, policies: [] };
 }
 
 export const CheckSetPolicyReq: MessageFns<CheckSetPolicyReq> = {
   encode(message: CheckSetPolicyReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
     if (message.flags !== 0) {
@@ -1268,7 +1278,7 @@ export const CheckSetPolicyReq: MessageFns<CheckSetPolicyReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1318,7 +1328,7 @@ export const CheckSetPolicyReq: MessageFns<CheckSetPolicyReq> = {
   },
   fromPartial(object: DeepPartial<CheckSetPolicyReq>): CheckSetPolicyReq {
     const message = createBaseCheckSetPolicyReq();
-    message.sys = object.sys ?? '';
+    message.sys = object.sys ?? "";
     message.flags = object.flags ?? 0;
     message.policies = object.policies?.map((e) => CheckInconsistPolicy.fromPartial(e)) || [];
     return message;
@@ -1326,12 +1336,12 @@ export const CheckSetPolicyReq: MessageFns<CheckSetPolicyReq> = {
 };
 
 function createBaseCheckPropReq(): CheckPropReq {
-  return { sys: '' };
+  return { sys: "" };
 }
 
 export const CheckPropReq: MessageFns<CheckPropReq> = {
   encode(message: CheckPropReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
     return writer;
@@ -1341,7 +1351,7 @@ export const CheckPropReq: MessageFns<CheckPropReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1375,7 +1385,7 @@ export const CheckPropReq: MessageFns<CheckPropReq> = {
   },
   fromPartial(object: DeepPartial<CheckPropReq>): CheckPropReq {
     const message = createBaseCheckPropReq();
-    message.sys = object.sys ?? '';
+    message.sys = object.sys ?? "";
     return message;
   },
 };
@@ -1402,7 +1412,7 @@ export const CheckPropResp: MessageFns<CheckPropResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1460,12 +1470,12 @@ export const CheckPropResp: MessageFns<CheckPropResp> = {
 };
 
 function createBaseCheckGetPolicyReq(): CheckGetPolicyReq {
-  return { sys: '', classes: [], lastUsed: false };
+  return { sys: "", classes: [], lastUsed: false };
 }
 
 export const CheckGetPolicyReq: MessageFns<CheckGetPolicyReq> = {
   encode(message: CheckGetPolicyReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
     if (message.classes.length !== 0) {
@@ -1485,7 +1495,7 @@ export const CheckGetPolicyReq: MessageFns<CheckGetPolicyReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1545,7 +1555,7 @@ export const CheckGetPolicyReq: MessageFns<CheckGetPolicyReq> = {
   },
   fromPartial(object: DeepPartial<CheckGetPolicyReq>): CheckGetPolicyReq {
     const message = createBaseCheckGetPolicyReq();
-    message.sys = object.sys ?? '';
+    message.sys = object.sys ?? "";
     message.classes = object.classes?.map((e) => e) || [];
     message.lastUsed = object.lastUsed ?? false;
     return message;
@@ -1574,7 +1584,7 @@ export const CheckGetPolicyResp: MessageFns<CheckGetPolicyResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1632,17 +1642,17 @@ export const CheckGetPolicyResp: MessageFns<CheckGetPolicyResp> = {
 };
 
 function createBaseCheckActReq(): CheckActReq {
-  return { sys: '', seq: 0n, act: 0 };
+  return { sys: "", seq: 0n, act: 0 };
 }
 
 export const CheckActReq: MessageFns<CheckActReq> = {
   encode(message: CheckActReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
     if (message.seq !== 0n) {
       if (BigInt.asUintN(64, message.seq) !== message.seq) {
-        throw new globalThis.Error('value provided for field message.seq of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.seq of type uint64 too large");
       }
       writer.uint32(16).uint64(message.seq);
     }
@@ -1656,7 +1666,7 @@ export const CheckActReq: MessageFns<CheckActReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1706,8 +1716,8 @@ export const CheckActReq: MessageFns<CheckActReq> = {
   },
   fromPartial(object: DeepPartial<CheckActReq>): CheckActReq {
     const message = createBaseCheckActReq();
-    message.sys = object.sys ?? '';
-    message.seq = object.seq !== undefined && object.seq !== null ? BigInt(object.seq) : 0n;
+    message.sys = object.sys ?? "";
+    message.seq = (object.seq !== undefined && object.seq !== null) ? BigInt(object.seq) : 0n;
     message.act = object.act ?? 0;
     return message;
   },
@@ -1729,7 +1739,7 @@ export const CheckActResp: MessageFns<CheckActResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1770,19 +1780,12 @@ export const CheckActResp: MessageFns<CheckActResp> = {
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | bigint | undefined;
 
-export type DeepPartial<T> = T extends bigint
-  ? string | number | bigint
-  : T extends Builtin
-    ? T
-    : T extends globalThis.Array<infer U>
-      ? globalThis.Array<DeepPartial<U>>
-      : T extends ReadonlyArray<infer U>
-        ? ReadonlyArray<DeepPartial<U>>
-        : T extends { $case: string; value: unknown }
-          ? { $case: T['$case']; value?: DeepPartial<T['value']> }
-          : T extends {}
-            ? { [K in keyof T]?: DeepPartial<T[K]> }
-            : Partial<T>;
+export type DeepPartial<T> = T extends bigint ? string | number | bigint
+  : T extends Builtin ? T : T extends globalThis.Array<infer U> ? globalThis.Array<DeepPartial<U>>
+  : T extends ReadonlyArray<infer U> ? ReadonlyArray<DeepPartial<U>>
+  : T extends { $case: string; value: unknown } ? { $case: T["$case"]; value?: DeepPartial<T["value"]> }
+  : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
+  : Partial<T>;
 
 export interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;

@@ -2,11 +2,11 @@
 // source: mgmt/cont.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
+import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 
-export const protobufPackage = 'mgmt';
+export const protobufPackage = "mgmt";
 
-export const protobufFileName = 'mgmt/cont.proto';
+export const protobufFileName = "mgmt/cont.proto";
 
 export interface ContSetOwnerReq {
   sys: string;
@@ -18,24 +18,24 @@ export interface ContSetOwnerReq {
 }
 
 function createBaseContSetOwnerReq(): ContSetOwnerReq {
-  return { sys: '', contId: '', poolId: '', ownerUser: '', ownerGroup: '', svcRanks: [] };
+  return { sys: "", contId: "", poolId: "", ownerUser: "", ownerGroup: "", svcRanks: [] };
 }
 
 export const ContSetOwnerReq: MessageFns<ContSetOwnerReq> = {
   encode(message: ContSetOwnerReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
-    if (message.contId !== '') {
+    if (message.contId !== "") {
       writer.uint32(18).string(message.contId);
     }
-    if (message.poolId !== '') {
+    if (message.poolId !== "") {
       writer.uint32(26).string(message.poolId);
     }
-    if (message.ownerUser !== '') {
+    if (message.ownerUser !== "") {
       writer.uint32(34).string(message.ownerUser);
     }
-    if (message.ownerGroup !== '') {
+    if (message.ownerGroup !== "") {
       writer.uint32(42).string(message.ownerGroup);
     }
     if (message.svcRanks.length !== 0) {
@@ -52,7 +52,7 @@ export const ContSetOwnerReq: MessageFns<ContSetOwnerReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -136,11 +136,11 @@ export const ContSetOwnerReq: MessageFns<ContSetOwnerReq> = {
   },
   fromPartial(object: DeepPartial<ContSetOwnerReq>): ContSetOwnerReq {
     const message = createBaseContSetOwnerReq();
-    message.sys = object.sys ?? '';
-    message.contId = object.contId ?? '';
-    message.poolId = object.poolId ?? '';
-    message.ownerUser = object.ownerUser ?? '';
-    message.ownerGroup = object.ownerGroup ?? '';
+    message.sys = object.sys ?? "";
+    message.contId = object.contId ?? "";
+    message.poolId = object.poolId ?? "";
+    message.ownerUser = object.ownerUser ?? "";
+    message.ownerGroup = object.ownerGroup ?? "";
     message.svcRanks = object.svcRanks?.map((e) => e) || [];
     return message;
   },
@@ -148,19 +148,12 @@ export const ContSetOwnerReq: MessageFns<ContSetOwnerReq> = {
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | bigint | undefined;
 
-export type DeepPartial<T> = T extends bigint
-  ? string | number | bigint
-  : T extends Builtin
-    ? T
-    : T extends globalThis.Array<infer U>
-      ? globalThis.Array<DeepPartial<U>>
-      : T extends ReadonlyArray<infer U>
-        ? ReadonlyArray<DeepPartial<U>>
-        : T extends { $case: string; value: unknown }
-          ? { $case: T['$case']; value?: DeepPartial<T['value']> }
-          : T extends {}
-            ? { [K in keyof T]?: DeepPartial<T[K]> }
-            : Partial<T>;
+export type DeepPartial<T> = T extends bigint ? string | number | bigint
+  : T extends Builtin ? T : T extends globalThis.Array<infer U> ? globalThis.Array<DeepPartial<U>>
+  : T extends ReadonlyArray<infer U> ? ReadonlyArray<DeepPartial<U>>
+  : T extends { $case: string; value: unknown } ? { $case: T["$case"]; value?: DeepPartial<T["value"]> }
+  : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
+  : Partial<T>;
 
 export interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;

@@ -2,12 +2,12 @@
 // source: mgmt/mgmt.proto
 
 /* eslint-disable */
-import type { handleUnaryCall, UntypedServiceImplementation } from '@grpc/grpc-js';
-import { CheckReport } from '../chk/chk.js';
-import { Fault } from '../chk/faults.js';
-import { CheckReportReq, CheckReportResp } from '../shared/check_engine.js';
-import { ClusterEventReq, ClusterEventResp } from '../shared/event.js';
-import { ACLResp, DeleteACLReq, GetACLReq, ModifyACLReq } from './acl.js';
+import type { handleUnaryCall, UntypedServiceImplementation } from "@grpc/grpc-js";
+import { CheckReport } from "../chk/chk.js";
+import { Fault } from "../chk/faults.js";
+import { CheckReportReq, CheckReportResp } from "../shared/check_engine.js";
+import { ClusterEventReq, ClusterEventResp } from "../shared/event.js";
+import { ACLResp, DeleteACLReq, GetACLReq, ModifyACLReq } from "./acl.js";
 import {
   CheckActReq,
   CheckActResp,
@@ -22,8 +22,8 @@ import {
   CheckStartResp,
   CheckStopReq,
   CheckStopResp,
-} from './check.js';
-import { ContSetOwnerReq } from './cont.js';
+} from "./check.js";
+import { ContSetOwnerReq } from "./cont.js";
 import {
   ListContReq,
   ListContResp,
@@ -55,7 +55,7 @@ import {
   PoolSetPropReq,
   PoolSetPropResp,
   PoolUpgradeReq,
-} from './pool.js';
+} from "./pool.js";
 import {
   DaosResp,
   FabricSecretReq,
@@ -66,7 +66,7 @@ import {
   JoinResp,
   LeaderQueryReq,
   LeaderQueryResp,
-} from './svc.js';
+} from "./svc.js";
 import {
   SystemCleanupReq,
   SystemCleanupResp,
@@ -91,16 +91,16 @@ import {
   SystemStartResp,
   SystemStopReq,
   SystemStopResp,
-} from './system.js';
+} from "./system.js";
 
-export const protobufPackage = 'mgmt';
+export const protobufPackage = "mgmt";
 
-export const protobufFileName = 'mgmt/mgmt.proto';
+export const protobufFileName = "mgmt/mgmt.proto";
 
 export type MgmtSvcService = typeof MgmtSvcService;
 export const MgmtSvcService = {
   join: {
-    path: '/mgmt.MgmtSvc/Join' as const,
+    path: "/mgmt.MgmtSvc/Join" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: JoinReq): Buffer => Buffer.from(JoinReq.encode(value).finish()),
@@ -109,7 +109,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): JoinResp => JoinResp.decode(value),
   },
   clusterEvent: {
-    path: '/mgmt.MgmtSvc/ClusterEvent' as const,
+    path: "/mgmt.MgmtSvc/ClusterEvent" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: ClusterEventReq): Buffer => Buffer.from(ClusterEventReq.encode(value).finish()),
@@ -118,7 +118,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): ClusterEventResp => ClusterEventResp.decode(value),
   },
   fabricSecret: {
-    path: '/mgmt.MgmtSvc/FabricSecret' as const,
+    path: "/mgmt.MgmtSvc/FabricSecret" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: FabricSecretReq): Buffer => Buffer.from(FabricSecretReq.encode(value).finish()),
@@ -127,7 +127,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): FabricSecretResp => FabricSecretResp.decode(value),
   },
   leaderQuery: {
-    path: '/mgmt.MgmtSvc/LeaderQuery' as const,
+    path: "/mgmt.MgmtSvc/LeaderQuery" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: LeaderQueryReq): Buffer => Buffer.from(LeaderQueryReq.encode(value).finish()),
@@ -136,7 +136,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): LeaderQueryResp => LeaderQueryResp.decode(value),
   },
   poolCreate: {
-    path: '/mgmt.MgmtSvc/PoolCreate' as const,
+    path: "/mgmt.MgmtSvc/PoolCreate" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: PoolCreateReq): Buffer => Buffer.from(PoolCreateReq.encode(value).finish()),
@@ -145,7 +145,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): PoolCreateResp => PoolCreateResp.decode(value),
   },
   poolDestroy: {
-    path: '/mgmt.MgmtSvc/PoolDestroy' as const,
+    path: "/mgmt.MgmtSvc/PoolDestroy" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: PoolDestroyReq): Buffer => Buffer.from(PoolDestroyReq.encode(value).finish()),
@@ -154,7 +154,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): PoolDestroyResp => PoolDestroyResp.decode(value),
   },
   poolEvict: {
-    path: '/mgmt.MgmtSvc/PoolEvict' as const,
+    path: "/mgmt.MgmtSvc/PoolEvict" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: PoolEvictReq): Buffer => Buffer.from(PoolEvictReq.encode(value).finish()),
@@ -163,7 +163,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): PoolEvictResp => PoolEvictResp.decode(value),
   },
   poolExclude: {
-    path: '/mgmt.MgmtSvc/PoolExclude' as const,
+    path: "/mgmt.MgmtSvc/PoolExclude" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: PoolExcludeReq): Buffer => Buffer.from(PoolExcludeReq.encode(value).finish()),
@@ -172,7 +172,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): PoolExcludeResp => PoolExcludeResp.decode(value),
   },
   poolDrain: {
-    path: '/mgmt.MgmtSvc/PoolDrain' as const,
+    path: "/mgmt.MgmtSvc/PoolDrain" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: PoolDrainReq): Buffer => Buffer.from(PoolDrainReq.encode(value).finish()),
@@ -181,7 +181,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): PoolDrainResp => PoolDrainResp.decode(value),
   },
   poolExtend: {
-    path: '/mgmt.MgmtSvc/PoolExtend' as const,
+    path: "/mgmt.MgmtSvc/PoolExtend" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: PoolExtendReq): Buffer => Buffer.from(PoolExtendReq.encode(value).finish()),
@@ -190,7 +190,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): PoolExtendResp => PoolExtendResp.decode(value),
   },
   poolReintegrate: {
-    path: '/mgmt.MgmtSvc/PoolReintegrate' as const,
+    path: "/mgmt.MgmtSvc/PoolReintegrate" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: PoolReintReq): Buffer => Buffer.from(PoolReintReq.encode(value).finish()),
@@ -199,7 +199,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): PoolReintResp => PoolReintResp.decode(value),
   },
   poolQuery: {
-    path: '/mgmt.MgmtSvc/PoolQuery' as const,
+    path: "/mgmt.MgmtSvc/PoolQuery" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: PoolQueryReq): Buffer => Buffer.from(PoolQueryReq.encode(value).finish()),
@@ -208,7 +208,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): PoolQueryResp => PoolQueryResp.decode(value),
   },
   poolQueryTarget: {
-    path: '/mgmt.MgmtSvc/PoolQueryTarget' as const,
+    path: "/mgmt.MgmtSvc/PoolQueryTarget" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: PoolQueryTargetReq): Buffer => Buffer.from(PoolQueryTargetReq.encode(value).finish()),
@@ -217,7 +217,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): PoolQueryTargetResp => PoolQueryTargetResp.decode(value),
   },
   poolSetProp: {
-    path: '/mgmt.MgmtSvc/PoolSetProp' as const,
+    path: "/mgmt.MgmtSvc/PoolSetProp" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: PoolSetPropReq): Buffer => Buffer.from(PoolSetPropReq.encode(value).finish()),
@@ -226,7 +226,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): PoolSetPropResp => PoolSetPropResp.decode(value),
   },
   poolGetProp: {
-    path: '/mgmt.MgmtSvc/PoolGetProp' as const,
+    path: "/mgmt.MgmtSvc/PoolGetProp" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: PoolGetPropReq): Buffer => Buffer.from(PoolGetPropReq.encode(value).finish()),
@@ -235,7 +235,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): PoolGetPropResp => PoolGetPropResp.decode(value),
   },
   poolGetAcl: {
-    path: '/mgmt.MgmtSvc/PoolGetACL' as const,
+    path: "/mgmt.MgmtSvc/PoolGetACL" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: GetACLReq): Buffer => Buffer.from(GetACLReq.encode(value).finish()),
@@ -244,7 +244,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): ACLResp => ACLResp.decode(value),
   },
   poolOverwriteAcl: {
-    path: '/mgmt.MgmtSvc/PoolOverwriteACL' as const,
+    path: "/mgmt.MgmtSvc/PoolOverwriteACL" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: ModifyACLReq): Buffer => Buffer.from(ModifyACLReq.encode(value).finish()),
@@ -253,7 +253,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): ACLResp => ACLResp.decode(value),
   },
   poolUpdateAcl: {
-    path: '/mgmt.MgmtSvc/PoolUpdateACL' as const,
+    path: "/mgmt.MgmtSvc/PoolUpdateACL" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: ModifyACLReq): Buffer => Buffer.from(ModifyACLReq.encode(value).finish()),
@@ -262,7 +262,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): ACLResp => ACLResp.decode(value),
   },
   poolDeleteAcl: {
-    path: '/mgmt.MgmtSvc/PoolDeleteACL' as const,
+    path: "/mgmt.MgmtSvc/PoolDeleteACL" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: DeleteACLReq): Buffer => Buffer.from(DeleteACLReq.encode(value).finish()),
@@ -271,7 +271,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): ACLResp => ACLResp.decode(value),
   },
   poolUpgrade: {
-    path: '/mgmt.MgmtSvc/PoolUpgrade' as const,
+    path: "/mgmt.MgmtSvc/PoolUpgrade" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: PoolUpgradeReq): Buffer => Buffer.from(PoolUpgradeReq.encode(value).finish()),
@@ -280,7 +280,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): DaosResp => DaosResp.decode(value),
   },
   poolRebuildStart: {
-    path: '/mgmt.MgmtSvc/PoolRebuildStart' as const,
+    path: "/mgmt.MgmtSvc/PoolRebuildStart" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: PoolRebuildStartReq): Buffer => Buffer.from(PoolRebuildStartReq.encode(value).finish()),
@@ -289,7 +289,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): DaosResp => DaosResp.decode(value),
   },
   poolRebuildStop: {
-    path: '/mgmt.MgmtSvc/PoolRebuildStop' as const,
+    path: "/mgmt.MgmtSvc/PoolRebuildStop" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: PoolRebuildStopReq): Buffer => Buffer.from(PoolRebuildStopReq.encode(value).finish()),
@@ -298,7 +298,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): DaosResp => DaosResp.decode(value),
   },
   poolSelfHealEval: {
-    path: '/mgmt.MgmtSvc/PoolSelfHealEval' as const,
+    path: "/mgmt.MgmtSvc/PoolSelfHealEval" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: PoolSelfHealEvalReq): Buffer => Buffer.from(PoolSelfHealEvalReq.encode(value).finish()),
@@ -307,7 +307,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): DaosResp => DaosResp.decode(value),
   },
   getAttachInfo: {
-    path: '/mgmt.MgmtSvc/GetAttachInfo' as const,
+    path: "/mgmt.MgmtSvc/GetAttachInfo" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: GetAttachInfoReq): Buffer => Buffer.from(GetAttachInfoReq.encode(value).finish()),
@@ -316,7 +316,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): GetAttachInfoResp => GetAttachInfoResp.decode(value),
   },
   listPools: {
-    path: '/mgmt.MgmtSvc/ListPools' as const,
+    path: "/mgmt.MgmtSvc/ListPools" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: ListPoolsReq): Buffer => Buffer.from(ListPoolsReq.encode(value).finish()),
@@ -325,7 +325,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): ListPoolsResp => ListPoolsResp.decode(value),
   },
   listContainers: {
-    path: '/mgmt.MgmtSvc/ListContainers' as const,
+    path: "/mgmt.MgmtSvc/ListContainers" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: ListContReq): Buffer => Buffer.from(ListContReq.encode(value).finish()),
@@ -334,7 +334,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): ListContResp => ListContResp.decode(value),
   },
   contSetOwner: {
-    path: '/mgmt.MgmtSvc/ContSetOwner' as const,
+    path: "/mgmt.MgmtSvc/ContSetOwner" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: ContSetOwnerReq): Buffer => Buffer.from(ContSetOwnerReq.encode(value).finish()),
@@ -343,7 +343,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): DaosResp => DaosResp.decode(value),
   },
   systemQuery: {
-    path: '/mgmt.MgmtSvc/SystemQuery' as const,
+    path: "/mgmt.MgmtSvc/SystemQuery" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: SystemQueryReq): Buffer => Buffer.from(SystemQueryReq.encode(value).finish()),
@@ -352,7 +352,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): SystemQueryResp => SystemQueryResp.decode(value),
   },
   systemStop: {
-    path: '/mgmt.MgmtSvc/SystemStop' as const,
+    path: "/mgmt.MgmtSvc/SystemStop" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: SystemStopReq): Buffer => Buffer.from(SystemStopReq.encode(value).finish()),
@@ -361,7 +361,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): SystemStopResp => SystemStopResp.decode(value),
   },
   systemStart: {
-    path: '/mgmt.MgmtSvc/SystemStart' as const,
+    path: "/mgmt.MgmtSvc/SystemStart" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: SystemStartReq): Buffer => Buffer.from(SystemStartReq.encode(value).finish()),
@@ -370,7 +370,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): SystemStartResp => SystemStartResp.decode(value),
   },
   systemExclude: {
-    path: '/mgmt.MgmtSvc/SystemExclude' as const,
+    path: "/mgmt.MgmtSvc/SystemExclude" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: SystemExcludeReq): Buffer => Buffer.from(SystemExcludeReq.encode(value).finish()),
@@ -379,7 +379,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): SystemExcludeResp => SystemExcludeResp.decode(value),
   },
   systemDrain: {
-    path: '/mgmt.MgmtSvc/SystemDrain' as const,
+    path: "/mgmt.MgmtSvc/SystemDrain" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: SystemDrainReq): Buffer => Buffer.from(SystemDrainReq.encode(value).finish()),
@@ -388,25 +388,28 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): SystemDrainResp => SystemDrainResp.decode(value),
   },
   systemRebuildManage: {
-    path: '/mgmt.MgmtSvc/SystemRebuildManage' as const,
+    path: "/mgmt.MgmtSvc/SystemRebuildManage" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: SystemRebuildManageReq): Buffer => Buffer.from(SystemRebuildManageReq.encode(value).finish()),
+    requestSerialize: (value: SystemRebuildManageReq): Buffer =>
+      Buffer.from(SystemRebuildManageReq.encode(value).finish()),
     requestDeserialize: (value: Buffer): SystemRebuildManageReq => SystemRebuildManageReq.decode(value),
-    responseSerialize: (value: SystemRebuildManageResp): Buffer => Buffer.from(SystemRebuildManageResp.encode(value).finish()),
+    responseSerialize: (value: SystemRebuildManageResp): Buffer =>
+      Buffer.from(SystemRebuildManageResp.encode(value).finish()),
     responseDeserialize: (value: Buffer): SystemRebuildManageResp => SystemRebuildManageResp.decode(value),
   },
   systemSelfHealEval: {
-    path: '/mgmt.MgmtSvc/SystemSelfHealEval' as const,
+    path: "/mgmt.MgmtSvc/SystemSelfHealEval" as const,
     requestStream: false as const,
     responseStream: false as const,
-    requestSerialize: (value: SystemSelfHealEvalReq): Buffer => Buffer.from(SystemSelfHealEvalReq.encode(value).finish()),
+    requestSerialize: (value: SystemSelfHealEvalReq): Buffer =>
+      Buffer.from(SystemSelfHealEvalReq.encode(value).finish()),
     requestDeserialize: (value: Buffer): SystemSelfHealEvalReq => SystemSelfHealEvalReq.decode(value),
     responseSerialize: (value: DaosResp): Buffer => Buffer.from(DaosResp.encode(value).finish()),
     responseDeserialize: (value: Buffer): DaosResp => DaosResp.decode(value),
   },
   systemErase: {
-    path: '/mgmt.MgmtSvc/SystemErase' as const,
+    path: "/mgmt.MgmtSvc/SystemErase" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: SystemEraseReq): Buffer => Buffer.from(SystemEraseReq.encode(value).finish()),
@@ -415,7 +418,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): SystemEraseResp => SystemEraseResp.decode(value),
   },
   systemCleanup: {
-    path: '/mgmt.MgmtSvc/SystemCleanup' as const,
+    path: "/mgmt.MgmtSvc/SystemCleanup" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: SystemCleanupReq): Buffer => Buffer.from(SystemCleanupReq.encode(value).finish()),
@@ -424,7 +427,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): SystemCleanupResp => SystemCleanupResp.decode(value),
   },
   systemCheckEnable: {
-    path: '/mgmt.MgmtSvc/SystemCheckEnable' as const,
+    path: "/mgmt.MgmtSvc/SystemCheckEnable" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: CheckEnableReq): Buffer => Buffer.from(CheckEnableReq.encode(value).finish()),
@@ -433,7 +436,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): DaosResp => DaosResp.decode(value),
   },
   systemCheckDisable: {
-    path: '/mgmt.MgmtSvc/SystemCheckDisable' as const,
+    path: "/mgmt.MgmtSvc/SystemCheckDisable" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: CheckDisableReq): Buffer => Buffer.from(CheckDisableReq.encode(value).finish()),
@@ -442,7 +445,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): DaosResp => DaosResp.decode(value),
   },
   systemCheckStart: {
-    path: '/mgmt.MgmtSvc/SystemCheckStart' as const,
+    path: "/mgmt.MgmtSvc/SystemCheckStart" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: CheckStartReq): Buffer => Buffer.from(CheckStartReq.encode(value).finish()),
@@ -451,7 +454,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): CheckStartResp => CheckStartResp.decode(value),
   },
   systemCheckStop: {
-    path: '/mgmt.MgmtSvc/SystemCheckStop' as const,
+    path: "/mgmt.MgmtSvc/SystemCheckStop" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: CheckStopReq): Buffer => Buffer.from(CheckStopReq.encode(value).finish()),
@@ -460,7 +463,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): CheckStopResp => CheckStopResp.decode(value),
   },
   systemCheckQuery: {
-    path: '/mgmt.MgmtSvc/SystemCheckQuery' as const,
+    path: "/mgmt.MgmtSvc/SystemCheckQuery" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: CheckQueryReq): Buffer => Buffer.from(CheckQueryReq.encode(value).finish()),
@@ -469,7 +472,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): CheckQueryResp => CheckQueryResp.decode(value),
   },
   systemCheckSetPolicy: {
-    path: '/mgmt.MgmtSvc/SystemCheckSetPolicy' as const,
+    path: "/mgmt.MgmtSvc/SystemCheckSetPolicy" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: CheckSetPolicyReq): Buffer => Buffer.from(CheckSetPolicyReq.encode(value).finish()),
@@ -478,7 +481,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): DaosResp => DaosResp.decode(value),
   },
   systemCheckGetPolicy: {
-    path: '/mgmt.MgmtSvc/SystemCheckGetPolicy' as const,
+    path: "/mgmt.MgmtSvc/SystemCheckGetPolicy" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: CheckGetPolicyReq): Buffer => Buffer.from(CheckGetPolicyReq.encode(value).finish()),
@@ -487,7 +490,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): CheckGetPolicyResp => CheckGetPolicyResp.decode(value),
   },
   systemCheckRepair: {
-    path: '/mgmt.MgmtSvc/SystemCheckRepair' as const,
+    path: "/mgmt.MgmtSvc/SystemCheckRepair" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: CheckActReq): Buffer => Buffer.from(CheckActReq.encode(value).finish()),
@@ -496,7 +499,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): CheckActResp => CheckActResp.decode(value),
   },
   systemCheckEngineReport: {
-    path: '/mgmt.MgmtSvc/SystemCheckEngineReport' as const,
+    path: "/mgmt.MgmtSvc/SystemCheckEngineReport" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: CheckReportReq): Buffer => Buffer.from(CheckReportReq.encode(value).finish()),
@@ -505,7 +508,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): CheckReportResp => CheckReportResp.decode(value),
   },
   systemSetAttr: {
-    path: '/mgmt.MgmtSvc/SystemSetAttr' as const,
+    path: "/mgmt.MgmtSvc/SystemSetAttr" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: SystemSetAttrReq): Buffer => Buffer.from(SystemSetAttrReq.encode(value).finish()),
@@ -514,7 +517,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): DaosResp => DaosResp.decode(value),
   },
   systemGetAttr: {
-    path: '/mgmt.MgmtSvc/SystemGetAttr' as const,
+    path: "/mgmt.MgmtSvc/SystemGetAttr" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: SystemGetAttrReq): Buffer => Buffer.from(SystemGetAttrReq.encode(value).finish()),
@@ -523,7 +526,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): SystemGetAttrResp => SystemGetAttrResp.decode(value),
   },
   systemSetProp: {
-    path: '/mgmt.MgmtSvc/SystemSetProp' as const,
+    path: "/mgmt.MgmtSvc/SystemSetProp" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: SystemSetPropReq): Buffer => Buffer.from(SystemSetPropReq.encode(value).finish()),
@@ -532,7 +535,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): DaosResp => DaosResp.decode(value),
   },
   systemGetProp: {
-    path: '/mgmt.MgmtSvc/SystemGetProp' as const,
+    path: "/mgmt.MgmtSvc/SystemGetProp" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: SystemGetPropReq): Buffer => Buffer.from(SystemGetPropReq.encode(value).finish()),
@@ -541,7 +544,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): SystemGetPropResp => SystemGetPropResp.decode(value),
   },
   faultInjectReport: {
-    path: '/mgmt.MgmtSvc/FaultInjectReport' as const,
+    path: "/mgmt.MgmtSvc/FaultInjectReport" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: CheckReport): Buffer => Buffer.from(CheckReport.encode(value).finish()),
@@ -550,7 +553,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): DaosResp => DaosResp.decode(value),
   },
   faultInjectPoolFault: {
-    path: '/mgmt.MgmtSvc/FaultInjectPoolFault' as const,
+    path: "/mgmt.MgmtSvc/FaultInjectPoolFault" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: Fault): Buffer => Buffer.from(Fault.encode(value).finish()),
@@ -559,7 +562,7 @@ export const MgmtSvcService = {
     responseDeserialize: (value: Buffer): DaosResp => DaosResp.decode(value),
   },
   faultInjectMgmtPoolFault: {
-    path: '/mgmt.MgmtSvc/FaultInjectMgmtPoolFault' as const,
+    path: "/mgmt.MgmtSvc/FaultInjectMgmtPoolFault" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: Fault): Buffer => Buffer.from(Fault.encode(value).finish()),

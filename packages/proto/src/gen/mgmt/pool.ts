@@ -2,11 +2,11 @@
 // source: mgmt/pool.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
+import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 
-export const protobufPackage = 'mgmt';
+export const protobufPackage = "mgmt";
 
-export const protobufFileName = 'mgmt/pool.proto';
+export const protobufFileName = "mgmt/pool.proto";
 
 export enum StorageMediaType {
   SCM = 0,
@@ -230,7 +230,11 @@ export interface PoolQueryResp {
 
 export interface PoolProperty {
   number: number;
-  value: { $case: 'strval'; value: string } | { $case: 'numval'; value: bigint } | { $case: 'byteval'; value: Buffer } | undefined;
+  value:
+    | { $case: "strval"; value: string }
+    | { $case: "numval"; value: bigint }
+    | { $case: "byteval"; value: Buffer }
+    | undefined;
 }
 
 export interface PoolSetPropReq {
@@ -320,10 +324,10 @@ export interface PoolSelfHealEvalReq {
 
 function createBasePoolCreateReq(): PoolCreateReq {
   return {
-    uuid: '',
-    sys: '',
-    user: '',
-    userGroup: '',
+    uuid: "",
+    sys: "",
+    user: "",
+    userGroup: "",
     acl: [],
     properties: [],
     faultDomains: [],
@@ -339,16 +343,16 @@ function createBasePoolCreateReq(): PoolCreateReq {
 
 export const PoolCreateReq: MessageFns<PoolCreateReq> = {
   encode(message: PoolCreateReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.uuid !== '') {
+    if (message.uuid !== "") {
       writer.uint32(10).string(message.uuid);
     }
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(18).string(message.sys);
     }
-    if (message.user !== '') {
+    if (message.user !== "") {
       writer.uint32(26).string(message.user);
     }
-    if (message.userGroup !== '') {
+    if (message.userGroup !== "") {
       writer.uint32(34).string(message.userGroup);
     }
     for (const v of message.acl) {
@@ -369,7 +373,7 @@ export const PoolCreateReq: MessageFns<PoolCreateReq> = {
     }
     if (message.totalBytes !== 0n) {
       if (BigInt.asUintN(64, message.totalBytes) !== message.totalBytes) {
-        throw new globalThis.Error('value provided for field message.totalBytes of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.totalBytes of type uint64 too large");
       }
       writer.uint32(72).uint64(message.totalBytes);
     }
@@ -394,7 +398,7 @@ export const PoolCreateReq: MessageFns<PoolCreateReq> = {
       writer.uint32(106).fork();
       for (const v of message.tierBytes) {
         if (BigInt.asUintN(64, v) !== v) {
-          throw new globalThis.Error('a value provided in array field tierBytes of type uint64 is too large');
+          throw new globalThis.Error("a value provided in array field tierBytes of type uint64 is too large");
         }
         writer.uint64(v);
       }
@@ -410,7 +414,7 @@ export const PoolCreateReq: MessageFns<PoolCreateReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -588,15 +592,17 @@ export const PoolCreateReq: MessageFns<PoolCreateReq> = {
   },
   fromPartial(object: DeepPartial<PoolCreateReq>): PoolCreateReq {
     const message = createBasePoolCreateReq();
-    message.uuid = object.uuid ?? '';
-    message.sys = object.sys ?? '';
-    message.user = object.user ?? '';
-    message.userGroup = object.userGroup ?? '';
+    message.uuid = object.uuid ?? "";
+    message.sys = object.sys ?? "";
+    message.user = object.user ?? "";
+    message.userGroup = object.userGroup ?? "";
     message.acl = object.acl?.map((e) => e) || [];
     message.properties = object.properties?.map((e) => PoolProperty.fromPartial(e)) || [];
     message.faultDomains = object.faultDomains?.map((e) => e) || [];
     message.numSvcReps = object.numSvcReps ?? 0;
-    message.totalBytes = object.totalBytes !== undefined && object.totalBytes !== null ? BigInt(object.totalBytes) : 0n;
+    message.totalBytes = (object.totalBytes !== undefined && object.totalBytes !== null)
+      ? BigInt(object.totalBytes)
+      : 0n;
     message.tierRatio = object.tierRatio?.map((e) => e) || [];
     message.numRanks = object.numRanks ?? 0;
     message.ranks = object.ranks?.map((e) => e) || [];
@@ -636,7 +642,7 @@ export const PoolCreateResp: MessageFns<PoolCreateResp> = {
       writer.uint32(42).fork();
       for (const v of message.tierBytes) {
         if (BigInt.asUintN(64, v) !== v) {
-          throw new globalThis.Error('a value provided in array field tierBytes of type uint64 is too large');
+          throw new globalThis.Error("a value provided in array field tierBytes of type uint64 is too large");
         }
         writer.uint64(v);
       }
@@ -644,7 +650,7 @@ export const PoolCreateResp: MessageFns<PoolCreateResp> = {
     }
     if (message.memFileBytes !== 0n) {
       if (BigInt.asUintN(64, message.memFileBytes) !== message.memFileBytes) {
-        throw new globalThis.Error('value provided for field message.memFileBytes of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.memFileBytes of type uint64 too large");
       }
       writer.uint32(48).uint64(message.memFileBytes);
     }
@@ -658,7 +664,7 @@ export const PoolCreateResp: MessageFns<PoolCreateResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -775,22 +781,24 @@ export const PoolCreateResp: MessageFns<PoolCreateResp> = {
     message.svcReps = object.svcReps?.map((e) => e) || [];
     message.tgtRanks = object.tgtRanks?.map((e) => e) || [];
     message.tierBytes = object.tierBytes?.map((e) => BigInt(e)) || [];
-    message.memFileBytes = object.memFileBytes !== undefined && object.memFileBytes !== null ? BigInt(object.memFileBytes) : 0n;
+    message.memFileBytes = (object.memFileBytes !== undefined && object.memFileBytes !== null)
+      ? BigInt(object.memFileBytes)
+      : 0n;
     message.mdOnSsdActive = object.mdOnSsdActive ?? false;
     return message;
   },
 };
 
 function createBasePoolDestroyReq(): PoolDestroyReq {
-  return { sys: '', id: '', force: false, svcRanks: [], recursive: false };
+  return { sys: "", id: "", force: false, svcRanks: [], recursive: false };
 }
 
 export const PoolDestroyReq: MessageFns<PoolDestroyReq> = {
   encode(message: PoolDestroyReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
-    if (message.id !== '') {
+    if (message.id !== "") {
       writer.uint32(18).string(message.id);
     }
     if (message.force !== false) {
@@ -813,7 +821,7 @@ export const PoolDestroyReq: MessageFns<PoolDestroyReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -889,8 +897,8 @@ export const PoolDestroyReq: MessageFns<PoolDestroyReq> = {
   },
   fromPartial(object: DeepPartial<PoolDestroyReq>): PoolDestroyReq {
     const message = createBasePoolDestroyReq();
-    message.sys = object.sys ?? '';
-    message.id = object.id ?? '';
+    message.sys = object.sys ?? "";
+    message.id = object.id ?? "";
     message.force = object.force ?? false;
     message.svcRanks = object.svcRanks?.map((e) => e) || [];
     message.recursive = object.recursive ?? false;
@@ -914,7 +922,7 @@ export const PoolDestroyResp: MessageFns<PoolDestroyResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -954,15 +962,15 @@ export const PoolDestroyResp: MessageFns<PoolDestroyResp> = {
 };
 
 function createBasePoolEvictReq(): PoolEvictReq {
-  return { sys: '', id: '', svcRanks: [], handles: [], destroy: false, forceDestroy: false, machine: '' };
+  return { sys: "", id: "", svcRanks: [], handles: [], destroy: false, forceDestroy: false, machine: "" };
 }
 
 export const PoolEvictReq: MessageFns<PoolEvictReq> = {
   encode(message: PoolEvictReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
-    if (message.id !== '') {
+    if (message.id !== "") {
       writer.uint32(18).string(message.id);
     }
     if (message.svcRanks.length !== 0) {
@@ -981,7 +989,7 @@ export const PoolEvictReq: MessageFns<PoolEvictReq> = {
     if (message.forceDestroy !== false) {
       writer.uint32(48).bool(message.forceDestroy);
     }
-    if (message.machine !== '') {
+    if (message.machine !== "") {
       writer.uint32(58).string(message.machine);
     }
     return writer;
@@ -991,7 +999,7 @@ export const PoolEvictReq: MessageFns<PoolEvictReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1083,13 +1091,13 @@ export const PoolEvictReq: MessageFns<PoolEvictReq> = {
   },
   fromPartial(object: DeepPartial<PoolEvictReq>): PoolEvictReq {
     const message = createBasePoolEvictReq();
-    message.sys = object.sys ?? '';
-    message.id = object.id ?? '';
+    message.sys = object.sys ?? "";
+    message.id = object.id ?? "";
     message.svcRanks = object.svcRanks?.map((e) => e) || [];
     message.handles = object.handles?.map((e) => e) || [];
     message.destroy = object.destroy ?? false;
     message.forceDestroy = object.forceDestroy ?? false;
-    message.machine = object.machine ?? '';
+    message.machine = object.machine ?? "";
     return message;
   },
 };
@@ -1113,7 +1121,7 @@ export const PoolEvictResp: MessageFns<PoolEvictResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1162,15 +1170,15 @@ export const PoolEvictResp: MessageFns<PoolEvictResp> = {
 };
 
 function createBasePoolExcludeReq(): PoolExcludeReq {
-  return { sys: '', id: '', rank: 0, targetIdx: [], svcRanks: [], force: false };
+  return { sys: "", id: "", rank: 0, targetIdx: [], svcRanks: [], force: false };
 }
 
 export const PoolExcludeReq: MessageFns<PoolExcludeReq> = {
   encode(message: PoolExcludeReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
-    if (message.id !== '') {
+    if (message.id !== "") {
       writer.uint32(18).string(message.id);
     }
     if (message.rank !== 0) {
@@ -1200,7 +1208,7 @@ export const PoolExcludeReq: MessageFns<PoolExcludeReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1294,8 +1302,8 @@ export const PoolExcludeReq: MessageFns<PoolExcludeReq> = {
   },
   fromPartial(object: DeepPartial<PoolExcludeReq>): PoolExcludeReq {
     const message = createBasePoolExcludeReq();
-    message.sys = object.sys ?? '';
-    message.id = object.id ?? '';
+    message.sys = object.sys ?? "";
+    message.id = object.id ?? "";
     message.rank = object.rank ?? 0;
     message.targetIdx = object.targetIdx?.map((e) => e) || [];
     message.svcRanks = object.svcRanks?.map((e) => e) || [];
@@ -1320,7 +1328,7 @@ export const PoolExcludeResp: MessageFns<PoolExcludeResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1360,15 +1368,15 @@ export const PoolExcludeResp: MessageFns<PoolExcludeResp> = {
 };
 
 function createBasePoolDrainReq(): PoolDrainReq {
-  return { sys: '', id: '', rank: 0, targetIdx: [], svcRanks: [] };
+  return { sys: "", id: "", rank: 0, targetIdx: [], svcRanks: [] };
 }
 
 export const PoolDrainReq: MessageFns<PoolDrainReq> = {
   encode(message: PoolDrainReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
-    if (message.id !== '') {
+    if (message.id !== "") {
       writer.uint32(18).string(message.id);
     }
     if (message.rank !== 0) {
@@ -1395,7 +1403,7 @@ export const PoolDrainReq: MessageFns<PoolDrainReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1481,8 +1489,8 @@ export const PoolDrainReq: MessageFns<PoolDrainReq> = {
   },
   fromPartial(object: DeepPartial<PoolDrainReq>): PoolDrainReq {
     const message = createBasePoolDrainReq();
-    message.sys = object.sys ?? '';
-    message.id = object.id ?? '';
+    message.sys = object.sys ?? "";
+    message.id = object.id ?? "";
     message.rank = object.rank ?? 0;
     message.targetIdx = object.targetIdx?.map((e) => e) || [];
     message.svcRanks = object.svcRanks?.map((e) => e) || [];
@@ -1506,7 +1514,7 @@ export const PoolDrainResp: MessageFns<PoolDrainResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1546,15 +1554,15 @@ export const PoolDrainResp: MessageFns<PoolDrainResp> = {
 };
 
 function createBasePoolExtendReq(): PoolExtendReq {
-  return { sys: '', id: '', ranks: [], svcRanks: [], tierBytes: [], faultDomains: [], memRatio: 0 };
+  return { sys: "", id: "", ranks: [], svcRanks: [], tierBytes: [], faultDomains: [], memRatio: 0 };
 }
 
 export const PoolExtendReq: MessageFns<PoolExtendReq> = {
   encode(message: PoolExtendReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
-    if (message.id !== '') {
+    if (message.id !== "") {
       writer.uint32(18).string(message.id);
     }
     if (message.ranks.length !== 0) {
@@ -1575,7 +1583,7 @@ export const PoolExtendReq: MessageFns<PoolExtendReq> = {
       writer.uint32(42).fork();
       for (const v of message.tierBytes) {
         if (BigInt.asUintN(64, v) !== v) {
-          throw new globalThis.Error('a value provided in array field tierBytes of type uint64 is too large');
+          throw new globalThis.Error("a value provided in array field tierBytes of type uint64 is too large");
         }
         writer.uint64(v);
       }
@@ -1598,7 +1606,7 @@ export const PoolExtendReq: MessageFns<PoolExtendReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1720,8 +1728,8 @@ export const PoolExtendReq: MessageFns<PoolExtendReq> = {
   },
   fromPartial(object: DeepPartial<PoolExtendReq>): PoolExtendReq {
     const message = createBasePoolExtendReq();
-    message.sys = object.sys ?? '';
-    message.id = object.id ?? '';
+    message.sys = object.sys ?? "";
+    message.id = object.id ?? "";
     message.ranks = object.ranks?.map((e) => e) || [];
     message.svcRanks = object.svcRanks?.map((e) => e) || [];
     message.tierBytes = object.tierBytes?.map((e) => BigInt(e)) || [];
@@ -1744,7 +1752,7 @@ export const PoolExtendResp: MessageFns<PoolExtendResp> = {
       writer.uint32(18).fork();
       for (const v of message.tierBytes) {
         if (BigInt.asUintN(64, v) !== v) {
-          throw new globalThis.Error('a value provided in array field tierBytes of type uint64 is too large');
+          throw new globalThis.Error("a value provided in array field tierBytes of type uint64 is too large");
         }
         writer.uint64(v);
       }
@@ -1757,7 +1765,7 @@ export const PoolExtendResp: MessageFns<PoolExtendResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1816,15 +1824,15 @@ export const PoolExtendResp: MessageFns<PoolExtendResp> = {
 };
 
 function createBasePoolReintReq(): PoolReintReq {
-  return { sys: '', id: '', rank: 0, targetIdx: [], svcRanks: [], tierBytes: [], memRatio: 0 };
+  return { sys: "", id: "", rank: 0, targetIdx: [], svcRanks: [], tierBytes: [], memRatio: 0 };
 }
 
 export const PoolReintReq: MessageFns<PoolReintReq> = {
   encode(message: PoolReintReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
-    if (message.id !== '') {
+    if (message.id !== "") {
       writer.uint32(18).string(message.id);
     }
     if (message.rank !== 0) {
@@ -1848,7 +1856,7 @@ export const PoolReintReq: MessageFns<PoolReintReq> = {
       writer.uint32(50).fork();
       for (const v of message.tierBytes) {
         if (BigInt.asUintN(64, v) !== v) {
-          throw new globalThis.Error('a value provided in array field tierBytes of type uint64 is too large');
+          throw new globalThis.Error("a value provided in array field tierBytes of type uint64 is too large");
         }
         writer.uint64(v);
       }
@@ -1864,7 +1872,7 @@ export const PoolReintReq: MessageFns<PoolReintReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1976,8 +1984,8 @@ export const PoolReintReq: MessageFns<PoolReintReq> = {
   },
   fromPartial(object: DeepPartial<PoolReintReq>): PoolReintReq {
     const message = createBasePoolReintReq();
-    message.sys = object.sys ?? '';
-    message.id = object.id ?? '';
+    message.sys = object.sys ?? "";
+    message.id = object.id ?? "";
     message.rank = object.rank ?? 0;
     message.targetIdx = object.targetIdx?.map((e) => e) || [];
     message.svcRanks = object.svcRanks?.map((e) => e) || [];
@@ -2003,7 +2011,7 @@ export const PoolReintResp: MessageFns<PoolReintResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2043,12 +2051,12 @@ export const PoolReintResp: MessageFns<PoolReintResp> = {
 };
 
 function createBaseListPoolsReq(): ListPoolsReq {
-  return { sys: '' };
+  return { sys: "" };
 }
 
 export const ListPoolsReq: MessageFns<ListPoolsReq> = {
   encode(message: ListPoolsReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
     return writer;
@@ -2058,7 +2066,7 @@ export const ListPoolsReq: MessageFns<ListPoolsReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2092,7 +2100,7 @@ export const ListPoolsReq: MessageFns<ListPoolsReq> = {
   },
   fromPartial(object: DeepPartial<ListPoolsReq>): ListPoolsReq {
     const message = createBaseListPoolsReq();
-    message.sys = object.sys ?? '';
+    message.sys = object.sys ?? "";
     return message;
   },
 };
@@ -2111,7 +2119,7 @@ export const ListPoolsResp: MessageFns<ListPoolsResp> = {
     }
     if (message.dataVersion !== 0n) {
       if (BigInt.asUintN(64, message.dataVersion) !== message.dataVersion) {
-        throw new globalThis.Error('value provided for field message.dataVersion of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.dataVersion of type uint64 too large");
       }
       writer.uint32(24).uint64(message.dataVersion);
     }
@@ -2122,7 +2130,7 @@ export const ListPoolsResp: MessageFns<ListPoolsResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2174,21 +2182,23 @@ export const ListPoolsResp: MessageFns<ListPoolsResp> = {
     const message = createBaseListPoolsResp();
     message.status = object.status ?? 0;
     message.pools = object.pools?.map((e) => ListPoolsResp_Pool.fromPartial(e)) || [];
-    message.dataVersion = object.dataVersion !== undefined && object.dataVersion !== null ? BigInt(object.dataVersion) : 0n;
+    message.dataVersion = (object.dataVersion !== undefined && object.dataVersion !== null)
+      ? BigInt(object.dataVersion)
+      : 0n;
     return message;
   },
 };
 
 function createBaseListPoolsResp_Pool(): ListPoolsResp_Pool {
-  return { uuid: '', label: '', svcReps: [], state: '', rebuildState: '' };
+  return { uuid: "", label: "", svcReps: [], state: "", rebuildState: "" };
 }
 
 export const ListPoolsResp_Pool: MessageFns<ListPoolsResp_Pool> = {
   encode(message: ListPoolsResp_Pool, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.uuid !== '') {
+    if (message.uuid !== "") {
       writer.uint32(10).string(message.uuid);
     }
-    if (message.label !== '') {
+    if (message.label !== "") {
       writer.uint32(18).string(message.label);
     }
     if (message.svcReps.length !== 0) {
@@ -2198,10 +2208,10 @@ export const ListPoolsResp_Pool: MessageFns<ListPoolsResp_Pool> = {
       }
       writer.join();
     }
-    if (message.state !== '') {
+    if (message.state !== "") {
       writer.uint32(34).string(message.state);
     }
-    if (message.rebuildState !== '') {
+    if (message.rebuildState !== "") {
       writer.uint32(42).string(message.rebuildState);
     }
     return writer;
@@ -2211,7 +2221,7 @@ export const ListPoolsResp_Pool: MessageFns<ListPoolsResp_Pool> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2287,25 +2297,25 @@ export const ListPoolsResp_Pool: MessageFns<ListPoolsResp_Pool> = {
   },
   fromPartial(object: DeepPartial<ListPoolsResp_Pool>): ListPoolsResp_Pool {
     const message = createBaseListPoolsResp_Pool();
-    message.uuid = object.uuid ?? '';
-    message.label = object.label ?? '';
+    message.uuid = object.uuid ?? "";
+    message.label = object.label ?? "";
     message.svcReps = object.svcReps?.map((e) => e) || [];
-    message.state = object.state ?? '';
-    message.rebuildState = object.rebuildState ?? '';
+    message.state = object.state ?? "";
+    message.rebuildState = object.rebuildState ?? "";
     return message;
   },
 };
 
 function createBaseListContReq(): ListContReq {
-  return { sys: '', id: '', svcRanks: [] };
+  return { sys: "", id: "", svcRanks: [] };
 }
 
 export const ListContReq: MessageFns<ListContReq> = {
   encode(message: ListContReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
-    if (message.id !== '') {
+    if (message.id !== "") {
       writer.uint32(18).string(message.id);
     }
     if (message.svcRanks.length !== 0) {
@@ -2322,7 +2332,7 @@ export const ListContReq: MessageFns<ListContReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2382,8 +2392,8 @@ export const ListContReq: MessageFns<ListContReq> = {
   },
   fromPartial(object: DeepPartial<ListContReq>): ListContReq {
     const message = createBaseListContReq();
-    message.sys = object.sys ?? '';
-    message.id = object.id ?? '';
+    message.sys = object.sys ?? "";
+    message.id = object.id ?? "";
     message.svcRanks = object.svcRanks?.map((e) => e) || [];
     return message;
   },
@@ -2408,7 +2418,7 @@ export const ListContResp: MessageFns<ListContResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2457,12 +2467,12 @@ export const ListContResp: MessageFns<ListContResp> = {
 };
 
 function createBaseListContResp_Cont(): ListContResp_Cont {
-  return { uuid: '' };
+  return { uuid: "" };
 }
 
 export const ListContResp_Cont: MessageFns<ListContResp_Cont> = {
   encode(message: ListContResp_Cont, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.uuid !== '') {
+    if (message.uuid !== "") {
       writer.uint32(10).string(message.uuid);
     }
     return writer;
@@ -2472,7 +2482,7 @@ export const ListContResp_Cont: MessageFns<ListContResp_Cont> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2506,21 +2516,21 @@ export const ListContResp_Cont: MessageFns<ListContResp_Cont> = {
   },
   fromPartial(object: DeepPartial<ListContResp_Cont>): ListContResp_Cont {
     const message = createBaseListContResp_Cont();
-    message.uuid = object.uuid ?? '';
+    message.uuid = object.uuid ?? "";
     return message;
   },
 };
 
 function createBasePoolQueryReq(): PoolQueryReq {
-  return { sys: '', id: '', svcRanks: [], queryMask: 0n };
+  return { sys: "", id: "", svcRanks: [], queryMask: 0n };
 }
 
 export const PoolQueryReq: MessageFns<PoolQueryReq> = {
   encode(message: PoolQueryReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
-    if (message.id !== '') {
+    if (message.id !== "") {
       writer.uint32(18).string(message.id);
     }
     if (message.svcRanks.length !== 0) {
@@ -2532,7 +2542,7 @@ export const PoolQueryReq: MessageFns<PoolQueryReq> = {
     }
     if (message.queryMask !== 0n) {
       if (BigInt.asUintN(64, message.queryMask) !== message.queryMask) {
-        throw new globalThis.Error('value provided for field message.queryMask of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.queryMask of type uint64 too large");
       }
       writer.uint32(32).uint64(message.queryMask);
     }
@@ -2543,7 +2553,7 @@ export const PoolQueryReq: MessageFns<PoolQueryReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2611,10 +2621,10 @@ export const PoolQueryReq: MessageFns<PoolQueryReq> = {
   },
   fromPartial(object: DeepPartial<PoolQueryReq>): PoolQueryReq {
     const message = createBasePoolQueryReq();
-    message.sys = object.sys ?? '';
-    message.id = object.id ?? '';
+    message.sys = object.sys ?? "";
+    message.id = object.id ?? "";
     message.svcRanks = object.svcRanks?.map((e) => e) || [];
-    message.queryMask = object.queryMask !== undefined && object.queryMask !== null ? BigInt(object.queryMask) : 0n;
+    message.queryMask = (object.queryMask !== undefined && object.queryMask !== null) ? BigInt(object.queryMask) : 0n;
     return message;
   },
 };
@@ -2627,31 +2637,31 @@ export const StorageUsageStats: MessageFns<StorageUsageStats> = {
   encode(message: StorageUsageStats, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.total !== 0n) {
       if (BigInt.asUintN(64, message.total) !== message.total) {
-        throw new globalThis.Error('value provided for field message.total of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.total of type uint64 too large");
       }
       writer.uint32(8).uint64(message.total);
     }
     if (message.free !== 0n) {
       if (BigInt.asUintN(64, message.free) !== message.free) {
-        throw new globalThis.Error('value provided for field message.free of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.free of type uint64 too large");
       }
       writer.uint32(16).uint64(message.free);
     }
     if (message.min !== 0n) {
       if (BigInt.asUintN(64, message.min) !== message.min) {
-        throw new globalThis.Error('value provided for field message.min of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.min of type uint64 too large");
       }
       writer.uint32(24).uint64(message.min);
     }
     if (message.max !== 0n) {
       if (BigInt.asUintN(64, message.max) !== message.max) {
-        throw new globalThis.Error('value provided for field message.max of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.max of type uint64 too large");
       }
       writer.uint32(32).uint64(message.max);
     }
     if (message.mean !== 0n) {
       if (BigInt.asUintN(64, message.mean) !== message.mean) {
-        throw new globalThis.Error('value provided for field message.mean of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.mean of type uint64 too large");
       }
       writer.uint32(40).uint64(message.mean);
     }
@@ -2665,7 +2675,7 @@ export const StorageUsageStats: MessageFns<StorageUsageStats> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2739,11 +2749,11 @@ export const StorageUsageStats: MessageFns<StorageUsageStats> = {
   },
   fromPartial(object: DeepPartial<StorageUsageStats>): StorageUsageStats {
     const message = createBaseStorageUsageStats();
-    message.total = object.total !== undefined && object.total !== null ? BigInt(object.total) : 0n;
-    message.free = object.free !== undefined && object.free !== null ? BigInt(object.free) : 0n;
-    message.min = object.min !== undefined && object.min !== null ? BigInt(object.min) : 0n;
-    message.max = object.max !== undefined && object.max !== null ? BigInt(object.max) : 0n;
-    message.mean = object.mean !== undefined && object.mean !== null ? BigInt(object.mean) : 0n;
+    message.total = (object.total !== undefined && object.total !== null) ? BigInt(object.total) : 0n;
+    message.free = (object.free !== undefined && object.free !== null) ? BigInt(object.free) : 0n;
+    message.min = (object.min !== undefined && object.min !== null) ? BigInt(object.min) : 0n;
+    message.max = (object.max !== undefined && object.max !== null) ? BigInt(object.max) : 0n;
+    message.mean = (object.mean !== undefined && object.mean !== null) ? BigInt(object.mean) : 0n;
     message.mediaType = object.mediaType ?? 0;
     return message;
   },
@@ -2773,13 +2783,13 @@ export const PoolRebuildStatus: MessageFns<PoolRebuildStatus> = {
     }
     if (message.objects !== 0n) {
       if (BigInt.asUintN(64, message.objects) !== message.objects) {
-        throw new globalThis.Error('value provided for field message.objects of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.objects of type uint64 too large");
       }
       writer.uint32(24).uint64(message.objects);
     }
     if (message.records !== 0n) {
       if (BigInt.asUintN(64, message.records) !== message.records) {
-        throw new globalThis.Error('value provided for field message.records of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.records of type uint64 too large");
       }
       writer.uint32(32).uint64(message.records);
     }
@@ -2791,13 +2801,13 @@ export const PoolRebuildStatus: MessageFns<PoolRebuildStatus> = {
     }
     if (message.totalObjects !== 0n) {
       if (BigInt.asUintN(64, message.totalObjects) !== message.totalObjects) {
-        throw new globalThis.Error('value provided for field message.totalObjects of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.totalObjects of type uint64 too large");
       }
       writer.uint32(8008).uint64(message.totalObjects);
     }
     if (message.bytes !== 0n) {
       if (BigInt.asUintN(64, message.bytes) !== message.bytes) {
-        throw new globalThis.Error('value provided for field message.bytes of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.bytes of type uint64 too large");
       }
       writer.uint32(8016).uint64(message.bytes);
     }
@@ -2811,7 +2821,7 @@ export const PoolRebuildStatus: MessageFns<PoolRebuildStatus> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2911,12 +2921,14 @@ export const PoolRebuildStatus: MessageFns<PoolRebuildStatus> = {
     const message = createBasePoolRebuildStatus();
     message.status = object.status ?? 0;
     message.state = object.state ?? 0;
-    message.objects = object.objects !== undefined && object.objects !== null ? BigInt(object.objects) : 0n;
-    message.records = object.records !== undefined && object.records !== null ? BigInt(object.records) : 0n;
+    message.objects = (object.objects !== undefined && object.objects !== null) ? BigInt(object.objects) : 0n;
+    message.records = (object.records !== undefined && object.records !== null) ? BigInt(object.records) : 0n;
     message.derivedState = object.derivedState ?? 0;
     message.degraded = object.degraded ?? false;
-    message.totalObjects = object.totalObjects !== undefined && object.totalObjects !== null ? BigInt(object.totalObjects) : 0n;
-    message.bytes = object.bytes !== undefined && object.bytes !== null ? BigInt(object.bytes) : 0n;
+    message.totalObjects = (object.totalObjects !== undefined && object.totalObjects !== null)
+      ? BigInt(object.totalObjects)
+      : 0n;
+    message.bytes = (object.bytes !== undefined && object.bytes !== null) ? BigInt(object.bytes) : 0n;
     message.seconds = object.seconds ?? 0;
     return message;
   },
@@ -2925,8 +2937,8 @@ export const PoolRebuildStatus: MessageFns<PoolRebuildStatus> = {
 function createBasePoolQueryResp(): PoolQueryResp {
   return {
     status: 0,
-    uuid: '',
-    label: '',
+    uuid: "",
+    label: "",
     totalTargets: 0,
     activeTargets: 0,
     disabledTargets: 0,
@@ -2934,8 +2946,8 @@ function createBasePoolQueryResp(): PoolQueryResp {
     tierStats: [],
     version: 0,
     leader: 0,
-    enabledRanks: '',
-    disabledRanks: '',
+    enabledRanks: "",
+    disabledRanks: "",
     totalEngines: 0,
     poolLayoutVer: 0,
     upgradeLayoutVer: 0,
@@ -2944,10 +2956,10 @@ function createBasePoolQueryResp(): PoolQueryResp {
     svcReps: [],
     queryMask: 0n,
     memFileBytes: 0n,
-    deadRanks: '',
+    deadRanks: "",
     mdOnSsdActive: false,
-    selfHealPolicy: '',
-    sysSelfHealPolicy: '',
+    selfHealPolicy: "",
+    sysSelfHealPolicy: "",
   };
 }
 
@@ -2956,10 +2968,10 @@ export const PoolQueryResp: MessageFns<PoolQueryResp> = {
     if (message.status !== 0) {
       writer.uint32(8).int32(message.status);
     }
-    if (message.uuid !== '') {
+    if (message.uuid !== "") {
       writer.uint32(18).string(message.uuid);
     }
-    if (message.label !== '') {
+    if (message.label !== "") {
       writer.uint32(26).string(message.label);
     }
     if (message.totalTargets !== 0) {
@@ -2983,10 +2995,10 @@ export const PoolQueryResp: MessageFns<PoolQueryResp> = {
     if (message.leader !== 0) {
       writer.uint32(88).uint32(message.leader);
     }
-    if (message.enabledRanks !== '') {
+    if (message.enabledRanks !== "") {
       writer.uint32(98).string(message.enabledRanks);
     }
-    if (message.disabledRanks !== '') {
+    if (message.disabledRanks !== "") {
       writer.uint32(106).string(message.disabledRanks);
     }
     if (message.totalEngines !== 0) {
@@ -3013,26 +3025,26 @@ export const PoolQueryResp: MessageFns<PoolQueryResp> = {
     }
     if (message.queryMask !== 0n) {
       if (BigInt.asUintN(64, message.queryMask) !== message.queryMask) {
-        throw new globalThis.Error('value provided for field message.queryMask of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.queryMask of type uint64 too large");
       }
       writer.uint32(160).uint64(message.queryMask);
     }
     if (message.memFileBytes !== 0n) {
       if (BigInt.asUintN(64, message.memFileBytes) !== message.memFileBytes) {
-        throw new globalThis.Error('value provided for field message.memFileBytes of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.memFileBytes of type uint64 too large");
       }
       writer.uint32(168).uint64(message.memFileBytes);
     }
-    if (message.deadRanks !== '') {
+    if (message.deadRanks !== "") {
       writer.uint32(178).string(message.deadRanks);
     }
     if (message.mdOnSsdActive !== false) {
       writer.uint32(184).bool(message.mdOnSsdActive);
     }
-    if (message.selfHealPolicy !== '') {
+    if (message.selfHealPolicy !== "") {
       writer.uint32(194).string(message.selfHealPolicy);
     }
-    if (message.sysSelfHealPolicy !== '') {
+    if (message.sysSelfHealPolicy !== "") {
       writer.uint32(202).string(message.sysSelfHealPolicy);
     }
     return writer;
@@ -3042,7 +3054,7 @@ export const PoolQueryResp: MessageFns<PoolQueryResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -3271,29 +3283,33 @@ export const PoolQueryResp: MessageFns<PoolQueryResp> = {
   fromPartial(object: DeepPartial<PoolQueryResp>): PoolQueryResp {
     const message = createBasePoolQueryResp();
     message.status = object.status ?? 0;
-    message.uuid = object.uuid ?? '';
-    message.label = object.label ?? '';
+    message.uuid = object.uuid ?? "";
+    message.label = object.label ?? "";
     message.totalTargets = object.totalTargets ?? 0;
     message.activeTargets = object.activeTargets ?? 0;
     message.disabledTargets = object.disabledTargets ?? 0;
-    message.rebuild = object.rebuild !== undefined && object.rebuild !== null ? PoolRebuildStatus.fromPartial(object.rebuild) : undefined;
+    message.rebuild = (object.rebuild !== undefined && object.rebuild !== null)
+      ? PoolRebuildStatus.fromPartial(object.rebuild)
+      : undefined;
     message.tierStats = object.tierStats?.map((e) => StorageUsageStats.fromPartial(e)) || [];
     message.version = object.version ?? 0;
     message.leader = object.leader ?? 0;
-    message.enabledRanks = object.enabledRanks ?? '';
-    message.disabledRanks = object.disabledRanks ?? '';
+    message.enabledRanks = object.enabledRanks ?? "";
+    message.disabledRanks = object.disabledRanks ?? "";
     message.totalEngines = object.totalEngines ?? 0;
     message.poolLayoutVer = object.poolLayoutVer ?? 0;
     message.upgradeLayoutVer = object.upgradeLayoutVer ?? 0;
     message.state = object.state ?? 0;
     message.svcLdr = object.svcLdr ?? 0;
     message.svcReps = object.svcReps?.map((e) => e) || [];
-    message.queryMask = object.queryMask !== undefined && object.queryMask !== null ? BigInt(object.queryMask) : 0n;
-    message.memFileBytes = object.memFileBytes !== undefined && object.memFileBytes !== null ? BigInt(object.memFileBytes) : 0n;
-    message.deadRanks = object.deadRanks ?? '';
+    message.queryMask = (object.queryMask !== undefined && object.queryMask !== null) ? BigInt(object.queryMask) : 0n;
+    message.memFileBytes = (object.memFileBytes !== undefined && object.memFileBytes !== null)
+      ? BigInt(object.memFileBytes)
+      : 0n;
+    message.deadRanks = object.deadRanks ?? "";
     message.mdOnSsdActive = object.mdOnSsdActive ?? false;
-    message.selfHealPolicy = object.selfHealPolicy ?? '';
-    message.sysSelfHealPolicy = object.sysSelfHealPolicy ?? '';
+    message.selfHealPolicy = object.selfHealPolicy ?? "";
+    message.sysSelfHealPolicy = object.sysSelfHealPolicy ?? "";
     return message;
   },
 };
@@ -3308,16 +3324,16 @@ export const PoolProperty: MessageFns<PoolProperty> = {
       writer.uint32(8).uint32(message.number);
     }
     switch (message.value?.$case) {
-      case 'strval':
+      case "strval":
         writer.uint32(18).string(message.value.value);
         break;
-      case 'numval':
+      case "numval":
         if (BigInt.asUintN(64, message.value.value) !== message.value.value) {
-          throw new globalThis.Error('value provided for field message.value.value of type uint64 too large');
+          throw new globalThis.Error("value provided for field message.value.value of type uint64 too large");
         }
         writer.uint32(24).uint64(message.value.value);
         break;
-      case 'byteval':
+      case "byteval":
         writer.uint32(34).bytes(message.value.value);
         break;
     }
@@ -3328,7 +3344,7 @@ export const PoolProperty: MessageFns<PoolProperty> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -3350,7 +3366,7 @@ export const PoolProperty: MessageFns<PoolProperty> = {
               break;
             }
 
-            message.value = { $case: 'strval', value: reader.string() };
+            message.value = { $case: "strval", value: reader.string() };
             continue;
           }
           case 3: {
@@ -3358,7 +3374,7 @@ export const PoolProperty: MessageFns<PoolProperty> = {
               break;
             }
 
-            message.value = { $case: 'numval', value: reader.uint64() as bigint };
+            message.value = { $case: "numval", value: reader.uint64() as bigint };
             continue;
           }
           case 4: {
@@ -3366,7 +3382,7 @@ export const PoolProperty: MessageFns<PoolProperty> = {
               break;
             }
 
-            message.value = { $case: 'byteval', value: Buffer.from(reader.bytes()) };
+            message.value = { $case: "byteval", value: Buffer.from(reader.bytes()) };
             continue;
           }
         }
@@ -3388,21 +3404,21 @@ export const PoolProperty: MessageFns<PoolProperty> = {
     const message = createBasePoolProperty();
     message.number = object.number ?? 0;
     switch (object.value?.$case) {
-      case 'strval': {
+      case "strval": {
         if (object.value?.value !== undefined && object.value?.value !== null) {
-          message.value = { $case: 'strval', value: object.value.value };
+          message.value = { $case: "strval", value: object.value.value };
         }
         break;
       }
-      case 'numval': {
+      case "numval": {
         if (object.value?.value !== undefined && object.value?.value !== null) {
-          message.value = { $case: 'numval', value: BigInt(object.value.value) };
+          message.value = { $case: "numval", value: BigInt(object.value.value) };
         }
         break;
       }
-      case 'byteval': {
+      case "byteval": {
         if (object.value?.value !== undefined && object.value?.value !== null) {
-          message.value = { $case: 'byteval', value: object.value.value };
+          message.value = { $case: "byteval", value: object.value.value };
         }
         break;
       }
@@ -3412,15 +3428,15 @@ export const PoolProperty: MessageFns<PoolProperty> = {
 };
 
 function createBasePoolSetPropReq(): PoolSetPropReq {
-  return { sys: '', id: '', properties: [], svcRanks: [] };
+  return { sys: "", id: "", properties: [], svcRanks: [] };
 }
 
 export const PoolSetPropReq: MessageFns<PoolSetPropReq> = {
   encode(message: PoolSetPropReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
-    if (message.id !== '') {
+    if (message.id !== "") {
       writer.uint32(18).string(message.id);
     }
     for (const v of message.properties) {
@@ -3440,7 +3456,7 @@ export const PoolSetPropReq: MessageFns<PoolSetPropReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -3508,8 +3524,8 @@ export const PoolSetPropReq: MessageFns<PoolSetPropReq> = {
   },
   fromPartial(object: DeepPartial<PoolSetPropReq>): PoolSetPropReq {
     const message = createBasePoolSetPropReq();
-    message.sys = object.sys ?? '';
-    message.id = object.id ?? '';
+    message.sys = object.sys ?? "";
+    message.id = object.id ?? "";
     message.properties = object.properties?.map((e) => PoolProperty.fromPartial(e)) || [];
     message.svcRanks = object.svcRanks?.map((e) => e) || [];
     return message;
@@ -3532,7 +3548,7 @@ export const PoolSetPropResp: MessageFns<PoolSetPropResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -3572,15 +3588,15 @@ export const PoolSetPropResp: MessageFns<PoolSetPropResp> = {
 };
 
 function createBasePoolGetPropReq(): PoolGetPropReq {
-  return { sys: '', id: '', properties: [], svcRanks: [] };
+  return { sys: "", id: "", properties: [], svcRanks: [] };
 }
 
 export const PoolGetPropReq: MessageFns<PoolGetPropReq> = {
   encode(message: PoolGetPropReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
-    if (message.id !== '') {
+    if (message.id !== "") {
       writer.uint32(18).string(message.id);
     }
     for (const v of message.properties) {
@@ -3600,7 +3616,7 @@ export const PoolGetPropReq: MessageFns<PoolGetPropReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -3668,8 +3684,8 @@ export const PoolGetPropReq: MessageFns<PoolGetPropReq> = {
   },
   fromPartial(object: DeepPartial<PoolGetPropReq>): PoolGetPropReq {
     const message = createBasePoolGetPropReq();
-    message.sys = object.sys ?? '';
-    message.id = object.id ?? '';
+    message.sys = object.sys ?? "";
+    message.id = object.id ?? "";
     message.properties = object.properties?.map((e) => PoolProperty.fromPartial(e)) || [];
     message.svcRanks = object.svcRanks?.map((e) => e) || [];
     return message;
@@ -3695,7 +3711,7 @@ export const PoolGetPropResp: MessageFns<PoolGetPropResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -3744,15 +3760,15 @@ export const PoolGetPropResp: MessageFns<PoolGetPropResp> = {
 };
 
 function createBasePoolUpgradeReq(): PoolUpgradeReq {
-  return { sys: '', id: '', svcRanks: [] };
+  return { sys: "", id: "", svcRanks: [] };
 }
 
 export const PoolUpgradeReq: MessageFns<PoolUpgradeReq> = {
   encode(message: PoolUpgradeReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
-    if (message.id !== '') {
+    if (message.id !== "") {
       writer.uint32(18).string(message.id);
     }
     if (message.svcRanks.length !== 0) {
@@ -3769,7 +3785,7 @@ export const PoolUpgradeReq: MessageFns<PoolUpgradeReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -3829,23 +3845,23 @@ export const PoolUpgradeReq: MessageFns<PoolUpgradeReq> = {
   },
   fromPartial(object: DeepPartial<PoolUpgradeReq>): PoolUpgradeReq {
     const message = createBasePoolUpgradeReq();
-    message.sys = object.sys ?? '';
-    message.id = object.id ?? '';
+    message.sys = object.sys ?? "";
+    message.id = object.id ?? "";
     message.svcRanks = object.svcRanks?.map((e) => e) || [];
     return message;
   },
 };
 
 function createBasePoolQueryTargetReq(): PoolQueryTargetReq {
-  return { sys: '', id: '', rank: 0, targets: [], svcRanks: [] };
+  return { sys: "", id: "", rank: 0, targets: [], svcRanks: [] };
 }
 
 export const PoolQueryTargetReq: MessageFns<PoolQueryTargetReq> = {
   encode(message: PoolQueryTargetReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
-    if (message.id !== '') {
+    if (message.id !== "") {
       writer.uint32(18).string(message.id);
     }
     if (message.rank !== 0) {
@@ -3872,7 +3888,7 @@ export const PoolQueryTargetReq: MessageFns<PoolQueryTargetReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -3958,8 +3974,8 @@ export const PoolQueryTargetReq: MessageFns<PoolQueryTargetReq> = {
   },
   fromPartial(object: DeepPartial<PoolQueryTargetReq>): PoolQueryTargetReq {
     const message = createBasePoolQueryTargetReq();
-    message.sys = object.sys ?? '';
-    message.id = object.id ?? '';
+    message.sys = object.sys ?? "";
+    message.id = object.id ?? "";
     message.rank = object.rank ?? 0;
     message.targets = object.targets?.map((e) => e) || [];
     message.svcRanks = object.svcRanks?.map((e) => e) || [];
@@ -3975,13 +3991,13 @@ export const StorageTargetUsage: MessageFns<StorageTargetUsage> = {
   encode(message: StorageTargetUsage, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.total !== 0n) {
       if (BigInt.asUintN(64, message.total) !== message.total) {
-        throw new globalThis.Error('value provided for field message.total of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.total of type uint64 too large");
       }
       writer.uint32(8).uint64(message.total);
     }
     if (message.free !== 0n) {
       if (BigInt.asUintN(64, message.free) !== message.free) {
-        throw new globalThis.Error('value provided for field message.free of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.free of type uint64 too large");
       }
       writer.uint32(16).uint64(message.free);
     }
@@ -3995,7 +4011,7 @@ export const StorageTargetUsage: MessageFns<StorageTargetUsage> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -4045,8 +4061,8 @@ export const StorageTargetUsage: MessageFns<StorageTargetUsage> = {
   },
   fromPartial(object: DeepPartial<StorageTargetUsage>): StorageTargetUsage {
     const message = createBaseStorageTargetUsage();
-    message.total = object.total !== undefined && object.total !== null ? BigInt(object.total) : 0n;
-    message.free = object.free !== undefined && object.free !== null ? BigInt(object.free) : 0n;
+    message.total = (object.total !== undefined && object.total !== null) ? BigInt(object.total) : 0n;
+    message.free = (object.free !== undefined && object.free !== null) ? BigInt(object.free) : 0n;
     message.mediaType = object.mediaType ?? 0;
     return message;
   },
@@ -4066,7 +4082,7 @@ export const PoolQueryTargetInfo: MessageFns<PoolQueryTargetInfo> = {
     }
     if (message.memFileBytes !== 0n) {
       if (BigInt.asUintN(64, message.memFileBytes) !== message.memFileBytes) {
-        throw new globalThis.Error('value provided for field message.memFileBytes of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.memFileBytes of type uint64 too large");
       }
       writer.uint32(32).uint64(message.memFileBytes);
     }
@@ -4080,7 +4096,7 @@ export const PoolQueryTargetInfo: MessageFns<PoolQueryTargetInfo> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -4140,7 +4156,9 @@ export const PoolQueryTargetInfo: MessageFns<PoolQueryTargetInfo> = {
     const message = createBasePoolQueryTargetInfo();
     message.state = object.state ?? 0;
     message.space = object.space?.map((e) => StorageTargetUsage.fromPartial(e)) || [];
-    message.memFileBytes = object.memFileBytes !== undefined && object.memFileBytes !== null ? BigInt(object.memFileBytes) : 0n;
+    message.memFileBytes = (object.memFileBytes !== undefined && object.memFileBytes !== null)
+      ? BigInt(object.memFileBytes)
+      : 0n;
     message.mdOnSsdActive = object.mdOnSsdActive ?? false;
     return message;
   },
@@ -4165,7 +4183,7 @@ export const PoolQueryTargetResp: MessageFns<PoolQueryTargetResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -4214,15 +4232,15 @@ export const PoolQueryTargetResp: MessageFns<PoolQueryTargetResp> = {
 };
 
 function createBasePoolRebuildStartReq(): PoolRebuildStartReq {
-  return { sys: '', id: '', svcRanks: [] };
+  return { sys: "", id: "", svcRanks: [] };
 }
 
 export const PoolRebuildStartReq: MessageFns<PoolRebuildStartReq> = {
   encode(message: PoolRebuildStartReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
-    if (message.id !== '') {
+    if (message.id !== "") {
       writer.uint32(18).string(message.id);
     }
     if (message.svcRanks.length !== 0) {
@@ -4239,7 +4257,7 @@ export const PoolRebuildStartReq: MessageFns<PoolRebuildStartReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -4299,23 +4317,23 @@ export const PoolRebuildStartReq: MessageFns<PoolRebuildStartReq> = {
   },
   fromPartial(object: DeepPartial<PoolRebuildStartReq>): PoolRebuildStartReq {
     const message = createBasePoolRebuildStartReq();
-    message.sys = object.sys ?? '';
-    message.id = object.id ?? '';
+    message.sys = object.sys ?? "";
+    message.id = object.id ?? "";
     message.svcRanks = object.svcRanks?.map((e) => e) || [];
     return message;
   },
 };
 
 function createBasePoolRebuildStopReq(): PoolRebuildStopReq {
-  return { sys: '', id: '', force: false, svcRanks: [] };
+  return { sys: "", id: "", force: false, svcRanks: [] };
 }
 
 export const PoolRebuildStopReq: MessageFns<PoolRebuildStopReq> = {
   encode(message: PoolRebuildStopReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
-    if (message.id !== '') {
+    if (message.id !== "") {
       writer.uint32(18).string(message.id);
     }
     if (message.force !== false) {
@@ -4335,7 +4353,7 @@ export const PoolRebuildStopReq: MessageFns<PoolRebuildStopReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -4403,8 +4421,8 @@ export const PoolRebuildStopReq: MessageFns<PoolRebuildStopReq> = {
   },
   fromPartial(object: DeepPartial<PoolRebuildStopReq>): PoolRebuildStopReq {
     const message = createBasePoolRebuildStopReq();
-    message.sys = object.sys ?? '';
-    message.id = object.id ?? '';
+    message.sys = object.sys ?? "";
+    message.id = object.id ?? "";
     message.force = object.force ?? false;
     message.svcRanks = object.svcRanks?.map((e) => e) || [];
     return message;
@@ -4412,18 +4430,18 @@ export const PoolRebuildStopReq: MessageFns<PoolRebuildStopReq> = {
 };
 
 function createBasePoolSelfHealEvalReq(): PoolSelfHealEvalReq {
-  return { sys: '', id: '', sysPropVal: '', svcRanks: [] };
+  return { sys: "", id: "", sysPropVal: "", svcRanks: [] };
 }
 
 export const PoolSelfHealEvalReq: MessageFns<PoolSelfHealEvalReq> = {
   encode(message: PoolSelfHealEvalReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
-    if (message.id !== '') {
+    if (message.id !== "") {
       writer.uint32(18).string(message.id);
     }
-    if (message.sysPropVal !== '') {
+    if (message.sysPropVal !== "") {
       writer.uint32(34).string(message.sysPropVal);
     }
     if (message.svcRanks.length !== 0) {
@@ -4440,7 +4458,7 @@ export const PoolSelfHealEvalReq: MessageFns<PoolSelfHealEvalReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -4508,9 +4526,9 @@ export const PoolSelfHealEvalReq: MessageFns<PoolSelfHealEvalReq> = {
   },
   fromPartial(object: DeepPartial<PoolSelfHealEvalReq>): PoolSelfHealEvalReq {
     const message = createBasePoolSelfHealEvalReq();
-    message.sys = object.sys ?? '';
-    message.id = object.id ?? '';
-    message.sysPropVal = object.sysPropVal ?? '';
+    message.sys = object.sys ?? "";
+    message.id = object.id ?? "";
+    message.sysPropVal = object.sysPropVal ?? "";
     message.svcRanks = object.svcRanks?.map((e) => e) || [];
     return message;
   },
@@ -4518,19 +4536,12 @@ export const PoolSelfHealEvalReq: MessageFns<PoolSelfHealEvalReq> = {
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | bigint | undefined;
 
-export type DeepPartial<T> = T extends bigint
-  ? string | number | bigint
-  : T extends Builtin
-    ? T
-    : T extends globalThis.Array<infer U>
-      ? globalThis.Array<DeepPartial<U>>
-      : T extends ReadonlyArray<infer U>
-        ? ReadonlyArray<DeepPartial<U>>
-        : T extends { $case: string; value: unknown }
-          ? { $case: T['$case']; value?: DeepPartial<T['value']> }
-          : T extends {}
-            ? { [K in keyof T]?: DeepPartial<T[K]> }
-            : Partial<T>;
+export type DeepPartial<T> = T extends bigint ? string | number | bigint
+  : T extends Builtin ? T : T extends globalThis.Array<infer U> ? globalThis.Array<DeepPartial<U>>
+  : T extends ReadonlyArray<infer U> ? ReadonlyArray<DeepPartial<U>>
+  : T extends { $case: string; value: unknown } ? { $case: T["$case"]; value?: DeepPartial<T["value"]> }
+  : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
+  : Partial<T>;
 
 export interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;

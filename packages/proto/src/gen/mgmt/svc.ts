@@ -2,11 +2,11 @@
 // source: mgmt/svc.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
+import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 
-export const protobufPackage = 'mgmt';
+export const protobufPackage = "mgmt";
 
-export const protobufFileName = 'mgmt/svc.proto';
+export const protobufFileName = "mgmt/svc.proto";
 
 export interface DaosResp {
   status: number;
@@ -210,7 +210,7 @@ export const DaosResp: MessageFns<DaosResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -250,12 +250,12 @@ export const DaosResp: MessageFns<DaosResp> = {
 };
 
 function createBaseFailureDetail(): FailureDetail {
-  return { detail: '' };
+  return { detail: "" };
 }
 
 export const FailureDetail: MessageFns<FailureDetail> = {
   encode(message: FailureDetail, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.detail !== '') {
+    if (message.detail !== "") {
       writer.uint32(8018).string(message.detail);
     }
     return writer;
@@ -265,7 +265,7 @@ export const FailureDetail: MessageFns<FailureDetail> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -299,7 +299,7 @@ export const FailureDetail: MessageFns<FailureDetail> = {
   },
   fromPartial(object: DeepPartial<FailureDetail>): FailureDetail {
     const message = createBaseFailureDetail();
-    message.detail = object.detail ?? '';
+    message.detail = object.detail ?? "";
     return message;
   },
 };
@@ -323,7 +323,7 @@ export const GroupUpdateReq: MessageFns<GroupUpdateReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -372,7 +372,7 @@ export const GroupUpdateReq: MessageFns<GroupUpdateReq> = {
 };
 
 function createBaseGroupUpdateReq_Engine(): GroupUpdateReq_Engine {
-  return { rank: 0, uri: '', incarnation: 0n };
+  return { rank: 0, uri: "", incarnation: 0n };
 }
 
 export const GroupUpdateReq_Engine: MessageFns<GroupUpdateReq_Engine> = {
@@ -380,12 +380,12 @@ export const GroupUpdateReq_Engine: MessageFns<GroupUpdateReq_Engine> = {
     if (message.rank !== 0) {
       writer.uint32(8).uint32(message.rank);
     }
-    if (message.uri !== '') {
+    if (message.uri !== "") {
       writer.uint32(18).string(message.uri);
     }
     if (message.incarnation !== 0n) {
       if (BigInt.asUintN(64, message.incarnation) !== message.incarnation) {
-        throw new globalThis.Error('value provided for field message.incarnation of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.incarnation of type uint64 too large");
       }
       writer.uint32(24).uint64(message.incarnation);
     }
@@ -396,7 +396,7 @@ export const GroupUpdateReq_Engine: MessageFns<GroupUpdateReq_Engine> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -447,8 +447,10 @@ export const GroupUpdateReq_Engine: MessageFns<GroupUpdateReq_Engine> = {
   fromPartial(object: DeepPartial<GroupUpdateReq_Engine>): GroupUpdateReq_Engine {
     const message = createBaseGroupUpdateReq_Engine();
     message.rank = object.rank ?? 0;
-    message.uri = object.uri ?? '';
-    message.incarnation = object.incarnation !== undefined && object.incarnation !== null ? BigInt(object.incarnation) : 0n;
+    message.uri = object.uri ?? "";
+    message.incarnation = (object.incarnation !== undefined && object.incarnation !== null)
+      ? BigInt(object.incarnation)
+      : 0n;
     return message;
   },
 };
@@ -469,7 +471,7 @@ export const GroupUpdateResp: MessageFns<GroupUpdateResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -510,13 +512,13 @@ export const GroupUpdateResp: MessageFns<GroupUpdateResp> = {
 
 function createBaseJoinReq(): JoinReq {
   return {
-    sys: '',
-    uuid: '',
+    sys: "",
+    uuid: "",
     rank: 0,
-    uri: '',
+    uri: "",
     nctxs: 0,
-    addr: '',
-    srvFaultDomain: '',
+    addr: "",
+    srvFaultDomain: "",
     idx: 0,
     incarnation: 0n,
     secondaryUris: [],
@@ -528,25 +530,25 @@ function createBaseJoinReq(): JoinReq {
 
 export const JoinReq: MessageFns<JoinReq> = {
   encode(message: JoinReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
-    if (message.uuid !== '') {
+    if (message.uuid !== "") {
       writer.uint32(18).string(message.uuid);
     }
     if (message.rank !== 0) {
       writer.uint32(24).uint32(message.rank);
     }
-    if (message.uri !== '') {
+    if (message.uri !== "") {
       writer.uint32(34).string(message.uri);
     }
     if (message.nctxs !== 0) {
       writer.uint32(40).uint32(message.nctxs);
     }
-    if (message.addr !== '') {
+    if (message.addr !== "") {
       writer.uint32(50).string(message.addr);
     }
-    if (message.srvFaultDomain !== '') {
+    if (message.srvFaultDomain !== "") {
       writer.uint32(58).string(message.srvFaultDomain);
     }
     if (message.idx !== 0) {
@@ -554,7 +556,7 @@ export const JoinReq: MessageFns<JoinReq> = {
     }
     if (message.incarnation !== 0n) {
       if (BigInt.asUintN(64, message.incarnation) !== message.incarnation) {
-        throw new globalThis.Error('value provided for field message.incarnation of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.incarnation of type uint64 too large");
       }
       writer.uint32(72).uint64(message.incarnation);
     }
@@ -581,7 +583,7 @@ export const JoinReq: MessageFns<JoinReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -721,15 +723,17 @@ export const JoinReq: MessageFns<JoinReq> = {
   },
   fromPartial(object: DeepPartial<JoinReq>): JoinReq {
     const message = createBaseJoinReq();
-    message.sys = object.sys ?? '';
-    message.uuid = object.uuid ?? '';
+    message.sys = object.sys ?? "";
+    message.uuid = object.uuid ?? "";
     message.rank = object.rank ?? 0;
-    message.uri = object.uri ?? '';
+    message.uri = object.uri ?? "";
     message.nctxs = object.nctxs ?? 0;
-    message.addr = object.addr ?? '';
-    message.srvFaultDomain = object.srvFaultDomain ?? '';
+    message.addr = object.addr ?? "";
+    message.srvFaultDomain = object.srvFaultDomain ?? "";
     message.idx = object.idx ?? 0;
-    message.incarnation = object.incarnation !== undefined && object.incarnation !== null ? BigInt(object.incarnation) : 0n;
+    message.incarnation = (object.incarnation !== undefined && object.incarnation !== null)
+      ? BigInt(object.incarnation)
+      : 0n;
     message.secondaryUris = object.secondaryUris?.map((e) => e) || [];
     message.secondaryNctxs = object.secondaryNctxs?.map((e) => e) || [];
     message.checkMode = object.checkMode ?? false;
@@ -743,7 +747,7 @@ function createBaseJoinResp(): JoinResp {
     status: 0,
     rank: 0,
     state: 0,
-    faultDomain: '',
+    faultDomain: "",
     localJoin: false,
     mapVersion: 0,
     daosVersion: 0,
@@ -763,7 +767,7 @@ export const JoinResp: MessageFns<JoinResp> = {
     if (message.state !== 0) {
       writer.uint32(24).int32(message.state);
     }
-    if (message.faultDomain !== '') {
+    if (message.faultDomain !== "") {
       writer.uint32(34).string(message.faultDomain);
     }
     if (message.localJoin !== false) {
@@ -788,7 +792,7 @@ export const JoinResp: MessageFns<JoinResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -889,7 +893,7 @@ export const JoinResp: MessageFns<JoinResp> = {
     message.status = object.status ?? 0;
     message.rank = object.rank ?? 0;
     message.state = object.state ?? 0;
-    message.faultDomain = object.faultDomain ?? '';
+    message.faultDomain = object.faultDomain ?? "";
     message.localJoin = object.localJoin ?? false;
     message.mapVersion = object.mapVersion ?? 0;
     message.daosVersion = object.daosVersion ?? 0;
@@ -900,15 +904,15 @@ export const JoinResp: MessageFns<JoinResp> = {
 };
 
 function createBaseFabricSecretReq(): FabricSecretReq {
-  return { sys: '', uuid: '' };
+  return { sys: "", uuid: "" };
 }
 
 export const FabricSecretReq: MessageFns<FabricSecretReq> = {
   encode(message: FabricSecretReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
-    if (message.uuid !== '') {
+    if (message.uuid !== "") {
       writer.uint32(18).string(message.uuid);
     }
     return writer;
@@ -918,7 +922,7 @@ export const FabricSecretReq: MessageFns<FabricSecretReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -960,8 +964,8 @@ export const FabricSecretReq: MessageFns<FabricSecretReq> = {
   },
   fromPartial(object: DeepPartial<FabricSecretReq>): FabricSecretReq {
     const message = createBaseFabricSecretReq();
-    message.sys = object.sys ?? '';
-    message.uuid = object.uuid ?? '';
+    message.sys = object.sys ?? "";
+    message.uuid = object.uuid ?? "";
     return message;
   },
 };
@@ -988,7 +992,7 @@ export const FabricSecretResp: MessageFns<FabricSecretResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1046,15 +1050,15 @@ export const FabricSecretResp: MessageFns<FabricSecretResp> = {
 };
 
 function createBaseLeaderQueryReq(): LeaderQueryReq {
-  return { sys: '', hosts: '' };
+  return { sys: "", hosts: "" };
 }
 
 export const LeaderQueryReq: MessageFns<LeaderQueryReq> = {
   encode(message: LeaderQueryReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
-    if (message.hosts !== '') {
+    if (message.hosts !== "") {
       writer.uint32(18).string(message.hosts);
     }
     return writer;
@@ -1064,7 +1068,7 @@ export const LeaderQueryReq: MessageFns<LeaderQueryReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1106,19 +1110,19 @@ export const LeaderQueryReq: MessageFns<LeaderQueryReq> = {
   },
   fromPartial(object: DeepPartial<LeaderQueryReq>): LeaderQueryReq {
     const message = createBaseLeaderQueryReq();
-    message.sys = object.sys ?? '';
-    message.hosts = object.hosts ?? '';
+    message.sys = object.sys ?? "";
+    message.hosts = object.hosts ?? "";
     return message;
   },
 };
 
 function createBaseLeaderQueryResp(): LeaderQueryResp {
-  return { currentLeader: '', replicas: [], DownReplicas: [] };
+  return { currentLeader: "", replicas: [], DownReplicas: [] };
 }
 
 export const LeaderQueryResp: MessageFns<LeaderQueryResp> = {
   encode(message: LeaderQueryResp, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.currentLeader !== '') {
+    if (message.currentLeader !== "") {
       writer.uint32(10).string(message.currentLeader);
     }
     for (const v of message.replicas) {
@@ -1134,7 +1138,7 @@ export const LeaderQueryResp: MessageFns<LeaderQueryResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1184,7 +1188,7 @@ export const LeaderQueryResp: MessageFns<LeaderQueryResp> = {
   },
   fromPartial(object: DeepPartial<LeaderQueryResp>): LeaderQueryResp {
     const message = createBaseLeaderQueryResp();
-    message.currentLeader = object.currentLeader ?? '';
+    message.currentLeader = object.currentLeader ?? "";
     message.replicas = object.replicas?.map((e) => e) || [];
     message.DownReplicas = object.DownReplicas?.map((e) => e) || [];
     return message;
@@ -1192,21 +1196,21 @@ export const LeaderQueryResp: MessageFns<LeaderQueryResp> = {
 };
 
 function createBaseGetAttachInfoReq(): GetAttachInfoReq {
-  return { sys: '', allRanks: false, interface: '', domain: '' };
+  return { sys: "", allRanks: false, interface: "", domain: "" };
 }
 
 export const GetAttachInfoReq: MessageFns<GetAttachInfoReq> = {
   encode(message: GetAttachInfoReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
     if (message.allRanks !== false) {
       writer.uint32(16).bool(message.allRanks);
     }
-    if (message.interface !== '') {
+    if (message.interface !== "") {
       writer.uint32(26).string(message.interface);
     }
-    if (message.domain !== '') {
+    if (message.domain !== "") {
       writer.uint32(34).string(message.domain);
     }
     return writer;
@@ -1216,7 +1220,7 @@ export const GetAttachInfoReq: MessageFns<GetAttachInfoReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1274,19 +1278,19 @@ export const GetAttachInfoReq: MessageFns<GetAttachInfoReq> = {
   },
   fromPartial(object: DeepPartial<GetAttachInfoReq>): GetAttachInfoReq {
     const message = createBaseGetAttachInfoReq();
-    message.sys = object.sys ?? '';
+    message.sys = object.sys ?? "";
     message.allRanks = object.allRanks ?? false;
-    message.interface = object.interface ?? '';
-    message.domain = object.domain ?? '';
+    message.interface = object.interface ?? "";
+    message.domain = object.domain ?? "";
     return message;
   },
 };
 
 function createBaseClientNetHint(): ClientNetHint {
   return {
-    provider: '',
-    interface: '',
-    domain: '',
+    provider: "",
+    interface: "",
+    domain: "",
     crtTimeout: 0,
     netDevClass: 0,
     srvSrxSet: 0,
@@ -1297,13 +1301,13 @@ function createBaseClientNetHint(): ClientNetHint {
 
 export const ClientNetHint: MessageFns<ClientNetHint> = {
   encode(message: ClientNetHint, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.provider !== '') {
+    if (message.provider !== "") {
       writer.uint32(10).string(message.provider);
     }
-    if (message.interface !== '') {
+    if (message.interface !== "") {
       writer.uint32(18).string(message.interface);
     }
-    if (message.domain !== '') {
+    if (message.domain !== "") {
       writer.uint32(26).string(message.domain);
     }
     if (message.crtTimeout !== 0) {
@@ -1328,7 +1332,7 @@ export const ClientNetHint: MessageFns<ClientNetHint> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1418,9 +1422,9 @@ export const ClientNetHint: MessageFns<ClientNetHint> = {
   },
   fromPartial(object: DeepPartial<ClientNetHint>): ClientNetHint {
     const message = createBaseClientNetHint();
-    message.provider = object.provider ?? '';
-    message.interface = object.interface ?? '';
-    message.domain = object.domain ?? '';
+    message.provider = object.provider ?? "";
+    message.interface = object.interface ?? "";
+    message.domain = object.domain ?? "";
     message.crtTimeout = object.crtTimeout ?? 0;
     message.netDevClass = object.netDevClass ?? 0;
     message.srvSrxSet = object.srvSrxSet ?? 0;
@@ -1431,7 +1435,7 @@ export const ClientNetHint: MessageFns<ClientNetHint> = {
 };
 
 function createBaseFabricInterface(): FabricInterface {
-  return { numaNode: 0, interface: '', domain: '', provider: '' };
+  return { numaNode: 0, interface: "", domain: "", provider: "" };
 }
 
 export const FabricInterface: MessageFns<FabricInterface> = {
@@ -1439,13 +1443,13 @@ export const FabricInterface: MessageFns<FabricInterface> = {
     if (message.numaNode !== 0) {
       writer.uint32(8).uint32(message.numaNode);
     }
-    if (message.interface !== '') {
+    if (message.interface !== "") {
       writer.uint32(18).string(message.interface);
     }
-    if (message.domain !== '') {
+    if (message.domain !== "") {
       writer.uint32(26).string(message.domain);
     }
-    if (message.provider !== '') {
+    if (message.provider !== "") {
       writer.uint32(34).string(message.provider);
     }
     return writer;
@@ -1455,7 +1459,7 @@ export const FabricInterface: MessageFns<FabricInterface> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1514,9 +1518,9 @@ export const FabricInterface: MessageFns<FabricInterface> = {
   fromPartial(object: DeepPartial<FabricInterface>): FabricInterface {
     const message = createBaseFabricInterface();
     message.numaNode = object.numaNode ?? 0;
-    message.interface = object.interface ?? '';
-    message.domain = object.domain ?? '';
-    message.provider = object.provider ?? '';
+    message.interface = object.interface ?? "";
+    message.domain = object.domain ?? "";
+    message.provider = object.provider ?? "";
     return message;
   },
 };
@@ -1540,7 +1544,7 @@ export const FabricInterfaces: MessageFns<FabricInterfaces> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1589,7 +1593,7 @@ export const FabricInterfaces: MessageFns<FabricInterfaces> = {
 };
 
 function createBaseBuildInfo(): BuildInfo {
-  return { major: 0, minor: 0, patch: 0, tag: '' };
+  return { major: 0, minor: 0, patch: 0, tag: "" };
 }
 
 export const BuildInfo: MessageFns<BuildInfo> = {
@@ -1603,7 +1607,7 @@ export const BuildInfo: MessageFns<BuildInfo> = {
     if (message.patch !== 0) {
       writer.uint32(24).uint32(message.patch);
     }
-    if (message.tag !== '') {
+    if (message.tag !== "") {
       writer.uint32(34).string(message.tag);
     }
     return writer;
@@ -1613,7 +1617,7 @@ export const BuildInfo: MessageFns<BuildInfo> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1674,7 +1678,7 @@ export const BuildInfo: MessageFns<BuildInfo> = {
     message.major = object.major ?? 0;
     message.minor = object.minor ?? 0;
     message.patch = object.patch ?? 0;
-    message.tag = object.tag ?? '';
+    message.tag = object.tag ?? "";
     return message;
   },
 };
@@ -1686,7 +1690,7 @@ function createBaseGetAttachInfoResp(): GetAttachInfoResp {
     msRanks: [],
     clientNetHint: undefined,
     dataVersion: 0n,
-    sys: '',
+    sys: "",
     secondaryRankUris: [],
     secondaryClientNetHints: [],
     buildInfo: undefined,
@@ -1714,11 +1718,11 @@ export const GetAttachInfoResp: MessageFns<GetAttachInfoResp> = {
     }
     if (message.dataVersion !== 0n) {
       if (BigInt.asUintN(64, message.dataVersion) !== message.dataVersion) {
-        throw new globalThis.Error('value provided for field message.dataVersion of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.dataVersion of type uint64 too large");
       }
       writer.uint32(40).uint64(message.dataVersion);
     }
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(50).string(message.sys);
     }
     for (const v of message.secondaryRankUris) {
@@ -1740,7 +1744,7 @@ export const GetAttachInfoResp: MessageFns<GetAttachInfoResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1859,20 +1863,25 @@ export const GetAttachInfoResp: MessageFns<GetAttachInfoResp> = {
     message.status = object.status ?? 0;
     message.rankUris = object.rankUris?.map((e) => GetAttachInfoResp_RankUri.fromPartial(e)) || [];
     message.msRanks = object.msRanks?.map((e) => e) || [];
-    message.clientNetHint =
-      object.clientNetHint !== undefined && object.clientNetHint !== null ? ClientNetHint.fromPartial(object.clientNetHint) : undefined;
-    message.dataVersion = object.dataVersion !== undefined && object.dataVersion !== null ? BigInt(object.dataVersion) : 0n;
-    message.sys = object.sys ?? '';
+    message.clientNetHint = (object.clientNetHint !== undefined && object.clientNetHint !== null)
+      ? ClientNetHint.fromPartial(object.clientNetHint)
+      : undefined;
+    message.dataVersion = (object.dataVersion !== undefined && object.dataVersion !== null)
+      ? BigInt(object.dataVersion)
+      : 0n;
+    message.sys = object.sys ?? "";
     message.secondaryRankUris = object.secondaryRankUris?.map((e) => GetAttachInfoResp_RankUri.fromPartial(e)) || [];
     message.secondaryClientNetHints = object.secondaryClientNetHints?.map((e) => ClientNetHint.fromPartial(e)) || [];
-    message.buildInfo = object.buildInfo !== undefined && object.buildInfo !== null ? BuildInfo.fromPartial(object.buildInfo) : undefined;
+    message.buildInfo = (object.buildInfo !== undefined && object.buildInfo !== null)
+      ? BuildInfo.fromPartial(object.buildInfo)
+      : undefined;
     message.numaFabricInterfaces = object.numaFabricInterfaces?.map((e) => FabricInterfaces.fromPartial(e)) || [];
     return message;
   },
 };
 
 function createBaseGetAttachInfoResp_RankUri(): GetAttachInfoResp_RankUri {
-  return { rank: 0, uri: '', providerIdx: 0, numCtxs: 0 };
+  return { rank: 0, uri: "", providerIdx: 0, numCtxs: 0 };
 }
 
 export const GetAttachInfoResp_RankUri: MessageFns<GetAttachInfoResp_RankUri> = {
@@ -1880,7 +1889,7 @@ export const GetAttachInfoResp_RankUri: MessageFns<GetAttachInfoResp_RankUri> = 
     if (message.rank !== 0) {
       writer.uint32(8).uint32(message.rank);
     }
-    if (message.uri !== '') {
+    if (message.uri !== "") {
       writer.uint32(18).string(message.uri);
     }
     if (message.providerIdx !== 0) {
@@ -1896,7 +1905,7 @@ export const GetAttachInfoResp_RankUri: MessageFns<GetAttachInfoResp_RankUri> = 
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1955,7 +1964,7 @@ export const GetAttachInfoResp_RankUri: MessageFns<GetAttachInfoResp_RankUri> = 
   fromPartial(object: DeepPartial<GetAttachInfoResp_RankUri>): GetAttachInfoResp_RankUri {
     const message = createBaseGetAttachInfoResp_RankUri();
     message.rank = object.rank ?? 0;
-    message.uri = object.uri ?? '';
+    message.uri = object.uri ?? "";
     message.providerIdx = object.providerIdx ?? 0;
     message.numCtxs = object.numCtxs ?? 0;
     return message;
@@ -1978,7 +1987,7 @@ export const PrepShutdownReq: MessageFns<PrepShutdownReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2033,7 +2042,7 @@ export const PingRankReq: MessageFns<PingRankReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2100,7 +2109,7 @@ export const SetRankReq: MessageFns<SetRankReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2176,21 +2185,21 @@ export const SetRankReq: MessageFns<SetRankReq> = {
 };
 
 function createBasePoolMonitorReq(): PoolMonitorReq {
-  return { sys: '', poolUUID: '', poolHandleUUID: '', jobid: '' };
+  return { sys: "", poolUUID: "", poolHandleUUID: "", jobid: "" };
 }
 
 export const PoolMonitorReq: MessageFns<PoolMonitorReq> = {
   encode(message: PoolMonitorReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
-    if (message.poolUUID !== '') {
+    if (message.poolUUID !== "") {
       writer.uint32(18).string(message.poolUUID);
     }
-    if (message.poolHandleUUID !== '') {
+    if (message.poolHandleUUID !== "") {
       writer.uint32(26).string(message.poolHandleUUID);
     }
-    if (message.jobid !== '') {
+    if (message.jobid !== "") {
       writer.uint32(34).string(message.jobid);
     }
     return writer;
@@ -2200,7 +2209,7 @@ export const PoolMonitorReq: MessageFns<PoolMonitorReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2258,24 +2267,24 @@ export const PoolMonitorReq: MessageFns<PoolMonitorReq> = {
   },
   fromPartial(object: DeepPartial<PoolMonitorReq>): PoolMonitorReq {
     const message = createBasePoolMonitorReq();
-    message.sys = object.sys ?? '';
-    message.poolUUID = object.poolUUID ?? '';
-    message.poolHandleUUID = object.poolHandleUUID ?? '';
-    message.jobid = object.jobid ?? '';
+    message.sys = object.sys ?? "";
+    message.poolUUID = object.poolUUID ?? "";
+    message.poolHandleUUID = object.poolHandleUUID ?? "";
+    message.jobid = object.jobid ?? "";
     return message;
   },
 };
 
 function createBaseClientTelemetryReq(): ClientTelemetryReq {
-  return { sys: '', jobid: '', shmKey: 0 };
+  return { sys: "", jobid: "", shmKey: 0 };
 }
 
 export const ClientTelemetryReq: MessageFns<ClientTelemetryReq> = {
   encode(message: ClientTelemetryReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
-    if (message.jobid !== '') {
+    if (message.jobid !== "") {
       writer.uint32(18).string(message.jobid);
     }
     if (message.shmKey !== 0) {
@@ -2288,7 +2297,7 @@ export const ClientTelemetryReq: MessageFns<ClientTelemetryReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2338,15 +2347,15 @@ export const ClientTelemetryReq: MessageFns<ClientTelemetryReq> = {
   },
   fromPartial(object: DeepPartial<ClientTelemetryReq>): ClientTelemetryReq {
     const message = createBaseClientTelemetryReq();
-    message.sys = object.sys ?? '';
-    message.jobid = object.jobid ?? '';
+    message.sys = object.sys ?? "";
+    message.jobid = object.jobid ?? "";
     message.shmKey = object.shmKey ?? 0;
     return message;
   },
 };
 
 function createBaseClientTelemetryResp(): ClientTelemetryResp {
-  return { status: 0, agentUid: 0, path: '' };
+  return { status: 0, agentUid: 0, path: "" };
 }
 
 export const ClientTelemetryResp: MessageFns<ClientTelemetryResp> = {
@@ -2357,7 +2366,7 @@ export const ClientTelemetryResp: MessageFns<ClientTelemetryResp> = {
     if (message.agentUid !== 0) {
       writer.uint32(16).int32(message.agentUid);
     }
-    if (message.path !== '') {
+    if (message.path !== "") {
       writer.uint32(810).string(message.path);
     }
     return writer;
@@ -2367,7 +2376,7 @@ export const ClientTelemetryResp: MessageFns<ClientTelemetryResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2419,7 +2428,7 @@ export const ClientTelemetryResp: MessageFns<ClientTelemetryResp> = {
     const message = createBaseClientTelemetryResp();
     message.status = object.status ?? 0;
     message.agentUid = object.agentUid ?? 0;
-    message.path = object.path ?? '';
+    message.path = object.path ?? "";
     return message;
   },
 };
@@ -2440,7 +2449,7 @@ export const GetGroupStatusReq: MessageFns<GetGroupStatusReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2502,7 +2511,7 @@ export const GetGroupStatusResp: MessageFns<GetGroupStatusResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2562,19 +2571,12 @@ export const GetGroupStatusResp: MessageFns<GetGroupStatusResp> = {
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | bigint | undefined;
 
-export type DeepPartial<T> = T extends bigint
-  ? string | number | bigint
-  : T extends Builtin
-    ? T
-    : T extends globalThis.Array<infer U>
-      ? globalThis.Array<DeepPartial<U>>
-      : T extends ReadonlyArray<infer U>
-        ? ReadonlyArray<DeepPartial<U>>
-        : T extends { $case: string; value: unknown }
-          ? { $case: T['$case']; value?: DeepPartial<T['value']> }
-          : T extends {}
-            ? { [K in keyof T]?: DeepPartial<T[K]> }
-            : Partial<T>;
+export type DeepPartial<T> = T extends bigint ? string | number | bigint
+  : T extends Builtin ? T : T extends globalThis.Array<infer U> ? globalThis.Array<DeepPartial<U>>
+  : T extends ReadonlyArray<infer U> ? ReadonlyArray<DeepPartial<U>>
+  : T extends { $case: string; value: unknown } ? { $case: T["$case"]; value?: DeepPartial<T["value"]> }
+  : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
+  : Partial<T>;
 
 export interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;

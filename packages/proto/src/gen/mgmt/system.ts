@@ -2,12 +2,12 @@
 // source: mgmt/system.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
-import { RankResult } from '../shared/ranks.js';
+import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
+import { RankResult } from "../shared/ranks.js";
 
-export const protobufPackage = 'mgmt';
+export const protobufPackage = "mgmt";
 
-export const protobufFileName = 'mgmt/system.proto';
+export const protobufFileName = "mgmt/system.proto";
 
 export interface SystemMember {
   addr: string;
@@ -192,26 +192,26 @@ export interface SystemGetPropResp_PropertiesEntry {
 
 function createBaseSystemMember(): SystemMember {
   return {
-    addr: '',
-    uuid: '',
+    addr: "",
+    uuid: "",
     rank: 0,
     incarnation: 0n,
-    state: '',
-    fabricUri: '',
+    state: "",
+    fabricUri: "",
     fabricContexts: 0,
-    info: '',
-    faultDomain: '',
-    lastUpdate: '',
+    info: "",
+    faultDomain: "",
+    lastUpdate: "",
     secondaryFabricUris: [],
   };
 }
 
 export const SystemMember: MessageFns<SystemMember> = {
   encode(message: SystemMember, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.addr !== '') {
+    if (message.addr !== "") {
       writer.uint32(10).string(message.addr);
     }
-    if (message.uuid !== '') {
+    if (message.uuid !== "") {
       writer.uint32(18).string(message.uuid);
     }
     if (message.rank !== 0) {
@@ -219,26 +219,26 @@ export const SystemMember: MessageFns<SystemMember> = {
     }
     if (message.incarnation !== 0n) {
       if (BigInt.asUintN(64, message.incarnation) !== message.incarnation) {
-        throw new globalThis.Error('value provided for field message.incarnation of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.incarnation of type uint64 too large");
       }
       writer.uint32(32).uint64(message.incarnation);
     }
-    if (message.state !== '') {
+    if (message.state !== "") {
       writer.uint32(42).string(message.state);
     }
-    if (message.fabricUri !== '') {
+    if (message.fabricUri !== "") {
       writer.uint32(50).string(message.fabricUri);
     }
     if (message.fabricContexts !== 0) {
       writer.uint32(56).uint32(message.fabricContexts);
     }
-    if (message.info !== '') {
+    if (message.info !== "") {
       writer.uint32(66).string(message.info);
     }
-    if (message.faultDomain !== '') {
+    if (message.faultDomain !== "") {
       writer.uint32(74).string(message.faultDomain);
     }
-    if (message.lastUpdate !== '') {
+    if (message.lastUpdate !== "") {
       writer.uint32(82).string(message.lastUpdate);
     }
     for (const v of message.secondaryFabricUris) {
@@ -251,7 +251,7 @@ export const SystemMember: MessageFns<SystemMember> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -365,28 +365,30 @@ export const SystemMember: MessageFns<SystemMember> = {
   },
   fromPartial(object: DeepPartial<SystemMember>): SystemMember {
     const message = createBaseSystemMember();
-    message.addr = object.addr ?? '';
-    message.uuid = object.uuid ?? '';
+    message.addr = object.addr ?? "";
+    message.uuid = object.uuid ?? "";
     message.rank = object.rank ?? 0;
-    message.incarnation = object.incarnation !== undefined && object.incarnation !== null ? BigInt(object.incarnation) : 0n;
-    message.state = object.state ?? '';
-    message.fabricUri = object.fabricUri ?? '';
+    message.incarnation = (object.incarnation !== undefined && object.incarnation !== null)
+      ? BigInt(object.incarnation)
+      : 0n;
+    message.state = object.state ?? "";
+    message.fabricUri = object.fabricUri ?? "";
     message.fabricContexts = object.fabricContexts ?? 0;
-    message.info = object.info ?? '';
-    message.faultDomain = object.faultDomain ?? '';
-    message.lastUpdate = object.lastUpdate ?? '';
+    message.info = object.info ?? "";
+    message.faultDomain = object.faultDomain ?? "";
+    message.lastUpdate = object.lastUpdate ?? "";
     message.secondaryFabricUris = object.secondaryFabricUris?.map((e) => e) || [];
     return message;
   },
 };
 
 function createBaseSystemStopReq(): SystemStopReq {
-  return { sys: '', prep: false, kill: false, force: false, ranks: '', hosts: '', ignoreAdminExcluded: false };
+  return { sys: "", prep: false, kill: false, force: false, ranks: "", hosts: "", ignoreAdminExcluded: false };
 }
 
 export const SystemStopReq: MessageFns<SystemStopReq> = {
   encode(message: SystemStopReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
     if (message.prep !== false) {
@@ -398,10 +400,10 @@ export const SystemStopReq: MessageFns<SystemStopReq> = {
     if (message.force !== false) {
       writer.uint32(32).bool(message.force);
     }
-    if (message.ranks !== '') {
+    if (message.ranks !== "") {
       writer.uint32(42).string(message.ranks);
     }
-    if (message.hosts !== '') {
+    if (message.hosts !== "") {
       writer.uint32(50).string(message.hosts);
     }
     if (message.ignoreAdminExcluded !== false) {
@@ -414,7 +416,7 @@ export const SystemStopReq: MessageFns<SystemStopReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -496,19 +498,19 @@ export const SystemStopReq: MessageFns<SystemStopReq> = {
   },
   fromPartial(object: DeepPartial<SystemStopReq>): SystemStopReq {
     const message = createBaseSystemStopReq();
-    message.sys = object.sys ?? '';
+    message.sys = object.sys ?? "";
     message.prep = object.prep ?? false;
     message.kill = object.kill ?? false;
     message.force = object.force ?? false;
-    message.ranks = object.ranks ?? '';
-    message.hosts = object.hosts ?? '';
+    message.ranks = object.ranks ?? "";
+    message.hosts = object.hosts ?? "";
     message.ignoreAdminExcluded = object.ignoreAdminExcluded ?? false;
     return message;
   },
 };
 
 function createBaseSystemStopResp(): SystemStopResp {
-  return { results: [], absentranks: '', absenthosts: '' };
+  return { results: [], absentranks: "", absenthosts: "" };
 }
 
 export const SystemStopResp: MessageFns<SystemStopResp> = {
@@ -516,10 +518,10 @@ export const SystemStopResp: MessageFns<SystemStopResp> = {
     for (const v of message.results) {
       RankResult.encode(v!, writer.uint32(10).fork()).join();
     }
-    if (message.absentranks !== '') {
+    if (message.absentranks !== "") {
       writer.uint32(18).string(message.absentranks);
     }
-    if (message.absenthosts !== '') {
+    if (message.absenthosts !== "") {
       writer.uint32(26).string(message.absenthosts);
     }
     return writer;
@@ -529,7 +531,7 @@ export const SystemStopResp: MessageFns<SystemStopResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -580,25 +582,25 @@ export const SystemStopResp: MessageFns<SystemStopResp> = {
   fromPartial(object: DeepPartial<SystemStopResp>): SystemStopResp {
     const message = createBaseSystemStopResp();
     message.results = object.results?.map((e) => RankResult.fromPartial(e)) || [];
-    message.absentranks = object.absentranks ?? '';
-    message.absenthosts = object.absenthosts ?? '';
+    message.absentranks = object.absentranks ?? "";
+    message.absenthosts = object.absenthosts ?? "";
     return message;
   },
 };
 
 function createBaseSystemStartReq(): SystemStartReq {
-  return { sys: '', ranks: '', hosts: '', checkMode: false, ignoreAdminExcluded: false };
+  return { sys: "", ranks: "", hosts: "", checkMode: false, ignoreAdminExcluded: false };
 }
 
 export const SystemStartReq: MessageFns<SystemStartReq> = {
   encode(message: SystemStartReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
-    if (message.ranks !== '') {
+    if (message.ranks !== "") {
       writer.uint32(18).string(message.ranks);
     }
-    if (message.hosts !== '') {
+    if (message.hosts !== "") {
       writer.uint32(26).string(message.hosts);
     }
     if (message.checkMode !== false) {
@@ -614,7 +616,7 @@ export const SystemStartReq: MessageFns<SystemStartReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -680,9 +682,9 @@ export const SystemStartReq: MessageFns<SystemStartReq> = {
   },
   fromPartial(object: DeepPartial<SystemStartReq>): SystemStartReq {
     const message = createBaseSystemStartReq();
-    message.sys = object.sys ?? '';
-    message.ranks = object.ranks ?? '';
-    message.hosts = object.hosts ?? '';
+    message.sys = object.sys ?? "";
+    message.ranks = object.ranks ?? "";
+    message.hosts = object.hosts ?? "";
     message.checkMode = object.checkMode ?? false;
     message.ignoreAdminExcluded = object.ignoreAdminExcluded ?? false;
     return message;
@@ -690,7 +692,7 @@ export const SystemStartReq: MessageFns<SystemStartReq> = {
 };
 
 function createBaseSystemStartResp(): SystemStartResp {
-  return { results: [], absentranks: '', absenthosts: '' };
+  return { results: [], absentranks: "", absenthosts: "" };
 }
 
 export const SystemStartResp: MessageFns<SystemStartResp> = {
@@ -698,10 +700,10 @@ export const SystemStartResp: MessageFns<SystemStartResp> = {
     for (const v of message.results) {
       RankResult.encode(v!, writer.uint32(10).fork()).join();
     }
-    if (message.absentranks !== '') {
+    if (message.absentranks !== "") {
       writer.uint32(18).string(message.absentranks);
     }
-    if (message.absenthosts !== '') {
+    if (message.absenthosts !== "") {
       writer.uint32(26).string(message.absenthosts);
     }
     return writer;
@@ -711,7 +713,7 @@ export const SystemStartResp: MessageFns<SystemStartResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -762,25 +764,25 @@ export const SystemStartResp: MessageFns<SystemStartResp> = {
   fromPartial(object: DeepPartial<SystemStartResp>): SystemStartResp {
     const message = createBaseSystemStartResp();
     message.results = object.results?.map((e) => RankResult.fromPartial(e)) || [];
-    message.absentranks = object.absentranks ?? '';
-    message.absenthosts = object.absenthosts ?? '';
+    message.absentranks = object.absentranks ?? "";
+    message.absenthosts = object.absenthosts ?? "";
     return message;
   },
 };
 
 function createBaseSystemExcludeReq(): SystemExcludeReq {
-  return { sys: '', ranks: '', hosts: '', clear: false };
+  return { sys: "", ranks: "", hosts: "", clear: false };
 }
 
 export const SystemExcludeReq: MessageFns<SystemExcludeReq> = {
   encode(message: SystemExcludeReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
-    if (message.ranks !== '') {
+    if (message.ranks !== "") {
       writer.uint32(18).string(message.ranks);
     }
-    if (message.hosts !== '') {
+    if (message.hosts !== "") {
       writer.uint32(26).string(message.hosts);
     }
     if (message.clear !== false) {
@@ -793,7 +795,7 @@ export const SystemExcludeReq: MessageFns<SystemExcludeReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -851,9 +853,9 @@ export const SystemExcludeReq: MessageFns<SystemExcludeReq> = {
   },
   fromPartial(object: DeepPartial<SystemExcludeReq>): SystemExcludeReq {
     const message = createBaseSystemExcludeReq();
-    message.sys = object.sys ?? '';
-    message.ranks = object.ranks ?? '';
-    message.hosts = object.hosts ?? '';
+    message.sys = object.sys ?? "";
+    message.ranks = object.ranks ?? "";
+    message.hosts = object.hosts ?? "";
     message.clear = object.clear ?? false;
     return message;
   },
@@ -875,7 +877,7 @@ export const SystemExcludeResp: MessageFns<SystemExcludeResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -915,18 +917,18 @@ export const SystemExcludeResp: MessageFns<SystemExcludeResp> = {
 };
 
 function createBaseSystemDrainReq(): SystemDrainReq {
-  return { sys: '', ranks: '', hosts: '', reint: false };
+  return { sys: "", ranks: "", hosts: "", reint: false };
 }
 
 export const SystemDrainReq: MessageFns<SystemDrainReq> = {
   encode(message: SystemDrainReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
-    if (message.ranks !== '') {
+    if (message.ranks !== "") {
       writer.uint32(18).string(message.ranks);
     }
-    if (message.hosts !== '') {
+    if (message.hosts !== "") {
       writer.uint32(26).string(message.hosts);
     }
     if (message.reint !== false) {
@@ -939,7 +941,7 @@ export const SystemDrainReq: MessageFns<SystemDrainReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -997,21 +999,21 @@ export const SystemDrainReq: MessageFns<SystemDrainReq> = {
   },
   fromPartial(object: DeepPartial<SystemDrainReq>): SystemDrainReq {
     const message = createBaseSystemDrainReq();
-    message.sys = object.sys ?? '';
-    message.ranks = object.ranks ?? '';
-    message.hosts = object.hosts ?? '';
+    message.sys = object.sys ?? "";
+    message.ranks = object.ranks ?? "";
+    message.hosts = object.hosts ?? "";
     message.reint = object.reint ?? false;
     return message;
   },
 };
 
 function createBasePoolRanksResp(): PoolRanksResp {
-  return { id: '', results: [] };
+  return { id: "", results: [] };
 }
 
 export const PoolRanksResp: MessageFns<PoolRanksResp> = {
   encode(message: PoolRanksResp, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.id !== '') {
+    if (message.id !== "") {
       writer.uint32(10).string(message.id);
     }
     for (const v of message.results) {
@@ -1024,7 +1026,7 @@ export const PoolRanksResp: MessageFns<PoolRanksResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1066,7 +1068,7 @@ export const PoolRanksResp: MessageFns<PoolRanksResp> = {
   },
   fromPartial(object: DeepPartial<PoolRanksResp>): PoolRanksResp {
     const message = createBasePoolRanksResp();
-    message.id = object.id ?? '';
+    message.id = object.id ?? "";
     message.results = object.results?.map((e) => RankResult.fromPartial(e)) || [];
     return message;
   },
@@ -1091,7 +1093,7 @@ export const SystemDrainResp: MessageFns<SystemDrainResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1140,12 +1142,12 @@ export const SystemDrainResp: MessageFns<SystemDrainResp> = {
 };
 
 function createBaseSystemRebuildManageReq(): SystemRebuildManageReq {
-  return { sys: '', opCode: 0, force: false };
+  return { sys: "", opCode: 0, force: false };
 }
 
 export const SystemRebuildManageReq: MessageFns<SystemRebuildManageReq> = {
   encode(message: SystemRebuildManageReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
     if (message.opCode !== 0) {
@@ -1161,7 +1163,7 @@ export const SystemRebuildManageReq: MessageFns<SystemRebuildManageReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1211,7 +1213,7 @@ export const SystemRebuildManageReq: MessageFns<SystemRebuildManageReq> = {
   },
   fromPartial(object: DeepPartial<SystemRebuildManageReq>): SystemRebuildManageReq {
     const message = createBaseSystemRebuildManageReq();
-    message.sys = object.sys ?? '';
+    message.sys = object.sys ?? "";
     message.opCode = object.opCode ?? 0;
     message.force = object.force ?? false;
     return message;
@@ -1219,12 +1221,12 @@ export const SystemRebuildManageReq: MessageFns<SystemRebuildManageReq> = {
 };
 
 function createBasePoolRebuildManageResult(): PoolRebuildManageResult {
-  return { id: '', opCode: 0, errored: false, msg: '' };
+  return { id: "", opCode: 0, errored: false, msg: "" };
 }
 
 export const PoolRebuildManageResult: MessageFns<PoolRebuildManageResult> = {
   encode(message: PoolRebuildManageResult, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.id !== '') {
+    if (message.id !== "") {
       writer.uint32(10).string(message.id);
     }
     if (message.opCode !== 0) {
@@ -1233,7 +1235,7 @@ export const PoolRebuildManageResult: MessageFns<PoolRebuildManageResult> = {
     if (message.errored !== false) {
       writer.uint32(24).bool(message.errored);
     }
-    if (message.msg !== '') {
+    if (message.msg !== "") {
       writer.uint32(34).string(message.msg);
     }
     return writer;
@@ -1243,7 +1245,7 @@ export const PoolRebuildManageResult: MessageFns<PoolRebuildManageResult> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1301,10 +1303,10 @@ export const PoolRebuildManageResult: MessageFns<PoolRebuildManageResult> = {
   },
   fromPartial(object: DeepPartial<PoolRebuildManageResult>): PoolRebuildManageResult {
     const message = createBasePoolRebuildManageResult();
-    message.id = object.id ?? '';
+    message.id = object.id ?? "";
     message.opCode = object.opCode ?? 0;
     message.errored = object.errored ?? false;
-    message.msg = object.msg ?? '';
+    message.msg = object.msg ?? "";
     return message;
   },
 };
@@ -1325,7 +1327,7 @@ export const SystemRebuildManageResp: MessageFns<SystemRebuildManageResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1365,12 +1367,12 @@ export const SystemRebuildManageResp: MessageFns<SystemRebuildManageResp> = {
 };
 
 function createBaseSystemSelfHealEvalReq(): SystemSelfHealEvalReq {
-  return { sys: '' };
+  return { sys: "" };
 }
 
 export const SystemSelfHealEvalReq: MessageFns<SystemSelfHealEvalReq> = {
   encode(message: SystemSelfHealEvalReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
     return writer;
@@ -1380,7 +1382,7 @@ export const SystemSelfHealEvalReq: MessageFns<SystemSelfHealEvalReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1414,24 +1416,24 @@ export const SystemSelfHealEvalReq: MessageFns<SystemSelfHealEvalReq> = {
   },
   fromPartial(object: DeepPartial<SystemSelfHealEvalReq>): SystemSelfHealEvalReq {
     const message = createBaseSystemSelfHealEvalReq();
-    message.sys = object.sys ?? '';
+    message.sys = object.sys ?? "";
     return message;
   },
 };
 
 function createBaseSystemQueryReq(): SystemQueryReq {
-  return { sys: '', ranks: '', hosts: '', stateMask: 0 };
+  return { sys: "", ranks: "", hosts: "", stateMask: 0 };
 }
 
 export const SystemQueryReq: MessageFns<SystemQueryReq> = {
   encode(message: SystemQueryReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
-    if (message.ranks !== '') {
+    if (message.ranks !== "") {
       writer.uint32(18).string(message.ranks);
     }
-    if (message.hosts !== '') {
+    if (message.hosts !== "") {
       writer.uint32(26).string(message.hosts);
     }
     if (message.stateMask !== 0) {
@@ -1444,7 +1446,7 @@ export const SystemQueryReq: MessageFns<SystemQueryReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1502,16 +1504,16 @@ export const SystemQueryReq: MessageFns<SystemQueryReq> = {
   },
   fromPartial(object: DeepPartial<SystemQueryReq>): SystemQueryReq {
     const message = createBaseSystemQueryReq();
-    message.sys = object.sys ?? '';
-    message.ranks = object.ranks ?? '';
-    message.hosts = object.hosts ?? '';
+    message.sys = object.sys ?? "";
+    message.ranks = object.ranks ?? "";
+    message.hosts = object.hosts ?? "";
     message.stateMask = object.stateMask ?? 0;
     return message;
   },
 };
 
 function createBaseSystemQueryResp(): SystemQueryResp {
-  return { members: [], absentranks: '', absenthosts: '', dataVersion: 0n, providers: [], sysSelfHealPolicy: '' };
+  return { members: [], absentranks: "", absenthosts: "", dataVersion: 0n, providers: [], sysSelfHealPolicy: "" };
 }
 
 export const SystemQueryResp: MessageFns<SystemQueryResp> = {
@@ -1519,22 +1521,22 @@ export const SystemQueryResp: MessageFns<SystemQueryResp> = {
     for (const v of message.members) {
       SystemMember.encode(v!, writer.uint32(10).fork()).join();
     }
-    if (message.absentranks !== '') {
+    if (message.absentranks !== "") {
       writer.uint32(18).string(message.absentranks);
     }
-    if (message.absenthosts !== '') {
+    if (message.absenthosts !== "") {
       writer.uint32(26).string(message.absenthosts);
     }
     if (message.dataVersion !== 0n) {
       if (BigInt.asUintN(64, message.dataVersion) !== message.dataVersion) {
-        throw new globalThis.Error('value provided for field message.dataVersion of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.dataVersion of type uint64 too large");
       }
       writer.uint32(32).uint64(message.dataVersion);
     }
     for (const v of message.providers) {
       writer.uint32(42).string(v!);
     }
-    if (message.sysSelfHealPolicy !== '') {
+    if (message.sysSelfHealPolicy !== "") {
       writer.uint32(50).string(message.sysSelfHealPolicy);
     }
     return writer;
@@ -1544,7 +1546,7 @@ export const SystemQueryResp: MessageFns<SystemQueryResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1619,22 +1621,24 @@ export const SystemQueryResp: MessageFns<SystemQueryResp> = {
   fromPartial(object: DeepPartial<SystemQueryResp>): SystemQueryResp {
     const message = createBaseSystemQueryResp();
     message.members = object.members?.map((e) => SystemMember.fromPartial(e)) || [];
-    message.absentranks = object.absentranks ?? '';
-    message.absenthosts = object.absenthosts ?? '';
-    message.dataVersion = object.dataVersion !== undefined && object.dataVersion !== null ? BigInt(object.dataVersion) : 0n;
+    message.absentranks = object.absentranks ?? "";
+    message.absenthosts = object.absenthosts ?? "";
+    message.dataVersion = (object.dataVersion !== undefined && object.dataVersion !== null)
+      ? BigInt(object.dataVersion)
+      : 0n;
     message.providers = object.providers?.map((e) => e) || [];
-    message.sysSelfHealPolicy = object.sysSelfHealPolicy ?? '';
+    message.sysSelfHealPolicy = object.sysSelfHealPolicy ?? "";
     return message;
   },
 };
 
 function createBaseSystemEraseReq(): SystemEraseReq {
-  return { sys: '' };
+  return { sys: "" };
 }
 
 export const SystemEraseReq: MessageFns<SystemEraseReq> = {
   encode(message: SystemEraseReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
     return writer;
@@ -1644,7 +1648,7 @@ export const SystemEraseReq: MessageFns<SystemEraseReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1678,7 +1682,7 @@ export const SystemEraseReq: MessageFns<SystemEraseReq> = {
   },
   fromPartial(object: DeepPartial<SystemEraseReq>): SystemEraseReq {
     const message = createBaseSystemEraseReq();
-    message.sys = object.sys ?? '';
+    message.sys = object.sys ?? "";
     return message;
   },
 };
@@ -1699,7 +1703,7 @@ export const SystemEraseResp: MessageFns<SystemEraseResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1739,15 +1743,15 @@ export const SystemEraseResp: MessageFns<SystemEraseResp> = {
 };
 
 function createBaseSystemCleanupReq(): SystemCleanupReq {
-  return { sys: '', machine: '' };
+  return { sys: "", machine: "" };
 }
 
 export const SystemCleanupReq: MessageFns<SystemCleanupReq> = {
   encode(message: SystemCleanupReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
-    if (message.machine !== '') {
+    if (message.machine !== "") {
       writer.uint32(18).string(message.machine);
     }
     return writer;
@@ -1757,7 +1761,7 @@ export const SystemCleanupReq: MessageFns<SystemCleanupReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1799,8 +1803,8 @@ export const SystemCleanupReq: MessageFns<SystemCleanupReq> = {
   },
   fromPartial(object: DeepPartial<SystemCleanupReq>): SystemCleanupReq {
     const message = createBaseSystemCleanupReq();
-    message.sys = object.sys ?? '';
-    message.machine = object.machine ?? '';
+    message.sys = object.sys ?? "";
+    message.machine = object.machine ?? "";
     return message;
   },
 };
@@ -1821,7 +1825,7 @@ export const SystemCleanupResp: MessageFns<SystemCleanupResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1861,7 +1865,7 @@ export const SystemCleanupResp: MessageFns<SystemCleanupResp> = {
 };
 
 function createBaseSystemCleanupResp_CleanupResult(): SystemCleanupResp_CleanupResult {
-  return { status: 0, msg: '', poolId: '', count: 0 };
+  return { status: 0, msg: "", poolId: "", count: 0 };
 }
 
 export const SystemCleanupResp_CleanupResult: MessageFns<SystemCleanupResp_CleanupResult> = {
@@ -1869,10 +1873,10 @@ export const SystemCleanupResp_CleanupResult: MessageFns<SystemCleanupResp_Clean
     if (message.status !== 0) {
       writer.uint32(8).int32(message.status);
     }
-    if (message.msg !== '') {
+    if (message.msg !== "") {
       writer.uint32(18).string(message.msg);
     }
-    if (message.poolId !== '') {
+    if (message.poolId !== "") {
       writer.uint32(26).string(message.poolId);
     }
     if (message.count !== 0) {
@@ -1885,7 +1889,7 @@ export const SystemCleanupResp_CleanupResult: MessageFns<SystemCleanupResp_Clean
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1944,20 +1948,20 @@ export const SystemCleanupResp_CleanupResult: MessageFns<SystemCleanupResp_Clean
   fromPartial(object: DeepPartial<SystemCleanupResp_CleanupResult>): SystemCleanupResp_CleanupResult {
     const message = createBaseSystemCleanupResp_CleanupResult();
     message.status = object.status ?? 0;
-    message.msg = object.msg ?? '';
-    message.poolId = object.poolId ?? '';
+    message.msg = object.msg ?? "";
+    message.poolId = object.poolId ?? "";
     message.count = object.count ?? 0;
     return message;
   },
 };
 
 function createBaseSystemSetAttrReq(): SystemSetAttrReq {
-  return { sys: '', attributes: {} };
+  return { sys: "", attributes: {} };
 }
 
 export const SystemSetAttrReq: MessageFns<SystemSetAttrReq> = {
   encode(message: SystemSetAttrReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
     globalThis.Object.entries(message.attributes).forEach(([key, value]: [string, string]) => {
@@ -1970,7 +1974,7 @@ export const SystemSetAttrReq: MessageFns<SystemSetAttrReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2015,7 +2019,7 @@ export const SystemSetAttrReq: MessageFns<SystemSetAttrReq> = {
   },
   fromPartial(object: DeepPartial<SystemSetAttrReq>): SystemSetAttrReq {
     const message = createBaseSystemSetAttrReq();
-    message.sys = object.sys ?? '';
+    message.sys = object.sys ?? "";
     message.attributes = (globalThis.Object.entries(object.attributes ?? {}) as [string, string][]).reduce(
       (acc: { [key: string]: string }, [key, value]: [string, string]) => {
         if (value !== undefined) {
@@ -2030,15 +2034,15 @@ export const SystemSetAttrReq: MessageFns<SystemSetAttrReq> = {
 };
 
 function createBaseSystemSetAttrReq_AttributesEntry(): SystemSetAttrReq_AttributesEntry {
-  return { key: '', value: '' };
+  return { key: "", value: "" };
 }
 
 export const SystemSetAttrReq_AttributesEntry: MessageFns<SystemSetAttrReq_AttributesEntry> = {
   encode(message: SystemSetAttrReq_AttributesEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.key !== '') {
+    if (message.key !== "") {
       writer.uint32(10).string(message.key);
     }
-    if (message.value !== '') {
+    if (message.value !== "") {
       writer.uint32(18).string(message.value);
     }
     return writer;
@@ -2048,7 +2052,7 @@ export const SystemSetAttrReq_AttributesEntry: MessageFns<SystemSetAttrReq_Attri
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2090,19 +2094,19 @@ export const SystemSetAttrReq_AttributesEntry: MessageFns<SystemSetAttrReq_Attri
   },
   fromPartial(object: DeepPartial<SystemSetAttrReq_AttributesEntry>): SystemSetAttrReq_AttributesEntry {
     const message = createBaseSystemSetAttrReq_AttributesEntry();
-    message.key = object.key ?? '';
-    message.value = object.value ?? '';
+    message.key = object.key ?? "";
+    message.value = object.value ?? "";
     return message;
   },
 };
 
 function createBaseSystemGetAttrReq(): SystemGetAttrReq {
-  return { sys: '', keys: [] };
+  return { sys: "", keys: [] };
 }
 
 export const SystemGetAttrReq: MessageFns<SystemGetAttrReq> = {
   encode(message: SystemGetAttrReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
     for (const v of message.keys) {
@@ -2115,7 +2119,7 @@ export const SystemGetAttrReq: MessageFns<SystemGetAttrReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2157,7 +2161,7 @@ export const SystemGetAttrReq: MessageFns<SystemGetAttrReq> = {
   },
   fromPartial(object: DeepPartial<SystemGetAttrReq>): SystemGetAttrReq {
     const message = createBaseSystemGetAttrReq();
-    message.sys = object.sys ?? '';
+    message.sys = object.sys ?? "";
     message.keys = object.keys?.map((e) => e) || [];
     return message;
   },
@@ -2179,7 +2183,7 @@ export const SystemGetAttrResp: MessageFns<SystemGetAttrResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2230,15 +2234,15 @@ export const SystemGetAttrResp: MessageFns<SystemGetAttrResp> = {
 };
 
 function createBaseSystemGetAttrResp_AttributesEntry(): SystemGetAttrResp_AttributesEntry {
-  return { key: '', value: '' };
+  return { key: "", value: "" };
 }
 
 export const SystemGetAttrResp_AttributesEntry: MessageFns<SystemGetAttrResp_AttributesEntry> = {
   encode(message: SystemGetAttrResp_AttributesEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.key !== '') {
+    if (message.key !== "") {
       writer.uint32(10).string(message.key);
     }
-    if (message.value !== '') {
+    if (message.value !== "") {
       writer.uint32(18).string(message.value);
     }
     return writer;
@@ -2248,7 +2252,7 @@ export const SystemGetAttrResp_AttributesEntry: MessageFns<SystemGetAttrResp_Att
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2290,19 +2294,19 @@ export const SystemGetAttrResp_AttributesEntry: MessageFns<SystemGetAttrResp_Att
   },
   fromPartial(object: DeepPartial<SystemGetAttrResp_AttributesEntry>): SystemGetAttrResp_AttributesEntry {
     const message = createBaseSystemGetAttrResp_AttributesEntry();
-    message.key = object.key ?? '';
-    message.value = object.value ?? '';
+    message.key = object.key ?? "";
+    message.value = object.value ?? "";
     return message;
   },
 };
 
 function createBaseSystemSetPropReq(): SystemSetPropReq {
-  return { sys: '', properties: {} };
+  return { sys: "", properties: {} };
 }
 
 export const SystemSetPropReq: MessageFns<SystemSetPropReq> = {
   encode(message: SystemSetPropReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
     globalThis.Object.entries(message.properties).forEach(([key, value]: [string, string]) => {
@@ -2315,7 +2319,7 @@ export const SystemSetPropReq: MessageFns<SystemSetPropReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2360,7 +2364,7 @@ export const SystemSetPropReq: MessageFns<SystemSetPropReq> = {
   },
   fromPartial(object: DeepPartial<SystemSetPropReq>): SystemSetPropReq {
     const message = createBaseSystemSetPropReq();
-    message.sys = object.sys ?? '';
+    message.sys = object.sys ?? "";
     message.properties = (globalThis.Object.entries(object.properties ?? {}) as [string, string][]).reduce(
       (acc: { [key: string]: string }, [key, value]: [string, string]) => {
         if (value !== undefined) {
@@ -2375,15 +2379,15 @@ export const SystemSetPropReq: MessageFns<SystemSetPropReq> = {
 };
 
 function createBaseSystemSetPropReq_PropertiesEntry(): SystemSetPropReq_PropertiesEntry {
-  return { key: '', value: '' };
+  return { key: "", value: "" };
 }
 
 export const SystemSetPropReq_PropertiesEntry: MessageFns<SystemSetPropReq_PropertiesEntry> = {
   encode(message: SystemSetPropReq_PropertiesEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.key !== '') {
+    if (message.key !== "") {
       writer.uint32(10).string(message.key);
     }
-    if (message.value !== '') {
+    if (message.value !== "") {
       writer.uint32(18).string(message.value);
     }
     return writer;
@@ -2393,7 +2397,7 @@ export const SystemSetPropReq_PropertiesEntry: MessageFns<SystemSetPropReq_Prope
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2435,19 +2439,19 @@ export const SystemSetPropReq_PropertiesEntry: MessageFns<SystemSetPropReq_Prope
   },
   fromPartial(object: DeepPartial<SystemSetPropReq_PropertiesEntry>): SystemSetPropReq_PropertiesEntry {
     const message = createBaseSystemSetPropReq_PropertiesEntry();
-    message.key = object.key ?? '';
-    message.value = object.value ?? '';
+    message.key = object.key ?? "";
+    message.value = object.value ?? "";
     return message;
   },
 };
 
 function createBaseSystemGetPropReq(): SystemGetPropReq {
-  return { sys: '', keys: [] };
+  return { sys: "", keys: [] };
 }
 
 export const SystemGetPropReq: MessageFns<SystemGetPropReq> = {
   encode(message: SystemGetPropReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
     for (const v of message.keys) {
@@ -2460,7 +2464,7 @@ export const SystemGetPropReq: MessageFns<SystemGetPropReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2502,7 +2506,7 @@ export const SystemGetPropReq: MessageFns<SystemGetPropReq> = {
   },
   fromPartial(object: DeepPartial<SystemGetPropReq>): SystemGetPropReq {
     const message = createBaseSystemGetPropReq();
-    message.sys = object.sys ?? '';
+    message.sys = object.sys ?? "";
     message.keys = object.keys?.map((e) => e) || [];
     return message;
   },
@@ -2524,7 +2528,7 @@ export const SystemGetPropResp: MessageFns<SystemGetPropResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2575,15 +2579,15 @@ export const SystemGetPropResp: MessageFns<SystemGetPropResp> = {
 };
 
 function createBaseSystemGetPropResp_PropertiesEntry(): SystemGetPropResp_PropertiesEntry {
-  return { key: '', value: '' };
+  return { key: "", value: "" };
 }
 
 export const SystemGetPropResp_PropertiesEntry: MessageFns<SystemGetPropResp_PropertiesEntry> = {
   encode(message: SystemGetPropResp_PropertiesEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.key !== '') {
+    if (message.key !== "") {
       writer.uint32(10).string(message.key);
     }
-    if (message.value !== '') {
+    if (message.value !== "") {
       writer.uint32(18).string(message.value);
     }
     return writer;
@@ -2593,7 +2597,7 @@ export const SystemGetPropResp_PropertiesEntry: MessageFns<SystemGetPropResp_Pro
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2635,27 +2639,20 @@ export const SystemGetPropResp_PropertiesEntry: MessageFns<SystemGetPropResp_Pro
   },
   fromPartial(object: DeepPartial<SystemGetPropResp_PropertiesEntry>): SystemGetPropResp_PropertiesEntry {
     const message = createBaseSystemGetPropResp_PropertiesEntry();
-    message.key = object.key ?? '';
-    message.value = object.value ?? '';
+    message.key = object.key ?? "";
+    message.value = object.value ?? "";
     return message;
   },
 };
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | bigint | undefined;
 
-export type DeepPartial<T> = T extends bigint
-  ? string | number | bigint
-  : T extends Builtin
-    ? T
-    : T extends globalThis.Array<infer U>
-      ? globalThis.Array<DeepPartial<U>>
-      : T extends ReadonlyArray<infer U>
-        ? ReadonlyArray<DeepPartial<U>>
-        : T extends { $case: string; value: unknown }
-          ? { $case: T['$case']; value?: DeepPartial<T['value']> }
-          : T extends {}
-            ? { [K in keyof T]?: DeepPartial<T[K]> }
-            : Partial<T>;
+export type DeepPartial<T> = T extends bigint ? string | number | bigint
+  : T extends Builtin ? T : T extends globalThis.Array<infer U> ? globalThis.Array<DeepPartial<U>>
+  : T extends ReadonlyArray<infer U> ? ReadonlyArray<DeepPartial<U>>
+  : T extends { $case: string; value: unknown } ? { $case: T["$case"]; value?: DeepPartial<T["value"]> }
+  : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
+  : Partial<T>;
 
 export interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;

@@ -2,12 +2,12 @@
 // source: raft/transport.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
-import type { handleUnaryCall, UntypedServiceImplementation } from '@grpc/grpc-js';
+import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
+import type { handleUnaryCall, UntypedServiceImplementation } from "@grpc/grpc-js";
 
-export const protobufPackage = '';
+export const protobufPackage = "";
 
-export const protobufFileName = 'raft/transport.proto';
+export const protobufFileName = "raft/transport.proto";
 
 export interface RaftHello {
   sys: string;
@@ -31,24 +31,25 @@ export interface RaftPacket {
   message: Buffer;
 }
 
-export interface RaftAck {}
+export interface RaftAck {
+}
 
 function createBaseRaftHello(): RaftHello {
-  return { sys: '', address: '', replica: '', database: '', generation: 0 };
+  return { sys: "", address: "", replica: "", database: "", generation: 0 };
 }
 
 export const RaftHello: MessageFns<RaftHello> = {
   encode(message: RaftHello, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
-    if (message.address !== '') {
+    if (message.address !== "") {
       writer.uint32(18).string(message.address);
     }
-    if (message.replica !== '') {
+    if (message.replica !== "") {
       writer.uint32(26).string(message.replica);
     }
-    if (message.database !== '') {
+    if (message.database !== "") {
       writer.uint32(34).string(message.database);
     }
     if (message.generation !== 0) {
@@ -61,7 +62,7 @@ export const RaftHello: MessageFns<RaftHello> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -127,34 +128,34 @@ export const RaftHello: MessageFns<RaftHello> = {
   },
   fromPartial(object: DeepPartial<RaftHello>): RaftHello {
     const message = createBaseRaftHello();
-    message.sys = object.sys ?? '';
-    message.address = object.address ?? '';
-    message.replica = object.replica ?? '';
-    message.database = object.database ?? '';
+    message.sys = object.sys ?? "";
+    message.address = object.address ?? "";
+    message.replica = object.replica ?? "";
+    message.database = object.database ?? "";
     message.generation = object.generation ?? 0;
     return message;
   },
 };
 
 function createBaseRaftPacket(): RaftPacket {
-  return { sys: '', address: '', database: '', generation: 0, replica: '', message: Buffer.alloc(0) };
+  return { sys: "", address: "", database: "", generation: 0, replica: "", message: Buffer.alloc(0) };
 }
 
 export const RaftPacket: MessageFns<RaftPacket> = {
   encode(message: RaftPacket, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.sys !== '') {
+    if (message.sys !== "") {
       writer.uint32(10).string(message.sys);
     }
-    if (message.address !== '') {
+    if (message.address !== "") {
       writer.uint32(18).string(message.address);
     }
-    if (message.database !== '') {
+    if (message.database !== "") {
       writer.uint32(26).string(message.database);
     }
     if (message.generation !== 0) {
       writer.uint32(32).uint32(message.generation);
     }
-    if (message.replica !== '') {
+    if (message.replica !== "") {
       writer.uint32(42).string(message.replica);
     }
     if (message.message.length !== 0) {
@@ -167,7 +168,7 @@ export const RaftPacket: MessageFns<RaftPacket> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -241,11 +242,11 @@ export const RaftPacket: MessageFns<RaftPacket> = {
   },
   fromPartial(object: DeepPartial<RaftPacket>): RaftPacket {
     const message = createBaseRaftPacket();
-    message.sys = object.sys ?? '';
-    message.address = object.address ?? '';
-    message.database = object.database ?? '';
+    message.sys = object.sys ?? "";
+    message.address = object.address ?? "";
+    message.database = object.database ?? "";
     message.generation = object.generation ?? 0;
-    message.replica = object.replica ?? '';
+    message.replica = object.replica ?? "";
     message.message = object.message ?? Buffer.alloc(0);
     return message;
   },
@@ -264,7 +265,7 @@ export const RaftAck: MessageFns<RaftAck> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -298,7 +299,7 @@ export type RaftTransportService = typeof RaftTransportService;
 export const RaftTransportService = {
   /** Who are you, and which database do you hold? */
   hello: {
-    path: '/RaftTransport/Hello' as const,
+    path: "/RaftTransport/Hello" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: RaftHello): Buffer => Buffer.from(RaftHello.encode(value).finish()),
@@ -308,7 +309,7 @@ export const RaftTransportService = {
   },
   /** Hands over one message of the protocol. Its answer, if it has one, is a packet of its own. */
   deliver: {
-    path: '/RaftTransport/Deliver' as const,
+    path: "/RaftTransport/Deliver" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: RaftPacket): Buffer => Buffer.from(RaftPacket.encode(value).finish()),
@@ -327,19 +328,12 @@ export interface RaftTransportServer extends UntypedServiceImplementation {
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | bigint | undefined;
 
-export type DeepPartial<T> = T extends bigint
-  ? string | number | bigint
-  : T extends Builtin
-    ? T
-    : T extends globalThis.Array<infer U>
-      ? globalThis.Array<DeepPartial<U>>
-      : T extends ReadonlyArray<infer U>
-        ? ReadonlyArray<DeepPartial<U>>
-        : T extends { $case: string; value: unknown }
-          ? { $case: T['$case']; value?: DeepPartial<T['value']> }
-          : T extends {}
-            ? { [K in keyof T]?: DeepPartial<T[K]> }
-            : Partial<T>;
+export type DeepPartial<T> = T extends bigint ? string | number | bigint
+  : T extends Builtin ? T : T extends globalThis.Array<infer U> ? globalThis.Array<DeepPartial<U>>
+  : T extends ReadonlyArray<infer U> ? ReadonlyArray<DeepPartial<U>>
+  : T extends { $case: string; value: unknown } ? { $case: T["$case"]; value?: DeepPartial<T["value"]> }
+  : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
+  : Partial<T>;
 
 export interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;

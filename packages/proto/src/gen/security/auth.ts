@@ -2,11 +2,11 @@
 // source: security/auth.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
+import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 
-export const protobufPackage = 'auth';
+export const protobufPackage = "auth";
 
-export const protobufFileName = 'security/auth.proto';
+export const protobufFileName = "security/auth.proto";
 
 export enum Flavor {
   AUTH_NONE = 0,
@@ -66,7 +66,7 @@ export const Token: MessageFns<Token> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -115,30 +115,30 @@ export const Token: MessageFns<Token> = {
 };
 
 function createBaseSys(): Sys {
-  return { stamp: 0n, machinename: '', user: '', group: '', groups: [], secctx: '' };
+  return { stamp: 0n, machinename: "", user: "", group: "", groups: [], secctx: "" };
 }
 
 export const Sys: MessageFns<Sys> = {
   encode(message: Sys, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.stamp !== 0n) {
       if (BigInt.asUintN(64, message.stamp) !== message.stamp) {
-        throw new globalThis.Error('value provided for field message.stamp of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.stamp of type uint64 too large");
       }
       writer.uint32(8).uint64(message.stamp);
     }
-    if (message.machinename !== '') {
+    if (message.machinename !== "") {
       writer.uint32(18).string(message.machinename);
     }
-    if (message.user !== '') {
+    if (message.user !== "") {
       writer.uint32(26).string(message.user);
     }
-    if (message.group !== '') {
+    if (message.group !== "") {
       writer.uint32(34).string(message.group);
     }
     for (const v of message.groups) {
       writer.uint32(42).string(v!);
     }
-    if (message.secctx !== '') {
+    if (message.secctx !== "") {
       writer.uint32(50).string(message.secctx);
     }
     return writer;
@@ -148,7 +148,7 @@ export const Sys: MessageFns<Sys> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -222,18 +222,18 @@ export const Sys: MessageFns<Sys> = {
   },
   fromPartial(object: DeepPartial<Sys>): Sys {
     const message = createBaseSys();
-    message.stamp = object.stamp !== undefined && object.stamp !== null ? BigInt(object.stamp) : 0n;
-    message.machinename = object.machinename ?? '';
-    message.user = object.user ?? '';
-    message.group = object.group ?? '';
+    message.stamp = (object.stamp !== undefined && object.stamp !== null) ? BigInt(object.stamp) : 0n;
+    message.machinename = object.machinename ?? "";
+    message.user = object.user ?? "";
+    message.group = object.group ?? "";
     message.groups = object.groups?.map((e) => e) || [];
-    message.secctx = object.secctx ?? '';
+    message.secctx = object.secctx ?? "";
     return message;
   },
 };
 
 function createBaseCredential(): Credential {
-  return { token: undefined, verifier: undefined, origin: '' };
+  return { token: undefined, verifier: undefined, origin: "" };
 }
 
 export const Credential: MessageFns<Credential> = {
@@ -244,7 +244,7 @@ export const Credential: MessageFns<Credential> = {
     if (message.verifier !== undefined) {
       Token.encode(message.verifier, writer.uint32(18).fork()).join();
     }
-    if (message.origin !== '') {
+    if (message.origin !== "") {
       writer.uint32(26).string(message.origin);
     }
     return writer;
@@ -254,7 +254,7 @@ export const Credential: MessageFns<Credential> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -304,9 +304,11 @@ export const Credential: MessageFns<Credential> = {
   },
   fromPartial(object: DeepPartial<Credential>): Credential {
     const message = createBaseCredential();
-    message.token = object.token !== undefined && object.token !== null ? Token.fromPartial(object.token) : undefined;
-    message.verifier = object.verifier !== undefined && object.verifier !== null ? Token.fromPartial(object.verifier) : undefined;
-    message.origin = object.origin ?? '';
+    message.token = (object.token !== undefined && object.token !== null) ? Token.fromPartial(object.token) : undefined;
+    message.verifier = (object.verifier !== undefined && object.verifier !== null)
+      ? Token.fromPartial(object.verifier)
+      : undefined;
+    message.origin = object.origin ?? "";
     return message;
   },
 };
@@ -330,7 +332,7 @@ export const GetCredResp: MessageFns<GetCredResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -373,7 +375,9 @@ export const GetCredResp: MessageFns<GetCredResp> = {
   fromPartial(object: DeepPartial<GetCredResp>): GetCredResp {
     const message = createBaseGetCredResp();
     message.status = object.status ?? 0;
-    message.cred = object.cred !== undefined && object.cred !== null ? Credential.fromPartial(object.cred) : undefined;
+    message.cred = (object.cred !== undefined && object.cred !== null)
+      ? Credential.fromPartial(object.cred)
+      : undefined;
     return message;
   },
 };
@@ -394,7 +398,7 @@ export const ValidateCredReq: MessageFns<ValidateCredReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -428,7 +432,9 @@ export const ValidateCredReq: MessageFns<ValidateCredReq> = {
   },
   fromPartial(object: DeepPartial<ValidateCredReq>): ValidateCredReq {
     const message = createBaseValidateCredReq();
-    message.cred = object.cred !== undefined && object.cred !== null ? Credential.fromPartial(object.cred) : undefined;
+    message.cred = (object.cred !== undefined && object.cred !== null)
+      ? Credential.fromPartial(object.cred)
+      : undefined;
     return message;
   },
 };
@@ -452,7 +458,7 @@ export const ValidateCredResp: MessageFns<ValidateCredResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -495,26 +501,19 @@ export const ValidateCredResp: MessageFns<ValidateCredResp> = {
   fromPartial(object: DeepPartial<ValidateCredResp>): ValidateCredResp {
     const message = createBaseValidateCredResp();
     message.status = object.status ?? 0;
-    message.token = object.token !== undefined && object.token !== null ? Token.fromPartial(object.token) : undefined;
+    message.token = (object.token !== undefined && object.token !== null) ? Token.fromPartial(object.token) : undefined;
     return message;
   },
 };
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | bigint | undefined;
 
-export type DeepPartial<T> = T extends bigint
-  ? string | number | bigint
-  : T extends Builtin
-    ? T
-    : T extends globalThis.Array<infer U>
-      ? globalThis.Array<DeepPartial<U>>
-      : T extends ReadonlyArray<infer U>
-        ? ReadonlyArray<DeepPartial<U>>
-        : T extends { $case: string; value: unknown }
-          ? { $case: T['$case']; value?: DeepPartial<T['value']> }
-          : T extends {}
-            ? { [K in keyof T]?: DeepPartial<T[K]> }
-            : Partial<T>;
+export type DeepPartial<T> = T extends bigint ? string | number | bigint
+  : T extends Builtin ? T : T extends globalThis.Array<infer U> ? globalThis.Array<DeepPartial<U>>
+  : T extends ReadonlyArray<infer U> ? ReadonlyArray<DeepPartial<U>>
+  : T extends { $case: string; value: unknown } ? { $case: T["$case"]; value?: DeepPartial<T["value"]> }
+  : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
+  : Partial<T>;
 
 export interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;

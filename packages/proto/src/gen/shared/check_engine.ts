@@ -2,12 +2,12 @@
 // source: shared/check_engine.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
-import { CheckReport } from '../chk/chk.js';
+import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
+import { CheckReport } from "../chk/chk.js";
 
-export const protobufPackage = 'shared';
+export const protobufPackage = "shared";
 
-export const protobufFileName = 'shared/check_engine.proto';
+export const protobufFileName = "shared/check_engine.proto";
 
 export interface CheckReportReq {
   report: CheckReport | undefined;
@@ -17,7 +17,8 @@ export interface CheckReportResp {
   status: number;
 }
 
-export interface CheckListPoolReq {}
+export interface CheckListPoolReq {
+}
 
 export interface CheckListPoolResp {
   status: number;
@@ -66,7 +67,7 @@ export const CheckReportReq: MessageFns<CheckReportReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -100,7 +101,9 @@ export const CheckReportReq: MessageFns<CheckReportReq> = {
   },
   fromPartial(object: DeepPartial<CheckReportReq>): CheckReportReq {
     const message = createBaseCheckReportReq();
-    message.report = object.report !== undefined && object.report !== null ? CheckReport.fromPartial(object.report) : undefined;
+    message.report = (object.report !== undefined && object.report !== null)
+      ? CheckReport.fromPartial(object.report)
+      : undefined;
     return message;
   },
 };
@@ -121,7 +124,7 @@ export const CheckReportResp: MessageFns<CheckReportResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -173,7 +176,7 @@ export const CheckListPoolReq: MessageFns<CheckListPoolReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -222,7 +225,7 @@ export const CheckListPoolResp: MessageFns<CheckListPoolResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -271,15 +274,15 @@ export const CheckListPoolResp: MessageFns<CheckListPoolResp> = {
 };
 
 function createBaseCheckListPoolResp_OnePool(): CheckListPoolResp_OnePool {
-  return { uuid: '', label: '', svcreps: [] };
+  return { uuid: "", label: "", svcreps: [] };
 }
 
 export const CheckListPoolResp_OnePool: MessageFns<CheckListPoolResp_OnePool> = {
   encode(message: CheckListPoolResp_OnePool, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.uuid !== '') {
+    if (message.uuid !== "") {
       writer.uint32(10).string(message.uuid);
     }
-    if (message.label !== '') {
+    if (message.label !== "") {
       writer.uint32(18).string(message.label);
     }
     if (message.svcreps.length !== 0) {
@@ -296,7 +299,7 @@ export const CheckListPoolResp_OnePool: MessageFns<CheckListPoolResp_OnePool> = 
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -356,29 +359,29 @@ export const CheckListPoolResp_OnePool: MessageFns<CheckListPoolResp_OnePool> = 
   },
   fromPartial(object: DeepPartial<CheckListPoolResp_OnePool>): CheckListPoolResp_OnePool {
     const message = createBaseCheckListPoolResp_OnePool();
-    message.uuid = object.uuid ?? '';
-    message.label = object.label ?? '';
+    message.uuid = object.uuid ?? "";
+    message.label = object.label ?? "";
     message.svcreps = object.svcreps?.map((e) => e) || [];
     return message;
   },
 };
 
 function createBaseCheckRegPoolReq(): CheckRegPoolReq {
-  return { seq: 0n, uuid: '', label: '', svcreps: [] };
+  return { seq: 0n, uuid: "", label: "", svcreps: [] };
 }
 
 export const CheckRegPoolReq: MessageFns<CheckRegPoolReq> = {
   encode(message: CheckRegPoolReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.seq !== 0n) {
       if (BigInt.asUintN(64, message.seq) !== message.seq) {
-        throw new globalThis.Error('value provided for field message.seq of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.seq of type uint64 too large");
       }
       writer.uint32(8).uint64(message.seq);
     }
-    if (message.uuid !== '') {
+    if (message.uuid !== "") {
       writer.uint32(18).string(message.uuid);
     }
-    if (message.label !== '') {
+    if (message.label !== "") {
       writer.uint32(26).string(message.label);
     }
     if (message.svcreps.length !== 0) {
@@ -395,7 +398,7 @@ export const CheckRegPoolReq: MessageFns<CheckRegPoolReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -463,9 +466,9 @@ export const CheckRegPoolReq: MessageFns<CheckRegPoolReq> = {
   },
   fromPartial(object: DeepPartial<CheckRegPoolReq>): CheckRegPoolReq {
     const message = createBaseCheckRegPoolReq();
-    message.seq = object.seq !== undefined && object.seq !== null ? BigInt(object.seq) : 0n;
-    message.uuid = object.uuid ?? '';
-    message.label = object.label ?? '';
+    message.seq = (object.seq !== undefined && object.seq !== null) ? BigInt(object.seq) : 0n;
+    message.uuid = object.uuid ?? "";
+    message.label = object.label ?? "";
     message.svcreps = object.svcreps?.map((e) => e) || [];
     return message;
   },
@@ -487,7 +490,7 @@ export const CheckRegPoolResp: MessageFns<CheckRegPoolResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -527,18 +530,18 @@ export const CheckRegPoolResp: MessageFns<CheckRegPoolResp> = {
 };
 
 function createBaseCheckDeregPoolReq(): CheckDeregPoolReq {
-  return { seq: 0n, uuid: '' };
+  return { seq: 0n, uuid: "" };
 }
 
 export const CheckDeregPoolReq: MessageFns<CheckDeregPoolReq> = {
   encode(message: CheckDeregPoolReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.seq !== 0n) {
       if (BigInt.asUintN(64, message.seq) !== message.seq) {
-        throw new globalThis.Error('value provided for field message.seq of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.seq of type uint64 too large");
       }
       writer.uint32(8).uint64(message.seq);
     }
-    if (message.uuid !== '') {
+    if (message.uuid !== "") {
       writer.uint32(18).string(message.uuid);
     }
     return writer;
@@ -548,7 +551,7 @@ export const CheckDeregPoolReq: MessageFns<CheckDeregPoolReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -590,8 +593,8 @@ export const CheckDeregPoolReq: MessageFns<CheckDeregPoolReq> = {
   },
   fromPartial(object: DeepPartial<CheckDeregPoolReq>): CheckDeregPoolReq {
     const message = createBaseCheckDeregPoolReq();
-    message.seq = object.seq !== undefined && object.seq !== null ? BigInt(object.seq) : 0n;
-    message.uuid = object.uuid ?? '';
+    message.seq = (object.seq !== undefined && object.seq !== null) ? BigInt(object.seq) : 0n;
+    message.uuid = object.uuid ?? "";
     return message;
   },
 };
@@ -612,7 +615,7 @@ export const CheckDeregPoolResp: MessageFns<CheckDeregPoolResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -653,19 +656,12 @@ export const CheckDeregPoolResp: MessageFns<CheckDeregPoolResp> = {
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | bigint | undefined;
 
-export type DeepPartial<T> = T extends bigint
-  ? string | number | bigint
-  : T extends Builtin
-    ? T
-    : T extends globalThis.Array<infer U>
-      ? globalThis.Array<DeepPartial<U>>
-      : T extends ReadonlyArray<infer U>
-        ? ReadonlyArray<DeepPartial<U>>
-        : T extends { $case: string; value: unknown }
-          ? { $case: T['$case']; value?: DeepPartial<T['value']> }
-          : T extends {}
-            ? { [K in keyof T]?: DeepPartial<T[K]> }
-            : Partial<T>;
+export type DeepPartial<T> = T extends bigint ? string | number | bigint
+  : T extends Builtin ? T : T extends globalThis.Array<infer U> ? globalThis.Array<DeepPartial<U>>
+  : T extends ReadonlyArray<infer U> ? ReadonlyArray<DeepPartial<U>>
+  : T extends { $case: string; value: unknown } ? { $case: T["$case"]; value?: DeepPartial<T["value"]> }
+  : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
+  : Partial<T>;
 
 export interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;

@@ -2,11 +2,11 @@
 // source: shared/event.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
+import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 
-export const protobufPackage = 'shared';
+export const protobufPackage = "shared";
 
-export const protobufFileName = 'shared/event.proto';
+export const protobufFileName = "shared/event.proto";
 
 export interface RASEvent {
   id: number;
@@ -26,9 +26,9 @@ export interface RASEvent {
   objId: string;
   ctlOp: string;
   extendedInfo:
-    | { $case: 'strInfo'; value: string }
-    | { $case: 'engineStateInfo'; value: RASEvent_EngineStateEventInfo }
-    | { $case: 'poolSvcInfo'; value: RASEvent_PoolSvcEventInfo }
+    | { $case: "strInfo"; value: string }
+    | { $case: "engineStateInfo"; value: RASEvent_EngineStateEventInfo }
+    | { $case: "poolSvcInfo"; value: RASEvent_PoolSvcEventInfo }
     | undefined;
 }
 
@@ -56,21 +56,21 @@ export interface ClusterEventResp {
 function createBaseRASEvent(): RASEvent {
   return {
     id: 0,
-    msg: '',
-    timestamp: '',
+    msg: "",
+    timestamp: "",
     type: 0,
     severity: 0,
-    hostname: '',
+    hostname: "",
     rank: 0,
     incarnation: 0n,
-    hwId: '',
+    hwId: "",
     procId: 0n,
     threadId: 0n,
-    jobId: '',
-    poolUuid: '',
-    contUuid: '',
-    objId: '',
-    ctlOp: '',
+    jobId: "",
+    poolUuid: "",
+    contUuid: "",
+    objId: "",
+    ctlOp: "",
     extendedInfo: undefined,
   };
 }
@@ -80,10 +80,10 @@ export const RASEvent: MessageFns<RASEvent> = {
     if (message.id !== 0) {
       writer.uint32(8).uint32(message.id);
     }
-    if (message.msg !== '') {
+    if (message.msg !== "") {
       writer.uint32(18).string(message.msg);
     }
-    if (message.timestamp !== '') {
+    if (message.timestamp !== "") {
       writer.uint32(26).string(message.timestamp);
     }
     if (message.type !== 0) {
@@ -92,7 +92,7 @@ export const RASEvent: MessageFns<RASEvent> = {
     if (message.severity !== 0) {
       writer.uint32(40).uint32(message.severity);
     }
-    if (message.hostname !== '') {
+    if (message.hostname !== "") {
       writer.uint32(50).string(message.hostname);
     }
     if (message.rank !== 0) {
@@ -100,48 +100,48 @@ export const RASEvent: MessageFns<RASEvent> = {
     }
     if (message.incarnation !== 0n) {
       if (BigInt.asUintN(64, message.incarnation) !== message.incarnation) {
-        throw new globalThis.Error('value provided for field message.incarnation of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.incarnation of type uint64 too large");
       }
       writer.uint32(64).uint64(message.incarnation);
     }
-    if (message.hwId !== '') {
+    if (message.hwId !== "") {
       writer.uint32(74).string(message.hwId);
     }
     if (message.procId !== 0n) {
       if (BigInt.asUintN(64, message.procId) !== message.procId) {
-        throw new globalThis.Error('value provided for field message.procId of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.procId of type uint64 too large");
       }
       writer.uint32(80).uint64(message.procId);
     }
     if (message.threadId !== 0n) {
       if (BigInt.asUintN(64, message.threadId) !== message.threadId) {
-        throw new globalThis.Error('value provided for field message.threadId of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.threadId of type uint64 too large");
       }
       writer.uint32(88).uint64(message.threadId);
     }
-    if (message.jobId !== '') {
+    if (message.jobId !== "") {
       writer.uint32(98).string(message.jobId);
     }
-    if (message.poolUuid !== '') {
+    if (message.poolUuid !== "") {
       writer.uint32(106).string(message.poolUuid);
     }
-    if (message.contUuid !== '') {
+    if (message.contUuid !== "") {
       writer.uint32(114).string(message.contUuid);
     }
-    if (message.objId !== '') {
+    if (message.objId !== "") {
       writer.uint32(122).string(message.objId);
     }
-    if (message.ctlOp !== '') {
+    if (message.ctlOp !== "") {
       writer.uint32(130).string(message.ctlOp);
     }
     switch (message.extendedInfo?.$case) {
-      case 'strInfo':
+      case "strInfo":
         writer.uint32(138).string(message.extendedInfo.value);
         break;
-      case 'engineStateInfo':
+      case "engineStateInfo":
         RASEvent_EngineStateEventInfo.encode(message.extendedInfo.value, writer.uint32(146).fork()).join();
         break;
-      case 'poolSvcInfo':
+      case "poolSvcInfo":
         RASEvent_PoolSvcEventInfo.encode(message.extendedInfo.value, writer.uint32(154).fork()).join();
         break;
     }
@@ -152,7 +152,7 @@ export const RASEvent: MessageFns<RASEvent> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -294,7 +294,7 @@ export const RASEvent: MessageFns<RASEvent> = {
               break;
             }
 
-            message.extendedInfo = { $case: 'strInfo', value: reader.string() };
+            message.extendedInfo = { $case: "strInfo", value: reader.string() };
             continue;
           }
           case 18: {
@@ -303,7 +303,7 @@ export const RASEvent: MessageFns<RASEvent> = {
             }
 
             message.extendedInfo = {
-              $case: 'engineStateInfo',
+              $case: "engineStateInfo",
               value: RASEvent_EngineStateEventInfo.decode(reader, reader.uint32()),
             };
             continue;
@@ -314,7 +314,7 @@ export const RASEvent: MessageFns<RASEvent> = {
             }
 
             message.extendedInfo = {
-              $case: 'poolSvcInfo',
+              $case: "poolSvcInfo",
               value: RASEvent_PoolSvcEventInfo.decode(reader, reader.uint32()),
             };
             continue;
@@ -337,41 +337,43 @@ export const RASEvent: MessageFns<RASEvent> = {
   fromPartial(object: DeepPartial<RASEvent>): RASEvent {
     const message = createBaseRASEvent();
     message.id = object.id ?? 0;
-    message.msg = object.msg ?? '';
-    message.timestamp = object.timestamp ?? '';
+    message.msg = object.msg ?? "";
+    message.timestamp = object.timestamp ?? "";
     message.type = object.type ?? 0;
     message.severity = object.severity ?? 0;
-    message.hostname = object.hostname ?? '';
+    message.hostname = object.hostname ?? "";
     message.rank = object.rank ?? 0;
-    message.incarnation = object.incarnation !== undefined && object.incarnation !== null ? BigInt(object.incarnation) : 0n;
-    message.hwId = object.hwId ?? '';
-    message.procId = object.procId !== undefined && object.procId !== null ? BigInt(object.procId) : 0n;
-    message.threadId = object.threadId !== undefined && object.threadId !== null ? BigInt(object.threadId) : 0n;
-    message.jobId = object.jobId ?? '';
-    message.poolUuid = object.poolUuid ?? '';
-    message.contUuid = object.contUuid ?? '';
-    message.objId = object.objId ?? '';
-    message.ctlOp = object.ctlOp ?? '';
+    message.incarnation = (object.incarnation !== undefined && object.incarnation !== null)
+      ? BigInt(object.incarnation)
+      : 0n;
+    message.hwId = object.hwId ?? "";
+    message.procId = (object.procId !== undefined && object.procId !== null) ? BigInt(object.procId) : 0n;
+    message.threadId = (object.threadId !== undefined && object.threadId !== null) ? BigInt(object.threadId) : 0n;
+    message.jobId = object.jobId ?? "";
+    message.poolUuid = object.poolUuid ?? "";
+    message.contUuid = object.contUuid ?? "";
+    message.objId = object.objId ?? "";
+    message.ctlOp = object.ctlOp ?? "";
     switch (object.extendedInfo?.$case) {
-      case 'strInfo': {
+      case "strInfo": {
         if (object.extendedInfo?.value !== undefined && object.extendedInfo?.value !== null) {
-          message.extendedInfo = { $case: 'strInfo', value: object.extendedInfo.value };
+          message.extendedInfo = { $case: "strInfo", value: object.extendedInfo.value };
         }
         break;
       }
-      case 'engineStateInfo': {
+      case "engineStateInfo": {
         if (object.extendedInfo?.value !== undefined && object.extendedInfo?.value !== null) {
           message.extendedInfo = {
-            $case: 'engineStateInfo',
+            $case: "engineStateInfo",
             value: RASEvent_EngineStateEventInfo.fromPartial(object.extendedInfo.value),
           };
         }
         break;
       }
-      case 'poolSvcInfo': {
+      case "poolSvcInfo": {
         if (object.extendedInfo?.value !== undefined && object.extendedInfo?.value !== null) {
           message.extendedInfo = {
-            $case: 'poolSvcInfo',
+            $case: "poolSvcInfo",
             value: RASEvent_PoolSvcEventInfo.fromPartial(object.extendedInfo.value),
           };
         }
@@ -383,7 +385,7 @@ export const RASEvent: MessageFns<RASEvent> = {
 };
 
 function createBaseRASEvent_EngineStateEventInfo(): RASEvent_EngineStateEventInfo {
-  return { instance: 0, errored: false, error: '' };
+  return { instance: 0, errored: false, error: "" };
 }
 
 export const RASEvent_EngineStateEventInfo: MessageFns<RASEvent_EngineStateEventInfo> = {
@@ -394,7 +396,7 @@ export const RASEvent_EngineStateEventInfo: MessageFns<RASEvent_EngineStateEvent
     if (message.errored !== false) {
       writer.uint32(16).bool(message.errored);
     }
-    if (message.error !== '') {
+    if (message.error !== "") {
       writer.uint32(26).string(message.error);
     }
     return writer;
@@ -404,7 +406,7 @@ export const RASEvent_EngineStateEventInfo: MessageFns<RASEvent_EngineStateEvent
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -456,7 +458,7 @@ export const RASEvent_EngineStateEventInfo: MessageFns<RASEvent_EngineStateEvent
     const message = createBaseRASEvent_EngineStateEventInfo();
     message.instance = object.instance ?? 0;
     message.errored = object.errored ?? false;
-    message.error = object.error ?? '';
+    message.error = object.error ?? "";
     return message;
   },
 };
@@ -476,7 +478,7 @@ export const RASEvent_PoolSvcEventInfo: MessageFns<RASEvent_PoolSvcEventInfo> = 
     }
     if (message.version !== 0n) {
       if (BigInt.asUintN(64, message.version) !== message.version) {
-        throw new globalThis.Error('value provided for field message.version of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.version of type uint64 too large");
       }
       writer.uint32(16).uint64(message.version);
     }
@@ -487,7 +489,7 @@ export const RASEvent_PoolSvcEventInfo: MessageFns<RASEvent_PoolSvcEventInfo> = 
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -540,7 +542,7 @@ export const RASEvent_PoolSvcEventInfo: MessageFns<RASEvent_PoolSvcEventInfo> = 
   fromPartial(object: DeepPartial<RASEvent_PoolSvcEventInfo>): RASEvent_PoolSvcEventInfo {
     const message = createBaseRASEvent_PoolSvcEventInfo();
     message.svcReps = object.svcReps?.map((e) => e) || [];
-    message.version = object.version !== undefined && object.version !== null ? BigInt(object.version) : 0n;
+    message.version = (object.version !== undefined && object.version !== null) ? BigInt(object.version) : 0n;
     return message;
   },
 };
@@ -553,7 +555,7 @@ export const ClusterEventReq: MessageFns<ClusterEventReq> = {
   encode(message: ClusterEventReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.sequence !== 0n) {
       if (BigInt.asUintN(64, message.sequence) !== message.sequence) {
-        throw new globalThis.Error('value provided for field message.sequence of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.sequence of type uint64 too large");
       }
       writer.uint32(8).uint64(message.sequence);
     }
@@ -567,7 +569,7 @@ export const ClusterEventReq: MessageFns<ClusterEventReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -609,8 +611,10 @@ export const ClusterEventReq: MessageFns<ClusterEventReq> = {
   },
   fromPartial(object: DeepPartial<ClusterEventReq>): ClusterEventReq {
     const message = createBaseClusterEventReq();
-    message.sequence = object.sequence !== undefined && object.sequence !== null ? BigInt(object.sequence) : 0n;
-    message.event = object.event !== undefined && object.event !== null ? RASEvent.fromPartial(object.event) : undefined;
+    message.sequence = (object.sequence !== undefined && object.sequence !== null) ? BigInt(object.sequence) : 0n;
+    message.event = (object.event !== undefined && object.event !== null)
+      ? RASEvent.fromPartial(object.event)
+      : undefined;
     return message;
   },
 };
@@ -623,7 +627,7 @@ export const ClusterEventResp: MessageFns<ClusterEventResp> = {
   encode(message: ClusterEventResp, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.sequence !== 0n) {
       if (BigInt.asUintN(64, message.sequence) !== message.sequence) {
-        throw new globalThis.Error('value provided for field message.sequence of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.sequence of type uint64 too large");
       }
       writer.uint32(8).uint64(message.sequence);
     }
@@ -637,7 +641,7 @@ export const ClusterEventResp: MessageFns<ClusterEventResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -679,7 +683,7 @@ export const ClusterEventResp: MessageFns<ClusterEventResp> = {
   },
   fromPartial(object: DeepPartial<ClusterEventResp>): ClusterEventResp {
     const message = createBaseClusterEventResp();
-    message.sequence = object.sequence !== undefined && object.sequence !== null ? BigInt(object.sequence) : 0n;
+    message.sequence = (object.sequence !== undefined && object.sequence !== null) ? BigInt(object.sequence) : 0n;
     message.status = object.status ?? 0;
     return message;
   },
@@ -687,19 +691,12 @@ export const ClusterEventResp: MessageFns<ClusterEventResp> = {
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | bigint | undefined;
 
-export type DeepPartial<T> = T extends bigint
-  ? string | number | bigint
-  : T extends Builtin
-    ? T
-    : T extends globalThis.Array<infer U>
-      ? globalThis.Array<DeepPartial<U>>
-      : T extends ReadonlyArray<infer U>
-        ? ReadonlyArray<DeepPartial<U>>
-        : T extends { $case: string; value: unknown }
-          ? { $case: T['$case']; value?: DeepPartial<T['value']> }
-          : T extends {}
-            ? { [K in keyof T]?: DeepPartial<T[K]> }
-            : Partial<T>;
+export type DeepPartial<T> = T extends bigint ? string | number | bigint
+  : T extends Builtin ? T : T extends globalThis.Array<infer U> ? globalThis.Array<DeepPartial<U>>
+  : T extends ReadonlyArray<infer U> ? ReadonlyArray<DeepPartial<U>>
+  : T extends { $case: string; value: unknown } ? { $case: T["$case"]; value?: DeepPartial<T["value"]> }
+  : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
+  : Partial<T>;
 
 export interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;

@@ -2,11 +2,11 @@
 // source: shared/ranks.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
+import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 
-export const protobufPackage = 'shared';
+export const protobufPackage = "shared";
 
-export const protobufFileName = 'shared/ranks.proto';
+export const protobufFileName = "shared/ranks.proto";
 
 export interface RankResult {
   rank: number;
@@ -18,7 +18,7 @@ export interface RankResult {
 }
 
 function createBaseRankResult(): RankResult {
-  return { rank: 0, action: '', errored: false, msg: '', state: '', addr: '' };
+  return { rank: 0, action: "", errored: false, msg: "", state: "", addr: "" };
 }
 
 export const RankResult: MessageFns<RankResult> = {
@@ -26,19 +26,19 @@ export const RankResult: MessageFns<RankResult> = {
     if (message.rank !== 0) {
       writer.uint32(8).uint32(message.rank);
     }
-    if (message.action !== '') {
+    if (message.action !== "") {
       writer.uint32(18).string(message.action);
     }
     if (message.errored !== false) {
       writer.uint32(24).bool(message.errored);
     }
-    if (message.msg !== '') {
+    if (message.msg !== "") {
       writer.uint32(34).string(message.msg);
     }
-    if (message.state !== '') {
+    if (message.state !== "") {
       writer.uint32(42).string(message.state);
     }
-    if (message.addr !== '') {
+    if (message.addr !== "") {
       writer.uint32(50).string(message.addr);
     }
     return writer;
@@ -48,7 +48,7 @@ export const RankResult: MessageFns<RankResult> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -123,30 +123,23 @@ export const RankResult: MessageFns<RankResult> = {
   fromPartial(object: DeepPartial<RankResult>): RankResult {
     const message = createBaseRankResult();
     message.rank = object.rank ?? 0;
-    message.action = object.action ?? '';
+    message.action = object.action ?? "";
     message.errored = object.errored ?? false;
-    message.msg = object.msg ?? '';
-    message.state = object.state ?? '';
-    message.addr = object.addr ?? '';
+    message.msg = object.msg ?? "";
+    message.state = object.state ?? "";
+    message.addr = object.addr ?? "";
     return message;
   },
 };
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | bigint | undefined;
 
-export type DeepPartial<T> = T extends bigint
-  ? string | number | bigint
-  : T extends Builtin
-    ? T
-    : T extends globalThis.Array<infer U>
-      ? globalThis.Array<DeepPartial<U>>
-      : T extends ReadonlyArray<infer U>
-        ? ReadonlyArray<DeepPartial<U>>
-        : T extends { $case: string; value: unknown }
-          ? { $case: T['$case']; value?: DeepPartial<T['value']> }
-          : T extends {}
-            ? { [K in keyof T]?: DeepPartial<T[K]> }
-            : Partial<T>;
+export type DeepPartial<T> = T extends bigint ? string | number | bigint
+  : T extends Builtin ? T : T extends globalThis.Array<infer U> ? globalThis.Array<DeepPartial<U>>
+  : T extends ReadonlyArray<infer U> ? ReadonlyArray<DeepPartial<U>>
+  : T extends { $case: string; value: unknown } ? { $case: T["$case"]; value?: DeepPartial<T["value"]> }
+  : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
+  : Partial<T>;
 
 export interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;

@@ -2,11 +2,11 @@
 // source: srv/srv.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
+import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 
-export const protobufPackage = 'srv';
+export const protobufPackage = "srv";
 
-export const protobufFileName = 'srv/srv.proto';
+export const protobufFileName = "srv/srv.proto";
 
 export interface NotifyReadyReq {
   uri: string;
@@ -55,9 +55,9 @@ export interface ListPoolsResp_Pool {
 
 function createBaseNotifyReadyReq(): NotifyReadyReq {
   return {
-    uri: '',
+    uri: "",
     nctxs: 0,
-    drpcListenerSock: '',
+    drpcListenerSock: "",
     instanceIdx: 0,
     ntgts: 0,
     incarnation: 0n,
@@ -69,13 +69,13 @@ function createBaseNotifyReadyReq(): NotifyReadyReq {
 
 export const NotifyReadyReq: MessageFns<NotifyReadyReq> = {
   encode(message: NotifyReadyReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.uri !== '') {
+    if (message.uri !== "") {
       writer.uint32(10).string(message.uri);
     }
     if (message.nctxs !== 0) {
       writer.uint32(16).uint32(message.nctxs);
     }
-    if (message.drpcListenerSock !== '') {
+    if (message.drpcListenerSock !== "") {
       writer.uint32(26).string(message.drpcListenerSock);
     }
     if (message.instanceIdx !== 0) {
@@ -86,7 +86,7 @@ export const NotifyReadyReq: MessageFns<NotifyReadyReq> = {
     }
     if (message.incarnation !== 0n) {
       if (BigInt.asUintN(64, message.incarnation) !== message.incarnation) {
-        throw new globalThis.Error('value provided for field message.incarnation of type uint64 too large');
+        throw new globalThis.Error("value provided for field message.incarnation of type uint64 too large");
       }
       writer.uint32(48).uint64(message.incarnation);
     }
@@ -110,7 +110,7 @@ export const NotifyReadyReq: MessageFns<NotifyReadyReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -218,12 +218,14 @@ export const NotifyReadyReq: MessageFns<NotifyReadyReq> = {
   },
   fromPartial(object: DeepPartial<NotifyReadyReq>): NotifyReadyReq {
     const message = createBaseNotifyReadyReq();
-    message.uri = object.uri ?? '';
+    message.uri = object.uri ?? "";
     message.nctxs = object.nctxs ?? 0;
-    message.drpcListenerSock = object.drpcListenerSock ?? '';
+    message.drpcListenerSock = object.drpcListenerSock ?? "";
     message.instanceIdx = object.instanceIdx ?? 0;
     message.ntgts = object.ntgts ?? 0;
-    message.incarnation = object.incarnation !== undefined && object.incarnation !== null ? BigInt(object.incarnation) : 0n;
+    message.incarnation = (object.incarnation !== undefined && object.incarnation !== null)
+      ? BigInt(object.incarnation)
+      : 0n;
     message.secondaryUris = object.secondaryUris?.map((e) => e) || [];
     message.secondaryNctxs = object.secondaryNctxs?.map((e) => e) || [];
     message.checkMode = object.checkMode ?? false;
@@ -232,12 +234,12 @@ export const NotifyReadyReq: MessageFns<NotifyReadyReq> = {
 };
 
 function createBaseGetPoolSvcReq(): GetPoolSvcReq {
-  return { uuid: '' };
+  return { uuid: "" };
 }
 
 export const GetPoolSvcReq: MessageFns<GetPoolSvcReq> = {
   encode(message: GetPoolSvcReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.uuid !== '') {
+    if (message.uuid !== "") {
       writer.uint32(10).string(message.uuid);
     }
     return writer;
@@ -247,7 +249,7 @@ export const GetPoolSvcReq: MessageFns<GetPoolSvcReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -281,7 +283,7 @@ export const GetPoolSvcReq: MessageFns<GetPoolSvcReq> = {
   },
   fromPartial(object: DeepPartial<GetPoolSvcReq>): GetPoolSvcReq {
     const message = createBaseGetPoolSvcReq();
-    message.uuid = object.uuid ?? '';
+    message.uuid = object.uuid ?? "";
     return message;
   },
 };
@@ -309,7 +311,7 @@ export const GetPoolSvcResp: MessageFns<GetPoolSvcResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -368,12 +370,12 @@ export const GetPoolSvcResp: MessageFns<GetPoolSvcResp> = {
 };
 
 function createBasePoolFindByLabelReq(): PoolFindByLabelReq {
-  return { label: '' };
+  return { label: "" };
 }
 
 export const PoolFindByLabelReq: MessageFns<PoolFindByLabelReq> = {
   encode(message: PoolFindByLabelReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.label !== '') {
+    if (message.label !== "") {
       writer.uint32(10).string(message.label);
     }
     return writer;
@@ -383,7 +385,7 @@ export const PoolFindByLabelReq: MessageFns<PoolFindByLabelReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -417,13 +419,13 @@ export const PoolFindByLabelReq: MessageFns<PoolFindByLabelReq> = {
   },
   fromPartial(object: DeepPartial<PoolFindByLabelReq>): PoolFindByLabelReq {
     const message = createBasePoolFindByLabelReq();
-    message.label = object.label ?? '';
+    message.label = object.label ?? "";
     return message;
   },
 };
 
 function createBasePoolFindByLabelResp(): PoolFindByLabelResp {
-  return { status: 0, uuid: '', svcreps: [] };
+  return { status: 0, uuid: "", svcreps: [] };
 }
 
 export const PoolFindByLabelResp: MessageFns<PoolFindByLabelResp> = {
@@ -431,7 +433,7 @@ export const PoolFindByLabelResp: MessageFns<PoolFindByLabelResp> = {
     if (message.status !== 0) {
       writer.uint32(8).int32(message.status);
     }
-    if (message.uuid !== '') {
+    if (message.uuid !== "") {
       writer.uint32(18).string(message.uuid);
     }
     if (message.svcreps.length !== 0) {
@@ -448,7 +450,7 @@ export const PoolFindByLabelResp: MessageFns<PoolFindByLabelResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -509,7 +511,7 @@ export const PoolFindByLabelResp: MessageFns<PoolFindByLabelResp> = {
   fromPartial(object: DeepPartial<PoolFindByLabelResp>): PoolFindByLabelResp {
     const message = createBasePoolFindByLabelResp();
     message.status = object.status ?? 0;
-    message.uuid = object.uuid ?? '';
+    message.uuid = object.uuid ?? "";
     message.svcreps = object.svcreps?.map((e) => e) || [];
     return message;
   },
@@ -531,7 +533,7 @@ export const ListPoolsReq: MessageFns<ListPoolsReq> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -586,7 +588,7 @@ export const ListPoolsResp: MessageFns<ListPoolsResp> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -626,15 +628,15 @@ export const ListPoolsResp: MessageFns<ListPoolsResp> = {
 };
 
 function createBaseListPoolsResp_Pool(): ListPoolsResp_Pool {
-  return { uuid: '', label: '', svcreps: [] };
+  return { uuid: "", label: "", svcreps: [] };
 }
 
 export const ListPoolsResp_Pool: MessageFns<ListPoolsResp_Pool> = {
   encode(message: ListPoolsResp_Pool, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.uuid !== '') {
+    if (message.uuid !== "") {
       writer.uint32(10).string(message.uuid);
     }
-    if (message.label !== '') {
+    if (message.label !== "") {
       writer.uint32(18).string(message.label);
     }
     if (message.svcreps.length !== 0) {
@@ -651,7 +653,7 @@ export const ListPoolsResp_Pool: MessageFns<ListPoolsResp_Pool> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -711,8 +713,8 @@ export const ListPoolsResp_Pool: MessageFns<ListPoolsResp_Pool> = {
   },
   fromPartial(object: DeepPartial<ListPoolsResp_Pool>): ListPoolsResp_Pool {
     const message = createBaseListPoolsResp_Pool();
-    message.uuid = object.uuid ?? '';
-    message.label = object.label ?? '';
+    message.uuid = object.uuid ?? "";
+    message.label = object.label ?? "";
     message.svcreps = object.svcreps?.map((e) => e) || [];
     return message;
   },
@@ -720,19 +722,12 @@ export const ListPoolsResp_Pool: MessageFns<ListPoolsResp_Pool> = {
 
 type Builtin = Date | Function | Uint8Array | string | number | boolean | bigint | undefined;
 
-export type DeepPartial<T> = T extends bigint
-  ? string | number | bigint
-  : T extends Builtin
-    ? T
-    : T extends globalThis.Array<infer U>
-      ? globalThis.Array<DeepPartial<U>>
-      : T extends ReadonlyArray<infer U>
-        ? ReadonlyArray<DeepPartial<U>>
-        : T extends { $case: string; value: unknown }
-          ? { $case: T['$case']; value?: DeepPartial<T['value']> }
-          : T extends {}
-            ? { [K in keyof T]?: DeepPartial<T[K]> }
-            : Partial<T>;
+export type DeepPartial<T> = T extends bigint ? string | number | bigint
+  : T extends Builtin ? T : T extends globalThis.Array<infer U> ? globalThis.Array<DeepPartial<U>>
+  : T extends ReadonlyArray<infer U> ? ReadonlyArray<DeepPartial<U>>
+  : T extends { $case: string; value: unknown } ? { $case: T["$case"]; value?: DeepPartial<T["value"]> }
+  : T extends {} ? { [K in keyof T]?: DeepPartial<T[K]> }
+  : Partial<T>;
 
 export interface MessageFns<T> {
   encode(message: T, writer?: BinaryWriter): BinaryWriter;
