@@ -14,6 +14,7 @@ const BYTES = STRIPES * 2 * CELL_BYTES;
 const PIECE_BYTES = 3000;
 const DKEY = Buffer.from('dkey');
 const AKEY = Buffer.from('log');
+const RECLAIM_DISABLED = 0n;
 const RECLAIM_TIME = 4n;
 /** A container that aggregation asks for while it is being made is left alone for a minute. */
 const PATIENCE_MS = 150_000;
@@ -30,11 +31,12 @@ describe('an erasure-coded log of small records', () => {
   let pool: DcPool;
   let cont: DcCont;
   let obj: DcObject;
+  const setReclaim = (value: bigint) => dsPoolSvcSetProp(engines.engine(0).xs, engines.svc, [{ number: PoolProp.RECLAIM, value }]);
 
   beforeAll(async () => {
     await engines.start(5);
-    // clients are busy all the time
-    await dsPoolSvcSetProp(engines.engine(0).xs, engines.svc, [{ number: PoolProp.RECLAIM, value: RECLAIM_TIME }]);
+    // until the unencoded size has been measured
+    await setReclaim(RECLAIM_DISABLED);
     pool = await engines.connect();
     cont = await codedContainer(pool, CELL_BYTES);
     obj = codedObject(cont, 1);
@@ -84,6 +86,8 @@ describe('an erasure-coded log of small records', () => {
     };
     // first each byte is twice there, then copies are left of the stripe alone that was changed after the snapshot, as they were written
     expect(await storedBytes()).toBe(2 * BYTES);
+    // clients are busy all the time
+    await setReclaim(RECLAIM_TIME);
     for (const endMs = Date.now() + PATIENCE_MS; (await settledBytes()) > BYTES + 2 * CELL_BYTES + PIECE_BYTES;) {
       expect(Date.now()).toBeLessThan(endMs);
       await expectAll();
