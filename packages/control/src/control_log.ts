@@ -56,7 +56,7 @@ export class ControlLog {
     this.write('TRACE', message);
   }
 
-  /** A notice that whoever starts the program must see: `print` shows it when the log does not reach the console. */
+  /** A notice that the operator must see: `print` shows it when the log does not reach the console. */
   announce(message: string, print: (message: string) => void): void {
     this.notice(message);
     if (!this.toConsole || !this.enabled('NOTICE')) print(message);
