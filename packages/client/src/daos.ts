@@ -45,7 +45,7 @@ class ClientDaos implements Daos {
     return this.attached.info();
   }
 
-  async poolConnect(labelOrUuid: string, options: { mode?: 'ro' | 'rw' | 'ex' } & OpOptions = {}): Promise<Pool> {
+  async poolConnect(labelOrUuid: string, options: { mode?: 'ro' | 'rw' | 'ex'; reconnect?: boolean } & OpOptions = {}): Promise<Pool> {
     this.check();
     const dc = await dcPoolConnect(this.attached, labelOrUuid, { mode: 'rw', ...options }).catch(
       sayHowToGetAccess((entry) => poolAdvice(entry, labelOrUuid)),

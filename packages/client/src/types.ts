@@ -351,7 +351,12 @@ export interface SystemInfo {
 export interface Daos extends AsyncDisposable {
   readonly system: string;
   systemInfo(): SystemInfo;
-  poolConnect(labelOrUuid: string, options?: { mode?: 'ro' | 'rw' | 'ex' } & OpOptions): Promise<Pool>;
+  /**
+   * With `reconnect`, the pool and the containers opened through it survive a restart of the agent or the system, and an eviction: an
+   * operation that finds its handle closed opens a new one and continues, waiting until its deadline while the agent or the system is down.
+   * It fails with DER_NO_HDL if the pool or container was destroyed or access is now denied. Handles from `toGlobal` are not replaced.
+   */
+  poolConnect(labelOrUuid: string, options?: { mode?: 'ro' | 'rw' | 'ex'; reconnect?: boolean } & OpOptions): Promise<Pool>;
   /** Pools that the caller may see. */
   poolList(options?: OpOptions): Promise<{ uuid: Uuid; label: string; serviceRanks: number[] }[]>;
   /**

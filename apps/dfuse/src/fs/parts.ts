@@ -168,7 +168,7 @@ export class Parts implements Surroundings {
   /** A connection by label serves those who know the UUID, too. */
   private pool(name: string): Promise<Pool> {
     return remembered(this.pools, name, async () => {
-      const pool = await this.daos.poolConnect(name, { mode: 'ro' });
+      const pool = await this.daos.poolConnect(name, { mode: 'ro', reconnect: true });
       if (pool.uuid !== name) this.pools.set(pool.uuid, Promise.resolve(pool));
       return pool;
     });

@@ -7,7 +7,7 @@ import { DrpcModule, DrpcRegistry, DrpcServer, MgmtMethod, SecAgentMethod, SrvMe
 import { startEngine, type ModuleSpecifier, type RunningEngine } from '@daos/engine';
 import { POOL_SYSTEM, dsPoolSvcUpgrade, encodeU32 } from '@daos/pool/ds';
 import { encodeMessage } from '@daos/proto';
-import { PoolCreateReq, PoolCreateResp } from '@daos/proto/mgmt/pool';
+import { PoolCreateReq, PoolCreateResp, PoolEvictReq } from '@daos/proto/mgmt/pool';
 import { ClientTelemetryResp, GetAttachInfoResp, PoolMonitorReq } from '@daos/proto/mgmt/svc';
 import { GetCredResp, ValidateCredReq, ValidateCredResp } from '@daos/proto/security/auth';
 import { GetPoolSvcReq, GetPoolSvcResp, ListPoolsResp, PoolFindByLabelReq, PoolFindByLabelResp } from '@daos/proto/srv/srv';
@@ -77,16 +77,27 @@ export class StandaloneSystem {
     this.engine = undefined;
   }
 
-  async startEngine(): Promise<void> {
+  async startEngine(port = this.port): Promise<void> {
     this.engine = await startEngine({
       modules: MODULES,
       targetCount: this.options.targets ?? 2,
-      port: this.port,
+      port,
       storageDir: join(this.dir, 'storage'),
       socketDir: this.dir,
       standalone: { rank: 0, server: (module, method, body) => Promise.resolve(this.serve(module, method, body)) },
     });
     this.port = Number(new URL(this.engine.uri.replace('ofi+tcp', 'http')).port);
+  }
+
+  /** Closes all handles of the pool, as `dmg pool evict` does. */
+  async evict(): Promise<void> {
+    const request = PoolEvictReq.create({ sys: 'daos_server', id: this.poolUuid, svcRanks: [0] });
+    await this.engine?.callDrpc(DrpcModule.MGMT, MgmtMethod.POOL_EVICT, encodeMessage(PoolEvictReq, request));
+  }
+
+  async stopAgent(): Promise<void> {
+    await this.agent?.close();
+    this.agent = undefined;
   }
 
   /** Makes the pool one of the layout before the present one, and upgrades it. */
@@ -133,7 +144,7 @@ export class StandaloneSystem {
   }
 
   /** The client's side of daos_agent. */
-  private startAgent(): void {
+  startAgent(): void {
     const registry = new DrpcRegistry();
     registry.register(DrpcModule.MGMT, (method, body) => {
       if (method === MgmtMethod.SETUP_CLIENT_TELEM) {

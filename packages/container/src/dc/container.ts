@@ -4,12 +4,19 @@ import type { PropEntry } from '@daos/pool/rpc';
 
 import type { ContChecksum, ContInfo } from '../types.js';
 
-/** A container handle. Every call throws DER_NO_HDL when the handle was closed or evicted. */
+/** A container handle. Every call throws DER_NO_HDL when the handle was closed, or evicted and not replaced. */
 export interface DcCont {
   readonly pool: DcPool;
   readonly uuid: Uuid;
   readonly label: string | undefined;
+  /** Changes with `reconnect`. */
   readonly handle: Uuid;
+  /**
+   * Present when the pool reconnects. Call it after DER_NO_HDL with the handle that the request named, then resend with `handle`. That stays
+   * the same if the service still knows it, so pause between retries. Throws DER_NO_HDL when the container cannot be opened again, and
+   * DER_TIMEDOUT when the agent or the system stays unavailable until the deadline.
+   */
+  readonly reconnect?: ((staleHandle: Uuid, options?: DcOptions) => Promise<void>) | undefined;
   /** Open flags (ContOpenFlag). */
   readonly flags: number;
   readonly writable: boolean;

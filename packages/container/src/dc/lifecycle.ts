@@ -15,6 +15,7 @@ import {
 import { ContOpenFlag, type ContFilter, type ContInfo } from '../types.js';
 import type { DcCont, DcContCreateOptions } from './container.js';
 import { openedCont, type OpenReply } from './opened.js';
+import { reconnecting, stopReconnecting } from './reconnect.js';
 
 const MODES = ContOpenFlag.RO | ContOpenFlag.RW | ContOpenFlag.EX;
 
@@ -40,7 +41,11 @@ export async function dcContOpen(pool: DcPool, labelOrUuid: string, options: DcO
   const contHandle = uuidGenerate();
   const sent = flags | ContOpenFlag.NEW_LAYOUT;
   const name = isUuid(labelOrUuid) ? { container: labelOrUuid.toLowerCase(), label: '' } : { label: labelOrUuid };
-  return openedCont(pool, contHandle, flags, await open(pool, { ...name, contHandle, flags: sent }, options));
+  const cont = openedCont(pool, contHandle, flags, await open(pool, { ...name, contHandle, flags: sent }, options));
+  if (!pool.reconnects) return cont;
+  // two clients that evicted on each reopen would evict each other without end
+  const again = { container: cont.uuid, label: '', flags: sent & ~(ContOpenFlag.EVICT | ContOpenFlag.EVICT_ALL) };
+  return reconnecting(cont, (handle, limits) => open(pool, { ...again, contHandle: handle }, limits));
 }
 
 interface OpenRequest {
@@ -68,10 +73,11 @@ async function open(pool: DcPool, request: OpenRequest, options: DcOptions): Pro
  */
 export async function dcContClose(cont: DcCont, options: DcOptions = {}): Promise<void> {
   if (cont.isShared) return;
+  await stopReconnecting(cont);
   try {
     await cont.pool.call(CONT_CLOSE, { container: cont.uuid, contHandle: cont.handle }, options);
   } catch (error) {
-    if (!isDaosError(error, 'NONEXIST')) throw error;
+    if (!isDaosError(error, 'NONEXIST') && !(cont.reconnect && isDaosError(error, 'NO_HDL'))) throw error;
   }
 }
 

@@ -1,5 +1,5 @@
 import type { CallResult, Endpoint, RpcDef } from '@daos/cart';
-import { DaosError, Retry, isDaosError, type Epoch } from '@daos/common';
+import { DaosError, Retry, isDaosError, type Epoch, type Uuid } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
 import type { RequestMeter } from '@daos/pool/dc';
 
@@ -72,7 +72,7 @@ export function isIdRefused(error: unknown): boolean {
 
 /**
  * Sends a request and returns its reply, trying again after failures that pass: with the same modification id, so that
- * a target executes it once. Throws the target's error, or after the deadline the last failure with where and how
+ * a target executes it once, also under a handle that has been replaced. Throws the target's error, or after the deadline the last failure with where and how
  * often it was tried. Without `present` the request is always the same.
  */
 export function callRetrying<Req, Rep extends ObjAnswer>(
@@ -84,7 +84,8 @@ export function callRetrying<Req, Rep extends ObjAnswer>(
   const started = performance.now();
   const dti = call.tx?.id ?? (call.write ? newDti(obj) : 0n);
   const timeoutMs = options.timeoutMs ?? OPERATION_TIMEOUT_MS;
-  const again = (error: unknown): Promise<CallResult<Rep>> => retry(given, present, dti, started + timeoutMs, timeoutMs, error);
+  const { handle } = obj.cont;
+  const again = (error: unknown): Promise<CallResult<Rep>> => retry(given, present, dti, handle, started + timeoutMs, timeoutMs, error);
   // each operation passes here: one promise, and no generator
   try {
     const address = addressOf(call);
@@ -176,6 +177,7 @@ async function retry<Req, Rep extends ObjAnswer>(
   given: ShardCall<Req, Rep>,
   present: PresentCall<Req, Rep> | undefined,
   firstDti: bigint,
+  firstHandle: Uuid,
   deadline: number,
   totalMs: number,
   firstError: unknown,
@@ -184,6 +186,7 @@ async function retry<Req, Rep extends ObjAnswer>(
   let call = given;
   let error = firstError;
   let dti = firstDti;
+  let handle = firstHandle;
   let resend = call.write ? ObjFlag.RESEND : 0;
   let renamed = false;
   let mayBeMade = false;
@@ -213,6 +216,8 @@ async function retry<Req, Rep extends ObjAnswer>(
     if (performance.now() + delay >= deadline) throw gaveUp(call, error, retries, totalMs);
     await sleep(delay, call.options.signal);
     if (!turns && Retry.needsMapRefresh(error)) await refresh(call, error, deadline);
+    if (isDaosError(error, 'NO_HDL')) await obj.cont.reconnect?.(handle, { timeoutMs: deadline - performance.now(), signal: call.options.signal });
+    handle = obj.cont.handle;
     try {
       call = present?.() ?? given;
       const starving = retries >= STARVING_AFTER ? ObjFlag.MAYBE_STARVE : 0;
@@ -241,6 +246,7 @@ function checkFinal<Req, Rep>(call: ShardCall<Req, Rep>, error: unknown, damaged
   if (call.tx?.hasRead && isDaosError(error, 'TX_RESTART')) throw error;
   if (call.tx && isIdRefused(error)) throw error;
   if (Retry.needsMapRefresh(error) || Retry.isTargetBusy(error)) return;
+  if (error.der === 'NO_HDL' && call.obj.cont.reconnect) return;
   if (call.write) {
     if (isDaosError(error, 'CSUM') && damaged <= CSUM_RETRIES_MAX) return;
     if (isDaosError(error, 'NVME_IO') || isIdRefused(error)) return;

@@ -1,15 +1,17 @@
-import { DaosError, PoolConnectFlag, PoolMap, uuidGenerate } from '@daos/common';
+import { DaosError, PoolConnectFlag, PoolMap, uuidGenerate, type Uuid } from '@daos/common';
 
 import { POOL_CONNECT, POOL_LAYOUT_VERSION } from '../rpc.js';
 import { LeaderSearch } from './leader_search.js';
 import type { DcPool } from './pool.js';
-import { PoolHandle } from './pool_handle.js';
+import { PoolHandle, type ConnectedPool } from './pool_handle.js';
 import { dcRsvcCall, isRetryable, type ServicePeer } from './service_call.js';
 import type { DcOptions, DcSystem } from './system.js';
 
 export interface DcPoolConnectOptions extends DcOptions {
   /** Default `ro`. */
   readonly mode?: 'ro' | 'rw' | 'ex' | undefined;
+  /** Replace this handle, and those of containers opened through it, when they turn out to be closed. Default false. */
+  readonly reconnect?: boolean | undefined;
 }
 
 const FLAGS = { ro: PoolConnectFlag.RO, rw: PoolConnectFlag.RW, ex: PoolConnectFlag.EX } as const;
@@ -20,15 +22,29 @@ const FLAGS = { ro: PoolConnectFlag.RO, rw: PoolConnectFlag.RW, ex: PoolConnectF
  */
 export async function dcPoolConnect(system: DcSystem, labelOrUuid: string, options: DcPoolConnectOptions = {}): Promise<DcPool> {
   if (labelOrUuid === '') throw new DaosError('INVAL', 'specify a pool by label or UUID');
+  const { mode = 'ro', reconnect = false } = options;
+  const connected = await connect(system, labelOrUuid, { handle: uuidGenerate(), flags: FLAGS[mode], reconnect }, options);
+  if (!reconnect) return new PoolHandle(connected);
+  return new PoolHandle(connected, async (handle, limits) => {
+    await system.refreshRanks?.();
+    return connect(system, connected.peer.pool, { handle, flags: connected.flags, reconnect }, limits);
+  });
+}
+
+async function connect(
+  system: DcSystem,
+  labelOrUuid: string,
+  { handle, flags, reconnect }: { readonly handle: Uuid; readonly flags: number; readonly reconnect: boolean },
+  options: DcOptions,
+): Promise<ConnectedPool> {
   const [found, credential] = await Promise.all([system.findPool(labelOrUuid, options), system.credential()]);
-  const flags = FLAGS[options.mode ?? 'ro'];
-  const handle = uuidGenerate();
   const peer: ServicePeer = {
     cart: system.cart,
     hlc: system.hlc,
     pool: found.uuid,
     search: new LeaderSearch(found.serviceRanks),
     findRanks: async () => (await system.findPool(found.uuid)).serviceRanks,
+    onMisaddressed: reconnect ? () => void system.refreshRanks?.() : undefined,
   };
   const body = { flags, credential, bits: 0, layoutVersion: POOL_LAYOUT_VERSION };
   // Told meanwhile: so somebody knows of the handle whenever this process is killed.
@@ -42,5 +58,5 @@ export async function dcPoolConnect(system: DcSystem, labelOrUuid: string, optio
   });
   const { capas, info } = answer.body;
   const map = PoolMap.decode(answer.data, answer.mapVersion);
-  return new PoolHandle({ system, peer, label: info.label ?? found.label, handle, flags, capas, map });
+  return { system, peer, label: info.label ?? found.label, handle, flags, capas, map };
 }

@@ -5,12 +5,15 @@ import type { ServiceRpc } from '../service_rpc.js';
 import type { ServiceAnswer } from './service_call.js';
 import type { DcOptions, DcSystem } from './system.js';
 
-/** A pool handle. Every call throws DER_NO_HDL when the handle was disconnected or evicted. */
+/** A pool handle. Every call throws DER_NO_HDL when the handle was disconnected, or evicted and not replaced. */
 export interface DcPool {
   readonly system: DcSystem;
   readonly uuid: Uuid;
   readonly label: string | undefined;
+  /** Changes when the pool `reconnects`. */
   readonly handle: Uuid;
+  /** Evicted handles of the pool and of its containers are replaced; see `Reconnector`. */
+  readonly reconnects?: boolean;
   /** Connect flag that was granted (PoolConnectFlag). */
   readonly flags: number;
   readonly writable: boolean;

@@ -1,5 +1,6 @@
 import { TAG_SYSTEM } from '@daos/cart';
 import { DaosError, PoolCapability, PoolConnectFlag, PoolMap, isDaosError, type Uuid } from '@daos/common';
+import { getLogger } from '@daos/gurt';
 
 import { checkAttrNames, checkAttrs } from '../attr.js';
 import { infoFromWire, rebuildFromWire, targetInfoFromWire } from '../info_wire.js';
@@ -26,6 +27,7 @@ import {
   type PropEntry,
 } from '../types.js';
 import type { DcPool } from './pool.js';
+import { Reconnector } from './reconnector.js';
 import { dcRsvcCall, TIMEOUT_MS_DEFAULT, type ServiceAnswer, type ServicePeer } from './service_call.js';
 import type { DcOptions, DcSystem } from './system.js';
 
@@ -46,17 +48,19 @@ export class PoolHandle implements DcPool {
   readonly system: DcSystem;
   readonly uuid: Uuid;
   readonly label: string | undefined;
-  readonly handle: Uuid;
+  handle: Uuid;
   readonly flags: number;
-  private readonly capas: number;
-  private readonly peer: ServicePeer;
+  private capas: number;
+  private peer: ServicePeer;
+  private readonly reconnector: Reconnector | undefined;
   private current: PoolMap;
   /** Newest version seen in any reply. */
   private noted: number;
   private refreshing: Promise<PoolMap> | undefined;
   private disconnected = false;
 
-  constructor(connected: ConnectedPool) {
+  /** With `connectAgain`, an evicted handle is replaced. */
+  constructor(connected: ConnectedPool, connectAgain?: (handle: Uuid, options: DcOptions) => Promise<ConnectedPool>) {
     this.system = connected.system;
     this.peer = connected.peer;
     this.uuid = connected.peer.pool;
@@ -66,6 +70,16 @@ export class PoolHandle implements DcPool {
     this.capas = connected.capas;
     this.current = connected.map;
     this.noted = connected.map.version;
+    this.reconnector = connectAgain && new Reconnector(this.system, {
+      subject: `pool ${this.label ?? this.uuid}`,
+      current: () => this.handle,
+      probe: (options) => dcRsvcCall(this.peer, POOL_QUERY, this.handle, { bits: 0, mapVersion: this.mapVersion }, options),
+      open: async (handle, options) => this.adoptHandle(await connectAgain(handle, options)),
+    });
+  }
+
+  get reconnects(): boolean {
+    return this.reconnector !== undefined;
   }
 
   get writable(): boolean {
@@ -93,7 +107,8 @@ export class PoolHandle implements DcPool {
 
   async call<Req, Rep>(rpc: ServiceRpc<Req, Rep>, body: Req, options: DcOptions = {}): Promise<ServiceAnswer<Rep>> {
     if (this.disconnected) throw new DaosError('NO_HDL', `the handle of pool ${this.label ?? this.uuid} is disconnected`);
-    const answer = await dcRsvcCall(this.peer, rpc, this.handle, body, options);
+    const send = (handle: Uuid, limits: DcOptions): Promise<ServiceAnswer<Rep>> => dcRsvcCall(this.peer, rpc, handle, body, limits);
+    const answer = await (this.reconnector ? this.reconnector.call(send, options) : send(this.handle, options));
     this.noteMapVersion(answer.mapVersion);
     return answer;
   }
@@ -157,6 +172,7 @@ export class PoolHandle implements DcPool {
   }
 
   async disconnect(options: DcOptions = {}): Promise<void> {
+    await this.reconnector?.stop();
     const { system, uuid, handle } = this;
     try {
       const disconnected = this.call(POOL_DISCONNECT, {}, options).catch(unlessGone);
@@ -167,6 +183,16 @@ export class PoolHandle implements DcPool {
       throw error;
     }
     this.disconnected = true;
+  }
+
+  private adoptHandle({ handle, peer, capas, map }: ConnectedPool): void {
+    void this.system.notifyPoolDisconnect?.(this.uuid, this.handle);
+    this.handle = handle;
+    this.peer = peer;
+    this.capas = capas;
+    this.noteMapVersion(map.version);
+    if (map.version > this.current.version) this.current = map;
+    getLogger('pool').warn(`reconnected to pool ${this.label ?? this.uuid}: its handle was closed by a restart or an eviction`);
   }
 
   /** Asks a rank of the pool; the service when that one does not answer. */

@@ -1,6 +1,7 @@
 import { TAG_SYSTEM, type RpcCaller } from '@daos/cart';
 import {
   DaosError,
+  Retry,
   isDaosError,
   isUnreachable,
   retrying,
@@ -24,6 +25,8 @@ export interface ServicePeer {
   readonly search: LeaderSearch;
   /** Asks the management service for the ranks of the replicas when all known ones are used up. */
   readonly findRanks?: (() => Promise<readonly number[]>) | undefined;
+  /** A rank was not at its known address: the engine may have restarted on another port. */
+  readonly onMisaddressed?: (() => void) | undefined;
   /** Of pauses and deadlines. */
   readonly clock?: RetryClock | undefined;
 }
@@ -122,6 +125,7 @@ class ServiceCall<Req, Rep> {
       });
       return { ...output, data };
     } catch (error) {
+      if (Retry.isMisaddressed(error)) peer.onMisaddressed?.();
       if (error instanceof DaosError) this.isRankChanged = peer.search.complete(rank, { transport: error }) === 'rechoose';
       throw error;
     }
