@@ -17,6 +17,7 @@ describe('a full pool', () => {
       await pool.contCreate({ label: 'full' });
       await using cont = await pool.contOpen('full', { mode: 'rw' });
       const kv = await cont.kvCreate({ class: 'S1' });
+      const empty = await cont.poolSpace();
       let stored = 0;
       let refused: unknown;
       const writer = async (from: number) => {
@@ -32,6 +33,10 @@ describe('a full pool', () => {
       await Promise.all(Array.from({ length: 16 }, (_, i) => writer(i)));
       expect(isDaosError(refused, 'NOSPACE')).toBe(true);
       expect(stored).toBeGreaterThan(10);
+      const full = await cont.poolSpace();
+      expect(full.availableBytes).toBeLessThan(size);
+      expect(full.freeBytes).toBeGreaterThan(size);
+      expect(empty.availableBytes).toBeGreaterThanOrEqual(stored * size);
       expect((await kv.get('key-3'))?.every((byte) => byte === 3)).toBe(true);
       for (let i = 0; i < 10; i++) await kv.remove(`key-${i}`);
       expect(await kv.get('key-3')).toBeUndefined();

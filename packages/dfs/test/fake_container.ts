@@ -53,7 +53,7 @@ export class FakeContainer implements Container {
   readonly uuid = uuidGenerate();
   readonly label = 'fake';
   readonly writable = true;
-  readonly poolSpace = () => Promise.resolve({ totalBytes: 2 ** 30, freeBytes: 2 ** 29 });
+  readonly poolSpace = () => Promise.resolve({ totalBytes: 2 ** 30, freeBytes: 2 ** 29, availableBytes: 2 ** 28 });
   fileMetrics: FileMetrics | undefined;
   /** Parts of each object, listed one after the other. */
   groups = 1;

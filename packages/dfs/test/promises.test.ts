@@ -186,8 +186,8 @@ describe('a container in the shape of fs.promises', () => {
     expect([(await directory.read())?.name, await directory.read()]).toEqual(['d', null]);
     await directory.close();
     await expect(directory.read()).rejects.toMatchObject({ code: 'ERR_DIR_CLOSED' });
-    const { bsize, blocks, bavail } = await fs.statfs('/d');
-    expect([bsize * blocks, bsize * bavail]).toEqual([2 ** 30, 2 ** 29]);
+    const { bsize, blocks, bfree, bavail } = await fs.statfs('/d');
+    expect([bsize * blocks, bsize * bfree, bsize * bavail]).toEqual([2 ** 30, 2 ** 29, 2 ** 28]);
   });
 
   it('has a web stream, and streams that close their handle', async () => {

@@ -259,3 +259,23 @@ export const POOL_TGT_MAP_UPDATE = defineRpc({
   request: { pool: f.uuid, version: f.u32, term: f.int, leaderRank: f.u32, svcRanks: f.array(f.u32) },
   reply: {},
 });
+
+/** Bytes that clients can still write to the pool, before redundancy. Absent when no rank reports its space. */
+export const POOL_QUERY_AVAILABLE = defineServiceRpc({
+  ...pool,
+  name: 'POOL_QUERY_AVAILABLE',
+  index: 66,
+  callers: 'anyone',
+  request: {},
+  reply: { bytes: f.nullable(f.int) },
+});
+
+/** Server to server: bytes that clients can still write to each target of a rank, by target index. */
+export const POOL_TGT_QUERY_AVAILABLE = defineRpc({
+  ...pool,
+  name: 'POOL_TGT_QUERY_AVAILABLE',
+  index: 67,
+  callers: 'servers',
+  request: { pool: f.uuid },
+  reply: { bytes: f.array(f.int) },
+});

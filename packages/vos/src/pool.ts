@@ -124,6 +124,7 @@ export class PoolHandle implements VosPool {
       uuid: this.uuid,
       scm: { totalBytes: space.totalBytes, freeBytes: space.freeBytes, systemBytes: system.index, rebuildBytes: rebuild.index },
       nvme: { totalBytes: data.totalBytes, freeBytes: data.freeBytes, systemBytes: system.file, rebuildBytes: rebuild.file },
+      isDiskFull: this.store.umem.shortage !== undefined,
       vea: freeSpace && { attributes: freeSpace.attributes, statistics: freeSpace.statistics() },
       containerCount: this.rows.list().length,
       layoutVersion,

@@ -54,6 +54,8 @@ export interface VosPoolInfo {
   readonly uuid: Uuid;
   readonly scm: VosTierSpace;
   readonly nvme: VosTierSpace;
+  /** The file system under the shard is full: updates are refused, whatever the tiers have free. */
+  readonly isDiskFull?: boolean;
   readonly containerCount: number;
   /** Undefined: without a data file. */
   readonly vea: { readonly attributes: VeaAttributes; readonly statistics: VeaStatistics } | undefined;

@@ -2,6 +2,7 @@ import { ClassHint, DaosError, ObjectType, generateOid, objectClassByName, objec
 import { dcContAllocOids, dcContClose, dcContLocal2Global, type DcCont } from '@daos/container/dc';
 import { getLogger } from '@daos/gurt';
 import { DcTx, dcObjListAll, dcTxRun } from '@daos/object/dc';
+import { dcPoolAvailable } from '@daos/pool/dc';
 
 import { ClientArray } from '../array/array.js';
 import { ClientContainerMetadata } from './container_metadata.js';
@@ -49,11 +50,13 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
     return this.dc.writable;
   }
 
-  async poolSpace(options?: OpOptions): Promise<{ totalBytes: number; freeBytes: number }> {
+  async poolSpace(options?: OpOptions): Promise<{ totalBytes: number; freeBytes: number; availableBytes: number }> {
     this.check();
-    const { tiers } = await this.dc.pool.query(options);
+    const { pool, redundancyFactor } = this.dc;
+    const [{ tiers }, available] = await Promise.all([pool.query(options), dcPoolAvailable(pool, options)]);
     const sum = (field: 'totalBytes' | 'freeBytes'): number => tiers.reduce((bytes, tier) => bytes + Number(tier[field]), 0);
-    return { totalBytes: sum('totalBytes'), freeBytes: sum('freeBytes') };
+    const availableBytes = Math.floor((available ?? sum('freeBytes')) / (redundancyFactor + 1));
+    return { totalBytes: sum('totalBytes'), freeBytes: sum('freeBytes'), availableBytes };
   }
 
   async allocOids(count: number, options?: OpOptions): Promise<bigint> {

@@ -142,8 +142,12 @@ export interface Container extends ContainerMetadata, AsyncDisposable {
   readonly writable: boolean;
   /** Counts what is done in the file system here; undefined unless this process keeps metrics. Makes them when first read. */
   readonly fileMetrics?: FileMetrics | undefined;
-  /** Size and free space of the container's pool, summed over its tiers. */
-  poolSpace(options?: OpOptions): Promise<{ totalBytes: number; freeBytes: number }>;
+  /**
+   * Size and free space of the container's pool, summed over its tiers, and `availableBytes`: how much data can still be written to this
+   * container. That excludes the targets' reserves, is limited by the fullest target, and assumes `rd_fac + 1` replicas (erasure-coded
+   * objects fit more). Servers of earlier releases do not report their reserves, so it includes them there.
+   */
+  poolSpace(options?: OpOptions): Promise<{ totalBytes: number; freeBytes: number; availableBytes: number }>;
   /** Reserves a range of object ids (`lo` values): the first of `count` consecutive ones. */
   allocOids(count: number, options?: OpOptions): Promise<bigint>;
   /** Encodes type, class and group count into the upper half of `hi`. `type`: DAOS_OT_* number. */

@@ -19,7 +19,7 @@ import { contCall } from './reconnect.js';
 
 /** Counters and times of the container as they are now. */
 export async function dcContQuery(cont: DcCont, options: DcOptions = {}): Promise<ContInfo> {
-  const { info } = (await contCall(cont, CONT_QUERY, {}, options));
+  const { info } = await contCall(cont, CONT_QUERY, {}, options);
   return { ...info, label: info.label };
 }
 

@@ -43,7 +43,12 @@ export async function stopReconnecting(cont: DcCont): Promise<void> {
 }
 
 /** Calls the container service under the container's handle; returns the body of the reply. */
-export function contCall<Req, Rep>(cont: DcCont, rpc: ServiceRpc<Req, Rep>, body: Omit<Req, keyof HandleRef>, options: DcOptions): Promise<Rep> {
+export function contCall<Req, Rep>(
+  cont: DcCont,
+  rpc: ServiceRpc<Req, Rep>,
+  body: Omit<Req, keyof HandleRef>,
+  options: DcOptions,
+): Promise<Rep> {
   const send = async (contHandle: Uuid, limits: DcOptions): Promise<Rep> =>
     (await cont.pool.call(rpc, { ...body, container: cont.uuid, contHandle } as Req, limits)).body;
   return reconnectors.get(cont)?.call(send, options) ?? send(cont.handle, options);

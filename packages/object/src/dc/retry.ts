@@ -216,7 +216,8 @@ async function retry<Req, Rep extends ObjAnswer>(
     if (performance.now() + delay >= deadline) throw gaveUp(call, error, retries, totalMs);
     await sleep(delay, call.options.signal);
     if (!turns && Retry.needsMapRefresh(error)) await refresh(call, error, deadline);
-    if (isDaosError(error, 'NO_HDL')) await obj.cont.reconnect?.(handle, { timeoutMs: deadline - performance.now(), signal: call.options.signal });
+    if (isDaosError(error, 'NO_HDL'))
+      await obj.cont.reconnect?.(handle, { timeoutMs: deadline - performance.now(), signal: call.options.signal });
     handle = obj.cont.handle;
     try {
       call = present?.() ?? given;

@@ -1,3 +1,4 @@
+export { dcPoolAvailable } from './available.js';
 export { dcPoolConnect, type DcPoolConnectOptions } from './connect.js';
 export { LeaderSearch, type TryOutcome } from './leader_search.js';
 export type { DcPool } from './pool.js';

@@ -70,12 +70,14 @@ export class PoolHandle implements DcPool {
     this.capas = connected.capas;
     this.current = connected.map;
     this.noted = connected.map.version;
-    this.reconnector = connectAgain && new Reconnector(this.system, {
-      subject: `pool ${this.label ?? this.uuid}`,
-      current: () => this.handle,
-      probe: (options) => dcRsvcCall(this.peer, POOL_QUERY, this.handle, { bits: 0, mapVersion: this.mapVersion }, options),
-      open: async (handle, options) => this.adoptHandle(await connectAgain(handle, options)),
-    });
+    this.reconnector =
+      connectAgain &&
+      new Reconnector(this.system, {
+        subject: `pool ${this.label ?? this.uuid}`,
+        current: () => this.handle,
+        probe: (options) => dcRsvcCall(this.peer, POOL_QUERY, this.handle, { bits: 0, mapVersion: this.mapVersion }, options),
+        open: async (handle, options) => this.adoptHandle(await connectAgain(handle, options)),
+      });
   }
 
   get reconnects(): boolean {

@@ -35,8 +35,9 @@ export class Reconnector {
   private isStopped = false;
 
   constructor(
- private readonly system: DcSystem,
- private readonly handle: ReplaceableHandle) {}
+    private readonly system: DcSystem,
+    private readonly handle: ReplaceableHandle,
+  ) {}
 
   /**
    * Resolves when the current handle is open. DER_NO_HDL when it cannot be opened again, DER_TIMEDOUT when the agent or the system stays
@@ -103,9 +104,9 @@ function explained(error: unknown, subject: string): unknown {
   });
 }
 
-function remedy(error: DaosError): string {
-  if (isDaosError(error, 'NONEXIST', 'CONT_DESTROYING')) return 'it was destroyed, so close or unmount it';
-  if (error.der === 'NO_PERM') return 'ask its owner to restore your access, then retry';
+function remedy({ der }: DaosError): string {
+  if (der === 'NONEXIST' || der === 'CONT_DESTROYING') return 'it was destroyed, so close or unmount it';
+  if (der === 'NO_PERM') return 'ask its owner to restore your access, then retry';
   return 'retry when that is resolved, or close or unmount it';
 }
 

@@ -27,6 +27,7 @@ import { PATH_USER } from './service/layout.js';
 import { serveMembership } from './membership/serve.js';
 import { poolAclDelete, poolAclUpdate } from './ops/acl.js';
 import { attrsGet, attrsList } from './ops/attr_ops.js';
+import { serveAvailable } from './ops/available.js';
 import { poolConnect, poolDisconnect, poolEvict } from './ops/handles.js';
 import { poolDelAttrs, poolGetProps, poolSetAttrs, poolSetProps } from './ops/props.js';
 import { poolQuery, poolQueryTargets } from './ops/query.js';
@@ -43,6 +44,7 @@ const SERVER = { serverOnly: true } as const;
 export function servePools(system: PoolSystem): void {
   serveClients(system);
   serveAttrs(system);
+  serveAvailable(system);
   serveAdmin(system);
   serveMembership(system);
   serveRebuild(system);

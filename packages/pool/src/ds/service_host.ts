@@ -18,7 +18,7 @@ import type { PoolMapRecord } from './shard/storage.js';
 import type { PoolSystem } from './system.js';
 
 const MAP_PUSH_TIMEOUT_MS = 10_000;
-const SPACE_TIMEOUT_MS = 10_000;
+export const SPACE_TIMEOUT_MS = 10_000;
 const SELF_HEAL = 'self_heal';
 const log = getLogger('pool');
 

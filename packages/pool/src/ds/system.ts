@@ -198,9 +198,13 @@ export class PoolSystem {
 
   /** Space of the pool on this engine's targets. */
   async querySpace(pool: Uuid): Promise<TargetSpace[]> {
+    return (await this.queryShards(pool)).map(({ scm, nvme }, target) => ({ target, scm, nvme }));
+  }
+
+  /** The pool's shards on this engine, by target index. */
+  async queryShards(pool: Uuid): Promise<readonly VosPoolInfo[]> {
     this.lookup(pool);
-    const infos = await this.xs.onTargets<Uuid, VosPoolInfo>(ChildOp.QUERY, pool);
-    return infos.map(({ scm, nvme }, target) => ({ target, scm, nvme }));
+    return this.xs.onTargets<Uuid, VosPoolInfo>(ChildOp.QUERY, pool);
   }
 
   /** As the leader told; before it did, a replica here is the place to ask. */
