@@ -7,13 +7,13 @@ import { DfsError } from '../error.js';
 import type { FileSystem } from '../file_system.js';
 import { isDirectory, isFile, type Inode } from '../layout.js';
 import { changeNameAt, type Change, type Spot } from './change.js';
+import { emptyDirectory } from './empty_directory.js';
 import { dropNamed } from './hard_link.js';
 import { takeShelter, type Shelter } from './shelter.js';
 
 /** So many entries one commit removes with their folder; of a folder with more, parts go before, in commits of their own. */
 export const REMOVED_AT_ONCE_MAX = 4096;
 const READS_IN_FLIGHT = 64;
-const REMOVALS_IN_FLIGHT = 16;
 /** So often it is tried to remove a folder at once that others change all the time. Then parts go before, unless it has few entries. */
 const TRIES_AT_ONCE_MAX = 10;
 const FEW_ENTRIES = 64;
@@ -46,7 +46,7 @@ export async function removeEntry(fs: FileSystem, spot: Spot, options: RemoveOpt
       if (!(error instanceof TooMuchAtOnce)) throw error;
       if (rounds === ROUNDS_MAX)
         throw new DfsError('ENOTEMPTY', 'remove', spot.path, 'other clients keep adding entries', { cause: error });
-      await emptyFolder(fs, spot, error.folder);
+      await emptyDirectory(fs, spot, error.folder);
     }
   }
 }
@@ -123,24 +123,5 @@ class TreeReader {
     const inode = await entryFetch(folder, name, change.tx);
     if (inode) this.known.set(key, inode);
     return inode;
-  }
-}
-
-/** Removes what is in a folder, each entry on its own. Others may add to it meanwhile. */
-async function emptyFolder(fs: FileSystem, spot: Spot, inode: Inode): Promise<void> {
-  const folder = fs.openDirectoryObject(inode.oid);
-  const link = { folder: spot.folder, name: spot.name, oid: inode.oid };
-  const links = [...spot.links, link];
-  const ancestry = () => [...spot.ancestry(), link];
-  try {
-    await forEachLimit(folder.dkeys(), REMOVALS_IN_FLIGHT, async (key) => {
-      const name = Buffer.from(key);
-      const child = { folder, name, path: `${spot.path}/${name.toString()}`, parent: inode, links, ancestry };
-      await removeEntry(fs, child, { force: true }).catch((error: unknown) => {
-        if (!(error instanceof DfsError && error.code === 'ENOENT')) throw error;
-      });
-    });
-  } finally {
-    await folder.close();
   }
 }

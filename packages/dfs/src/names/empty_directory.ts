@@ -1,0 +1,141 @@
+import type { DaosObject } from '@daos/client';
+import { isDaosError } from '@daos/common';
+import { forEachLimit } from '@daos/gurt';
+
+import { entryFetch, entryRemove } from '../entry.js';
+import type { FileSystem } from '../file_system.js';
+import { isDirectory, type Inode } from '../layout.js';
+import { changeNames, type Change, type Spot } from './change.js';
+import { dropNamed } from './hard_link.js';
+import { BrokenLinks, type Link } from './link.js';
+
+/** Entries per commit. A commit occupies the targets that it touches, and a conflict repeats all of it. */
+export const REMOVAL_BATCH_ENTRIES_MAX = 512;
+/** Entries that are read together. One such page per level of the tree is in memory. */
+const PAGE_ENTRIES = 64;
+
+/** An entry to remove, as it was read outside the transaction. */
+interface Removal {
+  readonly link: Link;
+  readonly inode: Inode;
+  /** The links of the directories above it. An entry that was moved out of the tree with one of them must stay. */
+  readonly above: readonly Link[];
+  /** The object of a directory; open until the batch is over. */
+  readonly object?: DaosObject;
+}
+
+/** Directories of a batch that hold entries which are not in the batch. */
+class NotEmpty extends Error {
+  constructor(readonly links: readonly Link[]) {
+    super('entries were added concurrently');
+  }
+}
+
+/**
+ * Removes everything below the directory at `spot`, children before their parents and many entries per commit, so that a crash leaves a
+ * smaller tree and no orphans. Entries that other clients add or replace meanwhile stay, with the directories above them. Throws
+ * `BrokenLinks` when the directory is no longer at `spot`.
+ */
+export async function emptyDirectory(fs: FileSystem, spot: Spot, inode: Inode): Promise<void> {
+  const remover = new BatchRemover(fs, [...spot.links, { folder: spot.folder, name: spot.name, oid: inode.oid }]);
+  try {
+    await remover.addChildren(remover.open(inode), []);
+    await remover.flush();
+  } finally {
+    await remover.close();
+  }
+}
+
+class BatchRemover {
+  private batch: Removal[] = [];
+  private readonly opened = new Set<DaosObject>();
+
+  constructor(
+    private readonly fs: FileSystem,
+    /** The links that lead to the directory being emptied. */
+    private readonly top: readonly Link[],
+  ) {}
+
+  open(directory: Inode): DaosObject {
+    const object = this.fs.openDirectoryObject(directory.oid);
+    this.opened.add(object);
+    return object;
+  }
+
+  async addChildren(folder: DaosObject, above: readonly Link[]): Promise<void> {
+    const names: Buffer[] = [];
+    for await (const key of folder.dkeys()) {
+      if (names.push(Buffer.from(key)) === PAGE_ENTRIES) await this.addPage(folder, names.splice(0), above);
+    }
+    await this.addPage(folder, names, above);
+  }
+
+  async flush(): Promise<void> {
+    const { batch } = this;
+    this.batch = [];
+    await this.remove(batch);
+    for (const { object } of batch) if (object && this.opened.delete(object)) await object.close();
+  }
+
+  async close(): Promise<void> {
+    for (const object of this.opened) await object.close();
+  }
+
+  private async addPage(folder: DaosObject, names: readonly Buffer[], above: readonly Link[]): Promise<void> {
+    const found = await Promise.all(names.map(async (name) => ({ name, inode: await entryFetch(folder, name) })));
+    for (const { name, inode } of found) {
+      if (!inode) continue;
+      const link = { folder, name, oid: inode.oid };
+      const object = isDirectory(inode) ? this.open(inode) : undefined;
+      if (object) await this.addChildren(object, [...above, link]);
+      if (this.batch.push({ link, inode, above, ...(object && { object }) }) === REMOVAL_BATCH_ENTRIES_MAX) await this.flush();
+    }
+  }
+
+  /** Every retry has fewer entries. */
+  private async remove(batch: readonly Removal[]): Promise<void> {
+    for (let rest = batch; rest.length > 0;) {
+      try {
+        return await this.commit(rest);
+      } catch (error) {
+        if (isDaosError(error, 'OVERFLOW') && rest.length > 1) {
+          const half = Math.floor(rest.length / 2);
+          await this.remove(rest.slice(0, half));
+          rest = rest.slice(half);
+        } else if (error instanceof NotEmpty) {
+          rest = rest.filter(({ link }) => !error.links.includes(link));
+        } else if (error instanceof BrokenLinks && !error.links.some((link) => this.top.includes(link))) {
+          const broken = new Set(error.links);
+          rest = rest.filter(({ link, above }) => !broken.has(link) && !above.some((parent) => broken.has(parent)));
+        } else throw error;
+      }
+    }
+  }
+
+  private async commit(batch: readonly Removal[]): Promise<void> {
+    const links = new Set([...this.top, ...batch.flatMap(({ link, above }) => [link, ...above])]);
+    const inodes = batch.map(({ inode }) => inode);
+    await changeNames(this.fs, [...links], async (change) => {
+      await requireEmptied(change, batch);
+      for (const { link } of batch) await entryRemove(change.tx, link.folder, link.name);
+      await dropNamed(change, this.fs, inodes);
+    });
+    for (const _ of batch) this.fs.metrics?.count('UNLINK');
+  }
+}
+
+/** Throws `NotEmpty` unless the batch removes all that its directories hold. The transaction conflicts with later additions. */
+async function requireEmptied({ tx }: Change, batch: readonly Removal[]): Promise<void> {
+  const removed = new Map<DaosObject, Set<string>>();
+  for (const { link } of batch) removed.set(link.folder, (removed.get(link.folder) ?? new Set<string>()).add(link.name.toString('latin1')));
+  const notEmpty: Link[] = [];
+  await forEachLimit(batch, PAGE_ENTRIES, async ({ link, object }) => {
+    if (!object) return;
+    for await (const key of object.dkeys(tx)) {
+      if (removed.get(object)?.has(Buffer.from(key).toString('latin1'))) continue;
+      notEmpty.push(link);
+      return;
+    }
+  });
+  if (notEmpty.length > 0) throw new NotEmpty(notEmpty);
+}
