@@ -26,6 +26,7 @@ export { LOCK_END_MAX, conflictOf, withLock, withoutRange, type Lock } from './l
 export { LockWaiters } from './locks/waiters.js';
 export { dfsContCreate, dfsMount, type DfsContCreateOptions, type DfsFormat, type DfsMountOptions } from './mount.js';
 export type { PathLike } from './name.js';
+export type { CreatedEntry, EntryAttributes, EntryBatches, EntryBody, EntryUpdate, NewEntry } from './names/batch.js';
 export type { MkdirOptions, OwnerOptions, SpecialOptions } from './names/create.js';
 export type { PathOpenOptions } from './path_files.js';
 export { dfsPromises, type DfsPromises } from './promises/index.js';

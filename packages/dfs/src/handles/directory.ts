@@ -8,6 +8,7 @@ import type { FileSystem } from '../file_system.js';
 import { DfsHandle, type EntryPlace } from './handle.js';
 import { S_IFDIR, S_IFLNK, S_IFMT, S_IFREG, isDirectory, isFile, type Inode } from '../layout.js';
 import { contentBytes, nameBytes, pathText, type PathLike } from '../name.js';
+import { EntryBatches } from '../names/batch.js';
 import type { Spot } from '../names/change.js';
 import {
   NameTaken,
@@ -88,6 +89,11 @@ export class DfsDirectory extends DfsHandle {
   /** Epoch of the last entry that was made, changed or removed through this handle, for `DfsStat.afterChange`; 0: there was none. */
   get lastOwnChange(): Epoch {
     return this.ownChange;
+  }
+
+  /** Creates or updates many entries of this mount in one commit. */
+  get batches(): EntryBatches {
+    return new EntryBatches(this.fs);
   }
 
   /** Opens or creates a regular file. A create is one round trip; opening an existing file too. */

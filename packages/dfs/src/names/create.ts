@@ -114,12 +114,7 @@ export async function createFolders(
 
 /** EINVAL for an empty or too long target. */
 export async function createSymlink(fs: FileSystem, spot: Spot, target: PathLike, owner: OwnerOptions = {}): Promise<FoundEntry> {
-  const bytes = toBytes(target);
-  if (bytes.length === 0 || bytes.length > SYMLINK_TARGET_BYTES_MAX || bytes.includes(0)) {
-    throw new DfsError('EINVAL', 'symlink', spot.path, `the target must have 1 to ${SYMLINK_TARGET_BYTES_MAX} bytes and no NUL`);
-  }
-  const inode = { ...newInode(fs, MODE_SYMLINK, owner), oid: await fs.newDirectoryOid(spot.parent), valueLength: bytes.length };
-  const created = await createEntry(fs, spot, 'symlink', { inode, target: bytes }, owner);
+  const created = await createEntry(fs, spot, 'symlink', await newSymlink(fs, spot, target, owner), owner);
   fs.metrics?.count('SYMLINK');
   return created;
 }
@@ -223,11 +218,11 @@ function refuseSlash(fs: FileSystem, spot: Spot, syscall: string, inode: Inode):
   });
 }
 
-function fitsCommit(fs: FileSystem, inode: Inode, content: Uint8Array): boolean {
+export function fitsCommit(fs: FileSystem, inode: Inode, content: Uint8Array): boolean {
   return content.length <= Math.min(WHOLE_BYTES_MAX, WHOLE_CHUNKS_MAX * fs.chunkSizeOf(inode));
 }
 
-async function writeWhole(change: Change, inode: Inode, content: Uint8Array): Promise<void> {
+export async function writeWhole(change: Change, inode: Inode, content: Uint8Array): Promise<void> {
   await change.openFile(inode).write({ idx: 0n, nr: BigInt(content.length) }, content, { tx: change.tx });
 }
 
@@ -274,7 +269,7 @@ async function overwrite(fs: FileSystem, spot: Spot, content: Uint8Array, found:
   }
 }
 
-async function newFile(fs: FileSystem, { parent, path }: Spot, options: CreateOptions): Promise<Inode> {
+export async function newFile(fs: FileSystem, { parent, path }: Spot, options: CreateOptions): Promise<Inode> {
   return {
     ...newInode(fs, S_IFREG | permissions(options.mode ?? MODE_FILE_DEFAULT, 'open', path), options),
     oid: await fs.newFileOid(parent, options.class),
@@ -282,13 +277,22 @@ async function newFile(fs: FileSystem, { parent, path }: Spot, options: CreateOp
   };
 }
 
-async function newFolder(fs: FileSystem, { parent, path }: Spot, options: MkdirOptions): Promise<Inode> {
+export async function newFolder(fs: FileSystem, { parent, path }: Spot, options: MkdirOptions): Promise<Inode> {
   return {
     ...newInode(fs, S_IFDIR | permissions(options.mode ?? MODE_DIRECTORY_DEFAULT, 'mkdir', path), options),
     oid: await fs.newDirectoryOid(parent, options.class),
     chunkSize: parent.chunkSize,
     objectClass: parent.objectClass,
   };
+}
+
+export async function newSymlink(fs: FileSystem, spot: Spot, target: PathLike, owner: OwnerOptions): Promise<FoundEntry> {
+  const bytes = toBytes(target);
+  if (bytes.length === 0 || bytes.length > SYMLINK_TARGET_BYTES_MAX || bytes.includes(0)) {
+    throw new DfsError('EINVAL', 'symlink', spot.path, `the target must have 1 to ${SYMLINK_TARGET_BYTES_MAX} bytes and no NUL`);
+  }
+  const inode = { ...newInode(fs, MODE_SYMLINK, owner), oid: await fs.newDirectoryOid(spot.parent), valueLength: bytes.length };
+  return { inode, target: bytes };
 }
 
 function newInode({ superblock }: FileSystem, mode: number, { uid = effectiveUid(), gid = effectiveGid() }: OwnerOptions): Inode {
@@ -308,7 +312,7 @@ function newInode({ superblock }: FileSystem, mode: number, { uid = effectiveUid
   };
 }
 
-function permissions(mode: number, syscall: string, path: string): number {
+export function permissions(mode: number, syscall: string, path: string): number {
   checkMode(mode, syscall, path);
   return mode & 0o7777;
 }
