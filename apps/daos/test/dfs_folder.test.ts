@@ -9,6 +9,7 @@ describe('a folder in a container, as the target of a copy', () => {
   it('gives a file that exists the new content and the new mode, the mode first', async () => {
     const done: string[] = [];
     const file = {
+      xattrs: { list: async () => [] },
       changeAttributes: async ({ mode }: { mode: number }) => void done.push(`mode ${mode.toString(8)}`),
       write: async (data: Buffer) => void done.push(`write ${data.toString()}`),
       close: async () => void done.push('close'),

@@ -176,28 +176,30 @@ if (missing) it.skip(`daos with paths of this host: not here, ${missing}`, () =>
     expect(await done('container', 'list', 'tank')).not.toContain('linked');
   });
 
-  it('grants no access that an ACL has denied, and revives none that was stored', async () => {
+  it('grants no access that an ACL has denied, and reads a stored ACL with the mask of the mode', async () => {
     writeFileSync(at('private'), 'text');
     setFileXattr(bytesAt('private'), ACCESS_ACL, PRIVATE_ACL);
-    expect(await refused('fs', 'copy', '--preserve', '-s', at('private'), '-d', `${HOME}/p1`)).toContain('POSIX ACL');
+    await done('fs', 'copy', '--preserve', '-s', at('private'), '-d', `${HOME}/p1`);
+    expect([(await files.stat('/p1')).mode & 0o777, await files.getxattr('/p1', ACCESS_ACL)]).toEqual([0o660, PRIVATE_ACL]);
     expect(await refused('fs', 'put', '-p', at('private'), at('m/p2'))).toContain('POSIX ACL');
     expect(await runDaos(temp, ['fs', 'put', at('private'), `${HOME}/p3`])).toMatchObject({
       isSuccess: true,
       err: expect.stringContaining('POSIX ACL'),
     });
-    for (const path of ['/p1', '/p2', '/p3'])
-      expect([(await files.stat(path)).mode & 0o777, await files.listxattr(path)]).toEqual([0o600, []]);
+    for (const path of ['/p2', '/p3']) expect([(await files.stat(path)).mode & 0o777, await files.listxattr(path)]).toEqual([0o600, []]);
     await done('fs', 'copy', '--preserve', '-s', at('private'), '-d', at('kept'));
     expect(fileXattr(bytesAt('kept'), ACCESS_ACL)).toEqual(PRIVATE_ACL);
 
-    await files.setxattr('/p1', ACCESS_ACL, PRIVATE_ACL);
     await files.chmod('/p1', 0o640);
     mkdirSync(at('inheriting'));
     setFileXattr(bytesAt('inheriting'), 'system.posix_acl_default', PRIVATE_ACL);
     await done('fs', 'get', '-p', `${HOME}/p1`, at('out'));
-    for (const path of ['kept', 'inheriting/new']) await done('fs', 'copy', '-s', `${HOME}/p1`, '-d', at(path));
-    for (const path of ['out', 'kept', 'inheriting/new']) {
-      expect([statSync(at(path)).mode & 0o777, fileXattr(bytesAt(path), ACCESS_ACL)]).toEqual([0o640, undefined]);
+    const masked = Buffer.from(PRIVATE_ACL.toString('hex').replace('10000600', '10000400'), 'hex');
+    expect([statSync(at('out')).mode & 0o777, fileXattr(bytesAt('out'), ACCESS_ACL)]).toEqual([0o640, masked]);
+    for (const path of ['kept', 'inheriting/new']) {
+      const copied = await runDaos(temp, ['fs', 'copy', '-s', `${HOME}/p1`, '-d', at(path)]);
+      expect(copied).toMatchObject({ isSuccess: true, err: expect.stringContaining('POSIX ACL') });
+      expect([statSync(at(path)).mode & 0o777, fileXattr(bytesAt(path), ACCESS_ACL)]).toEqual([0o600, undefined]);
     }
   });
 

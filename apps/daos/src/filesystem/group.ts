@@ -38,7 +38,7 @@ const OBJECT_CLASS: CliOption = {
 };
 
 const COPY_OPTIONS: readonly CliOption[] = [
-  { flags: '-p, --preserve', description: 'preserve modes, owners, modification times, extended attributes and hard links' },
+  { flags: '-p, --preserve', description: 'preserve modes, owners, modification times, extended attributes, ACLs and hard links' },
   { flags: '-r, --recursive', description: 'copy symlinks and special files as such; directories are always copied recursively' },
   { flags: '-R', description: 'same as -r' },
   IGNORE_UNSUPPORTED,
@@ -110,7 +110,7 @@ export const FILESYSTEM_GROUP: CliGroup = {
           required: true,
         },
         { flags: '-m, --preserve-props <file>', description: 'properties file (not supported)' },
-        { flags: '--preserve', description: 'preserve modes, owners, modification times, extended attributes and hard links' },
+        { flags: '--preserve', description: 'preserve modes, owners, modification times, extended attributes, ACLs and hard links' },
         IGNORE_UNSUPPORTED,
       ],
       run: async (context) => (await import('./copy/verb.js')).run(context),

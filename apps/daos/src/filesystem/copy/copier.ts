@@ -1,8 +1,12 @@
 import { DaosError } from '@daos/common';
-import { Semaphore } from '@daos/gurt';
+import type { CreatedEntry, EntryBody } from '@daos/dfs';
+import { Semaphore, forEachLimit } from '@daos/gurt';
 
 import { isSameFile, type Identity } from '../identity.js';
+import { BATCH_ENTRIES_MAX } from './batch_queue.js';
+import { Batches, finalFailure } from './batches.js';
 import { CopyError, SourceGone, attempt, errnoError, isHopeless } from './copy_error.js';
+import { DfsFolder, creationMode } from './dfs_folder.js';
 import { FileCopier } from './file_copier.js';
 import { pathOf, SELF, type TreeFolder, type TreeNode } from './folder.js';
 import { HardLinks } from './hard_links.js';
@@ -40,7 +44,8 @@ interface Finish {
   readonly parent: Finish | undefined;
   /** This copy has created it, so it holds nothing that could be overwritten. */
   readonly isNew: boolean;
-  readonly complete: ((isEmpty: boolean) => Promise<void>) | undefined;
+  /** Undefined for a directory that belongs to the caller. */
+  readonly own: { readonly step: Step; readonly metadata: Metadata; readonly created: CreatedEntry | undefined } | undefined;
   isEmpty: boolean;
   /** Children under way, and one for the listing itself. */
   open: number;
@@ -55,6 +60,17 @@ interface Step {
   readonly parent: Finish | undefined;
 }
 
+/** A source directory that is open, and whose target is yet to be created or opened. */
+interface Entering {
+  readonly step: Step;
+  readonly existing: TreeNode | undefined;
+  readonly metadata: Metadata;
+  readonly source: TreeFolder;
+}
+
+/** Whether an entry is finished, or waits in a batch whose continuation finishes it. */
+type Progress = 'done' | 'deferred';
+
 /** Copies trees. One instance makes one copy. What fails is told and left out; the rest is copied. */
 export class Copier {
   readonly stats: CopyStats = { directories: 0, files: 0, links: 0, bytes: 0, unsupported: 0, ownersLost: 0, vanished: 0, failed: 0 };
@@ -62,6 +78,7 @@ export class Copier {
   failure: CopyError | undefined;
   private readonly slots = new Semaphore(FILES_IN_FLIGHT);
   private readonly files: FileCopier;
+  private readonly batches = new Batches(() => this.stopped);
   private readonly hardLinks = new HardLinks();
   private readonly metadata: MetadataOptions;
   private readonly running = new Set<Promise<void>>();
@@ -86,10 +103,8 @@ export class Copier {
   async copy(from: TreeFolder, node: TreeNode, to: TreeFolder, name: Buffer): Promise<void> {
     const step = { from, node, to, name, parent: undefined };
     this.made = undefined;
-    if (node.kind === 'directory') {
-      const entered = await this.tried(() => this.enter(step));
-      if (entered) await this.walk([entered]);
-    } else await this.start(step);
+    if (node.kind === 'directory') await this.walk([], [step]);
+    else await this.start(step, () => this.copyLeaf(step));
     await this.settle();
   }
 
@@ -99,7 +114,7 @@ export class Copier {
     this.made = (await to.node(SELF))?.identity();
     // Both belong to the caller, so nothing is left to do when it is full.
     const open = Number.MAX_SAFE_INTEGER;
-    await this.walk([{ folder: to, source: from, parent: undefined, isNew: false, complete: undefined, isEmpty: true, open }]);
+    await this.walk([{ folder: to, source: from, parent: undefined, isNew: false, own: undefined, isEmpty: true, open }], []);
     await this.settle();
   }
 
@@ -117,7 +132,7 @@ export class Copier {
   }
 
   private async settle(): Promise<void> {
-    while (this.running.size > 0) await Promise.all(this.running);
+    while (this.running.size > 0 || !this.batches.isIdle) await (this.running.size > 0 ? Promise.all(this.running) : this.batches.drain());
     this.options.signal.throwIfAborted();
   }
 
@@ -136,17 +151,21 @@ export class Copier {
     }
   }
 
-  /** Lists folders one after the other, depth first, while their files are being copied. */
-  private async walk(stack: Finish[]): Promise<void> {
-    for (let at = stack.pop(); at !== undefined; at = stack.pop()) {
-      const finish = at;
-      await this.tried(() => this.list(finish, stack));
-      if (this.stopped) return;
+  /**
+   * Lists directories one after the other while their files are being copied. The subdirectories that are found wait in `found` until they
+   * fill a batch or nothing else is left to list.
+   */
+  private async walk(stack: Finish[], found: Step[]): Promise<void> {
+    while (!this.stopped) {
+      if (stack.length === 0) await this.enterAll(found.splice(0), stack);
+      const finish = stack.pop();
+      if (!finish) return;
+      await this.tried(() => this.list(finish, stack, found));
       await this.leave(finish);
     }
   }
 
-  private async list(finish: Finish, stack: Finish[]): Promise<void> {
+  private async list(finish: Finish, stack: Finish[], found: Step[]): Promise<void> {
     const { source, folder } = finish;
     const nodes = source.nodes()[Symbol.asyncIterator]();
     for (;;) {
@@ -158,55 +177,94 @@ export class Copier {
       const step: Step = { from: source, node, to: folder, name: node.name, parent: finish };
       finish.open++;
       finish.isEmpty = false;
-      if (node.kind !== 'directory') {
-        await this.start(step);
-        continue;
-      }
-      const entered = await this.tried(() => this.enter(step));
-      if (entered) stack.push(entered);
-      else finish.open--;
+      await this.batches.ready();
+      if (node.kind !== 'directory') await this.start(step, () => this.copyLeaf(step));
+      else if (found.push(step) === BATCH_ENTRIES_MAX) await this.enterAll(found.splice(0), stack);
     }
     await nodes.return?.();
   }
 
-  /** Creates or opens the target of a source directory. */
-  private async enter(step: Step): Promise<Finish> {
-    const { from, node, to, name, parent } = step;
-    const path = pathOf(to, name);
-    const existing = await this.existingTarget(step);
-    const metadata = await ofSource('Failed to stat', from, node, () => Metadata.read(from, node, this.metadata));
-    const source = await ofSource('Failed to open directory', from, node, () => from.openFolder(node));
-    const folder = await attempt('Failed to create directory', path, () =>
-      to.makeFolder(name, metadata.initialMode(existing), metadata.policy),
+  /** Creates or opens the targets of source directories, the new ones of a container in one commit, and pushes them on the stack. */
+  private async enterAll(steps: readonly Step[], stack: Finish[]): Promise<void> {
+    const push = async (step: Step, enter: () => Promise<Finish | 'deferred'>): Promise<void> => {
+      const entered = this.stopped ? undefined : await this.tried(enter);
+      if (!entered) await this.leave(step.parent);
+      else if (entered !== 'deferred') stack.push(entered);
+    };
+    const batch = new Batches(() => this.stopped);
+    await forEachLimit(steps, FILES_IN_FLIGHT, (step) =>
+      push(step, async () => {
+        const { from, node, to, name } = step;
+        const existing = await this.existingTarget(step);
+        const metadata = await ofSource('Failed to stat', from, node, () => Metadata.read(from, node, this.metadata));
+        const source = await ofSource('Failed to open directory', from, node, () => from.openFolder(node));
+        const enter = (created?: CreatedEntry): Promise<Finish> => this.enter({ step, existing, metadata, source }, created);
+        if (existing) return enter();
+        const mode = creationMode(metadata.initialMode(existing), metadata.policy);
+        const isDeferred = batch.create(
+          to,
+          name,
+          { kind: 'directory' },
+          { mode },
+          {
+            onCommitted: (created) => push(step, () => enter(created)),
+            onFailed: async (error) => {
+              if (this.mayRepeat('Failed to create directory', step, error)) await push(step, enter);
+            },
+          },
+        );
+        return isDeferred ? 'deferred' : enter();
+      }),
     );
-    this.stats.directories++;
-    if (!parent) this.made = await attempt('Failed to stat', path, async () => (await to.node(name))?.identity());
-    const isNew = existing === undefined;
-    const complete = (isEmpty: boolean): Promise<void> =>
-      attempt('Failed to set attributes of', path, () => metadata.apply(to, name, { isNew, isEmpty }));
-    return { folder, source, parent, isNew, complete, isEmpty: true, open: 1 };
+    await batch.drain();
   }
 
-  /** One child of a folder is done; the last one completes the folder, and so on upwards. */
-  private async leave(finish: Finish): Promise<void> {
-    for (let at: Finish | undefined = finish; at !== undefined && --at.open === 0; at = at.parent) {
-      const { complete, folder, source, isEmpty } = at;
-      await this.tried(async () => {
-        await complete?.(isEmpty);
-        await Promise.all([folder.close(), source.close()]);
-      });
+  private async enter({ step, existing, metadata, source }: Entering, created: CreatedEntry | undefined): Promise<Finish> {
+    const { to, name, parent } = step;
+    const path = pathOf(to, name);
+    const folder =
+      created && to instanceof DfsFolder
+        ? to.openCreated(created)
+        : await attempt('Failed to create directory', path, () => to.makeFolder(name, metadata.initialMode(existing), metadata.policy));
+    this.stats.directories++;
+    if (!parent) this.made = await attempt('Failed to stat', path, async () => (await to.node(name))?.identity());
+    return { folder, source, parent, isNew: existing === undefined, own: { step, metadata, created }, isEmpty: true, open: 1 };
+  }
+
+  /** One child of a directory is done; the last one completes the directory, and so on upwards. */
+  private async leave(finish: Finish | undefined): Promise<void> {
+    for (let at = finish; at !== undefined && !this.stopped && --at.open === 0; at = at.parent) {
+      const full = at;
+      if ((await this.tried(() => this.complete(full))) === 'deferred') return;
     }
   }
 
-  /** Starts to copy a file, link or special file, when there is a place. */
-  private async start(step: Step): Promise<void> {
+  private async complete({ own, folder, source, isNew, isEmpty }: Finish): Promise<Progress> {
+    await Promise.all([folder.close(), source.close()]);
+    if (!own) return 'done';
+    const { step, metadata, created } = own;
+    const apply = (): Promise<Progress> => this.applyMetadata(step, metadata, { isNew, isEmpty });
+    const attributes = created && metadata.preservedAttributes(created.inode.mode);
+    if (!attributes) return apply();
+    this.batches.update(created, attributes, {
+      onCommitted: () => {
+        metadata.reportOmitted(isEmpty);
+        return this.leave(step.parent);
+      },
+      onFailed: (error) => this.repeat('Failed to set attributes of', step, error, apply),
+    });
+    return 'deferred';
+  }
+
+  /** Starts work on an entry once a slot is free. */
+  private async start(step: Step, work: () => Promise<Progress>): Promise<void> {
     await this.slots.acquire();
     if (this.stopped) {
       this.slots.release();
       return;
     }
-    const task = this.tried(() => this.copyLeaf(step))
-      .then(() => (step.parent && !this.stopped ? this.leave(step.parent) : undefined))
+    const task = this.tried(work)
+      .then((progress) => (progress === 'deferred' ? undefined : this.leave(step.parent)))
       .finally(() => {
         this.running.delete(task);
         this.slots.release();
@@ -214,20 +272,34 @@ export class Copier {
     this.running.add(task);
   }
 
-  private copyLeaf(step: Step): Promise<void> {
+  /** Repeats on its own what has failed as part of a batch. */
+  private async repeat(what: string, step: Step, batchError: unknown, work: () => Promise<Progress>): Promise<void> {
+    if (this.mayRepeat(what, step, batchError)) await this.start(step, work);
+  }
+
+  /** If not, the entry is reported as failed. */
+  private mayRepeat(what: string, { to, name }: Step, batchError: unknown): boolean {
+    const failure = finalFailure(what, pathOf(to, name), batchError);
+    if (failure && !this.options.signal.aborted) this.fail(failure);
+    return !failure;
+  }
+
+  private async copyLeaf(step: Step): Promise<Progress> {
     const { node, to, name } = step;
-    const copy = (): Promise<void> => this.copyEntry(step);
-    if (this.options.preserved !== 'all') return copy();
-    return this.hardLinks.copyOrLink(node, { folder: to, name }, copy, async (first) => {
+    if (this.options.preserved !== 'all' || !node.hardLinks) return this.copyEntry(step, 'batched');
+    // The other links wait for the first copy, so that must not wait for a batch to fill.
+    const copy = async (): Promise<void> => void (await this.copyEntry(step, 'alone'));
+    await this.hardLinks.copyOrLink(node, { folder: to, name }, copy, async (first) => {
       const path = pathOf(to, name);
       if (await this.existingTarget(step)) await attempt('Failed to replace', path, () => to.remove(name));
       if (await attempt('Failed to create hard link', path, () => to.makeHardLink(name, first))) return this.count(node);
       this.metadata.onUnsupported(pathOf(step.from, node.name), 'hard link');
       return copy();
     });
+    return 'done';
   }
 
-  private async copyEntry(step: Step): Promise<void> {
+  private async copyEntry(step: Step, commit: 'batched' | 'alone'): Promise<Progress> {
     const { from, node, to, name } = step;
     const path = pathOf(to, name);
     const existing = await this.existingTarget(step);
@@ -236,25 +308,65 @@ export class Copier {
     const makeWay = async (): Promise<void> => {
       if (existing && this.isReplaced(existing, node)) await attempt('Failed to replace', path, () => to.remove(name));
     };
+    const batch = { isJoined: false };
+    const defer = (body: EntryBody): boolean => (batch.isJoined = commit === 'batched' && !existing && this.defer(step, metadata, body));
     if (node.kind === 'file') {
       const source = await ofSource('Failed to open', from, node, () => from.openSource(node));
       try {
         await makeWay();
-        await this.files.copy({ source, sourcePath: pathOf(from, node.name), listedSize: node.size, to, name, mode, policy });
+        const file = { source, sourcePath: pathOf(from, node.name), listedSize: node.size, to, name, mode, policy };
+        await this.files.copy({ ...file, defer: (content) => defer({ kind: 'file', content }) });
       } finally {
-        await source.close();
+        // Everything has been read, and a batch may already hold the file.
+        await source.close().catch(() => undefined);
       }
     } else if (node.kind === 'symlink') {
       const target = await ofSource('Failed to read link', from, node, () => from.readLink(node));
       await makeWay();
-      await attempt('Failed to create link', path, () => to.makeLink(name, target));
+      if (!defer({ kind: 'symlink', target })) await attempt('Failed to create link', path, () => to.makeLink(name, target));
     } else {
       await makeWay();
       const isMade = await attempt('Failed to create', path, () => to.makeSpecial(name, node, mode, policy));
-      if (!isMade) return this.metadata.onUnsupported(pathOf(from, node.name), 'special file');
+      if (!isMade) {
+        this.metadata.onUnsupported(pathOf(from, node.name), 'special file');
+        return 'done';
+      }
     }
-    await attempt('Failed to set attributes of', path, () => metadata.apply(to, name, { isNew: !existing, isEmpty: false }));
-    this.count(node);
+    return batch.isJoined ? 'deferred' : this.applyMetadata(step, metadata, { isNew: !existing, isEmpty: false });
+  }
+
+  /** Queues a new file or symlink with its metadata. False when it cannot be part of a batch. */
+  private defer(step: Step, metadata: Metadata, body: EntryBody): boolean {
+    const attributes = metadata.ofNewLeaf;
+    if (!attributes) return false;
+    const { mtimeNs } = attributes;
+    const bytes = body.kind === 'file' ? body.content.length : 0;
+    const finish = (): Promise<void> => {
+      metadata.reportOmitted(false);
+      this.count(step.node);
+      return this.leave(step.parent);
+    };
+    const apply = (): Promise<Progress> => this.applyMetadata(step, metadata, { isNew: true, isEmpty: false });
+    const what = body.kind === 'file' ? 'File write failed:' : 'Failed to create link';
+    return this.batches.create(step.to, step.name, body, attributes, {
+      onCommitted: async (created) => {
+        this.stats.bytes += bytes;
+        if (mtimeNs === undefined || bytes === 0) return finish();
+        const onFailed = (error: unknown): Promise<void> => this.repeat('Failed to set attributes of', step, error, apply);
+        this.batches.update(created, { mtimeNs }, { onCommitted: finish, onFailed });
+      },
+      onFailed: (error) => this.repeat(what, step, error, () => this.copyEntry(step, 'alone')),
+    });
+  }
+
+  private async applyMetadata(
+    { node, to, name }: Step,
+    metadata: Metadata,
+    state: { isNew: boolean; isEmpty: boolean },
+  ): Promise<Progress> {
+    await attempt('Failed to set attributes of', pathOf(to, name), () => metadata.apply(to, name, state));
+    if (node.kind !== 'directory') this.count(node);
+    return 'done';
   }
 
   private count({ kind }: TreeNode): void {

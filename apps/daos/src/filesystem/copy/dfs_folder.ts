@@ -6,6 +6,7 @@ import {
   S_IFMT,
   isDfsError,
   type AttributeChange,
+  type CreatedEntry,
   type Dfs,
   type DfsHandle,
   type Inode,
@@ -17,7 +18,7 @@ import { encodeByteText } from '@daos/gurt';
 import { entryAt, followPath } from '../entries.js';
 import { currentUmask, PERMISSION_BITS, S_ISGID } from '../file_mode.js';
 import { objectIdentity, type Identity } from '../identity.js';
-import { isAclXattr } from './access.js';
+import { ACCESS_ACL_XATTR, aclWithMode, isAclXattr } from './access.js';
 import {
   kindOf,
   pathOf,
@@ -45,13 +46,22 @@ interface DfsNode extends TreeNode {
   readonly inode: Inode;
 }
 
-/** A directory in a POSIX container. A container enforces no ACLs, so it neither accepts them nor passes on any that were stored. */
+/** A directory in a POSIX container. ACLs are stored as extended attributes in Linux's format, and the mount enforces them. */
 export class DfsFolder implements TreeFolder {
   constructor(
     private readonly files: Dfs,
     private readonly folder: DfsDirectory,
     readonly path: string,
   ) {}
+
+  get directory(): DfsDirectory {
+    return this.folder;
+  }
+
+  /** Opens a subdirectory that a batch has created. */
+  openCreated({ place, inode }: CreatedEntry): DfsFolder {
+    return this.child(place.name, this.folder.child(place, inode));
+  }
 
   async *nodes(): AsyncGenerator<TreeNode> {
     for await (const { rawName, inode } of this.folder.readdirPlus()) yield this.nodeOf(rawName, inode);
@@ -100,21 +110,16 @@ export class DfsFolder implements TreeFolder {
     return (await found.stat()).mtimeNs;
   }
 
-  async readXattrs(name: Buffer): Promise<ReadonlyMap<string, Uint8Array>> {
-    const store = this.xattrsOf(name);
-    const names = (await store.list()).filter((key) => !isAclXattr(key));
-    return new Map(await Promise.all(names.map(async (key) => [key, await store.get(key)] as const)));
+  readXattrs(node: TreeNode): Promise<ReadonlyMap<string, Uint8Array>> {
+    return this.readSelected(node, () => true);
   }
 
-  readAcls(): Promise<ReadonlyMap<string, Uint8Array>> {
-    return Promise.resolve(new Map());
+  readAcls(node: TreeNode): Promise<ReadonlyMap<string, Uint8Array>> {
+    return this.readSelected(node, isAclXattr);
   }
 
   async storeFile(name: Buffer, data: Uint8Array, mode: number, policy: ModePolicy): Promise<void> {
-    const bytes = Buffer.from(data.buffer, data.byteOffset, data.byteLength);
-    const [first] = dataRuns(bytes, HOLE_BYTES);
-    const hasHoles = data.length > 0 && (first === undefined || first[1] - first[0] < data.length);
-    if (!hasHoles) {
+    if (!hasHoles(data)) {
       try {
         await this.folder.writeFile(name, data, { mode: creationMode(mode, policy), exclusive: true });
         return;
@@ -139,7 +144,7 @@ export class DfsFolder implements TreeFolder {
     if (made) return new SparseFile(made, HOLE_BYTES);
     const file = await this.folder.openFile(name, { access: 'w', truncate: true });
     // An existing file has its old mode, which may grant more than the source does.
-    if (policy === 'exact') await file.changeAttributes({ mode });
+    if (policy === 'exact') await setExactMode(file, mode);
     return new SparseFile(file, HOLE_BYTES);
   }
 
@@ -151,7 +156,7 @@ export class DfsFolder implements TreeFolder {
     }
     const found = await this.lookup(name, 'rw');
     if (!(found instanceof DfsDirectory)) throw new DfsError('ENOTDIR', 'mkdir', found.path, 'a file of this name exists');
-    if (policy === 'exact') await found.changeAttributes({ mode: mode | (found.inode.mode & S_ISGID) });
+    if (policy === 'exact') await setExactMode(found, mode | (found.inode.mode & S_ISGID));
     return this.child(name, found);
   }
 
@@ -187,10 +192,15 @@ export class DfsFolder implements TreeFolder {
     return true;
   }
 
+  async removeAcls(name: Buffer): Promise<void> {
+    const store = this.xattrsOf(name);
+    for (const key of await store.list()) if (isAclXattr(key)) await store.remove(key);
+  }
+
   async writeXattrs(name: Buffer, xattrs: ReadonlyMap<string, Uint8Array>): Promise<string[]> {
     const store = this.xattrsOf(name);
-    for (const [key, value] of xattrs) if (!isAclXattr(key)) await store.set(key, value);
-    return [...xattrs.keys()].filter(isAclXattr);
+    for (const [key, value] of xattrs) await store.set(key, value);
+    return [];
   }
 
   async remove(name: Buffer): Promise<void> {
@@ -203,6 +213,14 @@ export class DfsFolder implements TreeFolder {
 
   close(): Promise<void> {
     return this.folder.close();
+  }
+
+  private async readSelected({ name, mode }: TreeNode, isWanted: (key: string) => boolean): Promise<Map<string, Uint8Array>> {
+    const store = this.xattrsOf(name);
+    const keys = (await store.list()).filter(isWanted);
+    const xattrs = new Map<string, Uint8Array>(await Promise.all(keys.map(async (key) => [key, await store.get(key)] as const)));
+    const acl = xattrs.get(ACCESS_ACL_XATTR);
+    return acl ? xattrs.set(ACCESS_ACL_XATTR, aclWithMode(acl, mode)) : xattrs;
   }
 
   private async change(name: Buffer, change: AttributeChange): Promise<void> {
@@ -289,7 +307,22 @@ class DfsSource implements SourceFile {
   }
 }
 
-function creationMode(mode: number, policy: ModePolicy): number {
+/** True when a part of the data would be stored as a hole. */
+export function hasHoles(data: Uint8Array): boolean {
+  const [first] = dataRuns(Buffer.from(data.buffer, data.byteOffset, data.byteLength), HOLE_BYTES);
+  return data.length > 0 && (first === undefined || first[1] - first[0] < data.length);
+}
+
+/** With an access ACL in place, the group bits would be the mask of its entries. Without it, the old mask would apply to the group. */
+async function setExactMode(entry: DfsHandle, mode: number): Promise<void> {
+  if ((await entry.xattrs.list()).includes(ACCESS_ACL_XATTR)) {
+    await entry.changeAttributes({ mode: mode & ~0o77 });
+    await entry.xattrs.remove(ACCESS_ACL_XATTR);
+  }
+  await entry.changeAttributes({ mode });
+}
+
+export function creationMode(mode: number, policy: ModePolicy): number {
   return policy === 'umask' ? mode & ~currentUmask() : mode;
 }
 

@@ -23,6 +23,8 @@ export interface FileStep {
   readonly name: Buffer;
   readonly mode: number;
   readonly policy: ModePolicy;
+  /** Is offered the content of a small file, which is valid only during the call. True when it takes over storing the file. */
+  readonly defer: (content: Buffer) => boolean;
 }
 
 /** Copies the contents of files. What fails or ends half-way leaves no part of a file. */
@@ -46,13 +48,14 @@ export class FileCopier {
   }
 
   /** Copies a file that fits one buffer; false when it turns out not to. */
-  private async copySmall({ source, sourcePath, to, name, mode, policy }: FileStep): Promise<boolean> {
+  private async copySmall({ source, sourcePath, to, name, mode, policy, defer }: FileStep): Promise<boolean> {
     const buffer = await this.small.take();
     try {
       const length = await attempt('File read failed:', sourcePath, () => source.read(buffer, 0));
       if (length === buffer.length) return false;
       const data = buffer.subarray(0, length);
       if (mayBeOfRemoved(data)) await requirePresent(source, sourcePath);
+      if (defer(data)) return true;
       await attempt('File write failed:', pathOf(to, name), () => to.storeFile(name, data, mode, policy));
       this.onBytes(length);
       return true;

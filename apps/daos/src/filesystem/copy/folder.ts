@@ -80,7 +80,7 @@ export interface TreeFolder {
   /** Unix nanoseconds. */
   modifiedNs(node: TreeNode): Promise<bigint>;
   /** Extended attributes by name, with the ACLs that are in effect; none where there cannot be any. */
-  readXattrs(name: Buffer): Promise<ReadonlyMap<string, Uint8Array>>;
+  readXattrs(node: TreeNode): Promise<ReadonlyMap<string, Uint8Array>>;
   /** Only the ACLs among them. */
   readAcls(node: TreeNode): Promise<ReadonlyMap<string, Uint8Array>>;
   /** Stores a whole small file; an existing one is overwritten. */
@@ -99,7 +99,9 @@ export interface TreeFolder {
   setOwner(name: Buffer, source: TreeNode): Promise<TreeNode | undefined>;
   /** False when the time is out of the file system's range. */
   setModified(name: Buffer, timeNs: bigint): Promise<boolean>;
-  /** Sets these, and removes ACLs that are not among them; other attributes stay. Returns the names of those that cannot be stored. */
+  /** Removes the access ACL and the default ACL, where there are any. */
+  removeAcls(name: Buffer): Promise<void>;
+  /** Sets these; other attributes stay. Returns the names of those that cannot be stored. */
   writeXattrs(name: Buffer, xattrs: ReadonlyMap<string, Uint8Array>): Promise<string[]>;
   /** Removes an entry that is not a directory. */
   remove(name: Buffer): Promise<void>;

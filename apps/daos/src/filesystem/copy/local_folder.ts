@@ -79,7 +79,7 @@ export class LocalFolder implements TreeFolder {
     return (await lstat(this.child(name), { bigint: true })).mtimeNs;
   }
 
-  async readXattrs(name: Buffer): Promise<ReadonlyMap<string, Uint8Array>> {
+  async readXattrs({ name }: TreeNode): Promise<ReadonlyMap<string, Uint8Array>> {
     const all = unless(UNSUPPORTED, () => fileXattrs(this.child(name))) ?? [];
     return new Map([...all].filter(([key]) => !XATTRS_OF_HOST.test(key)));
   }
@@ -167,9 +167,13 @@ export class LocalFolder implements TreeFolder {
     return -TIME_ROUNDING_NS < differenceNs && differenceNs < TIME_ROUNDING_NS;
   }
 
+  async removeAcls(name: Buffer): Promise<void> {
+    const path = this.child(name);
+    for (const key of [ACCESS_ACL_XATTR, DEFAULT_ACL_XATTR]) if (aclOf(path, key)) removeFileXattr(path, key);
+  }
+
   async writeXattrs(name: Buffer, xattrs: ReadonlyMap<string, Uint8Array>): Promise<string[]> {
     const path = this.child(name);
-    for (const key of [ACCESS_ACL_XATTR, DEFAULT_ACL_XATTR]) if (!xattrs.has(key) && aclOf(path, key)) removeFileXattr(path, key);
     const refused: string[] = [];
     // ACLs come last: they may take away the write permission that the others require.
     for (const [key, value] of [...xattrs].sort(([a], [b]) => Number(isAclXattr(a)) - Number(isAclXattr(b)))) {

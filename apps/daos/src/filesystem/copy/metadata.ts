@@ -1,7 +1,9 @@
+import type { EntryAttributes } from '@daos/dfs';
 import { LINK_XATTR } from '@daos/dfs/links';
 
 import { SET_ID_BITS } from '../file_mode.js';
 import { ACCESS_ACL_XATTR, isAclXattr, modeForOtherGroup, modeForOwner, modeWithoutAcl } from './access.js';
+import { creationMode } from './dfs_folder.js';
 import { pathOf, type ModePolicy, type NodeKind, type TreeFolder, type TreeNode } from './folder.js';
 
 /** What the owner needs to fill a directory. */
@@ -42,7 +44,7 @@ export class Metadata {
   static async read(from: TreeFolder, node: TreeNode, options: MetadataOptions): Promise<Metadata> {
     const isAll = options.preserved === 'all';
     const [xattrs, mtimeNs] = await Promise.all([
-      isAll || options.copiesXattrs ? from.readXattrs(node.name) : from.readAcls(node),
+      isAll || options.copiesXattrs ? from.readXattrs(node) : from.readAcls(node),
       isAll ? from.modifiedNs(node) : undefined,
     ]);
     return new Metadata(options, node, pathOf(from, node.name), xattrs, mtimeNs);
@@ -68,17 +70,52 @@ export class Metadata {
     }
   }
 
+  /**
+   * What `apply` would leave on a new file or symlink in a container, for a batch to store with the entry. Undefined when that depends on
+   * the owner and group that the entry gets.
+   */
+  get ofNewLeaf(): EntryAttributes | undefined {
+    const { preserved } = this.options;
+    if (preserved === 'mode' && (this.plainMode & SET_ID_BITS) !== 0) return undefined;
+    return this.preservedAttributes(0) ?? { mode: creationMode(this.initialMode(undefined), this.policy), xattrs: this.copiedXattrs };
+  }
+
+  /** What `apply` would change on a new entry of `currentMode` in a container, which can store everything. Undefined unless all is preserved. */
+  preservedAttributes(currentMode: number): EntryAttributes | undefined {
+    const { source, mtimeNs } = this;
+    if (mtimeNs === undefined) return undefined;
+    return { mode: this.keptBits(currentMode) | source.mode, uid: source.uid, gid: source.gid, mtimeNs, xattrs: this.copiedXattrs };
+  }
+
+  /** Reports the attributes that are left out on purpose. `isEmpty`: the source is a directory without entries. */
+  reportOmitted(isEmpty: boolean): void {
+    const copied = this.copiedXattrs;
+    for (const key of this.xattrs.keys()) {
+      if (copied.has(key)) continue;
+      if (key !== LINK_XATTR) this.options.onNotice(this.path, describe(key));
+      else if (isEmpty) this.options.onUnsupported(this.path, 'link to a container');
+    }
+  }
+
   /** Gives the finished copy its metadata. `isNew`: the entry did not exist before. `isEmpty`: the source is a directory without entries. */
   async apply(to: TreeFolder, name: Buffer, { isNew, isEmpty }: { readonly isNew: boolean; readonly isEmpty: boolean }): Promise<void> {
-    const xattrs = new Map(this.xattrs);
-    // With the attribute, removing the copy through a mount would empty the linked container.
-    if (this.source.kind === 'directory' && xattrs.delete(LINK_XATTR) && isEmpty) {
-      this.options.onUnsupported(this.path, 'link to a container');
-    }
+    const xattrs = this.copiedXattrs;
+    this.reportOmitted(isEmpty);
     if (this.mtimeNs !== undefined) return this.applyAll(to, name, xattrs, this.mtimeNs);
-    for (const key of xattrs.keys()) if (isAclXattr(key) && xattrs.delete(key)) this.options.onNotice(this.path, describe(key));
     if (xattrs.size > 0) await this.writeXattrs(to, name, xattrs);
     if (isNew || this.options.preserved === 'mode') await this.completeMode(to, name);
+  }
+
+  private get copiedXattrs(): Map<string, Uint8Array> {
+    const xattrs = new Map([...this.xattrs].filter(([key]) => this.options.preserved === 'all' || !isAclXattr(key)));
+    // With the attribute, removing the copy through a mount would empty the linked container.
+    if (this.source.kind === 'directory') xattrs.delete(LINK_XATTR);
+    return xattrs;
+  }
+
+  /** As with cp, a directory keeps an inherited setgid bit, unless the source has special bits of its own. */
+  private keptBits(currentMode: number): number {
+    return this.source.kind === 'directory' && (this.source.mode & SPECIAL_BITS) === 0 ? currentMode & SPECIAL_BITS : 0;
   }
 
   private get plainMode(): number {
@@ -107,10 +144,10 @@ export class Metadata {
     if (!hasGroup || copy.uid !== source.uid) options.onOwnerLost();
     for (const key of xattrs.keys())
       if (!hasGroup && isAclXattr(key) && xattrs.delete(key)) options.onUnsupported(this.path, describe(key));
+    await to.removeAcls(name);
     const refused = await this.writeXattrs(to, name, xattrs);
     const mode = xattrs.has(ACCESS_ACL_XATTR) && !refused.includes(ACCESS_ACL_XATTR) ? source.mode : this.plainMode;
-    // As with cp, a directory keeps an inherited setgid bit, unless the source has special bits of its own.
-    const kept = source.kind === 'directory' && (mode & SPECIAL_BITS) === 0 ? copy.mode & SPECIAL_BITS : 0;
+    const kept = this.keptBits(copy.mode);
     if (source.kind !== 'symlink') await to.setMode(name, kept | modeForOwner(hasGroup ? mode : modeForOtherGroup(mode), source, copy));
     if (!(await to.setModified(name, mtimeNs))) options.onUnsupported(this.path, 'modification time');
   }
