@@ -1,168 +1,94 @@
-import { fork, spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { resolve } from 'node:path';
 
-import { CONTAINER_LABEL, LocalMount, LocalSystem, POOL_LABEL } from '@daos/local-app';
-import Table from 'cli-table3';
-import { Command } from 'commander';
+import { Command, InvalidArgumentError } from 'commander';
 
-import { wholeNumber } from './measure/size_option.js';
-import type { Task } from './mount/worker.js';
-import type { Result, WorkloadSizes } from './mount/workloads.js';
+import { scaledCount, wholeNumber } from './measure/size_option.js';
+import { runBenchmark } from './mount/benchmark.js';
+import { JOB_IDS, type JobId, type JobSizes } from './mount/jobs.js';
+import { dfusePlace, directoryPlace, inTemporaryDirectory, type Place } from './mount/places.js';
+import { resultJson, resultTable, type Result } from './mount/results.js';
 
-const WORKER = fileURLToPath(new URL('mount/worker.js', import.meta.url));
-/** Calls of a program that wait at a time; Node.js has four threads for files if nobody says more. */
-const THREADS = '32';
-/** A pass-through file system in C, from Debian's package of that name: what a mount costs that does nothing. */
-const PASS_THROUGH = 'bindfs';
-const LIBRARY = '@daos/dfs';
+const PLACE_IDS = ['dfuse', 'async', 'local'] as const;
+type PlaceId = (typeof PLACE_IDS)[number];
 
-interface Place {
-  readonly name: string;
-  readonly task: Pick<Task, 'place' | 'pids'>;
-}
+const RD_FAC_MAX = 4;
+/** A day; timers overflow at 24 days. */
+const TIMEOUT_SECONDS_MAX = 86_400;
 
-interface Options extends WorkloadSizes {
+interface Options extends JobSizes {
+  readonly jobs: readonly JobId[];
+  readonly places: readonly PlaceId[];
+  readonly rdFac: number;
   readonly rounds: number;
+  readonly timeout: number;
   readonly dir: string;
   readonly json?: boolean;
 }
 
 export async function main(argv: readonly string[]): Promise<void> {
   const program = new Command('mount_perf')
-    .description(
-      'Compares file I/O through a dfuse mount with the library, a local directory and a pass-through FUSE mount, in alternating runs.',
-    )
-    .option('--file-mib <n>', 'size of the file that is written and read', wholeNumber, 256)
-    .option('--reads <n>', 'number of 4 KiB reads and of 4 KiB writes', wholeNumber, 10_000)
-    .option('--files <n>', 'number of files to create, stat and remove', wholeNumber, 10_000)
-    .option('--rounds <n>', 'number of rounds; the best is reported', wholeNumber, 3)
+    .description('Times everyday jobs on a dfuse mount of a temporary system, on the local disk and on other mounted file systems.')
+    .argument('[directories...]', 'other file systems to compare with; the jobs run in a temporary subdirectory of each')
+    .option('--jobs <list>', 'comma-separated jobs to report', listOf(JOB_IDS), [...JOB_IDS])
+    .option('--places <list>', 'comma-separated: dfuse in default mode, dfuse --async, the local disk', listOf(PLACE_IDS), [...PLACE_IDS])
+    .option('--files <n>', 'number of small files for tar and git', wholeNumber, 3000)
+    .option('--file-mib <n>', 'size of the file that is written and read', wholeNumber, 512)
+    .option('--reads <n>', 'number of random 4 KiB reads and of random 4 KiB writes', wholeNumber, 5000)
+    .option('--rd-fac <n>', 'redundancy factor of the container; the system has n + 1 engines', atMost(RD_FAC_MAX, scaledCount), 0)
+    .option('--rounds <n>', 'number of rounds; the best is reported', wholeNumber, 1)
+    .option('--timeout <seconds>', 'time after which a program of a job is killed', atMost(TIMEOUT_SECONDS_MAX, wholeNumber), 1800)
     .option('--dir <dir>', 'directory in which the system and the local baseline are created', tmpdir())
     .option('--json', 'print one JSON object per result')
     .parse([...argv]);
-  await measureAll(program.opts<Options>());
+  const options = program.opts<Options>();
+  const results = await measure(options, program.args);
+  process.stdout.write(`${options.json ? results.map(resultJson).join('\n') : resultTable(results)}\n`);
+  const failures = results.filter(({ outcome }) => outcome.status === 'failed');
+  if (failures.length > 0) throw new Error(`${failures.length} of ${results.length} jobs failed`);
 }
 
-async function measureAll(options: Options): Promise<void> {
-  const work = await mkdtemp(join(options.dir, 'daos-mount-perf-'));
-  const system = new LocalSystem({ dir: join(work, 'system') });
-  let mount: LocalMount | undefined;
-  let passThrough: PassThrough | undefined;
+async function measure(options: Options, directories: readonly string[]): Promise<Result[]> {
+  const dir = existingDirectory(options.dir);
+  const own: Record<PlaceId, Place> = {
+    dfuse: dfusePlace([], dir, options.rdFac),
+    async: dfusePlace(['--async'], dir, options.rdFac),
+    local: directoryPlace('local disk', dir),
+  };
+  const places = [...options.places.map((id) => own[id]), ...directories.map((path) => directoryPlace(path, existingDirectory(path)))];
+  const onProgress = (line: string): void => void process.stderr.write(`${line}\n`);
+
+  const interruption = new AbortController();
+  const interrupt = (): void => interruption.abort(new Error('interrupted'));
+  process.once('SIGINT', interrupt).once('SIGTERM', interrupt);
   try {
-    await system.start();
-    mount = await LocalMount.start(system, join(work, 'mounted'));
-    const engines = system.enginePids();
-    const plain = join(work, 'plain');
-    mkdirSync(plain);
-    passThrough = mountPassThrough(plain, join(work, 'passed'));
-    const none = { mount: [], engines: [] };
-    const places: Place[] = [
-      { name: LIBRARY, task: { place: { pool: POOL_LABEL, container: CONTAINER_LABEL }, pids: { mount: [], engines } } },
-      { name: 'dfuse', task: { place: { folder: mount.directory }, pids: { mount: [mount.pid], engines } } },
-      { name: 'plain folder', task: { place: { folder: plain }, pids: none } },
-      ...(passThrough
-        ? [{ name: PASS_THROUGH, task: { place: { folder: passThrough.folder }, pids: { ...none, mount: [passThrough.pid] } } }]
-        : []),
-    ];
-    const results = new Map<string, Result[][]>(places.map(({ name }) => [name, []]));
-    for (let round = 0; round < options.rounds; round++) {
-      for (const { name, task } of places) results.get(name)?.push(await runWorker({ ...task, sizes: options }, system.agentDir));
-    }
-    const best = new Map([...results].map(([name, rounds]) => [name, bestOf(rounds)]));
-    process.stdout.write(options.json ? lines(best) : table(best));
-    if (!passThrough) process.stdout.write(`${PASS_THROUGH} is not installed, so no pass-through mount was measured\n`);
+    return await inTemporaryDirectory(dir, (inputs) =>
+      runBenchmark({ ...options, places, inputs, onProgress, timeoutSeconds: options.timeout, signal: interruption.signal }),
+    );
   } finally {
-    passThrough?.unmount();
-    await mount?.stop();
-    await system.stop();
-    await rm(work, { recursive: true, force: true });
+    process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
   }
 }
 
-function runWorker(task: Task, agentDir: string): Promise<Result[]> {
-  const env = { ...process.env, UV_THREADPOOL_SIZE: THREADS, DAOS_AGENT_DRPC_DIR: agentDir };
-  const worker = fork(WORKER, { env });
-  return new Promise((resolve, reject) => {
-    worker.once('message', (results) => resolve(results as Result[]));
-    worker.once('exit', (code) => reject(new Error(`a worker exited with code ${code}`)));
-    worker.send(task);
-  });
+function existingDirectory(path: string): string {
+  if (!statSync(path, { throwIfNoEntry: false })?.isDirectory()) throw new Error(`${path} is not a directory; create or mount it first`);
+  return resolve(path);
 }
 
-interface PassThrough {
-  readonly folder: string;
-  readonly pid: number;
-  unmount(): void;
-}
-
-/** Undefined when the program is not installed. */
-function mountPassThrough(from: string, folder: string): PassThrough | undefined {
-  mkdirSync(folder);
-  const pidFile = `${folder}.pid`;
-  // it goes to the background once it is mounted
-  const shell = `${PASS_THROUGH} --multithreaded "$0" "$1" -f & echo $! > "$2"; for i in $(seq 100); do grep -q " $1 " /proc/self/mounts && exit; sleep 0.1; done; exit 1`;
-  if (!(process.env['PATH'] ?? '').split(':').some((path) => existsSync(join(path, PASS_THROUGH)))) return undefined;
-  const { status } = spawnSync('sh', ['-c', shell, from, folder, pidFile], { stdio: 'ignore' });
-  if (status !== 0) throw new Error(`${PASS_THROUGH} did not mount ${folder}`);
-  return {
-    folder,
-    pid: Number(readFileSync(pidFile, 'utf8')),
-    unmount: () =>
-      void spawnSync(process.getuid?.() === 0 ? 'umount' : 'fusermount3', [...(process.getuid?.() === 0 ? [] : ['-u']), folder]),
+function listOf<T extends string>(known: readonly T[]): (text: string) => T[] {
+  return (text) => {
+    const words = text.split(',');
+    const unknown = words.find((word) => !known.some((id) => id === word));
+    if (unknown !== undefined) throw new InvalidArgumentError(`"${unknown}" is not one of ${known.join(', ')}`);
+    return known.filter((id) => words.includes(id));
   };
 }
 
-/** Of each workload the round that took least time. */
-function bestOf(rounds: readonly Result[][]): Result[] {
-  return (rounds[0] ?? []).map((_, i) => rounds.map((round) => round[i] as Result).reduce((a, b) => (b.seconds < a.seconds ? b : a)));
-}
-
-const perSecond = ({ operations, seconds }: Result): number => operations / seconds;
-const micros = (seconds: number, { operations }: Result): number => (seconds / operations) * 1e6;
-
-function table(places: ReadonlyMap<string, readonly Result[]>): string {
-  const head = ['what', 'where', 'ops/s', 'p50 us', 'p99 us', 'client CPU us/op', 'engine CPU us/op', `to ${LIBRARY}`];
-  const rows = new Table({
-    head,
-    style: { head: [], border: [], compact: true },
-    colAligns: ['left', 'left', 'right', 'right', 'right', 'right', 'right', 'right'],
-  });
-  const library = places.get(LIBRARY) ?? [];
-  for (const [i, reference] of library.entries()) {
-    for (const [place, results] of places) {
-      const result = results[i] as Result;
-      const figures = [
-        perSecond(result),
-        result.p50Us,
-        result.p99Us,
-        micros(result.clientSeconds, result),
-        micros(result.engineSeconds, result),
-      ];
-      const ratio = (perSecond(result) / perSecond(reference)).toFixed(2);
-      rows.push([result.name, place, ...figures.map((figure) => Math.round(figure).toLocaleString('en-US')), ratio]);
-    }
-  }
-  return `${rows.toString()}\n`;
-}
-
-function lines(places: ReadonlyMap<string, readonly Result[]>): string {
-  const all = [...places].flatMap(([place, results]) =>
-    results.map((result, i) => {
-      const reference = places.get(LIBRARY)?.[i] as Result;
-      return JSON.stringify({
-        name: result.name,
-        place,
-        ops_per_s: perSecond(result),
-        p50_us: result.p50Us,
-        p99_us: result.p99Us,
-        client_cpu_us: micros(result.clientSeconds, result),
-        engine_cpu_us: micros(result.engineSeconds, result),
-        ratio: perSecond(result) / perSecond(reference),
-      });
-    }),
-  );
-  return `${all.join('\n')}\n`;
+function atMost(max: number, parse: (text: string) => number): (text: string) => number {
+  return (text) => {
+    const value = parse(text);
+    if (value > max) throw new InvalidArgumentError(`expected at most ${max}`);
+    return value;
+  };
 }

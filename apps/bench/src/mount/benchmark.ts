@@ -1,0 +1,89 @@
+import { join } from 'node:path';
+
+import { errorMessage } from '@daos/gurt';
+
+import { mountJobs, TREE, type Job, type JobId, type JobSizes } from './jobs.js';
+import type { Place, Workspace } from './places.js';
+import { isInstalled, runPrograms, type Limits } from './program.js';
+import { bestOf, type Outcome, type Result } from './results.js';
+import { writeSourceTree } from './source_tree.js';
+import { usageOf } from './usage.js';
+
+export interface Plan extends JobSizes, Limits {
+  readonly jobs: readonly JobId[];
+  readonly places: readonly Place[];
+  readonly rounds: number;
+  /** An empty local directory for the source tree, its archive and its repository. */
+  readonly inputs: string;
+  readonly onProgress: (line: string) => void;
+}
+
+type Outcomes = Map<JobId, Outcome>;
+
+/**
+ * Runs the jobs in each place, alternating between places from round to round. Returns one result per chosen job and place, ordered by job.
+ * A job whose files a chosen job needs runs too, but is not reported.
+ */
+export async function runBenchmark(plan: Plan): Promise<Result[]> {
+  const all = mountJobs(plan.inputs, plan);
+  const chosen = all.filter(({ id }) => plan.jobs.includes(id));
+  const needed = all.filter((job) => chosen.some(({ id, after }) => id === job.id || after === job.id));
+  await prepareInputs(needed, plan);
+
+  const columns = plan.places.map((place) => ({ place, rounds: [] as Outcomes[] }));
+  for (let round = 1; round <= plan.rounds; round++) {
+    for (const { place, rounds } of columns) {
+      plan.onProgress(`round ${round} of ${plan.rounds}: ${place.name}`);
+      rounds.push(await runRound(needed, place, plan));
+    }
+  }
+  return chosen.flatMap((job) =>
+    columns.map(({ place, rounds }) => ({
+      job,
+      place: place.name,
+      outcome: rounds.flatMap((outcomes) => outcomes.get(job.id) ?? []).reduce(bestOf),
+    })),
+  );
+}
+
+async function prepareInputs(jobs: readonly Job[], plan: Plan): Promise<void> {
+  const commands = jobs.flatMap((job) => (missingProgram(job) ? [] : (job.prepare ?? [])));
+  if (commands.length === 0) return;
+  writeSourceTree(join(plan.inputs, TREE), plan.files);
+  // Otherwise the first job that flushes the local disk would pay for the inputs.
+  await runPrograms([...commands, ['sync', '--file-system', '.']], plan.inputs, plan);
+}
+
+async function runRound(jobs: readonly Job[], place: Place, limits: Limits): Promise<Outcomes> {
+  const outcomes: Outcomes = new Map();
+  try {
+    await place.use(async (workspace) => {
+      for (const job of jobs) outcomes.set(job.id, whyNotRun(job, outcomes) ?? (await runJob(job, workspace, limits)));
+    });
+  } catch (error) {
+    // Also after the last job: a mount that does not unmount cleanly may not have stored what was timed.
+    for (const { id } of jobs) outcomes.set(id, { status: 'failed', reason: errorMessage(error) });
+  }
+  limits.signal.throwIfAborted();
+  return outcomes;
+}
+
+function whyNotRun(job: Job, earlier: Outcomes): Outcome | undefined {
+  const missing = missingProgram(job);
+  if (missing) return { status: 'skipped', reason: `${missing} is not installed` };
+  const input = job.after && earlier.get(job.after);
+  return input && input.status !== 'ok' ? { status: input.status, reason: `needs job ${job.after}: ${input.reason}` } : undefined;
+}
+
+async function runJob(job: Job, { directory, dfusePid }: Workspace, limits: Limits): Promise<Outcome> {
+  limits.signal.throwIfAborted();
+  try {
+    return { status: 'ok', ...(await usageOf(() => runPrograms(job.commands, directory, limits), dfusePid)) };
+  } catch (error) {
+    return { status: 'failed', reason: errorMessage(error) };
+  }
+}
+
+function missingProgram({ commands }: Job): string | undefined {
+  return commands.map(([program]) => program).find((program) => !isInstalled(program));
+}

@@ -1,0 +1,103 @@
+import { spawn, spawnSync } from 'node:child_process';
+import { mkdir, mkdtemp, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+
+import { daosInit } from '@daos/client';
+import { dfsContCreate } from '@daos/dfs';
+import { LocalSystem, POOL_LABEL } from '@daos/local-app';
+
+const CONTAINER = 'mount_perf';
+const MOUNT_TIMEOUT_MS = 60_000;
+const UNMOUNT_TIMEOUT_MS = 60_000;
+
+export interface Workspace {
+  /** Empty at first. */
+  readonly directory: string;
+  readonly dfusePid?: number | undefined;
+}
+
+/** A file system under test. */
+export interface Place {
+  readonly name: string;
+  /** Provides a workspace for the duration of `work`, and removes it afterwards. */
+  use(work: (workspace: Workspace) => Promise<void>): Promise<void>;
+}
+
+/** A file system that is already mounted. Only a new subdirectory of `parent` is touched. */
+export function directoryPlace(name: string, parent: string): Place {
+  return { name, use: (work) => inTemporaryDirectory(parent, (directory) => work({ directory })) };
+}
+
+/**
+ * A dfuse mount. Each use has a new system under `parent`, so that no background work, such as aggregation, is charged to the next place.
+ * The system has as many engines as the redundancy factor needs.
+ */
+export function dfusePlace(flags: readonly string[], parent: string, rdFac: number): Place {
+  return {
+    name: ['dfuse', ...flags].join(' '),
+    use: (work) =>
+      inTemporaryDirectory(parent, async (root) => {
+        const system = new LocalSystem({ dir: join(root, 'system'), engines: rdFac + 1 });
+        await system.start();
+        try {
+          await createContainer(system, rdFac);
+          await whileMounted(system, join(root, 'mount'), flags, work);
+        } finally {
+          await system.stop();
+        }
+      }),
+  };
+}
+
+export async function inTemporaryDirectory<T>(parent: string, work: (directory: string) => Promise<T>): Promise<T> {
+  const directory = await mkdtemp(join(parent, 'mount_perf-'));
+  try {
+    return await work(directory);
+  } finally {
+    await rm(directory, { recursive: true, force: true });
+  }
+}
+
+async function createContainer(system: LocalSystem, rdFac: number): Promise<void> {
+  const daos = await daosInit({ agentDir: system.agentDir });
+  try {
+    const pool = await daos.poolConnect(POOL_LABEL, { mode: 'rw' });
+    await dfsContCreate(pool, { label: CONTAINER, props: { rd_fac: String(rdFac), rd_lvl: 'rank' } });
+  } finally {
+    await daos.close();
+  }
+}
+
+async function whileMounted(
+  system: LocalSystem,
+  directory: string,
+  flags: readonly string[],
+  work: (workspace: Workspace) => Promise<void>,
+): Promise<void> {
+  await mkdir(directory);
+  const [program, ...args] = system.program('dfuse', 'dfuse', '--foreground', ...flags, directory, POOL_LABEL, CONTAINER);
+  const env = { ...process.env, DAOS_AGENT_DRPC_DIR: system.agentDir, DAOS_PARENT_WATCH: '1' };
+  // Detached: Ctrl-C must stop the running job before it stops the mount.
+  const dfuse = spawn(program, args, { env, stdio: ['pipe', 'pipe', 'inherit'], detached: true });
+  const exited = new Promise<number | string | null>((resolve) => dfuse.once('exit', (code, signal) => resolve(code ?? signal)));
+  const orKill = <T>(event: Promise<T>, timeoutMs: number): Promise<T> => {
+    const timer = setTimeout(() => dfuse.kill('SIGKILL'), timeoutMs);
+    return event.finally(() => clearTimeout(timer));
+  };
+  // dfuse prints its first line when the mount is ready.
+  const ready = new Promise<'ready'>((resolve) => dfuse.stdout.once('data', () => resolve('ready')));
+  const start = await orKill(Promise.race([ready, exited]), MOUNT_TIMEOUT_MS);
+  if (start !== 'ready') throw new Error(`dfuse ended with ${start} before it had mounted`);
+  try {
+    await work({ directory, dfusePid: dfuse.pid });
+  } finally {
+    dfuse.kill('SIGTERM');
+    if ((await orKill(exited, UNMOUNT_TIMEOUT_MS)) !== 0) removeStaleMount(directory);
+  }
+  if (dfuse.exitCode !== 0) throw new Error(`dfuse ended with ${await exited}`);
+}
+
+function removeStaleMount(directory: string): void {
+  const [program, ...args] = process.getuid?.() === 0 ? (['umount', '-c', '-l'] as const) : (['fusermount3', '-u', '-z'] as const);
+  spawnSync(program, [...args, directory], { stdio: 'ignore', timeout: UNMOUNT_TIMEOUT_MS });
+}
