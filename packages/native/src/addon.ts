@@ -11,7 +11,10 @@ interface Addon {
   readonly crc32cImplementation: string;
   digestUpdate(type: number, state: Int32Array, data: Uint8Array): void;
   fuseMount(directory: string, source: string, type: string, flags: number, options: string): number;
-  fuseMountHelper(helper: string, directory: string, options: string): number;
+  fuseMountHelper(helper: string, directory: string, options: string): number | string;
+  fuseOpenControl(name: string): number;
+  fuseGuardStart(script: string, abortFd: number): { pid: number; pipe: number };
+  fuseGuardStop(pid: number, pipe: number): void;
   fuseUnmount(directory: string): void;
   fuseReceive(fd: number, into: Uint8Array): number;
   fuseSend(fd: number, parts: readonly Uint8Array[]): number;

@@ -1,8 +1,9 @@
 import { spawnSync } from 'node:child_process';
-import { write } from 'node:fs';
+import { realpathSync, write } from 'node:fs';
 import { constants } from 'node:os';
 
 import { addon, type WatcherHandle } from './addon.js';
+import { FuseConnection } from './fuse_connection.js';
 
 /** Asks the kernel for a mount in the name of a user who may not mount; part of FUSE's own programs. */
 const HELPER = 'fusermount3';
@@ -63,6 +64,7 @@ export class FuseDevice {
   private constructor(
     private readonly fd: number,
     readonly directory: string,
+    private readonly connection: FuseConnection,
     private readonly requestBytesMax: number,
     private readonly handlers: FuseHandlers,
   ) {
@@ -80,6 +82,8 @@ export class FuseDevice {
     const chosen = FLAGS.filter(({ option }) => options[option]);
     const common = `default_permissions,max_read=${options.readBytesMax}${allowOther ? ',allow_other' : ''}`;
     const uid = process.getuid?.() ?? 0;
+    // once it is mounted, resolving the path would send this thread a request
+    const canonical = realpathSync.native(directory);
     let fd: number;
     if (uid === 0) {
       const flags = chosen.reduce((bits, { bit }) => bits | bit, MS_NOSUID | MS_NODEV | MS_NOATIME);
@@ -88,11 +92,14 @@ export class FuseDevice {
     } else {
       const escaped = source.replace(/[\\,]/g, '\\$&');
       const list = `fsname=${escaped},subtype=${subtype},noatime,${common}${chosen.map(({ name }) => `,${name}`).join('')}`;
-      fd = addon().fuseMountHelper(HELPER, directory, list);
-      const hint = allowOther ? ' (access by other users needs user_allow_other in /etc/fuse.conf)' : '';
-      if (fd < 0) throw Object.assign(new Error(`${HELPER} failed to mount ${directory}${hint}`), { code: 'EPERM', syscall: 'mount' });
+      const outcome = addon().fuseMountHelper(HELPER, directory, list);
+      if (typeof outcome === 'string') {
+        const reason = outcome.trim().replaceAll(`${HELPER}: `, '').replaceAll('\n', '; ') || 'it gave no reason';
+        throw Object.assign(new Error(`${HELPER} failed to mount ${directory}: ${reason}`), { code: 'EPERM', syscall: 'mount' });
+      }
+      fd = outcome;
     }
-    return new FuseDevice(fd, directory, options.requestBytesMax, handlers);
+    return new FuseDevice(fd, directory, new FuseConnection(canonical), options.requestBytesMax, handlers);
   }
 
   /**
@@ -143,9 +150,14 @@ export class FuseDevice {
   /** Takes the file system out of the tree, also when a program uses it: its next call there fails. */
   unmount(): void {
     if (!this.isOpen) return;
-    if (process.getuid?.() === 0) addon().fuseUnmount(this.directory);
-    else spawnSync(HELPER, ['-u', '-z', '--', this.directory], { stdio: 'ignore' });
-    this.close();
+    try {
+      const mountPoint = this.connection.mountPoint();
+      if (mountPoint === undefined) return;
+      if (process.getuid?.() === 0) addon().fuseUnmount(mountPoint);
+      else spawnSync(HELPER, ['-u', '-z', '--', mountPoint], { stdio: 'ignore' });
+    } finally {
+      this.close();
+    }
   }
 
   /** Gives the device back: whoever waits for a reply gets ENOTCONN. */
@@ -154,6 +166,7 @@ export class FuseDevice {
     this.isOpen = false;
     addon().watchClose(this.watcher);
     addon().closeFd(this.fd);
+    this.connection.abort();
   }
 
   private receive(): void {

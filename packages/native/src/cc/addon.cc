@@ -8,6 +8,7 @@ static Napi::Object Init(Napi::Env env, Napi::Object exports) {
   daos::InitFileAttributes(env, exports);
   daos::InitFileIo(env, exports);
   daos::InitFuse(env, exports);
+  daos::InitFuseGuard(env, exports);
   daos::InitGalois(env, exports);
   daos::InitMemoryMap(env, exports);
   daos::InitProcessLock(env, exports);

@@ -10,6 +10,7 @@ void InitFdWatcher(Napi::Env env, Napi::Object exports);
 void InitFileAttributes(Napi::Env env, Napi::Object exports);
 void InitFileIo(Napi::Env env, Napi::Object exports);
 void InitFuse(Napi::Env env, Napi::Object exports);
+void InitFuseGuard(Napi::Env env, Napi::Object exports);
 void InitGalois(Napi::Env env, Napi::Object exports);
 void InitMemoryMap(Napi::Env env, Napi::Object exports);
 void InitProcessLock(Napi::Env env, Napi::Object exports);

@@ -1,6 +1,7 @@
 // The kernel's end of a mount in user space: mounting, and the device over which requests and replies go. What they mean is in TypeScript.
 #include <fcntl.h>
 #include <spawn.h>
+#include <sys/mman.h>
 #include <sys/mount.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
@@ -60,7 +61,7 @@ int ReceiveFd(int from) {
   return *reinterpret_cast<const int*>(CMSG_DATA(header));
 }
 
-// fuseMountHelper(helper, directory, options): fd, or -1 when the helper refused, which it has explained on standard error.
+// fuseMountHelper(helper, directory, options): fd, or what the helper wrote to standard error when it refused.
 Napi::Value MountHelper(const Napi::CallbackInfo& info) {
   const Napi::Env env = info.Env();
   int pair[2];
@@ -77,6 +78,8 @@ Napi::Value MountHelper(const Napi::CallbackInfo& info) {
   environment.push_back(nullptr);
   posix_spawn_file_actions_t actions;
   posix_spawn_file_actions_init(&actions);
+  const int messages = memfd_create("stderr", MFD_CLOEXEC);
+  if (messages >= 0) posix_spawn_file_actions_adddup2(&actions, messages, STDERR_FILENO);
   posix_spawn_file_actions_adddup2(&actions, pair[0], 3);
   pid_t child;
   const int error = posix_spawnp(&child, helper.c_str(), &actions, nullptr, arguments, environment.data());
@@ -84,6 +87,7 @@ Napi::Value MountHelper(const Napi::CallbackInfo& info) {
   close(pair[0]);
   if (error != 0) {
     close(pair[1]);
+    close(messages);
     throw ErrnoError(env, error, "spawn");
   }
   const int fd = ReceiveFd(pair[1]);
@@ -91,7 +95,11 @@ Napi::Value MountHelper(const Napi::CallbackInfo& info) {
   int status;
   while (waitpid(child, &status, 0) < 0 && errno == EINTR) {
   }
-  if (fd >= 0) MakeNonBlocking(fd);
+  char reason[1024];
+  const ssize_t length = pread(messages, reason, sizeof reason, 0);
+  close(messages);
+  if (fd < 0) return Napi::String::New(env, reason, length < 0 ? 0 : length);
+  MakeNonBlocking(fd);
   return Napi::Number::New(env, fd);
 }
 
