@@ -10,6 +10,8 @@ import { runDfuse } from './run.js';
 const USAGE = 'usage: mount -t daos daos://[POOL[/CONTAINER]] DIRECTORY [-o OPTIONS]';
 /** Sources that name nothing: pool and container stand in the options, as DAOS has it. */
 const PLACEHOLDERS = new Set(['dfuse', 'daos', 'none']);
+/** At boot, systemd runs this as soon as it has started the agent's process. Well below the 90 s that systemd gives a mount. */
+const AGENT_WAIT_MS = 30_000;
 
 /** See "External helpers" in mount(8). `-n` and `-t` need no action: nothing writes /etc/mtab, and there is one type. */
 const FLAGS = {
@@ -31,12 +33,15 @@ export async function mountHelper(argv: readonly string[]): Promise<number> {
     return 0;
   }
   if (argv.includes('--help')) {
-    process.stdout.write(`${USAGE}\n\nMounts a POSIX container. mount(8) calls this program; see dfuse(1).\n\n${MOUNT_OPTIONS_HELP}\n`);
+    process.stdout.write(
+      `${USAGE}\n\nMounts a POSIX container. mount(8) calls this program; see dfuse(1).\n` +
+        `It waits up to ${AGENT_WAIT_MS / 1000} s for daos_agent to start.\n\n${MOUNT_OPTIONS_HELP}\n`,
+    );
     return 0;
   }
   try {
     const words = dfuseWords(argv, (line) => process.stdout.write(`mount.daos: ${line}\n`));
-    return words ? await runDfuse(words, argv) : 0;
+    return words ? await runDfuse(words, argv, AGENT_WAIT_MS) : 0;
   } catch (error) {
     process.stderr.write(`mount.daos: ${(error as Error).message}\n`);
     return 1;

@@ -3,10 +3,15 @@ import { accessSync, constants } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 
+import { isDaosError, retrying } from '@daos/common';
+import { configureLogging, markLog } from '@daos/gurt';
 import { CommanderError } from 'commander';
 
 import { Mount, shownSource } from './fs/mount.js';
+import { backgroundLog } from './log_file.js';
 import { dfuseProgram, mountRequest, type DfuseFlags, type MountRequest } from './program.js';
+
+const AGENT_POLL_MS = 200;
 
 /** Tells the process in the background that somebody waits for its first message. */
 const BACKGROUND = 'DFUSE_BACKGROUND';
@@ -16,17 +21,17 @@ type Outcome = { readonly notices: readonly string[] } | { readonly error: strin
 
 /**
  * Runs dfuse with the words of a command line; the result is its exit code. `words`: those that this process was started with, when they are
- * others.
+ * others. `agentWaitMs`: how long to wait for an agent that is not listening yet.
  */
-export async function runDfuse(argv: readonly string[], words = argv): Promise<number> {
+export async function runDfuse(argv: readonly string[], words = argv, agentWaitMs = 0): Promise<number> {
   const program = dfuseProgram({});
   try {
     program.parse(argv, { from: 'user' });
     const flags = program.opts<DfuseFlags>();
     const request = mountRequest(program.args, flags);
     const directory = await checkedFolder(request.directory);
-    if (!flags.foreground && process.env[BACKGROUND] !== '1') return await inBackground(words);
-    await serve({ ...request, directory });
+    if (!flags.foreground && process.env[BACKGROUND] !== '1') return await inBackground(words, directory);
+    await serve({ ...request, directory }, agentWaitMs);
     return 0;
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode;
@@ -74,8 +79,13 @@ async function checkedFolder(path: string): Promise<string> {
 }
 
 /** Mounts and serves until the folder is unmounted or a signal comes. */
-async function serve(request: MountRequest): Promise<void> {
-  const mount = await Mount.open(request);
+async function serve(request: MountRequest, agentWaitMs: number): Promise<void> {
+  // a mount has no other way to report a reconnection or a missing guard
+  if (!process.env['D_LOG_MASK']) configureLogging({ mask: 'WARN' });
+  // mounts share the default log, whose lines carry the process ID
+  if (process.env[BACKGROUND] === '1') markLog(`mounting ${shownSource(request)} at ${request.directory}`);
+  const waiting = { pauses: { nextMs: () => AGENT_POLL_MS }, timeoutMs: agentWaitMs, mayPass: isAgentAbsent };
+  const mount = await retrying(waiting, () => Mount.open(request));
   const isDowngraded = !mount.isWritable && !request.readOnly && request.snapshot === undefined;
   const notices = isDowngraded
     ? [...request.notices, `no write permission for ${shownSource(request)}: mounted read-only`]
@@ -101,9 +111,19 @@ async function serve(request: MountRequest): Promise<void> {
   }
 }
 
+function isAgentAbsent(error: unknown): boolean {
+  return isDaosError(error, 'AGENT_COMM') && !isDaosError(error.cause, 'NO_PERM');
+}
+
 /** Starts this program once more, on its own, and waits until the folder is mounted. */
-function inBackground(words: readonly string[]): Promise<number> {
-  const child = fork(process.argv[1] ?? '', words, { detached: true, stdio: 'ignore', env: { ...process.env, [BACKGROUND]: '1' } });
+function inBackground(words: readonly string[], directory: string): Promise<number> {
+  const { stderr, env, notices } = backgroundLog(directory);
+  print(notices);
+  const child = fork(process.argv[1] ?? '', words, {
+    detached: true,
+    stdio: ['ignore', 'ignore', stderr, 'ipc'],
+    env: { ...process.env, ...env, [BACKGROUND]: '1' },
+  });
   return new Promise((done) => {
     const finish = (outcome: Outcome): void => {
       print('error' in outcome ? [outcome.error] : outcome.notices);
