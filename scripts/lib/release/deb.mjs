@@ -52,14 +52,24 @@ export function makeDeb(root, { name, summary, unit, user, recommends = [] }, ve
   return file;
 }
 
-/** A running service loads files when it needs them, so it ends before they are replaced, and starts again when they are. */
+/**
+ * A running service loads files when it needs them, so it ends before they are replaced, and starts again when they are. Stopping it also
+ * stops the mounts that require it, so the mark lists the active ones, below the service. Earlier releases leave an empty mark: then the
+ * mounts that start at boot are started.
+ */
 function scriptsOf(name, unit, user) {
   const running = '[ -d /run/systemd/system ]';
   const mark = `/run/${unit}.upgrade`;
+  const mounts = `systemctl list-dependencies --reverse --plain --full ${unit} | grep -o '[^ ]*[.]mount$'`;
   return {
     prerm: `if ${running} && systemctl --quiet is-active ${unit}; then
+  if [ "$1" = upgrade ]; then
+    echo ${unit} > ${mark}
+    ${mounts} | while read -r mount; do
+      if systemctl --quiet is-active -- "$mount"; then printf '%s\\n' "$mount" >> ${mark}; fi
+    done
+  fi
   systemctl stop ${unit}
-  if [ "$1" = upgrade ]; then touch ${mark}; fi
 fi
 `,
     postinst: `if command -v systemd-sysusers > /dev/null; then
@@ -70,7 +80,18 @@ fi
 mkdir -p /etc/daos
 if ${running}; then
   systemctl daemon-reload
-  if [ -e ${mark} ]; then rm ${mark}; systemctl start ${unit}; fi
+  if [ -e ${mark} ]; then
+    stopped=$(if [ -s ${mark} ]; then tail -n +2 ${mark}; else
+      ${mounts} | while read -r mount; do
+        if systemctl show --value -p RequiredBy -p WantedBy -- "$mount" | grep -q '[.]target'; then printf '%s\\n' "$mount"; fi
+      done
+    fi)
+    rm ${mark}
+    systemctl start ${unit}
+    for mount in $stopped; do
+      systemctl start -- "$mount" || printf 'cannot start %s again; see its log with journalctl -u\\n' "$mount" >&2
+    done
+  fi
 fi
 `,
     postrm: `if ${running}; then systemctl daemon-reload; fi
