@@ -5,7 +5,7 @@ import { errorMessage, steadyOutput, unsignedOption } from '@daos/gurt';
 import { Command, InvalidArgumentError } from 'commander';
 
 import { runDemo } from './demo.js';
-import { LocalMount } from './mount.js';
+import { LocalMount, type LocalMountOptions } from './mount.js';
 import { CONTAINER_LABEL, LocalSystem, POOL_LABEL, type LocalSystemOptions } from './local_system.js';
 
 const EXIT_INTERRUPTED = 130;
@@ -24,6 +24,7 @@ function buildProgram(): Command {
     .option('--port <port>', 'TCP port of the control plane; default: a free one', unsigned)
     .option('--fabric-port <port>', 'first TCP port of the engines; default: a free range', unsigned)
     .option('--mount <directory>', 'mount the container there while the system runs')
+    .option('--async', 'with --mount: files are durable at fsync and unmount rather than at close, as on a local disk')
     .action((options: StartOptions) => startCommand(options));
   program
     .command('demo')
@@ -37,9 +38,10 @@ function buildProgram(): Command {
   return program;
 }
 
-type StartOptions = LocalSystemOptions & { readonly mount?: string };
+type StartOptions = LocalSystemOptions & LocalMountOptions & { readonly mount?: string };
 
-async function startCommand({ mount: folder, ...options }: StartOptions): Promise<void> {
+async function startCommand({ mount: folder, async, ...options }: StartOptions): Promise<void> {
+  if (async && folder === undefined) throw new Error('--async is an option of the mount: add --mount DIRECTORY, or omit --async');
   steadyOutput();
   const started = Date.now();
   const system = new LocalSystem({ ...options, onStep: (step) => process.stdout.write(`  ${step}\n`) });
@@ -55,7 +57,7 @@ async function startCommand({ mount: folder, ...options }: StartOptions): Promis
     return;
   }
   // a script that waits for "ready" and then writes to the folder must not get below the mount
-  const mount = folder === undefined ? undefined : await mountAt(system, folder);
+  const mount = folder === undefined ? undefined : await mountAt(system, folder, { async });
   printReady(system, Date.now() - started);
   const reason = await Promise.race([interrupted, system.unexpectedExit()]);
   if (reason !== 'interrupted') process.stderr.write(`ERROR: ${reason}\n`);
@@ -65,9 +67,9 @@ async function startCommand({ mount: folder, ...options }: StartOptions): Promis
 }
 
 /** Stops the system if the mount fails. */
-async function mountAt(system: LocalSystem, directory: string): Promise<LocalMount> {
+async function mountAt(system: LocalSystem, directory: string, options: LocalMountOptions): Promise<LocalMount> {
   try {
-    const mount = await LocalMount.start(system, directory);
+    const mount = await LocalMount.start(system, directory, options);
     process.stdout.write(`Container ${CONTAINER_LABEL} is mounted at ${mount.directory}\n`);
     return mount;
   } catch (error) {

@@ -10,6 +10,11 @@ const READY_TIMEOUT_MS = 60_000;
 const STOP_TIMEOUT_MS = 20_000;
 const LOOK_MS = 50;
 
+export interface LocalMountOptions {
+  /** As `dfuse --async`. */
+  readonly async?: boolean | undefined;
+}
+
 /** The system's container as a folder, by a `dfuse` of its own. */
 export class LocalMount {
   private constructor(
@@ -18,10 +23,11 @@ export class LocalMount {
   ) {}
 
   /** Mounts on a directory, which is created if necessary; see `prepareMountPoint`. Throws dfuse's error if that fails. */
-  static async start(system: LocalSystem, path: string): Promise<LocalMount> {
+  static async start(system: LocalSystem, path: string, { async: isAsync = false }: LocalMountOptions = {}): Promise<LocalMount> {
     const directory = await prepareMountPoint(path, `daos://${POOL_LABEL}/${CONTAINER_LABEL}`);
     const { dir, logDir } = system.folder;
-    const process = ManagedProcess.start('dfuse', system.program('dfuse', 'dfuse', '-f', directory, POOL_LABEL, CONTAINER_LABEL), {
+    const words = ['-f', ...(isAsync ? ['--async'] : []), directory, POOL_LABEL, CONTAINER_LABEL];
+    const process = ManagedProcess.start('dfuse', system.program('dfuse', 'dfuse', ...words), {
       cwd: dir,
       logFile: join(logDir, 'dfuse.out'),
       env: { DAOS_AGENT_DRPC_DIR: system.agentDir },

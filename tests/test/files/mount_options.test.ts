@@ -4,6 +4,7 @@ import { mkdir, readdir, readFile, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 
+import { pollUntil } from '@daos/gurt';
 import { LocalMount } from '@daos/local-app';
 
 import { WORKSPACE, runCommand } from '../../src/commands.js';
@@ -47,6 +48,22 @@ const obstacle = mountObstacle();
     expect((await helper('daos://tank', 'sys_name=other')).code).toBe(1);
     expect((await helper('daos://tank', 'sys_name=daos_server')).code).toBe(0);
     expect(await readdir(directory)).toEqual(['home']);
+  });
+
+  it('waits for an agent that is still starting, and logs to a file in the background', async () => {
+    const [agentDir, state] = [join(temp.work, 'late'), join(temp.work, 'state')];
+    const env = { DAOS_AGENT_DRPC_DIR: agentDir, XDG_STATE_HOME: state, D_LOG_FILE: '' };
+    const mounting = runCommand('dfuse', 'mount.daos', ['daos://tank/home', directory], { env });
+    const log = () => readFile(join(state, 'daos/dfuse.log'), 'utf8').catch(() => '');
+    await pollUntil(async () => (await log()) !== '', { everyMs: 200, timeoutMs: 60_000 });
+    await symlink(temp.system.agentDir, agentDir);
+    expect(await mounting).toMatchObject({ code: 0, stderr: '' });
+    expect(await log()).toContain(`mounting daos://tank/home at ${directory}`);
+  });
+
+  it('for a local system is required by --async', async () => {
+    const start = [join(WORKSPACE, 'apps/local/bin/daos_local.mjs'), '--dir', join(temp.work, 'unused'), '--async'];
+    await expect(run(process.execPath, start)).rejects.toMatchObject({ code: 1, stderr: expect.stringContaining('add --mount DIRECTORY') });
   });
 
   it('for a local system replaces its own stale mount, also through a symbolic link', async () => {
