@@ -3,8 +3,8 @@ import type { CreatedEntry, EntryBody } from '@daos/dfs';
 import { Semaphore, forEachLimit } from '@daos/gurt';
 
 import { isSameFile, type Identity } from '../identity.js';
-import { BATCH_ENTRIES_MAX } from './batch_queue.js';
-import { Batches, finalFailure } from './batches.js';
+import { BATCH_ENTRIES_MAX } from './batch/batch_queue.js';
+import { Batches, finalFailure } from './batch/batches.js';
 import { CopyError, SourceGone, attempt, errnoError, isHopeless } from './copy_error.js';
 import { DfsFolder, creationMode } from './dfs_folder.js';
 import { FileCopier } from './file_copier.js';

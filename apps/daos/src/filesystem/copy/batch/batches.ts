@@ -1,9 +1,9 @@
 import type { CreatedEntry, EntryAttributes, EntryBody, EntryUpdate, NewEntry } from '@daos/dfs';
 
 import { BatchQueue } from './batch_queue.js';
-import { CopyError, daosErrorOf, isHopeless } from './copy_error.js';
-import { DfsFolder, hasHoles } from './dfs_folder.js';
-import type { TreeFolder } from './folder.js';
+import { CopyError, daosErrorOf, isHopeless } from '../copy_error.js';
+import { DfsFolder, hasHoles } from '../dfs_folder.js';
+import type { TreeFolder } from '../folder.js';
 
 /** What happens to an entry once its batch is over. Neither function rejects. */
 export interface Continuation<Result> {
