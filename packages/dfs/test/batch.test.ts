@@ -79,6 +79,20 @@ describe('removing a tree that is too large for one commit', () => {
     expect([await treeOf(dfs), container.liveObjects()]).toEqual([{}, 1]);
   });
 
+  it('spares a subtree of several batches that another client moves out meanwhile', async () => {
+    const other = await dfsMount(container);
+    await dfs.mkdir('/outer');
+    await dfs.rename('/top', '/outer/top');
+    const objects = container.liveObjects();
+    container.pause = async () => {
+      if (container.calls.at(-1) !== 'commit') return;
+      container.pause = () => Promise.resolve();
+      await other.rename('/outer/top', '/top');
+    };
+    await dfs.remove('/outer', { force: true });
+    expect(container.liveObjects()).toBe(objects - 1);
+  });
+
   it('spares what another client moves out meanwhile, and leaks nothing that it adds', async () => {
     const other = await dfsMount(container);
     container.pause = async () => {

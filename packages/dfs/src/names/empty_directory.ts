@@ -11,8 +11,18 @@ import { BrokenLinks, type Link } from './link.js';
 
 /** Entries per commit. A commit occupies the targets that it touches, and a conflict repeats all of it. */
 export const REMOVAL_BATCH_ENTRIES_MAX = 512;
-/** Entries that are read together. One such page per level of the tree is in memory. */
+/** Entries that are read together. Per level of the tree, one page and the first pages of its subdirectories are in memory. */
 const PAGE_ENTRIES = 64;
+const LISTINGS_IN_FLIGHT = 16;
+
+type Page = readonly { readonly name: Buffer; readonly inode: Inode | undefined }[];
+
+/** A directory whose first page has been read ahead. */
+interface Listing {
+  readonly folder: DaosObject;
+  readonly first: IteratorResult<Page>;
+  readonly pages: AsyncIterator<Page>;
+}
 
 /** An entry to remove, as it was read outside the transaction. */
 interface Removal {
@@ -21,7 +31,7 @@ interface Removal {
   /** The links of the directories above it. An entry that was moved out of the tree with one of them must stay. */
   readonly above: readonly Link[];
   /** The object of a directory; open until the batch is over. */
-  readonly object?: DaosObject;
+  readonly object: DaosObject | undefined;
 }
 
 /** Directories of a batch that hold entries which are not in the batch. */
@@ -39,7 +49,7 @@ class NotEmpty extends Error {
 export async function emptyDirectory(fs: FileSystem, spot: Spot, inode: Inode): Promise<void> {
   const remover = new BatchRemover(fs, [...spot.links, { folder: spot.folder, name: spot.name, oid: inode.oid }]);
   try {
-    await remover.addChildren(remover.open(inode), []);
+    await remover.addChildren(await remover.list(inode), []);
     await remover.flush();
   } finally {
     await remover.close();
@@ -56,18 +66,15 @@ class BatchRemover {
     private readonly top: readonly Link[],
   ) {}
 
-  open(directory: Inode): DaosObject {
-    const object = this.fs.openDirectoryObject(directory.oid);
-    this.opened.add(object);
-    return object;
+  async list(directory: Inode): Promise<Listing> {
+    const folder = this.fs.openDirectoryObject(directory.oid);
+    this.opened.add(folder);
+    const pages = pagesOf(folder);
+    return { folder, pages, first: await pages.next() };
   }
 
-  async addChildren(folder: DaosObject, above: readonly Link[]): Promise<void> {
-    const names: Buffer[] = [];
-    for await (const key of folder.dkeys()) {
-      if (names.push(Buffer.from(key)) === PAGE_ENTRIES) await this.addPage(folder, names.splice(0), above);
-    }
-    await this.addPage(folder, names, above);
+  async addChildren({ folder, first, pages }: Listing, above: readonly Link[]): Promise<void> {
+    for (let page = first; !page.done; page = await pages.next()) await this.addPage(folder, page.value, above);
   }
 
   async flush(): Promise<void> {
@@ -81,14 +88,17 @@ class BatchRemover {
     for (const object of this.opened) await object.close();
   }
 
-  private async addPage(folder: DaosObject, names: readonly Buffer[], above: readonly Link[]): Promise<void> {
-    const found = await Promise.all(names.map(async (name) => ({ name, inode: await entryFetch(folder, name) })));
-    for (const { name, inode } of found) {
+  private async addPage(folder: DaosObject, page: Page, above: readonly Link[]): Promise<void> {
+    const listings = new Map<Buffer, Listing>();
+    await forEachLimit(page, LISTINGS_IN_FLIGHT, async ({ name, inode }) => {
+      if (inode && isDirectory(inode)) listings.set(name, await this.list(inode));
+    });
+    for (const { name, inode } of page) {
       if (!inode) continue;
       const link = { folder, name, oid: inode.oid };
-      const object = isDirectory(inode) ? this.open(inode) : undefined;
-      if (object) await this.addChildren(object, [...above, link]);
-      if (this.batch.push({ link, inode, above, ...(object && { object }) }) === REMOVAL_BATCH_ENTRIES_MAX) await this.flush();
+      const listing = listings.get(name);
+      if (listing) await this.addChildren(listing, [...above, link]);
+      if (this.batch.push({ link, inode, above, object: listing?.folder }) === REMOVAL_BATCH_ENTRIES_MAX) await this.flush();
     }
   }
 
@@ -122,6 +132,13 @@ class BatchRemover {
     });
     for (const _ of batch) this.fs.metrics?.count('UNLINK');
   }
+}
+
+async function* pagesOf(folder: DaosObject): AsyncGenerator<Page> {
+  const names: Buffer[] = [];
+  const read = (): Promise<Page> => Promise.all(names.splice(0).map(async (name) => ({ name, inode: await entryFetch(folder, name) })));
+  for await (const key of folder.dkeys()) if (names.push(Buffer.from(key)) === PAGE_ENTRIES) yield await read();
+  yield await read();
 }
 
 /** Throws `NotEmpty` unless the batch removes all that its directories hold. The transaction conflicts with later additions. */
