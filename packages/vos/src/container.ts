@@ -68,7 +68,7 @@ export class ContainerHandle implements VosContainer {
     try {
       return this.asItIs().updates.run(request, handle);
     } catch (error) {
-      return Promise.reject(error as Error);
+      return this.refused(error, handle);
     }
   }
 
@@ -94,7 +94,7 @@ export class ContainerHandle implements VosContainer {
     try {
       return this.open().punches.run(request, handle);
     } catch (error) {
-      return Promise.reject(error as Error);
+      return this.refused(error, handle);
     }
   }
 
@@ -153,7 +153,7 @@ export class ContainerHandle implements VosContainer {
     try {
       return this.open(handle).readChecks.run(read, handle);
     } catch (error) {
-      return Promise.reject(error as Error);
+      return this.refused(error, handle);
     }
   }
 
@@ -290,6 +290,12 @@ export class ContainerHandle implements VosContainer {
   asItIs(): OpenContainer {
     if (!this.isOpen) throw new DaosError('NO_HDL', `container ${this.uuid} is closed`);
     return this.state;
+  }
+
+  /** Rolls back the earlier modifications of a transaction, also when this one was refused before it began, as for lack of space. */
+  private async refused(error: unknown, handle: DtxHandle | undefined): Promise<never> {
+    if (handle?.isReal && handle.owner !== 0) this.state.dtx.cleanup(handle);
+    throw error;
   }
 
   /** DER_NO_PERM when the shard is open to be read. */

@@ -283,3 +283,17 @@ describe('a solo transaction that is made in one go', () => {
     expect([await object.get(EPOCH_MAX, undefined, OTHER), container.query().dtxActive]).toEqual(['', 0]);
   });
 });
+
+describe('a transaction whose second modification is refused before it begins', () => {
+  const huge = (handle: DtxHandle) => object.update(20n, [array(A, 1, [0, 32 << 20])], [new Uint8Array(32 << 20)], handle);
+  it.each([
+    ['for lack of space', huge, 'NOSPACE'],
+    ['for an invalid key', (handle: DtxHandle) => object.punch(20n, 'dkey', handle, { d: new Uint8Array(0) }), 'INVAL'],
+  ])('%s leaves nothing, and holds nothing', async (_, second, der) => {
+    await object.put(10n, 'old');
+    const handle = wide(20n, { modificationCount: 2 });
+    await object.punch(20n, 'object', handle);
+    await expect(second(handle)).rejects.toMatchObject({ der });
+    expect([container.query().dtxActive, await object.get(30n)]).toEqual([0, 'old']);
+  });
+});
