@@ -3,10 +3,10 @@ import type { DcCont } from '@daos/container/dc';
 import {
   DcLease,
   dcObjFetch,
+  dcObjFetchMany,
   dcObjInsert,
-  dcObjKeepRoster,
   dcObjKeyToAnchor,
-  dcObjLacks,
+  dcObjLife,
   dcObjListAkeys,
   dcObjListDkeys,
   dcObjListRecxs,
@@ -18,6 +18,7 @@ import {
   dcObjQueryKey,
   dcObjUpdate,
   dcObjVerify,
+  dcTxPunchGroup,
   type DcObject,
 } from '@daos/object/dc';
 
@@ -41,7 +42,12 @@ export class ClientObject implements DaosObject {
     this.dc = dcObjOpen(cont, oid, { writable: mode === 'rw' });
   }
 
-  update(tx: Tx | undefined, dkey: Key, iods: readonly UpdateIod[], options?: OpOptions & { flags?: number }): Promise<void> {
+  update(
+    tx: Tx | undefined,
+    dkey: Key,
+    iods: readonly UpdateIod[],
+    options?: OpOptions & { flags?: number; epochAt?: number },
+  ): Promise<void> {
     try {
       return dcObjUpdate(this.dc, keyBytes(dkey), iods.map(updateIod), iods.map(valueOf), writeOptions(tx, options));
     } catch (error) {
@@ -62,6 +68,10 @@ export class ClientObject implements DaosObject {
     }
   }
 
+  async fetchMany(dkeys: readonly Key[], iods: readonly FetchIod[], options?: OpOptions): Promise<FetchedValue[][]> {
+    return dcObjFetchMany(this.dc, dkeys.map(keyBytes), iods.map(fetchIod), readOptions(this.at, options));
+  }
+
   lease(dkey: Key, iods: readonly UpdateIod[]): Lease {
     this.dc.check(false);
     const values = iods.map((iod) => Buffer.from(valueOf(iod)));
@@ -77,14 +87,17 @@ export class ClientObject implements DaosObject {
   }
 
   keepRoster(): void {
-    dcObjKeepRoster(this.dc);
+    this.dc.check(false);
   }
 
-  lacks(dkey: Key): boolean {
-    return this.at === undefined && dcObjLacks(this.dc, keyBytes(dkey));
+  lacks(): boolean {
+    this.dc.check(false);
+    return false;
   }
 
-  async punch(tx: Tx | undefined, options?: OpOptions & { likelyDkey?: Key }): Promise<void> {
+  async punch(tx: Tx | undefined, options?: OpOptions & { likelyDkey?: Key; soleDkey?: Key }): Promise<void> {
+    const inTx = writeOptions(tx, options).tx;
+    if (inTx && options?.soleDkey !== undefined) return dcTxPunchGroup(inTx, this.dc, keyBytes(options.soleDkey));
     const dkey = optionalKey(options?.likelyDkey);
     await (dkey ? dcObjPunchSmall(this.dc, dkey, writeOptions(tx, options)) : dcObjPunch(this.dc, writeOptions(tx, options)));
   }
@@ -139,6 +152,10 @@ export class ClientObject implements DaosObject {
 
   async queryMaxEpoch(tx: Tx | undefined, options?: OpOptions): Promise<Epoch> {
     return (await dcObjQueryKey(this.dc, 0, {}, readOptions(tx ?? this.at, options))).maxEpoch;
+  }
+
+  life(dkey: Key, options?: OpOptions): Promise<{ born: Epoch; punched: Epoch }> {
+    return dcObjLife(this.dc, keyBytes(dkey), options);
   }
 
   async verify(tx: Tx | undefined, options?: OpOptions): Promise<void> {

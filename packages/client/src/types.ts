@@ -1,5 +1,6 @@
 import type { TlsFiles } from '@daos/cart';
 import type { Epoch, ObjectId, Recx, Uuid } from '@daos/common';
+import type { ObjectState } from '@daos/object/dc';
 
 import type { Container, ContainerCounters, ContainerFilter, ContainerOpenOptions } from './container/container_types.js';
 
@@ -83,6 +84,11 @@ export interface TxOptions {
    * gone, reads are DER_EP_OLD.
    */
   readonly at?: Epoch;
+  /**
+   * Ties the commit to the container's `LeaseSession`: it fails with DER_EP_RO where that has expired since, and with `leased` also where a
+   * target does not know it.
+   */
+  readonly session?: 'fenced' | 'leased';
 }
 
 /**
@@ -128,13 +134,21 @@ export interface Lease {
 /** The native object interface (daos_obj_*). */
 export interface DaosObject extends AsyncDisposable {
   readonly oid: ObjectId;
-  update(tx: Tx | undefined, dkey: Key, iods: readonly UpdateIod[], options?: OpOptions & { flags?: number }): Promise<void>;
+  /** `epochAt`, in a transaction: the commit's epoch replaces 8 bytes (little-endian) at this offset of the first value. */
+  update(
+    tx: Tx | undefined,
+    dkey: Key,
+    iods: readonly UpdateIod[],
+    options?: OpOptions & { flags?: number; epochAt?: number },
+  ): Promise<void>;
   fetch(
     tx: Tx | undefined,
     dkey: Key,
     iods: readonly FetchIod[],
     options?: OpOptions & { flags?: number; sizeOnly?: boolean },
   ): Promise<FetchedValue[]>;
+  /** As `fetch` for each of the dkeys, in one RPC per redundancy group. For small values; `into` is not used. */
+  fetchMany(dkeys: readonly Key[], iods: readonly FetchIod[], options?: OpOptions): Promise<FetchedValue[][]>;
   /** A lease on values as `Transaction.expect` takes them, of 1 KiB at most. Nothing is asked now. */
   lease(dkey: Key, iods: readonly UpdateIod[]): Lease;
   /**
@@ -142,18 +156,16 @@ export interface DaosObject extends AsyncDisposable {
    * a lease does not hold now, or the object has replicas. DER_EXIST when the dkey is there.
    */
   insert(dkey: Key, iods: readonly UpdateIod[], leases: readonly Lease[]): Promise<Epoch | undefined>;
-  /**
-   * For a new object that this client is going to fill alone: it remembers which dkeys it writes, for `lacks`. While that is in use, the first
-   * modification by another client waits up to a quarter of a second, and ends it. Objects on more than one target get no roster.
-   */
+  /** @deprecated Does nothing: a shared lease of `Container.leaseSession` proves that a dkey is absent. */
   keepRoster(): void;
-  /** True when the dkey is not there now, by the roster; false: it takes a fetch to know. */
+  /** @deprecated Always false, which means that it takes a fetch to know. */
   lacks(dkey: Key): boolean;
   /**
    * `likelyDkey`, in a transaction: the object may well have no other one. Its other groups are asked first, and take no part if they were never
-   * written. What others write there before the commit stays, as if they had written after it.
+   * written. What others write there before the commit stays, as if they had written after it. `soleDkey`: the caller knows
+   * that they were not.
    */
-  punch(tx: Tx | undefined, options?: OpOptions & { likelyDkey?: Key }): Promise<void>;
+  punch(tx: Tx | undefined, options?: OpOptions & { likelyDkey?: Key; soleDkey?: Key }): Promise<void>;
   punchDkey(tx: Tx | undefined, dkey: Key, options?: OpOptions & { flags?: number }): Promise<void>;
   punchAkeys(tx: Tx | undefined, dkey: Key, akeys: readonly Key[], options?: OpOptions & { flags?: number }): Promise<void>;
   listDkeys(tx: Tx | undefined, options?: ListOptions): Promise<ListPage<Uint8Array>>;
@@ -176,6 +188,8 @@ export interface DaosObject extends AsyncDisposable {
   /** Anchor from which `listDkeys` (or `listAkeys` of the dkey, with an akey) begins at the given key. */
   keyToAnchor(dkey: Key, akey?: Key, options?: OpOptions): Promise<Uint8Array>;
   queryMaxEpoch(tx: Tx | undefined, options?: OpOptions): Promise<Epoch>;
+  /** As `ArrayObject.life`, in the group of a dkey. */
+  life(dkey: Key, options?: OpOptions): Promise<{ born: Epoch; punched: Epoch }>;
   /** Reads all replicas that are in service and compares them. DER_MISMATCH when they differ, DER_CSUM when one is damaged. */
   verify(tx: Tx | undefined, options?: OpOptions): Promise<void>;
   /** Layout: per group the (rank, target) of its shards. */
@@ -217,7 +231,14 @@ export interface ArrayObject extends AsyncDisposable {
   readonly cellSize: number;
   readonly chunkSize: number;
   read(ranges: readonly Recx[] | Recx, into: Uint8Array, options?: ArrayReadOptions): Promise<{ bytesRead: number }>;
-  write(ranges: readonly Recx[] | Recx, data: Uint8Array, options?: OpOptions & { tx?: Tx }): Promise<void>;
+  /** With `inSession`, outside a transaction, it is fenced as `TxOptions.session` says. That function gets the epoch of each chunk. */
+  write(
+    ranges: readonly Recx[] | Recx,
+    data: Uint8Array,
+    options?: OpOptions & { tx?: Tx; inSession?: (epoch: Epoch) => void },
+  ): Promise<void>;
+  /** What `stat` returns, from what `LeaseSession.acquire` has read. `isInFirstGroup`: only the group of the first chunk was ever written. */
+  statOf(state: ObjectState): { size: bigint; maxEpoch: Epoch; isWhole: boolean; isInFirstGroup: boolean };
   /** Frees cells; the array ends behind the last one that is left. Outside of a transaction a range may have any length. */
   punch(ranges: readonly Recx[] | Recx, options?: OpOptions & { tx?: Tx }): Promise<void>;
   /** As `punch`, but the size stays: where the last cell is in the range, it becomes zero. */

@@ -36,6 +36,8 @@ export const OP_OF_RPC: Readonly<Record<string, ObjOp>> = {
   OBJ_QUERY_KEY: 'key_query',
   OBJ_KEY2ANCHOR: 'key2anchor',
   OBJ_CPD: 'compound',
+  OBJ_ACQUIRE: 'key_query',
+  OBJ_FETCH_MANY: 'akey_enum',
 };
 
 /** Upper bounds of the sizes by which latency is told apart: `256B`, `512B`, `1KB` ... `4MB`, and `GT4MB` above. */

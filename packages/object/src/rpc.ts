@@ -6,6 +6,7 @@ export { IODS_MAX, ObjFlag, type ObjAnswer, type ObjHead, type ObjIod, type ObjU
 export * from './rpc/group.js';
 export * from './rpc/modify.js';
 export * from './rpc/read.js';
+export * from './rpc/session.js';
 
 /** @deprecated Programs may know the RPCs of replicated objects by these names, too. */
 export {

@@ -20,13 +20,14 @@ import {
   type DcObject,
   type ObjLife,
   type ObjOptions,
+  type ObjectState,
 } from '@daos/object/dc';
 
 import { ARRAY_AKEY, writeCells } from './array_cells.js';
 import { clearRange, punchRanges } from './array_punch.js';
 import { growArray, resizeArray, setArraySize } from './array_resize.js';
 import { seekData, seekHole } from './array_seek.js';
-import { countStored, statArray, type ArrayStat } from './array_stored.js';
+import { countStored, statArray, statOfGroups, type ArrayStat } from './array_stored.js';
 import { chunkIos, endOf, mayHaveGrown, recordsBelow, recordsOf, zeroHoles, type ArrayShape, type ChunkIo } from './array_chunks.js';
 import { integerKey } from '../keys.js';
 import { readOptions, writeOptions } from '../tx.js';
@@ -140,8 +141,8 @@ export class ClientArray implements ArrayObject, ArrayShape {
   }
 
   /** Writes the ranges from the buffer, which they use up exactly. Atomic across chunks in a transaction only. */
-  async write(ranges: readonly Recx[] | Recx, data: Uint8Array, options: ArrayOptions = {}): Promise<void> {
-    const change = changeOf(options);
+  async write(ranges: readonly Recx[] | Recx, data: Uint8Array, options: ArrayOptions & Pick<ObjOptions, 'inSession'> = {}): Promise<void> {
+    const change = options.inSession ? { inSession: options.inSession, ...changeOf(options) } : changeOf(options);
     const ios = chunkIos(this.checkedRanges(ranges, data.length), this);
     await forEachBounded(ios.length, (i) => {
       const io = ios[i] as ChunkIo;
@@ -174,6 +175,10 @@ export class ClientArray implements ArrayObject, ArrayShape {
 
   async stat(options: ArrayOptions = {}): Promise<ArrayStat> {
     return statArray(this.dc, this, opOf(options, this.at));
+  }
+
+  statOf(state: ObjectState): ArrayStat & { isInFirstGroup: boolean } {
+    return statOfGroups(this.dc, this, state);
   }
 
   life(options: OpOptions = {}): Promise<ObjLife> {

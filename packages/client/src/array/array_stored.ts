@@ -1,5 +1,13 @@
-import { QueryFlag, type Epoch } from '@daos/common';
-import { dcObjListDkeys, dcObjListRecxs, dcObjQueryKey, forEachBounded, type DcObject, type ObjOptions } from '@daos/object/dc';
+import { QueryFlag, type Epoch, type Recx } from '@daos/common';
+import {
+  dcObjListDkeys,
+  dcObjListRecxs,
+  dcObjQueryKey,
+  forEachBounded,
+  type DcObject,
+  type ObjOptions,
+  type ObjectState,
+} from '@daos/object/dc';
 
 import { integerKey, integerKeyValue } from '../keys.js';
 import type { ArrayShape } from './array_chunks.js';
@@ -23,11 +31,25 @@ export interface ArrayStat {
 export async function statArray(dc: DcObject, { chunkSize }: ArrayShape, options: ObjOptions): Promise<ArrayStat> {
   const flags = QueryFlag.MAX | QueryFlag.DKEY | QueryFlag.RECX;
   const found = await dcObjQueryKey(dc, flags, { akey: ARRAY_AKEY }, options);
-  const dkey = found.dkey ? integerKeyValue(found.dkey) : 0n;
-  const size = dkey === 0n || !found.recx ? 0n : BigInt(chunkSize) * (dkey - 1n) + found.recx.idx + found.recx.nr;
+  return statOfLast(chunkSize, found.dkey ? integerKeyValue(found.dkey) : 0n, found.recx, found.maxEpoch);
+}
+
+/** As `statArray`, from the state of each group. */
+export function statOfGroups(dc: DcObject, { chunkSize }: ArrayShape, { groups }: ObjectState): ArrayStat & { isInFirstGroup: boolean } {
+  const first = dc.groupOf(integerKey(1n));
+  let [dkey, idx, nr, epoch, isInFirstGroup] = [0n, 0n, 0n, 0n, true];
+  for (const [group, { last = [], maxEpoch }] of groups) {
+    if ((last[0] ?? 0n) > dkey) [dkey = 0n, idx = 0n, nr = 0n] = last;
+    if (maxEpoch > epoch) epoch = maxEpoch;
+    isInFirstGroup &&= group === first || maxEpoch === 0n;
+  }
+  return { ...statOfLast(chunkSize, dkey, { idx, nr }, epoch), isInFirstGroup };
+}
+
+function statOfLast(chunkSize: number, dkey: bigint, recx: Recx | undefined, maxEpoch: Epoch): ArrayStat {
+  const size = dkey === 0n || !recx ? 0n : BigInt(chunkSize) * (dkey - 1n) + recx.idx + recx.nr;
   // the last extent tells where it begins
-  const isWhole = size === 0n || (dkey === 1n && found.recx?.idx === 0n);
-  return { size, maxEpoch: found.maxEpoch, isWhole };
+  return { size, maxEpoch, isWhole: size === 0n || (dkey === 1n && recx?.idx === 0n) };
 }
 
 /** Cells of an array that are stored: holes are not. Never too few, and a few requests at most. */

@@ -1,9 +1,11 @@
 import { ClassHint, DaosError, ObjectType, generateOid, objectClassByName, objectClassList, type Epoch, type ObjectId } from '@daos/common';
 import { dcContAllocOids, dcContClose, dcContLocal2Global, type DcCont } from '@daos/container/dc';
 import { getLogger } from '@daos/gurt';
-import { DcTx, dcObjListAll, dcTxRun } from '@daos/object/dc';
+import { DcTx, dcObjListAll, dcTxRun, dcSessionOpen, type LeaseSession } from '@daos/object/dc';
+import { ObjFlag } from '@daos/object/rpc';
 import { dcPoolAvailable } from '@daos/pool/dc';
 
+import { ARRAY_AKEY } from '../array/array_cells.js';
 import { ClientArray } from '../array/array.js';
 import { ClientContainerMetadata } from './container_metadata.js';
 import type { Container, NamedObject, NamedOptions, ObjectIdTable } from './container_types.js';
@@ -32,6 +34,7 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
   private nextOid = 0n;
   private oidsLeft = 0;
   private allocating: Promise<void> | undefined;
+  private session: LeaseSession | undefined;
   private knownNames: ContainerNames | undefined;
 
   constructor(
@@ -128,14 +131,19 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
     return ClientArray.openWithAttr(this.dc, oid, attr, attr.mode ?? this.defaultMode(), attr.at);
   }
 
+  leaseSession(): LeaseSession {
+    this.check();
+    return (this.session ??= dcSessionOpen(this.dc, ARRAY_AKEY));
+  }
+
   async txOpen(options: TxOptions = {}): Promise<Transaction> {
     this.check();
-    return new ClientTransaction(new DcTx(this.dc, options));
+    return new ClientTransaction(new DcTx(this.dc, txOptionsOf(options)));
   }
 
   async runTx<T>(body: (tx: Transaction) => Promise<T>, options?: OpOptions & TxOptions): Promise<T> {
     this.check();
-    return dcTxRun(this.dc, (tx) => body(new ClientTransaction(tx)), options);
+    return dcTxRun(this.dc, (tx) => body(new ClientTransaction(tx)), options && txOptionsOf(options));
   }
 
   /** Its table of object ids goes with it. */
@@ -185,6 +193,7 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
     this.check();
     this.closed = true;
     this.onClose(this);
+    await this.session?.close();
     await dcContClose(this.dc);
   }
 
@@ -228,6 +237,10 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
     this.oidsLeft--;
     return { hi: 0n, lo: this.nextOid++ };
   }
+}
+
+function txOptionsOf<T extends TxOptions>(options: T): T & { sessionFlags?: number } {
+  return options.session ? { ...options, sessionFlags: options.session === 'leased' ? ObjFlag.LEASED : ObjFlag.IN_SESSION } : options;
 }
 
 function noTable(epoch: Epoch): DaosError {

@@ -1,4 +1,5 @@
 import type { Epoch, ObjectId, Uuid } from '@daos/common';
+import type { LeaseSession } from '@daos/object/dc';
 
 import type {
   ArrayObject,
@@ -170,6 +171,11 @@ export interface Container extends ContainerMetadata, AsyncDisposable {
   arrayOpen(oid: ObjectId, options?: { mode?: 'ro' | 'rw'; tx?: Tx }): Promise<ArrayObject>;
   /** Open without stored attributes (DFS files: type ARRAY_BYTE). No RPC. */
   arrayOpenWithAttr(oid: ObjectId, attr: { cellSize: number; chunkSize: number; mode?: 'ro' | 'rw'; at?: Tx | undefined }): ArrayObject;
+  /**
+   * The handle's session for leases that targets recall when another client needs an object, for caches such as `Vfs` of `@daos/dfs`. It
+   * sends nothing until it is used, and ends with the handle. Not a stable interface.
+   */
+  leaseSession(): LeaseSession;
   /** Begins a transaction: give it to the operations that belong to it. No RPC. */
   txOpen(options?: OpOptions & TxOptions): Promise<Transaction>;
   /**

@@ -11,6 +11,7 @@ export {
 } from './list/enumerate.js';
 export { dcObjDkeysFrom } from './list/ascending.js';
 export { dcObjFetch } from './fetch.js';
+export { dcObjFetchMany } from './fetch_many.js';
 export { dcObjUpdate, type ObjIoOptions } from './io.js';
 export type { ObjectLayout } from './layout.js';
 export { dcObjInsert } from './lease/insert.js';
@@ -19,9 +20,18 @@ export { dcObjKeepRoster, dcObjLacks } from './lease/rosters.js';
 export { dcObjLife, type ObjLife } from './life.js';
 export { DcObject, dcObjOpen } from './object.js';
 export { dcObjListAll } from './list/oids.js';
-export { dcObjPunch, dcObjPunchAkeys, dcObjPunchDkey, dcObjPunchSmall } from './punch.js';
+export { dcObjPunch, dcObjPunchAkeys, dcObjPunchDkey, dcObjPunchSmall, dcTxPunchGroup } from './punch.js';
 export { dcObjQueryKey, type ObjQueryKeys, type ObjQueryResult } from './query.js';
 export { OPERATION_TIMEOUT_MS, type ObjOptions } from './retry.js';
+export {
+  LeaseSession,
+  type LeaseHolder,
+  type LeasePlace,
+  type ObjectLease,
+  type ObjectState,
+  type SessionTransport,
+} from './session/lease_session.js';
+export { dcSessionOpen } from './session/transport.js';
 export type { ObjFetched, ObjFetchOptions } from './shard_fetch.js';
 export { dcTxExpect, dcTxRely } from './tx/modify.js';
 export { dcTxRun, type TxRunOptions } from './tx/run.js';

@@ -3,7 +3,6 @@ import type { Epoch, Iod } from '@daos/common';
 
 import { OBJ_REPLICATED_UPDATE, OBJ_UPDATE, type ObjAnswer } from '../rpc.js';
 import { modifyInTx } from './ec/modify.js';
-import { addToRoster } from './lease/rosters.js';
 import { callModifying } from './modify.js';
 import type { DcObject } from './object.js';
 import type { ObjOptions } from './retry.js';
@@ -14,6 +13,8 @@ import { checksummerFor, wireValues } from './wire_iod.js';
 export interface ObjIoOptions extends ObjOptions {
   /** `Cond` bits. */
   readonly flags?: number | undefined;
+  /** In a transaction: the commit's epoch replaces 8 bytes at this offset of the first value, which must be small. */
+  readonly epochAt?: number | undefined;
 }
 
 /**
@@ -35,10 +36,12 @@ export async function dcObjUpdate(
     return;
   }
   if (obj.erasure) {
-    await modifyInTx(obj, options, (tx) => txUpdate(tx, obj, dkey, iods, values, { ...options, tx }));
+    const epoch = await modifyInTx(obj, options, (tx) => txUpdate(tx, obj, dkey, iods, values, { ...options, tx }));
+    options.inSession?.(epoch);
     return;
   }
-  await callUpdating(obj, dkey, iods, values, options);
+  const { output } = await callUpdating(obj, dkey, iods, values, options);
+  options.inSession?.(output.epoch);
 }
 
 /** Sends an update that was checked, of an object without erasure code. `notAfter`: the last epoch that it may get. */
@@ -66,10 +69,7 @@ export function callUpdating(
       data,
       options,
       notAfter,
-      make: (head, participants) => {
-        addToRoster(obj, dkey);
-        return { head, dkey, dkeyChecksum, checksumType, checksumChunk, iods: wire, participants };
-      },
+      make: (head, participants) => ({ head, dkey, dkeyChecksum, checksumType, checksumChunk, iods: wire, participants }),
     },
     dkey,
   );

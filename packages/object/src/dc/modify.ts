@@ -64,7 +64,7 @@ class ModifyingCall<Req> implements ShardCall<Req, ObjAnswer> {
     this.apiFlags = modification.apiFlags;
     this.data = modification.data;
     const { options, notAfter } = modification;
-    this.flags = notAfter === undefined ? 0 : ObjFlag.NOT_AFTER;
+    this.flags = (notAfter === undefined ? 0 : ObjFlag.NOT_AFTER) | (options.inSession ? ObjFlag.IN_SESSION : 0);
     this.options = notAfter === undefined ? options : { signal: options.signal, timeoutMs: options.timeoutMs, epoch: notAfter };
   }
 

@@ -49,6 +49,13 @@ export async function dcObjPunchSmall(obj: DcObject, dkey: Uint8Array, options: 
   else await dcObjPunch(obj, options);
 }
 
+/** Punches an object in the group of a dkey only, when the transaction commits. The caller knows that no other group was ever written. */
+export function dcTxPunchGroup(tx: DcTx, obj: DcObject, dkey: Uint8Array): void {
+  obj.check(true);
+  checkDkey(obj, dkey);
+  txPunchObject(tx, obj, [obj.groupOf(dkey)]);
+}
+
 /** Punches one dkey with all below it. DER_NONEXIST with `Cond.PUNCH` when it is not there. */
 export async function dcObjPunchDkey(obj: DcObject, dkey: Uint8Array, options: ObjIoOptions = {}): Promise<void> {
   const apiFlags = options.flags ?? 0;

@@ -17,6 +17,8 @@ export interface ObjOptions {
   readonly epoch?: Epoch | undefined;
   /** Reads run as of the transaction's epoch, modifications are kept in it until it commits. */
   readonly tx?: DcTx | undefined;
+  /** An update with this fails with DER_EP_RO where the client's lease session has expired. It is called with the update's epoch. */
+  readonly inSession?: ((epoch: Epoch) => void) | undefined;
 }
 
 export const OPERATION_TIMEOUT_MS = 60_000;

@@ -156,7 +156,7 @@ function singleOf({ size, present }: ObjFetchedIod, data: Uint8Array): ObjFetche
 }
 
 /** Takes a fetch reply apart: the bytes of all descriptors follow each other. */
-class FetchReader {
+export class FetchReader {
   private at = 0;
   private readonly checksummer: Checksummer | undefined;
 

@@ -2,7 +2,7 @@ import type { RpcReply } from '@daos/cart';
 import { DaosError, type EpochRange } from '@daos/common';
 import type { VosListParams, VosPage } from '@daos/vos';
 
-import { ObjFlag, PAGE_BYTES_MAX, PAGE_ITEMS_MAX, type ObjEnumerateIn, type ObjKeyPage } from '../rpc.js';
+import { ObjFlag, PAGE_BYTES_MAX, PAGE_ITEMS_MAX, PRIVATE_DKEY, type ObjEnumerateIn, type ObjKeyPage } from '../rpc.js';
 import { answerOf, checkKey, type AdmittedRead, type ObjTarget, type ReadRequest } from './target.js';
 
 /** VOS is asked for so many keys at once: long keys must not fill the memory before the page's limit is noticed. */
@@ -59,6 +59,11 @@ function keyPage(
   return { output: { lengths, next, ...answerOf(admitted, admitted.epoch) }, data };
 }
 
+function withoutPrivate(page: VosPage<Uint8Array>): VosPage<Uint8Array> {
+  const isPrivate = (dkey: Uint8Array): boolean => dkey.length === PRIVATE_DKEY.length && PRIVATE_DKEY.equals(dkey);
+  return page.items.some(isPrivate) ? { ...page, items: page.items.filter((dkey) => !isPrivate(dkey)) } : page;
+}
+
 export function serveDkeys(target: ObjTarget, request: Incoming): RpcReply<ObjKeyPage> | Promise<RpcReply<ObjKeyPage>> {
   const { input } = request;
   return target.read(request, (admitted) => {
@@ -66,7 +71,7 @@ export function serveDkeys(target: ObjTarget, request: Incoming): RpcReply<ObjKe
     return keyPage(
       input,
       admitted,
-      (params) => container.listDkeys(params, admitted.dtx),
+      (params) => withoutPrivate(container.listDkeys(params, admitted.dtx)),
       (dkey) => container.keyToAnchor({ oid: admitted.unit, flavours: admitted.flavours, dkey }),
     );
   });

@@ -3,6 +3,7 @@ import type { EngineModule, Xstream } from '@daos/engine';
 import { POOL_CHILDREN } from '@daos/pool/ds';
 
 import {
+  OBJ_ACQUIRE,
   OBJ_AKEY_ENUMERATE,
   OBJ_REPLICATED_PUNCH,
   OBJ_REPLICATED_PUNCH_AKEYS,
@@ -13,6 +14,7 @@ import {
   OBJ_EC_PICTURE,
   OBJ_EC_QUERY,
   OBJ_FETCH,
+  OBJ_FETCH_MANY,
   OBJ_KEY2ANCHOR,
   OBJ_LEASE,
   OBJ_LIFE,
@@ -22,7 +24,7 @@ import {
   OBJ_PUNCH_DKEYS,
   OBJ_QUERY_KEY,
   OBJ_RECX_ENUMERATE,
-  OBJ_ROSTER,
+  OBJ_SESSION,
   OBJ_UPDATE,
   type ObjCpdIn,
 } from '../rpc.js';
@@ -31,19 +33,22 @@ import { servePicture } from './ec/picture.js';
 import { provideMaps } from './ec/pool_rules.js';
 import { serveAkeys, serveDkeys, serveOids, serveRecxs } from './enumerate.js';
 import { serveFetch } from './fetch/fetch.js';
+import { serveFetchMany } from './fetch/fetch_many.js';
 import { serveLease } from './lease/serve_lease.js';
-import { serveRoster } from './lease/serve_roster.js';
 import { earlierLeasesOver } from './lease/target_leases.js';
 import { servePunch } from './punch.js';
 import { serveKeyToAnchor, serveLife, serveQuery, serveStripeQuery } from './query.js';
 import { startRepairs } from './repair/start_repairs.js';
 import { FETCH_CLASS, UPDATE_CLASS } from './request_class.js';
+import { serveAcquire, serveSession } from './session/serve_session.js';
 import { ObjTarget, type HandleLookup } from './target.js';
 import { serveTransaction } from './tx/transaction.js';
 import { serveUpdate } from './update.js';
 import { VERIFY_VALUE, verifyValue } from './verify_values.js';
 import { serveWrites } from './write_handlers.js';
 
+export { acquire, admit, type AdmissionHost } from './session/admission.js';
+export { LeaseTable, type Caller } from './session/lease_table.js';
 export { RestoredShard, type LostShard } from './ec/restore/restored_shard.js';
 
 /** Registers the object service's handlers in a target's xstream; returns its state there. */
@@ -119,7 +124,15 @@ export function serveObjects(xs: Xstream, lookup?: HandleLookup): ObjTarget {
     metrics.keys('obj_enum', (request) => serveOids(target, request)),
   );
   xs.handle(OBJ_LEASE, (request) => serveLease(target, request));
-  xs.handle(OBJ_ROSTER, (request) => serveRoster(target, request));
+  xs.handle(OBJ_SESSION, (request) => serveSession(target, request));
+  xs.handle(
+    OBJ_ACQUIRE,
+    metrics.keys('key_query', (request) => serveAcquire(target, request)),
+  );
+  xs.handle(
+    OBJ_FETCH_MANY,
+    metrics.keys('akey_enum', (request) => serveFetchMany(target, request)),
+  );
   return target;
 }
 
@@ -133,10 +146,11 @@ export const objModule: EngineModule = {
     if (xs.kind === 'target') {
       await earlierLeasesOver();
       const target = serveObjects(xs);
-      const { writes, metrics } = target;
+      const { writes, metrics, sessions } = target;
+      sessions.awaitEarlierSessions();
       startEncoding(target);
       startRepairs(target);
-      dsContOnSnapshot(xs, () => writes.settled());
+      dsContOnSnapshot(xs, () => sessions.olderMapsOver().then(() => writes.settled()));
       const children = xs.tls(POOL_CHILDREN);
       children.onStart(({ uuid }) => {
         metrics.addPool(uuid);

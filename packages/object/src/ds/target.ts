@@ -17,12 +17,14 @@ import { DtxHandle, type KeyFlavours } from '@daos/vos';
 
 import { checksummerOf } from '../checksum.js';
 import { keyFlavours } from '../key_flavours.js';
-import { ObjFlag, type ObjAnswer, type ObjHead } from '../rpc.js';
+import { LeaseLevel, ObjFlag, type ObjAnswer, type ObjHead } from '../rpc.js';
 import { TargetLeases } from './lease/target_leases.js';
 import { ObjMetrics } from './metrics.js';
 import { ParticipantLists } from './participant_lists.js';
 import { readPatiently } from './read_patience.js';
 import { Salvage } from './salvage.js';
+import { admit } from './session/admission.js';
+import { TargetSessions } from './session/target_sessions.js';
 import { WriteFence } from './write_fence.js';
 
 /** Finds the open container of a request on this target. */
@@ -43,6 +45,7 @@ export class ObjTarget {
   readonly writes = new WriteFence();
   readonly lists: ParticipantLists;
   readonly leases: TargetLeases;
+  readonly sessions: TargetSessions;
   /** Log lines about corrupted data, by object: readers may meet it again and again. */
   readonly corruptions = new RateLimit(CORRUPTION_LOG_INTERVAL_MS);
   private readonly salvage: Salvage;
@@ -55,6 +58,11 @@ export class ObjTarget {
     this.metrics = new ObjMetrics(xs.target);
     this.lists = new ParticipantLists(xs);
     this.leases = new TargetLeases(xs.hlc);
+    this.sessions = new TargetSessions({
+      now: () => xs.hlc.get(),
+      lookup: (pool, handle) => lookup(xs, pool, handle),
+      writesSettled: () => this.writes.settled(),
+    });
     this.salvage = new Salvage(xs);
   }
 
@@ -73,8 +81,27 @@ export class ObjTarget {
     const found = this.handleFor(head, true);
     const once = (admitted: AdmittedRead): Reading<T> => whenDurable(admitted, request.input.dkey ?? undefined, run);
     const runAs = (admitted: AdmittedRead): Reading<T> => (admitted.dtx ? readPatiently(() => once(admitted)) : once(admitted));
-    if (found instanceof Promise) return found.then((handle) => runAs(this.readable(handle, request)));
-    return runAs(this.readable(found, request));
+    if (found instanceof Promise) return found.then((handle) => this.afterRecall(handle, request, runAs));
+    return this.afterRecall(found, request, runAs);
+  }
+
+  /** Runs a read once no other client holds an exclusive lease on what it reads. No lease concerns a read of the past. */
+  private afterRecall<T>(handle: DsContHandle, request: ReadRequest, run: (admitted: AdmittedRead) => Reading<T>): Reading<T> {
+    const { head, dkey } = request.input;
+    const admitted = this.readable(handle, request);
+    const sessions = this.sessions.find(head.container);
+    if (!sessions || pastEpochOf(head) !== undefined || (head.flags & ObjFlag.OF_PAST) !== 0) return run(admitted);
+    const key = { oid: head.oid, dkey: dkey ?? undefined };
+    return admit(sessions, sessions.table, head, [{ key, keep: LeaseLevel.SHARED }], () => {
+      if (!sessions.table.wasJustReturned(key)) return run(admitted);
+      const renewed = this.readable(handle, request);
+      const { unit: oid, flavours, epoch, dtx } = renewed;
+      // The holder's changes may have been acknowledged before this transaction began, although their epoch is later.
+      if (dtx && handle.container.queryKey({ oid, flavours, epoch: this.xs.hlc.get(), flags: 0 }).maxWrite > epoch) {
+        throw new DaosError('TX_RESTART', 'another client has just stored its buffered changes of the object');
+      }
+      return run(renewed);
+    }) as Reading<T>;
   }
 
   /** Admits a modification. What `check` throws, and DER_NO_PERM while nothing is written to the pool. */

@@ -28,6 +28,8 @@ export interface WriteTask<Req> {
   readonly make: Make;
   /** What it changes on this target. */
   readonly modifies: readonly ModifiedPart[];
+  /** What it has read on this target. */
+  readonly reads?: readonly ModifiedPart[];
   /** Whether it can be made depends on what is here. */
   readonly isConditional: boolean;
   /** The open container. */
@@ -91,6 +93,13 @@ export class LeaderWrite<Req extends WriteIn> implements ObjWrite<Req> {
   }
 
   run<T>(task: WriteTask<Req>, answer: (epoch: Epoch) => T): Promise<T> {
+    const { sessions } = this.target;
+    const { head } = this.request.input;
+    if (!sessions.concerns(head)) return this.lead(task, answer);
+    return sessions.admitWrite(head, task.modifies, task.reads ?? [], () => this.lead(task, answer));
+  }
+
+  private lead<T>(task: WriteTask<Req>, answer: (epoch: Epoch) => T): Promise<T> {
     const {
       target,
       request: {
@@ -113,7 +122,7 @@ export class LeaderWrite<Req extends WriteIn> implements ObjWrite<Req> {
       make: (dtx) => {
         if (tries++ > 0) target.metrics.restarted(head.pool);
         if ((head.flags & ObjFlag.NOT_AFTER) !== 0 && dtx.epoch > head.epoch) return Promise.reject(tooLate(head));
-        return target.leases.refusal(head, modifies, dtx.epoch) ?? make(dtx);
+        return target.sessions.fence(head) ?? target.leases.refusal(head, modifies, dtx.epoch) ?? make(dtx);
       },
       shard: task.container,
       send: (to, order) => this.send(to, order, messageFor(to)),
@@ -174,7 +183,14 @@ export class FollowerWrite<Req extends WriteIn> implements ObjWrite<Req> {
     this.shards = shards;
   }
 
-  run<T>({ make, modifies, isWide = false, modificationCount = 1 }: WriteTask<Req>, answer: (epoch: Epoch) => T): Promise<T> {
+  run<T>(task: WriteTask<Req>, answer: (epoch: Epoch) => T): Promise<T> {
+    const { sessions } = this.target;
+    const { head } = this.request.input;
+    if (!sessions.concerns(head)) return this.prepare(task, answer);
+    return sessions.admitWrite(head, task.modifies, task.reads ?? [], () => this.prepare(task, answer));
+  }
+
+  private prepare<T>({ make, modifies, isWide = false, modificationCount = 1 }: WriteTask<Req>, answer: (epoch: Epoch) => T): Promise<T> {
     const {
       participants,
       request: {
@@ -183,7 +199,7 @@ export class FollowerWrite<Req extends WriteIn> implements ObjWrite<Req> {
     } = this;
     const { epoch, flags, mapVersion: version } = head;
     const isResent = (flags & ObjFlag.RESEND) !== 0;
-    const { writes, dtx, leases } = this.target;
+    const { writes, dtx, leases, sessions } = this.target;
     // its leader may be gone before it is made: a rebuild that reads this target has to wait for it all the same
     const phase = writes.begin();
     const prepared = dtx.prepare({
@@ -195,7 +211,7 @@ export class FollowerWrite<Req extends WriteIn> implements ObjWrite<Req> {
       isResent,
       isWide,
       modificationCount,
-      make: (handle) => leases.refusal(head, modifies, epoch) ?? make(handle),
+      make: (handle) => sessions.fence(head) ?? leases.refusal(head, modifies, epoch) ?? make(handle),
     });
     return prepared.then(
       () => {

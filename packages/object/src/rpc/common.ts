@@ -20,6 +20,12 @@ export const ObjFlag = {
   MAYBE_STARVE: 1 << 15,
   CONTAIN_LEADER: 1 << 20,
   DESCENDING_ORDER: 1 << 21,
+  /** Not in DAOS: a modification that fails with DER_EP_RO where its client's session has expired since it began. */
+  IN_SESSION: 1 << 22,
+  /** Not in DAOS: a modification that relies on exclusive leases. It also fails where the target knows no session. */
+  LEASED: 1 << 23,
+  /** Not in DAOS: the leases of a modification are gone. It fails with DER_EP_RO unless an earlier attempt was applied. */
+  LEASE_LOST: 1 << 29,
   /** Only sizes and extents, no data. */
   EMPTY_SGL: 1 << 24,
   /** Not in DAOS: the client puts single values together that an erasure code has split. */

@@ -74,8 +74,12 @@ export const OBJ_REPLICATED_PUNCH_AKEYS = replicatedRpc('PUNCH_AKEYS', 8, 14, {
   participants,
 });
 
-/** What an operation of a transaction does. Numbered as in DAOS, which has no `EXPECT`: values that must be there. */
-export const TxOpKind = { UPDATE: 0, READ: 1, PUNCH_OBJECT: 2, PUNCH_DKEY: 3, PUNCH_AKEYS: 4, EXPECT: 5 } as const;
+/**
+ * What an operation of a transaction does. Numbered as in DAOS, which lacks the last two. `EXPECT`: values that must be there.
+ * `STAMPED_UPDATE`: an update in whose first value the target writes the commit's epoch (8 bytes, little-endian). The offset is the
+ * size of an additional last descriptor.
+ */
+export const TxOpKind = { UPDATE: 0, READ: 1, PUNCH_OBJECT: 2, PUNCH_DKEY: 3, PUNCH_AKEYS: 4, EXPECT: 5, STAMPED_UPDATE: 6 } as const;
 export type TxOpKind = (typeof TxOpKind)[keyof typeof TxOpKind];
 
 /** Targets and operations of one transaction. Its values have the limit of all data behind a body. */
@@ -128,15 +132,13 @@ export const OBJ_LEASE = defineRpc({
   reply: leased,
 });
 
-/** Of more dkeys a target does not check a roster. */
+/** @deprecated See `OBJ_ROSTER`. */
 export const ROSTER_MARKS_MAX = 256;
 
-/** Without `marks` (`rosterMark` of each dkey) the target has checked the roster before. */
 const roster = { head, marks: f.nullable(f.array(f.u32)) };
-/** No other client modifies the object within `ms`; 0: not now. `isShared`: another one has, or is about to. */
 const rosterLeased = { ...answer, ms: f.u32, isShared: f.bool };
 
-/** Not in DAOS: asks for a lease on a roster. The id of the head says who keeps that, and since when. */
+/** @deprecated Targets do not serve it, which older clients take for a refusal. `OBJ_ACQUIRE` replaces it. */
 export const OBJ_ROSTER = defineRpc({
   name: 'OBJ_ROSTER',
   module: MODULE,
@@ -151,5 +153,3 @@ export type ObjCpdIn = MessageOf<typeof cpd>;
 export type ObjTxOp = ObjCpdIn['ops'][number];
 export type ObjLeaseIn = MessageOf<typeof lease>;
 export type ObjLeased = MessageOf<typeof leased>;
-export type ObjRosterIn = MessageOf<typeof roster>;
-export type ObjRosterLeased = MessageOf<typeof rosterLeased>;

@@ -30,6 +30,18 @@ export const OBJ_FETCH = defineRpc({
   reply: fetched,
 });
 
+const fetchMany = { head, dkeys: f.array(f.bytes), iods: f.array(iod) };
+/** Not in DAOS: the same descriptors of several dkeys of one group. The reply has those of each dkey in turn, 1 MiB at most. */
+export const OBJ_FETCH_MANY = defineRpc({
+  name: 'OBJ_FETCH_MANY',
+  module: MODULE,
+  version: VERSION,
+  index: 140,
+  callers: 'anyone',
+  request: fetchMany,
+  reply: fetched,
+});
+
 const enumerate = {
   head,
   epochLo: f.u64,
@@ -163,6 +175,7 @@ export const OBJ_OID_LIST = defineRpc({
 });
 
 export type ObjEnumerateIn = MessageOf<typeof enumerate>;
+export type ObjFetchManyIn = MessageOf<typeof fetchMany>;
 export type ObjFetchOut = MessageOf<typeof fetched>;
 export type ObjFetchedIod = ObjFetchOut['iods'][number];
 export type ObjQueried = MessageOf<typeof queried>;

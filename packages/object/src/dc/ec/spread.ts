@@ -1,4 +1,4 @@
-import { IodType, type Iod } from '@daos/common';
+import { DaosError, IodType, type Iod } from '@daos/common';
 import type { ShardPlace } from '@daos/placement';
 
 import { splitValues, type IsEncoded } from '../../ec/split.js';
@@ -54,7 +54,15 @@ function spreadUpdate(erasure: Erasure, operation: TxOperation, isEncoded: IsEnc
     iods: write.iods,
     values: write.values,
     members: erasure.membersOf(dkey, write.cells),
+    epochAt: operation.epochAt === undefined ? undefined : epochOffsetIn(write, operation, exact[0] as Uint8Array),
   }));
+}
+
+/** The members that store the first value write the epoch into it. That needs the value whole, and no parity made of it. */
+function epochOffsetIn(write: Pick<TxOperation, 'iods' | 'values'>, { iods, epochAt }: TxOperation, first: Uint8Array): number | undefined {
+  if (Buffer.compare((write.iods[0] as Iod).akey, (iods[0] as Iod).akey) !== 0) return undefined;
+  if (write.values[0]?.length === first.length) return epochAt;
+  throw new DaosError('INVAL', "a value that gets the commit's epoch must lie within one erasure-code cell");
 }
 
 /** Data and parity of an array have other indices than those that were read: what was read of it is all of it. */

@@ -2,12 +2,11 @@ import { targetTag } from '@daos/cart';
 import { DaosError, Retry, isDaosError, type Epoch } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
 
-import { OBJ_CPD, ObjFlag, TxOpKind, type ObjAnswer, type ObjCpdIn, type ObjHead } from '../../rpc.js';
+import { OBJ_CPD, ObjFlag, type ObjAnswer, type ObjCpdIn, type ObjHead } from '../../rpc.js';
 import type { ReplicaRoute } from '../replicas.js';
 import { clientIdOf, requestHead } from '../head.js';
 import { callRetrying, isIdRefused, type ObjOptions, type ShardAddress, type ShardCall, type ShardTarget } from '../retry.js';
 import type { Reliance } from '../lease/reliance.js';
-import { addToRoster } from '../lease/rosters.js';
 import { Scratch } from '../ec/scratch.js';
 import { spreadOperations } from '../ec/spread.js';
 import { checksummerFor } from '../wire_iod.js';
@@ -36,16 +35,20 @@ export class TxCommit implements ReplicaRoute {
   private before: readonly TxTarget[] = [];
   private isUndecided = false;
   private id: bigint;
+  /** Leases end with their pool map: a shard may have moved to a target that has never heard of them. */
+  private readonly leasedMapVersion: number | undefined;
 
   constructor(
     private readonly cont: DcCont,
     private readonly readEpoch: Epoch,
     given: readonly TxOperation[],
     private readonly reliance: Reliance,
+    private readonly sessionFlags = 0,
   ) {
     this.scratch = given.some(({ obj }) => obj.erasure) ? new Scratch() : undefined;
     const operations = (this.operations = this.scratch ? spreadOperations(given, this.scratch) : given);
     this.id = cont.pool.system.hlc.get();
+    this.leasedMapVersion = sessionFlags & ObjFlag.LEASED ? cont.pool.map.version : undefined;
     this.encoded = encodeOperations(cont, operations, this.data);
     this.hasRead = operations.some(isReading);
     const client = clientIdOf(cont);
@@ -70,7 +73,7 @@ export class TxCommit implements ReplicaRoute {
     const { reliance } = this;
     const options = { timeoutMs, signal, epoch: reliance.until };
     for (let isRenamed = false; ; isRenamed = true) {
-      const flags = (this.isUndecided ? ObjFlag.RESEND : 0) | (options.epoch === undefined ? 0 : ObjFlag.NOT_AFTER);
+      const flags = this.sessionFlags | (this.isUndecided ? ObjFlag.RESEND : 0) | (options.epoch === undefined ? 0 : ObjFlag.NOT_AFTER);
       try {
         const { output } = await callRetrying(new CommitCall(this, this.to, options, flags, { id: this.id, hasRead: this.hasRead }));
         for (const operation of this.operations) if (!isReading(operation)) operation.obj.written();
@@ -81,6 +84,8 @@ export class TxCommit implements ReplicaRoute {
         this.judge(error);
         if (isRenamed || this.isUndecided || !isIdRefused(error)) throw this.failed(error);
       }
+      // A new ID would pass the fence of a session that has replaced this transaction's.
+      if (this.sessionFlags !== 0) throw this.failed(new DaosError('EP_RO', 'the transaction is older than its session can be'));
       // nobody has made it under the old id
       this.id = this.cont.pool.system.hlc.get();
     }
@@ -102,9 +107,9 @@ export class TxCommit implements ReplicaRoute {
   requestFor(head: ObjHead): ObjCpdIn {
     const plan = this.plan as TxPlan;
     const checksummer = checksummerFor(this.cont);
-    for (const { kind, obj, dkey } of this.operations) if (kind === TxOpKind.UPDATE && dkey) addToRoster(obj, dkey);
+    const isLeaseLost = head.mapVersion !== (this.leasedMapVersion ?? head.mapVersion);
     return {
-      head,
+      head: isLeaseLost ? { ...head, flags: head.flags | ObjFlag.LEASE_LOST } : head,
       participants: participantsOf(plan),
       readEpoch: this.readEpoch,
       checksumType: checksummer?.type ?? 0,

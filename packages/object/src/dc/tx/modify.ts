@@ -14,7 +14,7 @@ import { writtenGroups } from './written_groups.js';
 
 /** Modifications in a transaction: arguments are checked already, conditions are judged here and now. */
 
-type Conditional = ObjOptions & { readonly flags?: number | undefined };
+type Conditional = ObjOptions & { readonly flags?: number | undefined; readonly epochAt?: number | undefined };
 
 /** What is written, as copies unless the transaction leaves them to the caller until the commit. */
 function valuesOn(
@@ -53,8 +53,9 @@ export function txUpdate(
   values: readonly Uint8Array[],
   options: Conditional,
 ): Promise<void> {
-  const { flags = 0 } = options;
-  const operation = valuesOn(TxOpKind.UPDATE, tx, obj, dkey, iods, values);
+  const { flags = 0, epochAt } = options;
+  const plain = valuesOn(TxOpKind.UPDATE, tx, obj, dkey, iods, values);
+  const operation = epochAt === undefined ? plain : { ...plain, epochAt };
   return addWhen(tx, operation, flags === 0 ? undefined : () => checkUpdateConditions(obj, dkey, iods, flags, options));
 }
 

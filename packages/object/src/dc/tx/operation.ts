@@ -16,6 +16,8 @@ export interface TxOperation {
   readonly iods: readonly Iod[];
   /** Of UPDATE and EXPECT, one per descriptor. */
   readonly values: readonly Uint8Array[];
+  /** UPDATE: where in the first value the target writes the commit's epoch. */
+  readonly epochAt?: number | undefined;
   /** READ: only whether the key or object exists. */
   readonly isExistence?: boolean;
   /** Of an object with erasure code: which members of its groups do this; all, unless given. */
@@ -25,6 +27,7 @@ export interface TxOperation {
 /** An operation as it travels, but for who does it. */
 export type EncodedOperation = Omit<ObjCpdIn['ops'][number], 'places'>;
 
+const NO_KEY = new Uint8Array(0);
 const NO_VALUES: readonly Uint8Array[] = [];
 /** What an operation, a descriptor, an extent and the place of a shard take in a message at most, beside keys and checksums. */
 export const OPERATION_BYTES = 64;
@@ -48,14 +51,23 @@ export function operationOn(kind: TxOpKind, obj: DcObject, dkey: Uint8Array, ake
 export function encodeOperations(cont: DcCont, operations: readonly TxOperation[], data: Uint8Array[]): EncodedOperation[] {
   const checksummer = checksummerFor(cont);
   const encoded: EncodedOperation[] = [];
-  for (const { kind, obj, dkey, iods, values, isExistence = false } of operations) {
+  for (const { kind, obj, dkey, iods, values, isExistence = false, epochAt } of operations) {
     const hasValues = kind === TxOpKind.UPDATE || kind === TxOpKind.EXPECT;
     const from = data.length;
     const wire = hasValues ? wireValues(iods, values, checksummer, data) : iods.map((iod) => wireIod(iod, undefined));
     let dataBytes = 0;
     for (let i = from; i < data.length; i++) dataBytes += (data[i] as Uint8Array).length;
     const dkeyChecksum = hasValues && dkey ? checksummer?.key(dkey) : undefined;
-    encoded.push({ kind, oid: obj.oid, dkey, dkeyChecksum, iods: wire, isExistence, dataBytes });
+    if (epochAt !== undefined) wire.push({ akey: NO_KEY, type: IodType.NONE, size: epochAt, recxs: [], flags: 0 });
+    encoded.push({
+      kind: epochAt === undefined ? kind : TxOpKind.STAMPED_UPDATE,
+      oid: obj.oid,
+      dkey,
+      dkeyChecksum,
+      iods: wire,
+      isExistence,
+      dataBytes,
+    });
   }
   return encoded;
 }

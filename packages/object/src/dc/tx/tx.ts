@@ -27,6 +27,8 @@ export interface TxOptions {
   readonly zeroCopy?: boolean | undefined;
   /** With `readOnly`: the epoch as of which it reads. DER_EP_OLD where that may have been aggregated. */
   readonly at?: Epoch | undefined;
+  /** `ObjFlag.IN_SESSION` or `ObjFlag.LEASED`, for the commit. */
+  readonly sessionFlags?: number | undefined;
 }
 
 /** When everything that belongs to a transaction has to be over, and what ends it earlier. */
@@ -229,7 +231,7 @@ export class DcTx {
         const mayRely = modifications.length > 0 && !modifications.some((operation) => lease.isChangedBy(operation));
         if (!mayRely || !reliance.add(lease)) this.record.add(lease.expectation);
       }
-      return new TxCommit(this.cont, this.readEpoch, this.record.operations, reliance);
+      return new TxCommit(this.cont, this.readEpoch, this.record.operations, reliance, this.options.sessionFlags);
     } catch (error) {
       reliance.end();
       throw error;

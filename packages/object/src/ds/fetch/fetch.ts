@@ -9,6 +9,7 @@ import { fetchedIodReply, fetchedIodSizes } from './fetch_reply.js';
 import { iodsOf, verifyKeys } from '../iods.js';
 import { answerOf, checksummerFor, type AdmittedRead, type ObjTarget } from '../target.js';
 
+type FetchRequest = Pick<RpcRequest<ObjUpdateIn>, 'input' | 'hlc' | 'peer'>;
 type FetchReply = RpcReply<ObjFetchOut>;
 
 const FETCH_CONDITIONS = Cond.DKEY_FETCH | Cond.AKEY_FETCH | Cond.PER_AKEY;
@@ -17,7 +18,7 @@ const LOGGED_KEY_BYTES = 64;
 const log = getLogger('object');
 
 /** Serves OBJ_FETCH: data, sizes only, existence only, or a client's report of corruption. */
-export function serveFetch(target: ObjTarget, request: RpcRequest<ObjUpdateIn>): FetchReply | Promise<FetchReply> {
+export function serveFetch(target: ObjTarget, request: FetchRequest): FetchReply | Promise<FetchReply> {
   const { input } = request;
   const { head } = input;
   return target.read(request, (admitted) => {
@@ -113,12 +114,12 @@ function fetchOut(admitted: AdmittedRead, iods: ObjFetchOut['iods'], withChecksu
 }
 
 /** A client's report reads nothing: it is there to be noticed. */
-function corruptionReported(target: ObjTarget, request: RpcRequest<ObjUpdateIn>, admitted: AdmittedRead): FetchReply {
+function corruptionReported(target: ObjTarget, request: FetchRequest, admitted: AdmittedRead): FetchReply {
   logCorruption(target, request, 'a client found corrupted data from this target');
   return { output: fetchOut(admitted, [], false) };
 }
 
-function logCorruption(target: ObjTarget, request: RpcRequest<ObjUpdateIn>, what: string, error?: DaosError): void {
+function logCorruption(target: ObjTarget, request: FetchRequest, what: string, error?: DaosError): void {
   const {
     peer,
     input: { head, dkey },

@@ -4,11 +4,9 @@ import { DaosError, type Epoch, type Hlc } from '@daos/common';
 
 import { LEASE_MS_MAX, type ObjHead } from '../../rpc.js';
 import { LeaseGrants, REMEMBERED_MS, type LeasedKey, type ModifiedPart, type Moment } from './grants.js';
-import { RosterGrants, type Author } from './roster_grants.js';
 
 /** The leases of a target, by its clocks. */
 export class TargetLeases {
-  readonly rosters = new RosterGrants();
   private readonly grants = new LeaseGrants();
   private sweeper: NodeJS.Timeout | undefined;
 
@@ -23,25 +21,14 @@ export class TargetLeases {
     return { epoch: end.epoch, ms: Math.round(end.ms - now.ms) };
   }
 
-  /** How long the lease of a roster lasts; 0: there is none. `isChecked`: it was compared with the dkeys in this turn. */
-  grantRoster(head: ObjHead, isChecked: boolean): number {
-    const nowMs = performance.now();
-    if (isChecked) this.rosters.watch(head, head.oid, nowMs);
-    this.sweepLater();
-    return this.rosters.grant(head, head.oid, nowMs);
-  }
-
   takeBack(key: LeasedKey, holder: string): void {
     this.grants.takeBack(key, holder, this.now());
   }
 
   /** Undefined when no lease is against a modification at this epoch. Else DER_TX_RESTART, once those are over that are. */
-  refusal(author: Author, parts: readonly ModifiedPart[], epoch: Epoch): Promise<never> | undefined {
-    const { grants, rosters } = this;
-    const forValues = grants.mayHinder(epoch) ? grants.waitMs(author.container, parts, epoch, this.now()) : undefined;
-    const forRosters = rosters.isEmpty ? undefined : rosters.waitMs(author, parts, performance.now());
-    if (forValues === undefined && forRosters === undefined) return undefined;
-    return refuseAfter(Math.max(forValues ?? 0, forRosters ?? 0), epoch);
+  refusal({ container }: ObjHead, parts: readonly ModifiedPart[], epoch: Epoch): Promise<never> | undefined {
+    const waitMs = this.grants.mayHinder(epoch) ? this.grants.waitMs(container, parts, epoch, this.now()) : undefined;
+    return waitMs === undefined ? undefined : refuseAfter(waitMs, epoch);
   }
 
   private now(): Moment {
@@ -54,8 +41,7 @@ export class TargetLeases {
 
   private sweep(): void {
     this.grants.sweep(performance.now());
-    this.rosters.sweep(performance.now());
-    if (!this.grants.isEmpty || !this.rosters.isEmpty) return;
+    if (!this.grants.isEmpty) return;
     clearInterval(this.sweeper);
     this.sweeper = undefined;
   }

@@ -34,12 +34,13 @@ export async function serveTransaction(target: ObjTarget, write: ObjWrite<ObjCpd
   const checks: TxStep[] = [];
   const modifications: TxStep[] = [];
   const modifies: ModifiedPart[] = [];
+  const reads: ModifiedPart[] = [];
   let hasWaited = coming instanceof Promise;
   for (const part of own) {
     const made = stepsOf(target, admitted, input, part);
     if (made instanceof Promise) hasWaited = true;
     const { kind, oid, dkey } = part.op;
-    if (!isCheck(part.op)) modifies.push({ oid, dkey: kind === TxOpKind.PUNCH_OBJECT ? undefined : dkey });
+    (isCheck(part.op) ? reads : modifies).push({ oid, dkey: kind === TxOpKind.PUNCH_OBJECT ? undefined : dkey });
     (isCheck(part.op) ? checks : modifications).push(...(made instanceof Promise ? await made : made));
   }
   // what was read is looked at before the transaction itself changes it
@@ -56,6 +57,7 @@ export async function serveTransaction(target: ObjTarget, write: ObjWrite<ObjCpd
       return make(container, dtx, steps);
     },
     modifies,
+    reads,
     container,
     isConditional: checks.length > 0,
     isWide: !isOrdered,

@@ -1,14 +1,17 @@
-import { DaosError } from '@daos/common';
+import { DaosError, type Iod } from '@daos/common';
 import type { DtxHandle, VosObjects } from '@daos/vos';
 
 import { TxOpKind, type ObjCpdIn, type ObjTxOp } from '../../rpc.js';
 import { expectValues } from './expect_values.js';
 import { readIodsOf } from '../iods.js';
 import { checkPunchKeys, type PunchKeys } from '../punch.js';
-import { objectOf, type Admitted, type ObjPart, type ObjTarget } from '../target.js';
+import { checksummerFor, objectOf, type Admitted, type ObjPart, type ObjTarget } from '../target.js';
 import type { TxPart } from './tx_parts.js';
 import { contentOf } from '../update.js';
 import { verifyValues, type ObjContent } from '../verify_values.js';
+
+/** A value that gets the commit's epoch is copied for each attempt. */
+const STAMPED_BYTES_MAX = 4096;
 
 /** What a transaction does with one shard here. */
 export interface TxStep {
@@ -25,7 +28,8 @@ export function stepsOf(target: ObjTarget, admitted: Admitted, input: ObjCpdIn, 
   const [first] = objects;
   if (!first) return [];
   const { kind, dkey } = op;
-  if (dkey && (kind === TxOpKind.UPDATE || kind === TxOpKind.EXPECT)) return valueSteps(target, admitted, input, part, dkey, objects);
+  if (dkey && (kind === TxOpKind.UPDATE || kind === TxOpKind.EXPECT || kind === TxOpKind.STAMPED_UPDATE))
+    return valueSteps(target, admitted, input, part, dkey, objects);
   const keys = { ...(dkey && { dkey }), ...(kind === TxOpKind.PUNCH_AKEYS && { akeys: op.iods.map(({ akey }) => akey) }) };
   checkPunchKeys(keys, first);
   if (kind === TxOpKind.READ) return objects.map((object) => readStep(input, op, object));
@@ -39,15 +43,18 @@ function valueSteps(
   target: ObjTarget,
   admitted: Admitted,
   { checksumType, checksumChunk }: ObjCpdIn,
-  { op: { kind, dkeyChecksum, iods }, value }: TxPart,
+  { op: { kind, dkeyChecksum, iods: sent }, value }: TxPart,
   dkey: Uint8Array,
   objects: readonly ObjPart[],
 ): TxStep[] | Promise<TxStep[]> {
   const { unit, flavours } = objects[0] as ObjPart;
+  const iods = kind === TxOpKind.STAMPED_UPDATE ? sent.slice(0, -1) : sent;
   const content = contentOf({ checksumType, checksumChunk, dkey, dkeyChecksum, iods }, { handle: admitted.handle, unit, flavours }, value);
   const verified = verifyValues(target, admitted, content);
-  const stepOf = kind === TxOpKind.UPDATE ? updateStep : expectStep;
-  const steps = objects.map((object) => stepOf(target, object, dkey, content));
+  const steps = objects.map((object) => {
+    if (kind === TxOpKind.STAMPED_UPDATE) return stampedStep(target, admitted, object, dkey, content, sent.at(-1)?.size ?? -1);
+    return (kind === TxOpKind.UPDATE ? updateStep : expectStep)(target, object, dkey, content);
+  });
   return verified ? verified.then(() => steps) : steps;
 }
 
@@ -62,6 +69,31 @@ function updateStep({ metrics }: ObjTarget, { unit: oid, flavours }: ObjPart, dk
         ? { oid, flavours, epoch, flags: 0, dkey, iods, values, onFileIo, checksums }
         : { oid, flavours, epoch, flags: 0, dkey, iods, values, onFileIo };
       return container.update(update, dtx);
+    },
+  };
+}
+
+/** The checksums that the client has computed are verified before the epoch changes the value. */
+function stampedStep(
+  target: ObjTarget,
+  admitted: Admitted,
+  object: ObjPart,
+  dkey: Uint8Array,
+  content: ObjContent,
+  offset: number,
+): TxStep {
+  const { iods, values, checksums } = content;
+  const [iod, sent] = [iods[0] as Iod, values[0] as Uint8Array];
+  if (offset < 0 || offset + 8 > sent.length || sent.length > STAMPED_BYTES_MAX) {
+    throw new DaosError('INVAL', `an epoch at offset ${offset} needs a value that contains it, of at most ${STAMPED_BYTES_MAX} bytes`);
+  }
+  return {
+    run(container, dtx) {
+      const value = Buffer.from(sent);
+      value.writeBigUInt64LE(dtx.epoch, offset);
+      const stamped = { iods, values: [value, ...values.slice(1)] };
+      const sums = checksums && [checksummerFor(admitted)?.value(iod, value), ...checksums.slice(1)];
+      return updateStep(target, object, dkey, sums ? { ...stamped, checksums: sums } : stamped).run(container, dtx);
     },
   };
 }

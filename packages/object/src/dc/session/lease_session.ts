@@ -1,0 +1,364 @@
+import { isDaosError, objectIdToKey, type Epoch, type ObjectId } from '@daos/common';
+import { assert, type Clock } from '@daos/gurt';
+
+import {
+  BATCH_ITEMS_MAX,
+  CONTENDED_MS,
+  LeaseLevel,
+  type SessionAcquire,
+  type SessionPoll,
+  type SessionPolled,
+  type ShardAcquired,
+  type ShardState,
+} from '../../rpc.js';
+import { SessionLink, type LinkOwner, type Recall } from './link.js';
+
+/** Leases are renewed without a gap for this long after their last use, which outlasts what a kernel caches of them. */
+const ACTIVE_MS = 10_000;
+/** Servers that have no sessions are asked again after this long: they may have been upgraded. */
+const UNSUPPORTED_MS = 60_000;
+
+/** A shard of an object. */
+export interface LeasePlace {
+  /** Unique in the pool. */
+  readonly target: number;
+  readonly shard: number;
+  readonly group: number;
+  /** Its state is that of its whole group: it is neither being rebuilt nor a cell of an erasure code. */
+  readonly isWhole: boolean;
+}
+
+/** How a session reaches its targets. */
+export interface SessionTransport {
+  readonly mapVersion: number;
+  /** The clock that names this client's modifications. */
+  now(): Epoch;
+  /** Every shard that an access to the object, or to its dkey, can touch. */
+  placesOf(oid: ObjectId, dkey: Uint8Array | undefined): readonly LeasePlace[];
+  poll(target: number, since: Epoch, request: SessionPoll): Promise<SessionPolled>;
+  acquire(target: number, request: Omit<SessionAcquire, 'akey'>): Promise<readonly ShardAcquired[]>;
+}
+
+/** Whoever caches under a lease. */
+export interface LeaseHolder {
+  /**
+   * The lease has dropped to `level`. The target's next access proceeds when the result resolves, so buffered changes must be stored by
+   * then. It must not reject. `isLost`: no target is waiting, and other clients may have got past the lease already.
+   */
+  recalled(level: LeaseLevel, isLost: boolean): Promise<void> | undefined;
+}
+
+export interface ObjectState {
+  /** One state per redundancy group, by group number. */
+  readonly groups: ReadonlyMap<number, ShardState>;
+  /** The `heldSince` of the lease under which the states were read; Infinity without one. */
+  readonly heldSince: number;
+}
+
+/** A client's lease on an object or a dkey, over its whole life: it starts at level `NONE`, rises with `acquire` and drops by recalls. */
+export class ObjectLease {
+  level: LeaseLevel = LeaseLevel.NONE;
+  /** The session's tick since which the lease has been at least shared. What was read after that is current. */
+  heldSince = Infinity;
+  /** The session expired while it held this lease: another client may have taken the object over. Its holder resets this. */
+  wasFenced = false;
+  /** @internal */
+  links: readonly SessionLink[] = [];
+  /** @internal The highest level that the requests in flight can still bring, by request. */
+  limits: { level: LeaseLevel }[] = [];
+  /** @internal */
+  refusedLevel: LeaseLevel = LeaseLevel.NONE;
+  /** @internal */
+  refusedUntilMs = 0;
+
+  constructor(
+    readonly name: bigint | string,
+    readonly oid: ObjectId,
+    readonly dkey: Uint8Array | undefined,
+    readonly holder: LeaseHolder,
+  ) {}
+}
+
+/**
+ * The client half of object leases. A lease is held on every target that stores a shard of the object, so that no access by another
+ * client can miss it. It does no I/O of its own.
+ */
+export class LeaseSession {
+  /** Counts the events that have cost leases without a recall. A commit that was planned before one must be planned again. */
+  losses = 0;
+  private readonly links = new Map<number, SessionLink>();
+  private readonly leases = new Map<bigint | string, ObjectLease>();
+  private readonly owner: LinkOwner;
+  private ticks = 0;
+  private usedMs = -Infinity;
+  private unsupportedUntilMs = 0;
+  private mapVersion: number;
+  private ownLo: bigint | undefined;
+  private isClosed = false;
+
+  constructor(
+    private readonly clock: Clock,
+    private readonly transport: SessionTransport,
+  ) {
+    this.mapVersion = transport.mapVersion;
+    const isActive = (): boolean => clock.monotonicMs() < this.usedMs + ACTIVE_MS;
+    const ownLo = (): bigint | undefined => this.ownLo;
+    this.owner = {
+      clock,
+      get isActive() {
+        return isActive();
+      },
+      get ownLo() {
+        return ownLo();
+      },
+      send: ({ target, since }, request) => transport.poll(target, since, request).finally(() => this.followMap()),
+      recalled: (recall) => this.recalled(recall),
+      lost: (link, isExpired) => this.drop(link, isExpired),
+      silent: (link, error, isFirst) => this.silent(link, error, isFirst),
+    };
+  }
+
+  /** False while the servers are known to be of a release without sessions. */
+  get isSupported(): boolean {
+    return this.clock.monotonicMs() >= this.unsupportedUntilMs;
+  }
+
+  /** Whether leases were lost since `losses` had this value. */
+  hasLostSince(losses: number): boolean {
+    this.followMap();
+    return this.losses !== losses;
+  }
+
+  /** A logical clock that orders grants with the holder's reads. */
+  tick(): number {
+    return ++this.ticks;
+  }
+
+  /** The targets that store an object, or one of its dkeys, as numbers that are unique in the pool. */
+  targetsOf(oid: ObjectId, dkey?: Uint8Array): number[] {
+    return this.transport.placesOf(oid, dkey).map(({ target }) => target);
+  }
+
+  /** Registers a lease at level `NONE`. There is one per key. */
+  lease(oid: ObjectId, dkey: Uint8Array | undefined, holder: LeaseHolder): ObjectLease {
+    const lease = new ObjectLease(nameOf(oid, dkey), oid, dkey, holder);
+    assert(!this.leases.has(lease.name), 'a key has one lease');
+    this.leases.set(lease.name, lease);
+    return lease;
+  }
+
+  /** Sends nothing: a later recall of the key is completed at once. */
+  forget(lease: ObjectLease): void {
+    lease.level = LeaseLevel.NONE;
+    for (const limit of lease.limits) limit.level = LeaseLevel.NONE;
+    if (this.leases.get(lease.name) === lease) this.leases.delete(lease.name);
+  }
+
+  /** Whether the lease can be trusted now. */
+  holds(lease: ObjectLease, level: LeaseLevel): boolean {
+    this.followMap();
+    if (lease.level < level) return false;
+    const [nowMs, wallMs] = [(this.usedMs = this.clock.monotonicMs()), this.clock.wallMs()];
+    for (const link of lease.links) if (!link.isTrusted(nowMs, wallMs)) return false;
+    return true;
+  }
+
+  /** False when asking for the level is known to be futile for now. */
+  mayGet(lease: ObjectLease, level: LeaseLevel): boolean {
+    return this.isSupported && (level <= lease.refusedLevel || this.clock.monotonicMs() >= lease.refusedUntilMs);
+  }
+
+  /**
+   * Takes the exclusive lease of an object whose ID the caller has just allocated, without an RPC: the session has registered the ID's low
+   * word on its targets. Returns false if one of them does not know that yet.
+   */
+  claimNew(lease: ObjectLease): boolean {
+    this.followMap();
+    this.ownLo ??= lease.oid.lo;
+    const links = this.targetsOf(lease.oid).map((target) => this.links.get(target));
+    if (links.length === 0 || !links.every((link): link is SessionLink => link?.ownLo === lease.oid.lo)) return false;
+    this.granted(lease, LeaseLevel.EXCLUSIVE, links);
+    return true;
+  }
+
+  /** Renews the sessions of a lease that has lapsed while the client was idle. Undefined when that would not make it hold. */
+  renew(lease: ObjectLease, level: LeaseLevel): Promise<unknown> | undefined {
+    if (lease.level < level || lease.links.some(({ isFailing }) => isFailing)) return undefined;
+    return Promise.all(lease.links.map((link) => link.renew()));
+  }
+
+  /**
+   * Requests leases, with one RPC per target, and returns the state of each object where the targets could tell. With level `NONE` it only
+   * reads the states. It never rejects: a lease that could not be had stays as it was.
+   */
+  async acquire(leases: readonly ObjectLease[], level: LeaseLevel): Promise<(ObjectState | undefined)[]> {
+    this.followMap();
+    if (!this.isSupported || this.isClosed) return leases.map(() => undefined);
+    const { mapVersion } = this;
+    const requests = leases.map((lease) => new LeaseRequest(lease, level, this.transport.placesOf(lease.oid, lease.dkey)));
+    const byTarget = new Map<number, Item[]>();
+    for (const request of requests) {
+      request.lease.limits.push(request);
+      for (const place of request.places) {
+        const items = byTarget.get(place.target) ?? [];
+        byTarget.set(place.target, items);
+        items.push({ request, place });
+      }
+    }
+    await Promise.all([...byTarget].map(([target, items]) => this.acquireAt(target, items, level)));
+    this.followMap();
+    return requests.map((request) => {
+      const { lease, links } = request;
+      lease.limits = lease.limits.filter((limit) => limit !== request);
+      const isCurrent =
+        mapVersion === this.mapVersion &&
+        links.length > 0 &&
+        !links.some(({ isClosed }) => isClosed) &&
+        this.leases.get(lease.name) === lease;
+      if (isCurrent && request.level > lease.level) this.granted(lease, request.level, links);
+      if (level > LeaseLevel.NONE && !this.holds(lease, level)) {
+        [lease.refusedLevel, lease.refusedUntilMs] = [
+          Math.min(lease.level, level - 1) as LeaseLevel,
+          this.clock.monotonicMs() + CONTENDED_MS,
+        ];
+      }
+      const { groups } = request;
+      return groups && { groups, heldSince: isCurrent && request.level > LeaseLevel.NONE ? lease.heldSince : Infinity };
+    });
+  }
+
+  /** After a target has fenced a modification: finds out which sessions have ended, and opens new ones in their place. */
+  async verify(): Promise<void> {
+    await Promise.all([...this.links.values()].map((link) => link.poll(0)));
+    await Promise.all([...this.links.values()].filter(({ instance }) => instance === 0n).map((link) => link.renew()));
+  }
+
+  /** Gives up all leases and opens new sessions, which fences the modifications whose outcome is unknown. */
+  async reopen(): Promise<void> {
+    for (const link of [...this.links.values()]) this.drop(link, false);
+    await this.verify();
+  }
+
+  /** Returns all leases. Nothing may be buffered under them. */
+  async close(): Promise<void> {
+    this.isClosed = true;
+    for (const lease of this.leases.values()) lease.level = LeaseLevel.NONE;
+    await Promise.all([...this.links.values()].map((link) => link.close(true)));
+    this.links.clear();
+  }
+
+  private async acquireAt(target: number, items: readonly Item[], level: LeaseLevel): Promise<void> {
+    const link = level === LeaseLevel.NONE ? undefined : this.linkTo(target);
+    if (link && (link.ownLo !== this.ownLo || !link.isTrusted(this.clock.monotonicMs(), this.clock.wallMs()))) await link.renew();
+    for (let from = 0; from < items.length; from += BATCH_ITEMS_MAX) {
+      const batch = items.slice(from, from + BATCH_ITEMS_MAX);
+      const objects = batch.map(({ request: { lease }, place }) => ({ oid: lease.oid, dkey: lease.dkey, shard: place.shard }));
+      const replies = this.links.get(target)?.isFailing
+        ? []
+        : await this.transport.acquire(target, { instance: link?.instance ?? 0n, level, objects }).catch((error: unknown) => {
+            if (isDaosError(error, 'UNREG')) this.unsupportedUntilMs = this.clock.monotonicMs() + UNSUPPORTED_MS;
+            return [];
+          });
+      batch.forEach(({ request, place }, i) => request.answered(place, link, replies[i]));
+    }
+  }
+
+  private granted(lease: ObjectLease, level: LeaseLevel, links: readonly SessionLink[]): void {
+    if (lease.level === LeaseLevel.NONE) lease.heldSince = this.tick();
+    lease.level = level;
+    lease.links = [...new Set(links)];
+  }
+
+  private linkTo(target: number): SessionLink {
+    let link = this.links.get(target);
+    if (!link) this.links.set(target, (link = new SessionLink(this.owner, target, this.transport.now())));
+    return link;
+  }
+
+  private recalled({ oid, dkey, level }: Recall): Promise<void> | undefined {
+    const lease = this.leases.get(nameOf(oid, dkey));
+    if (!lease) return undefined;
+    [lease.refusedLevel, lease.refusedUntilMs] = [level as LeaseLevel, this.clock.monotonicMs() + CONTENDED_MS];
+    return this.lower(lease, level as LeaseLevel, false);
+  }
+
+  private lower(lease: ObjectLease, level: LeaseLevel, isLost: boolean): Promise<void> | undefined {
+    for (const limit of lease.limits) if (limit.level > level) limit.level = level;
+    if (lease.level > level) lease.level = level;
+    if (level === LeaseLevel.NONE) lease.heldSince = Infinity;
+    return lease.holder.recalled(level, isLost);
+  }
+
+  /** Replaces a session. The new one also ends the fence that the target keeps for an expired one. */
+  private drop(link: SessionLink, isExpired: boolean): void {
+    void link.close(false);
+    this.links.delete(link.target);
+    const lost = [...this.leases.values()].filter((lease) => lease.links.includes(link));
+    for (const lease of lost) lease.wasFenced ||= isExpired;
+    if (!this.isClosed) void this.linkTo(link.target).renew();
+    this.lose(lost);
+  }
+
+  /** What the holders have handed on, such as a kernel's page cache, must not outlive the leases of a target that cannot recall them. */
+  private silent(link: SessionLink, error: unknown, isFirst: boolean): void {
+    if (isDaosError(error, 'UNREG')) this.unsupportedUntilMs = this.clock.monotonicMs() + UNSUPPORTED_MS;
+    if (isDaosError(error, 'UNREG', 'EXCLUDED')) {
+      void link.close(false);
+      this.links.delete(link.target);
+    }
+    if (isFirst) this.lose([...this.leases.values()].filter(({ links }) => links.includes(link)));
+  }
+
+  /** With another pool map, shards may be on targets that know nothing of the leases. */
+  private followMap(): void {
+    if (this.transport.mapVersion === this.mapVersion) return;
+    this.mapVersion = this.transport.mapVersion;
+    this.lose([...this.leases.values()]);
+  }
+
+  /** Also of leases at level `NONE`, whose holders may still be storing what a recall has asked for. */
+  private lose(leases: readonly ObjectLease[]): void {
+    this.losses++;
+    for (const lease of leases) lease.level = LeaseLevel.NONE;
+    for (const lease of leases) void this.lower(lease, LeaseLevel.NONE, true);
+  }
+}
+
+interface Item {
+  readonly request: LeaseRequest;
+  readonly place: LeasePlace;
+}
+
+/** The replies of all targets for one lease. */
+class LeaseRequest {
+  readonly places: readonly LeasePlace[];
+  readonly links: SessionLink[] = [];
+  private readonly groupCount: number;
+  private readonly states = new Map<number, ShardState>();
+
+  constructor(
+    readonly lease: ObjectLease,
+    /** The lowest level that a target has granted or recalled to. */
+    public level: LeaseLevel,
+    places: readonly LeasePlace[],
+  ) {
+    this.groupCount = new Set(places.map(({ group }) => group)).size;
+    // Without a lease, one replica of each group is enough.
+    this.places =
+      level > LeaseLevel.NONE ? places : [...new Map(places.filter(({ isWhole }) => isWhole).map((one) => [one.group, one])).values()];
+  }
+
+  get groups(): ObjectState['groups'] | undefined {
+    return this.states.size > 0 && this.states.size === this.groupCount ? this.states : undefined;
+  }
+
+  answered({ group, isWhole }: LeasePlace, link: SessionLink | undefined, reply: ShardAcquired | undefined): void {
+    this.level = Math.min(this.level, reply?.level ?? LeaseLevel.NONE) as LeaseLevel;
+    if (link) this.links.push(link);
+    if (isWhole && reply?.state) this.states.set(group, reply.state);
+  }
+}
+
+function nameOf(oid: ObjectId, dkey: Uint8Array | undefined): bigint | string {
+  return dkey ? `${objectIdToKey(oid)}/${Buffer.from(dkey).toString('latin1')}` : objectIdToKey(oid);
+}

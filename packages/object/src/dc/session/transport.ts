@@ -1,0 +1,98 @@
+import { targetTag, type RpcDef } from '@daos/cart';
+import { ComponentStatus, DaosError, Retry, isDaosError, type Epoch, type ObjectId } from '@daos/common';
+import type { DcCont } from '@daos/container/dc';
+import { systemClock } from '@daos/gurt';
+
+import {
+  OBJ_ACQUIRE,
+  OBJ_SESSION,
+  type ObjAnswer,
+  type ObjHead,
+  type SessionAcquire,
+  type SessionPoll,
+  type SessionPolled,
+  type ShardAcquired,
+} from '../../rpc.js';
+import { clientIdOf, requestHead } from '../head.js';
+import { DcObject } from '../object.js';
+import { isReadable } from '../replicas.js';
+import { LeaseSession, type LeasePlace, type SessionTransport } from './lease_session.js';
+
+/** Beyond the time for which a target may hold the request. Whoever waits for it goes on without a lease. */
+const REPLY_TIMEOUT_MS = 3000;
+const TARGETS_PER_RANK_MAX = 1 << 16;
+const NO_OBJECT = { hi: 0n, lo: 0n };
+
+/** Opens a lease session on a container handle. It contacts a target when it first needs it. `akey`: the array whose end `acquire` reports. */
+export function dcSessionOpen(cont: DcCont, akey: Uint8Array): LeaseSession {
+  return new LeaseSession(systemClock, new CartTransport(cont, akey));
+}
+
+class CartTransport implements SessionTransport {
+  constructor(
+    private readonly cont: DcCont,
+    private readonly akey: Uint8Array,
+  ) {}
+
+  get mapVersion(): number {
+    return this.cont.pool.map.version;
+  }
+
+  now(): Epoch {
+    return this.cont.pool.system.hlc.get();
+  }
+
+  placesOf(oid: ObjectId, dkey: Uint8Array | undefined): LeasePlace[] {
+    const obj = new DcObject(this.cont, oid, false);
+    const places: LeasePlace[] = [];
+    for (const group of dkey ? [obj.groupOf(dkey)] : Array.from({ length: obj.groupCount }, (_, i) => i)) {
+      const shards = obj.placesOf(group).filter(({ shard, rank }) => shard >= 0 && rank >= 0);
+      if (!shards.some(isReadable)) return [];
+      for (const place of shards) {
+        const target = place.rank * TARGETS_PER_RANK_MAX + place.target;
+        places.push({ target, shard: place.shard, group, isWhole: !obj.erasure && isReadable(place) });
+      }
+    }
+    return places;
+  }
+
+  poll(target: number, since: Epoch, request: SessionPoll): Promise<SessionPolled> {
+    return this.call(target, OBJ_SESSION, since, request.waitMs, (head) => ({ head, ...request }));
+  }
+
+  async acquire(target: number, request: Omit<SessionAcquire, 'akey'>): Promise<readonly ShardAcquired[]> {
+    return (await this.call(target, OBJ_ACQUIRE, 0n, 0, (head) => ({ head, akey: this.akey, ...request }))).objects;
+  }
+
+  /** One attempt. After a failure, it repairs what the next one needs: the pool map, the addresses or the handle. */
+  private async call<Req, Rep extends ObjAnswer>(
+    id: number,
+    rpc: RpcDef<Req, Rep>,
+    dtiHlc: Epoch,
+    waitMs: number,
+    make: (head: ObjHead) => Req,
+  ): Promise<Rep> {
+    const { cont } = this;
+    const { pool } = cont;
+    const [rank, target] = [Math.floor(id / TARGETS_PER_RANK_MAX), id % TARGETS_PER_RANK_MAX];
+    const head = requestHead(cont, clientIdOf(cont), NO_OBJECT, this.mapVersion, { shard: 0, flags: 0, apiFlags: 0, dtiHlc });
+    try {
+      const { output } = await pool.system.cart.call({ rank, tag: targetTag(target) }, rpc, make(head), {
+        timeoutMs: waitMs + REPLY_TIMEOUT_MS,
+      });
+      if (output.mapVersion > pool.mapVersion) pool.noteMapVersion(output.mapVersion);
+      return output;
+    } catch (error) {
+      if (isDaosError(error, 'NO_HDL')) void cont.reconnect?.(head.handle).catch(() => undefined);
+      if (Retry.isMisaddressed(error)) void pool.system.refreshRanks?.();
+      if (Retry.needsMapRefresh(error)) {
+        const refreshed = pool.refreshMap({ timeoutMs: REPLY_TIMEOUT_MS }).catch(() => undefined);
+        if (isDaosError(error, 'STALE')) await refreshed;
+      }
+      const status = pool.map.targetOf(rank, target)?.status ?? ComponentStatus.DOWNOUT;
+      if (status === ComponentStatus.DOWN || status === ComponentStatus.DOWNOUT)
+        throw new DaosError('EXCLUDED', `target ${target} of rank ${rank} is excluded`, { cause: error });
+      throw error;
+    }
+  }
+}

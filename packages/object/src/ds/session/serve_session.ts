@@ -1,0 +1,85 @@
+import type { RpcReply, RpcRequest } from '@daos/cart';
+import { DaosError, IodType, QueryFlag, isDaosError } from '@daos/common';
+
+import {
+  BATCH_ITEMS_MAX,
+  LeaseLevel,
+  PRIVATE_AKEY,
+  PRIVATE_BYTES_MAX,
+  PRIVATE_DKEY,
+  type ObjAnswer,
+  type ObjHead,
+  type SessionAcquire,
+  type SessionPoll,
+  type SessionPolled,
+  type ShardAcquired,
+  type ShardState,
+} from '../../rpc.js';
+import { answerOf, objectOf, type Admitted, type ObjPart, type ObjTarget } from '../target.js';
+import { acquire } from './admission.js';
+
+type Incoming<T> = RpcRequest<T & { readonly head: ObjHead }>;
+
+const LAST_EXTENT = QueryFlag.MAX | QueryFlag.DKEY | QueryFlag.RECX;
+const PRIVATE_IODS = [{ akey: PRIVATE_AKEY, type: IodType.SINGLE, size: 0, recxs: [] }];
+
+/** Serves OBJ_SESSION. */
+export async function serveSession(target: ObjTarget, { input }: Incoming<SessionPoll>): Promise<RpcReply<ObjAnswer & SessionPolled>> {
+  const { head } = input;
+  const admitted = await target.admitChecks(head);
+  if (input.ownLo !== undefined) requireWritable(admitted);
+  const polled = await target.sessions.of(admitted.handle).table.poll(head, head.mapVersion, input);
+  return { output: { ...polled, ...answerOf(admitted, 0n) } };
+}
+
+/** Serves OBJ_ACQUIRE. */
+export async function serveAcquire(
+  target: ObjTarget,
+  { input }: Incoming<SessionAcquire>,
+): Promise<RpcReply<ObjAnswer & { readonly objects: ShardAcquired[] }>> {
+  const { head, objects, akey } = input;
+  if (objects.length > BATCH_ITEMS_MAX) throw new DaosError('INVAL', `at most ${BATCH_ITEMS_MAX} objects can be leased at once`);
+  if (input.level > LeaseLevel.EXCLUSIVE) throw new DaosError('INVAL', `unknown lease level ${input.level}`);
+  if (objects.some(({ dkey }) => dkey?.length === 0)) throw new DaosError('INVAL', 'empty dkey');
+  const admitted = await target.admitChecks(head);
+  if (input.level === LeaseLevel.EXCLUSIVE) requireWritable(admitted);
+  const parts = objects.map((object) => objectOf(object, head));
+  const sessions = target.sessions.find(head.container);
+  const session = sessions?.table.find(head, input.instance);
+  const levels = sessions ? await acquire(sessions, sessions.table, head, session, objects, input.level as LeaseLevel) : [];
+  const { container, uncleanSince } = admitted.handle;
+  // Whether an object of an unclean container may be read is decided per request.
+  const states = await Promise.all(
+    parts.map(async (part, i) => (objects[i]?.dkey || uncleanSince !== undefined ? undefined : stateOf(target, admitted, part, akey))),
+  );
+  await Promise.all(parts.map(async ({ unit, flavours }) => container.readIsDurable(unit, flavours)));
+  const output = { objects: states.map((state, i) => ({ level: levels[i] ?? LeaseLevel.NONE, state })), ...answerOf(admitted, 0n) };
+  return { output };
+}
+
+async function stateOf(
+  target: ObjTarget,
+  { handle }: Admitted,
+  { unit: oid, flavours }: ObjPart,
+  akey: Uint8Array,
+): Promise<ShardState | undefined> {
+  const epoch = target.xs.hlc.get();
+  const isArray = flavours.dkey === 'uint64';
+  try {
+    const found = handle.container.queryKey({ oid, flavours, epoch, flags: isArray ? LAST_EXTENT : 0, akey, mayFindNothing: true });
+    const { dkey, recx, maxWrite: maxEpoch } = found;
+    if (dkey && recx) return { maxEpoch, last: [Buffer.from(dkey).readBigUInt64LE(), recx.idx, recx.nr] };
+    if (isArray || maxEpoch === 0n) return { maxEpoch };
+    const request = { oid, flavours, epoch, flags: 0, dkey: PRIVATE_DKEY, iods: PRIVATE_IODS, bytesMax: PRIVATE_BYTES_MAX };
+    const value = (await handle.container.fetch(request))[0]?.pieces[0]?.data;
+    return { maxEpoch, privateValue: value && Buffer.from(value) };
+  } catch (error) {
+    // The client then reads the state with ordinary requests, which retry or report the error.
+    if (isDaosError(error)) return undefined;
+    throw error;
+  }
+}
+
+function requireWritable({ handle }: Admitted): void {
+  if (!handle.canWrite) throw new DaosError('NO_PERM', `an exclusive lease needs container ${handle.containerUuid} open for writing`);
+}
