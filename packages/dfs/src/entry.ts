@@ -26,7 +26,7 @@ const OID_RECXS = [{ idx: BigInt(InodeOffset.OID), nr: BigInt(OID_BYTES) }] as c
 const OID_IOD: FetchIod = { akey: AKEY_INODE, type: 'array', recordSize: 1, recxs: OID_RECXS };
 
 /** With the target of a symlink. */
-const ENTRY_IODS: readonly FetchIod[] = [INODE_IOD, { akey: AKEY_SYMLINK, type: 'single' }];
+export const ENTRY_IODS: readonly FetchIod[] = [INODE_IOD, { akey: AKEY_SYMLINK, type: 'single' }];
 
 /** What was found of an inode; undefined: nothing. */
 function inodeOf(value: FetchedValue | undefined): Inode | undefined {
@@ -49,6 +49,11 @@ export async function entryFetchOid(folder: DaosObject, name: Buffer, tx?: Tx): 
 /** The inode and, in the same round trip, a symlink's target. */
 export async function entryFetchWithTarget(folder: DaosObject, name: Buffer, tx?: Tx): Promise<FoundEntry | undefined> {
   const [value, link] = await folder.fetch(tx, name, ENTRY_IODS);
+  return entryOf(value, link);
+}
+
+/** Decodes what was fetched with `ENTRY_IODS`. DER_IO for a damaged entry. */
+export function entryOf(value: FetchedValue | undefined, link: FetchedValue | undefined): FoundEntry | undefined {
   const inode = inodeOf(value);
   if (!inode) return undefined;
   if ((inode.mode & S_IFMT) !== S_IFLNK) return { inode, target: undefined };
@@ -91,7 +96,7 @@ export function entryInsert(folder: DaosObject, name: Buffer, entry: FoundEntry,
   return folder.insert(name, iodsOf(entry, []), leases);
 }
 
-function iodsOf({ inode, target }: FoundEntry, xattrs: readonly StoredXattr[]): UpdateIod[] {
+export function iodsOf({ inode, target }: FoundEntry, xattrs: readonly StoredXattr[]): UpdateIod[] {
   const value = encodeInode(inode);
   const iods: UpdateIod[] = [{ akey: AKEY_INODE, type: 'array', recordSize: 1, recxs: [{ idx: 0n, nr: BigInt(value.length) }], value }];
   if (target) iods.push({ akey: AKEY_SYMLINK, type: 'single', value: target });
@@ -130,6 +135,13 @@ export async function entryChange(
   const fields = changedFields(change);
   const iods = fields.length === 0 ? others : [iodOfFields(fields), ...others];
   if (iods.length > 0) await folder.update(tx, name, iods);
+}
+
+/** The update of some fields, and where `objectHlc` is in its value. */
+export function iodOfChange(change: InodeChange): { readonly iod: UpdateIod; readonly hlcAt: number } {
+  const fields = changedFields(change);
+  const hlcAt = fields.reduce((bytes, field) => bytes + (field.offset < InodeOffset.HLC ? field.bytes.length : 0), 0);
+  return { iod: iodOfFields(fields), hlcAt };
 }
 
 function iodOfFields(fields: readonly { offset: number; bytes: Buffer }[]): UpdateIod {

@@ -1,5 +1,5 @@
 import type { ArrayObject, Container, DaosObject, FileMetrics, ObjectCreateOptions, Tx } from '@daos/client';
-import { DaosError, objectClassByName, objectClassName, type ObjectId } from '@daos/common';
+import { DaosError, objectClassByName, objectClassName, type Epoch, type ObjectId } from '@daos/common';
 
 import { DfsError } from './error.js';
 import { FolderCache } from './folder_cache.js';
@@ -91,6 +91,25 @@ export class FileSystem {
   async newFileOid(parent: Inode, className?: string): Promise<ObjectId> {
     const classId = parent.objectClass || this.superblock.fileClass;
     return this.container.generateOid(await this.oids.next(), OTYPE_FILE, classOptions(classId, className));
+  }
+
+  /** As `newFileOid` or `newDirectoryOid`, without waiting. A promise when the caller has to wait for it and ask again. */
+  takeOid(parent: Inode, isFile: boolean): ObjectId | Promise<void> {
+    const user = this.oids.nextNow();
+    if (user instanceof Promise) return user;
+    const classId = parent.objectClass || (isFile ? this.superblock.fileClass : this.superblock.directoryClass);
+    return this.container.generateOid(user, isFile ? OTYPE_FILE : OTYPE_DIRECTORY, classOptions(classId));
+  }
+
+  get isSnapshot(): boolean {
+    return this.snapshot !== undefined;
+  }
+
+  /** Reads a file as it was before it was removed at an epoch. DER_EP_OLD when that is gone, or the file was written since. */
+  async beforeRemoval<T>(array: ArrayObject, removal: Epoch, read: (tx: Tx) => Promise<T>): Promise<T> {
+    // what was written since belongs to the file, too, and the past does not show it
+    if ((await array.stat()).maxEpoch !== removal) throw new DaosError('EP_OLD', 'the file was written after its removal');
+    return this.container.runTx(read, { readOnly: true, at: removal - 1n });
   }
 
   /** Chunk size of a file: its own, else the container's default. */

@@ -2,8 +2,7 @@ export { Dfs, type AccessMask, type DfsDefaults } from './dfs.js';
 export { DfsDirectory, type OpenOptions } from './handles/directory.js';
 export type { DirectoryEntry, DirectoryEntryPlus } from './handles/listed.js';
 export { DfsError, ERRNO, errnoOfDer, isDfsError, type ErrnoName } from './error.js';
-export type { Fate, Sighting } from './handles/fate.js';
-export { DfsFile, PUNCH_TO_END, type FileAccess, type Offset } from './handles/file.js';
+export { DfsFile, PUNCH_TO_END, type Fate, type FileAccess, type Offset, type Sighting } from './handles/file.js';
 export { DfsHandle, needsLook, type AttributeChange, type EntryPlace, type SetAttributesOptions } from './handles/handle.js';
 export {
   CHUNK_SIZE_DEFAULT,

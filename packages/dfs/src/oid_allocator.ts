@@ -26,9 +26,15 @@ export class OidAllocator {
 
   /** User part of a new object id. */
   async next(): Promise<ObjectId> {
-    while (this.lo === undefined) await this.allocate();
+    const id = this.nextNow();
+    return id instanceof Promise ? id.then(() => this.next()) : id;
+  }
+
+  /** As `next`, without waiting. A promise when the caller has to wait for it and ask again. */
+  nextNow(): ObjectId | Promise<void> {
+    if (this.lo === undefined) return this.allocate();
     const id = this.take(this.lo);
-    return id.lo === 0n && id.hi <= 1n ? this.next() : id;
+    return id.lo === 0n && id.hi <= 1n ? this.nextNow() : id;
   }
 
   private take(lo: bigint): ObjectId {

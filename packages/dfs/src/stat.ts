@@ -5,7 +5,7 @@ import { S_IFDIR, S_IFLNK, S_IFMT, S_IFREG, type Inode } from './layout.js';
 
 const LOGICAL_MASK = 0x3ffffn;
 /** Size that a folder reports. */
-const DIRECTORY_SIZE = 104n;
+export const DIRECTORY_SIZE = 104n;
 
 /** What the object of a file or folder says of its content. */
 export interface ContentState {
@@ -93,16 +93,17 @@ export function timeOfEpoch(epoch: bigint): bigint {
 }
 
 /**
- * Times that stat shows. The object's last change counts for files and folders, unless a user set mtime since: then
- * `objectHlc` in the inode equals the object's highest epoch and the stored mtime is shown.
+ * Times that stat shows. The object's last modification counts for files and directories, unless a user has set mtime since: then
+ * `objectHlc` in the inode is the object's highest epoch at that time, and the stored times are shown. `modifiedEpoch` is earlier than
+ * `maxEpoch` in a directory where only attributes of entries have changed since.
  */
-export function effectiveTimes(inode: Inode, maxEpoch: bigint): { mtimeNs: bigint; ctimeNs: bigint } {
-  if (maxEpoch === 0n) return { mtimeNs: inode.mtimeNs, ctimeNs: inode.ctimeNs };
-  const changed = timeOfEpoch(maxEpoch);
-  return {
-    mtimeNs: inode.objectHlc !== 0n && changed === timeOfEpoch(inode.objectHlc) ? inode.mtimeNs : changed,
-    ctimeNs: inode.ctimeNs > changed ? inode.ctimeNs : changed,
-  };
+export function effectiveTimes(inode: Inode, maxEpoch: bigint, modifiedEpoch = maxEpoch): { mtimeNs: bigint; ctimeNs: bigint } {
+  const stored = { mtimeNs: inode.mtimeNs, ctimeNs: inode.ctimeNs };
+  if (modifiedEpoch === 0n) return stored;
+  const changed = timeOfEpoch(modifiedEpoch);
+  const setAt = inode.objectHlc === 0n ? undefined : timeOfEpoch(inode.objectHlc);
+  if (setAt !== undefined && changed <= setAt && setAt <= timeOfEpoch(maxEpoch)) return stored;
+  return { mtimeNs: changed, ctimeNs: inode.ctimeNs > changed ? inode.ctimeNs : changed };
 }
 
 export function statOfFile(inode: Inode, size: bigint, maxEpoch: bigint, chunkSize: number): DfsStat {
@@ -110,8 +111,8 @@ export function statOfFile(inode: Inode, size: bigint, maxEpoch: bigint, chunkSi
   return new DfsStat(inode.mode, size, chunkSize, inode.uid, inode.gid, mtimeNs, ctimeNs, inode, { epoch: maxEpoch });
 }
 
-export function statOfDirectory(inode: Inode, maxEpoch: bigint): DfsStat {
-  const { mtimeNs, ctimeNs } = effectiveTimes(inode, maxEpoch);
+export function statOfDirectory(inode: Inode, maxEpoch: bigint, modifiedEpoch = maxEpoch): DfsStat {
+  const { mtimeNs, ctimeNs } = effectiveTimes(inode, maxEpoch, modifiedEpoch);
   return new DfsStat(inode.mode, DIRECTORY_SIZE, 0, inode.uid, inode.gid, mtimeNs, ctimeNs, inode, { epoch: maxEpoch });
 }
 

@@ -28,13 +28,16 @@ import {
   type ObjectId,
   type Recx,
 } from '@daos/common';
+import { systemClock } from '@daos/gurt';
+import { LeaseSession } from '@daos/object/dc';
 
+import { FakeArray, refuse } from './fake_array.js';
 import { FakeLease, FakeTx, runFakeTx } from './fake_tx.js';
 
 /** A value below an akey: arrays are short here, so their bytes stand in one buffer. */
 type FakeValue = { readonly type: 'single'; readonly bytes: Buffer } | { readonly type: 'array'; readonly bytes: Buffer };
 
-interface FakeData {
+export interface FakeData {
   readonly dkeys: Map<string, Map<string, FakeValue>>;
   /** Content of a byte array. */
   file: Buffer;
@@ -55,6 +58,7 @@ export class FakeContainer implements Container {
   readonly writable = true;
   readonly poolSpace = () => Promise.resolve({ totalBytes: 2 ** 30, freeBytes: 2 ** 29, availableBytes: 2 ** 28 });
   fileMetrics: FileMetrics | undefined;
+  private session: LeaseSession | undefined;
   /** Parts of each object, listed one after the other. */
   groups = 1;
   /** Inserts go the short way while the values of their leases are there. */
@@ -118,6 +122,13 @@ export class FakeContainer implements Container {
     return generateOid({ user, type, classId, hints: create.hints ?? 0, domainCount: 1, targetCount: 2, redundancyFactor: 0 });
   }
 
+  /** As with servers that grant no leases. */
+  leaseSession(): LeaseSession {
+    const unknown = () => Promise.reject(new DaosError('UNREG'));
+    const placesOf = () => [{ target: 0, shard: 0, group: 0, isWhole: true }];
+    return (this.session ??= new LeaseSession(systemClock, { mapVersion: 1, now: () => 1n, placesOf, poll: unknown, acquire: unknown }));
+  }
+
   objOpen(oid: ObjectId): DaosObject {
     return new FakeObject(this, oid);
   }
@@ -176,10 +187,6 @@ export class FakeContainer implements Container {
   aggregate = refuse;
   toGlobal = refuse;
   objects = refuse;
-}
-
-function refuse(): never {
-  throw new DaosError('NOSYS', 'not in the fake container');
 }
 
 class FakeObject implements DaosObject {
@@ -246,6 +253,14 @@ class FakeObject implements DaosObject {
 
   lease(dkey: Key, iods: readonly UpdateIod[]): FakeLease {
     return new FakeLease(this, dkey, iods);
+  }
+
+  fetchMany(dkeys: readonly Key[], iods: readonly FetchIod[]): Promise<FetchedValue[][]> {
+    return Promise.all(dkeys.map((dkey) => this.fetch(undefined, dkey, iods)));
+  }
+
+  life(): Promise<never> {
+    return Promise.reject(new DaosError('NOSYS'));
   }
 
   keepRoster(): void {}
@@ -366,109 +381,4 @@ function fetched(value: FakeValue | undefined, iod: FetchIod | UpdateIod): Fetch
   const parts = iod.recxs.map(({ idx, nr }) => value.bytes.subarray(Number(idx), Number(idx + nr)));
   const present = iod.recxs.map(({ idx }, i) => ({ idx, nr: BigInt(parts[i]?.length ?? 0) })).filter(({ nr }) => nr > 0n);
   return { size: 1, data: Buffer.concat(parts), present };
-}
-
-interface InTx {
-  readonly tx?: Tx;
-}
-
-class FakeArray implements ArrayObject {
-  private closed = false;
-
-  constructor(
-    private readonly container: FakeContainer,
-    readonly oid: ObjectId,
-    readonly cellSize: number,
-    readonly chunkSize: number,
-  ) {}
-
-  async read(range: readonly Recx[] | Recx, into: Uint8Array, options?: InTx): Promise<{ bytesRead: number }> {
-    const { idx } = only(range);
-    const part = await this.look('arrayRead', options, ({ file }) => Buffer.from(file.subarray(Number(idx), Number(idx) + into.length)));
-    into.set(part);
-    return { bytesRead: part.length };
-  }
-
-  write(range: readonly Recx[] | Recx, bytes: Uint8Array, options?: InTx): Promise<void> {
-    const start = Number(only(range).idx);
-    return this.change('arrayWrite', options, (data) => {
-      if (start + bytes.length > data.file.length) this.resize(data, start + bytes.length);
-      data.file.set(bytes, start);
-    });
-  }
-
-  punch(range: readonly Recx[] | Recx, options?: InTx): Promise<void> {
-    const { idx, nr } = only(range);
-    return this.change('arrayPunch', options, ({ file }) => file.subarray(Number(idx), Number(idx + nr)).fill(0));
-  }
-
-  clear({ idx, nr }: Recx): Promise<void> {
-    return this.change('arrayClear', undefined, ({ file }) => file.subarray(Number(idx), Number(idx + nr)).fill(0));
-  }
-
-  grow(size: bigint): Promise<void> {
-    return this.change('arrayGrow', undefined, (data) => this.resize(data, Math.max(data.file.length, Number(size))));
-  }
-
-  getSize(options?: InTx): Promise<bigint> {
-    return this.look('arraySize', options, ({ file }) => BigInt(file.length));
-  }
-
-  stat(options?: InTx): Promise<{ size: bigint; maxEpoch: bigint; isWhole: boolean }> {
-    return this.look('arrayStat', options, ({ file, maxEpoch }) => ({ size: BigInt(file.length), maxEpoch, isWhole: true }));
-  }
-
-  /** It has no holes. */
-  countStored(size: bigint): Promise<bigint> {
-    return Promise.resolve(size);
-  }
-
-  setSize(size: bigint, options?: InTx): Promise<void> {
-    return this.change('arraySetSize', options, (data) => this.resize(data, Number(size)));
-  }
-
-  private async look<T>(name: string, options: InTx | undefined, look: (data: FakeData) => T): Promise<T> {
-    const now = (): T => look(this.container.data(this.oid));
-    if (options?.tx instanceof FakeTx) return options.tx.read(name, now);
-    await this.container.call(name);
-    return now();
-  }
-
-  private async change(name: string, options: InTx | undefined, apply: (data: FakeData) => void): Promise<void> {
-    const run = (): void => {
-      const data = this.container.data(this.oid);
-      apply(data);
-      this.container.changed(data);
-    };
-    if (options?.tx instanceof FakeTx) return options.tx.change(run);
-    await this.container.call(name);
-    run();
-  }
-
-  async close(): Promise<void> {
-    if (this.closed) throw new DaosError('NO_HDL', 'the array is closed');
-    this.closed = true;
-  }
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
-  }
-  destroy = refuse;
-
-  /** It keeps no history. */
-  life(): Promise<{ born: bigint; punched: bigint }> {
-    return Promise.resolve({ born: 0n, punched: 0n });
-  }
-  seek = refuse;
-
-  private resize(data: FakeData, size: number): void {
-    const file = Buffer.alloc(size);
-    data.file.copy(file, 0, 0, size);
-    data.file = file;
-  }
-}
-
-function only(range: readonly Recx[] | Recx): Recx {
-  const [first] = [range].flat();
-  if (!first) throw new DaosError('INVAL', 'no range');
-  return first;
 }

@@ -1,6 +1,7 @@
 import type { DaosObject, ListPage, Tx } from '@daos/client';
 import { DaosError, objectIdEquals, type Epoch, type ObjectId } from '@daos/common';
 
+import { directoryEpochs } from '../directory_times.js';
 import type { FoundEntry, InodeChange } from '../entry.js';
 import { DfsError, dfsCall, notRegularFile } from '../error.js';
 import { DfsFile, checkedAccess, type FileAccess } from './file.js';
@@ -347,7 +348,8 @@ export class DfsDirectory extends DfsHandle {
   }
 
   protected async statOf(inode: Inode | Promise<Inode>, tx?: Tx): Promise<DfsStat> {
-    return statOfDirectory(...(await Promise.all([inode, this.object.queryMaxEpoch(tx)])));
+    const [own, { epoch, modifiedEpoch }] = await Promise.all([inode, directoryEpochs(this.object, tx)]);
+    return statOfDirectory(own, epoch, modifiedEpoch);
   }
 
   protected async resize(): Promise<void> {

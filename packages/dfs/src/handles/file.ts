@@ -5,7 +5,6 @@ import { isDaosError, type Epoch } from '@daos/common';
 
 import { DfsError, dfsCall, isDfsError } from '../error.js';
 import type { FileSystem } from '../file_system.js';
-import { fateOf, type Fate, type Sighting } from './fate.js';
 import { DfsHandle, type EntryPlace } from './handle.js';
 import type { Inode } from '../layout.js';
 import { statOfFile, type DfsStat } from '../stat.js';
@@ -18,9 +17,20 @@ export type FileAccess = 'r' | 'w' | 'rw';
 const OFFSET_MAX = 2n ** 63n - 1n;
 /** Reading more could take longer than the store keeps what is overwritten meanwhile. */
 const READ_AT_ONCE_MAX = 1_048_576n;
-const NEVER_SEEN: Sighting = { ms: -Infinity, epoch: 0n };
 /** Length of a punch that means "to the end, and set the size". */
 export const PUNCH_TO_END = 2n ** 64n - 1n;
+
+/** @deprecated See `DfsFile.fate`. When a file was last known to exist: by `performance.now()`, and by the epoch of its content. */
+export interface Sighting {
+  readonly ms: number;
+  readonly epoch: Epoch;
+}
+
+/** @deprecated See `DfsFile.fate`. */
+export type Fate =
+  | { readonly kind: 'renamed'; readonly seen: Sighting }
+  | { readonly kind: 'removed'; readonly epoch: Epoch }
+  | { readonly kind: 'unknown' };
 
 /** The access mode of an open, by default `r`. EINVAL for an unknown one. */
 export function checkedAccess(access: FileAccess | undefined, path: string): FileAccess {
@@ -96,9 +106,12 @@ export class DfsFile extends DfsHandle {
     return content.subarray(0, length);
   }
 
-  /** What has become of it, for who has found that its name is gone. */
-  fate(seen: Sighting): Promise<Fate> {
-    return dfsCall('stat', this.path, () => fateOf(this.array, seen));
+  /** @deprecated A `Vfs` follows open files by itself. What has become of a file whose entry is gone, as far as its object tells. */
+  async fate(seen: Sighting): Promise<Fate> {
+    const { born, punched } = await dfsCall('stat', this.path, () => objectLife(this.array));
+    if (punched !== 0n && punched !== born) return { kind: 'removed', epoch: punched };
+    if (seen.epoch !== 0n && (born === 0n || (born > seen.epoch && born !== punched))) return { kind: 'unknown' };
+    return { kind: 'renamed', seen: { ms: performance.now(), epoch: born > seen.epoch ? born : seen.epoch } };
   }
 
   /** As `read`, of what it held until it was removed at an epoch. ESTALE as of `readOn`. */
@@ -231,9 +244,9 @@ export class DfsFile extends DfsHandle {
 
   /** Epoch at which it was removed, if that is known. */
   private async removal(): Promise<Epoch | undefined> {
-    const fate = await this.fate(NEVER_SEEN);
+    const { born, punched } = await dfsCall('stat', this.path, () => objectLife(this.array));
     // earlier releases have emptied files by a punch alone
-    return fate.kind === 'removed' && !(await this.isKnownToExist()) ? fate.epoch : undefined;
+    return punched !== 0n && punched !== born && !(await this.isKnownToExist()) ? punched : undefined;
   }
 
   /** True when its entry is found, or this client keeps it open without one. */
@@ -256,13 +269,11 @@ export class DfsFile extends DfsHandle {
   }
 
   private before<T>(removal: Epoch, syscall: string, read: (tx: Tx) => Promise<T>): Promise<T> {
-    return dfsCall(syscall, this.path, async () => {
-      // what was written since belongs to the file, too, and the past does not show it
-      if ((await this.array.stat()).maxEpoch !== removal) throw this.stale(syscall);
-      return this.fs.container.runTx(read, { readOnly: true, at: removal - 1n }).catch((error: unknown) => {
+    return dfsCall(syscall, this.path, () =>
+      this.fs.beforeRemoval(this.array, removal, read).catch((error: unknown) => {
         throw isDaosError(error, 'EP_OLD') ? this.stale(syscall, error) : error;
-      });
-    });
+      }),
+    );
   }
 
   private stale(syscall: string, cause?: unknown): DfsError {
@@ -288,5 +299,15 @@ export class DfsFile extends DfsHandle {
     const idx = this.checkedOffset(syscall, offset);
     if (idx + length > OFFSET_MAX) throw new DfsError('EFBIG', syscall, this.path, 'the range exceeds the maximum file size');
     return { idx, nr: length };
+  }
+}
+
+/** A removal punches a file's object. An overwrite does too, but writes in the same commit. Servers of the first release cannot tell. */
+async function objectLife(array: ArrayObject): Promise<{ born: Epoch; punched: Epoch }> {
+  try {
+    return await array.life();
+  } catch (error) {
+    if (isDaosError(error, 'UNREG')) return { born: 0n, punched: 0n };
+    throw error;
   }
 }

@@ -9,7 +9,7 @@ import { S_IFMT, S_ISVTX, isDirectory, type Inode } from '../layout.js';
 import { changeNames } from '../names/change.js';
 import { BrokenLinks, unlessGone, type Link } from '../names/link.js';
 import { findEntry, placeOf } from '../names/shared_inodes.js';
-import type { DfsStat } from '../stat.js';
+import { timeOfEpoch, type DfsStat } from '../stat.js';
 import { XattrStore } from '../xattr.js';
 
 /** Where an entry stands: the object of its folder and its name there. */
@@ -202,9 +202,12 @@ export abstract class DfsHandle {
       if (Object.keys(fields).length === 0) return this.fs.read(look);
       return changeNames(this.fs, links, async (commit) => {
         const before = await look(commit.tx);
+        const objectHlc = before?.content.epoch ?? 0n;
+        // The stored ctime is shown with an mtime that was set, and must not be earlier than the last write by the servers' clocks.
+        const [clockNs, writtenNs] = [nowNs(), objectHlc === 0n ? 0n : timeOfEpoch(objectHlc)];
         const changed = {
-          ctimeNs: nowNs(),
-          ...(fields.mtimeNs === undefined ? {} : { objectHlc: before?.content.epoch ?? 0n }),
+          ctimeNs: clockNs > writtenNs ? clockNs : writtenNs,
+          ...(fields.mtimeNs === undefined ? {} : { objectHlc }),
           ...fields,
         };
         await entryChange(commit.tx, this.place.folder, this.place.name, changed);

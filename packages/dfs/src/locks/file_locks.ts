@@ -1,23 +1,24 @@
 import type { Container, DaosObject } from '@daos/client';
-import { objectIdToString, type ObjectId } from '@daos/common';
+import { isDaosError, objectIdToString, type ObjectId } from '@daos/common';
 import { getLogger, systemClock } from '@daos/gurt';
 
 import { DfsError, dfsCall } from '../error.js';
 import { conflictOf, withLock, withoutRange, type Lock } from './lock_list.js';
 import { decodeLocks, encodeLocks, type LockRecord } from './lock_record.js';
 import { LockSession, type LeaseClock } from './session.js';
-import { LockWaiters } from './waiters.js';
+import { RecordWatches } from './record_watches.js';
+import { LockWaiters, type LockTry } from './waiters.js';
 
 const log = getLogger('dfs');
 
 const AKEY_LOCKS = Buffer.from('locks');
 /** Of one file. */
 const LOCKS_MAX = 4096;
-/** The first pause between two looks at locks that another program keeps. */
+/** The pauses between two reads of a contended record. */
 const PAUSE_MS_MIN = 5;
-/** Files whose locks a program keeps by itself; it looks so often whether others want some, and stops when it has none for so long. */
+const PAUSE_MS_MAX = 50;
+/** Files whose locks a program keeps by itself; it stops when it has none for so long. */
 const KEPT_MAX = 64;
-const RECALL_CHECK_MS = 50;
 const KEPT_IDLE_MS = 2000;
 /** For so long the locks of a file that others wanted are not kept again. */
 const SHARED_MS = 10_000;
@@ -41,7 +42,8 @@ interface Kept {
  * or pauses loses its locks after 20 s: call `confirm` before each write that relies on one.
  */
 export class FileLocks {
-  private session: LockSession;
+  /** The current one. It also owns the unlinked open files of a `Vfs`. */
+  session: LockSession;
   /** Owners that have locks, by file. */
   private readonly owners = new Map<string, { readonly oid: ObjectId; readonly names: Set<string> }>();
   private readonly kept = new Map<string, Kept>();
@@ -49,8 +51,7 @@ export class FileLocks {
   /** What this program does with the record of a file, one after the other. */
   private readonly turns = new Map<string, Promise<unknown>>();
   private readonly waiters = new LockWaiters(() => this.session.id);
-  private timer: NodeJS.Timeout | undefined;
-  private isChecking = false;
+  private readonly watches: RecordWatches;
 
   /**
    * `lost` hears of files whose locks are gone because this program was silent for too long; `shared` of a file whose locks were asked for:
@@ -64,6 +65,7 @@ export class FileLocks {
     private readonly clock: LeaseClock = systemClock,
   ) {
     this.session = this.newSession();
+    this.watches = RecordWatches.of(container, object.oid);
   }
 
   /** Locks, or returns the lock that is in the way. */
@@ -73,7 +75,13 @@ export class FileLocks {
 
   /** Waits for a lock. False: `isWanted` said no meanwhile. EDEADLK when owners of this program would wait for each other for good. */
   lock(oid: ObjectId, request: LockRequest, isWanted: () => boolean = () => true): Promise<boolean> {
-    return this.waiters.wait(oid, request, (commit) => this.acquire(oid, request, commit), isWanted);
+    let readAt = 0;
+    const tryLock: LockTry = (commit) => {
+      readAt = this.watches.now();
+      return this.acquire(oid, request, commit);
+    };
+    const changed = (pauseMs: number): Promise<void> => this.watches.changed(dkeyOf(oid), readAt, Math.min(pauseMs, PAUSE_MS_MAX));
+    return this.waiters.wait(oid, request, tryLock, isWanted, changed);
   }
 
   /** The lock that is in the way of a wanted one; undefined: none. */
@@ -107,7 +115,6 @@ export class FileLocks {
 
   /** Gives all locks back. */
   async close(): Promise<void> {
-    clearInterval(this.timer);
     const { id } = this.session;
     const files = new Map([...this.owners, ...this.kept].map(([key, { oid }]) => [key, oid]));
     for (const kept of this.kept.values()) kept.locks = [];
@@ -159,12 +166,13 @@ export class FileLocks {
   /** Changes the locks of a file, wherever they are. Returns what was in the way, if that is alive. */
   private async change(oid: ObjectId, make: Change): Promise<Lock | undefined> {
     const key = objectIdToString(oid);
-    for (let pauseMs = PAUSE_MS_MIN; ; pauseMs = Math.min(RECALL_CHECK_MS, pauseMs * 2)) {
+    for (let pauseMs = PAUSE_MS_MIN; ; pauseMs = Math.min(PAUSE_MS_MAX, pauseMs * 2)) {
       // a lost session is replaced, and its successor needs a lease, too
       while (!this.session.hasLease) await dfsCall('lock', key, () => this.session.renew());
       const kept = this.kept.get(key);
       if (kept && !this.turns.has(key)) return changeKept(kept, make);
       const { id } = this.session;
+      const readAt = this.watches.now();
       const result = await this.inTurn(key, () => this.changeStored(key, oid, make));
       // what a lost session was granted is void
       if (id !== this.session.id) continue;
@@ -173,7 +181,7 @@ export class FileLocks {
       if (!(await this.session.isAlive(session))) await this.inTurn(key, () => this.store(oid, (record) => without(record, session)));
       else if ('owner' in result) return result;
       // its keeper stores the locks when it sees that somebody wants them
-      else await pause(pauseMs);
+      else await this.watches.changed(dkeyOf(oid), readAt, pauseMs);
     }
   }
 
@@ -208,29 +216,30 @@ export class FileLocks {
   }
 
   private keep(key: string, oid: ObjectId, locks: readonly Lock[]): void {
-    this.kept.set(key, { oid, locks, usedMs: performance.now() });
-    this.timer ??= setInterval(() => {
-      if (this.isChecking || this.kept.size === 0) return;
-      this.isChecking = true;
-      void this.checkRecalls().finally(() => (this.isChecking = false));
-    }, RECALL_CHECK_MS);
-    this.timer.unref();
+    const kept = { oid, locks, usedMs: performance.now() };
+    this.kept.set(key, kept);
+    void this.keepUntilWanted(key, kept);
   }
 
-  private async checkRecalls(): Promise<void> {
-    await Promise.all(
-      [...this.kept].map(async ([key, kept]) => {
+  /** Stores the locks of a file when another session has asked for them in the record, or when there have been none for a while. */
+  private async keepUntilWanted(key: string, kept: Kept): Promise<void> {
+    const isKept = (): boolean => this.kept.get(key) === kept;
+    for (let readAt = 0; isKept();) {
+      try {
+        await this.watches.changed(dkeyOf(kept.oid), readAt, PAUSE_MS_MAX);
+        if (!isKept()) return;
+        readAt = this.watches.now();
         const isIdle = kept.locks.length === 0 && performance.now() - kept.usedMs > KEPT_IDLE_MS;
-        try {
-          const isRecalled = !isIdle && (await this.read(kept.oid)).isRecalled === true;
-          if (isRecalled) this.sharedUntil.set(key, performance.now() + SHARED_MS);
-          if (isIdle || isRecalled) await this.inTurn(key, () => this.storeKept(key, kept));
-        } catch (error) {
-          log.warn(`file locks: ${String(error)}`);
-        }
-      }),
-    );
-    for (const [key, until] of this.sharedUntil) if (until < performance.now()) this.sharedUntil.delete(key);
+        const isRecalled = !isIdle && (await this.read(kept.oid)).isRecalled === true;
+        if (isRecalled) this.sharedUntil.set(key, performance.now() + SHARED_MS);
+        if (isIdle || isRecalled) await this.inTurn(key, () => this.storeKept(key, kept));
+      } catch (error) {
+        if (!isKept() || isDaosError(error, 'NO_HDL')) return;
+        log.warn(`file locks: ${String(error)}`);
+        readAt = 0;
+      }
+    }
+    for (const [other, until] of this.sharedUntil) if (until < performance.now()) this.sharedUntil.delete(other);
   }
 
   private async storeKept(key: string, kept: Kept): Promise<void> {
@@ -242,18 +251,21 @@ export class FileLocks {
   }
 
   /** Changes the record of a file in one commit. `make` may run more than once. */
-  private store(oid: ObjectId, make: (record: LockRecord) => LockRecord): Promise<void> {
+  private async store(oid: ObjectId, make: (record: LockRecord) => LockRecord): Promise<void> {
     const dkey = dkeyOf(oid);
-    return dfsCall('lock', objectIdToString(oid), () =>
+    let isModified = false;
+    await dfsCall('lock', objectIdToString(oid), () =>
       this.container.runTx(async (tx) => {
         const [value] = await this.object.fetch(tx, dkey, [{ akey: AKEY_LOCKS, type: 'single' }]);
         const record = decodeLocks(value?.data ?? new Uint8Array(0));
         const made = make(record);
+        isModified = made !== record;
         if (made === record) await tx.abort();
         else if (made.locks.length === 0 && made.keeper === undefined) await this.object.punchDkey(tx, dkey);
         else await this.object.update(tx, dkey, [{ akey: AKEY_LOCKS, type: 'single', value: encodeLocks(made) }]);
       }),
     );
+    if (isModified as boolean) this.watches.modified(dkey);
   }
 
   private async read(oid: ObjectId): Promise<LockRecord> {
@@ -299,10 +311,6 @@ function changeKept(kept: Kept, make: Change): Lock | undefined {
 function without({ locks, keeper, isRecalled }: LockRecord, dead: string): LockRecord {
   const left = locks.filter(({ session }) => session !== dead);
   return keeper === dead ? { locks: left } : { locks: left, keeper, isRecalled };
-}
-
-function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms * (0.5 + Math.random() / 2)));
 }
 
 function ownerName({ owner, kind }: Pick<Lock, 'owner' | 'kind'>): string {

@@ -1,4 +1,4 @@
-import { objectIdToString, type ObjectId } from '@daos/common';
+import { objectIdToString, pause, type ObjectId } from '@daos/common';
 
 import { DfsError } from '../error.js';
 import type { Lock } from './lock_list.js';
@@ -8,7 +8,7 @@ const PAUSE_MS_MIN = 5;
 const PAUSE_MS_MAX = 500;
 
 /** An attempt that is blocked, by a paused client or an unreachable engine, is checked for cancellation at this interval. */
-const CANCEL_CHECK_MS = 500;
+const CANCEL_CHECK_MS = 100;
 
 type Holder = Pick<Lock, 'session' | 'owner'>;
 
@@ -31,14 +31,21 @@ class Waiter {
   ) {}
 }
 
-/** Those who wait for locks in one session. What other sessions do they only find by looking again. */
+/** Those who wait for locks in one session. */
 export class LockWaiters {
   private readonly waiters = new Set<Waiter>();
 
   constructor(private readonly session: () => string) {}
 
   /** Tries until it works; false: `isWanted` said no, and no lock was taken. EDEADLK when owners of this session would wait for each other's ranges in a circle. */
-  async wait(oid: ObjectId, { owner, kind }: Pick<Lock, 'owner' | 'kind'>, tryLock: LockTry, isWanted: () => boolean): Promise<boolean> {
+  async wait(
+    oid: ObjectId,
+    { owner, kind }: Pick<Lock, 'owner' | 'kind'>,
+    tryLock: LockTry,
+    isWanted: () => boolean,
+    /** Resolves when another session may have changed the locks; by default after the given time. */
+    changed: (pauseMs: number) => Promise<void> = (pauseMs) => pause(pauseMs * (0.5 + Math.random() / 2)),
+  ): Promise<boolean> {
     const waiter = new Waiter(objectIdToString(oid), owner);
     this.waiters.add(waiter);
     try {
@@ -49,10 +56,12 @@ export class LockWaiters {
         if (waiter.isOutdated) continue;
         waiter.behind = undefined;
         if (kind === 'range' && holder.session === this.session()) this.standBehind(waiter, holder.owner);
-        await new Promise<void>((resolve) => {
-          const timer = setTimeout(resolve, pauseMs * (0.5 + Math.random() / 2));
-          waiter.wake = () => resolve(clearTimeout(timer));
-        });
+        let timer: NodeJS.Timeout | undefined;
+        await new Promise<void>((resolve, reject) => {
+          timer = setInterval(() => isWanted() || resolve(), CANCEL_CHECK_MS);
+          waiter.wake = resolve;
+          changed(pauseMs).then(resolve, reject);
+        }).finally(() => clearInterval(timer));
         if (!isWanted()) return false;
       }
     } finally {

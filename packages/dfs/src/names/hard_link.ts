@@ -3,8 +3,8 @@ import { objectIdEquals, type ObjectId } from '@daos/common';
 import { entryChange, entryFetch, entryFetchWhole, entryRemove, entryWrite } from '../entry.js';
 import { DfsError } from '../error.js';
 import { nowNs, type FileSystem } from '../file_system.js';
-import { S_IFSHARED, isDirectory, type Inode } from '../layout.js';
-import { isReference, leadsTo, sharedIdOf, sharedName } from './shared_inodes.js';
+import { isDirectory, type Inode } from '../layout.js';
+import { isReference, leadsTo, referenceInode, sharedIdOf, sharedName } from './shared_inodes.js';
 import { changeNames, type Change, type Spot } from './change.js';
 
 /** Names that one file can have. */
@@ -83,8 +83,5 @@ export async function sharedInode(change: Change, id: ObjectId): Promise<Inode> 
 }
 
 async function writeReference({ tx }: Change, { folder, name }: Spot, oid: ObjectId): Promise<void> {
-  const now = nowNs();
-  const nothing = { chunkSize: 0, objectClass: 0, uid: 0, gid: 0, valueLength: 0, objectHlc: 0n };
-  const inode = { ...nothing, mode: S_IFSHARED, oid, mtimeNs: now, ctimeNs: now };
-  await entryWrite(tx, folder, name, { inode, target: undefined, xattrs: [] });
+  await entryWrite(tx, folder, name, { inode: referenceInode(oid), target: undefined, xattrs: [] });
 }

@@ -27,6 +27,23 @@ export function sharedName(id: ObjectId): Buffer {
   return Buffer.from(NAME_PREFIX + encodeOid(id).toString('hex'));
 }
 
+/** The record of an entry that leads to the shared inode with this ID. */
+export function referenceInode(id: ObjectId): Inode {
+  const now = BigInt(Date.now()) * 1_000_000n;
+  return {
+    mode: S_IFSHARED,
+    oid: id,
+    mtimeNs: now,
+    ctimeNs: now,
+    chunkSize: 0,
+    objectClass: 0,
+    uid: 0,
+    gid: 0,
+    valueLength: 0,
+    objectHlc: 0n,
+  };
+}
+
 /** True for an entry that only leads to a shared inode. */
 export function isReference({ mode }: Pick<Inode, 'mode'>): boolean {
   return (mode & S_IFMT) === S_IFSHARED;

@@ -1,0 +1,189 @@
+import type { LeaseLevel, ObjectLease } from '@daos/client';
+import { isDaosError, objectIdEquals, objectIdToKey, type ObjectId } from '@daos/common';
+import { forEachLimit } from '@daos/gurt';
+
+import { isDirectory } from '../../layout.js';
+import { sharedIdOf, sharedName } from '../../names/shared_inodes.js';
+import type { Content, ReadEntry, VfsStore } from '../store/store.js';
+import type { Listed } from '../types.js';
+import { keyOf, type InodeCache } from './inode_cache.js';
+import type { Absence, Holder, Node } from './node.js';
+
+/** Entries that are read in search of an inode which another client has renamed. */
+export const SEARCHED_ENTRIES_MAX = 100_000;
+const READS_IN_FLIGHT = 32;
+
+/** Reads facts from the store into the cache. */
+export class Loader {
+  constructor(
+    private readonly cache: InodeCache,
+    private readonly store: VfsStore,
+    /** Targets report the present state of an object, which is not that of a snapshot. */
+    private readonly isSnapshot: boolean,
+  ) {}
+
+  /** Renews or requests the lease of a file or directory, or of a holder without one. It may be refused. */
+  async lease(lease: ObjectLease, owner: Node | undefined, level: LeaseLevel): Promise<void> {
+    const { leases } = this.cache;
+    await (leases.renew(lease, level) ?? (owner ? this.acquire([owner], level) : leases.acquire([lease], level)));
+  }
+
+  /** Reads the size and epochs of files and directories, in one RPC per target, and leases them at `level` if it can. */
+  async contents(nodes: readonly Node[], level: LeaseLevel): Promise<void> {
+    await forEachLimit(this.isSnapshot ? nodes : await this.acquire(nodes, level), READS_IN_FLIGHT, async (node) => {
+      const read = this.cache.beginContentRead(node);
+      let content: Content | undefined;
+      try {
+        content = await this.store.readContent(node.inode);
+      } finally {
+        this.cache.installContent(read, content, false);
+      }
+    });
+  }
+
+  async entries(holder: Holder, names: readonly Buffer[]): Promise<ReadEntry[]> {
+    const at = this.cache.tick();
+    const found = await this.store.readEntries(holder.oid, names);
+    names.forEach((name, i) => {
+      const entry = found[i];
+      if (!(entry instanceof Error)) this.cache.install(holder, keyOf(name), entry, at);
+    });
+    return found;
+  }
+
+  /** Throws if the entry is damaged. */
+  async entry(holder: Holder, name: Buffer): Promise<void> {
+    const [found] = await this.entries(holder, [name]);
+    if (found instanceof Error) throw found;
+  }
+
+  async xattrs(node: Node): Promise<void> {
+    const { home } = node;
+    const at = this.cache.tick();
+    const xattrs = await this.store.readXattrs({ directory: home.holder.oid, name: home.name });
+    // The name must have led to the node all the while.
+    await this.entry(home.holder, home.name);
+    if (node.home === home && home.node === node && !home.batch && at > Math.max(home.floor, node.xattrsAt)) {
+      [node.xattrs, node.xattrsAt] = [xattrs, at];
+    }
+  }
+
+  async storedBytes(node: Node): Promise<void> {
+    const { size } = node.content;
+    // The last byte is always stored. None is if the file was removed meanwhile, which must not look like one hole.
+    const storedBytes = (await this.store.countStored(node.inode, size)) || size;
+    node.content = { ...node.content, storedBytes };
+  }
+
+  /** A directory's entries, page by page. If nothing was evicted meanwhile, the cache is complete at the end. */
+  async *list(holder: Holder): AsyncGenerator<Listed[]> {
+    const at = this.cache.tick();
+    let isSound = true;
+    let anchor: Uint8Array | undefined;
+    do {
+      const { names, next } = await this.store.listNames(holder.oid, anchor);
+      const found = await this.entries(holder, names);
+      isSound &&= !found.some((entry) => entry instanceof Error);
+      anchor = next;
+      if (!anchor && isSound && at > Math.max(holder.floor, holder.evictedAt, holder.completeAt)) this.complete(holder, at);
+      yield names.flatMap((name, i): Listed[] => {
+        const entry = found[i];
+        if (entry instanceof Error) return [{ name, oid: undefined, mode: 0 }];
+        return entry ? [{ name, oid: entry.inode.oid, mode: entry.inode.mode }] : [];
+      });
+    } while (anchor);
+  }
+
+  /**
+   * Finds out what has become of a node that is no longer at its home. An inode is stored in its directory, so one that was renamed has
+   * to be searched for: first where it was, then further and further away.
+   */
+  async locate(node: Node, searches: boolean): Promise<void> {
+    const { home, absence } = node;
+    const isAway = (): boolean => node.home === home && home.node !== node;
+    if (!node.directory) {
+      const name = sharedName(sharedIdOf(node.oid));
+      await this.entry(this.cache.single(name), name);
+      if (!isAway()) return;
+    }
+    const { epoch } = node.content;
+    const { born, punched } = node.lease ? await this.store.life(node.inode) : { born: 0n, punched: 0n };
+    // An overwrite punches the object too, but writes to it in the same commit.
+    const isPunched = punched !== 0n && punched !== born;
+    const isSearched = isPunched || searches || absence?.isSearched === true;
+    const search = isPunched || !searches || absence?.isSearched ? 'skipped' : await this.search(node);
+    if (search === 'found' || !isAway()) return;
+    // Aggregation removes a punch together with what it has hidden.
+    const hasLostContent = !node.directory && node.linkedEpoch !== 0n && (born === 0n || (born > node.linkedEpoch && born !== punched));
+    const isRemoved = isPunched || hasLostContent || (absence?.isRemoved ?? false);
+    const past = isPunched && !node.directory ? await this.pastOf(node, punched) : undefined;
+    if (isAway()) node.absence = { isRemoved, past, isSearched, epoch };
+  }
+
+  /** Returns the nodes whose state the targets have not reported. */
+  private async acquire(nodes: readonly Node[], level: LeaseLevel): Promise<Node[]> {
+    const { cache, store } = this;
+    const reads = nodes.map((node) => cache.beginContentRead(node));
+    const leases = nodes.map(({ lease }) => lease as ObjectLease);
+    const states = await cache.leases.acquire(leases, level);
+    reads.forEach((read, i) => {
+      const state = states[i];
+      const isLeased = state?.heldSince === (leases[i] as ObjectLease).heldSince && state.heldSince !== Infinity;
+      cache.installContent(read, state && store.contentOf(read.node.inode, state), isLeased);
+    });
+    return nodes.filter((_, i) => !states[i]);
+  }
+
+  /** What the listing that began at `at` has not seen does not exist, unless this client has created it since. */
+  private complete(holder: Holder, at: number): void {
+    for (const { key } of holder.entries.values()) this.cache.install(holder, key, undefined, at);
+    holder.completeAt = at;
+  }
+
+  private async pastOf({ inode }: Node, epoch: bigint): Promise<Absence['past']> {
+    try {
+      return { epoch, size: await this.store.sizeBefore(inode, epoch) };
+    } catch (error) {
+      if (isDaosError(error, 'EP_OLD')) return undefined;
+      throw error;
+    }
+  }
+
+  private async search(node: Node): Promise<'found' | 'missing'> {
+    const starts = new Set<Node>();
+    for (let at = node.home.holder.owner; at && !starts.has(at); at = at.home.holder.owner) starts.add(at);
+    const visited = new Set<bigint>();
+    let left = SEARCHED_ENTRIES_MAX;
+    for (const start of starts.add(this.cache.root)) {
+      const queue: { readonly oid: ObjectId; readonly path: readonly Buffer[] }[] = [{ oid: start.oid, path: [] }];
+      for (const { oid, path } of queue) {
+        if (visited.has(objectIdToKey(oid))) continue;
+        visited.add(objectIdToKey(oid));
+        let anchor: Uint8Array | undefined;
+        do {
+          const { names, next } = await this.store.listNames(oid, anchor);
+          for (const [i, entry] of (await this.store.readEntries(oid, names)).entries()) {
+            if (!entry || entry instanceof Error) continue;
+            const below = [...path, names[i] as Buffer];
+            if (objectIdEquals(entry.inode.oid, node.oid)) return this.walk(start, below);
+            if (isDirectory(entry.inode)) queue.push({ oid: entry.inode.oid, path: below });
+          }
+          if ((left -= names.length + 1) <= 0) return 'missing';
+          anchor = next;
+        } while (anchor);
+      }
+    }
+    return 'missing';
+  }
+
+  /** Looks up a path, which gives the nodes on it their homes. */
+  private async walk(start: Node, path: readonly Buffer[]): Promise<'found'> {
+    let holder = start.directory;
+    for (const name of path) {
+      if (!holder) break;
+      await this.entry(holder, name);
+      holder = holder.entries.get(keyOf(name))?.node?.directory;
+    }
+    return 'found';
+  }
+}

@@ -1,0 +1,163 @@
+// The cache's data. Every fact in it has two ticks of the session's logical clock:
+// - `at`: it was true at some moment after this tick. It is still true if a lease has covered it since before `at`.
+// - `floor`: this client has changed it since, so a read that began earlier must not replace it.
+import type { ObjectLease } from '@daos/client';
+import type { Epoch, ObjectId } from '@daos/common';
+
+import type { Inode } from '../../layout.js';
+import type { Batch } from '../journal/batch.js';
+import type { Content, Xattrs } from '../store/store.js';
+import { ROOT_ID, type NodeId, type Reference } from '../types.js';
+
+export const NO_XATTRS: Xattrs = new Map();
+export const NO_CONTENT: Content = { size: 0n, epoch: 0n, modifiedEpoch: 0n, storedBytes: 0n, isInFirstGroup: true };
+
+/** A name in a directory, which may be known not to exist. Unless it is a hard link, it is also where its inode's attributes are stored. */
+export class Dentry {
+  node: Node | undefined;
+  isReference = false;
+  at = 0;
+  floor = 0;
+  /** The last batch that changes it, until that has ended. */
+  batch: Batch | undefined;
+  /** Until then the kernel may use the name without a lookup. */
+  toldUntilMs = 0;
+
+  constructor(
+    readonly holder: Holder,
+    /** The name's bytes as Latin-1. */
+    readonly key: string,
+  ) {}
+
+  get name(): Buffer {
+    return Buffer.from(this.key, 'latin1');
+  }
+}
+
+/** Entries under one lease: a directory, or a single dkey of the superblock's object (the root's entry, or a shared inode). */
+export class Holder {
+  readonly entries = new Map<string, Dentry>();
+  /** A name that is not in `entries` did not exist at this tick. */
+  completeAt = 0;
+  /** The `floor` of names that are not in `entries`. */
+  floor = 0;
+  evictedAt = 0;
+  /** Those that change its entries, oldest first. */
+  batches: readonly Batch[] = [];
+
+  constructor(
+    readonly oid: ObjectId,
+    readonly lease: ObjectLease,
+    readonly owner: Node | undefined,
+  ) {}
+}
+
+/** `orphan`: open, but without a link; the session owns its object. `freed`: this client has removed it. */
+export type NodeState = 'linked' | 'orphan' | 'freed';
+
+/** What is known of an inode that is no longer where it was: another client has renamed or removed it. */
+export interface Absence {
+  readonly isRemoved: boolean;
+  /** Of a removed file that can still be read: the epoch of the removal, and the size before it. */
+  readonly past: { readonly epoch: Epoch; readonly size: bigint } | undefined;
+  /** The tree was searched for it. */
+  readonly isSearched: boolean;
+  /** The content's epoch when this was found out. */
+  readonly epoch: Epoch;
+}
+
+/** Why changes were lost after their calls had returned. */
+export interface Failure {
+  readonly error: unknown;
+  /** An `fsync` has reported it, through any handle. */
+  isReported: boolean;
+}
+
+/** A read of a node's content, and what this client has added since it began. Merging that keeps constant writes from starving it. */
+export interface ContentRead {
+  readonly node: Node;
+  readonly begunAt: number;
+  added: Content | undefined;
+}
+
+export interface ActiveRead {
+  readonly offset: bigint;
+  readonly end: bigint;
+  isOvertaken: boolean;
+}
+
+export class Node {
+  state: NodeState = 'linked';
+  absence: Absence | undefined;
+  /** Of a file or directory. */
+  lease: ObjectLease | undefined;
+  directory: Holder | undefined;
+
+  target: Buffer | undefined;
+  /** Replaced, never modified. Complete only as of `xattrsAt`; the eager ones are as current as `inode`. */
+  xattrs = NO_XATTRS;
+  xattrsAt = 0;
+
+  content = NO_CONTENT;
+  contentAt = 0;
+  contentFloor = 0;
+  /** The reads of the content that are in flight. */
+  contentReads: ContentRead[] | undefined;
+  /** When the read of the content returned. */
+  contentReadAt = 0;
+  /** The highest epoch at which it was seen with its link. */
+  linkedEpoch: Epoch = 0n;
+  /** Of a modification that has no epoch yet. */
+  modifiedNs: bigint | undefined;
+  /** Those that change it, oldest first. */
+  batches: readonly Batch[] = [];
+  failure: Failure | undefined;
+
+  /** References of the kernel. */
+  lookups = 0;
+  openCount = 0;
+  writerCount = 0;
+  /** Handles through which the kernel fills its page cache. */
+  pageUserCount = 0;
+  isRecentlyUsed = true;
+  /** The kernel may have pages of it, and some that no lease covers. */
+  hasPages = false;
+  hasUnleasedPages = false;
+  isPageExpiryDue = false;
+  /** Another client has changed the content since the attributes were last returned. */
+  hasNewContent = false;
+  reads: ActiveRead[] | undefined;
+  /** This client's session has died with locks on it, or as its owner. All I/O fails until it is closed. */
+  isFenced = false;
+
+  constructor(
+    readonly id: NodeId,
+    /** As it was last read or changed. `objectHlc` is `COMMIT_EPOCH` while its mtime is set but not yet stored. */
+    public inode: Inode,
+    /** Where its attributes are stored, or were last seen. */
+    public home: Dentry,
+  ) {}
+
+  get oid(): ObjectId {
+    return this.inode.oid;
+  }
+
+  /** The content in the cache is ahead of the store. */
+  get hasBufferedContent(): boolean {
+    const { directory } = this;
+    if (directory) return directory.batches.some(({ isChecked }) => !isChecked);
+    return this.batches.some((batch) => batch.nodes.get(this)?.file !== undefined);
+  }
+
+  get reference(): Reference {
+    const { id, oid, home, directory } = this;
+    return { node: id, oid, parent: home.holder.owner?.id ?? 0, name: home.name, isDirectory: directory !== undefined };
+  }
+
+  /** For messages. */
+  get path(): string {
+    const names: string[] = [];
+    for (let at: Dentry = this.home; at.holder.owner && names.length < 256; at = at.holder.owner.home) names.unshift(at.name.toString());
+    return this.id === ROOT_ID || names.length > 0 ? `/${names.join('/')}` : `(inode ${this.oid.hi}.${this.oid.lo})`;
+  }
+}

@@ -1,0 +1,5 @@
+export { vfsMount, type MountedVfs, type VfsMountOptions } from './mount.js';
+export type { VfsFile } from './ops/data.js';
+export * from './types.js';
+export { Vfs } from './vfs.js';
+export { ACCESS_ACL, DEFAULT_ACL } from './xattr_names.js';

@@ -1,0 +1,125 @@
+import type { ObjectId } from '@daos/common';
+
+import type { InodeChange } from '../../entry.js';
+import type { Inode } from '../../layout.js';
+import { sharedIdOf } from '../../names/shared_inodes.js';
+import type { Dentry, Node } from '../cache/node.js';
+import { COMMIT_EPOCH, type Commit, type EntryName, type EntryPatch, type EntryWrite, type FileWrite } from '../store/store.js';
+import { ROOT_ID } from '../types.js';
+import type { Batch, FileChange, RecordChange } from './batch.js';
+
+type Mutable<T> = { -readonly [Key in keyof T]: T[Key] extends readonly (infer Item)[] ? Item[] : T[Key] };
+
+/**
+ * A batch's commit, made from the difference between the cache and what the batch has found. It is taken when the batch is sealed, because
+ * later batches go on changing the cache. Only epochs are filled in when it is sent: those of the batches before it are known by then.
+ */
+export class Draft {
+  private readonly commit: Mutable<Pick<Commit, 'freed' | 'orphans' | 'links' | 'unchanged'>> = {
+    freed: [],
+    orphans: [],
+    links: [],
+    unchanged: [],
+  };
+  private readonly entries: (readonly [EntryWrite, Node | undefined])[] = [];
+  private readonly patches: (readonly [EntryPatch, Node])[] = [];
+  private readonly files: (readonly [Omit<FileWrite, 'expectedEpoch'>, Node])[] = [];
+  /** The files and directories whose objects it modifies, and whether that counts for their mtime. */
+  readonly modified = new Map<Node, boolean>();
+
+  constructor(private readonly batch: Batch) {
+    for (const [dentry, before] of batch.dentries) {
+      if (!before.isReplaced || (!before.node && !dentry.node)) continue;
+      const { node, isReference } = dentry;
+      const after =
+        node && (isReference ? { referenceTo: sharedIdOf(node.oid) } : { inode: node.inode, target: node.target, xattrs: node.xattrs });
+      this.entries.push([{ ...nameOf(dentry), before: idOf(before), after }, node]);
+      this.modifies(dentry, true);
+    }
+    for (const [node, { record, file }] of batch.nodes) {
+      if (record) this.addRecord(node, record);
+      if (file && node.state !== 'freed') this.addFile(node, file, record !== undefined && record.state === undefined);
+    }
+    for (const node of batch.anchored) {
+      const change = batch.nodes.get(node)?.record;
+      if (node.id !== ROOT_ID && (!change || change.state)) this.commit.links.push({ ...nameOf(change?.home ?? node.home), oid: node.oid });
+    }
+  }
+
+  get isEmpty(): boolean {
+    const { entries, patches, files, commit } = this;
+    return entries.length + patches.length + files.length + commit.freed.length + commit.orphans.length === 0;
+  }
+
+  toCommit(): Commit {
+    const { isChecked, isLost } = this.batch;
+    const isLeased = !isChecked && !isLost;
+    // A batch without leases may be changing the directory's names right now, and this one cannot wait for it.
+    for (const node of isLeased ? this.modified.keys() : []) {
+      if (node.directory?.batches.some((other) => other.isChecked)) this.modified.set(node, true);
+    }
+    return {
+      ...this.commit,
+      isLeased,
+      freed: isLeased ? this.commit.freed : this.commit.freed.map(({ inode }) => ({ inode, isInFirstGroup: false })),
+      entries: this.entries.map(([entry, node]) => {
+        const { after } = entry;
+        return node && after && 'inode' in after ? { ...entry, after: { ...after, inode: this.withEpoch(after.inode, node) } } : entry;
+      }),
+      patches: this.patches.map(([patch, node]) => ({ ...patch, fields: this.withEpoch(patch.fields, node) })),
+      files: this.files.map(([file, node]) => ({
+        ...file,
+        expectedEpoch: node.lease?.wasFenced && file.appendedAt === undefined ? node.content.epoch : undefined,
+      })),
+      keptTimes: [...this.modified].flatMap(([{ oid, content }, counts]) =>
+        counts ? [] : [{ directory: oid, modifiedEpoch: content.modifiedEpoch }],
+      ),
+    };
+  }
+
+  /** An mtime that was set holds for the content as of this commit. */
+  private withEpoch<T extends Inode | InodeChange>(fields: T, node: Node): T {
+    return fields.objectHlc !== COMMIT_EPOCH || this.modified.has(node) ? fields : { ...fields, objectHlc: node.content.epoch };
+  }
+
+  private addRecord(node: Node, before: RecordChange): void {
+    const { commit, batch } = this;
+    const { inode, state, oid } = node;
+    if ((before.state === 'orphan') !== (state === 'orphan')) commit.orphans.push({ oid, isAdded: state === 'orphan' });
+    const isMoved = state === 'linked' && batch.dentries.get(node.home)?.isReplaced === true;
+    // The link count of a shared inode is read, changed and written back.
+    const isCounted = before.inode.linkCount !== inode.linkCount || (state !== 'linked' && !before.home.holder.owner);
+    const readsXattrs = isMoved || before.readsXattrs;
+    if (before.state === 'linked' && (isCounted || readsXattrs)) {
+      commit.unchanged.push({ ...nameOf(before.home), inode: before.inode, xattrs: readsXattrs ? before.xattrs : undefined });
+    }
+    if (state === 'freed') {
+      if (before.state && before.state !== 'freed' && node.lease) commit.freed.push({ inode, isInFirstGroup: node.content.isInFirstGroup });
+    } else if (state === 'linked' && !isMoved && before.fields.size > 0) {
+      const fields = Object.fromEntries([...before.fields].map((field) => [field, inode[field]]));
+      const xattrs = new Map([...before.xattrNames].map((name) => [name, node.xattrs.get(name)]));
+      this.patches.push([{ ...nameOf(node.home), oid, fields, xattrs }, node]);
+      this.modifies(node.home, false);
+    }
+  }
+
+  private addFile(node: Node, file: FileChange, isNew: boolean): void {
+    const { inode } = node;
+    const isTruncated = file.isTruncated && !isNew;
+    if (!isTruncated && file.extents.count === 0) return;
+    this.files.push([{ inode, isTruncated, extents: file.extents.list(), appendedAt: file.isAppendOnly ? file.size : undefined }, node]);
+    this.modified.set(node, true);
+  }
+
+  private modifies({ holder: { owner } }: Dentry, counts: boolean): void {
+    if (owner && owner.state !== 'freed') this.modified.set(owner, counts || this.modified.get(owner) === true);
+  }
+}
+
+function nameOf({ holder, name }: Dentry): EntryName {
+  return { directory: holder.oid, name };
+}
+
+function idOf({ node, isReference }: Pick<Dentry, 'node' | 'isReference'>): ObjectId | undefined {
+  return node && (isReference ? sharedIdOf(node.oid) : node.oid);
+}

@@ -1,0 +1,271 @@
+import { LeaseLevel } from '@daos/client';
+import { Retry, isDaosError } from '@daos/common';
+import { assert } from '@daos/gurt';
+
+import { DfsError, errorOfCall } from '../../error.js';
+import { Node, type Failure, type Holder } from '../cache/node.js';
+import { timesOf } from '../cache/stat_of.js';
+import type { Context } from '../context.js';
+import { COMMIT_EPOCH, Conflict, type Committed } from '../store/store.js';
+import { Batch } from './batch.js';
+import type { Change } from './change.js';
+import { Draft } from './draft.js';
+
+/** A batch is sealed after this long, which leaves half of the promised second for its commit. */
+const OPEN_MS = 500;
+const BATCH_BYTES_MAX = 4 << 20;
+const BATCH_WEIGHT_MAX = 1024;
+/** Of all batches. Beyond that, operations wait. */
+export const BUFFERED_BYTES_MAX = 16 << 20;
+const BUFFERED_WEIGHT_MAX = 4 * BATCH_WEIGHT_MAX;
+/** Each attempt but the first follows the end of a session on some target. */
+const COMMIT_ATTEMPTS_MAX = 8;
+
+/**
+ * Commits batches. In `async` mode all operations join one batch, and each batch needs the one before, so the store always has a prefix of
+ * them. Otherwise an operation joins the batch of what it touches, so that files are committed, and fail, on their own.
+ *
+ * A batch with leases never waits for one without: that may be waiting for a lease of a client that is waiting for this one.
+ */
+export class Journal {
+  /** The last loss of buffered changes, of any node. */
+  failure: Failure | undefined;
+  /** Oldest first. */
+  private readonly pending = new Set<Batch>();
+  private last: Batch | undefined;
+  private lostCount = 0;
+
+  constructor(private readonly context: Context) {}
+
+  /** Batches have lost their leases. They may have to wait for other clients, so nothing that holds a lease may queue behind them. */
+  get isReplaying(): boolean {
+    return this.lostCount > 0;
+  }
+
+  /** What a change has to wait for before it can be applied; undefined if nothing. */
+  obstacleTo(change: Change, isLeased: boolean): Promise<unknown> | undefined {
+    const touched = batchesOf(change);
+    const blocking = isLeased ? touched.filter(({ isChecked }) => isChecked) : touched;
+    if (blocking.length > 0) return this.settle(blocking);
+    let [bytes, weight] = [0, 0];
+    for (const batch of this.pending) [bytes, weight] = [bytes + batch.bytes, weight + batch.weight];
+    const [oldest] = this.pending;
+    return oldest && (bytes >= BUFFERED_BYTES_MAX || weight >= BUFFERED_WEIGHT_MAX) ? this.settle([oldest]) : undefined;
+  }
+
+  /** Applies a change to the cache, and returns its batch. */
+  apply(change: Change, isLeased: boolean): Batch {
+    const batch = isLeased ? this.join(change) : new Batch(true);
+    this.pending.add(batch);
+    change.apply(batch);
+    if (batch.bytes >= BATCH_BYTES_MAX || batch.weight >= BATCH_WEIGHT_MAX) this.seal(batch);
+    else if (isLeased && !change.isDurable) batch.timer ??= this.context.options.clock.setTimer(OPEN_MS, () => this.seal(batch));
+    return batch;
+  }
+
+  /** Resolves when the batch is durable. */
+  async commit(batch: Batch): Promise<void> {
+    await this.settle([batch]);
+    if (batch.error) throw batch.error;
+  }
+
+  /** Resolves when the buffered changes of a node have ended. A failure is left in `node.failure`. */
+  flush(node: Node): Promise<unknown> {
+    return this.settle([...node.batches, ...(node.directory?.batches ?? []), ...(node.home.batch ? [node.home.batch] : [])]);
+  }
+
+  flushAll(): Promise<unknown> {
+    return this.settle([...this.pending]);
+  }
+
+  /** Commits what was buffered under a lease. */
+  recalled(subject: Node | Holder, isLost: boolean): Promise<unknown> | undefined {
+    const all = subject instanceof Node ? [...subject.batches, ...(subject.directory?.batches ?? [])] : subject.batches;
+    const batches = all.filter(({ isChecked }) => !isChecked);
+    if (isLost) for (const batch of batches) this.lose(batch);
+    return batches.length === 0 ? undefined : this.settle(batches);
+  }
+
+  /** Records that changes of a node are lost after their calls have returned. */
+  lost(nodes: readonly Node[], cause: unknown): void {
+    const [first] = nodes;
+    if (!first) return;
+    const error =
+      cause instanceof Conflict
+        ? new DfsError('EIO', 'write', first.path, 'its lease was lost, and another client has changed it since', { cause })
+        : errorOfCall(cause, 'write', first.path);
+    for (const node of nodes) node.failure = { error, isReported: false };
+    this.failure = { error, isReported: false };
+    const others = nodes.length > 1 ? ` and of ${nodes.length - 1} more inodes` : '';
+    this.context.options.onLoss(`buffered changes of ${first.path}${others} were lost: ${String(error)}`);
+  }
+
+  private settle(batches: readonly Batch[]): Promise<unknown> {
+    for (const batch of batches) this.seal(batch);
+    return Promise.all(batches.map(({ done }) => done));
+  }
+
+  private join(change: Change): Batch {
+    if (this.context.options.durability === 'async') {
+      const { last } = this;
+      if (last?.state === 'open') return last;
+      this.last = new Batch(false);
+      if (last?.state === 'sealed') this.last.needs.add(last);
+      return this.last;
+    }
+    const touched = batchesOf(change);
+    const batch = change.nodes.map(({ batches }) => batches.at(-1)).find((own) => own?.state === 'open') ?? new Batch(false);
+    for (const other of touched) {
+      if (other === batch) continue;
+      this.seal(other);
+      batch.needs.add(other);
+    }
+    return batch;
+  }
+
+  private seal(batch: Batch): void {
+    if (batch.state !== 'open') return;
+    batch.timer?.cancel();
+    if (!batch.isChecked) this.pinTimes(batch);
+    batch.state = 'sealed';
+    // The commits of one directory are ordered, because each may have to keep the mtime that the one before has left.
+    const neighbors = [...batch.holders.keys()].flatMap(({ batches }) => batches);
+    const earlier = [...batch.needs, ...neighbors.filter((other) => other !== batch && other.state === 'sealed' && !other.isChecked)];
+    void this.send(batch, new Draft(batch), earlier);
+  }
+
+  /**
+   * Stores the times that `stat` has shown for modified content, where that costs no further participant or the call has long returned.
+   * Otherwise mtime is the time of the commit.
+   */
+  private pinTimes(batch: Batch): void {
+    const { cache, options } = this.context;
+    const directories = [...batch.holders].flatMap(([{ owner }, counts]) => (owner && counts ? [owner] : []));
+    for (const node of [...directories, ...batch.nodes.keys()]) {
+      const { home, state, modifiedNs } = node;
+      if (modifiedNs === undefined || state !== 'linked' || home.node !== node) continue;
+      const { lease, owner } = home.holder;
+      const mayJoin = (): boolean =>
+        options.durability === 'async' &&
+        !home.batch?.isChecked &&
+        cache.isLeased(home.at, lease) &&
+        cache.leases.holds(lease, LeaseLevel.EXCLUSIVE) &&
+        (!owner || cache.isLeased(owner.contentAt, lease));
+      if (!batch.dentries.has(home) && !mayJoin()) continue;
+      batch.patch(node, { ...timesOf(node), objectHlc: COMMIT_EPOCH });
+      node.modifiedNs = undefined;
+    }
+  }
+
+  private async send(batch: Batch, draft: Draft, earlier: readonly Batch[]): Promise<void> {
+    // Also a turn for the caller, who may be in the middle of an operation.
+    await Promise.all(earlier.map(({ done }) => done));
+    if (batch.state === 'ended') return;
+    try {
+      for (const [node, { file }] of batch.nodes) if (file) await this.context.fence(node);
+      this.succeeded(batch, draft, draft.isEmpty ? undefined : await this.attempt(batch, draft));
+    } catch (error) {
+      this.fail(batch, error as Error);
+    }
+  }
+
+  private async attempt(batch: Batch, draft: Draft): Promise<Committed> {
+    const { store, cache } = this.context;
+    for (let attempts = 1; ; attempts++) {
+      try {
+        return await store.commit(draft.toCommit());
+      } catch (error) {
+        // The commit may still arrive. It must not be applied behind the back of the cache.
+        if (Retry.isUpdateUndecided(error) || Retry.isUnreachable(error)) await cache.leases.reopen();
+        if (!isDaosError(error, 'EP_RO') || attempts === COMMIT_ATTEMPTS_MAX) throw error;
+      }
+      this.lose(batch);
+      await cache.leases.verify();
+      for (const [node, { file }] of batch.nodes) if (file) await this.context.fence(node);
+    }
+  }
+
+  private lose(batch: Batch): void {
+    if (batch.isLost || batch.isChecked || batch.state === 'ended') return;
+    batch.isLost = true;
+    this.lostCount++;
+  }
+
+  private succeeded(batch: Batch, draft: Draft, committed: Committed | undefined): void {
+    const { cache } = this.context;
+    for (const [node, counts] of draft.modified) {
+      assert(committed, 'a commit that modifies an object is sent');
+      cache.stored(node, committed.epoch, counts || !committed.hasKeptTimes);
+      if (!node.directory) node.contentFloor = cache.tick();
+    }
+    for (const node of batch.nodes.keys()) {
+      const lastToPin = node.batches.findLast((one) => one.nodes.get(node)?.record?.fields.has('objectHlc'));
+      if (lastToPin === batch) node.inode = { ...node.inode, objectHlc: node.content.epoch };
+    }
+    this.end(batch);
+  }
+
+  /** Rolls back the batch, after those that need it. */
+  private fail(batch: Batch, error: Error): void {
+    const { cache, kernel, options } = this.context;
+    for (const later of [...this.pending].reverse()) if (later.needs.has(batch) && later.state !== 'ended') this.fail(later, error);
+    batch.timer?.cancel();
+    // Only an operation that waits for its own commit can plan again.
+    batch.error = error instanceof Conflict && !batch.isChecked ? new DfsError('EIO', 'write', '', error.message, { cause: error }) : error;
+    const acknowledged = [...batch.nodes].flatMap(([node, { isAcknowledged }]) => (isAcknowledged ? [node] : []));
+    this.lost(acknowledged, error);
+    for (const [dentry, { node, isReference }] of batch.dentries) {
+      [dentry.node, dentry.isReference, dentry.at] = [node, isReference, 0];
+      [dentry.holder.completeAt, dentry.holder.evictedAt] = [0, cache.tick()];
+      if (!batch.isChecked) void kernel.expire(dentry);
+    }
+    for (const [node, { record, file }] of batch.nodes) {
+      if (record)
+        [node.state, node.inode, node.home, node.xattrs, node.xattrsAt] = [
+          record.state ?? 'freed',
+          record.inode,
+          record.home,
+          record.xattrs,
+          0,
+        ];
+      if (file) cache.invalidateContent(node);
+      if (!batch.isChecked && node.lookups > 0) void (file ? kernel.dropPages(node) : options.kernel.invalidateAttributes(node.id));
+    }
+    if (!(error instanceof Conflict)) for (const { owner } of batch.holders.keys()) if (owner) cache.invalidateContent(owner);
+    this.end(batch);
+  }
+
+  private end(batch: Batch): void {
+    const { cache, streams } = this.context;
+    batch.state = 'ended';
+    this.pending.delete(batch);
+    if (batch.isLost) this.lostCount--;
+    batch.needs.clear();
+    const floor = cache.tick();
+    for (const dentry of batch.dentries.keys()) {
+      dentry.floor = floor;
+      if (dentry.batch !== batch) continue;
+      dentry.batch = [...dentry.holder.batches].findLast((other) => other !== batch && other.dentries.has(dentry));
+      cache.loosened(dentry);
+    }
+    for (const holder of batch.holders.keys()) {
+      holder.batches = holder.batches.filter((other) => other !== batch);
+      if (holder.owner && !holder.batches.some((other) => other.holders.get(holder))) holder.owner.modifiedNs = undefined;
+    }
+    for (const node of batch.nodes.keys()) {
+      node.batches = node.batches.filter((other) => other !== batch);
+      if (!node.directory && !node.hasBufferedContent && !streams.has(node)) node.modifiedNs = undefined;
+      cache.release(node);
+    }
+    batch.end();
+  }
+}
+
+/** The batches that have changed what a change touches. */
+function batchesOf({ dentries, nodes, predecessors, anchored }: Change): Batch[] {
+  const batches = new Set<Batch>();
+  for (const { batch } of dentries) if (batch) batches.add(batch);
+  for (const { home } of anchored) if (home.batch) batches.add(home.batch);
+  for (const { batches: own } of [...nodes, ...predecessors]) for (const batch of own) batches.add(batch);
+  return [...batches];
+}

@@ -1,0 +1,206 @@
+import { LeaseLevel } from '@daos/client';
+import { isDaosError, type Epoch } from '@daos/common';
+import type { Timer } from '@daos/gurt';
+
+import type { Node } from '../cache/node.js';
+import type { Context } from '../context.js';
+import { Conflict } from '../store/store.js';
+
+/** Pieces end at multiples of this, as the chunks of most files do. */
+export const PIECE_BYTES = 1 << 20;
+/** Buffered pieces of all files. Further writers wait. */
+const PIECES_MAX = 8;
+/** A piece waits this long for the writes that fill it. */
+const GATHER_MS = 10;
+const ATTEMPTS_MAX = 8;
+
+/** Adjacent bytes of a file on their way to the store. */
+class Piece {
+  length = 0;
+  /** Undefined once it is sent. */
+  timer: Timer | undefined;
+  /** Never rejects. */
+  readonly done: Promise<void>;
+  end: () => void = () => undefined;
+
+  constructor(
+    readonly node: Node,
+    readonly offset: bigint,
+    /** Undefined when the writer waits for the result, and keeps its data. */
+    readonly buffer: Buffer | undefined,
+    /** It was written under the exclusive lease, so no other client's lease can delay it. */
+    readonly isLeased: boolean,
+    readonly begunAt: number,
+  ) {
+    this.done = new Promise((resolve) => (this.end = resolve));
+  }
+
+  get endOffset(): bigint {
+    return this.offset + BigInt(this.length);
+  }
+
+  get free(): number {
+    return PIECE_BYTES - Number(this.offset % BigInt(PIECE_BYTES)) - this.length;
+  }
+}
+
+/**
+ * File data that bypasses the journal: each piece goes straight to the targets of its chunk, in parallel with others. Large writes are
+ * acknowledged once they are copied, and need no lease, so that many clients can stream into one file.
+ */
+export class Streams {
+  private readonly pieces = new Set<Piece>();
+  private bufferedCount = 0;
+  private readonly spareBuffers: Buffer[] = [];
+  /** After an expired session: whether no other client has written the file meanwhile. */
+  private readonly reclaiming = new Map<Node, Promise<boolean>>();
+
+  constructor(private readonly context: Context) {}
+
+  has(node: Node): boolean {
+    return this.where((piece) => piece.node === node).length > 0;
+  }
+
+  /** Whether a write at the offset continues a piece that has not been stored yet. */
+  continues(node: Node, offset: bigint): boolean {
+    return this.where((piece) => piece.node === node && piece.buffer !== undefined && piece.endOffset === offset).length > 0;
+  }
+
+  /** Resolves when the bytes are copied. */
+  async buffer(node: Node, data: Uint8Array, offset: bigint): Promise<void> {
+    const { cache, options } = this.context;
+    if (node.lease && !this.has(node)) node.lease.wasFenced = false;
+    // Pieces reach the store in any order.
+    await this.overlapping(node, offset, offset + BigInt(data.length));
+    for (let done = 0; done < data.length;) {
+      const at = offset + BigInt(done);
+      let [piece] = this.where((one) => one.timer !== undefined && one.node === node && one.endOffset === at);
+      if (!piece && this.bufferedCount >= PIECES_MAX) {
+        await Promise.race(this.where(({ buffer }) => buffer !== undefined).map((one) => one.done));
+        continue;
+      }
+      if (!piece) {
+        const isLeased = node.lease !== undefined && cache.leases.holds(node.lease, LeaseLevel.EXCLUSIVE);
+        const added = (piece = new Piece(node, at, this.spareBuffers.pop() ?? Buffer.allocUnsafeSlow(PIECE_BYTES), isLeased, cache.tick()));
+        added.timer = options.clock.setTimer(GATHER_MS, () => this.send(added));
+        this.pieces.add(added);
+        this.bufferedCount++;
+      }
+      const part = data.subarray(done, done + piece.free);
+      piece.buffer?.set(part, piece.length);
+      piece.length += part.length;
+      done += part.length;
+      cache.grown(node, piece.endOffset, part.length);
+      node.modifiedNs = cache.nowNs();
+      if (piece.free === 0) this.send(piece);
+    }
+  }
+
+  /** Resolves when the bytes are durable. Without an offset it appends, and returns where. */
+  async writeThrough(node: Node, data: Uint8Array, offset: bigint | undefined): Promise<bigint> {
+    const { store, cache } = this.context;
+    const piece = new Piece(node, offset ?? 0n, undefined, false, cache.tick());
+    piece.length = offset === undefined ? Number.MAX_SAFE_INTEGER : data.length;
+    const before = this.store(this.where((other) => other.node === node && (other.buffer !== undefined || offset === undefined)));
+    this.pieces.add(piece);
+    try {
+      await before;
+      const write = async (): Promise<{ offset: bigint; epoch: Epoch }> =>
+        offset === undefined ? store.append(node.inode, data) : { offset, epoch: await store.write(node.inode, data, offset) };
+      const written = await this.fenced(node, write, false);
+      cache.grown(node, written.offset + BigInt(data.length), data.length);
+      cache.stored(node, written.epoch);
+      return written.offset;
+    } catch (error) {
+      cache.invalidateContent(node);
+      throw error;
+    } finally {
+      this.ended(piece);
+    }
+  }
+
+  /** Resolves when what was acknowledged for a file is stored or lost; undefined when that is so now. */
+  settled(node: Node | undefined, isLeasedOnly = false): Promise<unknown> | undefined {
+    return this.store(this.where((piece) => piece.node === node && piece.buffer !== undefined && (piece.isLeased || !isLeasedOnly)));
+  }
+
+  /** As `settled`, for a range, and also for writes that have not returned yet. */
+  overlapping(node: Node, offset: bigint, end: bigint): Promise<unknown> | undefined {
+    return this.store(this.where((piece) => piece.node === node && piece.offset < end && offset < piece.endOffset));
+  }
+
+  async allSettled(): Promise<void> {
+    await this.store([...this.pieces]);
+  }
+
+  private where(matches: (piece: Piece) => boolean): Piece[] {
+    return this.pieces.size === 0 ? [] : [...this.pieces].filter(matches);
+  }
+
+  private store(pieces: readonly Piece[]): Promise<unknown> | undefined {
+    for (const piece of pieces) this.send(piece);
+    return pieces.length === 0 ? undefined : Promise.all(pieces.map(({ done }) => done));
+  }
+
+  private send(piece: Piece): void {
+    const { node, buffer, offset, length, timer } = piece;
+    if (!timer || !buffer) return;
+    timer.cancel();
+    piece.timer = undefined;
+    const { store, cache, journal, kernel } = this.context;
+    void this.fenced(node, () => store.write(node.inode, buffer.subarray(0, length), offset), true)
+      .then(
+        (epoch) => {
+          cache.stored(node, epoch);
+          // After a failure the transport may still be reading the buffer.
+          this.spareBuffers.push(buffer);
+        },
+        (error: unknown) => {
+          cache.invalidateContent(node);
+          journal.lost([node], error);
+          void kernel.dropPages(node);
+        },
+      )
+      .then(() => {
+        this.bufferedCount--;
+        this.ended(piece);
+      });
+  }
+
+  /** Repeats a write that a target has fenced, unless the file's locks are lost, or it `isAcknowledged` and would overwrite newer data. */
+  private async fenced<T>(node: Node, write: () => Promise<T>, isAcknowledged: boolean): Promise<T> {
+    const { context } = this;
+    for (let attempts = 1; ; attempts++) {
+      const confirming = context.fence(node);
+      if (confirming) await confirming;
+      if (isAcknowledged && node.lease?.wasFenced && !(await this.isUntouched(node))) throw new Conflict('the file was modified');
+      try {
+        return await write();
+      } catch (error) {
+        if (!isDaosError(error, 'EP_RO') || attempts === ATTEMPTS_MAX) throw error;
+      }
+      await context.cache.leases.verify();
+    }
+  }
+
+  /** Decided once for all pieces, because the first that is stored again changes the epoch. */
+  private isUntouched(node: Node): Promise<boolean> {
+    let result = this.reclaiming.get(node);
+    result ??= this.context.store.readContent(node.inode).then(({ epoch }) => epoch <= node.content.epoch);
+    this.reclaiming.set(node, result);
+    return result;
+  }
+
+  private ended(piece: Piece): void {
+    const { node } = piece;
+    this.pieces.delete(piece);
+    // Another client may have truncated the file between this write and the lease.
+    const heldSince = node.lease?.heldSince ?? Infinity;
+    if (heldSince > piece.begunAt && heldSince !== Infinity) this.context.cache.invalidateContent(node);
+    if (!this.has(node)) {
+      this.reclaiming.delete(node);
+      if (!node.hasBufferedContent) node.modifiedNs = undefined;
+    }
+    piece.end();
+  }
+}

@@ -1,0 +1,53 @@
+import type { ObjectId } from '@daos/common';
+import { getLogger, systemClock } from '@daos/gurt';
+
+import type { Dfs } from '../dfs.js';
+import type { FileLocks } from '../locks/file_locks.js';
+import { ContainerStore } from './store/container_store.js';
+import { Orphans } from './store/orphans.js';
+import type { VfsOptions } from './types.js';
+import { Vfs } from './vfs.js';
+
+const log = getLogger('dfs');
+
+export interface VfsMountOptions extends Pick<VfsOptions, 'kernel' | 'durability' | 'usesLeases' | 'times' | 'nodesMax'> {
+  /** Hears of a file whose locks other clients may have held since this one did. */
+  readonly onLocksShared?: (oid: ObjectId) => void;
+}
+
+/** A Vfs on a container, with the session that owns its locks and its unlinked open files. */
+export interface MountedVfs {
+  readonly vfs: Vfs;
+  /** Undefined when nothing can be written. */
+  readonly locks: FileLocks | undefined;
+  /** Stores what is buffered and ends the session; the `Dfs` stays mounted. Returns false if buffered changes were lost. */
+  close(): Promise<boolean>;
+}
+
+/** A container handle can have one Vfs at a time, and should not be used for other modifications meanwhile: they recall no leases. */
+export function vfsMount(dfs: Dfs, { onLocksShared, ...options }: VfsMountOptions): MountedVfs {
+  const { fs } = dfs;
+  if (fs.writable) fs.requireExtension('mount', '/', 'the inodes of a Vfs');
+  const locks = fs.writable ? dfs.fileLocks((oids) => vfs.sessionLost(oids), onLocksShared) : undefined;
+  const orphans = locks && new Orphans(fs, locks);
+  const vfs: Vfs = new Vfs({
+    ...options,
+    store: new ContainerStore(fs, dfs.root.inode, orphans),
+    clock: systemClock,
+    isImmutable: fs.isSnapshot,
+    confirmLocks: (oid) => locks?.confirm(oid) ?? orphans?.confirm(oid),
+    onLoss: (message) => log.error(message),
+    metrics: fs.metrics,
+  });
+  orphans?.start();
+  return {
+    vfs,
+    locks,
+    async close() {
+      orphans?.stop();
+      const isStored = await vfs.close();
+      await locks?.close().catch((error: unknown) => log.warn(`releasing file locks: ${String(error)}`));
+      return isStored;
+    },
+  };
+}

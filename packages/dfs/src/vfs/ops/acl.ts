@@ -1,0 +1,38 @@
+// POSIX ACLs in the format of Linux's extended attributes: a version, then entries of tag, permissions and ID.
+// The owner, mask and other permissions are those of the mode, so a `chmod` by any client takes effect without rewriting the ACL.
+
+const VERSION = 2;
+const HEADER_BYTES = 4;
+const ENTRY_BYTES = 8;
+const Tag = { USER_OBJ: 0x01, USER: 0x02, GROUP_OBJ: 0x04, GROUP: 0x08, MASK: 0x10, OTHER: 0x20 } as const;
+const PERMISSIONS = 0o777;
+
+/** Whether the bytes are an ACL with at least its three required entries. */
+export function isAcl(bytes: Buffer): boolean {
+  if (bytes.length < HEADER_BYTES || (bytes.length - HEADER_BYTES) % ENTRY_BYTES !== 0 || bytes.readUInt32LE() !== VERSION) return false;
+  return modeEntries(bytes).every((at) => at !== undefined);
+}
+
+/** Whether an ACL says more than a mode can. */
+export function isExtended(acl: Buffer): boolean {
+  return acl.length > HEADER_BYTES + 3 * ENTRY_BYTES;
+}
+
+/** `mode` with the permission bits that the ACL gives. */
+export function modeWithAcl(mode: number, acl: Buffer): number {
+  return modeEntries(acl).reduce<number>((bits, at = 0) => (bits << 3) | (acl.readUInt16LE(at + 2) & 7), 0) | (mode & ~PERMISSIONS);
+}
+
+/** A copy of the ACL with the permission bits of the mode. */
+export function aclWithMode(acl: Buffer, mode: number): Buffer {
+  const copy = Buffer.from(acl);
+  modeEntries(acl).forEach((at = 0, i) => copy.writeUInt16LE((mode >> (6 - 3 * i)) & 7, at + 2));
+  return copy;
+}
+
+/** The offsets of the entries that stand for the owner, group and other bits of the mode. */
+function modeEntries(acl: Buffer): (number | undefined)[] {
+  const offsets = new Map<number, number>();
+  for (let at = HEADER_BYTES; at < acl.length; at += ENTRY_BYTES) offsets.set(acl.readUInt16LE(at), at);
+  return [offsets.get(Tag.USER_OBJ), offsets.get(Tag.MASK) ?? offsets.get(Tag.GROUP_OBJ), offsets.get(Tag.OTHER)];
+}

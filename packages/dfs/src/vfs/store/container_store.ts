@@ -1,0 +1,229 @@
+import {
+  PRIVATE_DKEY,
+  type ArrayObject,
+  type DaosObject,
+  type FetchIod,
+  type FetchedValue,
+  type LeaseSession,
+  type ObjectState,
+} from '@daos/client';
+import { DaosError, isDaosError, objectIdClass, objectIdToKey, type Epoch, type ObjectId } from '@daos/common';
+import { LruMap, decodeByteText } from '@daos/gurt';
+
+import { directoryEpochs, modifiedEpochOf } from '../../directory_times.js';
+import { ENTRY_IODS, entryFetchXattrs, entryOf } from '../../entry.js';
+import type { FileSystem } from '../../file_system.js';
+import { XATTR_PREFIX, isDirectory, type Inode } from '../../layout.js';
+import { isReference, sharedName } from '../../names/shared_inodes.js';
+import { NO_CONTENT, NO_XATTRS } from '../cache/node.js';
+import { EAGER_XATTRS } from '../xattr_names.js';
+import { CommitWriter, FIRST_CHUNK, xattrKey } from './commit_writer.js';
+import type { Orphans } from './orphans.js';
+import type { Commit, Committed, Content, EntryName, ReadEntry, StoredEntry, VfsStore, Xattrs } from './store.js';
+
+const PAGE_NAMES = 512;
+/** Open objects remember their layouts. */
+const OPEN_OBJECTS_MAX = 1024;
+/** Each read of a hard link but the first follows the removal of its last name. */
+const LINK_READS_MAX = 8;
+/** IDs that are tried for a file near its entry. In a pool of more groups than that, too few would be. */
+const NEAR_TRIES_MAX = 8;
+const IODS: readonly FetchIod[] = [...ENTRY_IODS, ...EAGER_XATTRS.map((name) => ({ akey: xattrKey(name), type: 'single' as const }))];
+
+/** The Vfs's store on a container with the DFS layout. */
+export class ContainerStore implements VfsStore {
+  readonly leases: LeaseSession;
+  readonly superblockOid: ObjectId;
+  private readonly objects = new LruMap<bigint, DaosObject>(OPEN_OBJECTS_MAX);
+  private readonly arrays = new LruMap<bigint, ArrayObject>(OPEN_OBJECTS_MAX);
+  private readonly writer: CommitWriter;
+
+  constructor(
+    readonly fs: FileSystem,
+    readonly rootInode: Inode,
+    /** Undefined on a read-only mount. */
+    readonly orphans: Orphans | undefined,
+  ) {
+    this.leases = fs.container.leaseSession();
+    this.superblockOid = fs.shared.oid;
+    this.writer = new CommitWriter(this);
+  }
+
+  object(oid: ObjectId): DaosObject {
+    return opened(this.objects, oid, () => this.fs.openDirectoryObject(oid));
+  }
+
+  array(inode: Inode): ArrayObject {
+    return opened(this.arrays, inode.oid, () => this.fs.openFileArray(inode, this.fs.writable ? 'rw' : 'ro'));
+  }
+
+  chunkSizeOf(inode: Inode): number {
+    return this.fs.chunkSizeOf(inode);
+  }
+
+  newOid(parent: Inode, isFile: boolean, near?: Buffer): ObjectId | Promise<void> {
+    const { fs, leases } = this;
+    fs.requireWritable('create', '');
+    let best = fs.takeOid(parent, isFile);
+    if (!near || best instanceof Promise || objectIdClass(best).groupCount > NEAR_TRIES_MAX) return best;
+    const wanted = leases.targetsOf(parent.oid, near);
+    const distanceOf = (oid: ObjectId): number => leases.targetsOf(oid, FIRST_CHUNK).filter((target) => !wanted.includes(target)).length;
+    for (let tries = 1, least = distanceOf(best); least > 0 && tries < NEAR_TRIES_MAX; tries++) {
+      const oid = fs.takeOid(parent, isFile);
+      if (oid instanceof Promise) return oid;
+      const distance = distanceOf(oid);
+      if (distance < least) [best, least] = [oid, distance];
+    }
+    return best;
+  }
+
+  joinSession(): Promise<void> | undefined {
+    return this.orphans?.join();
+  }
+
+  async readEntries(directory: ObjectId, names: readonly Buffer[], reads = 1): Promise<ReadEntry[]> {
+    const entries = await this.fetchEntries(directory, names);
+    const links = entries.flatMap((entry, i) =>
+      entry && !(entry instanceof Error) && isReference(entry.inode) ? [{ i, id: entry.inode.oid }] : [],
+    );
+    if (links.length === 0) return entries;
+    const shared = await this.fetchEntries(
+      this.superblockOid,
+      links.map(({ id }) => sharedName(id)),
+    );
+    for (const [j, { i, id }] of links.entries()) {
+      const inode = shared[j];
+      if (inode) entries[i] = inode instanceof Error ? inode : { ...inode, sharedId: id };
+      else if (reads === LINK_READS_MAX) entries[i] = new DaosError('IO', 'the inode of a hard link is missing');
+      else [entries[i]] = await this.readEntries(directory, [names[i] as Buffer], reads + 1);
+    }
+    return entries;
+  }
+
+  async listNames(directory: ObjectId, anchor: Uint8Array | undefined): Promise<{ names: Buffer[]; next: Uint8Array | undefined }> {
+    const { items, next } = await this.object(directory).listDkeys(undefined, { limit: PAGE_NAMES, anchor });
+    return { names: items.map((key) => Buffer.from(key)), next };
+  }
+
+  async readXattrs({ directory, name }: EntryName): Promise<Xattrs> {
+    const stored = await entryFetchXattrs(this.object(directory), name);
+    return new Map(stored.map(({ akey, value }) => [decodeByteText(akey.subarray(XATTR_PREFIX.length)), value]));
+  }
+
+  contentOf(inode: Inode, state: ObjectState): Content {
+    if (!isDirectory(inode)) return fileContent(this.array(inode).statOf(state));
+    const groups = [...state.groups.values()];
+    const epoch = groups.reduce((max, { maxEpoch }) => (maxEpoch > max ? maxEpoch : max), 0n);
+    const kept = groups.find(({ privateValue }) => privateValue)?.privateValue;
+    return { ...NO_CONTENT, epoch, modifiedEpoch: modifiedEpochOf(epoch, kept), isInFirstGroup: false };
+  }
+
+  async readContent(inode: Inode): Promise<Content> {
+    if (!isDirectory(inode)) return fileContent({ ...(await this.array(inode).stat()), isInFirstGroup: false });
+    return { ...NO_CONTENT, ...(await directoryEpochs(this.object(inode.oid), undefined)), isInFirstGroup: false };
+  }
+
+  countStored(inode: Inode, size: bigint): Promise<bigint> {
+    return this.array(inode).countStored(size);
+  }
+
+  async life(inode: Inode): Promise<{ born: Epoch; punched: Epoch }> {
+    try {
+      return await (isDirectory(inode) ? this.object(inode.oid).life(PRIVATE_DKEY) : this.array(inode).life());
+    } catch (error) {
+      // Servers of the first release cannot tell.
+      if (isDaosError(error, 'UNREG')) return { born: 0n, punched: 0n };
+      throw error;
+    }
+  }
+
+  async read(inode: Inode, into: Uint8Array, offset: bigint, removedAt?: Epoch): Promise<{ length: number; hasHoles: boolean }> {
+    const [array, range] = [this.array(inode), { idx: offset, nr: BigInt(into.length) }];
+    let hasHoles = false;
+    const onHoles = (): void => void (hasHoles = true);
+    const { bytesRead } = await (removedAt
+      ? this.fs.beforeRemoval(array, removedAt, (tx) => array.read(range, into, { tx }))
+      : array.read(range, into, { onHoles }));
+    return { length: bytesRead, hasHoles };
+  }
+
+  sizeBefore(inode: Inode, removedAt: Epoch): Promise<bigint> {
+    const array = this.array(inode);
+    return this.fs.beforeRemoval(array, removedAt, (tx) => array.getSize({ tx }));
+  }
+
+  seek(inode: Inode, what: 'data' | 'hole', offset: bigint): Promise<bigint | undefined> {
+    return this.array(inode).seek(what, offset);
+  }
+
+  commit(commit: Commit): Promise<Committed> {
+    return this.writer.commit(commit);
+  }
+
+  async write(inode: Inode, data: Uint8Array, offset: bigint): Promise<Epoch> {
+    let last = 0n;
+    const inSession = (epoch: Epoch): void => void (last = epoch > last ? epoch : last);
+    await this.array(inode).write({ idx: offset, nr: BigInt(data.length) }, data, { inSession });
+    return last;
+  }
+
+  async append(inode: Inode, data: Uint8Array): Promise<{ offset: bigint; epoch: Epoch }> {
+    const array = this.array(inode);
+    const { tx, offset } = await this.fs.container.runTx(
+      async (own) => {
+        const idx = await array.getSize({ tx: own });
+        await array.write({ idx, nr: BigInt(data.length) }, data, { tx: own });
+        return { tx: own, offset: idx };
+      },
+      { session: 'fenced', zeroCopy: true },
+    );
+    return { offset, epoch: tx.epoch };
+  }
+
+  async setSize(inode: Inode, size: bigint): Promise<void> {
+    const array = this.array(inode);
+    if (size > 0n || (await array.getSize()) > 0n) return array.setSize(size);
+    // Truncating an empty file changes nothing, but has to set its mtime.
+    await this.fs.container.runTx(async (tx) => {
+      await ((await array.getSize({ tx })) === 0n ? array.punch({ idx: 0n, nr: 1n }, { tx }) : array.setSize(0n, { tx }));
+    });
+  }
+
+  grow(inode: Inode, size: bigint): Promise<void> {
+    return this.array(inode).grow(size);
+  }
+
+  clear(inode: Inode, offset: bigint, length: bigint): Promise<void> {
+    return this.array(inode).clear({ idx: offset, nr: length });
+  }
+
+  private async fetchEntries(directory: ObjectId, names: readonly Buffer[]): Promise<ReadEntry[]> {
+    const object = this.object(directory);
+    const [only] = names;
+    const values = only && names.length === 1 ? [await object.fetch(undefined, only, IODS)] : await object.fetchMany(names, IODS);
+    return values.map(decodeEntry);
+  }
+}
+
+function decodeEntry([record, link, ...eager]: readonly FetchedValue[]): StoredEntry | Error | undefined {
+  try {
+    const entry = entryOf(record, link);
+    const stored = EAGER_XATTRS.flatMap((name, i): [string, Buffer][] => (eager[i]?.size ? [[name, Buffer.from(eager[i].data)]] : []));
+    return entry && { inode: entry.inode, target: entry.target, xattrs: stored.length === 0 ? NO_XATTRS : new Map(stored) };
+  } catch (error) {
+    if (isDaosError(error, 'IO')) return error;
+    throw error;
+  }
+}
+
+function fileContent({ size, maxEpoch, isWhole, isInFirstGroup }: ReturnType<ArrayObject['statOf']>): Content {
+  return { size, epoch: maxEpoch, modifiedEpoch: maxEpoch, storedBytes: isWhole ? size : undefined, isInFirstGroup };
+}
+
+/** Closing an object frees nothing, so those that drop out are left to the garbage collector. */
+function opened<T extends object>(known: LruMap<bigint, T>, oid: ObjectId, open: () => T): T {
+  const key = objectIdToKey(oid);
+  let object = known.get(key);
+  if (!object) known.set(key, (object = open()));
+  return object;
+}

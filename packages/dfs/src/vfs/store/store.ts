@@ -1,0 +1,142 @@
+// What the Vfs needs of a container. `ContainerStore` implements it, and the simulation has a model of it.
+import type { LeaseSession, ObjectState } from '@daos/client';
+import type { Epoch, ObjectId } from '@daos/common';
+
+import type { InodeChange } from '../../entry.js';
+import type { Inode } from '../../layout.js';
+
+/** As `objectHlc` of an inode in a commit: the epoch of that commit. */
+export const COMMIT_EPOCH = -1n;
+
+/** Extended attributes by name, in byte text. */
+export type Xattrs = ReadonlyMap<string, Buffer>;
+
+export interface EntryName {
+  readonly directory: ObjectId;
+  readonly name: Buffer;
+}
+
+export interface StoredEntry {
+  readonly inode: Inode;
+  /** Of a symbolic link. */
+  readonly target: Buffer | undefined;
+  /** When read with the entry, only `EAGER_XATTRS`. */
+  readonly xattrs: Xattrs;
+  /** The entry is a hard link with this ID; the other fields are those of the shared inode. */
+  readonly sharedId?: ObjectId | undefined;
+}
+
+/** An entry that exists but cannot be decoded is an `Error`. */
+export type ReadEntry = StoredEntry | Error | undefined;
+
+/** What the object of a file or directory says. */
+export interface Content {
+  readonly size: bigint;
+  /** Of the last modification; 0 when there was none. */
+  readonly epoch: Epoch;
+  /** Of the last modification that counts for mtime. In a directory, a change of an entry's attributes does not. */
+  readonly modifiedEpoch: Epoch;
+  /** Without holes; undefined until it is counted. */
+  readonly storedBytes: bigint | undefined;
+  /** No redundancy group but that of the first chunk has ever been written. */
+  readonly isInFirstGroup: boolean;
+}
+
+export interface Extent {
+  readonly offset: bigint;
+  readonly data: Uint8Array;
+}
+
+/** Replaces or removes an entry. `before`: the ID that it holds. */
+export interface EntryWrite extends EntryName {
+  readonly before: ObjectId | undefined;
+  readonly after: StoredEntry | { readonly referenceTo: ObjectId } | undefined;
+}
+
+/** Changes attributes in place. An extended attribute without a value is removed. */
+export interface EntryPatch extends EntryName {
+  readonly oid: ObjectId;
+  readonly fields: InodeChange;
+  readonly xattrs: ReadonlyMap<string, Buffer | undefined>;
+}
+
+export interface FileWrite {
+  readonly inode: Inode;
+  /** The file is emptied first. */
+  readonly isTruncated: boolean;
+  readonly extents: readonly Extent[];
+  /** The extents were appended at this size. Without leases they go to wherever the end is now. */
+  readonly appendedAt: bigint | undefined;
+  /** Without leases: the file must not have been modified after this epoch. */
+  readonly expectedEpoch: Epoch | undefined;
+}
+
+/** One transaction. */
+export interface Commit {
+  /** Exclusive leases cover all of it. Otherwise the store checks `before`, `links`, `unchanged` and that freed directories are empty. */
+  readonly isLeased: boolean;
+  readonly entries: readonly EntryWrite[];
+  readonly patches: readonly EntryPatch[];
+  readonly files: readonly FileWrite[];
+  readonly freed: readonly { readonly inode: Inode; readonly isInFirstGroup: boolean }[];
+  /** Open files without a link, which the session owns from this commit on, or no longer. */
+  readonly orphans: readonly { readonly oid: ObjectId; readonly isAdded: boolean }[];
+  /** Directories that are only patched, and so keep their mtime. `modifiedEpoch` counts only under leases. */
+  readonly keptTimes: readonly { readonly directory: ObjectId; readonly modifiedEpoch: Epoch }[];
+  /** Entries that must still name these directories. */
+  readonly links: readonly (EntryName & { readonly oid: ObjectId })[];
+  /** Entries that are copied or counted, and must be as they were read. `xattrs`: all of them, if they matter. */
+  readonly unchanged: readonly (EntryName & { readonly inode: Inode; readonly xattrs: Xattrs | undefined })[];
+}
+
+export interface Committed {
+  readonly epoch: Epoch;
+  /** False when the store had to let the mtime of `keptTimes` advance. */
+  readonly hasKeptTimes: boolean;
+}
+
+/** A condition of a commit does not hold: another client has changed what it is based on. */
+export class Conflict extends Error {
+  override readonly name = 'Conflict';
+}
+
+/** Its methods throw `DaosError`s. A modification fails with DER_EP_RO when the lease session that it was made in has ended. */
+export interface VfsStore {
+  readonly leases: LeaseSession;
+  /** The object that holds the root's entry and the shared inodes. */
+  readonly superblockOid: ObjectId;
+  readonly rootInode: Inode;
+  chunkSizeOf(inode: Inode): number;
+
+  /**
+   * An ID for a new child of `parent`; a promise when the caller has to wait for it and ask again. With `near`, the store prefers
+   * an ID whose first chunk is on the targets of that entry, so that one target commits both.
+   */
+  newOid(parent: Inode, isFile: boolean, near?: Buffer): ObjectId | Promise<void>;
+  /** Undefined when this client's session is registered and alive, which it must be to own an orphan. */
+  joinSession(): Promise<void> | undefined;
+
+  readEntries(directory: ObjectId, names: readonly Buffer[]): Promise<ReadEntry[]>;
+  listNames(directory: ObjectId, anchor: Uint8Array | undefined): Promise<{ names: Buffer[]; next: Uint8Array | undefined }>;
+  readXattrs(entry: EntryName): Promise<Xattrs>;
+  /** Decodes what `leases.acquire` has returned. */
+  contentOf(inode: Inode, state: ObjectState): Content;
+  readContent(inode: Inode): Promise<Content>;
+  countStored(inode: Inode, size: bigint): Promise<bigint>;
+  /** The epochs at which the object was last punched, and first written since; 0 where that has not happened or was aggregated. */
+  life(inode: Inode): Promise<{ readonly born: Epoch; readonly punched: Epoch }>;
+
+  /** With `removedAt`: of the file as it was before that epoch. DER_EP_OLD when that is gone, or the file was written since. */
+  read(inode: Inode, into: Uint8Array, offset: bigint, removedAt?: Epoch): Promise<{ readonly length: number; readonly hasHoles: boolean }>;
+  sizeBefore(inode: Inode, removedAt: Epoch): Promise<bigint>;
+  seek(inode: Inode, what: 'data' | 'hole', offset: bigint): Promise<bigint | undefined>;
+
+  commit(commit: Commit): Promise<Committed>;
+  write(inode: Inode, data: Uint8Array, offset: bigint): Promise<Epoch>;
+  append(inode: Inode, data: Uint8Array): Promise<{ readonly offset: bigint; readonly epoch: Epoch }>;
+  setSize(inode: Inode, size: bigint): Promise<void>;
+  /** Never shrinks the file. */
+  grow(inode: Inode, size: bigint): Promise<void>;
+  /** Makes a range a hole, and keeps the size. */
+  clear(inode: Inode, offset: bigint, length: bigint): Promise<void>;
+}

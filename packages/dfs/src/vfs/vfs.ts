@@ -1,0 +1,379 @@
+import type { FileOp } from '@daos/client';
+import type { ObjectId } from '@daos/common';
+
+import { DfsError, dfsCall, isDfsError, notRegularFile } from '../error.js';
+import { S_IFDIR, S_IFLNK, S_IFMT, S_ISGID, S_ISUID, isFile } from '../layout.js';
+import { keyOf } from './cache/inode_cache.js';
+import type { Node } from './cache/node.js';
+import { Context } from './context.js';
+import { allXattrs, getXattr, setAttributes, setXattr, type XattrMode } from './ops/attributes.js';
+import { Data, VfsFile } from './ops/data.js';
+import { listDirectory, prefetch } from './ops/listing.js';
+import { Names, checkName, type RenameMode } from './ops/names.js';
+import { then, type Absent, type AttributeUpdate, type Attributes, type Creation, type Entry, type Listed } from './types.js';
+import type { Maybe, NodeId, OpenMode, Reference, VfsOptions, WriteMode } from './types.js';
+import type { View } from './view.js';
+
+const S_IXGRP = 0o10;
+
+/**
+ * A POSIX file system by inode number, over one cache that leases keep coherent with all other clients. It checks no permissions: the
+ * caller does, as the kernel does for FUSE. Calls fail with a `DfsError`, synchronously or by rejecting.
+ */
+export class Vfs {
+  private readonly context: Context;
+  private readonly data: Data;
+  private isClosed = false;
+
+  constructor(private readonly options: VfsOptions) {
+    this.context = new Context(options);
+    this.data = new Data(this.context);
+  }
+
+  /** The inodes that the caller refers to. */
+  references(): Reference[] {
+    return [...this.context.cache.nodes].filter(({ lookups, openCount }) => lookups + openCount > 0).map(({ reference }) => reference);
+  }
+
+  /** The object of an inode, and that of the directory that it was last seen in. */
+  identify(id: NodeId): { readonly oid: ObjectId; readonly parentOid: ObjectId | undefined; readonly isDirectory: boolean } {
+    const { oid, home, directory } = this.node(id);
+    return { oid, parentOid: home.holder.owner?.oid, isDirectory: directory !== undefined };
+  }
+
+  lookup(parent: NodeId, name: Buffer): Maybe<Entry | Absent> {
+    checkName(name, 'lookup');
+    return this.context.read('lookup', (view) => this.find(view, this.node(parent), name));
+  }
+
+  /** As `lookup` for many names, with one RPC per target. An entry that cannot be read is undefined. */
+  async lookupMany(parent: NodeId, names: readonly Buffer[]): Promise<(Entry | Absent | undefined)[]> {
+    const { context } = this;
+    const directory = this.node(parent);
+    const holder = await context.read('readdir', (view) => view.directory(directory));
+    const startedAt = await dfsCall('readdir', directory.path, () => prefetch(context, holder, names));
+    const unlessDamaged = (error: unknown): undefined => {
+      if (!isDfsError(error)) throw error;
+    };
+    return Promise.all(
+      names
+        .map(async (name) => context.read('lookup', (view) => this.find(view, directory, name), startedAt))
+        .map((one) => one.catch(unlessDamaged)),
+    );
+  }
+
+  /** Returns references that lookups and creations have given. */
+  forget(id: NodeId, lookups: number): void {
+    const node = this.context.cache.peek(id);
+    if (!node) return;
+    node.lookups -= lookups;
+    if (node.lookups === 0 && node.openCount === 0) node.hasPages = node.hasUnleasedPages = false;
+    this.context.cache.release(node);
+  }
+
+  getAttributes(id: NodeId): Maybe<Attributes> {
+    const node = this.node(id);
+    return this.counted(
+      'STAT',
+      this.context.read('stat', (view) => this.attributes(view, node)),
+    );
+  }
+
+  /** The size is set first, so that an mtime given with it holds. */
+  setAttributes(id: NodeId, update: AttributeUpdate): Maybe<Attributes> {
+    const { context } = this;
+    const node = this.node(id);
+    const { size, ...rest } = update;
+    if (size !== undefined && !isFile(node.inode)) throw notRegularFile(node.inode, 'truncate', node.path);
+    const resizing = then(context.fence(node), () => (size === undefined ? undefined : this.data.truncate(node, size)));
+    // A truncation sets mtime by itself, and an update without fields changes nothing.
+    const isDone = Object.keys(rest).every((field) => size !== undefined && field === 'mtimeNs' && rest.mtimeNs === 'now');
+    const changing = then(resizing, () =>
+      isDone
+        ? context.read('setattr', (view) => this.attributes(view, node))
+        : context.change('setattr', (view, change) => {
+            setAttributes(view, change, node, rest);
+            return () => context.kernel.attributes(node);
+          }),
+    );
+    return this.counted(size === undefined ? 'SETATTR' : 'TRUNCATE', changing);
+  }
+
+  readlink(id: NodeId): Buffer {
+    const node = this.node(id);
+    if (!node.target) throw new DfsError('EINVAL', 'readlink', node.path, 'not a symbolic link');
+    this.options.metrics?.count('READLINK');
+    return node.target;
+  }
+
+  /** Creates an inode of any type. EEXIST. */
+  create(parent: NodeId, name: Buffer, creation: Creation): Maybe<Entry> {
+    checkName(name, 'create');
+    const type = creation.mode & S_IFMT;
+    const creating = this.context.change('create', (view, change) => {
+      const created = new Names(this.context, view, change).create(this.node(parent), name, creation);
+      return () => this.context.kernel.entry(created(), created().home);
+    });
+    return this.counted(type === S_IFDIR ? 'MKDIR' : type === S_IFLNK ? 'SYMLINK' : 'CREATE', creating);
+  }
+
+  /** Creates and opens a regular file. Without a name it has no link until `link` gives it one. EEXIST. */
+  createFile(parent: NodeId, name: Buffer | undefined, creation: Creation, mode: OpenMode): Maybe<{ entry: Entry; file: VfsFile }> {
+    if (name) checkName(name, 'open');
+    const creating = this.context.change('open', (view, change) => {
+      const created = new Names(this.context, view, change).create(this.node(parent), name, creation);
+      if (mode.isSync) change.isDurable = true;
+      else change.deferToClose();
+      return () => ({ file: new VfsFile(created(), mode), entry: this.context.kernel.entry(created(), created().home) });
+    });
+    return this.counted('CREATE', creating);
+  }
+
+  link(id: NodeId, parent: NodeId, name: Buffer): Maybe<Entry> {
+    checkName(name, 'link');
+    const [node, directory] = [this.node(id), this.node(parent)];
+    const linking = this.context.change('link', (view, change) => {
+      new Names(this.context, view, change).link(node, { parent: directory, name });
+      view.attributes(node);
+      return () => this.context.kernel.entry(node, directory.directory?.entries.get(keyOf(name)));
+    });
+    return this.counted('CREATE', linking);
+  }
+
+  /** `unlink`, or with `isDirectory` `rmdir`. */
+  remove(parent: NodeId, name: Buffer, isDirectory: boolean): Maybe<void> {
+    checkName(name, 'remove');
+    const removing = this.context.change(isDirectory ? 'rmdir' : 'unlink', (view, change) => {
+      new Names(this.context, view, change).remove({ parent: this.node(parent), name }, isDirectory);
+      return () => undefined;
+    });
+    return this.counted('UNLINK', removing);
+  }
+
+  rename(parent: NodeId, name: Buffer, newParent: NodeId, newName: Buffer, mode: RenameMode = {}): Maybe<void> {
+    for (const one of [name, newName]) checkName(one, 'rename');
+    const { context } = this;
+    const from = { parent: this.node(parent), name };
+    const to = { parent: this.node(newParent), name: newName };
+    const renaming = context.change('rename', (view, change) => {
+      new Names(context, view, change).rename(from, to, mode);
+      return () => context.kernel.renamed(from, to);
+    });
+    return this.counted('RENAME', renaming);
+  }
+
+  /** The entries of a directory, without `.` and `..`, in pages. */
+  list(id: NodeId): AsyncGenerator<readonly Listed[]> {
+    this.options.metrics?.count('READDIR');
+    return listDirectory(this.context, this.node(id));
+  }
+
+  /** Undefined when there is no such attribute. Names are byte text. */
+  getXattr(id: NodeId, name: string): Maybe<Buffer | undefined> {
+    return this.counted(
+      'GETXATTR',
+      this.context.read('getxattr', (view) => getXattr(view, this.node(id), name)),
+    );
+  }
+
+  listXattrs(id: NodeId): Maybe<string[]> {
+    return this.counted(
+      'LSXATTR',
+      this.context.read('listxattr', (view) => [...allXattrs(view, this.node(id)).keys()]),
+    );
+  }
+
+  /** Without a value it removes the attribute. */
+  setXattr(id: NodeId, name: string, value: Buffer | undefined, mode: XattrMode = {}): Maybe<void> {
+    const setting = this.context.change(value ? 'setxattr' : 'removexattr', (view, change) => {
+      setXattr(view, change, this.node(id), name, value, mode);
+      return () => undefined;
+    });
+    return this.counted(value ? 'SETXATTR' : 'RMXATTR', setting);
+  }
+
+  /** Opens a regular file. Reads see all that other clients have closed before. `keepsPages`: the caller's pages of it are still true. */
+  open(id: NodeId, mode: OpenMode): Maybe<{ file: VfsFile; keepsPages: boolean }> {
+    const { context, options } = this;
+    const node = this.node(id);
+    if (!isFile(node.inode)) throw notRegularFile(node.inode, 'open', node.path);
+    const opening = context.read('open', (view) => {
+      view.decided(node);
+      if (node.state === 'freed') throw view.error('ESTALE', node, undefined, 'the file was removed');
+      if (options.times.keepsData || options.times.attributesMs > 0) view.content(node);
+      if (mode.writes && !view.record(node) && node.absence?.isRemoved) throw view.error('ESTALE', node, undefined, 'the file was removed');
+      // With its entry's lease, the times of buffered writes can be stored with them.
+      if (mode.writes && options.durability === 'async') view.isExclusive(node.home.holder);
+      const file = new VfsFile(node, mode);
+      const opened = { file, keepsPages: context.kernel.keepsPages(node) };
+      if (!node.hasNewContent) return opened;
+      // With the size that it remembers, the kernel would cut off what another client has written.
+      node.hasNewContent = false;
+      return options.kernel.invalidateAttributes(id).then(() => opened);
+    });
+    return this.counted('OPEN', opening);
+  }
+
+  /** Returns the number of bytes read. */
+  async read(file: VfsFile, into: Buffer, offset: bigint): Promise<number> {
+    const { node } = file;
+    const length = await dfsCall('read', '', async () => then(this.context.fence(node), () => this.data.read(file, into, offset)));
+    this.options.metrics?.transferred('READ', length);
+    return length;
+  }
+
+  /** The data is copied or stored when this returns. Returns the offset at which it was written. */
+  write(file: VfsFile, data: Uint8Array, offset: bigint, mode: WriteMode): Maybe<bigint> {
+    this.options.metrics?.transferred('WRITE', data.length);
+    return then(this.context.fence(file.node), () => this.data.write(file, data, offset, mode));
+  }
+
+  /** Clears setuid, and setgid if the group may execute, as a write by an unprivileged user must. Returns whether the mode has changed. */
+  dropSetId(id: NodeId): Maybe<boolean> {
+    const { mode } = this.node(id).inode;
+    const kept = mode & ~(mode & S_IXGRP ? S_ISUID | S_ISGID : S_ISUID);
+    return kept !== mode && then(this.setAttributes(id, { mode: kept }), () => true);
+  }
+
+  /** Extends the file to the end of the range unless it `keepsSize`, and with `clears` makes the range a hole. It reserves no space. */
+  async allocate(
+    file: VfsFile,
+    offset: bigint,
+    length: bigint,
+    how: { readonly clears: boolean; readonly keepsSize: boolean },
+  ): Promise<void> {
+    const { node } = file;
+    const { store } = this.options;
+    await this.context.fence(node);
+    if (this.options.durability === 'async') await this.context.journal.flushAll();
+    await this.data.modify(node, 'fallocate', async () => {
+      if (how.clears) await store.clear(node.inode, offset, length);
+      if (!how.keepsSize) await store.grow(node.inode, offset + length);
+    });
+  }
+
+  /** Where the next data or hole begins; undefined behind the end. */
+  seek({ node }: VfsFile, what: 'data' | 'hole', offset: bigint): Promise<bigint | undefined> {
+    return dfsCall('lseek', node.path, async () => then(this.context.fence(node), () => this.data.seek(node, what, offset)));
+  }
+
+  /** At `close`: stores what was buffered, unless the Vfs is asynchronous. A failure is thrown, and stays for the next `fsync`. */
+  flush(file: VfsFile): Maybe<void> {
+    const { node } = file;
+    return then(file.mode.writes ? this.publish(node.id) : undefined, () => {
+      if (node.failure && node.failure !== file.knownFailure && file.mode.writes) throw node.failure.error;
+    });
+  }
+
+  /** Before a lock is released or taken: what the next holder must see is stored, or will be when its access recalls the lease. */
+  publish(id: NodeId): Promise<unknown> | undefined {
+    const node = this.node(id);
+    const isBuffered = node.batches.length > 0 && this.options.durability !== 'async';
+    return isBuffered ? this.data.flush(node) : this.context.streams.settled(node);
+  }
+
+  /** As on a local disk, it reports a failure once per handle, and also one from before the handle that no `fsync` has reported. */
+  async fsync(file: VfsFile, isWanted: () => boolean = () => true): Promise<void> {
+    const { node } = file;
+    await this.context.fence(node);
+    await Promise.all([this.data.flush(node), this.options.durability === 'async' && this.context.journal.flushAll()]);
+    const { failure } = node;
+    if (!failure || !isWanted() || (failure === file.knownFailure && failure.isReported)) return;
+    file.knownFailure = failure;
+    failure.isReported = true;
+    throw failure.error;
+  }
+
+  /** `fsync` of a directory. An asynchronous Vfs stores everything, and reports the last loss once. */
+  async syncDirectory(id: NodeId): Promise<void> {
+    const { journal } = this.context;
+    if (this.options.durability !== 'async') {
+      await journal.flush(this.node(id));
+      return;
+    }
+    await journal.flushAll();
+    if (!journal.failure || journal.failure.isReported) return;
+    journal.failure.isReported = true;
+    throw journal.failure.error;
+  }
+
+  /** Closes a handle. The last one frees a file that has no link. */
+  release({ node, mode }: VfsFile): Maybe<void> {
+    if (mode.writes) node.writerCount--;
+    // Pages of a mapping, and attributes, can have come after the last `flush`.
+    if (mode.writes && node.state === 'linked') void this.publish(node.id);
+    if (mode.fillsPages) node.pageUserCount--;
+    if (--node.openCount > 0) return undefined;
+    node.isFenced = false;
+    return this.freeIfOrphan(node);
+  }
+
+  /** After a lock was granted: the caller's pages and attributes must show what the previous holder has written. */
+  async catchUp(id: NodeId): Promise<void> {
+    const { context } = this;
+    const node = this.node(id);
+    // This also renews a lease that has lapsed, which brings its recall if there is one.
+    if (this.options.usesLeases && node.lease) await context.read('lock', (view) => view.content(node));
+    if (node.hasUnleasedPages || node.hasNewContent || !context.kernel.isLeased(node)) await context.kernel.dropPages(node);
+  }
+
+  /** The session has died: other clients may have the locks of these files, and may have freed the orphans. */
+  sessionLost(locked: readonly ObjectId[]): void {
+    const { cache } = this.context;
+    const nodes = [...locked.map((oid) => cache.find(oid)), ...[...cache.nodes].filter(({ state }) => state === 'orphan')];
+    for (const node of nodes) if (node && node.openCount > 0) node.isFenced = true;
+  }
+
+  /** Stores everything and frees the orphans. Returns false if buffered changes were lost that no `fsync` has reported. */
+  async close(): Promise<boolean> {
+    const { cache, journal, streams } = this.context;
+    const earlier = journal.failure;
+    if (this.isClosed) return true;
+    this.isClosed = true;
+    await streams.allSettled();
+    for (const node of [...cache.nodes].filter(({ state }) => state === 'orphan')) {
+      node.openCount = 0;
+      // What stays is freed by the next client, once the session has ended.
+      await Promise.resolve(this.freeIfOrphan(node)).catch(() => undefined);
+    }
+    await journal.flushAll();
+    cache.close();
+    return journal.failure === earlier;
+  }
+
+  private node(id: NodeId): Node {
+    return this.context.cache.get(id);
+  }
+
+  private find(view: View, parent: Node, name: Buffer): Entry | Absent {
+    const { kernel } = this.context;
+    const holder = view.directory(parent);
+    let node = parent.state === 'freed' ? undefined : view.entry(holder, name);
+    if (node?.lease) {
+      view.content(node);
+      node = view.entry(holder, name, view.emptySince(node));
+    }
+    if (!node) return kernel.absent(holder, name);
+    view.attributes(node);
+    return kernel.entry(node, holder.entries.get(keyOf(name)));
+  }
+
+  private attributes(view: View, node: Node): Attributes {
+    view.attributes(node);
+    return this.context.kernel.attributes(node);
+  }
+
+  private freeIfOrphan(node: Node): Maybe<void> {
+    if (node.state === 'linked' && node.batches.length === 0) return undefined;
+    return this.context.change('close', (view, change) => {
+      view.decided(node);
+      if (node.state === 'orphan' && node.openCount === 0) change.free(node);
+      return () => undefined;
+    });
+  }
+
+  private counted<T>(op: FileOp, result: Maybe<T>): Maybe<T> {
+    const { metrics } = this.options;
+    return metrics ? then(result, (value) => (metrics.count(op), value)) : result;
+  }
+}

@@ -1,0 +1,251 @@
+// A client's store on the simulated cluster, with the real lease session.
+import { DaosError, Retry, isDaosError, type Epoch, type ObjectId } from '@daos/common';
+import { LeaseSession, type ObjectState, type SessionTransport } from '@daos/object/dc';
+import { acquire, admit, type Caller } from '@daos/object/ds';
+import { LeaseLevel, type SessionAcquire, type SessionPoll } from '@daos/object/rpc';
+import { SimRpc } from '@daos/simulation';
+
+import type { Inode } from '../../src/layout.js';
+import type { Commit, Content, EntryName, VfsStore } from '../../src/vfs/store/store.js';
+import { EAGER_XATTRS } from '../../src/vfs/xattr_names.js';
+import type { Cluster, Key, Modification, Outcome, Process, Target, Work } from './cluster.js';
+import { ROOT, SUPERBLOCK } from './model_container.js';
+
+const OPERATION_MS = 60_000;
+const PAGE_NAMES = 3;
+
+export class SimStore implements VfsStore, SessionTransport {
+  readonly leases: LeaseSession;
+  readonly superblockOid = SUPERBLOCK;
+  readonly rootInode = ROOT;
+  readonly handle: string;
+  mapVersion: number;
+  /** Requests for objects; polls do not count. */
+  rpcs = 0;
+  private readonly rpc: SimRpc<Work, Outcome>;
+  private readonly lo: bigint;
+  private stamp = 0n;
+  private lastHi = 1n;
+
+  constructor(
+    private readonly process: Process,
+    private readonly cluster: Cluster,
+    /** Its modifications are fenced. */
+    private readonly hasSession = true,
+  ) {
+    this.handle = `${process.name} ${process.incarnation}`;
+    this.mapVersion = cluster.mapVersion;
+    this.lo = cluster.allocateLo();
+    this.rpc = new SimRpc<Work, Outcome>(process, () => Promise.reject(new DaosError('UNREG')));
+    this.leases = new LeaseSession(process.clock, this);
+  }
+
+  private get container() {
+    return this.cluster.container;
+  }
+
+  now(): Epoch {
+    return ++this.stamp;
+  }
+
+  placesOf(oid: ObjectId) {
+    // A client with an old map would name other places, but is refused wherever it goes.
+    return this.cluster.placesOf(oid).map(({ target, isReadable }) => ({ target, shard: 0, group: 0, isWhole: isReadable }));
+  }
+
+  poll(index: number, since: Epoch, request: SessionPoll) {
+    const { mapVersion } = this;
+    return this.call(index, request.waitMs + 3000, ({ table }) => table.poll(this.caller(since), mapVersion, request));
+  }
+
+  acquire(index: number, { instance, level, objects }: Omit<SessionAcquire, 'akey'>) {
+    this.rpcs++;
+    return this.call(index, 3000, async (target) => {
+      const caller = this.caller(0n);
+      const levels = await acquire(target, target.table, caller, target.table.find(caller, instance), objects, level as LeaseLevel);
+      return objects.map(({ oid }, i) => {
+        const { size, epoch, modifiedEpoch } = this.container.content(oid);
+        // A target cannot always tell.
+        return {
+          level: levels[i] as number,
+          state: target.process.random.below(8) ? { maxEpoch: epoch, last: [size, modifiedEpoch] } : undefined,
+        };
+      });
+    });
+  }
+
+  chunkSizeOf(): number {
+    return 1 << 20;
+  }
+
+  newOid(): ObjectId {
+    return { hi: ++this.lastHi, lo: this.lo };
+  }
+
+  joinSession(): undefined {
+    return undefined;
+  }
+
+  readEntries(directory: ObjectId, names: readonly Buffer[]) {
+    return Promise.all(
+      names.map(async (name) => {
+        const entry = await this.get({ oid: directory, dkey: name }, () => this.container.entry({ directory, name }));
+        // The inode of a hard link takes a second read, under a lease of its own.
+        const found = entry?.sharedId ? await this.get({ oid: SUPERBLOCK }, () => this.container.entry({ directory, name })) : entry;
+        return found && { ...found, xattrs: new Map([...found.xattrs].filter(([key]) => EAGER_XATTRS.includes(key))) };
+      }),
+    );
+  }
+
+  listNames(directory: ObjectId, anchor: Uint8Array | undefined) {
+    return this.get({ oid: directory }, () => {
+      const all = [...this.container.object(directory).entries.keys()].sort().map((name) => Buffer.from(name));
+      const left = all.filter((name) => !anchor || name.compare(anchor) >= 0);
+      return { names: left.slice(0, PAGE_NAMES), next: left[PAGE_NAMES] };
+    });
+  }
+
+  readXattrs(at: EntryName) {
+    return this.get({ oid: at.directory, dkey: at.name }, () => this.container.entry(at)?.xattrs ?? new Map<string, Buffer>());
+  }
+
+  contentOf(_: Inode, { groups }: ObjectState): Content {
+    const { maxEpoch: epoch = 0n, last: [size = 0n, modifiedEpoch = 0n] = [] } = groups.get(0) ?? {};
+    return { size, epoch, modifiedEpoch, storedBytes: size, isInFirstGroup: true };
+  }
+
+  readContent({ oid }: Inode) {
+    return this.get({ oid }, () => this.container.content(oid));
+  }
+
+  countStored(_: Inode, size: bigint) {
+    return Promise.resolve(size);
+  }
+
+  life({ oid }: Inode) {
+    return this.get({ oid }, () => ({ born: this.container.object(oid).born, punched: this.container.object(oid).punched }));
+  }
+
+  async read({ oid }: Inode, into: Uint8Array, offset: bigint, removedAt?: Epoch) {
+    const data = await this.get({ oid }, () =>
+      Buffer.from(this.container.data(oid, removedAt).subarray(Number(offset), Number(offset) + into.length)),
+    );
+    return { length: data.copy(into), hasHoles: false };
+  }
+
+  sizeBefore({ oid }: Inode, removedAt: Epoch) {
+    return this.get({ oid }, () => BigInt(this.container.data(oid, removedAt).length));
+  }
+
+  seek(): Promise<undefined> {
+    return Promise.resolve(undefined);
+  }
+
+  async commit(commit: Commit) {
+    if (this.leases.hasLostSince(this.leases.losses) && commit.isLeased) throw new DaosError('EP_RO');
+    const at = ({ directory, name }: EntryName): Key => ({ oid: directory, dkey: name });
+    const writes = [
+      ...[...commit.entries, ...commit.patches].map(at),
+      ...[...commit.files, ...commit.freed].map(({ inode: { oid } }) => ({ oid })),
+    ];
+    if (writes.length === 0) writes.push({ oid: SUPERBLOCK, dkey: Buffer.from('orphans') });
+    const reads = commit.isLeased ? [] : [...commit.links, ...commit.unchanged].map(at);
+    // The data is sent now: the caller may not change it afterwards, and a late attempt must not see it if it does.
+    const sent = {
+      ...commit,
+      files: commit.files.map((file) => ({
+        ...file,
+        extents: file.extents.map(({ offset, data }) => ({ offset, data: Buffer.from(data) })),
+      })),
+    };
+    return {
+      epoch: await this.put({ writes, reads, fence: commit.isLeased ? 'leased' : 'fenced' }, () => this.container.commit(sent)),
+      hasKeptTimes: true,
+    };
+  }
+
+  async write(inode: Inode, data: Uint8Array, offset: bigint) {
+    return (await this.writeAt(inode, Buffer.from(data), offset)).epoch;
+  }
+
+  append(inode: Inode, data: Uint8Array) {
+    return this.writeAt(inode, Buffer.from(data), undefined);
+  }
+
+  setSize({ oid }: Inode, size: bigint) {
+    return this.put({ writes: [{ oid }], reads: [], fence: undefined }, () =>
+      this.container.object(oid).resize(Number(size), this.container.nextEpoch()),
+    );
+  }
+
+  grow(): Promise<void> {
+    return Promise.reject(new DaosError('NOSYS'));
+  }
+
+  clear(): Promise<void> {
+    return Promise.reject(new DaosError('NOSYS'));
+  }
+
+  private writeAt({ oid }: Inode, data: Buffer, at: bigint | undefined) {
+    return this.put({ writes: [{ oid }], reads: [], fence: 'fenced' }, () => {
+      const object = this.container.object(oid);
+      const offset = at ?? BigInt(object.data.length);
+      object.write(Number(offset), data, this.container.nextEpoch());
+      return { offset, epoch: object.epoch };
+    });
+  }
+
+  private caller(dtiHlc: Epoch): Caller {
+    return { handle: this.handle, dtiClient: this.handle, dtiHlc };
+  }
+
+  private get<T>(key: Key, read: () => T): Promise<T> {
+    return this.retrying(
+      key.oid,
+      (mapVersion) => async (target) =>
+        admit(target, target.table, this.caller(0n), [{ key, keep: LeaseLevel.SHARED }], () => {
+          this.cluster.checkMap(mapVersion, this.caller(0n));
+          return read();
+        }),
+    );
+  }
+
+  private put<T>({ writes, reads, fence }: Pick<Modification, 'writes' | 'reads' | 'fence'>, apply: () => T): Promise<T> {
+    const [caller, firstVersion] = [this.caller(this.now()), this.mapVersion];
+    const fenceAt = (mapVersion: number) =>
+      !this.hasSession ? undefined : fence === 'leased' && mapVersion !== firstVersion ? 'lost' : fence;
+    return this.retrying(
+      (writes[0] as Key).oid,
+      (mapVersion) => (target) =>
+        this.cluster.modify(target, { caller, mapVersion, writes, reads, fence: fenceAt(mapVersion), apply }) as Promise<T>,
+    );
+  }
+
+  private async retrying<T>(oid: ObjectId, workFor: (mapVersion: number) => (target: Target) => Promise<T>): Promise<T> {
+    const { clock, random } = this.process;
+    const endMs = clock.monotonicMs() + OPERATION_MS;
+    for (let pauseMs = 1; ; pauseMs = Math.min(3000, 2 * pauseMs)) {
+      const places = this.cluster.placesOf(oid).filter(({ isReadable }) => isReadable);
+      this.rpcs++;
+      try {
+        return await this.call(places[random.below(places.length)]?.target as number, 6000, workFor(this.mapVersion));
+      } catch (error) {
+        if (!Retry.needsMapRefresh(error) && !isDaosError(error, 'AGAIN')) throw error;
+        if (clock.monotonicMs() > endMs) throw new DaosError('TIMEDOUT');
+      }
+      await this.process.sleep(pauseMs);
+    }
+  }
+
+  private async call<T>(index: number, timeoutMs: number, work: (target: Target) => Promise<T>): Promise<T> {
+    const { cluster, mapVersion } = this;
+    const checked = async (target: Target): Promise<T> => {
+      cluster.checkMap(mapVersion, this.caller(0n));
+      return work(target);
+    };
+    const outcome = await this.rpc.call(cluster.processes[index] as Process, checked, this.process.clock.monotonicMs() + timeoutMs);
+    if ('value' in outcome) return outcome.value as T;
+    if (isDaosError(outcome.error, 'STALE')) this.mapVersion = cluster.mapVersion;
+    throw outcome.error;
+  }
+}

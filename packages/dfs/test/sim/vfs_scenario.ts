@@ -1,0 +1,144 @@
+// Two or three mounts and a plain client on three targets, under crashes, pauses, partitions, lost messages and rebuilds.
+import { assert, seededRandom } from '@daos/gurt';
+import {
+  History,
+  assertLinearizable,
+  generateFaults,
+  registerModel,
+  type Fault,
+  type RegisterInput,
+  type RegisterOutput,
+  type Scenario,
+  type Simulation,
+} from '@daos/simulation';
+
+import { S_IFDIR, S_IFREG, type Inode } from '../../src/layout.js';
+import { ROOT_ID, type Durability } from '../../src/vfs/index.js';
+import { Cluster, TARGETS, type Message, type Process } from './cluster.js';
+import { ROOT, inodeOf } from './model_container.js';
+import { ModelKernel } from './model_kernel.js';
+import {
+  RECORD_BYTES,
+  createEntry,
+  describeMount,
+  plainStep,
+  prefixProgram,
+  repeat,
+  sharedStep,
+  treeProgram,
+  type World,
+} from './programs.js';
+import { SimStore } from './sim_store.js';
+
+const WORK_MS = 14_000;
+/** Longer than a session takes to expire. */
+const FAULT_MS_MAX = 13_000;
+const DURABILITIES: readonly Durability[] = ['close', 'close', 'async', 'async', 'write'];
+
+const mountsOf = (seed: number): string[] => ['m0', 'm1', 'm2'].slice(0, 2 + (seed % 2));
+const hasFaults = (seed: number): boolean => seed % 5 !== 0;
+
+function faultsOf(seed: number): Fault[] {
+  if (!hasFaults(seed)) return [];
+  const weights = { crash: 3, stall: 3, partition: 2, cut: 2, mute: 1, loss: 2, duplicate: 1, reorder: 1, slow: 1 };
+  const forMsMax = seededRandom(seed).below(2) ? FAULT_MS_MAX : 1500;
+  // Every other fault strikes while a mount has buffered changes.
+  const moment = { moment: 'step', count: 60 };
+  return generateFaults(seed, {
+    processes: [...mountsOf(seed), ...TARGETS],
+    weights,
+    untilMs: WORK_MS,
+    count: 1 + (seed % 4),
+    forMsMax,
+    moment,
+  });
+}
+
+async function run(simulation: Simulation<Message>): Promise<void> {
+  const { seed, random } = simulation;
+  const cluster = new Cluster(simulation);
+  const { container } = cluster;
+  const history = new History<RegisterInput, RegisterOutput>(() => simulation.nowMs);
+  const world: World = { cluster, history, appended: [], hasFaults: hasFaults(seed), untilMs: WORK_MS, lastRecord: 0 };
+  let lastHi = 1n;
+  const add = (name: string, mode: number): Inode => {
+    const inode = inodeOf(mode | 0o755, { hi: ++lastHi, lo: 0n });
+    container.commit(createEntry(ROOT, name, inode));
+    return inode;
+  };
+  const [log] = [add('log', S_IFREG), add('value', S_IFREG), add('tree', S_IFDIR)];
+  const running = new Map<Process, number>();
+  const start = (process: Process, programs: readonly (() => Promise<void>)[]): void => {
+    running.set(process, programs.length);
+    for (const program of programs) process.task(() => program().then(() => void running.set(process, (running.get(process) ?? 0) - 1)));
+  };
+
+  const kernels = new Map<Process, ModelKernel>();
+  for (const name of mountsOf(seed)) {
+    const durability = DURABILITIES[random.below(DURABILITIES.length)] as Durability;
+    const ownDirectory = durability === 'async' && add(name, S_IFDIR);
+    simulation.process(name, (self) => {
+      // The agent closes the handles of a process that has died, unless its whole machine has.
+      if (self.random.below(2)) cluster.closedHandles.add(`${name} ${self.incarnation - 1}`);
+      const kernel = new ModelKernel(self, new SimStore(self, cluster), durability);
+      kernels.set(self, kernel);
+      const step = (): Promise<void> => {
+        simulation.reach('step');
+        return sharedStep(world, self, kernel);
+      };
+      start(self, [
+        () => repeat(world, self, step),
+        () => treeProgram(world, self, kernel),
+        ownDirectory && self.incarnation === 1
+          ? () => prefixProgram(world, self, kernel, ownDirectory, name)
+          : () => treeProgram(world, self, kernel),
+      ]);
+    });
+  }
+  simulation.process('library', (self) => {
+    const store = new SimStore(self, cluster, false);
+    start(self, [() => repeat(world, self, () => plainStep(world, self, store))]);
+  });
+  if (world.hasFaults && random.below(2)) simulation.after(random.next() * WORK_MS, () => cluster.rebuild());
+
+  const settle = async (what: string): Promise<void> => {
+    for (const endMs = simulation.nowMs + 300_000; [...running].some(([process, count]) => count > 0 || !process.isUp);) {
+      assert(simulation.nowMs < endMs, `${what} end`);
+      await simulation.runAsync(simulation.nowMs + 250);
+    }
+  };
+  await simulation.runAsync(WORK_MS);
+  await settle('all programs');
+  // Faults may still be in force, so this can take long, and fail.
+  for (const [process, { vfs }] of kernels) start(process, [() => vfs.syncDirectory(ROOT_ID).catch(() => undefined)]);
+  await settle('all syncs');
+  if (world.hasFaults) await simulation.runAsync(Math.max(simulation.nowMs, WORK_MS + FAULT_MS_MAX) + 6000);
+  await settle('all restarts');
+
+  assertLinearizable(registerModel, history.operations);
+  const records =
+    container
+      .data(log.oid)
+      .toString()
+      .match(new RegExp(`.{${RECORD_BYTES}}`, 'g')) ?? ([] as string[]);
+  assert(new Set(records).size === records.length, 'no append is stored twice');
+  for (const record of world.appended) assert(records.includes(record), `the durable append ${record} is in the log`);
+  for (const [process, kernel] of kernels) {
+    assert(world.hasFaults || kernel.losses.length === 0, `nothing is lost without a fault: ${kernel.losses.join()}`);
+    start(process, [
+      async () => {
+        const [shown, stored] = [await kernel.program((used) => describeMount(kernel, used)), container.describe()];
+        const differing = [...shown.filter((line) => !stored.includes(line)), 'stored:', ...stored.filter((line) => !shown.includes(line))];
+        assert(differing.length === 1, `${process.name} shows what is stored:\n${differing.join('\n')}`);
+      },
+    ]);
+  }
+  await settle('all comparisons');
+}
+
+export const vfsScenario: Scenario<Message> = {
+  name: 'mounts under leases',
+  options: { copyMessage: (message) => message },
+  faults: faultsOf,
+  run,
+};
