@@ -47,8 +47,10 @@ describe('mount_perf', () => {
   });
 
   itIf(existsSync('/dev/fuse') && isInstalled('fusermount3'))('measures a mount of a replicated container, and removes its system', () => {
-    const { status, stdout } = run(['--json', '--places', 'dfuse', '--jobs', 'diff', '--rd-fac', '1']);
-    expect(parse(stdout)).toMatchObject([{ ...OK, job: 'diff', place: 'dfuse', dfuse_peak_mb: expect.any(Number) }]);
+    const { status, stdout } = run(['--json', '--places', 'dfuse,async', '--jobs', 'diff', '--rd-fac', '1']);
+    expect(parse(stdout)).toMatchObject(
+      ['dfuse', 'dfuse --async'].map((place) => ({ ...OK, job: 'diff', place, dfuse_peak_mb: expect.any(Number) })),
+    );
     expect(status).toBe(0);
     expect(readdirSync(dir)).toEqual([]);
   });

@@ -1,7 +1,7 @@
 /** The options of `-o`, as mount(8) and fstab pass them. Each one is applied, refused, or reported as having no effect. */
 
 /** Options of the form NAME=VALUE. */
-const VALUES = ['pool', 'container', 'path', 'sys_name', 'snap_epoch'] as const;
+const VALUES = ['pool', 'container', 'path', 'sys_name', 'snap_epoch', 'access_log'] as const;
 
 /** Options without a value: the switch that each sets, and to what. As in mount(8), the last one wins. */
 const SWITCHES = {
@@ -12,6 +12,8 @@ const SWITCHES = {
   exec: ['noExec', false],
   sync: ['sync', true],
   async: ['sync', false],
+  // `async` is one of mount(8)'s defaults, so it cannot ask for weaker guarantees
+  async_mode: ['asyncMode', true],
   dirsync: ['dirSync', true],
   multi_user: ['multiUser', true],
   // without `multi_user`, the files of other users would belong to the owner of the mount
@@ -51,13 +53,14 @@ export interface ListedOptions {
 export const MOUNT_OPTIONS_HELP = `Mount options (-o):
   pool=POOL, container=CONTAINER, path=PATH, sys_name=NAME, snap_epoch=EPOCH,
   multi_user, enable_caching, disable_caching, enable_wb_cache,
-  disable_wb_cache, enable_local_flock
+  disable_wb_cache, enable_local_flock, access_log=FILE
                  as the dfuse options of the same names ("-" may replace "_")
   allow_other    the same as multi_user
   ro, rw         mount read-only or read-write
   noexec, exec   forbid or allow the execution of files
   sync, async    with sync, every write is durable when it returns
-  dirsync        directory changes are durable when they return (always so)
+  async_mode     the same as --async
+  dirsync        directory changes are durable when they return
 A mount is always nosuid, nodev and noatime. Options for mount(8) and systemd
 (_netdev, nofail, noauto, user, x-systemd.*, ...) are left to them. remount and
 unknown options are refused.`;

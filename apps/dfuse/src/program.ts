@@ -1,3 +1,5 @@
+import { resolve } from 'node:path';
+
 import { DAOS_VERSION, DaosError } from '@daos/common';
 import { dunsResolvePath } from '@daos/dfs';
 import { Command, type OutputConfiguration } from 'commander';
@@ -21,7 +23,13 @@ export interface DfuseFlags extends Readonly<Partial<Record<SwitchName, boolean>
   readonly readHandles?: string;
   readonly threadCount?: string;
   readonly eqCount?: string;
+  readonly accessLog?: string;
+  readonly async?: boolean;
 }
+
+const LOG_HELP = `In the background dfuse logs to /var/log/dfuse.log as root, and otherwise to
+$XDG_STATE_HOME/daos/dfuse.log (by default in ~/.local/state). D_LOG_FILE names
+another file.`;
 
 const DAOS_URI = /^daos:\/\/(?:([^/]+)(?:\/([^/]+))?\/?)?$/;
 
@@ -45,16 +53,18 @@ export function dfuseProgram(output: OutputConfiguration): Command {
     .option('-s, --snap <name>', 'not supported: snapshots have no names')
     .option('--dump-handles <file>', 'not supported')
     .option('--read-handles <file>', 'not supported')
+    .option('--async', 'make changes durable at fsync and unmount instead of at close, as a local disk does')
     .option('--enable-caching', 'let the kernel cache directory entries, attributes and data (default)')
     .option('--disable-caching', 'disable all caching and write buffering')
     .option('--enable-wb-cache', "use the kernel's write-back cache; only if no other client modifies the files")
-    .option('--disable-wb-cache', 'make every write durable before it returns, including large and sequential ones')
+    .option('--disable-wb-cache', 'make every change durable before it returns')
     .option('--enable-local-flock', 'keep file locks local to this mount; they then need no RPC')
+    .option('--access-log <file>', 'append a line for each call, with its result and latency')
     .option('-t, --thread-count <n>', 'no effect; accepted for compatibility with DAOS')
     .option('-e, --eq-count <n>', 'no effect; accepted for compatibility with DAOS')
     .option('-o <options>', 'comma-separated mount options, see below', (list, earlier: string | undefined) => `${earlier ?? ''},${list}`)
     .option('--sloppy', 'print a notice for an unknown mount option instead of failing, like mount -s')
-    .addHelpText('after', `\n${MOUNT_OPTIONS_HELP}`)
+    .addHelpText('after', `\n${MOUNT_OPTIONS_HELP}\n\n${LOG_HELP}`)
     .allowExcessArguments(false)
     .configureOutput(output)
     .exitOverride();
@@ -90,6 +100,10 @@ export function mountRequest(args: readonly (string | undefined)[], flags: Dfuse
   if (has('enableCaching') && has('disableCaching')) notices.push('--enable-caching has no effect with --disable-caching');
   if (has('enableWbCache') && writesThrough)
     notices.push('--enable-wb-cache has no effect with sync, --disable-wb-cache or --disable-caching');
+  const isAsync = flags.async === true || has('asyncMode');
+  if (isAsync && (writesThrough || has('dirSync')))
+    throw new Error('--async cannot be combined with sync, dirsync, --disable-wb-cache or --disable-caching');
+  const accessLog = one('access log', flags.accessLog, ...(listed.values.access_log ?? []));
   if (flags.readOnly && listed.switches.readOnly === false) notices.push('mount option rw has no effect with --read-only');
   return {
     directory,
@@ -103,8 +117,8 @@ export function mountRequest(args: readonly (string | undefined)[], flags: Dfuse
     caches: !has('disableCaching'),
     sharesLocks: !has('enableLocalFlock'),
     writesBack: has('enableWbCache') && !writesThrough,
-    // where the kernel collects writes, it sends several at a time itself
-    writesBehind: !has('enableWbCache') && !writesThrough,
+    durability: writesThrough ? 'write' : isAsync ? 'async' : 'close',
+    accessLog: accessLog === undefined ? undefined : resolve(accessLog),
     notices,
   };
 }

@@ -19,7 +19,7 @@ describe('the command line of dfuse', () => {
     caches: true,
     sharesLocks: true,
     writesBack: false,
-    writesBehind: true,
+    durability: 'close',
     notices: [],
   };
 
@@ -57,10 +57,12 @@ describe('the command line of dfuse', () => {
     ['tank/home -o ro -o allow_other', { readOnly: true, isMultiUser: true }],
     ['tank/home -nr', { readOnly: true }],
     ['tank/home -o ro,noexec,sync,rw,exec,async', {}],
-    ['tank/home -o noexec,sync,dirsync', { flags: { noExec: true, sync: true, dirSync: true }, writesBehind: false }],
-    ['tank/home -o disable-caching,sys-name=other', { caches: false, writesBehind: false, system: 'other' }],
-    ['tank/home -o enable_wb_cache,enable_local_flock', { writesBack: true, writesBehind: false, sharesLocks: false }],
-    ['tank/home -o disable_wb_cache,snap_epoch=16', { writesBehind: false, snapshot: 16n }],
+    ['tank/home -o noexec,sync,dirsync', { flags: { noExec: true, sync: true, dirSync: true }, durability: 'write' }],
+    ['tank/home -o disable-caching,sys-name=other', { caches: false, durability: 'write', system: 'other' }],
+    ['tank/home -o enable_wb_cache,enable_local_flock', { writesBack: true, durability: 'close', sharesLocks: false }],
+    ['tank/home -o async', { durability: 'close' }],
+    ['tank/home -o async_mode,access_log=/tmp/calls', { durability: 'async', accessLog: '/tmp/calls' }],
+    ['tank/home -o disable_wb_cache,snap_epoch=16', { durability: 'write', snapshot: 16n }],
     ['tank/home -s -o bogus', { notices: ['mount option bogus has no effect: it is unknown'] }],
   ])('applies the source and options of mount(8): %s', (line, changed) => {
     const [source = '', ...rest] = line.split(' ');

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { DfsStat } from '@daos/dfs';
 
 import { cachingOf, CACHING_DEFAULT } from '../src/fs/caching.js';
-import { FolderRequests, IDENTIFIED_MAX } from '../src/fs/folders.js';
+import { DirectoryRequests } from '../src/fs/directories.js';
 import { Listing, REMEMBERED_MIN } from '../src/fs/listing.js';
 import { Opcode } from '../src/protocol/opcodes.js';
 import { deviceOf } from '../src/protocol/read_ahead.js';
@@ -83,21 +83,25 @@ describe('replies to the kernel', () => {
   });
 });
 
-describe('a listing', () => {
-  const names = Array.from({ length: 20 }, (_, i) => `n${i}`);
-  const folder = {
-    async *readdir() {
-      for (const name of names) yield { name, rawName: Buffer.from(name) };
-    },
-  };
+/** Names in pages of four, with numbers from 100 on. */
+async function* pagesOf(names: readonly string[], check: (name: string) => void = () => undefined) {
+  for (let at = 0; at < names.length; at += 4) {
+    const page = names.slice(at, at + 4);
+    page.forEach((name) => check(name));
+    yield page.map((name, i) => ({ name: Buffer.from(name), ino: BigInt(100 + at + i), mode: 0o120777 }));
+  }
+}
 
-  it('goes on at any offset, also before the last one, and leaves out what is not shown', async () => {
-    const listing = new Listing(folder as never, (name) => name.toString() !== 'n3');
-    const read = async (from: bigint, count: number): Promise<string[]> => (await listing.peek(from, count)).map(({ name }) => name);
-    const first = await listing.peek(0n, 4);
-    expect(first.map(({ name }) => name)).toEqual(['n0', 'n1', 'n2', 'n4']);
-    expect(await read(first[1]?.next ?? 0n, 2)).toEqual(['n2', 'n4']);
-    expect(await read(first[3]?.next ?? 0n, 100)).toEqual(names.slice(5));
+describe('a listing', () => {
+  it('goes on at any offset, also before the last one', async () => {
+    const names = Array.from({ length: 20 }, (_, i) => `n${i}`);
+    const listing = new Listing(() => pagesOf(names));
+    const read = async (from: bigint, count: number): Promise<string[]> =>
+      (await listing.peek(from, count)).map(({ name }) => name.toString());
+    const first = await listing.peek(0n, 5);
+    expect(first.map(({ name }) => name.toString())).toEqual(names.slice(0, 5));
+    expect(await read(first[1]?.offset ?? 0n, 2)).toEqual(['n2', 'n3']);
+    expect(await read(first[4]?.offset ?? 0n, 100)).toEqual(names.slice(5));
     expect(await read(0n, 1)).toEqual(['n0']);
     expect(await read(1000n, 1)).toEqual([]);
   });
@@ -105,14 +109,14 @@ describe('a listing', () => {
   /** A listing of names that the test changes. */
   function changing(count: number) {
     const state = { names: Array.from({ length: count }, (_, i) => `n${i}`), failsAt: '' };
-    async function* readdir() {
-      for (const name of [...state.names]) {
-        if (name === state.failsAt) throw new Error('no answer');
-        yield { name, rawName: Buffer.from(name) };
-      }
-    }
-    const listing = new Listing({ readdir }, () => true);
-    return { state, read: async (from: number, most: number) => (await listing.peek(BigInt(from), most)).map(({ name }) => name) };
+    const check = (name: string): void => {
+      if (name === state.failsAt) throw new Error('no answer');
+    };
+    const listing = new Listing(() => pagesOf([...state.names], check));
+    return {
+      state,
+      read: async (from: number, most: number) => (await listing.peek(BigInt(from), most)).map(({ name }) => name.toString()),
+    };
   }
 
   it('has the same names at offsets that were read, whatever is removed since, until it is read from the start', async () => {
@@ -144,7 +148,7 @@ describe('a listing', () => {
   it('does not take a failure for its end', async () => {
     const { state, read } = changing(20);
     await read(0, 5);
-    state.failsAt = 'n7';
+    state.failsAt = 'n9';
     await expect(read(8, 100)).rejects.toThrow('no answer');
     state.failsAt = '';
     expect(await read(8, 100)).toEqual(state.names.slice(5));
@@ -153,20 +157,10 @@ describe('a listing', () => {
 
 describe('a folder of many short names', () => {
   const names = Array.from({ length: 5000 }, (_, i) => `n${i}`);
-  let identified = 0;
-  const requests = new FolderRequests({
-    listed: () => ({
-      async *readdir() {
-        for (const name of names) yield { name, rawName: Buffer.from(name) };
-      },
-    }),
-    lookup: () => Promise.resolve(undefined),
-    identify: (_, name) => {
-      identified++;
-      const number = BigInt(name.toString().slice(1));
-      return Promise.resolve(number >= 3000n && number < 3100n ? undefined : { ino: 100n + number, mode: 0o120777 });
-    },
-    validityOf: () => ({ nameMs: 0, attributesMs: 0 }),
+  const isGone = (name: Buffer): boolean => /^n30\d\d$/.test(name.toString());
+  const requests = new DirectoryRequests({
+    list: () => pagesOf(names),
+    lookup: (_, wanted) => Promise.resolve(wanted.map((name) => (isGone(name) ? 'gone' : undefined))),
   });
   const ask = async (opcode: number, ...fields: bigint[]): Promise<Buffer> => {
     const body = Buffer.alloc(40);
@@ -174,40 +168,18 @@ describe('a folder of many short names', () => {
     return (await new Map(requests.handlers()).get(opcode)?.(new Request(requestOf(body)))) as Buffer;
   };
 
-  it('tells number and type of the first of them', async () => {
+  it('returns the number and type of each', async () => {
     const handle = (await ask(Opcode.OPENDIR)).readBigUInt64LE(0);
-    const answer = await ask(Opcode.READDIR, handle, 2n + IDENTIFIED_MAX, 64n);
-    const told = [0, 32].map((at) => [answer.readBigUInt64LE(at), answer.readUInt32LE(at + 20)]);
-    expect(told).toEqual([
-      [99n + IDENTIFIED_MAX, 10],
-      [0xffff_ffffn, 0],
+    const answer = await ask(Opcode.READDIR, handle, 4503n, 64n);
+    expect([0, 32].map((at) => [answer.readBigUInt64LE(at), answer.readUInt32LE(at + 20)])).toEqual([
+      [4600n, 10],
+      [4601n, 10],
     ]);
   });
 
-  it.each([
-    [Opcode.READDIR, 24],
-    [Opcode.READDIRPLUS, 152],
-  ])('leaves out those that are gone, and does not end where all of a part are: request %i', async (opcode, nameAt) => {
+  it('leaves out those that are gone, and does not end where all of a reply are', async () => {
     const handle = (await ask(Opcode.OPENDIR)).readBigUInt64LE(0);
-    expect((await ask(opcode, handle, 3003n, 400n)).toString('latin1', nameAt, nameAt + 5)).toBe('n3100');
-  });
-
-  it('asks for the number of a name again after rewinddir, not after seekdir', async () => {
-    const handle = (await ask(Opcode.OPENDIR)).readBigUInt64LE(0);
-    const askedFrom = async (offset: bigint): Promise<number> => {
-      identified = 0;
-      await ask(Opcode.READDIR, handle, offset, 320n);
-      return identified;
-    };
-    expect([await askedFrom(3n), await askedFrom(5n), await askedFrom(0n)]).toEqual([10, 2, 8]);
-  });
-
-  it('is answered in one part, because the system takes a thousand at most', async () => {
-    const handle = (await ask(Opcode.OPENDIR)).readBigUInt64LE(0);
-    const answer = await ask(Opcode.READDIR, handle, 0n, 32_768n);
-    expect(answer).toBeInstanceOf(Uint8Array);
-    expect(answer.length).toBeGreaterThan(32_700);
-    expect(answer.length).toBeLessThanOrEqual(32_768);
+    expect((await ask(Opcode.READDIRPLUS, handle, 3003n, 400n)).toString('latin1', 152, 157)).toBe('n3100');
   });
 });
 
@@ -232,9 +204,10 @@ describe('how long the kernel may remember', () => {
     expect(of({ 'dfuse-attr-time': ' 2M ', 'dfuse-dentry-time': '3' })).toEqual({
       attributesMs: 120_000,
       nameMs: 3000,
-      folderNameMs: 3000,
+      directoryNameMs: 3000,
       absentMs: 0,
       keepsData: false,
+      trustsNames: true,
     });
     expect(of({ 'dfuse-data-cache': 'On' }).keepsData).toBe(true);
   });

@@ -181,12 +181,13 @@ if (missing) it.skip(`daos with paths of this host: not here, ${missing}`, () =>
     setFileXattr(bytesAt('private'), ACCESS_ACL, PRIVATE_ACL);
     await done('fs', 'copy', '--preserve', '-s', at('private'), '-d', `${HOME}/p1`);
     expect([(await files.stat('/p1')).mode & 0o777, await files.getxattr('/p1', ACCESS_ACL)]).toEqual([0o660, PRIVATE_ACL]);
-    expect(await refused('fs', 'put', '-p', at('private'), at('m/p2'))).toContain('POSIX ACL');
+    await done('fs', 'put', '-p', at('private'), at('m/p2'));
+    expect([statSync(at('m/p2')).mode & 0o777, fileXattr(bytesAt('m/p2'), ACCESS_ACL)]).toEqual([0o660, PRIVATE_ACL]);
     expect(await runDaos(temp, ['fs', 'put', at('private'), `${HOME}/p3`])).toMatchObject({
       isSuccess: true,
       err: expect.stringContaining('POSIX ACL'),
     });
-    for (const path of ['/p2', '/p3']) expect([(await files.stat(path)).mode & 0o777, await files.listxattr(path)]).toEqual([0o600, []]);
+    expect([(await files.stat('/p3')).mode & 0o777, await files.listxattr('/p3')]).toEqual([0o600, []]);
     await done('fs', 'copy', '--preserve', '-s', at('private'), '-d', at('kept'));
     expect(fileXattr(bytesAt('kept'), ACCESS_ACL)).toEqual(PRIVATE_ACL);
 

@@ -305,7 +305,7 @@ print([[seek(at, os.SEEK_DATA), seek(at, os.SEEK_HOLE)] for at in (0, ${3 * mib 
   });
 
   itWith('rsync')('is what rsync copies to it, and a second run finds nothing to do', async () => {
-    const source = join(WORKSPACE, 'docs/concepts');
+    const source = join(WORKSPACE, 'docs');
     const copy = join(folder, 'copy');
     await run('rsync', ['-aH', `${source}/`, copy]);
     expect((await run('rsync', ['-aHi', `${source}/`, copy])).stdout).toBe('');

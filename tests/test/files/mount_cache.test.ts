@@ -26,14 +26,16 @@ tell(reads() - before)`;
     expect(reads).toBeLessThan(50);
   });
 
-  itInPython('keeps no time from `stat`', async () => {
+  itInPython('keeps no time from `stat`, which shows a buffered write at once and its stored time afterwards', async () => {
     const program = `${CACHED}
 def shown(found): return found.st_size, found.st_mtime_ns, found.st_ctime_ns
 def is_stored(look):
-    os.pwrite(fd, b'b', os.lseek(fd, 0, os.SEEK_END)); os.pread(fd, 1, 0)
-    return shown(look()) == shown(os.stat(other + '/file'))
-tell(is_stored(lambda: os.fstat(fd)), is_stored(lambda: os.stat('file')))`;
-    expect(await told(program)).toEqual([true, true]);
+    before = look(); os.pwrite(fd, b'b', os.lseek(fd, 0, os.SEEK_END)); os.pread(fd, 1, 0)
+    is_newer = all(new > old for new, old in zip(shown(look()), shown(before)))
+    os.fsync(fd)
+    return is_newer, shown(look()) == shown(os.stat(other + '/file'))
+tell(*is_stored(lambda: os.fstat(fd)), *is_stored(lambda: os.stat('file')))`;
+    expect(await told(program)).toEqual([true, true, true, true]);
   });
 
   itInPython('shows what another mount writes: soon, and at once under a lock or behind an append', async () => {

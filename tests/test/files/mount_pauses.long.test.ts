@@ -30,10 +30,10 @@ def is_free(path): return subprocess.run(['flock', '-n', path, 'true']).returnco
   test('returns the true result of a modification whose caller handles a signal', async () => {
     const results = await run(`
 for name in ['unlinked', 'renamed', 'truncated', 'linked', 'changed', 'log', 'lock']: store(name, '1')
-log, lock = os.open('log', os.O_WRONLY | os.O_APPEND), os.open('lock', os.O_RDWR)
+log, lock = os.open('log', os.O_WRONLY | os.O_APPEND | os.O_DSYNC), os.open('lock', os.O_RDWR)
 calls = [
     lambda: c('write', log, b'2', 1), lambda: c('unlink', b'unlinked'), lambda: c('rename', b'renamed', b'new'),
-    lambda: c('mkdir', b'directory', 0o755), lambda: c('open', b'created', os.O_CREAT | os.O_EXCL | os.O_WRONLY, 0o644),
+    lambda: c('mkdir', b'directory', 0o755), lambda: c('open', b'created', os.O_CREAT | os.O_EXCL | os.O_WRONLY | os.O_DSYNC, 0o644),
     lambda: c('truncate', b'truncated', ctypes.c_long(0)), lambda: c('link', b'linked', b'link'),
     lambda: c('setxattr', b'changed', b'user.a', b'1', 1, os.XATTR_CREATE), lambda: c('flock', lock, fcntl.LOCK_EX | fcntl.LOCK_NB)]
 results = []
@@ -70,7 +70,7 @@ for fatal in [signal.SIGKILL, signal.SIGTERM]:
     name = fatal.name; ready, go = os.pipe(), os.pipe()
     child = os.fork()
     if child == 0:
-        fd = os.open(name, os.O_WRONLY | os.O_CREAT | os.O_APPEND); fcntl.flock(fd, fcntl.LOCK_EX)
+        fd = os.open(name, os.O_WRONLY | os.O_CREAT | os.O_APPEND | os.O_DSYNC); fcntl.flock(fd, fcntl.LOCK_EX)
         os.write(ready[1], b'.'); os.read(go[0], 1); os.write(fd, b'child '); os._exit(0)
     os.read(ready[0], 1); fd = os.open(name, os.O_WRONLY | os.O_APPEND)
     with paused(engine):

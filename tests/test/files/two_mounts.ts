@@ -3,7 +3,7 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 
-import { TempSystem } from '../../src/index.js';
+import { TempSystem, type TempSystemOptions } from '../../src/temp_system.js';
 import { ended, mountAt } from '../../src/mounts.js';
 
 const run = promisify(execFile);
@@ -23,8 +23,17 @@ def tried(call):
 def tell(*results): print(json.dumps(results))
 `;
 
-/** For the tests of a `describe`: one container as `first`, with the kernel's caches, and as `second`, without. Programs are in Python. */
-export function withTwoMounts(): {
+interface Setup {
+  readonly system?: TempSystemOptions;
+  /** Options of `daos container create`; without them the mounts show the default container. */
+  readonly container?: readonly string[];
+  /** Options of each `dfuse`. By default the second one caches nothing. */
+  readonly first?: readonly string[];
+  readonly second?: readonly string[];
+}
+
+/** For the tests of a `describe`: one container, mounted as `first` and as `second`. Programs are in Python. */
+export function withTwoMounts({ system, container, first = [], second = ['--disable-caching'] }: Setup = {}): {
   readonly temp: () => TempSystem;
   readonly told: (program: string) => Promise<unknown>;
   readonly firstPid: () => number | undefined;
@@ -34,10 +43,12 @@ export function withTwoMounts(): {
   let count = 0;
 
   beforeAll(async () => {
-    temp = await TempSystem.start({ targets: 1 });
+    temp = await TempSystem.start({ targets: 1, ...system });
+    const label = container ? 'shared' : 'home';
+    if (container) expect(await temp.daos(['container', 'create', 'tank', label, '--type=POSIX', ...container])).toMatchObject({ code: 0 });
     mounts = await Promise.all([
-      mountAt(temp, join(temp.work, 'first'), ['tank', 'home', ...(isRoot ? ['-M'] : [])]),
-      mountAt(temp, join(temp.work, 'second'), ['tank', 'home', '--disable-caching']),
+      mountAt(temp, join(temp.work, 'first'), ['tank', label, ...first, ...(isRoot ? ['-M'] : [])]),
+      mountAt(temp, join(temp.work, 'second'), ['tank', label, ...second]),
     ]);
   });
   afterAll(async () => {

@@ -1,22 +1,23 @@
-/** How long the kernel may rely on what it was told, in ms. */
-export interface Caching {
-  readonly attributesMs: number;
-  /** Names of files, of folders, and names that do not exist. */
-  readonly nameMs: number;
-  readonly folderNameMs: number;
-  readonly absentMs: number;
-  /** Content stays in the kernel's cache between openings, as long as nobody has changed it. */
-  readonly keepsData: boolean;
-}
+import type { CacheTimes } from '@daos/dfs/vfs';
 
-export const CACHING_DEFAULT: Caching = { attributesMs: 1000, nameMs: 1000, folderNameMs: 5000, absentMs: 1000, keepsData: true };
-export const CACHING_OFF: Caching = { attributesMs: 0, nameMs: 0, folderNameMs: 0, absentMs: 0, keepsData: false };
+/** How long the kernel may rely on what it was told. */
+export type Caching = CacheTimes;
+
+export const CACHING_DEFAULT: Caching = {
+  attributesMs: 1000,
+  nameMs: 1000,
+  directoryNameMs: 5000,
+  absentMs: 1000,
+  keepsData: true,
+  trustsNames: false,
+};
+export const CACHING_OFF: Caching = { attributesMs: 0, nameMs: 0, directoryNameMs: 0, absentMs: 0, keepsData: false, trustsNames: false };
 
 /** Attributes of a container that set them, as in DAOS. */
 const TIMES = {
   'dfuse-attr-time': 'attributesMs',
   'dfuse-dentry-time': 'nameMs',
-  'dfuse-dentry-dir-time': 'folderNameMs',
+  'dfuse-dentry-dir-time': 'directoryNameMs',
   'dfuse-ndentry-time': 'absentMs',
 } as const;
 const DATA_CACHE = 'dfuse-data-cache';
@@ -44,8 +45,8 @@ export function cachingOf(attributes: ReadonlyMap<string, string>, warn: (text: 
   const data = attributes.get(DATA_CACHE)?.trim().toLowerCase();
   const isData =
     data !== undefined && (['on', 'true', 'otoc'].includes(data) || (!['off', 'false'].includes(data) && (timeOf(DATA_CACHE) ?? 0) > 0));
-  const { attributesMs = 0, nameMs = 0, folderNameMs = nameMs, absentMs = 0 } = times;
-  return { attributesMs, nameMs, folderNameMs, absentMs, keepsData: isData };
+  const { attributesMs = 0, nameMs = 0, directoryNameMs = nameMs, absentMs = 0 } = times;
+  return { attributesMs, nameMs, directoryNameMs, absentMs, keepsData: isData, trustsNames: true };
 }
 
 function parseTime(text: string): number | undefined {

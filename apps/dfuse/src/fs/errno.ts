@@ -2,6 +2,10 @@ import { constants } from 'node:os';
 
 import { isDaosError } from '@daos/common';
 import { ERRNO, errnoOfDer, isDfsError } from '@daos/dfs';
+import { RateLimit, getLogger } from '@daos/gurt';
+
+const log = getLogger('dfuse');
+const disconnections = new RateLimit(60_000);
 
 type Code = keyof typeof constants.errno | keyof typeof ERRNO;
 
@@ -23,4 +27,18 @@ export class ErrnoError extends Error {
 export function asErrno(error: unknown): unknown {
   if (isDaosError(error)) return new ErrnoError(errnoOfDer(error.der), error.message, { cause: error });
   return isDfsError(error) ? new ErrnoError(error.code, error.message, { cause: error }) : error;
+}
+
+/** The kernel asks for absent attributes at each write. A new error each time would take longer than a small write. */
+export const NO_ATTRIBUTE = new ErrnoError('ENODATA', 'no such extended attribute');
+
+/** The errno that a caller gets for an error; undefined for one that is a defect. */
+export function errnoOf(error: unknown): number | undefined {
+  const cause = isDfsError(error) ? error.cause : error;
+  if (isDaosError(cause, 'NO_HDL')) {
+    disconnections.run('', () => log.error(`the mount is disconnected: ${cause.detail}`));
+    return constants.errno.ENOTCONN;
+  }
+  const { errno } = (isDaosError(error) ? asErrno(error) : error) as { errno?: unknown };
+  return typeof errno === 'number' ? Math.abs(errno) : undefined;
 }

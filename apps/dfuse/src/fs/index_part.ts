@@ -4,8 +4,10 @@ import { Opcode } from '../protocol/opcodes.js';
 import { absentReply, attributesReply, entryReply, spaceReply, type NodeEntry } from '../protocol/reply.js';
 import type { Request } from '../protocol/request.js';
 import type { Answer, Handler } from '../protocol/session.js';
-import { FolderRequests } from './folders.js';
-import { rootOf } from './nodes/node_table.js';
+import { DirectoryRequests, INO_UNKNOWN } from './directories.js';
+import { NO_ATTRIBUTE } from './errno.js';
+import type { DirectoryName } from './listing.js';
+import { rootOf } from './node_ids.js';
 import type { Part, VolumeOptions } from './volume.js';
 
 /** How long the kernel relies on what stands here: DAOS's time for what is no container's. */
@@ -38,18 +40,15 @@ export class IndexPart implements Part {
     const now = BigInt(Date.now()) * 1_000_000n;
     const mode = S_IFDIR | (isMultiUser ? 0o555 : 0o500);
     this.stat = new DfsStat(mode, 0n, 0, process.geteuid?.() ?? 0, process.getegid?.() ?? 0, now, now);
-    const folders = new FolderRequests({
-      listed: () => ({ readdir: () => this.names() }),
-      // a look at each name would open each container
-      lookup: () => Promise.resolve(undefined),
-      validityOf: () => VALIDITY,
-    });
+    // It lists no attributes, which would open each container.
+    const directories = new DirectoryRequests({ list: () => this.names() });
     this.handlers = new Map<number, Handler>([
       [Opcode.LOOKUP, (request) => this.lookup(request)],
       [Opcode.GETATTR, () => attributesReply(this.root, KEPT_MS)],
       // it has no room of its own, and `df` is to go on
-      [Opcode.STATFS, () => spaceReply({ totalBytes: 0, freeBytes: 0 }, NAME_BYTES_MAX)],
-      ...folders.handlers(),
+      [Opcode.STATFS, () => spaceReply({ totalBytes: 0, freeBytes: 0, availableBytes: 0 }, NAME_BYTES_MAX)],
+      [Opcode.GETXATTR, () => Promise.reject(NO_ATTRIBUTE)],
+      ...directories.handlers(),
     ]);
   }
 
@@ -70,8 +69,8 @@ export class IndexPart implements Part {
     return Promise.resolve(this.root);
   }
 
-  close(): Promise<void> {
-    return Promise.resolve();
+  close(): Promise<boolean> {
+    return Promise.resolve(true);
   }
 
   private get root(): NodeEntry {
@@ -86,7 +85,7 @@ export class IndexPart implements Part {
     return entryReply(entry, VALIDITY);
   }
 
-  private async *names() {
-    for (const name of await this.index.list()) yield { name, rawName: Buffer.from(name) };
+  private async *names(): AsyncGenerator<DirectoryName[]> {
+    yield (await this.index.list()).map((name) => ({ name: Buffer.from(name), ino: INO_UNKNOWN, mode: 0 }));
   }
 }

@@ -1,65 +1,51 @@
-import type { DfsDirectory, DirectoryEntry } from '@daos/dfs';
+import type { ListedName } from '../protocol/reply.js';
 
 /** Where the kernel's offsets of names begin; before it are `.` and `..`. */
 export const FIRST_OFFSET = 3n;
-/** So many names that were read are kept at least, and twice as many at most. */
+/** At least so many names that were read are kept. */
 export const REMEMBERED_MIN = 8192;
 
-/** A folder whose names can be read, again and again. */
-export type ListedFolder = Pick<DfsDirectory, 'readdir'>;
-
-export interface ListedEntry extends DirectoryEntry {
-  /** Offset behind it. */
-  readonly next: bigint;
-}
+export type DirectoryName = Omit<ListedName, 'offset'> & { readonly name: Buffer };
 
 /**
- * An open folder that is read in parts. Offsets count its names. The last ones that were read are kept, so that a program can go back to them
- * whatever was removed since; for earlier ones the folder is counted anew.
+ * An open directory that is read in parts. Offsets count its names. The last ones that were read are kept, so that a program can go back to
+ * them whatever was removed since; for earlier ones the directory is counted again.
  */
 export class Listing {
-  private names: AsyncIterator<DirectoryEntry>;
-  private kept: DirectoryEntry[] = [];
+  private pages: AsyncIterator<readonly DirectoryName[]> | undefined;
+  private kept: readonly DirectoryName[] = [];
   /** Of the first name that is kept. */
   private offset = FIRST_OFFSET;
   /** One that was interrupted goes on while its program asks again. */
   private lastPeek: Promise<unknown> = Promise.resolve();
 
-  constructor(
-    private readonly folder: ListedFolder,
-    private readonly isShown: (name: Buffer) => boolean,
-  ) {
-    this.names = folder.readdir()[Symbol.asyncIterator]();
-  }
+  constructor(private readonly list: () => AsyncIterator<readonly DirectoryName[]>) {}
 
-  /** Up to `count` names from an offset on; none at the end. From 0 the folder is read as it is now: that is `rewinddir`. */
-  peek(from: bigint, count: number): Promise<ListedEntry[]> {
+  /** Up to `count` names from an offset on, each with the offset behind it; none at the end. From 0 the directory is read as it is now. */
+  peek(from: bigint, count: number): Promise<(DirectoryName & ListedName)[]> {
     const entries = this.lastPeek.then(() => this.entriesAt(from, count));
     this.lastPeek = entries.catch(() => undefined);
     return entries;
   }
 
-  private async entriesAt(from: bigint, count: number): Promise<ListedEntry[]> {
+  private async entriesAt(from: bigint, count: number): Promise<(DirectoryName & ListedName)[]> {
     const wanted = from < FIRST_OFFSET ? FIRST_OFFSET : from;
     if (from === 0n || wanted < this.offset) this.restart();
     while (this.offset + BigInt(this.kept.length) < wanted + BigInt(count) && (await this.readOn())) this.forgetBefore(wanted);
     const first = Number(wanted - this.offset);
-    return this.kept.slice(first, first + count).map(({ name, rawName }, i) => ({ name, rawName, next: wanted + BigInt(i + 1) }));
+    return this.kept.slice(first, first + count).map(({ name, ino, mode }, i) => ({ name, ino, mode, offset: wanted + BigInt(i + 1) }));
   }
 
   private restart(): void {
-    this.names = this.folder.readdir()[Symbol.asyncIterator]();
-    this.kept = [];
-    this.offset = FIRST_OFFSET;
+    [this.pages, this.kept, this.offset] = [undefined, [], FIRST_OFFSET];
   }
 
-  /** False at the end. After a failure the next call begins anew, so that it is not taken for the end. */
+  /** False at the end. After a failure the next call starts over, so that it is not taken for the end. */
   private async readOn(): Promise<boolean> {
     try {
-      const next = await this.names.next();
-      if (next.done === true) return false;
-      if (this.isShown(next.value.rawName)) this.kept.push(next.value);
-      return true;
+      const next = await (this.pages ??= this.list()).next();
+      if (next.done !== true) this.kept = this.kept.concat(next.value);
+      return next.done !== true;
     } catch (error) {
       this.restart();
       throw error;
@@ -67,8 +53,9 @@ export class Listing {
   }
 
   private forgetBefore(wanted: bigint): void {
-    if (this.kept.length < 2 * REMEMBERED_MIN || wanted - this.offset < 2 * REMEMBERED_MIN) return;
-    this.kept.splice(0, REMEMBERED_MIN);
-    this.offset += BigInt(REMEMBERED_MIN);
+    const surplus = Math.min(Number(wanted - this.offset), this.kept.length) - REMEMBERED_MIN;
+    if (surplus < REMEMBERED_MIN) return;
+    this.kept = this.kept.slice(surplus);
+    this.offset += BigInt(surplus);
   }
 }

@@ -2,7 +2,9 @@ import { daosInit, type Daos } from '@daos/client';
 import { getLogger } from '@daos/gurt';
 
 import { requestPages, takesAnyTransfer } from '../protocol/request_pages.js';
-import { Session, type SessionOptions } from '../protocol/session.js';
+import { AccessLog } from '../protocol/access_log.js';
+import { NO_FEATURES, Session } from '../protocol/session.js';
+import { errnoOf } from './errno.js';
 import type { Notifier } from './own_xattrs.js';
 import { Parts, type PartsOptions } from './parts.js';
 
@@ -11,7 +13,8 @@ const log = getLogger('dfuse');
 export interface MountOptions extends Omit<PartsOptions, 'takesAnyTransfer'> {
   readonly directory: string;
   readonly system?: string | undefined;
-  readonly flags: SessionOptions['flags'];
+  /** The file that gets one line per request. */
+  readonly accessLog?: string | undefined;
 }
 
 /** Containers in the place of a folder, until it is unmounted. */
@@ -26,6 +29,7 @@ export class Mount {
     private readonly parts: Parts,
     readonly isWritable: boolean,
     pages: number,
+    private readonly accessLog: AccessLog | undefined,
     options: MountOptions,
   ) {
     let settle: { readonly resolve: () => void; readonly reject: (error: Error) => void } | undefined;
@@ -39,6 +43,9 @@ export class Mount {
       requestPages: pages,
       writesBack: options.writesBack,
       locks: options.sharesLocks && isWritable,
+      comparesTimes: !options.caches,
+      accessLog,
+      errnoOf,
       handlers: parts.handlers(),
       ended: (error) => (error ? settle?.reject(error) : settle?.resolve()),
     });
@@ -46,6 +53,7 @@ export class Mount {
 
   /** Connects and mounts. A container that may only be read is mounted so. Throws what the client and the kernel say. */
   static async open(options: MountOptions): Promise<Mount> {
+    const accessLog = options.accessLog === undefined ? undefined : new AccessLog(options.accessLog);
     const daos = await daosInit(options.system === undefined ? {} : { system: options.system });
     // the kernel is told something only once it has asked
     const opened: { mount?: Mount } = {};
@@ -53,30 +61,32 @@ export class Mount {
       const session = (): Session | undefined => opened.mount?.session;
       const notifier: Notifier = {
         forgetName: async (parent, name) => session()?.forgetName(parent, name),
-        doubtName: async (parent, name) => session()?.doubtName(parent, name),
+        expireName: async (parent, name) => session()?.expireName(parent, name),
         prune: async (nodes) => session()?.prune(nodes),
         forgetAttributes: async (node) => session()?.forgetAttributes(node),
         forgetContent: async (...range) => session()?.forgetContent(...range),
-        mapsAnyFile: () => session()?.mapsAnyFile ?? false,
+        features: () => session()?.features ?? NO_FEATURES,
         counts: () => session()?.counts() ?? {},
       };
       const pages = requestPages();
       const parts = new Parts(daos, { ...options, takesAnyTransfer: takesAnyTransfer(pages) }, notifier);
       const { isWritable } = await parts.open();
-      return (opened.mount = new Mount(daos, parts, isWritable, pages, options));
+      return (opened.mount = new Mount(daos, parts, isWritable, pages, accessLog, options));
     } catch (error) {
       await daos.close().catch(() => undefined);
       throw error;
     }
   }
 
-  /** Takes the folder back from the kernel, lets what is under way end, and leaves the system. */
+  /** Takes the folder back from the kernel, lets what is under way end, and leaves the system. Throws if buffered changes were lost. */
   async close(): Promise<void> {
     if (this.isClosed) return;
     this.isClosed = true;
     await this.session.unmount();
-    await this.parts.close();
+    const isStored = await this.parts.close();
+    await this.accessLog?.close();
     await this.daos.close().catch((error: unknown) => log.warn(`unmounting: ${String(error)}`));
+    if (!isStored) throw new Error('buffered changes could not be stored at unmount; the log names the files');
   }
 }
 

@@ -1,57 +1,46 @@
-import { constants } from 'node:fs';
-
 import type { Container, Pool } from '@daos/client';
-import type { ObjectId } from '@daos/common';
-import type { ContainerLink, Dfs, DfsFile } from '@daos/dfs';
+import { objectIdEquals, objectIdToKey, type ObjectId } from '@daos/common';
+import type { ContainerLink, Dfs } from '@daos/dfs';
+import {
+  ROOT_ID,
+  vfsMount,
+  type Attributes,
+  type Durability,
+  type Entry,
+  type KernelCache,
+  type NodeId,
+  type Vfs,
+  type VfsFile,
+} from '@daos/dfs/vfs';
+import { errorMessage, getLogger } from '@daos/gurt';
 
 import { OpenFlag } from '../protocol/opcodes.js';
-import type { NodeEntry } from '../protocol/reply.js';
-
+import { attributesReply, entryReply, type NodeEntry } from '../protocol/reply.js';
+import type { Request } from '../protocol/request.js';
 import type { Caching } from './caching.js';
+import { ErrnoError } from './errno.js';
 import { Handles } from './handles.js';
-import { fence } from './locks/fence.js';
 import { LocalLocks, type Locks } from './locks/local_locks.js';
-import type { Node } from './nodes/node_table.js';
-import { Nodes } from './nodes/nodes.js';
-import { RemovedFiles } from './removed_files.js';
-import type { Writer } from './content/write_behind.js';
+import { inoOf, kernelNodeOf, partOf, vfsNodeOf } from './node_ids.js';
+import { O_ACCMODE, O_APPEND, O_RDONLY, O_WRONLY, WRITES_THROUGH } from './open_flags.js';
+import type { Notifier } from './own_xattrs.js';
 
-const O_APPEND = 0o2000;
-const O_ACCMODE = 3;
-const O_RDONLY = 0;
-const O_WRONLY = 1;
-/** A program that opens a file so wants each write stored when it returns. O_SYNC includes O_DSYNC. */
-const WRITES_THROUGH = constants.O_DSYNC | constants.O_DIRECT | O_APPEND;
+const log = getLogger('dfuse');
 
-export interface OpenFile extends Writer {
-  readonly node: Node;
-  readonly file: DfsFile;
-  /** Its writes go past the kernel's cache. */
+export interface OpenFile {
+  readonly file: VfsFile;
+  /** Its reads and writes bypass the kernel's page cache. */
   readonly isDirect: boolean;
-  /** It may bring content into that cache. */
-  readonly fillsCache: boolean;
-  hasWritten: boolean;
 }
 
 /** What a container asks of the mount around it. */
 export interface Surroundings {
+  readonly notifier: Notifier;
   /** The root of the container that a link leads to; `parent` and `name` are where the kernel sees it. */
   enter(link: ContainerLink, parent: bigint, name: Buffer): Promise<NodeEntry>;
-  /** The kernel gives references to a node of any container back. */
+  /** The kernel returns references to a node of any container. */
   forget(node: bigint, lookups: number): void;
-  /** Makes the kernel forget what no program uses of these nodes. */
-  prune(nodes: readonly bigint[]): Promise<void>;
-  /** Makes the kernel drop a name. */
-  forgetName(parent: bigint, name: Buffer): Promise<void>;
-  /** Makes the kernel look a name up again. */
-  doubtName(parent: bigint, name: Buffer): Promise<void>;
-  /** Makes the kernel ask for attributes of a file again; then it drops the content, if that has changed. */
-  forgetAttributes(node: bigint): Promise<void>;
-  /** Makes the kernel drop attributes and content of a file, also where programs have it mapped. */
-  forgetContent(node: bigint, offset?: bigint, length?: number): Promise<void>;
-  /** Whether programs can map a file that is open past the kernel's cache: from Linux 6.6 on. */
-  mapsAnyFile(): boolean;
-  /** Answers extended attributes that are about the mount; undefined: there is none of that name. */
+  /** The value of an extended attribute that is about the mount; undefined when there is none of that name. */
   ownXattr(node: bigint, name: string): Promise<string | undefined>;
 }
 
@@ -71,57 +60,83 @@ export interface MountSource extends MountPlace {
   /** Epoch of the snapshot that `dfs` shows. */
   readonly snapshot: bigint | undefined;
   readonly caching: Caching;
-  /** New files belong to who makes them; else to the user of this process. */
+  readonly usesLeases: boolean;
+  readonly durability: Durability;
+  /** The creation of a file is durable when it returns. */
+  readonly syncsDirectories: boolean;
+  /** New files belong to their creator; otherwise to the user of this process. */
   readonly isMultiUser: boolean;
   /** The kernel collects small writes, and says itself where the end of a file is. */
   readonly writesBack: boolean;
-  /** Large writes and streams may be answered before they are stored. */
-  readonly writesBehind: boolean;
   /** A write from any place in a program's memory is one request. */
   readonly takesAnyTransfer: boolean;
   readonly sharesLocks: boolean;
 }
 
-/** A mounted container: what the handlers of all requests share. */
+/** A mounted container: its Vfs, and the translation between that and the kernel's numbers. */
 export class Mounted {
-  readonly nodes: Nodes;
+  readonly vfs: Vfs;
   readonly files = new Handles<OpenFile>();
-  readonly removed: RemovedFiles;
   /** They hold among all mounts, except where that is not wanted, or nothing can be written. */
   readonly locks: Locks;
+  /** Files whose locks other clients may have held since this mount last took one. */
+  readonly sharedLocks = new Set<bigint>();
+  /** Directories that have just become links to containers. Their paths have to be looked up again. */
+  readonly newLinks = new Set<NodeId>();
+  /** Stores what is buffered. Returns false if some of it was lost. */
+  readonly close: () => Promise<boolean>;
+  /** The kernel's references to its nodes. */
+  references = 0;
 
   constructor(readonly source: MountSource) {
-    this.nodes = new Nodes(source);
-    this.removed = new RemovedFiles(source.dfs.root);
-    this.locks =
-      source.dfs.writable && source.sharesLocks
-        ? source.dfs.fileLocks(
-            (oids) => this.lostLocks(oids),
-            (oid) => this.sharedLocks(oid),
-          )
-        : new LocalLocks();
+    const { dfs, caching: times, usesLeases, durability, sharesLocks } = source;
+    const onLocksShared = (oid: ObjectId): void => void this.sharedLocks.add(objectIdToKey(oid));
+    const mounted = vfsMount(dfs, { kernel: kernelCacheOf(source), times, usesLeases, durability, onLocksShared });
+    this.vfs = mounted.vfs;
+    this.locks = (sharesLocks ? mounted.locks : undefined) ?? new LocalLocks();
+    this.close = () => mounted.close();
   }
 
-  get caching(): Caching {
-    return this.source.caching;
+  /** EXDEV for a node of another container. */
+  id(node: bigint): NodeId {
+    if (partOf(node) !== this.source.number) throw new ErrnoError('EXDEV', 'another container');
+    const id = vfsNodeOf(node);
+    if (this.newLinks.size > 0 && this.newLinks.has(id)) throw new ErrnoError('ESTALE', 'the directory has become a link to a container');
+    return id;
   }
 
-  /** `flags`: those of `open`. */
-  openFile(node: Node, file: DfsFile, flags: number): bigint {
-    const isDirect = (this.openFlags(flags) & OpenFlag.DIRECT_IO) !== 0;
-    const fillsCache = !isDirect || (flags & O_ACCMODE) !== O_WRONLY;
-    node.openCount++;
-    if (fillsCache) node.cachingCount++;
-    if (file.access !== 'r') node.writerCount++;
-    return this.files.add({
-      node,
-      file,
-      isDirect,
-      fillsCache,
-      hasWritten: false,
-      knownFailure: node.writeFailure,
-      fence: () => fence(this.locks, node),
-    });
+  ino(oid: ObjectId): bigint {
+    const { number, dfs } = this.source;
+    return objectIdEquals(oid, dfs.root.oid) ? BigInt(number) + 1n : inoOf(oid, number);
+  }
+
+  /** Counts a reference that the kernel is about to get. */
+  nodeEntry({ node, oid, stat, isRemoved }: Attributes): NodeEntry {
+    this.references++;
+    return { node: kernelNodeOf(this.source.number, node), ino: this.ino(oid), stat, isRemoved };
+  }
+
+  /** If the reply does not reach the kernel, the reference is returned. */
+  entryReply(request: Request, entry: Entry): Buffer {
+    const told = this.nodeEntry(entry);
+    request.undo = () => this.source.surroundings.forget(told.node, 1);
+    return entryReply(told, entry);
+  }
+
+  attributesReply({ oid, stat, isRemoved, attributesMs }: Attributes): Buffer {
+    return attributesReply({ ino: this.ino(oid), stat, isRemoved }, attributesMs);
+  }
+
+  forget(node: bigint, lookups: number): void {
+    const id = vfsNodeOf(node);
+    this.references -= lookups;
+    if (id !== ROOT_ID) this.vfs.forget(id, lookups);
+  }
+
+  fileOf(handle: bigint): OpenFile {
+    const open = this.files.get(handle);
+    if (!open) throw new ErrnoError('EBADF', `file ${handle}`);
+    return open;
   }
 
   /** Whether writes through a descriptor go to the end, wherever others have moved that. */
@@ -129,96 +144,34 @@ export class Mounted {
     return (flags & O_APPEND) !== 0 && !this.source.writesBack;
   }
 
-  /** Whether large writes and streams through a descriptor may be answered before they are stored. */
-  writesBehind(flags: number): boolean {
-    return this.source.writesBehind && this.caching.keepsData && (flags & WRITES_THROUGH) === 0;
-  }
-
-  /**
-   * Whether a write leaves the kernel's cache as the file is stored. An append may land elsewhere than the kernel thinks; a kernel that writes back
-   * keeps its cache by itself.
-   */
-  cachesWrites({ isDirect }: OpenFile, flags: number): boolean {
-    return !isDirect && !this.source.writesBack && (flags & (constants.O_DIRECT | O_APPEND)) === 0;
-  }
-
-  /**
-   * Tells the kernel what to do with its cache for a descriptor. One that only writes would fill it in vain: the next to open the file
-   * drops all that is older than the last change. `isSame`: what it holds of the file is good.
-   */
-  openFlags(flags: number, isSame = false): number {
+  /** How the kernel is to use its page cache for a descriptor. One that only writes would fill it in vain. */
+  openFlags(flags: number): number {
+    const { takesAnyTransfer, durability, writesBack, caching, surroundings } = this.source;
     if (this.appends(flags)) return OpenFlag.DIRECT_IO;
-    // past its cache the kernel may cut a write in two, which costs twice the time unless the parts are joined again
-    const staysWhole = this.source.takesAnyTransfer || this.writesBehind(flags);
-    if (staysWhole && !this.source.writesBack && (flags & O_ACCMODE) === O_WRONLY)
-      return OpenFlag.DIRECT_IO | OpenFlag.PARALLEL_DIRECT_WRITES;
-    if ((flags & O_ACCMODE) === O_RDONLY && this.readsPastCache) return OpenFlag.DIRECT_IO;
-    return isSame ? OpenFlag.KEEP_CACHE : 0;
+    // Without its cache the kernel may split a write, which doubles its cost unless the parts are merged again.
+    const staysWhole = takesAnyTransfer || (durability !== 'write' && (flags & WRITES_THROUGH) === 0);
+    if (staysWhole && !writesBack && (flags & O_ACCMODE) === O_WRONLY) return OpenFlag.DIRECT_IO | OpenFlag.PARALLEL_DIRECT_WRITES;
+    // Where it may cache nothing, it would ask for the attributes before each read through its cache.
+    const cachesNothing = caching.attributesMs === 0 && !caching.keepsData && !writesBack;
+    return (flags & O_ACCMODE) === O_RDONLY && cachesNothing && surroundings.notifier.features().mapsAnyFile ? OpenFlag.DIRECT_IO : 0;
   }
+}
 
-  /** Where the kernel may rely on nothing, it would ask for the attributes before each read through its cache: that takes longer than the read. */
-  private get readsPastCache(): boolean {
-    const { caching, writesBack, surroundings } = this.source;
-    return caching.attributesMs === 0 && !caching.keepsData && !writesBack && surroundings.mapsAnyFile();
-  }
-
-  /** Ends the use of a file. Where nothing is to be waited for, the next request finds it closed. */
-  async closeFile(handle: bigint): Promise<void> {
-    const open = this.files.take(handle);
-    if (!open) return;
-    const { node, file, hasWritten } = open;
-    const storing = this.nodes.writes.settled(node);
-    if (storing) await storing;
-    if (file.access !== 'r') node.writerCount--;
-    if (open.fillsCache) node.cachingCount--;
-    if (hasWritten) node.cached = undefined;
-    await Promise.all([this.letGo(node), file.close()]);
-  }
-
-  /** While a file is being opened it counts as open: whoever removes it meanwhile leaves its data. */
-  async whileOpening<T>(node: Node, open: () => Promise<T>): Promise<T> {
-    node.openCount++;
-    try {
-      return await open();
-    } finally {
-      await this.letGo(node);
-    }
-  }
-
-  /** Removes a file that was kept for those who had it open, when there is nobody left. */
-  async removeIfUnused(node: Node): Promise<void> {
-    if (!node.hidden || node.openCount > 0) return;
-    await this.nodes.changes.during([node], async () => {
-      if (!node.hidden || node.openCount > 0) return;
-      await this.removed.remove(node.hidden);
-      node.hidden = undefined;
-      node.isGone = true;
-    });
-  }
-
-  private async letGo(node: Node): Promise<void> {
-    if (--node.openCount > 0) return;
-    node.hasLostLocks = false;
-    await this.removeIfUnused(node);
-    this.nodes.table.drop(node);
-  }
-
-  private lostLocks(oids: readonly ObjectId[]): void {
-    for (const oid of oids) {
-      const node = this.nodes.table.byOid(oid);
-      if (node && node.openCount > 0) node.hasLostLocks = true;
-    }
-  }
-
-  private sharedLocks(oid: ObjectId): void {
-    const node = this.nodes.table.byOid(oid);
-    if (node) node.isOutdated = true;
-  }
-
-  /** Before the container is closed: what is open is closed, and what was removed goes. */
-  async end(): Promise<void> {
-    await this.nodes.writes.allSettled();
-    const hidden = new Set(this.files.values().flatMap(({ node }) => node.hidden ?? []));
-    await Promise.allSettled([...[...hidden].map((name) => this.removed.remove(name)), this.locks.close()]);
-  }
+function kernelCacheOf({ number, surroundings: { notifier } }: MountSource): KernelCache {
+  const nodeOf = (id: NodeId): bigint => kernelNodeOf(number, id);
+  const logged = (notifying: Promise<void>): Promise<void> =>
+    notifying.catch((error: unknown) => log.warn(`failed to invalidate the kernel's cache: ${errorMessage(error)}`));
+  let canPrune = true;
+  return {
+    expireName: (parent, name) => logged(notifier.expireName(nodeOf(parent), name)),
+    invalidateAttributes: (id) => logged(notifier.forgetAttributes(nodeOf(id))),
+    invalidatePages: (id, offset, length) => logged(notifier.forgetContent(nodeOf(id), offset, length)),
+    async prune(nodes) {
+      if (canPrune && nodes.length > 0) await notifier.prune(nodes.map(({ node }) => nodeOf(node))).catch(() => (canPrune = false));
+      if (canPrune) return;
+      // Older kernels can only drop names. That would detach the working directories of programs, so directories stay.
+      for (const { parent, name, isDirectory } of nodes)
+        if (parent !== 0 && !isDirectory) await logged(notifier.forgetName(nodeOf(parent), name));
+    },
+  };
 }

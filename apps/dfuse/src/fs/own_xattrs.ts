@@ -1,6 +1,8 @@
 import { MOUNT_USER_XATTR } from '@daos/dfs';
+import { ROOT_ID, type Reference } from '@daos/dfs/vfs';
 
-import type { Node } from './nodes/node_table.js';
+import type { KernelFeatures } from '../protocol/session.js';
+import { kernelNodeOf, partOf, vfsNodeOf } from './node_ids.js';
 import type { Volume } from './volume.js';
 
 /** Names of extended attributes that are about the mount. Nothing of that name is ever stored. */
@@ -17,11 +19,11 @@ export interface Entrance {
 /** Tells the kernel, of itself, to look again. */
 export interface Notifier {
   forgetName(parent: bigint, name: Buffer): Promise<void>;
-  doubtName(parent: bigint, name: Buffer): Promise<void>;
+  expireName(parent: bigint, name: Buffer): Promise<void>;
   prune(nodes: readonly bigint[]): Promise<void>;
   forgetAttributes(node: bigint): Promise<void>;
   forgetContent(node: bigint, offset?: bigint, length?: number): Promise<void>;
-  mapsAnyFile(): boolean;
+  features(): KernelFeatures;
   /** Requests so far, by what they ask. */
   counts(): Readonly<Record<string, number>>;
 }
@@ -63,7 +65,7 @@ export class OwnXattrs {
     const volumes = this.holdings.volumes();
     const sum = (count: (volume: Volume) => number): number => volumes.reduce((total, volume) => total + count(volume), 0);
     return {
-      inodes: sum(({ mounted }) => mounted.nodes.table.size),
+      inodes: sum(({ mounted }) => 1 + mounted.vfs.references().length),
       open_files: sum(({ mounted }) => mounted.files.size),
       pools: this.holdings.pools(),
       containers: volumes.length,
@@ -71,29 +73,28 @@ export class OwnXattrs {
   }
 
   private findInode(ino: bigint): boolean {
-    return this.holdings.volumes().some(({ mounted }) => [...mounted.nodes.table.nodes()].some((node) => node.ino === ino));
+    return this.holdings
+      .volumes()
+      .some(
+        ({ mounted }) => ino === BigInt(mounted.source.number) + 1n || mounted.vfs.references().some(({ oid }) => mounted.ino(oid) === ino),
+      );
   }
 
   /** The inode's number, as text: it need not fit a number of JSON. */
-  private async evict(id: bigint): Promise<string> {
-    for (const { mounted } of this.holdings.volumes()) {
-      const { table, recent } = mounted.nodes;
-      const node = table.get(id);
-      if (!node) continue;
-      for (const forgotten of node === table.root ? table.nodes() : [node]) recent.outdate(forgotten);
-      if (node !== table.root) await this.forget(node, table.entrancesOf(node));
-      else {
-        const entrance = this.holdings.entranceOf(id);
-        if (entrance) await this.notifier.forgetName(entrance.parent, entrance.name);
-        else for (const child of table.childrenOfRoot()) await this.forget(child, table.entrancesOf(child));
-      }
-      return node.ino.toString();
-    }
-    return '0';
+  private async evict(node: bigint): Promise<string> {
+    const mounted = this.holdings.volumes().find(({ number }) => number === partOf(node))?.mounted;
+    if (!mounted) return '0';
+    const id = vfsNodeOf(node);
+    const ino = mounted.ino(mounted.vfs.identify(id).oid);
+    const entrance = this.holdings.entranceOf(node);
+    if (entrance) await this.notifier.forgetName(entrance.parent, entrance.name);
+    else
+      for (const one of mounted.vfs.references()) if (one[id === ROOT_ID ? 'parent' : 'node'] === id) await this.forget(partOf(node), one);
+    return ino.toString();
   }
 
-  private async forget(node: Node, entrances: readonly Entrance[]): Promise<void> {
-    if (!node.folder) await this.notifier.forgetContent(node.id);
-    for (const { parent, name } of entrances) await this.notifier.forgetName(parent, name);
+  private async forget(part: number, { node, parent, name, isDirectory }: Reference): Promise<void> {
+    if (!isDirectory) await this.notifier.forgetContent(kernelNodeOf(part, node));
+    if (parent !== 0) await this.notifier.forgetName(kernelNodeOf(part, parent), name);
   }
 }

@@ -10,7 +10,7 @@ import type { Answer, Handler } from '../protocol/session.js';
 import { ErrnoError, asErrno } from './errno.js';
 import { IndexPart } from './index_part.js';
 import type { Surroundings } from './mounted.js';
-import { partOf, rootOf } from './nodes/node_table.js';
+import { partOf, rootOf } from './node_ids.js';
 import { OwnXattrs, type Entrance, type Notifier } from './own_xattrs.js';
 import { Volume, type Part, type VolumeOptions } from './volume.js';
 
@@ -44,7 +44,7 @@ export class Parts implements Surroundings {
   constructor(
     private readonly daos: Daos,
     private readonly options: PartsOptions,
-    private readonly notifier: Notifier,
+    readonly notifier: Notifier,
   ) {
     this.own = new OwnXattrs(notifier, {
       volumes: () => [...this.parts.values()].filter((part) => part instanceof Volume),
@@ -92,38 +92,16 @@ export class Parts implements Surroundings {
     if (part instanceof Volume && part.number !== 0 && !part.isUsed) setTimeout(() => this.leave(part), UNUSED_KEPT_MS).unref();
   }
 
-  prune(nodes: readonly bigint[]): Promise<void> {
-    return this.notifier.prune(nodes);
-  }
-
-  forgetName(parent: bigint, name: Buffer): Promise<void> {
-    return this.notifier.forgetName(parent, name);
-  }
-
-  doubtName(parent: bigint, name: Buffer): Promise<void> {
-    return this.notifier.doubtName(parent, name);
-  }
-
-  forgetAttributes(node: bigint): Promise<void> {
-    return this.notifier.forgetAttributes(node);
-  }
-
-  forgetContent(node: bigint, offset?: bigint, length?: number): Promise<void> {
-    return this.notifier.forgetContent(node, offset, length);
-  }
-
-  mapsAnyFile(): boolean {
-    return this.notifier.mapsAnyFile();
-  }
-
   ownXattr(node: bigint, name: string): Promise<string | undefined> {
     return this.own.get(node, name);
   }
 
-  async close(): Promise<void> {
-    await Promise.all([...this.parts.values()].map((part) => part.close()));
+  /** Returns false if buffered changes were lost. */
+  async close(): Promise<boolean> {
+    const stored = await Promise.all([...this.parts.values()].map((part) => part.close()));
     for (const pool of new Set(await Promise.all(this.pools.values())))
       await pool.close().catch((error: unknown) => log.warn(`unmounting: ${String(error)}`));
+    return !stored.includes(false);
   }
 
   private answer(request: Request): Answer | Promise<Answer> {

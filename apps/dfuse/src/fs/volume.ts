@@ -1,19 +1,19 @@
 import type { Container, Pool } from '@daos/client';
 import { isDaosError } from '@daos/common';
 import { dfsMount } from '@daos/dfs';
+import { ROOT_ID, type Durability } from '@daos/dfs/vfs';
 import { getLogger } from '@daos/gurt';
 
 import type { NodeEntry } from '../protocol/reply.js';
-import type { Handler } from '../protocol/session.js';
+import type { Handler, SessionOptions } from '../protocol/session.js';
 import { AttributeRequests } from './attributes.js';
 import { CACHING_ATTRIBUTES, CACHING_OFF, cachingOf, type Caching } from './caching.js';
-import { DataRequests } from './content/data.js';
-import { FolderRequests } from './folders.js';
-import { fenced } from './locks/fence.js';
+import { DataRequests } from './data.js';
+import { DirectoryRequests, listerOf } from './directories.js';
 import { LockRequests } from './locks/requests.js';
 import { Mounted, type MountPlace, type MountSource } from './mounted.js';
 import { NameRequests } from './names.js';
-import { orUnknown } from './nodes/nodes.js';
+import { Space } from './space.js';
 
 const log = getLogger('dfuse');
 
@@ -23,8 +23,8 @@ export interface VolumeOptions {
   readonly isMultiUser: boolean;
   readonly caches: boolean;
   readonly writesBack: boolean;
-  /** Large writes and streams may be answered before they are stored. */
-  readonly writesBehind: boolean;
+  readonly durability: Durability;
+  readonly flags: SessionOptions['flags'];
   /** A write from any place in a program's memory is one request. */
   readonly takesAnyTransfer: boolean;
   /** Locks hold among all mounts of the container. */
@@ -45,7 +45,8 @@ export interface Part {
   forget(node: bigint, lookups: number): void;
   /** Its root: another reference of the kernel. */
   enter(): Promise<NodeEntry>;
-  close(): Promise<void>;
+  /** Returns false if buffered changes were lost. */
+  close(): Promise<boolean>;
 }
 
 /** An open container. */
@@ -57,35 +58,26 @@ export class Volume implements Part {
 
   private constructor(private readonly source: MountSource) {
     const mounted = (this.mounted = new Mounted(source));
+    const [locks, space] = [new LockRequests(mounted), new Space(source.container)];
     const requests = [
       new NameRequests(mounted),
-      new DataRequests(mounted),
-      new FolderRequests({
-        listed: (node) => mounted.nodes.folder(node),
-        lookup: (node, name) => orUnknown(mounted.nodes.lookup(node, name)),
-        identify: (node, name) => mounted.nodes.identify(node, name),
-        justSeen: (node, name) => mounted.nodes.justSeen(node, name),
-        dotsOf: (id) => {
-          const { ino, parent } = mounted.nodes.get(id);
-          return [ino, parent?.ino ?? ino];
-        },
-        validityOf: (stat) => mounted.nodes.validityOf(stat),
-        forget: (node) => source.surroundings.forget(node, 1),
-      }),
-      new AttributeRequests(mounted),
-      new LockRequests(mounted),
+      new DataRequests(mounted, locks, space),
+      new DirectoryRequests(listerOf(mounted)),
+      new AttributeRequests(mounted, space),
+      locks,
     ];
-    const handlers = requests.flatMap((group): [number, Handler][] => group.handlers());
-    this.handlers = new Map(handlers.map(([opcode, handler]) => [opcode, fenced(mounted, opcode, handler)]));
+    this.handlers = new Map(requests.flatMap((group): [number, Handler][] => group.handlers()));
   }
 
   /** Opens a container. One that may only be read is opened so. */
   static async open(place: MountPlace, name: string, options: VolumeOptions): Promise<Volume> {
     const container = await openContainer(place.pool, name, options);
     try {
-      const { snapshot, isMultiUser, writesBack, writesBehind, takesAnyTransfer, sharesLocks } = options;
+      const { snapshot, isMultiUser, writesBack, takesAnyTransfer, sharesLocks } = options;
       const dfs = await dfsMount(container, snapshot === undefined ? { posix: true } : { snapshot });
       const caching = options.caches ? await cachingFor(container) : CACHING_OFF;
+      if (options.durability === 'async' && !caching.keepsData)
+        log.warn(`--async has no effect on container ${name}, whose dfuse-data-cache is off`);
       const number = place.numberOf(container.uuid);
       return new Volume({
         ...place,
@@ -96,7 +88,9 @@ export class Volume implements Part {
         caching,
         isMultiUser,
         writesBack,
-        writesBehind,
+        syncsDirectories: options.flags.dirSync === true,
+        usesLeases: options.caches,
+        durability: caching.keepsData ? options.durability : 'write',
         takesAnyTransfer,
         sharesLocks,
       });
@@ -115,7 +109,7 @@ export class Volume implements Part {
   }
 
   get isUsed(): boolean {
-    return this.mounted.nodes.table.isUsed;
+    return this.mounted.references > 0 || this.mounted.files.size > 0;
   }
 
   get isWritable(): boolean {
@@ -127,30 +121,27 @@ export class Volume implements Part {
   }
 
   forget(node: bigint, lookups: number): void {
-    this.mounted.nodes.table.forget(node, lookups);
+    this.mounted.forget(node, lookups);
   }
 
   async enter(): Promise<NodeEntry> {
-    const { root } = this.mounted.nodes.table;
-    root.lookups++;
+    const { mounted } = this;
+    // It must not be closed as unused meanwhile.
+    mounted.references++;
     try {
-      const { nodes } = this.mounted;
-      const look = nodes.recent.begin();
-      root.lastStat = await nodes.stat(root);
-      nodes.recent.found(root, root.lastStat, look);
-      return { node: root.id, ino: root.ino, stat: root.lastStat };
-    } catch (error) {
-      root.lookups--;
-      throw error;
+      return mounted.nodeEntry(await mounted.vfs.getAttributes(ROOT_ID));
+    } finally {
+      mounted.references--;
     }
   }
 
-  async close(): Promise<void> {
-    await this.mounted.end();
+  async close(): Promise<boolean> {
+    const isStored = await this.mounted.close();
     const { dfs, container } = this.source;
     for (const close of [() => dfs.umount(), () => container.close()]) {
       await close().catch((error: unknown) => log.warn(`closing a container: ${String(error)}`));
     }
+    return isStored;
   }
 }
 

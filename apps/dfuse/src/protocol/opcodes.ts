@@ -60,7 +60,11 @@ export const InitFlag = {
   ASYNC_DIO: 1 << 15,
   WRITEBACK_CACHE: 1 << 16,
   PARALLEL_DIROPS: 1 << 18,
+  /** The kernel enforces ACLs, and the file system applies default ones. */
+  POSIX_ACL: 1 << 20,
   MAX_PAGES: 1 << 22,
+  CACHE_SYMLINKS: 1 << 23,
+  SETXATTR_EXT: 1 << 29,
   /** There is a second word of them. */
   INIT_EXT: 1 << 30,
 } as const;

@@ -135,14 +135,23 @@ export function lockReply({ start, end, type, pid }: LockedRange): Buffer {
 export interface SpaceInfo {
   readonly totalBytes: number;
   readonly freeBytes: number;
+  /** What a write can use. */
+  readonly availableBytes: number;
 }
 
-export function spaceReply({ totalBytes, freeBytes }: SpaceInfo, nameBytesMax: number): Buffer {
+export function spaceReply({ totalBytes, freeBytes, availableBytes }: SpaceInfo, nameBytesMax: number): Buffer {
   const blocks = (bytes: number): bigint => BigInt(Math.floor(bytes / BLOCK_BYTES));
   const free = blocks(freeBytes);
   // inodes are not counted
-  return new ReplyWriter(80).u64(blocks(totalBytes)).u64(free).u64(free).u64(0n).u64(0n).u32(BLOCK_BYTES).u32(nameBytesMax).u32(BLOCK_BYTES)
-    .bytes;
+  return new ReplyWriter(80)
+    .u64(blocks(totalBytes))
+    .u64(free)
+    .u64(blocks(availableBytes))
+    .u64(0n)
+    .u64(0n)
+    .u32(BLOCK_BYTES)
+    .u32(nameBytesMax)
+    .u32(BLOCK_BYTES).bytes;
 }
 
 /** One name of a listing. `offset` is where the listing goes on behind it. */

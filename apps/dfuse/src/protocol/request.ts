@@ -10,14 +10,9 @@ export class Request {
   readonly uid: number;
   readonly gid: number;
   readonly thread: number;
-  /** The call was told ESTALE, and its path has been looked up anew since. */
-  isRetry = false;
-  /** In that try a name has led to its node. There is no third one. */
-  isFoundAgain = false;
-  /** The node that it has looked up. */
-  found: bigint | undefined;
-  /** It has looked for a name that is not there: the call looks no further. */
-  endsWalk = false;
+  /** For the access log: when it came, and the names that have been read from it. */
+  receivedMs = 0;
+  names: Buffer[] | undefined;
   /** Takes back what the answer gives the kernel, a reference or an open file, when nobody waits for the answer any more. */
   undo: (() => void) | undefined;
   /** The caller has received a signal. A handler that has changed nothing may fail with EINTR. */
@@ -77,6 +72,7 @@ export class Request {
     if (end < 0) throw new RangeError('unterminated name in a FUSE request');
     const name = this.bytes.subarray(this.at, end);
     this.at = end + 1;
+    this.names?.push(name);
     return name;
   }
 

@@ -1,15 +1,15 @@
 import { setTimeout } from 'node:timers/promises';
 
-import { getLogger } from '@daos/gurt';
+import { Semaphore, getLogger } from '@daos/gurt';
 import { FuseDevice, type FuseMountOptions } from '@daos/native';
 
+import type { AccessLog } from './access_log.js';
 import { Interrupts } from './interrupts.js';
 import { InitFlag, InitFlag2, Notification, Opcode } from './opcodes.js';
 import { widenReadAhead } from './read_ahead.js';
 import { ReplyWriter } from './reply.js';
 import { Request } from './request.js';
 import { PAGE_BYTES, TRANSFER_BYTES_MAX } from './request_pages.js';
-import { Retries } from './retries.js';
 import { Running } from './running.js';
 
 const REPLY_HEADER_BYTES = 16;
@@ -23,12 +23,10 @@ const BACKGROUND_MAX = 64;
 const ENOSYS = 38;
 const EIO = 5;
 const EINTR = 4;
-const ESTALE = 116;
 const EXPIRE_ONLY = 1;
+const EXPIRY_THREADS_MAX = 2;
 /** So long unmounting waits for what the kernel is being told. */
 const NOTIFIED_MS = 2000;
-/** ESTALE waits so long for the kernel to doubt names. Not for good: that needs a lock which the caller may hold. */
-const DOUBTING_MS = 200;
 /** Nobody waits for a reply to these. */
 const SILENT = new Set<number>([Opcode.FORGET, Opcode.BATCH_FORGET, Opcode.INTERRUPT]);
 
@@ -37,7 +35,7 @@ const log = getLogger('dfuse');
 /** Parts of a reply; none: it is done. */
 export type Answer = readonly Uint8Array[] | Uint8Array | undefined;
 
-/** Answers requests. A rejection with a number in `errno` is what the caller sees. */
+/** Answers requests. */
 export type Handler = (request: Request) => Answer | Promise<Answer>;
 
 export interface SessionOptions {
@@ -52,20 +50,33 @@ export interface SessionOptions {
   readonly writesBack: boolean;
   /** Locks come as requests; else they hold among the programs of this mount. */
   readonly locks: boolean;
+  /** The kernel drops the pages of a file whenever it finds a new mtime, instead of when it is told to. */
+  readonly comparesTimes: boolean;
+  readonly accessLog?: AccessLog | undefined;
+  /** The errno for what a handler has thrown; undefined for a defect. */
+  readonly errnoOf: (error: unknown) => number | undefined;
   readonly handlers: ReadonlyMap<number, Handler>;
   readonly ended: (error: Error | undefined) => void;
 }
 
+export interface KernelFeatures {
+  /** Programs can map a file that bypasses the page cache: from Linux 6.6 on. */
+  readonly mapsAnyFile: boolean;
+  /** SETXATTR has a second word of flags: from Linux 5.13 on. */
+  readonly hasSetxattrFlags: boolean;
+}
+
+export const NO_FEATURES: KernelFeatures = { mapsAnyFile: false, hasSetxattrFlags: false };
+
 /** The conversation with the kernel about one mount. */
 export class Session {
-  /** Programs can map a file that is open past the kernel's cache. */
-  mapsAnyFile = false;
+  features = NO_FEATURES;
   private readonly device: FuseDevice;
   private readonly running = new Running();
   private readonly interrupts = new Interrupts((request) => this.fail(request, EINTR));
-  private readonly retries = new Retries();
-  /** Ends when the kernel knows of all names that it is to doubt. */
-  private doubting = Promise.resolve();
+  /** By directory: ends when the kernel has expired the names so far. */
+  private readonly expiring = new Map<bigint, Promise<void>>();
+  private readonly expirySlots = new Semaphore(EXPIRY_THREADS_MAX);
   private readonly asked: number[] = [];
   private readonly takeBuffer = (length: number): Buffer => this.device.takeBuffer(length);
   /** Of each reply in turn: the kernel copies it at once. */
@@ -95,12 +106,14 @@ export class Session {
   }
 
   /** Makes the kernel look a name up again. Those who are in a folder of that name stay there, from Linux 6.2 on. */
-  doubtName(parent: bigint, name: Buffer): Promise<void> {
-    // one at a time: each may keep a thread waiting, of which the process has few
-    const told = this.doubting.then(() => this.notifyOfName(parent, name, EXPIRE_ONLY));
-    this.doubting = told.catch((error: unknown) =>
-      log.warn(`failed to invalidate the kernel's entry ${name.toString()}: ${String(error)}`),
-    );
+  expireName(parent: bigint, name: Buffer): Promise<void> {
+    // Each waits for the directory's lock, in one of the few threads that this process has for such writes.
+    const before = this.expiring.get(parent) ?? Promise.resolve();
+    const told = before.then(() => this.expirySlots.run(() => this.notifyOfName(parent, name, EXPIRE_ONLY)));
+    const last: Promise<void> = told
+      .catch(() => undefined)
+      .then(() => void (this.expiring.get(parent) === last && this.expiring.delete(parent)));
+    this.expiring.set(parent, last);
     return told;
   }
 
@@ -166,11 +179,7 @@ export class Session {
       if (!SILENT.has(request.opcode)) this.fail(request, ENOSYS);
       return;
     }
-    if (!this.retries.isEmpty) {
-      const hasFound = this.retries.hasFound(request);
-      request.isRetry = this.retries.isRetry(request, performance.now());
-      request.isFoundAgain = request.isRetry && hasFound;
-    }
+    if (this.options.accessLog) [request.receivedMs, request.names] = [performance.now(), []];
     const turn = this.interrupts.turnOf(request);
     this.run(request, turn ? () => turn.then(() => handler(request)) : handler);
   }
@@ -182,7 +191,7 @@ export class Session {
     try {
       answer = handler(request);
     } catch (error) {
-      void this.failed(request, error);
+      this.failed(request, error);
       return;
     }
     if (!(answer instanceof Promise)) {
@@ -201,28 +210,26 @@ export class Session {
     try {
       if (!SILENT.has(request.opcode) && (request.isAbandoned || !this.answer(request, answer))) request.undo?.();
     } catch (error) {
-      void this.failed(request, error);
+      this.failed(request, error);
       return;
     }
+    this.options.accessLog?.record(request, 0);
     // after a failure somebody may still fill or send them
     this.device.recycle(request.bytes);
     if (request.answerBuffer) this.device.recycle(request.answerBuffer);
     this.ended(request);
   }
 
-  private async failed(request: Request, error: unknown): Promise<void> {
-    const { errno } = error as { errno?: unknown };
-    if (typeof errno !== 'number')
-      log.error(`FUSE request with opcode ${request.opcode} failed: ${String((error as Error).stack ?? error)}`);
-    else log.debug(String(error));
-    if (errno === ESTALE) await Promise.race([this.doubting, setTimeout(DOUBTING_MS, undefined, { ref: false })]);
-    if (!SILENT.has(request.opcode) && !request.isAbandoned) this.fail(request, typeof errno === 'number' ? Math.abs(errno) : EIO);
+  private failed(request: Request, error: unknown): void {
+    const errno = this.options.errnoOf(error);
+    if (errno === undefined) log.error(`FUSE request with opcode ${request.opcode} failed: ${String((error as Error).stack ?? error)}`);
+    else log.debug((error as Error).message);
+    if (!SILENT.has(request.opcode) && !request.isAbandoned) this.fail(request, errno ?? EIO);
+    this.options.accessLog?.record(request, errno ?? EIO);
     this.ended(request);
   }
 
   private ended(request: Request): void {
-    if (request.isRetry && request.found !== undefined) this.retries.found(request, request.found);
-    if (request.isRetry && request.endsWalk) this.retries.walkEnded(request);
     this.interrupts.ended(request);
     this.running.delete(request);
   }
@@ -241,7 +248,6 @@ export class Session {
   }
 
   private fail(request: Request, errno: number): void {
-    if (errno === ESTALE) this.retries.toldStale(request, performance.now());
     try {
       this.send(request, -errno, []);
     } catch (error) {
@@ -264,12 +270,19 @@ export class Session {
     if (major !== MAJOR || minor < MINOR_MIN)
       throw new Error(`the kernel supports FUSE ${major}.${minor}; ${MAJOR}.${MINOR_MIN} or later is required`);
     const offered2 = offered & InitFlag.INIT_EXT ? request.u32() : 0;
-    this.mapsAnyFile = (offered2 & InitFlag2.DIRECT_IO_ALLOW_MMAP) !== 0;
+    this.features = {
+      mapsAnyFile: (offered2 & InitFlag2.DIRECT_IO_ALLOW_MMAP) !== 0,
+      hasSetxattrFlags: (offered & InitFlag.SETXATTR_EXT) !== 0,
+    };
     const wanted =
       InitFlag.ASYNC_READ |
       InitFlag.ATOMIC_O_TRUNC |
       InitFlag.BIG_WRITES |
-      InitFlag.AUTO_INVAL_DATA |
+      InitFlag.DONT_MASK |
+      InitFlag.POSIX_ACL |
+      InitFlag.SETXATTR_EXT |
+      InitFlag.CACHE_SYMLINKS |
+      (this.options.comparesTimes ? InitFlag.AUTO_INVAL_DATA : 0) |
       InitFlag.DO_READDIRPLUS |
       InitFlag.READDIRPLUS_AUTO |
       InitFlag.ASYNC_DIO |

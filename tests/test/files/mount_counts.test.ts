@@ -1,0 +1,105 @@
+import { execFile, type ChildProcess } from 'node:child_process';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+
+import { TempSystem, runCommand } from '../../src/index.js';
+import { ended, itWith, mountAt, mountObstacle } from '../../src/mounts.js';
+
+const FILES = 400;
+const DIRECTORIES = 10;
+const obstacle = mountObstacle();
+
+(obstacle === undefined ? describe : describe.skip)(`the object RPCs of a mount${obstacle ? `: not here, ${obstacle}` : ''}`, () => {
+  let temp: TempSystem;
+  const mounts: ChildProcess[] = [];
+  const shell = async (script: string): Promise<string> =>
+    (await promisify(execFile)('bash', ['-ec', script], { cwd: temp.work })).stdout.trim();
+  const mount = async (name: string, ...options: string[]): Promise<unknown> =>
+    mounts.push(await mountAt(temp, join(temp.work, name), ['tank', 'home', ...options]));
+
+  /** As the engine has counted them. */
+  async function served(): Promise<{ commits: number; reads: number }> {
+    const args = ['--socket_dir', temp.system.agentDir, '--csv', '--path', 'pool'];
+    const counts = { commits: 0, reads: 0 };
+    for (const [, op = '', value] of (await runCommand('metrics', 'daos_metrics', args)).stdout.matchAll(/\/ops\/(\w+)\/tgt_\d+,(\d+)/g)) {
+      if (!op.startsWith('dtx')) counts[/update|punch|compound/.test(op) ? 'commits' : 'reads'] += Number(value);
+    }
+    return counts;
+  }
+
+  async function costOf(script: string): Promise<{ commits: number; reads: number }> {
+    const before = await served();
+    await shell(script);
+    const after = await served();
+    return { commits: after.commits - before.commits, reads: after.reads - before.reads };
+  }
+
+  /** A mount also has periodic work, which cannot fall into each of several runs. */
+  async function leastCostOf(script: string): Promise<{ commits: number; reads: number }> {
+    const costs = [await costOf(script), await costOf(script), await costOf(script)];
+    return { commits: Math.min(...costs.map(({ commits }) => commits)), reads: Math.min(...costs.map(({ reads }) => reads)) };
+  }
+
+  beforeAll(async () => {
+    temp = await TempSystem.start({ targets: 1 });
+    for (let i = 0; i < FILES; i++) {
+      const directory = join(temp.work, 'tree', `d${i % DIRECTORIES}`);
+      mkdirSync(directory, { recursive: true });
+      writeFileSync(join(directory, `f${i}`), `${i} `.repeat(10 * i));
+    }
+    await shell('tar cf tree.tar tree');
+    await Promise.all([mount('default'), mount('async', '--async')]);
+  });
+  afterAll(async () => {
+    for (const one of mounts) one.kill('SIGINT');
+    await Promise.all(mounts.map(ended));
+    await temp.remove();
+  });
+
+  it.each([
+    ['default', 1, 1.5],
+    ['async', 0, 0.1],
+  ])('for tar x in %s mode are more than %d and at most %d commits per file', async (mode, least, most) => {
+    const { commits, reads } = await costOf(`mkdir ${mode}/${mode}; tar xf tree.tar -C ${mode}/${mode}; sync ${mode}`);
+    expect(commits / FILES).toBeGreaterThan(least);
+    expect(commits / FILES).toBeLessThanOrEqual(most);
+    expect(reads / FILES).toBeLessThan(0.1);
+    await shell(`diff -r tree default/${mode}/tree; diff -r tree async/${mode}/tree`);
+  });
+
+  it('for 2,000 appends through one descriptor are at most 20 commits', async () => {
+    const { commits } = await costOf('dd if=/dev/zero of=default/log bs=100 count=2000 oflag=append conv=notrunc status=none');
+    expect(commits).toBeGreaterThan(0);
+    expect(commits).toBeLessThanOrEqual(20);
+    expect(await shell('stat -c %s async/log')).toBe('200000');
+  });
+
+  it.each([
+    ['O_DSYNC', 'default', 'oflag=dsync'],
+    ['O_DSYNC in asynchronous mode', 'async', 'oflag=dsync'],
+    ['O_DIRECT', 'default', 'oflag=direct'],
+    ['--disable-wb-cache', '--disable-wb-cache', ''],
+    ['--disable-caching', '--disable-caching', ''],
+  ])('with %s are a commit per write', async (_, name, flag) => {
+    if (name.startsWith('--')) await mount(name, name);
+    const { commits } = await costOf(`dd if=/dev/zero of=./${name}/through bs=4096 count=50 ${flag} status=none`);
+    expect(commits).toBeGreaterThanOrEqual(50);
+  });
+
+  itWith('git')("for a repeated git status are none, besides the two commits of git's lock file", async () => {
+    await shell(`mkdir default/git; cd default/git; tar xf ../../tree.tar; git init -q; git add tree/d1
+      git -c user.name=test -c user.email=test@example.com commit -qm test; sleep 1; git status; git status`);
+    expect(await leastCostOf('git -C default/git --no-optional-locks status')).toEqual({ commits: 0, reads: 0 });
+    expect(await leastCostOf('git -C default/git status')).toEqual({ commits: 2, reads: 0 });
+  });
+
+  it('for a first listing grow with the directories, not with the files, and are none for the second', async () => {
+    await shell('mkdir default/listed; tar xf tree.tar -C default/listed');
+    await mount('fresh');
+    const { reads } = await costOf('ls -lR fresh/listed');
+    expect(reads).toBeGreaterThan(DIRECTORIES);
+    expect(reads).toBeLessThan(8 * DIRECTORIES);
+    expect(await leastCostOf('ls -lR fresh/listed; ! test -e fresh/listed/tree/missing')).toEqual({ commits: 0, reads: 0 });
+  });
+});
