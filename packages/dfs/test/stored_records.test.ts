@@ -28,14 +28,16 @@ describe('version 1 of the record of directory times', () => {
 
 describe('the record of an unlinked file whose session has ended', () => {
   it.each([
-    [1, 0n],
-    [2, 4n],
-  ])('in version %d leaves %d bytes of the file', async (version, size) => {
+    ['frees the file', 1, false, 0n],
+    ['is ignored in a later version', 2, false, 4n],
+    ['does not free a file that a repair has linked again', 1, true, 4n],
+  ])('%s', async (_, version, isRelinked, size) => {
     const { dfs } = await fakeMount();
     await dfs.writeFile('/file', 'text');
     const { inode } = await dfs.open('/file');
     const akey = `0123456789abcdef/${inode.oid.hi}.${inode.oid.lo}`;
     await dfs.fs.shared.update(undefined, 'orphans', [{ akey, type: 'single', value: Uint8Array.of(version) }]);
+    if (isRelinked) await dfs.root.adopt('found', inode.oid);
     const locks = dfs.fileLocks(() => undefined);
     await new Orphans(dfs.fs, locks).reap();
     expect(await dfs.fs.openFileArray(inode, 'ro').getSize()).toBe(size);

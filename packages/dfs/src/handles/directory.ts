@@ -29,6 +29,7 @@ import { BrokenLinks, FolderLink, anyLinkIn, isHolding, type Link } from '../nam
 import { removeEntry, type RemoveOptions } from '../names/remove.js';
 import { exchangeEntries, renameEntry, type RenameOptions } from '../names/rename.js';
 import { findEntry, placeOf } from '../names/shared_inodes.js';
+import { dropOrphanRecords } from '../orphan_records.js';
 import { withInodes, type DirectoryEntry, type DirectoryEntryPlus } from './listed.js';
 import { DfsSpecial } from './special.js';
 import { statOfDirectory, type DfsStat } from '../stat.js';
@@ -183,7 +184,10 @@ export class DfsDirectory extends DfsHandle {
 
   /** Gives a name to an object that has lost its own: a file or folder, as its id says, that only its new owner may use. */
   async adopt(name: PathLike, oid: ObjectId, options: { readonly chunkSize?: number } = {}): Promise<void> {
-    await this.change('relink', this.entryPlace(name, 'relink'), (spot) => adoptObject(this.fs, spot, oid, options));
+    await this.change('relink', this.entryPlace(name, 'relink'), async (spot) => {
+      await dropOrphanRecords(this.fs, oid);
+      return adoptObject(this.fs, spot, oid, options);
+    });
   }
 
   /** Opens whatever the name names; does not follow a symlink. */

@@ -4,13 +4,10 @@ import { getLogger } from '@daos/gurt';
 
 import type { FileSystem } from '../../file_system.js';
 import type { FileLocks } from '../../locks/file_locks.js';
+import { ORPHANS_DKEY, ORPHAN_RECORD_VERSION, orphanRecords } from '../../orphan_records.js';
 
 const log = getLogger('dfs');
 
-/** A dkey of the superblock's object. Each akey is `SESSION/OID`, and its value is one byte, the version of this record. */
-export const ORPHANS_DKEY = Buffer.from('orphans');
-const RECORD_VERSION = 1;
-const RECORD = /^([0-9a-f]+)\/(\d+\.\d+)$/;
 /** A session is found dead by two checks that are 20 s apart. */
 const REAP_INTERVAL_MS = 11_000;
 
@@ -40,7 +37,7 @@ export class Orphans {
   async record(tx: Transaction, oid: ObjectId, isAdded: boolean): Promise<void> {
     const file = objectIdToString(oid);
     const akey = `${this.owners.get(file) ?? this.locks.session.id}/${file}`;
-    if (isAdded) await this.fs.shared.update(tx, ORPHANS_DKEY, [{ akey, type: 'single', value: Uint8Array.of(RECORD_VERSION) }]);
+    if (isAdded) await this.fs.shared.update(tx, ORPHANS_DKEY, [{ akey, type: 'single', value: Uint8Array.of(ORPHAN_RECORD_VERSION) }]);
     else await this.fs.shared.punchAkeys(tx, ORPHANS_DKEY, [akey]);
     if (isAdded) this.owners.set(file, akey.slice(0, -file.length - 1));
   }
@@ -68,15 +65,13 @@ export class Orphans {
   async reap(): Promise<void> {
     const { shared, container } = this.fs;
     const verdicts = new Map<string, boolean>();
-    for await (const akey of shared.akeys(ORPHANS_DKEY)) {
-      const [, owner, file] = RECORD.exec(Buffer.from(akey).toString('latin1')) ?? [];
-      if (owner === undefined || file === undefined) continue;
+    for await (const { akey, session: owner, file } of orphanRecords(this.fs)) {
       if (!verdicts.has(owner)) verdicts.set(owner, await this.locks.session.isAlive(owner));
       if (verdicts.get(owner)) continue;
       await container.runTx(async (tx) => {
         // Its owner may have linked the file since, and a later release may mean something else by the record.
         const [record] = await shared.fetch(tx, ORPHANS_DKEY, [{ akey, type: 'single' }]);
-        if (record?.data[0] !== RECORD_VERSION) return tx.abort();
+        if (record?.data[0] !== ORPHAN_RECORD_VERSION) return tx.abort();
         await this.fs.openDirectoryObject(objectIdParse(file)).punch(tx);
         await shared.punchAkeys(tx, ORPHANS_DKEY, [akey]);
       });
