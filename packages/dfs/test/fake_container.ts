@@ -17,17 +17,7 @@ import type {
   TxOptions,
   UpdateIod,
 } from '@daos/client';
-import {
-  Cond,
-  DaosError,
-  Hlc,
-  generateOid,
-  objectClassByName,
-  objectIdToString,
-  uuidGenerate,
-  type ObjectId,
-  type Recx,
-} from '@daos/common';
+import { Cond, DaosError, Hlc, generateOid, objectClassByName, objectIdToString, uuidGenerate, type ObjectId } from '@daos/common';
 import { systemClock } from '@daos/gurt';
 import { LeaseSession } from '@daos/object/dc';
 
