@@ -10,7 +10,10 @@ signal.signal(signal.SIGALRM, lambda *_: None)
 @contextlib.contextmanager
 def paused(pid):
     os.kill(pid, signal.SIGSTOP)
-    try: yield
+    try:
+        # the other threads keep serving until the one that takes the signal has been scheduled
+        while any('(stopped)' not in open(f'/proc/{pid}/task/{task}/status').read() for task in os.listdir(f'/proc/{pid}/task')): time.sleep(0.01)
+        yield
     finally: os.kill(pid, signal.SIGCONT)
 def in_thread(call):
     result = []
