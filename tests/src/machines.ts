@@ -59,7 +59,8 @@ export class Machines {
       const layers = `lowerdir=/,upperdir=${folder}/${name}/upper,workdir=${folder}/${name}/work`;
       script.push(
         `mount -t overlay overlay -o ${layers} ${root}`,
-        ...['run', 'tmp', WORKSPACE.slice(1)].map((path) => `mount -t tmpfs tmpfs ${root}/${path}`),
+        // the workspace first: it may be below /tmp
+        ...[WORKSPACE.slice(1), 'run', 'tmp'].map((path) => `mount -t tmpfs tmpfs ${root}/${path}`),
         `mount -t proc proc ${root}/proc`,
         // what this host was interrupted at is not theirs to finish
         `rm -f ${root}/var/lib/dpkg/updates/*`,
