@@ -158,6 +158,18 @@ export const faultMemberExists = (rank: number, uuid: string) =>
     resolution: 'use the --replace option of `dmg storage format` when the rank lost its storage, otherwise check the host',
   });
 
+const RESTORE_DATABASE = 'stop daos_server and run `daos_server ms restore -p DIR` with a backup';
+
+export const faultDatabaseLost = (directory: string) =>
+  serverFault(600, `the storage holds pools, but the system database is missing from ${directory}`, RESTORE_DATABASE);
+
+export const faultUnknownRankHasPools = (rank: number) =>
+  serverFault(
+    600,
+    `rank ${rank} holds pools, but is unknown to the system database, which is new or outdated`,
+    `${RESTORE_DATABASE}; to discard the pools, run \`dmg storage format --force\` for the host of that rank`,
+  );
+
 export const faultReplacedRankNotFound = (hint: string) =>
   new Fault({
     domain: 'system',

@@ -6,7 +6,7 @@ import { NotReplicaError, formatEntity } from '@daos/control';
 import type { VerbContext, VerbResult } from '@daos/control/cli';
 
 import { loadServerConfig } from './config/server_config.js';
-import { inspectReplica, recoverReplica, restoreReplica, type ReplicaReport } from './replica/offline_replica.js';
+import { backUpReplica, inspectReplica, recoverReplica, restoreReplica, type ReplicaReport } from './replica/offline_replica.js';
 import { ServerLock } from './server_lock.js';
 import { findConfig } from './start.js';
 import { findOwnAddress } from './system/own_address.js';
@@ -16,6 +16,7 @@ interface LocalReplica {
   readonly folder: string;
   readonly address: string;
   readonly others: readonly string[];
+  readonly socketDir: string;
 }
 
 /** `daos_server ms status`. */
@@ -52,20 +53,35 @@ export function runMsRestore(context: VerbContext): Promise<VerbResult> {
   });
 }
 
-/** Runs on this host's replica. Refused while daos_server runs, and on a host that is none. */
-async function withReplica(context: VerbContext, run: (replica: LocalReplica) => Promise<VerbResult>): Promise<VerbResult> {
+/** `daos_server ms backup`. */
+export async function runMsBackup(context: VerbContext): Promise<VerbResult> {
+  const path = String(context.options['path']);
+  const { time, version } = await backUpReplica((await localReplica(context)).folder, path);
+  context.io.print(`Saved the system database of ${time} in ${path}.\n`);
+  return { json: { time, version } };
+}
+
+/** This host's replica. Refused on a host that is none. */
+async function localReplica(context: VerbContext): Promise<LocalReplica> {
   const given = context.options['config'];
   const config = loadServerConfig(findConfig(typeof given === 'string' ? given : undefined));
   const own = await findOwnAddress(config.listenHost, config.port, config.replicas);
   const [engine] = config.engines;
   if (own.replica === undefined || !engine) throw new NotReplicaError(config.replicas);
-  const lock = await keepServerOut(config.socketDir);
+  return {
+    folder: join(engine.scm.mount, 'control_raft'),
+    address: own.address,
+    others: config.replicas.filter((replica) => replica !== own.replica),
+    socketDir: config.socketDir,
+  };
+}
+
+/** Runs on this host's replica. Refused while daos_server runs. */
+async function withReplica(context: VerbContext, run: (replica: LocalReplica) => Promise<VerbResult>): Promise<VerbResult> {
+  const replica = await localReplica(context);
+  const lock = await keepServerOut(replica.socketDir);
   try {
-    return await run({
-      folder: join(engine.scm.mount, 'control_raft'),
-      address: own.address,
-      others: config.replicas.filter((replica) => replica !== own.replica),
-    });
+    return await run(replica);
   } finally {
     lock?.release();
   }

@@ -53,8 +53,14 @@ const YES: CliOption = { flags: '-f, --force', description: 'do not prompt for c
 
 const ms: CliGroup = {
   name: 'ms',
-  description: "manage this host's management service replica while daos_server is stopped",
+  description: "manage this host's management service replica; except for backup, daos_server must be stopped",
   commands: [
+    {
+      name: 'backup',
+      description: 'save the system database for `ms restore`; daos_server can be running',
+      options: [CONFIG, { flags: '-p, --path <dir>', description: 'new directory for the backup', required: true }],
+      run: async (context) => (await import('./ms_tool.js')).runMsBackup(context),
+    },
     {
       name: 'status',
       description: 'show the status of the replica',
@@ -70,7 +76,7 @@ const ms: CliGroup = {
     {
       name: 'restore',
       description: 'restore this replica from a snapshot and make it the only one',
-      options: [CONFIG, YES, { flags: '-p, --path <dir>', description: 'snapshot directory', required: true }],
+      options: [CONFIG, YES, { flags: '-p, --path <dir>', description: 'backup, or a copy of control_raft', required: true }],
       run: async (context) => (await import('./ms_tool.js')).runMsRestore(context),
     },
   ],

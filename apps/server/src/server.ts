@@ -123,6 +123,7 @@ export class DaosServer {
       log,
       transport: this.transport,
       idleUuids: () => new Set(this.harness.instances.flatMap(({ state, uuid }) => (state === 'Ready' ? [] : (uuid ?? [])))),
+      hasPools: () => this.harness.instances.some(({ storage }) => storage.formatNeed() === 'none' && storage.hasPools()),
       groupSender: (update) => this.harness.readyClient().groupUpdate(update),
       onStepUp: () => {
         this.creator.cleanUpAll();
@@ -331,6 +332,7 @@ export class DaosServer {
       secondaryNctxs: notify.secondaryNctxs,
       checkMode: notify.checkMode,
       replace,
+      hasPools: instance.storage.hasPools(),
     });
     if (this.ms.leads) return joinSystem(this.context, request, this.own.address);
     const response = await this.requestJoin(request, signal);

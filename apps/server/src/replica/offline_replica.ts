@@ -1,3 +1,5 @@
+import { mkdir } from 'node:fs/promises';
+
 import { DaosError } from '@daos/common';
 import { raftMembersDecode } from '@daos/rdb';
 
@@ -5,7 +7,7 @@ import { SystemDb } from '../system/system_db.js';
 import { SystemOp, SystemState, type SystemSnapshot } from '../system/system_state.js';
 import { foundingIdentity, readIdentity, writeIdentity, type ReplicaIdentity } from './identity.js';
 import { createReplicaFile, openReplicaFile } from './replica_file.js';
-import { SnapshotFolder, readSnapshot, type SnapshotMeta } from './snapshots.js';
+import { SnapshotFolder, readNewestSnapshot, readSnapshot, writeSnapshot, type SnapshotMeta } from './snapshots.js';
 
 /** What a replica's files say while its server is stopped. */
 export interface ReplicaReport {
@@ -60,14 +62,26 @@ export async function recoverReplica(folder: string): Promise<void> {
 
 /** Makes the only replica in `folder` from a snapshot's folder; what was there is replaced. */
 export async function restoreReplica(folder: string, address: string, snapshotFolder: string): Promise<SnapshotMeta> {
-  const { meta, state } = readSnapshot(snapshotFolder);
+  const { meta, state } = readNewestSnapshot(snapshotFolder);
   SystemState.restore(JSON.parse(Buffer.from(state).toString()) as SystemSnapshot);
   const before = readIdentity(folder)?.generation ?? 0;
   const generation = Math.max(before, meta.generation) + 1;
   const identity = { ...foundingIdentity(address), database: meta.database, generation };
+  await mkdir(folder, { recursive: true, mode: 0o700 });
   await createReplicaFile(folder, identity, state);
   await writeIdentity(folder, identity);
   return meta;
+}
+
+/** Copies the replica's newest snapshot to a new directory, verified. The server may be running. */
+export async function backUpReplica(folder: string, target: string): Promise<SnapshotMeta> {
+  const { database, generation } = requireIdentity(folder);
+  const snapshot = new SnapshotFolder(folder).list().length > 0 ? readNewestSnapshot(folder) : undefined;
+  if (snapshot?.meta.database !== database || snapshot.meta.generation !== generation) {
+    throw new DaosError('NONEXIST', `${folder} has no snapshot of the current system database yet; start daos_server, then retry`);
+  }
+  await writeSnapshot(target, snapshot);
+  return snapshot.meta;
 }
 
 function requireIdentity(folder: string): ReplicaIdentity {

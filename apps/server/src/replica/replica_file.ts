@@ -49,6 +49,7 @@ function fileOptions(folder: string, identity: ReplicaIdentity, db: SystemDb, on
       save: () => db.snapshot(),
       restore: (state) => {
         db.restore(state);
+        onApplied();
       },
     },
   };

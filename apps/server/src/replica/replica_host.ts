@@ -2,11 +2,12 @@ import { mkdir } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { DaosError, isDaosError } from '@daos/common';
-import type { ControlLog, RpcTransport } from '@daos/control';
+import type { ControlLog, Fault, RpcTransport } from '@daos/control';
 import { errorMessage } from '@daos/gurt';
 import type { RaftHello, RaftPacket } from '@daos/proto/raft/transport';
 import type { RaftParams } from '@daos/rdb';
 
+import { faultDatabaseLost } from '../faults.js';
 import { foundingIdentity, newIdentity, readIdentity, writeIdentity, type ReplicaIdentity } from './identity.js';
 import { readOldDatabase, retireOldDatabase } from './old_database.js';
 import { ReplicaPeers } from './peers.js';
@@ -23,6 +24,8 @@ export interface ReplicaHostOptions {
   readonly otherReplicas: readonly string[];
   /** First in the configured list: it makes the database when there is none. */
   readonly isFounder: boolean;
+  /** Whether the storage of this host holds pools, which a new database would not know. */
+  readonly hasPools: () => boolean;
   readonly sys: string;
   readonly log: ControlLog;
   readonly transport: RpcTransport;
@@ -37,7 +40,8 @@ export interface ReplicaHostOptions {
  *
  * 1. `open` finds what the folder holds. A replica of a database goes on with it.
  * 2. Without one, the first of the configured replicas makes a new database, as soon as a majority of them has answered that
- *    they hold none: storage that was formatted anew never begins a second system.
+ *    they hold none: storage that was formatted anew never begins a second system. If its storage holds pools, the database
+ *    is lost: it creates none, and waits for a copy.
  * 3. All others wait until a leader sends them its log.
  * 4. After a recovery elsewhere, this copy belongs to an earlier generation: it is given up, and the replica waits as in 3.
  */
@@ -46,6 +50,7 @@ export class ReplicaHost {
   private identity: ReplicaIdentity | undefined;
   private current: SystemReplica | undefined;
   private folder = '';
+  private isLost = false;
   private closing = new AbortController();
   /** Changes of identity and replica come one after another. */
   private tail: Promise<unknown> = Promise.resolve();
@@ -60,6 +65,10 @@ export class ReplicaHost {
   /** Storage is formatted, but this replica has no copy of the database yet. */
   get isWaiting(): boolean {
     return this.identity !== undefined && this.current === undefined;
+  }
+  /** The fault to report while this host has pools, and no replica that it can reach has the database. */
+  get loss(): Fault | undefined {
+    return this.isWaiting && this.isLost ? faultDatabaseLost(this.folder) : undefined;
   }
   get leaderAddress(): string {
     const leader = this.current?.leader;
@@ -97,6 +106,7 @@ export class ReplicaHost {
       await this.current?.close();
       this.current = undefined;
       this.identity = undefined;
+      this.isLost = false;
     });
   }
 
@@ -151,17 +161,22 @@ export class ReplicaHost {
   }
 
   private async findDatabase(): Promise<void> {
-    const { isFounder, otherReplicas, log } = this.options;
+    const { isFounder, otherReplicas, hasPools, log } = this.options;
     const majority = Math.floor((otherReplicas.length + 1) / 2) + 1;
     let told = false;
     while (!this.closing.signal.aborted && this.identity?.database === '') {
       const answers = (await this.askAll()).filter((answer) => answer !== undefined);
       const isElsewhere = answers.some((answer) => answer.database !== '');
-      if (isFounder && !isElsewhere && answers.length + 1 >= majority) {
+      const isFoundersTurn = isFounder && !isElsewhere && answers.length + 1 >= majority;
+      const wasLost = this.isLost;
+      this.isLost = isFoundersTurn && hasPools();
+      if (isFoundersTurn && !this.isLost) {
         await this.inTurn(() => this.found());
         return;
       }
-      if (!told)
+      const { loss } = this;
+      if (loss && !wasLost) log.error(`${loss.description}: ${loss.resolution}`);
+      if (!loss && !told)
         log.info(
           isElsewhere || !isFounder
             ? 'waiting for the leader of the management service'

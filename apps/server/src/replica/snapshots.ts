@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
-import { existsSync, readFileSync, readdirSync } from 'node:fs';
+import { existsSync, readFileSync, readdirSync, statSync } from 'node:fs';
 import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 
-import { DaosError, isUuid } from '@daos/common';
+import { DaosError, isDaosError, isUuid } from '@daos/common';
 import { syncFolder } from '@daos/gurt';
 import { z } from 'zod';
 
@@ -11,6 +11,8 @@ const FOLDER = 'snapshots';
 const META_FILE = 'meta.json';
 const STATE_FILE = 'state.json';
 const KEPT = 2;
+/** A running server can remove the newest snapshot between the listing and the read. */
+const READ_TRIES_MAX = 3;
 
 const metaSchema = z.object({
   formatVersion: z.literal(1),
@@ -25,6 +27,12 @@ const metaSchema = z.object({
 });
 
 export type SnapshotMeta = Readonly<z.infer<typeof metaSchema>>;
+
+/** A verified snapshot in memory. */
+export interface Snapshot {
+  readonly meta: SnapshotMeta;
+  readonly state: Uint8Array;
+}
 
 /** What a caller says of a state; the rest of its `meta.json` follows from the state and the time. */
 type SnapshotSubject = Omit<SnapshotMeta, 'formatVersion' | 'time' | 'sha256'>;
@@ -59,11 +67,7 @@ export class SnapshotFolder {
 
   /** Folders of all snapshots, oldest first. */
   list(): string[] {
-    if (!existsSync(this.dir)) return [];
-    return readdirSync(this.dir)
-      .filter((name) => /^\d+$/.test(name))
-      .sort()
-      .map((name) => join(this.dir, name));
+    return listSnapshots(this.dir);
   }
 
   private async writeAll(): Promise<void> {
@@ -80,13 +84,12 @@ export class SnapshotFolder {
 
   private async write(about: SnapshotSubject, state: Uint8Array): Promise<void> {
     const name = String(about.version).padStart(16, '0');
-    const temporary = join(this.dir, `${name}.tmp`);
+    const temporary = join(this.dir, 'new.tmp');
     const meta: SnapshotMeta = { formatVersion: 1, ...about, time: new Date().toISOString(), sha256: digest(state) };
     await rm(temporary, { recursive: true, force: true });
-    await mkdir(temporary, { recursive: true, mode: 0o700 });
-    await writeFile(join(temporary, STATE_FILE), state, { mode: 0o600, flush: true });
-    await writeFile(join(temporary, META_FILE), `${JSON.stringify(meta)}\n`, { mode: 0o600, flush: true });
-    await syncFolder(temporary);
+    await mkdir(this.dir, { recursive: true, mode: 0o700 });
+    await writeSnapshot(temporary, { meta, state });
+    await this.retireOthers(about);
     const final = join(this.dir, name);
     await rm(final, { recursive: true, force: true });
     await rename(temporary, final);
@@ -94,10 +97,54 @@ export class SnapshotFolder {
     await syncFolder(this.dir);
     for (const old of this.list().slice(0, -KEPT)) await rm(old, { recursive: true, force: true });
   }
+
+  /** Snapshots from before a restore can have higher versions than the current database, and would displace its snapshots. */
+  private async retireOthers({ database, generation }: SnapshotSubject): Promise<void> {
+    for (const path of this.list()) {
+      const meta = readMeta(path);
+      if (meta?.database !== database || meta.generation !== generation) await rename(path, `${path}.superseded-${Date.now()}`);
+    }
+  }
+}
+
+/** Writes a snapshot into a new directory, durably. DER_EXIST when the path exists. */
+export async function writeSnapshot(directory: string, { meta, state }: Snapshot): Promise<void> {
+  if (existsSync(directory)) throw new DaosError('EXIST', `${directory} already exists; specify a new directory`);
+  await mkdir(directory, { recursive: true, mode: 0o700 });
+  await writeFile(join(directory, STATE_FILE), state, { mode: 0o600, flush: true });
+  await writeFile(join(directory, META_FILE), `${JSON.stringify(meta)}\n`, { mode: 0o600, flush: true });
+  await syncFolder(directory);
+  await syncFolder(dirname(directory));
+}
+
+/** Reads the newest snapshot at `path`: a snapshot, a directory of snapshots, or the directory of a replica. Throws as `readSnapshot`. */
+export function readNewestSnapshot(path: string): Snapshot {
+  for (let tries = 1; ; tries++) {
+    try {
+      return readSnapshot([...listSnapshots(path), ...listSnapshots(join(path, FOLDER))].at(-1) ?? path);
+    } catch (error) {
+      const isRemoved = isDaosError(error, 'NONEXIST') || (error as NodeJS.ErrnoException).code === 'ENOENT';
+      if (!isRemoved || tries === READ_TRIES_MAX) throw error;
+    }
+  }
+}
+
+function listSnapshots(directory: string): string[] {
+  if (!existsSync(directory) || !statSync(directory).isDirectory()) return [];
+  return readdirSync(directory)
+    .filter((name) => /^\d{16}$/.test(name))
+    .sort()
+    .map((name) => join(directory, name));
+}
+
+/** Undefined when the file is missing or damaged. */
+function readMeta(directory: string): SnapshotMeta | undefined {
+  const path = join(directory, META_FILE);
+  return existsSync(path) ? metaSchema.safeParse(parseJson(readFileSync(path, 'utf8'))).data : undefined;
 }
 
 /** Reads a snapshot's folder. DER_NONEXIST when it is none, DER_DF_INVAL when a file of it is damaged. */
-export function readSnapshot(folder: string): { meta: SnapshotMeta; state: Uint8Array } {
+export function readSnapshot(folder: string): Snapshot {
   const read = (name: string): Buffer => {
     const path = join(folder, name);
     if (!existsSync(path)) throw new DaosError('NONEXIST', `${folder} is not a system database snapshot: ${name} is missing`);

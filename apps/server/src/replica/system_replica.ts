@@ -9,8 +9,6 @@ import type { ReplicaIdentity } from './identity.js';
 import { openReplicaFile } from './replica_file.js';
 import { SnapshotFolder } from './snapshots.js';
 
-const CHANGES_PER_SNAPSHOT = 32;
-
 /** The management service's own times: a leader that is lost has a successor after two to four seconds. */
 export const REPLICA_PARAMS: Partial<RaftParams> = {
   electionTimeoutMs: 2_000,
@@ -76,15 +74,19 @@ export class SystemReplica {
     const { folder, identity, log } = options;
     const db: SystemDb = new SystemDb((entry) => replica.propose(entry));
     const snapshots = new SnapshotFolder(folder);
-    let changes = 0;
-    const onApplied = () => {
-      if (++changes % CHANGES_PER_SNAPSHOT !== 0) return;
+    let isSnapshotDue = false;
+    const saveSnapshot = (): void => {
+      isSnapshotDue = false;
       const { database, generation } = identity;
       snapshots.save({ database, generation, version: db.version }, db.snapshot()).catch((error: unknown) => {
         log.error(`cannot write a snapshot of the system database: ${errorMessage(error)}`);
       });
     };
-    const file = await openReplicaFile(folder, identity, db, onApplied);
+    const file = await openReplicaFile(folder, identity, db, () => {
+      // Entries that are applied together share one snapshot.
+      if (!isSnapshotDue) queueMicrotask(saveSnapshot);
+      isSnapshotDue = true;
+    });
     const replica = new SystemReplica(options, db, file, snapshots);
     replica.node.start();
     return replica;

@@ -3,7 +3,7 @@ import type { JoinReq } from '@daos/proto/mgmt/svc';
 
 import { FaultDomain } from '../config/fault_domain.js';
 import { hostOfPeer } from '../grpc/server_hosts.js';
-import { faultDomainDepth, faultMemberExists, faultReplacedRankNotFound } from '../faults.js';
+import { faultDomainDepth, faultMemberExists, faultReplacedRankNotFound, faultUnknownRankHasPools } from '../faults.js';
 import { RANK_NONE, type Member } from './member.js';
 import { SystemOp, type SystemChange, type SystemState } from './system_state.js';
 
@@ -38,7 +38,7 @@ export function joinAddress(address: string, peer: string): string {
 
 /**
  * Decides what a request to join does to the system. `mayBeRankZero`: it comes from engine 0 of the server that made
- * the system. Throws what refuses it; nothing has changed then.
+ * the system. An engine that has a rank keeps it, because pool maps refer to it. Throws what refuses it; nothing has changed then.
  */
 export function planJoin(state: SystemState, request: JoinReq, address: string, mayBeRankZero: boolean): JoinPlan {
   checkRequest(state, request);
@@ -48,7 +48,9 @@ export function planJoin(state: SystemState, request: JoinReq, address: string, 
   const twin = findTwin(state, request, address);
   if (request.replace) return replace(state, request, address, twin);
   if (twin) throw faultMemberExists(twin.rank, twin.uuid);
-  const rank = mayBeRankZero && !state.memberByRank(0) ? 0 : state.nextRank;
+  if (request.rank !== RANK_NONE && request.hasPools) throw faultUnknownRankHasPools(request.rank);
+  const freeRank = mayBeRankZero && !state.memberByRank(0) ? 0 : state.nextRank;
+  const rank = request.rank === RANK_NONE ? freeRank : request.rank;
   return { change: { op: SystemOp.ADD_MEMBER, member: memberOf(request, address, rank) }, rank, isNew: true };
 }
 

@@ -30,6 +30,8 @@ export interface ManagementServiceOptions {
   readonly transport: RpcTransport;
   /** UUIDs of this host's engines that do not run, as far as their storage is formatted. */
   readonly idleUuids: () => ReadonlySet<string>;
+  /** Whether the storage of this host holds pools. */
+  readonly hasPools: () => boolean;
   readonly groupSender: GroupSender;
   /** Other times and sizes of the replicated log than the usual ones. */
   readonly raftParams?: Partial<RaftParams>;
@@ -215,6 +217,7 @@ export class ManagementService {
   private requireReplicaNode(): SystemReplica {
     const { replica } = this.requireHost();
     if (replica) return replica;
+    if (this.host?.loss) throw this.host.loss;
     if (this.host?.isWaiting) throw this.notLeader();
     throw new Error(this.needsFormat ? Sentinel.UNINITIALIZED : Sentinel.RAFT_UNAVAILABLE);
   }

@@ -49,6 +49,14 @@ function join(state: SystemState, req: JoinReq, first = false) {
 }
 
 describe('joining the system', () => {
+  it('keeps the rank of a formatted engine that the database does not know, and refuses it if it holds pools', () => {
+    const state = stateOf(member(1));
+    expect(join(state, request(5), true)).toMatchObject({ rank: 5, isNew: true });
+    expect(join(state, request(0))).toMatchObject({ rank: 0, isNew: true });
+    expect(() => join(state, request(5, { hasPools: true }))).toThrow(/rank 5 holds pools/);
+    expect(join(state, request(1, { hasPools: true }))).toMatchObject({ rank: 1, isNew: false });
+  });
+
   it('gives rank 0 to engine 0 of the first server, and the next rank to others', () => {
     const state = new SystemState();
     const fresh = { rank: RANK_NONE };

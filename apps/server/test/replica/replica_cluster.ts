@@ -21,6 +21,8 @@ export class ReplicaCluster {
   readonly cutOff = new Set<string>();
   /** Engines that do not run, by UUID. */
   readonly idle = new Set<string>();
+  /** Servers whose storage holds pools. */
+  readonly withPools = new Set<string>();
   /** What leaders did: `<address> up`. */
   readonly stepUps: string[] = [];
   /** Group maps that leaders sent to engines: version and number of members. */
@@ -59,6 +61,7 @@ export class ReplicaCluster {
       log: this.log,
       transport: this.transport(address),
       idleUuids: () => this.idle,
+      hasPools: () => this.withPools.has(address),
       groupSender: async ({ mapVersion, engines }) => {
         this.groupMaps.push({ version: mapVersion, size: engines.length });
       },

@@ -1,12 +1,12 @@
-import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { uuidGenerate } from '@daos/common';
-import { NotLeaderError, NotReplicaError, Sentinel } from '@daos/control';
+import { NotLeaderError, NotReplicaError, Sentinel, isFault } from '@daos/control';
 import { open } from 'lmdb';
 
-import { inspectReplica, recoverReplica, restoreReplica } from '../../src/replica/offline_replica.js';
+import { backUpReplica, inspectReplica, recoverReplica, restoreReplica } from '../../src/replica/offline_replica.js';
 import { SnapshotFolder } from '../../src/replica/snapshots.js';
 import type { Propose } from '../../src/system/system_db.js';
 import { ReplicaCluster } from './replica_cluster.js';
@@ -217,23 +217,83 @@ describe('recovery of the system database', () => {
     const db = (await cluster.untilLeader()).requireLeader();
     await db.addPool(makePool('tank'));
     // the secret of the system is the first change, the pool the second
-    for (let round = 0; round < 70; round++) await db.setAttributes({ round: String(round) });
+    for (let round = 0; round < 3; round++) await db.setAttributes({ round: String(round) });
     await cluster.stop(address);
     const { lastSnapshot } = await inspectReplica(cluster.folder(address));
     const copy = join(cluster.folder(address), '..', 'copy');
     cpSync(lastSnapshot?.folder ?? '', copy, { recursive: true });
     rmSync(cluster.folder(address), { recursive: true });
     mkdirSync(cluster.folder(address));
-    expect(await restoreReplica(cluster.folder(address), address, copy)).toMatchObject({ version: 64 });
+    expect(await restoreReplica(cluster.folder(address), address, copy)).toMatchObject({ version: 5 });
     await cluster.start(address);
     const { state } = (await cluster.untilLeader()).requireReplica();
-    expect([state.poolByLabel('tank')?.label, state.attributes.get('round')]).toEqual(['tank', '61']);
+    expect([state.poolByLabel('tank')?.label, state.attributes.get('round')]).toEqual(['tank', '2']);
+  });
+
+  it('backs up a running replica, and after the restore of an older backup still backs up the current state', async () => {
+    cluster = await ReplicaCluster.create(1);
+    const [address = ''] = cluster.addresses;
+    const folder = cluster.folder(address);
+    const [first = '', second = ''] = ['first', 'second'].map((name) => join(folder, '..', name));
+    const set = async (...values: string[]) => {
+      const db = (await cluster.untilLeader()).requireLeader();
+      for (const a of values) await db.setAttributes({ a });
+      await cluster.until(() => Number(basename(new SnapshotFolder(folder).list().at(-1) ?? '')) === db.version);
+    };
+    await cluster.start(address);
+    await set('old');
+    await backUpReplica(folder, first);
+    await expect(backUpReplica(folder, first)).rejects.toMatchObject({ der: 'EXIST' });
+    await set('1', '2', '3', '4', '5');
+    await cluster.stop(address);
+    await restoreReplica(folder, address, first);
+    await expect(backUpReplica(folder, second)).rejects.toMatchObject({ der: 'NONEXIST' });
+    expect(value(await cluster.start(address), 'a')).toBe('old');
+    await set('new');
+    await backUpReplica(folder, second);
+    await cluster.stop(address);
+    rmSync(folder, { recursive: true });
+    await restoreReplica(folder, address, second);
+    expect(value(await cluster.start(address), 'a')).toBe('new');
+  });
+
+  it('restores the newest snapshot in a copy of the directory of a replica', async () => {
+    cluster = await ReplicaCluster.create(1);
+    const [address = ''] = cluster.addresses;
+    const folder = cluster.folder(address);
+    await cluster.start(address);
+    await (await cluster.untilLeader()).requireLeader().setAttributes({ a: 'last' });
+    await cluster.stop(address);
+    renameSync(folder, `${folder}.copy`);
+    await restoreReplica(folder, address, `${folder}.copy`);
+    expect(value(await cluster.start(address), 'a')).toBe('last');
+  });
+
+  it('creates no new database over storage with pools, and tells callers the remedy', async () => {
+    cluster = await ReplicaCluster.create(3);
+    const [first = ''] = cluster.addresses;
+    cluster.withPools.add(first);
+    const founder = await cluster.start(first);
+    for (const address of cluster.addresses.slice(1)) await cluster.start(address);
+    const refusal = () => {
+      try {
+        return founder.requireLeader();
+      } catch (error) {
+        return error;
+      }
+    };
+    await cluster.until(() => isFault(refusal()));
+    expect(refusal()).toMatchObject({ resolution: expect.stringContaining('daos_server ms restore') });
+    expect(cluster.stepUps).toEqual([]);
+    cluster.withPools.clear();
+    await cluster.untilLeader();
   });
 
   it('writes the last of several snapshots that come while one is being written', async () => {
     cluster = await ReplicaCluster.create(1);
     const snapshots = new SnapshotFolder(cluster.folder(cluster.addresses[0] ?? ''));
-    const save = (version: number) => snapshots.save({ database: uuidGenerate(), generation: 0, version }, Buffer.from('{}'));
+    const database = uuidGenerate();
+    const save = (version: number) => snapshots.save({ database, generation: 0, version }, Buffer.from('{}'));
     await Promise.all([1, 2, 3].map(save));
     expect(snapshots.list().map((folder) => Number(basename(folder)))).toEqual([1, 3]);
   });

@@ -46,6 +46,8 @@ export interface JoinReq {
   secondaryNctxs: number[];
   checkMode: boolean;
   replace: boolean;
+  /** Not in DAOS: the storage of the engine holds pools. */
+  hasPools: boolean;
 }
 
 export interface JoinResp {
@@ -525,6 +527,7 @@ function createBaseJoinReq(): JoinReq {
     secondaryNctxs: [],
     checkMode: false,
     replace: false,
+    hasPools: false,
   };
 }
 
@@ -575,6 +578,9 @@ export const JoinReq: MessageFns<JoinReq> = {
     }
     if (message.replace !== false) {
       writer.uint32(104).bool(message.replace);
+    }
+    if (message.hasPools !== false) {
+      writer.uint32(8008).bool(message.hasPools);
     }
     return writer;
   },
@@ -706,6 +712,14 @@ export const JoinReq: MessageFns<JoinReq> = {
             message.replace = reader.bool();
             continue;
           }
+          case 1001: {
+            if (tag !== 8008) {
+              break;
+            }
+
+            message.hasPools = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -738,6 +752,7 @@ export const JoinReq: MessageFns<JoinReq> = {
     message.secondaryNctxs = object.secondaryNctxs?.map((e) => e) || [];
     message.checkMode = object.checkMode ?? false;
     message.replace = object.replace ?? false;
+    message.hasPools = object.hasPools ?? false;
     return message;
   },
 };
