@@ -286,6 +286,7 @@ export class CartContext implements RpcCaller {
         reject,
         this.metrics,
       );
+      options?.onStart?.(this.router.cancel.bind(this.router, call));
       if (!options?.signal || this.listenTo(options.signal, call)) this.router.submit(call);
     } catch (error) {
       reject(error);

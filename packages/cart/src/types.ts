@@ -1,4 +1,4 @@
-import type { Epoch } from '@daos/common';
+import type { DaosError, Epoch } from '@daos/common';
 
 import type { BodyReader } from './wire/body_reader.js';
 import type { BodyWriter } from './wire/body_writer.js';
@@ -96,6 +96,8 @@ export interface CallOptions {
   readonly timeoutMs?: number | undefined;
   /** Abort gives DER_CANCELED. */
   readonly signal?: AbortSignal | undefined;
+  /** Receives a function that fails the call with a given error. It costs less than a signal for each call. */
+  readonly onStart?: ((cancel: (error: DaosError) => void) => void) | undefined;
 }
 
 export interface CallResult<Rep> {

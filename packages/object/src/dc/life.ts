@@ -25,7 +25,7 @@ export async function dcObjLife(obj: DcObject, dkey: Uint8Array, options: Pick<O
     const { output } = await callRetrying({ obj, group, write: false, route, rpc: OBJ_LIFE, flags: 0, apiFlags: 0, make, options });
     return { born: output.born, punched: output.punched };
   };
-  return obj.erasure ? (await askKeyHolders(obj, obj.erasure, dkey, ask)).reduce(together) : ask(obj.readRoute(group, dkey));
+  return obj.erasure ? (await askKeyHolders(obj, obj.erasure, dkey, options, ask)).reduce(together) : ask(obj.readRoute(group, dkey));
 }
 
 /** Of two shards, each of which has had some of the updates. */

@@ -18,6 +18,8 @@ import { keyFlavours, objectIdClassBits } from '../key_flavours.js';
 import type { ObjHead } from '../rpc.js';
 import { LeaderRoute, ReadRoute, SilentRanks, leaderOf, type ReplicaSource } from './replicas.js';
 import { clientIdOf, requestHead, type HeadParts } from './head.js';
+import { Hedge } from './hedge/hedge.js';
+import { pingTarget } from './hedge/ping.js';
 import { Erasure } from './ec/erasure.js';
 import { computeLayout, type ObjectLayout } from './layout.js';
 import type { ShardAddress, ShardTarget } from './retry.js';
@@ -32,7 +34,15 @@ interface CachedLayout {
 /** Readers that have just written through the same handle ask the leader for so long. */
 const FRESH_MS = 2000;
 /** Per pool in use. */
-const silentRanks = new WeakMap<object, SilentRanks>();
+const liveness = new WeakMap<object, Liveness>();
+
+type Liveness = Required<Pick<ReplicaSource, 'silentRanks' | 'hedge'>>;
+
+function newLiveness(pool: DcCont['pool']): Liveness {
+  const made = { silentRanks: new SilentRanks(), hedge: new Hedge((endpoint) => pingTarget(pool.system.cart, endpoint)) };
+  liveness.set(pool, made);
+  return made;
+}
 
 /**
  * An open object: an id, its class and where its shards are. Opening is local and says nothing about existence.
@@ -197,10 +207,9 @@ export class DcObject implements ShardTarget {
   /** The places of a group, for those who choose among them. */
   replicasOf(group: number): ReplicaSource {
     const { pool } = this.cont;
-    let silent = silentRanks.get(pool);
-    if (!silent) silentRanks.set(pool, (silent = new SilentRanks()));
+    const known = liveness.get(pool) ?? newLiveness(pool);
     const isFresh = performance.now() - this.writtenMs < FRESH_MS;
-    return { subject: this.subject, replicas: this.placesOf(group), silentRanks: silent, isFresh };
+    return { subject: this.subject, replicas: this.placesOf(group), silentRanks: known.silentRanks, hedge: known.hedge, isFresh };
   }
 
   private current(): CachedLayout {

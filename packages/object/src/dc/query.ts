@@ -62,7 +62,7 @@ export async function queryGroup(
   const { erasure } = obj;
   if (erasure) {
     const { dataCells, cellRecords } = erasure.stripes.shape;
-    return queryCells(obj, erasure, group, flags, keys, async (route) => {
+    return queryCells(obj, erasure, group, flags, keys, options, async (route) => {
       const make = (head: ObjHead) => ({ head, dkey, akey, dataCells, cellRecords });
       const { output } = await callReading(
         { obj, group, write: false, route, rpc: OBJ_EC_QUERY, flags: 0, apiFlags: flags, make, options },

@@ -1,7 +1,8 @@
-import { targetTag } from '@daos/cart';
+import { targetTag, type Endpoint } from '@daos/cart';
 import { DaosError, Retry, isDaosError } from '@daos/common';
 import type { ShardPlace } from '@daos/placement';
 
+import type { Hedge } from './hedge/hedge.js';
 import type { ShardAddress } from './retry.js';
 
 /** Says which replica each attempt of an operation goes to. */
@@ -9,6 +10,8 @@ export interface ReplicaRoute {
   address(): ShardAddress;
   /** After a failure: whether the next attempt goes to another replica, at once. */
   turnsFrom(error: unknown): boolean;
+  /** Of reads: hedges the attempt that went to the last address, until the returned function is called. */
+  watch?(cancel: (error: DaosError) => void): (() => void) | undefined;
 }
 
 /** The replicas of a group, as the present pool map places them. */
@@ -18,6 +21,8 @@ export interface ReplicaSource {
   readonly replicas: readonly ShardPlace[];
   /** Ranks that did not answer lately. */
   readonly silentRanks: SilentRanks;
+  /** Without it, a read waits for a hung target until its RPC times out. */
+  readonly hedge?: Hedge;
   /** Something was just written through this handle: the leader is the one that surely shows it. */
   readonly isFresh: boolean;
 }
@@ -61,6 +66,21 @@ export function leaderOf({ replicas, subject }: ReplicaSource, hash: bigint): Sh
 
 export function addressOf({ shard, rank, target }: ShardPlace): ShardAddress {
   return { shard, endpoint: { rank, tag: targetTag(target) } };
+}
+
+export function isHung({ hedge }: ReplicaSource, place: ShardPlace): boolean {
+  return hedge?.isHung(addressOf(place).endpoint) === true;
+}
+
+/** Hedges a read that went to `place`. */
+export function watchRead(
+  { hedge, replicas }: ReplicaSource,
+  place: ShardPlace,
+  hasAlternative: () => boolean,
+  cancel: (error: DaosError) => void,
+): (() => void) | undefined {
+  const peers = (): Endpoint[] => replicas.filter(isReadable).map((replica) => addressOf(replica).endpoint);
+  return hedge?.watch({ endpoint: addressOf(place).endpoint, peers, hasAlternative }, cancel);
 }
 
 /** A modification goes to the leader, who has the others make it, too. */
@@ -129,9 +149,16 @@ export class ReadRoute implements ReplicaRoute {
 
   address(): ShardAddress {
     const source = this.source();
-    const asksLeader = this.toLeader || (source.isFresh && this.failed.size === 0);
+    const asksLeader = this.toLeader || (source.isFresh && this.failed.size === 0 && !isHung(source, leaderOf(source, this.hash)));
     this.last = asksLeader ? leaderOf(source, this.hash) : (this.next(source) ?? leaderOf(source, this.hash));
     return addressOf(this.last);
+  }
+
+  watch(cancel: (error: DaosError) => void): (() => void) | undefined {
+    // Only the leader knows the outcome of an undecided modification.
+    if (!this.last || this.toLeader) return undefined;
+    const source = this.source();
+    return watchRead(source, this.last, () => this.untried(source).some((replica) => !isHung(source, replica)), cancel);
   }
 
   turnsFrom(error: unknown): boolean {
@@ -160,10 +187,15 @@ export class ReadRoute implements ReplicaRoute {
   }
 
   /** The next replica that has not failed; of those, one that answers. */
-  private next({ replicas, silentRanks }: ReplicaSource): ShardPlace | undefined {
+  private next(source: ReplicaSource): ShardPlace | undefined {
+    const left = this.untried(source);
+    const awake = left.filter((replica) => !isHung(source, replica));
+    return awake.find(({ rank }) => !source.silentRanks.has(rank)) ?? awake[0] ?? left[0];
+  }
+
+  private untried({ replicas }: ReplicaSource): ShardPlace[] {
     const start = Math.floor(this.start * replicas.length);
     const turned = [...replicas.slice(start), ...replicas.slice(0, start)];
-    const left = turned.filter((replica) => isReadable(replica) && !this.failed.has(replica.shard));
-    return left.find(({ rank }) => !silentRanks.has(rank)) ?? left[0];
+    return turned.filter((replica) => isReadable(replica) && !this.failed.has(replica.shard));
   }
 }

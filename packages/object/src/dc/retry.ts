@@ -30,6 +30,8 @@ const REFRESH_TIMEOUT_MS = 5000;
 const CSUM_RETRIES_MAX = 10;
 const STARVING_AFTER = 10;
 const DELAY_MS_MAX = 3000;
+/** An engine that restarts is used this soon after it is back. A refused connection costs it nothing. */
+const RECONNECT_DELAY_MS_MAX = 500;
 
 /** Where one shard of an object is reached. */
 export interface ShardAddress {
@@ -122,12 +124,16 @@ function attempt<Req, Rep>(
 ): Promise<CallResult<Rep>> {
   const { signal } = call.options;
   const { cart, meter } = call.obj.cont.pool.system;
+  const { route } = call;
+  let unwatch: (() => void) | undefined;
   const answer = cart.call(address.endpoint, call.rpc, call.make(head), {
     timeoutMs: Math.min(leftMs, Math.max(ATTEMPT_TIMEOUT_MS_MIN, totalMs / 3)),
     data: call.data,
     sink: call.sink,
     signal,
+    onStart: route?.watch && ((cancel) => (unwatch = route.watch?.(cancel))),
   });
+  if (unwatch) answer.then(unwatch, unwatch);
   return meter ? metered(meter, call, (head.flags & ObjFlag.RESEND) !== 0, answer) : answer;
 }
 
@@ -217,7 +223,7 @@ async function retry<Req, Rep extends ObjAnswer>(
     const delay = isHasty ? 0 : delayMs(call.write, error, retries);
     if (performance.now() + delay >= deadline) throw gaveUp(call, error, retries, totalMs);
     await sleep(delay, call.options.signal);
-    if (!turns && Retry.needsMapRefresh(error)) await refresh(call, error, deadline);
+    if (!turns && Retry.needsMapRefresh(error)) await refreshRoutes(obj.cont.pool, error, deadline, call.options.signal);
     if (isDaosError(error, 'NO_HDL'))
       await obj.cont.reconnect?.(handle, { timeoutMs: deadline - performance.now(), signal: call.options.signal });
     handle = obj.cont.handle;
@@ -257,13 +263,18 @@ function checkFinal<Req, Rep>(call: ShardCall<Req, Rep>, error: unknown, damaged
   throw error;
 }
 
-async function refresh<Req, Rep>(call: ShardCall<Req, Rep>, error: unknown, deadline: number): Promise<void> {
+/** Fetches the pool map before a retry, and the addresses of the engines if `error` suggests that one has moved. */
+export async function refreshRoutes(
+  pool: DcCont['pool'],
+  error: unknown,
+  deadline: number,
+  signal: AbortSignal | undefined,
+): Promise<void> {
   const timeoutMs = Math.min(REFRESH_TIMEOUT_MS, deadline - performance.now());
   if (timeoutMs <= 0) return;
-  const { pool } = call.obj.cont;
   if (Retry.isMisaddressed(error)) await pool.system.refreshRanks?.();
   try {
-    await pool.refreshMap({ timeoutMs, signal: call.options.signal });
+    await pool.refreshMap({ timeoutMs, signal });
   } catch (failure) {
     // The pool service may be down together with the target: the next attempt decides. A lost handle is final.
     if (isDaosError(failure, 'NO_HDL', 'NO_PERM', 'NONEXIST')) throw failure;
@@ -283,13 +294,14 @@ function gaveUp<Req, Rep>(call: ShardCall<Req, Rep>, error: unknown, attempts: n
 }
 
 /** Random, growing with the attempts, so that many clients do not come back at once. */
-function delayMs(write: boolean, error: unknown, retries: number): number {
+export function delayMs(write: boolean, error: unknown, retries: number): number {
   const baseMs = (31 + Math.random() * 992) / 1000;
   if (isDaosError(error, 'OVERLOAD_RETRY')) return 1000 + Math.random() * 2000;
   // a target discards an object for some milliseconds, which DAOS waits a thousand times as long for as for anything else
   const factor = isDaosError(error, 'UPDATE_AGAIN') ? 2 ** (retries + 3) : 2 ** (write ? retries + 1 : retries - 1);
   const product = baseMs * factor;
-  return retries > 10 || product > DELAY_MS_MAX ? DELAY_MS_MAX + baseMs : product;
+  const maxMs = Retry.isSilent(error) ? RECONNECT_DELAY_MS_MAX : DELAY_MS_MAX;
+  return retries > 10 || product > maxMs ? maxMs + baseMs : product;
 }
 
 /** DER_CANCELED when the signal says so. */

@@ -71,7 +71,7 @@ async function lookAt(
   options: PictureOptions,
 ): Promise<SeenExtent[]> {
   const { stripes, parityCells } = erasure;
-  const parts = await askKeyHolders(obj, erasure, dkey, async (route, cell) => {
+  const parts = await askKeyHolders(obj, erasure, dkey, options, async (route, cell) => {
     const isParity = parityCells.includes(cell);
     const held = isParity ? window : stripes.heldBy(cell, window);
     if (!held) return [];

@@ -2,17 +2,15 @@ import { IodType, type Iod } from '@daos/common';
 
 import type { DcObject } from '../object.js';
 import { fetchSeen, type ObjFetched, type ObjFetchOptions } from '../shard_fetch.js';
-import { OPERATION_TIMEOUT_MS, sleep } from '../retry.js';
 import { requireKeys } from '../tx/exists.js';
 import { dcTxRun } from '../tx/run.js';
 import { checkFetch } from '../validate.js';
+import type { Erasure } from './erasure.js';
 import { gather, type CellPart } from './gather.js';
-import { MemberLost } from './members.js';
+import { MemberLost, awaitingMembers } from './members.js';
 import { CellReader } from './reader.js';
 import { allEnded } from './scratch.js';
 import { wholeValues } from './whole_values.js';
-
-const PAUSE_MS = 100;
 
 /**
  * Reads values of an object with erasure code, as `dcObjFetch`. Shards that cannot be read are made up for, if they are not more than those of
@@ -40,25 +38,20 @@ async function fetchAt(
   { flags = 0, ...options }: ObjFetchOptions,
 ): Promise<ObjFetched[]> {
   if (flags !== 0) await requireKeys(obj, dkey, iods, flags, options);
-  const { timeoutMs = OPERATION_TIMEOUT_MS, signal } = options;
   const isSizeOnly = options.sizeOnly === true;
-  const deadlineMs = performance.now() + timeoutMs;
-  const reader = new CellReader(obj, dkey, options, fetchSeen({ obj, group: obj.groupOf(dkey), dkey }, iods, 0, { iods: [] }));
-  for (;;) {
-    try {
-      return gather(obj, iods, into, await readCells(reader, iods, isSizeOnly), isSizeOnly);
-    } catch (error) {
-      if (!(error instanceof MemberLost)) throw error;
-      if (reader.lose(error)) continue;
-      // too many are silent now: some may come back
-      if (!reader.mayComeBack || performance.now() + PAUSE_MS >= deadlineMs) throw error;
-      await sleep(PAUSE_MS, signal);
-      await obj.cont.pool.refreshMap({ timeoutMs: deadlineMs - performance.now(), signal }).catch(() => undefined);
-      reader.forgetLosses();
-    } finally {
-      reader.release();
+  const seen = fetchSeen({ obj, group: obj.groupOf(dkey), dkey }, iods, 0, { iods: [] });
+  return awaitingMembers(obj, obj.erasure as Erasure, options, async (lost) => {
+    const reader = new CellReader(obj, dkey, options, seen, lost);
+    for (;;) {
+      try {
+        return gather(obj, iods, into, await readCells(reader, iods, isSizeOnly), isSizeOnly);
+      } catch (error) {
+        if (!(error instanceof MemberLost) || !reader.lose(error)) throw error;
+      } finally {
+        reader.release();
+      }
     }
-  }
+  });
 }
 
 /** Has each cell read that holds something of what is asked for. */

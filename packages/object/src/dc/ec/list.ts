@@ -2,6 +2,7 @@ import { DaosError } from '@daos/common';
 
 import type { ReplicaRoute } from '../replicas.js';
 import type { DcObject } from '../object.js';
+import type { ObjOptions } from '../retry.js';
 import type { Erasure } from './erasure.js';
 import { askKeyHolders, askMembers } from './members.js';
 
@@ -46,15 +47,31 @@ export interface PageStart {
 }
 
 /** One page of the dkeys of a group, each of which some of its members have. */
-export function listGroup(obj: DcObject, erasure: Erasure, group: number, start: PageStart, ask: AskPage): Promise<MergedPage> {
+export function listGroup(
+  obj: DcObject,
+  erasure: Erasure,
+  group: number,
+  start: PageStart,
+  options: ObjOptions,
+  ask: AskPage,
+): Promise<MergedPage> {
   const merge = new Merge(start, ask);
-  return merge.page(() => askMembers(obj, erasure, group, (route) => merge.ask(route)));
+  return merge.page(() => askMembers(obj, erasure, group, options, (route) => merge.ask(route)));
 }
 
 /** One page of the akeys of a dkey. */
-export function listBelow(obj: DcObject, erasure: Erasure, dkey: Uint8Array, start: PageStart, ask: AskPage): Promise<MergedPage> {
+export function listBelow(
+  obj: DcObject,
+  erasure: Erasure,
+  dkey: Uint8Array,
+  start: PageStart,
+  options: ObjOptions,
+  ask: AskPage,
+): Promise<MergedPage> {
   const merge = new Merge(start, ask);
-  return merge.page(async () => (await askKeyHolders(obj, erasure, dkey, (route) => merge.ask(route))).map((answer) => ({ answer })));
+  return merge.page(async () =>
+    (await askKeyHolders(obj, erasure, dkey, options, (route) => merge.ask(route))).map((answer) => ({ answer })),
+  );
 }
 
 /** Pages of some shards that begin at the same anchor become one, which ends where the first of them does. */

@@ -38,6 +38,6 @@ export async function listArray(
   if (page.items.length > 0 || range.anchor) return page;
   const [single] = await fetchCells(obj, dkey, [{ akey, type: IodType.SINGLE, size: 0, recxs: [] }], [], { ...options, sizeOnly: true });
   if (!single || single.size === 0) return page;
-  const shards = await askKeyHolders(obj, erasure, dkey, askShard);
+  const shards = await askKeyHolders(obj, erasure, dkey, options, askShard);
   return shards.find(({ items }) => items.length > 0) ?? page;
 }

@@ -1,9 +1,9 @@
 import { DaosError, Retry } from '@daos/common';
 import type { ShardPlace } from '@daos/placement';
 
-import { addressOf, type ReplicaRoute } from '../replicas.js';
+import { addressOf, isHung, isReadable, watchRead, type ReplicaRoute, type ReplicaSource } from '../replicas.js';
 import type { DcObject } from '../object.js';
-import type { ShardAddress } from '../retry.js';
+import { OPERATION_TIMEOUT_MS, delayMs, refreshRoutes, sleep, type ObjOptions, type ShardAddress } from '../retry.js';
 import type { Erasure } from './erasure.js';
 
 /** A member of a group cannot be read: others have to make up for it. */
@@ -34,11 +34,20 @@ export class MemberRoute implements ReplicaRoute {
   address(): ShardAddress {
     const { obj, member, group, failure } = this;
     const what = `shard ${member} of a group of ${obj.subject}`;
-    if (failure !== undefined) throw new MemberLost(member, true, `${what} cannot be read: ${String(failure)}`, failure);
-    const place = this.erasure.placeOf(obj.placesOf(group), member);
+    if (failure !== undefined) throw new MemberLost(member, Retry.isSilent(failure), `${what} cannot be read: ${String(failure)}`, failure);
+    const source = obj.replicasOf(group);
+    const place = this.erasure.placeOf(source.replicas, member);
     if (!place) throw new MemberLost(member, false, `${what} is not in service`);
+    if (isHung(source, place) && this.canSpareHung(source)) {
+      throw new MemberLost(member, true, `${what} cannot be read: rank ${place.rank} does not reply`);
+    }
     this.last = place;
     return addressOf(place);
+  }
+
+  watch(cancel: (error: DaosError) => void): (() => void) | undefined {
+    const source = this.obj.replicasOf(this.group);
+    return this.last && watchRead(source, this.last, () => this.canSpareHung(source), cancel);
   }
 
   turnsFrom(error: unknown): boolean {
@@ -54,28 +63,64 @@ export class MemberRoute implements ReplicaRoute {
     const address = this.last ? addressOf(this.last) : this.address();
     return { address: () => address, turnsFrom: () => false };
   }
+
+  private canSpareHung(source: ReplicaSource): boolean {
+    const awake = source.replicas.filter((place) => isReadable(place) && !isHung(source, place));
+    return new Set(awake.map((place) => this.erasure.memberAt(place))).size >= this.erasure.dataCells.length;
+  }
+}
+
+/**
+ * Repeats a read while more members are unreachable than the group has parity, with the deadline and the backoff of a replicated read.
+ * `read` records the members that it lost, and throws one of them when they are too many. That is final if too many are lost permanently.
+ */
+export async function awaitingMembers<T>(
+  obj: DcObject,
+  erasure: Erasure,
+  { timeoutMs = OPERATION_TIMEOUT_MS, signal }: ObjOptions,
+  read: (lost: Map<number, MemberLost>) => Promise<T>,
+): Promise<T> {
+  const deadlineMs = performance.now() + timeoutMs;
+  for (let retries = 1; ; retries++) {
+    const lost = new Map<number, MemberLost>();
+    try {
+      return await read(lost);
+    } catch (error) {
+      if (!(error instanceof MemberLost)) throw error;
+      const losses = [...lost.values()];
+      const passing = losses.find(({ isPassing }) => isPassing);
+      if (!passing || losses.filter(({ isPassing }) => !isPassing).length > erasure.parityCells.length) throw error;
+      const cause = passing.cause ?? new DaosError('TIMEDOUT');
+      const pauseMs = delayMs(false, cause, retries);
+      if (performance.now() + pauseMs >= deadlineMs) throw error;
+      await sleep(pauseMs, signal);
+      await refreshRoutes(obj.cont.pool, cause, deadlineMs, signal);
+    }
+  }
 }
 
 /**
  * Asks about keys below a dkey: a shard of its parity, which has all of them; when none of these is left, all shards of its data, each of which
  * has some. Throws DER_DATA_LOSS when these do not answer either.
  */
-export async function askKeyHolders<T>(
+export function askKeyHolders<T>(
   obj: DcObject,
   erasure: Erasure,
   dkey: Uint8Array,
+  options: ObjOptions,
   ask: (route: ReplicaRoute, cell: number) => Promise<T>,
 ): Promise<readonly T[]> {
   const group = obj.groupOf(dkey);
   const askMember = (cell: number): Promise<T> => ask(new MemberRoute(obj, erasure, group, erasure.memberOf(dkey, cell)), cell);
-  for (const cell of erasure.parityCells) {
-    try {
-      return [await askMember(cell)];
-    } catch (error) {
-      if (!(error instanceof MemberLost)) throw error;
+  return awaitingMembers(obj, erasure, options, async (lost) => {
+    for (const cell of erasure.parityCells) {
+      const answers = await answersOf([askMember(cell)], lost);
+      if (answers.length > 0) return answers;
     }
-  }
-  return Promise.all(erasure.dataCells.map(askMember));
+    const answers = await answersOf(erasure.dataCells.map(askMember), lost);
+    checkTolerated(erasure, lost);
+    return answers;
+  });
 }
 
 /** What one member of a group has answered. */
@@ -87,22 +132,36 @@ export interface MemberAnswer<T> {
 /**
  * Asks all members of a group that can be read: each dkey is on more of them than can be missing. Throws DER_DATA_LOSS when too many are.
  */
-export async function askMembers<T>(
+export function askMembers<T>(
   obj: DcObject,
   erasure: Erasure,
   group: number,
+  options: ObjOptions,
   ask: (route: ReplicaRoute, member: number) => Promise<T>,
 ): Promise<readonly MemberAnswer<T>[]> {
-  const members = Array.from({ length: erasure.stripes.cellCount }, (_, member) => member);
-  const outcomes = await Promise.allSettled(members.map((member) => ask(new MemberRoute(obj, erasure, group, member), member)));
-  const answers: MemberAnswer<T>[] = [];
-  const lost: MemberLost[] = [];
-  outcomes.forEach((outcome, member) => {
-    if (outcome.status === 'fulfilled') answers.push({ member, answer: outcome.value });
-    else if (outcome.reason instanceof MemberLost) lost.push(outcome.reason);
-    else throw outcome.reason;
+  return awaitingMembers(obj, erasure, options, async (lost) => {
+    const asked = Array.from({ length: erasure.stripes.cellCount }, async (_, member) => ({
+      member,
+      answer: await ask(new MemberRoute(obj, erasure, group, member), member),
+    }));
+    const answers = await answersOf(asked, lost);
+    checkTolerated(erasure, lost);
+    return answers;
   });
-  const [first] = lost;
-  if (first && lost.length > erasure.parityCells.length) throw first;
+}
+
+/** The replies of the members that can be read. The others are added to `lost`. */
+async function answersOf<T>(asked: readonly Promise<T>[], lost: Map<number, MemberLost>): Promise<T[]> {
+  const answers: T[] = [];
+  for (const outcome of await Promise.allSettled(asked)) {
+    if (outcome.status === 'fulfilled') answers.push(outcome.value);
+    else if (outcome.reason instanceof MemberLost) lost.set(outcome.reason.member, outcome.reason);
+    else throw outcome.reason;
+  }
   return answers;
+}
+
+function checkTolerated({ parityCells }: Erasure, lost: ReadonlyMap<number, MemberLost>): void {
+  const [first] = lost.values();
+  if (first && lost.size > parityCells.length) throw first;
 }

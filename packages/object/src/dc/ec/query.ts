@@ -3,6 +3,7 @@ import { QueryFlag, type Epoch, type Recx } from '@daos/common';
 import type { ReplicaRoute } from '../replicas.js';
 import type { DcObject } from '../object.js';
 import type { ObjQueryKeys, ObjQueryResult } from '../query.js';
+import type { ObjOptions } from '../retry.js';
 import type { Erasure } from './erasure.js';
 import { askKeyHolders, askMembers } from './members.js';
 
@@ -22,13 +23,14 @@ export async function queryCells(
   group: number,
   flags: number,
   keys: ObjQueryKeys,
+  options: ObjOptions,
   ask: AskQuery,
 ): Promise<ObjQueryResult> {
   const { dkey } = keys;
   const isOfDkey = flags !== 0 && (flags & QueryFlag.DKEY) === 0 && dkey !== undefined;
   const answers: Candidate[] = isOfDkey
-    ? [...(await askKeyHolders(obj, erasure, dkey, async (route, cell) => ({ ...(await ask(route)), cell })))]
-    : (await askMembers(obj, erasure, group, ask)).map(({ member, answer }) => ({
+    ? [...(await askKeyHolders(obj, erasure, dkey, options, async (route, cell) => ({ ...(await ask(route)), cell })))]
+    : (await askMembers(obj, erasure, group, options, ask)).map(({ member, answer }) => ({
         ...answer,
         cell: answer.dkey ? erasure.cellAt(answer.dkey, member) : 0,
       }));

@@ -25,7 +25,6 @@ export class CellReader {
   readonly erasure: Erasure;
   private readonly group: number;
   private readonly scratch = new Scratch();
-  private readonly lost = new Map<number, MemberLost>();
 
   /** `seen`: what the fetch depends on, in a transaction. */
   constructor(
@@ -33,6 +32,7 @@ export class CellReader {
     private readonly dkey: Uint8Array,
     private readonly options: ObjFetchOptions,
     private readonly seen: readonly TxRead[],
+    private readonly lost: Map<number, MemberLost>,
   ) {
     this.erasure = obj.erasure as Erasure;
     this.group = obj.groupOf(dkey);
@@ -42,15 +42,6 @@ export class CellReader {
   lose(error: MemberLost): boolean {
     this.lost.set(error.member, error);
     return this.lost.size <= this.erasure.parityCells.length;
-  }
-
-  /** Some members did not answer, and the pool counts on them. */
-  get mayComeBack(): boolean {
-    return [...this.lost.values()].some(({ isPassing }) => isPassing);
-  }
-
-  forgetLosses(): void {
-    this.lost.clear();
   }
 
   /** So many cells that all others follow from them. */

@@ -121,7 +121,7 @@ export async function dcObjListDkeys(obj: DcObject, options: ObjListOptions = {}
       () => [{ obj, group }],
     );
   const { items, next } = obj.erasure
-    ? await listGroup(obj, obj.erasure, group, { anchor, limit }, anchoredPage(ask))
+    ? await listGroup(obj, obj.erasure, group, { anchor, limit }, options, anchoredPage(ask))
     : pageOf(await ask(obj.readRoute(group), anchor, limit, 0));
   if (next) return { items, next: groupAnchor(group, next) };
   return { items, next: group + 1 < obj.groupCount ? groupAnchor(group + 1, undefined) : undefined };
@@ -149,7 +149,7 @@ export async function dcObjListAkeys(obj: DcObject, dkey: Uint8Array, options: O
       },
       () => [{ obj, group, dkey }],
     );
-  if (obj.erasure) return listBelow(obj, obj.erasure, dkey, { anchor, limit }, anchoredPage(ask));
+  if (obj.erasure) return listBelow(obj, obj.erasure, dkey, { anchor, limit }, options, anchoredPage(ask));
   return pageOf(await ask(obj.readRoute(group, dkey), anchor, limit, 0));
 }
 
@@ -229,6 +229,8 @@ export async function dcObjKeyToAnchor(
     });
     return output.anchor;
   };
-  const anchor = obj.erasure ? anchorAt((await askKeyHolders(obj, obj.erasure, dkey, ask))[0]) : await ask(obj.readRoute(group, dkey));
+  const anchor = obj.erasure
+    ? anchorAt((await askKeyHolders(obj, obj.erasure, dkey, options, ask))[0])
+    : await ask(obj.readRoute(group, dkey));
   return akey ? anchor : groupAnchor(group, anchor);
 }

@@ -40,7 +40,7 @@ async function exists(obj: DcObject, dkey: Uint8Array, akey: Uint8Array | undefi
     }
   };
   if (!obj.erasure) return existsAt(obj.readRoute(group, dkey));
-  return (await askKeyHolders(obj, obj.erasure, dkey, existsAt)).includes(true);
+  return (await askKeyHolders(obj, obj.erasure, dkey, options, existsAt)).includes(true);
 }
 
 /** DER_EXIST or DER_NONEXIST when the conditions of an update do not hold. */
