@@ -1,4 +1,4 @@
-import { isDaosError, objectIdType, type ObjectId } from '@daos/common';
+import { isDaosError, objectClassByName, objectIdType, type ObjectId } from '@daos/common';
 
 import { entryExpect, entryInsert, entryRemove, entryWrite, type FoundEntry } from '../entry.js';
 import { DfsError, notRegularFile } from '../error.js';
@@ -81,7 +81,13 @@ export class NameTaken extends DfsError {
 
 /** Creates an empty file. Like all that create, it throws `NameTaken` when the name is taken, whatever has it. */
 export async function createFile(fs: FileSystem, spot: Spot, options: CreateOptions): Promise<Inode> {
-  const { inode } = await createEntry(fs, spot, 'open', { inode: await newFile(fs, spot, options), target: undefined }, options);
+  const { inode } = await createEntry(
+    fs,
+    spot,
+    'open',
+    { inode: await orTaken(fs, spot, 'open', newFile, options), target: undefined },
+    options,
+  );
   fs.metrics?.count('CREATE');
   return inode;
 }
@@ -93,7 +99,7 @@ export async function createFolders(
   below: readonly Buffer[],
   options: MkdirOptions,
 ): Promise<[Inode, ...Inode[]]> {
-  const top = await newFolder(fs, spot, options);
+  const top = await orTaken(fs, spot, 'mkdir', newFolder, options);
   const nested: { name: Buffer; inode: Inode }[] = [];
   for (const name of below) nested.push({ name: nameBytes(name, 'mkdir'), inode: await newFolder(fs, spot, options) });
   let stored: Inode[] = [];
@@ -146,10 +152,12 @@ export async function storeFile(
   content: Uint8Array,
   options: CreateOptions & { exclusive?: boolean },
 ): Promise<void> {
-  const inode = await newFile(fs, spot, options);
-  const isWhole = fitsCommit(fs, inode, content);
-  const store = isWhole && content.length > 0 ? (change: Change): Promise<void> => writeWhole(change, inode, content) : undefined;
+  let inode: Inode;
+  let isWhole: boolean;
   try {
+    inode = await orTaken(fs, spot, 'writeFile', newFile, options);
+    isWhole = fitsCommit(fs, inode, content);
+    const store = isWhole && content.length > 0 ? (change: Change): Promise<void> => writeWhole(change, inode, content) : undefined;
     await createEntry(fs, spot, 'writeFile', { inode, target: undefined }, options, store);
   } catch (error) {
     if (options.exclusive || !(error instanceof NameTaken)) throw error;
@@ -165,6 +173,17 @@ export async function adoptObject(fs: FileSystem, spot: Spot, oid: ObjectId, opt
   const type = objectIdType(oid) === OTYPE_FILE ? S_IFREG | 0o600 : S_IFDIR | 0o700;
   const chunkSize = checkedChunkSize(options.chunkSize ?? 0, 'relink', spot.path);
   await createEntry(fs, spot, 'relink', { inode: { ...newInode(fs, type, {}), oid, chunkSize }, target: undefined }, {});
+}
+
+/** A pool with excluded ranks may have too few targets for a new object of the class. That is no error if the entry exists already. */
+async function orTaken(fs: FileSystem, spot: Spot, syscall: string, make: typeof newFile, options: CreateOptions): Promise<Inode> {
+  try {
+    return await make(fs, spot, options);
+  } catch (error) {
+    const isUnfit = isDaosError(error, 'INVAL') && (!options.class || objectClassByName(options.class) !== undefined);
+    const found = isUnfit && !spot.mustBeDirectory && (await findEntry(fs, spot.folder, spot.name));
+    throw found ? new NameTaken(syscall, spot.path, found) : error;
+  }
 }
 
 /** Adds the content of a new object to the commit that creates its entry. */
