@@ -1,0 +1,121 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import { daosInit, type Container } from '@daos/client';
+import { LocalSystem, POOL_LABEL } from '@daos/local-app';
+import Table from 'cli-table3';
+import { Command, Option } from 'commander';
+
+const SERVERS = 4;
+/** Not the first server, which leads the management service of a new system. */
+const VICTIM = 2;
+const CLASSES = ['RP_2GX', 'EC_2P1GX'];
+/** Enough for every engine to hold some of them. */
+const KEYS = Array.from({ length: 16 }, (_, i) => `key ${i}`);
+const VALUE = Buffer.alloc(16_384, 'v');
+const OPERATION = { timeoutMs: 180_000 };
+const PAUSE_MS = 50;
+/** Lets the replicas learn the outcome of the first writes. */
+const SETTLE_MS = 3000;
+
+/** Each takes the victim's engine away, and returns what must happen before the system can stop. */
+const FAULTS: Record<string, (system: LocalSystem, pid: number) => Promise<() => void>> = {
+  kill: (_, pid) => Promise.resolve(signal(pid, 'SIGKILL')),
+  pause: (_, pid) => Promise.resolve(signal(pid, 'SIGSTOP', 'SIGCONT')),
+  stop: (system) => system.stopServer(VICTIM).then(() => () => undefined),
+};
+
+interface StallPerfOptions {
+  readonly faults: readonly string[];
+  readonly dir: string;
+  readonly json?: boolean;
+}
+
+/** The longest operations that a fault caused on objects of one class. */
+interface Stall {
+  readonly fault: string;
+  readonly class: string;
+  readonly read_seconds: number;
+  readonly write_seconds: number;
+}
+
+function signal(pid: number, now: NodeJS.Signals, later?: NodeJS.Signals): () => void {
+  process.kill(pid, now);
+  return () => void (later && process.kill(pid, later));
+}
+
+/** Repeats an operation on all keys, through the fault and once more after it. Returns the longest call in seconds. */
+async function longestCall(run: (key: string) => Promise<unknown>, isInjected: () => boolean): Promise<number> {
+  let longestMs = 0;
+  for (let isLast = false; !isLast; await sleep(PAUSE_MS)) {
+    isLast = isInjected();
+    const startedMs = performance.now();
+    await Promise.all(KEYS.map(run));
+    longestMs = Math.max(longestMs, performance.now() - startedMs);
+  }
+  return Math.round(longestMs / 100) / 10;
+}
+
+async function measureOn(cont: Container, fault: string, system: LocalSystem): Promise<Stall[]> {
+  const objects = await Promise.all(
+    CLASSES.map(async (name) => ({ name, read: await cont.kvCreate({ class: name }), written: await cont.kvCreate({ class: name }) })),
+  );
+  for (const { read } of objects) await Promise.all(KEYS.map((key) => read.put(key, VALUE)));
+  await sleep(SETTLE_MS);
+  let undo: (() => void) | undefined;
+  const isInjected = (): boolean => undo !== undefined;
+  const stalls = objects.map(async ({ name, read, written }): Promise<Stall> => {
+    const [reads, writes] = await Promise.all([
+      longestCall((key) => read.get(key, OPERATION), isInjected),
+      longestCall((key) => written.put(key, VALUE, OPERATION), isInjected),
+    ]);
+    return { fault, class: name, read_seconds: reads, write_seconds: writes };
+  });
+  const inject = async (): Promise<void> => {
+    const [pid] = system.enginePids(VICTIM);
+    await sleep(SETTLE_MS);
+    if (pid === undefined) throw new Error(`the engine of server ${VICTIM} is not running`);
+    undo = await FAULTS[fault]?.(system, pid);
+  };
+  try {
+    return (await Promise.all([Promise.all(stalls), inject()]))[0];
+  } finally {
+    undo?.();
+  }
+}
+
+async function measureFault(fault: string, parent: string): Promise<Stall[]> {
+  const dir = await mkdtemp(join(parent, 'stall_perf-'));
+  const system = new LocalSystem({ dir: join(dir, 'system'), servers: SERVERS, targets: 1 });
+  try {
+    await system.start();
+    await using daos = await daosInit({ agentDir: system.agentDir });
+    const pool = await daos.poolConnect(POOL_LABEL);
+    await pool.contCreate({ label: 'stalls', props: { rd_fac: '1', rd_lvl: '1' } });
+    return await measureOn(await pool.contOpen('stalls', { mode: 'rw' }), fault, system);
+  } finally {
+    await system.stop();
+    await rm(dir, { recursive: true, force: true });
+  }
+}
+
+/** The program: parses arguments, runs, prints. */
+export async function main(argv: readonly string[]): Promise<void> {
+  const names = Object.keys(FAULTS);
+  const { faults, dir, json } = new Command('stall_perf')
+    .description(`Measures how long reads and writes stall when one engine fails, on temporary systems of ${SERVERS} servers.`)
+    .addOption(
+      new Option('--faults <names...>', 'SIGKILL or SIGSTOP of the engine; orderly stop of its server').choices(names).default(names),
+    )
+    .option('-D, --dir <dir>', "directory for the systems' storage", tmpdir())
+    .option('--json', 'print one JSON object per result')
+    .parse([...argv])
+    .opts<StallPerfOptions>();
+  const stalls: Stall[] = [];
+  for (const fault of faults) stalls.push(...(await measureFault(fault, dir)));
+  const table = new Table({ head: ['fault', 'class', 'longest read (s)', 'longest write (s)'], style: { head: [], border: [] } });
+  table.push(...stalls.map((stall) => [stall.fault, stall.class, stall.read_seconds, stall.write_seconds]));
+  process.stdout.write(`${json ? stalls.map((stall) => JSON.stringify(stall)).join('\n') : table.toString()}\n`);
+}
