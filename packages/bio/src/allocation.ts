@@ -28,7 +28,7 @@ export class Allocation {
 
   /** `allocate` gives a range its blocks; it changes no content and no size. `fileBytes` 0: not a file. */
   constructor(
-    private readonly fileBytes: number,
+    private fileBytes: number,
     private readonly allocate: (offset: number, length: number) => Promise<void>,
   ) {
     this.possible = fileBytes > 0;
@@ -55,6 +55,17 @@ export class Allocation {
       this.lookAhead(offset + length);
     }
     return missing && this.prepareRegions(missing, ranges);
+  }
+
+  /** The file has become longer: its former last region may lack blocks. */
+  extended(fileBytes: number): void {
+    this.known.delete(Math.floor(this.fileBytes / REGION_BYTES));
+    this.fileBytes = fileBytes;
+  }
+
+  /** A range has lost its blocks. */
+  punched(offset: number, length: number): void {
+    for (const region of regionsOf(offset, length)) this.known.delete(region);
   }
 
   /** Resolves when nothing is asked of the file system any more. */
@@ -88,8 +99,13 @@ export class Allocation {
     const underWay = this.underWay.get(region);
     if (underWay) return underWay;
     const offset = region * REGION_BYTES;
-    const taken = this.allocate(offset, Math.min(REGION_BYTES, this.fileBytes - offset))
-      .then(() => void this.known.add(region))
+    const regionBytes = (): number => Math.min(REGION_BYTES, this.fileBytes - offset);
+    const length = regionBytes();
+    const taken = this.allocate(offset, length)
+      .then(() => {
+        // the file may have been extended meanwhile
+        if (length === regionBytes()) this.known.add(region);
+      })
       .finally(() => this.underWay.delete(region));
     this.underWay.set(region, taken);
     return taken;

@@ -52,8 +52,7 @@ export class BioFile {
 
   private constructor(
     private readonly io: BlockIo,
-    /** Space for data in bytes, a multiple of 4096. */
-    readonly capacityBytes: number,
+    private capacity: number,
     options: BioFileOptions,
   ) {
     this.device = options.device;
@@ -101,11 +100,7 @@ export class BioFile {
     }
     refuseFor(options.device, `create ${io.path}`);
     try {
-      await io.resize(SUPERBLOCK_BYTES + capacityBytes);
-      const size = await io.size();
-      if (size < SUPERBLOCK_BYTES + capacityBytes) {
-        throw new DaosError('NOSPACE', `${io.path} has ${size} bytes, not ${SUPERBLOCK_BYTES + capacityBytes}`);
-      }
+      await resizeFor(io, capacityBytes);
       const superblock = superblockEncode({ capacityBytes });
       await io.write([{ offset: 0, buffers: [superblock], length: superblock.length }], true);
     } catch (error) {
@@ -131,6 +126,32 @@ export class BioFile {
     }
   }
 
+  /** Space for data in bytes, a multiple of 4096. */
+  get capacityBytes(): number {
+    return this.capacity;
+  }
+
+  /**
+   * Durably extends the space for data to `bytes` (rounded down to blocks), beside other I/O; does nothing if it is that large already. One
+   * call at a time. After a crash the file opens with the old or the new capacity. DER_NOSPACE for more than a device has, DER_NVME_IO.
+   */
+  async grow(bytes: number): Promise<void> {
+    const { io, queue } = this;
+    const capacityBytes = Math.floor(bytes / BLOCK_BYTES) * BLOCK_BYTES;
+    if (capacityBytes <= this.capacity) return;
+    if (this.closed) throw this.invalid('grow', 0, capacityBytes, CLOSED);
+    refuseFor(this.device, `grow ${io.path}`);
+    await resizeFor(io, capacityBytes).catch((error: unknown) => {
+      throw ioError(error, `grow ${io.path}`);
+    });
+    // the new length has to be durable before the superblock relies on it; the superblock's fields lie in one sector
+    for (const recorded of [this.capacity, capacityBytes]) {
+      if (this.closed) throw this.invalid('grow', 0, capacityBytes, CLOSED);
+      await Promise.all([queue.write(0, [superblockEncode({ capacityBytes: recorded })]), queue.flush()]);
+    }
+    this.capacity = capacityBytes;
+  }
+
   /**
    * Writes the buffers back to back from `offset` (a multiple of 4096). Resolves when they are with the operating
    * system; `flush` makes them durable. The buffers must not change before the promise settles. Writes of one tick
@@ -153,6 +174,26 @@ export class BioFile {
    */
   isAllocated(offset: number, length: number): boolean {
     return this.io.isAllocated?.(SUPERBLOCK_BYTES + offset, Math.ceil(length / BLOCK_BYTES) * BLOCK_BYTES) ?? true;
+  }
+
+  /** Bytes that the file occupies in its file system; 0 when the backend cannot tell. */
+  allocatedBytes(): number {
+    return this.io.allocatedBytes?.() ?? 0;
+  }
+
+  /**
+   * Returns the blocks of an unused range to the file system; a later write there is safe at once. One call at a time. False when the
+   * backend or the file system cannot do that. DER_INVAL for a range outside the file, DER_NVME_IO.
+   */
+  async trim(offset: number, length: number): Promise<boolean> {
+    const refusal = this.refuse(offset, length);
+    if (refusal !== undefined) throw this.invalid('trim', offset, length, refusal);
+    refuseFor(this.device, `trim ${this.io.path}`);
+    try {
+      return (await this.io.punchHole?.(SUPERBLOCK_BYTES + offset, length)) ?? false;
+    } catch (error) {
+      throw ioError(error, `trim ${this.io.path}`);
+    }
   }
 
   /**
@@ -356,7 +397,7 @@ export class BioFile {
 
   private refuse(offset: number, length: number): string | undefined {
     if (this.closed) return CLOSED;
-    const inside = Number.isInteger(offset) && offset >= 0 && length >= 0 && offset + length <= this.capacityBytes;
+    const inside = Number.isInteger(offset) && offset >= 0 && length >= 0 && offset + length <= this.capacity;
     return inside ? undefined : `outside its ${this.capacityBytes} bytes`;
   }
 
@@ -382,4 +423,12 @@ function refuseFor(device: BioDevice | undefined, what: string): void {
 function counted(device: BioDevice | undefined, kind: 'read' | 'write', error: DaosError): DaosError {
   if (error.der === 'NVME_IO') device?.mediaError(kind, error.detail);
   return error;
+}
+
+/** DER_NOSPACE when the device is too small. */
+async function resizeFor(io: BlockIo, capacityBytes: number): Promise<void> {
+  const needed = SUPERBLOCK_BYTES + capacityBytes;
+  await io.resize(needed);
+  const size = await io.size();
+  if (size < needed) throw new DaosError('NOSPACE', `${io.path} has ${size} bytes, not ${needed}`);
 }

@@ -17,6 +17,13 @@ export interface BlockIo {
   resize(bytes: number): Promise<void>;
   /** True when a write of this range cannot find the file system full. Left out where none can. */
   isAllocated?(offset: number, length: number): boolean;
+  /** Bytes that the file occupies in its file system. */
+  allocatedBytes?(): number;
+  /**
+   * Returns the blocks of a range to the file system; its content is lost. Writes that start after this call are not affected. One call at
+   * a time. False, or left out, where that is impossible.
+   */
+  punchHole?(offset: number, length: number): Promise<boolean>;
   /** Writes all runs in order, then makes everything written so far durable when `sync` is set. */
   write(runs: readonly WriteRun[], sync: boolean): Promise<void>;
   /** Fills `into`; the result is how many bytes there were before the end of the device. */

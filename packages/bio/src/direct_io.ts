@@ -37,6 +37,14 @@ export class DirectIo implements BlockIo {
     return this.io.isAllocated?.(offset, length) ?? true;
   }
 
+  allocatedBytes(): number {
+    return this.io.allocatedBytes?.() ?? 0;
+  }
+
+  async punchHole(offset: number, length: number): Promise<boolean> {
+    return this.io.punchHole?.(offset, length) ?? false;
+  }
+
   /** Windows follow each other, so that a later run over an earlier one wins; the flush goes with the last. */
   async write(runs: readonly WriteRun[], sync: boolean): Promise<void> {
     let window: WriteRun[] = [];

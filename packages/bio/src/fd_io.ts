@@ -1,9 +1,11 @@
 import { closeSync, constants, fstatSync, ftruncateSync } from 'node:fs';
 
-import { fileAllocate, fileReadNow, fileSize, openInPlace } from '@daos/native';
+import { fileAllocate, filePunchHole, fileReadNow, fileSize, openInPlace } from '@daos/native';
 
 import { Allocation } from './allocation.js';
 import type { BlockIo, WriteRun } from './block_io.js';
+
+const STAT_BLOCK_BYTES = 512;
 
 export interface OpenOptions {
   /** Makes a new regular file: EEXIST when it is there. Else the file or device must exist. */
@@ -26,6 +28,8 @@ export function openDescriptor(path: string, options: OpenOptions): number {
 export abstract class FdIo implements BlockIo {
   /** Regular files only, made at the first write. */
   private allocation: Allocation | undefined;
+  /** Writes wait for it: one that overtook it could be erased. Never rejects. */
+  private punching: Promise<void> | undefined;
 
   protected constructor(
     readonly path: string,
@@ -41,16 +45,37 @@ export abstract class FdIo implements BlockIo {
   }
 
   async resize(bytes: number): Promise<void> {
-    if (!fstatSync(this.fd).isFile()) return;
+    const stat = fstatSync(this.fd);
+    if (!stat.isFile()) return;
     ftruncateSync(this.fd, bytes);
-    this.allocation = undefined;
+    if (stat.size > 0 && bytes >= stat.size) this.allocation?.extended(bytes);
+    else this.allocation = undefined;
   }
 
   isAllocated(offset: number, length: number): boolean {
     return this.allocated().has(offset, length);
   }
 
+  allocatedBytes(): number {
+    return fstatSync(this.fd).blocks * STAT_BLOCK_BYTES;
+  }
+
+  async punchHole(offset: number, length: number): Promise<boolean> {
+    const allocation = this.allocated();
+    allocation.punched(offset, length);
+    const punched = filePunchHole(this.fd, offset, length);
+    this.punching = Promise.allSettled([punched]).then(async () => {
+      // a concurrent allocation declares its region allocated, although the hole may have been punched after it
+      await allocation.idle();
+      allocation.punched(offset, length);
+      this.punching = undefined;
+    });
+    await this.punching;
+    return punched;
+  }
+
   write(runs: readonly WriteRun[], sync: boolean): Promise<void> {
+    if (this.punching) return this.punching.then(() => this.write(runs, sync));
     const prepared = this.allocated().prepare(runs);
     return prepared ? prepared.then(() => this.transfer(runs, sync)) : this.transfer(runs, sync);
   }
@@ -62,6 +87,7 @@ export abstract class FdIo implements BlockIo {
 
   async close(): Promise<void> {
     // the descriptor's number may be another file's next
+    await this.punching;
     await this.allocation?.idle();
     closeSync(this.fd);
   }

@@ -12,7 +12,17 @@ export {
   setFileModified,
   setFileXattr,
 } from './files/file_attributes.js';
-export { alignedBuffer, fileAllocate, fileRead, fileReadNow, fileSize, fileWrite, isAligned, type FileRun } from './files/file_io.js';
+export {
+  alignedBuffer,
+  fileAllocate,
+  filePunchHole,
+  fileRead,
+  fileReadNow,
+  fileSize,
+  fileWrite,
+  isAligned,
+  type FileRun,
+} from './files/file_io.js';
 export { FuseDevice, type FuseHandlers, type FuseMountOptions } from './fuse.js';
 export { galoisMultiply } from './galois.js';
 export { mapFile } from './files/memory_map.js';

@@ -49,6 +49,21 @@ export async function fileAllocate(fd: number, offset: number, length: number): 
   await addon().allocate(fd, offset, length);
 }
 
+/**
+ * Returns the blocks of a range to the file system, on a helper thread. The range then reads as zeros; the size of the file stays. False
+ * where the file system cannot do that.
+ */
+export async function filePunchHole(fd: number, offset: number, length: number): Promise<boolean> {
+  try {
+    await addon().punchHole(fd, offset, length);
+    return true;
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === 'EOPNOTSUPP' || code === 'ENOTSUP') return false;
+    throw error;
+  }
+}
+
 /** Bytes of a file or of a block device. */
 export function fileSize(fd: number): number {
   return addon().size(fd);

@@ -139,13 +139,14 @@ class WriteJob : public FileJob {
 
 class AllocateJob : public FileJob {
  public:
-  AllocateJob(Napi::Env env, int fd, off_t offset, off_t length)
-      : FileJob(env), fd_(fd), offset_(offset), length_(length) {}
+  AllocateJob(Napi::Env env, int fd, off_t offset, off_t length, bool punch)
+      : FileJob(env), fd_(fd), offset_(offset), length_(length), punch_(punch) {}
 
  private:
   void Run() override {
 #ifdef FALLOC_FL_KEEP_SIZE
-    while (fallocate(fd_, FALLOC_FL_KEEP_SIZE, offset_, length_) != 0) {
+    const int mode = FALLOC_FL_KEEP_SIZE | (punch_ ? FALLOC_FL_PUNCH_HOLE : 0);
+    while (fallocate(fd_, mode, offset_, length_) != 0) {
       if (errno != EINTR) return Fail(errno, "fallocate");
     }
 #else
@@ -156,6 +157,7 @@ class AllocateJob : public FileJob {
   int fd_;
   off_t offset_;
   off_t length_;
+  bool punch_;
 };
 
 // read(fd, offset, into: Uint8Array): Promise<number>
@@ -212,7 +214,14 @@ Napi::Value Write(const Napi::CallbackInfo& info) {
 // allocate(fd, offset, length): Promise<number>; 0 when the range has blocks
 Napi::Value Allocate(const Napi::CallbackInfo& info) {
   const int fd = info[0].As<Napi::Number>().Int32Value();
-  auto* job = new AllocateJob(info.Env(), fd, FileOffset(info[1]), FileOffset(info[2]));
+  auto* job = new AllocateJob(info.Env(), fd, FileOffset(info[1]), FileOffset(info[2]), false);
+  return job->Start();
+}
+
+// punchHole(fd, offset, length): Promise<number>; 0 when the range has no blocks
+Napi::Value PunchHole(const Napi::CallbackInfo& info) {
+  const int fd = info[0].As<Napi::Number>().Int32Value();
+  auto* job = new AllocateJob(info.Env(), fd, FileOffset(info[1]), FileOffset(info[2]), true);
   return job->Start();
 }
 
@@ -256,6 +265,7 @@ void InitFileIo(Napi::Env env, Napi::Object exports) {
   exports.Set("readNow", Napi::Function::New(env, ReadNow));
   exports.Set("write", Napi::Function::New(env, Write));
   exports.Set("allocate", Napi::Function::New(env, Allocate));
+  exports.Set("punchHole", Napi::Function::New(env, PunchHole));
   exports.Set("remainder", Napi::Function::New(env, Remainder));
   exports.Set("makeDirect", Napi::Function::New(env, MakeDirect));
   exports.Set("size", Napi::Function::New(env, Size));
