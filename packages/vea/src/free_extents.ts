@@ -78,6 +78,12 @@ export class FreeExtents {
     return node === 0 ? -1 : (this.small as PairTree).third(node);
   }
 
+  /** As `bestFit`, among the large extents. */
+  bestLargeFit(blocks: number): number {
+    const node = this.large?.ceiling(blocks, -Infinity) ?? 0;
+    return node === 0 ? -1 : (this.large as PairTree).third(node);
+  }
+
   /** The largest of the large extents; undefined when there is none. */
   largest(): { readonly offset: number; readonly blocks: number } | undefined {
     const node = this.large?.max() ?? 0;

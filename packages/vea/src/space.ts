@@ -25,7 +25,7 @@ export class Space {
   readonly ready: FreeExtents;
   readonly chunks = new ChunkSet();
   readonly largeBlocks: number;
-  private readonly totalBlocks: number;
+  private totalBlocks: number;
   private readonly scaleBlocks: number;
   /** New chunks lie together, too. */
   private readonly chunkHint = new VeaHint();
@@ -35,6 +35,7 @@ export class Space {
   constructor(
     private readonly store: VeaStore,
     { blockBytes, totalBlocks }: VeaDescriptor,
+    private readonly reusesFirst = false,
   ) {
     this.totalBlocks = totalBlocks;
     this.largeBlocks = largeBlocksOf(blockBytes);
@@ -52,6 +53,14 @@ export class Space {
     return this.ready.blocks + this.chunks.readyBlocks;
   }
 
+  /** Appends free blocks, with rows. */
+  grow(totalBlocks: number): void {
+    const end = this.totalBlocks;
+    this.totalBlocks = totalBlocks;
+    this.durable.add(end, totalBlocks - end, this.store);
+    this.ready.add(end, totalBlocks - end);
+  }
+
   /** True when every block of the range is durably free, or can be handed out. */
   isFree(view: 'persistent' | 'transient', offset: number, blocks: number): boolean {
     const extents = view === 'persistent' ? this.durable : this.ready;
@@ -63,6 +72,7 @@ export class Space {
 
   /** Where an extent of this size goes: behind its stream, the best fit, or the middle of the largest extent. */
   findExtent(blocks: number, hintOffset: number | undefined): { readonly offset: number; readonly by: ServedBy } | undefined {
+    if (this.reusesFirst) return this.findUsedFirst(blocks, hintOffset);
     const { ready, largeBlocks } = this;
     if (hintOffset !== undefined && ready.beginsAt(hintOffset, blocks)) return { offset: hintOffset, by: 'hint' };
     const fit = blocks <= largeBlocks ? ready.bestFit(blocks) : -1;
@@ -140,6 +150,18 @@ export class Space {
   writeGroup(chunk: Chunk, group: number): void {
     if (chunk.readGroup(group, this.words)) this.store.putWords(chunk.offset, group, this.words);
     else this.store.removeWords(chunk.offset, group);
+  }
+
+  /** Behind its stream, else the best fit. A stream enters the free end of the space only when nothing fits better. */
+  private findUsedFirst(blocks: number, hintOffset: number | undefined): ReturnType<Space['findExtent']> {
+    const { ready } = this;
+    const fitsAtHint = hintOffset !== undefined && ready.beginsAt(hintOffset, blocks);
+    if (fitsAtHint && !ready.contains(hintOffset, this.totalBlocks - hintOffset)) return { offset: hintOffset, by: 'hint' };
+    const small = ready.bestFit(blocks);
+    const offset = small >= 0 ? small : ready.bestLargeFit(blocks);
+    if (offset < 0) return undefined;
+    if (offset === hintOffset) return { offset, by: 'hint' };
+    return { offset, by: small >= 0 ? 'small' : 'large' };
   }
 
   private newChunk(blocks: number, unitBlocks: number): Chunk | undefined {

@@ -2,7 +2,7 @@ import { DaosError } from '@daos/common';
 import { assert } from '@daos/gurt';
 
 import { GROUP_UNITS, VEA_BITMAP_CLASS_MAX, type Chunk } from './chunk.js';
-import { VEA_COMPAT_BITMAP, checkDescriptor, type VeaDescriptor, type VeaFormat } from './descriptor.js';
+import { VEA_COMPAT_BITMAP, checkDescriptor, checkTotal, type VeaDescriptor, type VeaFormat } from './descriptor.js';
 import { BATCHES_ON_FREE, BATCHES_ON_RESERVE, Flusher, type FlusherOptions } from './flusher.js';
 import { implicitDescriptor, veaFormat } from './format.js';
 import { VeaHint } from './hint.js';
@@ -13,7 +13,10 @@ import type { VeaAttributes, VeaBitmap, VeaStatistics } from './statistics.js';
 import type { VeaExtent, VeaStore } from './store.js';
 import { VeaTx, type TxOwner } from './tx.js';
 
-export type VeaOptions = FlusherOptions;
+export interface VeaOptions extends FlusherOptions {
+  /** For a sparse file: freed blocks are used before the free end of the space, and large extents are not split. */
+  readonly reusesFirst?: boolean;
+}
 
 export interface VeaFlush {
   /** Also what has not rested yet. The caller knows that nobody reads the freed data any more. Default true. */
@@ -54,7 +57,7 @@ export class Vea implements TxOwner {
     this.isDescribed = stored !== undefined;
     this.descriptor = stored ?? implicitDescriptor(totalBlocks);
     checkDescriptor(this.descriptor, totalBlocks);
-    this.space = new Space(store, this.descriptor);
+    this.space = new Space(store, this.descriptor, options.reusesFirst);
     this.flusher = new Flusher(this.space, options);
   }
 
@@ -82,6 +85,11 @@ export class Vea implements TxOwner {
 
   get reservedBlocks(): number {
     return this.reserved;
+  }
+
+  /** Freed in transactions that are not durable yet: they count as free, but cannot be reserved. */
+  get unsettledBlocks(): number {
+    return this.unsettled;
   }
 
   get attributes(): VeaAttributes {
@@ -213,6 +221,21 @@ export class Vea implements TxOwner {
     this.descriptor = { ...this.descriptor, compat: this.descriptor.compat | VEA_COMPAT_BITMAP };
     this.store.putDescriptor(this.descriptor);
     this.isDescribed = true;
+  }
+
+  /**
+   * Extends the space to `totalBlocks`, which the device must have already; does nothing if it is that large. The new blocks can be reserved
+   * at once. A transaction of its own; DER_INVAL inside another, for too many blocks, and before `upgrade` of a space without descriptor.
+   */
+  grow(totalBlocks: number): void {
+    if (totalBlocks <= this.totalBlocks) return;
+    this.checkNoTx('grow');
+    checkTotal(totalBlocks);
+    if (!this.isDescribed) throw new DaosError('INVAL', 'a space without a descriptor must be upgraded before it can grow');
+    const descriptor = { ...this.descriptor, totalBlocks };
+    this.store.putDescriptor(descriptor);
+    this.descriptor = descriptor;
+    this.space.grow(totalBlocks);
   }
 
   /** True when every block of the range is durably free, or can be handed out. */
