@@ -2,6 +2,7 @@ import { DaosError, EPOCH_MAX, type Epoch, type Uuid } from '@daos/common';
 
 import { Exclusion } from './aggregate/exclusion.js';
 import { HistoryCost } from './aggregate/history_cost.js';
+import { Superseded } from './superseded/superseded.js';
 import type { VosContainerChange } from './container_changes.js';
 import { ActiveRows } from './dtx/active_rows.js';
 import { CommittedRows } from './dtx/committed_rows.js';
@@ -63,6 +64,7 @@ export class Container {
     private row: ContainerRow,
     private readonly garbage: Garbage,
     lastWrite: Epoch = 0n,
+    readonly superseded = new Superseded(),
   ) {
     this.lastWrite = lastWrite;
     this.no = row.no;

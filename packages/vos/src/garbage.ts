@@ -109,6 +109,10 @@ export class Garbage {
     return { ...this.counts };
   }
 
+  get isRunning(): boolean {
+    return this.running !== undefined;
+  }
+
   reset(): void {
     this.counts = { ...NOTHING };
   }
@@ -198,6 +202,7 @@ export class Garbage {
     this.granted = this.budget = CREDITS[pace];
     this.store.heads.writeBack();
     const isDone = this.queues.every(({ drain, removeOne }) => this.removeRows(drain, removeOne));
+    this.store.space.rowsRemoved();
     const ms = performance.now() - begun;
     this.longestSliceMs = Math.max(this.longestSliceMs, ms);
     this.options.onSlice?.({ pace, ms });

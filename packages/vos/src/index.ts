@@ -42,6 +42,7 @@ export { vosPoolDestroy, vosPoolKill, vosPoolOpen } from './shard/open_shards.js
 export { VosPoolFlag } from './shard/pool_flags.js';
 export { vosHoldsShard, vosPoolCreate, type DataOpener, type VosPoolOpenParams } from './shard/pool_files.js';
 export { DF_VERSION, PoolCompat } from './shard/superblock.js';
+export { TierFullError, type VosTier } from './tier.js';
 export { TargetTimestamps } from './ts/pool_timestamps.js';
 export { TimestampTable } from './ts/timestamp_table.js';
 export type { LogWriteListener, UmemEvent, UmemListener } from './umem/umem_event.js';

@@ -1,7 +1,8 @@
-import { DaosError, isDaosError, type Uuid } from '@daos/common';
+import { DaosError, isDaosError, type Epoch, type Uuid } from '@daos/common';
 import { getLogger } from '@daos/gurt';
 import type { Vea } from '@daos/vea';
 
+import { Superseded } from './superseded/superseded.js';
 import { ContainerHandle } from './container.js';
 import { ContainerChanges, type VosContainerChange } from './container_changes.js';
 import { OpenContainer } from './open_container.js';
@@ -10,14 +11,17 @@ import type { Garbage } from './garbage.js';
 import { ContainerRows } from './layout/container_rows.js';
 import { VosFlag } from './ops/flags.js';
 import { storeClose, type Store } from './store.js';
+import { grownCapacity, overdrawnCapacity, type ShardCapacity } from './shard/sizes.js';
 import type { Superblock } from './shard/superblock.js';
-import type { VosContainer, VosPool, VosPoolCtl, VosPoolInfo } from './types.js';
+import type { VosTier } from './tier.js';
+import type { VosContainer, VosPool, VosPoolCreateParams, VosPoolCtl, VosPoolInfo } from './types.js';
 import type { CheckpointPolicy } from './umem/checkpoint/checkpoint_policy.js';
 
 /** What of a shard is outside of its index. */
 export interface ShardFiles {
   superblock(): Superblock;
   upgrade(version: number): Promise<void>;
+  grow(next: (present: ShardCapacity) => ShardCapacity): Promise<void>;
   setCompat(compat: bigint): Promise<void>;
   readonly freeSpace: Vea | undefined;
   /** The shard is closed. */
@@ -29,6 +33,8 @@ export class PoolHandle implements VosPool {
   /** Containers with open handles. */
   private readonly containers = new Map<Uuid, OpenContainer>();
   private readonly changes = new ContainerChanges();
+  /** By container, open or not. */
+  private readonly superseded = new Map<Uuid, Superseded>();
   private readonly rows: ContainerRows;
   private isClosed = false;
 
@@ -45,7 +51,10 @@ export class PoolHandle implements VosPool {
       for (const container of this.containers.values()) container.writeBack();
     });
     const lastWrite = store.now();
-    for (const of of this.rows.list()) this.changes.put({ uuid: of, hae: this.rows.get(of)?.hae ?? 0n, lastWrite });
+    for (const of of this.rows.list()) {
+      this.changes.put({ uuid: of, hae: this.rows.get(of)?.hae ?? 0n, lastWrite });
+      this.superseded.set(of, new Superseded(lastWrite));
+    }
     if (!isReadOnly) garbage.start();
   }
 
@@ -69,7 +78,9 @@ export class PoolHandle implements VosPool {
     if (!container) {
       const row = this.rows.get(uuid);
       if (!row) throw new DaosError('NONEXIST', `container ${uuid} is not in pool ${this.uuid}`);
-      container = new OpenContainer(this.store, known, this.rows, row, this.garbage, this.changes.take(known));
+      const superseded = this.superseded.get(known) ?? new Superseded();
+      this.superseded.set(known, superseded);
+      container = new OpenContainer(this.store, known, this.rows, row, this.garbage, this.changes.take(known), superseded);
       this.containers.set(known, container);
     }
     const state = container;
@@ -94,6 +105,7 @@ export class PoolHandle implements VosPool {
     this.store.heads.writeBack();
     this.rows.remove(uuid);
     this.changes.forget(uuid.toLowerCase());
+    this.superseded.delete(uuid.toLowerCase());
     this.garbage.condemn(row.no);
     await this.store.umem.durable();
     this.garbage.start();
@@ -108,6 +120,15 @@ export class PoolHandle implements VosPool {
     this.checkOpen();
     const open = [...this.containers.values()].filter(({ lastWrite, hae }) => lastWrite > hae);
     return [...this.changes.list(), ...open.map(({ changed }) => changed)];
+  }
+
+  supersededEpoch(container: Uuid, tier: VosTier): Epoch {
+    return this.superseded.get(container.toLowerCase())?.epochOf(tier) ?? 0n;
+  }
+
+  hastenRelease(tier: VosTier): boolean {
+    this.checkOpen();
+    return this.garbage.isRunning || this.store.space.hastenRelease(tier);
   }
 
   setCheckpointPolicy(policy: CheckpointPolicy): void {
@@ -137,6 +158,20 @@ export class PoolHandle implements VosPool {
   async upgrade(version: number): Promise<void> {
     this.checkOpen();
     await this.files.upgrade(version);
+  }
+
+  async grow({ scmBytes, nvmeBytes }: Pick<VosPoolCreateParams, 'scmBytes' | 'nvmeBytes'>): Promise<void> {
+    this.checkOpen();
+    await this.files.grow((present) => grownCapacity(present, { scm: scmBytes, nvme: nvmeBytes }));
+  }
+
+  async overdraw(tier: VosTier): Promise<boolean> {
+    this.checkOpen();
+    const overdraft = (): number => this.files.superblock().overdraft?.[tier] ?? 0;
+    const before = overdraft();
+    // concurrent callers share one step
+    await this.files.grow((present) => (overdraft() > before ? present : overdrawnCapacity(present, tier)));
+    return overdraft() > before;
   }
 
   ctl(setting: VosPoolCtl): void {

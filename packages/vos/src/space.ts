@@ -1,7 +1,9 @@
 import { DaosError } from '@daos/common';
 
 import { VosFlag } from './ops/flags.js';
+import { shardSize, type ShardCapacity } from './shard/sizes.js';
 import { scmReserve } from './space_reserve.js';
+import { TierFullError, type VosTier } from './tier.js';
 import type { Umem } from './umem/umem.js';
 import type { DataStore } from './value/data_store.js';
 
@@ -21,23 +23,42 @@ export interface IndexSpaceOptions {
 
 /**
  * Room in a shard: `totalBytes` of pages of the index, and the data file. Of both, clients may use all but the system's
- * share, and all but a rebuild's share unless they are one.
+ * share, and all but a rebuild's share unless they are one. Rebuilds and the system may also use the overdraft.
  */
 export class IndexSpace {
-  private readonly reserveBytes: number;
+  private reserveBytes: number;
+  private overdraftBytes = 0;
+  private readonly isSmall: boolean;
   private readonly isReadOnly: boolean;
   private extraIndexBytes = 0;
   private extraFileBytes = 0;
   private rebuildPercent = 0;
+  /** The pages of removed rows count as used until a checkpoint. */
+  private hasRemovedRows = false;
+  private checkpoints = 0;
 
   constructor(
     private readonly umem: Umem,
     private readonly data: DataStore,
-    readonly totalBytes: number,
+    private sizeBytes: number,
     { isReadOnly = false, isSmall = false }: IndexSpaceOptions = {},
   ) {
     this.isReadOnly = isReadOnly;
-    this.reserveBytes = scmReserve(totalBytes, isSmall);
+    this.isSmall = isSmall;
+    this.reserveBytes = scmReserve(sizeBytes, isSmall);
+  }
+
+  get totalBytes(): number {
+    return this.sizeBytes;
+  }
+
+  /** Applies the sizes of the superblock to both tiers. */
+  resize(capacity: ShardCapacity): void {
+    const { scm, nvme } = shardSize(capacity);
+    this.sizeBytes = scm;
+    this.overdraftBytes = capacity.scmBytes - scm;
+    this.reserveBytes = scmReserve(scm, this.isSmall);
+    this.data.setSize(nvme);
   }
 
   get freeBytes(): number {
@@ -86,14 +107,14 @@ export class IndexSpace {
     if (this.umem.shortage) throw this.umem.shortage;
     const isRebuild = (flags & VosFlag.REBUILD) !== 0;
     const index = this.systemBytes.index + (isRebuild ? 0 : this.rebuildShare(this.totalBytes));
-    if (this.umem.usedBytes() + indexBytes > this.totalBytes - index) {
-      throw new DaosError('NOSPACE', `${this.freeBytes} of ${this.totalBytes} bytes of the index are free, ${index} are reserved`);
+    if (this.umem.usedBytes() + indexBytes > this.totalBytes - index + (isRebuild ? this.overdraftBytes : 0)) {
+      throw new TierFullError('scm', `${this.freeBytes} of ${this.totalBytes} bytes of the index are free, ${index} are reserved`);
     }
     if (fileBytes === 0) return;
-    const { freeBytes, totalBytes } = this.data;
+    const { usedBytes, totalBytes } = this.data;
     const file = this.systemBytes.file + (isRebuild ? 0 : this.rebuildShare(totalBytes));
-    if (freeBytes - file < fileBytes) {
-      throw new DaosError('NOSPACE', `${freeBytes} of ${totalBytes} bytes of the data file are free, ${file} are reserved`);
+    if (usedBytes + fileBytes > totalBytes - file + (isRebuild ? this.data.overdraftBytes : 0)) {
+      throw new TierFullError('nvme', `${this.data.freeBytes} of ${totalBytes} bytes of the data file are free, ${file} are reserved`);
     }
   }
 
@@ -103,13 +124,32 @@ export class IndexSpace {
     this.checkIndex(bytes);
   }
 
+  /** Aggregation or garbage collection may have removed rows. */
+  rowsRemoved(): void {
+    this.hasRemovedRows = true;
+  }
+
+  /** True when removed data still counts as used in the tier. For the index, starts the checkpoint that releases its pages. */
+  hastenRelease(tier: VosTier): boolean {
+    if (tier === 'nvme') return this.data.hasUnsettledFrees;
+    if (this.hasRemovedRows) {
+      this.hasRemovedRows = false;
+      this.checkpoints++;
+      // the index reports a failed checkpoint itself
+      const ended = (): void => void this.checkpoints--;
+      this.umem.absorb().then(ended, ended);
+    }
+    return this.checkpoints > 0;
+  }
+
   /** Throws DER_NO_PERM when nothing may change. */
   checkWritable(): void {
     if (this.isReadOnly) throw new DaosError('NO_PERM', 'the shard is open read-only');
   }
 
   private checkIndex(bytes: number): void {
-    if (this.umem.usedBytes() + bytes > this.totalBytes) throw new DaosError('NOSPACE', 'the index and its reserve are full');
+    if (this.umem.usedBytes() + bytes > this.totalBytes + this.overdraftBytes)
+      throw new DaosError('NOSPACE', 'the index and its reserve are full');
   }
 
   private rebuildShare(bytes: number): number {

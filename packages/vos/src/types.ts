@@ -9,6 +9,7 @@ import type { AggregateStatistics, GcStatistics } from './contract/statistics.js
 import type { EcStripe, IodChecksums, KeyFlavours } from './contract/values.js';
 import type { DtxId } from './dtx/dtx_id.js';
 import type { DtxHandle, DtxMembership } from './dtx/handle.js';
+import type { VosTier } from './tier.js';
 import type { CheckpointPolicy } from './umem/checkpoint/checkpoint_policy.js';
 
 export type { AggregateOptions, AggregateStatistics, CheckpointPolicy, GcStatistics, SliceOptions, VosContainerChange };
@@ -78,6 +79,10 @@ export interface VosPool {
   containerList(): Uuid[];
   /** Containers with writes above their highest aggregated epoch: what aggregation has to look at. */
   containersChanged(): VosContainerChange[];
+  /** Aggregating a container up to this epoch is expected to free a significant amount of space in the tier; 0: nothing is known to. */
+  supersededEpoch(container: Uuid, tier: VosTier): Epoch;
+  /** For a writer that found the tier full: true when the space of removed data is about to become available. Expedites that. */
+  hastenRelease(tier: VosTier): boolean;
   /** When the index is brought up to the log, from now on. DER_INVAL. */
   setCheckpointPolicy(policy: CheckpointPolicy): void;
   query(): VosPoolInfo;
@@ -86,6 +91,15 @@ export interface VosPool {
    * DER_INVAL for one that this program does not know.
    */
   upgrade(version: number): Promise<void>;
+  /**
+   * Durably raises each tier to at least this size, beside other work; it never shrinks one. Idempotent, and a crash leaves a shard that
+   * opens. DER_INVAL for an impossible size, or for a data tier in a shard without one.
+   */
+  grow(sizes: Pick<VosPoolCreateParams, 'scmBytes' | 'nvmeBytes'>): Promise<void>;
+  /**
+   * Lets rebuilds exceed the size of a tier by another eighth; the limit for clients stays. False when they may already use twice the size.
+   */
+  overdraw(tier: VosTier): Promise<boolean>;
   /** Sets the `PoolCompat` flags. DER_INVAL for one that is none. */
   setCompat(compat: bigint): Promise<void>;
   /** Resolves when all that was acknowledged or enqueued before is durable. */

@@ -108,6 +108,7 @@ export class Aggregation {
       // it may have passed by what came in meanwhile
       const isAll = (): boolean => isComplete && (this.isValuesOnly || arrivals.oldest > work.range.hi);
       if (isAll() && !this.isValuesOnly) container.setHae(work.range.hi);
+      container.store.space.rowsRemoved();
       await container.store.umem.durable();
       if (contradictions.length > 0) {
         throw new DaosError(

@@ -86,6 +86,7 @@ export class Punch {
     const object = this.touched(this.objectFor(request, target));
     scope.log(object, true);
     scope.wrote(object.no);
+    this.countPunched(target);
   }
 
   private punchDkey(request: VosPunch, key: Uint8Array): void {
@@ -101,6 +102,7 @@ export class Punch {
     const dkey = this.dkeyFor(request, parent, target, key);
     scope.log(dkey, true);
     scope.wrote(parent.no, dkey.no);
+    this.countPunched(target);
   }
 
   private punchAkeys(request: VosPunch, key: Uint8Array, akeys: readonly Uint8Array[], isReplay: boolean): void {
@@ -145,6 +147,7 @@ export class Punch {
       }
       scope.log(own, true);
     });
+    for (const target of targets) this.countPunched(target);
     // created at this very epoch: it stays, empty
     const { epoch, minor, identity } = scope;
     if (becomesEmpty && head.log.mayWrite({ epoch, minor, isPunch: true, owner: identity })) scope.log(head, true);
@@ -242,6 +245,10 @@ export class Punch {
     to.space(Space.AKEY).u48(no).toPrefixEnd();
     yield* umem.range({ from: akeyFound ? from.assign(akeyFound) : from.space(Space.AKEY).u48(no), to });
     if (akeyFound) yield* umem.range({ from: from.space(Space.AKEY).u48(no), to: to.assign(akeyFound) });
+  }
+
+  private countPunched({ state }: Target): void {
+    if (mayExist(state)) this.container.superseded.punched(this.scope.epoch);
   }
 
   private touched(object: ObjectHead): ObjectHead {

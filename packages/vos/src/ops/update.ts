@@ -8,6 +8,7 @@ import { EMPTY, ownCopy } from '../layout/bytes.js';
 import type { AkeyHead, DkeyHead, Head, ObjectHead } from '../layout/head.js';
 import { LogState } from '../ilog/log_state.js';
 import { MINOR_MAX, type PunchMark } from '../ilog/punch_mark.js';
+import { SPACE_PER_VALUE_BYTES } from '../space.js';
 import { TsLevel, tsKeyHash } from '../ts/ts_level.js';
 import type { IodChecksums, VosUpdate } from '../types.js';
 import { chunkCount, recordsPerChunk } from '../value/chunks.js';
@@ -16,6 +17,7 @@ import { ValueRecord, type DataPiece } from '../value/value_record.js';
 import { checkDistinctAkeys, checkExtentsApart, checkIods, checkValues, checkWriteEpoch } from './arguments.js';
 import { VosFlag } from './flags.js';
 import { checkNotCorrupt } from './check_corrupt.js';
+import { countSuperseded } from '../superseded/count_superseded.js';
 import { ALONGSIDE_BYTES_MAX, UpdateSpace, type Place } from './update_space.js';
 import { WriteScope } from './write_scope.js';
 
@@ -135,6 +137,7 @@ export class Update implements StagedMaker {
     const akey = heads.findAkey(dkey.no, iod.akey, flavours.akey);
     if (!akey?.log.isPlainAt(epoch) || !singles.renew(akey, epoch, MINOR_MAX, values[0] as Uint8Array, checksums?.[0])) return false;
     container.wrote(epoch);
+    container.superseded.overwritten('scm', SPACE_PER_VALUE_BYTES + iod.size, epoch);
     if (!this.isPromised) container.fresh.wrote(object.no, dkey.no);
     if (epoch > object.maxWrite) {
       object.maxWrite = epoch;
@@ -351,6 +354,7 @@ export class Update implements StagedMaker {
       if (!exists) scope.log(akey, false);
       const sums = request.checksums?.[i];
       const value = request.values[i] ?? EMPTY;
+      if (exists) countSuperseded(container, akey, iod, epoch);
       if (iod.type === IodType.SINGLE) this.applySingle(iod, akey, value, sums, nextPlace);
       else this.applyArray(iod, akey, state.punch, value, sums, nextPlace);
       heads.modified(akey);

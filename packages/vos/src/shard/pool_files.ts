@@ -16,6 +16,7 @@ import { PERSISTENT_FLAGS, VosPoolFlag } from './pool_flags.js';
 import { folderOnDisk, type ShardFolder } from './shard_folder.js';
 import { lockShard } from './shard_lock.js';
 import { ShardSuperblock } from './shard_superblock.js';
+import { SCM_BYTES_MAX } from './sizes.js';
 import { IndexSpace, type IndexSpaceOptions } from '../space.js';
 import { storeClose, type Store } from '../store.js';
 import {
@@ -49,7 +50,6 @@ const UNSYNCED: UmemOptions = {
 };
 /** Smallest index that is worth having. */
 const SCM_BYTES_MIN = 1024 * 1024;
-const SCM_BYTES_MAX = 2 ** 44;
 
 export interface VosPoolOpenParams {
   readonly dir: string;
@@ -168,10 +168,12 @@ export async function poolOpenFiles(
       await upgradeToLayout2(store, vea, onUpgrade);
       await superblock.layoutUpgraded();
     }
+    if (!readOnly) await store.data.growAllocator(found.nvmeBytes);
     const files: ShardFiles = {
       superblock: () => superblock.current,
       freeSpace: vea,
       upgrade: (version) => superblock.upgrade(version, store, vea),
+      grow: (next) => superblock.grow(next, store),
       setCompat: (compat) => superblock.setCompat(compat),
       closed: async () => {
         await superblock.settled();
@@ -235,13 +237,22 @@ async function openStore(
   let umem: LmdbUmem | undefined;
   try {
     umem = await LmdbUmem.open(paths, scmBytes, { ...umemOptions(params), dataFile: file, ...umemTuning });
-    const vea = file && new Vea(new IndexVeaStore(umem), Math.floor(nvmeBytes / VEA_BLOCK_BYTES));
+    const vea = file && loadAllocator(umem, file, nvmeBytes);
     return { store: storeOf(umem, new DataStore(umem, file, vea, device), superblock, params, headSlots), vea };
   } catch (error) {
     await umem?.close();
     await file?.close();
     throw error;
   }
+}
+
+/** After a crash during growth, the allocator has fewer blocks than the superblock and the data file. */
+function loadAllocator(umem: LmdbUmem, file: BioFile, nvmeBytes: number): Vea {
+  const rows = new IndexVeaStore(umem);
+  const blocks = Math.floor(nvmeBytes / VEA_BLOCK_BYTES);
+  const stored = rows.loadDescriptor()?.totalBlocks ?? blocks;
+  const isGrowing = stored < blocks && file.capacityBytes >= blocks * VEA_BLOCK_BYTES;
+  return new Vea(rows, isGrowing ? stored : blocks, { reusesFirst: true });
 }
 
 function openDataFile(path: string, device: BioDevice | undefined): Promise<BioFile> {
@@ -252,6 +263,8 @@ function storeOf(umem: LmdbUmem, data: DataStore, superblock: Superblock, params
   const { scmBytes } = superblock;
   const now = params.now ?? ((): Epoch => 0n);
   const timestamps = params.timestamps ?? new TargetTimestamps(now());
+  const space = new IndexSpace(umem, data, scmBytes, spaceOptions(superblock, params));
+  space.resize(superblock);
   return {
     umem,
     heads: new Heads(umem, headSlots),
@@ -259,7 +272,7 @@ function storeOf(umem: LmdbUmem, data: DataStore, superblock: Superblock, params
     data,
     singles: new SingleValues(umem, data),
     extents: new Extents(umem, data),
-    space: new IndexSpace(umem, data, scmBytes, spaceOptions(superblock, params)),
+    space,
     now,
     nowSeconds: params.nowSeconds ?? (() => Math.floor(Date.now() / 1000)),
     timestamps: timestamps.forPool(),

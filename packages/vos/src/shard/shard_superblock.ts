@@ -2,6 +2,7 @@ import { DaosError, type Uuid } from '@daos/common';
 import type { Vea } from '@daos/vea';
 
 import type { ShardFolder } from './shard_folder.js';
+import type { ShardCapacity } from './sizes.js';
 import type { Store } from '../store.js';
 import { DF_VERSION, LAYOUT_VERSION, checkCompat, checkFormatVersion, type Superblock } from './superblock.js';
 
@@ -48,6 +49,21 @@ export class ShardSuperblock {
         await umem.durable();
       }
       await this.rewrite({ formatVersion: version });
+    });
+  }
+
+  /**
+   * Raises the capacity to what `next` makes of the present one. The data file grows first, then the superblock commits the change, then
+   * the allocator follows; an open completes that last step after a crash. DER_NO_PERM, DER_NOSPACE, and what `next` throws.
+   */
+  async grow(next: (present: ShardCapacity) => ShardCapacity, { data, space }: Store): Promise<void> {
+    this.checkWritable();
+    await this.inTurn(async () => {
+      const capacity = next(this.present);
+      await data.growFile(capacity.nvmeBytes);
+      if (capacity !== this.present) await this.rewrite(capacity);
+      space.resize(capacity);
+      await data.growAllocator(capacity.nvmeBytes);
     });
   }
 

@@ -4,10 +4,13 @@ import { crc32 } from 'node:zlib';
 import { DaosError, diskError, uuidFromBytes, uuidToBytes, type Uuid } from '@daos/common';
 import { replaceFile } from '@daos/gurt';
 
+import type { ShardCapacity } from './sizes.js';
+
 /**
  * Superblock of a pool's shard, little endian: magic u32 | layout version u32 | uuid (16) | bytes of the index u64 |
  * bytes of the data file u64 | length of its path u32 | path (UTF-8; empty: in the shard's folder) | zeros | from
- * `VERSION_AT` on: durable format version u32, open flags u32, compat flags u64, incompat flags u64, zeros | crc32 of all
+ * `VERSION_AT` on: durable format version u32, open flags u32, compat flags u64, incompat flags u64, overdraft of the
+ * index u64 and of the data file u64 (releases that do not know them see a larger shard), zeros | crc32 of all
  * before, in the last 4 bytes. Version 1 of the layout has zeros from the path on. It is written last when a shard is
  * made: a folder without one is no shard.
  */
@@ -18,6 +21,7 @@ export const LAYOUT_VERSION_MIN = 1;
 const BYTES = 4096;
 const PATH_AT = 44;
 const VERSION_AT = BYTES - 64;
+const OVERDRAFT_AT = VERSION_AT + 24;
 const PATH_BYTES_MAX = VERSION_AT - PATH_AT;
 
 /** Durable format versions. Numbers as in DAOS. */
@@ -27,7 +31,7 @@ export const DF_VERSION = { V1: 23, V2_2: 24, V2_4: 25, V2_6: 26, V2_8: 28, CURR
 export const PoolCompat = { IMMUTABLE: 1n, SKIP_START: 2n, SKIP_REBUILD: 4n, SKIP_DTX_RESYNC: 8n } as const;
 const POOL_COMPAT_ALL = PoolCompat.IMMUTABLE | PoolCompat.SKIP_START | PoolCompat.SKIP_REBUILD | PoolCompat.SKIP_DTX_RESYNC;
 
-export interface Superblock {
+export interface Superblock extends ShardCapacity {
   readonly layoutVersion: number;
   readonly formatVersion: number;
   /** `VosPoolFlag` bits that the shard was made with and that count for good. */
@@ -36,8 +40,6 @@ export interface Superblock {
   readonly compat: bigint;
   readonly incompat: bigint;
   readonly uuid: Uuid;
-  readonly scmBytes: number;
-  readonly nvmeBytes: number;
   /** Path of the data file outside of the shard's folder; empty: inside. */
   readonly dataPath: string;
 }
@@ -70,6 +72,8 @@ export async function superblockWrite(path: string, superblock: Omit<Superblock,
   block.writeUInt32LE(superblock.flags, VERSION_AT + 4);
   block.writeBigUInt64LE(superblock.compat, VERSION_AT + 8);
   block.writeBigUInt64LE(superblock.incompat, VERSION_AT + 16);
+  block.writeBigUInt64LE(BigInt(superblock.overdraft?.scm ?? 0), OVERDRAFT_AT);
+  block.writeBigUInt64LE(BigInt(superblock.overdraft?.nvme ?? 0), OVERDRAFT_AT + 8);
   block.writeUInt32LE(crc32(block.subarray(0, BYTES - 4)), BYTES - 4);
   try {
     await replaceFile(path, block);
@@ -102,6 +106,7 @@ export async function superblockRead(path: string): Promise<Superblock> {
         `${DF_VERSION.V1} to ${DF_VERSION.CURRENT} without features`,
     );
   }
+  const overdraft = { scm: Number(block.readBigUInt64LE(OVERDRAFT_AT)), nvme: Number(block.readBigUInt64LE(OVERDRAFT_AT + 8)) };
   return {
     layoutVersion,
     formatVersion,
@@ -111,6 +116,7 @@ export async function superblockRead(path: string): Promise<Superblock> {
     uuid: uuidFromBytes(block.subarray(8, 24)),
     scmBytes: Number(block.readBigUInt64LE(24)),
     nvmeBytes: Number(block.readBigUInt64LE(32)),
+    ...(isVersioned && overdraft.scm + overdraft.nvme > 0 && { overdraft }),
     dataPath: pathIn(block),
   };
 }

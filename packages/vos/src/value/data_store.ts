@@ -4,10 +4,12 @@ import { crc32c } from '@daos/native';
 import { VEA_BLOCK_BYTES, VeaIoStream, type Vea, type VeaHint, type VeaReservation, type VeaTx } from '@daos/vea';
 
 import { ownCopy } from '../layout/bytes.js';
+import { TierFullError } from '../tier.js';
 import type { VosLoan } from '../types.js';
 import { inAnyCompany } from '../umem/space/room.js';
 import type { Umem } from '../umem/umem.js';
 import { LoggedWrites, type DataRun } from './logged_writes.js';
+import { Trimmer } from './trimmer.js';
 import type { DataPiece, ValueRecord } from './value_record.js';
 
 /** Values of at least this size go to the data file. */
@@ -30,11 +32,14 @@ export class DataStore {
   private published: VeaReservation[] = [];
   private freed: { block: number; blocks: number }[] = [];
   private bytesUnderWay = 0;
+  /** Blocks of the shard's size; the allocator has more when there is an overdraft. */
+  private sizeBlocks = Infinity;
   /** What is written beside a batch, by its first block, until the data file has it: a write that found no room is in no queue there. */
   private readonly alongside = new Map<number, Uint8Array>();
   private readonly logged = new LoggedWrites((runs) => this.writeInCompany(runs, false));
   /** All containers write into one stream. */
   private readonly hint: VeaHint | undefined;
+  private readonly trimmer: Trimmer | undefined;
 
   constructor(
     private readonly umem: Umem,
@@ -44,11 +49,21 @@ export class DataStore {
     private readonly device?: BioDevice,
   ) {
     this.hint = vea?.hint(VeaIoStream.GENERIC);
+    this.trimmer = file && vea && new Trimmer(umem, file, vea);
     umem.onBatchEnd(() => this.endBatch());
   }
 
   get totalBytes(): number {
-    return (this.vea?.totalBlocks ?? 0) * VEA_BLOCK_BYTES;
+    return Math.min(this.vea?.totalBlocks ?? 0, this.sizeBlocks) * VEA_BLOCK_BYTES;
+  }
+
+  /** Capacity beyond `totalBytes`. */
+  get overdraftBytes(): number {
+    return (this.vea?.totalBlocks ?? 0) * VEA_BLOCK_BYTES - this.totalBytes;
+  }
+
+  get usedBytes(): number {
+    return this.vea ? (this.vea.totalBlocks - this.vea.freeBlocks) * VEA_BLOCK_BYTES : 0;
   }
 
   /** What aggregation needs to rewrite data: not for clients. */
@@ -58,12 +73,35 @@ export class DataStore {
   }
 
   get freeBytes(): number {
-    return (this.vea?.freeBlocks ?? 0) * VEA_BLOCK_BYTES;
+    return Math.max(0, this.totalBytes - this.usedBytes);
+  }
+
+  /** Freed blocks cannot be reserved until the batch that freed them is sealed. */
+  get hasUnsettledFrees(): boolean {
+    return this.freed.length > 0 || (this.vea?.unsettledBlocks ?? 0) > 0;
   }
 
   /** Bytes on their way to the data file. */
   get pendingBytes(): number {
     return this.bytesUnderWay;
+  }
+
+  /** Capacity beyond this counts as overdraft. */
+  setSize(bytes: number): void {
+    this.sizeBlocks = Math.floor(bytes / VEA_BLOCK_BYTES);
+  }
+
+  async growFile(capacityBytes: number): Promise<void> {
+    await this.file?.grow(capacityBytes);
+  }
+
+  /** Makes the space that `growFile` has added available. Resolves when that is durable. */
+  async growAllocator(capacityBytes: number): Promise<void> {
+    const blocks = Math.floor(capacityBytes / VEA_BLOCK_BYTES);
+    if (!this.vea || blocks <= this.vea.totalBlocks) return;
+    this.umem.touch();
+    this.vea.grow(blocks);
+    await this.umem.durable();
   }
 
   /** From now on values of at least this size go to the data file. */
@@ -83,7 +121,13 @@ export class DataStore {
 
   /** Sets space aside. DER_NOSPACE. */
   reserve(bytes: number): VeaReservation {
-    return this.open().vea.reserve(blocksFor(bytes), this.hint);
+    try {
+      return this.open().vea.reserve(blocksFor(bytes), this.hint);
+    } catch (error) {
+      // a reservation can write rows, which a full file system refuses with the same code
+      const isFull = isDaosError(error, 'NOSPACE') && !this.umem.shortage;
+      throw isFull ? new TierFullError('nvme', error.detail, { cause: error }) : error;
+    }
   }
 
   cancel(reservations: readonly VeaReservation[]): void {
@@ -155,6 +199,7 @@ export class DataStore {
     // an index that refuses modifications for now throws: then nothing may be remembered
     this.umem.touch();
     this.published.push(reservation);
+    this.trimmer?.allocated(reservation.blocks);
   }
 
   /** Gives back the space of a record that leaves the index in this batch. */
@@ -246,6 +291,7 @@ export class DataStore {
   }
 
   async close(): Promise<void> {
+    this.trimmer?.stop();
     await this.file?.close();
   }
 
@@ -256,7 +302,10 @@ export class DataStore {
     this.freed = [];
     const tx: VeaTx = this.vea.begin();
     if (published.length > 0) this.vea.publish(published, tx);
-    for (const { block, blocks } of freed) this.vea.free(block, blocks, tx);
+    for (const { block, blocks } of freed) {
+      this.vea.free(block, blocks, tx);
+      this.trimmer?.freed(block, blocks);
+    }
     tx.seal();
     // a block may be written again only when no recovery looks at its old content any more
     const done = freed.length > 0 ? this.umem.sealed() : this.umem.durable();

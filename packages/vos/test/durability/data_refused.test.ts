@@ -187,7 +187,7 @@ describe('what waits for the disk', () => {
       return this.waiting;
     }
 
-    override get freeBytes(): number {
+    override get totalBytes(): number {
       return 4096 * MIB;
     }
   }
