@@ -19,7 +19,7 @@ export type MapOp = (typeof MapOp)[keyof typeof MapOp];
 
 export interface MapUpdate {
   readonly map: PoolMap;
-  /** Version of the last change of a target, which names the rebuild to schedule; 0: no target changed. */
+  /** Version of the last change, which names the rebuild to schedule; 0: nothing changed. */
   readonly changedVersion: number;
 }
 
@@ -78,33 +78,26 @@ function plain(component: PoolComponent): MutableComponent {
 /**
  * Applies an operation to targets, each change at a version of its own, and to the domains above that follow. Targets
  * for which the operation means nothing are left alone. `excludeRank`: a failure was detected, so that ranks go down
- * with their targets.
+ * with their targets; the operation then also applies to the ranks of targets that it leaves alone.
  * Throws DER_NONEXIST for an unknown target, DER_BUSY or DER_NOSYS for one in the wrong state; then nothing changes.
  */
 export function poolMapUpdate(map: PoolMap, op: MapOp, targetIds: readonly number[], options: { excludeRank?: boolean } = {}): MapUpdate {
   const draft = new Draft(map);
   const excludeRank = options.excludeRank === true;
-  let changedVersion = 0;
   for (const id of targetIds) {
     const position = map.targetById(id)?.position;
     const target = position === undefined ? undefined : draft.targets[position];
     if (position === undefined || !target) throw new DaosError('NONEXIST', `the pool has no target ${id}`);
     const next = TRANSITIONS[op][target.status];
     const rank = map.targets[position]?.parent ?? -1;
-    if (next === undefined) {
-      // A rank whose targets were excluded before it failed is marked all the same.
-      if (op === MapOp.EXCLUDE && excludeRank) changeDomains(draft, op, rank, excludeRank);
-      continue;
-    }
     if (typeof next === 'string') {
       const state = componentStatusName(target.status);
       throw new DaosError(next, `target ${id} is ${state}, operation ${op} does not apply`);
     }
-    changeTarget(draft, op, target, next);
-    changeDomains(draft, op, rank, excludeRank);
-    changedVersion = draft.version;
+    if (next !== undefined) changeTarget(draft, op, target, next);
+    if (next !== undefined || excludeRank) changeDomains(draft, op, rank, excludeRank);
   }
-  return { map: draft.version === map.version ? map : draft.finish(), changedVersion };
+  return draft.version === map.version ? { map, changedVersion: 0 } : { map: draft.finish(), changedVersion: draft.version };
 }
 
 function changeTarget(draft: Draft, op: MapOp, target: MutableComponent, next: number): void {
@@ -167,8 +160,6 @@ function domainStatus(op: MapOp, rank: PoolComponent, excludeRank: boolean): num
       return UP;
     case MapOp.EXCLUDE:
       return excludeRank ? DOWN : undefined;
-    case MapOp.ADD_IN:
-      return rank.status === UP ? UPIN : undefined;
     case MapOp.FINISH_REBUILD:
       if (rank.status === UP) return UPIN;
       return excludeRank && rank.status === DOWN ? DOWNOUT : undefined;

@@ -8,6 +8,7 @@ import {
   poolMapExtend,
   poolMapOfTree,
   poolMapRedundancyVerify,
+  poolMapExclude,
   poolMapUpdate,
   type DomainTree,
 } from '../../src/index.js';
@@ -207,13 +208,20 @@ describe('pool map operations', () => {
     expect(map.targetById(0)).toMatchObject({ status: UPIN, failSeq: 2, flags: 0 });
   });
 
-  it('bring the rank back with its targets, whether they are added or a rebuild has ended', () => {
+  it('bring the rank back when its rebuild has ended, but not when its targets are only added in', () => {
     const out = poolMapUpdate(mapOf('1x4x2'), MapOp.EXCLUDE, [0, 1], { excludeRank: true }).map;
     const returning = poolMapUpdate(out, MapOp.REINT, [0, 1]).map;
     expect(returning.rankDomain(0)?.status).toBe(UP);
-    for (const op of [MapOp.ADD_IN, MapOp.FINISH_REBUILD]) {
-      expect(poolMapUpdate(returning, op, [0, 1]).map.rankDomain(0)?.status).toBe(UPIN);
-    }
+    expect(poolMapUpdate(returning, MapOp.FINISH_REBUILD, [0, 1]).map.rankDomain(0)?.status).toBe(UPIN);
+    expect(poolMapUpdate(returning, MapOp.ADD_IN, [0, 1]).map.rankDomain(0)?.status).toBe(UP);
+  });
+
+  it('finish the exclusion of a failed rank whose targets are out already', () => {
+    const down = poolMapUpdate(mapOf('1x4x2'), MapOp.EXCLUDE, [0, 1], { excludeRank: true }).map;
+    const out = poolMapUpdate(down, MapOp.EXCLUDE_OUT, [0, 1]).map;
+    expect(poolMapUpdate(out, MapOp.FINISH_REBUILD, [0, 1]).changedVersion).toBe(0);
+    const { map, changedVersion } = poolMapUpdate(out, MapOp.FINISH_REBUILD, [0, 1], { excludeRank: true });
+    expect([map.rankDomain(0)?.status, changedVersion]).toEqual([DOWNOUT, out.version + 1]);
   });
 
   it('mark a rank that fails after all its targets were excluded, with a version of its own', () => {
@@ -221,7 +229,9 @@ describe('pool map operations', () => {
     expect(excluded.rankDomain(0)?.status).toBe(ComponentStatus.UPIN);
     const { map, changedVersion } = poolMapUpdate(excluded, MapOp.EXCLUDE, [0, 1], { excludeRank: true });
     expect(map.rankDomain(0)).toMatchObject({ status: ComponentStatus.DOWN, failSeq: excluded.version });
-    expect([map.version, changedVersion]).toEqual([excluded.version + 1, 0]);
+    expect([map.version, changedVersion]).toEqual([excluded.version + 1, excluded.version + 1]);
+    // no data moves for it
+    expect(poolMapExclude(excluded, [0, 1], { excludeRank: true })).toMatchObject({ map: { version: map.version }, changedVersion: 0 });
   });
 
   it('refuse the whole request or change the whole', () => {
