@@ -26,6 +26,7 @@ describe('dmg storage query', () => {
       `${BANNER}  Devices\n    UUID:${UUID} [TrAddr:/data/0 NSID:1]\n      Roles:data Targets:[0 1] Rank:0 State:NORMAL LED:NA\n`,
     );
     expect((await dmg({ SmdQuery }, 'storage', 'query', 'list-devices', '-b')).out).toMatch(/Health Stats:\n {8}Read Errors:3\n/);
+    expect((await dmg({ SmdQuery }, '-j', 'storage', 'query', 'list-devices', '-b')).out).toMatch(/"meta_size": 0,[^]*"bio_read_errs": 3,/);
     expect((await dmg({ SmdQuery }, 'storage', 'query', 'list-devices', '-e')).out).toBe(`${BANNER}  No devices found\n`);
   });
 
@@ -47,7 +48,7 @@ describe('dmg storage query', () => {
       });
     };
     expect((await dmg({ SmdQuery: answer }, 'storage', 'query', 'list-pools', '-r', '1', '-u', UUID)).out).toBe(
-      `${BANNER}  Pools\n    UUID:${UUID}\n      Rank:0 Targets:[0 1]\n      Rank:1 Targets:[0 1]\n`,
+      `${BANNER}  Pools\n    UUID:${UUID}\n      Rank:0 Targets:[0 1]\n      Rank:1 Targets:[0 1]\n\n`,
     );
     expect((await dmg({ SmdQuery: answer }, 'storage', 'query', 'list-pools', '-v')).out).toMatch(/Blobs:\[5 6\]/);
     expect(requests).toMatchObject([{ rank: 1, uuid: UUID, omitDevices: true, omitPools: false }, { rank: 0xffff_ffff }]);
@@ -102,7 +103,7 @@ describe('dmg storage set, replace and led', () => {
   it('shows lights', async () => {
     const SmdManage = SmdManageResp.fromPartial({ ranks: [{ rank: 0, results: [{ device: device() }] }] });
     expect((await dmg({ SmdManage }, 'storage', 'led', 'check')).out).toBe(
-      `${BANNER}  Devices\n    TrAddr:/data/0 [UUID:${UUID}] LED:NA\n`,
+      `${BANNER}  Devices\n    TrAddr:/data/0 NSID:1 [UUID:${UUID}] LED:NA\n`,
     );
     expect((await dmg({}, 'storage', 'led', 'identify', '--reset', '--timeout', '3', UUID)).err).toMatch(/--timeout option can not be set/);
     expect((await dmg({ SmdManage: missing }, 'storage', 'led', 'identify', UUID)).err).toMatch(/^ERROR: Errors:\n {2}Hosts +Error\n/);
@@ -141,7 +142,7 @@ describe('dmg network scan', () => {
     const json = await dmg({ NetworkScan: new DaosError('HG') }, '-j', 'network', 'scan');
     expect([json.code, JSON.parse(json.out)]).toMatchObject([
       0,
-      { response: { host_errors: { 'DER_HG(-1020): Transport layer mercury error': '127.0.0.1:10001' } } },
+      { response: { host_errors: { 'DER_HG(-1020): Transport layer mercury error': '127.0.0.1:10001' }, HostFabrics: null } },
     ]);
   });
 });

@@ -35,6 +35,11 @@ describe('pool properties', () => {
     expect(json.response).toContainEqual({ name: 'reclaim', description: 'Reclaim strategy', value: 'lazy' });
   });
 
+  it('show the service replicas as ranges', async () => {
+    const PoolGetProp = PoolGetPropResp.fromPartial({ properties: [{ number: 8, value: { $case: 'strval', value: '0,1,2,5' } }] });
+    expect((await dmg({ PoolGetProp }, 'pool', 'get-prop', 'p1')).out).toContain('(svc_list) [0-2,5]\n');
+  });
+
   it('are set by name', async () => {
     let sent: PoolSetPropReq | undefined;
     const answers = {

@@ -129,6 +129,14 @@ describe('dmg pool list', () => {
     expect((await dmg({ ListPools: ListPoolsResp.fromPartial({}) }, 'pool', 'list')).out).toBe('No pools in system\n');
   });
 
+  it('takes size and use from the data tier where there is one', async () => {
+    const tierStats = [
+      { ...SCM, min: 0n },
+      { ...NVME, total: 22_000_000_000n },
+    ];
+    expect((await dmg({ ListPools: listed, PoolQuery: pool({ tierStats }) }, 'pool', 'list')).out).toMatch(/^p1 +22 GB Ready 100% 0% /m);
+  });
+
   it('fails when a pool cannot be asked', async () => {
     const ran = await dmg({ ListPools: listed, PoolQuery: new Error('no service ranks') }, 'pool', 'list');
     const text = 'Query on pool "p1" unsuccessful, error: "no service ranks"';

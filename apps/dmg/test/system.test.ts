@@ -31,7 +31,7 @@ function members(...list: object[]): object {
 describe('dmg system query', () => {
   it('groups ranks by state', async () => {
     expect((await dmg({ SystemQuery: members(member(0, 'joined'), member(1, 'joined')) }, 'system', 'query')).out).toBe(
-      'Rank  State\n----  -----\n[0-1] Joined\n',
+      'Rank  State\n----  -----\n[0-1] Joined\n\n',
     );
   });
 
@@ -39,7 +39,7 @@ describe('dmg system query', () => {
     expect((await dmg({ SystemQuery: members(member(0, 'errored', 'exited')) }, 'sys', 'query', '-v')).out).toBe(
       'Rank UUID                                 Control Address Fault Domain State   Reason\n' +
         '---- ----                                 --------------- ------------ -----   ------\n' +
-        '0    75730b1f-f9ff-4efa-b27f-ae557741b7aa 127.0.0.1:10001 /host1       Errored exited\n',
+        '0    75730b1f-f9ff-4efa-b27f-ae557741b7aa 127.0.0.1:10001 /host1       Errored exited\n\n',
     );
   });
 
@@ -47,7 +47,7 @@ describe('dmg system query', () => {
     const some = SystemQueryResp.fromPartial({ members: [member(0, 'joined')], absentranks: '1-3' });
     expect(await dmg({ SystemQuery: some }, 'system', 'query', '--ranks', '0-3')).toMatchObject({
       code: 1,
-      out: 'Rank  State\n----  -----\n[1-3] Unknown Rank\n0     Joined\n',
+      out: 'Rank  State\n----  -----\n[1-3] Unknown Rank\n0     Joined\n\n',
       err: 'ERROR: dmg: system query failed: non-existent ranks 1-3\n',
     });
     const none = SystemQueryResp.fromPartial({ absentranks: '9', sysSelfHealPolicy: 'exclude' });

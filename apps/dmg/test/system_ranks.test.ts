@@ -135,6 +135,7 @@ describe('dmg system rebuild and self-heal', () => {
       code: 0,
       out: 'System-rebuild stop requested for 1 pool\n- Without active rebuild:            1 pool\nCommand completed successfully.\n',
     });
+    expect((await dmg({ SystemRebuildManage: answer({ id: 'q1', ...idle }) }, '-j', 'system', 'rebuild', 'stop')).code).toBe(1);
     const mixed = answer(
       { id: 'q1', ...idle },
       { id: 'q2', errored: true, msg: 'no answer' },

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, readdirSync, rmSync } from 'node:fs';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { collectLog, poolCreate, storageScan, systemQuery, systemStart } from '@daos/control';
+import { collectLog, nvmeAddDevice, nvmeRebind, poolCreate, storageScan, systemQuery, systemStart } from '@daos/control';
 import { unaryMethod } from '@daos/proto';
 import {
   CheckActReq,
@@ -55,6 +55,16 @@ const create = (label: string, sizes: Partial<Parameters<typeof poolCreate>[1]>)
     properties: [{ number: 1, value: { $case: 'strval', value: label } }],
     ...sizes,
   });
+
+it("refusals to rebind or add an SSD fail the call, because DAOS's dmg ignores the state of the response", async () => {
+  const address = '0000:81:00.0';
+  for (const { answers, errors } of [
+    await nvmeRebind(system.client, address),
+    await nvmeAddDevice(system.client, address, { engine: 0, tier: undefined }),
+  ]) {
+    expect([answers, errors.entries()[0]?.text]).toEqual([[], expect.stringContaining('does not manage SSDs')]);
+  }
+});
 
 it('a system without members is one to wait for, unless ranks are named', () => {
   const db = { version: 1, state: { members: [], attributes: new Map() } };

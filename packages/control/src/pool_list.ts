@@ -33,15 +33,14 @@ function shortTable(pools: readonly PoolInfo[], noQuery: boolean): string {
   return formatTable(
     titles,
     pools.map((pool) => {
-      const tiers = pool.tiers ?? [];
-      const total = tiers.reduce((sum, tier) => sum + tier.totalBytes, 0n);
-      const free = tiers.reduce((sum, tier) => sum + tier.freeBytes, 0n);
+      // The data tier where there is one: a sum of the tiers would hide that it is full.
+      const tier = pool.tiers?.findLast(({ totalBytes }) => totalBytes > 0n);
       return {
         Pool: poolName(pool),
-        Size: formatBytes(total),
+        Size: formatBytes(tier?.totalBytes ?? 0n),
         State: pool.state,
-        Used: `${total === 0n ? 0n : ((total - free) * 100n) / total}%`,
-        Imbalance: `${Math.max(0, ...tiers.map((tier) => tierImbalance(pool, tier)))}%`,
+        Used: `${tier ? ((tier.totalBytes - tier.freeBytes) * 100n) / tier.totalBytes : 0}%`,
+        Imbalance: `${tier ? tierImbalance(pool, tier) : 0}%`,
         Disabled: `${pool.disabledTargets}/${pool.totalTargets}`,
         'UpgradeNeeded?': upgradeText(pool),
       };

@@ -59,7 +59,7 @@ describe('a command line', () => {
     expect(failure('pool', 'create', '--size')).toBe("expected argument for flag `-z, --size'");
     expect(failure('pool', 'create', 'p')).toBe("the required flag `-r, --ranks' was not specified");
     expect(failure('pool', 'create', '-r', '1')).toBe('the required argument `<pool label>` was not provided');
-    expect(failure('version', 'x', 'y')).toBe('unexpected commandline arguments: [x y]');
+    expect(failure('version', 'x', 'y')).toBe('unexpected arguments: x y');
     expect(failure('-l', 'h', 'version')).toBe("unknown flag `l'/`host-list'");
   });
 

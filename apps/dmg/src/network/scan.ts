@@ -23,7 +23,7 @@ export async function run(context: VerbContext): Promise<VerbResult> {
   const fabrics = groups.map(
     ({ hash, hosts, value }) => [hash, { HostFabric: value, HostSet: HostList.of(hosts).uniq().toString() }] as const,
   );
-  const json = { host_errors: errors.toJson(), HostFabrics: Object.fromEntries(fabrics) };
+  const json = { host_errors: errors.toJson(), HostFabrics: fabrics.length === 0 ? null : Object.fromEntries(fabrics) };
   // In JSON their failures are part of the answer, as in DAOS.
   if (!errors.isEmpty && !context.json) throw new VerbFailure(new Error(`${counted(errors.hostCount, 'host')} had errors`), json);
   return { json };

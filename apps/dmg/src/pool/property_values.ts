@@ -113,7 +113,8 @@ export function showProperties(found: readonly PoolProperty[]): ShownProperty[] 
     const { name, description } = property;
     const value = fromWire(property, byNumber.get(property.number));
     if (value === undefined) return { name, description, text: 'not set', json: null };
-    return { name, description, text: property.format(value), json: property.toJson(value) };
+    const text = property.number === PoolProp.SVC_LIST ? `[${RankSet.parse(String(value))}]` : property.format(value);
+    return { name, description, text, json: property.toJson(value) };
   });
 }
 

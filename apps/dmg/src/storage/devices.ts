@@ -4,6 +4,7 @@ import { LedState, NvmeDevState, type SmdDevice, type SmdQueryResp } from '@daos
 import { StorageScanResp } from '@daos/proto/ctl/storage';
 
 import { hostsOption, unwrapSetup, withControl } from '../session.js';
+import { healthText } from './health.js';
 import { failOnHostErrors, groupHosts, hostsText, type HostGroup } from './host_groups.js';
 import { controllerJson, scannedStorage, smdDeviceJson } from './host_storage.js';
 import { roleNames } from './roles.js';
@@ -34,7 +35,7 @@ export async function runPools(context: VerbContext): Promise<VerbResult> {
         pools.set(uuid, [...(pools.get(uuid) ?? []), { uuid, rank, tgt_ids: tgtIds, blobs: blobs.length === 0 ? null : blobs }]);
       }
     }
-    const text = [...lines].map(([uuid, ranks]) => `UUID:${uuid}\n${ranks}`).join('');
+    const text = [...lines].map(([uuid, ranks]) => `UUID:${uuid}\n${ranks}\n`).join('');
     return {
       text: text === '' ? 'No pools with NVMe found\n' : `Pools\n${indentText(text)}`,
       smd: { devices: null, pools: Object.fromEntries(pools) },
@@ -91,12 +92,7 @@ function deviceText(device: SmdDevice, withHealth: boolean): string {
   const lines =
     `UUID:${uuid} [TrAddr:${ctrlr?.pciAddr ?? ''} NSID:${ctrlrNamespaceId}]\n` +
     `  Roles:${roles} Targets:[${tgtIds.join(' ')}] Rank:${rank} State:${state} LED:${led}\n`;
-  const health = ctrlr?.healthStats;
-  if (!withHealth || !health) return lines;
-  return (
-    `${lines}  Health Stats:\n    Read Errors:${health.bioReadErrs}\n    Write Errors:${health.bioWriteErrs}\n` +
-    `    Unmap Errors:${health.bioUnmapErrs}\n    Checksum Errors:${health.checksumErrs}\n`
-  );
+  return withHealth ? `${lines}${indentText(healthText(ctrlr?.healthStats))}\n` : lines;
 }
 
 export function deviceJson(device: SmdDevice): object {

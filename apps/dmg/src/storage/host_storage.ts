@@ -2,6 +2,8 @@ import { LedState, NvmeDevState, type NvmeController, type SmdDevice } from '@da
 import type { StorageScanResp, SysMemInfo } from '@daos/proto/ctl/storage';
 import type { ScmModule, ScmNamespace } from '@daos/proto/ctl/storage_scm';
 
+import { healthJson } from './health.js';
+
 /** JSON of one host's storage, keys in DAOS's order. */
 export interface HostStorage {
   readonly nvme_devices: readonly unknown[] | null;
@@ -39,7 +41,7 @@ export function controllerJson(controller: NvmeController): Record<string, unkno
     vendor_id: controller.vendorId,
     pci_type: controller.pciDevType,
     socket_id: controller.socketId,
-    health_stats: null,
+    health_stats: healthJson(controller.healthStats),
     namespaces: listOrNull(controller.namespaces, (namespace) => ({
       id: namespace.id,
       size: namespace.size,
@@ -61,6 +63,10 @@ export function smdDeviceJson(device: SmdDevice): Record<string, unknown> {
     avail_bytes: device.availBytes,
     usable_bytes: device.usableBytes,
     cluster_size: device.clusterSize,
+    meta_size: device.metaSize,
+    meta_wal_size: device.metaWalSize,
+    rdb_size: device.rdbSize,
+    rdb_wal_size: device.rdbWalSize,
   };
 }
 

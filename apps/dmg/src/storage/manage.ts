@@ -86,11 +86,14 @@ async function led(context: VerbContext, order: LedOrder): Promise<VerbResult> {
       .map(({ device }) => ({
         uuid: device?.uuid ?? '',
         tr_addr: device?.ctrlr?.pciAddr ?? '',
+        nsid: device?.ctrlrNamespaceId ?? 0,
         led_state: LedState[device?.ctrlr?.ledState ?? LedState.NA],
       })),
   );
   for (const { hosts, value } of groups) {
-    const lines = value.map((device) => `TrAddr:${device.tr_addr} [UUID:${device.uuid}] LED:${device.led_state}\n`);
+    const lines = value.map(
+      ({ tr_addr, nsid, uuid, led_state }) => `TrAddr:${tr_addr}${nsid === 0 ? '' : ` NSID:${nsid}`} [UUID:${uuid}] LED:${led_state}\n`,
+    );
     const text = lines.length === 0 ? 'No devices found\n' : `Devices\n${indentText(lines.join(''))}`;
     context.io.print(formatBanner(hostsText(hosts)) + indentText(text));
   }

@@ -5,6 +5,7 @@ import type { StorageScanResp } from '@daos/proto/ctl/storage';
 
 import { hostsOption, unwrapSetup, withControl } from '../session.js';
 import { counted } from '../system/selection.js';
+import { healthText } from './health.js';
 import { failOnHostErrors, groupHosts, hostsText, type HostGroup } from './host_groups.js';
 import { scannedStorage } from './host_storage.js';
 import { roleNames } from './roles.js';
@@ -29,7 +30,7 @@ function hostMap(groups: readonly HostGroup<StorageScanResp>[]): Record<string, 
 }
 
 function scanText(groups: readonly HostGroup<StorageScanResp>[], style: { verbose: boolean; health: boolean }): string {
-  if (style.health) return groups.map((group) => formatBanner(hostsText(group.hosts)) + healthText(group.value)).join('\n');
+  if (style.health) return groups.map((group) => formatBanner(hostsText(group.hosts)) + controllersHealth(group.value)).join('');
   if (style.verbose) return groups.map((group) => formatBanner(hostsText(group.hosts)) + verboseText(group.value)).join('\n');
   return formatTable(
     ['Hosts', 'SCM Total', 'NVMe Total'],
@@ -68,7 +69,7 @@ function scmTable(response: StorageScanResp): string {
     Socket: String(namespace.numaNode),
     Capacity: formatBytes(namespace.size),
   }));
-  return indentText(formatTable(['SCM Namespace', 'Socket', 'Capacity'], rows));
+  return formatTable(['SCM Namespace', 'Socket', 'Capacity'], rows);
 }
 
 function nvmeTable(response: StorageScanResp): string {
@@ -87,7 +88,7 @@ function nvmeTable(response: StorageScanResp): string {
       Rank: ranks.length === 0 ? 'None' : ranks.join(','),
     };
   });
-  return indentText(formatTable(['NVMe PCI', 'Model', 'FW Revision', 'Socket', 'Capacity', 'Role(s)', 'Rank'], rows));
+  return formatTable(['NVMe PCI', 'Model', 'FW Revision', 'Socket', 'Capacity', 'Role(s)', 'Rank'], rows);
 }
 
 /** The PCI address; a folder in the place of a device has none, and is its own serial number. */
@@ -95,19 +96,16 @@ function addressOf({ pciAddr, serial }: NvmeController): string {
   return pciAddr === '' ? serial : pciAddr;
 }
 
-function healthText(response: StorageScanResp): string {
+function controllersHealth(response: StorageScanResp): string {
   const controllers = response.nvme?.ctrlrs ?? [];
   if (controllers.length === 0) return '  No NVMe devices detected\n';
   const lines = controllers.map((controller) => {
-    const health = controller.healthStats;
-    if (!health) return `PCI:${addressOf(controller)} Model:${controller.model}\n  No health statistics\n`;
-    return (
-      `PCI:${addressOf(controller)} Model:${controller.model}\n  Health Stats:\n    Temperature:${health.temperature}K\n` +
-      `    Media Errors:${health.mediaErrs}\n    Read Errors:${health.bioReadErrs}\n    Write Errors:${health.bioWriteErrs}\n` +
-      `    Checksum Errors:${health.checksumErrs}\n`
-    );
+    const { model, fwRev, socketId, namespaces, healthStats } = controller;
+    const capacity = formatBytes(sum(namespaces.map(({ size }) => size)));
+    const summary = `PCI:${addressOf(controller)} Model:${model} FW:${fwRev} Socket:${socketId} Capacity:${capacity}`;
+    return `${summary}\n${indentText(healthText(healthStats))}\n`;
   });
-  return indentText(lines.join(''));
+  return lines.join('');
 }
 
 export function sum(values: readonly bigint[]): bigint {

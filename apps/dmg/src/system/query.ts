@@ -25,8 +25,7 @@ export async function run(context: VerbContext): Promise<VerbResult> {
   const absent = absentMembers(response);
   const verbose = context.options.verbose === true;
   if (response.members.length === 0) context.io.print(NO_MATCH);
-  else if (verbose) context.io.print(verboseTable(response.members));
-  else context.io.print(stateTable(response.members, absent.ranks));
+  else context.io.print(`${verbose ? verboseTable(response.members) : stateTable(response.members, absent.ranks)}\n`);
   const selfHeal = selfHealNote(response.sysSelfHealPolicy);
   if (selfHeal !== undefined && response.members.length > 0) context.io.print(selfHeal);
   const failure = absentFailure(absent);

@@ -20,7 +20,9 @@ export async function run(context: VerbContext, operation: RebuildOperation): Pr
   const stops = operation === 'stop';
   const idle = results.filter(({ errored, msg }) => stops && errored && msg.includes(IDLE));
   const finishing = results.filter(({ errored, msg }) => stops && errored && msg.includes(FINISHING));
-  const failed = results.filter((result) => result.errored && !idle.includes(result) && !finishing.includes(result));
+  // JSON output has no summary, and counts every pool that refused as a failure, as in DAOS.
+  const excused = context.json ? [] : [...idle, ...finishing];
+  const failed = results.filter((result) => result.errored && !excused.includes(result));
   const done = results.filter(({ errored }) => !errored);
   const verbose = context.options.verbose === true;
   context.io.print(

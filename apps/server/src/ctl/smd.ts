@@ -21,8 +21,7 @@ import {
   type SmdQueryResp,
   type SmdQueryResp_RankResp,
 } from '@daos/proto/ctl/smd';
-import { ResponseStatus, type ResponseState } from '@daos/proto/ctl/common';
-import type { NvmeAddDeviceReq, NvmeAddDeviceResp, NvmeRebindResp } from '@daos/proto/ctl/storage';
+import type { NvmeAddDeviceReq } from '@daos/proto/ctl/storage';
 
 import type { ServerContext } from '../context.js';
 import { RasId, RasSeverity, RasType, rasEvent } from '../events/ras_event.js';
@@ -72,22 +71,18 @@ async function withHealth(client: EngineClient, device: SmdDevice): Promise<SmdD
   return { ...device, ctrlr: { ...device.ctrlr, healthStats } };
 }
 
-/** What DAOS does with SSDs that are put in while a server runs: it drives them itself, we store in folders. */
-export function nvmeRebind(): NvmeRebindResp {
-  return { state: noSsds('nvme rebind') };
+/** Fails the call itself: DAOS's dmg ignores the `state` of the response and would report success. */
+export function nvmeRebind(): never {
+  throw noSsds('nvme rebind');
 }
 
-export function nvmeAddDevice({ harness }: ServerContext, { engineIndex }: NvmeAddDeviceReq): NvmeAddDeviceResp {
+export function nvmeAddDevice({ harness }: ServerContext, { engineIndex }: NvmeAddDeviceReq): never {
   if (!harness.instances[engineIndex]) throw new Error(`engine with index ${engineIndex} not found`);
-  return { state: noSsds(`add device to engine ${engineIndex}`) };
+  throw noSsds(`add device to engine ${engineIndex}`);
 }
 
-function noSsds(doing: string): ResponseState {
-  return {
-    status: ResponseStatus.CTL_ERR_NVME,
-    error: `${doing}: this server stores data in directories and does not manage SSDs`,
-    info: '',
-  };
+function noSsds(doing: string): Error {
+  return new Error(`${doing}: this server stores data in directories and does not manage SSDs`);
 }
 
 interface FoundDevice extends RunningEngine {

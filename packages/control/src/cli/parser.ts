@@ -126,7 +126,7 @@ function fillVerb(command: Command, verb: CliVerb, program: CliProgram, found: F
     checkRequired(verb, command.opts());
     const isRepeatable = args.some((arg) => arg.repeatable);
     if (command.args.length > args.length && !isRepeatable) {
-      throw new UsageError(`unexpected commandline arguments: [${command.args.slice(args.length).join(' ')}]`);
+      throw new UsageError(`unexpected arguments: ${command.args.slice(args.length).join(' ')}`);
     }
     const missing = args.filter((arg, index) => arg.required && command.args[index] === undefined).map((arg) => arg.name);
     if (missing.length > 0) throw new UsageError(missingText('argument', missing, 'provided'));
