@@ -1,4 +1,14 @@
-import { ALLOW_PROXY_OPTION, type CliOption, type CliProgram, type CliVerb } from '@daos/control/cli';
+import { unsigned } from '@daos/control/arguments';
+import {
+  ALLOW_PROXY_OPTION,
+  COLLECT_LOG_COMMON_OPTIONS,
+  DUMP_TOPOLOGY_VERB,
+  OUTPUT_OPTION,
+  type CliGroup,
+  type CliOption,
+  type CliProgram,
+  type CliVerb,
+} from '@daos/control/cli';
 
 const GLOBALS: readonly CliOption[] = [
   ALLOW_PROXY_OPTION,
@@ -11,7 +21,7 @@ const GLOBALS: readonly CliOption[] = [
   { flags: '-l, --logfile <file>', description: 'log file' },
 ];
 
-const VERBS: readonly CliVerb[] = [
+const VERBS: readonly (CliVerb | CliGroup)[] = [
   {
     name: 'start',
     description: 'serve the clients of this host (the default)',
@@ -30,14 +40,35 @@ const VERBS: readonly CliVerb[] = [
   {
     name: 'dump-attachinfo',
     description: 'show ranks and their addresses',
-    options: [{ flags: '-o, --output <file>', description: 'write to a file' }],
+    options: [
+      OUTPUT_OPTION,
+      {
+        flags: '-n, --provider_idx <index>',
+        description: 'index of the fabric provider (default: 0, the primary one)',
+        parse: unsigned,
+        typeName: 'uint',
+      },
+    ],
     run: async (context) => (await import('./verbs/attach_info.js')).dumpAttachInfo(context),
   },
+  DUMP_TOPOLOGY_VERB,
   {
     name: 'net-scan',
     description: 'show network interfaces that clients can use',
     options: [{ flags: '-p, --provider <name>', description: 'only this provider' }],
     run: async (context) => (await import('./verbs/net_scan.js')).netScan(context),
+  },
+  {
+    name: 'support',
+    description: 'support',
+    commands: [
+      {
+        name: 'collect-log',
+        description: "collect this host's agent and client logs and the agent's configuration in a directory",
+        options: [...COLLECT_LOG_COMMON_OPTIONS, { flags: '-T, --transfer-args <arguments>', description: 'not supported by the agent' }],
+        run: async (context) => (await import('./verbs/collect_log.js')).collectLog(context),
+      },
+    ],
   },
 ];
 

@@ -1,4 +1,4 @@
-import { ALLOW_PROXY_OPTION, type CliGroup, type CliOption, type CliProgram, type CliVerb } from '@daos/control/cli';
+import { ALLOW_PROXY_OPTION, manpageVerb, type CliGroup, type CliOption, type CliProgram, type CliVerb } from '@daos/control/cli';
 
 import { CHECK_GROUP } from './check/group.js';
 import { CONFIG_GROUP } from './config/group.js';
@@ -75,6 +75,7 @@ export const PROGRAM: CliProgram = {
     CHECK_GROUP,
     CONFIG_GROUP,
     group('container', 'containers', [SET_OWNER], ['cont']),
+    manpageVerb(8, () => PROGRAM),
     group('network', 'fabric', [NETWORK_SCAN], ['net']),
     POOL_GROUP,
     SERVER_GROUP,

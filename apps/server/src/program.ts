@@ -10,7 +10,10 @@ import {
 import { DAOS_VERSION } from '@daos/control';
 import { unsignedOption } from '@daos/gurt';
 
-const CONFIG: CliOption = { flags: '-o, --config <path>', description: 'configuration file' };
+import { CONFIG, withIgnoreConfig } from './config_options.js';
+import { HOST_COMMANDS } from './host/groups.js';
+
+const SYSLOG: CliOption = { flags: '--syslog', description: "also send the server's log to syslog" };
 
 const start: CliVerb = {
   name: 'start',
@@ -24,10 +27,25 @@ const start: CliVerb = {
       parse: unsignedOption(Error),
       typeName: 'uint16',
     },
+    { flags: '-s, --storage <dir>', description: 'scm_mount of the engine, on a server that has only one' },
+    {
+      flags: '-x, --xshelpernr <count>',
+      description: 'number of helper threads per engine',
+      parse: unsignedOption(Error),
+      typeName: 'uint16',
+    },
+    {
+      flags: '-f, --firstcore <core>',
+      description: 'accepted for compatibility with DAOS',
+      parse: unsignedOption(Error),
+      typeName: 'uint16',
+      noEffect: { reason: 'threads are not bound to cores; start daos_server under taskset or numactl instead' },
+    },
     { flags: '-m, --modules <list>', description: 'modules that engines load' },
     { flags: '-g, --group <name>', description: 'system name' },
     { flags: '-d, --socket_dir <path>', description: 'directory for Unix sockets' },
     { flags: '-i, --insecure', description: 'run without certificates' },
+    SYSLOG,
     { flags: '--auto-format', description: 'format storage automatically' },
   ],
   run: async (context) => {
@@ -51,47 +69,49 @@ const cert: CliGroup = {
 
 const YES: CliOption = { flags: '-f, --force', description: 'do not prompt for confirmation' };
 
+const MS_VERBS: readonly CliVerb[] = [
+  {
+    name: 'backup',
+    description: 'save the system database for `ms restore`; daos_server can be running',
+    options: [CONFIG, { flags: '-p, --path <dir>', description: 'new directory for the backup', required: true }],
+    run: async (context) => (await import('./ms_tool.js')).runMsBackup(context),
+  },
+  {
+    name: 'status',
+    description: 'show the status of the replica',
+    options: [CONFIG],
+    run: async (context) => (await import('./ms_tool.js')).runMsStatus(context),
+  },
+  {
+    name: 'recover',
+    description: 'make this replica the only one, after quorum is permanently lost',
+    options: [CONFIG, YES],
+    run: async (context) => (await import('./ms_tool.js')).runMsRecover(context),
+  },
+  {
+    name: 'restore',
+    description: 'restore this replica from a snapshot and make it the only one',
+    options: [CONFIG, YES, { flags: '-p, --path <dir>', description: 'backup, or a copy of control_raft', required: true }],
+    run: async (context) => (await import('./ms_tool.js')).runMsRestore(context),
+  },
+];
+
 const ms: CliGroup = {
   name: 'ms',
   description: "manage this host's management service replica; except for backup, daos_server must be stopped",
-  commands: [
-    {
-      name: 'backup',
-      description: 'save the system database for `ms restore`; daos_server can be running',
-      options: [CONFIG, { flags: '-p, --path <dir>', description: 'new directory for the backup', required: true }],
-      run: async (context) => (await import('./ms_tool.js')).runMsBackup(context),
-    },
-    {
-      name: 'status',
-      description: 'show the status of the replica',
-      options: [CONFIG],
-      run: async (context) => (await import('./ms_tool.js')).runMsStatus(context),
-    },
-    {
-      name: 'recover',
-      description: 'make this replica the only one, after quorum is permanently lost',
-      options: [CONFIG, YES],
-      run: async (context) => (await import('./ms_tool.js')).runMsRecover(context),
-    },
-    {
-      name: 'restore',
-      description: 'restore this replica from a snapshot and make it the only one',
-      options: [CONFIG, YES, { flags: '-p, --path <dir>', description: 'backup, or a copy of control_raft', required: true }],
-      run: async (context) => (await import('./ms_tool.js')).runMsRestore(context),
-    },
-  ],
+  commands: MS_VERBS.map((verb) => withIgnoreConfig(verb, 'the directory of the replica')),
 };
 
 const support: CliGroup = {
   name: 'support',
   description: 'support',
   commands: [
-    {
+    withIgnoreConfig({
       name: 'collect-log',
       description: "collect this host's logs and configuration in a directory, even while daos_server is stopped",
       options: [CONFIG, ...COLLECT_LOG_OPTIONS],
       run: async (context) => (await import('./support_tool.js')).runCollectLog(context),
-    },
+    }),
   ],
 };
 
@@ -110,7 +130,15 @@ export const PROGRAM: CliProgram = {
     { flags: '-j, --json', description: 'JSON output' },
     { flags: '-J, --json-logging', description: 'log as JSON' },
     { flags: '-b, --debug', description: 'log debug messages' },
+    { ...SYSLOG, noEffect: { reason: 'only daos_server start writes a log' } },
     { flags: '--allow-proxy', description: 'keep proxy environment variables' },
   ],
-  commands: [start, cert, ms, support, { name: 'version', description: 'print the version', run: showVersion }],
+  commands: [
+    withIgnoreConfig(start, 'the engines and their storage'),
+    cert,
+    ...HOST_COMMANDS,
+    ms,
+    support,
+    { name: 'version', description: 'print the version', run: showVersion },
+  ],
 };

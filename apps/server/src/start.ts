@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs';
+import { resolve as absolutePath } from 'node:path';
 
 import { ControlLog } from '@daos/control';
 import type { VerbContext, VerbResult } from '@daos/control/cli';
@@ -49,6 +50,8 @@ function overrides(options: VerbContext['options']): ConfigOverrides {
   return {
     ...(typeof options['port'] === 'number' && { port: options['port'] }),
     ...(typeof options['targets'] === 'number' && { targets: options['targets'] }),
+    ...(typeof options['xshelpernr'] === 'number' && { helpers: options['xshelpernr'] }),
+    ...(typeof options['storage'] === 'string' && { scmMount: absolutePath(options['storage']) }),
     ...(typeof options['modules'] === 'string' && { modules: options['modules'] }),
     ...(typeof options['group'] === 'string' && { group: options['group'] }),
     ...(typeof options['socket_dir'] === 'string' && { socketDir: options['socket_dir'] }),
@@ -64,6 +67,7 @@ async function openLog(config: ServerConfig, options: VerbContext['options'], co
     mask,
     file: config.logFile,
     json: config.logJson || options['jsonLogging'] === true,
+    ...(options['syslog'] === true && { syslogTag: 'daos_server' }),
   });
 }
 

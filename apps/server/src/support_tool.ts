@@ -1,62 +1,48 @@
-import { LOG_FUNCTIONS, SERVER_INFOS, SERVER_LOGS, describeError, type LogFunction } from '@daos/control';
-import { VerbFailure, collectLogChoice, collectLogProgress, type VerbContext, type VerbResult } from '@daos/control/cli';
+import { HOST_LOG_FOLDERS, LOG_FUNCTIONS, SERVER_INFOS, SERVER_LOGS, type LogFunction } from '@daos/control';
+import { collectLogChoice, type CollectLogChoice, type VerbContext, type VerbResult } from '@daos/control/cli';
+import { collectLocalLogs, hostLogFolder, transferLogs, type CollectionStep } from '@daos/control/support';
 import { CollectLogReq } from '@daos/proto/ctl/support';
 
-import { loadServerConfig } from './config/server_config.js';
+import { loadServerConfig, type ServerConfig } from './config/server_config.js';
 import { collectLog } from './ctl/collect_log.js';
+import { writeServerInfo } from './ctl/support_info.js';
 import { findConfig } from './start.js';
 
 /** Metrics are asked of engines, which a server that runs does: `dmg support collect-log`. */
 const OFFLINE_INFOS = SERVER_INFOS.filter((name) => name !== 'daos_metrics');
+const NO_ENGINES = { instances: [] };
 
-/** `daos_server support collect-log`: what this host has, also while no server runs. */
+/** `daos_server support collect-log`: what this host has, also while no server runs. With `--ignore-config`, only facts about the host. */
 export async function runCollectLog(context: VerbContext): Promise<VerbResult> {
-  const { options, io } = context;
-  const config = loadServerConfig(findConfig(typeof options['config'] === 'string' ? options['config'] : undefined));
+  const { config: path, ignoreConfig } = context.options;
+  const config = ignoreConfig === true ? undefined : loadServerConfig(findConfig(typeof path === 'string' ? path : undefined));
   const choice = collectLogChoice(context);
-  const steps = stepsOf(context, choice.logTypes);
-  io.print(`Support logs will be copied to ${choice.folder}\n`);
-  const failures: string[] = [];
-  for (const [index, { what, kind }] of steps.entries()) {
+  const { folder, logTypes } = choice;
+  if (!config && logTypes) throw new Error('--log-type cannot be used with --ignore-config: the configuration names the log files');
+  const infos = (logTypes ? [] : OFFLINE_INFOS).map((name) => ({
+    name,
+    run: async () => writeServerInfo({ harness: NO_ENGINES }, name, await hostLogFolder(folder, HOST_LOG_FOLDERS.serverInfo)),
+  }));
+  return collectLocalLogs(context, choice, {
+    steps: [...(config ? fileSteps(config, choice) : []), ...infos],
+    transfer: () => transferLogs({ folder, adminHost: '', program: config?.fileTransferExec ?? '', args: choice.transferArgs }),
+  });
+}
+
+/** The configuration file and the logs that it names. */
+function fileSteps(config: ServerConfig, choice: CollectLogChoice): CollectionStep[] {
+  const step = (what: LogFunction, kind = ''): CollectionStep => {
     const request = CollectLogReq.fromPartial({
       TargetFolder: choice.folder,
-      ExtraLogsDir: choice.extraDir,
       LogFunction: LOG_FUNCTIONS[what],
       LogCmd: kind,
       LogStartDate: choice.startDate,
       LogEndDate: choice.endDate,
       LogStartTime: choice.startTime,
       LogEndTime: choice.endTime,
-      FileTransferExecArgs: choice.transferArgs,
     });
-    try {
-      await collectLog({ config, harness: { instances: [] } }, request);
-    } catch (error) {
-      failures.push(`${kind || what}: ${describeError(error)}`);
-    }
-    io.print(collectLogProgress(index + 1, steps.length));
-    if (failures.length > 0 && options['stopOnError'] === true) break;
-  }
-  io.print('\n');
-  const json = { target_folder: choice.folder, failures };
-  if (failures.length > 0) throw new VerbFailure(new Error(failures.join('; ')), json);
-  return { json };
-}
-
-interface Step {
-  readonly what: LogFunction;
-  readonly kind: string;
-}
-
-function stepsOf({ options }: VerbContext, types: readonly string[] | undefined): Step[] {
-  const step = (what: LogFunction, kind = ''): Step => ({ what, kind });
-  return [
-    ...(types ? [] : [step('config'), step('systemInfo'), ...OFFLINE_INFOS.map((name) => step('serverInfo', name))]),
-    ...Object.entries(SERVER_LOGS)
-      .filter(([type]) => types?.includes(type) ?? true)
-      .map(([, kind]) => step('logs', kind)),
-    ...(options['extraLogsDir'] === undefined ? [] : [step('extra')]),
-    ...(options['transferArgs'] === undefined ? [] : [step('transfer')]),
-    ...(options['archive'] === true ? [step('archive')] : []),
-  ];
+    return { name: kind || what, run: () => collectLog({ config, harness: NO_ENGINES }, request) };
+  };
+  const logs = Object.entries(SERVER_LOGS).filter(([type]) => choice.logTypes?.includes(type) ?? true);
+  return [...(choice.logTypes ? [] : [step('config')]), ...logs.map(([, kind]) => step('logs', kind))];
 }

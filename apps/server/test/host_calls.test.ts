@@ -2,10 +2,10 @@ import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'n
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 
+import { copyLog } from '@daos/control/support';
 import { collectLog, deviceLed, deviceSetFaulty, networkScan, planServerConfig, smdQuery, yamlText, type HostErrors } from '@daos/control';
 
 import { loadServerConfig } from '../src/config/server_config.js';
-import { copyLog } from '../src/ctl/log_copy.js';
 import { TestSystem } from './server_harness.js';
 
 let system: TestSystem;

@@ -6,3 +6,4 @@ export { RankSet } from './rank_set.js';
 export { KeyValueError, parseKeys, parseKeyValues } from './text/key_value.js';
 export { parseSize, sizeComplaint } from './text/size.js';
 export { METRICS_PORT_DEFAULT } from './metrics_port.js';
+export { unsigned } from './text/unsigned.js';

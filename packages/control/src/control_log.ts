@@ -2,6 +2,8 @@ import { hostname } from 'node:os';
 
 import { fileWriter, type LogWriter } from '@daos/gurt';
 
+import type { Syslog } from './syslog.js';
+
 /** Masks of a control-plane log, most severe first; `DISABLED` shows nothing. */
 export const CONTROL_LOG_MASKS = ['DISABLED', 'ERROR', 'NOTICE', 'INFO', 'DEBUG', 'TRACE'] as const;
 export type ControlLogMask = (typeof CONTROL_LOG_MASKS)[number];
@@ -9,6 +11,7 @@ export type ControlLogLevel = Exclude<ControlLogMask, 'DISABLED'>;
 
 /** Bytes of one line; a longer message is cut. */
 const LINE_LENGTH_MAX = 16 * 1024;
+const SYSLOG_SEVERITIES: Readonly<Record<ControlLogLevel, number>> = { ERROR: 3, NOTICE: 5, INFO: 6, DEBUG: 7, TRACE: 7 };
 
 export interface ControlLogOptions {
   readonly mask?: ControlLogMask;
@@ -16,6 +19,8 @@ export interface ControlLogOptions {
   readonly file?: string;
   /** One JSON object per line. */
   readonly json?: boolean;
+  /** Every line also goes to syslog, with this program name. */
+  readonly syslogTag?: string;
 }
 
 /**
@@ -24,6 +29,7 @@ export interface ControlLogOptions {
  */
 export class ControlLog {
   private file: LogWriter | undefined;
+  private syslog: Syslog | undefined;
   private readonly host = hostname().split('.')[0] ?? 'localhost';
 
   private constructor(
@@ -37,6 +43,10 @@ export class ControlLog {
     const file = options.file ?? '';
     const log = new ControlLog(CONTROL_LOG_MASKS.indexOf(options.mask ?? 'INFO'), options.json ?? false, file === '');
     if (file !== '') log.file = openFile(file);
+    if (options.syslogTag !== undefined) {
+      const { Syslog } = await import('./syslog.js');
+      log.syslog = new Syslog(options.syslogTag, (reason) => log.error(`logging to syslog has stopped: ${reason}`));
+    }
     return log;
   }
 
@@ -73,11 +83,13 @@ export class ControlLog {
   async close(): Promise<void> {
     this.file?.close();
     this.file = undefined;
+    await this.syslog?.close();
   }
 
   private write(level: ControlLogLevel, message: string): void {
     if (!this.enabled(level)) return;
     const text = oneLine(message);
+    this.syslog?.write(SYSLOG_SEVERITIES[level], text);
     if (this.toConsole) this.writeConsole(level, text);
     else this.file?.write(`${this.json ? this.jsonLine(level, text) : `${this.host} ${level} ${stamp(new Date())} ${text}`}\n`);
   }

@@ -121,6 +121,10 @@ export { LOG_FUNCTIONS, SERVER_INFOS, SERVER_LOGS, collectLog, type CollectLogPa
 export { DMG_LOG_FOLDER, HOST_LOG_FOLDERS, archiveCollectedLogs } from './log_archive.js';
 export { planServerConfig, type HostOffer, type NetClass, type ServerConfigWishes } from './config/server_config_plan.js';
 export { networkScan } from './api/network.js';
+export { formatFabric, hostFabric, type HostFabric } from './host/fabric.js';
+export { Sysfs } from './host/sysfs.js';
+export { formatTopology, readTopology, type Topology } from './host/topology.js';
+export { formatTargetInfo, targetInfoJson, type TargetInfo } from './target_info.js';
 export { checkLogWords, type LogWords } from './log_names.js';
 export { setEngineLogMasks, type LogMaskOptions } from './api/log_masks.js';
 export { MetricNotFoundError, metricsList, metricsQuery, type MetricsHost, type MetricsOptions } from './api/metrics.js';

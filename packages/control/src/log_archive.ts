@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 
 /** Folder of what dmg itself was told, beside the hosts' own. */
 export const DMG_LOG_FOLDER = 'DmgSystemLogs';
-/** What servers put into the folder of their host. */
+/** What servers and agents put into the folder of their host. */
 export const HOST_LOG_FOLDERS = {
   config: 'DaosServerConfig',
   systemInfo: 'GenSystemInfo',
@@ -15,6 +15,10 @@ export const HOST_LOG_FOLDERS = {
   admin: 'AdminLogs',
   serverInfo: 'DmgNodeLogs',
   extra: 'ExtraLogs',
+  agentConfig: 'AgentConfig',
+  agent: 'AgentLogs',
+  agentInfo: 'DaosAgentCmdInfo',
+  client: 'ClientLogs',
 } as const;
 
 /**

@@ -1,21 +1,18 @@
-import { writeFileSync } from 'node:fs';
-
 import { ContextError, getAttachInfo } from '@daos/control';
-import type { VerbContext, VerbResult } from '@daos/control/cli';
+import { printOrSave, type VerbContext, type VerbResult } from '@daos/control/cli';
 import type { GetAttachInfoResp } from '@daos/proto/mgmt/svc';
 
-import { connectControl, loadSession, textOption } from '../session.js';
+import { connectControl, loadSession } from '../session.js';
 
 const TIMEOUT_MS = 60_000;
 
 /** `daos_agent dump-attachinfo`: ranks and addresses, as text that old tools read. */
 export async function dumpAttachInfo(context: VerbContext): Promise<VerbResult> {
+  const provider = Number(context.options['provider_idx'] ?? 0);
+  if (provider !== 0) throw new Error(`provider index ${provider} is out of range: engines have only the primary provider, index 0`);
   const info = await fetchAttachInfo(context);
   const lines = [`name ${info.sys}`, `size ${info.rankUris.length}`, 'all', ...info.rankUris.map(({ rank, uri }) => `${rank} ${uri}`)];
-  const text = `${lines.join('\n')}\n`;
-  const output = textOption(context, 'output');
-  if (output === undefined) context.io.print(text);
-  else writeFileSync(output, text);
+  printOrSave(context, `${lines.join('\n')}\n`);
   return { json: info };
 }
 

@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
 
-import { formatBanner, formatTable, indentText } from '@daos/control';
+import { formatBanner, formatFabric } from '@daos/control';
 import type { VerbContext, VerbResult } from '@daos/control/cli';
 
 import { isLoopback, scanFabric } from '../fabric.js';
@@ -23,16 +23,9 @@ export async function netScan(context: VerbContext): Promise<VerbResult> {
       interfaces: devices.filter((device) => device.numaNode === numaNode).map((device) => device.iface),
     })),
   );
-  if (found.length > 0) context.io.print(format(nodes, found));
+  const interfaces = providers.flatMap((Provider) =>
+    devices.map(({ iface, numaNode }) => ({ Provider, Device: iface, NumaNode: numaNode })),
+  );
+  if (interfaces.length > 0) context.io.print(`${formatBanner('localhost')}\n${formatFabric(interfaces)}`);
   return { json: { host: hostname(), fabric: found } };
-}
-
-function format(nodes: readonly number[], found: readonly { numa_node: number; provider: string; interfaces: string[] }[]): string {
-  const sections = nodes.map((node) => {
-    const rows = found
-      .filter((one) => one.numa_node === node)
-      .map((one) => ({ Provider: one.provider, Interfaces: one.interfaces.join(', ') }));
-    return indentText(`${formatBanner(`NUMA Socket ${node}`)}\n${indentText(formatTable(['Provider', 'Interfaces'], rows), 4)}`, 4);
-  });
-  return `${formatBanner('localhost')}\n${sections.join('\n')}`;
 }

@@ -1,38 +1,12 @@
-import {
-  ContextError,
-  networkScan,
-  planServerConfig,
-  storageScan,
-  yamlText,
-  type ControlClient,
-  type HostOffer,
-  type NetClass,
-} from '@daos/control';
-import { jsonText, type VerbContext, type VerbResult } from '@daos/control/cli';
+import { ContextError, networkScan, storageScan, type ControlClient, type HostOffer } from '@daos/control';
+import { generateConfig, jsonText, type VerbContext, type VerbResult } from '@daos/control/cli';
 
 import { hostsOption, unwrapSetup, withControl } from '../session.js';
 import { failOnHostErrors, groupHosts, hostsText } from '../storage/host_groups.js';
 
-const HEAD = "# Made by `dmg config generate`. Sizes (GiB) and directories are a starting point: adapt them to your servers' disks.\n";
-
 /** `dmg config generate`: one configuration for all hosts, which have to offer the same. */
-export async function run(context: VerbContext): Promise<VerbResult> {
-  const { options } = context;
-  if (options.controlMetadataPath !== undefined)
-    throw new Error('metadata on block devices (--control-metadata-path) is not supported in this release');
-  const offer = await withControl(context, (client) => commonOffer(context, client)).catch(unwrapSetup);
-  const config = planServerConfig(offer, {
-    replicas: [String(options.msReplicas ?? options.accessPoints ?? 'localhost')],
-    engines: options.numEngines as number | undefined,
-    scmOnly: options.scmOnly === true,
-    tmpfs: options.useTmpfsScm === true,
-    netClass: options.netClass as NetClass | undefined,
-    provider: options.netProvider as string | undefined,
-    fabricPorts: options.fabricPorts as readonly number[] | undefined,
-    insecure: options.insecure === true,
-  });
-  context.io.print(HEAD + yamlText(config));
-  return { json: config };
+export function run(context: VerbContext): Promise<VerbResult> {
+  return generateConfig(context, 'dmg', () => withControl(context, (client) => commonOffer(context, client)).catch(unwrapSetup));
 }
 
 /** What every host has. Throws when they differ, with who differs. */

@@ -1,7 +1,6 @@
-import { RankSet, parseSize, sizeComplaint } from '@daos/control/arguments';
-import type { CliArgument, CliGroup, CliOption } from '@daos/control/cli';
+import { RankSet, parseSize, sizeComplaint, unsigned } from '@daos/control/arguments';
+import { QUERY_TARGETS_OPTIONS, type CliArgument, type CliGroup, type CliOption } from '@daos/control/cli';
 
-import { unsigned } from '../unsigned.js';
 import { parseSettableProperties } from './property_values.js';
 import { parseMemRatio, parseTierRatio } from './ratio.js';
 
@@ -196,15 +195,7 @@ export const POOL_GROUP: CliGroup = {
     {
       name: 'query-targets',
       description: 'show space and state of targets',
-      options: [
-        { flags: '--rank <rank>', description: 'rank of the targets', required: true, parse: unsigned, typeName: 'uint32' },
-        {
-          flags: '--target-idx <indices>',
-          description: 'target indexes, such as 0,2-3 (default: all)',
-          parse: ranks,
-          typeName: 'ui.RankSetFlag',
-        },
-      ],
+      options: QUERY_TARGETS_OPTIONS,
       args: [POOL],
       run: async (context) => (await import('./query_targets.js')).run(context),
     },

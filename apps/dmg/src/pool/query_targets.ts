@@ -1,4 +1,4 @@
-import { formatBytes, poolQuery, poolQueryTargets } from '@daos/control';
+import { formatTargetInfo, poolQuery, poolQueryTargets, targetInfoJson, type TargetInfo } from '@daos/control';
 import type { VerbContext, VerbResult } from '@daos/control/cli';
 import { PoolQueryTargetInfo_TargetState, StorageMediaType, type PoolQueryTargetInfo } from '@daos/proto/mgmt/pool';
 
@@ -14,8 +14,9 @@ export async function run(context: VerbContext): Promise<VerbResult> {
     return poolQueryTargets(client, id, { rank, targets });
     // JSON output shows the bare failure.
   }).catch(context.json ? unwrapSetup : failAs('pool query targets failed'));
-  context.io.print(response.infos.map(targetText).join(''));
-  return { json: { status: 0, Infos: response.infos.map(targetJson) } };
+  const infos = response.infos.map(targetInfo);
+  context.io.print(infos.map(formatTargetInfo).join(''));
+  return { json: { status: 0, Infos: infos.map(targetInfoJson) } };
 }
 
 async function allTargets(query: () => Promise<{ totalTargets: number; totalEngines: number }>): Promise<number[]> {
@@ -24,30 +25,15 @@ async function allTargets(query: () => Promise<{ totalTargets: number; totalEngi
   return Array.from({ length: perEngine }, (_, index) => index);
 }
 
-function stateName(info: PoolQueryTargetInfo): string {
-  return (PoolQueryTargetInfo_TargetState[info.state] ?? 'unknown').toLowerCase().replace(/^state_/, '');
-}
-
-function targetText(info: PoolQueryTargetInfo): string {
-  const tiers = info.space.map((tier, index) => {
-    const name = tier.mediaType === StorageMediaType.NVME ? 'NVME' : 'SCM';
-    return `- Storage tier ${index} (${name}):\n  Total size: ${formatBytes(tier.total)}\n  Free: ${formatBytes(tier.free)}\n`;
-  });
-  return `Target: state ${stateName(info)}\n${tiers.join('')}`;
-}
-
-function targetJson(info: PoolQueryTargetInfo): Record<string, unknown> {
+function targetInfo({ state, space, memFileBytes, mdOnSsdActive }: PoolQueryTargetInfo): TargetInfo {
   return {
-    target_state: stateName(info),
-    space: info.space.map((tier) => ({
-      total: tier.total,
-      free: tier.free,
-      min: 0,
-      max: 0,
-      mean: 0,
-      media_type: tier.mediaType === StorageMediaType.NVME ? 'nvme' : 'scm',
+    state: (PoolQueryTargetInfo_TargetState[state] ?? 'unknown').toLowerCase().replace(/^state_/, ''),
+    tiers: space.map(({ mediaType, total, free }) => ({
+      mediaType: mediaType === StorageMediaType.NVME ? 'nvme' : 'scm',
+      totalBytes: total,
+      freeBytes: free,
     })),
-    mem_file_bytes: info.memFileBytes,
-    md_on_ssd_active: info.mdOnSsdActive,
+    memFileBytes,
+    mdOnSsd: mdOnSsdActive,
   };
 }

@@ -1,7 +1,7 @@
+import { unsigned } from '@daos/control/arguments';
 import type { CliArgument, CliGroup, CliOption } from '@daos/control/cli';
 
 import { parseMemRatio } from '../pool/ratio.js';
-import { unsigned } from '../unsigned.js';
 
 const HOST_LIST: CliOption = { flags: '-l, --host-list <hosts>', description: 'hosts, such as node[1-3,7]:10001' };
 const PCI_ADDRESS: CliOption = {

@@ -35,6 +35,9 @@ const PORT_MAX = 65_535;
 export interface ConfigOverrides {
   readonly port?: number;
   readonly targets?: number;
+  readonly helpers?: number;
+  /** Of the first tier of the only engine. */
+  readonly scmMount?: string;
   readonly group?: string;
   readonly socketDir?: string;
   readonly insecure?: boolean;
@@ -81,6 +84,11 @@ export function loadServerConfig(path: string, overrides: ConfigOverrides = {}):
 }
 
 function override(file: ServerFile, by: ConfigOverrides): ServerFile {
+  if (by.scmMount !== undefined && file.engines.length > 1) {
+    throw new Error(
+      `--storage names one directory, but there are ${file.engines.length} engines: set scm_mount of each in the configuration`,
+    );
+  }
   const transport = by.insecure ? { ...file.transport_config, allow_insecure: true } : file.transport_config;
   return {
     ...file,
@@ -91,6 +99,8 @@ function override(file: ServerFile, by: ConfigOverrides): ServerFile {
     engines: file.engines.map((engine) => ({
       ...engine,
       targets: by.targets ?? engine.targets,
+      nr_xs_helpers: by.helpers ?? engine.nr_xs_helpers,
+      storage: engine.storage.map((tier, index) => (index === 0 && by.scmMount !== undefined ? { ...tier, scm_mount: by.scmMount } : tier)),
       modules: by.modules ?? engine.modules,
     })),
   };

@@ -8,8 +8,8 @@ const DATE = /^\d{4}-(0[1-9]|1[0-2])-(0[1-9]|[12]\d|3[01])$/;
 const TIME = /^([01]\d|2[0-3]):[0-5]\d:[0-5]\d$/;
 const BAR_WIDTH = 100;
 
-/** What all programs that collect logs can be told. */
-export const COLLECT_LOG_OPTIONS: readonly CliOption[] = [
+/** The options of all programs that collect logs. */
+export const COLLECT_LOG_COMMON_OPTIONS: readonly CliOption[] = [
   { flags: '-s, --stop-on-error', description: 'stop at the first error' },
   {
     flags: '-t, --target-folder <dir>',
@@ -21,6 +21,11 @@ export const COLLECT_LOG_OPTIONS: readonly CliOption[] = [
   formed('-F, --end-date <date>', 'collect only log lines up to this date', DATE, 'YYYY-MM-DD'),
   formed('-S, --log-start-time <time>', 'start time on the start date', TIME, 'HH:MM:SS'),
   formed('-E, --log-end-time <time>', 'end time on the end date', TIME, 'HH:MM:SS'),
+];
+
+/** The options of programs that collect the logs of servers. */
+export const COLLECT_LOG_OPTIONS: readonly CliOption[] = [
+  ...COLLECT_LOG_COMMON_OPTIONS,
   {
     flags: '-T, --transfer-args <arguments>',
     description: "transfer the collected logs by running the server's file_transfer_exec with these arguments",
@@ -41,10 +46,10 @@ export interface CollectLogChoice {
 }
 
 /** What was asked for. Throws when the options do not fit together. */
-export function collectLogChoice({ options }: VerbContext): CollectLogChoice {
+export function collectLogChoice({ options }: VerbContext, side: 'server' | 'client' = 'server'): CollectLogChoice {
   const text = (name: string): string => (typeof options[name] === 'string' ? options[name] : '');
   const choice = {
-    folder: resolve(text('targetFolder') || join(tmpdir(), `daos_support_server_logs_${timeText()}`)),
+    folder: resolve(text('targetFolder') || join(tmpdir(), `daos_support_${side}_logs_${timeText()}`)),
     startDate: text('startDate'),
     endDate: text('endDate'),
     startTime: text('logStartTime'),

@@ -1,5 +1,5 @@
 import type { CliGroup, CliOption, CliProgram, CliVerb } from './definition.js';
-import { UsageError } from './definition.js';
+import { UsageError, visibleCommands } from './definition.js';
 
 const SHELLS = ['bash', 'zsh'];
 
@@ -30,10 +30,10 @@ export function completionScript(program: CliProgram, isZsh: boolean): string {
       const names = [command.name, ...(command.aliases ?? [])].map((alias) => `'${path} ${alias}'`);
       steps.push(`      ${names.join(' | ')}) path='${below}' ;;`);
       if ('run' in command) add(below, [], [...(command.options ?? []), ...program.globals]);
-      else add(below, command.commands, program.globals);
+      else add(below, visibleCommands(command.commands), program.globals);
     }
   };
-  add('', program.commands, program.globals);
+  add('', visibleCommands(program.commands), program.globals);
   return `${isZsh ? 'autoload -Uz compinit bashcompinit && compinit && bashcompinit\n' : ''}${name}() {
   local cur="\${COMP_WORDS[COMP_CWORD]}" path='' commands='' flags='' i
   for ((i = 1; i < COMP_CWORD; i++)); do

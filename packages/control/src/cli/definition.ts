@@ -61,6 +61,8 @@ export interface CliVerb {
   readonly description: string;
   readonly options?: readonly CliOption[];
   readonly args?: readonly CliArgument[];
+  /** Left out of help, completion and the manual page. */
+  readonly hidden?: boolean;
   /** Takes any flags and arguments: for a verb that answers the same to all of them. */
   readonly acceptsAnything?: boolean;
   /** Loaded and run when the verb is called. */
@@ -105,4 +107,9 @@ export class UsageError extends Error {
 /** What an interrupted verb has to say about what it leaves behind. */
 export class InterruptedError extends Error {
   override readonly name = 'InterruptedError';
+}
+
+/** The commands that users are shown. */
+export function visibleCommands(commands: readonly (CliVerb | CliGroup)[]): (CliVerb | CliGroup)[] {
+  return commands.filter((command) => !('run' in command && command.hidden));
 }

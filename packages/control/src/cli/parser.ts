@@ -3,7 +3,15 @@ import { Command, CommanderError, Option } from 'commander';
 
 import { DAOS_VERSION } from '../version.js';
 import { closestWord } from './closest.js';
-import { UsageError, type CliArgument, type CliGroup, type CliOption, type CliProgram, type CliVerb } from './definition.js';
+import {
+  UsageError,
+  visibleCommands,
+  type CliArgument,
+  type CliGroup,
+  type CliOption,
+  type CliProgram,
+  type CliVerb,
+} from './definition.js';
 
 /** A command line understood: the verb with its values, or text to show. */
 export type ParsedCommand =
@@ -88,7 +96,7 @@ function addCommands(
       for (const option of [...program.globals, VERSION]) command.addOption(makeOption(option).hideHelp());
       addCommands(command, definition.commands, program, words, found, writeHelp);
     }
-    parent.addCommand(command);
+    parent.addCommand(command, { hidden: 'run' in definition && definition.hidden === true });
   }
   // Without a known verb the group itself is called.
   parent
@@ -134,7 +142,8 @@ function fillVerb(command: Command, verb: CliVerb, program: CliProgram, found: F
   });
 }
 
-function verbUsage({ args = [] }: CliVerb): string {
+/** `[OPTIONS] <pool label>`: what follows the name of a verb. */
+export function verbUsage({ args = [] }: CliVerb): string {
   return ['[OPTIONS]', ...args.map(argumentTerm)].join(' ');
 }
 
@@ -225,7 +234,9 @@ function unknownCommand(word: string, definitions: readonly (CliVerb | CliGroup)
 }
 
 function pleaseSpecify(definitions: readonly (CliVerb | CliGroup)[]): string {
-  const names = definitions.map((definition) => definition.name).sort();
+  const names = visibleCommands(definitions)
+    .map((definition) => definition.name)
+    .sort();
   if (names.length === 1) return `Please specify the ${names.join('')} command`;
   return `Please specify one command of: ${joinWords(names, 'or')}`;
 }

@@ -2,7 +2,7 @@ import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { splitArguments, transferLogs } from '../src/ctl/log_transfer.js';
+import { splitArguments, transferLogs } from '../src/support/log_transfer.js';
 
 describe('collected logs', () => {
   const dir = mkdtempSync(join(tmpdir(), 'daos-transfer-'));

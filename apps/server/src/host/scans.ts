@@ -1,0 +1,87 @@
+import { createHash } from 'node:crypto';
+import { totalmem } from 'node:os';
+
+import { ContextError, Sysfs, formatBanner, formatBytes, formatFabric, formatTable, hostFabric } from '@daos/control';
+import { generateConfig, jsonText, type VerbContext, type VerbResult } from '@daos/control/cli';
+import type { NetworkScanResp } from '@daos/proto/ctl/network';
+
+import { loadServerConfig } from '../config/server_config.js';
+import { networkScan } from '../ctl/network_scan.js';
+
+const HOST = 'localhost';
+
+/** `daos_server config generate`: a configuration for this host, which needs no running server. */
+export function runConfigGenerate(context: VerbContext): Promise<VerbResult> {
+  return generateConfig(context, 'daos_server', async () => ({ ...scanFabric(''), memoryBytes: BigInt(totalmem()) }));
+}
+
+/** `daos_server network scan`. */
+export function runNetworkScan(context: VerbContext): VerbResult {
+  checkConfig(context);
+  const fabric = hostFabric(scanFabric(String(context.options['provider'] ?? '')));
+  context.io.print(`${formatBanner(HOST)}\n${formatFabric(fabric.Interfaces)}`);
+  // DAOS keys hosts with equal hardware by a hash of it
+  const hash = createHash('sha256').update(jsonText(fabric)).digest().readBigUInt64LE();
+  return { json: { [String(hash)]: { HostFabric: fabric, HostSet: HOST } } };
+}
+
+/** `daos_server nvme scan`: the controllers that the kernel drives. Engines use them through a file system. */
+export function runNvmeScan(context: VerbContext, sys = new Sysfs()): VerbResult {
+  checkConfig(context);
+  const controllers = sys.list('class/nvme').map((name) => {
+    const device = `class/nvme/${name}`;
+    const namespaces = sys.list(device).filter((entry) => /^nvme\d+(c\d+)?n\d+$/.test(entry));
+    return {
+      model: sys.read(`${device}/model`) ?? '',
+      serial: sys.read(`${device}/serial`) ?? '',
+      pci_addr: sys.pciAddress(device) ?? '',
+      fw_rev: sys.read(`${device}/firmware_rev`) ?? '',
+      socket_id: sys.numaNode(device),
+      namespaces: namespaces.map((entry) => ({ id: Number(/\d+$/.exec(entry)), size: sys.sizeBytes(`${device}/${entry}`) })),
+    };
+  });
+  const rows = controllers.map((controller) => ({
+    'NVMe PCI': controller.pci_addr,
+    Model: controller.model,
+    'FW Revision': controller.fw_rev,
+    Socket: String(controller.socket_id),
+    Capacity: formatBytes(controller.namespaces.reduce((sum, { size }) => sum + size, 0n)),
+  }));
+  context.io.print(tableOr(rows, 'No NVMe devices found'));
+  return { json: controllers };
+}
+
+/** `daos_server scm scan`: the persistent memory namespaces that the kernel has block devices for. */
+export function runScmScan(context: VerbContext, sys = new Sysfs()): VerbResult {
+  checkConfig(context);
+  const { socket } = context.options;
+  const namespaces = sys
+    .list('block')
+    .filter((name) => name.startsWith('pmem'))
+    .map((name) => ({ blockdev: name, numa_node: sys.numaNode(`block/${name}/device`), size: sys.sizeBytes(`block/${name}`) }))
+    .filter(({ numa_node }) => socket === undefined || numa_node === socket);
+  const rows = namespaces.map(({ blockdev, numa_node, size }) => ({
+    'SCM Namespace': blockdev,
+    Socket: String(numa_node),
+    Capacity: formatBytes(size),
+  }));
+  context.io.print(tableOr(rows, 'No SCM namespaces found'));
+  return { json: namespaces };
+}
+
+function scanFabric(provider: string): NetworkScanResp {
+  try {
+    return networkScan({ provider, excludeinterfaces: '' });
+  } catch (error) {
+    throw new ContextError('get local fabric interfaces', error);
+  }
+}
+
+/** No key of the configuration changes a scan, but a file that is named must be valid, as in DAOS. */
+function checkConfig({ options: { config }, io }: VerbContext): void {
+  if (typeof config === 'string') io.print(`DAOS Server config loaded from ${loadServerConfig(config).path}\n`);
+}
+
+function tableOr(rows: readonly Readonly<Record<string, string>>[], none: string): string {
+  return rows[0] ? formatTable(Object.keys(rows[0]), rows) : `${none}\n`;
+}

@@ -1,0 +1,124 @@
+import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { hostname, tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+
+import { Sysfs, formatTopology, readTopology } from '@daos/control';
+import { runCli, type VerbContext } from '@daos/control/cli';
+
+import { loadServerConfig } from '../src/config/server_config.js';
+import { runNvmeScan, runScmScan } from '../src/host/scans.js';
+import { PROGRAM } from '../src/program.js';
+
+const dir = mkdtempSync(join(tmpdir(), 'daos-host-'));
+afterAll(() => rmSync(dir, { recursive: true }));
+
+async function run(line: string): Promise<{ code: number; out: string; err: string }> {
+  const result = { code: 0, out: '', err: '' };
+  const streams = { stdout: { write: (text: string) => (result.out += text) }, stderr: { write: (text: string) => (result.err += text) } };
+  result.code = await runCli(PROGRAM, line.split(' '), streams);
+  return result;
+}
+
+describe('daos_server without a running server', () => {
+  async function generated(options: string): Promise<string> {
+    const path = join(dir, 'generated.yml');
+    writeFileSync(path, (await run(`config generate -i ${options}`)).out);
+    return path;
+  }
+
+  it('generates a configuration that it can load', async () => {
+    const { engines, replicas } = loadServerConfig(await generated('-e 2 -r node[1-3] -f 2000,3000'));
+    expect([engines.length, replicas]).toEqual([2, ['node1:10001', 'node2:10001', 'node3:10001']]);
+    expect(await run('config generate -p ofi+verbs')).toMatchObject({
+      code: 1,
+      err: expect.stringContaining('no suitable network interface'),
+    });
+  });
+
+  it('overrides helper threads and the storage directory of a single engine', async () => {
+    const [engine] = loadServerConfig(await generated('-e 1'), { helpers: 2, scmMount: join(dir, 'scm') }).engines;
+    expect(engine).toMatchObject({ helpers: 2, scm: { mount: join(dir, 'scm') } });
+    const two = await generated('-e 2');
+    expect(() => loadServerConfig(two, { scmMount: dir })).toThrow('there are 2 engines');
+  });
+
+  it('scans the network and dumps the topology', async () => {
+    expect((await run('network scan --ignore-config')).out).toMatch(/^-+\nlocalhost\n[^]*NUMA Socket \d[^]*ofi\+tcp +\w/);
+    expect((await run('network scan -p bogus')).err).toMatch(/^ERROR: get local fabric interfaces: DER_HG/);
+    expect((await run(`network scan -o ${dir}/nosuch.yml`)).err).toContain('nosuch.yml');
+    expect(await run(`dump-topology -o ${dir}/topology`)).toEqual({ code: 0, out: '', err: '' });
+    expect(readFileSync(join(dir, 'topology'), 'utf8')).toMatch(/^NUMA Node \d+\n {2}CPU cores: \d/);
+  });
+
+  it('collects facts about the host with --ignore-config, which commands that need the file refuse', async () => {
+    expect(await run(`support collect-log --ignore-config -t ${dir}/logs`)).toMatchObject({ code: 0, err: '' });
+    expect(readdirSync(join(dir, 'logs', hostname().split('.')[0] ?? '')).sort()).toEqual(['DmgNodeLogs', 'GenSystemInfo']);
+    for (const verb of ['start', 'ms status']) expect((await run(`${verb} --ignore-config`)).err).toContain('only the configuration names');
+    expect((await run('network scan --ignore-config -o x.yml')).err).toContain('cannot be used together');
+  });
+});
+
+describe('a host with two NUMA nodes, an SSD and persistent memory', () => {
+  const root = join(dir, 'sys');
+  const [nic, ssd] = ['devices/pci0000:00/0000:00:03.0', 'devices/pci0000:80/0000:80:01.0/0000:81:00.0'];
+  const files = {
+    'devices/system/node/node0/cpulist': '0-3',
+    'devices/system/node/node1/cpulist': '4-7',
+    'devices/virtual/net/lo/type': '772',
+    'class/net/bonding_masters': '',
+    [`${nic}/numa_node`]: '-1',
+    [`${nic}/net/eth0/type`]: '1',
+    [`${ssd}/numa_node`]: '1',
+    [`${ssd}/nvme/nvme0/numa_node`]: '1',
+    [`${ssd}/nvme/nvme0/model`]: 'Fast SSD   ',
+    [`${ssd}/nvme/nvme0/firmware_rev`]: '1.0',
+    [`${ssd}/nvme/nvme0/nvme0n1/size`]: '3906250000',
+    'block/loop0/size': '0',
+    'block/pmem0/size': '976562500',
+    'block/pmem0/device/numa_node': '1',
+  };
+  const links = {
+    'class/net/lo': 'devices/virtual/net/lo',
+    'class/net/eth0': `${nic}/net/eth0`,
+    'class/nvme/nvme0': `${ssd}/nvme/nvme0`,
+    'block/nvme0n1': `${ssd}/nvme/nvme0/nvme0n1`,
+    'bus/pci/devices/0000:00:03.0': nic,
+    'bus/pci/devices/0000:81:00.0': ssd,
+  };
+  beforeAll(() => {
+    for (const path of Object.keys({ ...files, ...links })) mkdirSync(dirname(join(root, path)), { recursive: true });
+    for (const [path, text] of Object.entries(files)) writeFileSync(join(root, path), `${text}\n`);
+    for (const [path, target] of Object.entries(links)) symlinkSync(join(root, target), join(root, path));
+  });
+
+  function lastLine(scan: typeof runNvmeScan, options: object, sys = new Sysfs(root)): string {
+    let out = '';
+    scan({ options, io: { print: (text: string) => (out += text) } } as unknown as VerbContext, sys);
+    return out.trim().split('\n').at(-1)?.replaceAll(/ +/g, ' ') ?? '';
+  }
+
+  it('has each device under its node and bus', () => {
+    expect(formatTopology(readTopology(new Sysfs(root)))).toBe(`NUMA Node 0
+  CPU cores: 0-3
+  PCI buses:
+    0000:00
+      0000:00:03.0
+        0000:00:03.0 eth0 (network interface)
+NUMA Node 1
+  CPU cores: 4-7
+  PCI buses:
+    0000:81
+      0000:81:00.0
+        0000:81:00.0 nvme0n1 (2.0 TB block device)
+Virtual Devices
+  lo (network interface)
+`);
+  });
+
+  it('lists them in scans, and says so when there are none', () => {
+    expect(lastLine(runNvmeScan, {})).toBe('0000:81:00.0 Fast SSD 1.0 1 2.0 TB');
+    expect(lastLine(runScmScan, {})).toBe('pmem0 1 500 GB');
+    expect(lastLine(runScmScan, { socket: 0 })).toBe('No SCM namespaces found');
+    expect(lastLine(runNvmeScan, {}, new Sysfs(join(dir, 'nosuch')))).toBe('No NVMe devices found');
+  });
+});
