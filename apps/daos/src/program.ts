@@ -1,8 +1,9 @@
-import { completionVerb, unsupportedVerb, type CliGroup, type CliOption, type CliProgram } from '@daos/control/cli';
+import { completionVerb, manpageVerb, unsupportedVerb, type CliGroup, type CliOption, type CliProgram } from '@daos/control/cli';
 
 import { CONTAINER_GROUP } from './container/group.js';
 import { FILESYSTEM_GROUP } from './filesystem/group.js';
 import { CONTAINER_ARGUMENTS, PATH_OPTION } from './arguments.js';
+import { NET_TEST_VERB } from './health/net_test_verb.js';
 import { POOL_GROUP } from './pool/group.js';
 
 const GLOBAL_OPTIONS: readonly CliOption[] = [
@@ -19,7 +20,7 @@ const GLOBAL_OPTIONS: readonly CliOption[] = [
 const HEALTH_GROUP: CliGroup = {
   name: 'health',
   description: 'health of the system',
-  commands: [unsupportedVerb('health', 'check'), unsupportedVerb('health', 'net-test')],
+  commands: [unsupportedVerb('health', 'check'), NET_TEST_VERB],
 };
 
 const OBJECT_GROUP: CliGroup = {
@@ -59,6 +60,7 @@ export const PROGRAM: CliProgram = {
     CONTAINER_GROUP,
     FILESYSTEM_GROUP,
     HEALTH_GROUP,
+    manpageVerb(1, () => PROGRAM),
     OBJECT_GROUP,
     POOL_GROUP,
     {

@@ -11,7 +11,7 @@ import type { Container, ContainerCounters, ContainerFilter, ContainerOpenOption
 import { attrBytes } from './keys.js';
 import { propEntries, warnOfNoEffect } from './properties.js';
 import type { ClientMetrics } from './telemetry/client_metrics.js';
-import type { OpOptions, Pool, PoolInfo, Value } from './types.js';
+import type { OpOptions, Pool, PoolInfo, PoolTargetInfo, Value } from './types.js';
 
 type ContCreateOptions = NonNullable<Parameters<Pool['contCreate']>[0]>;
 
@@ -37,6 +37,11 @@ export class ClientPool implements Pool {
   async query(options?: OpOptions): Promise<PoolInfo> {
     this.check();
     return infoOf(await this.dc.query(options));
+  }
+
+  async queryTarget(rank: number, target: number, options?: OpOptions): Promise<PoolTargetInfo> {
+    this.check();
+    return this.dc.queryTarget(rank, target, options);
   }
 
   async contCreate(options: ContCreateOptions = {}): Promise<Uuid> {

@@ -314,10 +314,21 @@ export interface PoolRebuildInfo {
   readonly seconds: number;
 }
 
+/** State and space of one target of a pool. The space is 0 while the target is excluded or its engine does not respond. */
+export interface PoolTargetInfo {
+  readonly rank: number;
+  readonly target: number;
+  readonly state: 'unknown' | 'down_out' | 'down' | 'up' | 'up_in' | 'new' | 'drain';
+  readonly scm: { readonly totalBytes: number; readonly freeBytes: number };
+  readonly nvme: { readonly totalBytes: number; readonly freeBytes: number };
+}
+
 export interface Pool extends AsyncDisposable {
   readonly uuid: Uuid;
   readonly label: string | undefined;
   query(options?: OpOptions): Promise<PoolInfo>;
+  /** `target`: the index on its rank. DER_NONEXIST when the pool has no such rank or target. */
+  queryTarget(rank: number, target: number, options?: OpOptions): Promise<PoolTargetInfo>;
   contCreate(
     options?: {
       label?: string;

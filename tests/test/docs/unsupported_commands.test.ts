@@ -13,7 +13,7 @@ import { TempSystem, WORKSPACE } from '../../src/index.js';
 /** How a command says that it is not implemented, as opposed to failing for its arguments or for the state of the system. */
 const UNSUPPORTED = /DER_NOSYS|does not manage SSDs/;
 
-/** The commands of the daemons of DAOS 2.9. Ours do not declare those that they lack, whereas `daos` and `dmg` declare all of DAOS's. */
+/** The commands of the daemons of DAOS 2.9. */
 const DAEMON_COMMANDS = {
   server: [
     ...['start', 'version', 'config generate', 'dump-topology', 'network scan', 'support collect-log'],
@@ -21,6 +21,8 @@ const DAEMON_COMMANDS = {
   ],
   agent: ['start', 'version', 'server-version', 'dump-attachinfo', 'dump-topology', 'net-scan', 'support collect-log'],
 };
+/** Those that use the configuration in /etc or contact its servers; the daemons' own tests run them. */
+const NEEDS_CONFIGURATION = /^(start|server-version|dump-attachinfo|net-scan|ms |support )/;
 
 /** Arguments for each command; the first pattern that matches applies. A command without a match gets none. */
 type Arguments = readonly (readonly [RegExp, string])[];
@@ -85,15 +87,21 @@ describe("the README's list of unsupported commands", () => {
     await temp.remove();
   }, 180_000);
 
-  it.each(['server', 'agent'] as const)('has exactly the commands of DAOS that daos_%s lacks', async (app) => {
-    const declared = commandsOf((await programOf(app)).commands);
-    expect(await documented(`daos_${app}`)).toEqual(DAEMON_COMMANDS[app].filter((command) => !declared.includes(command)).sort());
+  it.each(['server', 'agent'] as const)('has exactly the commands of DAOS that daos_%s refuses', async (app) => {
+    const program = await programOf(app);
+    expect(commandsOf(program.commands)).toEqual(expect.arrayContaining(DAEMON_COMMANDS[app]));
+    const runnable = DAEMON_COMMANDS[app].filter((command) => !NEEDS_CONFIGURATION.test(command));
+    expect(await unsupportedAmong(program, runnable, [])).toEqual(await documented(`daos_${app}`));
   });
 
   it('has exactly the commands of daos that fail as unsupported', async () => {
     const args: Arguments = [
       [/^completion$/, 'bash'],
       [/^pool list$/, ''],
+      [/^health net-test$/, '--rep-count 1'],
+      // A complete run takes seconds; diagnostics.long.test.ts has one.
+      [/^pool autotest$/, 'missing'],
+      [/^pool query-targets$/, 'tank --rank 0'],
       [/^pool set-attr$/, 'tank key:value'],
       [/^pool (get|del)-attr$/, 'tank key'],
       [/^pool |^container list$/, 'tank'],

@@ -1,4 +1,5 @@
-import { unsupportedVerb, type CliArgument, type CliGroup, type CliOption } from '@daos/control/cli';
+import { QUERY_TARGETS_OPTIONS, type CliArgument, type CliGroup, type CliOption } from '@daos/control/cli';
+import { unsignedOption } from '@daos/gurt';
 
 import { POOL_ARGUMENT } from '../arguments.js';
 
@@ -10,7 +11,21 @@ export const POOL_GROUP: CliGroup = {
   name: 'pool',
   description: 'pools',
   commands: [
-    unsupportedVerb('pool', 'autotest'),
+    {
+      name: 'autotest',
+      description: 'write, read back and verify values in temporary containers',
+      options: [
+        { flags: '-S, --skip-big', description: 'skip the steps with 1 MiB values' },
+        {
+          flags: '-D, --deadline-limit <seconds>',
+          description: 'time limit of each step that generates or inserts (default: 30)',
+          parse: unsignedOption(Error, 1),
+          typeName: 'int',
+        },
+      ],
+      args: [POOL_ARGUMENT],
+      run: async (context) => (await import('./autotest/verb.js')).run(context),
+    },
     {
       name: 'del-attr',
       aliases: ['delattr'],
@@ -58,7 +73,13 @@ export const POOL_GROUP: CliGroup = {
       args: [POOL_ARGUMENT],
       run: async (context) => (await import('./query.js')).run(context),
     },
-    unsupportedVerb('pool', 'query-targets'),
+    {
+      name: 'query-targets',
+      description: 'show space and state of targets',
+      options: QUERY_TARGETS_OPTIONS,
+      args: [POOL_ARGUMENT],
+      run: async (context) => (await import('./query_targets.js')).run(context),
+    },
     {
       name: 'set-attr',
       aliases: ['setattr'],

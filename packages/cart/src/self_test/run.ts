@@ -24,6 +24,10 @@ export interface SelfTestOptions {
   readonly random?: Random | undefined;
   /** Last byte of the addresses of the sender's buffers, 0 to 255. Default: as they come. */
   readonly align?: number | undefined;
+  /** Called after each call that succeeded, with its latency. */
+  readonly onLatency?: ((ns: number) => void) | undefined;
+  /** Called after each call that failed. */
+  readonly onFailure?: ((error: unknown) => void) | undefined;
 }
 
 /** What a test sends, to whom, and how often. */
@@ -141,7 +145,7 @@ async function drive(
   plan: SelfTestPlan,
   peers: readonly Peer[],
   all: RecordableHistogram,
-  { signal, random = systemRandom, align }: SelfTestOptions,
+  { signal, random = systemRandom, align, onLatency, onFailure }: SelfTestOptions,
 ): Promise<void> {
   const { sendBytes, replyBytes, inFlight, randomize } = plan;
   const open = peers.filter(({ remaining }) => remaining > 0);
@@ -162,6 +166,7 @@ async function drive(
         signal?.throwIfAborted();
         peer.failure ??= (error as Error).message;
         peer.failures++;
+        onFailure?.(error);
         // calls that fail at once, to a rank that there is not, would let nothing else run in this thread
         await new Promise((resolve) => setImmediate(resolve));
         continue;
@@ -169,6 +174,7 @@ async function drive(
       const ns = Math.max(1, Math.round((performance.now() - started) * NS_PER_MS));
       peer.latencies.record(ns);
       all.record(ns);
+      onLatency?.(ns);
     }
   };
   try {
