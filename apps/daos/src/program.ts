@@ -66,7 +66,7 @@ export const PROGRAM: CliProgram = {
     {
       name: 'server-version',
       description: "show the servers' version",
-      run: async (context) => (await import('./system/version.js')).showServerVersion(context),
+      run: async (context) => (await import('./system/server_version.js')).showServerVersion(context),
     },
     SYSTEM_GROUP,
     {
