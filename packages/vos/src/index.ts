@@ -44,6 +44,7 @@ export { vosHoldsShard, vosPoolCreate, type DataOpener, type VosPoolOpenParams }
 export { DF_VERSION, PoolCompat } from './shard/superblock.js';
 export { TierFullError, type VosTier } from './tier.js';
 export { TargetTimestamps } from './ts/pool_timestamps.js';
+export { vosPoolHasLostData, vosPoolReset } from './shard/lost_data.js';
 export { TimestampTable } from './ts/timestamp_table.js';
 export type { LogWriteListener, UmemEvent, UmemListener } from './umem/umem_event.js';
 export { CHECKPOINT_POLICY } from './umem/checkpoint/checkpoint_policy.js';
