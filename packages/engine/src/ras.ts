@@ -30,6 +30,7 @@ export const RasId = {
   SWIM_RANK_DEAD: 17,
   DEVICE_SET_FAULTY: 20,
   DEVICE_MEDIA_ERROR: 21,
+  DEVICE_REPLACE: 24,
   /** Not in DAOS. */
   ENGINE_IMPOSTOR: 1001,
 } as const;

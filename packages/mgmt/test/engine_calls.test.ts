@@ -378,7 +378,7 @@ describe('finding pools', () => {
 });
 
 describe('devices', () => {
-  it('are listed with pools and errors, and set faulty for good', async () => {
+  it('are listed with pools and errors, and set faulty', async () => {
     const { uuid: pool } = await createPool({ ranks: [1], faultDomains: [] });
     const list = async () => (await call(MgmtMethod.SMD_LIST_DEVS, SmdDevReq, {}, SmdDevResp, 1)).devices;
     const [device] = await list();
@@ -399,7 +399,7 @@ describe('devices', () => {
     ).toMatchObject({ status: 0, device: { ctrlr: { ledState: LedState.NA } } });
     expect(
       (await call(MgmtMethod.DEV_REPLACE, DevReplaceReq, { oldDevUuid: device?.uuid, newDevUuid: device?.uuid }, DevManageResp, 1)).status,
-    ).toBe(-1010);
+    ).toBe(-1003);
     expect((await call(MgmtMethod.DEV_SET_FAULTY, SetFaultyReq, { uuid: device?.uuid }, DevManageResp, 1)).status).toBe(0);
     expect((await list())[0]?.ctrlr?.devState).toBe(NvmeDevState.EVICTED);
   });

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -6,7 +6,7 @@ import { DeviceRole, SmdDb, deviceFolderRead, smdDevGetByTgt } from '@daos/bio';
 import { uuidGenerate } from '@daos/common';
 import { startEngine, type RunningEngine } from '@daos/engine';
 import { until } from '@daos/gurt/testing';
-import { dsPoolTgtCreate } from '@daos/pool/ds';
+import { dsDeviceList, dsDeviceReplace, dsDeviceSetFaulty, dsPoolTgtCreate } from '@daos/pool/ds';
 import { ClusterEventReq } from '@daos/proto/shared/event';
 
 import { deviceFolders } from '../src/ds/devices/engine_devices.js';
@@ -109,5 +109,60 @@ describe('the device under the data files of an engine', () => {
     await expect(
       dsPoolTgtCreate(engine.xs, { poolUuid: uuidGenerate(), scmBytesPerTarget: 16 * MIB, nvmeBytesPerTarget: 16 * MIB }),
     ).rejects.toMatchObject({ der: 'NVME_IO' });
+  });
+
+  const states = async () => Object.fromEntries((await dsDeviceList(engine.xs)).map(({ uuid, reported }) => [reported, uuid]));
+  const replace = (oldDevice = '', newDevice = '', exclude = async (_pool: string): Promise<void> => undefined) =>
+    dsDeviceReplace(engine.xs, { oldDevice, newDevice, exclude });
+  const refusal = (text: string) => ({ der: 'INVAL', detail: expect.stringContaining(text) });
+
+  it('returns to service with its data', async () => {
+    const { EVICTED: device } = await states();
+    await expect(replace(device, uuidGenerate())).rejects.toMatchObject(refusal('this engine has no device'));
+    expect(await replace(device, device, () => Promise.reject(new Error('nothing is lost')))).toEqual({ pools: [pool], targets: [0, 1] });
+    expect([await read(0, LARGE), await read(1, LARGE), await states()]).toEqual([LARGE, LARGE, { NORMAL: device }]);
+    await expect(replace(device, device)).rejects.toMatchObject(refusal('is in service'));
+  });
+
+  it('keeps the engine from starting when it is missing without being faulty', async () => {
+    await engine.stop();
+    renameSync(dataDir, `${dataDir}.away`);
+    await expect(start()).rejects.toThrow('is missing');
+    rmSync(dataDir, { recursive: true });
+    renameSync(`${dataDir}.away`, dataDir);
+    engine = await start();
+    expect(await read(0, LARGE)).toBe(LARGE);
+  });
+
+  it('is not replaced by a device with data of pools, nor while a pool needs its targets', async () => {
+    const { NORMAL: old = '' } = await states();
+    await dsDeviceSetFaulty(engine.xs, old);
+    renameSync(dataDir, `${dataDir}.old`);
+    expect(await states()).toEqual({ EVICTED: old });
+    const foreign = join(dataDir, uuidGenerate());
+    mkdirSync(foreign, { recursive: true });
+    const { NEW: device } = await states();
+    await expect(replace(old, device)).rejects.toMatchObject(refusal('holds data of pool'));
+    await expect(replace(old, old)).rejects.toMatchObject(refusal('this engine has no device'));
+    await engine.stop();
+    await expect(start()).rejects.toThrow('holds data of pool');
+    rmSync(foreign, { recursive: true });
+    engine = await start();
+    await expect(read(0, SMALL)).rejects.toMatchObject({ der: 'NVME_IO', detail: expect.stringContaining('dmg storage replace nvme') });
+    await expect(replace(old, device, () => Promise.reject(new Error('needed')))).rejects.toThrow('needed');
+    expect(await states()).toEqual({ EVICTED: old, NEW: device });
+  });
+
+  it('is replaced by a new one with empty shards, also after an interrupted attempt', async () => {
+    const shard = join(storageDir, pool, 'vos-0');
+    renameSync(join(shard, 'superblock'), join(shard, 'superblock.lost'));
+    const { EVICTED: old, NEW: device } = await states();
+    const excluded: string[] = [];
+    await replace(old, device, async (id) => void excluded.push(id));
+    expect([excluded, await read(0, SMALL), await read(1, LARGE)]).toEqual([[pool], undefined, undefined]);
+    await write(1, LARGE);
+    await engine.stop();
+    engine = await start();
+    expect([await read(1, LARGE), await states()]).toEqual([LARGE, { NORMAL: device }]);
   });
 });

@@ -138,13 +138,13 @@ export const STORAGE_GROUP: CliGroup = {
       commands: [
         {
           name: 'nvme',
-          description: 'replace a faulty device',
+          description: 'replace a faulty device with the one that is mounted in its place, and reintegrate its targets',
           options: [
             HOST,
             { flags: '--old-uuid <uuid>', description: 'UUID of the faulty device', required: true },
             {
               flags: '--new-uuid <uuid>',
-              description: 'UUID of the new device; pass the old UUID to reuse the faulty device',
+              description: 'UUID of the new device, from storage query list-devices; pass the old UUID to reuse the faulty device',
               required: true,
             },
           ],
@@ -164,7 +164,7 @@ export const STORAGE_GROUP: CliGroup = {
       commands: [
         {
           name: 'nvme-faulty',
-          description: 'permanently mark a device as faulty',
+          description: 'mark a device as faulty until it is replaced',
           options: [
             HOST,
             { flags: '-u, --uuid <uuid>', description: 'UUID of the device', required: true },

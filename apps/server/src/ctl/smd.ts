@@ -28,6 +28,9 @@ import { RasId, RasSeverity, RasType, rasEvent } from '../events/ras_event.js';
 import type { EngineClient } from '../harness/engine_client.js';
 import { RANK_NONE } from '../system/member.js';
 
+/** A replacement creates shards and calls the service of each pool. dmg waits for five minutes. */
+const REPLACE_TIMEOUT_MS = 280_000;
+
 interface RunningEngine {
   readonly rank: number;
   readonly client: EngineClient;
@@ -103,7 +106,7 @@ export async function smdManage(context: ServerContext, { op }: SmdManageReq): P
       return setFaulty(context, op.value);
     case 'replace':
       return answer(await findDevices(context, op.value.oldDevUuid), ({ client }) =>
-        client.call(MgmtMethod.DEV_REPLACE, DevReplaceReq, op.value, DevManageResp),
+        client.call(MgmtMethod.DEV_REPLACE, DevReplaceReq, op.value, DevManageResp, { timeoutMs: REPLACE_TIMEOUT_MS }),
       );
   }
 }

@@ -19,6 +19,7 @@ import {
   SmdPoolResp,
 } from '@daos/proto/ctl/smd';
 
+import { mgmtDeviceReplace } from './device_replace.js';
 import { drpcMethod, type DrpcMethod } from './dispatch.js';
 
 /** dRPC methods that concern the devices of this engine, by method id. */
@@ -53,7 +54,9 @@ export function deviceMethods(xs: Xstream): ReadonlyMap<number, DrpcMethod> {
       MgmtMethod.DEV_REPLACE,
       drpcMethod('DEV_REPLACE', DevReplaceReq, DevManageResp, async (request) => {
         const { uuid } = await find(xs, request.oldDevUuid);
-        throw new DaosError('NOSYS', `device ${uuid} is a directory of files; replacing such a device is not supported yet`);
+        const replacement = request.newDevUuid.toLowerCase();
+        await mgmtDeviceReplace(xs, uuid, replacement);
+        return { device: deviceToWire(xs, await find(xs, replacement)) };
       }),
     ],
     [
@@ -80,7 +83,7 @@ async function find(xs: Xstream, text: string): Promise<DeviceListing> {
 }
 
 function deviceToWire(xs: Xstream, device: DeviceListing): SmdDevice {
-  const space = device.folder === '' ? { totalBytes: 0n, availableBytes: 0n } : dsDeviceSpace(device);
+  const space = dsDeviceSpace(device);
   return SmdDevice.fromPartial({
     uuid: device.uuid,
     tgtIds: [...device.targets],

@@ -2,11 +2,12 @@ export type { PoolAcl, PoolEvictParams, PoolSvcCreateParams, PoolSvcTarget, Pool
 export { POOL_CHILDREN, clientTiers, dsPoolChildLookup, type DsPoolChild } from './shard/child.js';
 export { decodeText, decodeU32, decodeU64, decodeUuid, encodeText, encodeU32, encodeU64, encodeUuid } from './service/codec.js';
 export { dsDeviceLed, dsDeviceList, dsDevicePools, dsDeviceSetFaulty, dsDeviceSpace, type DeviceListing } from './devices/device_orders.js';
+export { dsDeviceReplace } from './devices/engine_devices.js';
 export { LocalCaller } from './local_caller.js';
 export { poolModule, poolModuleWith, type PoolModuleOptions } from './module.js';
 export { attrsDel, attrsGet, attrsList, attrsSet, type Attr } from './ops/attr_ops.js';
 export { poolConnect, poolDisconnect, poolEvict, poolHandle } from './ops/handles.js';
-export { poolPropsGet } from './service/pool_props.js';
+export { REINT_NO_DATA_SYNC, poolPropsGet } from './service/pool_props.js';
 export {
   PoolService,
   type PoolMapChanged,

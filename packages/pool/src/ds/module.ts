@@ -2,9 +2,9 @@ import type { EngineModule } from '@daos/engine';
 import type { DataOpener } from '@daos/vos';
 
 import { startChildren } from './shard/child.js';
-import { EngineDevices } from './devices/engine_devices.js';
+import { ENGINE_DEVICES, EngineDevices } from './devices/engine_devices.js';
 import { startTargetDevice } from './devices/target_device.js';
-import { excludeOwnTargets, serveOwnTargets } from './membership/own_targets.js';
+import { serveOwnTargets } from './membership/own_targets.js';
 import { servePools } from './handlers.js';
 import { POOL_SYSTEM, PoolSystem } from './system.js';
 
@@ -26,7 +26,8 @@ export function poolModuleWith({ openData }: PoolModuleOptions = {}): EngineModu
     },
     startSystem(xs) {
       const system = new PoolSystem(xs);
-      const devices = new EngineDevices(xs, (targets) => excludeOwnTargets(system, targets));
+      const devices = new EngineDevices(system);
+      xs.provide(ENGINE_DEVICES, devices);
       xs.provide(POOL_SYSTEM, system);
       servePools(system);
       serveOwnTargets(system);

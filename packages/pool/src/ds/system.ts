@@ -267,7 +267,8 @@ export class PoolSystem {
     return Array.from({ length: this.xs.engine.targetCount }, (_, target) => of(target));
   }
 
-  private async alone(pool: Uuid, work: () => Promise<void>): Promise<void> {
+  /** Runs `work` while nothing else changes the pool's storage on this engine. DER_AGAIN when something does. */
+  async alone(pool: Uuid, work: () => Promise<void>): Promise<void> {
     if (this.changing.has(pool)) throw new DaosError('AGAIN', `pool ${pool} is being created or destroyed`);
     this.changing.add(pool);
     try {

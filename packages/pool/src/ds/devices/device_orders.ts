@@ -31,7 +31,7 @@ export function dsDeviceList(xs: Xstream): Promise<DeviceListing[]> {
   return xs.onSystem<undefined, DeviceListing[]>(DeviceOrder.LIST, undefined);
 }
 
-/** Takes a device out of service, for good. DER_NONEXIST for one that is not in use. */
+/** Takes a device out of service until it is replaced. DER_NONEXIST for one that is not in use. */
 export function dsDeviceSetFaulty(xs: Xstream, device: Uuid): Promise<void> {
   return xs.onSystem(DeviceOrder.SET_FAULTY, device);
 }
@@ -41,8 +41,9 @@ export function dsDeviceLed(xs: Xstream, order: LedOrder): Promise<LedState> {
   return xs.onSystem(DeviceOrder.LED, order);
 }
 
-/** Size of the file system that a device's folder is on, in bytes. */
+/** Size of the file system that a device's folder is on, in bytes; 0 for an unplugged device. */
 export function dsDeviceSpace({ folder }: DeviceListing): { readonly totalBytes: bigint; readonly availableBytes: bigint } {
+  if (folder === '') return { totalBytes: 0n, availableBytes: 0n };
   const { blocks, bavail, bsize } = statfsSync(folder, { bigint: true });
   return { totalBytes: blocks * bsize, availableBytes: bavail * bsize };
 }

@@ -5,42 +5,65 @@ import {
   DeviceSet,
   SMD_TARGETS_MAX,
   SmdDb,
-  deviceFolderFormat,
   smdAssign,
   smdDevGetById,
+  smdDevList,
   type BioDevice,
   type DeviceEvent,
   type DeviceReport,
   type LedState,
 } from '@daos/bio';
 import { DaosError, type Uuid } from '@daos/common';
-import { RasId, RasSeverity, RasType, endIfBroken, raiseRas, type Xstream } from '@daos/engine';
-import { getLogger } from '@daos/gurt';
+import { RasId, RasSeverity, RasType, endIfBroken, raiseRas, tlsKey, type Xstream } from '@daos/engine';
+import { Semaphore, getLogger } from '@daos/gurt';
 
+import { excludeOwnTargets } from '../membership/own_targets.js';
+import type { PoolSystem } from '../system.js';
+import { DeviceDirectories } from './device_directories.js';
 import { DeviceOrder, type DeviceListing, type LedOrder } from './device_orders.js';
+import { DeviceShards } from './device_shards.js';
 import { DeviceOp, type DeviceAttach, type DeviceFailure, type DeviceMediaError, type DeviceStateChange } from './target_device.js';
 
 /** Store of devices in the engine's storage folder. */
 const SMD_FILE = 'smd.mdb';
+const SCAN_WAIT_MS = 1000;
+const ROLES = DeviceRole.DATA;
+const MISSING_REMEDY =
+  'mount it; if it is lost, empty scm_mount and the data directory, restart daos_server and run "dmg storage format --replace"';
 const log = getLogger('bio');
+
+export interface DeviceReplacement {
+  readonly oldDevice: Uuid;
+  /** The same as `oldDevice` returns that device to service. */
+  readonly newDevice: Uuid;
+  /** Resolves when the targets are excluded from the pool. Their shards are then discarded. */
+  readonly exclude: (pool: Uuid, targets: readonly number[]) => Promise<void>;
+}
+
+/** The targets that have a working device again, and the pools that they have shards of. */
+export interface ReplacedTargets {
+  readonly targets: readonly number[];
+  readonly pools: readonly Uuid[];
+}
 
 /**
  * The devices of an engine, in its system xstream: which one holds the data files of which targets (SMD), and how they
  * are. All targets of an engine keep their data in one folder, which counts as one device, or as more when there are more
  * targets than one may have. Errors come from the targets; when there are too many the device becomes FAULTY, stays so
  * over restarts, updates and fetches that need it are refused, and its targets
- * leave their pools.
+ * leave their pools, until it is replaced.
  */
 export class EngineDevices {
+  private readonly xs: Xstream;
+  private readonly directories = new DeviceDirectories();
+  /** Scans and replacements run one at a time. */
+  private readonly changes = new Semaphore(1);
   private smd: SmdDb | undefined;
   private set: DeviceSet | undefined;
-  private readonly folders = new Map<Uuid, string>();
 
-  /** `failed`: told which targets have lost their device. */
-  constructor(
-    private readonly xs: Xstream,
-    private readonly failed: (targets: readonly number[]) => Promise<void>,
-  ) {
+  constructor(private readonly system: PoolSystem) {
+    const { xs } = system;
+    this.xs = xs;
     xs.operation(DeviceOrder.LIST, () => this.listings());
     xs.operation(DeviceOrder.SET_FAULTY, (uuid: Uuid) => this.opened().setFaulty(uuid));
     xs.operation(DeviceOrder.LED, (order: LedOrder) => this.switchLed(order));
@@ -49,39 +72,34 @@ export class EngineDevices {
     xs.operation(DeviceOp.FAULTY, ({ device, reason }: DeviceFailure) => this.device(device).declareFaulty(reason));
   }
 
-  /** Before pools are started. DER_NONEXIST when the device that the targets are bound to is not there. */
+  /** Before pools are started. DER_NONEXIST when a device that targets are bound to is missing, unless it is faulty. */
   async open(): Promise<void> {
-    const { xs } = this;
-    const { storageDir, dataDir = storageDir, targetCount, autoFaulty: criteria } = xs.engine;
-    const roles = DeviceRole.DATA;
-    const devices: DeviceAttach[] = [];
-    for (const folder of deviceFolders(dataDir, targetCount)) {
-      const uuid = await deviceFolderFormat(folder);
-      devices.push({ uuid, roles });
-      this.folders.set(uuid, folder);
-    }
+    const { storageDir, dataDir = storageDir, targetCount, autoFaulty: criteria } = this.xs.engine;
+    for (const folder of deviceFolders(dataDir, targetCount)) await this.directories.add(folder);
+    const present = this.directories.present();
     const smd = await SmdDb.open(join(storageDir, SMD_FILE));
     try {
+      const faulty = smdDevList(smd).flatMap(({ uuid, state }) => (state === 'FAULTY' ? [uuid] : []));
+      const devices = [...new Set([...present, ...faulty])].map((uuid) => ({ uuid, roles: ROLES }));
       smdAssign(smd, {
         devices,
         targets: targetCount,
         sysTarget: false,
-        unplugged: (missing) => log.error(`device ${missing} of this engine is not in ${dataDir}`),
+        unplugged: (missing) => log.error(`device ${missing} of this engine is not in ${dataDir}: ${MISSING_REMEDY}`),
       });
-      const set = new DeviceSet({ smd, ...(criteria && { criteria }), listener: (event) => this.onEvent(event) });
-      for (const { uuid } of devices) {
-        set.found({ uuid, roles });
-        const { targets } = smdDevGetById(smd, uuid);
-        // a target that an earlier start had and this one does not is nobody
-        await xs.onTargets<DeviceAttach, void>(
-          DeviceOp.ATTACH,
-          { uuid, roles },
-          targets.filter((target) => target < targetCount),
-        );
-      }
       this.smd = smd;
-      this.set = set;
+      this.set = new DeviceSet({ smd, ...(criteria && { criteria }), listener: (event) => this.onEvent(event) });
+      for (const device of devices) this.set.found(device);
+      for (const { uuid, state, targets } of this.list()) {
+        if (targets.length === 0) await this.directories.checkUnused(uuid);
+        else await this.attach(uuid);
+        if (state !== 'FAULTY') continue;
+        const shards = this.shardsOf(uuid);
+        for (const pool of await shards.lostPools()) await shards.suspend(pool);
+      }
     } catch (error) {
+      this.smd = undefined;
+      this.set = undefined;
       await smd.close();
       throw error;
     }
@@ -93,10 +111,31 @@ export class EngineDevices {
    */
   async applyState(): Promise<void> {
     for (const { uuid, state } of this.list()) {
-      if (state === 'NORMAL') continue;
+      if (state !== 'FAULTY') continue;
       log.error(`device ${uuid} was already ${state} at startup: it serves no data`);
-      await this.tellTargets({ device: uuid, state, reason: 'it was faulty before the engine started' });
+      await this.takeOutOfService({ device: uuid, reason: 'it was faulty before the engine started' });
     }
+  }
+
+  /** See `dsDeviceReplace`. */
+  replace({ oldDevice, newDevice, exclude }: DeviceReplacement): Promise<ReplacedTargets> {
+    return this.changes.run(async () => {
+      await this.rescan();
+      await this.checkReplacement(oldDevice, newDevice);
+      const shards = this.shardsOf(oldDevice);
+      const lost = await shards.lostPools();
+      for (const pool of lost) shards.checkStarted(pool);
+      for (const pool of lost) await exclude(pool, shards.targets);
+      // until SMD changes the old device stays faulty, so an interrupted replacement can be repeated
+      for (const pool of lost) await shards.reset(pool);
+      this.rebind(oldDevice, newDevice);
+      await this.attach(newDevice);
+      const pools = this.system.poolIds();
+      // a shard that cannot be opened does not keep the others closed
+      const failed = (await Promise.allSettled(pools.map((pool) => shards.resume(pool)))).find((result) => result.status === 'rejected');
+      if (failed) throw failed.reason;
+      return { targets: shards.targets, pools };
+    });
   }
 
   list(): DeviceReport[] {
@@ -123,10 +162,62 @@ export class EngineDevices {
     return this.set;
   }
 
-  private listings(): DeviceListing[] {
-    return this.list().map((report) => {
-      const folder = this.folders.get(report.uuid);
-      return { ...report, folder: folder ?? '', led: folder === undefined ? 'NA' : this.device(report.uuid).led.state };
+  private shardsOf(device: Uuid): DeviceShards {
+    if (!this.smd) throw new DaosError('SHUTDOWN', 'the devices of this engine are closed');
+    // an earlier start may have had more targets
+    const targets = smdDevGetById(this.smd, device).targets.filter((target) => target < this.xs.engine.targetCount);
+    return new DeviceShards(this.system, targets);
+  }
+
+  private async attach(uuid: Uuid): Promise<void> {
+    await this.xs.onTargets<DeviceAttach, void>(DeviceOp.ATTACH, { uuid, roles: ROLES }, this.shardsOf(uuid).targets);
+  }
+
+  /** Finds out which faulty devices were removed, and what has taken their place. */
+  private async rescan(): Promise<void> {
+    if (!this.set) return;
+    await this.directories.rescan((uuid) => this.device(uuid).state === 'NORMAL');
+    const present = this.directories.present();
+    for (const uuid of present) this.opened().found({ uuid, roles: ROLES });
+    for (const { uuid } of this.list()) if (!present.includes(uuid)) this.opened().unplugged(uuid);
+  }
+
+  private async checkReplacement(oldDevice: Uuid, newDevice: Uuid): Promise<void> {
+    const { state } = this.device(oldDevice);
+    if (state === 'NORMAL') {
+      throw new DaosError('INVAL', `device ${oldDevice} is in service: run "dmg storage set nvme-faulty" before replacing it`);
+    }
+    if (state !== 'FAULTY') throw new DaosError('INVAL', `device ${oldDevice} is not in use: --old-uuid must name a faulty device`);
+    if (this.directories.directoryOf(newDevice) === undefined) {
+      const { storageDir, dataDir = storageDir } = this.xs.engine;
+      const remedy = `mount it at ${dataDir}, and take its UUID from "dmg storage query list-devices"`;
+      throw new DaosError('INVAL', `this engine has no device ${newDevice}: ${remedy}`);
+    }
+    if (newDevice === oldDevice) return;
+    if (this.device(newDevice).state !== 'OUT') throw new DaosError('INVAL', `device ${newDevice} is in use: it cannot replace another`);
+    await this.directories.checkUnused(newDevice);
+  }
+
+  private rebind(oldDevice: Uuid, newDevice: Uuid): void {
+    for (const state of ['TEARDOWN', 'OUT'] as const) this.device(oldDevice).moveTo(state, 'it is being replaced');
+    this.opened().replace(oldDevice, newDevice).moveTo('NORMAL', 'its targets are bound to it');
+    raiseRas(this.xs, {
+      id: RasId.DEVICE_REPLACE,
+      type: RasType.INFO,
+      severity: RasSeverity.NOTICE,
+      msg: oldDevice === newDevice ? `device ${newDevice} is back in service` : `device ${newDevice} has replaced device ${oldDevice}`,
+      hwId: newDevice,
+    });
+  }
+
+  /** A device that is neither in use nor present has been replaced, or removed before it was used. */
+  private async listings(): Promise<DeviceListing[]> {
+    // a replacement takes long, and so does a read from a failing disk: the last scan is then good enough
+    if (await this.changes.acquire(AbortSignal.timeout(SCAN_WAIT_MS))) await this.rescan().finally(() => this.changes.release());
+    return this.list().flatMap((report) => {
+      const folder = this.directories.directoryOf(report.uuid);
+      if (folder === undefined && report.targets.length === 0) return [];
+      return [{ ...report, folder: folder ?? '', led: folder === undefined ? 'NA' : this.device(report.uuid).led.state }];
     });
   }
 
@@ -150,27 +241,39 @@ export class EngineDevices {
     }
     const { from, to, reason } = event;
     log.warn(`device ${device}: ${from} -> ${to}: ${reason}`);
-    if (to === 'FAULTY') {
-      raiseRas(this.xs, {
-        id: RasId.DEVICE_SET_FAULTY,
-        type: RasType.INFO,
-        severity: RasSeverity.NOTICE,
-        msg: `device ${device} is faulty: ${reason}`,
-        hwId: device,
-      });
-    }
-    this.tellTargets({ device, state: to, reason }).catch((error: unknown) => {
+    if (to !== 'FAULTY') return;
+    raiseRas(this.xs, {
+      id: RasId.DEVICE_SET_FAULTY,
+      type: RasType.INFO,
+      severity: RasSeverity.NOTICE,
+      msg: `device ${device} is faulty: ${reason}`,
+      hwId: device,
+    });
+    this.takeOutOfService({ device, reason }).catch((error: unknown) => {
       log.error(`cannot notify the targets that device ${device} is ${to}: ${String(error)}`);
     });
   }
 
-  private async tellTargets(change: DeviceStateChange): Promise<void> {
-    const { smd, xs } = this;
-    await xs.onTargets<DeviceStateChange, void>(DeviceOp.STATE, change);
-    if (change.state !== 'FAULTY' || !smd) return;
+  private async takeOutOfService({ device, reason }: DeviceFailure): Promise<void> {
+    const { targets } = this.shardsOf(device);
+    await this.xs.onTargets<DeviceStateChange, void>(DeviceOp.STATE, { device, state: 'FAULTY', reason });
     // it takes as long as the leaders of the pools do
-    this.failed(smdDevGetById(smd, change.device).targets.filter((target) => target < xs.engine.targetCount)).catch(endIfBroken);
+    excludeOwnTargets(this.system, targets).catch(endIfBroken);
   }
+}
+
+export const ENGINE_DEVICES = tlsKey<EngineDevices>('pool.devices');
+
+/**
+ * Binds the targets of a faulty device to the one that is now in its directory, in the system xstream:
+ * 1. Pools whose data files are gone exclude the targets. Any refusal ends the replacement before anything is discarded.
+ * 2. The shards of those pools are replaced with empty ones. Shards that still have their data files are kept.
+ * 3. SMD binds the targets to the new device, and they reopen their shards.
+ *
+ * The caller reintegrates the targets. DER_INVAL when the old device is not faulty, or the new one is missing, in use or not empty.
+ */
+export function dsDeviceReplace(xs: Xstream, replacement: DeviceReplacement): Promise<ReplacedTargets> {
+  return xs.tls(ENGINE_DEVICES).replace(replacement);
 }
 
 /** Folders that are the devices of an engine: each serves a limited number of targets. */

@@ -7,7 +7,7 @@ import type { PoolChildren } from '../shard/child.js';
 
 /** Names of operations between the xstreams of an engine. */
 export const DeviceOp = {
-  /** On targets: the device of their data files. */
+  /** On targets: the device of their data files, at startup and after a replacement. */
   ATTACH: 'bio.attach',
   /** On targets: the device's state changed. */
   STATE: 'bio.deviceState',
@@ -40,7 +40,7 @@ export interface DeviceMediaError {
   readonly detail: string;
 }
 
-/** The system xstream has the targets of a faulty device leave their pools; nobody replaces a device while the engine runs. */
+/** On a target a faulty device stays so: the system xstream excludes its targets, and attaches another device in its place. */
 const REACTIONS: DeviceReactions = {
   faulty: () => Promise.resolve('inProgress'),
   teardown: () => Promise.resolve('inProgress'),
@@ -54,7 +54,7 @@ const log = getLogger('bio');
  * only the system xstream sees the errors of all.
  */
 export function startTargetDevice(xs: TargetXstream, children: PoolChildren): { stop(): void } {
-  const monitor = new DeviceMonitor(REACTIONS);
+  let monitor: DeviceMonitor | undefined;
   let device: BioDevice | undefined;
   const report = (operation: string, args: unknown): void => {
     xs.onSystem(operation, args).catch((failure: unknown) => {
@@ -77,10 +77,12 @@ export function startTargetDevice(xs: TargetXstream, children: PoolChildren): { 
       },
     });
     children.useDevice(device);
+    monitor?.stop();
+    monitor = new DeviceMonitor(REACTIONS);
     monitor.watch(device);
   });
   xs.operation(DeviceOp.STATE, ({ device: uuid, state, reason }: DeviceStateChange) => {
     if (device?.uuid === uuid) device.moveTo(state, reason);
   });
-  return { stop: () => monitor.stop() };
+  return { stop: () => monitor?.stop() };
 }

@@ -1,7 +1,7 @@
 import type { BioDevice } from '@daos/bio';
 import { DaosError, type Epoch, type Hlc, type Uuid } from '@daos/common';
 import { ReqType, tlsKey, TlsTag, type SchedTierSpace, type TargetXstream, type XstreamScheduler } from '@daos/engine';
-import { getLogger } from '@daos/gurt';
+import { assert, getLogger } from '@daos/gurt';
 import {
   TargetTimestamps,
   vosPoolCreate,
@@ -38,6 +38,8 @@ export const ChildOp = {
   CREATE: 'pool.shardCreate',
   START: 'pool.childStart',
   STOP: 'pool.childStop',
+  SUSPEND: 'pool.childSuspend',
+  RESUME: 'pool.childResume',
   QUERY: 'pool.childQuery',
   MAP_VERSION: 'pool.childMapVersion',
   PROPS: 'pool.childProps',
@@ -57,6 +59,8 @@ export interface ChildStartArgs {
   readonly mapVersion: number;
 }
 
+export type ChildResumeArgs = Omit<ChildStartArgs, 'mapVersion'>;
+
 export interface MapVersionArgs {
   readonly pool: Uuid;
   readonly mapVersion: number;
@@ -73,9 +77,14 @@ interface MutableChild extends DsPoolChild {
   props: PoolTargetProps;
 }
 
+/** What a target knows of a pool apart from its shard. */
+type ChildState = Pick<MutableChild, 'mapVersion' | 'props'>;
+
 /** The pools of one target xstream. */
 export class PoolChildren {
   private readonly children = new Map<Uuid, MutableChild>();
+  /** Pools whose shard is closed until the target's device is replaced. */
+  private readonly suspended = new Map<Uuid, ChildState>();
   private readonly startHooks: ((child: DsPoolChild) => void)[] = [];
   private readonly stopHooks: ((pool: Uuid) => void | Promise<void>)[] = [];
   private readonly mapHooks: ((pool: Uuid) => void)[] = [];
@@ -93,11 +102,12 @@ export class PoolChildren {
     this.timestamps = new TargetTimestamps(hlc.get());
   }
 
-  /** DER_NONEXIST when the pool is not on this target. */
+  /** DER_NONEXIST when the pool is not on this target, DER_NVME_IO while it is suspended. */
   lookup(pool: Uuid): DsPoolChild {
     const child = this.children.get(pool);
-    if (!child) throw new DaosError('NONEXIST', `pool ${pool} is not on this target`);
-    return child;
+    if (child) return child;
+    if (!this.suspended.has(pool)) throw new DaosError('NONEXIST', `pool ${pool} is not on this target`);
+    throw new DaosError('NVME_IO', `the device of target ${this.target} is faulty: replace it with "dmg storage replace nvme"`);
   }
 
   /** Runs when a pool's shard is open: what goes on in the background begins. */
@@ -130,20 +140,33 @@ export class PoolChildren {
 
   async start({ pool, places, mapVersion }: ChildStartArgs): Promise<void> {
     if (this.children.has(pool)) return;
-    const props = poolTargetProps([]);
-    const vos = await this.open(pool, this.place(places), props);
-    const metrics = new ShardMetrics(pool, this.target, vos);
-    const child: MutableChild = { uuid: pool, vos, mapVersion, props, device: this.device, metrics };
-    this.children.set(pool, child);
-    for (const hook of this.startHooks) hook(child);
+    if (this.suspended.has(pool)) this.setMapVersion({ pool, mapVersion });
+    else await this.activate(pool, this.place(places), { mapVersion, props: poolTargetProps([]) });
   }
 
   /** Ends what goes on in a pool's shard and closes it, whatever fails of that; throws the first error then. */
   async stop(pool: Uuid): Promise<void> {
-    const child = this.children.get(pool);
-    if (!child) return;
-    const steps = this.stopHooks.map((hook) => () => hook(pool));
-    await runAll([...steps, () => this.close(child)]);
+    this.suspended.delete(pool);
+    await this.deactivate(pool);
+  }
+
+  /** Closes a pool's shard, or keeps `start` from opening it, until `resume`. */
+  async suspend(pool: Uuid): Promise<void> {
+    if (this.suspended.has(pool)) return;
+    const { mapVersion, props } = this.children.get(pool) ?? { mapVersion: 0, props: poolTargetProps([]) };
+    this.suspended.set(pool, { mapVersion, props });
+    // a faulty device fails the last flush; the log has what was acknowledged
+    await this.deactivate(pool).catch((error: unknown) => log.warn(`pool ${pool} was not closed cleanly: ${String(error)}`));
+  }
+
+  /** Opens a pool's shard again, on the current device. It stays suspended if that fails. */
+  async resume({ pool, places }: ChildResumeArgs): Promise<void> {
+    await this.suspend(pool);
+    const state = this.suspended.get(pool);
+    assert(state !== undefined, 'a pool is not stopped while it is resumed');
+    await this.activate(pool, this.place(places), state);
+    this.suspended.delete(pool);
+    this.setProps({ pool, props: state.props });
   }
 
   /** Stops every pool, whatever fails of that; throws the first error then. */
@@ -166,6 +189,8 @@ export class PoolChildren {
   }
 
   setMapVersion({ pool, mapVersion }: MapVersionArgs): void {
+    const state = this.suspended.get(pool);
+    if (state) state.mapVersion = Math.max(state.mapVersion, mapVersion);
     const child = this.children.get(pool);
     if (!child || mapVersion <= child.mapVersion) return;
     child.mapVersion = mapVersion;
@@ -174,6 +199,8 @@ export class PoolChildren {
 
   /** The leader's properties; a pool that is not here is passed over. */
   setProps({ pool, props }: PropsArgs): void {
+    const state = this.suspended.get(pool);
+    if (state) state.props = props;
     const child = this.children.get(pool);
     if (!child) return;
     child.vos.setCheckpointPolicy(props.checkpoint);
@@ -185,6 +212,22 @@ export class PoolChildren {
   /** The device that this target's data files lie on: shards that are opened from now on count their errors there. */
   useDevice(device: BioDevice): void {
     this.device = device;
+  }
+
+  /** `state` may change while the shard is being opened. */
+  private async activate(pool: Uuid, place: ShardPlace, state: Readonly<ChildState>): Promise<void> {
+    const vos = await this.open(pool, place, state.props);
+    const metrics = new ShardMetrics(pool, this.target, vos);
+    const child: MutableChild = { uuid: pool, vos, ...state, device: this.device, metrics };
+    this.children.set(pool, child);
+    for (const hook of this.startHooks) hook(child);
+  }
+
+  private async deactivate(pool: Uuid): Promise<void> {
+    const child = this.children.get(pool);
+    if (!child) return;
+    const steps = this.stopHooks.map((hook) => () => hook(pool));
+    await runAll([...steps, () => this.close(child)]);
   }
 
   private async close({ uuid, vos, metrics }: MutableChild): Promise<void> {
@@ -254,6 +297,8 @@ export function startChildren(xs: TargetXstream, openData?: DataOpener): PoolChi
   xs.operation(ChildOp.CREATE, (args: ShardCreateArgs) => children.create(args));
   xs.operation(ChildOp.START, (args: ChildStartArgs) => children.start(args));
   xs.operation(ChildOp.STOP, (pool: Uuid) => children.stop(pool));
+  xs.operation(ChildOp.SUSPEND, (pool: Uuid) => children.suspend(pool));
+  xs.operation(ChildOp.RESUME, (args: ChildResumeArgs) => children.resume(args));
   xs.operation(ChildOp.QUERY, (pool: Uuid) => children.query(pool));
   xs.operation(ChildOp.MAP_VERSION, (args: MapVersionArgs) => children.setMapVersion(args));
   xs.operation(ChildOp.PROPS, (args: PropsArgs) => children.setProps(args));

@@ -1,0 +1,56 @@
+import { DaosError, PoolProp, isDaosError, type Uuid } from '@daos/common';
+import type { Xstream } from '@daos/engine';
+import { errorMessage } from '@daos/gurt';
+import { REINT_NO_DATA_SYNC, dsDeviceReplace, dsPoolSvcExclude, dsPoolSvcGetProp, dsPoolSvcReint, type PoolSvcTarget } from '@daos/pool/ds';
+
+import { findPoolByUuid } from './upcall.js';
+
+/**
+ * Replaces a faulty device of this engine, or returns it to service when both UUIDs are the same, and reintegrates its targets into
+ * their pools. If a pool cannot do without the targets whose data is gone, nothing is replaced. Runs in the system xstream.
+ */
+export async function mgmtDeviceReplace(xs: Xstream, oldDevice: Uuid, newDevice: Uuid): Promise<void> {
+  const { rank } = xs.engine;
+  const failures: string[] = [];
+  const { pools, targets } = await dsDeviceReplace(xs, {
+    oldDevice,
+    newDevice,
+    exclude: (pool, lost) => exclude(xs, pool, lost),
+  });
+  for (const pool of pools) {
+    try {
+      await dsPoolSvcReint(xs, await serviceOf(xs, pool), [{ rank, targets }]);
+    } catch (error) {
+      if (!isDaosError(error)) throw error;
+      failures.push(`run "dmg pool reintegrate ${pool} --ranks ${rank}", which failed with ${errorMessage(error)}`);
+    }
+  }
+  if (failures.length === 0) return;
+  throw new DaosError('AGAIN', `device ${newDevice} is in service, but its targets are not back in every pool: ${failures.join('; ')}`);
+}
+
+/** Asks the pool's leader rather than the local map, which is stale on an excluded rank. Targets that are excluded already stay so. */
+async function exclude(xs: Xstream, pool: Uuid, targets: readonly number[]): Promise<void> {
+  const { rank } = xs.engine;
+  try {
+    const service = await serviceOf(xs, pool);
+    const [mode] = await dsPoolSvcGetProp(xs, service, [PoolProp.REINT_MODE]);
+    if (mode?.value === REINT_NO_DATA_SYNC) {
+      throw new DaosError('NO_PERM', 'with reintegration:no_data_sync they would return empty; set reintegration:data_sync');
+    }
+    await dsPoolSvcExclude(xs, service, [{ rank, targets }]);
+  } catch (cause) {
+    if (!isDaosError(cause)) throw cause;
+    const remedy = isDaosError(cause, 'RF', 'INVAL')
+      ? `. Restore the old device and pass its UUID as --new-uuid, or give up the data with "dmg pool exclude ${pool} --ranks ${rank} ` +
+        '--force" or "dmg pool destroy"'
+      : '';
+    throw new DaosError(cause.der, `nothing was replaced: pool ${pool} cannot refill the device's targets: ${cause.detail}${remedy}`, {
+      cause,
+    });
+  }
+}
+
+async function serviceOf(xs: Xstream, poolUuid: Uuid): Promise<PoolSvcTarget> {
+  return { poolUuid, svcRanks: (await findPoolByUuid(xs, poolUuid)).svcRanks };
+}
