@@ -1,11 +1,12 @@
-import { isDaosError, EPOCH_MAX, type Uuid } from '@daos/common';
+import { isDaosError, EPOCH_MAX, type UnitOid, type Uuid } from '@daos/common';
 import { assert } from '@daos/gurt';
 
 import { ContainerHandle } from '../container.js';
 import { LogState } from '../ilog/log_state.js';
 import { EMPTY } from '../layout/bytes.js';
-import type { PoolHandle } from '../pool.js';
-import type { ScrubContainer, ScrubObject, ScrubSource, ScrubValue } from '../scrub/source.js';
+import { PoolHandle } from '../pool.js';
+import { LastPassRow } from '../scrub/last_pass.js';
+import type { ScrubContainer, ScrubObject, ScrubPlace, ScrubSource, ScrubValue } from '../scrub/source.js';
 import type { VosPool } from '../types.js';
 import { IterContext } from './context.js';
 import { Cursor, Turn } from './cursor.js';
@@ -30,7 +31,13 @@ export interface ScrubSurroundings extends Pick<
  */
 export function vosScrubSource(pool: VosPool, surroundings: ScrubSurroundings): ScrubSource {
   const range = { epr: { lo: 0n, hi: EPOCH_MAX } };
+  assert(pool instanceof PoolHandle, 'the pool is a shard of this store');
+  const { umem } = pool.store;
+  const lastPass = new LastPassRow(umem);
   return {
+    verifyIndex: () => umem.verify?.(),
+    lastPassWallMs: () => lastPass.load(),
+    recordPass: (startedWallMs) => lastPass.save(startedWallMs),
     settings: () => surroundings.settings(),
     isStopping: () => surroundings.isStopping(),
     isIdle: () => surroundings.isIdle(),
@@ -68,6 +75,7 @@ function openContainer(pool: VosPool, uuid: Uuid, surroundings: ScrubSurrounding
     checksumType: surroundings.checksumType(uuid),
     isStopping: () => surroundings.isContainerStopping(uuid),
     objects: () => objectsOf(context),
+    valuesAt: (place) => valuesAt(context, place),
     close: () => container.close(),
   };
 }
@@ -83,15 +91,26 @@ async function* objectsOf(context: IterContext): AsyncGenerator<ScrubObject> {
 
 async function* valuesOf(context: IterContext, { oid }: VosObjectEntry, object: Parent, turn: Turn): AsyncGenerator<ScrubValue> {
   for await (const dkey of items(new Cursor(levelBelow(context, VosIterType.DKEY, object), PLACE_START, turn))) {
-    if (!dkey.below) continue;
-    for await (const akey of items(new Cursor(levelBelow(context, VosIterType.AKEY, dkey.below.parent), PLACE_START, turn))) {
-      if (!akey.below) continue;
-      const where = { oid, dkey: keyOf(dkey), akey: keyOf(akey) };
-      for await (const item of items(new Cursor(levelBelow(context, akey.below.type, akey.below.parent), PLACE_START, turn))) {
-        yield scrubValue(item, where);
-        // any time may have passed at the scrubber's
-        turn.passed();
-      }
+    if (dkey.below) yield* valuesOfDkey(context, oid, keyOf(dkey), dkey.below.parent, turn);
+  }
+}
+
+async function* valuesAt(context: IterContext, { oid, flavours, dkey }: ScrubPlace): AsyncGenerator<ScrubValue> {
+  const { no, store } = context.container;
+  const object = store.heads.findObject(no, oid);
+  const head = object && store.heads.findDkey(object.no, dkey, flavours.dkey);
+  if (!head) return;
+  yield* valuesOfDkey(context, oid, dkey, { no: head.no, state: new LogState(), objectPunch: 0n, indexKey: head.indexKey }, new Turn());
+}
+
+async function* valuesOfDkey(context: IterContext, oid: UnitOid, dkey: Uint8Array, parent: Parent, turn: Turn): AsyncGenerator<ScrubValue> {
+  for await (const akey of items(new Cursor(levelBelow(context, VosIterType.AKEY, parent), PLACE_START, turn))) {
+    if (!akey.below) continue;
+    const where = { oid, dkey, akey: keyOf(akey) };
+    for await (const item of items(new Cursor(levelBelow(context, akey.below.type, akey.below.parent), PLACE_START, turn))) {
+      yield scrubValue(item, where);
+      // any time may have passed at the scrubber's
+      turn.passed();
     }
   }
 }

@@ -2,7 +2,7 @@
  * Key spaces of the index (the first byte of every key) and what follows it. `no` are numbers given to containers,
  * objects, dkeys and akeys when they are first written; they are never reused, so lower levels need no long prefix.
  *
- *   META        · which                                   → counters, log position
+ *   META        · which                                   → counters, log position, last scrub
  *   CONTAINER   · uuid                                    → container no
  *   DYING       · container no                            → (empty) being removed in the background
  *   DEAD        · type, no                                → (empty) object, dkey or akey removed in the background
@@ -43,7 +43,7 @@ export const Space = {
 } as const;
 
 /** Second byte of META keys. */
-export const Meta = { LOG: 0, COUNTERS: 1 } as const;
+export const Meta = { LOG: 0, COUNTERS: 1, SCRUBBED: 2 } as const;
 
 /** Second byte of VEA keys. */
 export const VeaRow = { DESCRIPTOR: 0, CHUNK: 1, WORDS: 2, HINT: 3 } as const;

@@ -1,8 +1,18 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
+
 import { DaosError, isDaosError, type Uuid } from '@daos/common';
 import { getLogger, type Clock } from '@daos/gurt';
 
 import { scrubWaitMs } from './pace.js';
-import { ScrubMode, type ScrubContainer, type ScrubObject, type ScrubSettings, type ScrubSource, type ScrubValue } from './source.js';
+import {
+  ScrubMode,
+  type ScrubContainer,
+  type ScrubObject,
+  type ScrubPlace,
+  type ScrubSettings,
+  type ScrubSource,
+  type ScrubValue,
+} from './source.js';
 import { ScrubStatistics } from './statistics.js';
 import { scanValue } from './value_scan.js';
 
@@ -25,8 +35,8 @@ export interface ScrubberOptions {
 export type PassResult = 'idle' | 'completed' | 'ended';
 
 /**
- * Finds silent corruption on one target of a pool: reads every stored value and compares it with the checksums that were
- * stored with it.
+ * Finds silent corruption on one target of a pool: verifies the index, then reads every stored value and compares it with the
+ * checksums that were stored with it.
  *
  * One pass: due (mode, frequency, in lazy mode an idle target) → the first one waits until all containers have loaded →
  * container after container, each kept open by a reference: object after object: value after value, checksum after
@@ -43,6 +53,8 @@ export class Scrubber {
   /** Corrupted values that this scrubber has found, over all passes. */
   private found = 0;
   private startedMs = 0;
+  /** The mode of the last complete pass. Another mode makes a pass due. */
+  private completedMode: number | undefined;
   private busySinceMs: number | undefined;
   private isRunning = false;
   private isShutDown = false;
@@ -69,6 +81,21 @@ export class Scrubber {
     }
   }
 
+  /** Verifies and repairs the values of one dkey at once, whatever the mode, also during a pass. DER_SHUTDOWN at the threshold. */
+  async inspect(container: ScrubContainer, place: ScrubPlace): Promise<void> {
+    const goesOn = (): boolean => !this.options.source.isStopping() && !container.isStopping();
+    for await (const value of container.valuesAt?.(place) ?? []) {
+      if (!goesOn()) return;
+      if (value.isCorrupted) await this.repair(container, value);
+      if (value.isCorrupted || !value.checksums || value.size === 0) continue;
+      await scanValue(value, value.checksums, async (_bytes, matches) => {
+        if (!matches && value.stillThere()) await this.corrupted(container, value);
+        await nextTurn();
+        return goesOn();
+      });
+    }
+  }
+
   private get settings(): ScrubSettings {
     return this.options.source.settings();
   }
@@ -82,12 +109,17 @@ export class Scrubber {
   private isDue(): boolean {
     if (!this.goesOn()) return false;
     const { mode, freqSeconds } = this.settings;
-    if (this.statistics.scrubsCompleted > 0) {
-      const leftMs = freqSeconds * 1000 - this.elapsedMs();
-      this.statistics.nextTreeSeconds = Math.max(0, Math.trunc(leftMs / 1000));
-      if (leftMs > 0) return false;
-    }
-    return mode === ScrubMode.TIMED || this.isIdle();
+    const leftMs = freqSeconds * 1000 - this.sinceLastPassMs(mode);
+    this.statistics.nextTreeSeconds = Math.max(0, Math.trunc(leftMs / 1000));
+    return leftMs <= 0 && (mode === ScrubMode.TIMED || this.isIdle());
+  }
+
+  /** `lazy` is the default, so it keeps its schedule across restarts instead of reading everything after each of them. */
+  private sinceLastPassMs(mode: number): number {
+    if (mode === this.completedMode) return this.elapsedMs();
+    const { source, clock } = this.options;
+    const recordedMs = mode === ScrubMode.LAZY ? source.lastPassWallMs?.() : undefined;
+    return recordedMs === undefined || recordedMs > clock.wallMs() ? Infinity : clock.wallMs() - recordedMs;
   }
 
   private elapsedMs(): number {
@@ -123,6 +155,7 @@ export class Scrubber {
     this.readError = undefined;
     statistics.beginPass(clock.wallMs());
     try {
+      await this.index();
       for await (const uuid of this.options.source.containers()) {
         if (!this.goesOn()) return 'ended';
         await this.container(uuid);
@@ -132,8 +165,16 @@ export class Scrubber {
     }
     if (!this.goesOn()) return 'ended';
     statistics.completePass(this.elapsedMs());
+    this.completedMode = this.settings.mode;
+    if (statistics.csums.prev > 0) this.options.source.recordPass?.(statistics.startedWallMs);
     if (this.readError) throw this.readError;
     return 'completed';
+  }
+
+  private async index(): Promise<void> {
+    for await (const _slice of this.options.source.verifyIndex?.() ?? []) {
+      if (!(await this.pace(undefined, () => (this.settings.mode === ScrubMode.LAZY ? this.lazyWaitMs() : 0)))) return;
+    }
   }
 
   private async container(uuid: Uuid): Promise<void> {
@@ -174,7 +215,7 @@ export class Scrubber {
         this.statistics.csums.add(1);
         this.statistics.bytes.add(bytes);
         if (!matches && value.stillThere()) await this.corrupted(container, value);
-        return this.pace(container);
+        return this.pace(container, () => (this.settings.mode === ScrubMode.TIMED ? this.timedWaitMs() : this.lazyWaitMs()));
       });
     } catch (error) {
       if (isDaosError(error, 'SHUTDOWN', 'INPROGRESS') || !isDaosError(error)) throw error;
@@ -204,7 +245,7 @@ export class Scrubber {
     }
     await this.repair(container, value);
     const { threshold } = this.settings;
-    if (threshold === 0 || this.found < threshold) return;
+    if (threshold === 0 || this.found < threshold || this.isShutDown) return;
     this.isShutDown = true;
     log.error('too many corrupted values: requesting a drain of this target and stopping its scrubber', {
       found: this.found,
@@ -231,13 +272,13 @@ export class Scrubber {
   }
 
   /** Waits until the next checksum may be computed; false when the pass ends here. */
-  private async pace(container: ScrubContainer): Promise<boolean> {
+  private async pace(container: ScrubContainer | undefined, waitMs: () => number): Promise<boolean> {
     const { sleep } = this.options;
     let napMs = 0;
     do {
       await sleep(napMs);
       if (!this.goesOn(container)) return false;
-      napMs = this.settings.mode === ScrubMode.TIMED ? this.timedWaitMs() : this.lazyWaitMs();
+      napMs = waitMs();
     } while (napMs > 0);
     return true;
   }

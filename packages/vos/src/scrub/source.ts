@@ -1,6 +1,6 @@
 import type { Epoch, Recx, UnitOid, Uuid } from '@daos/common';
 
-import type { IodChecksums } from '../types.js';
+import type { IodChecksums, KeyFlavours } from '../types.js';
 
 /**
  * What the scrubber asks of its target: the pool's settings, the stored values, and what to do about corruption. The
@@ -15,10 +15,15 @@ export interface ScrubSource {
   isIdle(): boolean;
   /** Every container has loaded its properties, so that its checksum settings are known. */
   isLoaded(): boolean;
+  /** Verifies the records of the index, one slice per step; undefined when they have no checksums. The shard reports what is found. */
+  verifyIndex?(): AsyncIterable<unknown> | undefined;
+  /** When the last recorded pass began, also before a restart (Unix time in ms). */
+  lastPassWallMs?(): number | undefined;
+  recordPass?(startedWallMs: number): void;
   containers(): Iterable<Uuid> | AsyncIterable<Uuid>;
   /** Takes a reference, which keeps the container from being destroyed (DER_BUSY); undefined when it is gone. */
   openContainer(uuid: Uuid): ScrubContainer | undefined | Promise<ScrubContainer | undefined>;
-  /** Raises the event POOL_CORRUPTION_DETECTED, and counts a media checksum error when the value lies on NVMe. */
+  /** Raises the event POOL_CORRUPTION_DETECTED, and counts a checksum error of the device. */
   corruptionDetected(container: Uuid, value: ScrubValue): void;
   /** The bytes of a damaged value, as others have them or can compute them; undefined: nobody has. */
   soundBytes?(container: Uuid, value: ScrubValue): Promise<Uint8Array | undefined>;
@@ -45,8 +50,17 @@ export interface ScrubContainer {
   /** It is being destroyed or closed: the pass leaves it at once. */
   isStopping(): boolean;
   objects(): Iterable<ScrubObject> | AsyncIterable<ScrubObject>;
+  /** All versions of the values of one dkey. */
+  valuesAt?(place: ScrubPlace): AsyncIterable<ScrubValue>;
   /** Gives the reference back. */
   close(): void;
+}
+
+/** A dkey in which a read has met a checksum error. */
+export interface ScrubPlace {
+  readonly oid: UnitOid;
+  readonly flavours: KeyFlavours;
+  readonly dkey: Uint8Array;
 }
 
 /** DER_INPROGRESS from `values`, or from reading one, passes over the rest of the object. */

@@ -4,8 +4,9 @@ import { DaosError, type Uuid } from '@daos/common';
 import { assert, getLogger } from '@daos/gurt';
 
 import type { PoolHandle } from '../pool.js';
-import { poolOpenFiles, poolRemoveData, poolRemoveFiles, type PoolOpenOptions, type VosPoolOpenParams } from './pool_files.js';
+import { pathsOf, poolOpenFiles, poolRemoveData, poolRemoveFiles, type PoolOpenOptions, type VosPoolOpenParams } from './pool_files.js';
 import { EXCLUSIVE_FLAGS, VosPoolFlag } from './pool_flags.js';
+import { addIndexChecksums, repairIndex } from './rewrite_index.js';
 import type { VosPool } from '../types.js';
 import { CHECKPOINT_POLICY } from '../umem/checkpoint/checkpoint_policy.js';
 import type { UpgradeListener } from './upgrade.js';
@@ -76,8 +77,31 @@ export async function vosPoolKill(dir: string): Promise<void> {
 
 /** Removes a shard and its data file. A missing one is fine. DER_BUSY while somebody has it open. */
 export async function vosPoolDestroy(dir: string): Promise<void> {
-  if (shards.has(resolve(dir))) throw new DaosError('BUSY', `${dir} is open`);
+  checkClosed(dir);
   await poolRemoveFiles(dir);
+}
+
+/**
+ * Adds checksums to the index of a shard (layout 3), which older releases cannot open afterwards. Needs disk space for a copy of the index.
+ * After a crash or an error the shard has either layout, with all its data. DER_BUSY while it is open, DER_NOSPACE, DER_CANCELED.
+ */
+export async function vosPoolAddChecksums(dir: string, signal?: AbortSignal): Promise<void> {
+  checkClosed(dir);
+  await addIndexChecksums(pathsOf(dir, undefined), signal);
+}
+
+/**
+ * Restores a corrupt index from its checksums, and returns the number of corrected records. Needs disk space for a copy of the index.
+ * DER_CSUM when a record has more than one flipped bit, DER_BUSY while the shard is open, DER_NOSPACE, DER_CANCELED: nothing is changed.
+ */
+export async function vosPoolRepair(dir: string, signal?: AbortSignal): Promise<number> {
+  checkClosed(dir);
+  return repairIndex(pathsOf(dir, undefined), signal);
+}
+
+/** DER_BUSY while this thread has the shard open. */
+export function checkClosed(dir: string): void {
+  if (shards.has(resolve(dir))) throw new DaosError('BUSY', `${dir} is open`);
 }
 
 function checkShareable(shard: OpenShard, dir: string, uuid: Uuid, isExclusive: boolean, readOnly: boolean, flags: number): void {

@@ -22,6 +22,7 @@ import { storeClose, type Store } from '../store.js';
 import {
   DF_VERSION,
   LAYOUT_VERSION,
+  LayoutVersion,
   checkFormatVersion,
   superblockDataPath,
   superblockWrite,
@@ -45,6 +46,7 @@ import { IndexVeaStore } from '../value/vea_rows.js';
 /** How a shard is made that counts from its superblock on, which is written last: all of it is flushed once, before that. */
 const UNSYNCED: UmemOptions = {
   durability: 'none',
+  hasChecksums: true,
   logFiles: UNSYNCED_LOG_FILES,
   openStore: (path, usableBytes) => openLmdb(path, usableBytes, { isUnsynced: true }),
 };
@@ -135,7 +137,7 @@ export async function vosPoolCreate(params: VosPoolCreateParams): Promise<void> 
     await LmdbUmem.create(paths, scmBytes, UNSYNCED);
     if (dataBlocks > 0) await formatFreeSpace(paths, scmBytes, dataBlocks, version);
     await Promise.all([paths.index, ...paths.logs, dirname(resolve(dir)), dir].map(syncPath));
-    const versions = { formatVersion: version, flags: flags & PERSISTENT_FLAGS, compat: 0n, incompat: 0n };
+    const versions = { layoutVersion: LAYOUT_VERSION, formatVersion: version, flags: flags & PERSISTENT_FLAGS, compat: 0n, incompat: 0n };
     await superblockWrite(paths.superblock, { ...versions, uuid, scmBytes, nvmeBytes, dataPath: dataPath ? resolve(dataPath) : '' });
   } catch (error) {
     await removeFiles(paths).catch(() => undefined);
@@ -145,7 +147,7 @@ export async function vosPoolCreate(params: VosPoolCreateParams): Promise<void> 
 
 /**
  * Opens the files of a shard that nobody in this thread has open. DER_NONEXIST, DER_ID_MISMATCH, DER_DF_INCOMPT (unknown
- * version; nothing is changed), DER_DF_INVAL (damaged), DER_NOSPACE when the disk has no room for what its log holds, DER_BUSY
+ * version; nothing is changed), DER_DF_INVAL (damaged), DER_CSUM (see `vosPoolRepair`), DER_NOSPACE when the disk has no room for what its log holds, DER_BUSY
  * when another process has it open. One of version 1 of the layout is brought to version 2 first. `closed` is called when it is
  * closed.
  */
@@ -164,7 +166,7 @@ export async function poolOpenFiles(
   try {
     opened = await openStore(pathsOf(dir, params.dataPath ?? (found.dataPath || undefined)), found, params, tuning);
     const { store, vea } = opened;
-    if (found.layoutVersion < LAYOUT_VERSION && !readOnly) {
+    if (found.layoutVersion < LayoutVersion.LIVE_ROWS && !readOnly) {
       await upgradeToLayout2(store, vea, onUpgrade);
       await superblock.layoutUpgraded();
     }
@@ -236,7 +238,8 @@ async function openStore(
   const file = nvmeBytes >= VEA_BLOCK_BYTES ? await openData(paths.data, device) : undefined;
   let umem: LmdbUmem | undefined;
   try {
-    umem = await LmdbUmem.open(paths, scmBytes, { ...umemOptions(params), dataFile: file, ...umemTuning });
+    const hasChecksums = superblock.layoutVersion >= LayoutVersion.CHECKSUMS;
+    umem = await LmdbUmem.open(paths, scmBytes, { ...umemOptions(params), hasChecksums, dataFile: file, ...umemTuning });
     const vea = file && loadAllocator(umem, file, nvmeBytes);
     return { store: storeOf(umem, new DataStore(umem, file, vea, device), superblock, params, headSlots), vea };
   } catch (error) {

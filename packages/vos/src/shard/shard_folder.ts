@@ -1,5 +1,6 @@
 import { syncFolder } from '@daos/gurt';
 
+import { finishIndexRewrite, type IndexPaths } from './rewrite_index.js';
 import { lockShard } from './shard_lock.js';
 import { superblockRead, superblockWrite, type Superblock } from './superblock.js';
 
@@ -8,12 +9,12 @@ export interface ShardFolder {
   /** Errors as of `superblockRead`. */
   superblock(): Promise<Superblock>;
   rewrite(superblock: Superblock): Promise<void>;
-  /** Keeps other processes out until the result is called. DER_BUSY. */
+  /** Keeps other processes out until the result is called, and completes an interrupted rewrite of the index. DER_BUSY. */
   lock(): Promise<() => Promise<void>>;
 }
 
 /** A folder of the operating system. */
-export function folderOnDisk(dir: string, paths: { readonly superblock: string; readonly owner: string }): ShardFolder {
+export function folderOnDisk(dir: string, paths: IndexPaths): ShardFolder {
   return {
     superblock: async () => {
       const superblock = await superblockRead(paths.superblock);
@@ -22,6 +23,15 @@ export function folderOnDisk(dir: string, paths: { readonly superblock: string; 
       return superblock;
     },
     rewrite: (superblock) => superblockWrite(paths.superblock, superblock),
-    lock: () => lockShard(dir, paths.owner),
+    lock: async () => {
+      const unlock = await lockShard(dir, paths.owner);
+      try {
+        await finishIndexRewrite(paths, await superblockRead(paths.superblock));
+      } catch (error) {
+        await unlock();
+        throw error;
+      }
+      return unlock;
+    },
   };
 }

@@ -4,7 +4,7 @@ import type { Vea } from '@daos/vea';
 import type { ShardFolder } from './shard_folder.js';
 import type { ShardCapacity } from './sizes.js';
 import type { Store } from '../store.js';
-import { DF_VERSION, LAYOUT_VERSION, checkCompat, checkFormatVersion, type Superblock } from './superblock.js';
+import { DF_VERSION, LayoutVersion, checkCompat, checkFormatVersion, type Superblock } from './superblock.js';
 
 /** The superblock of an open shard. One change goes after the other: each builds on what the one before has left. */
 export class ShardSuperblock {
@@ -30,9 +30,9 @@ export class ShardSuperblock {
     return this.present;
   }
 
-  /** The index has the present layout from now on. */
+  /** The index has layout 2 from now on. */
   layoutUpgraded(): Promise<void> {
-    return this.inTurn(() => this.rewrite({}));
+    return this.inTurn(() => this.rewrite({ layoutVersion: LayoutVersion.LIVE_ROWS }));
   }
 
   /** Raises the format version; nothing happens for a lower one. DER_INVAL for an unknown one, DER_NO_PERM. */
@@ -90,7 +90,7 @@ export class ShardSuperblock {
   }
 
   private async rewrite(change: Partial<Superblock>): Promise<void> {
-    const changed = { ...this.present, ...change, layoutVersion: LAYOUT_VERSION };
+    const changed = { ...this.present, ...change };
     await this.folder.rewrite(changed);
     this.present = changed;
   }

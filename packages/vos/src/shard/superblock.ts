@@ -16,8 +16,15 @@ import type { ShardCapacity } from './sizes.js';
  */
 const MAGIC = 0x5ca1ab1e;
 /** Versions of how this program stores things; `DF_VERSION` counts what a pool can do. */
-export const LAYOUT_VERSION = 2;
-export const LAYOUT_VERSION_MIN = 1;
+export const LayoutVersion = {
+  FIRST: 1,
+  /** Arrays have LIVE rows. Opening a shard brings it to this version. */
+  LIVE_ROWS: 2,
+  /** The rows of the index have checksums. */
+  CHECKSUMS: 3,
+} as const;
+export const LAYOUT_VERSION = LayoutVersion.CHECKSUMS;
+export const LAYOUT_VERSION_MIN = LayoutVersion.FIRST;
 const BYTES = 4096;
 const PATH_AT = 44;
 const VERSION_AT = BYTES - 64;
@@ -56,13 +63,13 @@ export function checkCompat(compat: bigint): void {
   throw new DaosError('INVAL', `unknown compat flags 0x${compat.toString(16)}; the supported flags are 0x${POOL_COMPAT_ALL.toString(16)}`);
 }
 
-/** Writes the superblock durably, in the newest layout; it appears whole or not at all. */
-export async function superblockWrite(path: string, superblock: Omit<Superblock, 'layoutVersion'>): Promise<void> {
+/** Writes the superblock durably, for layout 2 or later; it appears whole or not at all. */
+export async function superblockWrite(path: string, superblock: Superblock): Promise<void> {
   const block = Buffer.alloc(BYTES);
   const dataPath = Buffer.from(superblock.dataPath);
   if (dataPath.length > PATH_BYTES_MAX) throw new DaosError('INVAL', `path of the data file is too long: ${superblock.dataPath}`);
   block.writeUInt32LE(MAGIC, 0);
-  block.writeUInt32LE(LAYOUT_VERSION, 4);
+  block.writeUInt32LE(superblock.layoutVersion, 4);
   uuidToBytes(superblock.uuid).copy(block, 8);
   block.writeBigUInt64LE(BigInt(superblock.scmBytes), 24);
   block.writeBigUInt64LE(BigInt(superblock.nvmeBytes), 32);

@@ -34,8 +34,8 @@ export class LastingStore implements LmdbStore {
     return this.store.remove(key);
   }
 
-  putSync(key: StoreKey, value: Uint8Array): boolean {
-    return this.store.putSync(key, value);
+  putSync(key: StoreKey, value: Uint8Array, options?: { readonly append: boolean }): boolean {
+    return this.store.putSync(key, value, options);
   }
 
   removeSync(key: StoreKey): boolean {

@@ -34,11 +34,12 @@ export interface LmdbStore {
   getBinaryFast(key: StoreKey): Uint8Array | undefined;
   put(key: StoreKey, value: Uint8Array | StoreSpan): unknown;
   remove(key: StoreKey): unknown;
-  putSync(key: StoreKey, value: Uint8Array): boolean;
+  /** With `append` the key must be the greatest so far, and pages are filled completely. */
+  putSync(key: StoreKey, value: Uint8Array, options?: { readonly append: boolean }): boolean;
   removeSync(key: StoreKey): boolean;
   getRange(options: object): Iterable<UmemEntry>;
   /** A page has the size that the system's had when the file was made. */
-  getStats(): { treeBranchPageCount: number; treeLeafPageCount: number; overflowPages: number; pageSize: number };
+  getStats(): { treeBranchPageCount: number; treeLeafPageCount: number; overflowPages: number; pageSize: number; entryCount?: number };
   /**
    * Runs `action`'s puts and removals in one transaction on another thread; resolves when they are durable.
    */

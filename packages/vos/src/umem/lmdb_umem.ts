@@ -1,8 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { DaosError, isDaosError, lmdbError } from '@daos/common';
+import { DaosError, isDaosError } from '@daos/common';
 import { assert, getLogger } from '@daos/gurt';
-import { GrowthReserve } from '@daos/native';
 
 import { IndexKey } from '../layout/index_key.js';
 import { Space } from '../layout/spaces.js';
@@ -10,35 +9,26 @@ import type { Batch } from './log/batch.js';
 import { Checkpointer } from './checkpoint/checkpointer.js';
 import { BatchPacing } from './log/batch_pacing.js';
 import { Layers } from './layers.js';
-import { openLmdb, type LmdbStore } from './lmdb_store.js';
-import { NODE_LOG_FILES, type LogFile } from './log/log_files.js';
-import { positionReplace, type LogPosition } from './log/log_position.js';
+import { CheckedStore } from './integrity/checked_store.js';
+import type { LmdbStore } from './lmdb_store.js';
 import { LogWriter, asDaosError } from './log/log_writer.js';
-import { recover } from './log/recovery.js';
-import { Room, type RoomReserve } from './space/room.js';
+import type { Room } from './space/room.js';
 import type { Umem, UmemDataWrite, UmemEntry, UmemLoggedData, UmemPeek, UmemRange } from './umem.js';
 import type { UmemEvent } from './umem_event.js';
 import type { CheckpointPolicy } from './checkpoint/checkpoint_policy.js';
 import { UMEM_TUNING, type UmemOptions, type UmemTuning } from './umem_options.js';
-import { Wal } from './log/wal.js';
+import { umemFilesCreate, umemFilesOpen, type LmdbUmemPaths, type UmemFiles } from './umem_files.js';
 
+export type { LmdbUmemPaths } from './umem_files.js';
 export type { UmemTuning } from './umem_options.js';
 
 /** The log gets blocks ahead for what lies between two checkpoints, but one part in so many of the index at most. */
 const AHEAD_BYTES_MAX = 48 * 1024 * 1024;
 const AHEAD_SHARE = 64;
-/** Behind the end of the index: for a checkpoint of what frees space, when the disk is full. */
-const RESERVE_BYTES_MAX = 4 * 1024 * 1024;
-const RESERVE_SHARE = 8;
 /** A transaction that fails for another reason than room is tried so often. */
 const COMMIT_TRIES = 3;
 /** A batch that nobody waits for goes with the next one that somebody does, or after so long. */
 const UNAWAITED_MS = 20;
-
-export interface LmdbUmemPaths {
-  readonly index: string;
-  readonly logs: readonly [string, string];
-}
 
 /**
  * LMDB under a memory overlay, with a write-ahead log. A modification goes into the overlay, where all reads
@@ -48,6 +38,8 @@ export interface LmdbUmemPaths {
  * log holds keys and values and not what was done to them.
  */
 export class LmdbUmem implements Umem {
+  private readonly store: LmdbStore;
+  private readonly room: Room;
   private readonly layers: Layers;
   private readonly log: LogWriter;
   private readonly checkpointer: Checkpointer;
@@ -66,17 +58,17 @@ export class LmdbUmem implements Umem {
   private isClosed = false;
 
   private constructor(
-    private readonly store: LmdbStore,
-    wals: readonly [Wal, Wal],
-    position: LogPosition,
+    { store, wals, position, room, event, unapplied }: UmemFiles,
     private readonly path: string,
     usableBytes: number,
     private readonly options: UmemOptions,
-    private readonly room: Room,
   ) {
+    this.store = store;
+    this.room = room;
     this.tuning = { ...UMEM_TUNING, ...options };
     this.isDurable = options.durability !== 'none';
     this.layers = new Layers(store, store.getStats().pageSize);
+    if (unapplied) this.layers.active = unapplied;
     room.listen({ onStuck: (error) => this.stall(error), onFree: () => this.goOn() });
     this.log = new LogWriter(wals, position, this.isDurable, Math.min(AHEAD_BYTES_MAX, usableBytes / AHEAD_SHARE), {
       onAcknowledged: () => this.afterAcknowledge(),
@@ -90,49 +82,21 @@ export class LmdbUmem implements Umem {
       onEnded: () => this.afterCheckpoint(),
     });
     void room.renew();
+    this.emit(event);
+    if (store instanceof CheckedStore) store.watch((error) => this.corrupted(error));
   }
 
-  static async create(paths: LmdbUmemPaths, usableBytes: number, options: UmemOptions = {}): Promise<void> {
-    const { logFiles = NODE_LOG_FILES, openStore = openLmdb } = options;
-    const store = openStore(paths.index, usableBytes);
-    try {
-      for (const path of paths.logs) await Wal.create(logFiles, path);
-      store.transactionSync(() => positionReplace(store, { generation: 1, sequence: 1 }));
-    } catch (error) {
-      throw umemError(error, paths.index);
-    } finally {
-      await store.close();
-    }
+  static create(paths: LmdbUmemPaths, usableBytes: number, options: UmemOptions = {}): Promise<void> {
+    return umemFilesCreate(paths, usableBytes, options);
   }
 
   /**
    * Opens an index and brings it to what was acknowledged. DER_DF_INVAL when it is damaged, DER_DF_INCOMPT for a
    * log of an unknown version (nothing is changed), DER_NOSPACE when the disk has no room for what the log holds, DER_INVAL for an
-   * impossible checkpoint policy.
+   * impossible checkpoint policy, DER_CSUM when the log position is corrupt.
    */
-  static async open(paths: LmdbUmemPaths, usableBytes: number, options: UmemOptions = {}): Promise<LmdbUmem> {
-    const { logFiles = NODE_LOG_FILES, openStore = openLmdb, logBytesMax = UMEM_TUNING.logBytesMax } = options;
-    const store = openStore(paths.index, usableBytes);
-    const opened: LogFile[] = [];
-    const openLog = async (path: string): Promise<LogFile> => {
-      const file = await logFiles.open(path);
-      opened.push(file);
-      return file;
-    };
-    try {
-      const files = [await openLog(paths.logs[0]), await openLog(paths.logs[1])] as const;
-      const { position, event } = await recover(store, files, options.dataFile);
-      const room = new Room(paths.index, reserveOf(paths.index, usableBytes, options));
-      const wals = [await Wal.open(files[0], logBytesMax, room), await Wal.open(files[1], logBytesMax, room)] as const;
-      const umem = new LmdbUmem(store, wals, position, paths.index, usableBytes, options, room);
-      umem.emit(event);
-      return umem;
-    } catch (error) {
-      const failure = umemError(error, paths.index);
-      for (const file of opened) await file.close();
-      await store.close();
-      throw failure;
-    }
+  static open(paths: LmdbUmemPaths, usableBytes: number, options: UmemOptions = {}): Promise<LmdbUmem> {
+    return umemFilesOpen(paths, usableBytes, options, (files) => new LmdbUmem(files, paths.index, usableBytes, options));
   }
 
   get(key: IndexKey): Uint8Array | undefined {
@@ -261,6 +225,10 @@ export class LmdbUmem implements Umem {
   setCheckpointPolicy(policy: CheckpointPolicy): void {
     this.checkpointer.setPolicy(policy);
     this.checkpointIfDue();
+  }
+
+  verify(): AsyncIterable<number> | undefined {
+    return this.store instanceof CheckedStore ? this.store.verify() : undefined;
   }
 
   async settled(): Promise<void> {
@@ -401,11 +369,26 @@ export class LmdbUmem implements Umem {
     this.emit({ type: 'failed', error });
   }
 
+  /** The read that found the corruption may be part of a modification, which must not become durable half done. */
+  private corrupted(error: DaosError): void {
+    const refusal = new DaosError('NVME_IO', error.detail, { cause: error });
+    this.refusal ??= refusal;
+    queueMicrotask(() => {
+      this.fail(refusal);
+      this.emit({ type: 'corrupt', error });
+    });
+  }
+
   /** From now on nothing is modified. Reads go on, and see all that was. */
   private refuse(error: DaosError): void {
     if (this.batch && !this.isClosingBatch) {
       this.isClosingBatch = true;
-      this.endBatch();
+      try {
+        this.endBatch();
+      } catch (cause) {
+        // the batch is rejected below, whatever it holds
+        if (!isDaosError(cause, 'CSUM')) throw cause;
+      }
       this.isClosingBatch = false;
     }
     this.failure = error;
@@ -473,15 +456,4 @@ export class LmdbUmem implements Umem {
     if (this.isClosed && isDaosError(error, 'NOSPACE')) this.refuse(error);
     else this.fail(asDaosError(error));
   }
-}
-
-/** None for an index that lives for moments only, or in memory: such a one says how it is opened. */
-function reserveOf(path: string, usableBytes: number, { reserve, openStore }: UmemOptions): RoomReserve | undefined {
-  if (reserve || openStore) return reserve;
-  return new GrowthReserve(path, Math.ceil(Math.min(RESERVE_BYTES_MAX, usableBytes / RESERVE_SHARE)));
-}
-
-/** What LMDB throws has a number, or none at all: other errors stay as they are. */
-function umemError(error: unknown, path: string): unknown {
-  return typeof (error as { readonly code?: unknown }).code === 'number' ? lmdbError(error, `the index ${path}`, path) : error;
 }

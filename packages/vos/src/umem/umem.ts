@@ -132,6 +132,8 @@ export interface Umem {
   usedBytes(): number;
   /** Bytes modified but not durable yet. */
   pendingBytes(): number;
+  /** Verifies all stored rows against their checksums, one slice per step; undefined when they have none. DER_CSUM. */
+  verify?(): AsyncIterable<number> | undefined;
   /** Resolves when no work goes on in the background. */
   settled(): Promise<void>;
   /** Makes everything durable and closes. */

@@ -18,6 +18,8 @@ export type UmemEvent =
   | { readonly type: 'checkpointDone'; readonly entries: number; readonly bytes: number; readonly ms: number }
   /** The disk is full: the index takes no updates until there is room. */
   | { readonly type: 'full'; readonly error: DaosError }
+  /** A record of the index is corrupt. Reported once, after `failed`. */
+  | { readonly type: 'corrupt'; readonly error: DaosError }
   /** The index takes no more modifications. */
   | { readonly type: 'failed'; readonly error: DaosError };
 

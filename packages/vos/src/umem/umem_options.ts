@@ -40,6 +40,8 @@ export interface UmemOptions extends Partial<UmemTuning> {
   readonly durability?: 'full' | 'none';
   /** Needed when modifications depend on data writes. */
   readonly dataFile?: UmemDataFile | undefined;
+  /** The rows in LMDB carry checksums. This is a property of the file: it must be the same at every open. */
+  readonly hasChecksums?: boolean;
   readonly onEvent?: UmemListener;
   readonly onLogWrite?: LogWriteListener;
   readonly logFiles?: LogFiles;

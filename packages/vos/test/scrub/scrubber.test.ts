@@ -285,3 +285,25 @@ describe('the loop of the scrubber', () => {
     expect([source.drains, time.nowMs]).toEqual([1, 0]);
   });
 });
+
+describe('the schedule of the scrubber', () => {
+  it('does not repeat a lazy pass after a restart before it is due, but makes one when the mode changes', async () => {
+    let recorded: number | undefined;
+    const persistent = {
+      mode: ScrubMode.LAZY,
+      freqSeconds: 100,
+      lastPassWallMs: () => recorded,
+      recordPass: (ms: number) => (recorded = ms),
+    };
+    const first = start(persistent);
+    first.container.single('akey', 1);
+    expect(await first.scrubber.run()).toBe('completed');
+    const { source, time, scrubber } = start(persistent);
+    time.nowMs = 99_000;
+    expect(await scrubber.run()).toBe('idle');
+    time.nowMs = 100_000;
+    expect([await scrubber.run(), await scrubber.run()]).toEqual(['completed', 'idle']);
+    source.mode = ScrubMode.TIMED;
+    expect([await scrubber.run(), await scrubber.run()]).toEqual(['completed', 'idle']);
+  });
+});

@@ -83,7 +83,7 @@ describe('a pool from before free space had a descriptor', () => {
   it('opens, is written and freed, and gets no rows that its programs do not know', async () => {
     const test = await TestPool.create({ nvmeBytes: 64 * MIB });
     await test.pool.close();
-    const umem = await LmdbUmem.open(pathsOf(test.dir), 64 * MIB);
+    const umem = await LmdbUmem.open(pathsOf(test.dir), 64 * MIB, { hasChecksums: true });
     for (const row of rowsOf(umem, Space.VEA)) umem.remove(new IndexKey().assign(row));
     await umem.close();
 
@@ -101,7 +101,7 @@ describe('a pool from before free space had a descriptor', () => {
     expect(test.pool.query().nvme.freeBytes).toBe(64 * MIB);
     await test.pool.close();
 
-    const after = await LmdbUmem.open(pathsOf(test.dir), 64 * MIB);
+    const after = await LmdbUmem.open(pathsOf(test.dir), 64 * MIB, { hasChecksums: true });
     expect(rowsOf(after, Space.VEA)).toEqual([]);
     expect(rowsOf(after, Space.FREE)).toHaveLength(1);
     await after.close();

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gunzipSync } from 'node:zlib';
 
-import { vosPoolOpen, type VosContainer, type VosPool } from '../../src/index.js';
+import { vosPoolAddChecksums, vosPoolOpen, type VosContainer, type VosPool } from '../../src/index.js';
 import { poolOpen } from '../../src/shard/open_shards.js';
 import { TxObject } from '../dtx/dtx_fixture.js';
 import { HASHED, array, bytes, single, unitOid } from '../fixture.js';
@@ -180,9 +180,46 @@ describe.each(['layout-1/shard', 'layout-1/crashed'])('a stored %s', (name) => {
   });
 });
 
+describe('checksums of the index (layout 3)', () => {
+  async function expectShard(dir: string, layoutVersion: number): Promise<void> {
+    const pool = await vosPoolOpen({ dir, uuid: POOL });
+    expect(pool.query().layoutVersion).toBe(layoutVersion);
+    await expectAll(pool);
+    await pool.close();
+    expect((await readdir(dir)).filter((name) => name.startsWith('index.mdb.'))).toEqual([]);
+  }
+
+  it.each(['layout-1/shard', 'layout-1/crashed'])('are added to a stored %s on request only', async (name) => {
+    const dir = await unpack(name);
+    await expectShard(dir, 2);
+    await expectShard(dir, 2);
+    await vosPoolAddChecksums(dir);
+    await vosPoolAddChecksums(dir);
+    await expectShard(dir, 3);
+  });
+
+  it('are added or not when a crash interrupts the upgrade, depending on the superblock', async () => {
+    const dir = await unpack('layout-1/shard');
+    await expectShard(dir, 2);
+    const [uncommitted, committed] = [join(root, 'uncommitted'), join(root, 'committed')];
+    for (const copy of [uncommitted, committed]) await cp(dir, copy, { recursive: true });
+    await vosPoolAddChecksums(dir);
+    for (const copy of [uncommitted, committed]) await cp(join(dir, 'index.mdb'), join(copy, 'index.mdb.upgraded'));
+    await cp(join(dir, 'superblock'), join(committed, 'superblock'));
+    await expectShard(uncommitted, 2);
+    await expectShard(committed, 3);
+  });
+
+  it('are read from a stored shard', async () => {
+    await expectShard(await unpack('layout-3'), 3);
+  });
+});
+
 describe('a stored shard with updates that were prepared and not made (format 2 of open transactions)', () => {
-  it('has them, and they are committed or taken back', async () => {
-    const pool = await poolOpen({ dir: await unpack('staged'), uuid: POOL });
+  it.each([2, 3])('has them in layout %d, and they are committed or taken back', async (layout) => {
+    const dir = await unpack('staged');
+    if (layout === 3) await vosPoolAddChecksums(dir);
+    const pool = await poolOpen({ dir, uuid: POOL });
     const object = new TxObject(pool.containerOpen(CONTAINER));
     const idOf = (n: number) => ({ uuid: `aaaaaaaa-bbbb-4ccc-8ddd-00000000000${n}`, hlc: BigInt(n * 10) });
     await expect(object.get(30n)).rejects.toThrow('DER_INPROGRESS');

@@ -6,8 +6,8 @@ const PAGE_BYTES = 4096;
 
 /** Bounds of a range as lmdb takes them. */
 interface RangeOptions {
-  readonly start: StoreKey;
-  readonly end: StoreKey;
+  readonly start: StoreKey | undefined;
+  readonly end: StoreKey | undefined;
   readonly reverse?: boolean;
   readonly exclusiveStart?: boolean;
   readonly inclusiveEnd?: boolean;
@@ -118,8 +118,8 @@ export class MemoryStore implements LmdbStore {
     const rows = this.changed ?? this.rows;
     const [first, last] = reverse ? [end, start] : [start, end];
     const [skipsFirst, takesLast] = reverse ? [!inclusiveEnd, !exclusiveStart] : [exclusiveStart, inclusiveEnd];
-    const from = placeOf(rows, first, skipsFirst);
-    const to = placeOf(rows, last, takesLast);
+    const from = first ? placeOf(rows, first, skipsFirst) : 0;
+    const to = last ? placeOf(rows, last, takesLast) : rows.length;
     for (let i = 0; i < Math.min(limit, to - from); i++) yield rows[reverse ? to - 1 - i : from + i] as UmemEntry;
   }
 }

@@ -31,6 +31,7 @@ export function logMetrics(pool: Uuid, target: number): UmemListener {
         break;
       case 'checkpointBegun':
       case 'full':
+      case 'corrupt':
       case 'failed':
         // nothing to count; a failure is in the log, and the shard refuses its work
         break;

@@ -1,4 +1,4 @@
-import { DaosError } from '@daos/common';
+import { DaosError, isDaosError } from '@daos/common';
 import { crc32c } from '@node-rs/crc32';
 
 import { viewOf } from '../../layout/bytes.js';
@@ -34,6 +34,8 @@ export interface Recovered {
   /** Where the log goes on. */
   readonly position: LogPosition;
   readonly event: UmemEvent;
+  /** What the log holds, when a corrupt row has kept it out of LMDB. The log must stay as it is then. */
+  readonly unapplied?: Overlay;
 }
 
 /**
@@ -61,14 +63,15 @@ export async function recover(
   const begin = positionRead(store);
   const { records, logBytes, isCut, verified } = await scanLog(files, begin, dataFile);
   if (records > 0) await makeDurable(files, verified, dataFile);
-  const entries = await apply(store, files, begin, records, dataFile);
+  const { newest, entries } = await collect(files, begin, records, dataFile);
   const position = {
     // beyond all that is in the files: what a torn record left there must never match a new one
     generation: sequenceAfter(begin.generation, 2),
     sequence: sequenceAfter(begin.sequence, records),
   };
-  store.transactionSync(() => positionReplace(store, position));
-  return { position, event: { type: 'replayed', records, entries, logBytes, isCut, ms: performance.now() - started } };
+  const isApplied = apply(store, newest, position);
+  const event = { type: 'replayed', records, entries, logBytes, isCut, ms: performance.now() - started } as const;
+  return { position, event, ...(!isApplied && { unapplied: newest }) };
 }
 
 async function scanLog(files: readonly [LogFile, LogFile], begin: LogPosition, dataFile: UmemDataFile | undefined): Promise<LogScan> {
@@ -120,17 +123,13 @@ function needed(dataFile: UmemDataFile | undefined): UmemDataFile {
   return dataFile;
 }
 
-/**
- * Puts what the records leave of each key, in the order of the keys: LMDB writes every page once, where in the order of the
- * log most of its pages would be written many times. Returns how many modifications the records have.
- */
-async function apply(
-  store: LmdbStore,
+/** Writes the data of the records, and returns what they leave of each key and how many modifications they have. */
+async function collect(
   files: readonly [LogFile, LogFile],
   begin: LogPosition,
   count: number,
   dataFile: UmemDataFile | undefined,
-): Promise<number> {
+): Promise<{ readonly newest: Overlay; readonly entries: number }> {
   let modifications = 0;
   const newest = new Overlay();
   const logged: LoggedData = new Map();
@@ -144,9 +143,24 @@ async function apply(
     });
   }
   if (logged.size > 0) await writeData(firstRecords(files, begin, count), logged, needed(dataFile));
+  return { newest, entries: modifications };
+}
+
+/**
+ * Puts the entries in the order of their keys: LMDB writes every page once, where in the order of the log most of its pages would be
+ * written many times. False when that has met a corrupt row.
+ */
+function apply(store: LmdbStore, newest: Overlay, position: LogPosition): boolean {
   const entries = newest.range(FIRST_KEY, END_KEY, false);
-  while (applySlice(store, entries, key));
-  return modifications;
+  const key = new IndexKey();
+  try {
+    while (applySlice(store, entries, key));
+    store.transactionSync(() => positionReplace(store, position));
+    return true;
+  } catch (error) {
+    if (!isDaosError(error, 'CSUM')) throw error;
+    return false;
+  }
 }
 
 /** By byte offset in the data file: which modification of the log holds what belongs there. */

@@ -1,3 +1,5 @@
+import { ROW_CHECKSUM_BYTES } from '../integrity/row_checksum.js';
+
 /** What LMDB puts before the rows of a page, before a row, and into the page's table of rows. */
 const PAGE_HEADER_BYTES = 16;
 const ROW_HEADER_BYTES = 8;
@@ -21,7 +23,8 @@ export class PageShare {
    * Bytes of the index that a row may take once it is in LMDB, at the worst filling of its pages: what a checkpoint makes of
    * the rows must not eat into the space that is set aside.
    */
-  of(keyBytes: number, valueBytes: number): number {
+  of(keyBytes: number, payloadBytes: number): number {
+    const valueBytes = payloadBytes + ROW_CHECKSUM_BYTES;
     const row = ROW_HEADER_BYTES + keyBytes + valueBytes;
     if (row <= this.rowBytesMax) return this.inLeaf(row, keyBytes);
     const pages = Math.ceil((PAGE_HEADER_BYTES + valueBytes) / this.pageBytes);

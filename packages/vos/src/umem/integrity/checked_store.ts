@@ -1,0 +1,241 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import { DaosError, isDaosError } from '@daos/common';
+import { getLogger } from '@daos/gurt';
+
+import { EMPTY, compareBytes, viewOf } from '../../layout/bytes.js';
+import type { LmdbStore, StoreKey, StoreSpan } from '../lmdb_store.js';
+import type { UmemEntry } from '../umem.js';
+import { CheckedRows, compareKey } from './checked_rows.js';
+import { KeyFilter } from './key_filter.js';
+import { ROW_CHECKSUM_BYTES, keyChecksum, valueIsIntact } from './row_checksum.js';
+import { SealedValues } from './sealed_values.js';
+
+/** Rows on each side of a miss. More than one, because rows that were inserted next to a corrupt key can be out of place as well. */
+const MISS_MARGIN_ROWS = 4;
+/** A slice of a verification holds the thread for less than a millisecond. */
+const SLICE_ROWS = 256;
+const SLICE_PAUSE_MS = 2;
+/** The filter is rebuilt when it has this many times more keys than the index, since it does not forget removed keys. */
+const FILTER_STALE_FACTOR = 8;
+const FILTER_STALE_KEYS_MIN = 65_536;
+
+/** The two forms of range that `StoreSeek` uses. */
+interface RangeBounds {
+  readonly start: StoreKey;
+  readonly end: StoreKey;
+  readonly reverse?: boolean;
+  readonly limit?: number;
+}
+
+/**
+ * A store whose rows carry checksums, which its callers do not see. A read returns what was written or fails with DER_CSUM.
+ *
+ * A miss is verified by the rows around it (`CheckedRows`). That costs two seeks, too much for every new key, so a Bloom filter of the
+ * stored keys proves most misses without reading the file. A verification of all rows builds the filter. Until the first one has ended,
+ * every miss and the position of every write are verified.
+ */
+export class CheckedStore implements LmdbStore {
+  /** The first corruption that was found. */
+  private damage: DaosError | undefined;
+  private onDamage: ((error: DaosError) => void) | undefined;
+  private rows: CheckedRows;
+  /** Holds every key of the store. */
+  private filter: KeyFilter | undefined;
+  /** The filters of verifications that are under way. */
+  private readonly building: KeyFilter[] = [];
+  /** Within one transaction: writes from `from` to before `to` (undefined: the end) land between rows that were verified. */
+  private verifiedGap: { readonly from: Uint8Array; readonly to: Uint8Array | undefined } | undefined;
+  private writing: Promise<unknown> | undefined;
+  /** Transactions that were begun. */
+  private commits = 0;
+  private readonly sealed = new SealedValues();
+  /** lmdb's shared buffer, whose length can be set. */
+  private shared: { readonly bytes: Uint8Array; readonly view: DataView } | undefined;
+  private isClosed = false;
+
+  constructor(
+    private readonly store: LmdbStore,
+    private readonly path: string,
+  ) {
+    this.rows = this.newRows();
+  }
+
+  /** Starts the first verification. `onDamage` is called once: now, or from within the read that finds a corruption. */
+  watch(onDamage: (error: DaosError) => void): void {
+    this.onDamage = onDamage;
+    if (this.damage) onDamage(this.damage);
+    else this.verifyInBackground();
+  }
+
+  getBinaryFast(key: StoreKey): Uint8Array | undefined {
+    const keySum = keyChecksum(key.bytes, key.length);
+    if (this.filter?.mayContain(keySum) === false) return undefined;
+    const stored = this.store.getBinaryFast(key);
+    if (stored === undefined) {
+      this.rows.verifyAbsent(key, MISS_MARGIN_ROWS);
+      return undefined;
+    }
+    if (stored !== this.shared?.bytes && Object.hasOwn(stored, 'length')) this.shared = { bytes: stored, view: viewOf(stored) };
+    const { length } = stored;
+    const shared = stored === this.shared?.bytes ? this.shared : undefined;
+    if (!valueIsIntact(keySum, shared?.view ?? viewOf(stored), length)) throw this.rows.damaged(key.bytes.subarray(0, key.length));
+    if (!shared) return stored.subarray(0, length - ROW_CHECKSUM_BYTES);
+    (stored as { length: number }).length = length - ROW_CHECKSUM_BYTES;
+    return stored;
+  }
+
+  getRange(options: object): Iterable<UmemEntry> {
+    const bounds = options as RangeBounds;
+    return { [Symbol.iterator]: () => this.rows.scan(bounds.start, bounds.end, bounds.reverse === true, bounds.limit ?? Infinity) };
+  }
+
+  put(key: StoreKey, value: Uint8Array | StoreSpan): unknown {
+    return this.store.put(key, 'start' in value ? this.seal(key, value, value.start, value.end) : this.seal(key, value, 0, value.length));
+  }
+
+  putSync(key: StoreKey, value: Uint8Array): boolean {
+    const { buffer, start, end } = this.seal(key, value, 0, value.length);
+    const isPut = this.store.putSync(key, new Uint8Array(buffer, start, end - start));
+    this.sealed.clear();
+    return isPut;
+  }
+
+  /** The lookup makes sure that a removal which misses is not misdirected: that would resurrect the row. */
+  remove(key: StoreKey): unknown {
+    return this.getBinaryFast(key) !== undefined && this.store.remove(key);
+  }
+
+  removeSync(key: StoreKey): boolean {
+    this.verifyPosition(key);
+    return this.store.removeSync(key);
+  }
+
+  /** One batch at a time, in which no key is both put and removed. DER_CSUM once the store is known to be corrupt. */
+  async batch(action: () => void): Promise<boolean> {
+    if (this.damage) throw this.damage;
+    this.verifiedGap = undefined;
+    this.commits++;
+    this.sealed.clear();
+    let failure: { readonly error: unknown } | undefined;
+    const writing = this.store.batch(() => {
+      try {
+        action();
+      } catch (error) {
+        // lmdb commits what was queued before, and that commit has to be awaited
+        failure = { error };
+      }
+    });
+    this.writing = writing;
+    const isDone = await writing.finally(() => (this.writing = undefined));
+    if (failure) throw failure.error;
+    this.store.resetReadTxn();
+    if (this.isFilterStale()) this.verifyInBackground();
+    return isDone;
+  }
+
+  transactionSync(action: () => unknown): unknown {
+    this.verifiedGap = undefined;
+    this.commits++;
+    try {
+      return this.store.transactionSync(action);
+    } finally {
+      // a range that was used in a write transaction no longer reads from a snapshot
+      this.rows = this.newRows();
+    }
+  }
+
+  getStats(): ReturnType<LmdbStore['getStats']> {
+    return this.store.getStats();
+  }
+
+  resetReadTxn(): void {
+    this.store.resetReadTxn();
+  }
+
+  close(): Promise<void> {
+    this.isClosed = true;
+    return this.store.close();
+  }
+
+  /** Verifies all rows, one slice per step, and renews the filter. Yields the rows of each slice. DER_CSUM, DER_NO_HDL after `close`. */
+  async *verify(): AsyncGenerator<number> {
+    // the scan would not see the keys of a batch in flight, and the new filter has not received them
+    while (this.writing) await this.writing.catch(() => undefined);
+    this.checkOpen();
+    this.store.resetReadTxn();
+    const { entryCount, commits } = this;
+    const filter = new KeyFilter(entryCount);
+    let total = 0;
+    this.building.push(filter);
+    try {
+      for (let last: Uint8Array | undefined; ;) {
+        this.checkOpen();
+        const start = last && { bytes: Uint8Array.of(...last, 0), length: last.length + 1 };
+        let count = 0;
+        for (const { key } of this.rows.scan(start, undefined, false, SLICE_ROWS)) {
+          if (last && compareBytes(last, key) >= 0) throw this.rows.damaged(key, 'is out of order');
+          filter.add(keyChecksum(key, key.length));
+          last = key;
+          count++;
+        }
+        total += count;
+        if (count < SLICE_ROWS && commits === this.commits && total < entryCount) {
+          throw this.rows.damaged(last ?? EMPTY, `is the last of ${total} that can be read, of ${entryCount}`);
+        }
+        if (count < SLICE_ROWS) this.filter = filter;
+        yield count;
+        if (count < SLICE_ROWS) return;
+      }
+    } finally {
+      this.building.splice(this.building.indexOf(filter), 1);
+    }
+  }
+
+  private verifyInBackground(): void {
+    const run = async (): Promise<void> => {
+      for await (const count of this.verify()) if (count === SLICE_ROWS) await sleep(SLICE_PAUSE_MS, undefined, { ref: false });
+    };
+    run().catch((error: unknown) => {
+      if (!this.isClosed && !isDaosError(error, 'CSUM')) getLogger('vos').error(`cannot verify the index ${this.path}: ${String(error)}`);
+    });
+  }
+
+  private get entryCount(): number {
+    return this.store.getStats().entryCount ?? 0;
+  }
+
+  private isFilterStale(): boolean {
+    const count = this.filter?.count ?? 0;
+    return count > FILTER_STALE_KEYS_MIN && this.building.length === 0 && count > FILTER_STALE_FACTOR * this.entryCount;
+  }
+
+  /** Prepares the write of a row. The result is lent until the next call. */
+  private seal(key: StoreKey, value: Uint8Array, start: number, end: number): StoreSpan {
+    const keySum = keyChecksum(key.bytes, key.length);
+    if (this.filter) this.filter.add(keySum);
+    else this.verifyPosition(key);
+    for (const filter of this.building) filter.add(keySum);
+    return this.sealed.add(keySum, value, start, end);
+  }
+
+  /** Writes come in key order, so a run of new keys needs one verification. */
+  private verifyPosition(key: StoreKey): void {
+    const gap = this.verifiedGap;
+    if (gap && compareKey(gap.from, key) <= 0 && (!gap.to || compareKey(gap.to, key) > 0)) return;
+    if (this.store.getBinaryFast(key) !== undefined) return;
+    this.verifiedGap = { to: this.rows.verifyAbsent(key, 1), from: key.bytes.slice(0, key.length) };
+  }
+
+  private newRows(): CheckedRows {
+    return new CheckedRows(this.store, this.path, (error) => {
+      if (this.damage) return;
+      this.damage = error;
+      this.onDamage?.(error);
+    });
+  }
+
+  private checkOpen(): void {
+    if (this.isClosed) throw new DaosError('NO_HDL', `the index ${this.path} is closed`);
+  }
+}

@@ -1,0 +1,77 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
+
+import { DaosError } from '@daos/common';
+
+import { compareBytes, viewOf } from '../../layout/bytes.js';
+import type { LmdbStore, StoreKey } from '../lmdb_store.js';
+import type { UmemEntry } from '../umem.js';
+import { ROW_CHECKSUM_BYTES, keyChecksum, rowCorrect, rowIsIntact, rowSeal } from './row_checksum.js';
+
+const SLICE_ROWS = 1024;
+/** More corrupt rows are no isolated bit errors. */
+const CORRECTED_ROWS_MAX = 65_536;
+
+/** Copies an index without checksums into an empty one, and adds them. */
+export async function copyWithChecksums(from: LmdbStore, to: LmdbStore, signal?: AbortSignal): Promise<void> {
+  await copyRows(from, to, signal, ({ key, value }) => {
+    const sealed = new Uint8Array(value.length + ROW_CHECKSUM_BYTES);
+    sealed.set(value);
+    rowSeal(keyChecksum(key, key.length), viewOf(sealed), 0, value.length);
+    if (!to.putSync(storeKey(key), sealed, { append: true })) throw new DaosError('DF_INVAL', 'the records of the index are out of order');
+  });
+}
+
+/**
+ * Copies an index with checksums into an empty one, and corrects rows in which one bit has flipped. The copy has new branch pages, and its
+ * rows are in order. Returns the number of corrected rows. DER_CSUM when some row cannot be restored.
+ */
+export async function copyCorrected(from: LmdbStore, to: LmdbStore, signal?: AbortSignal): Promise<number> {
+  const corrected: UmemEntry[] = [];
+  let greatest: Uint8Array | undefined;
+  await copyRows(from, to, signal, (row) => {
+    const { key, value } = row;
+    if (!rowIsIntact(row)) {
+      const original = rowCorrect(row);
+      if (!original) throw beyondRepair('a record has more than one flipped bit');
+      if (corrected.push(original) > CORRECTED_ROWS_MAX) throw beyondRepair(`more than ${CORRECTED_ROWS_MAX} records are corrupt`);
+      return;
+    }
+    const append = !greatest || compareBytes(greatest, key) < 0;
+    if (append) greatest = key;
+    else if (to.getBinaryFast(storeKey(key))) throw beyondRepair('a record exists twice');
+    to.putSync(storeKey(key), value, { append });
+  });
+  to.transactionSync(() => {
+    // an intact row with the same key was written after the key had become unreachable
+    for (const { key, value } of corrected) if (!to.getBinaryFast(storeKey(key))) to.putSync(storeKey(key), value);
+  });
+  return corrected.length;
+}
+
+/** One cursor reads all rows: a seek could be misdirected by a corrupt key. */
+async function copyRows(from: LmdbStore, to: LmdbStore, signal: AbortSignal | undefined, copy: (row: UmemEntry) => void): Promise<void> {
+  let slice: UmemEntry[] = [];
+  let count = 0;
+  const write = (): void => {
+    to.transactionSync(() => slice.forEach(copy));
+    count += slice.length;
+    slice = [];
+  };
+  for (const row of from.getRange({ start: undefined, end: undefined })) {
+    if (slice.push(row) < SLICE_ROWS) continue;
+    write();
+    await nextTurn();
+    if (signal?.aborted) throw new DaosError('CANCELED', 'the rewrite of the index was cancelled');
+  }
+  write();
+  const { entryCount = count } = from.getStats();
+  if (count !== entryCount) throw beyondRepair(`${count} of its ${entryCount} records can be read`);
+}
+
+function storeKey(bytes: Uint8Array): StoreKey {
+  return { bytes, length: bytes.length };
+}
+
+function beyondRepair(why: string): DaosError {
+  return new DaosError('CSUM', `the index cannot be restored from its checksums: ${why}`);
+}

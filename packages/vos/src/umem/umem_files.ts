@@ -1,0 +1,84 @@
+import { lmdbError } from '@daos/common';
+import { GrowthReserve } from '@daos/native';
+
+import { CheckedStore } from './integrity/checked_store.js';
+import { openLmdb, type LmdbStore } from './lmdb_store.js';
+import { NODE_LOG_FILES, type LogFile } from './log/log_files.js';
+import { positionReplace } from './log/log_position.js';
+import { recover, type Recovered } from './log/recovery.js';
+import { Wal } from './log/wal.js';
+import { Room, type RoomReserve } from './space/room.js';
+import { UMEM_TUNING, type UmemOptions } from './umem_options.js';
+
+/** Behind the end of the index: for a checkpoint of what frees space, when the disk is full. */
+const RESERVE_BYTES_MAX = 4 * 1024 * 1024;
+const RESERVE_SHARE = 8;
+
+export interface LmdbUmemPaths {
+  readonly index: string;
+  readonly logs: readonly [string, string];
+}
+
+/** The open files of an index, after recovery. */
+export interface UmemFiles extends Recovered {
+  readonly store: LmdbStore;
+  readonly wals: readonly [Wal, Wal];
+  readonly room: Room;
+}
+
+export async function umemFilesCreate(paths: LmdbUmemPaths, usableBytes: number, options: UmemOptions): Promise<void> {
+  const store = storeOf(paths.index, usableBytes, options);
+  try {
+    for (const path of paths.logs) await Wal.create(options.logFiles ?? NODE_LOG_FILES, path);
+    store.transactionSync(() => positionReplace(store, { generation: 1, sequence: 1 }));
+  } catch (error) {
+    throw umemError(error, paths.index);
+  } finally {
+    await store.close();
+  }
+}
+
+/** Opens the files, replays the log and hands them to `adopt`. They are closed again if any of that fails. */
+export async function umemFilesOpen<T>(
+  paths: LmdbUmemPaths,
+  usableBytes: number,
+  options: UmemOptions,
+  adopt: (files: UmemFiles) => T,
+): Promise<T> {
+  const { logFiles = NODE_LOG_FILES, logBytesMax = UMEM_TUNING.logBytesMax } = options;
+  const store = storeOf(paths.index, usableBytes, options);
+  const opened: LogFile[] = [];
+  const openLog = async (path: string): Promise<LogFile> => {
+    const file = await logFiles.open(path);
+    opened.push(file);
+    return file;
+  };
+  try {
+    const files = [await openLog(paths.logs[0]), await openLog(paths.logs[1])] as const;
+    const recovered = await recover(store, files, options.dataFile);
+    const room = new Room(paths.index, reserveOf(paths.index, usableBytes, options));
+    const wals = [await Wal.open(files[0], logBytesMax, room), await Wal.open(files[1], logBytesMax, room)] as const;
+    return adopt({ ...recovered, store, wals, room });
+  } catch (error) {
+    const failure = umemError(error, paths.index);
+    for (const file of opened) await file.close();
+    await store.close();
+    throw failure;
+  }
+}
+
+function storeOf(path: string, usableBytes: number, { openStore = openLmdb, hasChecksums = false }: UmemOptions): LmdbStore {
+  const store = openStore(path, usableBytes);
+  return hasChecksums ? new CheckedStore(store, path) : store;
+}
+
+/** None for an index that lives for moments only, or in memory: such a one says how it is opened. */
+function reserveOf(path: string, usableBytes: number, { reserve, openStore }: UmemOptions): RoomReserve | undefined {
+  if (reserve || openStore) return reserve;
+  return new GrowthReserve(path, Math.ceil(Math.min(RESERVE_BYTES_MAX, usableBytes / RESERVE_SHARE)));
+}
+
+/** What LMDB throws has a number, or none at all: other errors stay as they are. */
+function umemError(error: unknown, path: string): unknown {
+  return typeof (error as { readonly code?: unknown }).code === 'number' ? lmdbError(error, `the index ${path}`, path) : error;
+}
