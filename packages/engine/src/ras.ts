@@ -33,6 +33,7 @@ export const RasId = {
   DEVICE_REPLACE: 24,
   /** Not in DAOS. */
   ENGINE_IMPOSTOR: 1001,
+  POOL_CORRUPTION_REPAIRED: 1010,
 } as const;
 export const RasType = { STATE_CHANGE: 1, INFO: 2 } as const;
 export const RasSeverity = { ERROR: 1, WARNING: 2, NOTICE: 3 } as const;

@@ -30,6 +30,24 @@ export const POOL_EXCLUDE = defineServiceRpc({
   request: { targets: targetsField, force: f.bool },
   reply: change,
 });
+/** A target with a corrupt shard asks for its own exclusion. Without `isAllReplicated`, no container may depend on the target. */
+export const POOL_EXCLUDE_CORRUPT = defineServiceRpc({
+  ...pool,
+  name: 'POOL_EXCLUDE_CORRUPT',
+  index: 73,
+  callers: 'servers',
+  request: { targets: targetsField, isAllReplicated: f.bool },
+  reply: change,
+});
+/** That target asks for its return. It had no object without redundancy, so containers lose nothing. */
+export const POOL_REINT_CORRUPT = defineServiceRpc({
+  ...pool,
+  name: 'POOL_REINT_CORRUPT',
+  index: 74,
+  callers: 'servers',
+  request: { targets: targetsField },
+  reply: change,
+});
 export const POOL_DRAIN = defineServiceRpc({
   ...pool,
   name: 'POOL_DRAIN',

@@ -216,6 +216,16 @@ export const POOL_TGT_QUERY = defineRpc({
   reply: { targets: f.array(targetSpace) },
 });
 
+/** Brings the pool's shards on a rank to the layout of this release. DER_AGAIN while that is under way. */
+export const POOL_TGT_UPGRADE = defineRpc({
+  ...pool,
+  name: 'POOL_TGT_UPGRADE',
+  index: 72,
+  callers: 'servers',
+  request: { pool: f.uuid },
+  reply: {},
+});
+
 export const POOL_PROP_GET = defineServiceRpc({
   ...pool,
   name: 'POOL_PROP_GET',

@@ -55,7 +55,12 @@ const NAMES = [
   'device_led_set',
 ];
 /** Those that DAOS does not have. */
-const OWN_NAMES: Readonly<Record<number, string>> = { 1001: 'engine_impostor', 1002: 'storage_full', 1003: 'storage_has_room' };
+const OWN_NAMES: Readonly<Record<number, string>> = {
+  1001: 'engine_impostor',
+  1002: 'storage_full',
+  1003: 'storage_has_room',
+  1010: 'pool_corruption_repaired',
+};
 const TYPE_NAMES = ['ANY', 'STATE_CHANGE', 'INFO'];
 const SEVERITY_NAMES = ['UNKNOWN', 'ERROR', 'WARNING', 'NOTICE'];
 

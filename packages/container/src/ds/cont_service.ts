@@ -152,8 +152,8 @@ export class ContService implements PoolServiceExtension {
   }
 
   /** Those without copies are promised nothing: what a lost rank holds of them comes back with it, or not at all. */
-  containersAtRisk(tx: RdbTx, map: PoolMap): Uuid[] {
-    return this.uncleanBy(tx, map).filter((uuid) => contNumber(tx, uuid, ContProp.REDUN_FAC) > 0n);
+  containersAtRisk(tx: RdbTx, map: PoolMap, redundancyMin = 1): Uuid[] {
+    return this.uncleanBy(tx, map).filter((uuid) => contNumber(tx, uuid, ContProp.REDUN_FAC) >= redundancyMin);
   }
 
   uncleanContainers(tx: RdbTx): Uuid[] {

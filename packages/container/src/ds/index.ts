@@ -16,5 +16,6 @@ export {
   dsContPlacement,
   dsContReportLoss,
   dsContShard,
+  dsContSuspect,
 } from './target.js';
 export type { FindSoundBytes } from './scrub/target_scrub.js';

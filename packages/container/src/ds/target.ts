@@ -1,8 +1,8 @@
 import { LruMap } from '@daos/gurt';
 import { DaosError, isDaosError, type Uuid } from '@daos/common';
 import { tlsKey, TlsTag, type TargetXstream } from '@daos/engine';
-import { POOL_CHILDREN, dsPoolChildLookup, type DsPoolChild } from '@daos/pool/ds';
-import type { VosContainer } from '@daos/vos';
+import { POOL_CHILDREN, dsPoolChildLookup, type DsPoolChild, type PoolChildren } from '@daos/pool/ds';
+import type { ScrubPlace, VosContainer } from '@daos/vos';
 
 import { OpenContainer, TargetHandle } from './admission/target_handle.js';
 import type { StripeEncoding } from './aggregate/encoding.js';
@@ -35,7 +35,7 @@ const UNKNOWN_MS = 1000;
 /** What goes on in containers of its own accord. */
 interface Background {
   readonly aggregation: TargetAggregation;
-  readonly scrub: TargetScrub | undefined;
+  readonly scrub: TargetScrub;
   /** Containers that are being destroyed: nothing begins in them. */
   readonly departing: Set<Uuid>;
 }
@@ -75,7 +75,12 @@ export class ContTarget {
   /** The leader lets a handle in: also one that was taken away when its open failed half way. */
   async grant(grant: ContGrant): Promise<void> {
     this.revoked.delete(grant.handle);
-    await this.admit(grant, dsPoolChildLookup(this.xs, grant.pool).mapVersion);
+    try {
+      await this.admit(grant, dsPoolChildLookup(this.xs, grant.pool).mapVersion);
+    } catch (error) {
+      // a shard that is being rewritten or is corrupt fetches the handle with the first request that it can serve
+      if (!isDaosError(error, 'AGAIN') && !(isDaosError(error, 'NVME_IO', 'CSUM') && this.children.isCorrupt(grant.pool))) throw error;
+    }
   }
 
   /** Opens the container here, making it when it is new, and lets the handle in. `mapVersion`: not newer than the grant. */
@@ -136,7 +141,12 @@ export class ContTarget {
 
   /** See `dsContOnDamage`. */
   onDamage(find: FindSoundBytes): void {
-    this.background.scrub?.onDamage(find);
+    this.background.scrub.onDamage(find);
+  }
+
+  /** See `dsContSuspect`. */
+  suspect({ pool, container }: ContUuids, place: ScrubPlace): void {
+    this.background.scrub.suspect(pool, container, place);
   }
 
   /** See `dsContOnSnapshot`. */
@@ -183,7 +193,8 @@ export class ContTarget {
     const { aggregation, scrub, departing } = this.background;
     departing.add(container);
     try {
-      await Promise.all([aggregation.leave(pool, container), scrub?.leave(pool, container), this.worksEnd(`${pool}/${container}`)]);
+      await this.children.settled(pool);
+      await Promise.all([aggregation.leave(pool, container), scrub.leave(pool, container), this.worksEnd(`${pool}/${container}`)]);
       await dsPoolChildLookup(this.xs, pool).vos.containerDestroy(container);
     } catch (error) {
       if (!isDaosError(error, 'NONEXIST')) throw error;
@@ -196,6 +207,10 @@ export class ContTarget {
   async closePool(pool: Uuid): Promise<void> {
     for (const [uuid, { poolUuid }] of this.handles) if (poolUuid === pool) this.forget(uuid);
     await Promise.all([...this.works.keys()].filter((key) => key.startsWith(pool)).map((key) => this.worksEnd(key)));
+  }
+
+  private get children(): PoolChildren {
+    return this.xs.tls(POOL_CHILDREN);
   }
 
   /** Ends when nothing goes on in a shard any more; what fails there is a matter of those who began it. */
@@ -224,6 +239,12 @@ export class ContTarget {
     const { pool, container } = grant;
     const key = `${pool}/${container}`;
     const vos = await openOrCreate(child.vos, container);
+    try {
+      if (this.children.lookup(pool) !== child) throw new DaosError('AGAIN', `the shard of pool ${pool} was reopened`);
+    } catch (error) {
+      vos.close();
+      throw error;
+    }
     const known = this.containers.get(key);
     if (known) {
       vos.close();
@@ -281,6 +302,11 @@ export function dsContOnAggregation(xs: TargetXstream, make: (pool: Uuid) => Str
 /** Has a target ask others for the bytes of values that its scrubber finds damaged. */
 export function dsContOnDamage(xs: TargetXstream, find: FindSoundBytes): void {
   xs.tls(CONT_TARGET).onDamage(find);
+}
+
+/** A read has met a checksum error in a dkey: has this target verify its values, and report and repair those that are corrupt. */
+export function dsContSuspect(xs: TargetXstream, container: ContUuids, place: ScrubPlace): void {
+  xs.tls(CONT_TARGET).suspect(container, place);
 }
 
 /** Runs a hook in a target xstream whenever a container is opened there for its first handle. */

@@ -48,6 +48,8 @@ export class ObjTarget {
   readonly sessions: TargetSessions;
   /** Log lines about corrupted data, by object: readers may meet it again and again. */
   readonly corruptions = new RateLimit(CORRUPTION_LOG_INTERVAL_MS);
+  /** Called for the dkey of a fetch that has met a checksum error. */
+  onSuspect: ((head: ObjHead, dkey: Uint8Array) => void) | undefined;
   private readonly salvage: Salvage;
   private ownDtx: Dtx | undefined;
 

@@ -1,5 +1,6 @@
 export type { PoolAcl, PoolEvictParams, PoolSvcCreateParams, PoolSvcTarget, PoolTgtCreateParams } from './api.js';
-export { POOL_CHILDREN, clientTiers, dsPoolChildLookup, type DsPoolChild } from './shard/child.js';
+export { dsPoolReplaceShard } from './integrity/shard_repair.js';
+export { POOL_CHILDREN, clientTiers, dsPoolChildLookup, type DsPoolChild, type PoolChildren } from './shard/child.js';
 export { decodeText, decodeU32, decodeU64, decodeUuid, encodeText, encodeU32, encodeU64, encodeUuid } from './service/codec.js';
 export { dsDeviceLed, dsDeviceList, dsDevicePools, dsDeviceSetFaulty, dsDeviceSpace, type DeviceListing } from './devices/device_orders.js';
 export { dsDeviceReplace } from './devices/engine_devices.js';

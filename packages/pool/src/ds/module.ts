@@ -4,6 +4,9 @@ import type { DataOpener } from '@daos/vos';
 import { startChildren } from './shard/child.js';
 import { ENGINE_DEVICES, EngineDevices } from './devices/engine_devices.js';
 import { startTargetDevice } from './devices/target_device.js';
+import { serveShardRebuild } from './integrity/shard_rebuild.js';
+import { startShardRepair } from './integrity/shard_repair.js';
+import { serveShardUpgrade, startShardUpgrade } from './integrity/shard_upgrade.js';
 import { serveOwnTargets } from './membership/own_targets.js';
 import { servePools } from './handlers.js';
 import { POOL_SYSTEM, PoolSystem } from './system.js';
@@ -22,7 +25,16 @@ export function poolModuleWith({ openData }: PoolModuleOptions = {}): EngineModu
     startTarget(xs) {
       const children = startChildren(xs, openData);
       const device = startTargetDevice(xs, children);
-      return { storedEpoch: () => children.storedEpoch(), cleanup: () => children.stopAll(), fini: () => device.stop() };
+      const repair = startShardRepair(xs, children);
+      startShardUpgrade(xs, children);
+      return {
+        storedEpoch: () => children.storedEpoch(),
+        cleanup: () => {
+          repair.stop();
+          return children.stopAll();
+        },
+        fini: () => device.stop(),
+      };
     },
     startSystem(xs) {
       const system = new PoolSystem(xs);
@@ -31,6 +43,8 @@ export function poolModuleWith({ openData }: PoolModuleOptions = {}): EngineModu
       xs.provide(POOL_SYSTEM, system);
       servePools(system);
       serveOwnTargets(system);
+      serveShardRebuild(system);
+      serveShardUpgrade(system);
       return {
         setup: async () => {
           await devices.open();

@@ -6,6 +6,7 @@ import {
   scrubLoop,
   vosScrubSource,
   type ScrubContainer,
+  type ScrubPlace,
   type ScrubSettings,
   type ScrubSource,
   type ScrubValue,
@@ -14,6 +15,7 @@ import {
 
 import type { ContHistory } from '../aggregate/pool_aggregator.js';
 import { untilAborted } from '../background.js';
+import { ReadRepair } from './read_repair.js';
 import { ScrubTelemetry } from './telemetry.js';
 
 const log = getLogger('csum');
@@ -52,12 +54,15 @@ export class PoolScrub {
   private readonly telemetry: ScrubTelemetry;
   private readonly source: ScrubSource;
   private readonly scrubber: Scrubber;
+  private readonly readRepair: ReadRepair;
   private running: Promise<void> | undefined;
   private open: Open | undefined;
 
   constructor(private readonly host: PoolScrubHost) {
-    this.source = this.makeSource();
+    const shard = this.makeSource();
+    this.source = { ...shard, openContainer: (uuid) => this.openContainer(shard, uuid) };
     this.scrubber = new Scrubber({ source: this.source, clock: systemClock, sleep: this.sleep });
+    this.readRepair = new ReadRepair(shard, this.scrubber, (container) => host.isDeparting(container));
     this.telemetry = new ScrubTelemetry(host.vos.uuid, this.scrubber.statistics);
   }
 
@@ -68,11 +73,16 @@ export class PoolScrub {
     });
   }
 
+  /** See `ReadRepair.request`. */
+  suspect(container: Uuid, place: ScrubPlace): void {
+    this.readRepair.request(container, place);
+  }
+
   /** Resolves when nothing of the pool is open here any more. */
   async stop(): Promise<void> {
     this.stopped.abort();
     this.host.turns.abort();
-    await this.running;
+    await Promise.all([this.running, this.readRepair.released()]);
     this.host.turns.end();
     this.telemetry.remove();
   }
@@ -80,6 +90,7 @@ export class PoolScrub {
   /** The container is about to be destroyed, as `isDeparting` says: lets go of it. */
   async leave(container: Uuid): Promise<void> {
     this.checksumTypes.delete(container);
+    await this.readRepair.released(container);
     if (this.open?.uuid !== container) return;
     this.host.turns.wakeup();
     await this.open.closed;
@@ -87,7 +98,7 @@ export class PoolScrub {
 
   private makeSource(): ScrubSource {
     const { host } = this;
-    const source = vosScrubSource(host.vos, {
+    return vosScrubSource(host.vos, {
       settings: () => host.settings(),
       isStopping: () => this.stopped.signal.aborted,
       isIdle: () => host.isIdle(),
@@ -99,7 +110,6 @@ export class PoolScrub {
       soundBytes: async (uuid, value) => host.soundBytes?.(uuid, value),
       drain: () => host.drain(),
     });
-    return { ...source, openContainer: (uuid) => this.openContainer(source, uuid) };
   }
 
   private async openContainer(source: ScrubSource, uuid: Uuid): Promise<ScrubContainer | undefined> {

@@ -1,7 +1,7 @@
 import { objectIdToString, type Uuid } from '@daos/common';
 import { IdleWatch, RasId, RasSeverity, RasType, ReqType, raiseRas, type TargetXstream } from '@daos/engine';
 import { POOL_CHILDREN, dsPoolDrainSelf, type DsPoolChild } from '@daos/pool/ds';
-import { SCRUB_DISABLED_VARIABLE, type ScrubValue } from '@daos/vos';
+import { SCRUB_DISABLED_VARIABLE, ScrubMode, type ScrubPlace, type ScrubValue } from '@daos/vos';
 
 import type { ContHistory } from '../aggregate/pool_aggregator.js';
 import { ContTargetOp, type ContUuids } from '../target_op.js';
@@ -19,6 +19,8 @@ export class TargetScrub {
   constructor(
     private readonly xs: TargetXstream,
     private readonly departing: ReadonlySet<Uuid>,
+    /** No passes are made. What reads find is still repaired. */
+    private readonly isDisabled = false,
   ) {
     this.idle = new IdleWatch(xs);
   }
@@ -33,7 +35,7 @@ export class TargetScrub {
     const { uuid: pool, vos } = child;
     const scrub = new PoolScrub({
       vos,
-      settings: () => child.props.scrub,
+      settings: () => (this.isDisabled ? { ...child.props.scrub, mode: ScrubMode.OFF } : child.props.scrub),
       isIdle: () => idle.isIdle(),
       isDeparting: (container) => this.departing.has(container),
       turns: xs.sched.request({ type: ReqType.SCRUB, pool }),
@@ -42,12 +44,16 @@ export class TargetScrub {
       soundBytes: async (container, value) => this.findSoundBytes?.(pool, container, value),
       corrupted: (container, value) => {
         const objId = textOf(value);
-        if (value.media === 'nvme') child.device?.mediaError('checksum', `object ${objId} of pool ${pool}`);
+        child.device?.mediaError('checksum', `object ${objId} of pool ${pool}`);
         raiseCorruption(xs, { pool, container }, value, objId);
       },
     });
     this.pools.set(pool, scrub);
     scrub.start();
+  }
+
+  suspect(pool: Uuid, container: Uuid, place: ScrubPlace): void {
+    this.pools.get(pool)?.suspect(container, place);
   }
 
   async end(pool: Uuid): Promise<void> {
@@ -78,10 +84,8 @@ function raiseCorruption(xs: TargetXstream, { pool, container }: ContUuids, { wh
   });
 }
 
-/** Undefined where the environment switches scrubbing off. */
-export function startScrub(xs: TargetXstream, departing: ReadonlySet<Uuid>): TargetScrub | undefined {
-  if (isSet(process.env[SCRUB_DISABLED_VARIABLE])) return undefined;
-  const scrub = new TargetScrub(xs, departing);
+export function startScrub(xs: TargetXstream, departing: ReadonlySet<Uuid>): TargetScrub {
+  const scrub = new TargetScrub(xs, departing, isSet(process.env[SCRUB_DISABLED_VARIABLE]));
   const children = xs.tls(POOL_CHILDREN);
   children.onStart((child) => scrub.begin(child));
   children.onStop((pool) => scrub.end(pool));

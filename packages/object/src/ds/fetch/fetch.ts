@@ -30,21 +30,31 @@ export function serveFetch(target: ObjTarget, request: FetchRequest): FetchReply
     const sizeOnly = (head.flags & (ObjFlag.EMPTY_SGL | ObjFlag.CHECK_EXISTENCE)) !== 0;
     const startMs = performance.now();
     const loans: VosLoan[] = [];
-    const found = admitted.handle.container.fetch(
-      {
-        oid: admitted.unit,
-        flavours: admitted.flavours,
-        epoch: admitted.epoch,
-        flags: head.apiFlags,
-        dkey: input.dkey,
-        iods,
-        sizeOnly,
-        bytesMax: DATA_BYTES_MAX,
-        loans,
-        onFileIo: target.metrics.fileRead,
-      },
-      admitted.dtx,
-    );
+    const failed = (error: unknown): never => {
+      giveBack(loans);
+      if (isDaosError(error, 'CSUM')) target.onSuspect?.(head, input.dkey);
+      throw error;
+    };
+    let found: VosFetchedIod[] | Promise<VosFetchedIod[]>;
+    try {
+      found = admitted.handle.container.fetch(
+        {
+          oid: admitted.unit,
+          flavours: admitted.flavours,
+          epoch: admitted.epoch,
+          flags: head.apiFlags,
+          dkey: input.dkey,
+          iods,
+          sizeOnly,
+          bytesMax: DATA_BYTES_MAX,
+          loans,
+          onFileIo: target.metrics.fileRead,
+        },
+        admitted.dtx,
+      );
+    } catch (error) {
+      return failed(error);
+    }
     const reply = (list: VosFetchedIod[]): FetchReply => {
       target.metrics.stage('vos_fetch', bytesFound(list), startMs);
       const data: Uint8Array[] = [];
@@ -60,15 +70,11 @@ export function serveFetch(target: ObjTarget, request: FetchRequest): FetchReply
         return loans.length > 0 ? { output, data, onSent: () => giveBack(loans) } : { output, data };
       } catch (error) {
         giveBack(loans);
-        if (isDaosError(error, 'CSUM')) logCorruption(target, request, 'stored data does not match its checksums', error);
+        if (isDaosError(error, 'CSUM')) reportCorruption(target, request, 'stored data does not match its checksums', error);
         throw error;
       }
     };
-    if (!(found instanceof Promise)) return reply(found);
-    return found.then(reply, (error: unknown) => {
-      giveBack(loans);
-      throw error;
-    });
+    return found instanceof Promise ? found.then(reply, failed) : reply(found);
   });
 }
 
@@ -115,16 +121,17 @@ function fetchOut(admitted: AdmittedRead, iods: ObjFetchOut['iods'], withChecksu
 
 /** A client's report reads nothing: it is there to be noticed. */
 function corruptionReported(target: ObjTarget, request: FetchRequest, admitted: AdmittedRead): FetchReply {
-  logCorruption(target, request, 'a client found corrupted data from this target');
+  reportCorruption(target, request, 'a client found corrupted data from this target');
   return { output: fetchOut(admitted, [], false) };
 }
 
-function logCorruption(target: ObjTarget, request: FetchRequest, what: string, error?: DaosError): void {
+function reportCorruption(target: ObjTarget, request: FetchRequest, what: string, error?: DaosError): void {
   const {
     peer,
     input: { head, dkey },
   } = request;
   const oid = objectIdToString(head.oid);
+  target.onSuspect?.(head, dkey);
   target.corruptions.run(`${head.container}/${oid}/${what}`, (suppressed) => {
     log.error(what, {
       peer,

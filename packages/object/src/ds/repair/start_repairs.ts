@@ -1,16 +1,20 @@
-import { dsContOnDamage, dsContShard } from '@daos/container/ds';
+import { dsContOnDamage, dsContShard, dsContSuspect } from '@daos/container/ds';
 import type { Uuid } from '@daos/common';
 import { POOL_CHILDREN } from '@daos/pool/ds';
 
 import { PoolRules } from '../ec/pool_rules.js';
-import type { ObjTarget } from '../target.js';
+import { objectOf, type ObjTarget } from '../target.js';
 import { serveRepairs } from './serve_repairs.js';
 import { soundBytes } from './sound_bytes.js';
 
-/** Has the scrubber of a target ask others for the bytes of damaged values, and serves others that ask. */
+/** Has the scrubber of a target inspect what reads find damaged and ask others for the bytes, and serves others that ask. */
 export function startRepairs(target: ObjTarget): void {
   const { xs } = target;
   serveRepairs(target, (pool, container, work) => dsContShard(xs, pool, container, work));
+  target.onSuspect = (head, dkey) => {
+    const { unit: oid, flavours } = objectOf(head, head);
+    dsContSuspect(xs, head, { oid, flavours, dkey });
+  };
   const pools = new Map<Uuid, PoolRules>();
   xs.tls(POOL_CHILDREN).onStop((pool) => void pools.delete(pool));
   const rulesOf = (pool: Uuid): PoolRules => {

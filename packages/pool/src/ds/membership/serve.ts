@@ -14,6 +14,7 @@ import {
   type RankTargets,
 } from '../../membership_rpc.js';
 import type { ServiceRpc } from '../../service_rpc.js';
+import { upgradeShards } from '../integrity/shard_upgrade.js';
 import { poolUpgrade } from '../ops/upgrade.js';
 import { servePoolRpc } from '../serve.js';
 import type { PoolSystem } from '../system.js';
@@ -35,6 +36,7 @@ export function serveMembership(system: PoolSystem): void {
     POOL_UPGRADE,
     async ({ service, request }) => {
       await poolUpgrade(service, request);
+      await upgradeShards(system, service);
       return { body: {} };
     },
     SERVER,

@@ -60,7 +60,7 @@ export interface PoolServiceExtension {
   /** What moves data, as the administrator sees it. */
   readonly rebuild?: PoolRebuild;
   /** Containers with replicas that another map would cost data all the same. */
-  containersAtRisk?(tx: RdbTx, map: PoolMap): Uuid[];
+  containersAtRisk?(tx: RdbTx, map: PoolMap, redundancyMin?: number): Uuid[];
   /** Containers that have lost data, which may come back. */
   uncleanContainers?(tx: RdbTx): Uuid[];
   /** What the pool or the system lets happen by itself has changed. */
@@ -149,8 +149,8 @@ export class PoolService implements RsvcLeader {
     return this.term;
   }
 
-  containersAtRisk(tx: RdbTx, map: PoolMap): Uuid[] {
-    return this.extensions.flatMap((extension) => extension.containersAtRisk?.(tx, map) ?? []);
+  containersAtRisk(tx: RdbTx, map: PoolMap, redundancyMin = 1): Uuid[] {
+    return this.extensions.flatMap((extension) => extension.containersAtRisk?.(tx, map, redundancyMin) ?? []);
   }
 
   uncleanContainers(tx: RdbTx): Uuid[] {

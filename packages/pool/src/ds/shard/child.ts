@@ -1,37 +1,14 @@
 import type { BioDevice } from '@daos/bio';
-import { DaosError, type Epoch, type Hlc, type Uuid } from '@daos/common';
-import { ReqType, tlsKey, TlsTag, type SchedTierSpace, type TargetXstream, type XstreamScheduler } from '@daos/engine';
-import { assert, getLogger } from '@daos/gurt';
-import {
-  TargetTimestamps,
-  vosPoolCreate,
-  vosPoolOpen,
-  type DataOpener,
-  type VosPool,
-  type VosPoolCreateParams,
-  type VosPoolInfo,
-} from '@daos/vos';
+import { DaosError, type Epoch, type Uuid } from '@daos/common';
+import { tlsKey, TlsTag, type TargetXstream, type XstreamScheduler } from '@daos/engine';
+import { TargetTimestamps, vosPoolCreate, type DataOpener, type VosPool, type VosPoolCreateParams, type VosPoolInfo } from '@daos/vos';
 
-import { logMetrics, logWriteMetrics } from '../service/log_metrics.js';
-import { closePoolMetrics, openPoolMetrics } from './pool_metrics.js';
-import { gcMetrics, ShardMetrics } from './shard_metrics.js';
 import type { ShardPlace } from './storage.js';
 import { storedEpoch } from './stored_epoch.js';
-import { poolTargetProps, type PoolTargetProps } from './target_props.js';
+import type { PoolTargetProps } from './target_props.js';
+import { TargetShard, runAll, type DsPoolChild, type ShardHost, type ShardRewrite } from './target_shard.js';
 
-const log = getLogger('pool');
-
-/** A pool's shard on this target. */
-export interface DsPoolChild {
-  readonly uuid: Uuid;
-  readonly vos: VosPool;
-  /** Version of the pool map that this target knows; 0 before it got one. */
-  readonly mapVersion: number;
-  /** Read anew at each decision: they may change at any time. Defaults until the leader was asked. */
-  readonly props: PoolTargetProps;
-  /** Under the shard's data file. */
-  readonly device: BioDevice | undefined;
-}
+export { clientTiers, type DsPoolChild } from './target_shard.js';
 
 /** Names of operations that the system xstream runs on targets. */
 export const ChildOp = {
@@ -71,54 +48,52 @@ export interface PropsArgs {
   readonly props: PoolTargetProps;
 }
 
-interface MutableChild extends DsPoolChild {
-  readonly metrics: ShardMetrics;
-  mapVersion: number;
-  props: PoolTargetProps;
-}
-
-/** What a target knows of a pool apart from its shard. */
-type ChildState = Pick<MutableChild, 'mapVersion' | 'props'>;
-
 /** The pools of one target xstream. */
 export class PoolChildren {
-  private readonly children = new Map<Uuid, MutableChild>();
-  /** Pools whose shard is closed until the target's device is replaced. */
-  private readonly suspended = new Map<Uuid, ChildState>();
-  private readonly startHooks: ((child: DsPoolChild) => void)[] = [];
-  private readonly stopHooks: ((pool: Uuid) => void | Promise<void>)[] = [];
+  private readonly shards = new Map<Uuid, TargetShard>();
   private readonly mapHooks: ((pool: Uuid) => void)[] = [];
-  private readonly timestamps: TargetTimestamps;
-  /** Undefined until the engine has told which it is. */
-  private device: BioDevice | undefined;
+  private readonly host: ShardHost;
 
   constructor(
     private readonly target: number,
     /** The engine's clock. */
-    private readonly hlc: Pick<Hlc, 'get' | 'nowWallMs'>,
-    private readonly sched: XstreamScheduler,
-    private readonly openData: DataOpener | undefined,
+    hlc: ShardHost['hlc'],
+    sched: XstreamScheduler,
+    openData: DataOpener | undefined,
   ) {
-    this.timestamps = new TargetTimestamps(hlc.get());
+    const hooks = { start: [], stop: [], corrupt: [] };
+    this.host = { target, hlc, sched, openData, hooks, timestamps: new TargetTimestamps(hlc.get()), device: undefined };
   }
 
-  /** DER_NONEXIST when the pool is not on this target, DER_NVME_IO while it is suspended. */
+  /** DER_NONEXIST when the pool is not on this target; see `TargetShard.child`. */
   lookup(pool: Uuid): DsPoolChild {
-    const child = this.children.get(pool);
-    if (child) return child;
-    if (!this.suspended.has(pool)) throw new DaosError('NONEXIST', `pool ${pool} is not on this target`);
-    throw new DaosError('NVME_IO', `the device of target ${this.target} is faulty: replace it with "dmg storage replace nvme"`);
+    return this.shard(pool).child();
+  }
+
+  /** Whether the index of the pool's shard is known to be corrupt. DER_NONEXIST. */
+  isCorrupt(pool: Uuid): boolean {
+    return this.shard(pool).isCorrupt;
+  }
+
+  /** Resolves when the rewrites of the pool's shard that were requested so far have ended. */
+  async settled(pool: Uuid): Promise<void> {
+    await this.shards.get(pool)?.settled();
+  }
+
+  /** Runs when the index of a shard is found to be corrupt, and not again until a `rewrite` has succeeded. */
+  onCorrupt(hook: (pool: Uuid, damage: DaosError) => void): void {
+    this.host.hooks.corrupt.push(hook);
   }
 
   /** Runs when a pool's shard is open: what goes on in the background begins. */
   onStart(hook: (child: DsPoolChild) => void): void {
-    this.startHooks.push(hook);
+    this.host.hooks.start.push(hook);
   }
 
   /** Runs before a pool's shard is closed: what was opened in it must be closed first. `isFirst`: before the hooks of earlier modules. */
   onStop(hook: (pool: Uuid) => void | Promise<void>, isFirst = false): void {
-    if (isFirst) this.stopHooks.unshift(hook);
-    else this.stopHooks.push(hook);
+    if (isFirst) this.host.hooks.stop.unshift(hook);
+    else this.host.hooks.stop.push(hook);
   }
 
   /** Runs when this target knows a newer map of a pool; the system xstream has it already. */
@@ -139,133 +114,94 @@ export class PoolChildren {
   }
 
   async start({ pool, places, mapVersion }: ChildStartArgs): Promise<void> {
-    if (this.children.has(pool)) return;
-    if (this.suspended.has(pool)) this.setMapVersion({ pool, mapVersion });
-    else await this.activate(pool, this.place(places), { mapVersion, props: poolTargetProps([]) });
+    const isKnown = this.shards.has(pool);
+    const shard = this.add(pool);
+    this.setMapVersion({ pool, mapVersion });
+    if (isKnown) return;
+    try {
+      await shard.start(this.place(places));
+    } catch (error) {
+      this.shards.delete(pool);
+      throw error;
+    }
   }
 
   /** Ends what goes on in a pool's shard and closes it, whatever fails of that; throws the first error then. */
   async stop(pool: Uuid): Promise<void> {
-    this.suspended.delete(pool);
-    await this.deactivate(pool);
+    const shard = this.shards.get(pool);
+    await shard?.stop().finally(() => {
+      if (this.shards.get(pool) === shard) this.shards.delete(pool);
+    });
   }
 
   /** Closes a pool's shard, or keeps `start` from opening it, until `resume`. */
-  async suspend(pool: Uuid): Promise<void> {
-    if (this.suspended.has(pool)) return;
-    const { mapVersion, props } = this.children.get(pool) ?? { mapVersion: 0, props: poolTargetProps([]) };
-    this.suspended.set(pool, { mapVersion, props });
-    // a faulty device fails the last flush; the log has what was acknowledged
-    await this.deactivate(pool).catch((error: unknown) => log.warn(`pool ${pool} was not closed cleanly: ${String(error)}`));
+  suspend(pool: Uuid): Promise<void> {
+    return this.add(pool).suspend();
   }
 
   /** Opens a pool's shard again, on the current device. It stays suspended if that fails. */
   async resume({ pool, places }: ChildResumeArgs): Promise<void> {
     await this.suspend(pool);
-    const state = this.suspended.get(pool);
-    assert(state !== undefined, 'a pool is not stopped while it is resumed');
-    await this.activate(pool, this.place(places), state);
-    this.suspended.delete(pool);
-    this.setProps({ pool, props: state.props });
+    await this.shard(pool).start(this.place(places));
+  }
+
+  /** See `TargetShard.rewrite`. DER_NONEXIST. */
+  async rewrite<T>(pool: Uuid, work: ShardRewrite<T>): Promise<T> {
+    return this.shard(pool).rewrite(work);
   }
 
   /** Stops every pool, whatever fails of that; throws the first error then. */
   async stopAll(): Promise<void> {
-    await runAll([...this.children.keys()].map((pool) => () => this.stop(pool)));
+    await runAll([...this.shards.keys()].map((pool) => () => this.stop(pool)));
   }
 
   /** Highest epoch in what the pools of this target store. */
   async storedEpoch(): Promise<Epoch> {
     let highest = 0n;
-    for (const { vos } of this.children.values()) {
-      const epoch = await storedEpoch(vos);
+    for (const shard of [...this.shards.values()]) {
+      // a corrupt shard is read again after its repair, or else left out
+      const epoch = (await shard.inspect(storedEpoch)) ?? (await shard.inspect(storedEpoch)) ?? 0n;
       if (epoch > highest) highest = epoch;
     }
     return highest;
   }
 
+  /** See `TargetShard.inspect`. DER_NONEXIST. */
+  async inspect<T>(pool: Uuid, read: (vos: VosPool) => Promise<T>): Promise<T | undefined> {
+    return this.shard(pool).inspect(read);
+  }
+
   query(pool: Uuid): VosPoolInfo {
-    return this.lookup(pool).vos.query();
+    return this.shard(pool).query();
   }
 
   setMapVersion({ pool, mapVersion }: MapVersionArgs): void {
-    const state = this.suspended.get(pool);
-    if (state) state.mapVersion = Math.max(state.mapVersion, mapVersion);
-    const child = this.children.get(pool);
-    if (!child || mapVersion <= child.mapVersion) return;
-    child.mapVersion = mapVersion;
-    for (const hook of this.mapHooks) hook(pool);
+    const shard = this.shards.get(pool);
+    if (!shard || mapVersion <= shard.mapVersion) return;
+    shard.mapVersion = mapVersion;
+    if (shard.isOpen) for (const hook of this.mapHooks) hook(pool);
   }
 
   /** The leader's properties; a pool that is not here is passed over. */
   setProps({ pool, props }: PropsArgs): void {
-    const state = this.suspended.get(pool);
-    if (state) state.props = props;
-    const child = this.children.get(pool);
-    if (!child) return;
-    child.vos.setCheckpointPolicy(props.checkpoint);
-    child.vos.ctl({ op: 'setSpaceRebuild', percent: props.rebuildReservePercent });
-    child.vos.ctl({ op: 'setDataThreshold', bytes: props.dataThresholdBytes });
-    child.props = props;
+    this.shards.get(pool)?.setProps(props);
   }
 
   /** The device that this target's data files lie on: shards that are opened from now on count their errors there. */
   useDevice(device: BioDevice): void {
-    this.device = device;
+    this.host.device = device;
   }
 
-  /** `state` may change while the shard is being opened. */
-  private async activate(pool: Uuid, place: ShardPlace, state: Readonly<ChildState>): Promise<void> {
-    const vos = await this.open(pool, place, state.props);
-    const metrics = new ShardMetrics(pool, this.target, vos);
-    const child: MutableChild = { uuid: pool, vos, ...state, device: this.device, metrics };
-    this.children.set(pool, child);
-    for (const hook of this.startHooks) hook(child);
+  private shard(pool: Uuid): TargetShard {
+    const shard = this.shards.get(pool);
+    if (!shard) throw new DaosError('NONEXIST', `pool ${pool} is not on this target`);
+    return shard;
   }
 
-  private async deactivate(pool: Uuid): Promise<void> {
-    const child = this.children.get(pool);
-    if (!child) return;
-    const steps = this.stopHooks.map((hook) => () => hook(pool));
-    await runAll([...steps, () => this.close(child)]);
-  }
-
-  private async close({ uuid, vos, metrics }: MutableChild): Promise<void> {
-    this.children.delete(uuid);
-    this.sched.removePool(uuid);
-    metrics.stop();
-    closePoolMetrics(uuid);
-    await vos.close();
-  }
-
-  /** Opens a shard whose requests and garbage collection take their turns. */
-  private async open(pool: Uuid, { dir, dataPath }: ShardPlace, { checkpoint }: PoolTargetProps): Promise<VosPool> {
-    const { sched } = this;
-    let opened: VosPool | undefined;
-    sched.addPool(pool, () => (opened ? clientTiers(opened.query()) : []));
-    openPoolMetrics(pool);
-    try {
-      opened = await vosPoolOpen({
-        dir,
-        uuid: pool,
-        now: () => this.hlc.get(),
-        nowSeconds: () => Math.floor(this.hlc.nowWallMs() / 1000),
-        timestamps: this.timestamps,
-        checkpoint,
-        onEvent: logMetrics(pool, this.target),
-        onLogWrite: logWriteMetrics(pool, this.target),
-        gcTurns: () => sched.request({ type: ReqType.GC, pool }),
-        onGcSlice: gcMetrics(pool, this.target),
-        ...(this.device && { device: this.device }),
-        ...(this.openData && { openData: this.openData }),
-        ...(dataPath === undefined ? {} : { dataPath }),
-      });
-      return opened;
-    } catch (error) {
-      sched.removePool(pool);
-      closePoolMetrics(pool);
-      throw error;
-    }
+  private add(pool: Uuid): TargetShard {
+    const shard = this.shards.get(pool) ?? new TargetShard(pool, this.host);
+    this.shards.set(pool, shard);
+    return shard;
   }
 
   private place(places: readonly ShardPlace[]): ShardPlace {
@@ -273,15 +209,6 @@ export class PoolChildren {
     if (!place) throw new DaosError('INVAL', `no storage location for the shard of target ${this.target}`);
     return place;
   }
-}
-
-/** The tiers of a shard as clients can fill them: without the rebuild reserve. */
-export function clientTiers({ scm, nvme }: VosPoolInfo): readonly SchedTierSpace[] {
-  return [scm, nvme].map(({ totalBytes, freeBytes, systemBytes, rebuildBytes }) => ({
-    totalBytes: totalBytes - rebuildBytes,
-    freeBytes: Math.max(0, freeBytes - rebuildBytes),
-    systemBytes,
-  }));
 }
 
 export const POOL_CHILDREN = tlsKey<PoolChildren>('pool.children', TlsTag.TGT);
@@ -303,18 +230,4 @@ export function startChildren(xs: TargetXstream, openData?: DataOpener): PoolChi
   xs.operation(ChildOp.MAP_VERSION, (args: MapVersionArgs) => children.setMapVersion(args));
   xs.operation(ChildOp.PROPS, (args: PropsArgs) => children.setProps(args));
   return children;
-}
-
-/** Runs one step after the other to the last, whatever fails, and throws the first error; others are logged. */
-async function runAll(steps: readonly (() => void | Promise<void>)[]): Promise<void> {
-  const errors: unknown[] = [];
-  for (const step of steps) {
-    try {
-      await step();
-    } catch (error) {
-      errors.push(error);
-    }
-  }
-  for (const error of errors.slice(1)) log.error(`a pool was not stopped cleanly: ${String(error)}`);
-  if (errors.length > 0) throw errors[0];
 }

@@ -2,7 +2,7 @@ import { DaosError, EPOCH_MAX, PoolMap, isDaosError, type Epoch, type UnitOid, t
 import { dsContHoldStill, dsContShard, type AggregationHold } from '@daos/container/ds';
 import { dsDtx } from '@daos/dtx/ds';
 import type { Xstream } from '@daos/engine';
-import { POOL_CHILDREN, checkServer, dsPoolChildLookup } from '@daos/pool/ds';
+import { POOL_CHILDREN, checkServer, dsPoolChildLookup, dsPoolReplaceShard } from '@daos/pool/ds';
 import { vosDtxActive, vosShardObjects, type VosContainer } from '@daos/vos';
 
 import { REBUILD_LIST, RebuildOp } from '../../rpc.js';
@@ -92,6 +92,9 @@ class RebuildTarget {
 
   /** Removes the objects of the pool from this target. */
   async discard({ pool, spared, keepsReplicas }: DiscardArgs): Promise<void> {
+    const children = this.xs.tls(POOL_CHILDREN);
+    await children.settled(pool);
+    if (children.isCorrupt(pool)) return dsPoolReplaceShard(this.xs, pool, spared);
     const { vos } = dsPoolChildLookup(this.xs, pool);
     for (const container of vos.containerList()) {
       await whenFree(() =>

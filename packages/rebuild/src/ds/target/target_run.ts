@@ -5,6 +5,7 @@ import { endIfBroken } from '@daos/engine';
 import { getLogger } from '@daos/gurt';
 import { Placement } from '@daos/placement';
 import { withoutReturning } from '@daos/pool/ds';
+import { POOL_CHILDREN } from '@daos/pool/ds';
 
 import { RebuildOp, type MissingShardMessage } from '../../rpc.js';
 import { runText } from '../run_id.js';
@@ -66,7 +67,8 @@ export class TargetRun {
     const { settings, xs } = this;
     try {
       if (settings.op === RebuildOp.REBUILD) await this.rebuild();
-      else await reclaim(this.context);
+      // a corrupt shard takes no modifications, and is replaced as a whole
+      else if (!xs.tls(POOL_CHILDREN).isCorrupt(settings.pool)) await reclaim(this.context);
       this.isScanned = true;
       this.isDone = true;
     } catch (error) {

@@ -1,0 +1,90 @@
+import { DaosError, isDaosError, isTransient, retrying, type Uuid } from '@daos/common';
+import { RasId, RasSeverity, RasType, endIfBroken, raiseRas, type TargetXstream } from '@daos/engine';
+import { Backoff, errorMessage, getLogger } from '@daos/gurt';
+import { vosPoolRepair, vosPoolReplace } from '@daos/vos';
+
+import { POOL_CHILDREN, type PoolChildren } from '../shard/child.js';
+import { ShardRebuildOp, type CorruptShard } from './shard_rebuild.js';
+import { holdsUnreplicated } from './unreplicated.js';
+
+/** For each step of a rebuild: the pool may have no leader, another rank may have to return first, and the copying takes time. */
+const STEP_TIMEOUT_MS = 7 * 24 * 3_600_000;
+const PAUSES = { zeros: 0, firstMs: 100, factor: 2, maxMs: 2000 };
+const log = getLogger('pool');
+
+/**
+ * Repairs the shards of a target whose index is corrupt. Such a shard still serves the reads that it can verify, but no modifications.
+ *
+ * 1. The index is restored from its checksums. That corrects one flipped bit per record, and needs no redundancy.
+ * 2. Otherwise the pool excludes and reintegrates the target, unless it has the only copy of some object. The reintegration sets the shard
+ *    aside (`dsPoolReplaceShard`) and fills an empty one.
+ */
+export function startShardRepair(xs: TargetXstream, children: PoolChildren): { stop(): void } {
+  const stopping = new AbortController();
+  children.onCorrupt((pool, damage) => {
+    repair(xs, pool, damage, stopping.signal).catch((error: unknown) => {
+      endIfBroken(error);
+      if (stopping.signal.aborted || isOver(error)) return;
+      report(xs, pool, `was not repaired: ${errorMessage(error)}; see "Corrupt metadata" in the administration guide`);
+    });
+  });
+  return { stop: () => stopping.abort() };
+}
+
+/**
+ * Sets the corrupt shard of an excluded target aside, for an empty one. DER_RF when it may have the only copy of an object of the `spared`
+ * containers, which expect it back; DER_NOSPACE.
+ */
+export async function dsPoolReplaceShard(xs: TargetXstream, pool: Uuid, spared: readonly Uuid[]): Promise<void> {
+  const children = xs.tls(POOL_CHILDREN);
+  if (spared.length > 0 && (await children.inspect(pool, (vos) => holdsUnreplicated(vos, spared))) !== false) {
+    const why = `the corrupt shard of target ${xs.target} may have the only copy of objects of the containers ${spared.join(', ')}`;
+    throw new DaosError('RF', `pool ${pool}: ${why}; destroy them, or accept the loss with status:healthy`);
+  }
+  const aside = await children.rewrite(pool, vosPoolReplace);
+  log.warn(`pool ${pool}: the corrupt shard of target ${xs.target} was replaced by an empty one, and kept as ${aside.join(' and ')}`);
+}
+
+async function repair(xs: TargetXstream, pool: Uuid, damage: DaosError, signal: AbortSignal): Promise<void> {
+  report(xs, pool, `is being repaired: ${damage.detail}`);
+  try {
+    const corrected = await xs.tls(POOL_CHILDREN).rewrite(pool, ({ dir }, cancelled) => vosPoolRepair(dir, cancelled));
+    repaired(xs, pool, `${corrected} records were corrected from their checksums`);
+    return;
+  } catch (error) {
+    if (!isDaosError(error) || isOver(error)) throw error;
+    log.error(`pool ${pool}: the shard of target ${xs.target} has to be rebuilt from redundancy: ${error.message}`);
+  }
+  await rebuild(xs, pool, signal);
+  repaired(xs, pool, `it was rebuilt from the other targets; its old files (vos-${xs.target}*.corrupt-*) can be deleted`);
+}
+
+async function rebuild(xs: TargetXstream, pool: Uuid, signal: AbortSignal): Promise<void> {
+  const children = xs.tls(POOL_CHILDREN);
+  const hasOnlyCopy = await children.inspect(pool, holdsUnreplicated);
+  if (hasOnlyCopy === true) throw new DaosError('RF', 'it has the only copy of objects without redundancy');
+  const shard: CorruptShard = { pool, target: xs.target, isAllReplicated: hasOnlyCopy === false };
+  const step = (name: string, mayPass: (error: unknown) => boolean = isTransient): Promise<void> =>
+    retrying({ pauses: new Backoff(PAUSES), timeoutMs: STEP_TIMEOUT_MS, mayPass, signal }, () =>
+      xs.onSystem<CorruptShard, void>(name, shard),
+    );
+  await step(ShardRebuildOp.CHECK_IN_SERVICE, (error) => isDaosError(error, 'AGAIN'));
+  await step(ShardRebuildOp.EXCLUDE);
+  await step(ShardRebuildOp.REINTEGRATE, (error) => isTransient(error) || isDaosError(error, 'RF'));
+  await step(ShardRebuildOp.CHECK_IN_SERVICE);
+}
+
+/** The pool or the engine is stopping. */
+function isOver(error: unknown): boolean {
+  return isDaosError(error, 'CANCELED', 'SHUTDOWN', 'NONEXIST');
+}
+
+function report(xs: TargetXstream, pool: Uuid, what: string): void {
+  const msg = `metadata corruption detected on target ${xs.target}, whose shard ${what}`;
+  raiseRas(xs, { id: RasId.POOL_CORRUPTION_DETECTED, type: RasType.INFO, severity: RasSeverity.ERROR, msg, poolUuid: pool });
+}
+
+function repaired(xs: TargetXstream, pool: Uuid, how: string): void {
+  const msg = `the shard of target ${xs.target} was repaired: ${how}`;
+  raiseRas(xs, { id: RasId.POOL_CORRUPTION_REPAIRED, type: RasType.INFO, severity: RasSeverity.NOTICE, msg, poolUuid: pool });
+}

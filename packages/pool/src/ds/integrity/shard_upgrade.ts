@@ -1,0 +1,62 @@
+import { TAG_SYSTEM } from '@daos/cart';
+import { DaosError, isDaosError, pause, type Uuid } from '@daos/common';
+import type { TargetXstream } from '@daos/engine';
+import { errorMessage, getLogger } from '@daos/gurt';
+import { LayoutVersion, vosPoolAddChecksums } from '@daos/vos';
+
+import { POOL_TGT_UPGRADE } from '../../rpc.js';
+import type { PoolService } from '../service/pool_service.js';
+import type { PoolChildren } from '../shard/child.js';
+import type { PoolSystem } from '../system.js';
+
+const UPGRADE_SHARD = 'pool.upgradeShard';
+/** Both are shorter than one attempt of the call to the pool's leader. */
+const WAIT_MS = 10_000;
+const CALL_TIMEOUT_MS = 15_000;
+const log = getLogger('pool');
+
+/**
+ * Has the enabled ranks of a pool add checksums to their indexes. Each shard is upgraded atomically, and a repeated call continues with the
+ * others. DER_AGAIN while some are still being rewritten, DER_NOTSUPPORTED for a rank of an older release.
+ */
+export async function upgradeShards({ caller }: PoolSystem, { uuid: pool, map }: PoolService): Promise<void> {
+  const upgradeRank = async (rank: number): Promise<void> => {
+    try {
+      await caller.call({ rank, tag: TAG_SYSTEM }, POOL_TGT_UPGRADE, { pool }, { timeoutMs: CALL_TIMEOUT_MS });
+    } catch (error) {
+      if (!isDaosError(error, 'AGAIN')) log.error(`pool ${pool}: cannot upgrade the shards of rank ${rank}: ${errorMessage(error)}`);
+      throw isDaosError(error, 'UNREG') ? new DaosError('NOTSUPPORTED', `rank ${rank} runs an older release: upgrade its server`) : error;
+    }
+  };
+  const outcomes = await Promise.allSettled(map.enabledRanks().map(upgradeRank));
+  const errors = outcomes.flatMap((outcome): unknown[] => (outcome.status === 'rejected' ? [outcome.reason] : []));
+  if (errors.length > 0) throw errors.find((error) => !isDaosError(error, 'AGAIN')) ?? errors[0];
+}
+
+/** The upgrade outlives the request that has started it. Its outcome is kept for the next request. */
+export function serveShardUpgrade({ caller, xs }: PoolSystem): void {
+  const running = new Map<Uuid, Promise<unknown>>();
+  caller.handle(POOL_TGT_UPGRADE, async ({ input: { pool } }) => {
+    const upgrade = running.get(pool) ?? xs.onTargets(UPGRADE_SHARD, pool);
+    running.set(pool, upgrade);
+    const ended = new AbortController();
+    void Promise.allSettled([upgrade]).then(() => ended.abort());
+    await pause(WAIT_MS, ended.signal);
+    if (!ended.signal.aborted) throw new DaosError('AGAIN', `the shards of pool ${pool} are still being upgraded`);
+    running.delete(pool);
+    await upgrade;
+    return { output: {} };
+  });
+}
+
+export function startShardUpgrade(xs: TargetXstream, children: PoolChildren): void {
+  const hasChecksums = (pool: Uuid): boolean => children.query(pool).layoutVersion >= LayoutVersion.CHECKSUMS;
+  children.onStart(({ uuid }) => {
+    if (!hasChecksums(uuid)) log.info(`pool ${uuid}: the index of target ${xs.target} has no checksums; dmg pool upgrade adds them`);
+  });
+  xs.operation(UPGRADE_SHARD, async (pool: Uuid) => {
+    if (hasChecksums(pool)) return;
+    await children.rewrite(pool, ({ dir }, signal) => vosPoolAddChecksums(dir, signal));
+    log.info(`pool ${pool}: the index of target ${xs.target} has checksums now`);
+  });
+}

@@ -1,0 +1,283 @@
+import type { BioDevice } from '@daos/bio';
+import { DaosError, isDaosError, type Hlc, type Uuid } from '@daos/common';
+import { ReqType, type SchedTierSpace, type XstreamScheduler } from '@daos/engine';
+import { getLogger } from '@daos/gurt';
+import { vosPoolFinishReplace, vosPoolOpen, type DataOpener, type TargetTimestamps, type VosPool, type VosPoolInfo } from '@daos/vos';
+
+import { logMetrics, logWriteMetrics } from '../service/log_metrics.js';
+import { closePoolMetrics, openPoolMetrics } from './pool_metrics.js';
+import { gcMetrics, ShardMetrics } from './shard_metrics.js';
+import type { ShardPlace } from './storage.js';
+import { poolTargetProps, type PoolTargetProps } from './target_props.js';
+
+const log = getLogger('pool');
+
+/** A pool's shard on this target. */
+export interface DsPoolChild {
+  readonly uuid: Uuid;
+  readonly vos: VosPool;
+  /** Version of the pool map that this target knows; 0 before it got one. */
+  readonly mapVersion: number;
+  /** Read anew at each decision: they may change at any time. Defaults until the leader was asked. */
+  readonly props: PoolTargetProps;
+  /** Under the shard's data file. */
+  readonly device: BioDevice | undefined;
+}
+
+/** What the shards of one target share. */
+export interface ShardHost {
+  readonly target: number;
+  readonly hlc: Pick<Hlc, 'get' | 'nowWallMs'>;
+  readonly sched: XstreamScheduler;
+  readonly openData: DataOpener | undefined;
+  readonly timestamps: TargetTimestamps;
+  /** Undefined until the engine has told which it is. */
+  device: BioDevice | undefined;
+  readonly hooks: {
+    readonly start: ((child: DsPoolChild) => void)[];
+    readonly stop: ((pool: Uuid) => void | Promise<void>)[];
+    readonly corrupt: ((pool: Uuid, damage: DaosError) => void)[];
+  };
+}
+
+/** Changes the files of a closed shard. */
+export type ShardRewrite<T> = (place: ShardPlace, signal: AbortSignal) => Promise<T>;
+
+interface OpenShard {
+  readonly child: DsPoolChild;
+  readonly metrics: ShardMetrics;
+}
+
+/** A pool's shard on one target, open or closed. Its state changes happen one after the other. */
+export class TargetShard {
+  mapVersion = 0;
+  props = poolTargetProps([]);
+  /** Undefined before the start and while the shard is suspended. */
+  private place: ShardPlace | undefined;
+  private open: OpenShard | undefined;
+  /** Why it is closed. Undefined: it is about to be opened. */
+  private refusal: DaosError | undefined;
+  /** What `query` reports during a rewrite. */
+  private lastInfo: VosPoolInfo | undefined;
+  private isDamaged = false;
+  /** Never rejects. */
+  private busy: Promise<unknown> = Promise.resolve();
+  private readonly stopping = new AbortController();
+
+  constructor(
+    private readonly pool: Uuid,
+    private readonly host: ShardHost,
+  ) {}
+
+  get isOpen(): boolean {
+    return this.open !== undefined;
+  }
+
+  get isCorrupt(): boolean {
+    return this.isDamaged;
+  }
+
+  /** DER_AGAIN while it is being opened or rewritten, DER_NVME_IO while it is suspended or cannot be opened. */
+  child(): DsPoolChild {
+    if (this.open) return this.open.child;
+    throw this.refusal ?? new DaosError('AGAIN', `${this.name} is being opened, repaired or upgraded`);
+  }
+
+  query(): VosPoolInfo {
+    return !this.open && this.lastInfo ? this.lastInfo : this.child().vos.query();
+  }
+
+  setProps(props: PoolTargetProps): void {
+    if (this.open) applyProps(this.open.child.vos, props);
+    this.props = props;
+  }
+
+  /** Opens it. One that is too corrupt for that counts as started, so that it can be repaired and the rest of the pool works. */
+  start(place: ShardPlace): Promise<void> {
+    return this.inTurn(async () => {
+      this.place = place;
+      await this.activate(place);
+    });
+  }
+
+  /** Closes it until the next `start`, because its device is faulty. */
+  suspend(): Promise<void> {
+    return this.inTurn(async () => {
+      // a faulty device fails the last flush; the log has what was acknowledged
+      await this.deactivate().catch((error: unknown) => log.warn(`pool ${this.pool} was not closed cleanly: ${String(error)}`));
+      this.refusal = new DaosError(
+        'NVME_IO',
+        `the device of target ${this.host.target} is faulty: replace it with "dmg storage replace nvme"`,
+      );
+      this.place = this.lastInfo = undefined;
+      this.isDamaged = false;
+    });
+  }
+
+  /** Cancels a rewrite, and closes it for good. */
+  stop(): Promise<void> {
+    this.stopping.abort();
+    return this.inTurn(() => {
+      this.refusal = new DaosError('NONEXIST', `pool ${this.pool} is not on this target`);
+      return this.deactivate();
+    });
+  }
+
+  /** Closes it, has its files changed, and opens it again whatever the outcome. Throws what `work` throws. */
+  rewrite<T>(work: ShardRewrite<T>): Promise<T> {
+    const { signal } = this.stopping;
+    return this.inTurn(async () => {
+      const { place, open } = this;
+      if (signal.aborted || !place) throw new DaosError('CANCELED', `${this.name} is stopping or suspended`);
+      this.lastInfo = open?.child.vos.query() ?? this.lastInfo;
+      // new requests must not open containers behind the hooks that close them
+      this.open = this.refusal = undefined;
+      try {
+        await this.deactivate(open);
+        const result = await work(place, signal);
+        this.isDamaged = false;
+        return result;
+      } finally {
+        if (!this.stopping.signal.aborted) await this.activate(place);
+      }
+    });
+  }
+
+  /** Reads it while nothing closes it. Undefined when it is closed, or the read meets a corrupt record. */
+  inspect<T>(read: (vos: VosPool) => Promise<T>): Promise<T | undefined> {
+    return this.inTurn(async () => {
+      try {
+        return this.open && (await read(this.open.child.vos));
+      } catch (error) {
+        if (!isDaosError(error, 'CSUM')) throw error;
+        return undefined;
+      }
+    });
+  }
+
+  async settled(): Promise<void> {
+    await this.busy;
+  }
+
+  private get name(): string {
+    return `the shard of pool ${this.pool} on target ${this.host.target}`;
+  }
+
+  private inTurn<T>(work: () => Promise<T>): Promise<T> {
+    const done = this.busy.then(work);
+    this.busy = done.catch(() => undefined);
+    return done;
+  }
+
+  private async activate(place: ShardPlace): Promise<void> {
+    const { pool, host } = this;
+    let vos: VosPool;
+    try {
+      await vosPoolFinishReplace(place);
+      vos = await this.openFiles(place);
+    } catch (error) {
+      this.refusal = new DaosError('NVME_IO', `${this.name} cannot be opened: ${String(error)}`);
+      if (!isDaosError(error, 'CSUM')) throw error;
+      this.corrupted(error);
+      return;
+    }
+    applyProps(vos, this.props);
+    const child = childOf(this, { uuid: pool, vos, device: host.device });
+    this.open = { child, metrics: new ShardMetrics(pool, host.target, vos) };
+    for (const hook of host.hooks.start) hook(child);
+  }
+
+  /** Ends what goes on in it and closes it, whatever fails of that; throws the first error then. */
+  private async deactivate(open = this.open): Promise<void> {
+    if (!open) return;
+    const { pool, host } = this;
+    const close = async (): Promise<void> => {
+      this.open = undefined;
+      host.sched.removePool(pool);
+      open.metrics.stop();
+      closePoolMetrics(pool);
+      await open.child.vos.close();
+    };
+    await runAll([...host.hooks.stop.map((hook) => () => hook(pool)), close]);
+  }
+
+  private corrupted(damage: DaosError): void {
+    if (this.isDamaged) return;
+    this.isDamaged = true;
+    this.host.device?.mediaError('checksum', `index of pool ${this.pool}`);
+    for (const hook of this.host.hooks.corrupt) hook(this.pool, damage);
+  }
+
+  /** Opens a shard whose requests and garbage collection take their turns. */
+  private async openFiles({ dir, dataPath }: ShardPlace): Promise<VosPool> {
+    const { pool } = this;
+    const { target, hlc, sched, timestamps, device, openData } = this.host;
+    let opened: VosPool | undefined;
+    sched.addPool(pool, () => (opened ? clientTiers(opened.query()) : []));
+    openPoolMetrics(pool);
+    try {
+      const count = logMetrics(pool, target);
+      opened = await vosPoolOpen({
+        dir,
+        uuid: pool,
+        now: () => hlc.get(),
+        nowSeconds: () => Math.floor(hlc.nowWallMs() / 1000),
+        timestamps,
+        checkpoint: this.props.checkpoint,
+        onEvent: (event) => (event.type === 'corrupt' ? this.corrupted(event.error) : count(event)),
+        onLogWrite: logWriteMetrics(pool, target),
+        gcTurns: () => sched.request({ type: ReqType.GC, pool }),
+        onGcSlice: gcMetrics(pool, target),
+        ...(device && { device }),
+        ...(openData && { openData }),
+        ...(dataPath === undefined ? {} : { dataPath }),
+      });
+      return opened;
+    } catch (error) {
+      sched.removePool(pool);
+      closePoolMetrics(pool);
+      throw error;
+    }
+  }
+}
+
+function childOf(shard: TargetShard, parts: Pick<DsPoolChild, 'uuid' | 'vos' | 'device'>): DsPoolChild {
+  return {
+    ...parts,
+    get mapVersion() {
+      return shard.mapVersion;
+    },
+    get props() {
+      return shard.props;
+    },
+  };
+}
+
+function applyProps(vos: VosPool, props: PoolTargetProps): void {
+  vos.setCheckpointPolicy(props.checkpoint);
+  vos.ctl({ op: 'setSpaceRebuild', percent: props.rebuildReservePercent });
+  vos.ctl({ op: 'setDataThreshold', bytes: props.dataThresholdBytes });
+}
+
+/** The tiers of a shard as clients can fill them: without the rebuild reserve. */
+export function clientTiers({ scm, nvme }: VosPoolInfo): readonly SchedTierSpace[] {
+  return [scm, nvme].map(({ totalBytes, freeBytes, systemBytes, rebuildBytes }) => ({
+    totalBytes: totalBytes - rebuildBytes,
+    freeBytes: Math.max(0, freeBytes - rebuildBytes),
+    systemBytes,
+  }));
+}
+
+/** Runs one step after the other to the last, whatever fails, and throws the first error; others are logged. */
+export async function runAll(steps: readonly (() => void | Promise<void>)[]): Promise<void> {
+  const errors: unknown[] = [];
+  for (const step of steps) {
+    try {
+      await step();
+    } catch (error) {
+      errors.push(error);
+    }
+  }
+  for (const error of errors.slice(1)) log.error(`a pool was not stopped cleanly: ${String(error)}`);
+  if (errors.length > 0) throw errors[0];
+}
