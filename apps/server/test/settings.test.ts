@@ -217,6 +217,7 @@ describe('daos_server', () => {
     const property = (number: number, value: bigint) => ({ number, value: { $case: 'numval' as const, value } });
     const own = property(PoolProp.SCRUB_MODE, 1n);
     expect(withSystemScrubbing([], attributes)).toEqual([property(PoolProp.SCRUB_MODE, 2n), property(PoolProp.SCRUB_THRESH, 3n)]);
+    expect(withSystemScrubbing([], new Map())).toEqual([own, property(PoolProp.SCRUB_THRESH, 0n)]);
     expect(withSystemScrubbing([own], attributes)).toEqual([own, property(PoolProp.SCRUB_THRESH, 3n)]);
   });
 });

@@ -14,7 +14,7 @@ export const SELF_HEAL_FLAGS = ['exclude', 'pool_exclude', 'pool_rebuild'] as co
 export const SYSTEM_PROPERTIES: Readonly<Record<string, SystemProperty | undefined>> = {
   daos_system: { description: 'DAOS system name', initial: '' },
   daos_version: { description: 'DAOS version', initial: '' },
-  pool_scrub_mode: { description: 'Checksum scrubbing mode', initial: 'off', values: ['off', 'lazy', 'timed'] },
+  pool_scrub_mode: { description: 'Checksum scrubbing mode', initial: 'lazy', values: ['off', 'lazy', 'timed'] },
   pool_scrub_thresh: { description: 'Checksum scrubbing threshold', initial: '0', values: 'whole number' },
   self_heal: { description: 'Self-heal policy for the system', initial: SELF_HEAL_FLAGS.join(';'), values: selfHealPolicies() },
 };
