@@ -30,16 +30,16 @@ export const POOL_EXCLUDE = defineServiceRpc({
   request: { targets: targetsField, force: f.bool },
   reply: change,
 });
-/** A target with a corrupt shard asks for its own exclusion. Without `isAllReplicated`, no container may depend on the target. */
+/** A target with a corrupt shard asks for its own exclusion. Without `losesNothing`, no container may depend on the target. */
 export const POOL_EXCLUDE_CORRUPT = defineServiceRpc({
   ...pool,
   name: 'POOL_EXCLUDE_CORRUPT',
   index: 73,
   callers: 'servers',
-  request: { targets: targetsField, isAllReplicated: f.bool },
+  request: { targets: targetsField, losesNothing: f.bool },
   reply: change,
 });
-/** That target asks for its return. It had no object without redundancy, so containers lose nothing. */
+/** That target asks for its return. Its objects without redundancy are carried over to its new shard. */
 export const POOL_REINT_CORRUPT = defineServiceRpc({
   ...pool,
   name: 'POOL_REINT_CORRUPT',

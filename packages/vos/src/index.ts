@@ -22,6 +22,7 @@ export { vosShardExport, vosShardMaxWrite, type VosExported, type VosShardExport
 export { vosHistoryPart, vosHistoryRows, type VosHistoryRow, type VosMark, type VosVersion } from './migrate/history.js';
 export { vosShardImport, type VosImported } from './migrate/import.js';
 export { vosShardObjects, type VosShardObject } from './migrate/objects.js';
+export { vosUnreplicatedVerify } from './migrate/unreplicated.js';
 export type { VosShardPart } from './migrate/part.js';
 export { VosIterator, vosIterate } from './iterate/iterate.js';
 export { vosScrubSource, type ScrubSurroundings } from './iterate/scrub_source.js';

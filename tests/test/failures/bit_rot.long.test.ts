@@ -188,8 +188,10 @@ describe('bit rot', () => {
     expect(await unreadable(kv, 'parity')).toEqual([]);
   });
 
-  it('beyond correction has a replicated shard rebuilt when it is found at a start', async () => {
-    await pool.contCreate({ label: 'idle' });
+  it('beyond correction has a replicated shard rebuilt when it is found at a start, and keeps unreplicated objects', async () => {
+    await pool.contCreate({ label: 'plain' });
+    const { kv: plain } = await filled('plain', 'SX', 'bystander');
+    await plain.put('large', Buffer.alloc(LARGE_BYTES, 7));
     const { kv, engine } = await filled('safe', 'RP_2G1', 'twice');
     const before = logged('it was rebuilt');
     const kept = asideOf(engine).length;
@@ -206,5 +208,9 @@ describe('bit rot', () => {
     expect(asideOf(engine)).toHaveLength(kept + 1);
     await rebuilt(0);
     expect(await unreadable(again, 'twice')).toEqual([]);
+    expect(await temp.daos(['container', 'set-prop', 'tank', 'plain', 'status:healthy'])).toMatchObject({ code: 0 });
+    const carried = (await pool.contOpen('plain', { mode: 'ro' })).kvOpen(plain.oid, { mode: 'ro' });
+    expect(await unreadable(carried, 'bystander')).toEqual([]);
+    expect(Buffer.alloc(LARGE_BYTES, 7).equals((await carried.get('large'))!)).toBe(true);
   });
 });

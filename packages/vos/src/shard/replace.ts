@@ -2,7 +2,10 @@ import { existsSync } from 'node:fs';
 import { rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 
-import { checkClosed } from './open_shards.js';
+import type { Uuid } from '@daos/common';
+
+import { unreplicatedCopy } from '../migrate/unreplicated.js';
+import { checkClosed, vosPoolDestroy, vosPoolOpen } from './open_shards.js';
 import { pathsOf, vosPoolCreate } from './pool_files.js';
 import { superblockRead, superblockWrite, syncPath } from './superblock.js';
 
@@ -15,10 +18,11 @@ export interface ShardFilesPlace {
 }
 
 /**
- * Puts an empty shard of the same size in the place of a closed one, and returns the paths to which the old one was moved. Nothing of it is
- * deleted. The new shard is created beside it first; the rename of the old directory commits the change. DER_BUSY, DER_NOSPACE.
+ * Puts a new shard of the same size in the place of a closed one, and returns the paths to which the old one was moved. The new shard holds
+ * only the objects without redundancy of the `spared` containers. It is built beside the old one, whose rename commits the change. DER_BUSY,
+ * DER_NOSPACE, and as `vosUnreplicatedVerify`.
  */
-export async function vosPoolReplace(place: ShardFilesPlace): Promise<string[]> {
+export async function vosPoolReplace(place: ShardFilesPlace, spared: readonly Uuid[] = []): Promise<string[]> {
   const { dir, dataPath } = place;
   checkClosed(dir);
   const suffix = asideSuffix();
@@ -26,6 +30,12 @@ export async function vosPoolReplace(place: ShardFilesPlace): Promise<string[]> 
   const { uuid, scmBytes, nvmeBytes, formatVersion: version, flags } = superblock;
   await rm(dir + NEW, { recursive: true, force: true });
   await vosPoolCreate({ dir: dir + NEW, uuid, scmBytes, nvmeBytes, version, flags, ...(dataPath && { dataPath: dataPath + NEW }) });
+  if (spared.length > 0) {
+    await carryOver(place, uuid, spared).catch(async (error: unknown) => {
+      await vosPoolDestroy(dir + NEW);
+      throw error;
+    });
+  }
   const { layoutVersion } = await superblockRead(superblockIn(dir + NEW));
   await superblockWrite(superblockIn(dir + NEW), { ...superblock, layoutVersion, dataPath: dataPath ?? '' });
   // a tool that opens the old shard must not write to the new data file
@@ -43,6 +53,18 @@ export async function vosPoolFinishReplace({ dir, dataPath }: ShardFilesPlace, s
     await move(dataPath + NEW, dataPath);
   }
   await move(dir + NEW, dir);
+}
+
+async function carryOver({ dir, dataPath }: ShardFilesPlace, uuid: Uuid, containers: readonly Uuid[]): Promise<void> {
+  const from = await vosPoolOpen({ dir, uuid, readOnly: true, ...(dataPath && { dataPath }) });
+  try {
+    const to = await vosPoolOpen({ dir: dir + NEW, uuid });
+    await unreplicatedCopy(from, to, containers)
+      .then(() => to.flush())
+      .finally(() => to.close());
+  } finally {
+    await from.close();
+  }
 }
 
 function asideSuffix(): string {

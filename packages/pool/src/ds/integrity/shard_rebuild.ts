@@ -23,8 +23,8 @@ export const ShardRebuildOp = {
 export interface CorruptShard {
   readonly pool: Uuid;
   readonly target: number;
-  /** Every object of the shard has redundancy. False: its objects cannot be listed. */
-  readonly isAllReplicated: boolean;
+  /** Every object of the shard has redundancy or can be carried over to the new shard. */
+  readonly losesNothing: boolean;
 }
 
 const { UPIN, DOWN, DOWNOUT } = ComponentStatus;
@@ -40,8 +40,8 @@ export function serveShardRebuild(system: PoolSystem): void {
     if (statusOf(system, shard) !== UPIN) throw new DaosError('BUSY', 'the target is not in service');
   });
   xs.operation(ShardRebuildOp.EXCLUDE, async (shard: CorruptShard) => {
-    const { pool, target, isAllReplicated } = shard;
-    await call(pool, POOL_EXCLUDE_CORRUPT, { targets: own(target), isAllReplicated });
+    const { pool, target, losesNothing } = shard;
+    await call(pool, POOL_EXCLUDE_CORRUPT, { targets: own(target), losesNothing });
     if ((statusOf(system, shard) & (DOWN | DOWNOUT)) === 0) throw new DaosError('AGAIN', 'the new pool map has not arrived');
   });
   xs.operation(ShardRebuildOp.REINTEGRATE, async ({ pool, target }: CorruptShard) => {
@@ -54,8 +54,8 @@ function serveLeader(system: PoolSystem): void {
   servePoolRpc(
     system,
     POOL_EXCLUDE_CORRUPT,
-    async ({ service, request, body: { targets, isAllReplicated } }) => {
-      await service.read((tx) => checkRebuildable(service, tx, targets, isAllReplicated));
+    async ({ service, request, body: { targets, losesNothing } }) => {
+      await service.read((tx) => checkRebuildable(service, tx, targets, losesNothing));
       return { body: await poolChangeTargets(service, request, { op: MapOp.EXCLUDE, targets, source: 'admin' }) };
     },
     SERVER,
@@ -71,11 +71,11 @@ function serveLeader(system: PoolSystem): void {
 }
 
 /** An exclusion protects only containers with a redundancy factor. */
-function checkRebuildable(service: PoolService, tx: RdbTx, targets: readonly RankTargets[], isAllReplicated: boolean): void {
+function checkRebuildable(service: PoolService, tx: RdbTx, targets: readonly RankTargets[], losesNothing: boolean): void {
   if (!service.rebuild || poolPropsGet(tx, [], [PoolProp.REINT_MODE])[0]?.value === REINT_NO_DATA_SYNC) {
     throw new DaosError('NO_PERM', `pool ${service.uuid} does not copy data to a reintegrated target`);
   }
-  if (isAllReplicated) return;
+  if (losesNothing) return;
   const ids = namedTargets(service.map, { targets, source: 'admin' }).map(({ id }) => id);
   const [container] = [...service.uncleanContainers(tx), ...service.containersAtRisk(tx, poolMapExclude(service.map, ids).map, 0)];
   if (container !== undefined) throw new DaosError('RF', `it may have the only copy of objects of container ${container}`);

@@ -1,11 +1,10 @@
-import { DaosError, isDaosError, isTransient, retrying, type Uuid } from '@daos/common';
+import { DaosError, Retry, isDaosError, isTransient, retrying, type Uuid } from '@daos/common';
 import { RasId, RasSeverity, RasType, endIfBroken, raiseRas, type TargetXstream } from '@daos/engine';
 import { Backoff, errorMessage, getLogger } from '@daos/gurt';
-import { vosPoolRepair, vosPoolReplace } from '@daos/vos';
+import { vosPoolRepair, vosPoolReplace, vosUnreplicatedVerify } from '@daos/vos';
 
 import { POOL_CHILDREN, type PoolChildren } from '../shard/child.js';
 import { ShardRebuildOp, type CorruptShard } from './shard_rebuild.js';
-import { holdsUnreplicated } from './unreplicated.js';
 
 /** For each step of a rebuild: the pool may have no leader, another rank may have to return first, and the copying takes time. */
 const STEP_TIMEOUT_MS = 7 * 24 * 3_600_000;
@@ -16,8 +15,8 @@ const log = getLogger('pool');
  * Repairs the shards of a target whose index is corrupt. Such a shard still serves the reads that it can verify, but no modifications.
  *
  * 1. The index is restored from its checksums. That corrects one flipped bit per record, and needs no redundancy.
- * 2. Otherwise the pool excludes and reintegrates the target, unless it has the only copy of some object. The reintegration sets the shard
- *    aside (`dsPoolReplaceShard`) and fills an empty one.
+ * 2. Otherwise the pool excludes and reintegrates the target, unless the damage affects an object without redundancy. The
+ *    reintegration sets the shard aside (`dsPoolReplaceShard`) and fills a new one.
  */
 export function startShardRepair(xs: TargetXstream, children: PoolChildren): { stop(): void } {
   const stopping = new AbortController();
@@ -32,17 +31,18 @@ export function startShardRepair(xs: TargetXstream, children: PoolChildren): { s
 }
 
 /**
- * Sets the corrupt shard of an excluded target aside, for an empty one. DER_RF when it may have the only copy of an object of the `spared`
- * containers, which expect it back; DER_NOSPACE.
+ * Sets the corrupt shard of an excluded target aside. The new one takes over the objects without redundancy of the `spared` containers,
+ * which expect them back. DER_RF when those cannot be read, DER_NOSPACE.
  */
 export async function dsPoolReplaceShard(xs: TargetXstream, pool: Uuid, spared: readonly Uuid[]): Promise<void> {
-  const children = xs.tls(POOL_CHILDREN);
-  if (spared.length > 0 && (await children.inspect(pool, (vos) => holdsUnreplicated(vos, spared))) !== false) {
-    const why = `the corrupt shard of target ${xs.target} may have the only copy of objects of the containers ${spared.join(', ')}`;
-    throw new DaosError('RF', `pool ${pool}: ${why}; destroy them, or accept the loss with status:healthy`);
+  try {
+    const aside = await xs.tls(POOL_CHILDREN).rewrite(pool, (place) => vosPoolReplace(place, spared));
+    log.warn(`pool ${pool}: the corrupt shard of target ${xs.target} was replaced, and kept as ${aside.join(' and ')}`);
+  } catch (cause) {
+    if (!isUnreadable(cause)) throw cause;
+    const why = `the corrupt shard of target ${xs.target} has the only copy of objects of the containers ${spared.join(', ')}`;
+    throw new DaosError('RF', `pool ${pool}: ${why}; destroy them, or accept the loss with status:healthy`, { cause });
   }
-  const aside = await children.rewrite(pool, vosPoolReplace);
-  log.warn(`pool ${pool}: the corrupt shard of target ${xs.target} was replaced by an empty one, and kept as ${aside.join(' and ')}`);
 }
 
 async function repair(xs: TargetXstream, pool: Uuid, damage: DaosError, signal: AbortSignal): Promise<void> {
@@ -60,10 +60,7 @@ async function repair(xs: TargetXstream, pool: Uuid, damage: DaosError, signal: 
 }
 
 async function rebuild(xs: TargetXstream, pool: Uuid, signal: AbortSignal): Promise<void> {
-  const children = xs.tls(POOL_CHILDREN);
-  const hasOnlyCopy = await children.inspect(pool, holdsUnreplicated);
-  if (hasOnlyCopy === true) throw new DaosError('RF', 'it has the only copy of objects without redundancy');
-  const shard: CorruptShard = { pool, target: xs.target, isAllReplicated: hasOnlyCopy === false };
+  const shard: CorruptShard = { pool, target: xs.target, losesNothing: await canCarryOver(xs, pool) };
   const step = (name: string, mayPass: (error: unknown) => boolean = isTransient): Promise<void> =>
     retrying({ pauses: new Backoff(PAUSES), timeoutMs: STEP_TIMEOUT_MS, mayPass, signal }, () =>
       xs.onSystem<CorruptShard, void>(name, shard),
@@ -72,6 +69,20 @@ async function rebuild(xs: TargetXstream, pool: Uuid, signal: AbortSignal): Prom
   await step(ShardRebuildOp.EXCLUDE);
   await step(ShardRebuildOp.REINTEGRATE, (error) => isTransient(error) || isDaosError(error, 'RF'));
   await step(ShardRebuildOp.CHECK_IN_SERVICE);
+}
+
+async function canCarryOver(xs: TargetXstream, pool: Uuid): Promise<boolean> {
+  try {
+    return (await xs.tls(POOL_CHILDREN).inspect(pool, (vos) => vosUnreplicatedVerify(vos).then(() => true))) === true;
+  } catch (error) {
+    if (!isUnreadable(error)) throw error;
+    return false;
+  }
+}
+
+/** A shard that takes no modifications cannot decide its open transactions either. */
+function isUnreadable(error: unknown): boolean {
+  return Retry.isDamaged(error) || isDaosError(error, 'INPROGRESS');
 }
 
 /** The pool or the engine is stopping. */
