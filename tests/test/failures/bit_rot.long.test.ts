@@ -200,7 +200,7 @@ describe('bit rot', () => {
     flip(join(shardOf(engine), 'index.mdb'), 'twice-130', 0x60);
     await temp.system.start();
     await connect();
-    const again = await (await pool.contOpen('safe', { mode: 'rw' })).kvOpen(kv.oid);
+    const again = (await pool.contOpen('safe', { mode: 'rw' })).kvOpen(kv.oid);
     await writingDuring(async () => {
       expect(await unreadable(again, 'twice')).toEqual([]);
       await until(() => logged('it was rebuilt') > before, 600);
