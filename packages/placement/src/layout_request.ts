@@ -43,9 +43,10 @@ const NO_AFFINITY: Affinity = { perfDomains: new Int32Array(0), shardsPerPerfDom
 
 /**
  * Size and keys of an object's layout on a map. Throws DER_INVAL when the id names no class or a target that the pool
- * has not, when the pool is too small for the class, and for a level or layout version that does not exist.
+ * has not, when the pool is too small for the class, and for a level or layout version that does not exist. With `sharesTargets`, only
+ * too few fault domains make a pool too small.
  */
-export function layoutRequest(map: PoolMap, oid: ObjectId, options: PlaceOptions): LayoutRequest {
+export function layoutRequest(map: PoolMap, oid: ObjectId, options: PlaceOptions, sharesTargets = false): LayoutRequest {
   const { layoutVersion = LAYOUT_VERSION, version = map.version } = options;
   if (layoutVersion !== 1 && layoutVersion !== 2) {
     throw new DaosError('INVAL', `object layout version ${layoutVersion} is not supported (supported: 1, 2)`);
@@ -53,7 +54,7 @@ export function layoutRequest(map: PoolMap, oid: ObjectId, options: PlaceOptions
   const faultLevel = map.faultLevel(options.faultLevel || ComponentType.NODE);
   const domainCount = map.domainsOf(faultLevel).length;
   const found = objectIdClass(oid);
-  const size = layoutSize(found, oid, domainCount, map.targets.length);
+  const size = layoutSize(found, oid, domainCount, map.targets.length, sharesTargets);
   const affinity = options.pda ? perfDomains(map, oid, size, domainCount, layoutVersion, options) : NO_AFFINITY;
   return {
     oidHi: oid.hi,
@@ -75,7 +76,7 @@ interface LayoutSize {
   readonly groupSize: number;
 }
 
-function layoutSize(found: ObjectClass, oid: ObjectId, domainCount: number, targetCount: number): LayoutSize {
+function layoutSize(found: ObjectClass, oid: ObjectId, domainCount: number, targetCount: number, sharesTargets: boolean): LayoutSize {
   const groupSize = found.groupSize === GROUP_SIZE_MAX ? domainCount : found.groupSize;
   const subject = (): string => `object ${objectIdToString(oid)} of class ${found.name}`;
   if (groupSize > domainCount) {
@@ -83,7 +84,7 @@ function layoutSize(found: ObjectClass, oid: ObjectId, domainCount: number, targ
   }
   const groupsMax = Math.max(1, Math.trunc(targetCount / groupSize));
   const groupCount = found.groupCount === GROUPS_MAX ? groupsMax : found.groupCount;
-  if (groupCount > groupsMax) {
+  if (groupCount > groupsMax && !sharesTargets) {
     throw new DaosError('INVAL', `${subject()} needs ${groupCount * groupSize} targets, the pool has ${targetCount}`);
   }
   return { groupCount, groupSize };

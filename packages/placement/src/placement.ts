@@ -44,7 +44,11 @@ export class Placement implements PlacementMap {
   /** Shards may have a second place, or another one than they will keep. */
   private readonly isChanging: boolean;
 
-  constructor(readonly map: PoolMap) {
+  /** `sharesTargets`: see `poolPlacement`. Without it, an object with more shards than the pool has targets is DER_INVAL, as in DAOS. */
+  constructor(
+    readonly map: PoolMap,
+    private readonly rules: { readonly sharesTargets?: boolean } = {},
+  ) {
     this.anyUp = map.targets.some((target) => target.status === ComponentStatus.UP);
     this.isChanging = map.targets.some((target) => (target.status & CHANGING) !== 0);
   }
@@ -56,14 +60,14 @@ export class Placement implements PlacementMap {
   placeObject(oid: ObjectId, options: PlaceOptions = {}): ObjectLayout {
     const cached = this.layouts.get(oid, options);
     if (cached) return cached;
-    const request = layoutRequest(this.map, oid, options);
+    const request = this.request(oid, options);
     const layout = this.compute(request, options);
     this.layouts.set(oid, options, layout);
     return layout;
   }
 
   placeGroup(oid: ObjectId, group: number, options: PlaceOptions = {}): readonly ShardPlace[] {
-    const request = layoutRequest(this.map, oid, options);
+    const request = this.request(oid, options);
     if (!Number.isInteger(group) || group < 0 || group >= request.groupCount) {
       throw new DaosError('INVAL', `object ${objectIdToString(oid)} has no group ${group} (group count ${request.groupCount})`);
     }
@@ -85,7 +89,7 @@ export class Placement implements PlacementMap {
     if (this.map.version < version) {
       throw new DaosError('INVAL', `pool map version ${this.map.version} is older than rebuild version ${version}`);
     }
-    const request = layoutRequest(this.map, oid, { ...options, version });
+    const request = this.request(oid, { ...options, version });
     const { group = -1 } = options;
     const before = this.build(request, LayoutMode.PRE, group);
     const after = this.build(request, LayoutMode.POST, group);
@@ -106,8 +110,8 @@ export class Placement implements PlacementMap {
 
   findUpgrade(oid: ObjectId, fromVersion: number, toVersion: number, options: PlaceOptions = {}): RebuildShard[] {
     const mode = LayoutMode.PRE;
-    const from = this.build(layoutRequest(this.map, oid, { ...options, layoutVersion: fromVersion }), mode);
-    const to = this.build(layoutRequest(this.map, oid, { ...options, layoutVersion: toVersion }), mode);
+    const from = this.build(this.request(oid, { ...options, layoutVersion: fromVersion }), mode);
+    const to = this.build(this.request(oid, { ...options, layoutVersion: toVersion }), mode);
     // Layout version 1 began to rotate the cells of erasure-coded groups: all of them are elsewhere.
     const all = fromVersion !== toVersion && toVersion === 1 && objectIdClass(oid).kind === 'ec';
     const found: RebuildShard[] = [];
@@ -117,6 +121,10 @@ export class Placement implements PlacementMap {
       if (target && (all || position !== from.positions[shard])) found.push({ shard, targetId: target.id });
     }
     return found;
+  }
+
+  private request(oid: ObjectId, options: PlaceOptions): LayoutRequest {
+    return layoutRequest(this.map, oid, options, this.rules.sharesTargets);
   }
 
   private compute(request: LayoutRequest, options: PlaceOptions): ObjectLayout {
@@ -218,6 +226,14 @@ export class Placement implements PlacementMap {
     assert(shards.length === groupCount * widest, 'all groups of a layout have one width');
     return this.layout(request, widest, peers, shards);
   }
+}
+
+/**
+ * The placement that clients and engines use. An object ID fixes the number of groups, so an object that was restored from a larger pool
+ * can have more shards than this pool has targets. Its groups then share targets; the shards of a group are still in different fault domains.
+ */
+export function poolPlacement(map: PoolMap): Placement {
+  return new Placement(map, { sharesTargets: true });
 }
 
 function modeOf({ mode, readOnly }: PlaceOptions): LayoutMode {

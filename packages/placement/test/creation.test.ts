@@ -1,7 +1,7 @@
 import { objectIdEncode, type PoolMap } from '@daos/common';
 
-import { Placement } from '../src/index.js';
-import { BY_RANK, distinct, filled, grid, oidOf, oidsOf, place, spreads, targetIds } from './grid.js';
+import { Placement, poolPlacement } from '../src/index.js';
+import { BY_RANK, apply, distinct, filled, grid, oidOf, oidsOf, place, spreads, targetIds } from './grid.js';
 
 const fits = (map: PoolMap, name: string): boolean => {
   try {
@@ -35,6 +35,36 @@ describe('creation', () => {
   it('names the object and the numbers that do not fit', () => {
     expect(() => place(grid(2, 4), oidOf('RP_4G2', 7))).toThrow(/object \d+\.7 of class RP_4G2 needs 4 fault domains, the pool has 2/);
     expect(() => place(grid(2, 2), oidOf('RP_2G4', 7))).toThrow(/needs 8 targets, the pool has 4/);
+  });
+});
+
+describe('an object with more shards than the pool has targets', () => {
+  const pools = [grid(3, 1), grid(4, 2), grid(4, [1, 5]), grid(5, 3)];
+
+  it.each(['S32', 'RP_2G16', 'RP_3G32', 'EC_2P1G12'])('of class %s uses all targets, and one rank once per group', (name) => {
+    for (const map of pools) {
+      for (const oid of oidsOf(name, 20)) {
+        const layout = poolPlacement(map).placeObject(oid, BY_RANK);
+        expect(layout.groupCount).toBe(Number(/\d+$/.exec(name)?.[0]));
+        expect(new Set(targetIds(layout)).size).toBe(map.targets.length);
+        expect(spreads(layout)).toBe(true);
+      }
+    }
+  });
+
+  it('keeps its groups spread when a rank is lost, and moves only the shards of that rank', () => {
+    const map = grid(4, 2);
+    const lost = apply(map, ['EXCLUDE', 0, 1]);
+    for (const oid of oidsOf('RP_3G16', 50)) {
+      const before = poolPlacement(map).placeObject(oid, BY_RANK);
+      const moved = poolPlacement(lost).findRebuild(oid, lost.version, BY_RANK);
+      expect(moved.map(({ shard }) => shard)).toEqual(before.shards.filter(({ rank }) => rank === 0).map(({ shard }) => shard));
+      expect(spreads(poolPlacement(lost).placeObject(oid, BY_RANK))).toBe(true);
+    }
+  });
+
+  it('still needs a fault domain for each shard of a group', () => {
+    expect(() => poolPlacement(grid(2, 4)).placeObject(oidOf('RP_3G8', 7), BY_RANK)).toThrow('needs 3 fault domains');
   });
 });
 

@@ -1,6 +1,6 @@
 import type { ObjectId, PoolMap } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
-import { Placement, type ObjectLayout } from '@daos/placement';
+import { poolPlacement, type ObjectLayout, type Placement } from '@daos/placement';
 
 export type { ObjectLayout } from '@daos/placement';
 
@@ -11,7 +11,7 @@ const placements = new WeakMap<PoolMap, Placement>();
 export function computeLayout(map: PoolMap, oid: ObjectId, cont: DcCont): ObjectLayout {
   let placement = placements.get(map);
   if (!placement) {
-    placement = new Placement(map);
+    placement = poolPlacement(map);
     placements.set(map, placement);
   }
   return placement.placeObject(oid, { faultLevel: cont.redundancyLevel, layoutVersion: cont.objectVersion, forClients: true });

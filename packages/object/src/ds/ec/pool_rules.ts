@@ -1,7 +1,7 @@
 import { DaosError, PoolMap, type Uuid } from '@daos/common';
 import { dsContPlacement } from '@daos/container/ds';
 import type { Xstream } from '@daos/engine';
-import { Placement } from '@daos/placement';
+import { poolPlacement, type Placement } from '@daos/placement';
 import { POOL_SYSTEM, dsPoolChildLookup } from '@daos/pool/ds';
 
 /** Where the objects of a container are, and how their arrays are cut. */
@@ -48,7 +48,7 @@ export class PoolRules {
     if (this.placement?.map.version !== this.mapVersion) {
       const known = await xs.onSystem<Uuid, KnownMap | undefined>(POOL_MAP, pool);
       if (!known) throw new DaosError('BUSY', `this target has not received the map of pool ${pool} yet`);
-      this.placement = new Placement(PoolMap.decode(known.bytes, known.version));
+      this.placement = poolPlacement(PoolMap.decode(known.bytes, known.version));
     }
     return { placement: this.placement, faultLevel, cellRecords };
   }

@@ -1,7 +1,7 @@
 import { DaosError, Retry, isDaosError, type Epoch, type PoolMap, type Uuid } from '@daos/common';
 import { dsContPlacement } from '@daos/container/ds';
 import type { TargetXstream } from '@daos/engine';
-import { Placement } from '@daos/placement';
+import { poolPlacement, type Placement } from '@daos/placement';
 import { dsPoolChildLookup, type DsPoolChild } from '@daos/pool/ds';
 
 import type { RebuildOp } from '../../rpc.js';
@@ -43,7 +43,7 @@ export class RunContext {
     readonly xs: TargetXstream,
     readonly settings: RunSettings,
   ) {
-    this.placement = new Placement(settings.map);
+    this.placement = poolPlacement(settings.map);
     this.self = { rank: xs.engine.rank, target: xs.target };
     this.child = dsPoolChildLookup(xs, settings.pool);
   }

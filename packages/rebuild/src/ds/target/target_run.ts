@@ -3,7 +3,7 @@ import { dsContReportLoss } from '@daos/container/ds';
 import type { TargetXstream } from '@daos/engine';
 import { endIfBroken } from '@daos/engine';
 import { getLogger } from '@daos/gurt';
-import { Placement } from '@daos/placement';
+import { poolPlacement } from '@daos/placement';
 import { withoutReturning } from '@daos/pool/ds';
 import { POOL_CHILDREN } from '@daos/pool/ds';
 
@@ -93,7 +93,7 @@ export class TargetRun {
     const { placement, self, counts, settings } = context;
     const status = settings.map.targetOf(self.rank, self.target)?.status ?? 0;
     if ((status & (UPIN | DRAIN)) !== 0) {
-      const settled = new Placement(withoutReturning(settings.map));
+      const settled = poolPlacement(withoutReturning(settings.map));
       const damaged = new Set<Uuid>();
       await scanObjects(context, async (container, { oid: unit, since }, rules) => {
         // made since, and where it belongs
