@@ -2,7 +2,7 @@ import { ContLayout, ContProp, DaosError, containerLayoutByName, type Uuid } fro
 import { dcContCreate, dcContDestroy, dcContFilter, dcContGlobal2Local, dcContList, dcContOpen, type DcCont } from '@daos/container/dc';
 import { ContFilterFunc, ContFilterKey, ContOpenFlag, type ContFilter } from '@daos/container/rpc';
 import type { DcPool } from '@daos/pool/dc';
-import type { PoolQueryResult, PropEntry } from '@daos/pool/rpc';
+import type { PoolQueryResult } from '@daos/pool/rpc';
 
 import { CONTAINER_PERMISSIONS, sayHowToGetAccess } from './access.js';
 import type { ClientContainer } from './container/container.js';
@@ -47,7 +47,9 @@ export class ClientPool implements Pool {
   async contCreate(options: ContCreateOptions = {}): Promise<Uuid> {
     this.check();
     const layout = containerLayoutByName(options.type ?? 'unknown') ?? ContLayout.UNKNOWN;
-    const props: PropEntry[] = [...propEntries(options.props ?? {}), { number: ContProp.LAYOUT_TYPE, value: layout }];
+    const props = propEntries(options.props ?? {});
+    const hasLayout = options.type === undefined && props.some(({ number }) => number === ContProp.LAYOUT_TYPE);
+    if (!hasLayout) props.push({ number: ContProp.LAYOUT_TYPE, value: layout });
     const { signal, timeoutMs, uuid, label, attrs } = options;
     const created = await dcContCreate(this.dc, { signal, timeoutMs, uuid, label, props }).catch(
       sayHowToGetAccess((entry) => poolAdvice(entry, this.label ?? this.uuid)),

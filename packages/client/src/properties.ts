@@ -2,7 +2,7 @@ import { CONTAINER_PROPERTIES, ContProp, DaosError, type Property } from '@daos/
 import { getLogger } from '@daos/gurt';
 import type { PropEntry } from '@daos/pool/rpc';
 
-import type { PropValue } from './container/container_types.js';
+import type { PropValue, PropValues } from './container/container_types.js';
 
 /** The library's own name of the root objects of a container; tools call them `root_oids`. */
 const ROOTS_NAME = 'roots';
@@ -18,12 +18,13 @@ export function containerProperty(name: string): Property {
 }
 
 /**
- * Entries of properties given as text. Lists (`roots`, `acl`) are separated by commas. Whether a property may be set is for
- * the service to say.
+ * Entries of properties given as text, or as `getProps` returns them. In text, lists (`roots`, `acl`) are separated by commas. Whether a
+ * property may be set is for the service to say.
  */
-export function propEntries(props: Readonly<Record<string, string>>): PropEntry[] {
+export function propEntries(props: PropValues): PropEntry[] {
   return Object.entries(props).map(([name, text]) => {
     const property = containerProperty(name);
+    if (typeof text === 'bigint' || typeof text === 'object') return { number: property.number, value: text };
     if (LISTS.includes(property.number)) return { number: property.number, value: text.split(',').filter(Boolean) };
     return { number: property.number, value: property.parse(text) };
   });

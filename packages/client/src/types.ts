@@ -2,7 +2,7 @@ import type { TlsFiles } from '@daos/cart';
 import type { Epoch, ObjectId, Recx, Uuid } from '@daos/common';
 import type { ObjectState } from '@daos/object/dc';
 
-import type { Container, ContainerCounters, ContainerFilter, ContainerOpenOptions } from './container/container_types.js';
+import type { Container, ContainerCounters, ContainerFilter, ContainerOpenOptions, PropValues } from './container/container_types.js';
 
 /** Options that every operation that talks to a server takes. */
 export interface OpOptions {
@@ -333,7 +333,7 @@ export interface Pool extends AsyncDisposable {
     options?: {
       label?: string;
       type?: 'POSIX' | 'HDF5' | 'PYTHON' | 'unknown';
-      props?: Readonly<Record<string, string>>;
+      props?: PropValues;
       attrs?: Readonly<Record<string, Value>>;
       uuid?: Uuid;
     } & OpOptions,

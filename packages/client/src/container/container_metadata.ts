@@ -17,7 +17,7 @@ import {
 } from '@daos/container/dc';
 import { ContStatusFlag, type ContInfo } from '@daos/container/rpc';
 
-import type { ContainerAcl, ContainerCounters, ContainerInfo, ContainerMetadata, PropValue } from './container_types.js';
+import type { ContainerAcl, ContainerCounters, ContainerInfo, ContainerMetadata, PropValue, PropValues } from './container_types.js';
 import { attrBytes } from '../keys.js';
 import { ownerProps } from '../owner.js';
 import { containerProperty, propEntries, propValues, warnOfNoEffect } from '../properties.js';
@@ -55,7 +55,7 @@ export abstract class ClientContainerMetadata implements ContainerMetadata {
     return propValues(await dcContGetProps(this.dc, numbers, options), names);
   }
 
-  async setProps(props: Readonly<Record<string, string>>, options?: OpOptions): Promise<void> {
+  async setProps(props: PropValues, options?: OpOptions): Promise<void> {
     this.check();
     const entries = propEntries(props);
     await dcContSetProps(this.dc, entries, options);

@@ -39,6 +39,9 @@ export interface PropValue {
   readonly value: string | bigint | readonly string[];
 }
 
+/** Properties to set, by name: as text (`rd_fac: '1'`), or as `getProps` returns them. */
+export type PropValues = Readonly<Record<string, PropValue['value']>>;
+
 export interface ContainerOpenOptions extends OpOptions {
   /** `ex`: nobody else has it open; for its owner. Default `ro`. */
   readonly mode?: 'ro' | 'rw' | 'ex';
@@ -75,7 +78,7 @@ export interface ContainerMetadata {
   query(options?: OpOptions): Promise<ContainerInfo>;
   /** Properties by number (container properties start at 0x1000), as stored. */
   getProps(names?: readonly string[], options?: OpOptions): Promise<PropValue[]>;
-  setProps(props: Readonly<Record<string, string>>, options?: OpOptions): Promise<void>;
+  setProps(props: PropValues, options?: OpOptions): Promise<void>;
   setAttrs(attrs: Readonly<Record<string, Value>>, options?: OpOptions): Promise<void>;
   /** Values in the order of the names; DER_NONEXIST names the first missing one. */
   getAttrs(names: readonly string[], options?: OpOptions): Promise<Uint8Array[]>;
