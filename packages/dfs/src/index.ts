@@ -1,6 +1,7 @@
 export { Dfs, type AccessMask, type DfsDefaults } from './dfs.js';
 export { DfsDirectory, type OpenOptions } from './handles/directory.js';
 export type { DirectoryEntry, DirectoryEntryPlus } from './handles/listed.js';
+export { dfsReadTimes, dfsWriteTimes, type DirectoryTimes, type EntryTimes } from './entry_times.js';
 export { DfsError, ERRNO, errnoOfDer, isDfsError, type ErrnoName } from './error.js';
 export { DfsFile, PUNCH_TO_END, type Fate, type FileAccess, type Offset, type Sighting } from './handles/file.js';
 export { DfsHandle, needsLook, type AttributeChange, type EntryPlace, type SetAttributesOptions } from './handles/handle.js';

@@ -1,0 +1,120 @@
+// The times that stat shows derive from the epochs of objects (`effectiveTimes`), and a copy of an object has new epochs. A copy of a whole
+// container therefore reads the times of the original, and stores them in the copy's inodes as `utimens` would.
+import type { Container, DaosObject, FetchedValue, Tx } from '@daos/client';
+import { isDaosError, objectIdToString, type ObjectId } from '@daos/common';
+import { forEachLimit } from '@daos/gurt';
+
+import { directoryEpochs } from './directory_times.js';
+import { ENTRY_IODS, entryChange, entryOf } from './entry.js';
+import { isDirectory, isFile, type Inode } from './layout.js';
+import { effectiveTimes } from './stat.js';
+
+const PAGE_ENTRIES = 512;
+const QUERIES_IN_FLIGHT = 32;
+
+export interface EntryTimes {
+  readonly name: Uint8Array;
+  readonly oid: ObjectId;
+  readonly mtimeNs: bigint;
+  readonly ctimeNs: bigint;
+}
+
+/** Up to 512 entries of a directory, or of the superblock's object, which holds the root's entry and the shared inodes. */
+export interface DirectoryTimes {
+  readonly directory: ObjectId;
+  readonly entries: readonly EntryTimes[];
+}
+
+interface Walk {
+  readonly container: Container;
+  readonly snapshot: Tx;
+  readonly signal: AbortSignal;
+  readonly emit: (times: DirectoryTimes) => Promise<void>;
+}
+
+/**
+ * Emits the times of all files and directories of a snapshot that depend on an epoch. The entries of a directory precede the directory's
+ * own entry. Damaged entries are left out, so that a file system can be copied before it is repaired.
+ */
+export function dfsReadTimes(superblock: ObjectId, walk: Walk): Promise<void> {
+  return readDirectory(superblock, walk, new Set());
+}
+
+/**
+ * Makes stat show the times. Call it when all data has been copied, one call at a time and in the order of `dfsReadTimes`: it modifies the
+ * directory, whose own entry is then tied to the new epoch.
+ */
+export async function dfsWriteTimes(container: Container, { directory, entries }: DirectoryTimes, signal: AbortSignal): Promise<void> {
+  const object = container.objOpen(directory);
+  await container.runTx(
+    (tx) =>
+      forEachLimit(entries, QUERIES_IN_FLIGHT, async ({ name, oid, mtimeNs, ctimeNs }) => {
+        const objectHlc = await container.objOpen(oid).queryMaxEpoch(undefined, { signal });
+        await entryChange(tx, object, Buffer.from(name), { mtimeNs, ctimeNs, objectHlc });
+      }),
+    { signal },
+  );
+}
+
+async function readDirectory(directory: ObjectId, walk: Walk, ancestors: Set<string>): Promise<void> {
+  const { container, snapshot, signal, emit } = walk;
+  const id = objectIdToString(directory);
+  if (ancestors.has(id)) return;
+  ancestors.add(id);
+  const object = container.objOpen(directory, { mode: 'ro', at: snapshot });
+  let anchor: Uint8Array | undefined;
+  do {
+    signal.throwIfAborted();
+    const page = await object.listDkeys(undefined, { anchor, limit: PAGE_ENTRIES, signal });
+    const { entries, subdirectories } = await readPage(object, page.items, walk);
+    for (const oid of subdirectories) await readDirectory(oid, walk, ancestors);
+    if (entries.length > 0) await emit({ directory, entries });
+    anchor = page.next;
+  } while (anchor);
+  ancestors.delete(id);
+}
+
+async function readPage(
+  directory: DaosObject,
+  names: readonly Uint8Array[],
+  walk: Walk,
+): Promise<{ entries: EntryTimes[]; subdirectories: ObjectId[] }> {
+  const values = await directory.fetchMany(names, ENTRY_IODS, { signal: walk.signal });
+  const entries: EntryTimes[] = [];
+  const subdirectories: ObjectId[] = [];
+  await forEachLimit(names.entries(), QUERIES_IN_FLIGHT, async ([i, name]) => {
+    const inode = intactInode(values[i] ?? []);
+    const times = inode && (await derivedTimes(inode, walk));
+    if (!times) return;
+    entries.push({ name, oid: inode.oid, ...times });
+    if (isDirectory(inode)) subdirectories.push(inode.oid);
+  });
+  return { entries, subdirectories };
+}
+
+function intactInode([inode, link]: readonly FetchedValue[]): Inode | undefined {
+  try {
+    return entryOf(inode, link)?.inode;
+  } catch (error) {
+    if (isDaosError(error, 'IO')) return undefined;
+    throw error;
+  }
+}
+
+/** Undefined when the inode's own times apply: its object was never written, or its ID is invalid. */
+async function derivedTimes(
+  inode: Inode,
+  { container, snapshot, signal }: Walk,
+): Promise<{ mtimeNs: bigint; ctimeNs: bigint } | undefined> {
+  if (!isFile(inode) && !isDirectory(inode)) return undefined;
+  try {
+    const object = container.objOpen(inode.oid, { mode: 'ro' });
+    const { epoch, modifiedEpoch } = isDirectory(inode)
+      ? await directoryEpochs(object, snapshot)
+      : { epoch: await object.queryMaxEpoch(snapshot, { signal }), modifiedEpoch: undefined };
+    return epoch === 0n ? undefined : effectiveTimes(inode, epoch, modifiedEpoch);
+  } catch (error) {
+    if (isDaosError(error, 'INVAL')) return undefined;
+    throw error;
+  }
+}
