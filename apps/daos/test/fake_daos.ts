@@ -211,7 +211,7 @@ function fakeContainer(stored: FakeContainer): Container {
     query: async () => info,
     getProps: async () => [...(stored.props ?? [{ name: 'status', value: 'HEALTHY' }])],
     setProps: async (props) => {
-      stored.label = props.label ?? stored.label;
+      if (typeof props.label === 'string') stored.label = props.label;
     },
     objOpen: (oid) => {
       if (oid.hi < 1n << 32n) throw new DaosError('INVAL');

@@ -99,9 +99,3 @@ it('shows the system', async () => {
   expect((await daos(fakeSystem(), 'server-version')).out).toBe('DAOS Control Server version 2.9.100\n');
   expect((await daos(fakeSystem(), 'version')).out).toBe('DAOS CLI version 2.9.100, libdaos v2.8.0\n');
 });
-
-it('says which verbs of DAOS are not there yet', async () => {
-  expect((await daos(fakeSystem(), 'container', 'clone', '-S', 'a', '-D', 'b')).err).toMatch(
-    /^ERROR: daos: container clone: DER_NOSYS\(-1010\)/,
-  );
-});

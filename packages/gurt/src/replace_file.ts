@@ -23,7 +23,7 @@ export async function replaceFile(path: string, content: string | Uint8Array): P
 }
 
 /** Brings the names in a folder to stable storage: files that were made, renamed or removed there. */
-export async function syncFolder(path: string): Promise<void> {
+export async function syncFolder(path: string | Buffer): Promise<void> {
   const folder = await open(path, 'r');
   try {
     await folder.sync();

@@ -1,6 +1,7 @@
-import { unsupportedVerb, type CliGroup, type CliOption, type CliVerb } from '@daos/control/cli';
+import type { CliGroup, CliOption, CliVerb } from '@daos/control/cli';
 
 import { CONTAINER_ARGUMENTS, PATH_OPTION, POOL_ARGUMENT } from '../arguments.js';
+import { BACKUP, CHECK, CLONE, RESTORE, VERIFY_BACKUP } from './backup/verbs.js';
 import { chunkSize, consistencyMode, containerType, createProperties, epoch, epochRange, objectClass } from './flags.js';
 
 const ATTR: CliOption = { flags: '-a, --attr <name>', description: 'one attribute (deprecated)', hidden: true };
@@ -54,8 +55,9 @@ export const CONTAINER_GROUP: CliGroup = {
   aliases: ['cont'],
   description: 'containers',
   commands: [
-    unsupportedVerb('container', 'check'),
-    unsupportedVerb('container', 'clone'),
+    BACKUP,
+    CHECK,
+    CLONE,
     CREATE,
     {
       name: 'create-snap',
@@ -194,6 +196,7 @@ export const CONTAINER_GROUP: CliGroup = {
       args: CONTAINER_ARGUMENTS,
       run: async (context) => (await import('./query.js')).run(context),
     },
+    RESTORE,
     {
       name: 'rollback',
       description: 'roll back to a snapshot (not supported, as in DAOS)',
@@ -246,5 +249,6 @@ export const CONTAINER_GROUP: CliGroup = {
       args: CONTAINER_ARGUMENTS,
       run: async (context) => (await import('./acl.js')).runUpdate(context),
     },
+    VERIFY_BACKUP,
   ],
 };

@@ -109,7 +109,10 @@ export const FILESYSTEM_GROUP: CliGroup = {
           description: 'target: a path, daos://pool/container[/path], or - for standard output',
           required: true,
         },
-        { flags: '-m, --preserve-props <file>', description: 'properties file (not supported)' },
+        {
+          flags: '-m, --preserve-props <file>',
+          description: "save the source container's properties, ACL and attributes in this file, or create the target container from it",
+        },
         { flags: '--preserve', description: 'preserve modes, owners, modification times, extended attributes, ACLs and hard links' },
         IGNORE_UNSUPPORTED,
       ],

@@ -1,4 +1,4 @@
-import type { Container, PropValue } from '@daos/client';
+import type { Container, PropValue, PropValues } from '@daos/client';
 import { Acl, CONTAINER_PROPERTIES, aceParse, isDaosError } from '@daos/common';
 import type { DfsContCreateOptions } from '@daos/dfs';
 
@@ -31,6 +31,20 @@ export async function optionsLike(source: Container, signal: AbortSignal): Promi
   };
 }
 
+/** As `optionsLike`, from saved properties. Without a saved ACL, only the owner has access. */
+export function optionsFrom(saved: PropValues, attrs: Readonly<Record<string, Uint8Array>>): DfsContCreateOptions {
+  const { acl, group } = saved;
+  const props = Object.entries(saved).filter(([name]) => COPIED_PROPERTIES.includes(name));
+  return {
+    props: {
+      ...Object.fromEntries(props.map(([name, value]) => [name, textOf({ name, value })])),
+      acl: withOwnerAccess(typeof acl === 'object' ? acl : []),
+      ...(typeof group === 'string' && { group }),
+    },
+    attrs,
+  };
+}
+
 /**
  * A private container must not become a copy that others can read. The user who makes the copy owns it and may fill it, also when
  * the source is read-only. The default list stands where that of the source may not be read.
@@ -38,12 +52,18 @@ export async function optionsLike(source: Container, signal: AbortSignal): Promi
 async function accessLike(source: Container, signal: AbortSignal): Promise<Record<string, string>> {
   try {
     const { entries, group } = await source.getAcl({ signal });
-    const acl = Acl.of(entries.map(aceParse)).with([aceParse(OWNER_ENTRY)]);
-    return { acl: acl.format().join(','), group };
+    return { acl: withOwnerAccess(entries), group };
   } catch (error) {
     if (isDaosError(error, 'NO_PERM')) return {};
     throw error;
   }
+}
+
+function withOwnerAccess(entries: readonly string[]): string {
+  return Acl.of(entries.map(aceParse))
+    .with([aceParse(OWNER_ENTRY)])
+    .format()
+    .join(',');
 }
 
 /** A value as `contCreate` takes it. JSON has it exact, where tables round sizes. */

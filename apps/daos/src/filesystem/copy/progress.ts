@@ -1,63 +1,12 @@
 import { formatBytes } from '@daos/control';
-import type { SingleBar } from 'cli-progress';
 
 import type { Census } from './census.js';
 import type { CopyStats } from './copier.js';
 
-const REFRESH_MS = 100;
 /** What a file costs besides its bytes, as bytes that take as long. */
 const FILE_BYTES = 64 * 1024;
 /** A rate over less time says nothing. */
 const RATE_SECONDS_MIN = 1;
-const CLEAR_LINE = '\r\u001b[K';
-
-/** A line on the terminal that tells how far a copy is. */
-export class CopyProgress {
-  private readonly timer: NodeJS.Timeout;
-  private readonly startedMs = performance.now();
-
-  private constructor(
-    private readonly bar: SingleBar,
-    private readonly stats: CopyStats,
-    private readonly census: Census,
-  ) {
-    this.timer = setInterval(() => this.draw(), REFRESH_MS);
-    this.timer.unref();
-  }
-
-  /** Starts to draw on stderr; loads what it needs for that. */
-  static async start(stats: CopyStats, census: Census): Promise<CopyProgress> {
-    const { default: cliProgress } = await import('cli-progress');
-    const bar = new cliProgress.SingleBar({
-      format: 'Copying: {line}',
-      stream: process.stderr,
-      clearOnComplete: true,
-      hideCursor: true,
-      // Redrawn by our own timer; the library's would keep the process alive.
-      synchronousUpdate: true,
-      noTTYOutput: false,
-      // Other lines may have been written in between.
-      forceRedraw: true,
-    });
-    bar.start(1, 0, { line: '' });
-    return new CopyProgress(bar, stats, census);
-  }
-
-  /** Makes place for a line of its own; the next drawing is below it. */
-  makeWay(): void {
-    process.stderr.write(CLEAR_LINE);
-  }
-
-  stop(): void {
-    clearInterval(this.timer);
-    this.draw();
-    this.bar.stop();
-  }
-
-  private draw(): void {
-    this.bar.update(0, { line: progressLine(this.stats, this.census, (performance.now() - this.startedMs) / 1000) });
-  }
-}
 
 /** `17 of 120 files, 654 MB of 2.1 GB, 84 MB/s, 0:17 left`; totals have a `+` while they are being counted. */
 export function progressLine(

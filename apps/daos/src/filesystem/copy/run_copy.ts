@@ -6,13 +6,15 @@ import { encodeByteText } from '@daos/gurt';
 import { isDaosUri } from '../../daos_uri.js';
 import { followsLast, lastName, namesDirectory, pathBelow, splitPath } from '../../place.js';
 import { withDaos } from '../../session.js';
+import { StatusLine } from '../../status_line.js';
 import { isSameFile, type Identity } from '../identity.js';
 import { Census } from './census.js';
+import { optionsLike } from './container_model.js';
 import { Copier, type CopyStats } from './copier.js';
 import { attempt, CopyError, errnoError, isHopeless } from './copy_error.js';
 import { SELF, type FolderEntry, type TreeFolder, type TreeNode } from './folder.js';
 import type { Preserved } from './metadata.js';
-import type { CopyProgress } from './progress.js';
+import { progressLine } from './progress.js';
 import { containerPlaceOf, daosEnd, localEnd, type DaosEndOptions, type TreeEnd } from './tree_end.js';
 
 export interface CopyRequest {
@@ -25,6 +27,8 @@ export interface CopyRequest {
   readonly ignoreUnsupported: boolean;
   /** Whether a missing target container is created. */
   readonly mayCreate: boolean;
+  /** Receives the properties of a source container. With a source on this host, it provides those of the target container. */
+  readonly propsFile?: string | undefined;
 }
 
 /** How a copy went. */
@@ -61,7 +65,7 @@ class CopyRun {
   /** The sources that were copied into the target directory, by name. */
   private readonly copied = new Map<string, Identity>();
   private isInside = false;
-  private progress: CopyProgress | undefined;
+  private progress: StatusLine | undefined;
   private source: TreeEnd | undefined;
   private target: TreeEnd | undefined;
 
@@ -119,10 +123,7 @@ class CopyRun {
     const end = (this.source = await this.open(text, { role: 'source' }));
     // A missing source must not leave a new container behind.
     const source = await this.findSource(end, text);
-    const target = (this.target ??= await this.open(this.request.dst, {
-      role: 'destination',
-      ...(end.container && { model: end.container }),
-    }));
+    const target = (this.target ??= await this.openTarget(end));
     const to = await this.findTarget(source, target);
     if (source.node.kind === 'directory') await refuseInside(source.node, target, to.folder);
     if (this.isInside && this.isRepeated(source, to)) return;
@@ -135,6 +136,20 @@ class CopyRun {
     await this.copier.copy(source.from, source.node, to.folder, to.name);
     const { stats } = this.copier;
     if (stats.vanished === 1 && stats.directories + stats.files + stats.links + stats.failed === 0) throw missing(end.path);
+  }
+
+  private async openTarget({ container }: TreeEnd): Promise<TreeEnd> {
+    const { context } = this;
+    const { dst, propsFile } = this.request;
+    if (container) {
+      if (propsFile !== undefined) await (await import('./props_file.js')).savePropsFile(context, container, propsFile);
+      return this.open(dst, { role: 'destination', model: () => optionsLike(container, context.signal) });
+    }
+    if (propsFile === undefined) return this.open(dst, { role: 'destination' });
+    const options = await (await import('./props_file.js')).loadPropsFile(context, propsFile);
+    const target = await this.open(dst, { role: 'destination', model: () => Promise.resolve(options) });
+    if (target.createdContainer === undefined) this.report('notice', `${propsFile} was not applied: the target container already exists`);
+    return target;
   }
 
   private async open(text: string, options: Pick<DaosEndOptions, 'role' | 'model'>): Promise<TreeEnd> {
@@ -189,9 +204,11 @@ class CopyRun {
 
   /** On a terminal, also counts what there is to copy. */
   private async showProgress({ from, node }: Source): Promise<void> {
-    if (!this.context.io.stderrIsTerminal || this.context.json) return;
-    const { CopyProgress } = await import('./progress.js');
-    this.progress ??= await CopyProgress.start(this.copier.stats, this.census);
+    this.progress ??= await StatusLine.start(
+      this.context,
+      (seconds) => `Copying: ${progressLine(this.copier.stats, this.census, seconds)}`,
+    );
+    if (!this.progress) return;
     void this.census.count(from, node).then(
       () => (this.census.isComplete = this.request.sources.length === 1),
       () => undefined,

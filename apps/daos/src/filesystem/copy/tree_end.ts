@@ -1,7 +1,7 @@
 import { stat } from 'node:fs/promises';
 import type { Container, Daos, Pool } from '@daos/client';
 import { isDaosError, isUuid } from '@daos/common';
-import { dfsContCreate, dfsMount, type Dfs } from '@daos/dfs';
+import { dfsContCreate, dfsMount, type Dfs, type DfsContCreateOptions } from '@daos/dfs';
 import { physicalPath } from '@daos/dfs/links';
 import { encodeByteText } from '@daos/gurt';
 
@@ -10,7 +10,6 @@ import { resolvePlace, type Place } from '../../place.js';
 import { connectPool } from '../../session.js';
 import { followPath, isDirectoryAt } from '../entries.js';
 import { mountOptions } from '../mounts.js';
-import { optionsLike } from './container_model.js';
 import { daosErrorOf, errnoError, reasonText } from './copy_error.js';
 import { DfsFolder } from './dfs_folder.js';
 import type { TreeFolder } from './folder.js';
@@ -87,7 +86,7 @@ export interface DaosEndOptions {
   /** As a target: a container that is missing is made when it is named by a label. */
   readonly mayCreate: boolean;
   /** What a container that is made is like. */
-  readonly model?: Container;
+  readonly model?: () => Promise<DfsContCreateOptions>;
 }
 
 /** A place in a container. */
@@ -120,7 +119,7 @@ async function openContainer(
   } catch (error) {
     if (role === 'source' || isUuid(id) || !isDaosError(error, 'NONEXIST')) throw error;
     if (!mayCreate) throw new ConnectError(`no container "${id}"; "daos container create ${poolId} ${id} --type POSIX" creates it`, error);
-    const created = await dfsContCreate(pool, { ...(model && (await optionsLike(model, signal))), label: id });
+    const created = await dfsContCreate(pool, { ...(await model?.()), label: id });
     return { container: await pool.contOpen(created, { mode, signal }), created };
   }
 }

@@ -1,6 +1,5 @@
-import { DaosError } from '@daos/common';
 import { ContextError } from '@daos/control';
-import { InterruptedError, VerbFailure, type VerbContext, type VerbResult } from '@daos/control/cli';
+import { InterruptedError, UsageError, VerbFailure, type VerbContext, type VerbResult } from '@daos/control/cli';
 
 import { isDaosUri } from '../../daos_uri.js';
 import { lastName, pathBelow } from '../../place.js';
@@ -12,17 +11,24 @@ import { ConnectError, containerPlaceOf, localEnd } from './tree_end.js';
 export async function run(context: VerbContext): Promise<VerbResult> {
   const src = String(context.options.src);
   const dst = String(context.options.dst);
-  if (context.options.preserveProps !== undefined) {
-    throw new ContextError('filesystem copy', new DaosError('NOSYS', 'this release cannot store container properties in a file'));
-  }
+  const propsFile = context.options.preserveProps as string | undefined;
+  if (propsFile !== undefined) checkPropsFile(propsFile, src, dst);
   if (src === '-' || dst === '-') return (await import('../stream.js')).copyStream(context, src, dst);
   const failed = (error: unknown): never => {
+    if (error instanceof ContextError && propsFile !== undefined) throw error;
     const status = daosErrorOf(error);
     if (error instanceof CopyError || error instanceof ConnectError) context.io.error(error.message);
     context.io.error(`fs copy failed${error instanceof ConnectError ? ' to connect' : ''}: ${reasonText(status)}`);
     throw new ContextError(`failed to copy ${src} -> ${dst}`, status);
   };
-  return copyAndReport(context, [src], dst, { preserved: 'mode', isRecursive: true, mayCreate: true, failed });
+  return copyAndReport(context, [src], dst, { preserved: 'mode', isRecursive: true, mayCreate: true, propsFile, failed });
+}
+
+function checkPropsFile(propsFile: string, src: string, dst: string): void {
+  if ([propsFile, src, dst].includes('-')) throw new UsageError('--preserve-props cannot be used with standard input or output');
+  if (!containerPlaceOf(src) && !containerPlaceOf(dst)) {
+    throw new UsageError('--preserve-props needs a source or target of the form daos://POOL/CONTAINER');
+  }
 }
 
 /** Copies for `put` and `get`: a failure to begin is one line, and no container is made. */
@@ -49,7 +55,7 @@ function pathIn(text: string): string {
 }
 
 /** `preserved` applies without `--preserve`. */
-interface CopyStyle extends Pick<CopyRequest, 'preserved' | 'isRecursive' | 'mayCreate'> {
+interface CopyStyle extends Pick<CopyRequest, 'preserved' | 'isRecursive' | 'mayCreate' | 'propsFile'> {
   /** Tells that a copy could not begin. */
   readonly failed: (error: unknown) => never;
 }

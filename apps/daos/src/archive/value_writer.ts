@@ -1,0 +1,74 @@
+import type { Container, Tx, UpdateIod } from '@daos/client';
+
+import { ByteBudget } from './byte_budget.js';
+import type { FailureScope } from './failure_scope.js';
+import type { ValueRecord } from './records.js';
+
+const BYTES_IN_FLIGHT = 32 * 1024 * 1024;
+/** A request counts as at least this much, which bounds the number of requests in flight. */
+const REQUEST_BYTES_MIN = 1024 * 1024;
+/** Smaller values share a commit. */
+const SMALL_BYTES = 64 * 1024;
+/** Both are well within the limits of a transaction on keys and on targets. */
+const BATCH_BYTES = 1024 * 1024;
+const BATCH_RECORDS = 128;
+const RECX_BYTES = 16;
+
+/** Stores values concurrently. A failure is reported to the scope, and thrown by the next call. */
+export class ValueWriter {
+  private readonly budget = new ByteBudget(BYTES_IN_FLIGHT);
+  private batch: ValueRecord[] = [];
+  private batchBytes = 0;
+
+  constructor(
+    private readonly container: Container,
+    private readonly scope: FailureScope,
+  ) {}
+
+  /** Resolves when there is memory for more; the value is stored later. */
+  async add(record: ValueRecord): Promise<void> {
+    const bytes = record.dkey.length + record.akey.length + record.data.length + ('recxs' in record ? record.recxs.length * RECX_BYTES : 0);
+    if (bytes >= SMALL_BYTES) return this.start(bytes, () => this.update(undefined, record));
+    this.batch.push(record);
+    this.batchBytes += bytes;
+    if (this.batch.length >= BATCH_RECORDS || this.batchBytes >= BATCH_BYTES) await this.startBatch();
+  }
+
+  /** Resolves when all values are durable. */
+  async flush(): Promise<void> {
+    if (this.batch.length > 0) await this.startBatch();
+    await this.settled();
+    this.scope.signal.throwIfAborted();
+  }
+
+  /** Resolves when no request is in flight. */
+  settled(): Promise<void> {
+    return this.budget.drained();
+  }
+
+  private startBatch(): Promise<void> {
+    const { batch, batchBytes } = this;
+    [this.batch, this.batchBytes] = [[], 0];
+    const write = async (tx: Tx): Promise<void> => {
+      for (const record of batch) await this.update(tx, record);
+    };
+    return this.start(batchBytes, () => this.container.runTx(write, { zeroCopy: true, signal: this.scope.signal }));
+  }
+
+  private async start(bytes: number, write: () => Promise<void>): Promise<void> {
+    const charged = Math.max(bytes, REQUEST_BYTES_MIN);
+    await this.budget.acquire(charged);
+    const release = (): void => this.budget.release(charged);
+    this.scope.run(write).then(release, release);
+    this.scope.signal.throwIfAborted();
+  }
+
+  private update(tx: Tx | undefined, record: ValueRecord): Promise<void> {
+    const { oid, dkey, akey, data: value } = record;
+    const iod: UpdateIod =
+      record.kind === 'single'
+        ? { akey, type: 'single', value }
+        : { akey, type: 'array', recordSize: record.recordSize, recxs: record.recxs, value };
+    return this.container.objOpen(oid).update(tx, dkey, [iod], { signal: this.scope.signal });
+  }
+}

@@ -1,0 +1,59 @@
+import type { Container, Pool } from '@daos/client';
+import { DaosError, isDaosError, type Epoch } from '@daos/common';
+import { ContextError, describeError, rootCause } from '@daos/control';
+import type { VerbContext } from '@daos/control/cli';
+
+import { interruptOnHangup } from '../hangup.js';
+import { snapshotOf } from '../place.js';
+import { withContainer, type ContainerTarget } from '../session.js';
+
+/**
+ * Runs `work` on a snapshot of a container: the one that `--epc` or a mounted snapshot selects, or else a temporary one, which is destroyed
+ * afterwards, however `work` ends.
+ */
+export async function atSnapshot<T>(
+  context: VerbContext,
+  target: ContainerTarget,
+  work: (container: Container, epoch: Epoch) => Promise<T>,
+): Promise<T> {
+  const given = (context.options.epc as Epoch | undefined) ?? (target.place && snapshotOf(target.place));
+  if (given !== undefined) {
+    return withContainer(context, target, 'ro', async (container) => {
+      if ((await container.listSnapshots({ signal: context.signal })).includes(given)) return work(container, given);
+      const remedy = `daos container list-snap ${target.pool} ${target.container}`;
+      throw new ContextError(`no snapshot ${epochText(given)} (see: ${remedy})`, new DaosError('NONEXIST'));
+    });
+  }
+  const state = { isOpen: false };
+  return withContainer(context, target, 'rw', (container, pool) => {
+    state.isOpen = true;
+    return atTemporarySnapshot(context, container, pool, work);
+  }).catch((error: unknown) => {
+    if (state.isOpen || !isDaosError(rootCause(error), 'NO_PERM')) throw error;
+    throw new ContextError('taking a snapshot needs write access (--epc reads an existing one)', error);
+  });
+}
+
+export function epochText(epoch: Epoch): string {
+  return `0x${epoch.toString(16)}`;
+}
+
+async function atTemporarySnapshot<T>(
+  context: VerbContext,
+  container: Container,
+  pool: Pool,
+  work: (container: Container, epoch: Epoch) => Promise<T>,
+): Promise<T> {
+  interruptOnHangup();
+  // Not abortable: a snapshot whose epoch is unknown could not be destroyed.
+  const epoch = await container.createSnapshot();
+  try {
+    return await work(container, epoch);
+  } finally {
+    await container.destroySnapshot(epoch).catch((error: unknown) => {
+      if (isDaosError(error, 'NONEXIST')) return;
+      const remedy = `daos container destroy-snap ${pool.label ?? pool.uuid} ${container.label ?? container.uuid} --epc ${epochText(epoch)}`;
+      context.io.notice(`the temporary snapshot could not be destroyed: ${describeError(error)}; run: ${remedy}`);
+    });
+  }
+}

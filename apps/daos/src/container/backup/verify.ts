@@ -1,0 +1,31 @@
+import { DaosError, hlcToUnixNs } from '@daos/common';
+import type { VerbContext, VerbResult } from '@daos/control/cli';
+import { assert } from '@daos/gurt';
+
+import { readArchiveFile, type ReadProgress } from '../../archive/archive_file.js';
+import type { ContainerRecord, EndRecord, RecordSink } from '../../archive/records.js';
+import { withStatusLine } from '../../status_line.js';
+import { failOrInterrupt, readText, totalsText } from './report.js';
+
+/** `daos container verify-backup`. It needs no system. */
+export async function run(context: VerbContext): Promise<VerbResult> {
+  const file = String(context.options.file);
+  const progress: ReadProgress = { bytes: 0, totalBytes: undefined };
+  const found: { container?: ContainerRecord; end?: EndRecord } = {};
+  const sink: RecordSink = async (record) => {
+    if (record.kind === 'container') found.container = record;
+    if (record.kind === 'end') found.end = record;
+  };
+  await withStatusLine(
+    context,
+    (seconds) => `Verifying: ${readText(progress, seconds)}`,
+    () => readArchiveFile(file, sink, context.signal, progress),
+  ).catch(failOrInterrupt(context, `failed to verify ${file}`, 'interrupted'));
+  const { container, end } = found;
+  assert(container && end, 'an archive has a first and a last record');
+  const { uuid, label, snapshot } = container;
+  if (snapshot === undefined) throw new DaosError('INVAL', `${file} is not a backup: it has only properties and attributes`);
+  const timestamp = new Date(Number(hlcToUnixNs(snapshot) / 1_000_000n)).toISOString();
+  context.io.print(`The archive is intact: container ${label ?? uuid} as of ${timestamp} (${totalsText(end)})\n`);
+  return { json: { container_uuid: uuid, container_label: label ?? '', epoch: snapshot, objects: end.objects, bytes: end.bytes } };
+}
