@@ -136,6 +136,23 @@ describe('aggregation of a pool on one target', () => {
     expect(scans).toMatchObject({ type: 'duration', unit: 'us', stats: { sampleSize: 2 } });
   });
 
+  it('promises a writer space until deleted data is aggregated and collected, also on a busy target', async () => {
+    reclaim = 'lazy';
+    isIdle = false;
+    await write(10n, 'a');
+    await until(() => !aggregator.reclaimFor('scm'));
+    await container.punch({ ...AT, epoch: 20n });
+    reclaim = 'disabled';
+    expect(aggregator.reclaimFor('scm')).toBe(false);
+    reclaim = 'lazy';
+    expect(aggregator.reclaimFor('scm')).toBe(true);
+    await aggregator.round();
+    expect(container.query().hae).toBe(now - GAP);
+    await until(() => !aggregator.reclaimFor('scm'));
+    aggregator.snapshotDeleted(uuid);
+    expect(aggregator.reclaimFor('nvme')).toBe(true);
+  });
+
   it('merges what a deleted snapshot kept apart', async () => {
     await history4();
     history = { ...history, snapshots: [25n] };
@@ -342,6 +359,8 @@ describe('aggregation of a pool on one target', () => {
           uuid: vos.uuid,
           containersChanged: () => vos.containersChanged(),
           query: () => vos.query(),
+          supersededEpoch: () => 0n,
+          hastenRelease: () => false,
           containerOpen: (of) => Object.assign(vos.containerOpen(of), { aggregate: () => Promise.reject(damaged) }),
         },
         cellRecords: () => Promise.resolve(4096),

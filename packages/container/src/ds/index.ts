@@ -14,6 +14,7 @@ export {
   dsContOnOpen,
   dsContOnSnapshot,
   dsContPlacement,
+  dsContReclaimFor,
   dsContReportLoss,
   dsContShard,
   dsContSuspect,

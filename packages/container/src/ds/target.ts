@@ -2,7 +2,7 @@ import { LruMap } from '@daos/gurt';
 import { DaosError, isDaosError, type Uuid } from '@daos/common';
 import { tlsKey, TlsTag, type TargetXstream } from '@daos/engine';
 import { POOL_CHILDREN, dsPoolChildLookup, type DsPoolChild, type PoolChildren } from '@daos/pool/ds';
-import type { ScrubPlace, VosContainer } from '@daos/vos';
+import type { ScrubPlace, VosContainer, VosTier } from '@daos/vos';
 
 import { OpenContainer, TargetHandle } from './admission/target_handle.js';
 import type { StripeEncoding } from './aggregate/encoding.js';
@@ -137,6 +137,11 @@ export class ContTarget {
   /** See `dsContOnAggregation`. */
   onAggregation(make: (pool: Uuid) => StripeEncoding): void {
     this.background.aggregation.onAggregation(make);
+  }
+
+  /** See `dsContReclaimFor`. */
+  reclaimFor(pool: Uuid, tier: VosTier): boolean {
+    return this.background.aggregation.reclaimFor(pool, tier);
   }
 
   /** See `dsContOnDamage`. */
@@ -297,6 +302,11 @@ export function dsContOnSnapshot(xs: TargetXstream, settle: () => Promise<void>)
 /** Has a target encode stripes of a pool before it aggregates there. */
 export function dsContOnAggregation(xs: TargetXstream, make: (pool: Uuid) => StripeEncoding): void {
   xs.tls(CONT_TARGET).onAggregation(make);
+}
+
+/** For a writer that found a tier of this target full: true when space is about to be freed there. Expedites that. */
+export function dsContReclaimFor(xs: TargetXstream, pool: Uuid, tier: VosTier): boolean {
+  return xs.tls(CONT_TARGET).reclaimFor(pool, tier);
 }
 
 /** Has a target ask others for the bytes of values that its scrubber finds damaged. */

@@ -1,5 +1,5 @@
 import type { RpcReply, RpcRequest } from '@daos/cart';
-import { dsContHandleLookup, type DsContHandle } from '@daos/container/ds';
+import { dsContHandleLookup, dsContReclaimFor, type DsContHandle } from '@daos/container/ds';
 import {
   DaosError,
   EPOCH_MAX,
@@ -25,6 +25,7 @@ import { readPatiently } from './read_patience.js';
 import { Salvage } from './salvage.js';
 import { admit } from './session/admission.js';
 import { TargetSessions } from './session/target_sessions.js';
+import { SpaceWait } from './space_wait.js';
 import { WriteFence } from './write_fence.js';
 
 /** Finds the open container of a request on this target. */
@@ -46,6 +47,7 @@ export class ObjTarget {
   readonly lists: ParticipantLists;
   readonly leases: TargetLeases;
   readonly sessions: TargetSessions;
+  readonly space: SpaceWait;
   /** Log lines about corrupted data, by object: readers may meet it again and again. */
   readonly corruptions = new RateLimit(CORRUPTION_LOG_INTERVAL_MS);
   /** Called for the dkey of a fetch that has met a checksum error. */
@@ -65,6 +67,7 @@ export class ObjTarget {
       lookup: (pool, handle) => lookup(xs, pool, handle),
       writesSettled: () => this.writes.settled(),
     });
+    this.space = new SpaceWait({ now: () => xs.hlc.get(), reclaimFor: (pool, tier) => dsContReclaimFor(xs, pool, tier) });
     this.salvage = new Salvage(xs);
   }
 

@@ -122,7 +122,9 @@ export class LeaderWrite<Req extends WriteIn> implements ObjWrite<Req> {
       make: (dtx) => {
         if (tries++ > 0) target.metrics.restarted(head.pool);
         if ((head.flags & ObjFlag.NOT_AFTER) !== 0 && dtx.epoch > head.epoch) return Promise.reject(tooLate(head));
-        return target.sessions.fence(head) ?? target.leases.refusal(head, modifies, dtx.epoch) ?? make(dtx);
+        return (
+          target.sessions.fence(head) ?? target.leases.refusal(head, modifies, dtx.epoch) ?? target.space.refusal(this.request) ?? make(dtx)
+        );
       },
       shard: task.container,
       send: (to, order) => this.send(to, order, messageFor(to)),
@@ -138,7 +140,7 @@ export class LeaderWrite<Req extends WriteIn> implements ObjWrite<Req> {
         writes.end(phase);
         // that something exists, or does not, is an answer like that of a read
         const durable = isDaosError(error, 'EXIST', 'NONEXIST') ? task.container.readIsDurable() : undefined;
-        if (!durable) throw error;
+        if (!durable) throw target.space.reported(this.request, error);
         return durable.then(() => {
           throw error;
         });
@@ -199,7 +201,7 @@ export class FollowerWrite<Req extends WriteIn> implements ObjWrite<Req> {
     } = this;
     const { epoch, flags, mapVersion: version } = head;
     const isResent = (flags & ObjFlag.RESEND) !== 0;
-    const { writes, dtx, leases, sessions } = this.target;
+    const { writes, dtx, leases, sessions, space } = this.target;
     // its leader may be gone before it is made: a rebuild that reads this target has to wait for it all the same
     const phase = writes.begin();
     const prepared = dtx.prepare({
@@ -211,7 +213,7 @@ export class FollowerWrite<Req extends WriteIn> implements ObjWrite<Req> {
       isResent,
       isWide,
       modificationCount,
-      make: (handle) => sessions.fence(head) ?? leases.refusal(head, modifies, epoch) ?? make(handle),
+      make: (handle) => sessions.fence(head) ?? leases.refusal(head, modifies, epoch) ?? space.refusal(this.request) ?? make(handle),
     });
     return prepared.then(
       () => {
@@ -220,7 +222,7 @@ export class FollowerWrite<Req extends WriteIn> implements ObjWrite<Req> {
       },
       (error: unknown) => {
         writes.end(phase);
-        throw error;
+        throw space.reported(this.request, error);
       },
     );
   }

@@ -2,7 +2,7 @@ import { DaosError, isDaosError, objectIdClass, objectIdIsErasureCoded, type Epo
 import type { SchedRequest } from '@daos/engine';
 import { getLogger, telemetry, type Duration } from '@daos/gurt';
 import { clientTiers, type ReclaimMode } from '@daos/pool/ds';
-import type { AggregateOptions, EcStripe, VosContainer, VosContainerChange, VosPool, VosPoolInfo } from '@daos/vos';
+import type { AggregateOptions, EcStripe, VosContainer, VosContainerChange, VosPool, VosPoolInfo, VosTier } from '@daos/vos';
 
 import { untilAborted } from '../background.js';
 import type { StripeEncoding } from './encoding.js';
@@ -26,7 +26,7 @@ export interface ContHistory {
 /** What aggregation needs of its target. */
 export interface AggregatorHost {
   readonly target: number;
-  readonly vos: Pick<VosPool, 'uuid' | 'containersChanged' | 'containerOpen' | 'query'>;
+  readonly vos: Pick<VosPool, 'uuid' | 'containersChanged' | 'containerOpen' | 'query' | 'supersededEpoch' | 'hastenRelease'>;
   reclaim(): ReclaimMode;
   /** No client I/O keeps this target busy. */
   isIdle(): boolean;
@@ -76,6 +76,8 @@ const RELIEF_SHARE = 0.6;
 export const SLOWED_REST_MS = 4;
 /** How long a look at the space is good for: it is asked between all slices. */
 const SPACE_LOOK_MS = 100;
+/** Space counts as short for this long after a writer was told to wait for it: longer than a client pauses between attempts. */
+const WANTED_MS = 5000;
 /** A container that cannot be aggregated is left alone for this long. */
 const FAILURE_REST_MS = 60_000;
 /** One with something left for later is tried again after this, then after twice as long, up to the last one. */
@@ -87,6 +89,7 @@ const log = getLogger('cont');
 interface Current {
   readonly container: Uuid;
   readonly isSlowed: boolean;
+  readonly lostSnapshot: boolean;
   readonly stopped: AbortController;
   readonly done: Promise<void>;
 }
@@ -125,6 +128,7 @@ export class PoolAggregator {
   private readonly unencoded = new Set<Uuid>();
   private lookedAtMs = -Infinity;
   private wasShort = false;
+  private wantedUntilMs = -Infinity;
 
   constructor(
     private readonly host: AggregatorHost,
@@ -149,6 +153,30 @@ export class PoolAggregator {
   /** A snapshot of the container was deleted. */
   snapshotDeleted(container: Uuid): void {
     this.notified.add(container);
+  }
+
+  /** For a writer that found a tier full: true when space is about to be freed there. Aggregation then runs as under space pressure. */
+  reclaimFor(tier: VosTier): boolean {
+    if (this.host.vos.hastenRelease(tier)) return true;
+    if (this.host.reclaim() === 'disabled' || !this.hasReclaimable(tier)) return false;
+    if (!this.isShort()) this.host.turns.wakeup();
+    this.wantedUntilMs = performance.now() + WANTED_MS;
+    return true;
+  }
+
+  private hasReclaimable(tier: VosTier): boolean {
+    const { vos } = this.host;
+    // a hold on everything lasts only until a rebuild has chosen its epoch
+    const isHeld = this.holds.epoch > 0n && !this.holds.isAll;
+    const nowMs = performance.now();
+    const canRun = (uuid: Uuid): boolean => {
+      const rest = this.resting.get(uuid);
+      return !this.transformed.has(uuid) && !(rest?.restMs === FAILURE_REST_MS && rest.untilMs > nowMs);
+    };
+    if (!isHeld && (this.current?.lostSnapshot || [...this.notified].some(canRun))) return true;
+    return vos
+      .containersChanged()
+      .some(({ uuid, hae }) => canRun(uuid) && vos.supersededEpoch(uuid, tier) > (isHeld ? this.valuesDone(uuid) : hae));
   }
 
   /** The container is about to be destroyed: lets go of it. */
@@ -234,8 +262,9 @@ export class PoolAggregator {
 
   private async container(uuid: Uuid, isSlowed: boolean): Promise<void> {
     const stopped = new AbortController();
+    const lostSnapshot = this.notified.has(uuid);
     const done = this.aggregate(uuid, AbortSignal.any([stopped.signal, this.stopped.signal]));
-    this.current = { container: uuid, isSlowed, stopped, done };
+    this.current = { container: uuid, isSlowed, lostSnapshot, stopped, done };
     await done;
     this.current = undefined;
   }
@@ -363,7 +392,7 @@ export class PoolAggregator {
       this.lookedAtMs = now;
       this.wasShort = isShortOfSpace(this.host.vos.query(), this.wasShort ? RELIEF_SHARE : PRESSURE_SHARE);
     }
-    return this.wasShort;
+    return this.wasShort || now < this.wantedUntilMs;
   }
 
   private retryLater(uuid: Uuid): void {

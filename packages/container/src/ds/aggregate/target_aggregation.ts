@@ -1,6 +1,7 @@
 import { hlcToMs, type Epoch, type Uuid } from '@daos/common';
 import { IdleWatch, RasId, RasSeverity, RasType, ReqType, raiseRas, type TargetXstream } from '@daos/engine';
 import { POOL_CHILDREN, type DsPoolChild } from '@daos/pool/ds';
+import type { VosTier } from '@daos/vos';
 
 import type { ContModuleOptions } from '../options.js';
 import type { ContPlacement } from '../ops/placement.js';
@@ -90,6 +91,11 @@ export class TargetAggregation {
 
   snapshotDeleted(pool: Uuid, container: Uuid): void {
     this.pools.get(pool)?.snapshotDeleted(container);
+  }
+
+  /** See `dsContReclaimFor`. */
+  reclaimFor(pool: Uuid, tier: VosTier): boolean {
+    return this.pools.get(pool)?.reclaimFor(tier) ?? false;
   }
 
   /** Resolves when nothing of the pool is aggregated here any more. The end of the pool's shard ends it, too. */
