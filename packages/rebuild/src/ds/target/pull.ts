@@ -13,7 +13,7 @@ import { dsContShard } from '@daos/container/ds';
 import { ReqType } from '@daos/engine';
 import { Semaphore, getLogger } from '@daos/gurt';
 import type { ShardPlace } from '@daos/placement';
-import { vosShardCopy, type VosContainer, type VosExported, type VosShardCopy, type VosShardExport } from '@daos/vos';
+import { TierFullError, vosShardCopy, type VosContainer, type VosExported, type VosShardCopy, type VosShardExport } from '@daos/vos';
 
 import { REBUILD_LIST, type MissingShardMessage } from '../../rpc.js';
 import { ClientWatch } from './client_watch.js';
@@ -33,7 +33,7 @@ const OBJECTS_MAX = 128;
 const LIST_TIMEOUT_MS = 10_000;
 const LIST_PAUSE_MS_MIN = 5;
 const LIST_PAUSE_MS_MAX = 500;
-const { UPIN, DRAIN } = ComponentStatus;
+const { UP, UPIN, DRAIN } = ComponentStatus;
 
 const log = getLogger('rebuild');
 
@@ -204,6 +204,7 @@ export class Pull {
     const { context } = this;
     const { xs, counts, settings } = context;
     const oid = { hi: shard.oidHi, lo: shard.oidLo };
+    const retry = context.patience();
     const { records, bytes } = await vosShardCopy(vos, {
       ...from,
       oid: { oid, shard: shard.shard, layoutVersion: shard.layoutVersion },
@@ -211,10 +212,23 @@ export class Pull {
       epoch: settings.epoch,
       now: () => xs.hlc.get(),
       inTurn: (work) => this.turns.run(work),
-      retry: context.patience(),
+      retry: async (error) => {
+        if (!(await this.overdraws(error))) await retry(error);
+      },
     });
     counts.records += records;
     counts.bytes += bytes;
+  }
+
+  /**
+   * When targets join a pool, shards also move between the existing targets, and those that have moved away are deleted only after the
+   * run. An existing target may therefore exceed its size meanwhile, or a full pool could never be extended.
+   */
+  private async overdraws(error: unknown): Promise<boolean> {
+    if (!(error instanceof TierFullError)) return false;
+    const { child, self, settings } = this.context;
+    const isRelieved = settings.map.targetOf(self.rank, self.target)?.status === UPIN && settings.map.targetsByStatus(UP).length > 0;
+    return isRelieved && child.vos.overdraw(error.tier);
   }
 
   private sourcesOf({ sources, oidHi, oidLo }: MissingShardMessage): ShardPlace[] {
