@@ -104,6 +104,7 @@ export {
   poolUpgrade,
   type PoolRanksParams,
 } from './api/pool_ranks.js';
+export { poolResize, type PoolResizeParams } from './api/pool_resize.js';
 export { poolDeleteAcl, poolGetAcl, poolOverwriteAcl, poolUpdateAcl } from './api/pool_acl.js';
 export { containerSetOwner } from './api/container.js';
 export {

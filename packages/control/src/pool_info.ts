@@ -1,3 +1,5 @@
+import { DaosError } from '@daos/common';
+
 import type { RankSet } from './rank_set.js';
 import { formatBytes } from './text/size.js';
 
@@ -21,6 +23,8 @@ export interface PoolRebuild {
   readonly totalObjects?: bigint;
   readonly bytes?: bigint;
   readonly seconds?: number;
+  /** Where and why it failed, if the servers know. */
+  readonly failure?: string;
   readonly degraded: boolean;
 }
 
@@ -95,8 +99,14 @@ function healthLines(pool: PoolInfo): string[] {
   const { rebuild } = pool;
   if (!rebuild) return [...lines, '- No rebuild status available.'];
   if (rebuild.status === 0) lines.push(`- Rebuild ${rebuild.state}, ${rebuild.objects} objs, ${rebuild.records} recs`);
-  else lines.push(`- Rebuild failed (state=${rebuild.state}, status=${rebuild.status})`);
+  else lines.push(`- Rebuild failed (state=${rebuild.state}, status=${rebuild.status})`, ...failureLines(pool, rebuild));
   return [...lines, `- Data redundancy: ${rebuild.degraded ? 'degraded' : 'normal'}`];
+}
+
+function failureLines({ label, uuid }: PoolInfo, { status, failure }: PoolRebuild): string[] {
+  const error = DaosError.fromStatus(status, failure);
+  if (error.der !== 'NOSPACE') return failure === undefined ? [] : [`  ${error.message}`];
+  return [`  ${error.message}`, `  Delete data, or grow the pool: dmg pool resize --size=SIZE ${label || uuid}`];
 }
 
 function spaceLines(pool: PoolInfo, tiers: readonly PoolTier[]): string[] {
@@ -152,6 +162,7 @@ function rebuildJson(rebuild: PoolRebuild): Record<string, unknown> {
     records: rebuild.records,
     total_objects: rebuild.totalObjects ?? 0n,
     degraded: rebuild.degraded,
+    ...(rebuild.failure !== undefined && { failure: rebuild.failure }),
   };
 }
 

@@ -41,6 +41,8 @@ export const MgmtMethod = {
   CONT_SET_OWNER: 227,
   POOL_EXCLUDE: 228,
   POOL_EXTEND: 229,
+  /** Not in DAOS. */
+  POOL_RESIZE: 290,
   POOL_EVICT: 230,
   POOL_DRAIN: 231,
   GROUP_UPDATE: 232,

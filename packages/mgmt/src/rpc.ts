@@ -131,3 +131,14 @@ export const MGMT_TGT_MARK = defineRpc({
   request: { mark: f.str },
   reply: {},
 });
+
+/** Server to server: raises a pool's storage on one rank to at least these sizes per target. Not in DAOS. */
+export const MGMT_TGT_RESIZE = defineRpc({
+  name: 'MGMT_TGT_RESIZE',
+  module: MODULE,
+  version: VERSION,
+  index: 70,
+  callers: 'servers',
+  request: { poolUuid: f.uuid, scmBytesPerTarget: f.int, nvmeBytesPerTarget: f.int },
+  reply: {},
+});

@@ -145,6 +145,15 @@ export const POOL_REBUILD_QUERY = defineServiceRpc({
     seconds: f.u32,
   },
 });
+/** Where and why the rebuild failed; empty when it has not, or the leader does not know. */
+export const POOL_REBUILD_FAILURE = defineServiceRpc({
+  ...pool,
+  name: 'POOL_REBUILD_FAILURE',
+  index: 80,
+  callers: 'servers',
+  request: {},
+  reply: { detail: f.str },
+});
 /** The policy of the system (`self_heal` of the management service) has changed: what was held back may go on. */
 export const POOL_EVAL_SELF_HEAL = defineServiceRpc({
   ...pool,

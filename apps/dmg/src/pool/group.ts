@@ -227,6 +227,17 @@ export const POOL_GROUP: CliGroup = {
       run: async (context) => (await import('./change_ranks.js')).runReintegrate(context),
     },
     {
+      name: 'resize',
+      description: 'grow a pool on its ranks while it is in use',
+      options: [
+        sizeOption('-z, --size <size>', 'new size of the pool; the tiers keep their ratio'),
+        sizeOption('-s, --scm-size <size>', 'new SCM (tier 0) size per rank'),
+        sizeOption('-n, --nvme-size <size>', 'new NVMe (tier 1) size per rank'),
+      ],
+      args: [POOL],
+      run: async (context) => (await import('./resize.js')).run(context),
+    },
+    {
       name: 'set-prop',
       description: 'set properties',
       args: [POOL, { name: '<key:val[,key:val1[;val2...]...]>', required: true }],

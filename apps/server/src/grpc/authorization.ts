@@ -32,6 +32,7 @@ const ALLOWED: Readonly<Record<string, readonly Component[] | undefined>> = {
   '/mgmt.MgmtSvc/PoolExclude': ADMIN,
   '/mgmt.MgmtSvc/PoolDrain': ADMIN_SERVER,
   '/mgmt.MgmtSvc/PoolExtend': ADMIN,
+  '/mgmt.MgmtSvc/PoolResize': ADMIN,
   '/mgmt.MgmtSvc/PoolReintegrate': ADMIN_SERVER,
   '/mgmt.MgmtSvc/PoolQuery': ADMIN,
   '/mgmt.MgmtSvc/PoolQueryTarget': ADMIN,

@@ -63,6 +63,7 @@ import { byHostName } from '../mgmt/host_names.js';
 import { joinSystem } from '../mgmt/join_system.js';
 import { queryPool } from '../mgmt/pools/query.js';
 import { poolRankHandlers } from '../mgmt/pools/ranks.js';
+import { resizePool } from '../mgmt/pools/resize.js';
 import { evalPoolSelfHeal, evalSystemSelfHeal } from '../mgmt/self_heal.js';
 import { cleanUpMachine } from '../mgmt/system_cleanup.js';
 import { excludeRanks, startSystem, stopSystem } from '../mgmt/system_control.js';
@@ -198,6 +199,7 @@ function poolHandlers(context: ServerContext, creator: PoolCreator): Handlers {
     poolDrain: ranks.drain,
     poolReintegrate: ranks.reintegrate,
     poolExtend: ranks.extend,
+    poolResize: resizePool(context, locks),
     poolUpgrade: forwardToPool(context, MgmtMethod.POOL_UPGRADE, PoolUpgradeReq, DaosResp, { locks }),
     poolRebuildStart: rebuild.start,
     poolRebuildStop: rebuild.stop,

@@ -169,6 +169,7 @@ function poolInfoOf(response: PoolQueryResp, parts: readonly PoolQueryPart[]): P
       totalObjects: rebuild.totalObjects,
       bytes: rebuild.bytes,
       seconds: rebuild.seconds,
+      ...(rebuild.failure !== '' && { failure: rebuild.failure }),
       degraded: rebuild.degraded,
     },
     tiers: response.tierStats.map(tierOf),

@@ -20,6 +20,8 @@ import {
   PoolRebuildStopReq,
   PoolReintReq,
   PoolReintResp,
+  PoolResizeReq,
+  PoolResizeResp,
   PoolSelfHealEvalReq,
   PoolUpgradeReq,
 } from '@daos/proto/mgmt/pool';
@@ -28,6 +30,7 @@ import { DaosResp } from '@daos/proto/mgmt/svc';
 import { drpcMethod, type DrpcMethod } from './dispatch.js';
 import { svcTarget } from './pool_call.js';
 import { mgmtPoolExtend, mgmtPoolReint } from './pool_members.js';
+import { mgmtPoolResize } from './pool_resize.js';
 
 /** dRPC methods that change which ranks and targets a pool uses, and what follows from that; by method id. */
 export function memberMethods(xs: Xstream): ReadonlyMap<number, DrpcMethod> {
@@ -60,6 +63,7 @@ export function memberMethods(xs: Xstream): ReadonlyMap<number, DrpcMethod> {
         return { tierBytes: request.tierBytes };
       }),
     ],
+    [MgmtMethod.POOL_RESIZE, drpcMethod('POOL_RESIZE', PoolResizeReq, PoolResizeResp, (request) => mgmtPoolResize(xs, request))],
     [
       MgmtMethod.POOL_UPGRADE,
       drpcMethod('POOL_UPGRADE', PoolUpgradeReq, DaosResp, async (request) => {

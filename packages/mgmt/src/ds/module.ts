@@ -10,6 +10,7 @@ import { engineMethods } from './engine_call.js';
 import { GroupDistribution } from './group.js';
 import { memberMethods } from './member_call.js';
 import { poolMethods } from './pool_call.js';
+import { serveResize } from './pool_resize.js';
 import { findPoolByLabel, findPoolByUuid, listPools } from './upcall.js';
 
 /**
@@ -29,6 +30,7 @@ function startSystem(xs: Xstream): ModuleInstance {
   serveClients(xs);
   serveDebugging(xs);
   serveEngines(xs);
+  serveResize(xs);
   return { cleanup: () => group.stop() };
 }
 

@@ -11,6 +11,7 @@ import {
   dsPoolSvcListContainers,
   dsPoolSvcOverwriteAcl,
   dsPoolSvcQuery,
+  dsPoolSvcRebuildFailure,
   dsPoolSvcSetProp,
   dsPoolSvcUpdateAcl,
   type PoolAcl,
@@ -160,7 +161,9 @@ async function poolQuery(xs: Xstream, request: PoolQueryReq): Promise<Partial<Po
   const bits = Number(request.queryMask & BigInt(PoolQueryBit.ALL));
   const result = await dsPoolSvcQuery(xs, svcTarget(request), bits);
   const selfHealPolicy = bits & PoolQueryBit.SELF_HEAL_POLICY ? await selfHealText(xs, request) : '';
-  return { ...queryToWire(result, bits), queryMask: request.queryMask, selfHealPolicy };
+  const response = queryToWire(result, bits);
+  if (response.rebuild?.status) response.rebuild.failure = await dsPoolSvcRebuildFailure(xs, svcTarget(request));
+  return { ...response, queryMask: request.queryMask, selfHealPolicy };
 }
 
 /** The pool's property as `dmg` writes it: `exclude;rebuild`. */
@@ -234,6 +237,7 @@ function rebuildToWire({ rebuild, isDegraded }: PoolQueryResult): NonNullable<Po
     totalObjects: BigInt(rebuild.found),
     bytes: BigInt(rebuild.bytes),
     seconds: rebuild.seconds,
+    failure: '',
   };
 }
 

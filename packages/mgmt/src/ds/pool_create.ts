@@ -104,7 +104,7 @@ export async function destroyTargets(xs: Xstream, ranks: readonly number[], pool
 }
 
 /** Waits for all ranks, then throws the first failure in rank order. */
-async function onAllRanks(ranks: readonly number[], run: (rank: number) => Promise<unknown>): Promise<void> {
+export async function onAllRanks(ranks: readonly number[], run: (rank: number) => Promise<unknown>): Promise<void> {
   const results = await Promise.allSettled(ranks.map(run));
   for (const [index, result] of results.entries()) {
     if (result.status === 'rejected') {

@@ -40,6 +40,7 @@ export {
   dsPoolSvcExclude,
   dsPoolSvcExtend,
   dsPoolSvcRanks,
+  dsPoolSvcRebuildFailure,
   dsPoolSvcRebuildStart,
   dsPoolSvcRebuildStop,
   dsPoolSvcReint,

@@ -159,6 +159,14 @@ export class PoolSystem {
     });
   }
 
+  /** Raises the pool's shards on all targets to at least these sizes. DER_NONEXIST, DER_INVAL, DER_AGAIN while it is created or destroyed. */
+  async growTargets({ poolUuid: pool, scmBytesPerTarget: scmBytes, nvmeBytesPerTarget: nvmeBytes }: PoolTgtCreateParams): Promise<void> {
+    await this.alone(pool, async () => {
+      this.lookup(pool);
+      await this.xs.onTargets(ChildOp.GROW, { pool, scmBytes, nvmeBytes });
+    });
+  }
+
   /** Stops the pool and its replica here and frees its space. Nothing there is success. */
   async destroyTargets(pool: Uuid): Promise<void> {
     await this.alone(pool, async () => {
@@ -269,7 +277,7 @@ export class PoolSystem {
 
   /** Runs `work` while nothing else changes the pool's storage on this engine. DER_AGAIN when something does. */
   async alone(pool: Uuid, work: () => Promise<void>): Promise<void> {
-    if (this.changing.has(pool)) throw new DaosError('AGAIN', `pool ${pool} is being created or destroyed`);
+    if (this.changing.has(pool)) throw new DaosError('AGAIN', `pool ${pool} is being created, resized or destroyed`);
     this.changing.add(pool);
     try {
       await work();

@@ -1,6 +1,6 @@
 import { DaosError } from '@daos/common';
 import { formatBinaryBytes, formatBytes } from '@daos/control';
-import type { PoolCreateReq } from '@daos/proto/mgmt/pool';
+import type { PoolCreateReq, PoolResizeReq } from '@daos/proto/mgmt/pool';
 
 import { faultMemRatioWithoutRoles, faultNvmeTooSmall, faultScmTooSmall } from '../../faults.js';
 import type { RankUsage } from '../../system/capacity.js';
@@ -71,6 +71,30 @@ function tierRatios({ tierRatio }: PoolCreateReq, hasData: boolean): readonly [n
   const [scm, nvme] = tierRatio;
   if (scm === undefined || nvme === undefined) throw new DaosError('INVAL', 'a total size requires a ratio for each tier');
   return [scm, nvme];
+}
+
+/** The sizes per rank that a resize asks for. DER_INVAL when a tier would shrink, or a data tier would be added. */
+export function resizedTierBytes({ totalBytes, tierBytes }: PoolResizeReq, present: TierBytes, rankCount: number): TierBytes {
+  const [scm = 0n, nvme = 0n, ...more] = tierBytes;
+  if (more.length > 0) throw new DaosError('INVAL', 'more than two tier sizes given');
+  if (totalBytes > 0n === scm + nvme > 0n) throw new DaosError('INVAL', 'specify either a total size or tier sizes, larger than zero');
+  if (totalBytes > 0n) {
+    const rankBytes = totalBytes / BigInt(rankCount);
+    const presentBytes = present[0] + present[1];
+    checkNotSmaller('the pool has', presentBytes * BigInt(rankCount), totalBytes);
+    const scaled = (present[0] * rankBytes) / presentBytes;
+    return [scaled, rankBytes - scaled];
+  }
+  if (nvme > 0n && present[1] === 0n) throw new DaosError('INVAL', 'the pool has no NVMe tier, and none can be added');
+  const wanted: TierBytes = [scm === 0n ? present[0] : scm, nvme === 0n ? present[1] : nvme];
+  checkNotSmaller('the SCM tier of each rank has', present[0], wanted[0]);
+  checkNotSmaller('the NVMe tier of each rank has', present[1], wanted[1]);
+  return wanted;
+}
+
+function checkNotSmaller(subject: string, present: bigint, wanted: bigint): void {
+  if (wanted >= present) return;
+  throw new DaosError('INVAL', `a pool cannot shrink: ${subject} ${formatBytes(present)} (${present} bytes), ${wanted} bytes requested`);
 }
 
 /** DER_NOSPACE, naming rank, tier and what is available, when a rank cannot hold the sizes. `hint` ends the sentence. */

@@ -1,3 +1,4 @@
+import { isDaosError } from '@daos/common';
 import type { Xstream } from '@daos/engine';
 
 import {
@@ -6,6 +7,7 @@ import {
   POOL_EXCLUDE,
   POOL_EXTEND,
   POOL_RANKS_GET,
+  POOL_REBUILD_FAILURE,
   POOL_REBUILD_START,
   POOL_REBUILD_STOP,
   POOL_REINT,
@@ -97,4 +99,14 @@ export async function dsPoolSvcRebuildStop(
 
 function wire(targets: readonly RankTargets[]): { rank: number; targets: readonly number[] }[] {
   return targets.map(({ rank, targets: indexes = [] }) => ({ rank, targets: indexes }));
+}
+
+/** Where and why the pool's rebuild failed; empty when that is unknown, or the leader runs a release that does not report it. */
+export async function dsPoolSvcRebuildFailure(xs: Xstream, pool: PoolSvcTarget): Promise<string> {
+  try {
+    return (await svcCall(xs, pool, POOL_REBUILD_FAILURE, {})).detail;
+  } catch (error) {
+    if (isDaosError(error, 'UNREG')) return '';
+    throw error;
+  }
 }

@@ -1,7 +1,7 @@
 import { DaosError } from '@daos/common';
 
 import { rebuildToWire } from '../../info_wire.js';
-import { POOL_REBUILD_QUERY, POOL_REBUILD_START, POOL_REBUILD_STOP } from '../../membership_rpc.js';
+import { POOL_REBUILD_FAILURE, POOL_REBUILD_QUERY, POOL_REBUILD_START, POOL_REBUILD_STOP } from '../../membership_rpc.js';
 import { POOL_REBUILD_NONE } from '../../types.js';
 import { rebuildRulesOf } from '../membership/map_change.js';
 import { planResumption } from '../membership/rebuild_policy.js';
@@ -15,6 +15,9 @@ export function serveRebuild(system: PoolSystem): void {
   servePoolRpc(system, POOL_REBUILD_QUERY, async (context) => {
     await checkPoolHandle(context);
     return { body: rebuildToWire(context.service.rebuild?.status ?? POOL_REBUILD_NONE) };
+  });
+  servePoolRpc(system, POOL_REBUILD_FAILURE, async ({ service }) => ({ body: { detail: service.rebuild?.failureDetail ?? '' } }), {
+    serverOnly: true,
   });
   servePoolRpc(
     system,

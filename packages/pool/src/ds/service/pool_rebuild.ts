@@ -4,6 +4,8 @@ import type { PoolRebuildStatus } from '../../types.js';
 /** Moves the data of a pool when its members have changed, for as long as its service leads. */
 export interface PoolRebuild {
   readonly status: PoolRebuildStatus;
+  /** Where and why it failed; a later leader knows only the status. */
+  readonly failureDetail?: string | undefined;
   /** Goes on, after it was stopped or where it waits for something else; undefined: where policies hold it back, it goes on waiting. */
   start(delayMs: number | undefined): Promise<void>;
   /**

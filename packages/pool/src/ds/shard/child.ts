@@ -13,6 +13,7 @@ export { clientTiers, type DsPoolChild } from './target_shard.js';
 /** Names of operations that the system xstream runs on targets. */
 export const ChildOp = {
   CREATE: 'pool.shardCreate',
+  GROW: 'pool.shardGrow',
   START: 'pool.childStart',
   STOP: 'pool.childStop',
   SUSPEND: 'pool.childSuspend',
@@ -29,6 +30,8 @@ export interface ShardCreateArgs {
   readonly scmBytes: number;
   readonly nvmeBytes: number;
 }
+
+export type ShardGrowArgs = Omit<ShardCreateArgs, 'places'>;
 
 export interface ChildStartArgs {
   readonly pool: Uuid;
@@ -222,6 +225,7 @@ export function startChildren(xs: TargetXstream, openData?: DataOpener): PoolChi
   const children = new PoolChildren(xs.target, xs.hlc, xs.sched, openData);
   xs.provide(POOL_CHILDREN, children);
   xs.operation(ChildOp.CREATE, (args: ShardCreateArgs) => children.create(args));
+  xs.operation(ChildOp.GROW, (args: ShardGrowArgs) => children.lookup(args.pool).vos.grow(args));
   xs.operation(ChildOp.START, (args: ChildStartArgs) => children.start(args));
   xs.operation(ChildOp.STOP, (pool: Uuid) => children.stop(pool));
   xs.operation(ChildOp.SUSPEND, (pool: Uuid) => children.suspend(pool));

@@ -51,6 +51,8 @@ import {
   PoolRebuildStopReq,
   PoolReintReq,
   PoolReintResp,
+  PoolResizeReq,
+  PoolResizeResp,
   PoolSelfHealEvalReq,
   PoolSetPropReq,
   PoolSetPropResp,
@@ -188,6 +190,15 @@ export const MgmtSvcService = {
     requestDeserialize: (value: Buffer): PoolExtendReq => PoolExtendReq.decode(value),
     responseSerialize: (value: PoolExtendResp): Buffer => Buffer.from(PoolExtendResp.encode(value).finish()),
     responseDeserialize: (value: Buffer): PoolExtendResp => PoolExtendResp.decode(value),
+  },
+  poolResize: {
+    path: "/mgmt.MgmtSvc/PoolResize" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: PoolResizeReq): Buffer => Buffer.from(PoolResizeReq.encode(value).finish()),
+    requestDeserialize: (value: Buffer): PoolResizeReq => PoolResizeReq.decode(value),
+    responseSerialize: (value: PoolResizeResp): Buffer => Buffer.from(PoolResizeResp.encode(value).finish()),
+    responseDeserialize: (value: Buffer): PoolResizeResp => PoolResizeResp.decode(value),
   },
   poolReintegrate: {
     path: "/mgmt.MgmtSvc/PoolReintegrate" as const,
@@ -583,6 +594,7 @@ export interface MgmtSvcServer extends UntypedServiceImplementation {
   poolExclude: handleUnaryCall<PoolExcludeReq, PoolExcludeResp>;
   poolDrain: handleUnaryCall<PoolDrainReq, PoolDrainResp>;
   poolExtend: handleUnaryCall<PoolExtendReq, PoolExtendResp>;
+  poolResize: handleUnaryCall<PoolResizeReq, PoolResizeResp>;
   poolReintegrate: handleUnaryCall<PoolReintReq, PoolReintResp>;
   poolQuery: handleUnaryCall<PoolQueryReq, PoolQueryResp>;
   poolQueryTarget: handleUnaryCall<PoolQueryTargetReq, PoolQueryTargetResp>;

@@ -115,6 +115,27 @@ export interface PoolExtendResp {
   tierBytes: bigint[];
 }
 
+/** Not in DAOS: grows a pool on the ranks that it has. Either total_bytes or tier_bytes is set. */
+export interface PoolResizeReq {
+  sys: string;
+  id: string;
+  /** Of all ranks and tiers; the tiers keep their ratio. */
+  totalBytes: bigint;
+  /** Per rank; 0 leaves a tier as it is. */
+  tierBytes: bigint[];
+  /** Set by the server for the engine. */
+  ranks: number[];
+}
+
+export interface PoolResizeResp {
+  status: number;
+  /** Per rank. */
+  tierBytes: bigint[];
+  ranks: number[];
+  /** Those of the ranks that could not be resized because they do not run the pool. */
+  pendingRanks: number[];
+}
+
 export interface PoolReintReq {
   sys: string;
   id: string;
@@ -189,6 +210,8 @@ export interface PoolRebuildStatus {
   totalObjects: bigint;
   bytes: bigint;
   seconds: number;
+  /** Where and why it failed, if known. */
+  failure: string;
 }
 
 export enum PoolRebuildStatus_State {
@@ -1823,6 +1846,281 @@ export const PoolExtendResp: MessageFns<PoolExtendResp> = {
   },
 };
 
+function createBasePoolResizeReq(): PoolResizeReq {
+  return { sys: "", id: "", totalBytes: 0n, tierBytes: [], ranks: [] };
+}
+
+export const PoolResizeReq: MessageFns<PoolResizeReq> = {
+  encode(message: PoolResizeReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.sys !== "") {
+      writer.uint32(10).string(message.sys);
+    }
+    if (message.id !== "") {
+      writer.uint32(18).string(message.id);
+    }
+    if (message.totalBytes !== 0n) {
+      if (BigInt.asUintN(64, message.totalBytes) !== message.totalBytes) {
+        throw new globalThis.Error("value provided for field message.totalBytes of type uint64 too large");
+      }
+      writer.uint32(24).uint64(message.totalBytes);
+    }
+    if (message.tierBytes.length !== 0) {
+      writer.uint32(34).fork();
+      for (const v of message.tierBytes) {
+        if (BigInt.asUintN(64, v) !== v) {
+          throw new globalThis.Error("a value provided in array field tierBytes of type uint64 is too large");
+        }
+        writer.uint64(v);
+      }
+      writer.join();
+    }
+    if (message.ranks.length !== 0) {
+      writer.uint32(42).fork();
+      for (const v of message.ranks) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PoolResizeReq {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePoolResizeReq();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.sys = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.totalBytes = reader.uint64() as bigint;
+            continue;
+          }
+          case 4: {
+            if (tag === 32) {
+              message.tierBytes.push(reader.uint64() as bigint);
+
+              continue;
+            }
+
+            if (tag === 34) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.tierBytes.push(reader.uint64() as bigint);
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 5: {
+            if (tag === 40) {
+              message.ranks.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 42) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.ranks.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<PoolResizeReq>): PoolResizeReq {
+    return PoolResizeReq.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<PoolResizeReq>): PoolResizeReq {
+    const message = createBasePoolResizeReq();
+    message.sys = object.sys ?? "";
+    message.id = object.id ?? "";
+    message.totalBytes = (object.totalBytes !== undefined && object.totalBytes !== null)
+      ? BigInt(object.totalBytes)
+      : 0n;
+    message.tierBytes = object.tierBytes?.map((e) => BigInt(e)) || [];
+    message.ranks = object.ranks?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBasePoolResizeResp(): PoolResizeResp {
+  return { status: 0, tierBytes: [], ranks: [], pendingRanks: [] };
+}
+
+export const PoolResizeResp: MessageFns<PoolResizeResp> = {
+  encode(message: PoolResizeResp, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.status !== 0) {
+      writer.uint32(8).int32(message.status);
+    }
+    if (message.tierBytes.length !== 0) {
+      writer.uint32(18).fork();
+      for (const v of message.tierBytes) {
+        if (BigInt.asUintN(64, v) !== v) {
+          throw new globalThis.Error("a value provided in array field tierBytes of type uint64 is too large");
+        }
+        writer.uint64(v);
+      }
+      writer.join();
+    }
+    if (message.ranks.length !== 0) {
+      writer.uint32(26).fork();
+      for (const v of message.ranks) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message.pendingRanks.length !== 0) {
+      writer.uint32(34).fork();
+      for (const v of message.pendingRanks) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PoolResizeResp {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePoolResizeResp();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.status = reader.int32();
+            continue;
+          }
+          case 2: {
+            if (tag === 16) {
+              message.tierBytes.push(reader.uint64() as bigint);
+
+              continue;
+            }
+
+            if (tag === 18) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.tierBytes.push(reader.uint64() as bigint);
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 3: {
+            if (tag === 24) {
+              message.ranks.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 26) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.ranks.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 4: {
+            if (tag === 32) {
+              message.pendingRanks.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 34) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.pendingRanks.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<PoolResizeResp>): PoolResizeResp {
+    return PoolResizeResp.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<PoolResizeResp>): PoolResizeResp {
+    const message = createBasePoolResizeResp();
+    message.status = object.status ?? 0;
+    message.tierBytes = object.tierBytes?.map((e) => BigInt(e)) || [];
+    message.ranks = object.ranks?.map((e) => e) || [];
+    message.pendingRanks = object.pendingRanks?.map((e) => e) || [];
+    return message;
+  },
+};
+
 function createBasePoolReintReq(): PoolReintReq {
   return { sys: "", id: "", rank: 0, targetIdx: [], svcRanks: [], tierBytes: [], memRatio: 0 };
 }
@@ -2770,6 +3068,7 @@ function createBasePoolRebuildStatus(): PoolRebuildStatus {
     totalObjects: 0n,
     bytes: 0n,
     seconds: 0,
+    failure: "",
   };
 }
 
@@ -2813,6 +3112,9 @@ export const PoolRebuildStatus: MessageFns<PoolRebuildStatus> = {
     }
     if (message.seconds !== 0) {
       writer.uint32(8024).uint32(message.seconds);
+    }
+    if (message.failure !== "") {
+      writer.uint32(8082).string(message.failure);
     }
     return writer;
   },
@@ -2902,6 +3204,14 @@ export const PoolRebuildStatus: MessageFns<PoolRebuildStatus> = {
             message.seconds = reader.uint32();
             continue;
           }
+          case 1010: {
+            if (tag !== 8082) {
+              break;
+            }
+
+            message.failure = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2930,6 +3240,7 @@ export const PoolRebuildStatus: MessageFns<PoolRebuildStatus> = {
       : 0n;
     message.bytes = (object.bytes !== undefined && object.bytes !== null) ? BigInt(object.bytes) : 0n;
     message.seconds = object.seconds ?? 0;
+    message.failure = object.failure ?? "";
     return message;
   },
 };

@@ -69,7 +69,7 @@ async function watch(params: Omit<RunParams, 'onReady'>, rank: number, report: (
   const beganMs = clock.monotonicMs();
   for (;;) {
     const status = await asking(params, rank, () => engines.status(rank, run, signal));
-    if (status.status !== 0) throw DaosError.fromStatus(status.status, `rank ${rank} cannot migrate its share of the data`);
+    if (status.status !== 0) throw failureOf(rank, status);
     report(status);
     if (status.isDone) return;
     await pause(Math.min(PAUSE_MS, Math.max(PAUSE_MS_MIN, PAUSE_SHARE * (clock.monotonicMs() - beganMs))), signal, clock);
@@ -98,6 +98,11 @@ async function asking<T>({ name, clock, signal }: Asking, rank: number, call: ()
     await pause(pauseMs, signal, clock);
     pauseMs = Math.min(2 * pauseMs, PAUSE_MS);
   }
+}
+
+function failureOf(rank: number, { status }: EngineStatus): DaosError {
+  const isFull = DaosError.fromStatus(status).der === 'NOSPACE';
+  return DaosError.fromStatus(status, `rank ${rank} ${isFull ? 'has no space for' : 'cannot migrate'} its share of the data`);
 }
 
 function canceled(): DaosError {

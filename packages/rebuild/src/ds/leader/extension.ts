@@ -96,6 +96,10 @@ class PoolRebuilder implements PoolServiceExtension, PoolRebuild {
     return this.leader?.state ?? POOL_REBUILD_NONE;
   }
 
+  get failureDetail(): string | undefined {
+    return this.leader?.failure?.detail;
+  }
+
   async start(delayMs: number | undefined): Promise<void> {
     await this.leader?.startByHand(delayMs);
   }

@@ -173,6 +173,11 @@ export class RebuildLeader {
     return { state: 'busy', version, errorStatus, seconds: 0, ...NOTHING };
   }
 
+  /** The error behind the status of `state`, if this leader saw it. */
+  get failure(): DaosError | undefined {
+    return this.lastError?.status === this.state.errorStatus ? this.lastError : undefined;
+  }
+
   private get isStopped(): boolean {
     return this.record.stoppedVersion !== 0 && this.record.stoppedVersion === this.options.pool.map.version;
   }

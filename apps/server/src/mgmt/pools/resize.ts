@@ -1,0 +1,53 @@
+import { DaosError, isDaosError } from '@daos/common';
+import { MgmtMethod } from '@daos/drpc';
+import { PoolResizeReq, PoolResizeResp } from '@daos/proto/mgmt/pool';
+
+import type { ServerContext } from '../../context.js';
+import type { UnaryHandler } from '../../grpc/chain.js';
+import { rankUsage } from '../../system/capacity.js';
+import { isAvailable } from '../../system/member.js';
+import type { PoolLocks } from './locks.js';
+import { checkRoom, resizedTierBytes } from './size.js';
+
+const RESIZE_TIMEOUT_MS = 60_000;
+
+/**
+ * Grows a pool on the ranks that it has. The system database records the size first, which reserves the storage and gives ranks that join
+ * later the new size. The engines follow; a request for the recorded size completes whatever an earlier one left undone.
+ */
+export function resizePool(context: ServerContext, locks: PoolLocks): UnaryHandler<PoolResizeReq, PoolResizeResp> {
+  return async (request) => {
+    const { uuid } = context.ms.requireLeader().findReadyPool(request.id);
+    return locks.with(uuid, () => resize(context, { ...request, id: uuid }));
+  };
+}
+
+async function resize({ ms, harness, transport, log }: ServerContext, request: PoolResizeReq): Promise<PoolResizeResp> {
+  const db = ms.requireLeader();
+  const pool = db.findReadyPool(request.id);
+  const [scm = 0n, nvme = 0n] = pool.tierBytes.map(BigInt);
+  const tierBytes = resizedTierBytes(request, [scm, nvme], pool.ranks.length);
+  const members = db.state.members.filter((member) => pool.ranks.includes(member.rank) && isAvailable(member));
+  if (members.length === 0) throw new Error(`no rank of pool ${pool.label} is running: start them with dmg system start`);
+  for (const member of members) {
+    const usage = await rankUsage(member, db.state.pools, harness, transport);
+    checkRoom(member.rank, [tierBytes[0] - scm, tierBytes[1] - nvme], usage, ' in addition to what the pool has');
+  }
+  const engine = await harness.waitReadyClient();
+  await db.updatePool(pool.uuid, () => ({ tierBytes: tierBytes.map(Number) }));
+  const ranks = members.map(({ rank }) => rank);
+  const filled = { ...request, totalBytes: 0n, tierBytes: [...tierBytes], ranks };
+  const { pendingRanks } = await engine
+    .call(MgmtMethod.POOL_RESIZE, PoolResizeReq, filled, PoolResizeResp, { timeoutMs: RESIZE_TIMEOUT_MS })
+    .catch((error: unknown) => {
+      if (!isDaosError(error)) throw error;
+      throw new DaosError(error.der, `${error.detail}; run the command again to complete the resize`, { cause: error });
+    });
+  log.info(`pool ${pool.uuid} resized to ${tierBytes.join(' and ')} bytes per rank`);
+  return {
+    status: 0,
+    tierBytes: [...tierBytes],
+    ranks: [...pool.ranks],
+    pendingRanks: pool.ranks.filter((rank) => !ranks.includes(rank) || pendingRanks.includes(rank)),
+  };
+}
