@@ -8,6 +8,7 @@ import {
   loadControlConfig,
   poolCreate,
   poolList,
+  poolResize,
   storageFormat,
   systemQuery,
   tierBytesOfShare,
@@ -15,10 +16,9 @@ import {
 import { errorMessage } from '@daos/gurt';
 
 import type { EngineWatch } from './engine_watch.js';
+import { POOL_SHARE } from './sizes.js';
 
 const POLL_MS = 50;
-/** Share of the storage that the first pool takes; the rest is for pools that the user makes. */
-const POOL_SHARE = 0.75;
 const CALL_TIMEOUT_MS = 5_000;
 /** An agent has its socket before it listens there, and may lose the processor in between. */
 const AGENT_LISTENS_WITHIN_MS = 30_000;
@@ -90,14 +90,19 @@ export class Administrator implements Disposable {
     return pools.some((pool) => pool.label === label);
   }
 
-  async createPool(label: string): Promise<void> {
+  /** Without a size, the pool takes most of the storage. */
+  async createPool(label: string, size?: { readonly totalBytes: bigint; readonly tierRatio: readonly number[] }): Promise<void> {
     const owner = ownerPrincipals();
     await poolCreate(this.client, {
       user: owner.user,
       userGroup: owner.group,
       properties: [{ number: POOL_LABEL_PROPERTY, value: { $case: 'strval', value: label } }],
-      tierBytes: await tierBytesOfShare(this.client, POOL_SHARE),
+      ...(size ?? { tierBytes: await tierBytesOfShare(this.client, POOL_SHARE) }),
     });
+  }
+
+  async resizePool(label: string, totalBytes: bigint): Promise<void> {
+    await poolResize(this.client, label, { totalBytes });
   }
 
   /** Ends what is still waiting for an answer. */

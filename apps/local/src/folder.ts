@@ -1,16 +1,13 @@
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, statfsSync, symlinkSync, unlinkSync, writeFileSync, lstatSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, symlinkSync, unlinkSync, writeFileSync, lstatSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parse, stringify } from 'yaml';
 
+import { SIZES_DEFAULT, planSizes, type TierSizes } from './sizes.js';
+
 /** The kernel's limit for a Unix socket's path, less the longest socket name that lives below the run folder. */
 const RUN_PATH_BYTES_MAX = 107 - '/s9/daos_engine_4194304.sock'.length;
-const GIB = 2 ** 30;
-/** Share of the free disk space that a new system may use at most. */
-const DISK_SHARE = 0.5;
-const SCM_GIB_DEFAULT = 4;
-const DATA_GIB_DEFAULT = 16;
 const TARGETS_MAX = 64;
 const ENGINES_MAX = 16;
 /** Each holds a replica of the management service; more than nine would make every change slower and nothing safer. */
@@ -109,10 +106,15 @@ export class SystemFolder {
     return plans;
   }
 
-  /** Writes the configuration files. Storage sizes are chosen once and kept by later calls. */
-  writeConfigs(servers: readonly ServerPlan[], socketDir: string, engineEnv: Readonly<Record<string, string>> = {}): void {
+  /** Writes the configuration files. Storage sizes are chosen once and kept by later calls, unless a default pool of `poolBytes` needs more. */
+  writeConfigs(
+    servers: readonly ServerPlan[],
+    socketDir: string,
+    engineEnv: Readonly<Record<string, string>> = {},
+    poolBytes?: bigint,
+  ): void {
     const engineCount = servers.reduce((sum, server) => sum + server.engines.length, 0);
-    const sizes = this.exists ? this.readSizes() : planSizes(this.dir, engineCount);
+    const sizes = planSizes(this.dir, engineCount, this.exists ? this.readSizes() : undefined, poolBytes);
     const hosts = servers.length === 1 ? ['127.0.0.1'] : servers.map((server) => `127.0.0.1:${server.port}`);
     const [{ port } = { port: 0 }] = servers;
     for (const [index, server] of servers.entries()) {
@@ -168,12 +170,12 @@ export class SystemFolder {
     };
   }
 
-  private readSizes(): TierSizes {
+  readSizes(): TierSizes {
     const config = parse(readFileSync(this.serverConfig(0), 'utf8')) as {
       engines: { storage: { scm_size?: number; bdev_size?: number }[] }[];
     };
     const storage = config.engines[0]?.storage;
-    return { scmGib: storage?.[0]?.scm_size ?? SCM_GIB_DEFAULT, dataGib: storage?.[1]?.bdev_size ?? DATA_GIB_DEFAULT };
+    return { scmGib: storage?.[0]?.scm_size ?? SIZES_DEFAULT.scmGib, dataGib: storage?.[1]?.bdev_size ?? SIZES_DEFAULT.dataGib };
   }
 }
 
@@ -185,27 +187,9 @@ interface SystemSettings {
   readonly engineEnv: Readonly<Record<string, string>>;
 }
 
-interface TierSizes {
-  readonly scmGib: number;
-  readonly dataGib: number;
-}
-
 /** Everything listens on the loopback address only. */
 const INSECURE = { allow_insecure: true };
 const HEADER = '# Written by the local system; ports may change when they are taken at the next start.\n';
-
-/** GiB per engine of the two tiers: the defaults, or less on a small disk. */
-function planSizes(dir: string, engines: number): TierSizes {
-  const fs = statfsSync(dir);
-  const budgetGib = Math.floor((fs.bavail * fs.bsize * DISK_SHARE) / GIB / engines);
-  if (budgetGib < 2) {
-    throw new Error(
-      `${dir} has ${((fs.bavail * fs.bsize) / GIB).toFixed(1)} GiB free; ${engines} engine(s) need at least ${4 * engines} GiB`,
-    );
-  }
-  const scmGib = Math.min(SCM_GIB_DEFAULT, Math.max(1, Math.floor(budgetGib / 4)));
-  return { scmGib, dataGib: Math.min(DATA_GIB_DEFAULT, budgetGib - scmGib) };
-}
 
 /** A whole number from the command line within bounds; the error names the option. */
 export function checkCount(option: string, value: number | undefined, max: number): void {

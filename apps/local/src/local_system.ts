@@ -2,6 +2,7 @@ import { existsSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
+import { formatBytes } from '@daos/control';
 import { PortClaims, pollUntil } from '@daos/gurt';
 
 import { Administrator, ensureContainer } from './administrator.js';
@@ -10,6 +11,7 @@ import { FolderLock } from './folder_lock.js';
 import { SystemFolder, checkFolderOptions, type FolderOptions } from './folder.js';
 import { planServers, replanServers } from './plan.js';
 import { ManagedProcess, childPids } from './process.js';
+import { tierRatioOf } from './sizes.js';
 
 const READY_TIMEOUT_MS = 180_000;
 /** More for each engine: they all start at once, and on a small machine one after another. */
@@ -23,6 +25,8 @@ export const POOL_LABEL = 'tank';
 export const CONTAINER_LABEL = 'home';
 
 export interface LocalSystemOptions extends FolderOptions {
+  /** Bytes of the default pool, over all engines and tiers. An existing pool is grown to it; it cannot shrink. */
+  readonly size?: bigint | undefined;
   /** Told about every step, for progress lines. */
   readonly onStep?: (step: string) => void;
   /** Environment of one server's process beside this one's; of it, its engines get `NODE_OPTIONS`. */
@@ -178,7 +182,7 @@ export class LocalSystem {
   private async configure(socketDir: string): Promise<number> {
     const { folder, options, ports } = this;
     const plan = folder.exists ? await replanServers(folder.readPlan(), options, folder.dir, ports) : await planServers(options, ports);
-    folder.writeConfigs(plan, socketDir, options.engineEnv);
+    folder.writeConfigs(plan, socketDir, options.engineEnv, options.size);
     this.serverCount = plan.length;
     this.admin = await Administrator.connect(folder.controlConfig);
     if (this.isCancelled) throw new Error('the start was cancelled');
@@ -230,9 +234,14 @@ export class LocalSystem {
 
   private async createDefaults(): Promise<void> {
     const admin = this.requireAdmin();
+    const { size } = this.options;
     if (!(await admin.hasPool(POOL_LABEL))) {
       this.options.onStep?.(`creating pool ${POOL_LABEL}`);
-      await admin.createPool(POOL_LABEL);
+      const tierRatio = tierRatioOf(this.folder.readSizes());
+      await admin.createPool(POOL_LABEL, size === undefined ? undefined : { totalBytes: size, tierRatio });
+    } else if (size !== undefined) {
+      this.options.onStep?.(`resizing pool ${POOL_LABEL} to ${formatBytes(size)}`);
+      await admin.resizePool(POOL_LABEL, size);
     }
     this.options.onStep?.(`opening pool ${POOL_LABEL}`);
     await ensureContainer(this.agentDir, POOL_LABEL, CONTAINER_LABEL);

@@ -1,6 +1,7 @@
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
+import { parseSize, sizeComplaint } from '@daos/control/arguments';
 import { errorMessage, steadyOutput, unsignedOption } from '@daos/gurt';
 import { Command, InvalidArgumentError } from 'commander';
 
@@ -21,6 +22,7 @@ function buildProgram(): Command {
     .option('--targets <n>', 'targets (threads) per engine, first start only; default 2', unsigned)
     .option('--engines <n>', 'engines (processes) of each server, first start only; default 1', unsigned)
     .option('--servers <n>', 'servers, each a replica of the management service, first start only; default 1', unsigned)
+    .option('--size <size>', `size of the pool ${POOL_LABEL}, such as 100GB; a later start can raise it`, poolSize)
     .option('--port <port>', 'TCP port of the control plane; default: a free one', unsigned)
     .option('--fabric-port <port>', 'first TCP port of the engines; default: a free range', unsigned)
     .option('--mount <directory>', 'mount the container there while the system runs')
@@ -36,6 +38,13 @@ function buildProgram(): Command {
       process.exitCode = await runDemo(folder, options);
     });
   return program;
+}
+
+function poolSize(text: string): bigint {
+  const bytes = parseSize(text);
+  if (bytes === undefined) throw new InvalidArgumentError(sizeComplaint(text));
+  if (bytes === 0n) throw new InvalidArgumentError('the size must be larger than zero');
+  return bytes;
 }
 
 type StartOptions = LocalSystemOptions & LocalMountOptions & { readonly mount?: string };

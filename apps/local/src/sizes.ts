@@ -1,0 +1,56 @@
+import { statfsSync } from 'node:fs';
+
+import { formatBytes } from '@daos/control';
+
+const GIB = 2 ** 30;
+/** Share of the free disk space that a new system may use at most, unless it is given a pool size. */
+const DISK_SHARE = 0.5;
+/** Share of the storage that the default pool takes; the rest is for pools that the user creates. */
+export const POOL_SHARE = 0.75;
+/** Multiples of one over this are exact in the 32-bit floats of a request, so that the tiers never add up to more than the size. */
+const RATIO_STEPS = 256;
+
+/** GiB of each tier per engine. */
+export interface TierSizes {
+  readonly scmGib: number;
+  readonly dataGib: number;
+}
+
+export const SIZES_DEFAULT: TierSizes = { scmGib: 4, dataGib: 16 };
+
+/**
+ * The storage of each engine: `present` for an existing system, else the defaults, or less on a small disk. It is raised when a default
+ * pool of `poolBytes` needs more. Throws when the disk is too small.
+ */
+export function planSizes(dir: string, engines: number, present: TierSizes | undefined, poolBytes: bigint | undefined): TierSizes {
+  const { bavail, bsize } = statfsSync(dir);
+  const freeBytes = bavail * bsize;
+  const sizes = present ?? defaultSizes(dir, engines, freeBytes);
+  const fittingBytes = (sizes.scmGib + sizes.dataGib) * GIB * engines * POOL_SHARE;
+  const factor = Number(poolBytes ?? 0n) / fittingBytes;
+  if (poolBytes === undefined || factor <= 1) return sizes;
+  const raised = { scmGib: Math.ceil(sizes.scmGib * factor), dataGib: Math.ceil(sizes.dataGib * factor) };
+  // a format requires free space for all of the storage
+  const neededBytes = present ? Number(poolBytes) - fittingBytes : (raised.scmGib + raised.dataGib) * GIB * engines;
+  if (neededBytes > freeBytes) {
+    throw new Error(
+      `${dir} has ${formatBytes(BigInt(freeBytes))} free, too little for a pool of ${formatBytes(poolBytes)}: use a smaller --size`,
+    );
+  }
+  return raised;
+}
+
+/** The share of each tier in the storage. */
+export function tierRatioOf({ scmGib, dataGib }: TierSizes): number[] {
+  const scm = Math.ceil((RATIO_STEPS * scmGib) / (scmGib + dataGib)) / RATIO_STEPS;
+  return [scm, 1 - scm];
+}
+
+function defaultSizes(dir: string, engines: number, freeBytes: number): TierSizes {
+  const budgetGib = Math.floor((freeBytes * DISK_SHARE) / GIB / engines);
+  if (budgetGib < 2) {
+    throw new Error(`${dir} has ${(freeBytes / GIB).toFixed(1)} GiB free; ${engines} engine(s) need at least ${4 * engines} GiB`);
+  }
+  const scmGib = Math.min(SIZES_DEFAULT.scmGib, Math.max(1, Math.floor(budgetGib / 4)));
+  return { scmGib, dataGib: Math.min(SIZES_DEFAULT.dataGib, budgetGib - scmGib) };
+}
