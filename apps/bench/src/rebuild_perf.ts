@@ -142,7 +142,7 @@ class RebuildBench {
   private async whole(): Promise<PoolInfo> {
     for (;;) {
       const info = await poolQuery(this.admin, POOL, ['rebuild']);
-      if (info.rebuild?.degraded === false) return info;
+      if (info.rebuild?.derivedState === 'done') return info;
       await sleep(POLL_MS);
     }
   }

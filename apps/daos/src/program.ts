@@ -1,8 +1,9 @@
-import { completionVerb, manpageVerb, unsupportedVerb, type CliGroup, type CliOption, type CliProgram } from '@daos/control/cli';
+import { completionVerb, manpageVerb, type CliGroup, type CliOption, type CliProgram } from '@daos/control/cli';
 
 import { CONTAINER_GROUP } from './container/group.js';
 import { FILESYSTEM_GROUP } from './filesystem/group.js';
 import { CONTAINER_ARGUMENTS, PATH_OPTION } from './arguments.js';
+import { CHECK_VERB } from './health/check_verb.js';
 import { NET_TEST_VERB } from './health/net_test_verb.js';
 import { POOL_GROUP } from './pool/group.js';
 
@@ -20,7 +21,7 @@ const GLOBAL_OPTIONS: readonly CliOption[] = [
 const HEALTH_GROUP: CliGroup = {
   name: 'health',
   description: 'health of the system',
-  commands: [unsupportedVerb('health', 'check'), NET_TEST_VERB],
+  commands: [CHECK_VERB, NET_TEST_VERB],
 };
 
 const OBJECT_GROUP: CliGroup = {

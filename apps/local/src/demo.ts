@@ -95,7 +95,7 @@ class Demo {
     const deadline = Date.now() + RESTORED_MS_MAX;
     for (;;) {
       const text = await this.dmg(['pool', 'query', '--health-only', '--watch', POOL_LABEL]);
-      if (text.includes('Data redundancy: normal') && text.includes('Rebuild done')) return;
+      if (!text.includes('Dead ranks') && text.includes('Rebuild done')) return;
       if (Date.now() > deadline) throw new Error(`replicas are not restored:\n${text}`);
       await pause(POLL_MS, undefined, { signal: this.controller.signal });
     }

@@ -2,7 +2,7 @@ import { ContLayout, ContProp, DaosError, containerLayoutByName, type Uuid } fro
 import { dcContCreate, dcContDestroy, dcContFilter, dcContGlobal2Local, dcContList, dcContOpen, type DcCont } from '@daos/container/dc';
 import { ContFilterFunc, ContFilterKey, ContOpenFlag, type ContFilter } from '@daos/container/rpc';
 import type { DcPool } from '@daos/pool/dc';
-import type { PoolQueryResult } from '@daos/pool/rpc';
+import { POOL_QUERY_HEALTH, rebuildDerivedState, type PoolQueryResult } from '@daos/pool/rpc';
 
 import { CONTAINER_PERMISSIONS, sayHowToGetAccess } from './access.js';
 import type { ClientContainer } from './container/container.js';
@@ -11,7 +11,7 @@ import type { Container, ContainerCounters, ContainerFilter, ContainerOpenOption
 import { attrBytes } from './keys.js';
 import { propEntries, warnOfNoEffect } from './properties.js';
 import type { ClientMetrics } from './telemetry/client_metrics.js';
-import type { OpOptions, Pool, PoolInfo, PoolTargetInfo, Value } from './types.js';
+import type { OpOptions, Pool, PoolHealth, PoolInfo, PoolTargetInfo, Value } from './types.js';
 
 type ContCreateOptions = NonNullable<Parameters<Pool['contCreate']>[0]>;
 
@@ -84,6 +84,11 @@ export class ClientPool implements Pool {
   async contDestroy(labelOrUuid: string, options: { force?: boolean } & OpOptions = {}): Promise<void> {
     this.check();
     await dcContDestroy(this.dc, labelOrUuid, options);
+  }
+
+  async health(options?: OpOptions): Promise<PoolHealth> {
+    this.check();
+    return (await this.dc.call(POOL_QUERY_HEALTH, {}, options)).body;
   }
 
   async contList(options?: OpOptions): Promise<{ uuid: Uuid; label: string | undefined }[]> {
@@ -201,9 +206,11 @@ function infoOf(found: PoolQueryResult): PoolInfo {
     leaderRank: found.leaderRank,
     serviceRanks: found.serviceRanks,
     enabledRanks: found.enabledRanks,
+    disabledRanks: found.disabledRanks,
+    deadRanks: found.deadRanks,
     state: found.disabledTargetCount > 0 ? 'Degraded' : 'Ready',
     rebuildState: found.rebuild.state,
-    rebuild: found.rebuild,
+    rebuild: { ...found.rebuild, derivedState: rebuildDerivedState(found.rebuild) },
     tiers: found.tiers.map((tier) => ({
       mediaType: tier.mediaType,
       totalBytes: tier.totalBytes,

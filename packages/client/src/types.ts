@@ -287,7 +287,7 @@ export interface PoolInfo {
   readonly targetCount: number;
   readonly activeTargetCount: number;
   readonly disabledTargetCount: number;
-  /** Data lacks the replicas that it should have. */
+  /** Data awaits a rebuild or a dead rank, or too few ranks are left for the redundancy of a container or of the pool service. */
   readonly isDegraded: boolean;
   readonly mapVersion: number;
   readonly layoutVersion: number;
@@ -295,6 +295,9 @@ export interface PoolInfo {
   readonly leaderRank: number;
   readonly serviceRanks: readonly number[];
   readonly enabledRanks: readonly number[];
+  readonly disabledRanks?: readonly number[];
+  /** Enabled ranks that do not respond. */
+  readonly deadRanks?: readonly number[];
   readonly state: string;
   readonly rebuildState: 'idle' | 'busy' | 'done';
   /** The rebuild that goes on, or the last one; see `PoolRebuildInfo`. */
@@ -302,8 +305,25 @@ export interface PoolInfo {
   readonly tiers: readonly PoolTierInfo[];
 }
 
+/** How many more failures a pool tolerates, and what is wrong with it. A count of -1 means that the subject is unavailable. */
+export interface PoolHealth {
+  /** As in `PoolInfo`, but it also counts ranks that are silent and not yet declared dead. */
+  readonly isDegraded: boolean;
+  readonly containerCount: number;
+  /** At most 256, those that tolerate the least first. `failures` counts fault domains at the container's `rd_lvl`. */
+  readonly containers: readonly { readonly name: string; readonly redundancyFactor: number; readonly failures: number }[];
+  /** Ranks that the pool service can lose. */
+  readonly serviceFailures: number;
+  /** Servers that the management service can lose; undefined: unknown. */
+  readonly managementFailures?: number | undefined;
+  /** In the order in which to solve them, each with the command to run. */
+  readonly problems: readonly { readonly text: string; readonly command: string }[];
+}
+
 /** How data move, or moved, after the pool's members had changed. */
 export interface PoolRebuildInfo {
+  /** `rebuildState`, or how a rebuild with an error ends or has ended. */
+  readonly derivedState?: 'idle' | 'busy' | 'done' | 'stopping' | 'stopped' | 'failing' | 'failed';
   /** 0, or the negative DER number of what went wrong. */
   readonly errorStatus: number;
   /** Objects that have to be copied, as far as they are found. */
@@ -344,6 +364,8 @@ export interface Pool extends AsyncDisposable {
   contFromGlobal(handle: Uint8Array, options?: OpOptions): Promise<Container>;
   /** DER_BUSY while handles are open, unless `force`. */
   contDestroy(labelOrUuid: string, options?: { force?: boolean } & OpOptions): Promise<void>;
+  /** Probes the pool's ranks, which takes up to 3 s if one is silent. DER_UNREG from servers of an earlier release. */
+  health(options?: OpOptions): Promise<PoolHealth>;
   contList(options?: OpOptions): Promise<{ uuid: Uuid; label: string | undefined }[]>;
   /** Containers that satisfy the conditions, with their counters and times. DER_INVAL for more than 8 conditions. */
   contFilter(filter?: ContainerFilter, options?: OpOptions): Promise<ContainerCounters[]>;

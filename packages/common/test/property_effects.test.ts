@@ -28,6 +28,7 @@ const POOL_TESTS: SettingsAudit['tests'] = {
   checkpoint_freq: [REACHES_TARGETS, 'packages/vos: that are timed follow a modification'],
   checkpoint_thresh: [REACHES_TARGETS, 'packages/vos: when the log passes its threshold'],
   reintegration: ['packages/pool: (reintegration:no_data_sync)', 'packages/pool: only with reintegration:incremental'],
+  auto_reintegrate: 'packages/pool: with auto_reintegrate:off',
   svc_ops_enabled: 'packages/pool: executes a resent operation again',
   svc_ops_entry_age: 'packages/pool: older than their age',
 };

@@ -308,6 +308,15 @@ export const CONT_REPORT_LOSS = defineServiceRpc({
   request: { container: f.uuid },
   reply: {},
 });
+/** Server to server: under this pool map, an object of the container tolerates only so many failures. */
+export const CONT_REPORT_TOLERANCE = defineServiceRpc({
+  ...cont,
+  name: 'CONT_REPORT_TOLERANCE',
+  index: 90,
+  callers: 'servers',
+  request: { container: f.uuid, mapVersion: f.u32, failures: f.u32 },
+  reply: {},
+});
 /** Server to server: a snapshot was deleted, what it kept apart can be merged. */
 export const CONT_TGT_SNAPSHOT_DELETED = defineRpc({
   ...cont,

@@ -6,6 +6,8 @@ import type { ContGrant } from '../src/ds/cont_service.js';
 
 const POOL = uuidGenerate();
 const CONTAINER = uuidGenerate();
+/** Failure detection has declared it dead. */
+const DEAD = 7;
 const GRANT = { pool: POOL, container: CONTAINER, handle: uuidGenerate(), capas: 0, isUnclean: false, isForced: false } as ContGrant;
 
 /** A system of which these ranks are members; `call` answers for each that is asked. */
@@ -18,7 +20,8 @@ function ranksOf(members: Set<number>, call: (rank: number) => void = () => unde
     },
   };
   const xs = { engine: { rank: 0 }, group: { has: (rank: number) => members.has(rank) } };
-  return { ranks: new ContRanks({ caller, xs } as unknown as PoolSystem), asked };
+  const isAlive = (rank: number) => members.has(rank) && rank !== DEAD;
+  return { ranks: new ContRanks({ caller, xs, isAlive } as unknown as PoolSystem), asked };
 }
 
 describe('engines of a pool that are away', () => {
@@ -27,6 +30,13 @@ describe('engines of a pool that are away', () => {
     await ranks.grant([0, 1, 2], GRANT);
     await ranks.snapshotTaken([0, 1, 2], POOL, CONTAINER, 5n);
     expect(asked).toEqual([0, 1, 0, 1]);
+  });
+
+  it('hold up no open and no destroy when they are dead but still in the group', async () => {
+    const { ranks, asked } = ranksOf(new Set([0, DEAD]));
+    await ranks.grant([0, DEAD], GRANT);
+    expect(await ranks.destroy([0, DEAD], POOL, CONTAINER)).toEqual([DEAD]);
+    expect(asked).toEqual([0, 0]);
   });
 
   it('hold up no open when they go meanwhile; one that stays and refuses does', async () => {

@@ -1,5 +1,6 @@
 import { ContProp, MapOp, contStatusPack, contStatusUnpack, poolMapUpdate, type Uuid } from '@daos/common';
 import { ContOpenFlag, ContStatusFlag } from '@daos/container/rpc';
+import { until } from '@daos/gurt/testing';
 
 import { contQuery, contSetProps } from '../src/ds/ops/metadata.js';
 import type { HandleRef } from '../src/ds/ops/open_handle.js';
@@ -106,6 +107,50 @@ describe('redundancy of containers', () => {
     change(MapOp.FINISH_REBUILD, 1);
     await set();
     expect(await status(under)).toMatchObject({ healthy: true });
+  });
+
+  describe('after the failed ranks have returned', () => {
+    const targetsOf = (of: number) => fixture.poolService.map.targets.filter(({ rank }) => rank === of);
+    const change = (op: MapOp, rank: number): void => {
+      const ids = targetsOf(rank).map(({ id }) => id);
+      fixture.replaceMap(poolMapUpdate(fixture.poolService.map, op, ids, {}).map);
+    };
+    const audit = (rank: number, lost: readonly Uuid[] = []) =>
+      fixture.service.targetsReturning(targetsOf(rank), async (asked) => asked.map(({ uuid }) => uuid).filter((id) => !lost.includes(id)));
+    const reintegrate = (rank: number): void => [MapOp.REINT, MapOp.FINISH_REBUILD].forEach((op) => change(op, rank));
+    const unclean = async (container: Uuid) =>
+      (await fixture.poolService.read((tx) => fixture.service.containerStates(tx))).find(({ uuid }) => uuid === container)?.unclean;
+
+    it('is healthy again if it has passed the audits of all of them', async () => {
+      const [intact, damaged] = [await make(0n), await make(0n)];
+      await exclude(1, 2);
+      await audit(1, [damaged]);
+      reintegrate(1);
+      expect([await unclean(intact), await unclean(damaged)]).toEqual(['recovering', 'manual']);
+      await audit(2);
+      reintegrate(2);
+      // as a new leader would
+      await fixture.service.stepUp();
+      await until(() => fixture.targets.unclean.get(intact) === false);
+      expect([await unclean(intact), await unclean(damaged)]).toEqual([undefined, 'manual']);
+    });
+
+    it.each<[string, (container: Uuid) => unknown]>([
+      ['a rank was not audited', () => undefined],
+      ['a later audit has failed', async (container) => [await audit(1), await audit(1, [container]), await audit(1)]],
+      ['a rebuild has lost an object', async (container) => [await audit(1), await fixture.service.objectLost(container)]],
+      ['another rank was drained meanwhile', async () => [await audit(1), change(MapOp.DRAIN, 2), change(MapOp.FINISH_REBUILD, 2)]],
+      ['a rank that had failed earlier came first', async () => [await audit(3), reintegrate(3), await audit(1)]],
+    ])('is left to its owner if %s', async (_, meanwhile) => {
+      await exclude(3);
+      change(MapOp.FINISH_REBUILD, 3);
+      const container = await make(0n);
+      await exclude(1);
+      expect(await unclean(container)).toBe('recovering');
+      await meanwhile(container);
+      reintegrate(1);
+      expect(await unclean(container)).toBe('manual');
+    });
   });
 
   it('counts failed ranks or failed nodes, as rd_lvl says', async () => {

@@ -139,6 +139,7 @@ export {
   type MetricSetType,
   type ScrapedMetric,
 } from './text/prometheus_text.js';
+export type { PoolHealth } from './pool_health.js';
 export { tierBytesOfShare } from './api/pool_size.js';
 export {
   POOL_QUERY_BITS,

@@ -1,5 +1,6 @@
 import { DaosError } from '@daos/common';
 
+import { poolHealthJson, poolHealthLines, type PoolHealth } from './pool_health.js';
 import type { RankSet } from './rank_set.js';
 import { formatBytes } from './text/size.js';
 
@@ -68,6 +69,8 @@ export interface PoolInfo {
   readonly mdOnSsd: boolean;
   readonly selfHealPolicy: string;
   readonly sysSelfHealPolicy?: string | undefined;
+  /** Undefined also from servers of an earlier release. */
+  readonly health?: PoolHealth | undefined;
 }
 
 /** Spread of a tier's free space over the targets, in percent of one target's share. */
@@ -86,7 +89,7 @@ export function formatPoolQuery(pool: PoolInfo): string {
   if (pool.layoutVersion !== pool.upgradeLayoutVersion && pool.upgradeLayoutVersion !== 0) {
     lines.push(`Pool layout out of date (${pool.layoutVersion} < ${pool.upgradeLayoutVersion}) -- see \`dmg pool upgrade\` for details.`);
   }
-  lines.push(...healthLines(pool));
+  lines.push(...healthLines(pool), ...(pool.health ? poolHealthLines(pool.health) : []));
   if (pool.queryParts.includes('space') && pool.tiers) lines.push(...spaceLines(pool, pool.tiers));
   return `${lines.join('\n')}\n`;
 }
@@ -99,7 +102,7 @@ function healthLines(pool: PoolInfo): string[] {
   const { rebuild } = pool;
   if (!rebuild) return [...lines, '- No rebuild status available.'];
   if (rebuild.status === 0) lines.push(`- Rebuild ${rebuild.state}, ${rebuild.objects} objs, ${rebuild.records} recs`);
-  else lines.push(`- Rebuild failed (state=${rebuild.state}, status=${rebuild.status})`, ...failureLines(pool, rebuild));
+  else lines.push(`- Rebuild ${rebuild.derivedState} (state=${rebuild.state}, status=${rebuild.status})`, ...failureLines(pool, rebuild));
   return [...lines, `- Data redundancy: ${rebuild.degraded ? 'degraded' : 'normal'}`];
 }
 
@@ -150,6 +153,7 @@ export function poolInfoJson(pool: PoolInfo): Record<string, unknown> {
     md_on_ssd_active: pool.mdOnSsd,
     self_heal_policy: pool.selfHealPolicy,
     ...(pool.tiers ? { usage: pool.tiers.map((tier, index) => usageJson(pool, tier, index)) } : {}),
+    ...(pool.health ? { health: poolHealthJson(pool.health) } : {}),
   };
 }
 

@@ -78,6 +78,8 @@ export const SrvMethod = {
   CHK_REPORT: 309,
   LIST_POOLS: 310,
   GET_SYS_PROPS: 311,
+  /** Not in DAOS. */
+  MS_HEALTH: 390,
 } as const;
 
 export const SecMethod = { VALIDATE_CREDS: 401 } as const;

@@ -154,6 +154,22 @@ export const POOL_REBUILD_FAILURE = defineServiceRpc({
   request: {},
   reply: { detail: f.str },
 });
+/** See `PoolHealth`. */
+export const POOL_QUERY_HEALTH = defineServiceRpc({
+  ...pool,
+  name: 'POOL_QUERY_HEALTH',
+  index: 90,
+  callers: 'anyone',
+  request: {},
+  reply: {
+    isDegraded: f.bool,
+    containerCount: f.u32,
+    containers: f.array(f.struct({ name: f.str, redundancyFactor: f.u32, failures: f.int })),
+    serviceFailures: f.int,
+    managementFailures: f.nullable(f.int),
+    problems: f.array(f.struct({ text: f.str, command: f.str })),
+  },
+});
 /** The policy of the system (`self_heal` of the management service) has changed: what was held back may go on. */
 export const POOL_EVAL_SELF_HEAL = defineServiceRpc({
   ...pool,

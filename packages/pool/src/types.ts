@@ -1,4 +1,4 @@
-import type { PropertyEntry, Uuid } from '@daos/common';
+import { DaosError, type PropertyEntry, type Uuid } from '@daos/common';
 
 export { PoolCapability as PoolCapa, PoolConnectFlag } from '@daos/common';
 
@@ -52,6 +52,41 @@ export const POOL_REBUILD_NONE: PoolRebuildStatus = {
   seconds: 0,
 };
 
+export function rebuildIsStopped({ errorStatus }: PoolRebuildStatus): boolean {
+  return errorStatus === new DaosError('OP_CANCELED').status;
+}
+
+/** The state of a rebuild together with how it ends, or has ended. */
+export type RebuildDerivedState = PoolRebuildStatus['state'] | 'stopping' | 'stopped' | 'failing' | 'failed';
+
+export function rebuildDerivedState(rebuild: PoolRebuildStatus): RebuildDerivedState {
+  const { state, errorStatus } = rebuild;
+  if (errorStatus === 0) return state;
+  if (state === 'busy') return rebuildIsStopped(rebuild) ? 'stopping' : 'failing';
+  return state === 'idle' && rebuildIsStopped(rebuild) ? 'stopped' : 'failed';
+}
+
+/** How many more failures a pool tolerates, and what is wrong with it. A negative count means that the subject is unavailable. */
+export interface PoolHealth {
+  /** As in a query, but it also counts ranks that are silent and not yet declared dead. */
+  readonly isDegraded: boolean;
+  readonly containerCount: number;
+  /** At most 256, those that tolerate the least first. `failures` counts fault domains at the container's `rd_lvl`. */
+  readonly containers: readonly { readonly name: string; readonly redundancyFactor: number; readonly failures: number }[];
+  /** In ranks. */
+  readonly serviceFailures: number;
+  /** In servers; undefined: unknown. */
+  readonly managementFailures?: number | undefined;
+  /** In the order in which to solve them. */
+  readonly problems: readonly PoolProblem[];
+}
+
+export interface PoolProblem {
+  readonly text: string;
+  /** What to run next. */
+  readonly command: string;
+}
+
 /** Answer of a pool query. */
 export interface PoolQueryResult {
   readonly uuid: Uuid;
@@ -59,7 +94,7 @@ export interface PoolQueryResult {
   readonly targetCount: number;
   readonly nodeCount: number;
   readonly disabledTargetCount: number;
-  /** Data lacks the replicas that it should have: targets are out, or are back without what they held. */
+  /** Data awaits a rebuild or a dead rank, or too few ranks are left for the redundancy of a container or of the pool service. */
   readonly isDegraded: boolean;
   readonly mapVersion: number;
   readonly layoutVersion: number;

@@ -86,6 +86,20 @@ export const REBUILD_DISCARD = defineRpc({
   reply: {},
 });
 
+/**
+ * Before failed targets are reintegrated: of which unclean containers do they hold no object that is lost? None if the storage is new.
+ * `since`: failures after this map version count.
+ */
+export const REBUILD_AUDIT = defineRpc({
+  name: 'REBUILD_AUDIT',
+  module: MODULE,
+  version: VERSION,
+  index: 16,
+  callers: 'servers',
+  request: { pool: f.uuid, targets: f.array(f.u32), containers: f.array(f.struct({ uuid: f.uuid, since: f.u32, faultLevel: f.u32 })) },
+  reply: { intact: f.array(f.uuid) },
+});
+
 /** A shard that a target has to fill. `sources`: where it can be read, the best first, as (target id, shard). */
 const missingShard = {
   container: f.uuid,

@@ -222,6 +222,15 @@ describe('the leader of rebuild', () => {
       expect(pool.stateOf(3)).toBe(DOWNOUT);
     });
 
+    it('does not report the counts of the rebuild before', async () => {
+      pool.change(MapOp.EXCLUDE, [3]);
+      await pool.pass(10_000);
+      expect(pool.leader.state.objects).toBeGreaterThan(0);
+      pool.change(MapOp.EXCLUDE, [2]);
+      await stop();
+      expect(pool.leader.state).toMatchObject({ state: 'idle', errorStatus: -2027, found: 0, objects: 0 });
+    });
+
     it('leaves half copies where they are when they could not be deleted before, by force only', async () => {
       pool.status = pool.cleaningStatus = new DaosError('NOSPACE').status;
       pool.change(MapOp.EXCLUDE, [3]);

@@ -64,7 +64,7 @@ describe('three servers', () => {
         const now = await incarnations();
         return lost.every(({ server }) => now.get(server) !== undefined && now.get(server) !== before.get(server));
       }, 200);
-      // nobody does anything until all copies are there; those who were away for longer are taken back then
+      // nobody does anything until all copies are there; a rank that backs off after earlier seeds is reintegrated by hand then
       for (let ranks = await whole(load); ranks.length > 0; ranks = await whole(load)) {
         await until(async () => (await poolReintegrate(admin, 'tank', { ranks })).results.every(({ errored }) => !errored), 200);
       }
@@ -86,10 +86,10 @@ describe('three servers', () => {
   /** Waits until all data have all their copies; resolves with the ranks that the pool does without. */
   async function whole(running: ReplicatedLoad): Promise<readonly number[]> {
     for (;;) {
-      const info = await poolQuery(admin, 'tank', ['rebuild', 'disabled_engines']);
-      const { derivedState, degraded, totalObjects = 0n } = info.rebuild ?? {};
+      const info = await poolQuery(admin, 'tank', ['rebuild', 'disabled_engines', 'dead_engines']);
+      const { derivedState, totalObjects = 0n } = info.rebuild ?? {};
       running.meetsMoves = derivedState === 'busy' && totalObjects > 0n;
-      if (derivedState !== 'busy' && degraded === false) return [...(info.disabledRanks ?? [])];
+      if (derivedState !== 'busy' && info.deadRanks?.size === 0) return [...(info.disabledRanks ?? [])];
       await sleep(200);
     }
   }

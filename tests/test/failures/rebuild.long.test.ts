@@ -60,9 +60,11 @@ describe(`${RANKS.length} engines`, () => {
     }
   }
 
-  /** All data have all their copies, with these ranks out of use. */
+  /** The rebuild has finished, with these ranks out of use. A pool that has shrunk may stay degraded. */
   const isWhole = (out: readonly number[]) => (info: PoolInfo) =>
-    info.rebuild?.derivedState === 'done' && !info.rebuild.degraded && `${info.disabledRanks}` === `${new RankSet(out)}`;
+    info.rebuild?.derivedState === 'done' &&
+    (out.length > 0 || !info.rebuild.degraded) &&
+    `${info.disabledRanks}` === `${new RankSet(out)}`;
 
   async function opened(pool: Pool): Promise<Container> {
     await pool.contCreate({ label: 'copies', props: PROPS });
@@ -95,7 +97,7 @@ describe(`${RANKS.length} engines`, () => {
         await systemExclude(admin, { ranks: `${lost[1]}`, clear: true });
         await systemStart(admin, { ranks: lost.join(',') });
         await joined();
-        // on a busy machine the answer may come too late: then it is asked again, as the message says
+        // this races with the automatic reintegration; on a busy machine the reply may come too late, and the command is repeated
         while ((await poolReintegrate(admin, 'tank', { ranks: lost })).results.some(({ errored }) => errored));
         await until('tank', load, isWhole([]));
       }

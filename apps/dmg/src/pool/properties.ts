@@ -8,7 +8,8 @@ import { gettableNumbers, parseSettableProperties, propertyNotices, showProperti
 export async function runGet(context: VerbContext): Promise<VerbResult> {
   const id = poolArgument(context);
   const keys = context.args[1] === undefined ? undefined : parseKeys(context.args[1]);
-  const numbers = gettableNumbers(keys);
+  // an empty list means all: a server of an earlier release would reject the numbers of newer properties
+  const numbers = keys ? gettableNumbers(keys) : [];
   const found = await withControl(context, (client) => poolGetProp(client, id, numbers)).catch(
     context.json ? unwrapSetup : failAs('pool get-prop failed'),
   );

@@ -24,7 +24,7 @@ export async function run(context: VerbContext): Promise<VerbResult> {
   try {
     pool = await withControl(context, async (client) => {
       if (context.options.watch === true) await watchRebuild(context.io, client, id, context.signal);
-      const found = await poolQuery(client, id, parts);
+      const found = await poolQuery(client, id, parts, { health: true });
       // nobody waits for it, or misses it
       if (!context.json) storageNotes = await notesOnStorage(client, id).catch(() => '');
       return found;

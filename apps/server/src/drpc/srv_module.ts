@@ -10,6 +10,7 @@ import {
   GetPoolSvcResp,
   ListPoolsReq,
   ListPoolsResp,
+  MsHealthResp,
   NotifyReadyReq,
   PoolFindByLabelReq,
   PoolFindByLabelResp,
@@ -18,6 +19,7 @@ import { invokeMs, versionedSystemName, SYSTEM_TIMING, type MsRequest } from '@d
 import { ListPoolsReq as MsListPoolsReq, ListPoolsResp as MsListPoolsResp } from '@daos/proto/mgmt/pool';
 
 import type { ServerContext } from '../context.js';
+import { msHealth } from '../mgmt/ms_health.js';
 import { readProperties } from '../system/properties.js';
 
 const PROXY_TIMEOUT_MS = 60_000;
@@ -42,6 +44,8 @@ export function srvModule(context: ServerContext): DrpcHandler {
         return clusterEvent(context, decode(ClusterEventReq, body));
       case SrvMethod.GET_SYS_PROPS:
         return getProps(context, decode(SystemGetPropReq, body));
+      case SrvMethod.MS_HEALTH:
+        return encodeMessage(MsHealthResp, await msHealth(context));
       default:
         throw new DaosError('NOSYS', `server method ${method}`);
     }

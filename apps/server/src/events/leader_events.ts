@@ -3,6 +3,7 @@ import type { RASEvent } from '@daos/proto/shared/event';
 
 import { isAvailable, isLegalTransition } from '../system/member.js';
 import type { ManagementService } from '../system/management_service.js';
+import { excludesDeadRanks } from '../system/properties.js';
 import type { SystemDb } from '../system/system_db.js';
 import { RasId } from './ras_event.js';
 
@@ -17,6 +18,7 @@ export async function applyEventOnLeader(event: RASEvent, ms: ManagementService,
       await markMember(event, db, log, 'Errored');
       break;
     case RasId.SWIM_RANK_DEAD:
+      if (!excludesDeadRanks(db.state.attributes)) return;
       await markMember(event, db, log, 'Excluded');
       break;
     case RasId.STORAGE_FULL:

@@ -8,7 +8,7 @@ import type { SystemSelfHealEvalReq } from '@daos/proto/mgmt/system';
 import type { ServerContext } from '../context.js';
 import type { UnaryHandler } from '../grpc/chain.js';
 import { isLegalTransition } from '../system/member.js';
-import { readProperty } from '../system/properties.js';
+import { excludesDeadRanks, readProperty } from '../system/properties.js';
 import { forwardToPool } from './pools/forward.js';
 import type { PoolLocks } from './pools/locks.js';
 
@@ -27,7 +27,7 @@ export function evalSystemSelfHeal(context: ServerContext, evalPool: PoolSelfHea
     const db = context.ms.requireLeader();
     const policy = readProperty(db.state.attributes, 'self_heal');
     const flags = policy.split(';');
-    if (flags.includes('exclude')) await excludeDeadRanks(context);
+    if (excludesDeadRanks(db.state.attributes)) await excludeDeadRanks(context);
     if (!flags.some((flag) => flag.startsWith('pool_'))) return { status: 0 };
     const failures: string[] = [];
     for (const { uuid, label } of db.state.pools.filter(({ state }) => state === 'Ready')) {

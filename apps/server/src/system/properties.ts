@@ -11,6 +11,11 @@ export function readProperty(attributes: ReadonlyMap<string, string>, key: strin
   return attributes.get(PREFIX + key) ?? SYSTEM_PROPERTIES[key]?.initial ?? '';
 }
 
+/** Whether `self_heal` lets the system exclude a rank that failure detection reports dead. */
+export function excludesDeadRanks(attributes: ReadonlyMap<string, string>): boolean {
+  return readProperty(attributes, 'self_heal').split(';').includes('exclude');
+}
+
 /** Values of the properties, all when none are named. Throws for an unknown one. */
 export function readProperties(
   attributes: ReadonlyMap<string, string>,

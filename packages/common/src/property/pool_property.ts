@@ -34,6 +34,8 @@ export const PoolProp = {
   REINT_MODE: 25,
   SVC_OPS_ENABLED: 26,
   SVC_OPS_ENTRY_AGE: 27,
+  /** Not in DAOS. */
+  AUTO_REINTEGRATE: 1001,
 } as const;
 
 /** Name that stands for "nobody" as owner or group. */
@@ -202,6 +204,13 @@ export const POOL_PROPERTIES = new PropertyTable([
     description: 'Reintegration mode',
     defaultValue: 0n,
     choices: { data_sync: 0n, no_data_sync: 1n, incremental: 2n },
+  }),
+  choiceProperty({
+    number: P.AUTO_REINTEGRATE,
+    name: 'auto_reintegrate',
+    description: 'Automatic reintegration',
+    defaultValue: 1n,
+    choices: { off: 0n, on: 1n },
   }),
   numberProperty({
     number: P.SVC_OPS_ENABLED,

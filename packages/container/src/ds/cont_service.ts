@@ -1,4 +1,15 @@
-import { ContProp, DaosError, MapOp, isDaosError, uuidFromBytes, uuidToBytes, type Epoch, type PoolMap, type Uuid } from '@daos/common';
+import {
+  ContProp,
+  DaosError,
+  MapOp,
+  isDaosError,
+  uuidFromBytes,
+  uuidToBytes,
+  type Epoch,
+  type PoolMap,
+  type PoolTarget,
+  type Uuid,
+} from '@daos/common';
 import { getLogger } from '@daos/gurt';
 import {
   decodeU32,
@@ -6,6 +17,8 @@ import {
   decodeUuid,
   encodeU32,
   encodeU64,
+  type AuditTargets,
+  type ContainerState,
   type PoolMapChanged,
   type PoolService,
   type PoolServiceExtension,
@@ -29,7 +42,9 @@ import {
 } from './layout.js';
 import { ContLeftovers } from './leftovers.js';
 import { mdTimesDecode, mdTimesEncode, selectHandles, type MdTimes, type StoredHandle } from './records.js';
-import { contHealth, contIsMarkedUnclean, contIsUnclean, contMarkUnclean, type ContHealth } from './redundancy.js';
+import { ContRecovery, contRecoveryBegin, contRecoveryEnd, contRecoveryState } from './recovery.js';
+import { contHealth, contHealthyVersion, contIsMarkedUnclean, contIsUnclean, contMarkUnclean, type ContHealth } from './redundancy.js';
+import { contTolerance, contToleranceReport, type ReportedTolerance } from './tolerance.js';
 
 const log = getLogger('cont');
 /** Handles that one transaction removes. */
@@ -72,6 +87,7 @@ export interface ContServiceHost {
 /** The containers of one pool: metadata in the pool's database, handles at every target. */
 export class ContService implements PoolServiceExtension {
   readonly leftovers: ContLeftovers;
+  private readonly recovery = new ContRecovery(this);
 
   constructor(
     readonly pool: PoolService,
@@ -90,6 +106,7 @@ export class ContService implements PoolServiceExtension {
   async stepUp(): Promise<void> {
     this.startRedundancyCheck();
     this.leftovers.start();
+    this.recovery.start();
   }
 
   ranksReturned(): void {
@@ -98,6 +115,13 @@ export class ContService implements PoolServiceExtension {
 
   mapChanged({ op }: PoolMapChanged): void {
     if (op === MapOp.EXCLUDE) this.startRedundancyCheck();
+    // without data movement (no_data_sync), a reintegration is complete at once
+    if (op === MapOp.FINISH_REBUILD || op === MapOp.REINT) this.recovery.request();
+  }
+
+  async targetsReturning(targets: readonly PoolTarget[], audit: AuditTargets): Promise<void> {
+    await this.checkRedundancy();
+    await this.recovery.audit(targets, audit);
   }
 
   private startRedundancyCheck(): void {
@@ -110,13 +134,16 @@ export class ContService implements PoolServiceExtension {
 
   /**
    * Marks containers that have lost more than their redundancy factor allows, and has their open handles refused, until
-   * their owner states them healthy.
+   * they recover or their owner states them healthy.
    */
   async checkRedundancy(): Promise<void> {
     if ((await this.pool.read((tx) => this.lost(tx))).length === 0) return;
     const lost = await this.pool.change(async (tx) => {
       const containers = this.lost(tx);
-      for (const uuid of containers) contMarkUnclean(tx, uuid);
+      for (const uuid of containers) {
+        contMarkUnclean(tx, uuid);
+        contRecoveryBegin(tx, this.pool.map, uuid);
+      }
       return containers;
     });
     for (const uuid of lost) {
@@ -137,6 +164,7 @@ export class ContService implements PoolServiceExtension {
   async objectLost(container: Uuid): Promise<void> {
     const wasHealthy = await this.pool.change(async (tx) => {
       this.checkExists(tx, container);
+      contRecoveryEnd(tx, container);
       if (contIsMarkedUnclean(tx, container)) return false;
       contMarkUnclean(tx, container);
       return true;
@@ -144,6 +172,28 @@ export class ContService implements PoolServiceExtension {
     if (!wasHealthy) return;
     log.error(`container ${container} of pool ${this.pool.uuid} is unclean: an object has lost too many shards to be rebuilt`);
     await this.tellStatus(container, true);
+  }
+
+  /** DER_NONEXIST for an unknown container. */
+  toleranceReported(container: Uuid, report: ReportedTolerance): Promise<void> {
+    return this.pool.change(async (tx) => {
+      this.checkExists(tx, container);
+      contToleranceReport(tx, this.pool.map, container, report);
+    });
+  }
+
+  containerStates(tx: RdbTx): ContainerState[] {
+    const { map } = this.pool;
+    const uncleanAs = (uuid: Uuid): ContainerState['unclean'] => (contRecoveryState(tx, map, uuid) === 'void' ? 'manual' : 'recovering');
+    return this.listContainers(tx).map(({ uuid, label }) => ({
+      uuid,
+      label,
+      redundancyFactor: Number(contNumber(tx, uuid, ContProp.REDUN_FAC)),
+      redundancyLevel: Number(contNumber(tx, uuid, ContProp.REDUN_LVL)),
+      tolerance: contTolerance(tx, map, uuid),
+      healthyVersion: contHealthyVersion(tx, uuid),
+      unclean: contIsUnclean(tx, map, uuid) ? uncleanAs(uuid) : undefined,
+    }));
   }
 
   /** Containers that are unclean and not marked so. */
@@ -165,7 +215,7 @@ export class ContService implements PoolServiceExtension {
     return this.living(tx).filter((uuid) => !contIsMarkedUnclean(tx, uuid) && contIsUnclean(tx, map, uuid));
   }
 
-  private living(tx: RdbTx): Uuid[] {
+  living(tx: RdbTx): Uuid[] {
     return [...tx.childKeys(PATH_CONTS)].map(uuidFromBytes).filter((uuid) => !this.isDestroying(tx, uuid));
   }
 
@@ -175,6 +225,7 @@ export class ContService implements PoolServiceExtension {
 
   async stepDown(): Promise<void> {
     this.leftovers.stop();
+    this.recovery.stop();
   }
 
   async closePoolHandles(tx: RdbTx, handles: ReadonlySet<Uuid>): Promise<void> {

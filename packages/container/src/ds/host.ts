@@ -26,7 +26,7 @@ export class ContRanks implements ContServiceHost {
   async grant(ranks: readonly number[], grant: ContGrant): Promise<void> {
     try {
       // one that comes back asks for the handles that it is shown
-      await this.allPresent(ranks, CONT_TGT_OPEN, grant);
+      await this.allPresent(this.alive(ranks), CONT_TGT_OPEN, grant);
     } catch (error) {
       await this.revoke(ranks, grant.pool, [grant.handle]);
       throw error;
@@ -50,8 +50,15 @@ export class ContRanks implements ContServiceHost {
     await this.tell(ranks, CONT_TGT_SNAPSHOT_DELETED, { pool, container }, 'that a snapshot was deleted');
   }
 
-  destroy(ranks: readonly number[], pool: Uuid, container: Uuid): Promise<number[]> {
-    return this.allPresent(ranks, CONT_TGT_DESTROY, { pool, container });
+  async destroy(ranks: readonly number[], pool: Uuid, container: Uuid): Promise<number[]> {
+    const alive = this.alive(ranks);
+    const left = await this.allPresent(alive, CONT_TGT_DESTROY, { pool, container });
+    return ranks.filter((rank) => !alive.includes(rank) || left.includes(rank));
+  }
+
+  /** Not for snapshots: a rank that is dead but still in the group may only be paused, and then completes its writes. */
+  private alive(ranks: readonly number[]): number[] {
+    return ranks.filter((rank) => rank === this.system.xs.engine.rank || this.system.isAlive(rank));
   }
 
   /** Ranks that cannot be told are logged. */

@@ -20,3 +20,4 @@ export {
   dsContSuspect,
 } from './target.js';
 export type { FindSoundBytes } from './scrub/target_scrub.js';
+export { dsContReportTolerance } from './tolerance.js';

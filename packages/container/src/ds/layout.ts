@@ -31,6 +31,10 @@ export const ContKey = {
   SNAP_DELETED: rdbStringKey('snap_deleted'),
   USER: rdbStringKey('user'),
   HANDLES: rdbStringKey('handles'),
+  /** While unclean: see `Recovery`. The names of this key and the next carry the version of their format. */
+  RECOVERY: rdbStringKey('recovery_v1'),
+  /** See `ReportedTolerance`. */
+  TOLERANCE: rdbStringKey('tolerance_v1'),
 } as const;
 
 /** Bits of `ghce`. */

@@ -11,6 +11,7 @@ import {
   type PropertyEntry,
   type Uuid,
 } from '@daos/common';
+import { isOutAfterFailure } from '@daos/pool/ds';
 import type { RdbTx } from '@daos/rdb';
 
 import { ContStatusFlag } from '../types.js';
@@ -27,7 +28,7 @@ export interface ContHealth {
 /**
  * A container is healthy as of a version of the pool map: when it was created, or stated so by its owner. It is unclean
  * when more fault domains than its redundancy factor allows failed at the same time since then: data may be lost. That
- * is stored by the check that follows an exclusion, and stays until the owner clears it.
+ * is stored by the check that follows an exclusion, and stays until `ContRecovery` or the owner clears it.
  */
 export function contIsMarkedUnclean(tx: RdbTx, container: Uuid): boolean {
   return !contStatusUnpack(contNumber(tx, container, ContProp.STATUS)).healthy;
@@ -37,7 +38,7 @@ export function contIsMarkedUnclean(tx: RdbTx, container: Uuid): boolean {
 export function contCheckRedundancy(tx: RdbTx, map: PoolMap, container: Uuid): void {
   const { healthy, mapVersion } = contStatusUnpack(contNumber(tx, container, ContProp.STATUS));
   if (!healthy) {
-    const advice = `once they are reintegrated and the rebuild is done: daos container set-prop POOL ${container} status:healthy`;
+    const advice = 'daos health check shows how to restore it';
     throw new DaosError('RF', `container ${container} is unclean: too many fault domains had failed; ${advice}`);
   }
   const level = map.faultLevel(Number(contNumber(tx, container, ContProp.REDUN_LVL)));
@@ -55,12 +56,12 @@ export function contIsUnclean(tx: RdbTx, map: PoolMap, container: Uuid): boolean
 }
 
 export function contHealth(tx: RdbTx, map: PoolMap, container: Uuid): ContHealth {
-  return { isUnclean: contIsUnclean(tx, map, container), healthyVersion: healthyVersionOf(tx, container), mapVersion: map.version };
+  return { isUnclean: contIsUnclean(tx, map, container), healthyVersion: contHealthyVersion(tx, container), mapVersion: map.version };
 }
 
 /** Keeps the version at which the container was last healthy: it identifies the failures that matter. */
 export function contMarkUnclean(tx: RdbTx, container: Uuid): void {
-  const value = contStatusPack({ healthy: false, flags: 0, mapVersion: healthyVersionOf(tx, container) });
+  const value = contStatusPack({ healthy: false, flags: 0, mapVersion: contHealthyVersion(tx, container) });
   contPropsStore(tx, container, [{ number: ContProp.STATUS, value }]);
 }
 
@@ -71,7 +72,7 @@ export function contMarkUnclean(tx: RdbTx, container: Uuid): void {
  */
 export function contCheckMayBeHealthy(tx: RdbTx, map: PoolMap, container: Uuid, status: bigint): void {
   if (!contIsUnclean(tx, map, container)) return;
-  const since = healthyVersionOf(tx, container);
+  const since = contHealthyVersion(tx, container);
   const failed = map.targets.filter((target) => isOutAfterFailure(target, since));
   const returning = failed.filter((target) => target.status === ComponentStatus.UP);
   if (returning.length > 0) {
@@ -89,16 +90,11 @@ export function contCheckMayBeHealthy(tx: RdbTx, map: PoolMap, container: Uuid, 
   );
 }
 
-/** Drained targets have no flags, and reintegration clears them when it finishes. */
-function isOutAfterFailure({ status, flags, inOutVersion }: PoolTarget, since: number): boolean {
-  return status === ComponentStatus.DOWN || (flags !== 0 && inOutVersion > since);
-}
-
 function ranksOf(targets: readonly PoolTarget[]): string {
   return [...new Set(targets.map(({ rank }) => rank))].join(',');
 }
 
-function healthyVersionOf(tx: RdbTx, container: Uuid): number {
+export function contHealthyVersion(tx: RdbTx, container: Uuid): number {
   return contStatusUnpack(contNumber(tx, container, ContProp.STATUS)).mapVersion;
 }
 

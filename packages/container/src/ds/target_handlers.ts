@@ -11,6 +11,7 @@ import {
   CONT_HISTORY_FETCH,
   CONT_PLACEMENT_FETCH,
   CONT_REPORT_LOSS,
+  CONT_REPORT_TOLERANCE,
   CONT_TGT_CLOSE,
   CONT_TGT_DESTROY,
   CONT_TGT_OPEN,
@@ -28,6 +29,7 @@ import { findHandle } from './records.js';
 import type { ContHealth } from './redundancy.js';
 import type { HandleUuid } from './target.js';
 import { ContTargetOp, type ContUuids } from './target_op.js';
+import type { ReportedTolerance } from './tolerance.js';
 
 /** How long a target's question to the leader may take. */
 const FETCH_TIMEOUT_MS = 20_000;
@@ -140,5 +142,18 @@ function serveHealth(system: PoolSystem, of: FindContService): void {
   );
   system.xs.operation(ContTargetOp.REPORT_LOSS, async ({ pool, container }: ContUuids): Promise<void> => {
     await dcRsvcCall(system.peer(pool), CONT_REPORT_LOSS, UUID_NIL, { container }, fetchOptions(system));
+  });
+  servePoolRpc(
+    system,
+    CONT_REPORT_TOLERANCE,
+    async (context) => {
+      const { container, ...report } = context.body;
+      await of(context).toleranceReported(container, report);
+      return { body: {} };
+    },
+    serverOnly,
+  );
+  system.xs.operation(ContTargetOp.REPORT_TOLERANCE, async ({ pool, ...body }: ContUuids & ReportedTolerance): Promise<void> => {
+    await dcRsvcCall(system.peer(pool), CONT_REPORT_TOLERANCE, UUID_NIL, body, fetchOptions(system));
   });
 }

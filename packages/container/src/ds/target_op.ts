@@ -18,6 +18,8 @@ export const ContTargetOp = {
   HEALTH: 'cont.fetchHealth',
   /** On the system xstream: reports to the leader that a container has lost an object. */
   REPORT_LOSS: 'cont.reportLoss',
+  /** On the system xstream: reports to the leader that shards of an object share a fault domain. */
+  REPORT_TOLERANCE: 'cont.reportTolerance',
 } as const;
 
 export interface ContUuids {

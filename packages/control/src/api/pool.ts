@@ -132,15 +132,15 @@ export async function poolEvict(
   return response.count;
 }
 
-/** What a pool is and how it is doing. `parts` chooses what is asked for. */
+/** What a pool is and how it is doing. `parts` chooses what is asked for; `health` adds the tolerated failures, which probes all ranks. */
 export async function poolQuery(
   client: ControlClient,
   pool: string,
   parts: readonly PoolQueryPart[],
-  options: ControlOptions = {},
+  { health = false, ...options }: ControlOptions & { readonly health?: boolean } = {},
 ): Promise<PoolInfo> {
   const queryMask = parts.reduce((mask, part) => mask | POOL_QUERY_BITS[part], 0n);
-  const message = PoolQueryReq.fromPartial({ sys: client.sys, id: pool, queryMask });
+  const message = PoolQueryReq.fromPartial({ sys: client.sys, id: pool, queryMask, health });
   const response = await client.callMs('PoolQueryReq', POOL_QUERY, message, { ...options, canRetry: canRetryPool });
   return poolInfoOf(response, parts);
 }
@@ -182,6 +182,7 @@ function poolInfoOf(response: PoolQueryResp, parts: readonly PoolQueryPart[]): P
     mdOnSsd: response.mdOnSsdActive,
     selfHealPolicy: response.selfHealPolicy,
     sysSelfHealPolicy: response.sysSelfHealPolicy,
+    health: response.health,
   };
 }
 

@@ -8,6 +8,7 @@ import {
   dsPoolSvcEvict,
   dsPoolSvcGetAcl,
   dsPoolSvcGetProp,
+  dsPoolSvcHealth,
   dsPoolSvcListContainers,
   dsPoolSvcOverwriteAcl,
   dsPoolSvcQuery,
@@ -17,7 +18,14 @@ import {
   type PoolAcl,
   type PoolSvcTarget,
 } from '@daos/pool/ds';
-import { PoolQueryBit, type PoolQueryResult, type PoolTargetInfo, type PoolTierSpace } from '@daos/pool/rpc';
+import {
+  PoolQueryBit,
+  rebuildDerivedState,
+  type PoolHealth,
+  type PoolQueryResult,
+  type PoolTargetInfo,
+  type PoolTierSpace,
+} from '@daos/pool/rpc';
 import { dsContSetOwner } from '@daos/container/ds';
 import { ACLResp, DeleteACLReq, GetACLReq, ModifyACLReq } from '@daos/proto/mgmt/acl';
 import { ContSetOwnerReq } from '@daos/proto/mgmt/cont';
@@ -159,11 +167,18 @@ async function poolEvict(xs: Xstream, request: PoolEvictReq): Promise<Partial<Po
 
 async function poolQuery(xs: Xstream, request: PoolQueryReq): Promise<Partial<PoolQueryResp>> {
   const bits = Number(request.queryMask & BigInt(PoolQueryBit.ALL));
-  const result = await dsPoolSvcQuery(xs, svcTarget(request), bits);
+  const [result, health] = await Promise.all([
+    dsPoolSvcQuery(xs, svcTarget(request), bits),
+    request.health ? dsPoolSvcHealth(xs, svcTarget(request)) : undefined,
+  ]);
   const selfHealPolicy = bits & PoolQueryBit.SELF_HEAL_POLICY ? await selfHealText(xs, request) : '';
   const response = queryToWire(result, bits);
   if (response.rebuild?.status) response.rebuild.failure = await dsPoolSvcRebuildFailure(xs, svcTarget(request));
-  return { ...response, queryMask: request.queryMask, selfHealPolicy };
+  return { ...response, queryMask: request.queryMask, selfHealPolicy, health: health && healthToWire(health) };
+}
+
+function healthToWire({ containers, problems, ...counts }: PoolHealth): PoolQueryResp['health'] {
+  return { ...counts, containers: [...containers], problems: [...problems] };
 }
 
 /** The pool's property as `dmg` writes it: `exclude;rebuild`. */
@@ -222,9 +237,11 @@ const REBUILD_STATES = {
   idle: PoolRebuildStatus_State.IDLE,
   busy: PoolRebuildStatus_State.BUSY,
   done: PoolRebuildStatus_State.DONE,
+  stopping: PoolRebuildStatus_State.STOPPING,
+  stopped: PoolRebuildStatus_State.STOPPED,
+  failing: PoolRebuildStatus_State.FAILING,
+  failed: PoolRebuildStatus_State.FAILED,
 };
-
-const STOPPED = new DaosError('OP_CANCELED').status;
 
 function rebuildToWire({ rebuild, isDegraded }: PoolQueryResult): NonNullable<PoolQueryResp['rebuild']> {
   return {
@@ -232,20 +249,13 @@ function rebuildToWire({ rebuild, isDegraded }: PoolQueryResult): NonNullable<Po
     state: REBUILD_STATES[rebuild.state],
     objects: BigInt(rebuild.objects),
     records: BigInt(rebuild.records),
-    derivedState: derivedState(rebuild),
+    derivedState: REBUILD_STATES[rebuildDerivedState(rebuild)],
     degraded: isDegraded,
     totalObjects: BigInt(rebuild.found),
     bytes: BigInt(rebuild.bytes),
     seconds: rebuild.seconds,
     failure: '',
   };
-}
-
-/** A state that also says how it comes, or came, to its end. */
-function derivedState({ state, errorStatus }: PoolQueryResult['rebuild']): PoolRebuildStatus_State {
-  if (errorStatus === 0) return REBUILD_STATES[state];
-  if (state === 'busy') return errorStatus === STOPPED ? PoolRebuildStatus_State.STOPPING : PoolRebuildStatus_State.FAILING;
-  return state === 'idle' && errorStatus === STOPPED ? PoolRebuildStatus_State.STOPPED : PoolRebuildStatus_State.FAILED;
 }
 
 const TARGET_STATES = {

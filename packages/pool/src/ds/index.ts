@@ -39,6 +39,7 @@ export {
   dsPoolSvcEvalSelfHeal,
   dsPoolSvcExclude,
   dsPoolSvcExtend,
+  dsPoolSvcHealth,
   dsPoolSvcRanks,
   dsPoolSvcRebuildFailure,
   dsPoolSvcRebuildStart,
@@ -52,7 +53,9 @@ export { planResumption, type RebuildRequest } from './membership/rebuild_policy
 export { rebuildRulesOf } from './membership/map_change.js';
 export { poolEndMovement, type MovementEnd } from './membership/end_movement.js';
 export { PATH_ROOT as POOL_PATH_ROOT, PoolKey } from './service/layout.js';
-export type { PoolDiscardOptions, PoolRebuild } from './service/pool_rebuild.js';
+export type { ContainerState } from './service/container_state.js';
+export { isOutAfterFailure, type TargetFailure } from './membership/return_plan.js';
+export type { AuditTargets, ContainerAudit, PoolDiscardOptions, PoolRebuild } from './service/pool_rebuild.js';
 export { dsPoolSvcAddReplicas, dsPoolSvcRemoveReplicas, dsPoolSvcStop } from './replicas/client.js';
 export { svcCall } from './svc_call.js';
 export type { OpId } from './service/svc_ops.js';

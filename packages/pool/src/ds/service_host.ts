@@ -35,7 +35,7 @@ export class EngineServiceHost implements PoolServiceHost {
   }
 
   isMember(rank: number): boolean {
-    return this.system.xs.group.has(rank);
+    return this.system.isAlive(rank);
   }
 
   validateCredential(credential: Uint8Array) {

@@ -53,6 +53,8 @@ export class PoolSystem {
   private readonly takenMaps = new Map<Uuid, Promise<void>>();
   /** How to reach the leaders of pools from here. */
   private readonly searches = new Map<Uuid, LeaderSearch>();
+  /** Ranks that failure detection has declared dead. They stay in the group if the system's `self_heal` lacks `exclude`. */
+  private readonly deadRanks = new Set<number>();
   private readonly ivClasses: PoolIvClassFactory[] = [(pool) => this.propClass(pool)];
 
   constructor(readonly xs: Xstream) {
@@ -71,6 +73,8 @@ export class PoolSystem {
       for (const { iv } of this.pools.values()) iv.refresh();
     });
     xs.group.onEvent((event) => {
+      if (event.type === 'DEAD') this.deadRanks.add(event.rank);
+      else this.deadRanks.delete(event.rank);
       for (const leader of this.services.leaders()) leader.duties?.onRankEvent(event);
     });
   }
@@ -83,6 +87,11 @@ export class PoolSystem {
   /** Has every pool service on this engine carry another service. Call it in a module's `start`. */
   extend(factory: PoolServiceExtensionFactory): void {
     this.extensions.push(factory);
+  }
+
+  /** Whether the rank is in the group, and not known to be dead. */
+  isAlive(rank: number): boolean {
+    return this.xs.group.has(rank) && !this.deadRanks.has(rank);
   }
 
   /** DER_NONEXIST when the pool is not on this engine. */

@@ -1,12 +1,14 @@
 import type { RankEvent } from '@daos/cart';
-import { ComponentStatus, PoolProp } from '@daos/common';
+import { ComponentStatus, DaosError, MapOp, PoolProp } from '@daos/common';
 import { until } from '@daos/gurt/testing';
-import type { PoolMapChanged, PoolServiceExtension } from '@daos/pool/ds';
+import type { PoolMapChanged, PoolRebuild, PoolServiceExtension } from '@daos/pool/ds';
+import { POOL_REBUILD_NONE } from '@daos/pool/rpc';
 
+import { poolChangeTargets } from '../../src/ds/membership/map_change.js';
 import { poolSetProps } from '../../src/ds/ops/props.js';
 import { ServiceFixture } from '../service_fixture.js';
 
-const { DOWN, UPIN } = ComponentStatus;
+const { DOWN, UP, UPIN } = ComponentStatus;
 const FOUR_NODES = [0, 2, 1, 4, 1, 10, 1, 1, 11, 1, 1, 12, 1, 1, 13, 1, 0, 1, 2, 3];
 const dead = (rank: number): RankEvent => ({ type: 'DEAD', source: 'GRPMOD', rank, incarnation: 1n });
 
@@ -94,5 +96,86 @@ describe('a pool whose ranks die', () => {
     await until(() => fixture.pushed.length === 4);
     fixture.service.duties?.onRankEvent({ ...dead(3), type: 'ALIVE' });
     await until(() => fixture.pushed.length === 8);
+  });
+
+  describe('and return', () => {
+    let discard: PoolRebuild['discard'];
+    let discards: unknown[];
+
+    beforeEach(async () => {
+      discards = [];
+      discard = async () => undefined;
+      const rebuild: PoolRebuild = {
+        status: POOL_REBUILD_NONE,
+        start: async () => undefined,
+        stop: async () => undefined,
+        audit: async () => [],
+        discard: (targets, options) => (discards.push({ targets, ...options }), discard(targets, options)),
+      };
+      await create([() => ({ ...mover, rebuild })]);
+      fixture.dead.add(3);
+      fixture.service.duties?.onRankEvent(dead(3));
+      await until(() => status(3) === DOWN);
+    });
+
+    const command = (op: MapOp) => poolChangeTargets(fixture.service, fixture.op(), { op, targets: [{ rank: 3 }], source: 'admin' });
+    const pending = async () => (await fixture.service.duties?.reintegration.pending()) ?? [];
+    const comeBack = (): void => {
+      fixture.dead.delete(3);
+      fixture.service.duties?.onRankEvent({ ...dead(3), type: 'ALIVE' });
+    };
+
+    /** Brings the rank back, and resolves when its discard has begun; the result lets that finish. */
+    function comeBackSlowly(): Promise<() => void> {
+      return new Promise((begun) => {
+        discard = () => new Promise((finish) => begun(finish));
+        comeBack();
+      });
+    }
+
+    it('reintegrates them incrementally, also under another leader, and backs off when they fail again', async () => {
+      fixture.dead.delete(3);
+      await fixture.restart();
+      await until(() => status(3) === UP);
+      expect(discards).toEqual([{ targets: [{ rank: 3, targets: [0, 1] }], keepsReplicas: true }]);
+      fixture.service.duties?.onRankEvent(dead(3));
+      await until(() => status(3) === DOWN);
+      expect(await pending()).toMatchObject([{ state: 'held', reason: expect.stringContaining('failed repeatedly') }]);
+      await command(MapOp.REINT);
+      expect(status(3)).toBe(UP);
+    });
+
+    it('leaves them out with auto_reintegrate:off', async () => {
+      const set = (value: bigint) => poolSetProps(fixture.service, fixture.op(), [{ number: PoolProp.AUTO_REINTEGRATE, value }]);
+      await set(0n);
+      comeBack();
+      expect(await pending()).toMatchObject([{ state: 'held', reason: expect.stringContaining('auto_reintegrate:off') }]);
+      await set(1n);
+      await until(() => status(3) === UP);
+    });
+
+    it.each([MapOp.EXCLUDE, MapOp.DRAIN])('leaves them out after command %d, even if it comes at the last moment', async (op) => {
+      const finish = await comeBackSlowly();
+      await command(op);
+      finish();
+      await fixture.service.reintegrationLock.write(async () => undefined);
+      expect(status(3)).toBe(DOWN);
+      expect(await pending()).toEqual([]);
+    });
+
+    it('accepts an explicit reintegration during the automatic one, and empties the targets once', async () => {
+      const finish = await comeBackSlowly();
+      const explicit = command(MapOp.REINT);
+      finish();
+      await explicit;
+      expect([status(3), discards.length]).toEqual([UP, 1]);
+    });
+
+    it('reports a rank that has returned without its storage', async () => {
+      discard = () => Promise.reject(new DaosError('NONEXIST', 'the pool is not on rank 3'));
+      comeBack();
+      await until(async () => (await pending())[0]?.state === 'held');
+      expect(await pending()).toMatchObject([{ reason: expect.stringContaining('not on rank 3') }]);
+    });
   });
 });

@@ -17,23 +17,28 @@ export function queryPool(context: ServerContext): UnaryHandler<PoolQueryReq, Po
     // DAOS's `pool list` sends no bits and means the usual ones.
     const queryMask = request.queryMask === 0n ? POOL_QUERY_MASK_DEFAULT : request.queryMask;
     const response = await forward(
-      { ...request, queryMask: queryMask & POOL_QUERY_BITS.rebuild ? queryMask | DISABLED_RANKS : queryMask },
+      {
+        ...request,
+        queryMask: queryMask & (POOL_QUERY_BITS.rebuild | POOL_QUERY_BITS.dead_engines) ? queryMask | DISABLED_RANKS : queryMask,
+      },
       call,
     );
     const { state } = context.ms.requireReplica();
     const { rebuild } = response;
     // The pool still counts a rank in that was not excluded from it: its data have a replica less all the same. Of those that were, it knows itself.
     const disabled = RankSet.parse(response.disabledRanks);
-    const isRankMissing = state.poolByUuid(response.uuid)?.ranks.some((rank) => {
+    const missing = (state.poolByUuid(response.uuid)?.ranks ?? []).filter((rank) => {
       if (disabled.has(rank)) return false;
       const member = state.memberByRank(rank);
       return member === undefined || !isAvailable(member);
     });
+    const dead = new RankSet([...RankSet.parse(response.deadRanks), ...missing]);
     return {
       ...response,
       queryMask,
       disabledRanks: queryMask & DISABLED_RANKS ? response.disabledRanks : '',
-      rebuild: rebuild && { ...rebuild, degraded: rebuild.degraded || isRankMissing === true },
+      deadRanks: queryMask & POOL_QUERY_BITS.dead_engines ? dead.toString() : '',
+      rebuild: rebuild && { ...rebuild, degraded: rebuild.degraded || response.health?.isDegraded === true || missing.length > 0 },
       sysSelfHealPolicy: readProperty(state.attributes, 'self_heal'),
     };
   };

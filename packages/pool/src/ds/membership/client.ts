@@ -6,6 +6,7 @@ import {
   POOL_EVAL_SELF_HEAL,
   POOL_EXCLUDE,
   POOL_EXTEND,
+  POOL_QUERY_HEALTH,
   POOL_RANKS_GET,
   POOL_REBUILD_FAILURE,
   POOL_REBUILD_START,
@@ -15,6 +16,7 @@ import {
   type PoolMapChange,
   type RankTargets,
 } from '../../membership_rpc.js';
+import type { PoolHealth } from '../../types.js';
 import type { PoolSvcTarget } from '../api.js';
 import { svcCall } from '../svc_call.js';
 
@@ -95,6 +97,16 @@ export async function dsPoolSvcRebuildStop(
   { force = false }: { readonly force?: boolean } = {},
 ): Promise<void> {
   await svcCall(xs, pool, POOL_REBUILD_STOP, { force });
+}
+
+/** Undefined when the leader runs an earlier release. */
+export async function dsPoolSvcHealth(xs: Xstream, pool: PoolSvcTarget): Promise<PoolHealth | undefined> {
+  try {
+    return await svcCall(xs, pool, POOL_QUERY_HEALTH, {});
+  } catch (error) {
+    if (isDaosError(error, 'UNREG')) return undefined;
+    throw error;
+  }
 }
 
 function wire(targets: readonly RankTargets[]): { rank: number; targets: readonly number[] }[] {

@@ -1,13 +1,14 @@
-import { ComponentStatus, DaosError, MapOp, PoolProp, type PoolMap, type PoolTarget } from '@daos/common';
+import { ComponentStatus, DaosError, MapOp, PoolProp, type PoolMap } from '@daos/common';
 import { getLogger } from '@daos/gurt';
 import type { RdbTx } from '@daos/rdb';
 
-import type { PoolMapChange, RankTargets } from '../../membership_rpc.js';
+import type { PoolMapChange } from '../../membership_rpc.js';
 import { decodeU32 } from '../service/codec.js';
 import { PATH_ROOT, PoolKey } from '../service/layout.js';
-import { REINT_INCREMENTAL, REINT_NO_DATA_SYNC, poolPropsGet } from '../service/pool_props.js';
+import { REINT_NO_DATA_SYNC, poolPropNumber } from '../service/pool_props.js';
 import type { PoolService, Written } from '../service/pool_service.js';
 import type { OpId } from '../service/svc_ops.js';
+import { absencesLoad, absencesUpdate } from './absences.js';
 import {
   namedTargets,
   planExtension,
@@ -20,19 +21,23 @@ import {
   type TargetsChange,
 } from './map_plan.js';
 import { planRebuild, type RebuildRequest, type RebuildRules } from './rebuild_policy.js';
+import { absentTargets, withAttempt, withFailures, withoutTargets, type Absence } from './return_plan.js';
+import { byRank, prepareReturning } from './returning.js';
 
 const FAILED_NODES_DEFAULT = 2;
-const OUT = ComponentStatus.DOWN | ComponentStatus.DOWNOUT;
-const HOLDING = ComponentStatus.UPIN | ComponentStatus.DRAIN;
 const log = getLogger('pool');
 
 /**
- * Changes the states of targets; see `planTargetsChange`. What returning targets hold is deleted first, unless it is all that the pool has.
+ * Changes the states of targets; see `planTargetsChange`. Returning targets are prepared first (`prepareReturning`).
  * DER_NOTLEADER when another replica has to do it.
  */
 export async function poolChangeTargets(service: PoolService, op: OpId, change: TargetsChange): Promise<PoolMapChange> {
-  if (change.op === MapOp.REINT) await emptyReturning(service, change);
-  return service.write(op, async (tx) => changeTargets(service, tx, change), mapChangeDecode);
+  const write = (): Promise<PoolMapChange> => service.write(op, async (tx) => changeTargets(service, tx, change), mapChangeDecode);
+  if (change.op !== MapOp.REINT) return write();
+  return service.reintegrationLock.write(async () => {
+    await prepareReturning(service, change);
+    return write();
+  });
 }
 
 /** Adds ranks to the pool; see `planExtension`. What an extension that was taken back has left there is deleted first. */
@@ -51,9 +56,24 @@ export async function poolExtend(service: PoolService, op: OpId, extension: Exte
 
 /** Queues the change of targets in a transaction. */
 export function changeTargets(service: PoolService, tx: RdbTx, change: TargetsChange): Written<PoolMapChange> {
-  const plan = planTargetsChange(service.map, change, rulesOf(tx));
+  const isOverruled = change.op === MapOp.REINT && change.source === 'detection' && !isAbsent(service.map, tx, change);
+  const plan = isOverruled ? { map: service.map, rebuildVersion: 0 } : planTargetsChange(service.map, change, rulesOf(tx));
   if (change.op === MapOp.EXCLUDE && !change.force && plan.map !== service.map) checkContainers(service, tx, plan.map);
+  if (!isOverruled) absencesUpdate(tx, (absences) => absencesAfter(absences, change, service.map, plan.map));
   return replace(service, tx, { plan, op: change.op, source: change.source });
+}
+
+/** False when a command has named one of the targets while their automatic reintegration was being prepared. */
+function isAbsent(map: PoolMap, tx: RdbTx, change: TargetsChange): boolean {
+  const absent = absentTargets(map, absencesLoad(tx));
+  return namedTargets(map, change).every((target) => absent.includes(target));
+}
+
+function absencesAfter(absences: readonly Absence[], change: TargetsChange, before: PoolMap, after: PoolMap): Absence[] {
+  const ids = namedTargets(before, change).map(({ id }) => id);
+  const ranks = change.targets.map(({ rank }) => rank);
+  if (change.source === 'admin') return withoutTargets(absences, ids);
+  return change.op === MapOp.REINT ? withAttempt(absences, ranks, Date.now()) : withFailures(absences, before, after);
 }
 
 /** DER_RF when containers would lose data that only the excluded targets hold. */
@@ -62,26 +82,6 @@ function checkContainers(service: PoolService, tx: RdbTx, map: PoolMap): void {
   if (first === undefined) return;
   const what = `container ${first}${others.length > 0 ? ` and ${others.length} more` : ''}`;
   throw new DaosError('RF', `pool ${service.uuid}: ${what} would lose data without these targets; use --force to exclude them anyway`);
-}
-
-/** DER_RF while a rank is away that may have the only other replicas. */
-async function emptyReturning(service: PoolService, change: TargetsChange): Promise<void> {
-  const { map, host, rebuild } = service;
-  const { readOnlyVersion } = await service.read(rulesOf);
-  if (!rebuild || readOnlyVersion !== undefined) return;
-  const returning = namedTargets(map, change).filter(({ status }) => (status & OUT) !== 0);
-  const away = map.targets.find(({ rank, status }) => (status & HOLDING) !== 0 && !host.isMember(rank));
-  if (away && returning.some(({ status }) => status === ComponentStatus.DOWN)) {
-    const why = `rank ${away.rank} is down and may hold the only other replicas of the data on the reintegrating targets`;
-    throw new DaosError('RF', `pool ${service.uuid}: ${why}; try again when it is back`);
-  }
-  const keepsReplicas = (await service.read((tx) => numberProp(tx, PoolProp.REINT_MODE))) === Number(REINT_INCREMENTAL);
-  await rebuild.discard(byRank(returning), { keepsReplicas });
-}
-
-function byRank(targets: readonly PoolTarget[]): Required<RankTargets>[] {
-  const ranks = new Set(targets.map(({ rank }) => rank));
-  return [...ranks].map((rank) => ({ rank, targets: targets.filter((target) => target.rank === rank).map(({ index }) => index) }));
 }
 
 interface Replacement {
@@ -107,7 +107,7 @@ function replace(service: PoolService, tx: RdbTx, { plan, op, source }: Replacem
 /** What lets, or does not let, the pool's data move. */
 export function rebuildRulesOf(service: PoolService, tx: RdbTx): RebuildRules & { readonly isReadOnly: boolean } {
   return {
-    selfHeal: numberProp(tx, PoolProp.SELF_HEAL),
+    selfHeal: poolPropNumber(tx, PoolProp.SELF_HEAL),
     systemRebuilds: service.systemPolicy.rebuilds,
     isDisabled: process.env['DAOS_REBUILD'] === 'no',
     isReadOnly: rulesOf(tx).readOnlyVersion !== undefined,
@@ -123,7 +123,7 @@ function report(service: PoolService, map: PoolMap, op: MapOp, rebuild: RebuildR
 function rulesOf(tx: RdbTx): MapRules {
   return {
     failedNodesMax: failedNodesMax(process.env['DAOS_POOL_RF']),
-    readOnlyVersion: numberProp(tx, PoolProp.REINT_MODE) === Number(REINT_NO_DATA_SYNC) ? readOnlyVersion(tx) : undefined,
+    readOnlyVersion: poolPropNumber(tx, PoolProp.REINT_MODE) === Number(REINT_NO_DATA_SYNC) ? readOnlyVersion(tx) : undefined,
   };
 }
 
@@ -135,10 +135,6 @@ function readOnlyVersion(tx: RdbTx): number {
 
 function failedNodesMax(text: string | undefined): number {
   return text !== undefined && /^[0-4]$/.test(text) ? Number(text) : FAILED_NODES_DEFAULT;
-}
-
-function numberProp(tx: RdbTx, number: number): number {
-  return Number(poolPropsGet(tx, [], [number])[0]?.value);
 }
 
 function mapChangeEncode({ mapVersion, rebuildVersion }: PoolMapChange): Uint8Array {

@@ -26,17 +26,17 @@ const SOON_MS = 2000;
 /** Several engines of a host fail, or come back, one after the other. */
 const GROUPED_MS = 5000;
 
+/** Whether the pool and the system let data move without a command. */
+export function rebuildsAutomatically({ selfHeal, systemRebuilds }: RebuildRules): boolean {
+  return systemRebuilds && (selfHeal & (PoolSelfHeal.REBUILD | PoolSelfHeal.DELAY_REBUILD)) !== 0;
+}
+
 /** Whether and when data moves after a change of the map. Policies bind what happens by itself, not the administrator. */
-export function planRebuild(
-  op: MapOp,
-  version: number,
-  source: MapChangeSource,
-  { selfHeal, systemRebuilds, isDisabled }: RebuildRules,
-): RebuildRequest | undefined {
+export function planRebuild(op: MapOp, version: number, source: MapChangeSource, rules: RebuildRules): RebuildRequest | undefined {
+  const { selfHeal, isDisabled } = rules;
   if (version === 0 || isDisabled) return undefined;
   const isDelayed = op === MapOp.EXCLUDE && (selfHeal & PoolSelfHeal.DELAY_REBUILD) !== 0;
-  const isAutomatic = (selfHeal & (PoolSelfHeal.REBUILD | PoolSelfHeal.DELAY_REBUILD)) !== 0;
-  if (source === 'detection' && !(systemRebuilds && isAutomatic)) return undefined;
+  if (source === 'detection' && !rebuildsAutomatically(rules)) return undefined;
   if (isDelayed) return { version, delayMs: undefined };
   return { version, delayMs: op === MapOp.EXTEND ? SOON_MS : GROUPED_MS };
 }

@@ -15,6 +15,7 @@ import {
 } from '../../membership_rpc.js';
 import type { ServiceRpc } from '../../service_rpc.js';
 import { upgradeShards } from '../integrity/shard_upgrade.js';
+import { serveHealth } from '../health/serve.js';
 import { poolUpgrade } from '../ops/upgrade.js';
 import { servePoolRpc } from '../serve.js';
 import type { PoolSystem } from '../system.js';
@@ -25,6 +26,7 @@ const SERVER = { serverOnly: true } as const;
 
 /** Serves what changes a pool's members; the calls come from engines, in the name of the administrator. */
 export function serveMembership(system: PoolSystem): void {
+  serveHealth(system);
   serveTargetsChange(system, POOL_EXCLUDE, MapOp.EXCLUDE);
   serveTargetsChange(system, POOL_DRAIN, MapOp.DRAIN);
   serveTargetsChange(system, POOL_REINT, MapOp.REINT);

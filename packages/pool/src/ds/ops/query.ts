@@ -1,8 +1,10 @@
-import { ComponentFlag, ComponentStatus, DaosError, type PoolTarget } from '@daos/common';
+import { ComponentStatus, DaosError, type PoolTarget } from '@daos/common';
 import { failPoint } from '@daos/engine';
 import { FailId, getLogger } from '@daos/gurt';
 
 import { POOL_REBUILD_NONE, PoolQueryBit, type PoolQueryResult, type PoolTargetInfo, type PoolTargetState } from '../../types.js';
+import { ranksInUse, toleranceFacts } from '../health/facts.js';
+import { isDegraded } from '../health/tolerance.js';
 import { POOL_GLOBAL_VERSION, PoolKey } from '../service/layout.js';
 import type { PoolService } from '../service/pool_service.js';
 import { poolLabel } from '../service/pool_props.js';
@@ -11,10 +13,14 @@ import { aggregateSpace, type TargetSpace } from '../shard/space.js';
 const log = getLogger('pool');
 const NO_SPACE = { totalBytes: 0, freeBytes: 0 };
 
-/** Answers a query. Space is of the ranks that answer in time; ranks that do not are told as dead. */
+/** Answers a query. Space is of the ranks that reply in time; the others count as dead, like those that failure detection has found. */
 export async function poolQuery(service: PoolService, bits: number): Promise<PoolQueryResult> {
   const { map } = service;
+  const deadRanks = ranksInUse(service).filter((rank) => !service.host.isMember(rank));
+  // judging the containers takes a lookup each, which connections and the queries of a complete pool are spared
+  const judgesContainers = (bits & PoolQueryBit.REBUILD_STATUS) !== 0 && map.activeTargetCount() < map.targets.length;
   const facts = await service.read((tx) => ({
+    isDegraded: isDegraded({ ...toleranceFacts(service, tx, deadRanks), containers: judgesContainers ? service.containerStates(tx) : [] }),
     label: poolLabel(tx),
     layoutVersion: service.number(tx, PoolKey.GLOBAL_VERSION),
   }));
@@ -25,7 +31,7 @@ export async function poolQuery(service: PoolService, bits: number): Promise<Poo
     targetCount: map.targets.length,
     nodeCount: map.ranks().length,
     disabledTargetCount: map.targets.filter(isDisabled).length,
-    isDegraded: map.targets.some((target) => isMissing(target) || (isServing(target) && !service.host.isMember(target.rank))),
+    isDegraded: facts.isDegraded,
     mapVersion: map.version,
     layoutVersion: facts.layoutVersion,
     upgradeLayoutVersion: POOL_GLOBAL_VERSION,
@@ -33,7 +39,7 @@ export async function poolQuery(service: PoolService, bits: number): Promise<Poo
     serviceRanks: service.serviceRanks(),
     enabledRanks: bits & PoolQueryBit.ENGINES_ENABLED ? map.enabledRanks() : [],
     disabledRanks: bits & PoolQueryBit.ENGINES_DISABLED ? map.disabledRanks() : [],
-    deadRanks: space.deadRanks,
+    deadRanks: map.enabledRanks().filter((rank) => !service.host.isMember(rank) || space.deadRanks.includes(rank)),
     tiers: bits & PoolQueryBit.SPACE ? aggregateSpace(space.targets) : [],
     rebuild: service.rebuild?.status ?? POOL_REBUILD_NONE,
   };
@@ -74,7 +80,7 @@ async function spaceOfRank(service: PoolService, rank: number): Promise<TargetSp
 
 async function querySpace(service: PoolService): Promise<{ targets: TargetSpace[]; deadRanks: number[] }> {
   failPoint(FailId.POOL_QUERY_FAIL_CORPC, 'TIMEDOUT', `querying the ranks of pool ${service.uuid}`);
-  const ranks = service.map.enabledRanks();
+  const ranks = service.map.enabledRanks().filter((rank) => service.host.isMember(rank));
   const answers = await Promise.allSettled(ranks.map((rank) => service.host.queryRank(service.uuid, rank)));
   const deadRanks: number[] = [];
   const targets = answers.flatMap((answer, i) => {
@@ -88,15 +94,6 @@ async function querySpace(service: PoolService): Promise<{ targets: TargetSpace[
 
 function isDisabled({ status }: PoolTarget): boolean {
   return (status & (ComponentStatus.DOWN | ComponentStatus.DOWNOUT)) !== 0;
-}
-
-/** Its data have a replica less: they are not rebuilt yet, neither elsewhere nor on the target itself, which has been taken back meanwhile. */
-function isMissing({ status, flags }: PoolTarget): boolean {
-  return status === ComponentStatus.DOWN || (status === ComponentStatus.UP && (flags & ComponentFlag.DOWN2UP) !== 0);
-}
-
-function isServing({ status }: PoolTarget): boolean {
-  return (status & (ComponentStatus.UPIN | ComponentStatus.DRAIN)) !== 0;
 }
 
 const STATES = new Map<number, PoolTargetState>([

@@ -27,6 +27,8 @@ export const PoolKey = {
   READ_ONLY_VERSION: rdbStringKey('read_only_version'),
   /** How far the movement of data is. */
   REBUILD: rdbStringKey('rebuild'),
+  /** Ranks that failure detection has excluded; the name carries the version of the format. */
+  ABSENCES: rdbStringKey('absences_v1'),
 } as const;
 
 export const PATH_ROOT: RdbPath = RDB_ROOT;

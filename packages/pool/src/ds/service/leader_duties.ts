@@ -1,15 +1,22 @@
 import type { RankEvent } from '@daos/cart';
+import { isUnreachable, retrying } from '@daos/common';
 import { MapDistributor } from '@daos/rsvc';
 
+import { AutoReintegration } from '../membership/auto_reintegration.js';
 import { SelfHeal } from '../membership/self_heal.js';
 import { poolGetProps } from '../ops/props.js';
 import type { PoolService } from './pool_service.js';
 import { ReplicaUpkeep } from '../replicas/upkeep.js';
+import type { PoolMapRecord } from '../shard/storage.js';
 import { TARGET_PROP_NUMBERS } from '../shard/target_props.js';
+
+/** A rank that has just joined may not be in this engine's group yet. */
+const SEND_MAP_RETRY = { pauses: { nextMs: () => 250 }, timeoutMs: 10_000, mayPass: isUnreachable };
 
 /** What the leader of a pool's service does beside answering requests, for as long as it leads in one term. */
 export class LeaderDuties {
   readonly upkeep: ReplicaUpkeep;
+  readonly reintegration: AutoReintegration;
   private readonly selfHeal: SelfHeal;
   private readonly distributor = new MapDistributor(() => this.distributeMap());
   private readonly stopped = new AbortController();
@@ -20,16 +27,19 @@ export class LeaderDuties {
   ) {
     this.selfHeal = new SelfHeal(service);
     this.upkeep = new ReplicaUpkeep(service, term);
+    this.reintegration = new AutoReintegration(service);
   }
 
   start(): void {
     this.distributor.request();
     this.selfHeal.start();
+    this.reintegration.start();
     this.upkeep.request();
   }
 
   async stop(): Promise<void> {
     this.stopped.abort();
+    this.reintegration.stop();
     await Promise.all([this.distributor.stop(), this.selfHeal.stop(), this.upkeep.stop()]);
   }
 
@@ -40,6 +50,7 @@ export class LeaderDuties {
 
   onRankEvent(event: RankEvent): void {
     this.selfHeal.onEvent(event);
+    if (event.type === 'ALIVE') this.reintegration.request();
   }
 
   /** Ranks have come back: they may have missed a map, or hold a replica that was replaced, or other things that are gone. */
@@ -54,10 +65,18 @@ export class LeaderDuties {
     this.distributor.request();
   }
 
+  /** Resolves when one rank has the present map. */
+  sendMap(rank: number): Promise<void> {
+    const { host, uuid } = this.service;
+    const { signal } = this.stopped;
+    return retrying({ ...SEND_MAP_RETRY, signal }, () => host.pushMap(uuid, rank, this.mapRecord(), signal));
+  }
+
   /** The pool has other members, or they have other states. */
   mapChanged(): void {
     this.announceMap();
     this.selfHeal.resume();
+    this.reintegration.request();
     this.upkeep.request();
   }
 
@@ -74,16 +93,15 @@ export class LeaderDuties {
     host.spreadProps(uuid, await poolGetProps(this.service, TARGET_PROP_NUMBERS));
   }
 
+  private mapRecord(): PoolMapRecord {
+    const { map, host } = this.service;
+    return { mapVersion: map.version, map: map.encode(), term: this.term, leaderRank: host.rank, svcRanks: this.service.serviceRanks() };
+  }
+
   private async distributeMap(): Promise<number> {
     const { map, host, uuid } = this.service;
     const { signal } = this.stopped;
-    const record = {
-      mapVersion: map.version,
-      map: map.encode(),
-      term: this.term,
-      leaderRank: host.rank,
-      svcRanks: this.service.serviceRanks(),
-    };
+    const record = this.mapRecord();
     // ranks that are away are told when they are back; an excluded one has to know it before it can be taken back
     const others = map.ranks().filter((rank) => rank !== host.rank && host.isMember(rank));
     const told = await Promise.allSettled([host.rank, ...others].map((rank) => host.pushMap(uuid, rank, record, signal)));

@@ -32,6 +32,7 @@ const STORED: readonly (readonly [number: number, key: Uint8Array, width: Width]
   [PoolProp.CHECKPOINT_FREQ, rdbStringKey('checkpoint_freq'), 'u32'],
   [PoolProp.CHECKPOINT_THRESH, rdbStringKey('checkpoint_thresh'), 'u32'],
   [PoolProp.REINT_MODE, rdbStringKey('reint_mode'), 'u32'],
+  [PoolProp.AUTO_REINTEGRATE, rdbStringKey('auto_reintegrate'), 'u32'],
   [PoolProp.SVC_OPS_ENABLED, PoolKey.SVC_OPS_ENABLED, 'u32'],
   [PoolProp.SVC_OPS_ENTRY_AGE, PoolKey.SVC_OPS_AGE, 'u32'],
 ];
@@ -56,6 +57,10 @@ export function poolLabel(tx: RdbTx): string | undefined {
 export function poolPropsGet(tx: RdbTx, serviceRanks: readonly number[], numbers: readonly number[]): PropertyEntry[] {
   const wanted = numbers.length > 0 ? numbers : POOL_PROPERTIES.properties.map(({ number }) => number);
   return wanted.map((number) => ({ number, value: poolPropGet(tx, serviceRanks, number) }));
+}
+
+export function poolPropNumber(tx: RdbTx, number: number): number {
+  return Number(poolPropGet(tx, [], number));
 }
 
 function poolPropGet(tx: RdbTx, serviceRanks: readonly number[], number: number): PropertyValue {

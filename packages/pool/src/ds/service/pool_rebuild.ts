@@ -1,3 +1,5 @@
+import type { Uuid } from '@daos/common';
+
 import type { RankTargets } from '../../membership_rpc.js';
 import type { PoolRebuildStatus } from '../../types.js';
 
@@ -13,6 +15,8 @@ export interface PoolRebuild {
    * DER_NO_PERM when another change waits behind it.
    */
   stop(options: { readonly force: boolean }): Promise<void>;
+  /** The containers of which the failed targets hold no object that their reintegration would lose. */
+  audit(targets: readonly Required<RankTargets>[], containers: readonly ContainerAudit[]): Promise<Uuid[]>;
   /** Empties what targets hold of the pool, before they are taken into it: their data are copied anew. */
   discard(targets: readonly Required<RankTargets>[], options?: PoolDiscardOptions): Promise<void>;
 }
@@ -21,3 +25,14 @@ export interface PoolDiscardOptions {
   /** Objects with replicas stay as they are: only what has changed since is copied. */
   readonly keepsReplicas?: boolean;
 }
+
+/** An unclean container whose objects are audited on returning targets. */
+export interface ContainerAudit {
+  readonly uuid: Uuid;
+  /** Failures after this map version count. */
+  readonly since: number;
+  readonly faultLevel: number;
+}
+
+/** `PoolRebuild.audit` for given targets. */
+export type AuditTargets = (containers: readonly ContainerAudit[]) => Promise<Uuid[]>;

@@ -1,5 +1,5 @@
 import { FailId, assert, getLogger } from '@daos/gurt';
-import { DaosError, PoolMap, Retry, type Hlc, type MapOp, type PropertyEntry, type Uuid } from '@daos/common';
+import { DaosError, PoolMap, Retry, type Hlc, type MapOp, type PoolTarget, type PropertyEntry, type Uuid } from '@daos/common';
 import { endIfBroken, failPoint } from '@daos/engine';
 import type { RdbReplica, RdbReplicaId, RdbTx } from '@daos/rdb';
 import { RwLock, type RsvcLeader } from '@daos/rsvc';
@@ -11,7 +11,8 @@ import { decodeU32, encodeU32 } from './codec.js';
 import type { RebuildRequest } from '../membership/rebuild_policy.js';
 import { SYSTEM_SELF_HEAL_DEFAULT, type SystemSelfHeal } from '../membership/system_policy.js';
 import { LeaderDuties } from './leader_duties.js';
-import type { PoolRebuild } from './pool_rebuild.js';
+import type { ContainerState } from './container_state.js';
+import type { AuditTargets, PoolRebuild } from './pool_rebuild.js';
 import { OpFault } from './op_fault.js';
 import { PATH_ROOT, POOL_GLOBAL_VERSION, PoolKey } from './layout.js';
 import type { ReplicaStart } from '../replicas/remote.js';
@@ -26,7 +27,7 @@ export interface PoolServiceHost {
   readonly hlc: Hlc;
   /** DER_NO_PERM and others when the credential is not genuine. */
   validateCredential(credential: Uint8Array): Promise<AuthSys>;
-  /** Whether the system has the rank. */
+  /** Whether the system has the rank, and failure detection has not declared it dead. */
   isMember(rank: number): boolean;
   /** What the system lets its pools do by themselves. */
   systemSelfHeal(): Promise<SystemSelfHeal>;
@@ -63,6 +64,9 @@ export interface PoolServiceExtension {
   containersAtRisk?(tx: RdbTx, map: PoolMap, redundancyMin?: number): Uuid[];
   /** Containers that have lost data, which may come back. */
   uncleanContainers?(tx: RdbTx): Uuid[];
+  containerStates?(tx: RdbTx): ContainerState[];
+  /** Excluded targets are about to be reintegrated, and still hold what they held when they left. */
+  targetsReturning?(targets: readonly PoolTarget[], audit: AuditTargets): Promise<void>;
   /** What the pool or the system lets happen by itself has changed. */
   policyChanged?(): void;
   /** Brings metadata of an older layout up to the present one. */
@@ -97,6 +101,8 @@ const log = getLogger('pool');
 
 /** The leader of a pool's metadata: the pool's own and, through extensions, its containers'. */
 export class PoolService implements RsvcLeader {
+  /** Held while targets are reintegrated: a second request must not empty targets that the first has put to use. */
+  readonly reintegrationLock = new RwLock();
   private readonly lock = new RwLock();
   private readonly extensions: PoolServiceExtension[];
   private currentMap: PoolMap | undefined;
@@ -155,6 +161,14 @@ export class PoolService implements RsvcLeader {
 
   uncleanContainers(tx: RdbTx): Uuid[] {
     return this.extensions.flatMap((extension) => extension.uncleanContainers?.(tx) ?? []);
+  }
+
+  containerStates(tx: RdbTx): ContainerState[] {
+    return this.extensions.flatMap((extension) => extension.containerStates?.(tx) ?? []);
+  }
+
+  async targetsReturning(targets: readonly PoolTarget[], audit: AuditTargets): Promise<void> {
+    for (const extension of this.extensions) await extension.targetsReturning?.(targets, audit);
   }
 
   policyChanged(): void {

@@ -188,6 +188,8 @@ export interface PoolQueryReq {
   id: string;
   svcRanks: number[];
   queryMask: bigint;
+  /** Not in DAOS: asks for PoolQueryResp.health. */
+  health: boolean;
 }
 
 export interface StorageUsageStats {
@@ -249,6 +251,28 @@ export interface PoolQueryResp {
   mdOnSsdActive: boolean;
   selfHealPolicy: string;
   sysSelfHealPolicy: string;
+  health: PoolHealth | undefined;
+}
+
+/** Not in DAOS: how many more failures a pool tolerates (-1: the subject is unavailable), and its problems. */
+export interface PoolHealth {
+  containerCount: number;
+  containers: PoolHealth_Container[];
+  serviceFailures: number;
+  managementFailures?: number | undefined;
+  problems: PoolHealth_Problem[];
+  isDegraded: boolean;
+}
+
+export interface PoolHealth_Container {
+  name: string;
+  redundancyFactor: number;
+  failures: number;
+}
+
+export interface PoolHealth_Problem {
+  text: string;
+  command: string;
 }
 
 export interface PoolProperty {
@@ -2820,7 +2844,7 @@ export const ListContResp_Cont: MessageFns<ListContResp_Cont> = {
 };
 
 function createBasePoolQueryReq(): PoolQueryReq {
-  return { sys: "", id: "", svcRanks: [], queryMask: 0n };
+  return { sys: "", id: "", svcRanks: [], queryMask: 0n, health: false };
 }
 
 export const PoolQueryReq: MessageFns<PoolQueryReq> = {
@@ -2843,6 +2867,9 @@ export const PoolQueryReq: MessageFns<PoolQueryReq> = {
         throw new globalThis.Error("value provided for field message.queryMask of type uint64 too large");
       }
       writer.uint32(32).uint64(message.queryMask);
+    }
+    if (message.health !== false) {
+      writer.uint32(8008).bool(message.health);
     }
     return writer;
   },
@@ -2902,6 +2929,14 @@ export const PoolQueryReq: MessageFns<PoolQueryReq> = {
             message.queryMask = reader.uint64() as bigint;
             continue;
           }
+          case 1001: {
+            if (tag !== 8008) {
+              break;
+            }
+
+            message.health = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2923,6 +2958,7 @@ export const PoolQueryReq: MessageFns<PoolQueryReq> = {
     message.id = object.id ?? "";
     message.svcRanks = object.svcRanks?.map((e) => e) || [];
     message.queryMask = (object.queryMask !== undefined && object.queryMask !== null) ? BigInt(object.queryMask) : 0n;
+    message.health = object.health ?? false;
     return message;
   },
 };
@@ -3271,6 +3307,7 @@ function createBasePoolQueryResp(): PoolQueryResp {
     mdOnSsdActive: false,
     selfHealPolicy: "",
     sysSelfHealPolicy: "",
+    health: undefined,
   };
 }
 
@@ -3357,6 +3394,9 @@ export const PoolQueryResp: MessageFns<PoolQueryResp> = {
     }
     if (message.sysSelfHealPolicy !== "") {
       writer.uint32(202).string(message.sysSelfHealPolicy);
+    }
+    if (message.health !== undefined) {
+      PoolHealth.encode(message.health, writer.uint32(8010).fork()).join();
     }
     return writer;
   },
@@ -3576,6 +3616,14 @@ export const PoolQueryResp: MessageFns<PoolQueryResp> = {
             message.sysSelfHealPolicy = reader.string();
             continue;
           }
+          case 1001: {
+            if (tag !== 8010) {
+              break;
+            }
+
+            message.health = PoolHealth.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3621,6 +3669,277 @@ export const PoolQueryResp: MessageFns<PoolQueryResp> = {
     message.mdOnSsdActive = object.mdOnSsdActive ?? false;
     message.selfHealPolicy = object.selfHealPolicy ?? "";
     message.sysSelfHealPolicy = object.sysSelfHealPolicy ?? "";
+    message.health = (object.health !== undefined && object.health !== null)
+      ? PoolHealth.fromPartial(object.health)
+      : undefined;
+    return message;
+  },
+};
+
+function createBasePoolHealth(): PoolHealth {
+  return {
+    containerCount: 0,
+    containers: [],
+    serviceFailures: 0,
+    managementFailures: undefined,
+    problems: [],
+    isDegraded: false,
+  };
+}
+
+export const PoolHealth: MessageFns<PoolHealth> = {
+  encode(message: PoolHealth, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.containerCount !== 0) {
+      writer.uint32(8).uint32(message.containerCount);
+    }
+    for (const v of message.containers) {
+      PoolHealth_Container.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message.serviceFailures !== 0) {
+      writer.uint32(24).int32(message.serviceFailures);
+    }
+    if (message.managementFailures !== undefined) {
+      writer.uint32(32).int32(message.managementFailures);
+    }
+    for (const v of message.problems) {
+      PoolHealth_Problem.encode(v!, writer.uint32(42).fork()).join();
+    }
+    if (message.isDegraded !== false) {
+      writer.uint32(48).bool(message.isDegraded);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PoolHealth {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePoolHealth();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.containerCount = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.containers.push(PoolHealth_Container.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.serviceFailures = reader.int32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.managementFailures = reader.int32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.problems.push(PoolHealth_Problem.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.isDegraded = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<PoolHealth>): PoolHealth {
+    return PoolHealth.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<PoolHealth>): PoolHealth {
+    const message = createBasePoolHealth();
+    message.containerCount = object.containerCount ?? 0;
+    message.containers = object.containers?.map((e) => PoolHealth_Container.fromPartial(e)) || [];
+    message.serviceFailures = object.serviceFailures ?? 0;
+    message.managementFailures = object.managementFailures ?? undefined;
+    message.problems = object.problems?.map((e) => PoolHealth_Problem.fromPartial(e)) || [];
+    message.isDegraded = object.isDegraded ?? false;
+    return message;
+  },
+};
+
+function createBasePoolHealth_Container(): PoolHealth_Container {
+  return { name: "", redundancyFactor: 0, failures: 0 };
+}
+
+export const PoolHealth_Container: MessageFns<PoolHealth_Container> = {
+  encode(message: PoolHealth_Container, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.redundancyFactor !== 0) {
+      writer.uint32(16).uint32(message.redundancyFactor);
+    }
+    if (message.failures !== 0) {
+      writer.uint32(24).int32(message.failures);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PoolHealth_Container {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePoolHealth_Container();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.redundancyFactor = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.failures = reader.int32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<PoolHealth_Container>): PoolHealth_Container {
+    return PoolHealth_Container.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<PoolHealth_Container>): PoolHealth_Container {
+    const message = createBasePoolHealth_Container();
+    message.name = object.name ?? "";
+    message.redundancyFactor = object.redundancyFactor ?? 0;
+    message.failures = object.failures ?? 0;
+    return message;
+  },
+};
+
+function createBasePoolHealth_Problem(): PoolHealth_Problem {
+  return { text: "", command: "" };
+}
+
+export const PoolHealth_Problem: MessageFns<PoolHealth_Problem> = {
+  encode(message: PoolHealth_Problem, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.text !== "") {
+      writer.uint32(10).string(message.text);
+    }
+    if (message.command !== "") {
+      writer.uint32(18).string(message.command);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PoolHealth_Problem {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePoolHealth_Problem();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.text = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.command = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<PoolHealth_Problem>): PoolHealth_Problem {
+    return PoolHealth_Problem.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<PoolHealth_Problem>): PoolHealth_Problem {
+    const message = createBasePoolHealth_Problem();
+    message.text = object.text ?? "";
+    message.command = object.command ?? "";
     return message;
   },
 };

@@ -53,6 +53,12 @@ export interface ListPoolsResp_Pool {
   svcreps: number[];
 }
 
+/** Not in DAOS: the configured replicas of the management service, and the addresses of those that do not serve. */
+export interface MsHealthResp {
+  replicas: number;
+  down: string[];
+}
+
 function createBaseNotifyReadyReq(): NotifyReadyReq {
   return {
     uri: "",
@@ -716,6 +722,73 @@ export const ListPoolsResp_Pool: MessageFns<ListPoolsResp_Pool> = {
     message.uuid = object.uuid ?? "";
     message.label = object.label ?? "";
     message.svcreps = object.svcreps?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseMsHealthResp(): MsHealthResp {
+  return { replicas: 0, down: [] };
+}
+
+export const MsHealthResp: MessageFns<MsHealthResp> = {
+  encode(message: MsHealthResp, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.replicas !== 0) {
+      writer.uint32(8).uint32(message.replicas);
+    }
+    for (const v of message.down) {
+      writer.uint32(18).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MsHealthResp {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMsHealthResp();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.replicas = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.down.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<MsHealthResp>): MsHealthResp {
+    return MsHealthResp.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<MsHealthResp>): MsHealthResp {
+    const message = createBaseMsHealthResp();
+    message.replicas = object.replicas ?? 0;
+    message.down = object.down?.map((e) => e) || [];
     return message;
   },
 };

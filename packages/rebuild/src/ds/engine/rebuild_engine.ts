@@ -1,9 +1,10 @@
 import { ComponentFlag, ComponentStatus, DaosError, isDaosError, type Epoch, type Uuid } from '@daos/common';
 import type { Xstream } from '@daos/engine';
 import { getLogger, systemClock, type Timer } from '@daos/gurt';
-import { dsPoolLookup, type DsPool } from '@daos/pool/ds';
+import { dsPoolLookup, type ContainerAudit, type DsPool } from '@daos/pool/ds';
 
 import { compareRuns, opOf, runText, type RunId } from '../run_id.js';
+import type { AuditArgs } from '../target/audit.js';
 import { RebuildTargetOp, type DiscardArgs, type PrepareArgs, type StartArgs } from '../target/rebuild_target.js';
 import type { TargetProgress } from '../target/target_run.js';
 
@@ -74,6 +75,15 @@ export class RebuildEngine {
       const run = this.runs.get(pool);
       if (run && compareRuns(id, run.id) >= 0) await this.endTargets(pool);
     });
+  }
+
+  /** See `REBUILD_AUDIT`. */
+  async audit(pool: Uuid, targets: readonly number[], containers: readonly ContainerAudit[]): Promise<Uuid[]> {
+    const { record } = dsPoolLookup(this.xs, pool);
+    if (!record) return [];
+    const args = { pool, containers, map: record.map, mapVersion: record.mapVersion };
+    const verdicts = await Promise.all(targets.map((index) => this.xs.onTarget<AuditArgs, Uuid[]>(index, RebuildTargetOp.AUDIT, args)));
+    return containers.map(({ uuid }) => uuid).filter((uuid) => verdicts.every((intact) => intact.includes(uuid)));
   }
 
   /** Empties a pool's shards on some targets; see `REBUILD_DISCARD`. DER_BUSY when this engine's map says that they serve. */

@@ -2,7 +2,7 @@ import type { RpcDef, RpcRequest } from '@daos/cart';
 import type { Xstream } from '@daos/engine';
 import { POOL_SYSTEM, checkServer } from '@daos/pool/ds';
 
-import { REBUILD_DISCARD, REBUILD_END, REBUILD_PREPARE, REBUILD_START, REBUILD_STATUS } from '../../rpc.js';
+import { REBUILD_AUDIT, REBUILD_DISCARD, REBUILD_END, REBUILD_PREPARE, REBUILD_START, REBUILD_STATUS } from '../../rpc.js';
 import { RebuildEngine } from './rebuild_engine.js';
 
 /** Serves the leaders of pools in the system xstream. */
@@ -28,6 +28,7 @@ export function startRebuildEngine(xs: Xstream): RebuildEngine {
     await engine.end(pool, run);
     return {};
   });
+  serve(REBUILD_AUDIT, async ({ pool, targets, containers }) => ({ intact: await engine.audit(pool, targets, containers) }));
   serve(REBUILD_DISCARD, async ({ pool, targets, ...what }) => {
     await engine.discard(pool, targets, what);
     return {};

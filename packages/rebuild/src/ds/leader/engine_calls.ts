@@ -1,13 +1,14 @@
 import { TAG_SYSTEM, type CallOptions, type RpcCaller, type RpcDef } from '@daos/cart';
-import type { Uuid } from '@daos/common';
+import { isDaosError, type Uuid } from '@daos/common';
+import type { ContainerAudit } from '@daos/pool/ds';
 
-import { REBUILD_DISCARD, REBUILD_END, REBUILD_PREPARE, REBUILD_START, REBUILD_STATUS } from '../../rpc.js';
+import { REBUILD_AUDIT, REBUILD_DISCARD, REBUILD_END, REBUILD_PREPARE, REBUILD_START, REBUILD_STATUS } from '../../rpc.js';
 import type { RebuildEngines } from './types.js';
 
 /** An engine answers at once, or that it is not ready; only the end of a run waits for what is being copied. */
 const TIMEOUT_MS = 10_000;
 const END_TIMEOUT_MS = 30_000;
-/** Targets are emptied before the answer comes. */
+/** Targets are audited, or emptied, before the reply comes. */
 const DISCARD_TIMEOUT_MS = 120_000;
 
 /** Calls the engines of a pool over the network. */
@@ -36,4 +37,20 @@ export async function discardTargets(
   }: { readonly rank: number; readonly targets: readonly number[]; readonly spared: readonly Uuid[]; readonly keepsReplicas: boolean },
 ): Promise<void> {
   await caller.call({ rank, tag: TAG_SYSTEM }, REBUILD_DISCARD, { pool, ...what }, { timeoutMs: DISCARD_TIMEOUT_MS });
+}
+
+/** See `REBUILD_AUDIT`. An engine of an earlier release vouches for nothing. */
+export async function auditTargets(
+  caller: RpcCaller,
+  pool: Uuid,
+  { rank, targets }: { readonly rank: number; readonly targets: readonly number[] },
+  containers: readonly ContainerAudit[],
+): Promise<readonly Uuid[]> {
+  try {
+    const options = { timeoutMs: DISCARD_TIMEOUT_MS };
+    return (await caller.call({ rank, tag: TAG_SYSTEM }, REBUILD_AUDIT, { pool, targets, containers }, options)).output.intact;
+  } catch (error) {
+    if (isDaosError(error, 'UNREG')) return [];
+    throw error;
+  }
 }

@@ -5,6 +5,7 @@ import {
   POOL_SYSTEM,
   planResumption,
   rebuildRulesOf,
+  type ContainerAudit,
   type PoolDiscardOptions,
   type PoolMapChanged,
   type PoolRebuild,
@@ -13,7 +14,7 @@ import {
 } from '@daos/pool/ds';
 import { POOL_REBUILD_NONE } from '@daos/pool/rpc';
 
-import { discardTargets, rebuildEngines } from './engine_calls.js';
+import { auditTargets, discardTargets, rebuildEngines } from './engine_calls.js';
 import { showRebuildMetrics } from './metrics.js';
 import { rebuildPoolOf } from './pool_metadata.js';
 import { RebuildLeader } from './rebuild_leader.js';
@@ -106,6 +107,15 @@ class PoolRebuilder implements PoolServiceExtension, PoolRebuild {
 
   async stop(options: { readonly force: boolean }): Promise<void> {
     await this.leader?.stopByHand(options);
+  }
+
+  async audit(
+    targets: readonly { readonly rank: number; readonly targets: readonly number[] }[],
+    containers: readonly ContainerAudit[],
+  ): Promise<Uuid[]> {
+    const { caller } = this.xs.tls(POOL_SYSTEM);
+    const verdicts = await Promise.all(targets.map((of) => auditTargets(caller, this.service.uuid, of, containers)));
+    return containers.map(({ uuid }) => uuid).filter((uuid) => verdicts.every((intact) => intact.includes(uuid)));
   }
 
   async discard(

@@ -164,7 +164,8 @@ export class RebuildLeader {
     const isMoving = current?.run.op === RebuildOp.REBUILD;
     const isBusy = isMoving || (record.isUnclean && !this.isHalted) || agenda.dueMs !== undefined;
     const last = record.last ?? { version, errorStatus: 0, seconds: 0, ...NOTHING };
-    if (this.isStopped) return { ...last, state: isBusy ? 'busy' : 'idle', errorStatus: STOPPED };
+    // what it had copied is discarded
+    if (this.isStopped) return { state: isBusy ? 'busy' : 'idle', version, errorStatus: STOPPED, seconds: 0, ...NOTHING };
     if (isMoving) return { state: 'busy', ...this.outcome(current, this.lastError) };
     if (!isBusy) return { ...last, state: version < 2 ? 'idle' : 'done' };
     const errorStatus = this.lastError?.status ?? 0;

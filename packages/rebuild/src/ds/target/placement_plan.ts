@@ -96,8 +96,8 @@ export function isUnreplicated({ oid }: UnitOid): boolean {
 
 /**
  * Whether the pool still counts on a shard that this target has. `isFailed`: a rebuild has failed, and what it has filled counts for nothing.
- * Where no replica is in service, whatever there is counts: it may be all that was written since the others went. So does the only replica on a
- * target that returns from a failure: it was left there (`REBUILD_DISCARD`).
+ * Where no replica is in service, whatever there is counts: it may be all that was written since the others went. So do the replicas on a
+ * target that returns from a failure (`REBUILD_DISCARD`): an only replica is the data itself, and others are compared with their sources.
  */
 export function isNeeded(placement: Placement, unit: UnitOid, self: Self, rules: Rules, isFailed: boolean): boolean {
   const { oid, shard, layoutVersion } = unit;
@@ -105,8 +105,28 @@ export function isNeeded(placement: Placement, unit: UnitOid, self: Self, rules:
   const readable = readableGroup(placement, unit, rules);
   if (readable.length === 0 || readable.some(isOwn)) return true;
   const target = placement.map.targetOf(self.rank, self.target);
-  if (isUnreplicated(unit) && target?.status === ComponentStatus.UP && target.flags !== 0) return true;
+  if (objectIdClass(oid).kind === 'rp' && target?.status === ComponentStatus.UP && target.flags !== 0) return true;
   return !isFailed && placement.placeObject(oid, { ...rules, layoutVersion, readOnly: true }).shards.some(isOwn);
+}
+
+/** How many fault domains a shard's redundancy group can lose in the worst case; shards that share a domain fail together. */
+export function groupTolerance(placement: Placement, unit: UnitOid, rules: Rules): number {
+  const { map } = placement;
+  const { groupSize, allowedFailures } = objectIdClass(unit.oid);
+  const readable = readableGroup(placement, unit, rules);
+  const positions = readable.map(({ targetId }) => map.targetById(targetId)?.position ?? -1);
+  const counts = map
+    .domainsOf(map.faultLevel(rules.faultLevel))
+    .map(({ targetStart, targetCount }) => positions.filter((at) => at >= targetStart && at < targetStart + targetCount).length)
+    .sort((a, b) => b - a);
+  let lost = groupSize - readable.length;
+  let failures = 0;
+  for (const count of counts) {
+    lost += count;
+    if (lost > allowedFailures) break;
+    failures++;
+  }
+  return failures;
 }
 
 /** The shards of a group that are in service: clients go on writing and reading them until the running changes have ended. */

@@ -7,6 +7,7 @@ import { vosDtxActive, vosShardObjects, type VosContainer } from '@daos/vos';
 
 import { REBUILD_LIST, RebuildOp } from '../../rpc.js';
 import { compareRuns, runText, type RunId } from '../run_id.js';
+import { auditTarget, type AuditArgs } from './audit.js';
 import { isUnreplicated } from './placement_plan.js';
 import { serveReads } from './serve_reads.js';
 import { TargetRun, type TargetProgress } from './target_run.js';
@@ -23,6 +24,7 @@ export const RebuildTargetOp = {
   START: 'rebuild.start',
   STATUS: 'rebuild.status',
   END: 'rebuild.end',
+  AUDIT: 'rebuild.audit',
   DISCARD: 'rebuild.discard',
 } as const;
 
@@ -178,6 +180,7 @@ export function startRebuildTarget(xs: Xstream): void {
   xs.operation(RebuildTargetOp.START, (args: StartArgs) => target.start(args));
   xs.operation(RebuildTargetOp.STATUS, (pool: Uuid) => target.status(pool));
   xs.operation(RebuildTargetOp.END, (pool: Uuid) => target.end(pool));
+  xs.operation(RebuildTargetOp.AUDIT, (args: AuditArgs) => auditTarget(xs, args));
   xs.operation(RebuildTargetOp.DISCARD, (args: DiscardArgs) => target.discard(args));
   // others wait for works in the shard, and a run has some until it is ended
   xs.tls(POOL_CHILDREN).onStop((pool) => target.end(pool), true);

@@ -1,0 +1,72 @@
+import type { Daos } from '@daos/client';
+import { isDaosError } from '@daos/common';
+import { DAOS_VERSION, RankSet, describeError, formatPoolQuery, formatTable, poolInfoJson, type PoolInfo } from '@daos/control';
+import { VerbFailure, type VerbContext, type VerbResult } from '@daos/control/cli';
+
+import { poolInfoOf } from '../pool/pool_info.js';
+import { CONNECT_TIMEOUT_MS, connectPool, failAs, withDaos } from '../session.js';
+
+type ListedPool = Awaited<ReturnType<Daos['poolList']>>[number];
+type CheckedPool = { readonly name: string } & ({ readonly info: PoolInfo } | { readonly error: string });
+
+/** `daos health check`: the system, and the pools that this user may connect to. It fails when a pool has a problem. */
+export async function run(context: VerbContext): Promise<VerbResult> {
+  const { system, pools } = await withDaos(context, async (daos) => {
+    const listed = await daos
+      .poolList({ signal: context.signal, timeoutMs: CONNECT_TIMEOUT_MS })
+      .catch(failAs('the management service does not list the pools (see dmg system leader-query)'));
+    const checked = await Promise.all(listed.map((pool) => checkPool(daos, pool, context.signal)));
+    return { system: daos.systemInfo(), pools: checked.filter((pool) => pool !== undefined) };
+  });
+  const ranks = new RankSet(system.rankUris.map(({ rank }) => rank));
+  const head = `System ${system.name}: ranks ${ranks}, server version ${system.serverVersion}, client version ${DAOS_VERSION}\n`;
+  const sections = pools.map((pool) => poolText(pool, context.options.verbose === true));
+  context.io.print([head, ...(sections.length > 0 ? sections : ['No pools that this user may connect to.\n'])].join('\n'));
+  const json = {
+    system: { name: system.name, ranks: [...ranks], server_version: system.serverVersion, client_version: DAOS_VERSION },
+    pools: pools.map((pool) => ('info' in pool ? poolInfoJson(pool.info) : { label: pool.name, error: pool.error })),
+  };
+  const unhealthy = pools.filter((pool) => !isHealthy(pool)).map(({ name }) => name);
+  if (unhealthy.length > 0) throw new VerbFailure(new Error(`pool ${unhealthy.join(', ')} is not healthy`), json);
+  return { json };
+}
+
+/** Undefined when this user has no access to the pool. */
+async function checkPool(daos: Daos, { uuid, label }: ListedPool, signal: AbortSignal): Promise<CheckedPool | undefined> {
+  const name = label === '' ? uuid : label;
+  const options = { signal, timeoutMs: CONNECT_TIMEOUT_MS };
+  try {
+    const pool = await connectPool(daos, uuid, 'ro', signal);
+    const [found, health] = await Promise.all([pool.query(options), pool.health(options).catch(unlessEarlierRelease)]);
+    await pool.close();
+    const isDegraded = found.isDegraded || health?.isDegraded === true;
+    return { name, info: { ...poolInfoOf({ ...found, isDegraded }, { healthOnly: true }), health } };
+  } catch (error) {
+    if (signal.aborted) throw error;
+    return isDaosError(error, 'NO_PERM') ? undefined : { name, error: describeError(error) };
+  }
+}
+
+/** A pool service of an earlier release reports only what a query returns. */
+function unlessEarlierRelease(error: unknown): undefined {
+  if (isDaosError(error, 'UNREG')) return undefined;
+  throw error;
+}
+
+function isHealthy(pool: CheckedPool): boolean {
+  return 'info' in pool && pool.info.rebuild?.degraded === false && (pool.info.health?.problems.length ?? 0) === 0;
+}
+
+function poolText(pool: CheckedPool, isVerbose: boolean): string {
+  const title = `${pool.name}: ${isHealthy(pool) ? 'healthy' : 'not healthy'}\n`;
+  if ('error' in pool) {
+    return `${title}- Problem: the pool service does not respond, and may have lost its quorum: ${pool.error}\n- Next command: dmg system query\n`;
+  }
+  const rows = (pool.info.health?.containers ?? []).map(({ name, redundancyFactor, failures }) => ({
+    Container: name,
+    rd_fac: String(redundancyFactor),
+    'Failures tolerated': failures < 0 ? 'unavailable' : String(failures),
+  }));
+  const table = isVerbose && rows.length > 0 ? formatTable(['Container', 'rd_fac', 'Failures tolerated'], rows) : '';
+  return title + formatPoolQuery(pool.info) + table;
+}

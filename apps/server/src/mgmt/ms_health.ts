@@ -1,0 +1,22 @@
+import { versionedSystemName } from '@daos/control';
+import { unaryMethod } from '@daos/proto';
+import { RaftHello } from '@daos/proto/raft/transport';
+import type { MsHealthResp } from '@daos/proto/srv/srv';
+
+import type { ServerContext } from '../context.js';
+
+const PROBE_TIMEOUT_MS = 3000;
+const HELLO = unaryMethod('/RaftTransport/Hello', RaftHello, RaftHello);
+
+/** Probes the configured replicas of the management service. It needs no quorum, and this server need not be a replica. */
+export async function msHealth({ ms, config, transport }: ServerContext): Promise<MsHealthResp> {
+  // a caller that names no replica and no database changes nothing at the other end
+  const anonymous = RaftHello.fromPartial({ sys: versionedSystemName(config.systemName) });
+  const hasDatabase = async (address: string): Promise<boolean> => {
+    if (!ms.otherReplicas.includes(address)) return ms.localDb !== undefined;
+    const reply = await transport.call(address, HELLO, anonymous, { timeoutMs: PROBE_TIMEOUT_MS }).catch(() => undefined);
+    return reply !== undefined && reply.database !== '';
+  };
+  const isUp = await Promise.all(ms.replicas.map(hasDatabase));
+  return { replicas: ms.replicas.length, down: ms.replicas.filter((_, i) => !isUp[i]) };
+}

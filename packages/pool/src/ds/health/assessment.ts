@@ -1,0 +1,154 @@
+import { ComponentStatus, DaosError } from '@daos/common';
+
+import { rebuildIsStopped, type PoolHealth, type PoolProblem, type PoolRebuildStatus } from '../../types.js';
+import { isOutAfterFailure, type RankReturn } from '../membership/return_plan.js';
+import type { ContainerState } from '../service/container_state.js';
+import {
+  containerTolerance,
+  isDegraded,
+  isServing,
+  lacksReplicas,
+  quorumTolerance,
+  serviceTolerance,
+  serviceToleranceExpected,
+  weakenedContainers,
+  type ToleranceFacts,
+} from './tolerance.js';
+
+export interface HealthFacts extends ToleranceFacts {
+  /** The pool's label or UUID, for commands. */
+  readonly name: string;
+  readonly isAlive: (rank: number) => boolean;
+  readonly returns: readonly RankReturn[];
+  readonly rebuild: PoolRebuildStatus;
+  /** Replicas of the management service, and the addresses of those that do not respond; undefined: unknown. */
+  readonly management: { readonly replicas: number; readonly down: readonly string[] } | undefined;
+}
+
+/** Bounds the reply; the containers that tolerate the least come first. */
+const CONTAINERS_MAX = 256;
+/** Containers that one sentence names. */
+const NAMES_MAX = 5;
+
+/** What a pool tolerates, and its problems in the order in which to solve them. */
+export function assessHealth(facts: HealthFacts): PoolHealth {
+  const { management } = facts;
+  const containers = facts.containers
+    .map((state) => ({ name: nameOf(state), redundancyFactor: state.redundancyFactor, failures: containerTolerance(facts, state) }))
+    .sort((a, b) => a.failures - b.failures || (a.name < b.name ? -1 : 1));
+  return {
+    isDegraded: isDegraded(facts),
+    containerCount: containers.length,
+    containers: containers.slice(0, CONTAINERS_MAX),
+    serviceFailures: serviceTolerance(facts),
+    managementFailures: management && quorumTolerance(management.replicas, management.down.length),
+    problems: [managementProblems, silentRanks, rebuildProblems, absentRanks, excludedRanks, uncleanContainers, shortfalls].flatMap(
+      (find) => find(facts),
+    ),
+  };
+}
+
+function managementProblems({ management }: HealthFacts): PoolProblem[] {
+  return (management?.down ?? []).map((address) => ({
+    text: `the management service replica at ${address} does not respond; start its server on that host`,
+    command: 'systemctl start daos_server',
+  }));
+}
+
+function silentRanks({ deadRanks, map, name }: HealthFacts): PoolProblem[] {
+  const ranks = deadRanks.filter((rank) => map.targets.some((target) => target.rank === rank && isServing(target)));
+  if (ranks.length === 0) return [];
+  const list = ranks.join(',');
+  const text = `rank ${list} does not respond; if it is lost for good: dmg pool exclude --force --ranks=${list} ${name}`;
+  return [{ text, command: `dmg system start --ranks=${list}` }];
+}
+
+function rebuildProblems({ rebuild, map, name }: HealthFacts): PoolProblem[] {
+  const { UP, DOWN, DRAIN } = ComponentStatus;
+  const start = `dmg pool rebuild start ${name}`;
+  if (map.targetsByStatus(UP | DOWN | DRAIN).length === 0) return [];
+  if (rebuildIsStopped(rebuild)) return [{ text: 'the rebuild was stopped', command: start }];
+  if (rebuild.state !== 'busy') return [{ text: 'a self_heal policy holds the rebuild back', command: start }];
+  const failure = rebuild.errorStatus === 0 ? '' : ` again, after it failed with ${DaosError.fromStatus(rebuild.errorStatus).message}`;
+  return [{ text: `data is being rebuilt${failure}`, command: `dmg pool query --watch ${name}` }];
+}
+
+function absentRanks({ returns, name }: HealthFacts): PoolProblem[] {
+  return returns.map((entry) => {
+    const { rank } = entry;
+    if (entry.state === 'held') {
+      return { text: `rank ${rank} is back, but is not reintegrated automatically: ${entry.reason}`, command: reintegrate(rank, name) };
+    }
+    if (entry.state === 'due') return { text: `rank ${rank} is back and about to be reintegrated`, command: `dmg pool query ${name}` };
+    const text = `rank ${rank} failed and was excluded; if it is lost for good: dmg pool exclude --ranks=${rank} ${name}`;
+    return { text, command: `dmg system start --ranks=${rank}` };
+  });
+}
+
+/** Ranks that the administrator took out are a problem only while the pool misses them. */
+function excludedRanks(facts: HealthFacts): PoolProblem[] {
+  const { map, returns, containers, isAlive, name } = facts;
+  if (!isDegraded(facts) && !containers.some(({ unclean }) => unclean)) return [];
+  const out = map.targetsByStatus(ComponentStatus.DOWN | ComponentStatus.DOWNOUT);
+  const ranks = [...new Set(out.map(({ rank }) => rank))].filter((rank) => !returns.some((entry) => entry.rank === rank));
+  return ranks.map((rank) => ({
+    text: `rank ${rank} is excluded until an administrator reintegrates it${isAlive(rank) ? '' : ', and is not running'}`,
+    command: isAlive(rank) ? reintegrate(rank, name) : `dmg system start --ranks=${rank}`,
+  }));
+}
+
+function uncleanContainers({ containers, map, returns, name }: HealthFacts): PoolProblem[] {
+  const unclean = containers.filter((container) => container.unclean);
+  const failedTargets = ({ healthyVersion }: ContainerState) => map.targets.filter((target) => isOutAfterFailure(target, healthyVersion));
+  const isReturning = ({ rank, status }: { readonly rank: number; readonly status: number }): boolean =>
+    status === ComponentStatus.UP || returns.some((entry) => entry.rank === rank);
+  const recovering = unclean.filter((one) => one.unclean === 'recovering' && failedTargets(one).every(isReturning));
+  const manual = unclean.filter((one) => !recovering.includes(one));
+  const problem = (group: readonly ContainerState[], state: string, command: (container: string) => string): PoolProblem[] =>
+    group[0] ? [{ text: `container ${namesOf(group)} is unclean: ${state}`, command: command(nameOf(group[0])) }] : [];
+  const setHealthy = (container: string): string => `daos container set-prop ${name} ${container} status:healthy`;
+  return [
+    ...problem(recovering, 'it becomes healthy when the failed ranks are back with its data', () => `dmg pool query ${name}`),
+    ...problem(
+      manual.filter((one) => failedTargets(one).length > 0),
+      'set it healthy after the failed ranks are reintegrated, or with --force to give up their data',
+      setHealthy,
+    ),
+    ...problem(
+      manual.filter((one) => failedTargets(one).length === 0),
+      'all failed ranks are back, but objects may be missing',
+      setHealthy,
+    ),
+  ];
+}
+
+/** What no rebuild will fix. */
+function shortfalls(facts: HealthFacts): PoolProblem[] {
+  if (lacksReplicas(facts)) return [];
+  const command = `dmg pool extend --ranks=RANK ${facts.name}`;
+  const [failures, expected] = [serviceTolerance(facts), serviceToleranceExpected(facts)];
+  const weakened = weakenedContainers(facts);
+  const problems: PoolProblem[] = [];
+  if (failures < expected) {
+    const text = `the pool service, on rank ${facts.serviceRanks}, tolerates ${failures} failures instead of ${expected}`;
+    const hasRanks = quorumTolerance(facts.map.enabledRanks().length, 0) >= expected;
+    problems.push(hasRanks ? { text: `${text} until it has added replicas`, command: `dmg pool query ${facts.name}` } : { text, command });
+  }
+  if (weakened.length > 0) {
+    problems.push({ text: `too few fault domains are left for the redundancy of container ${namesOf(weakened)}`, command });
+  }
+  return problems;
+}
+
+function reintegrate(rank: number, pool: string): string {
+  return `dmg pool reintegrate --ranks=${rank} ${pool}`;
+}
+
+function nameOf({ label, uuid }: ContainerState): string {
+  return label ?? uuid;
+}
+
+function namesOf(containers: readonly ContainerState[]): string {
+  const more = containers.length - NAMES_MAX;
+  return containers.slice(0, NAMES_MAX).map(nameOf).join(', ') + (more > 0 ? ` and ${more} more` : '');
+}

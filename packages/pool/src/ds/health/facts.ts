@@ -1,0 +1,21 @@
+import { PoolProp } from '@daos/common';
+import type { RdbTx } from '@daos/rdb';
+
+import { poolPropNumber } from '../service/pool_props.js';
+import type { PoolService } from '../service/pool_service.js';
+import { isServing, type ToleranceFacts } from './tolerance.js';
+
+/** Ranks with targets in service or a replica of the pool service, in ascending order. */
+export function ranksInUse(service: PoolService): number[] {
+  const serving = service.map.targets.filter(isServing).map(({ rank }) => rank);
+  return [...new Set([...serving, ...service.serviceRanks()])].sort((a, b) => a - b);
+}
+
+export function toleranceFacts(service: PoolService, tx: RdbTx, deadRanks: readonly number[]): Omit<ToleranceFacts, 'containers'> {
+  return {
+    map: service.map,
+    deadRanks,
+    serviceRanks: service.serviceRanks(),
+    serviceFactor: poolPropNumber(tx, PoolProp.SVC_REDUN_FAC),
+  };
+}

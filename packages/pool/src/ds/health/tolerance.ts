@@ -1,0 +1,83 @@
+import { ComponentFlag, ComponentStatus, type PoolMap, type PoolTarget } from '@daos/common';
+
+import type { ContainerState } from '../service/container_state.js';
+
+/** What decides how many more failures a pool tolerates. */
+export interface ToleranceFacts {
+  readonly map: PoolMap;
+  /** Ranks with targets in service or a replica of the pool service that do not respond. */
+  readonly deadRanks: readonly number[];
+  readonly serviceRanks: readonly number[];
+  /** The property `svc_rf`. */
+  readonly serviceFactor: number;
+  readonly containers: readonly ContainerState[];
+}
+
+const { NEW, UP, UPIN, DRAIN, DOWN } = ComponentStatus;
+
+/** Further replicas that a Raft group may lose; negative when it has no quorum. */
+export function quorumTolerance(replicas: number, down: number): number {
+  return replicas - down - (Math.floor(replicas / 2) + 1);
+}
+
+export function serviceTolerance({ serviceRanks, deadRanks }: ToleranceFacts): number {
+  return quorumTolerance(serviceRanks.length, serviceRanks.filter((rank) => deadRanks.includes(rank)).length);
+}
+
+/** What the service would tolerate with all ranks in service, as far as the containers need it; one failure counts for every pool. */
+export function serviceToleranceExpected({ map, serviceFactor, containers }: ToleranceFacts): number {
+  const needed = containers.reduce((most, { redundancyFactor }) => Math.max(most, redundancyFactor), 1);
+  const ranks = new Set(map.targets.filter(hasServed).map(({ rank }) => rank));
+  return Math.min(needed, serviceFactor, quorumTolerance(ranks.size, 0));
+}
+
+/** Further fault domains that a container may lose; -1 when some of its data is unavailable already. */
+export function containerTolerance({ map, deadRanks }: ToleranceFacts, container: ContainerState): number {
+  if (container.unclean) return -1;
+  const isDead = (target: PoolTarget): boolean => isServing(target) && deadRanks.includes(target.rank);
+  const isExposed = (target: PoolTarget): boolean => isDead(target) || (isMissing(target) && target.failSeq > container.healthyVersion);
+  const domains = domainsOf(map, container);
+  const exposed = domains.filter((targets) => targets.some(isExposed)).length;
+  const serving = domains.filter((targets) => targets.some((target) => isServing(target) && !isDead(target))).length;
+  return Math.max(-1, Math.min(container.tolerance - exposed, serving - 1));
+}
+
+/** Available containers that tolerate fewer failures than they would with all ranks in service. */
+export function weakenedContainers(facts: ToleranceFacts): ContainerState[] {
+  return facts.containers.filter((container) => {
+    const failures = containerTolerance(facts, container);
+    return failures >= 0 && failures < Math.min(container.redundancyFactor, domainsOf(facts.map, container).length - 1);
+  });
+}
+
+/** Data awaits a rebuild or a dead rank. */
+export function lacksReplicas({ map, deadRanks }: ToleranceFacts): boolean {
+  return map.targets.some((target) => isMissing(target) || (isServing(target) && deadRanks.includes(target.rank)));
+}
+
+/** Even after its rebuild, a pool is degraded while its remaining ranks are too few for the redundancy that it had. */
+export function isDegraded(facts: ToleranceFacts): boolean {
+  return lacksReplicas(facts) || serviceTolerance(facts) < serviceToleranceExpected(facts) || weakenedContainers(facts).length > 0;
+}
+
+export function isServing({ status }: PoolTarget): boolean {
+  return (status & (UPIN | DRAIN)) !== 0;
+}
+
+/** False until the extension that adds a target has finished. */
+function hasServed({ status, failSeq }: PoolTarget): boolean {
+  return status !== NEW && !(status === UP && failSeq <= 1);
+}
+
+/** Its data has not been rebuilt yet, neither elsewhere nor on the target itself. */
+function isMissing({ status, flags }: PoolTarget): boolean {
+  return status === DOWN || (status === UP && (flags & ComponentFlag.DOWN2UP) !== 0);
+}
+
+/** The targets of each fault domain. */
+function domainsOf(map: PoolMap, { redundancyLevel }: ContainerState): (readonly PoolTarget[])[] {
+  return map
+    .domainsOf(map.faultLevel(redundancyLevel))
+    .map((domain) => map.targetsOf(domain))
+    .filter((targets) => targets.some(hasServed));
+}

@@ -1,0 +1,13 @@
+import type { PoolContainer } from '../../types.js';
+
+/** A container's redundancy, as the container service reports it to its pool. */
+export interface ContainerState extends PoolContainer {
+  readonly redundancyFactor: number;
+  readonly redundancyLevel: number;
+  /** Fault domains that its objects can lose: the redundancy factor, or fewer where shards share a domain. */
+  readonly tolerance: number;
+  /** The map version at which it was created, or last set healthy. */
+  readonly healthyVersion: number;
+  /** `recovering`: it becomes healthy if the failed targets return with its data. `manual`: only its owner can set it healthy. */
+  readonly unclean: 'recovering' | 'manual' | undefined;
+}

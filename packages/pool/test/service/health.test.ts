@@ -1,0 +1,109 @@
+import { ComponentType, DaosError, MapOp, poolMapBuild, poolMapExtend, poolMapUpdate, uuidGenerate, type PoolMap } from '@daos/common';
+import type { ContainerState } from '@daos/pool/ds';
+import { POOL_REBUILD_NONE } from '@daos/pool/rpc';
+
+import { assessHealth, type HealthFacts } from '../../src/ds/health/assessment.js';
+
+const { EXCLUDE, FINISH_REBUILD, REINT, EXTEND } = MapOp;
+const BUSY = { ...POOL_REBUILD_NONE, state: 'busy' } as const;
+
+function container(label: string, redundancyFactor: number, changes: Partial<ContainerState> = {}): ContainerState {
+  const state = { redundancyFactor, redundancyLevel: ComponentType.RANK, tolerance: redundancyFactor, healthyVersion: 1 };
+  return { uuid: uuidGenerate(), label, ...state, unclean: undefined, ...changes };
+}
+
+/** A map of so many ranks, after operations on its last one. */
+function mapOf(ranks: number, ...ops: MapOp[]): PoolMap {
+  const built = poolMapBuild({ ranks: Array.from({ length: ranks }, (_, rank) => rank), targetsPerRank: 1 });
+  return ops.reduce((map, op) => poolMapUpdate(map, op, [ranks - 1], { excludeRank: true }).map, built);
+}
+
+function assess(changes: Partial<HealthFacts>) {
+  const facts: HealthFacts = {
+    name: 'tank',
+    map: mapOf(3),
+    deadRanks: [],
+    isAlive: () => true,
+    serviceRanks: [0, 1, 2],
+    serviceFactor: 2,
+    containers: [container('copies', 2)],
+    returns: [],
+    rebuild: POOL_REBUILD_NONE,
+    management: { replicas: 3, down: [] },
+    ...changes,
+  };
+  const { isDegraded, containers, serviceFailures, managementFailures, problems } = assessHealth(facts);
+  return {
+    degraded: isDegraded,
+    failures: [...containers.map(({ failures }) => failures), serviceFailures, managementFailures],
+    commands: problems.map(({ command }) => command),
+    text: problems.map(({ text }) => text).join('\n'),
+  };
+}
+
+describe('the health of a pool', () => {
+  it('counts the failures that containers and services tolerate, the weakest container first', () => {
+    const containers = [container('copies', 2), container('home', 0)];
+    expect(assess({ containers })).toEqual({ degraded: false, failures: [0, 2, 1, 1], commands: [], text: '' });
+  });
+
+  it('subtracts dead ranks and servers, which make a container without replicas unavailable', () => {
+    const containers = [container('copies', 2), container('home', 0)];
+    expect(assess({ containers, deadRanks: [2], management: { replicas: 3, down: ['host:1'] } })).toMatchObject({
+      degraded: true,
+      failures: [-1, 1, 0, 0],
+      commands: ['systemctl start daos_server', 'dmg system start --ranks=2'],
+    });
+  });
+
+  it('is normal after a rebuild that has restored what the pool tolerated', () => {
+    const containers = [container('copies', 1)];
+    expect(assess({ containers, map: mapOf(4, EXCLUDE), rebuild: BUSY })).toMatchObject({ degraded: true, failures: [0, 1, 1] });
+    expect(assess({ containers, map: mapOf(4, EXCLUDE, FINISH_REBUILD) })).toMatchObject({ degraded: false, commands: [] });
+  });
+
+  it('stays degraded after a rebuild when the service cannot lose another rank', () => {
+    const health = assess({ map: mapOf(3, EXCLUDE, FINISH_REBUILD), serviceRanks: [0, 1], containers: [container('copies', 1)] });
+    expect(health).toMatchObject({ degraded: true, failures: [1, 0, 1] });
+    expect(health.commands).toEqual(['dmg pool reintegrate --ranks=2 tank', 'dmg pool extend --ranks=RANK tank']);
+    expect(health.text).toContain('tolerates 0 failures instead of 1');
+  });
+
+  it('counts a dead replica of the service on a rank that holds no data', () => {
+    const health = assess({ map: mapOf(3, EXCLUDE, FINISH_REBUILD), containers: [], deadRanks: [2], isAlive: (rank) => rank !== 2 });
+    expect(health).toMatchObject({ degraded: true, failures: [0, 1] });
+    expect(health.commands[0]).toBe('dmg system start --ranks=2');
+  });
+
+  it('stays degraded when shards of an object share a fault domain', () => {
+    const health = assess({ map: mapOf(4, EXCLUDE, FINISH_REBUILD), containers: [container('coded', 1, { tolerance: 0 })] });
+    expect(health).toMatchObject({ degraded: true, failures: [0, 1, 1], text: expect.stringContaining('container coded') });
+  });
+
+  it('is not degraded by a rank that is being added', () => {
+    const { map } = poolMapExtend(mapOf(2), { ranks: [2], targetsPerRank: 1 });
+    expect(assess({ map: poolMapUpdate(map, EXTEND, [2]).map, serviceRanks: [0], rebuild: BUSY }).degraded).toBe(false);
+  });
+
+  it('names the command for each step of restoring an unclean container by hand', () => {
+    const containers = [container('home', 0, { unclean: 'manual' })];
+    const next = (changes: Partial<HealthFacts>) => assess({ containers, ...changes }).commands[0];
+    const stopped = { ...POOL_REBUILD_NONE, errorStatus: new DaosError('OP_CANCELED').status };
+    expect(next({ map: mapOf(4, EXCLUDE, FINISH_REBUILD), isAlive: () => false })).toBe('dmg system start --ranks=3');
+    expect(next({ map: mapOf(4, EXCLUDE, FINISH_REBUILD) })).toBe('dmg pool reintegrate --ranks=3 tank');
+    expect(next({ map: mapOf(4, EXCLUDE, REINT), rebuild: stopped })).toBe('dmg pool rebuild start tank');
+    expect(next({ map: mapOf(4, EXCLUDE, REINT), rebuild: BUSY })).toBe('dmg pool query --watch tank');
+    expect(next({ map: mapOf(4, EXCLUDE, REINT, FINISH_REBUILD) })).toBe('daos container set-prop tank home status:healthy');
+  });
+
+  it('says why a rank that is back is not reintegrated', () => {
+    const returns = [{ rank: 3, targets: [0], state: 'held', reason: 'it flaps' }] as const;
+    const health = assess({
+      map: mapOf(4, EXCLUDE, FINISH_REBUILD),
+      returns,
+      containers: [container('home', 0, { unclean: 'recovering' })],
+    });
+    expect(health.commands[0]).toBe('dmg pool reintegrate --ranks=3 tank');
+    expect(health.text).toMatch(/it flaps\ncontainer home is unclean: it becomes healthy/);
+  });
+});
