@@ -30,7 +30,7 @@ async function declaredRpcs(): Promise<Rpc[]> {
   const rpcs = new Set<Rpc>();
   const collect = (value: unknown, depth: number): void => {
     if (typeof value !== 'object' || value === null) return;
-    if ('opcode' in value) rpcs.add(value as Rpc);
+    if ('opcode' in value && 'request' in value) rpcs.add(value as Rpc);
     else if (depth > 0) for (const member of Object.values(value)) collect(member, depth - 1);
   };
   for (const top of ['packages', 'apps']) {

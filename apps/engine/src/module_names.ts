@@ -30,7 +30,7 @@ const ALIASES: Readonly<Record<string, string>> = {
 };
 
 /** Modules of DAOS that this engine does not have yet; a list that names one is refused. */
-const NOT_YET = new Set(['pipeline', 'chk']);
+const NOT_YET = new Set(['pipeline']);
 
 export const MODULES_DEFAULT = 'vos,rdb,rsvc,security,mgmt,dtx,pool,cont,obj,rebuild';
 
@@ -41,10 +41,20 @@ export function moduleSpecifiers(list: string): ModuleSpecifier[] {
   }
   const wanted = new Set(list.split(',').map((name) => ALIASES[name.trim()] ?? name.trim()));
   for (const name of wanted) {
+    if (name === 'chk') throw new DaosError('INVAL', 'module "chk" is loaded only in check mode (-C)');
     if (NOT_YET.has(name)) throw new DaosError('NOSYS', `module "${name}" is not supported in this release`);
     if (!(name in MODULES)) throw new DaosError('INVAL', `unknown module "${name}"`);
   }
   return Object.entries(MODULES).flatMap(([name, exportName]) =>
-    exportName !== undefined && wanted.has(name) ? [{ url: new URL(`./modules/${name}.js`, import.meta.url).href, exportName }] : [],
+    exportName !== undefined && wanted.has(name) ? [specifier(name, exportName)] : [],
   );
+}
+
+/** The modules of check mode, in which no pool is served. */
+export function checkModeSpecifiers(): ModuleSpecifier[] {
+  return [specifier('chk', 'mgmtCheckModeModule'), specifier('chk', 'checkModule')];
+}
+
+function specifier(name: string, exportName: string): ModuleSpecifier {
+  return { url: new URL(`./modules/${name}.js`, import.meta.url).href, exportName };
 }

@@ -6,7 +6,7 @@ import { unsignedOption } from '@daos/gurt';
 import { Command, InvalidArgumentError } from 'commander';
 
 import { bdevConfig } from './bdev_config.js';
-import { moduleSpecifiers, MODULES_DEFAULT } from './module_names.js';
+import { checkModeSpecifiers, moduleSpecifiers, MODULES_DEFAULT } from './module_names.js';
 
 const GROUP_LENGTH_MAX = 15;
 const TARGETS_MAX = 128;
@@ -55,7 +55,7 @@ function program(): Command {
     .option('-H, --hugepage_size <MiB>', 'huge page size (no effect)', any)
     .option('-T, --storage_tiers <n>', 'number of storage tiers', unsignedOption(InvalidArgumentError, 1, TIERS_MAX), 2)
     .option('-m, --modules <list>', 'modules to load', MODULES_DEFAULT)
-    .option('-C, --check', 'start in check mode (not supported yet)')
+    .option('-C, --check', 'start in check mode: load the checker instead of --modules, and serve no pools')
     .helpOption('-h, --help', 'show this help')
     .addHelpText('after', ENVIRONMENT_HELP);
 }
@@ -88,14 +88,13 @@ export function engineOptions(argv: readonly string[], env: NodeJS.ProcessEnv): 
   const flags = program()
     .parse([...argv], { from: 'user' })
     .opts<Flags>();
-  if (flags.check) throw new DaosError('NOSYS', 'check mode (-C) is not supported in this release');
   const provider = env['D_PROVIDER'] || 'ofi+tcp';
   if (!/^ofi\+(tcp|sockets)(;ofi_rxm)?$/.test(provider)) {
     throw new DaosError('NOTSUPPORTED', `D_PROVIDER=${provider}: only ofi+tcp is supported`);
   }
   const bdev = flags.nvme === undefined ? undefined : bdevConfig(flags.nvme);
   return {
-    modules: moduleSpecifiers(flags.modules),
+    modules: flags.check ? checkModeSpecifiers() : moduleSpecifiers(flags.modules),
     systemName: flags.group,
     targetCount: flags.targets ?? flags.cores ?? 1,
     ...(flags.xshelpernr !== undefined && { helperCount: flags.xshelpernr }),

@@ -12,6 +12,8 @@ export const FAULT_INSTANCES_NOT_STOPPED = 612;
 export const FAULT_INCOMPATIBLE = 616;
 export const FAULT_INCOMPATIBLE_INSECURE = 617;
 export const FAULT_POOL_LOCKED = 402;
+export const FAULT_CHECKER_NOT_ENABLED = 1102;
+export const FAULT_CHECKER_ENABLED = 1103;
 
 export const faultWrongSystem = (sent: string, own: string) =>
   serverFault(
@@ -158,7 +160,8 @@ export const faultMemberExists = (rank: number, uuid: string) =>
     resolution: 'use the --replace option of `dmg storage format` when the rank lost its storage, otherwise check the host',
   });
 
-const RESTORE_DATABASE = 'stop daos_server and run `daos_server ms restore -p DIR` with a backup';
+const RESTORE_DATABASE =
+  'stop daos_server and run `daos_server ms restore -p DIR` with a backup, or `daos_server ms recover --from-engines` without one';
 
 export const faultDatabaseLost = (directory: string) =>
   serverFault(600, `the storage holds pools, but the system database is missing from ${directory}`, RESTORE_DATABASE);
@@ -167,7 +170,8 @@ export const faultUnknownRankHasPools = (rank: number) =>
   serverFault(
     600,
     `rank ${rank} holds pools, but is unknown to the system database, which is new or outdated`,
-    `${RESTORE_DATABASE}; to discard the pools, run \`dmg storage format --force\` for the host of that rank`,
+    'restore a newer database with `daos_server ms restore`, or admit the rank with `dmg check enable` and restart its daos_server; ' +
+      'to discard its pools, run `dmg storage format --force` for its host',
   );
 
 export const faultReplacedRankNotFound = (hint: string) =>
@@ -200,7 +204,30 @@ export const faultCheckerMemberStates = (expected: string, ranks: string) =>
     'stop system before enabling checker mode and/or administratively exclude members as appropriate',
   );
 
-export const faultCheckerNotEnabled = () => checkerFault(1102, 'system checker is not enabled', 'enable the system checker and try again');
+export const faultCheckerNotEnabled = () =>
+  checkerFault(FAULT_CHECKER_NOT_ENABLED, 'system checker is not enabled', 'enable the system checker and try again');
+
+export const faultCheckerEnabled = () =>
+  checkerFault(FAULT_CHECKER_ENABLED, 'system checker is enabled', 'disable the system checker to enable normal operations');
+
+export const faultCheckRunning = () => checkerFault(1100, 'a check is running', 'see `dmg check query`, or stop it with `dmg check stop`');
+
+export const faultCheckerNewEngine = () =>
+  checkerFault(
+    1100,
+    'a new engine cannot join while the system checker is enabled',
+    'run `dmg check disable`, then restart its daos_server',
+  );
+
+export const faultEngineFenced = (rank: number, pools: readonly string[]) =>
+  checkerFault(
+    1100,
+    `rank ${rank} may have an obsolete replica of the service of pool ${pools.join(', ')}, which was restored without it`,
+    'run the system checker (`dmg check`) with this rank, or format its storage',
+  );
+
+export const faultCheckerRanks = (action: string, failures: readonly string[], resolution: string) =>
+  checkerFault(1100, `some ranks did not ${action} (${failures.join('; ')})`, resolution);
 
 /** Storage and start-up. */
 export const faultStorageAlreadyFormatted = (mount: string) =>

@@ -6,7 +6,14 @@ import { NotReplicaError, formatEntity } from '@daos/control';
 import type { VerbContext, VerbResult } from '@daos/control/cli';
 
 import { loadServerConfig } from './config/server_config.js';
-import { backUpReplica, inspectReplica, recoverReplica, restoreReplica, type ReplicaReport } from './replica/offline_replica.js';
+import {
+  backUpReplica,
+  createCheckedReplica,
+  inspectReplica,
+  recoverReplica,
+  restoreReplica,
+  type ReplicaReport,
+} from './replica/offline_replica.js';
 import { ServerLock } from './server_lock.js';
 import { findConfig } from './start.js';
 import { findOwnAddress } from './system/own_address.js';
@@ -30,6 +37,7 @@ export function runMsStatus(context: VerbContext): Promise<VerbResult> {
 
 /** `daos_server ms recover`. */
 export function runMsRecover(context: VerbContext): Promise<VerbResult> {
+  if (context.options['fromEngines'] === true) return recoverFromEngines(context);
   return withReplica(context, async ({ folder }) => {
     const { members, pools } = await inspectReplica(folder);
     await askConsent(
@@ -38,7 +46,20 @@ export function runMsRecover(context: VerbContext): Promise<VerbResult> {
     );
     await recoverReplica(folder);
     context.io.print('Recovered. Start daos_server here, then on the other hosts.\n');
+    context.io.print('If pool services have lost their quorum too, restore them with `dmg check`.\n');
     return { json: { members, pools } };
+  });
+}
+
+function recoverFromEngines(context: VerbContext): Promise<VerbResult> {
+  return withReplica(context, async ({ folder, address }) => {
+    await askConsent(
+      context,
+      'A new system database is created; system properties and attributes are lost. No other host may have a copy.',
+    );
+    await createCheckedReplica(folder, address);
+    context.io.print('Created. Start daos_server on all hosts, and run `dmg check start` when `dmg system query` lists every rank.\n');
+    return { json: { members: 0, pools: 0 } };
   });
 }
 
@@ -49,6 +70,7 @@ export function runMsRestore(context: VerbContext): Promise<VerbResult> {
     await askConsent(context, `The system database is replaced by the snapshot in ${path}; all copies elsewhere are discarded.`);
     const { time, version } = await restoreReplica(folder, address, path);
     context.io.print(`Restored the system database of ${time}. Start daos_server here, then on the other hosts.\n`);
+    context.io.print('If pools have been created, destroyed or renamed since then, run `dmg check`.\n');
     return { json: { time, version } };
   });
 }

@@ -85,7 +85,7 @@ const MS_VERBS: readonly CliVerb[] = [
   {
     name: 'recover',
     description: 'make this replica the only one, after quorum is permanently lost',
-    options: [CONFIG, YES],
+    options: [CONFIG, YES, { flags: '--from-engines', description: 'all replicas are lost: create a database for `dmg check` to fill' }],
     run: async (context) => (await import('./ms_tool.js')).runMsRecover(context),
   },
   {

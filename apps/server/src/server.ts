@@ -330,7 +330,7 @@ export class DaosServer {
       incarnation: notify.incarnation,
       secondaryUris: notify.secondaryUris,
       secondaryNctxs: notify.secondaryNctxs,
-      checkMode: notify.checkMode,
+      checkMode: instance.isCheckMode,
       replace,
       hasPools: instance.storage.hasPools(),
     });

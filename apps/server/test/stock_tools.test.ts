@@ -107,7 +107,7 @@ it('folders in a scan have no PCI address', async () => {
 });
 
 describe('the system checker', () => {
-  it('is never enabled, and says so as DAOS does', async () => {
+  it('refuses requests as DAOS does while it is disabled', async () => {
     const off = {
       domain: 'checker',
       code: 1102,

@@ -11,6 +11,8 @@ export const DrpcModule = {
   SEC: 4,
   /** Engine, called by daos_metrics. Not one of DAOS's. */
   TELEMETRY: 48,
+  /** Engine in check mode, called by daos_server. Not one of DAOS's. */
+  CHECK: 49,
 } as const;
 export type DrpcModule = (typeof DrpcModule)[keyof typeof DrpcModule];
 
@@ -86,3 +88,6 @@ export const SecMethod = { VALIDATE_CREDS: 401 } as const;
 
 /** Bodies are those of `encodeMetrics` in @daos/gurt. */
 export const TelemetryMethod = { READ: 10001 } as const;
+
+/** Bodies are `CHK_RELAY_REQUEST` and `CHK_RELAY_REPLY` of @daos/mgmt. */
+export const CheckMethod = { RELAY: 10101 } as const;

@@ -1,5 +1,16 @@
 import { defineRpc, f } from '@daos/cart';
 
+export {
+  CHK_RELAY_REPLY,
+  CHK_RELAY_REQUEST,
+  CHK_TIMEOUT_MS,
+  CheckRpc,
+  type PoolClue,
+  type ReplicaClue,
+  type ServiceEdit,
+  type ServiceMetadata,
+} from './check_rpc.js';
+
 const MODULE = 1;
 const VERSION = 4;
 

@@ -60,10 +60,8 @@ async function unsupportedAmong(program: CliProgram, commands: readonly string[]
     const { code, output } = await run(program, argv);
     if (code !== 0) failures.set(command, output);
   }
-  // While the checker cannot be enabled, its other commands fail as those of DAOS do when it is disabled.
-  const hasNoChecker = UNSUPPORTED.test(failures.get('check enable') ?? '');
   return [...failures]
-    .filter(([command, output]) => UNSUPPORTED.test(output) || (hasNoChecker && command.startsWith('check ')))
+    .filter(([, output]) => UNSUPPORTED.test(output))
     .map(([command]) => command)
     .sort();
 }
@@ -173,7 +171,7 @@ describe("the README's list of unsupported commands", () => {
     ];
     const all = commandsOf(program.commands);
     // The checker can be enabled only in a stopped system.
-    const last = ['storage set nvme-faulty', 'system stop', 'check enable', 'system erase'];
+    const last = ['storage set nvme-faulty', 'system stop', 'check enable', 'check disable', 'system erase'];
     const ordered = [...all.filter((command) => !last.includes(command)), ...last];
     expect(await unsupportedAmong(program, ordered, args)).toEqual(await documented('dmg'));
   }, 180_000);

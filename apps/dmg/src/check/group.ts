@@ -66,9 +66,9 @@ export const CHECK_GROUP: CliGroup = {
       options: [
         { flags: '-n, --dry-run', description: 'report inconsistencies without repairing them' },
         { flags: '-r, --reset', description: 'discard the state of earlier checks' },
-        onOff('-f, --failout <on|off>', 'stop at the first failure'),
-        onOff('-a, --auto <on|off>', 'repair without asking'),
-        { flags: '-O, --find-orphans', description: 'find orphaned pools' },
+        onOff('-f, --failout <on|off>', 'stop all pools at the first failure'),
+        onOff('-a, --auto <on|off>', 'never ask: ignore findings that would need a choice'),
+        { flags: '-O, --find-orphans', description: 'with named pools, also check pools that the system database does not list' },
         { flags: '-p, --policies <policies>', description: 'class:action[,class:action...]', parse: parsePolicies },
       ],
       args: [POOLS],

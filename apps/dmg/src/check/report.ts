@@ -8,6 +8,7 @@ import {
   type CheckReport,
 } from '@daos/proto/chk/chk';
 import type { CheckQueryPool, CheckQueryResp } from '@daos/proto/mgmt/check';
+import { DER, DaosError } from '@daos/common';
 import { formatDuration, formatTable, indentText } from '@daos/control';
 
 import { shortName } from './names.js';
@@ -112,6 +113,13 @@ export function resolution({ action, actMsgs }: CheckReport): string {
   return shortName(CheckInconsistAction, action) + (actMsgs.length === 1 ? `: ${actMsgs[0]}` : '');
 }
 
+/** Empty when the action was applied. */
+function outcome({ result }: CheckReport, dryRun: string): string {
+  if (result === CheckResult.SUCCESS) return '';
+  if (result === CheckResult.DRY_RUN) return ` (${dryRun})`;
+  return result === -DER.INPROGRESS ? ' (in progress)' : ` (failed: DER_${DaosError.fromStatus(result).der})`;
+}
+
 function name(label: string, uuid: string, verbose: boolean): string {
   if (label === '') return uuid;
   return verbose ? `${label} (${uuid})` : label;
@@ -120,7 +128,7 @@ function name(label: string, uuid: string, verbose: boolean): string {
 function reportTables(reports: readonly CheckReport[]): string {
   const open = reports.filter(isOpen);
   const resolved = reports.filter((report) => !isOpen(report));
-  const done = (report: CheckReport): string[] => [resolution(report) + (report.result === CheckResult.DRY_RUN ? ' (dry run)' : '')];
+  const done = (report: CheckReport): string[] => [resolution(report) + outcome(report, 'dry run')];
   return reportTable('Resolved', 'Resolution', resolved, done) + reportTable('Action Required', 'Repair Options', open, choices);
 }
 
@@ -151,7 +159,7 @@ function reportText(report: CheckReport): string {
     ...(report.contUuid === '' ? [] : [`Container:  ${name(report.contLabel, report.contUuid, true)}`]),
     ...(isOpen(report)
       ? ['Potential resolution actions:', ...choices(report).map((choice) => `  ${choice}`)]
-      : [`Resolution: ${resolution(report)}${report.result === CheckResult.DRY_RUN ? ' (dry run - not applied)' : ''}`]),
+      : [`Resolution: ${resolution(report)}${outcome(report, 'dry run - not applied')}`]),
   ];
   return `${indentText(`${lines.join('\n')}\n`)}\n`;
 }

@@ -20,7 +20,7 @@ export function localRankHandler(harness: Harness, onManual: (rank: number) => v
   return async (operation, request) => {
     harness.requireStarted();
     const instances = selectInstances(harness, request);
-    const results = await Promise.all(instances.map((instance) => runOne(operation, instance, request.force, onManual)));
+    const results = await Promise.all(instances.map((instance) => runOne(operation, instance, request, onManual)));
     return { results };
   };
 }
@@ -34,7 +34,7 @@ function selectInstances(harness: Harness, request: RanksReq): EngineInstance[] 
 async function runOne(
   operation: RankOperation,
   instance: EngineInstance,
-  force: boolean,
+  { force, checkMode }: RanksReq,
   onManual: (rank: number) => void,
 ): Promise<RankResult> {
   const rank = instance.rank ?? 0;
@@ -48,7 +48,7 @@ async function runOne(
         return result(operation, rank, 'stopped');
       case 'StartRanks':
         onManual(rank);
-        return await start(instance, rank);
+        return await start(instance, rank, checkMode);
       case 'ResetFormatRanks':
         return await resetFormat(instance, rank);
     }
@@ -71,9 +71,10 @@ async function prepShutdown(instance: EngineInstance, rank: number): Promise<Ran
   return result('PrepShutdownRanks', rank, 'stopping');
 }
 
-/** An engine that runs already is a success. */
-async function start(instance: EngineInstance, rank: number): Promise<RankResult> {
-  if (instance.state !== 'Ready') instance.start();
+/** An engine that already runs in the wanted mode is a success. */
+async function start(instance: EngineInstance, rank: number, checkMode: boolean): Promise<RankResult> {
+  if (instance.state === 'Ready' && instance.isCheckMode !== checkMode) await instance.stop('SIGINT', STOP_TIMEOUT_MS);
+  if (instance.state !== 'Ready') instance.start(checkMode);
   const reached = await instance.waitState(['Ready', 'Stopped', 'AwaitFormat'], START_TIMEOUT_MS);
   if (reached && instance.state === 'Ready') return result('StartRanks', rank, 'ready');
   const why =

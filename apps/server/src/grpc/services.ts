@@ -53,7 +53,7 @@ import { nvmeAddDevice, nvmeRebind, smdManage, smdQuery } from '../ctl/smd.js';
 import { storageFormat } from '../ctl/storage_format.js';
 import { storageScan } from '../ctl/storage_scan.js';
 import { attachInfo } from '../mgmt/attach_info.js';
-import { checkerHandlers } from '../mgmt/checker.js';
+import { withChecker } from '../mgmt/check/handlers.js';
 import type { PoolCreator } from '../mgmt/pools/create.js';
 import { destroyPool } from '../mgmt/pools/destroy.js';
 import { forwardToPool, setPoolProp } from '../mgmt/pools/forward.js';
@@ -113,7 +113,7 @@ export function raftHandlers(ms: ManagementService): Handlers {
 
 /** Handlers of `mgmt.MgmtSvc`: the management service. */
 export function mgmtHandlers(context: ServerContext, creator: PoolCreator): Handlers {
-  return { ...systemHandlers(context), ...poolHandlers(context, creator), ...checkerHandlers(context) };
+  return withChecker(context, { ...systemHandlers(context), ...poolHandlers(context, creator) });
 }
 
 function systemHandlers(context: ServerContext): Handlers {

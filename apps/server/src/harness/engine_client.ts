@@ -1,5 +1,5 @@
 import { DaosError, daosErrorFrom } from '@daos/common';
-import { DrpcModule, MgmtMethod, TelemetryMethod } from '@daos/drpc';
+import { CheckMethod, DrpcModule, MgmtMethod, TelemetryMethod } from '@daos/drpc';
 import { decodeMetricsReply, encodeMetrics, type MetricSnapshot } from '@daos/gurt';
 import { encodeMessage, type MessageType } from '@daos/proto';
 import { SetLogMasksReq, SetLogMasksResp } from '@daos/proto/ctl/server';
@@ -67,6 +67,11 @@ export class EngineClient {
     } catch (error) {
       throw new DaosError('PROTO', 'the engine returned a malformed response', { cause: daosErrorFrom(error) });
     }
+  }
+
+  /** Has an engine in check mode forward an RPC to a rank. */
+  relayCheck(body: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
+    return this.drpc(this.socketPath, DrpcModule.CHECK, CheckMethod.RELAY, body, { timeoutMs });
   }
 
   /** Any method of module `mgmt`. */

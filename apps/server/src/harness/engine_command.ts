@@ -38,7 +38,12 @@ function enginePath(): string {
 }
 
 /** Flags and environment of `daos_engine`, named as in DAOS. */
-export function engineCommand(config: EngineConfig, storage: EngineStorage, options: EngineCommandOptions): EngineCommand {
+export function engineCommand(
+  config: EngineConfig,
+  storage: EngineStorage,
+  options: EngineCommandOptions,
+  isCheckMode = false,
+): EngineCommand {
   const args = [
     '-t',
     String(config.targets),
@@ -61,6 +66,7 @@ export function engineCommand(config: EngineConfig, storage: EngineStorage, opti
   if (config.modules !== '') args.push('-m', config.modules);
   if (config.pinnedNumaNode !== undefined) args.push('-p', String(config.pinnedNumaNode));
   if (config.bypassHealthCheck) args.push('-b');
+  if (isCheckMode) args.push('-C');
   // The flag holds for the engine's threads as well: stack traces in its log name the sources.
   return { program: process.execPath, args: ['--enable-source-maps', enginePath(), ...args], env: engineEnvironment(config, options) };
 }

@@ -1,10 +1,10 @@
 import { DaosError, uuidGenerate } from '@daos/common';
-import type { ControlLog } from '@daos/control';
+import { isFault, type ControlLog } from '@daos/control';
 import { assert, errorMessage, syncFolder } from '@daos/gurt';
 import type { NotifyReadyReq } from '@daos/proto/srv/srv';
 
 import type { EngineConfig } from '../config/engine_config.js';
-import { faultDataPlaneNotStarted } from '../faults.js';
+import { FAULT_CHECKER_ENABLED, FAULT_CHECKER_NOT_ENABLED, faultDataPlaneNotStarted } from '../faults.js';
 import { Deferred } from './deferred.js';
 import type { EngineClient } from './engine_client.js';
 import { engineCommand, type EngineCommandOptions } from './engine_command.js';
@@ -92,6 +92,7 @@ export class EngineInstance {
   private running: Promise<void> | undefined;
   private superblockWrite: Promise<void> | undefined;
   private startAgain = false;
+  private checkMode = false;
   private stopping = new AbortController();
   private readonly stateWaiters = new Set<() => void>();
   /** Text of the last failure; empty while all is well. */
@@ -129,12 +130,18 @@ export class EngineInstance {
     return this.process?.pid ?? 0;
   }
 
-  /** Asks for a start; while it runs, for another one after its end. Returns at once. */
-  start(): void {
+  /** The engine runs, or last ran, for the checker. */
+  get isCheckMode(): boolean {
+    return this.checkMode;
+  }
+
+  /** Asks for a start; while it runs, for another one after its end. Returns at once. `checkMode` is the mode to try first. */
+  start(checkMode = this.checkMode): void {
     if (this.running) {
       this.startAgain = this.stopping.signal.aborted;
       return;
     }
+    this.checkMode = checkMode;
     this.stopping = new AbortController();
     this.running = this.run().finally(() => {
       this.running = undefined;
@@ -217,8 +224,7 @@ export class EngineInstance {
     try {
       this.move('start');
       await this.prepareStorage(signal);
-      await this.launch(signal);
-      await this.joinSystem(signal);
+      await this.launchAndJoin(signal);
       this.move('ready');
       wasReady = true;
       this.lastError = '';
@@ -319,10 +325,27 @@ export class EngineInstance {
     }
   }
 
+  /** The management service decides the mode: an engine that it refuses for being in the other one is launched again, once. */
+  private async launchAndJoin(signal: AbortSignal): Promise<void> {
+    await this.launch(signal);
+    try {
+      return await this.joinSystem(signal);
+    } catch (error) {
+      if (!isFault(error, this.checkMode ? FAULT_CHECKER_NOT_ENABLED : FAULT_CHECKER_ENABLED)) throw error;
+      this.options.log.info(`restarting engine ${this.index}: ${error.description}`);
+    }
+    this.process?.kill('SIGKILL');
+    await this.process?.exited;
+    this.notified = new Deferred();
+    this.checkMode = !this.checkMode;
+    await this.launch(signal);
+    await this.joinSystem(signal);
+  }
+
   private async launch(signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
     const { log } = this.options;
-    const command = engineCommand(this.config, this.storage, this.options);
+    const command = engineCommand(this.config, this.storage, this.options, this.checkMode);
     log.info(`Starting I/O Engine instance ${this.index}: ${command.args.find((arg) => !arg.startsWith('-')) ?? command.program}`);
     this.process = await EngineProcess.start(command, this.index, this.storage.mount, log);
   }

@@ -1,4 +1,4 @@
-import { NotLeaderError, NotReplicaError, POOL_QUERY_BITS, RankSet, isUnavailable, isUninitialized } from '@daos/control';
+import { NotLeaderError, NotReplicaError, POOL_QUERY_BITS, RankSet, isFault, isUnavailable, isUninitialized } from '@daos/control';
 import { MgmtMethod } from '@daos/drpc';
 import { errorMessage } from '@daos/gurt';
 import { PoolQueryReq, PoolQueryResp } from '@daos/proto/mgmt/pool';
@@ -6,7 +6,7 @@ import type { JoinReq } from '@daos/proto/mgmt/svc';
 
 import type { ServerContext } from '../context.js';
 import { RasId, RasSeverity, RasType, rasEvent } from '../events/ras_event.js';
-import { faultDataPlaneNotStarted, faultReplacedRankEnabled } from '../faults.js';
+import { FAULT_CHECKER_ENABLED, FAULT_CHECKER_NOT_ENABLED, faultDataPlaneNotStarted, faultReplacedRankEnabled } from '../faults.js';
 import { findTwin, joinAddress } from '../system/join.js';
 import type { PoolRecord } from '../system/pool_record.js';
 
@@ -23,7 +23,7 @@ export async function joinSystem(context: ServerContext, request: JoinReq, peer:
     return await ms.join(request, peer);
   } catch (error) {
     const asksAgain = error instanceof NotLeaderError || error instanceof NotReplicaError || isUnavailable(error) || isUninitialized(error);
-    if (!asksAgain) {
+    if (!asksAgain && !isFault(error, FAULT_CHECKER_ENABLED, FAULT_CHECKER_NOT_ENABLED)) {
       const why = errorMessage(error);
       const text = `DAOS engine ${request.idx} (rank ${request.rank}) was not allowed to join the system`;
       const fields = { rank: request.rank, incarnation: request.incarnation, extendedInfo: { $case: 'strInfo' as const, value: why } };
@@ -51,7 +51,8 @@ async function isEnabled(context: ServerContext, pool: PoolRecord, rank: number)
   } catch (error) {
     const why = errorMessage(error);
     context.log.notice(
-      `rank ${rank} waits for its replacement: cannot determine whether it is still enabled in pool ${pool.label || pool.uuid}: ${why}`,
+      `rank ${rank} waits for its replacement: cannot determine whether it is still enabled in pool ${pool.label || pool.uuid}: ${why}; ` +
+        'if the pool service has lost its quorum, restore it with `dmg check` first',
     );
     throw faultDataPlaneNotStarted();
   }

@@ -12,6 +12,8 @@ import type { RankResult } from '@daos/proto/shared/ranks';
 
 import type { ServerContext } from '../context.js';
 import { RasId, RasSeverity, RasType, rasEvent } from '../events/ras_event.js';
+import { faultCheckerNotEnabled } from '../faults.js';
+import { isCheckerEnabled } from '../system/check_state.js';
 import { isLegalTransition } from '../system/member.js';
 import { namedMembers, selectMembers, withoutAdminExcluded, type Selection } from '../system/selection.js';
 import type { SystemDb } from '../system/system_db.js';
@@ -40,15 +42,16 @@ export async function stopSystem(context: ServerContext, request: SystemStopReq)
   return answer(results);
 }
 
-/** Starts ranks that are stopped; those that run are a success. */
+/** Starts ranks that are stopped, in check mode while the checker is enabled; those that run are a success. */
 export async function startSystem(context: ServerContext, request: SystemStartReq): Promise<SystemStartResp> {
   const db = context.ms.requireLeader();
-  if (request.checkMode) throw new DaosError('NOSYS', 'the checker is not supported yet');
+  const checkMode = isCheckerEnabled(db.state);
+  if (request.checkMode && !checkMode) throw faultCheckerNotEnabled();
   const selection = select(context, db, request);
   // An engine that was excluded may still be about to notice and end: it would be taken for one that runs.
   const excluded = selection.members.filter(({ state }) => state === 'Excluded');
   if (excluded.length > 0) await context.hosts.onMembers('StopRanks', excluded, true);
-  const results = await context.hosts.onMembers('StartRanks', selection.members, false);
+  const results = await context.hosts.onMembers('StartRanks', selection.members, false, checkMode);
   await recordStates(db, results);
   if (results.some((result) => result.errored)) {
     raiseFailure(context, RasId.SYSTEM_START_FAILED, 'start', results);

@@ -3,6 +3,7 @@ import { mkdir } from 'node:fs/promises';
 import { DaosError } from '@daos/common';
 import { raftMembersDecode } from '@daos/rdb';
 
+import { setCheckerEnabled } from '../system/check_state.js';
 import { SystemDb } from '../system/system_db.js';
 import { SystemOp, SystemState, type SystemSnapshot } from '../system/system_state.js';
 import { foundingIdentity, readIdentity, writeIdentity, type ReplicaIdentity } from './identity.js';
@@ -63,14 +64,32 @@ export async function recoverReplica(folder: string): Promise<void> {
 /** Makes the only replica in `folder` from a snapshot's folder; what was there is replaced. */
 export async function restoreReplica(folder: string, address: string, snapshotFolder: string): Promise<SnapshotMeta> {
   const { meta, state } = readNewestSnapshot(snapshotFolder);
-  SystemState.restore(JSON.parse(Buffer.from(state).toString()) as SystemSnapshot);
+  const saved = JSON.parse(Buffer.from(state).toString()) as SystemSnapshot;
+  // The leader destroys a pool whose creation seems interrupted, but this one may have been in use since. The checker finds it again.
+  const restored = SystemState.restore({ ...saved, pools: saved.pools.filter((pool) => pool.state !== 'Creating') });
   const before = readIdentity(folder)?.generation ?? 0;
   const generation = Math.max(before, meta.generation) + 1;
   const identity = { ...foundingIdentity(address), database: meta.database, generation };
   await mkdir(folder, { recursive: true, mode: 0o700 });
-  await createReplicaFile(folder, identity, state);
+  await createReplicaFile(folder, identity, Buffer.from(JSON.stringify(restored.snapshot())));
   await writeIdentity(folder, identity);
   return meta;
+}
+
+/** Creates an empty database in which the checker is enabled, so that engines with pools can join it. DER_EXIST if there is a database. */
+export async function createCheckedReplica(folder: string, address: string): Promise<void> {
+  if (readIdentity(folder)?.database) {
+    throw new DaosError(
+      'EXIST',
+      `${folder} contains a system database; use \`dmg check\` to complete it, or move it away if it is damaged`,
+    );
+  }
+  const state = new SystemState();
+  state.apply(setCheckerEnabled(true));
+  const identity = foundingIdentity(address);
+  await mkdir(folder, { recursive: true, mode: 0o700 });
+  await createReplicaFile(folder, identity, Buffer.from(JSON.stringify(state.snapshot())));
+  await writeIdentity(folder, identity);
 }
 
 /** Copies the replica's newest snapshot to a new directory, verified. The server may be running. */

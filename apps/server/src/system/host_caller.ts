@@ -30,19 +30,24 @@ export class HostCaller {
   ) {}
 
   /** Results of all members; a host that cannot be reached gives errored results with state Unresponsive. */
-  async onMembers(operation: RankOperation, members: readonly Member[], force: boolean): Promise<RankResult[]> {
+  async onMembers(operation: RankOperation, members: readonly Member[], force: boolean, checkMode = false): Promise<RankResult[]> {
     const byHost = new Map<string, Member[]>();
     for (const member of members) byHost.set(member.address, [...(byHost.get(member.address) ?? []), member]);
-    const results = await Promise.all([...byHost].map(([address, ranks]) => this.onHost(operation, address, ranks, force)));
+    const results = await Promise.all([...byHost].map(([address, ranks]) => this.onHost(operation, address, ranks, { force, checkMode })));
     const all = results.flat().sort((a, b) => a.rank - b.rank);
     const twice = all.find((result, index) => all[index + 1]?.rank === result.rank);
     if (twice) throw new Error(`rank ${twice.rank} is in the results of ${RANK_ACTIONS[operation]} twice`);
     return all;
   }
 
-  private async onHost(operation: RankOperation, address: string, members: readonly Member[], force: boolean): Promise<RankResult[]> {
+  private async onHost(
+    operation: RankOperation,
+    address: string,
+    members: readonly Member[],
+    flags: Omit<RanksReq, 'ranks'>,
+  ): Promise<RankResult[]> {
     const request = RanksReq.fromPartial({
-      force,
+      ...flags,
       ranks: new RankSet(members.map((member) => member.rank)).toString(),
     });
     try {

@@ -3,7 +3,17 @@ import type { JoinReq } from '@daos/proto/mgmt/svc';
 
 import { FaultDomain } from '../config/fault_domain.js';
 import { hostOfPeer } from '../grpc/server_hosts.js';
-import { faultDomainDepth, faultMemberExists, faultReplacedRankNotFound, faultUnknownRankHasPools } from '../faults.js';
+import {
+  faultCheckerEnabled,
+  faultCheckerNewEngine,
+  faultCheckerNotEnabled,
+  faultDomainDepth,
+  faultEngineFenced,
+  faultMemberExists,
+  faultReplacedRankNotFound,
+  faultUnknownRankHasPools,
+} from '../faults.js';
+import { isCheckerEnabled } from './check_state.js';
 import { RANK_NONE, type Member } from './member.js';
 import { SystemOp, type SystemChange, type SystemState } from './system_state.js';
 
@@ -43,12 +53,13 @@ export function joinAddress(address: string, peer: string): string {
 export function planJoin(state: SystemState, request: JoinReq, address: string, mayBeRankZero: boolean): JoinPlan {
   checkRequest(state, request);
   const existing = findExisting(state, request);
+  checkMode(state, request, existing);
   if (existing) return rejoin(state, request, address, existing);
   checkDepth(state, request.srvFaultDomain, undefined);
   const twin = findTwin(state, request, address);
   if (request.replace) return replace(state, request, address, twin);
   if (twin) throw faultMemberExists(twin.rank, twin.uuid);
-  if (request.rank !== RANK_NONE && request.hasPools) throw faultUnknownRankHasPools(request.rank);
+  if (request.rank !== RANK_NONE && request.hasPools && !request.checkMode) throw faultUnknownRankHasPools(request.rank);
   const freeRank = mayBeRankZero && !state.memberByRank(0) ? 0 : state.nextRank;
   const rank = request.rank === RANK_NONE ? freeRank : request.rank;
   return { change: { op: SystemOp.ADD_MEMBER, member: memberOf(request, address, rank) }, rank, isNew: true };
@@ -75,6 +86,20 @@ function checkRequest(state: SystemState, request: JoinReq): void {
       `engine uses fabric provider "${provider}", the system uses "${expected}": correct the configuration of ${request.addr}`,
     );
   }
+}
+
+/** The engine's server restarts it in the other mode after fault 1102 or 1103. */
+function checkMode(state: SystemState, request: JoinReq, existing: Member | undefined): void {
+  const isEnabled = isCheckerEnabled(state);
+  // It could take the rank of an engine that has yet to join a new database.
+  if (isEnabled && !existing && request.rank === RANK_NONE) throw faultCheckerNewEngine();
+  if (request.checkMode !== isEnabled) throw isEnabled ? faultCheckerEnabled() : faultCheckerNotEnabled();
+  const fencing = state.pools.filter(({ fencedEngines }) => fencedEngines?.includes(request.uuid));
+  if (!isEnabled && fencing.length > 0)
+    throw faultEngineFenced(
+      request.rank,
+      fencing.map(({ label }) => label),
+    );
 }
 
 function findExisting(state: SystemState, request: JoinReq): Member | undefined {

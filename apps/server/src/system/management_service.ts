@@ -258,7 +258,7 @@ export class ManagementService {
   private async adoptLocalMembers(db: SystemDb): Promise<void> {
     const { idleUuids, ownAddress } = this.options;
     const idle = idleUuids();
-    const running = new Set(['Joined', 'Ready', 'Starting', 'Stopping']);
+    const running = new Set(['Joined', 'Ready', 'Starting', 'Stopping', 'CheckerStarted']);
     for (const { rank, uuid } of db.state.members) {
       if (!idle.has(uuid)) continue;
       await db.updateMember(rank, ({ state, address }) => {

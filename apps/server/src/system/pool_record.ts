@@ -14,6 +14,11 @@ export interface PoolRecord {
   readonly tierBytes: readonly number[];
   /** Control address of the server that led when it was created, whose engine did the work. */
   readonly creator?: string;
+  /**
+   * UUIDs of the engines that were absent when the checker restored the pool service. Their replicas could form a second service, so
+   * they join only in check mode until a check has retired those replicas.
+   */
+  readonly fencedEngines?: readonly string[];
   /** RFC 3339. */
   readonly lastUpdate: string;
 }

@@ -1,6 +1,7 @@
 import { Fault } from '@daos/control';
 import { JoinReq } from '@daos/proto/mgmt/svc';
 
+import { setCheckerEnabled } from '../../src/system/check_state.js';
 import { countFaultDomains, encodeFaultDomains } from '../../src/system/fault_domain_tree.js';
 import { joinAddress, planJoin } from '../../src/system/join.js';
 import { RANK_NONE, type Member } from '../../src/system/member.js';
@@ -49,6 +50,17 @@ function join(state: SystemState, req: JoinReq, first = false) {
 }
 
 describe('joining the system', () => {
+  it('requires the mode of the checker, which admits unknown ranks with pools but no new engines', () => {
+    const state = stateOf(member(1));
+    expect(() => join(state, request(1, { checkMode: true }))).toThrow(/checker is not enabled/);
+    state.apply(setCheckerEnabled(true));
+    expect(() => join(state, request(1))).toThrow(/"system checker is enabled/);
+    expect(() => join(state, request(2, { rank: RANK_NONE, checkMode: true }))).toThrow(/a new engine cannot join/);
+    expect(join(state, request(5, { checkMode: true, hasPools: true })).change).toMatchObject({
+      member: { rank: 5, state: 'CheckerStarted' },
+    });
+  });
+
   it('keeps the rank of a formatted engine that the database does not know, and refuses it if it holds pools', () => {
     const state = stateOf(member(1));
     expect(join(state, request(5), true)).toMatchObject({ rank: 5, isNew: true });

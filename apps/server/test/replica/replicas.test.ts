@@ -215,7 +215,7 @@ describe('recovery of the system database', () => {
     const [address = ''] = cluster.addresses;
     await cluster.start(address);
     const db = (await cluster.untilLeader()).requireLeader();
-    await db.addPool(makePool('tank'));
+    await db.addPool({ ...makePool('tank'), state: 'Ready' });
     // the secret of the system is the first change, the pool the second
     for (let round = 0; round < 3; round++) await db.setAttributes({ round: String(round) });
     await cluster.stop(address);
@@ -257,16 +257,19 @@ describe('recovery of the system database', () => {
     expect(value(await cluster.start(address), 'a')).toBe('new');
   });
 
-  it('restores the newest snapshot in a copy of the directory of a replica', async () => {
+  it('restores the newest snapshot in a copy of the directory of a replica, without pools that were being created', async () => {
     cluster = await ReplicaCluster.create(1);
     const [address = ''] = cluster.addresses;
     const folder = cluster.folder(address);
     await cluster.start(address);
-    await (await cluster.untilLeader()).requireLeader().setAttributes({ a: 'last' });
+    const db = (await cluster.untilLeader()).requireLeader();
+    await db.addPool({ ...makePool('young'), state: 'Creating' });
+    await db.setAttributes({ a: 'last' });
     await cluster.stop(address);
     renameSync(folder, `${folder}.copy`);
     await restoreReplica(folder, address, `${folder}.copy`);
     expect(value(await cluster.start(address), 'a')).toBe('last');
+    expect((await cluster.untilLeader()).requireLeader().state.pools).toEqual([]);
   });
 
   it('creates no new database over storage with pools, and tells callers the remedy', async () => {

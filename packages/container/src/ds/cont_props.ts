@@ -16,7 +16,7 @@ import {
   type Uuid,
 } from '@daos/common';
 import { decodeText, decodeU32, decodeU64, encodeText, encodeU32, encodeU64, poolPropsGet } from '@daos/pool/ds';
-import { rdbStringKey, type RdbPath, type RdbTx } from '@daos/rdb';
+import { rdbStringKey, type RdbPath, type RdbQueries, type RdbTx } from '@daos/rdb';
 
 import type { ContChecksum } from '../types.js';
 import { contPath } from './layout.js';
@@ -167,7 +167,7 @@ export function contNumber(tx: RdbTx, container: Uuid, number: number): bigint {
 }
 
 /** Undefined where the container has no label. */
-export function contLabel(tx: RdbTx, container: Uuid): string | undefined {
+export function contLabel(tx: RdbQueries, container: Uuid): string | undefined {
   const label = get(tx, contPath(container), ContProp.LABEL);
   return label === CONTAINER_LABEL_NOT_SET ? undefined : String(label);
 }
@@ -199,7 +199,7 @@ export function contChecksum(tx: RdbTx, container: Uuid): ContChecksum | undefin
   };
 }
 
-function get(tx: RdbTx, path: RdbPath, number: number): PropertyValue {
+function get(tx: RdbQueries, path: RdbPath, number: number): PropertyValue {
   const [, key, kind] = storedOf(number);
   const bytes = tx.lookup(path, key);
   if (bytes) return decode(bytes, kind);

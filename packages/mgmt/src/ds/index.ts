@@ -1,2 +1,3 @@
-export { mgmtModule } from './module.js';
+export { checkModule } from './check/module.js';
+export { mgmtCheckModeModule, mgmtModule } from './module.js';
 export { findPoolByLabel, findPoolByUuid, listPools, type ServicePool } from './upcall.js';

@@ -24,6 +24,26 @@ export const mgmtModule: EngineModule = {
   start: (xs) => (xs.kind === 'system' ? startSystem(xs) : {}),
 };
 
+/** The management module of an engine in check mode: the engine joins the group, and tells clients why it has no pools for them. */
+export const mgmtCheckModeModule: EngineModule = { ...mgmtModule, start: (xs) => (xs.kind === 'system' ? startCheckMode(xs) : {}) };
+
+function startCheckMode(xs: Xstream): ModuleInstance {
+  const group = new GroupDistribution(xs);
+  const refuse = (): never => {
+    throw new DaosError(
+      'NO_SERVICE',
+      'the system checker is enabled; pools are available after `dmg check disable` and `dmg system start`',
+    );
+  };
+  const methods = engineMethods(xs, group);
+  xs.handleDrpc(DrpcModule.MGMT, async (method, body) => (methods.get(method) ?? refuse)(body));
+  xs.handle(MGMT_POOL_GET_SVCRANKS, refuse);
+  xs.handle(MGMT_POOL_FIND, refuse);
+  xs.handle(MGMT_POOL_LIST, refuse);
+  serveEngines(xs);
+  return { cleanup: () => group.stop() };
+}
+
 function startSystem(xs: Xstream): ModuleInstance {
   const group = new GroupDistribution(xs);
   xs.handleDrpc(DrpcModule.MGMT, drpcHandler(xs, group));

@@ -8,7 +8,7 @@ export { LocalCaller } from './local_caller.js';
 export { poolModule, poolModuleWith, type PoolModuleOptions } from './module.js';
 export { attrsDel, attrsGet, attrsList, attrsSet, type Attr } from './ops/attr_ops.js';
 export { poolConnect, poolDisconnect, poolEvict, poolHandle } from './ops/handles.js';
-export { REINT_NO_DATA_SYNC, poolPropsGet } from './service/pool_props.js';
+export { REINT_NO_DATA_SYNC, poolLabel, poolPropsGet } from './service/pool_props.js';
 export {
   PoolService,
   type PoolMapChanged,
@@ -57,6 +57,8 @@ export type { ContainerState } from './service/container_state.js';
 export { isOutAfterFailure, type TargetFailure } from './membership/return_plan.js';
 export type { AuditTargets, ContainerAudit, PoolDiscardOptions, PoolRebuild } from './service/pool_rebuild.js';
 export { dsPoolSvcAddReplicas, dsPoolSvcRemoveReplicas, dsPoolSvcStop } from './replicas/client.js';
+export { PoolStorage } from './shard/storage.js';
+export { storedEpoch } from './shard/stored_epoch.js';
 export { svcCall } from './svc_call.js';
 export type { OpId } from './service/svc_ops.js';
 export { poolTargetProps, type PoolTargetProps, type ReclaimMode } from './shard/target_props.js';

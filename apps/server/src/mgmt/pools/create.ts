@@ -16,6 +16,7 @@ import {
   faultTooFewDomains,
 } from '../../faults.js';
 import { rankUsage } from '../../system/capacity.js';
+import { isCheckerEnabled } from '../../system/check_state.js';
 import { countFaultDomains, encodeFaultDomains } from '../../system/fault_domain_tree.js';
 import { isAvailable, type Member } from '../../system/member.js';
 import type { PoolRecord } from '../../system/pool_record.js';
@@ -176,7 +177,7 @@ export class PoolCreator {
 
   /** Pools that a crash left half made or half removed, from the leader. */
   cleanUpAll(): void {
-    if (!this.context.ms.leads) return;
+    if (!this.context.ms.leads || isCheckerEnabled(this.context.ms.requireLeader().state)) return;
     const left = this.context.ms.requireLeader().state.pools.filter((pool) => pool.state !== 'Ready');
     const abandoned = left.filter((pool) => !this.mayBeInProgress(pool));
     for (const pool of abandoned) this.cleanUpLater(pool);

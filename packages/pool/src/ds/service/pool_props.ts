@@ -1,5 +1,5 @@
 import { ComponentType, DaosError, POOL_PROPERTIES, PoolProp, type PoolMap, type PropertyEntry, type PropertyValue } from '@daos/common';
-import { rdbStringKey, type RdbTx } from '@daos/rdb';
+import { rdbStringKey, type RdbQueries, type RdbTx } from '@daos/rdb';
 
 import { decodeText, decodeU32, decodeU64, encodeText, encodeU32, encodeU64 } from './codec.js';
 import { PATH_ROOT, PoolKey } from './layout.js';
@@ -47,7 +47,7 @@ export const REINT_NO_DATA_SYNC = 1n;
 export const REINT_INCREMENTAL = 2n;
 
 /** Undefined where the pool has no label. */
-export function poolLabel(tx: RdbTx): string | undefined {
+export function poolLabel(tx: RdbQueries): string | undefined {
   const value = tx.lookup(PATH_ROOT, PoolKey.LABEL);
   const label = value && decodeText(value);
   return label === undefined || label === POOL_PROPERTIES.findNumber(PoolProp.LABEL)?.defaultValue ? undefined : label;

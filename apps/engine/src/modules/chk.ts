@@ -1,0 +1,1 @@
+export { checkModule, mgmtCheckModeModule } from '@daos/mgmt/ds';
