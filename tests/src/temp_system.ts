@@ -1,3 +1,4 @@
+import { existsSync, readFileSync, readdirSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,6 +13,14 @@ import type { TestNetwork } from './test_network.js';
  * Threads that stay awake for the next message would take the processor from others, and so would looking for threads that are held up.
  */
 const ENGINE_ENV = { CRT_EVENT_DELAY: '600', D_BUSY_POLL: '0', DAOS_SCHED_UNIT_RUNTIME_MAX: '0' };
+
+/** For `engineEnv`: pools exclude a dead rank after about 7 s. */
+export const FAST_DETECTION = {
+  SWIM_PROTOCOL_PERIOD_LEN: '500',
+  SWIM_PING_TIMEOUT: '400',
+  SWIM_SUSPECT_TIMEOUT: '5000',
+  CRT_EVENT_DELAY: '1',
+} as const;
 
 export interface TempSystemOptions extends Partial<LocalSystemOptions> {
   /** Its servers talk to each other over this network. */
@@ -60,6 +69,16 @@ export class TempSystem {
 
   daos(args: readonly string[], options: CommandOptions = {}): Promise<CommandResult> {
     return runCommand('daos', 'daos', args, { ...options, env: { DAOS_AGENT_DRPC_DIR: this.system.agentDir, ...options.env } });
+  }
+
+  /** The directory with the `scm` and `data` directories of a rank. Ranks are assigned in the order in which engines join. */
+  storageOf(rank: number): string {
+    const storage = join(this.system.folder.dir, 'storage');
+    const hasRank = (superblock: string): boolean =>
+      existsSync(superblock) && readFileSync(superblock, 'utf8').includes(`\nrank: ${rank}\n`);
+    const engine = readdirSync(storage).find((name) => hasRank(join(storage, name, 'scm', 'superblock')));
+    if (engine === undefined) throw new Error(`no storage below ${storage} has rank ${rank}`);
+    return join(storage, engine);
   }
 
   async remove(): Promise<boolean> {

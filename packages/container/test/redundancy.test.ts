@@ -1,7 +1,9 @@
 import { ContProp, MapOp, contStatusPack, contStatusUnpack, poolMapUpdate, type Uuid } from '@daos/common';
 import { ContOpenFlag, ContStatusFlag } from '@daos/container/rpc';
 import { until } from '@daos/gurt/testing';
+import { rdbStringKey } from '@daos/rdb';
 
+import { contPath } from '../src/ds/layout.js';
 import { contQuery, contSetProps } from '../src/ds/ops/metadata.js';
 import type { HandleRef } from '../src/ds/ops/open_handle.js';
 import { ALICE, ContFixture } from './service_fixture.js';
@@ -133,6 +135,21 @@ describe('redundancy of containers', () => {
       await fixture.service.stepUp();
       await until(() => fixture.targets.unclean.get(intact) === false);
       expect([await unclean(intact), await unclean(damaged)]).toEqual([undefined, 'manual']);
+    });
+
+    it('reads the records that the first release of their formats stored', async () => {
+      const container = await make(2n);
+      const stored = (key: string, hex: string) =>
+        fixture.poolService.change(async (tx) => tx.update(contPath(container), rdbStringKey(key), Buffer.from(hex, 'hex')));
+      // under map version 1, an object tolerates 1 failure
+      await stored('tolerance_v1', '920101');
+      expect(await fixture.poolService.read((tx) => fixture.service.containerStates(tx))).toMatchObject([{ tolerance: 1 }]);
+      await exclude(1, 2, 3);
+      // healthy at version 1, first failure after version 1, target 9 audited for its failure at version 7
+      await stored('recovery_v1', '93010191920907');
+      expect(await unclean(container)).toBe('recovering');
+      await stored('recovery_v1', '93020191920907');
+      expect(await unclean(container)).toBe('manual');
     });
 
     it.each<[string, (container: Uuid) => unknown]>([

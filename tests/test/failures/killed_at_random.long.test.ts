@@ -3,7 +3,7 @@ import { ControlClient, loadControlConfig, poolQuery, poolReintegrate, systemQue
 import { seededRandom } from '@daos/gurt';
 import { seedsOf, until } from '@daos/gurt/testing';
 
-import { TempSystem } from '../../src/index.js';
+import { FAST_DETECTION, TempSystem } from '../../src/index.js';
 import { ReplicatedLoad } from './replicated_load.js';
 
 const SERVERS = 3;
@@ -15,9 +15,6 @@ const AWAY_MS_MAX = 8000;
 /** From the first to the second. */
 const APART_MS_MAX = 2000;
 
-/** A rank that was killed is missed after some six seconds, and leaves the pool a second later. */
-const SWIM = { SWIM_PROTOCOL_PERIOD_LEN: '500', SWIM_PING_TIMEOUT: '400', SWIM_SUSPECT_TIMEOUT: '5000', CRT_EVENT_DELAY: '1' };
-
 describe('three servers', () => {
   let temp: TempSystem;
   let daos: Daos;
@@ -26,7 +23,7 @@ describe('three servers', () => {
   let load: ReplicatedLoad | undefined;
 
   beforeAll(async () => {
-    temp = await TempSystem.start({ servers: SERVERS, targets: 1, engineEnv: SWIM });
+    temp = await TempSystem.start({ servers: SERVERS, targets: 1, engineEnv: FAST_DETECTION });
     daos = await daosInit({ agentDir: temp.system.agentDir });
     admin = new ControlClient(await loadControlConfig(temp.system.controlConfig));
     const pool = await daos.poolConnect('tank');

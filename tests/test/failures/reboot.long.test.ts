@@ -4,10 +4,9 @@ import { join } from 'node:path';
 import { daosInit, type Daos, type Pool } from '@daos/client';
 import { until } from '@daos/gurt/testing';
 
-import { TempSystem } from '../../src/index.js';
+import { FAST_DETECTION, TempSystem } from '../../src/index.js';
 
 const KEYS = Array.from({ length: 30 }, (_, i) => `key${i}`);
-const SWIM = { SWIM_PROTOCOL_PERIOD_LEN: '500', SWIM_PING_TIMEOUT: '400', SWIM_SUSPECT_TIMEOUT: '5000', CRT_EVENT_DELAY: '1' };
 
 describe('a rank that fails and returns', () => {
   let temp: TempSystem;
@@ -15,7 +14,7 @@ describe('a rank that fails and returns', () => {
   let pool: Pool;
 
   beforeAll(async () => {
-    temp = await TempSystem.start({ engines: 3, targets: 1, engineEnv: SWIM });
+    temp = await TempSystem.start({ engines: 3, targets: 1, engineEnv: FAST_DETECTION });
     daos = await daosInit({ agentDir: temp.system.agentDir });
     pool = await daos.poolConnect('tank');
   });
@@ -79,7 +78,7 @@ describe('a rank that fails and returns', () => {
   it('needs a command when it has lost its storage, and its containers stay unclean', async () => {
     await dmg('system stop --ranks=1');
     await reported(/disabled=1,/);
-    await rm(join(temp.system.folder.dir, 'storage', 'engine1', 'scm', pool.uuid), { recursive: true });
+    await rm(join(temp.storageOf(1), 'scm', pool.uuid), { recursive: true });
     await dmg('system start --ranks=1');
     await reported(/rank 1 is back, but is not reintegrated automatically: .*is not on rank 1/);
     await dmg('pool reintegrate --ranks=1 tank');

@@ -53,8 +53,8 @@ export class PoolSystem {
   private readonly takenMaps = new Map<Uuid, Promise<void>>();
   /** How to reach the leaders of pools from here. */
   private readonly searches = new Map<Uuid, LeaderSearch>();
-  /** Ranks that failure detection has declared dead. They stay in the group if the system's `self_heal` lacks `exclude`. */
-  private readonly deadRanks = new Set<number>();
+  /** By rank, the incarnation that was declared dead. The rank stays in the group if the system's `self_heal` lacks `exclude`. */
+  private readonly deadIncarnations = new Map<number, bigint>();
   private readonly ivClasses: PoolIvClassFactory[] = [(pool) => this.propClass(pool)];
 
   constructor(readonly xs: Xstream) {
@@ -73,8 +73,8 @@ export class PoolSystem {
       for (const { iv } of this.pools.values()) iv.refresh();
     });
     xs.group.onEvent((event) => {
-      if (event.type === 'DEAD') this.deadRanks.add(event.rank);
-      else this.deadRanks.delete(event.rank);
+      if (event.type === 'DEAD') this.deadIncarnations.set(event.rank, event.incarnation);
+      else this.deadIncarnations.delete(event.rank);
       for (const leader of this.services.leaders()) leader.duties?.onRankEvent(event);
     });
   }
@@ -91,7 +91,8 @@ export class PoolSystem {
 
   /** Whether the rank is in the group, and not known to be dead. */
   isAlive(rank: number): boolean {
-    return this.xs.group.has(rank) && !this.deadRanks.has(rank);
+    const { group } = this.xs;
+    return group.has(rank) && group.incarnationOf(rank) > (this.deadIncarnations.get(rank) ?? -1n);
   }
 
   /** DER_NONEXIST when the pool is not on this engine. */

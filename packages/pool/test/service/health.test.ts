@@ -96,6 +96,15 @@ describe('the health of a pool', () => {
     expect(next({ map: mapOf(4, EXCLUDE, REINT, FINISH_REBUILD) })).toBe('daos container set-prop tank home status:healthy');
   });
 
+  it('never advises to reintegrate a rank that waits for another one', () => {
+    const returns = [
+      { rank: 3, targets: [0], state: 'queued', reason: 'rank 2 has to return first' },
+      { rank: 2, targets: [0], state: 'away' },
+    ] as const;
+    const { commands } = assess({ map: mapOf(4, EXCLUDE, FINISH_REBUILD), returns });
+    expect(commands).toEqual(['dmg system start --ranks=2', 'dmg pool query tank']);
+  });
+
   it('says why a rank that is back is not reintegrated', () => {
     const returns = [{ rank: 3, targets: [0], state: 'held', reason: 'it flaps' }] as const;
     const health = assess({

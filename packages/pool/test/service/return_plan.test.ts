@@ -86,7 +86,7 @@ describe('automatic reintegration', () => {
   it('waits while a policy objects, or a rank in service is dead', () => {
     fail(1);
     expect(plan({ objection: 'it is off' })).toMatchObject([{ state: 'held', reason: 'it is off' }]);
-    expect(plan({ isAlive: (rank) => rank !== 2 })).toMatchObject([{ state: 'held', reason: expect.stringContaining('rank 2') }]);
+    expect(plan({ isAlive: (rank) => rank !== 2 })).toMatchObject([{ state: 'queued', reason: expect.stringContaining('rank 2') }]);
   });
 
   it('takes the stand-in back first when an unclean container was written without an earlier rank', () => {
@@ -96,9 +96,9 @@ describe('automatic reintegration', () => {
     const uncleanSince = [map.version];
     fail(1);
     expect(states({ uncleanSince: [beforeBoth] })).toEqual({ 1: 'due', 3: 'due' });
-    expect(states({ uncleanSince })).toEqual({ 1: 'due', 3: 'held' });
+    expect(states({ uncleanSince })).toEqual({ 1: 'due', 3: 'queued' });
     reintegrate(1);
-    expect(states({ uncleanSince })).toEqual({ 3: 'held' });
+    expect(states({ uncleanSince })).toEqual({ 3: 'queued' });
     apply(MapOp.FINISH_REBUILD, ids(1));
     expect(states({ uncleanSince })).toEqual({ 3: 'due' });
   });

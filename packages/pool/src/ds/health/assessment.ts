@@ -29,6 +29,16 @@ export interface HealthFacts extends ToleranceFacts {
 const CONTAINERS_MAX = 256;
 /** Containers that one sentence names. */
 const NAMES_MAX = 5;
+const PROBLEM_FINDERS = [
+  managementProblems,
+  silentRanks,
+  rebuildProblems,
+  absentRanks,
+  excludedRanks,
+  queuedRanks,
+  uncleanContainers,
+  shortfalls,
+];
 
 /** What a pool tolerates, and its problems in the order in which to solve them. */
 export function assessHealth(facts: HealthFacts): PoolHealth {
@@ -42,9 +52,7 @@ export function assessHealth(facts: HealthFacts): PoolHealth {
     containers: containers.slice(0, CONTAINERS_MAX),
     serviceFailures: serviceTolerance(facts),
     managementFailures: management && quorumTolerance(management.replicas, management.down.length),
-    problems: [managementProblems, silentRanks, rebuildProblems, absentRanks, excludedRanks, uncleanContainers, shortfalls].flatMap(
-      (find) => find(facts),
-    ),
+    problems: PROBLEM_FINDERS.flatMap((find) => find(facts)),
   };
 }
 
@@ -74,8 +82,9 @@ function rebuildProblems({ rebuild, map, name }: HealthFacts): PoolProblem[] {
 }
 
 function absentRanks({ returns, name }: HealthFacts): PoolProblem[] {
-  return returns.map((entry) => {
+  return returns.flatMap((entry) => {
     const { rank } = entry;
+    if (entry.state === 'queued') return [];
     if (entry.state === 'held') {
       return { text: `rank ${rank} is back, but is not reintegrated automatically: ${entry.reason}`, command: reintegrate(rank, name) };
     }
@@ -83,6 +92,12 @@ function absentRanks({ returns, name }: HealthFacts): PoolProblem[] {
     const text = `rank ${rank} failed and was excluded; if it is lost for good: dmg pool exclude --ranks=${rank} ${name}`;
     return { text, command: `dmg system start --ranks=${rank}` };
   });
+}
+
+function queuedRanks({ returns, name }: HealthFacts): PoolProblem[] {
+  return returns.flatMap((entry) =>
+    entry.state === 'queued' ? { text: `rank ${entry.rank} is back and waits: ${entry.reason}`, command: `dmg pool query ${name}` } : [],
+  );
 }
 
 /** Ranks that the administrator took out are a problem only while the pool misses them. */

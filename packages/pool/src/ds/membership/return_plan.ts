@@ -31,7 +31,8 @@ export interface ReturnFacts {
   readonly uncleanSince: readonly number[];
 }
 
-export type ReturnVerdict = { readonly state: 'due' | 'away' } | { readonly state: 'held'; readonly reason: string };
+/** An administrator may reintegrate a `held` rank. A `queued` one waits for another rank, and reintegrating it now could lose data. */
+export type ReturnVerdict = { readonly state: 'due' | 'away' } | { readonly state: 'held' | 'queued'; readonly reason: string };
 
 export type RankReturn = ReturnVerdict & {
   readonly rank: number;
@@ -99,11 +100,11 @@ function verdictOn(absence: Absence, targets: readonly PoolTarget[], facts: Retu
   const { map, isAlive, objection, nowMs } = facts;
   const held = (reason: string): ReturnVerdict => ({ state: 'held', reason });
   if (!isAlive(absence.rank)) return { state: 'away' };
-  if (objection !== undefined) return held(objection);
   const dead = map.targets.find(({ rank, status }) => (status & (UP | UPIN | DRAIN)) !== 0 && !isAlive(rank));
-  if (dead) return held(`rank ${dead.rank} is dead and still in the pool`);
+  if (dead) return { state: 'queued', reason: `rank ${dead.rank} is dead and still in the pool` };
   const first = mustReturnFirst(targets, facts);
-  if (first) return held(`rank ${first.rank} holds data of an unclean container and has to return first`);
+  if (first) return { state: 'queued', reason: `rank ${first.rank} holds data of an unclean container and has to return first` };
+  if (objection !== undefined) return held(objection);
   const waitMs = backoffLeftMs(absence, nowMs);
   return waitMs > 0 ? held(`it has failed repeatedly; the next attempt is in ${Math.ceil(waitMs / 1000)} s`) : { state: 'due' };
 }
