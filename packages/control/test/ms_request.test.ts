@@ -4,6 +4,7 @@ import { SystemQueryReq, SystemQueryResp } from '@daos/proto/mgmt/system';
 
 import {
   CallTimeoutError,
+  Fault,
   MsUnreachableError,
   NotLeaderError,
   NotReplicaError,
@@ -82,6 +83,18 @@ describe('a request to the management service', () => {
     });
     await ask(play, ['x:10001']);
     expect(play.calls).toEqual(['x:10001', 'r1:10001', 'r2:10001', 'r1:10001', 'r2:10001']);
+  });
+
+  it('asks again when the leader that a follower names has lost its storage', async () => {
+    const play = new Play({ 'a:1': [new NotLeaderError('b:1', []), answer(1n)], 'b:1': [new Error(Sentinel.UNINITIALIZED)] });
+    await ask(play, ['a:1']);
+    expect(play.calls).toEqual(['a:1', 'b:1', 'a:1']);
+  });
+
+  it('reports a lasting fault although other replicas are waiting for a leader', async () => {
+    const fault = (code: number) => new Fault({ domain: 'server', code, description: 'no database', resolution: '' });
+    const play = new Play({ 'a:1': [new NotLeaderError('', [])], 'b:1': [fault(610), fault(600)], 'c:1': [new NotLeaderError('', [])] });
+    await expect(ask(play, ['a:1', 'b:1', 'c:1'])).rejects.toMatchObject({ code: 600 });
   });
 
   it('waits for a service that is starting, with growing pauses', async () => {

@@ -2,7 +2,7 @@ import { DaosError } from '@daos/common';
 import type { UnaryMethod } from '@daos/proto';
 
 import { CONNECTION_FAULTS, faultRpcTimeout } from '../client_faults.js';
-import { isFault, type Fault } from '../fault.js';
+import { Fault, isFault } from '../fault.js';
 import { NotLeaderError, NotReplicaError, RpcStatusError, Sentinel } from '../wire_error.js';
 import { ReplyLostFault } from './connection_fault.js';
 import { backoffMs, formatDuration, type Timing } from './timing.js';
@@ -13,6 +13,7 @@ export const MS_TIMEOUT_MS_DEFAULT = 5 * 60_000;
 const HOSTS_ASKED_MAX = 5;
 /** After the first success the other servers get so much longer: a silent one must not hold up what is known. */
 const LATECOMERS_MS = 500;
+const FAULT_HARNESS_NOT_STARTED = 610;
 const FAULT_DATA_PLANE_NOT_STARTED = 611;
 const GRPC_UNIMPLEMENTED = 12;
 
@@ -86,10 +87,12 @@ export async function invokeMs<Req, Resp>(context: MsContext, request: MsRequest
     if (leftMs <= 0) break;
     const outcome = await askAll(context, request, hosts, leftMs);
     if ('response' in outcome) return outcome.response;
+    // Followers still name a leader that has just lost its storage.
+    const isHintStale = last instanceof NotLeaderError && last.leaderHint !== '' && isUninitialized(outcome.error);
     last = outcome.error;
     const accepted = request.acceptError?.(last, attempt);
     if (accepted !== undefined) return accepted;
-    const next = nextHosts(context, request, last, attempt, start, hosts);
+    const next = isHintStale ? start : nextHosts(context, request, last, attempt, start, hosts);
     if (!next) throw last;
     hosts = next;
     const pauseMs = backoffMs(attempt, () => context.timing.random(), request.intervalMs);
@@ -176,18 +179,20 @@ function pickOutcome<Resp>(results: readonly PromiseSettledResult<Resp>[]): Outc
       if (!best || version > best.version) best = { response: result.value, version };
     } else if (isFault(result.reason, ...CONNECTION_FAULTS) || result.reason instanceof CallTimeoutError) {
       unreachable = result.reason;
-    } else answered = preferRedirect(answered, result.reason);
+    } else if (worthOf(result.reason) >= worthOf(answered)) answered = result.reason;
   }
   if (best) return { response: best.response };
   return { error: answered ?? unreachable ?? new Error('no server to send the request to') };
 }
 
-/** The way to the leader is worth more than any other failure, a known leader more than a list of replicas. */
-function preferRedirect(before: unknown, next: unknown): unknown {
-  if (before instanceof NotLeaderError && before.leaderHint !== '') return before;
-  if (before instanceof NotLeaderError && !(next instanceof NotLeaderError)) return before;
-  if (before instanceof NotReplicaError && !(next instanceof NotLeaderError)) return before;
-  return next;
+/**
+ * A known leader is worth more than any other failure. Next comes a lasting fault: replicas without the database never learn of a leader,
+ * and would hide it until the timeout.
+ */
+function worthOf(error: unknown): number {
+  if (error instanceof NotLeaderError) return error.leaderHint === '' ? 2 : 4;
+  if (error instanceof Fault && !isFault(error, FAULT_HARNESS_NOT_STARTED, FAULT_DATA_PLANE_NOT_STARTED)) return 3;
+  return error instanceof NotReplicaError ? 1 : 0;
 }
 
 /** Whom to ask next after a failure, or undefined when it is final. Throws what is final in other words. */
