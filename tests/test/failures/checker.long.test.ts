@@ -341,8 +341,7 @@ describe('the system checker, on three servers', () => {
   }
 
   function poolDir(label: string, rank: number): string {
-    const scm = SERVERS.map(scmDir).find((dir) => readFileSync(join(dir, 'superblock'), 'utf8').includes(`\nrank: ${rank}\n`));
-    return join(scm!, uuids.get(label)!);
+    return join(temp.storageOf(rank), 'scm', uuids.get(label)!);
   }
 
   function databasePools(): { uuid: string; label: string; ranks: number[]; tierBytes: number[] }[] {

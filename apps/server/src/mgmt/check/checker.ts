@@ -79,6 +79,8 @@ export class Checker {
     const named = poolIds(ms.requireLeader(), request.uuids);
     const db = this.requireEnabled();
     requireStates(db, 'CheckerStarted');
+    if (db.state.members.length === 0)
+      throw new DaosError('NONEXIST', 'no rank has joined yet; wait until `dmg system query` lists them all');
     if (request.ranks.length > 0) throw new DaosError('INVAL', 'a check always covers all ranks; use `dmg system exclude` to omit one');
     if (this.active) throw faultCheckRunning();
     this.last?.stop();
