@@ -135,7 +135,8 @@ export class DaosServer {
       ms: this.ms,
       autoRestart: config.autoRestart,
       minDelayMs: config.autoRestartMinDelayMs,
-      forward: (message) => this.callMs({ name: 'ClusterEventReq', method: CLUSTER_EVENT, message, timeoutMs: EVENT_TIMEOUT_MS }),
+      forward: (message, timeoutMs = EVENT_TIMEOUT_MS) =>
+        this.callMs({ name: 'ClusterEventReq', method: CLUSTER_EVENT, message, timeoutMs }),
     });
     this.storageWatch = new StorageWatch(() => this.harness.instances.map(watched), storageReports(this.events));
     const hosts = new HostCaller(own.address, this.ranks(), this.transport);
@@ -213,7 +214,9 @@ export class DaosServer {
     this.ms.yieldToOthers('daos_server is shutting down');
     // Administrators first: nobody may change the system while it goes down. Engines may still ask (dRPC).
     const closed = this.port?.close(GRPC_CLOSE_GRACE_MS);
+    const serving = this.harness.instances.filter(({ state, isCheckMode }) => state === 'Ready' && !isCheckMode);
     await this.harness.stop();
+    await Promise.all(serving.map((instance) => this.supervisor.departed(instance)));
     await closed;
     await this.telemetry?.close();
     await this.drpc?.close();

@@ -16,8 +16,11 @@ export interface SupervisorOptions {
   readonly autoRestart: boolean;
   readonly minDelayMs: number;
   /** Tells the management service when another server leads it; finds the leader, and waits while there is none. */
-  readonly forward: (request: ClusterEventReq) => Promise<unknown>;
+  readonly forward: (request: ClusterEventReq, timeoutMs?: number) => Promise<unknown>;
 }
+
+/** When all servers stop at once, no leader is left to hear of it. */
+const DEPARTURE_TIMEOUT_MS = 2000;
 
 /**
  * Acts on engines that end by themselves: reports them (event `engine_died`) and starts them again, as often as
@@ -54,11 +57,22 @@ export class Supervisor {
    * told, unless it is this server's own only replica, which finds out by itself when it steps up.
    */
   started({ index, rank, storedIncarnation }: EngineInstance): void {
-    const { ms, events } = this.options;
-    if (rank === undefined || (ms.runsReplica && ms.otherReplicas.length === 0)) return;
+    const { events } = this.options;
+    if (rank === undefined || this.isOnlyReplica) return;
     const fields = { rank, incarnation: BigInt(storedIncarnation) };
     const text = `DAOS engine ${index} is not running yet: daos_server was restarted`;
     events.publish(rasEvent(RasId.ENGINE_DIED, RasType.STATE_CHANGE, RasSeverity.NOTICE, text, fields));
+  }
+
+  /** The server has stopped this engine and is about to exit. Reporting it as dead spares writers the wait for failure detection. */
+  async departed({ index, rank, storedIncarnation }: EngineInstance): Promise<void> {
+    if (rank === undefined || this.isOnlyReplica) return;
+    const fields = { rank, incarnation: BigInt(storedIncarnation) };
+    const text = `DAOS engine ${index} has stopped: daos_server was shut down`;
+    const event = rasEvent(RasId.SWIM_RANK_DEAD, RasType.STATE_CHANGE, RasSeverity.NOTICE, text, fields);
+    await this.forward(event, DEPARTURE_TIMEOUT_MS).catch((error: unknown) => {
+      this.options.log.info(`the management service was not informed that rank ${rank} has stopped: ${errorMessage(error)}`);
+    });
   }
 
   exited(instance: EngineInstance, exit: InstanceExit): void {
@@ -76,6 +90,11 @@ export class Supervisor {
     const text = `DAOS engine ${instance.index} exited unexpectedly: ${exit.reason}`;
     events.publish(rasEvent(RasId.ENGINE_DIED, RasType.STATE_CHANGE, RasSeverity.ERROR, text, fields));
     if (autoRestart) this.considerRestart(instance, exit.rank, exit.wasReady);
+  }
+
+  private get isOnlyReplica(): boolean {
+    const { ms } = this.options;
+    return ms.runsReplica && ms.otherReplicas.length === 0;
   }
 
   private considerRestart(instance: EngineInstance, rank: number, wasReady: boolean): void {
@@ -133,8 +152,8 @@ export class Supervisor {
       .catch(failed);
   }
 
-  private async forward(event: RASEvent): Promise<void> {
+  private async forward(event: RASEvent, timeoutMs?: number): Promise<void> {
     this.sequence++;
-    await this.options.forward(ClusterEventReq.fromPartial({ sequence: this.sequence, event }));
+    await this.options.forward(ClusterEventReq.fromPartial({ sequence: this.sequence, event }), timeoutMs);
   }
 }
