@@ -124,7 +124,7 @@ export class DaosServer {
       transport: this.transport,
       idleUuids: () => new Set(this.harness.instances.flatMap(({ state, uuid }) => (state === 'Ready' ? [] : (uuid ?? [])))),
       hasPools: () => this.harness.instances.some(({ storage }) => storage.formatNeed() === 'none' && storage.hasPools()),
-      groupSender: (update) => this.harness.readyClient().groupUpdate(update),
+      groupSender: async (update) => (await this.harness.readyClient()).groupUpdate(update),
       onStepUp: () => {
         this.creator.cleanUpAll();
       },

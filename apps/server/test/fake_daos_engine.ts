@@ -85,6 +85,7 @@ function mgmt(method: number, body: Uint8Array): Uint8Array {
       trace('SET_UP');
       setUp = true;
       return reply(DaosResp, {});
+    case MgmtMethod.PING_RANK:
     case MgmtMethod.PREP_SHUTDOWN:
       return reply(DaosResp, {});
     case MgmtMethod.GROUP_STATUS_GET:

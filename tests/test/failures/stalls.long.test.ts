@@ -51,6 +51,17 @@ describe('objects with redundancy while engines are away', () => {
     }
   });
 
+  it('serves dmg through another engine while the first one of the server is paused', async () => {
+    const [paused] = temp.system.enginePids();
+    process.kill(paused!, 'SIGSTOP');
+    try {
+      const { stdout } = await temp.dmg(['pool', 'query', 'tank']);
+      expect(stdout).toMatch(/rank \d does not respond/);
+    } finally {
+      process.kill(paused!, 'SIGCONT');
+    }
+  });
+
   it('waits with the size of an erasure-coded file while more engines are stopped than it has parity', async () => {
     const dfs = await dfsMount(cont);
     const content = Buffer.from(seededRandom(1).bytes(1 << 20));

@@ -3,13 +3,14 @@ import { CheckMethod, DrpcModule, MgmtMethod, TelemetryMethod } from '@daos/drpc
 import { decodeMetricsReply, encodeMetrics, type MetricSnapshot } from '@daos/gurt';
 import { encodeMessage, type MessageType } from '@daos/proto';
 import { SetLogMasksReq, SetLogMasksResp } from '@daos/proto/ctl/server';
-import { DaosResp, FailureDetail, GroupUpdateReq, GroupUpdateResp, PrepShutdownReq, SetRankReq } from '@daos/proto/mgmt/svc';
+import { DaosResp, FailureDetail, GroupUpdateReq, GroupUpdateResp, PingRankReq, PrepShutdownReq, SetRankReq } from '@daos/proto/mgmt/svc';
 
 import type { JoinOutcome } from './instance.js';
 
 /** Modules may recover large pools before they are set up. */
 const SET_UP_TIMEOUT_MS = 30 * 60_000;
 const CALL_TIMEOUT_MS = 60_000;
+const PING_TIMEOUT_MS = 1000;
 
 /** Sends one dRPC call to a socket and returns the body of the answer. Fault 611 when nobody listens there. */
 export type DrpcCaller = (
@@ -47,6 +48,13 @@ export class EngineClient {
     } catch (error) {
       if (!(error instanceof DaosError && error.der === 'GRPVER')) throw error;
     }
+  }
+
+  responds(rank: number | undefined): Promise<boolean> {
+    return this.call(MgmtMethod.PING_RANK, PingRankReq, { rank }, DaosResp, { timeoutMs: PING_TIMEOUT_MS }).then(
+      () => true,
+      () => false,
+    );
   }
 
   async prepShutdown(rank: number): Promise<void> {

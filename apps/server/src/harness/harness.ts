@@ -59,13 +59,15 @@ export class Harness {
   }
 
   /**
-   * A local engine that is ready, for calls that any engine can serve. Fault 611, which clients try again, while one is
+   * A local engine that is ready and, if there is a choice, does not hang, for calls that any engine can serve. Fault 611, which clients try again, while one is
    * starting; another one when none is going to be there by itself.
    */
-  readyClient(): EngineClient {
+  async readyClient(): Promise<EngineClient> {
     this.requireStarted();
-    const ready = this.instances.find((instance) => instance.state === 'Ready');
-    if (ready) return ready.requireClient();
+    const ready = this.instances.flatMap((instance) =>
+      instance.state === 'Ready' ? { rank: instance.rank, client: instance.requireClient() } : [],
+    );
+    for (const [i, { rank, client }] of ready.entries()) if (i === ready.length - 1 || (await client.responds(rank))) return client;
     if (this.instances.some((instance) => instance.state === 'Starting')) throw faultDataPlaneNotStarted();
     const states = this.instances
       .map(({ index, state, lastError }) => `engine ${index}: ${state}${lastError === '' ? '' : ` (${lastError})`}`)

@@ -65,7 +65,7 @@ async function enabledRanks({ harness, config }: ServerContext, pool: PoolRecord
     svcRanks: [...pool.replicas],
     queryMask: POOL_QUERY_BITS.enabled_engines,
   });
-  const engine = harness.readyClient();
+  const engine = await harness.readyClient();
   const response = await engine.call(MgmtMethod.POOL_QUERY, PoolQueryReq, request, PoolQueryResp, { timeoutMs: POOL_QUERY_TIMEOUT_MS });
   return RankSet.parse(response.enabledRanks);
 }

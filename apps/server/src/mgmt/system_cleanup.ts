@@ -21,7 +21,7 @@ export async function cleanUpMachine(context: ServerContext, request: SystemClea
 async function evictMachine(context: ServerContext, pool: PoolRecord, machine: string): Promise<SystemCleanupResp_CleanupResult> {
   const fields = { sys: context.config.systemName, id: pool.uuid, svcRanks: [...pool.replicas], machine };
   try {
-    const engine = context.harness.readyClient();
+    const engine = await context.harness.readyClient();
     const { count } = await engine.call(MgmtMethod.POOL_EVICT, PoolEvictReq, fields, PoolEvictResp);
     return { status: 0, msg: '', poolId: pool.label, count };
   } catch (error) {

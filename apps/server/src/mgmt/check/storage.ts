@@ -115,7 +115,8 @@ export class SystemStorage implements CheckedStorage {
     const body = CHK_RELAY_REQUEST.encode({ rank, opcode: rpc.opcode, input: rpc.request.encode(input) });
     const mayPass = (error: unknown): boolean => isDaosError(error, 'OOG', 'GRPVER', 'UNREACH', 'AGAIN');
     return retrying({ pauses: new Backoff(PAUSES), timeoutMs: REACH_TIMEOUT_MS, mayPass }, async () => {
-      const reply = await this.harness.readyClient().relayCheck(body, CHK_TIMEOUT_MS);
+      const engine = await this.harness.readyClient();
+      const reply = await engine.relayCheck(body, CHK_TIMEOUT_MS);
       const { status, detail, output } = CHK_RELAY_REPLY.decode(reply);
       if (status !== 0) throw DaosError.fromStatus(status, `rank ${rank}: ${detail}`);
       return rpc.reply.decode(output);

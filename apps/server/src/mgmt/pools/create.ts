@@ -119,7 +119,7 @@ export class PoolCreator {
   private async createOnEngines(db: SystemDb, request: PoolCreateReq): Promise<PoolCreateResp> {
     let response: PoolCreateResp;
     try {
-      const engine = this.context.harness.readyClient();
+      const engine = await this.context.harness.readyClient();
       response = await engine.call(MgmtMethod.POOL_CREATE, PoolCreateReq, request, PoolCreateResp, {
         timeoutMs: CREATE_TIMEOUT_MS,
       });
@@ -161,7 +161,7 @@ export class PoolCreator {
 
   private async cleanUp(pool: PoolRecord): Promise<void> {
     const db = this.context.ms.requireLeader();
-    const engine = this.context.harness.readyClient();
+    const engine = await this.context.harness.readyClient();
     const request = {
       sys: this.context.config.systemName,
       id: pool.uuid,

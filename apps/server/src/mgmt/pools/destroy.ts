@@ -47,7 +47,8 @@ export async function destroyPool(context: ServerContext, request: PoolDestroyRe
 
 async function refuseContainers(context: ServerContext, pool: PoolRecord): Promise<void> {
   const request = { sys: context.config.systemName, id: pool.uuid, svcRanks: [...pool.replicas] };
-  const { containers } = await context.harness.readyClient().call(MgmtMethod.LIST_CONTAINERS, ListContReq, request, ListContResp);
+  const engine = await context.harness.readyClient();
+  const { containers } = await engine.call(MgmtMethod.LIST_CONTAINERS, ListContReq, request, ListContResp);
   if (containers.length > 0) throw faultPoolHasContainers();
 }
 
@@ -61,7 +62,8 @@ async function evict(context: ServerContext, pool: PoolRecord, force: boolean): 
     forceDestroy: force,
   };
   try {
-    await context.harness.readyClient().call(MgmtMethod.POOL_EVICT, PoolEvictReq, request, PoolEvictResp);
+    const engine = await context.harness.readyClient();
+    await engine.call(MgmtMethod.POOL_EVICT, PoolEvictReq, request, PoolEvictResp);
     return undefined;
   } catch (error) {
     if (!(error instanceof Error)) throw error;
