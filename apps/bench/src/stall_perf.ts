@@ -8,7 +8,7 @@ import { LocalSystem, POOL_LABEL } from '@daos/local-app';
 import Table from 'cli-table3';
 import { Command, Option } from 'commander';
 
-const SERVERS = 4;
+const SERVERS = 5;
 /** Not the first server, which leads the management service of a new system. */
 const VICTIM = 2;
 const CLASSES = ['RP_2GX', 'EC_2P1GX'];
