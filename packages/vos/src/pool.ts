@@ -33,7 +33,7 @@ export class PoolHandle implements VosPool {
   /** Containers with open handles. */
   private readonly containers = new Map<Uuid, OpenContainer>();
   private readonly changes = new ContainerChanges();
-  /** By container, open or not. */
+  /** Has every container, open or not. The scheduler polls `query`, which therefore counts these and never reads the index. */
   private readonly superseded = new Map<Uuid, Superseded>();
   private readonly rows: ContainerRows;
   private isClosed = false;
@@ -65,6 +65,7 @@ export class PoolHandle implements VosPool {
       // a full pool must still admit rebuilds, and handles that delete
       this.store.space.checkUpdate(64, 0, VosFlag.REBUILD);
       this.rows.put(uuid, { no: this.store.heads.takeNo(), hae: 0n, objectCount: 0, globalStable: 0n, dtxNewestForgotten: 0n });
+      this.superseded.set(uuid.toLowerCase(), new Superseded());
       return this.store.umem.durable();
     } catch (error) {
       return Promise.reject(error as Error);
@@ -147,7 +148,7 @@ export class PoolHandle implements VosPool {
       nvme: { totalBytes: data.totalBytes, freeBytes: data.freeBytes, systemBytes: system.file, rebuildBytes: rebuild.file },
       isDiskFull: this.store.umem.shortage !== undefined,
       vea: freeSpace && { attributes: freeSpace.attributes, statistics: freeSpace.statistics() },
-      containerCount: this.rows.list().length,
+      containerCount: this.superseded.size,
       layoutVersion,
       formatVersion,
       compat,

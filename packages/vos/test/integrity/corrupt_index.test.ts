@@ -94,6 +94,8 @@ async function expectDetectedAndRepaired(isOpen: boolean): Promise<void> {
     const results = await readAll();
     expect(results.map((result, i) => (result === 'CSUM' ? expected[i] : result))).toEqual(expected);
     await expect(verify()).rejects.toThrow('DER_CSUM');
+    // an error here would end the engine, whose scheduler polls it
+    expect(test.pool.query().containerCount).toBe(1);
     expect(events.filter(({ type }) => type === 'corrupt')).toHaveLength(1);
     await test.pool.close();
   }
