@@ -226,6 +226,7 @@ export class ContFixture {
       spreadProps: () => undefined,
       createReplica: async () => undefined,
       destroyReplica: async () => undefined,
+      replicaStatus: async () => 'running',
       tellIncompatible: () => undefined,
       tellReplicas: () => undefined,
       validateCredential: async () => ALICE,

@@ -38,6 +38,16 @@ export const RSVC_STOP = defineRpc({
   reply: {},
 });
 
+/** Server to server: whether a rank stores a replica of a service, and runs it. */
+export const RSVC_QUERY = defineRpc({
+  ...rsvc,
+  name: 'RSVC_QUERY',
+  index: 10,
+  callers: 'servers',
+  request: { id: f.uuid },
+  reply: { isStored: f.bool, isRunning: f.bool },
+});
+
 /** For tests: stops the replica that leads. */
 export const POOL_SVC_STOP = defineServiceRpc({ ...pool, name: 'POOL_SVC_STOP', index: 12, callers: 'servers', request: {}, reply: {} });
 

@@ -116,6 +116,7 @@ export class ServiceFixture {
     systemSelfHeal: async () => this.systemPolicy,
     createReplica: async (_pool, replica) => void this.replicas.push(replica.rank),
     destroyReplica: async () => undefined,
+    replicaStatus: async () => 'running',
     tellIncompatible: (_pool, what) => void this.incompatible.push(what),
     tellReplicas: () => undefined,
     spreadProps: (_pool, props) => void this.spread.push(props),

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 
@@ -73,6 +74,15 @@ describe('a rank that fails and returns', () => {
     const read = (kv: typeof single) => Promise.all(KEYS.map((key) => kv.get(key, { encoding: 'utf8' })));
     expect([await read(single), await read(coded)]).toEqual([KEYS, KEYS]);
     expect(await read(copies)).toEqual(['changed', undefined, ...KEYS.slice(2)]);
+  });
+
+  it('gets a new replica of the pool service when it has lost its own', async () => {
+    const replica = join(temp.storageOf(0), 'scm', pool.uuid, 'rdb-pool');
+    await dmg('system stop --ranks=0');
+    await rm(replica);
+    await dmg('system start --ranks=0');
+    await until(() => existsSync(replica));
+    await until(async () => (await temp.daos(['health', 'check'])).code === 0, 300);
   });
 
   it('needs a command when it has lost its storage, and its containers stay unclean', async () => {

@@ -12,7 +12,7 @@ import { POOL_TGT_MAP_UPDATE, POOL_TGT_QUERY } from '../rpc.js';
 import { POOL_PROP_KEY, poolPropValue } from './iv/prop_class.js';
 import { SYSTEM_SELF_HEAL_DEFAULT, systemSelfHealParse, type SystemSelfHeal } from './membership/system_policy.js';
 import type { PoolServiceHost } from './service/pool_service.js';
-import { replicaCreate, replicaDestroy, type ReplicaStart } from './replicas/remote.js';
+import { replicaCreate, replicaDestroy, replicaStatus, type ReplicaStart, type ReplicaStatus } from './replicas/remote.js';
 import type { TargetSpace } from './shard/space.js';
 import type { PoolMapRecord } from './shard/storage.js';
 import type { PoolSystem } from './system.js';
@@ -54,6 +54,10 @@ export class EngineServiceHost implements PoolServiceHost {
 
   destroyReplica(pool: Uuid, replica: RdbReplicaId, callerTerm: number): Promise<void> {
     return replicaDestroy(this.system.caller, pool, replica, callerTerm);
+  }
+
+  replicaStatus(pool: Uuid, rank: number): Promise<ReplicaStatus> {
+    return replicaStatus(this.system.caller, pool, rank);
   }
 
   tellIncompatible(pool: Uuid, msg: string): void {

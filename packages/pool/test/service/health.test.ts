@@ -75,6 +75,15 @@ describe('the health of a pool', () => {
     expect(health.commands[0]).toBe('dmg system start --ranks=2');
   });
 
+  it('counts replicas of the service that a running rank has lost or cannot open', () => {
+    const idleReplicas = { missing: [1], stopped: [2] };
+    expect(assess({ map: mapOf(5), serviceRanks: [0, 1, 2, 3, 4], idleReplicas })).toMatchObject({
+      degraded: true,
+      failures: [2, 0, 1],
+      commands: ['dmg pool query tank', 'dmg pool drain --ranks=2 tank', 'dmg pool query tank'],
+    });
+  });
+
   it('stays degraded when shards of an object share a fault domain', () => {
     const health = assess({ map: mapOf(4, EXCLUDE, FINISH_REBUILD), containers: [container('coded', 1, { tolerance: 0 })] });
     expect(health).toMatchObject({ degraded: true, failures: [0, 1, 1], text: expect.stringContaining('container coded') });

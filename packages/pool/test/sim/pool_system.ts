@@ -162,6 +162,7 @@ export class PoolSystem implements GroupSystem {
       systemSelfHeal: async () => SYSTEM_SELF_HEAL_DEFAULT,
       createReplica: async () => undefined,
       destroyReplica: async () => undefined,
+      replicaStatus: async () => 'running',
       tellIncompatible: () => undefined,
       tellReplicas: () => undefined,
       spreadProps: () => undefined,

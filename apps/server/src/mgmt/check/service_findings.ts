@@ -110,7 +110,6 @@ function surplusReplicas(evidence: PoolEvidence, { members, voters }: ServiceVie
     }));
 }
 
-/** The service replaces the replicas of absent ranks by itself, but not a replica that a running rank has lost. */
 function lostReplicas({ clues, inspectedRanks }: PoolEvidence, { members, voters }: ServiceView): Finding[] {
   return members
     .filter((rank) => !voters.includes(rank) && inspectedRanks.includes(rank))

@@ -37,6 +37,7 @@ const PROBLEM_FINDERS = [
   excludedRanks,
   queuedRanks,
   uncleanContainers,
+  idleServiceReplicas,
   shortfalls,
 ];
 
@@ -134,6 +135,20 @@ function uncleanContainers({ containers, map, returns, name }: HealthFacts): Poo
       'all failed ranks are back, but objects may be missing',
       setHealthy,
     ),
+  ];
+}
+
+function idleServiceReplicas({ idleReplicas, name }: HealthFacts): PoolProblem[] {
+  const { missing = [], stopped = [] } = idleReplicas ?? {};
+  return [
+    ...missing.map((rank) => ({
+      text: `rank ${rank} has lost its replica of the pool service, which is being replaced`,
+      command: `dmg pool query ${name}`,
+    })),
+    ...stopped.map((rank) => ({
+      text: `the pool service replica on rank ${rank} does not run, see the engine's log; to replace it, drain and reintegrate the rank`,
+      command: `dmg pool drain --ranks=${rank} ${name}`,
+    })),
   ];
 }
 

@@ -6,6 +6,7 @@ import { MsHealthResp } from '@daos/proto/srv/srv';
 import { POOL_QUERY_HEALTH } from '../../membership_rpc.js';
 import { POOL_TGT_QUERY_MAP } from '../../rpc.js';
 import { POOL_REBUILD_NONE, type PoolHealth } from '../../types.js';
+import { idleReplicas } from '../replicas/idle_replicas.js';
 import { checkPoolHandle, servePoolRpc } from '../serve.js';
 import { poolLabel } from '../service/pool_props.js';
 import type { PoolService } from '../service/pool_service.js';
@@ -23,14 +24,17 @@ export function serveHealth(system: PoolSystem): void {
 }
 
 async function poolHealth(system: PoolSystem, service: PoolService): Promise<PoolHealth> {
-  const [deadRanks, management, returns = []] = await Promise.all([
+  const [deadRanks, idle, management, returns = []] = await Promise.all([
     silentRanks(system, service),
+    idleReplicas(service),
     managementReplicas(system),
     service.duties?.reintegration.pending(),
   ]);
+  if (idle.missing.length > 0) service.duties?.upkeep.request();
   return service.read((tx) =>
     assessHealth({
       ...toleranceFacts(service, tx, deadRanks),
+      idleReplicas: idle,
       containers: service.containerStates(tx),
       name: poolLabel(tx) ?? service.uuid,
       isAlive: (rank) => service.host.isMember(rank),

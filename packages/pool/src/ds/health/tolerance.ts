@@ -1,5 +1,6 @@
 import { ComponentFlag, ComponentStatus, type PoolMap, type PoolTarget } from '@daos/common';
 
+import type { IdleReplicas } from '../replicas/idle_replicas.js';
 import type { ContainerState } from '../service/container_state.js';
 
 /** What decides how many more failures a pool tolerates. */
@@ -8,6 +9,8 @@ export interface ToleranceFacts {
   /** Ranks with targets in service or a replica of the pool service that do not respond. */
   readonly deadRanks: readonly number[];
   readonly serviceRanks: readonly number[];
+  /** Undefined where the ranks were not asked. */
+  readonly idleReplicas?: IdleReplicas;
   /** The property `svc_rf`. */
   readonly serviceFactor: number;
   readonly containers: readonly ContainerState[];
@@ -20,8 +23,9 @@ export function quorumTolerance(replicas: number, down: number): number {
   return replicas - down - (Math.floor(replicas / 2) + 1);
 }
 
-export function serviceTolerance({ serviceRanks, deadRanks }: ToleranceFacts): number {
-  return quorumTolerance(serviceRanks.length, serviceRanks.filter((rank) => deadRanks.includes(rank)).length);
+export function serviceTolerance({ serviceRanks, deadRanks, idleReplicas }: ToleranceFacts): number {
+  const down = [...deadRanks, ...(idleReplicas?.missing ?? []), ...(idleReplicas?.stopped ?? [])];
+  return quorumTolerance(serviceRanks.length, serviceRanks.filter((rank) => down.includes(rank)).length);
 }
 
 /** What the service would tolerate with all ranks in service, as far as the containers need it; one failure counts for every pool. */

@@ -2,9 +2,13 @@ import { TAG_SYSTEM, type RpcCaller } from '@daos/cart';
 import { isDaosError, type Uuid } from '@daos/common';
 import type { RdbReplicaId } from '@daos/rdb';
 
-import { RSVC_START, RSVC_STOP } from '../../replica_rpc.js';
+import { RSVC_QUERY, RSVC_START, RSVC_STOP } from '../../replica_rpc.js';
 
 const TIMEOUT_MS = 30_000;
+const QUERY_TIMEOUT_MS = 3000;
+
+/** `unknown`: the rank does not respond, or runs an earlier release. */
+export type ReplicaStatus = 'running' | 'stopped' | 'missing' | 'unknown';
 
 export interface ReplicaStart {
   /** All of a new service; empty where the leader is going to add this one. */
@@ -39,6 +43,17 @@ export async function replicaCreate(
     return output.isNew;
   } catch (error) {
     if (isDaosError(error, 'ALREADY')) return false;
+    throw error;
+  }
+}
+
+export async function replicaStatus(caller: RpcCaller, id: Uuid, rank: number): Promise<ReplicaStatus> {
+  try {
+    const { output } = await caller.call({ rank, tag: TAG_SYSTEM }, RSVC_QUERY, { id }, { timeoutMs: QUERY_TIMEOUT_MS });
+    if (output.isRunning) return 'running';
+    return output.isStored ? 'stopped' : 'missing';
+  } catch (error) {
+    if (isDaosError(error)) return 'unknown';
     throw error;
   }
 }

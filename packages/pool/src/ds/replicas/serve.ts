@@ -1,8 +1,9 @@
 import { DaosError } from '@daos/common';
 import { getLogger } from '@daos/gurt';
+import { RdbReplica } from '@daos/rdb';
 
 import { propsFromWire } from '../../props_wire.js';
-import { POOL_REPLICAS_ADD, POOL_REPLICAS_REMOVE, POOL_SVC_STOP, RSVC_START, RSVC_STOP } from '../../replica_rpc.js';
+import { POOL_REPLICAS_ADD, POOL_REPLICAS_REMOVE, POOL_SVC_STOP, RSVC_QUERY, RSVC_START, RSVC_STOP } from '../../replica_rpc.js';
 import { POOL_CREATE } from '../../rpc.js';
 import type { PoolService } from '../service/pool_service.js';
 import { checkServer, servePoolRpc, serveReplicaRpc } from '../serve.js';
@@ -63,6 +64,11 @@ function serveStartAndStop(system: PoolSystem): void {
     const isNew = await system.services.create(id, system.xs.engine.rank, options);
     if (campaigns && isNew) system.services.lookup(id).rdb.campaign();
     return { output: { isNew } };
+  });
+  system.caller.handle(RSVC_QUERY, async (request) => {
+    checkServer(RSVC_QUERY.name, request);
+    const { id } = request.input;
+    return { output: { isStored: RdbReplica.exists(system.storage.rdbPath(id)), isRunning: system.services.ids().includes(id) } };
   });
   system.caller.handle(RSVC_STOP, async (request) => {
     checkServer(RSVC_STOP.name, request);

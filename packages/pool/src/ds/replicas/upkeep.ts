@@ -4,6 +4,7 @@ import { isSameReplica, type RdbReplicaId } from '@daos/rdb';
 
 import { poolGetProps } from '../ops/props.js';
 import type { PoolService } from '../service/pool_service.js';
+import { idleReplicas } from './idle_replicas.js';
 import { planReplicas, replicaCountOf } from './replica_plan.js';
 
 const PAUSE_MS = 3000;
@@ -107,6 +108,9 @@ export class ReplicaUpkeep {
   private async change(): Promise<boolean> {
     const { service } = this;
     const [prop] = await poolGetProps(service, [PoolProp.SVC_REDUN_FAC]);
+    // A rank that has lost its storage can be back before the service has noticed its absence. It must not count as a voter.
+    const { missing } = await idleReplicas(service);
+    for (const rank of missing) await this.removeOne(rank);
     const { add, remove } = planReplicas({
       map: service.map,
       replicas: service.serviceRanks(),
@@ -118,7 +122,7 @@ export class ReplicaUpkeep {
     for (const rank of add) await this.addOne(rank);
     for (const rank of remove) await this.removeOne(rank);
     await this.clearReturned();
-    return add.length + remove.length > 0;
+    return missing.length + add.length + remove.length > 0;
   }
 
   private async addOne(rank: number): Promise<void> {

@@ -15,7 +15,7 @@ import type { ContainerState } from './container_state.js';
 import type { AuditTargets, PoolRebuild } from './pool_rebuild.js';
 import { OpFault } from './op_fault.js';
 import { PATH_ROOT, POOL_GLOBAL_VERSION, PoolKey } from './layout.js';
-import type { ReplicaStart } from '../replicas/remote.js';
+import type { ReplicaStart, ReplicaStatus } from '../replicas/remote.js';
 import type { TargetSpace } from '../shard/space.js';
 import type { PoolMapRecord } from '../shard/storage.js';
 import { ServiceMetrics } from './svc_metrics.js';
@@ -39,6 +39,7 @@ export interface PoolServiceHost {
   createReplica(pool: Uuid, replica: RdbReplicaId, start: ReplicaStart): Promise<void>;
   /** Removes a replica from its rank, or an older one. */
   destroyReplica(pool: Uuid, replica: RdbReplicaId, callerTerm: number): Promise<void>;
+  replicaStatus(pool: Uuid, rank: number): Promise<ReplicaStatus>;
   /** Tells the administrator that this program is too old for the pool's metadata. */
   tellIncompatible(pool: Uuid, what: string): void;
   /** Tells the management service where the replicas are. */
