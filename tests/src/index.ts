@@ -4,3 +4,4 @@ export { FAST_DETECTION, TempSystem } from './temp_system.js';
 export { TestNetwork } from './test_network.js';
 export { printedBlocks, printedCommands } from './printed.js';
 export { InstalledRelease } from './installed_release.js';
+export { Runbook } from './runbook.js';
