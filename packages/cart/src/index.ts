@@ -77,3 +77,4 @@ export { SWIM_DROP_FAULT, swimDropFault } from './swim/drop_fault.js';
 export { type SwimMember } from './swim/beliefs.js';
 export { SwimStatus, type SwimEvent, type SwimState } from './swim/message.js';
 export { SWIM_DEFAULTS, swimParametersOf, type SwimParameters } from './swim/parameters.js';
+export { decodeGlobalHandle } from './global_handle.js';

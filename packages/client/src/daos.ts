@@ -1,6 +1,6 @@
 import { DaosError, type Uuid } from '@daos/common';
 import { dcDebugAddMark, dcDebugSetParams } from '@daos/mgmt/dc';
-import { dcPoolConnect } from '@daos/pool/dc';
+import { dcPoolConnect, dcPoolGlobal2Local, type DcPool } from '@daos/pool/dc';
 
 import { sayHowToGetAccess } from './access.js';
 import { agentDirOf } from './agent.js';
@@ -50,11 +50,12 @@ class ClientDaos implements Daos {
     const dc = await dcPoolConnect(this.attached, labelOrUuid, { mode: 'rw', ...options }).catch(
       sayHowToGetAccess((entry) => poolAdvice(entry, labelOrUuid)),
     );
-    const pool = new ClientPool(dc, this.attached.meter, (closed) => {
-      this.pools.delete(closed);
-    });
-    this.pools.add(pool);
-    return pool;
+    return this.opened(dc);
+  }
+
+  poolFromGlobal(handle: Uint8Array): Pool {
+    this.check();
+    return this.opened(dcPoolGlobal2Local(this.attached, handle));
   }
 
   async poolList(options: OpOptions = {}): Promise<{ uuid: Uuid; label: string; serviceRanks: number[] }[]> {
@@ -103,6 +104,14 @@ class ClientDaos implements Daos {
 
   async [Symbol.asyncDispose](): Promise<void> {
     if (!this.closed) await this.close();
+  }
+
+  private opened(dc: DcPool): Pool {
+    const pool = new ClientPool(dc, this.attached.meter, (closed) => {
+      this.pools.delete(closed);
+    });
+    this.pools.add(pool);
+    return pool;
   }
 
   private check(): void {

@@ -5,7 +5,7 @@ import { dcObjFetch, dcObjListDkeys, dcObjOpen, dcObjPunch, dcObjPunchDkey, dcOb
 import { keyBytes, valueBytes } from './keys.js';
 import { eachOf } from './object.js';
 import { readOptions, writeOptions } from './tx.js';
-import type { Key, KvObject, ListOptions, ListPage, OpOptions, Tx, Value } from './types.js';
+import type { DkeyListOptions, Key, KvObject, ListPage, OpOptions, Tx, Value } from './types.js';
 
 /** A value lives below its key (the dkey) in this akey. */
 const VALUE_AKEY = Buffer.from('0');
@@ -55,7 +55,7 @@ export class ClientKv implements KvObject {
     await dcObjPunchDkey(this.dc, keyBytes(key), writeOptions(options.tx, options));
   }
 
-  async list(options: ListOptions & { tx?: Tx } = {}): Promise<ListPage<Buffer>> {
+  async list(options: DkeyListOptions & { tx?: Tx } = {}): Promise<ListPage<Buffer>> {
     const { items, next } = await dcObjListDkeys(this.dc, readOptions(options.tx, options));
     return { items: items.map(bufferOf), next };
   }

@@ -26,7 +26,19 @@ import { fetchIod, intoOf, updateIod, valueOf } from './iods.js';
 import { keyBytes } from './keys.js';
 import { ClientLease, leaseOf } from './lease.js';
 import { readOptions, writeOptions } from './tx.js';
-import type { DaosObject, FetchedValue, FetchIod, Key, Lease, ListOptions, ListPage, OpOptions, Tx, UpdateIod } from './types.js';
+import type {
+  DaosObject,
+  DkeyListOptions,
+  FetchedValue,
+  FetchIod,
+  Key,
+  Lease,
+  ListOptions,
+  ListPage,
+  OpOptions,
+  Tx,
+  UpdateIod,
+} from './types.js';
 
 /** The native object interface over the object service's client half. */
 export class ClientObject implements DaosObject {
@@ -110,7 +122,7 @@ export class ClientObject implements DaosObject {
     await dcObjPunchAkeys(this.dc, keyBytes(dkey), akeys.map(keyBytes), writeOptions(tx, options));
   }
 
-  async listDkeys(tx: Tx | undefined, options?: ListOptions): Promise<ListPage<Uint8Array>> {
+  async listDkeys(tx: Tx | undefined, options?: DkeyListOptions): Promise<ListPage<Uint8Array>> {
     return dcObjListDkeys(this.dc, readOptions(tx ?? this.at, options));
   }
 

@@ -1,13 +1,13 @@
-import { ContLayout, ContProp, DaosError, containerLayoutByName, type Uuid } from '@daos/common';
+import { ContLayout, ContProp, DaosError, POOL_PROPERTIES, containerLayoutByName, type Uuid } from '@daos/common';
 import { dcContCreate, dcContDestroy, dcContFilter, dcContGlobal2Local, dcContList, dcContOpen, type DcCont } from '@daos/container/dc';
 import { ContFilterFunc, ContFilterKey, ContOpenFlag, type ContFilter } from '@daos/container/rpc';
-import type { DcPool } from '@daos/pool/dc';
+import { dcPoolLocal2Global, type DcPool } from '@daos/pool/dc';
 import { POOL_QUERY_HEALTH, rebuildDerivedState, type PoolQueryResult } from '@daos/pool/rpc';
 
 import { CONTAINER_PERMISSIONS, sayHowToGetAccess } from './access.js';
 import type { ClientContainer } from './container/container.js';
 import { allFound, countersOf } from './container/container_metadata.js';
-import type { Container, ContainerCounters, ContainerFilter, ContainerOpenOptions } from './container/container_types.js';
+import type { Container, ContainerCounters, ContainerFilter, ContainerOpenOptions, PropValue } from './container/container_types.js';
 import { attrBytes } from './keys.js';
 import { propEntries, warnOfNoEffect } from './properties.js';
 import type { ClientMetrics } from './telemetry/client_metrics.js';
@@ -114,6 +114,22 @@ export class ClientPool implements Pool {
   async delAttrs(names: readonly string[], options?: OpOptions): Promise<void> {
     this.check();
     await this.dc.delAttrs(names, options);
+  }
+
+  async getProps(names?: readonly string[], options?: OpOptions): Promise<PropValue[]> {
+    this.check();
+    const numbers = names?.map((name) => {
+      const property = POOL_PROPERTIES.find(name);
+      if (!property) throw new DaosError('INVAL', `"${name}" is not a pool property`);
+      return property.number;
+    });
+    const entries = await this.dc.getProps(numbers, options);
+    return entries.map(({ number, value }) => ({ name: POOL_PROPERTIES.findNumber(number)?.name ?? String(number), value }));
+  }
+
+  toGlobal(): Uint8Array {
+    this.check();
+    return dcPoolLocal2Global(this.dc);
   }
 
   /** Closes the pool and the containers opened through it. */

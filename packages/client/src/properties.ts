@@ -5,7 +5,7 @@ import type { PropEntry } from '@daos/pool/rpc';
 import type { PropValue, PropValues } from './container/container_types.js';
 
 /** The library's own name of the root objects of a container; tools call them `root_oids`. */
-const ROOTS_NAME = 'roots';
+export const ROOTS_NAME = 'roots';
 const LISTS: readonly number[] = [ContProp.ROOTS, ContProp.ACL];
 
 const log = getLogger('cont');

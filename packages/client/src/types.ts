@@ -2,7 +2,14 @@ import type { TlsFiles } from '@daos/cart';
 import type { Epoch, ObjectId, Recx, Uuid } from '@daos/common';
 import type { ObjectState } from '@daos/object/dc';
 
-import type { Container, ContainerCounters, ContainerFilter, ContainerOpenOptions, PropValues } from './container/container_types.js';
+import type {
+  Container,
+  ContainerCounters,
+  ContainerFilter,
+  ContainerOpenOptions,
+  PropValue,
+  PropValues,
+} from './container/container_types.js';
 
 /** Options that every operation that talks to a server takes. */
 export interface OpOptions {
@@ -56,6 +63,11 @@ export interface ListOptions extends OpOptions {
   readonly anchor?: Uint8Array | undefined;
   /** Most items of one page. */
   readonly limit?: number;
+}
+
+export interface DkeyListOptions extends ListOptions {
+  /** Lists only this redundancy group, an index into `layout().groups`. The groups partition the keys, so they can be listed in parallel. */
+  readonly group?: number | undefined;
 }
 
 export type Key = Uint8Array | string;
@@ -168,7 +180,7 @@ export interface DaosObject extends AsyncDisposable {
   punch(tx: Tx | undefined, options?: OpOptions & { likelyDkey?: Key; soleDkey?: Key }): Promise<void>;
   punchDkey(tx: Tx | undefined, dkey: Key, options?: OpOptions & { flags?: number }): Promise<void>;
   punchAkeys(tx: Tx | undefined, dkey: Key, akeys: readonly Key[], options?: OpOptions & { flags?: number }): Promise<void>;
-  listDkeys(tx: Tx | undefined, options?: ListOptions): Promise<ListPage<Uint8Array>>;
+  listDkeys(tx: Tx | undefined, options?: DkeyListOptions): Promise<ListPage<Uint8Array>>;
   listAkeys(tx: Tx | undefined, dkey: Key, options?: ListOptions): Promise<ListPage<Uint8Array>>;
   listRecxs(
     tx: Tx | undefined,
@@ -212,7 +224,7 @@ export interface KvObject extends AsyncDisposable {
   /** Size of the value in bytes, undefined when the key is absent. */
   size(key: Key, options?: OpOptions & { tx?: Tx }): Promise<number | undefined>;
   remove(key: Key, options?: OpOptions & { tx?: Tx; flags?: number }): Promise<void>;
-  list(options?: ListOptions & { tx?: Tx }): Promise<ListPage<Buffer>>;
+  list(options?: DkeyListOptions & { tx?: Tx }): Promise<ListPage<Buffer>>;
   keys(options?: OpOptions & { tx?: Tx }): AsyncIterable<Buffer>;
   /** Punches the whole object. */
   destroy(options?: OpOptions & { tx?: Tx }): Promise<void>;
@@ -261,13 +273,15 @@ export interface ArrayObject extends AsyncDisposable {
    */
   seek(what: 'data' | 'hole', from: bigint, options?: OpOptions & { tx?: Tx }): Promise<bigint | undefined>;
   setSize(size: bigint, options?: OpOptions & { tx?: Tx }): Promise<void>;
+  /** The handle for another process, which gives it to `Container.arrayFromGlobal`. */
+  toGlobal(): Uint8Array;
   destroy(options?: OpOptions & { tx?: Tx }): Promise<void>;
   close(): Promise<void>;
 }
 
 export interface ObjectCreateOptions {
-  /** Class name, e.g. `SX`, `S1`; automatic when absent. */
-  readonly class?: string;
+  /** Class name, e.g. `SX`, `S1`, or class ID; automatic when absent. */
+  readonly class?: string | number;
   /** Class hints (DAOS_OCH_*), used when no class is given. */
   readonly hints?: number;
 }
@@ -360,7 +374,7 @@ export interface Pool extends AsyncDisposable {
   ): Promise<Uuid>;
   /** By label or UUID. DER_NONEXIST when there is none, DER_NO_PERM when the caller may not. */
   contOpen(labelOrUuid: string, options?: ContainerOpenOptions): Promise<Container>;
-  /** A handle that another process opened and told (`Container.toGlobal`). DER_NO_HDL when it is closed, DER_INVAL for another pool's. */
+  /** Imports the result of `Container.toGlobal` without an RPC. DER_INVAL for another pool's. Once its owner closes it, operations fail with DER_NO_HDL. */
   contFromGlobal(handle: Uint8Array, options?: OpOptions): Promise<Container>;
   /** DER_BUSY while handles are open, unless `force`. */
   contDestroy(labelOrUuid: string, options?: { force?: boolean } & OpOptions): Promise<void>;
@@ -373,6 +387,10 @@ export interface Pool extends AsyncDisposable {
   setAttrs(attrs: Readonly<Record<string, Value>>, options?: OpOptions): Promise<void>;
   listAttrs(options?: OpOptions): Promise<string[]>;
   delAttrs(names: readonly string[], options?: OpOptions): Promise<void>;
+  /** Properties as stored, by the names that `dmg pool get-prop` prints; all when none are given. */
+  getProps(names?: readonly string[], options?: OpOptions): Promise<PropValue[]>;
+  /** The handle for another process of the same user, which gives it to `Daos.poolFromGlobal`. */
+  toGlobal(): Uint8Array;
   close(): Promise<void>;
 }
 
@@ -411,6 +429,8 @@ export interface Daos extends AsyncDisposable {
    * It fails with DER_NO_HDL if the pool or container was destroyed or access is now denied. Handles from `toGlobal` are not replaced.
    */
   poolConnect(labelOrUuid: string, options?: { mode?: 'ro' | 'rw' | 'ex'; reconnect?: boolean } & OpOptions): Promise<Pool>;
+  /** Imports the result of `Pool.toGlobal` without an RPC. Closing it affects only this process; it ends when its owner closes it. */
+  poolFromGlobal(handle: Uint8Array): Pool;
   /** Pools that the caller may see. */
   poolList(options?: OpOptions): Promise<{ uuid: Uuid; label: string; serviceRanks: number[] }[]>;
   /**

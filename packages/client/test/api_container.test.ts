@@ -1,7 +1,21 @@
-import { DaosError, EPOCH_MAX, ObjectType, contStatusUnpack, isDaosError, uuidGenerate, type Epoch, type Recx } from '@daos/common';
+import { f, messageCodec } from '@daos/cart';
+import {
+  DaosError,
+  EPOCH_MAX,
+  ObjectType,
+  contStatusUnpack,
+  isDaosError,
+  objectIdToString,
+  uuidGenerate,
+  type Epoch,
+  type Recx,
+} from '@daos/common';
 import { MgmtMethod } from '@daos/drpc';
+import { jest } from '@jest/globals';
 
+import type { ClientContainer } from '../src/container/container.js';
 import { daosInit, type Container, type Daos, type Pool } from '../src/index.js';
+import type { ClientSystem } from '../src/system.js';
 import { StandaloneSystem } from './harness/standalone_system.js';
 
 const recx = (idx: number, nr: number): Recx => ({ idx: BigInt(idx), nr: BigInt(nr) });
@@ -247,7 +261,58 @@ describe('pool and container API', () => {
     });
   });
 
+  it('reports the table of named objects as the root object of a container that stores none', async () => {
+    await using python = await pool.contOpen(await pool.contCreate({ type: 'PYTHON' }));
+    expect(await python.getProps(['roots'])).toEqual([{ name: 'roots', value: [objectIdToString(python.namesOid)] }]);
+  });
+
+  it('lists each dkey in exactly one redundancy group', async () => {
+    const kv = await cont.kvCreate({ class: 'S2' });
+    const keys = [...'abcdefghijkl'];
+    await Promise.all(keys.map((key) => kv.put(key, key)));
+    const pages = await Promise.all([0, 1].map((group) => kv.list({ group })));
+    expect(pages.map(({ next }) => next)).toEqual([undefined, undefined]);
+    expect(pages.flatMap(({ items }) => items.map(String)).sort()).toEqual(keys);
+    expect(await der(kv.list({ group: 2 }))).toBe('INVAL');
+  });
+
   describe('handles of other processes', () => {
+    it('are imported without an RPC, and closed without affecting their owner', async () => {
+      const owned = await pool.contOpen(cont.uuid, { mode: 'rw' });
+      const array = await owned.arrayCreate({ class: 'S1', cellSize: 2, chunkSize: 8 });
+      await using other = await daosInit({ agentDir: system.agentDir });
+      const calls = jest.spyOn((other as unknown as { attached: ClientSystem }).attached.cart, 'call');
+      const sharedPool = other.poolFromGlobal(pool.toGlobal());
+      const sharedArray = (await sharedPool.contFromGlobal(owned.toGlobal())).arrayFromGlobal(array.toGlobal());
+      expect(calls).not.toHaveBeenCalled();
+      expect(await sharedPool.getProps(['label'])).toEqual([{ name: 'label', value: 'tank' }]);
+      expect(calls).toHaveBeenCalled();
+      await sharedArray.write(recx(0, 2), Buffer.from('abcd'));
+      await sharedPool.close();
+      expect(await array.getSize()).toBe(2n);
+      expect(() => other.poolFromGlobal(owned.toGlobal())).toThrow('not a global pool handle');
+      await owned.close();
+    });
+
+    it('are accepted in the format of earlier releases', async () => {
+      const owned = (await pool.contOpen(cont.uuid, { mode: 'rw' })) as ClientContainer;
+      const bytes = messageCodec({
+        magic: f.u32,
+        pool: f.uuid,
+        container: f.uuid,
+        handle: f.uuid,
+        flags: f.u32,
+        capas: f.u32,
+        checksum: f.nullable(f.struct({ type: f.u32, chunkBytes: f.u32, serverVerify: f.bool })),
+        redundancyFactor: f.u32,
+        redundancyLevel: f.u32,
+        objectVersion: f.u32,
+      }).encode({ ...owned.dc, magic: 0xda05_c047, pool: pool.uuid, container: owned.uuid });
+      const shared = (await pool.contFromGlobal(bytes)) as ClientContainer;
+      expect(shared.dc).toMatchObject({ label: owned.label, handle: owned.dc.handle, cellRecords: owned.dc.cellRecords });
+      await Promise.all([shared.close(), owned.close()]);
+    });
+
     it('end with the pool handle through which the container was opened', async () => {
       const owner = await daos.poolConnect('tank');
       const shared = await pool.contFromGlobal((await owner.contOpen(cont.uuid, { mode: 'rw' })).toGlobal());
@@ -276,7 +341,7 @@ describe('pool and container API', () => {
       expect(await der(again.get('a'))).toBe('NO_HDL');
       expect(await der(again.put('a', Buffer.from('2')))).toBe('NO_HDL');
       await again.close();
-      expect(await der(otherPool.contFromGlobal(bytes))).toBe('NO_HDL');
+      expect(await der((await otherPool.contFromGlobal(bytes)).query())).toBe('NO_HDL');
       expect(await der(otherPool.contFromGlobal(Buffer.from('bogus')))).toBe('INVAL');
       await other.close();
     });

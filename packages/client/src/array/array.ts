@@ -1,3 +1,4 @@
+import { decodeGlobalHandle, f, messageCodec } from '@daos/cart';
 import {
   Cond,
   DaosError,
@@ -43,6 +44,8 @@ const SHAPE_MAX = 0xffff_ffff;
 const LIST_IO_RANGES_MAX = 16_384;
 const LIST_IO_SMALL_RECORDS = 16n;
 const NO_RECXS: readonly Recx[] = [];
+const GLOBAL_MAGIC = 0xda05_a77a;
+const globalCodec = messageCodec({ magic: f.u32, container: f.uuid, oid: f.oid, cellSize: f.u32, chunkSize: f.u32, writable: f.bool });
 
 /** A one-dimensional array of fixed-size cells over an object with integer dkeys. */
 export class ClientArray implements ArrayObject, ArrayShape {
@@ -93,6 +96,20 @@ export class ClientArray implements ArrayObject, ArrayShape {
     }
     checkShape(shape);
     return new ClientArray(dc, shape.cellSize, shape.chunkSize, at);
+  }
+
+  /** Without any RPC. `mode` defaults to that of the exported handle. DER_INVAL for other bytes or another container. */
+  static fromGlobal(cont: DcCont, bytes: Uint8Array, mode?: 'ro' | 'rw'): ClientArray {
+    const { container, oid, cellSize, chunkSize, writable } = decodeGlobalHandle(globalCodec, GLOBAL_MAGIC, bytes, 'array');
+    if (container !== cont.uuid) throw new DaosError('INVAL', `the handle is for an array in container ${container}, not in ${cont.uuid}`);
+    checkShape({ cellSize, chunkSize });
+    return new ClientArray(openArray(cont, oid, mode ?? (writable ? 'rw' : 'ro')), cellSize, chunkSize);
+  }
+
+  toGlobal(): Uint8Array {
+    const { dc, oid, cellSize, chunkSize } = this;
+    dc.check(false);
+    return globalCodec.encode({ magic: GLOBAL_MAGIC, container: dc.cont.uuid, oid, cellSize, chunkSize, writable: dc.writable });
   }
 
   get oid(): ObjectId {

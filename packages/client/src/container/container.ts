@@ -1,4 +1,14 @@
-import { ClassHint, DaosError, ObjectType, generateOid, objectClassByName, objectClassList, type Epoch, type ObjectId } from '@daos/common';
+import {
+  ClassHint,
+  DaosError,
+  ObjectType,
+  generateOid,
+  objectClassByName,
+  objectClassList,
+  objectIdToString,
+  type Epoch,
+  type ObjectId,
+} from '@daos/common';
 import { dcContAllocOids, dcContClose, dcContLocal2Global, type DcCont } from '@daos/container/dc';
 import { getLogger } from '@daos/gurt';
 import { DcTx, dcObjListAll, dcTxRun, dcSessionOpen, type LeaseSession } from '@daos/object/dc';
@@ -8,13 +18,14 @@ import { dcPoolAvailable } from '@daos/pool/dc';
 import { ARRAY_AKEY } from '../array/array_cells.js';
 import { ClientArray } from '../array/array.js';
 import { ClientContainerMetadata } from './container_metadata.js';
-import type { Container, NamedObject, NamedOptions, ObjectIdTable } from './container_types.js';
+import type { Container, NamedObject, NamedOptions, ObjectIdTable, PropValue } from './container_types.js';
 import { ClientKv } from '../kv.js';
 import { ContainerNames } from '../names.js';
 import { ClientObject } from '../object.js';
 import { createOit } from '../oit/create.js';
 import { OitRegistry } from '../oit/registry.js';
 import { ClientObjectIdTable } from '../oit/table.js';
+import { ROOTS_NAME } from '../properties.js';
 import type { ClientMetrics } from '../telemetry/client_metrics.js';
 import type { FileMetrics } from '../telemetry/file_metrics.js';
 import { ClientTransaction } from '../transaction.js';
@@ -73,7 +84,7 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
     return generateOid({
       user,
       type,
-      classId: create.class === undefined ? 0 : classIdOf(create.class),
+      classId: typeof create.class === 'string' ? classIdOf(create.class) : (create.class ?? 0),
       hints: this.hintsOf(create),
       redundancyFactor: this.dc.redundancyFactor,
       ...map.space(this.dc.redundancyLevel),
@@ -82,6 +93,13 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
 
   get namesOid(): ObjectId {
     return this.named().tableOid;
+  }
+
+  /** A container that stores no root objects has one nevertheless: the table of its named objects. */
+  override async getProps(names?: readonly string[], options?: OpOptions): Promise<PropValue[]> {
+    const isMissingRoot = ({ name, value }: PropValue): boolean => name === ROOTS_NAME && typeof value === 'object' && value.length === 0;
+    const props = await super.getProps(names, options);
+    return props.map((prop) => (isMissingRoot(prop) ? { name: ROOTS_NAME, value: [objectIdToString(this.namesOid)] } : prop));
   }
 
   async kv(name: string, options: NamedOptions = {}): Promise<KvObject> {
@@ -129,6 +147,11 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
   arrayOpenWithAttr(oid: ObjectId, attr: { cellSize: number; chunkSize: number; mode?: 'ro' | 'rw'; at?: Tx | undefined }): ArrayObject {
     this.check();
     return ClientArray.openWithAttr(this.dc, oid, attr, attr.mode ?? this.defaultMode(), attr.at);
+  }
+
+  arrayFromGlobal(handle: Uint8Array, options: { mode?: 'ro' | 'rw' } = {}): ArrayObject {
+    this.check();
+    return ClientArray.fromGlobal(this.dc, handle, options.mode);
   }
 
   leaseSession(): LeaseSession {

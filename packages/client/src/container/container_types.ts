@@ -164,7 +164,7 @@ export interface Container extends ContainerMetadata, AsyncDisposable {
   names(options?: OpOptions): AsyncIterable<NamedObject>;
   /** Removes a named object and its name. DER_NONEXIST without one. */
   destroyNamed(name: string, options?: OpOptions): Promise<void>;
-  /** The object in which the names are kept. */
+  /** The object in which the names are kept. It is the first of the property `roots`, unless others are stored there. */
   readonly namesOid: ObjectId;
   /** Reads without a transaction see the present, or what `at` sees: a snapshot, as a rule. */
   objOpen(oid: ObjectId, options?: { mode?: 'ro' | 'rw'; at?: Tx | undefined }): DaosObject;
@@ -174,6 +174,8 @@ export interface Container extends ContainerMetadata, AsyncDisposable {
   arrayOpen(oid: ObjectId, options?: { mode?: 'ro' | 'rw'; tx?: Tx }): Promise<ArrayObject>;
   /** Open without stored attributes (DFS files: type ARRAY_BYTE). No RPC. */
   arrayOpenWithAttr(oid: ObjectId, attr: { cellSize: number; chunkSize: number; mode?: 'ro' | 'rw'; at?: Tx | undefined }): ArrayObject;
+  /** Imports the result of `ArrayObject.toGlobal` without an RPC, by default in the same mode. DER_INVAL for another container's. */
+  arrayFromGlobal(handle: Uint8Array, options?: { mode?: 'ro' | 'rw' }): ArrayObject;
   /**
    * The handle's session for leases that targets recall when another client needs an object, for caches such as `Vfs` of `@daos/dfs`. It
    * sends nothing until it is used, and ends with the handle. Not a stable interface.

@@ -1,18 +1,19 @@
-import { f, messageCodec } from '@daos/cart';
-import { ContProp, DaosError } from '@daos/common';
+import { decodeGlobalHandle, f, messageCodec } from '@daos/cart';
+import { ContProp, DaosError, isDaosError } from '@daos/common';
 import type { DcOptions, DcPool } from '@daos/pool/dc';
 import { propsFromWire } from '@daos/pool/rpc';
 import { canGetProperties } from '@daos/security/rpc';
 
 import { CONT_QUERY } from '../rpc.js';
-import { ContOpenFlag } from '../types.js';
 import { opened } from './attr.js';
 import type { DcCont } from './container.js';
+import { openedCont } from './opened.js';
 
-/** Begins every handle that travels, so that other bytes are told apart. */
-const MAGIC = 0xda05_c047;
+const MAGIC = 0xda05_c048;
+/** Of earlier releases, whose handles lack `cellRecords` and `info`. */
+const MAGIC_V1 = 0xda05_c047;
 
-const codec = messageCodec({
+const FIELDS_V1 = {
   magic: f.u32,
   pool: f.uuid,
   container: f.uuid,
@@ -23,58 +24,48 @@ const codec = messageCodec({
   redundancyFactor: f.u32,
   redundancyLevel: f.u32,
   objectVersion: f.u32,
+};
+const codecV1 = messageCodec(FIELDS_V1);
+const codec = messageCodec({
+  ...FIELDS_V1,
+  cellRecords: f.nullable(f.u32),
+  info: f.struct({
+    uuid: f.uuid,
+    label: f.nullable(f.str),
+    latestSnapshot: f.u64,
+    snapshotCount: f.u32,
+    handleCount: f.u32,
+    openTime: f.u64,
+    modifyTime: f.u64,
+  }),
 });
 
-/** A handle as bytes, for another process. It ends when this process closes it. */
+/** A handle as bytes, with all that another process needs to use it. It ends when this process closes it. */
 export function dcContLocal2Global(cont: DcCont): Uint8Array {
-  const { flags, capas, checksum, redundancyFactor, redundancyLevel, objectVersion } = cont;
-  return codec.encode({
-    magic: MAGIC,
-    pool: cont.pool.uuid,
-    container: cont.uuid,
-    handle: cont.handle,
-    flags,
-    capas,
-    checksum,
-    redundancyFactor,
-    redundancyLevel,
-    objectVersion,
-  });
+  const { pool, uuid, checksum, cellRecords } = cont;
+  return codec.encode({ ...cont, magic: MAGIC, pool: pool.uuid, container: uuid, checksum, cellRecords });
 }
 
-/** A handle that came from another process. DER_INVAL for other bytes or another pool, DER_NO_HDL when it is closed. */
+/** Imports a handle; only one of an earlier release takes an RPC. DER_INVAL for other bytes or another pool. */
 export async function dcContGlobal2Local(pool: DcPool, bytes: Uint8Array, options: DcOptions = {}): Promise<DcCont> {
   const found = decode(bytes);
   if (found.pool !== pool.uuid) throw new DaosError('INVAL', `the handle is for a container in pool ${found.pool}, not in ${pool.uuid}`);
-  const { container, handle, flags } = found;
-  const props = canGetProperties(found.capas, { acl: false, ownership: false, others: true }) ? [ContProp.EC_CELL_SZ] : undefined;
-  const { body } = await pool.call(CONT_QUERY, { ...opened({ uuid: container, handle }), props }, options);
-  const [cellRecords] = propsFromWire(body.props);
-  const info = { ...body.info, label: body.info.label };
-  return {
-    pool,
-    uuid: container,
-    label: info.label,
-    handle,
-    flags,
-    writable: (flags & ContOpenFlag.RO) === 0,
-    isShared: true,
-    capas: found.capas,
-    checksum: found.checksum,
-    redundancyFactor: found.redundancyFactor,
-    redundancyLevel: found.redundancyLevel,
-    objectVersion: found.objectVersion,
-    cellRecords: cellRecords && Number(cellRecords.value),
-    info,
-  };
+  const reply = 'info' in found ? found : { ...found, ...(await queryMissing(pool, found, options)) };
+  return { ...openedCont(pool, found.handle, found.flags, reply), isShared: true };
 }
 
-function decode(bytes: Uint8Array): ReturnType<typeof codec.decode> {
+function decode(bytes: Uint8Array): ReturnType<typeof codec.decode> | ReturnType<typeof codecV1.decode> {
   try {
-    const found = codec.decode(bytes);
-    if (found.magic === MAGIC) return found;
+    return decodeGlobalHandle(codec, MAGIC, bytes, 'container');
   } catch (error) {
-    throw new DaosError('INVAL', 'the buffer is not a global container handle', { cause: error });
+    if (!isDaosError(error, 'INVAL')) throw error;
+    return decodeGlobalHandle(codecV1, MAGIC_V1, bytes, 'container');
   }
-  throw new DaosError('INVAL', 'the buffer is not a global container handle');
+}
+
+async function queryMissing(pool: DcPool, { container, handle, capas }: ReturnType<typeof codecV1.decode>, options: DcOptions) {
+  const props = canGetProperties(capas, { acl: false, ownership: false, others: true }) ? [ContProp.EC_CELL_SZ] : undefined;
+  const { body } = await pool.call(CONT_QUERY, { ...opened({ uuid: container, handle }), props }, options);
+  const [cellRecords] = propsFromWire(body.props);
+  return { info: body.info, cellRecords: cellRecords && Number(cellRecords.value) };
 }

@@ -5,7 +5,7 @@ import { LeaderSearch } from './leader_search.js';
 import type { DcPool } from './pool.js';
 import { PoolHandle, type ConnectedPool } from './pool_handle.js';
 import { dcRsvcCall, isRetryable, type ServicePeer } from './service_call.js';
-import type { DcOptions, DcSystem } from './system.js';
+import type { DcOptions, DcSystem, FoundPool } from './system.js';
 
 export interface DcPoolConnectOptions extends DcOptions {
   /** Default `ro`. */
@@ -38,14 +38,7 @@ async function connect(
   options: DcOptions,
 ): Promise<ConnectedPool> {
   const [found, credential] = await Promise.all([system.findPool(labelOrUuid, options), system.credential()]);
-  const peer: ServicePeer = {
-    cart: system.cart,
-    hlc: system.hlc,
-    pool: found.uuid,
-    search: new LeaderSearch(found.serviceRanks),
-    findRanks: async () => (await system.findPool(found.uuid)).serviceRanks,
-    onMisaddressed: reconnect ? () => void system.refreshRanks?.() : undefined,
-  };
+  const peer = servicePeer(system, found, reconnect);
   const body = { flags, credential, bits: 0, layoutVersion: POOL_LAYOUT_VERSION };
   // Told meanwhile: so somebody knows of the handle whenever this process is killed.
   const [answer] = await Promise.all([
@@ -59,4 +52,15 @@ async function connect(
   const { capas, info } = answer.body;
   const map = PoolMap.decode(answer.data, answer.mapVersion);
   return { system, peer, label: info.label ?? found.label, handle, flags, capas, map };
+}
+
+export function servicePeer(system: DcSystem, found: Omit<FoundPool, 'label'>, reconnect: boolean): ServicePeer {
+  return {
+    cart: system.cart,
+    hlc: system.hlc,
+    pool: found.uuid,
+    search: new LeaderSearch(found.serviceRanks),
+    findRanks: async () => (await system.findPool(found.uuid)).serviceRanks,
+    onMisaddressed: reconnect ? () => void system.refreshRanks?.() : undefined,
+  };
 }

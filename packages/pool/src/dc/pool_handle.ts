@@ -42,6 +42,8 @@ export interface ConnectedPool {
   readonly flags: number;
   readonly capas: number;
   readonly map: PoolMap;
+  /** Another process has connected: disconnecting here leaves the handle open there. */
+  readonly isShared?: boolean;
 }
 
 export class PoolHandle implements DcPool {
@@ -50,7 +52,8 @@ export class PoolHandle implements DcPool {
   readonly label: string | undefined;
   handle: Uuid;
   readonly flags: number;
-  private capas: number;
+  capas: number;
+  private readonly isShared: boolean;
   private peer: ServicePeer;
   private readonly reconnector: Reconnector | undefined;
   private current: PoolMap;
@@ -68,6 +71,7 @@ export class PoolHandle implements DcPool {
     this.handle = connected.handle;
     this.flags = connected.flags;
     this.capas = connected.capas;
+    this.isShared = connected.isShared ?? false;
     this.current = connected.map;
     this.noted = connected.map.version;
     this.reconnector =
@@ -82,6 +86,10 @@ export class PoolHandle implements DcPool {
 
   get reconnects(): boolean {
     return this.reconnector !== undefined;
+  }
+
+  get serviceRanks(): readonly number[] {
+    return this.peer.search.candidates;
   }
 
   get writable(): boolean {
@@ -174,6 +182,10 @@ export class PoolHandle implements DcPool {
   }
 
   async disconnect(options: DcOptions = {}): Promise<void> {
+    if (this.isShared) {
+      this.disconnected = true;
+      return;
+    }
     await this.reconnector?.stop();
     const { system, uuid, handle } = this;
     try {

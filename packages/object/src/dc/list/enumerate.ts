@@ -39,7 +39,8 @@ export interface ObjExtent {
 const PAGE_ITEMS_DEFAULT = 512;
 /** An anchor of a dkey listing begins with the group in progress. */
 const GROUP_BYTES = 2;
-const ANCHOR_BYTES_MAX = 120;
+/** What `daos_anchor_t` of the C API holds. A lexical dkey of 100 bytes with erasure coding needs 104. */
+const ANCHOR_BYTES_MAX = 114;
 
 function limitOf(options: ObjListOptions): number {
   const limit = options.limit ?? PAGE_ITEMS_DEFAULT;
@@ -97,13 +98,22 @@ export function anchorInGroup(anchor: Uint8Array | undefined, group: number): Ui
   return groupAnchor(group, anchor?.subarray(GROUP_BYTES));
 }
 
-/** One page of dkeys: group after group; ordered inside a group as the object's type orders keys. */
-export async function dcObjListDkeys(obj: DcObject, options: ObjListOptions = {}): Promise<ObjPage<Uint8Array>> {
+/** One page of dkeys: group after group; ordered inside a group as the object's type orders keys. With `group`, of that one only. */
+export async function dcObjListDkeys(
+  obj: DcObject,
+  options: ObjListOptions & { readonly group?: number | undefined } = {},
+): Promise<ObjPage<Uint8Array>> {
   obj.check(false);
   const limit = limitOf(options);
   const outer = anchorOf(options);
   if (outer && outer.length < GROUP_BYTES) throw new DaosError('INVAL', 'invalid anchor for a dkey listing');
-  const group = outer ? anchorGroup(outer) : 0;
+  const group = outer ? anchorGroup(outer) : (options.group ?? 0);
+  if (options.group !== undefined && (group !== options.group || group >>> 0 !== group || group >= obj.groupCount)) {
+    throw new DaosError(
+      'INVAL',
+      `invalid group ${options.group}: the object has ${obj.groupCount}, and an anchor must be of the same group`,
+    );
+  }
   const anchor = outer && outer.length > GROUP_BYTES ? outer.subarray(GROUP_BYTES) : undefined;
   const ask: AskKeys = (route, from, count, flags) =>
     callReading(
@@ -124,7 +134,7 @@ export async function dcObjListDkeys(obj: DcObject, options: ObjListOptions = {}
     ? await listGroup(obj, obj.erasure, group, { anchor, limit }, options, anchoredPage(ask))
     : pageOf(await ask(obj.readRoute(group), anchor, limit, 0));
   if (next) return { items, next: groupAnchor(group, next) };
-  return { items, next: group + 1 < obj.groupCount ? groupAnchor(group + 1, undefined) : undefined };
+  return { items, next: options.group === undefined && group + 1 < obj.groupCount ? groupAnchor(group + 1, undefined) : undefined };
 }
 
 /** One page of the akeys of a dkey. */
