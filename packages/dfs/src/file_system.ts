@@ -28,7 +28,7 @@ export class FileSystem {
     /** Holds the root's inode, and those of files that have had several names. */
     readonly shared: DaosObject,
     /** The snapshot that is mounted; undefined: the present. */
-    private readonly snapshot?: Tx,
+    readonly snapshot?: Tx,
   ) {
     this.metrics = container.fileMetrics;
     this.oids = new OidAllocator(() => container.allocOids(1));

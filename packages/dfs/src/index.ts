@@ -1,9 +1,11 @@
+export { DfsConnection, dfsConnect, dfsConnectionFromGlobal, type DfsConnectOptions } from './connection.js';
+export { dfsFromGlobal, dfsHandleFromGlobal, dfsHandleToGlobal, dfsToGlobal } from './global_handle.js';
 export { Dfs, type AccessMask, type DfsDefaults } from './dfs.js';
 export { DfsDirectory, type OpenOptions } from './handles/directory.js';
 export type { DirectoryEntry, DirectoryEntryPlus } from './handles/listed.js';
 export { dfsReadTimes, dfsWriteTimes, type DirectoryTimes, type EntryTimes } from './entry_times.js';
 export { DfsError, ERRNO, errnoOfDer, isDfsError, type ErrnoName } from './error.js';
-export { DfsFile, PUNCH_TO_END, type Fate, type FileAccess, type Offset, type Sighting } from './handles/file.js';
+export { DfsFile, PUNCH_TO_END, type Fate, type FileAccess, type FileRange, type Offset, type Sighting } from './handles/file.js';
 export { DfsHandle, needsLook, type AttributeChange, type EntryPlace, type SetAttributesOptions } from './handles/handle.js';
 export {
   CHUNK_SIZE_DEFAULT,

@@ -1,4 +1,4 @@
-import type { Container, DaosObject, Pool } from '@daos/client';
+import type { Container, DaosObject, Pool, PropValues } from '@daos/client';
 import { Cond, isDaosError, objectIdParse, type Epoch, type ObjectId, type Uuid } from '@daos/common';
 
 import { DfsDirectory } from './handles/directory.js';
@@ -20,6 +20,7 @@ import {
   S_IFDIR,
   decodeSuperblock,
   encodeSuperblock,
+  type Inode,
   type Superblock,
 } from './layout.js';
 
@@ -43,7 +44,7 @@ export interface DfsFormat {
 
 export interface DfsContCreateOptions extends DfsFormat {
   readonly label?: string;
-  readonly props?: Readonly<Record<string, string>>;
+  readonly props?: PropValues;
   readonly attrs?: Readonly<Record<string, Uint8Array>>;
 }
 
@@ -103,11 +104,16 @@ export async function dfsMount(container: Container, options: DfsMountOptions = 
       throw new DfsError('ENOENT', 'dfs_mount', label, 'the root directory has no entry: "daos filesystem fix-root" recreates it');
     const fs = new FileSystem(container, superblock, writable, superblockObject, at);
     if (options.posix && writable) await fs.enableExtension();
-    fs.metrics?.mountedAt.record();
-    const place = { folder: superblockObject, name: ROOT_NAME, path: '/' };
-    const shared = new DfsDirectory(fs, place, { ...inode, oid: roots.superblock }, undefined);
-    return new Dfs(fs, new DfsDirectory(fs, place, inode, undefined), shared);
+    return mounted(fs, inode);
   });
+}
+
+/** The mount of a file system whose superblock and root inode are known. */
+export function mounted(fs: FileSystem, root: Inode): Dfs {
+  fs.metrics?.mountedAt.record();
+  const place = { folder: fs.shared, name: ROOT_NAME, path: '/' };
+  const shared = new DfsDirectory(fs, place, { ...root, oid: fs.shared.oid }, undefined);
+  return new Dfs(fs, new DfsDirectory(fs, place, root, undefined), shared);
 }
 
 export function newSuperblock(options: DfsFormat, path: string): Superblock {

@@ -85,6 +85,10 @@ export class FakeArray implements ArrayObject {
     run();
   }
 
+  toGlobal(): never {
+    throw new Error('not part of the fake');
+  }
+
   async close(): Promise<void> {
     if (this.closed) throw new DaosError('NO_HDL', 'the array is closed');
     this.closed = true;

@@ -108,7 +108,7 @@ export class FakeContainer implements Container {
   }
 
   generateOid(user: ObjectId, type: number, create: ObjectCreateOptions = {}): ObjectId {
-    const classId = create.class === undefined ? 0 : (objectClassByName(create.class)?.id ?? -1);
+    const classId = create.class === undefined ? 0 : (objectClassByName(String(create.class))?.id ?? -1);
     return generateOid({ user, type, classId, hints: create.hints ?? 0, domainCount: 1, targetCount: 2, redundancyFactor: 0 });
   }
 
@@ -176,6 +176,7 @@ export class FakeContainer implements Container {
   rollback = refuse;
   aggregate = refuse;
   toGlobal = refuse;
+  arrayFromGlobal = refuse;
   objects = refuse;
 }
 

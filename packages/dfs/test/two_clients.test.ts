@@ -1,4 +1,14 @@
-import { dfsMount, dfsPromises, type Dfs } from '../src/index.js';
+import {
+  dfsFromGlobal,
+  dfsHandleFromGlobal,
+  dfsHandleToGlobal,
+  dfsMount,
+  dfsPromises,
+  dfsToGlobal,
+  type Dfs,
+  type DfsDirectory,
+  type DfsFile,
+} from '../src/index.js';
 import { REMOVED_AT_ONCE_MAX } from '../src/names/remove.js';
 import type { FakeContainer } from './fake_container.js';
 import { fakeMount, treeOf } from './fake_mount.js';
@@ -12,6 +22,20 @@ describe('two clients', () => {
   beforeEach(async () => {
     ({ container, dfs: a } = await fakeMount());
     b = await dfsMount(container);
+  });
+
+  it('share a mount and open entries without an RPC', async () => {
+    await a.mkdir('/d/e', { recursive: true });
+    const [file, directory] = [await a.open('/d/f', { create: true, access: 'rw' }), await a.lookup('/d/e')];
+    container.calls = [];
+    const shared = await dfsFromGlobal(container, dfsToGlobal(a));
+    const sharedFile = (await dfsHandleFromGlobal(shared, dfsHandleToGlobal(a, file))) as DfsFile;
+    const sharedDirectory = (await dfsHandleFromGlobal(shared, dfsHandleToGlobal(a, directory))) as DfsDirectory;
+    expect(container.calls).toEqual([]);
+    await sharedFile.write(text('shared'), 0);
+    expect(await b.readFile('/d/f', 'utf8')).toBe('shared');
+    await expect(shared.root.rename('d', sharedDirectory, 'cycle')).rejects.toMatchObject({ code: 'EINVAL' });
+    await expect(dfsHandleFromGlobal(shared, dfsToGlobal(a))).rejects.toMatchObject({ code: 'EINVAL' });
   });
 
   it('that rename one file: one has it, the other is told', async () => {

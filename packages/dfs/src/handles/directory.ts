@@ -1,4 +1,4 @@
-import type { DaosObject, ListPage, Tx } from '@daos/client';
+import type { DaosObject, DkeyListOptions, ListPage, Tx } from '@daos/client';
 import { DaosError, objectIdEquals, type Epoch, type ObjectId } from '@daos/common';
 
 import { directoryEpochs } from '../directory_times.js';
@@ -248,12 +248,40 @@ export class DfsDirectory extends DfsHandle {
     yield* this.entriesFrom(await dfsCall('readdir', this.path, () => this.fs.read((tx) => this.firstNames(tx))));
   }
 
+  /**
+   * One page of names, from an anchor that an earlier page or `anchorAt` returned. Anchors are plain bytes: they need no release, and work in
+   * any process. A page may be empty before the end. With `group`, one of `groupCount` disjoint parts of the directory is listed.
+   */
+  readdirPage(options: DkeyListOptions = {}): Promise<ListPage<Uint8Array>> {
+    return dfsCall('readdir', this.path, () => this.page(options));
+  }
+
+  /** Chunk size and class ID that new entries inherit; 0: the container's. */
+  get creationDefaults(): Readonly<Creation> {
+    return this.creation;
+  }
+
+  get groupCount(): number {
+    return this.object.layout().groups.length;
+  }
+
+  /** The anchor from which a listing begins with this name, or with its successor if it was removed. */
+  async anchorAt(name: PathLike): Promise<Uint8Array> {
+    const entry = this.entryPlace(name, 'seekdir');
+    return dfsCall('seekdir', entry.path, () => this.object.keyToAnchor(entry.name));
+  }
+
+  /** The directories through which this one was reached, from below the root, and itself. */
+  lineage(): DfsDirectory[] {
+    return this.parent ? [...this.parent.lineage(), this] : [];
+  }
+
   /** The first names, at least a page of them if there are so many. */
   async firstNames(tx: Tx): Promise<ListPage<Uint8Array>> {
     const items: Uint8Array[] = [];
     let next: Uint8Array | undefined;
     do {
-      const page = await this.page(next, tx);
+      const page = await this.page({ anchor: next }, tx);
       items.push(...page.items);
       next = page.next;
     } while (next && items.length < READDIR_PAGE);
@@ -269,7 +297,7 @@ export class DfsDirectory extends DfsHandle {
       }
       const { next } = page;
       if (!next) return;
-      page = await dfsCall('readdir', this.path, () => this.page(next));
+      page = await dfsCall('readdir', this.path, () => this.page({ anchor: next }));
     }
   }
 
@@ -307,7 +335,7 @@ export class DfsDirectory extends DfsHandle {
 
   /** The folder's link and those of all above it. */
   private ancestry(): Link[] {
-    return this.parent ? [...this.parent.ancestry(), this.link] : [];
+    return this.lineage().map(({ link }) => link);
   }
 
   /** Remembers a folder that got a place in this one, and returns it. */
@@ -377,9 +405,9 @@ export class DfsDirectory extends DfsHandle {
     if (this.isClosed) throw new DfsError('EINVAL', syscall, this.path, 'the directory is closed');
   }
 
-  private async page(anchor: Uint8Array | undefined, tx?: Tx): Promise<ListPage<Uint8Array>> {
+  private async page(options: DkeyListOptions, tx?: Tx): Promise<ListPage<Uint8Array>> {
     this.requireOpen('readdir');
-    const page = await this.object.listDkeys(tx, { limit: READDIR_PAGE, ...(anchor ? { anchor } : {}) });
+    const page = await this.object.listDkeys(tx, { limit: READDIR_PAGE, ...options });
     this.fs.metrics?.count('READDIR');
     return page;
   }

@@ -1,7 +1,7 @@
 import { isUint8Array } from 'node:util/types';
 
 import type { ArrayObject, Tx } from '@daos/client';
-import { isDaosError, type Epoch } from '@daos/common';
+import { isDaosError, type Epoch, type Recx } from '@daos/common';
 
 import { DfsError, dfsCall, isDfsError } from '../error.js';
 import type { FileSystem } from '../file_system.js';
@@ -13,6 +13,11 @@ import { statOfFile, type DfsStat } from '../stat.js';
 export type Offset = number | bigint;
 
 export type FileAccess = 'r' | 'w' | 'rw';
+
+export interface FileRange {
+  readonly offset: Offset;
+  readonly length: Offset;
+}
 
 const OFFSET_MAX = 2n ** 63n - 1n;
 /** Reading more could take longer than the store keeps what is overwritten meanwhile. */
@@ -68,6 +73,22 @@ export class DfsFile extends DfsHandle {
     const { bytesRead } = await dfsCall('read', this.path, () => this.array.read(range, into, onHoles && { onHoles }));
     this.fs.metrics?.transferred('READ', bytesRead);
     return bytesRead;
+  }
+
+  /** As `read`, of several ranges that fill `into` exactly, one after the other. Returns how many bytes lay below the end of the file. */
+  async readx(into: Uint8Array, ranges: readonly FileRange[]): Promise<number> {
+    if (this.access === 'w') throw new DfsError('EPERM', 'read', this.path, 'opened for writing only');
+    const { bytesRead } = await dfsCall('read', this.path, () => this.array.read(this.ranges('read', ranges), into));
+    this.fs.metrics?.transferred('READ', bytesRead);
+    return bytesRead;
+  }
+
+  /** As `write`, to several ranges that use up `data` exactly. */
+  async writex(data: Uint8Array, ranges: readonly FileRange[]): Promise<void> {
+    this.requireWrite('write');
+    this.requireBytes(data);
+    await dfsCall('write', this.path, () => this.array.write(this.ranges('write', ranges), data));
+    this.fs.metrics?.transferred('WRITE', data.length);
   }
 
   /**
@@ -293,6 +314,10 @@ export class DfsFile extends DfsHandle {
   private checkedOffset(syscall: string, value: Offset): bigint {
     if ((typeof value === 'bigint' || Number.isInteger(value)) && value >= 0) return BigInt(value);
     throw new DfsError('EINVAL', syscall, this.path, `invalid offset or length "${String(value)}"; expected a non-negative integer`);
+  }
+
+  private ranges(syscall: string, ranges: readonly FileRange[]): Recx[] {
+    return ranges.map(({ offset, length }) => this.range(syscall, offset, this.checkedOffset(syscall, length)));
   }
 
   private range(syscall: string, offset: Offset, length: bigint): { idx: bigint; nr: bigint } {
