@@ -45,6 +45,7 @@ interface Addon {
   seqConnect(path: string): number;
   seqAccept(fd: number): number;
   seqReceive(fd: number, into: Uint8Array): number;
+  seqReceiveFds(fd: number): number[] | null | undefined;
   seqSend(fd: number, parts: readonly Uint8Array[]): number;
   setSendBuffer(fd: number, bytes: number): number;
   peerCredentials(fd: number): PeerCredentials;

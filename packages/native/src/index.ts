@@ -34,6 +34,7 @@ export {
   SeqPacketServer,
   SeqPacketSocket,
   checkSocketPath,
+  receiveDescriptors,
   type SeqPacketHandlers,
 } from './seqpacket.js';
 export { setSendBuffer } from './socket_buffer.js';

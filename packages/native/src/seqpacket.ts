@@ -223,6 +223,24 @@ export class SeqPacketServer {
   }
 }
 
+/**
+ * Passes on the descriptors that arrive with each packet of an inherited socket; the receiver closes them. Resolves, and closes the socket,
+ * when no process holds its other end any more.
+ */
+export function receiveDescriptors(fd: number, received: (fds: readonly number[]) => void): Promise<void> {
+  return new Promise((resolve) => {
+    const watcher = addon().watch(fd, () => {
+      const fds = addon().seqReceiveFds(fd);
+      if (fds) received(fds);
+      if (fds !== null) return;
+      addon().watchClose(watcher);
+      addon().closeFd(fd);
+      resolve();
+    });
+    addon().watchSet(watcher, READABLE);
+  });
+}
+
 function brokenPipe(): Error {
   return Object.assign(new Error('EPIPE: the connection is closed'), { code: 'EPIPE' });
 }

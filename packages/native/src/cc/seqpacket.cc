@@ -20,6 +20,7 @@ namespace {
 
 // Room for a few of the largest packets; the system may grant less.
 constexpr int kSendBufferBytes = 512 * 1024;
+constexpr size_t kDescriptorsMax = 4;
 
 int FdOf(const Napi::Value& value) { return value.As<Napi::Number>().Int32Value(); }
 
@@ -86,6 +87,30 @@ Napi::Value Receive(const Napi::CallbackInfo& info) {
   return Napi::Number::New(info.Env(), static_cast<double>(got));
 }
 
+// seqReceiveFds(fd): the descriptors that the next packet carries, null at the end, or undefined when there is no packet yet
+Napi::Value ReceiveFds(const Napi::CallbackInfo& info) {
+  char byte;
+  iovec vector{&byte, sizeof byte};
+  alignas(cmsghdr) char control[CMSG_SPACE(kDescriptorsMax * sizeof(int))];
+  msghdr message{};
+  message.msg_iov = &vector;
+  message.msg_iovlen = 1;
+  message.msg_control = control;
+  message.msg_controllen = sizeof control;
+  const ssize_t got = recvmsg(FdOf(info[0]), &message, MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
+  if (got < 0 && WouldWait(errno)) return info.Env().Undefined();
+  if (got <= 0) return info.Env().Null();
+  Napi::Array fds = Napi::Array::New(info.Env());
+  const cmsghdr* header = CMSG_FIRSTHDR(&message);
+  if (header == nullptr || header->cmsg_level != SOL_SOCKET || header->cmsg_type != SCM_RIGHTS) return fds;
+  for (uint32_t i = 0; CMSG_LEN((i + 1) * sizeof(int)) <= header->cmsg_len; i++) {
+    int fd;
+    memcpy(&fd, CMSG_DATA(header) + i * sizeof fd, sizeof fd);
+    fds.Set(i, fd);
+  }
+  return fds;
+}
+
 // seqSend(fd, parts: Uint8Array[]): bytes of the one packet sent, or -1
 Napi::Value Send(const Napi::CallbackInfo& info) {
   const Napi::Array parts = info[1].As<Napi::Array>();
@@ -130,6 +155,7 @@ void InitSeqPacket(Napi::Env env, Napi::Object exports) {
   exports.Set("seqConnect", Napi::Function::New(env, Connect));
   exports.Set("seqAccept", Napi::Function::New(env, Accept));
   exports.Set("seqReceive", Napi::Function::New(env, Receive));
+  exports.Set("seqReceiveFds", Napi::Function::New(env, ReceiveFds));
   exports.Set("seqSend", Napi::Function::New(env, Send));
   exports.Set("peerCredentials", Napi::Function::New(env, PeerCredentials));
   exports.Set("closeFd", Napi::Function::New(env, CloseFd));
