@@ -52,6 +52,7 @@ export const MAY_IMPORT = {
   'apps/local': CLIENT,
   'apps/metrics': ['gurt', 'common', 'drpc'],
   'apps/server': [...DC, 'control', 'rdb'],
+  'bindings/c': ['gurt', 'common', 'native', 'client', 'dfs'],
   'apps/engine': [...L4, ...RPC, ...halves('ds')],
 };
 
@@ -60,7 +61,7 @@ export const IMPORTABLE = [...L4, ...SERVICES.flatMap((s) => [`${s}/rpc`, `${s}/
 
 /** Throws when a package or program has no row, or a row has no folder. */
 export function checkLayerTable(root) {
-  const folders = ['packages', 'apps'].flatMap((top) => readdirSync(join(root, top)).map((name) => `${top}/${name}`));
+  const folders = ['packages', 'apps', 'bindings'].flatMap((top) => readdirSync(join(root, top)).map((name) => `${top}/${name}`));
   const present = folders.filter((folder) => existsSync(join(root, folder, 'package.json')));
   const listed = Object.keys(MAY_IMPORT).map((row) => row.split('/', 2).join('/'));
   const wrong = [...present.filter((folder) => !listed.includes(folder)), ...listed.filter((folder) => !present.includes(folder))];

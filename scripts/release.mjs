@@ -1,6 +1,6 @@
 // npm run release [-- --built] [-- --to DIR]: what machines run and nothing else, for this platform: Debian packages, and archives with
 // and without Node.js. --built takes what is built already, --no-node leaves out the variants with Node.js, --quick makes Debian packages only
-// (where there is dpkg), which are larger.
+// (where there is dpkg), which are larger, and leaves out the C SDK.
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -19,6 +19,7 @@ if (!options.built) {
 // These load what is compiled.
 const { PACKAGES } = await import('./lib/release/contents.mjs');
 const { makeTree } = await import('./lib/release/tree.mjs');
+const { makeSdkTrees } = await import('./lib/release/sdk.mjs');
 const { hasDpkg, makeDeb } = await import('./lib/release/deb.mjs');
 
 const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
@@ -32,18 +33,24 @@ mkdirSync(work, { recursive: true });
 try {
   for (const definition of PACKAGES) {
     await step(`Making ${definition.name}`, async () => {
-      const root = join(work, definition.name);
-      await makeTree(root, definition, version);
-      if (hasDpkg()) made.push(makeDeb(root, definition, version, release, options));
-      cpSync(root, join(work, top), { recursive: true, verbatimSymlinks: true });
+      await makeTree(join(work, definition.name), definition, version);
+      pack(definition);
     });
   }
+  if (!options.quick) await step('Making the C SDK', async () => (await makeSdkTrees(work, version)).forEach(pack));
   if (!options.quick || !hasDpkg()) await step('Packing the archive', () => archive(`${top}.tar.gz`));
   if (!options['no-node']) await step('Packing Node.js', packNode);
 } finally {
   rmSync(work, { recursive: true, force: true });
 }
 process.stdout.write(`\n${made.map((file) => relative(process.cwd(), file)).join('\n')}\n`);
+
+/** Makes the Debian package of a tree that is laid out, and adds the tree to the archive's. */
+function pack(definition) {
+  const root = join(work, definition.name);
+  if (hasDpkg()) made.push(makeDeb(root, definition, version, release, options));
+  cpSync(root, join(work, top), { recursive: true, verbatimSymlinks: true });
+}
 
 /** Files without their folders: unpacked over a root folder, it leaves the permissions of what is there. */
 async function archive(name) {
@@ -68,8 +75,6 @@ async function packNode() {
   const prefix = join(dirname(process.execPath), '..');
   const licence = ['LICENSE', 'share/doc/nodejs/LICENSE'].map((path) => join(prefix, path)).find(existsSync);
   if (licence) cpSync(licence, join(target, 'LICENSE'));
-  const definition = { name: 'daos-node', summary: `Node.js ${process.versions.node} for the programs of DAOS` };
-  if (hasDpkg()) made.push(makeDeb(root, definition, version, release, options));
-  cpSync(root, join(work, top), { recursive: true, verbatimSymlinks: true });
+  pack({ name: 'daos-node', summary: `Node.js ${process.versions.node} for the programs of DAOS` });
   if (!options.quick) await archive(`${top}-with-node.tar.gz`);
 }

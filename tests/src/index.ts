@@ -5,3 +5,4 @@ export { TestNetwork } from './test_network.js';
 export { printedBlocks, printedCommands } from './printed.js';
 export { InstalledRelease } from './installed_release.js';
 export { Runbook } from './runbook.js';
+export { CSdk } from './c_sdk.js';

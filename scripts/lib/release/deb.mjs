@@ -13,7 +13,13 @@ export function hasDpkg() {
 }
 
 /** Packs a tree; returns the file. `quick`: compresses nothing. */
-export function makeDeb(root, { name, summary, unit, user, recommends = [] }, version, release, { quick = false } = {}) {
+export function makeDeb(
+  root,
+  { name, summary, unit, user, depends = [], recommends = [], hasLibraries },
+  version,
+  release,
+  { quick = false } = {},
+) {
   const architecture = ARCHITECTURES[process.arch] ?? process.arch;
   const control = join(root, 'DEBIAN');
   mkdirSync(control);
@@ -26,7 +32,7 @@ export function makeDeb(root, { name, summary, unit, user, recommends = [] }, ve
     Priority: 'optional',
     // A Node.js that was installed otherwise does as well.
     ...(name === 'daos-node' ? {} : { Recommends: ['nodejs (>= 20.17) | daos-node', ...recommends].join(', ') }),
-    Depends: systemLibrariesOf(root).join(', '),
+    Depends: [...systemLibrariesOf(root), ...depends].join(', '),
     Description: `${summary}\n DAOS keeps objects, key-value stores and files on many servers.`,
   };
   write(
@@ -39,6 +45,7 @@ export function makeDeb(root, { name, summary, unit, user, recommends = [] }, ve
     write(join(control, script), `#!/bin/sh\nset -e\n${text}`);
     chmodSync(join(control, script), 0o755);
   }
+  if (hasLibraries) write(join(control, 'triggers'), 'activate-noawait ldconfig\n');
   const file = join(release, `${name}_${version}_${architecture}.deb`);
   const { status, stderr } = spawnSync(
     'dpkg-deb',

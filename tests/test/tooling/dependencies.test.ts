@@ -9,7 +9,11 @@ interface Manifest {
   readonly devDependencies?: object;
 }
 
-const PROJECTS = ['tests', ...['packages', 'apps'].flatMap((top) => readdirSync(join(WORKSPACE, top)).map((name) => `${top}/${name}`))];
+const PROJECTS = [
+  'tests',
+  'bindings/c',
+  ...['packages', 'apps'].flatMap((top) => readdirSync(join(WORKSPACE, top)).map((name) => `${top}/${name}`)),
+];
 
 // nx derives the build order, the cache keys and the affected projects from the manifests.
 it.each(PROJECTS)('%s declares every workspace package that it imports', (project) => {

@@ -1,0 +1,4 @@
+/* Key-value objects: strings that map to values of any size up to 64 MiB. */
+#include <daos_obj.h>
+
+/* @declarations */

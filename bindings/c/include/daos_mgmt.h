@@ -1,0 +1,4 @@
+/* Queries of the whole system. */
+#include <daos_pool.h>
+
+/* @declarations */

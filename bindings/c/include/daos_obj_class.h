@@ -1,0 +1,4 @@
+/* Object classes: the redundancy of an object and the number of its groups. */
+#include <daos_types.h>
+
+/* @declarations */

@@ -1,0 +1,4 @@
+/* Pools. */
+#include <daos_prop.h>
+
+/* @declarations */

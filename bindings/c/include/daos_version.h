@@ -1,0 +1,2 @@
+/* The version of the DAOS API that this library implements. */
+/* @declarations */

@@ -1,0 +1,4 @@
+/* A hash table of reference-counted records. */
+#include <gurt/common.h>
+
+/* @declarations */

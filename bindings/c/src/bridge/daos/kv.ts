@@ -1,0 +1,26 @@
+import { Cond, DaosError } from '@daos/common';
+
+import type { KV } from '../../api/functions/object.js';
+import type { Handlers } from '../../api/table.js';
+import { listKeys } from './listing.js';
+import { modeOf } from './object.js';
+import { inTx } from './transaction.js';
+
+export const KV_HANDLERS: Handlers<typeof KV> = {
+  daos_kv_open: ({ coh, oid, mode, oh }) => oh.set(coh.kvOpen(oid, { mode: modeOf(mode) }), coh),
+  daos_kv_close: ({ oh }, { session }) => session.close(oh),
+  daos_kv_destroy: ({ oh, th }) => oh.destroy(inTx(th)),
+  daos_kv_put: ({ oh, th, flags, key, value }) => oh.put(key, value.bytes, { flags, ...inTx(th) }),
+
+  async daos_kv_get({ oh, th, flags, key, size, value }) {
+    const found = value.capacity === 0 ? await oh.size(key, inTx(th)) : await oh.get(key, inTx(th));
+    size.set(typeof found === 'object' ? found.length : (found ?? 0));
+    if (found === undefined && flags & Cond.DKEY_FETCH) throw new DaosError('NONEXIST', 'the key does not exist');
+    if (typeof found !== 'object') return;
+    if (found.length > value.capacity) throw new DaosError('REC2BIG', `a value of ${found.length} bytes does not fit the buffer`);
+    value.write(found);
+  },
+
+  daos_kv_remove: ({ oh, th, flags, key }) => oh.remove(key, { flags, ...inTx(th) }),
+  daos_kv_list: (args) => listKeys(args, (options) => args.oh.list({ ...options, ...inTx(args.th) })),
+};

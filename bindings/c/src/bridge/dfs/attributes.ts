@@ -1,0 +1,98 @@
+import { constants } from 'node:fs';
+
+import { DfsSymlink, splitTime, type DfsHandle, type DfsStat } from '@daos/dfs';
+import { decodeByteText, encodeByteText } from '@daos/gurt';
+
+import type { changedStat } from '../../api/functions/dfs_parameters.js';
+import { DAOS_FS } from '../../api/types/daos_fs.js';
+import { WIRE } from '../../api/types/wire.js';
+import type { Region } from '../../wire/frame.js';
+import type { Mount } from '../../wire/session.js';
+import { structBytes } from '../../wire/struct.js';
+import { stringBytes, wordBytes, type Cell } from '../../wire/values.js';
+import { writeNames } from '../daos/attributes.js';
+import { failure } from './open.js';
+
+/** What `dfs_*` and `dfs_sys_*` do alike with the attributes of an entry, once each has found it in its own way. */
+
+const C = DAOS_FS.constants;
+const [XATTR_CREATE, XATTR_REPLACE] = [1, 2];
+/** `(uid_t)-1` */
+const KEEP_ID = 0xffff_ffff;
+
+interface SizedBuffer {
+  readonly buffer: Region;
+  readonly size: Cell;
+}
+
+export function statBytes(stat: DfsStat): Buffer {
+  const timespec = (ns: bigint): Buffer => wordBytes([splitTime(ns).sec, splitTime(ns).nsec]);
+  const { mode, nlink, uid, gid, size, blocks } = stat;
+  const times = { atime: timespec(stat.atimeNs), mtime: timespec(stat.mtimeNs), ctime: timespec(stat.ctimeNs) };
+  return structBytes(WIRE.structs['struct daos_wire_stat'], { mode, nlink, uid, gid, size, blocks, block_size: stat.blockSize, ...times });
+}
+
+/** Of a handle that was just opened, whose inode need not be read again. */
+export async function returnStat(handle: DfsHandle, stbuf: Region): Promise<void> {
+  if (stbuf.isNull) return;
+  // A directory's handle may be a copy of an older one.
+  stbuf.write(statBytes(await ('readdir' in handle ? handle.stat() : handle.statFrom(handle.inode))));
+}
+
+export async function setAttributes(handle: DfsHandle, stbuf: ReturnType<typeof changedStat.read>, fields: number): Promise<void> {
+  const known =
+    C.DFS_SET_ATTR_MODE | C.DFS_SET_ATTR_ATIME | C.DFS_SET_ATTR_MTIME | C.DFS_SET_ATTR_SIZE | C.DFS_SET_ATTR_UID | C.DFS_SET_ATTR_GID;
+  if (fields & ~known) throw failure('EINVAL', `unknown attribute flags 0x${fields.toString(16)}`);
+  const field = (flag: number, name: Exclude<keyof typeof stbuf, 'result'>) => (fields & flag ? { [name]: stbuf[name] } : {});
+  const stat = await handle.setAttributes({
+    ...field(C.DFS_SET_ATTR_MODE, 'mode'),
+    ...field(C.DFS_SET_ATTR_ATIME, 'atimeNs'),
+    ...field(C.DFS_SET_ATTR_MTIME, 'mtimeNs'),
+    ...field(C.DFS_SET_ATTR_SIZE, 'size'),
+    ...field(C.DFS_SET_ATTR_UID, 'uid'),
+    ...field(C.DFS_SET_ATTR_GID, 'gid'),
+  });
+  stbuf.result.write(statBytes(stat));
+}
+
+export async function changeOwner(handle: DfsHandle, { uid, gid }: { uid: number; gid: number }): Promise<void> {
+  await handle.changeAttributes({ ...(uid !== KEEP_ID && { uid }), ...(gid !== KEEP_ID && { gid }) });
+}
+
+export async function checkAccess({ dfs }: Mount, handle: DfsHandle, mask: number): Promise<void> {
+  if (mask === constants.F_OK) return;
+  if (mask & constants.W_OK) dfs.fs.requireWritable('access', handle.path);
+  const { mode, uid, gid } = await handle.stat();
+  const granted = mode >> (uid === process.getuid?.() ? 6 : gid === process.getgid?.() ? 3 : 0);
+  if ((granted & mask) !== mask) throw failure('EACCES', `mode 0${mode.toString(8)} does not permit it`);
+}
+
+export function returnTarget(handle: DfsHandle, { buffer, size }: SizedBuffer): void {
+  if (!(handle instanceof DfsSymlink)) throw failure('EINVAL', `${handle.path} is not a symlink`);
+  if (buffer.capacity > 0) buffer.write(stringBytes([handle.target.subarray(0, buffer.capacity - 1)]));
+  size.set(handle.target.length + 1);
+}
+
+export function setXattr(handle: DfsHandle, name: Buffer, value: Region, flags: number): Promise<void> {
+  return handle.xattrs.set(decodeByteText(name), value.bytes, {
+    create: (flags & XATTR_CREATE) !== 0,
+    replace: (flags & XATTR_REPLACE) !== 0,
+  });
+}
+
+export async function getXattr(handle: DfsHandle, { name, buffer, size }: SizedBuffer & { readonly name: Buffer }): Promise<void> {
+  const value = await handle.xattrs.get(decodeByteText(name));
+  size.set(value.length);
+  if (buffer.capacity === 0) return;
+  if (value.length > buffer.capacity) throw failure('ERANGE', `a value of ${value.length} bytes does not fit the buffer`);
+  buffer.write(value);
+}
+
+export function removeXattr(handle: DfsHandle, name: Buffer): Promise<void> {
+  return handle.xattrs.remove(decodeByteText(name));
+}
+
+/** False if some names did not fit. */
+export async function listXattrs(handle: DfsHandle, { buffer, size }: SizedBuffer): Promise<boolean> {
+  return writeNames((await handle.xattrs.list()).map(encodeByteText), buffer, size);
+}

@@ -1,0 +1,22 @@
+import { receiveDescriptors } from '@daos/native';
+
+import { WIRE } from '../api/types/wire.js';
+import { Registry } from '../wire/session.js';
+import { serveChannel } from './channel.js';
+
+// The bridge: serves one application and the children that it forks, and exits after the last of them.
+
+process.title = 'daos_bridge';
+// The application may close the pipe or terminal that both write to.
+process.stderr.on('error', () => undefined);
+
+const registry = new Registry();
+const channels = new Set<Promise<void>>();
+
+await receiveDescriptors(WIRE.constants.DAOS_WIRE_CONTROL_FD, ([socketFd, memoryFd]) => {
+  if (socketFd === undefined || memoryFd === undefined) return;
+  const served = serveChannel(socketFd, memoryFd, registry).finally(() => channels.delete(served));
+  channels.add(served);
+});
+await Promise.all(channels);
+process.exit(0);

@@ -1,0 +1,58 @@
+import { DaosError } from '@daos/common';
+
+import type { Field, Struct } from '../api/table.js';
+
+/** An array of numbers is of 64-bit elements. Text is cut so that a zero follows. */
+type FieldValue = number | bigint | string | Uint8Array | readonly number[];
+
+export type StructValues<S extends Struct> = { readonly [Name in keyof S['fields']]?: FieldValue | undefined };
+
+/** Reads and writes the fields of a C structure in place. */
+export class StructView<S extends Struct> {
+  constructor(
+    private readonly layout: S,
+    readonly bytes: Buffer = Buffer.alloc(layout.size),
+  ) {
+    if (bytes.length < layout.size) throw new DaosError('INVAL', 'a structure is missing');
+  }
+
+  bigint(name: keyof S['fields']): bigint {
+    const field = this.field(name);
+    return field.length === 8 ? field.readBigUInt64LE() : BigInt(field.readUIntLE(0, field.length));
+  }
+
+  number(name: keyof S['fields']): number {
+    return Number(this.bigint(name));
+  }
+
+  text(name: keyof S['fields']): string {
+    const field = this.field(name);
+    const end = field.indexOf(0);
+    return field.toString('utf8', 0, end < 0 ? field.length : end);
+  }
+
+  set(values: StructValues<S>): this {
+    for (const [name, value] of Object.entries(values) as [string, FieldValue | undefined][]) {
+      if (value !== undefined) write(this.field(name), value);
+    }
+    return this;
+  }
+
+  private field(name: keyof S['fields']): Buffer {
+    const [, offset, size] = this.layout.fields[name as string] as Field;
+    return this.bytes.subarray(offset, offset + size);
+  }
+}
+
+/** A structure whose other fields are zero. */
+export function structBytes<S extends Struct>(layout: S, values: StructValues<S>): Buffer {
+  return new StructView(layout).set(values).bytes;
+}
+
+function write(field: Buffer, value: FieldValue): void {
+  if (typeof value === 'string') field.fill(0).write(value, 0, field.length - 1);
+  else if (value instanceof Uint8Array) field.set(value);
+  else if (typeof value === 'object') value.forEach((each, i) => write(field.subarray(8 * i, 8 * i + 8), each));
+  else if (field.length === 8) field.writeBigUInt64LE(BigInt.asUintN(64, BigInt(value)));
+  else field.writeUIntLE(Number(BigInt.asUintN(8 * field.length, BigInt(value))), 0, field.length);
+}

@@ -1,0 +1,136 @@
+/* Forks, global handles, and the death of either side. */
+#include <signal.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+
+#include "check.h"
+
+static int
+status_of(pid_t child)
+{
+	int status;
+
+	EQUAL(waitpid(child, &status, 0), child);
+	return status;
+}
+
+/* Ends the library's bridge and starts another that becomes a child of this process, so that its ID is known. */
+static pid_t
+restart_as_child(void)
+{
+	char  path[64];
+	FILE *children;
+	pid_t bridge = 0;
+
+	OK(daos_fini());
+	OK(prctl(PR_SET_CHILD_SUBREAPER, 1));
+	OK(daos_init());
+	OK(daos_pool_connect(pool_label, NULL, DAOS_PC_RW, &poh, NULL, NULL));
+	snprintf(path, sizeof(path), "/proc/self/task/%d/children", getpid());
+	children = fopen(path, "r");
+	HOLDS(children != NULL && fscanf(children, "%d", &bridge) == 1 && bridge > 0);
+	fclose(children);
+	return bridge;
+}
+
+TEST(forked_child_borrows_handles_and_leaves_none_when_it_is_killed)
+{
+	dfs_obj_t       *file = new_file("f");
+	daos_cont_info_t info;
+	daos_event_t     ev;
+	daos_size_t      size;
+	pid_t            child;
+
+	OK(daos_event_init(&ev, DAOS_HDL_INVAL, NULL));
+	OK(dfs_write(dfs, file, SGL("parent", 6), 0, &ev));
+	child = fork();
+	if (child == 0) {
+		daos_handle_t own;
+
+		OK(daos_event_test(&ev, DAOS_EQ_WAIT, NULL));
+		EQUAL(ev.ev_error, EHOSTUNREACH);
+		OK(dfs_write(dfs, file, SGL("child", 5), 6, NULL));
+		OK(dfs_release(file));
+		OK(daos_cont_open(poh, container_label, DAOS_COO_RO, &own, &info, NULL));
+		EQUAL(info.ci_nhandles, 2);
+		raise(SIGKILL);
+	}
+	EQUAL(status_of(child), SIGKILL);
+	EQUAL(wait(NULL), -1);
+	OK(daos_event_test(&ev, DAOS_EQ_WAIT, NULL));
+	OK(ev.ev_error);
+	OK(dfs_get_size(dfs, file, &size));
+	EQUAL(size, 11);
+	do
+		OK(daos_cont_query(coh, &info, NULL, NULL));
+	while (info.ci_nhandles > 1);
+}
+
+TEST(global_handles_work_in_a_process_with_another_bridge)
+{
+	static char bytes[2][4096];
+	d_iov_t     mount = {0}, entry = {bytes[1], sizeof(bytes[1]), 0};
+	dfs_obj_t  *file = new_file("f");
+	daos_size_t size;
+	pid_t       child;
+
+	OK(dfs_local2global_all(dfs, &mount));
+	HOLDS(mount.iov_buf_len > 0 && mount.iov_buf_len <= sizeof(bytes[0]));
+	mount.iov_buf = bytes[0];
+	OK(dfs_local2global_all(dfs, &mount));
+	OK(dfs_obj_local2global(dfs, file, &entry));
+	child = fork();
+	if (child == 0) {
+		OK(daos_fini());
+		OK(dfs_init());
+		EQUAL(dfs_sync(dfs), EINVAL);
+		OK(dfs_global2local_all(0, mount, &dfs));
+		OK(dfs_obj_global2local(dfs, 0, entry, &file));
+		OK(dfs_write(dfs, file, SGL("shared", 6), 0, NULL));
+		OK(dfs_chmod(dfs, NULL, "f", 0600));
+		OK(dfs_disconnect(dfs));
+		_exit(dfs_fini());
+	}
+	OK(status_of(child));
+	OK(dfs_get_size(dfs, file, &size));
+	EQUAL(size, 6);
+}
+
+TEST(dead_bridge_fails_pending_and_later_calls)
+{
+	pid_t        bridge = restart_as_child();
+	daos_event_t ev;
+
+	OK(daos_event_init(&ev, DAOS_HDL_INVAL, NULL));
+	OK(kill(bridge, SIGSTOP));
+	OK(daos_cont_create_with_label(poh, "never", NULL, NULL, &ev));
+	OK(kill(bridge, SIGKILL));
+	OK(daos_event_test(&ev, DAOS_EQ_WAIT, NULL));
+	EQUAL(ev.ev_error, -DER_UNREACH);
+	EQUAL(daos_pool_disconnect(poh, NULL), -DER_UNREACH);
+	EQUAL(status_of(bridge), SIGKILL);
+
+	bridge = restart_as_child();
+	OK(daos_fini());
+	OK(status_of(bridge));
+	OK(daos_init());
+}
+
+TEST(killed_application_leaves_no_process_and_no_handle)
+{
+	pid_t child;
+
+	OK(daos_fini());
+	OK(prctl(PR_SET_CHILD_SUBREAPER, 1));
+	child = fork();
+	OK(daos_init());
+	if (child == 0) {
+		OK(daos_pool_connect(pool_label, NULL, DAOS_PC_RW, &poh, NULL, NULL));
+		OK(daos_cont_open(poh, container_label, DAOS_COO_EX, &coh, NULL, NULL));
+		raise(SIGKILL);
+	}
+	EQUAL(status_of(child), SIGKILL);
+	HOLDS(wait(NULL) > 0);
+	OK(daos_pool_connect(pool_label, NULL, DAOS_PC_RW, &poh, NULL, NULL));
+	OK(daos_cont_destroy(poh, container_label, 0, NULL));
+}

@@ -1,0 +1,131 @@
+// @ts-check
+// Builds the C SDK from bindings/c: headers and stubs from the table, the libraries, and the bundle of the bridge.
+import { execFile } from 'node:child_process';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { promisify } from 'node:util';
+
+import { bundleProgram } from './bundle.mjs';
+import { ROOT } from './workspace.mjs';
+
+const SOURCES = join(ROOT, 'bindings/c');
+const API_VERSION = '2.8.0';
+const WARNINGS = ['-Wall', '-Wextra', '-Wno-unused-parameter', '-Wshadow'];
+
+/**
+ * In the order in which they are linked. `headers`: those that it implements. Two are empty: build scripts of applications probe for them.
+ * @type {{ name: string, version?: string, headers?: RegExp, needs: string[] }[]}
+ */
+const LIBRARIES = [
+  { name: 'gurt', version: '4.9.0', headers: /^(gurt\/|daos_errno)/, needs: [] },
+  { name: 'cart', version: '4.9.0', needs: ['gurt'] },
+  { name: 'daos_common', needs: ['gurt'] },
+  { name: 'daos', version: API_VERSION, headers: /^daos(?!_errno|_fs|_uns)/, needs: ['gurt'] },
+  { name: 'dfs', headers: /^daos_fs/, needs: ['daos', 'gurt'] },
+  { name: 'duns', headers: /^daos_uns/, needs: ['daos', 'gurt'] },
+];
+
+/** @type {(directory: string, extension: string) => string[]} */
+const filesIn = (directory, extension) =>
+  readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith(extension));
+
+/** @type {(path: string, text: string) => void} */
+function write(path, text) {
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, text);
+}
+
+/**
+ * Writes the public headers to `include`, and the libraries' generated sources to `work`.
+ * @param {string} include
+ * @param {string} work
+ * @returns {Promise<void>}
+ */
+export async function generateSources(include, work) {
+  const { publicHeader, privateHeaders, librarySource } = await import(pathToFileURL(join(SOURCES, 'dist/src/generate/sources.js')).href);
+  const all = filesIn(join(SOURCES, 'include'), '.h');
+  for (const header of all) write(join(include, header), publicHeader(header, readFileSync(join(SOURCES, 'include', header), 'utf8')));
+  for (const [name, text] of Object.entries(privateHeaders())) write(join(work, name), text);
+  for (const { name, headers } of LIBRARIES)
+    write(join(work, `${name}.c`), headers ? librarySource(all.filter((header) => headers.test(header))) : '');
+}
+
+/**
+ * Puts `include`, the libraries with their pkg-config files, and `lib/daos/bridge` below `prefix`.
+ * @param {string} prefix
+ * @param {{ libdir?: string, cflags?: readonly string[] }} [options] `libdir` is relative to `prefix`
+ * @returns {Promise<void>}
+ */
+export async function makeSdk(prefix, { libdir = 'lib64', cflags = ['-O2'] } = {}) {
+  const work = mkdtempSync(join(tmpdir(), 'daos-sdk-'));
+  try {
+    await generateSources(join(prefix, 'include'), work);
+    for (const library of LIBRARIES) {
+      writePkgConfig(library, prefix, libdir);
+      await link(library, join(prefix, libdir), work, [`-I${join(prefix, 'include')}`, ...cflags]);
+    }
+    await addBridge(join(prefix, 'lib/daos/bridge'));
+  } finally {
+    rmSync(work, { recursive: true, force: true });
+  }
+}
+
+/**
+ * Removes the libraries of an earlier build, and nothing else: the prefix may be shared with other software.
+ * @param {string} prefix
+ * @returns {void}
+ */
+export function removeSdk(prefix) {
+  const directory = join(prefix, 'lib64');
+  const isOurs = (/** @type {string} */ file) => LIBRARIES.some(({ name }) => file.startsWith(`lib${name}.so`));
+  for (const file of existsSync(directory) ? readdirSync(directory).filter(isOurs) : []) rmSync(join(directory, file));
+}
+
+/** @type {(library: (typeof LIBRARIES)[number], directory: string, work: string, cflags: readonly string[]) => Promise<void>} */
+async function link({ name, version, headers, needs }, directory, work, cflags) {
+  const plain = `lib${name}.so`;
+  const [file, soname] = version ? [`${plain}.${version}`, `${plain}.${Number.parseInt(version, 10)}`] : [plain, plain];
+  const own = headers ? filesIn(join(SOURCES, 'lib', name), '.c').map((source) => join(SOURCES, 'lib', name, source)) : [];
+  await promisify(execFile)(process.env['CC'] ?? 'cc', [
+    ...['-std=gnu11', '-D_GNU_SOURCE', '-fPIC', '-shared', '-pthread', '-fno-semantic-interposition', ...WARNINGS, ...cflags],
+    ...[`-I${work}`, `-I${join(SOURCES, 'lib/daos')}`, ...own, join(work, `${name}.c`), '-o', join(directory, file)],
+    // A library stays loaded: its fork handlers and the calls in flight outlive a dlclose.
+    `-Wl,-soname,${soname},-rpath,$ORIGIN,-z,nodelete,--no-as-needed,--version-script,${join(SOURCES, 'lib/exports.map')}`,
+    ...[`-L${directory}`, ...needs.map((needed) => `-l${needed}`), '-ldl'],
+  ]);
+  if (!version) return;
+  symlinkSync(file, join(directory, soname));
+  symlinkSync(soname, join(directory, plain));
+}
+
+/**
+ * Its paths are relative to itself, so the SDK can be moved.
+ * @type {(library: (typeof LIBRARIES)[number], prefix: string, libdir: string) => void}
+ */
+function writePkgConfig({ name, version = API_VERSION, needs }, prefix, libdir) {
+  const lines = [
+    `prefix=\${pcfiledir}/..${libdir.replace(/[^/]+/g, '..').replace(/^/, '/')}`,
+    `libdir=\${prefix}/${libdir}`,
+    '',
+    `Name: ${name}`,
+    `Description: lib${name} of DAOS`,
+    `Version: ${version}`,
+    'Cflags: -I${prefix}/include',
+    `Libs: -L\${libdir} -Wl,-rpath,\${libdir} ${[name, ...needs].map((library) => `-l${library}`).join(' ')}`,
+  ];
+  write(join(prefix, libdir, 'pkgconfig', `${name}.pc`), `${lines.join('\n')}\n`);
+}
+
+/** @type {(directory: string) => Promise<void>} */
+async function addBridge(directory) {
+  await bundleProgram(directory, { index: join(SOURCES, 'dist/src/bridge/main.js') }, { portable: true });
+  cpSync(join(SOURCES, 'lib/daos_bridge'), join(directory, 'daos_bridge'));
+  cpSync(join(ROOT, 'packaging/start.mjs'), join(directory, 'start.mjs'));
+  cpSync(
+    join(ROOT, 'packages/native/build/Release/daos_native.node'),
+    join(directory, 'native', `${process.platform}-${process.arch}.node`),
+  );
+  write(join(directory, 'package.json'), '{ "type": "module" }\n');
+}
