@@ -374,7 +374,7 @@ export interface Pool extends AsyncDisposable {
   ): Promise<Uuid>;
   /** By label or UUID. DER_NONEXIST when there is none, DER_NO_PERM when the caller may not. */
   contOpen(labelOrUuid: string, options?: ContainerOpenOptions): Promise<Container>;
-  /** Imports the result of `Container.toGlobal` without an RPC. DER_INVAL for another pool's. Once its owner closes it, operations fail with DER_NO_HDL. */
+  /** Imports the result of `Container.toGlobal`. DER_INVAL for another pool's. DER_NO_HDL if it is closed, unless it is self-contained. */
   contFromGlobal(handle: Uint8Array, options?: OpOptions): Promise<Container>;
   /** DER_BUSY while handles are open, unless `force`. */
   contDestroy(labelOrUuid: string, options?: { force?: boolean } & OpOptions): Promise<void>;

@@ -283,7 +283,7 @@ describe('pool and container API', () => {
       await using other = await daosInit({ agentDir: system.agentDir });
       const calls = jest.spyOn((other as unknown as { attached: ClientSystem }).attached.cart, 'call');
       const sharedPool = other.poolFromGlobal(pool.toGlobal());
-      const sharedArray = (await sharedPool.contFromGlobal(owned.toGlobal())).arrayFromGlobal(array.toGlobal());
+      const sharedArray = (await sharedPool.contFromGlobal(owned.toGlobal({ selfContained: true }))).arrayFromGlobal(array.toGlobal());
       expect(calls).not.toHaveBeenCalled();
       expect(await sharedPool.getProps(['label'])).toEqual([{ name: 'label', value: 'tank' }]);
       expect(calls).toHaveBeenCalled();
@@ -294,7 +294,7 @@ describe('pool and container API', () => {
       await owned.close();
     });
 
-    it('are accepted in the format of earlier releases', async () => {
+    it('have the format of earlier releases', async () => {
       const owned = (await pool.contOpen(cont.uuid, { mode: 'rw' })) as ClientContainer;
       const bytes = messageCodec({
         magic: f.u32,
@@ -308,6 +308,7 @@ describe('pool and container API', () => {
         redundancyLevel: f.u32,
         objectVersion: f.u32,
       }).encode({ ...owned.dc, magic: 0xda05_c047, pool: pool.uuid, container: owned.uuid });
+      expect(Buffer.from(owned.toGlobal())).toEqual(Buffer.from(bytes));
       const shared = (await pool.contFromGlobal(bytes)) as ClientContainer;
       expect(shared.dc).toMatchObject({ label: owned.label, handle: owned.dc.handle, cellRecords: owned.dc.cellRecords });
       await Promise.all([shared.close(), owned.close()]);
@@ -341,7 +342,7 @@ describe('pool and container API', () => {
       expect(await der(again.get('a'))).toBe('NO_HDL');
       expect(await der(again.put('a', Buffer.from('2')))).toBe('NO_HDL');
       await again.close();
-      expect(await der((await otherPool.contFromGlobal(bytes)).query())).toBe('NO_HDL');
+      expect(await der(otherPool.contFromGlobal(bytes))).toBe('NO_HDL');
       expect(await der(otherPool.contFromGlobal(Buffer.from('bogus')))).toBe('INVAL');
       await other.close();
     });

@@ -66,6 +66,7 @@ export {
   objectClassList,
   objectClassName,
   objectClassNames,
+  objectClassParse,
   type ObjectClass,
 } from './object/object_class.js';
 export {

@@ -5,6 +5,7 @@ import {
   objectClassAllowedFailures,
   objectClassById,
   objectClassByName,
+  objectClassParse,
   objectClassFit,
   objectClassIsValid,
   objectClassList,
@@ -84,6 +85,11 @@ describe('object classes', () => {
     expect(objectClassById(5 * 2 ** 24 + 1)).toBeUndefined();
     expect(objectClassById(8 * 2 ** 24)).toBeUndefined();
     expect(objectClassIsValid(8 * 2 ** 24)).toBe(true);
+  });
+
+  it('parses the name of a class with any group count', () => {
+    for (const name of ['S3', 'SX', 'RP_2G5', 'EC_4P2G6', 'RP_XSF']) expect(objectClassParse(name)?.name).toBe(name);
+    for (const name of ['', 'S0', 'S03', 'S65535', 'EC_3P2G6', 'RP_2G']) expect(objectClassParse(name)).toBeUndefined();
   });
 
   it('finds names only exactly as registered', () => {

@@ -30,7 +30,7 @@ export class DfsConnection {
     return codec.encode({
       magic: MAGIC,
       pool: this.pool.toGlobal(),
-      container: this.dfs.container.toGlobal(),
+      container: this.dfs.container.toGlobal({ selfContained: true }),
       mount: dfsToGlobal(this.dfs),
     });
   }
@@ -75,7 +75,7 @@ async function connection(pool: Pool, mount: (pool: Pool) => Promise<Dfs>): Prom
   try {
     return new DfsConnection(pool, await mount(pool));
   } catch (error) {
-    await pool.close();
+    await pool.close().catch(() => undefined);
     throw error;
   }
 }

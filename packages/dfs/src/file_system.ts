@@ -1,5 +1,5 @@
 import type { ArrayObject, Container, DaosObject, FileMetrics, ObjectCreateOptions, Tx } from '@daos/client';
-import { DaosError, objectClassByName, objectClassName, type Epoch, type ObjectId } from '@daos/common';
+import { DaosError, objectClassName, objectClassParse, type Epoch, type ObjectId } from '@daos/common';
 
 import { DfsError } from './error.js';
 import { FolderCache } from './folder_cache.js';
@@ -130,7 +130,7 @@ function classOptions(classId: number, className?: string): ObjectCreateOptions 
 
 /** Number of an object class by its name, as an inode keeps it. */
 export function classId(name: string): number {
-  const found = objectClassByName(name);
+  const found = objectClassParse(name);
   if (!found) throw new DaosError('INVAL', `unknown object class "${name}"`);
   return found.id;
 }

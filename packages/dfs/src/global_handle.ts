@@ -49,7 +49,7 @@ export function dfsToGlobal({ container, writable, fs, root }: Dfs): Uint8Array 
     snapshot: fs.snapshot?.epoch,
     superblockOid: fs.shared.oid,
     superblock: { ...fs.superblock, extension: fs.superblock.extension },
-    root: encodeInode(root.inode),
+    root: directoryBytes(root),
   });
 }
 
@@ -72,7 +72,7 @@ export function dfsFromGlobal(container: Container, bytes: Uint8Array, { mode }:
 export function dfsHandleToGlobal(dfs: Dfs, handle: DfsHandle): Uint8Array {
   const head = { magic: HANDLE_MAGIC, container: dfs.container.uuid };
   if (handle instanceof DfsDirectory) {
-    const directories = handle.lineage().map(({ place, inode }) => ({ name: place.name, inode: encodeInode(inode) }));
+    const directories = handle.lineage().map((directory) => ({ name: directory.place.name, inode: directoryBytes(directory) }));
     return handleCodec.encode({ ...head, directories, leaf: undefined });
   }
   const { folder, name, path } = handle.place;
@@ -97,6 +97,11 @@ export function dfsHandleFromGlobal(dfs: Dfs, bytes: Uint8Array, access?: FileAc
     const found = { inode: decodeInode(leaf.inode), target: leaf.target && Buffer.from(leaf.target) };
     return dfs.root.handleOf(place, found, access ?? (leaf.access as FileAccess));
   });
+}
+
+/** With the defaults for new entries as they are now, which may have changed since it was opened. */
+function directoryBytes({ inode, creationDefaults }: DfsDirectory): Uint8Array {
+  return encodeInode({ ...inode, ...creationDefaults });
 }
 
 function checkContainer({ uuid, label }: Container, exported: string): void {

@@ -3,8 +3,8 @@ import {
   DaosError,
   ObjectType,
   generateOid,
-  objectClassByName,
   objectClassList,
+  objectClassParse,
   objectIdToString,
   type Epoch,
   type ObjectId,
@@ -207,9 +207,9 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
     return dcObjListAll(this.dc, readOptions(options.tx, options));
   }
 
-  toGlobal(): Uint8Array {
+  toGlobal(options?: { selfContained?: boolean }): Uint8Array {
     this.check();
-    return dcContLocal2Global(this.dc);
+    return dcContLocal2Global(this.dc, options);
   }
 
   async close(): Promise<void> {
@@ -271,7 +271,7 @@ function noTable(epoch: Epoch): DaosError {
 }
 
 function classIdOf(name: string): number {
-  const found = objectClassByName(name);
+  const found = objectClassParse(name);
   if (found) return found.id;
   const examples = objectClassList()
     .slice(0, 8)

@@ -202,8 +202,11 @@ export interface Container extends ContainerMetadata, AsyncDisposable {
   oitOpen(epoch: Epoch, options?: OpOptions): Promise<ObjectIdTable>;
   /** Deletes the table; the snapshot stays. DER_NONEXIST without one. */
   oitDestroy(epoch: Epoch, options?: OpOptions): Promise<void>;
-  /** The handle for another process of the same user, who gives it to `Pool.contFromGlobal`. */
-  toGlobal(): Uint8Array;
+  /**
+   * The handle for another process of the same user, who gives it to `Pool.contFromGlobal`. With `selfContained` that takes no RPC, which
+   * matters to thousands of ranks; a closed handle then fails at its first use, and earlier releases reject the bytes.
+   */
+  toGlobal(options?: { selfContained?: boolean }): Uint8Array;
   /** A handle that came from another process is given up here only. */
   close(): Promise<void>;
 }

@@ -127,6 +127,15 @@ export function objectClassByName(name: string): ObjectClass | undefined {
   return BY_NAME.get(name);
 }
 
+/** The inverse of `objectClassName`: as `objectClassByName`, with any group count, as in `EC_4P2G6`. */
+export function objectClassParse(name: string): ObjectClass | undefined {
+  const registeredClass = BY_NAME.get(name);
+  if (registeredClass) return registeredClass;
+  const [, stem = '', groups] = /^(S|\w+G)([1-9]\d*)$/.exec(name) ?? [];
+  const widest = BY_NAME.get(`${stem}X`);
+  return widest && Number(groups) < GROUPS_MAX ? objectClassById(widest.id - GROUPS_MAX + Number(groups)) : undefined;
+}
+
 /** Class of an id, with any group count for ids of the present form; undefined for an unknown id. */
 export function objectClassById(id: number): ObjectClass | undefined {
   const exact = BY_ID.get(id) ?? synthesised.get(id);

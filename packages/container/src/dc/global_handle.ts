@@ -9,11 +9,11 @@ import { opened } from './attr.js';
 import type { DcCont } from './container.js';
 import { openedCont } from './opened.js';
 
-const MAGIC = 0xda05_c048;
-/** Of earlier releases, whose handles lack `cellRecords` and `info`. */
-const MAGIC_V1 = 0xda05_c047;
+/** Every release imports this form, with one RPC for what it lacks. */
+const MAGIC = 0xda05_c047;
+const SELF_CONTAINED_MAGIC = 0xda05_c048;
 
-const FIELDS_V1 = {
+const FIELDS = {
   magic: f.u32,
   pool: f.uuid,
   container: f.uuid,
@@ -25,9 +25,9 @@ const FIELDS_V1 = {
   redundancyLevel: f.u32,
   objectVersion: f.u32,
 };
-const codecV1 = messageCodec(FIELDS_V1);
-const codec = messageCodec({
-  ...FIELDS_V1,
+const codec = messageCodec(FIELDS);
+const selfContainedCodec = messageCodec({
+  ...FIELDS,
   cellRecords: f.nullable(f.u32),
   info: f.struct({
     uuid: f.uuid,
@@ -40,13 +40,14 @@ const codec = messageCodec({
   }),
 });
 
-/** A handle as bytes, with all that another process needs to use it. It ends when this process closes it. */
-export function dcContLocal2Global(cont: DcCont): Uint8Array {
+/** A handle as bytes, for another process. It ends when this process closes it. */
+export function dcContLocal2Global(cont: DcCont, { selfContained = false }: { readonly selfContained?: boolean } = {}): Uint8Array {
   const { pool, uuid, checksum, cellRecords } = cont;
-  return codec.encode({ ...cont, magic: MAGIC, pool: pool.uuid, container: uuid, checksum, cellRecords });
+  const fields = { ...cont, pool: pool.uuid, container: uuid, checksum, cellRecords };
+  return selfContained ? selfContainedCodec.encode({ ...fields, magic: SELF_CONTAINED_MAGIC }) : codec.encode({ ...fields, magic: MAGIC });
 }
 
-/** Imports a handle; only one of an earlier release takes an RPC. DER_INVAL for other bytes or another pool. */
+/** Imports a handle. DER_INVAL for other bytes or another pool. DER_NO_HDL for a closed one, unless it is self-contained. */
 export async function dcContGlobal2Local(pool: DcPool, bytes: Uint8Array, options: DcOptions = {}): Promise<DcCont> {
   const found = decode(bytes);
   if (found.pool !== pool.uuid) throw new DaosError('INVAL', `the handle is for a container in pool ${found.pool}, not in ${pool.uuid}`);
@@ -54,16 +55,16 @@ export async function dcContGlobal2Local(pool: DcPool, bytes: Uint8Array, option
   return { ...openedCont(pool, found.handle, found.flags, reply), isShared: true };
 }
 
-function decode(bytes: Uint8Array): ReturnType<typeof codec.decode> | ReturnType<typeof codecV1.decode> {
+function decode(bytes: Uint8Array): ReturnType<typeof selfContainedCodec.decode> | ReturnType<typeof codec.decode> {
   try {
-    return decodeGlobalHandle(codec, MAGIC, bytes, 'container');
+    return decodeGlobalHandle(selfContainedCodec, SELF_CONTAINED_MAGIC, bytes, 'container');
   } catch (error) {
     if (!isDaosError(error, 'INVAL')) throw error;
-    return decodeGlobalHandle(codecV1, MAGIC_V1, bytes, 'container');
+    return decodeGlobalHandle(codec, MAGIC, bytes, 'container');
   }
 }
 
-async function queryMissing(pool: DcPool, { container, handle, capas }: ReturnType<typeof codecV1.decode>, options: DcOptions) {
+async function queryMissing(pool: DcPool, { container, handle, capas }: ReturnType<typeof codec.decode>, options: DcOptions) {
   const props = canGetProperties(capas, { acl: false, ownership: false, others: true }) ? [ContProp.EC_CELL_SZ] : undefined;
   const { body } = await pool.call(CONT_QUERY, { ...opened({ uuid: container, handle }), props }, options);
   const [cellRecords] = propsFromWire(body.props);

@@ -1,4 +1,4 @@
-import { isDaosError, objectClassByName, objectIdType, type ObjectId } from '@daos/common';
+import { isDaosError, objectClassParse, objectIdType, type ObjectId } from '@daos/common';
 
 import { entryExpect, entryInsert, entryRemove, entryWrite, type FoundEntry } from '../entry.js';
 import { DfsError, notRegularFile } from '../error.js';
@@ -180,7 +180,7 @@ async function orTaken(fs: FileSystem, spot: Spot, syscall: string, make: typeof
   try {
     return await make(fs, spot, options);
   } catch (error) {
-    const isUnfit = isDaosError(error, 'INVAL') && (!options.class || objectClassByName(options.class) !== undefined);
+    const isUnfit = isDaosError(error, 'INVAL') && (!options.class || objectClassParse(options.class) !== undefined);
     const found = isUnfit && !spot.mustBeDirectory && (await findEntry(fs, spot.folder, spot.name));
     throw found ? new NameTaken(syscall, spot.path, found) : error;
   }

@@ -36,7 +36,7 @@ export const CONTAINER_HANDLERS: Handlers<typeof CONTAINER> = {
 
   daos_cont_close: ({ coh }, { session }) => session.close(coh),
   daos_cont_destroy2: ({ poh, cont, force }) => poh.contDestroy(cont, { force }),
-  daos_cont_local2global: ({ coh, glob }) => glob(coh.toGlobal()),
+  daos_cont_local2global: ({ coh, glob }) => glob(coh.toGlobal({ selfContained: true })),
   daos_cont_global2local: async ({ poh, glob, coh }) => coh.set(await poh.contFromGlobal(glob), poh),
 
   async daos_cont_query({ coh, info, props: { types, result } }) {

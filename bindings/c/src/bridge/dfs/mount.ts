@@ -1,17 +1,7 @@
 import { constants } from 'node:fs';
 
 import type { Container, Pool } from '@daos/client';
-import {
-  ClassHint,
-  ContProp,
-  DaosError,
-  ObjectType,
-  objectClassByName,
-  objectClassName,
-  objectIdClassId,
-  uuidToBytes,
-  type Epoch,
-} from '@daos/common';
+import { ClassHint, ContProp, DaosError, ObjectType, objectClassById, objectIdClassId, uuidToBytes, type Epoch } from '@daos/common';
 import {
   DfsConnection,
   dfsConnect,
@@ -125,11 +115,11 @@ export function chosenClass(container: Container, type: number, hints = 0): numb
   return objectIdClassId(container.generateOid(NIL, type, { hints }));
 }
 
-/** The name by which DFS takes a class. DER_INVAL for an ID without one. */
+/** The name by which DFS takes a class. */
 export function classNameOf(id: number): string {
-  const name = objectClassName(id);
-  if (!objectClassByName(name)) throw new DaosError('INVAL', `${id} is not the ID of a named object class`);
-  return name;
+  const found = objectClassById(id);
+  if (!found) throw new DaosError('INVAL', `${id} is not the ID of an object class`);
+  return found.name;
 }
 
 type FormatField = 'da_chunk_size' | 'da_oclass_id' | 'da_dir_oclass_id' | 'da_file_oclass_id' | 'da_hints';
