@@ -1,3 +1,4 @@
+export { dfsCheck, type DfsCheckOptions, type DfsCheckResult } from './check/check.js';
 export { DfsConnection, dfsConnect, dfsConnectionFromGlobal, type DfsConnectOptions } from './connection.js';
 export { dfsFromGlobal, dfsHandleFromGlobal, dfsHandleToGlobal, dfsToGlobal } from './global_handle.js';
 export { Dfs, type AccessMask, type DfsDefaults } from './dfs.js';

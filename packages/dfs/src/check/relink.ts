@@ -1,35 +1,28 @@
 import type { Container, DaosObject } from '@daos/client';
 import { QueryFlag, objectIdParse, objectIdToString, objectIdType, type ObjectId } from '@daos/common';
-import { OTYPE_FILE, type Dfs, type DfsDirectory } from '@daos/dfs';
 
-import { stampText } from '../verbs/scan.js';
+import type { Dfs } from '../dfs.js';
+import { OTYPE_FILE } from '../layout.js';
+import { markBelow } from './mark.js';
 
 /** Where leaked objects are put, as by checkers of other file systems. */
 const LOST_AND_FOUND = '/lost+found';
 /** Below this akey is the data of a file. */
 const DATA_AKEY = '0';
 
-export interface RelinkOptions {
-  /** Name of the folder below `/lost+found`; default: the time. */
-  readonly name: string | undefined;
-  /** Adds what is below a folder to the set. */
-  readonly markBelow: (folder: DfsDirectory, named: Set<string>) => Promise<unknown>;
-  readonly signal: AbortSignal;
-}
-
 /**
- * Gives leaked objects names below `/lost+found`: files and the topmost of folders, whose entries come along. Returns what was done.
+ * Gives leaked objects names in `/lost+found/NAME`: files and the topmost of folders, whose entries come along. Returns what was done.
  */
-export async function relink(files: Dfs, leaked: readonly string[], { name, markBelow, signal }: RelinkOptions): Promise<string> {
+export async function relink(files: Dfs, leaked: readonly string[], name: string, signal: AbortSignal): Promise<string> {
   if (leaked.length === 0) return 'nothing to relink';
   const held = new Set<string>();
   for (const oid of leaked.map(objectIdParse)) {
     if (isFile(oid) || held.has(objectIdToString(oid))) continue;
     const { root } = files;
     const folder = root.child(root.entryPlace(nameOf(oid), 'opendir'), { ...root.inode, oid });
-    await markBelow(folder, held).finally(() => folder.close());
+    await markBelow(folder, held, signal).finally(() => folder.close());
   }
-  const path = `${LOST_AND_FOUND}/${name ?? stampText(new Date())}`;
+  const path = `${LOST_AND_FOUND}/${name}`;
   await files.mkdir(path, { recursive: true, mode: 0o700 });
   const place = await files.directory(path);
   const linked = leaked.filter((id) => !held.has(id));

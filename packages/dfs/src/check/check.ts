@@ -1,0 +1,79 @@
+import type { Container } from '@daos/client';
+import { isDaosError, objectIdToString, type ObjectId } from '@daos/common';
+
+import { dfsMount } from '../mount.js';
+import { markBelow } from './mark.js';
+import { relink } from './relink.js';
+
+export interface DfsCheckOptions {
+  /** What to do with leaked objects; `relinkIn` names a directory below `/lost+found`. Default: they stay as they are. */
+  readonly leaked?: 'remove' | { readonly relinkIn: string } | undefined;
+  /** Also compares the replicas of every object. */
+  readonly verify?: boolean;
+  /** Receives a line for each step and each inconsistent object; with `listLeaked` also for each leaked one. */
+  readonly report?: (line: string) => void;
+  readonly listLeaked?: boolean;
+  readonly signal?: AbortSignal;
+}
+
+export interface DfsCheckResult {
+  /** IDs of objects that no entry leads to. */
+  readonly leaked: readonly string[];
+  /** IDs of objects whose replicas differ or are damaged. */
+  readonly inconsistent: readonly string[];
+}
+
+/** Finds leaked objects. Open the container exclusively: a concurrent create or rename would make a good object look leaked. */
+export async function dfsCheck(container: Container, options: DfsCheckOptions = {}): Promise<DfsCheckResult> {
+  const { leaked: action, verify, listLeaked, report = () => undefined, signal = new AbortController().signal } = options;
+  await using files = await dfsMount(container, { mode: 'rw' });
+  report('Iterating namespace and marking objects');
+  const named = new Set([files.root.oid, files.root.place.folder.oid].map(objectIdToString));
+  const count = await markBelow(files.root, named, signal);
+  report(`marked ${count + 1} files/directories`);
+  named.add(objectIdToString(container.namesOid));
+  for await (const { oid } of container.names({ signal })) named.add(objectIdToString(oid));
+  report('Checking unmarked OIDs');
+  const leaked: string[] = [];
+  const inconsistent: string[] = [];
+  let verified = 0;
+  for await (const oid of container.objects({ signal })) {
+    const id = objectIdToString(oid);
+    const isLeaked = !named.has(id);
+    if (isLeaked) {
+      leaked.push(id);
+      if (listLeaked) report(`leaked OID ${id}`);
+    }
+    if (isLeaked && action === 'remove') await removeObject(container, oid);
+    else if (verify) {
+      const difference = await differenceIn(container, oid, signal);
+      verified++;
+      if (difference === undefined) continue;
+      inconsistent.push(id);
+      report(`inconsistent OID ${id}: ${difference}`);
+    }
+  }
+  if (verify) report(`verified ${verified} objects, ${inconsistent.length} of them inconsistent`);
+  if (typeof action === 'object') report(await relink(files, leaked, action.relinkIn, signal));
+  report(`Number of leaked OIDs in namespace = ${leaked.length}`);
+  return { leaked, inconsistent };
+}
+
+/** What is wrong with the replicas of an object; undefined when they are the same. */
+async function differenceIn(container: Container, oid: ObjectId, signal: AbortSignal): Promise<string | undefined> {
+  const object = container.objOpen(oid, { mode: 'ro' });
+  try {
+    await object.verify(undefined, { signal });
+    return undefined;
+  } catch (error) {
+    if (isDaosError(error, 'MISMATCH', 'CSUM')) return error.detail;
+    throw error;
+  } finally {
+    await object.close();
+  }
+}
+
+async function removeObject(container: Container, oid: ObjectId): Promise<void> {
+  await using object = container.objOpen(oid, { mode: 'rw' });
+  await object.punch(undefined);
+}
