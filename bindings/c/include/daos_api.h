@@ -1,5 +1,6 @@
 /* Transactions, and anchors: the position of a listing. */
 #include <string.h>
+#include <time.h>
 #include <daos_types.h>
 
 /* @declarations */

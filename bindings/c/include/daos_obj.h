@@ -37,13 +37,27 @@ daos_obj_id2class(daos_obj_id_t oid)
 }
 
 static inline bool
-daos_is_kv(daos_obj_id_t oid)
+daos_otype_t_is_valid(enum daos_otype_t type)
 {
-	return daos_obj_id2type(oid) >= DAOS_OT_KV_HASHED && daos_obj_id2type(oid) <= DAOS_OT_KV_LEXICAL;
+	return type <= DAOS_OT_MAX;
 }
 
-static inline bool
-daos_is_array(daos_obj_id_t oid)
+/* Defines daos_is_NAME for an object ID and daos_is_NAME_type for a type. */
+#define DAOS_TYPE_TESTS(name, condition)                                                                                         \
+	static inline bool daos_is_##name##_type(enum daos_otype_t type) { return condition; }                                   \
+	static inline bool daos_is_##name(daos_obj_id_t oid) { return daos_is_##name##_type(daos_obj_id2type(oid)); }
+
+DAOS_TYPE_TESTS(kv, type >= DAOS_OT_KV_HASHED && type <= DAOS_OT_KV_LEXICAL)
+DAOS_TYPE_TESTS(array, type >= DAOS_OT_ARRAY && type <= DAOS_OT_ARRAY_BYTE)
+DAOS_TYPE_TESTS(dkey_lexical, type == DAOS_OT_DKEY_LEXICAL || type == DAOS_OT_MULTI_LEXICAL || type == DAOS_OT_KV_LEXICAL)
+DAOS_TYPE_TESTS(akey_lexical, type == DAOS_OT_AKEY_LEXICAL || type == DAOS_OT_MULTI_LEXICAL)
+DAOS_TYPE_TESTS(dkey_uint64, type == DAOS_OT_DKEY_UINT64 || type == DAOS_OT_MULTI_UINT64 || type == DAOS_OT_KV_UINT64 || daos_is_array_type(type))
+DAOS_TYPE_TESTS(akey_uint64, type == DAOS_OT_AKEY_UINT64 || type == DAOS_OT_MULTI_UINT64)
+#undef DAOS_TYPE_TESTS
+
+/* Steps through all 2^32 values of the user's part of `hi`, in an order that spreads objects over the targets. */
+static inline void
+daos_obj_oid_cycle(daos_obj_id_t *oid)
 {
-	return daos_obj_id2type(oid) >= DAOS_OT_ARRAY && daos_obj_id2type(oid) <= DAOS_OT_ARRAY_BYTE;
+	oid->hi = (uint32_t)(oid->hi + 999999937);
 }

@@ -1,4 +1,5 @@
 /* Properties of pools and containers. */
+#include <string.h>
 #include <daos_types.h>
 
 /* @declarations */
@@ -23,4 +24,29 @@ static inline bool
 daos_prop_is_set(struct daos_prop_entry *entry)
 {
 	return !(entry->dpe_flags & DAOS_PROP_ENTRY_NOT_SET);
+}
+
+static inline bool
+daos_rf_is_valid(unsigned long long rf)
+{
+	return rf <= DAOS_PROP_PO_REDUN_FAC_MAX;
+}
+
+static inline bool
+daos_svc_rf_is_valid(uint64_t rf)
+{
+	return rf <= DAOS_PROP_PO_SVC_REDUN_FAC_MAX;
+}
+
+/* Letters, digits and any of ".:_-", but not a UUID. */
+static inline bool
+daos_label_is_valid(const char *label)
+{
+	size_t length = 0;
+
+	if (label == NULL)
+		return false;
+	while (isalnum((unsigned char)label[length]) || (label[length] != '\0' && strchr(".:_-", label[length]) != NULL))
+		length++;
+	return label[length] == '\0' && length > 0 && length <= DAOS_PROP_LABEL_MAX_LEN && !daos_is_valid_uuid_string(label, UUID_SST_NONE);
 }

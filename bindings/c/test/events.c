@@ -56,10 +56,13 @@ TEST(parent_completes_with_the_error_of_a_child_and_its_callback_may_call)
 	OK(daos_kv_put(kv, DAOS_TX_NONE, DAOS_COND_KEY_UPDATE, "b", 1, "2", &children[1]));
 	OK(daos_event_parent_barrier(&parent));
 	EQUAL(daos_event_fini(&parent), -DER_BUSY);
+	OK(daos_event_abort(&parent));
+	HOLDS(daos_event_next(&parent, &children[0]) == &children[1] && daos_event_next(&parent, &children[1]) == NULL);
 	OK(daos_event_test(&parent, DAOS_EQ_WAIT, &is_over));
 	HOLDS(is_over && parent.ev_error == -DER_NONEXIST && children[0].ev_error == 0);
 	OK(daos_kv_get(kv, DAOS_TX_NONE, 0, "callback", &(daos_size_t){sizeof(rc)}, &rc, NULL));
 	EQUAL(rc, -DER_NONEXIST);
+	EQUAL(daos_event_abort(&parent), -DER_NO_PERM);
 	OK(daos_event_fini(&parent));
 }
 

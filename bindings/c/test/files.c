@@ -1,4 +1,6 @@
 /* libdfs and libduns. */
+#include <sys/xattr.h>
+
 #include "check.h"
 
 TEST(file_reads_stop_at_its_end_and_show_holes_as_zeros)
@@ -63,6 +65,8 @@ TEST(split_anchors_list_each_entry_once)
 	count = ENTRIES;
 	OK(dfs_readdir_with_filter(dfs, directory, filter, &(daos_anchor_t){0}, &count, entries, NULL, NULL, NULL));
 	EQUAL(count, 10);
+	OK(dfs_pipeline_destroy(filter));
+	EQUAL(dfs_pipeline_destroy(filter), EINVAL);
 }
 
 TEST(paths_reach_files_symlinks_and_extended_attributes)
@@ -111,6 +115,7 @@ TEST(paths_reach_files_symlinks_and_extended_attributes)
 TEST(links_lead_from_the_working_directory_to_containers)
 {
 	struct duns_attr_t created = {.da_type = DAOS_PROP_CO_LAYOUT_POSIX}, found = {0}, named = {0};
+	char               value[DUNS_MAX_XATTR_LEN];
 
 	OK(mkdir("elsewhere", 0755));
 	OK(chdir("elsewhere"));
@@ -118,9 +123,16 @@ TEST(links_lead_from_the_working_directory_to_containers)
 	OK(duns_resolve_path("link/a/b", &found));
 	HOLDS(found.da_type == DAOS_PROP_CO_LAYOUT_POSIX && strcmp(found.da_cont, created.da_cont) == 0);
 	OK(strcmp(found.da_rel_path, "/a/b"));
+	OK(duns_link_cont(poh, created.da_cont, "second"));
+	OK(duns_parse_attr(value, getxattr("second", DUNS_XATTR_NAME, value, sizeof(value)), &named));
+	OK(memcmp(named.da_cuuid, created.da_cuuid, sizeof(uuid_t)));
 	OK(duns_destroy_path(poh, "link"));
 	EQUAL(access("link", F_OK), -1);
 	OK(duns_resolve_path("daos://p/c", &named));
 	HOLDS(strcmp(named.da_pool, "p") == 0 && strcmp(named.da_cont, "c") == 0 && named.da_rel_path == NULL);
+	OK(duns_set_sys_name(&found, "other"));
+	OK(strcmp(found.da_sys, "other"));
 	duns_destroy_attr(&found);
+	HOLDS(mkdir("removed", 0755) == 0 && chdir("removed") == 0 && rmdir("../removed") == 0);
+	EQUAL(duns_link_cont(poh, container_label, "link"), ENOENT);
 }

@@ -71,6 +71,12 @@ TEST(container_keeps_its_properties_acl_and_attributes)
 	daos_prop_free(access);
 }
 
+static int
+is_marked_seen(daos_obj_id_t oid, d_iov_t *marker)
+{
+	return marker != NULL && marker->iov_len == 4 && memcmp(marker->iov_buf, "seen", 4) == 0;
+}
+
 TEST(snapshot_shows_old_values_and_lists_its_objects)
 {
 	daos_handle_t kv = new_kv(), th, oit;
@@ -94,6 +100,14 @@ TEST(snapshot_shows_old_values_and_lists_its_objects)
 	daos_anchor_init(&anchor, 0);
 	OK(daos_oit_list_unmarked(oit, oids, &unmarked, &anchor, NULL));
 	EQUAL(unmarked, all - 1);
+	daos_anchor_init(&anchor, 0);
+	OK(daos_oit_list_filter(oit, oids, &all, &anchor, is_marked_seen, NULL));
+	HOLDS(all == 1 && daos_anchor_is_eof(&anchor));
+	OK(daos_cont_snap_oit_destroy(coh, oit, NULL));
+	OK(daos_oit_close(oit, NULL));
+	EQUAL(daos_oit_open(coh, epoch, &oit, NULL), -DER_NONEXIST);
+	OK(daos_cont_snap_oit_create(coh, epoch, NULL, NULL));
+	OK(daos_oit_open(coh, epoch, &oit, NULL));
 	OK(daos_cont_destroy_snap(coh, (daos_epoch_range_t){epoch, epoch}, NULL));
 }
 

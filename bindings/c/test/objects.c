@@ -111,3 +111,88 @@ TEST(array_transfers_are_cut_between_cells)
 	free(data);
 	free(back);
 }
+
+TEST(object_lists_queries_and_punches_its_keys)
+{
+	daos_obj_id_t   oid  = new_oid(DAOS_OT_MULTI_UINT64);
+	uint64_t        dkey = 0, akey = 0, listed[8];
+	daos_key_t      dkey_iov = {&dkey, 8, 8}, akey_iov = {&akey, 8, 8};
+	daos_recx_t     recx = {5, 2};
+	daos_iod_t      iod  = {.iod_name = akey_iov, .iod_type = DAOS_IOD_ARRAY, .iod_size = 1, .iod_nr = 1, .iod_recxs = &recx};
+	daos_key_desc_t kds[ARRAY_SIZE(listed)];
+	daos_anchor_t   anchor;
+	daos_handle_t   oh;
+	daos_epoch_t    before, after;
+	uint32_t        parts = 0, count, total = 0;
+
+	OK(daos_obj_open(coh, oid, DAOS_OO_RW, &oh, NULL));
+	for (dkey = 1; dkey <= 3; dkey++) {
+		for (akey = 1; akey <= 3; akey++)
+			OK(daos_obj_update(oh, DAOS_TX_NONE, 0, &dkey_iov, 1, &iod, SGL("ab", 2), NULL));
+	}
+	OK(daos_obj_anchor_split(oh, &parts, NULL));
+	for (uint32_t part = 0; part < parts; part++, total += count) {
+		count = ARRAY_SIZE(kds);
+		OK(daos_obj_anchor_set(oh, part, &anchor));
+		OK(daos_obj_list_dkey(oh, DAOS_TX_NONE, &count, kds, SGL(listed, sizeof(listed)), &anchor, NULL));
+	}
+	HOLDS(parts > 1 && total == 3);
+	recx = (daos_recx_t){0};
+	OK(daos_obj_query_key(oh, DAOS_TX_NONE, DAOS_GET_MAX | DAOS_GET_DKEY | DAOS_GET_AKEY | DAOS_GET_RECX, &dkey_iov, &akey_iov, &recx, NULL));
+	HOLDS(dkey == 3 && akey == 3 && recx.rx_idx == 5 && recx.rx_nr == 2);
+	OK(daos_obj_query_max_epoch(oh, DAOS_TX_NONE, &before, NULL));
+	OK(daos_obj_punch_akeys(oh, DAOS_TX_NONE, 0, &dkey_iov, 1, &akey_iov, NULL));
+	OK(daos_obj_query_max_epoch(oh, DAOS_TX_NONE, &after, NULL));
+	HOLDS(before > 0 && after > before);
+	akey  = 2;
+	count = ARRAY_SIZE(kds);
+	OK(daos_obj_key2anchor(oh, DAOS_TX_NONE, &dkey_iov, &akey_iov, &anchor, NULL));
+	OK(daos_obj_list_akey(oh, DAOS_TX_NONE, &dkey_iov, &count, kds, SGL(listed, sizeof(listed)), &anchor, NULL));
+	HOLDS(count == 1 && listed[0] == 2);
+	OK(daos_obj_verify(coh, oid, DAOS_EPOCH_MAX));
+	OK(daos_obj_punch(oh, DAOS_TX_NONE, DAOS_COND_PUNCH, NULL));
+	EQUAL(daos_obj_punch(oh, DAOS_TX_NONE, DAOS_COND_PUNCH, NULL), -DER_NONEXIST);
+	OK(daos_obj_close(oh, NULL));
+	EQUAL(daos_obj_close(oh, NULL), -DER_NO_HDL);
+}
+
+TEST(aborted_and_destroyed_values_are_gone)
+{
+	daos_handle_t kv = new_kv(), th;
+	daos_epoch_t  epoch = 0;
+
+	OK(daos_tx_open(coh, &th, 0, NULL));
+	OK(daos_kv_put(kv, th, DAOS_COND_KEY_INSERT, "k", 1, "v", NULL));
+	OK(daos_tx_hdl2epoch(th, &epoch));
+	HOLDS(epoch > 0);
+	OK(daos_tx_abort(th, NULL));
+	EQUAL(daos_tx_commit(th, NULL), -DER_NO_PERM);
+	OK(daos_kv_put(kv, DAOS_TX_NONE, DAOS_COND_KEY_INSERT, "k", 1, "v", NULL));
+	OK(daos_kv_destroy(kv, DAOS_TX_NONE, NULL));
+	EQUAL(daos_kv_remove(kv, DAOS_TX_NONE, DAOS_COND_KEY_REMOVE, "k", NULL), -DER_NONEXIST);
+}
+
+TEST(array_keeps_its_sizes_until_it_is_destroyed)
+{
+	daos_obj_id_t      oid = new_oid(DAOS_OT_ARRAY);
+	daos_array_iod_t   all = {.arr_nr = 1, .arr_rgs = &(daos_range_t){0, 3}}, middle = {.arr_nr = 1, .arr_rgs = &(daos_range_t){1, 1}};
+	daos_array_stbuf_t st;
+	daos_handle_t      oh;
+	daos_size_t        cell, chunk;
+	char               text[] = "......";
+
+	OK(daos_array_create(coh, oid, DAOS_TX_NONE, 2, 16, &oh, NULL));
+	OK(daos_array_write(oh, DAOS_TX_NONE, &all, SGL("aabbcc", 6), NULL));
+	OK(daos_array_open(coh, oid, DAOS_TX_NONE, DAOS_OO_RW, &cell, &chunk, &oh, NULL));
+	HOLDS(cell == 2 && chunk == 16);
+	cell = chunk = 0;
+	OK(daos_array_get_attr(oh, &chunk, &cell));
+	HOLDS(cell == 2 && chunk == 16);
+	OK(daos_array_punch(oh, DAOS_TX_NONE, &middle, NULL));
+	OK(daos_array_read(oh, DAOS_TX_NONE, &all, SGL(text, 6), NULL));
+	OK(strcmp(text, "aa..cc"));
+	OK(daos_array_stat(oh, DAOS_TX_NONE, &st, NULL));
+	HOLDS(st.st_size == 3 && st.st_max_epoch > 0);
+	OK(daos_array_destroy(oh, DAOS_TX_NONE, NULL));
+	EQUAL(daos_array_open(coh, oid, DAOS_TX_NONE, DAOS_OO_RO, &cell, &chunk, &oh, NULL), -DER_NONEXIST);
+}

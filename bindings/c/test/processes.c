@@ -134,3 +134,49 @@ TEST(killed_application_leaves_no_process_and_no_handle)
 	OK(daos_pool_connect(pool_label, NULL, DAOS_PC_RW, &poh, NULL, NULL));
 	OK(daos_cont_destroy(poh, container_label, 0, NULL));
 }
+
+static void *
+finalize(void *unused)
+{
+	OK(daos_fini());
+	return NULL;
+}
+
+TEST(init_waits_for_the_last_fini_of_another_thread)
+{
+	pthread_t thread;
+
+	OK(pthread_create(&thread, NULL, finalize, NULL));
+	while (daos_event_init(&(daos_event_t){0}, DAOS_HDL_INVAL, NULL) != -DER_UNINIT)
+		sched_yield();
+	OK(daos_init());
+	OK(daos_pool_connect(pool_label, NULL, DAOS_PC_RO, &poh, NULL, NULL));
+	OK(pthread_join(thread, NULL));
+	OK(daos_pool_disconnect(poh, NULL));
+}
+
+static void *
+poll_until_destroyed(void *eq)
+{
+	daos_event_t *done;
+
+	HOLDS(daos_eq_poll(*(daos_handle_t *)eq, 0, DAOS_EQ_WAIT, 1, &done) <= 0);
+	return NULL;
+}
+
+TEST(forked_child_destroys_a_queue_that_a_thread_of_its_parent_polls)
+{
+	daos_handle_t eq;
+	pthread_t     thread;
+	pid_t         child;
+
+	OK(daos_eq_create(&eq));
+	OK(pthread_create(&thread, NULL, poll_until_destroyed, &eq));
+	new_file("meanwhile");
+	child = fork();
+	if (child == 0)
+		_exit(daos_reinit() != 0 || daos_eq_destroy(eq, 0) != 0);
+	OK(status_of(child));
+	OK(daos_eq_destroy(eq, 0));
+	OK(pthread_join(thread, NULL));
+}

@@ -11,11 +11,12 @@ const LIBDIR = `lib/${process.arch === 'arm64' ? 'aarch64' : 'x86_64'}-linux-gnu
  * Lays both out below `work`, each in the directory of its name.
  * @param {string} work
  * @param {string} version
+ * @param {readonly string[]} [cflags]
  * @returns {Promise<{ name: string, summary: string, depends?: string[], recommends?: string[], hasLibraries?: boolean }[]>}
  */
-export async function makeSdkTrees(work, version) {
+export async function makeSdkTrees(work, version, cflags = ['-O2', '-s']) {
   const [runtime, development] = [join(work, 'daos-libs/usr'), join(work, 'daos-devel/usr')];
-  await makeSdk(runtime, { libdir: LIBDIR, cflags: ['-O2', '-s'] });
+  await makeSdk(runtime, { libdir: LIBDIR, cflags });
   // libdfs.so and libduns.so have no version, so programs load them by that name.
   const linkerNames = readdirSync(join(runtime, LIBDIR), { withFileTypes: true }).filter(
     (entry) => entry.isSymbolicLink() && entry.name.endsWith('.so'),

@@ -1,6 +1,7 @@
 import { execFile } from 'node:child_process';
 import { readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 
 import { daosInit } from '@daos/client';
 import { dfsConnect } from '@daos/dfs';
@@ -12,10 +13,13 @@ const DIRECTORY = join(WORKSPACE, 'bindings/c/test');
 const SOURCES = readdirSync(DIRECTORY).flatMap((name) => (name.endsWith('.c') ? [join(DIRECTORY, name)] : []));
 const C_TESTS = SOURCES.flatMap((path) => [...readFileSync(path, 'utf8').matchAll(/^TEST\((\w+)\)/gm)].map(([, name = '']) => name));
 const MANUAL = readFileSync(join(WORKSPACE, 'docs/getting-started/c.md'), 'utf8');
+const MANUAL_UNSUPPORTED: readonly string[] = /## Unsupported functions\n(.*?)(\n## |$)/s.exec(MANUAL)![1]!.match(/(?<=`)d\w+(?=`)/g)!;
 const POOL = 'tank';
 
+const output = async (program: string, ...args: string[]) => (await promisify(execFile)(program, args, { cwd: WORKSPACE })).stdout;
+
 describe('the C libraries', () => {
-  const it = itWith('cc', 'pkg-config');
+  const it = itWith('cc', 'pkg-config', 'dpkg-deb');
   let temp: TempSystem;
   let sdk: CSdk;
 
@@ -61,13 +65,45 @@ describe('the C libraries', () => {
     expect((await run('example', [], { DAOS_AGENT_DRPC_DIR: temp.work })).stderr).toMatch(/^libdaos: no daos_agent is listening at .*\n$/);
   });
 
+  it('have no documented function that the tests leave out', () => {
+    const include = join(sdk.prefix, 'include');
+    const headers = readdirSync(include, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.h'));
+    const declared = headers.flatMap((name) => [...readFileSync(join(include, name), 'utf8').matchAll(/\*\/\n\w[\w *]*?(\w+)\(.*\);$/gm)]);
+    const called = new Set(SOURCES.flatMap((path) => readFileSync(path, 'utf8').match(/\w+(?=\()/g) ?? []));
+    const implemented = declared.map(([, name = '']) => name).filter((name) => !MANUAL_UNSUPPORTED.includes(name));
+    expect(implemented.length).toBeGreaterThan(300);
+    expect(implemented.filter((name) => !called.has(name) && !called.has(name.replace(/2$/, '')))).toEqual([]);
+  });
+
+  it('work from the Debian packages, which share no file', async () => {
+    const [work, root] = [join(temp.work, 'packages'), join(temp.work, 'root')];
+    const script = `
+      import { makeDeb } from './scripts/lib/release/deb.mjs';
+      import { makeSdkTrees } from './scripts/lib/release/sdk.mjs';
+      const work = process.argv[1];
+      for (const each of await makeSdkTrees(work, '1.0', ['-O0'])) console.log(makeDeb(work + '/' + each.name, each, '1.0', work, { quick: true }));`;
+    const [libs = '', devel = ''] = (await output(process.execPath, '--input-type=module', '-e', script, work)).trim().split('\n');
+    expect(await output('dpkg-deb', '--field', devel, 'Depends')).toContain('daos-libs (= 1.0)');
+    const files = async (deb: string): Promise<string[]> => (await output('dpkg-deb', '-X', deb, root)).match(/^.*[^/\n]$/gm) ?? [];
+    const runtime = await files(libs);
+    expect(runtime.filter((file) => /libdaos\.so\.2$|libdfs\.so$|\.h$/.test(file))).toHaveLength(2);
+    expect((await files(devel)).filter((file) => runtime.includes(file))).toEqual([]);
+    const pc = join(
+      root,
+      runtime.find((file) => file.endsWith('libdfs.so'))!,
+      '../pkgconfig/dfs.pc',
+    );
+    const flags = (await output('pkg-config', '--cflags', '--libs', pc)).trim().split(' ');
+    await output('cc', join(temp.work, 'example.c'), '-o', join(temp.work, 'packaged'), ...flags);
+    expect(await run('packaged', [], { DAOS_NODE: process.execPath })).toMatchObject({ status: 0, stderr: '' });
+  });
+
   it('have exactly the unsupported functions that the manual lists', () => {
     const include = join(sdk.prefix, 'include');
     const declared = readdirSync(include)
       .filter((name) => name.endsWith('.h'))
       .flatMap((name) => /Not supported.*?\n\n/s.exec(readFileSync(join(include, name), 'utf8'))?.[0].match(/\w+(?=\()/g) ?? []);
-    const listed = /## Unsupported functions\n(.*?)(\n## |$)/s.exec(MANUAL)![1]!.match(/(?<=`)d\w+(?=`)/g)!;
     expect(declared).toContain('daos_cont_rollback');
-    expect([...listed].sort()).toEqual(declared.sort());
+    expect([...MANUAL_UNSUPPORTED].sort()).toEqual(declared.sort());
   });
 });

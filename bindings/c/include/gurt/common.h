@@ -26,6 +26,16 @@
 #ifndef MAX
 #define MAX(a, b) (((a) > (b)) ? (a) : (b))
 #endif
+#ifndef likely
+#define likely(condition)   __builtin_expect(!!(condition), 1)
+#define unlikely(condition) __builtin_expect(!!(condition), 0)
+#endif
+#if !defined(min) && !defined(__cplusplus)
+#define min(a, b) MIN(a, b)
+#endif
+#if !defined(max) && !defined(__cplusplus)
+#define max(a, b) MAX(a, b)
+#endif
 #define D_ALIGNUP(size, alignment) (((size) + (alignment) - 1) / (alignment) * (alignment))
 
 /* These assign to their first argument: NULL on failure. Memory is zeroed, except by those that end in _NZ. */
@@ -37,6 +47,10 @@
 #define D_STRNDUP(ptr, text, size)  ((ptr) = d_strndup(text, size))
 #define D_REALLOC_NZ(ptr, old, size) ((ptr) = (__typeof__(ptr))realloc(old, size))
 #define D_REALLOC(ptr, old, old_size, size) ((ptr) = (__typeof__(ptr))d_realloc_zeroed(old, old_size, size))
+#define D_ALLOC_ARRAY_NZ(ptr, count) D_ALLOC_ARRAY(ptr, count)
+#define D_REALLOC_ARRAY(ptr, old, old_count, count) D_REALLOC(ptr, old, (old_count) * sizeof(*(ptr)), (count) * sizeof(*(ptr)))
+#define D_STRNDUP_S(ptr, literal)   D_STRNDUP(ptr, literal, sizeof(literal))
+#define D_ASPRINTF(ptr, ...)        (asprintf(&(ptr), __VA_ARGS__) < 0 ? (void)((ptr) = NULL) : (void)0)
 #define D_FREE(ptr)                 (free(ptr), (void)((ptr) = NULL))
 
 #define D_GOTO(label, assignment) do { (void)(assignment); goto label; } while (0)
@@ -54,4 +68,36 @@ d_realloc_zeroed(void *old, size_t old_size, size_t size)
 	if (memory != NULL && size > old_size)
 		memset(memory + old_size, 0, size - old_size);
 	return memory;
+}
+
+static inline int
+d_sgl_init(d_sg_list_t *sgl, unsigned int count)
+{
+	sgl->sg_nr     = count;
+	sgl->sg_nr_out = 0;
+	sgl->sg_iovs   = count > 0 ? (d_iov_t *)calloc(count, sizeof(d_iov_t)) : NULL;
+	return count > 0 && sgl->sg_iovs == NULL ? -DER_NOMEM : 0;
+}
+
+static inline void
+d_sgl_fini(d_sg_list_t *sgl, bool frees_buffers)
+{
+	if (sgl == NULL || sgl->sg_iovs == NULL)
+		return;
+	while (frees_buffers && sgl->sg_nr > 0)
+		free(sgl->sg_iovs[--sgl->sg_nr].iov_buf);
+	free(sgl->sg_iovs);
+	memset(sgl, 0, sizeof(*sgl));
+}
+
+static inline int
+d_gettime(struct timespec *now)
+{
+	return clock_gettime(CLOCK_MONOTONIC, now) == 0 ? 0 : d_errno2der(errno);
+}
+
+static inline int64_t
+d_timediff_ns(const struct timespec *from, const struct timespec *to)
+{
+	return (int64_t)(to->tv_sec - from->tv_sec) * NSEC_PER_SEC + (to->tv_nsec - from->tv_nsec);
 }

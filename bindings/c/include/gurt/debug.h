@@ -16,6 +16,11 @@
 #define D_PRINT(...)       (printf(__VA_ARGS__), fflush(stdout))
 
 #define DL_ERROR(rc, fmt, ...) D_ERROR(fmt ": " DF_RC "\n", ##__VA_ARGS__, DP_RC(rc))
+#define DL_WARN(rc, fmt, ...)  D_WARN(fmt ": " DF_RC "\n", ##__VA_ARGS__, DP_RC(rc))
+#define DL_INFO(rc, fmt, ...)  D_INFO(fmt ": " DF_RC "\n", ##__VA_ARGS__, DP_RC(rc))
+#define DS_ERROR(rc, fmt, ...) D_ERROR(fmt ": %d (%s)\n", ##__VA_ARGS__, rc, strerror(rc))
+
+#define D_CASSERT(condition, ...) static_assert(condition, #condition)
 
 /* Unlike assert, these stay in effect with NDEBUG. */
 #define D_ASSERTF(condition, ...) ((condition) ? (void)0 : (D_CRIT(__VA_ARGS__), abort()))

@@ -49,6 +49,8 @@ daos_acl_get_next_ace(struct daos_acl *acl, struct daos_ace *current_ace)
 const char *
 daos_ace_get_principal_str(struct daos_ace *ace)
 {
+	if (ace == NULL)
+		return NULL;
 	switch (ace->dae_principal_type) {
 	case DAOS_ACL_OWNER:
 		return DAOS_ACL_PRINCIPAL_OWNER;

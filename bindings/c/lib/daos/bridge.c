@@ -137,6 +137,11 @@ bridge_attach(int socket_fd, int memory_fd)
 	/* A child that has changed its user must not act with its parent's credentials. */
 	if (bridge_is_of_other_user())
 		bridge_detach();
+	/* The launcher's shell would switch to the real IDs, and what the environment selects must not run with other privileges. */
+	if (control < 0 && (getuid() != geteuid() || getgid() != getegid())) {
+		D_ERROR("libdaos cannot start its bridge while the real and the effective user or group differ: use setuid, not seteuid\n");
+		return -DER_NO_PERM;
+	}
 	if (control < 0 && start() != 0)
 		return -DER_UNREACH;
 	*header = (struct cmsghdr){.cmsg_len = CMSG_LEN(sizeof(fds)), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};

@@ -71,6 +71,19 @@ void daos_call_iods(struct daos_call *call, unsigned int count, daos_iod_t *iods
 void daos_call_values(struct daos_call *call, int count, const void *const *values, const size_t *sizes, unsigned int mode);
 int  daos_deliver_copy(void *destination, const void *data, size_t size);
 int  daos_deliver_ranks(void *destination, const void *data, size_t size);
+int  daos_deliver_to_stream(void *stream, const void *data, size_t size);
+/* Makes each name an empty string. */
+void daos_clear_names(char **names, const int *count);
+
+/* container_filter.c */
+void daos_call_filter(struct daos_call *call, const daos_pool_cont_filter_t *filter);
+
+/* principal.c: adds `id`; for -1 that of the principal on this host; without a principal -1. */
+void daos_call_owner_id(struct daos_call *call, bool is_group, const char *principal, id_t id);
+
+/* system.c */
+int  daos_deliver_sys_info(void *destination, const void *data, size_t size);
+int  daos_deliver_pools(void *destination, const void *data, size_t size);
 
 /* prop_wire.c */
 void daos_call_props(struct daos_call *call, const daos_prop_t *props);

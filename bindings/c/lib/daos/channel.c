@@ -26,6 +26,7 @@ static struct {
 	int          memory_fd;
 	char        *memory; /* outlives the socket: other threads copy from it without the lock */
 	bool         has_replied;
+	bool         is_draining; /* daos_fini waits for the calls in flight, and then for the bridge */
 	bool         is_closing;
 	bool         is_broken; /* until daos_fini, so that no call pretends that nothing was lost */
 	unsigned int request_count;
@@ -149,9 +150,9 @@ daos_channel_submit(struct daos_call *call, struct daos_op *op)
 		return;
 	}
 	*request = (struct request){.call = *call, .op = op, .size = size};
-	op->holds++;
 	/* Completing earlier calls frees their frames, so an application that submits without polling cannot get stuck. */
 	daos_wait_until(place, request, DAOS_EQ_WAIT);
+	op->holds++;
 	daos_unlock();
 
 	frame_write(call, channel.memory, request->offset);
@@ -243,17 +244,32 @@ is_closed(void *unused)
 	return channel.socket < 0;
 }
 
+static bool
+is_not_draining(void *unused)
+{
+	return !channel.is_draining;
+}
+
+void
+channel_wait_for_close(void)
+{
+	daos_wait_until(is_not_draining, NULL, DAOS_EQ_WAIT);
+}
+
 void
 channel_close(void)
 {
+	channel.is_draining = true;
 	daos_wait_until(is_idle, NULL, DAOS_EQ_WAIT);
 	channel.is_closing = true;
 	if (channel.socket >= 0)
 		shutdown(channel.socket, SHUT_WR);
 	daos_wait_until(is_closed, NULL, DAOS_EQ_WAIT);
 	bridge_detach();
-	channel.is_closing = false;
-	channel.is_broken  = false;
+	channel.is_draining = false;
+	channel.is_closing  = false;
+	channel.is_broken   = false;
+	daos_wake_all();
 }
 
 /* The calls in flight are the parent's. Their events fail in the child, the next time it waits. */
@@ -271,7 +287,8 @@ channel_reset_in_child(void)
 		munmap(channel.memory, DAOS_WIRE_MEMORY_BYTES);
 		close(channel.memory_fd);
 	}
-	channel.socket     = -1;
-	channel.memory     = NULL;
-	channel.is_closing = false;
+	channel.socket      = -1;
+	channel.memory      = NULL;
+	channel.is_draining = false;
+	channel.is_closing  = false;
 }

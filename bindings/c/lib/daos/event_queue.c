@@ -147,3 +147,13 @@ daos_eq_query(daos_handle_t eqh, daos_eq_query_t query, unsigned int nevents, da
 	daos_unlock();
 	return queue == NULL ? -DER_NONEXIST : count;
 }
+
+/* daos_eq_destroy must not wait for the parent's threads. */
+void
+queues_reset_in_child(void)
+{
+	struct queue *queue;
+
+	d_list_for_each_entry(queue, &queues, link)
+		queue->pollers = 0;
+}

@@ -26,6 +26,8 @@ int
 daos_init(void)
 {
 	daos_lock();
+	/* Another thread's last daos_fini would close the handles that this one is about to open. */
+	channel_wait_for_close();
 	init_count++;
 	daos_unlock();
 	return 0;
@@ -51,6 +53,7 @@ daos_reinit(void)
 	int rc = 0;
 
 	daos_lock();
+	channel_wait_for_close();
 	if (init_count == 0)
 		rc = -DER_UNINIT;
 	else if (bridge_is_of_other_user())

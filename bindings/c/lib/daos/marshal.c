@@ -103,3 +103,18 @@ daos_deliver_ranks(void *destination, const void *data, size_t size)
 	*(d_rank_list_t **)destination = list;
 	return 0;
 }
+
+void
+daos_clear_names(char **names, const int *count)
+{
+	for (int i = 0; names != NULL && count != NULL && i < *count; i++) {
+		if (names[i] != NULL)
+			names[i][0] = '\0';
+	}
+}
+
+int
+daos_deliver_to_stream(void *stream, const void *data, size_t size)
+{
+	return fwrite(data, 1, size, stream) == size && fflush(stream) == 0 ? 0 : -DER_IO;
+}

@@ -41,3 +41,24 @@ daos_oclass_id2name(daos_oclass_id_t oc_id, char *name)
 	strcpy(name, "UNKNOWN");
 	return -1;
 }
+
+int
+daos_oclass_nr(int opts)
+{
+	return ARRAY_SIZE(CLASSES);
+}
+
+ssize_t
+daos_oclass_names_list(size_t size, char *str)
+{
+	size_t length = 0;
+
+	if (size == 0 || str == NULL)
+		return -1;
+	for (size_t i = 0; i < ARRAY_SIZE(CLASSES); i++) {
+		size_t at = MIN(length, size - 1);
+
+		length += snprintf(str + at, size - at, "%s, ", CLASSES[i].name);
+	}
+	return length;
+}

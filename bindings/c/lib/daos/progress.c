@@ -83,7 +83,7 @@ daos_wait_until(bool (*is_done)(void *arg), void *arg, int64_t timeout_us)
 	int64_t deadline_us = now_us() + left_us;
 
 	for (bool is_first = true;; is_first = false) {
-		while (channel_complete_one())
+		while (channel_complete_one() || daos_op_fail_orphan())
 			;
 		if (is_done(arg))
 			return true;
@@ -109,6 +109,8 @@ reset_in_child(void)
 	wake_fd   = -1;
 	is_polled = false;
 	channel_reset_in_child();
+	operations_reset_in_child();
+	queues_reset_in_child();
 	daos_unlock();
 }
 

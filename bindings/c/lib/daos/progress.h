@@ -17,6 +17,8 @@ void daos_wake_all(void);
 
 /* One API call, which consists of any number of calls to the bridge. */
 struct daos_op {
+	d_list_t      link; /* among those that have an event and are still being submitted */
+	pthread_t     submitter;
 	int           rc; /* the first error */
 	unsigned int  holds; /* calls in flight, plus one until daos_op_end */
 	bool          is_posix;
@@ -29,6 +31,9 @@ int  daos_op_end(struct daos_op *op);
 /* With the lock held: records a DER code; drops a hold, and completes the event with the last. */
 void daos_op_fail(struct daos_op *op, int der);
 void daos_op_release(struct daos_op *op);
+/* With the lock held: after a fork, fails one operation that another thread was submitting. False if there is none. */
+bool daos_op_fail_orphan(void);
+void operations_reset_in_child(void);
 
 /* channel.c. Without the lock: sends a call as part of an operation, and frees its arguments. */
 void daos_channel_submit(struct daos_call *call, struct daos_op *op);
@@ -38,6 +43,7 @@ void channel_receive(void);
 bool channel_complete_one(void);
 /* With the lock held: waits until the bridge has closed this process's handles. The next call opens a new channel. */
 void channel_close(void);
+void channel_wait_for_close(void);
 void channel_reset_in_child(void);
 
 /* frame.c */
@@ -55,6 +61,9 @@ bool bridge_is_of_other_user(void);
 /* event.c. With the lock held. Whoever launches an event completes it; callbacks run inside, with the lock released. */
 int  daos_event_launch(daos_event_t *ev);
 void daos_event_complete(daos_event_t *ev, int rc);
+
+/* event_queue.c */
+void queues_reset_in_child(void);
 
 /* library.c. With the lock held. */
 bool library_is_initialized(void);

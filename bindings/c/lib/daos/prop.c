@@ -25,6 +25,12 @@ daos_prop_has_ptr(struct daos_prop_entry *entry)
 	return type == DAOS_PROP_PO_ACL || type == DAOS_PROP_PO_SVC_LIST || type == DAOS_PROP_CO_ACL || type == DAOS_PROP_CO_ROOTS;
 }
 
+bool
+daos_prop_has_byteval(struct daos_prop_entry *entry)
+{
+	return false;
+}
+
 const void *
 prop_entry_data(struct daos_prop_entry *entry, size_t *size)
 {
@@ -111,13 +117,26 @@ daos_prop_entry_get(daos_prop_t *prop, uint32_t type)
 	return NULL;
 }
 
+/* The data may be the entry's own, and the entry stays as it is if there is no memory. */
+static int
+replace(struct daos_prop_entry *entry, const void *data, size_t size)
+{
+	struct daos_prop_entry changed = *entry;
+	int                    rc      = prop_entry_assign(&changed, 0, data, size);
+
+	if (rc == 0) {
+		clear(entry);
+		*entry = changed;
+	}
+	return rc;
+}
+
 int
 daos_prop_entry_set_str(struct daos_prop_entry *entry, const char *str, daos_size_t len)
 {
 	if (entry == NULL || !daos_prop_has_str(entry))
 		return -DER_INVAL;
-	clear(entry);
-	return prop_entry_assign(entry, 0, str, str ? strnlen(str, len) : 0);
+	return replace(entry, str, str ? strnlen(str, len) : 0);
 }
 
 int
@@ -133,8 +152,13 @@ daos_prop_entry_set_ptr(struct daos_prop_entry *entry, const void *ptr, daos_siz
 {
 	if (entry == NULL || !daos_prop_has_ptr(entry) || entry->dpe_type == DAOS_PROP_PO_SVC_LIST)
 		return -DER_INVAL;
-	clear(entry);
-	return prop_entry_assign(entry, 0, size > 0 ? ptr : NULL, size);
+	if (ptr == NULL || size == 0)
+		return replace(entry, NULL, 0);
+	/* Whatever reads the value later goes by its type, not by this size. */
+	if (entry->dpe_type == DAOS_PROP_CO_ROOTS ? size < sizeof(struct daos_prop_co_roots)
+						  : size < sizeof(struct daos_acl) || size < (size_t)daos_acl_get_size((void *)ptr))
+		return -DER_INVAL;
+	return replace(entry, ptr, size);
 }
 
 int
@@ -143,6 +167,31 @@ daos_prop_set_ptr(daos_prop_t *prop, uint32_t type, const void *ptr, daos_size_t
 	struct daos_prop_entry *entry = daos_prop_entry_get(prop, type);
 
 	return entry ? daos_prop_entry_set_ptr(entry, ptr, size) : -DER_NONEXIST;
+}
+
+int
+daos_prop_entry_dup_ptr(struct daos_prop_entry *dst, struct daos_prop_entry *src, size_t len)
+{
+	return dst && src && src->dpe_val_ptr ? daos_deliver_copy(&dst->dpe_val_ptr, src->dpe_val_ptr, len) : -DER_INVAL;
+}
+
+int
+daos_prop_entry_dup_co_roots(struct daos_prop_entry *dst, struct daos_prop_entry *src)
+{
+	return daos_prop_entry_dup_ptr(dst, src, sizeof(struct daos_prop_co_roots));
+}
+
+int
+daos_prop_entry_cmp_acl(struct daos_prop_entry *entry1, struct daos_prop_entry *entry2)
+{
+	ssize_t size;
+
+	if (entry1 == NULL || entry2 == NULL)
+		return -DER_INVAL;
+	if (entry1->dpe_val_ptr == NULL || entry2->dpe_val_ptr == NULL)
+		return entry1->dpe_val_ptr == entry2->dpe_val_ptr ? 0 : -DER_MISMATCH;
+	size = daos_acl_get_size(entry1->dpe_val_ptr);
+	return size == daos_acl_get_size(entry2->dpe_val_ptr) && memcmp(entry1->dpe_val_ptr, entry2->dpe_val_ptr, size) == 0 ? 0 : -DER_MISMATCH;
 }
 
 /* `merged` has room for all entries. */

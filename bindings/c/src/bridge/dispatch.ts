@@ -13,7 +13,9 @@ import { CONTAINER_HANDLERS, PROPERTY_HANDLERS, SECURITY_HANDLERS } from './daos
 import { KV_HANDLERS } from './daos/kv.js';
 import { OBJECT_HANDLERS } from './daos/object.js';
 import { POOL_HANDLERS } from './daos/pool.js';
+import { SYSTEM_HANDLERS } from './daos/system.js';
 import { TRANSACTION_HANDLERS } from './daos/transaction.js';
+import { ADMINISTRATION_HANDLERS } from './dfs/administration.js';
 import { DUNS_HANDLERS } from './dfs/duns.js';
 import { ENTRY_HANDLERS } from './dfs/entry.js';
 import { LISTING_HANDLERS } from './dfs/listing.js';
@@ -21,6 +23,7 @@ import { MOUNT_HANDLERS } from './dfs/mount.js';
 import { SYS_HANDLERS } from './dfs/sys.js';
 
 const HANDLERS: Readonly<Record<string, (args: never, frame: Frame) => unknown>> = {
+  ...SYSTEM_HANDLERS,
   ...POOL_HANDLERS,
   ...CONTAINER_HANDLERS,
   ...TRANSACTION_HANDLERS,
@@ -32,6 +35,7 @@ const HANDLERS: Readonly<Record<string, (args: never, frame: Frame) => unknown>>
   ...MOUNT_HANDLERS,
   ...ENTRY_HANDLERS,
   ...LISTING_HANDLERS,
+  ...ADMINISTRATION_HANDLERS,
   ...SYS_HANDLERS,
   ...DUNS_HANDLERS,
 };

@@ -12,7 +12,7 @@ export function prototypeOf({ name, parameters }: Row, as = name): string {
     .join(', ')})`;
 }
 
-export function nameOf(prototype: string): string {
+function nameOf(prototype: string): string {
   return /(\w+)\(/.exec(prototype)?.[1] ?? '';
 }
 

@@ -7,7 +7,7 @@ import { UNSUPPORTED } from '../api/functions/unsupported.js';
 import { TYPES } from '../api/types/index.js';
 import { LIBC, WIRE } from '../api/types/wire.js';
 import { layoutAssertions, typeDeclarations } from './declarations.js';
-import { formerName, nameOf, prototypeOf, stubOf, unsupportedStubOf } from './functions.js';
+import { formerName, prototypeOf, stubOf, unsupportedStubOf } from './functions.js';
 
 /** All C text that is made from the table. */
 
@@ -34,7 +34,7 @@ function documented(doc: string, prototype: string): string {
 }
 
 function errorMacros(): string[] {
-  const row = (name: DerName): string => `DER_${name}, ${DER[name]}, ${JSON.stringify(derDescription(name))}`;
+  const row = (name: DerName): string => `DER_${name}, ${JSON.stringify(derDescription(name))}`;
   return [
     listMacro('D_FOREACH_GURT_ERR', ERRORS.filter((name) => DER[name] < DAOS_ERROR_BASE).map(row)),
     listMacro('D_FOREACH_DAOS_ERR', ERRORS.filter((name) => DER[name] >= DAOS_ERROR_BASE).map(row)),
@@ -94,8 +94,4 @@ export function librarySource(headers: readonly string[]): string {
     ...REMOTE.filter(({ header, doc }) => headers.includes(header) && doc !== undefined).map(stubOf),
     ...headers.flatMap((header) => UNSUPPORTED[header] ?? []).map(unsupportedStubOf),
   ]);
-}
-
-export function unsupportedNames(): string[] {
-  return Object.values(UNSUPPORTED).flat().map(nameOf);
 }

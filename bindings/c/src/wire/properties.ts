@@ -15,7 +15,7 @@ import { DAOS_PROP } from '../api/types/daos_prop.js';
 import { WIRE } from '../api/types/wire.js';
 import type { Frame } from './frame.js';
 import { structBytes } from './struct.js';
-import { oidBytes, oidsOf } from './values.js';
+import { oidBytes, oidsOf, rankBytes } from './values.js';
 
 /** Converts between `daos_prop_t`, whose properties are numbers, and the client's, which are names. lib/daos/prop_wire.c is the other side. */
 
@@ -49,11 +49,14 @@ export function readProps(frame: Frame): PropEntry[] {
 }
 
 function isPointer(type: number): boolean {
-  return ([ContProp.LABEL, ContProp.OWNER, ContProp.OWNER_GROUP, ContProp.ACL, ContProp.ROOTS] as number[]).includes(type);
+  return (
+    type === ContProp.ROOTS ||
+    [ContProp, PoolProp].some(({ LABEL, OWNER, OWNER_GROUP, ACL }) => [LABEL, OWNER, OWNER_GROUP, ACL].some((each) => each === type))
+  );
 }
 
 function valueOf(type: number, data: Buffer): Value {
-  if (type === ContProp.ACL) return Acl.decode(data).format();
+  if (type === ContProp.ACL || type === PoolProp.ACL) return Acl.decode(data).format();
   if (type !== ContProp.ROOTS) return data.toString();
   const oids = oidsOf(data);
   return oids.slice(0, oids.findLastIndex((oid) => !objectIdIsNil(oid)) + 1).map(objectIdToString);
@@ -87,6 +90,6 @@ export function propBytes(entries: readonly PropEntry[]): Buffer {
 function dataOf(type: number, value: string | readonly string[]): Buffer {
   if (typeof value === 'string') return Buffer.from(value);
   if (type === ContProp.ROOTS) return Buffer.concat([oidBytes(value.map(objectIdParse))], ROOTS_BYTES);
-  if (type === PoolProp.SVC_LIST) return Buffer.from(Uint32Array.from(value, Number).buffer);
+  if (type === PoolProp.SVC_LIST) return rankBytes(value.map(Number));
   return (value.length === 0 ? Acl.empty : Acl.parse(value)).encode();
 }

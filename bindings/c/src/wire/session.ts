@@ -79,8 +79,9 @@ export class Registry {
   nextId = 2 ** 52 + randomInt(2 ** 47);
   private readonly systems = new Map<string, Promise<Daos>>();
 
-  /** Attaches at first use, and again after a failure. */
-  system(name = 'daos_server'): Promise<Daos> {
+  /** Attaches at first use, and again after a failure. NULL and an empty name are the default system. */
+  system(given: string | undefined): Promise<Daos> {
+    const name = given === undefined || given === '' ? 'daos_server' : given;
     let attached = this.systems.get(name);
     if (!attached) {
       this.systems.set(name, (attached = daosInit({ system: name })));
@@ -128,6 +129,12 @@ export class Session {
     await this.remove(handle);
   }
 
+  /** Makes the ID of a value stale, for one that is closed as part of another. */
+  forget(value: object): void {
+    const handle = this.registry.byValue.get(value);
+    if (handle?.owner === this) this.unregister(handle);
+  }
+
   /** Closes what this process has left open, the latest first. */
   async end(): Promise<void> {
     const owned = [...this.registry.byId.values()].filter(({ owner }) => owner === this);
@@ -136,10 +143,14 @@ export class Session {
     }
   }
 
-  private async remove({ id, parent, value }: Handle): Promise<void> {
+  private async remove(handle: Handle): Promise<void> {
+    this.unregister(handle);
+    await handle.value.close?.();
+  }
+
+  private unregister({ id, parent, value }: Handle): void {
     this.registry.byId.delete(id);
     this.registry.byValue.delete(value);
     if (parent) parent.children--;
-    await value.close?.();
   }
 }

@@ -22,6 +22,7 @@ export const recxsOf = (bytes: Buffer): Recx[] => pairsOf(bytes, (idx, nr) => ({
 export const recxBytes = (recxs: readonly Recx[]): Buffer => wordBytes(recxs.flatMap(({ idx, nr }) => [idx, nr]));
 export const oidsOf = (bytes: Buffer): ObjectId[] => pairsOf(bytes, (lo, hi) => ({ lo, hi }));
 export const oidBytes = (oids: readonly ObjectId[]): Buffer => wordBytes(oids.flatMap(({ lo, hi }) => [lo, hi]));
+export const rankBytes = (ranks: readonly number[]): Buffer => Buffer.from(Uint32Array.from(ranks).buffer);
 
 /** Each followed by a zero. */
 export function stringBytes(texts: readonly (string | Uint8Array)[]): Buffer {

@@ -49,7 +49,8 @@ export function checkedAccess(access: FileAccess | undefined, path: string): Fil
  */
 export class DfsFile extends DfsHandle {
   readonly chunkSize: number;
-  private readonly array: ArrayObject;
+  /** Holds the data. It is closed with the file. */
+  readonly array: ArrayObject;
 
   constructor(
     fs: FileSystem,

@@ -1,6 +1,15 @@
-import { strings, values } from '../compound_parameters.js';
-import { event, inout, int, items, optional, unused } from '../parameters.js';
+import { props, strings, values } from '../compound_parameters.js';
+import { event, inout, int, items, number, optional, out, unused } from '../parameters.js';
 import { remote, type Parameter } from '../table.js';
+
+/** The parameters of `daos_pool_get_perms` and `daos_cont_get_perms`. */
+export const permissionQuery = {
+  props,
+  uid: number('uid_t'),
+  gids: items('gid_t *', 'IN', 'nr_gids'),
+  nr_gids: unused('size_t'),
+  perms: out('uint64_t'),
+};
 
 /** The rows that pools and containers have alike. */
 export function attributeFunctions<Owner>(handle: Parameter<Owner>) {

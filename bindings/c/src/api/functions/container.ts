@@ -16,13 +16,14 @@ import {
   optionalText,
   out,
   pair,
+  parameter,
   pool,
   text,
   unsigned,
   unused,
 } from '../parameters.js';
 import { remote } from '../table.js';
-import { attributeFunctions } from './attributes.js';
+import { attributeFunctions, permissionQuery } from './attributes.js';
 
 const attributes = attributeFunctions(container);
 const info = optional(items('daos_cont_info_t *', 'OUT'));
@@ -80,6 +81,7 @@ export const CONTAINER = {
   }),
   daos_cont_set_owner: remote('Either principal may be NULL. DER_NONEXIST for one that this host does not know.', owner),
   daos_cont_set_owner_no_check: remote('As daos_cont_set_owner, for any principal.', owner),
+  daos_cont_get_perms: remote('As daos_pool_get_perms, for the result of daos_cont_get_acl.', permissionQuery),
   daos_cont_list_attr: attributes.list,
   daos_cont_get_attr: attributes.get,
   daos_cont_set_attr: attributes.set,
@@ -104,11 +106,15 @@ export const CONTAINER = {
     options: number('enum daos_snapshot_opts'),
     ev: event,
   }),
-  daos_cont_list_snap: remote('Copies the epochs that fit. `nr` becomes the number of all snapshots.', {
+  daos_cont_list_snap: remote('Copies the epochs that fit; their names are empty. `nr` becomes the number of all snapshots.', {
     coh: container,
     nr: inout('int'),
     epochs: optional(items('daos_epoch_t *', 'OUT', '*nr')),
-    names: unused('char **'),
+    names: parameter(
+      'char **',
+      (names) => `daos_clear_names(${names}, nr)`,
+      () => undefined,
+    ),
     anchor: optional(anchor),
     ev: event,
   }),
@@ -153,6 +159,11 @@ export const SECURITY = {
     acl,
     texts: delivered('char ***', RESULT_BYTES_MAX, 'daos_deliver_strings'),
     count: out('size_t'),
+  }),
+  daos_ace_str_get_verbose: remote('The text of an entry in words. DER_TRUNC if they do not fit.', {
+    text,
+    buffer: items('char *', 'OUT', 'size'),
+    size: unused('size_t'),
   }),
   daos_acl_validate: remote('DER_INVAL for a malformed list.', { acl }),
 };

@@ -12,6 +12,7 @@ import {
   int,
   items,
   newHandle,
+  oid,
   optional,
   optionalByteString,
   optionalText,
@@ -224,6 +225,13 @@ export const DFS_ENTRY = {
   dfs_readx: withoutStub({ obj, ...piece }),
   dfs_writex: withoutStub({ obj, ...piece }),
   dfs_get_size: remote('The size of a file.', { dfs, obj, size: out('daos_size_t') }),
+  dfs_get_size_by_oid: remote('The size of the file with an object ID. A chunk size of 0 is the default.', {
+    dfs,
+    oid,
+    chunk_size: chunkSize,
+    size: out('daos_size_t'),
+  }),
+  dfs_get_file_oh: remote('The array that holds the data of a file. It is closed with the file.', { obj, oh: out('daos_handle_t') }),
   dfs_punch: remote('Turns a range into a hole. With a length of DFS_MAX_FSIZE, the size becomes `offset`.', {
     dfs,
     obj,
@@ -266,4 +274,36 @@ export const DFS_LISTING = {
     chunk_sizes: optional(items('daos_size_t *', 'OUT', '*nr')),
     nr_scanned: optional(out('uint64_t')),
   }),
+};
+
+/** Room for half a million leaked objects. */
+const REPORT_BYTES_MAX = 32 * 2 ** 20;
+/** The bridge has no standard output, so what the checker prints is one more result. */
+const checkDirectory = parameter(
+  'const char *',
+  (name) => [...optionalText().put(name), `daos_call_result(&call, stdout, ${REPORT_BYTES_MAX}, daos_deliver_to_stream, 0)`],
+  (frame) => ({ directory: optionalText().read(frame), output: frame.region() }),
+);
+const ownerId = (type: string, principal: 'user' | 'group') =>
+  parameter(
+    type,
+    (name) => `daos_call_owner_id(&call, ${principal === 'group'}, ${principal}, ${name})`,
+    (frame) => frame.number(),
+  );
+
+export const DFS_ADMINISTRATION = {
+  dfs_cont_check: remote(
+    'Finds leaked objects, with exclusive access, and does what the DFS_CHECK flags say. Relinked ones go to /lost+found/`name`; NULL is the time. EIO if replicas differ.',
+    { poh: pool, cont: text, flags: flags64, name: checkDirectory },
+  ),
+  dfs_cont_set_owner: remote(
+    'Changes the owner of a container and of its root directory. An ID of -1 is that of the principal on this host.',
+    {
+      coh: container,
+      user: optionalText('d_string_t'),
+      uid: ownerId('uid_t', 'user'),
+      group: optionalText('d_string_t'),
+      gid: ownerId('gid_t', 'group'),
+    },
+  ),
 };

@@ -21,9 +21,9 @@ export const stats = (count = '1') => delivered('struct stat *', `(size_t)(${cou
 /** A buffer, and its capacity, which becomes the size of the result. */
 export const sizedBuffer = (type: string) => ({ buffer: optional(items(type, 'OUT', '*size')), size: inout('daos_size_t') });
 
-/** Of the `struct timespec` at an index. */
-export function timeNsOf(bytes: Buffer, index = 0): bigint {
-  return bytes.readBigInt64LE(16 * index) * 1_000_000_000n + bytes.readBigInt64LE(16 * index + 8);
+/** Of a `struct timespec`. */
+export function timeNsOf(bytes: Buffer): bigint {
+  return bytes.readBigInt64LE(0) * 1_000_000_000n + bytes.readBigInt64LE(8);
 }
 
 /** The attributes to set, and then all attributes. */

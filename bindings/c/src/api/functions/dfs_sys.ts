@@ -23,10 +23,17 @@ const dfs = pointer('dfs_sys_t *', 'mount');
 const newDfs = newHandle('mount', 'dfs_sys_t **');
 const at = { dfs, path: byteString };
 const modes = { flags: int, sys_flags: int };
+const [UTIME_NOW, UTIME_OMIT] = [2n ** 30n - 1n, 2n ** 30n - 2n];
 const times = mapped(items('const struct timespec *', 'IN', '2'), ({ bytes }) => ({
-  atimeNs: timeNsOf(bytes, 0),
-  mtimeNs: timeNsOf(bytes, 1),
+  ...changedTime('atimeNs', bytes.subarray(0, 16)),
+  ...changedTime('mtimeNs', bytes.subarray(16)),
 }));
+
+function changedTime(field: 'atimeNs' | 'mtimeNs', timespec: Buffer): { atimeNs?: bigint; mtimeNs?: bigint } {
+  const nanoseconds = timespec.readBigInt64LE(8);
+  if (nanoseconds === UTIME_OMIT) return {};
+  return { [field]: nanoseconds === UTIME_NOW ? BigInt(Date.now()) * 1_000_000n : timeNsOf(timespec) };
+}
 
 export const DFS_SYS = {
   dfs_sys_connect: connecting(
@@ -53,7 +60,7 @@ export const DFS_SYS = {
   dfs_sys_chmod: remote('As chmod(2).', { ...at, mode }),
   dfs_sys_chown: remote('As chown(2).', { ...at, ...owner, flags: int }),
   dfs_sys_setattr: remote('As dfs_osetattr.', { ...at, stbuf: changedStat, fields: int, flags: int }),
-  dfs_sys_utimens: remote('Sets the access and the modification time.', { ...at, times, flags: int }),
+  dfs_sys_utimens: remote('As utimensat(2). The access time is stored only with the POSIX extension.', { ...at, times, flags: int }),
   dfs_sys_stat: remote('As stat(2).', { ...at, flags: int, stbuf: stats() }),
   dfs_sys_mknod: remote('Creates an empty file or directory.', { ...at, mode, cid, chunk_size: chunkSize }),
   dfs_sys_listxattr: remote('As dfs_listxattr, but a short buffer gives ERANGE.', { ...at, ...sizedBuffer('char *'), flags: int }),

@@ -1,3 +1,4 @@
+import { DaosError } from '@daos/common';
 import { decodeByteText } from '@daos/gurt';
 
 import { withProps } from '../compound_parameters.js';
@@ -10,7 +11,9 @@ const path = parameter(
   (name) => `duns_call_path(&call, ${name})`,
   (frame) => {
     const [directory, given] = [decodeByteText(frame.region().bytes), decodeByteText(frame.region().bytes)];
-    return /^($|\/|daos:\/\/)/.test(given) ? given : `${directory}/${given}`;
+    if (/^($|\/|daos:\/\/)/.test(given)) return given;
+    if (directory === '') throw new DaosError('NONEXIST', 'the working directory was removed');
+    return `${directory}/${given}`;
   },
 );
 

@@ -1,12 +1,14 @@
 import type { Remote } from '../table.js';
 import { CONTAINER, PROPERTY, SECURITY, TRANSACTION } from './container.js';
-import { DFS_ENTRY, DFS_LISTING, DFS_MOUNT } from './dfs.js';
+import { DFS_ADMINISTRATION, DFS_ENTRY, DFS_LISTING, DFS_MOUNT } from './dfs.js';
 import { DFS_SYS } from './dfs_sys.js';
 import { DUNS } from './duns.js';
 import { ARRAY, KV, OBJECT } from './object.js';
 import { POOL } from './pool.js';
+import { SYSTEM } from './system.js';
 
 const BY_HEADER: Readonly<Record<string, Readonly<Record<string, Remote>>>> = {
+  'daos_mgmt.h': SYSTEM,
   'daos_pool.h': POOL,
   'daos_cont.h': CONTAINER,
   'daos_api.h': TRANSACTION,
@@ -15,7 +17,7 @@ const BY_HEADER: Readonly<Record<string, Readonly<Record<string, Remote>>>> = {
   'daos_obj.h': OBJECT,
   'daos_kv.h': KV,
   'daos_array.h': ARRAY,
-  'daos_fs.h': { ...DFS_MOUNT, ...DFS_ENTRY, ...DFS_LISTING },
+  'daos_fs.h': { ...DFS_MOUNT, ...DFS_ENTRY, ...DFS_LISTING, ...DFS_ADMINISTRATION },
   'daos_fs_sys.h': DFS_SYS,
   'daos_uns.h': DUNS,
 };

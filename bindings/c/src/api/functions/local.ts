@@ -11,6 +11,24 @@ export const LOCAL: Readonly<Record<string, Readonly<Record<string, string>>>> =
     'const char *daos_ace_get_principal_str(struct daos_ace *ace)': 'The principal as the text of an entry has it.',
     'int daos_acl_get_ace_for_principal(struct daos_acl *acl, enum daos_acl_principal_type type, const char *principal, struct daos_ace **ace)':
       'Finds the entry of a principal; `principal` is needed for users and groups only. DER_NONEXIST if there is none.',
+    'struct daos_ace *daos_ace_create(enum daos_acl_principal_type type, const char *principal_name)':
+      'An entry without access types or permissions, or NULL. Only users and groups need a name.',
+    'struct daos_acl *daos_acl_create(struct daos_ace **aces, uint16_t num_aces)': 'A list of copies of the entries, or NULL.',
+    'int daos_acl_add_ace(struct daos_acl **acl, struct daos_ace *new_ace)':
+      'Adds a copy of an entry, in place of that of the same principal. The list moves.',
+    'int daos_acl_remove_ace(struct daos_acl **acl, enum daos_acl_principal_type type, const char *principal_name)':
+      'DER_NONEXIST if the principal has no entry. The list moves.',
+    'bool daos_ace_is_valid(struct daos_ace *ace)': 'Whether servers accept the entry.',
+    'int daos_ace_from_str(const char *str, struct daos_ace **ace)': 'Parses text into a new entry.',
+    'int daos_ace_to_str(struct daos_ace *ace, char *buf, size_t buf_len)': 'Formats an entry. DER_TRUNC if the text was cut.',
+    'int daos_acl_to_stream(FILE *stream, struct daos_acl *acl, bool verbose)': 'Prints the entries as an ACL file has them.',
+    'bool daos_acl_principal_is_valid(const char *name)': 'Whether it has the form NAME@ or NAME@DOMAIN.',
+    'int daos_acl_principal_from_str(const char *principal_str, enum daos_acl_principal_type *type, char **name)':
+      'Parses u:NAME@ and g:NAME@ into a new string, and OWNER@, GROUP@ and EVERYONE@ into NULL.',
+    'int daos_acl_uid_to_principal(uid_t uid, char **name)': 'A new string. DER_NONEXIST if this host has no such user.',
+    'int daos_acl_gid_to_principal(gid_t gid, char **name)': 'A new string. DER_NONEXIST if this host has no such group.',
+    'int daos_acl_principal_to_uid(const char *principal, uid_t *uid)': 'DER_NONEXIST if this host has no such user.',
+    'int daos_acl_principal_to_gid(const char *principal, gid_t *gid)': 'DER_NONEXIST if this host has no such group.',
   },
   'daos_event.h': {
     'int daos_event_init(daos_event_t *ev, daos_handle_t eqh, daos_event_t *parent)':
@@ -44,6 +62,9 @@ export const LOCAL: Readonly<Record<string, Readonly<Record<string, string>>>> =
     'int daos_oclass_name2id(const char *name)': 'The ID of a class such as "SX" or "EC_4P2GX"; OC_UNKNOWN if there is none.',
     'int daos_oclass_id2name(daos_oclass_id_t oc_id, char *name)':
       'Writes the name of a class into MAX_OBJ_CLASS_NAME_LEN bytes. For an unknown ID it writes "UNKNOWN" and returns -1.',
+    'int daos_oclass_nr(int opts)': 'The number of named classes.',
+    'ssize_t daos_oclass_names_list(size_t size, char *str)':
+      'Writes as much as fits of all names, each followed by ", ". Returns the length of all, or -1.',
   },
   'daos_prop.h': {
     'bool daos_prop_has_str(struct daos_prop_entry *entry)': "Whether the entry's value is dpe_str.",
@@ -64,6 +85,31 @@ export const LOCAL: Readonly<Record<string, Readonly<Record<string, string>>>> =
     'int daos_prop_merge2(daos_prop_t *old_prop, daos_prop_t *new_prop, daos_prop_t **out_prop)':
       'A new list with copies of the entries of both; those of `new_prop` take precedence.',
     'daos_prop_t *daos_prop_merge(daos_prop_t *old_prop, daos_prop_t *new_prop)': 'As daos_prop_merge2; NULL on failure.',
+    'bool daos_prop_has_byteval(struct daos_prop_entry *entry)': 'Always false: no property has such a value.',
+    'int daos_prop_entry_dup_ptr(struct daos_prop_entry *dst, struct daos_prop_entry *src, size_t len)':
+      'Points `dst` to a copy of `len` bytes of the value of `src`.',
+    'int daos_prop_entry_dup_co_roots(struct daos_prop_entry *dst, struct daos_prop_entry *src)':
+      'As daos_prop_entry_dup_ptr, for root objects.',
+    'int daos_prop_entry_cmp_acl(struct daos_prop_entry *entry1, struct daos_prop_entry *entry2)': 'DER_MISMATCH if the ACLs differ.',
+  },
+  'daos_api.h': {
+    'd_rank_list_t *daos_rank_list_parse(const char *str, const char *sep)':
+      'A new list of the numbers between separators; NULL for other text.',
+    'int daos_hlc2timespec(uint64_t hlc, struct timespec *ts)': 'The Unix time of an epoch.',
+    'int daos_hlc2timestamp(uint64_t hlc, time_t *ts)': 'The Unix time of an epoch, in seconds.',
+  },
+  'daos_pool.h': {
+    'int daos_pool_cont_filter_init(daos_pool_cont_filter_t *filter, uint32_t combine_func)': 'A filter without conditions.',
+    'int daos_pool_cont_filter_add(daos_pool_cont_filter_t *filter, daos_pool_cont_filter_part_t *part)':
+      'Adds a condition, which is not copied.',
+    'void daos_pool_cont_filter_fini(daos_pool_cont_filter_t *filter)': 'Removes all conditions, without freeing them.',
+  },
+  'daos_mgmt.h': {
+    'void daos_mgmt_put_sys_info(struct daos_sys_info *info)': 'Frees the result of daos_mgmt_get_sys_info.',
+  },
+  'daos_obj.h': {
+    'int daos_oit_list_filter(daos_handle_t oh, daos_obj_id_t *oids, uint32_t *nr, daos_anchor_t *anchor, daos_oit_filter_cb *filter, daos_event_t *ev)':
+      'One page of the IDs for which `filter` is positive; a negative result ends the call. It blocks even with an event.',
   },
   'daos_array.h': {
     'int daos_array_read(daos_handle_t oh, daos_handle_t th, daos_array_iod_t *iod, d_sg_list_t *sgl, daos_event_t *ev)':
@@ -114,6 +160,7 @@ export const LOCAL: Readonly<Record<string, Readonly<Record<string, string>>>> =
     'uint32_t d_hash_string_u32(const char *string, unsigned int len)': "Bernstein's djb2 hash.",
     'uint64_t d_hash_murmur64(const unsigned char *key, unsigned int key_len, unsigned int seed)': "Appleby's MurmurHash64A.",
     'int d_hlc2timespec(uint64_t hlc, struct timespec *ts)': 'The Unix time of an epoch.',
+    'int d_errno2der(int number)': 'The negative DER code for an errno; DER_MISC if there is no closer one.',
   },
   'daos_errno.h': {
     'const char *d_errstr(int rc)': 'The name of a negative DER code, such as "DER_NONEXIST".',

@@ -161,6 +161,7 @@ export const OBJECT = {
   daos_oit_close: remote('Frees the handle.', { oh: oit, ev: event }),
   daos_oit_list: remote('One page of IDs.', oidPage),
   daos_oit_list_unmarked: remote('One page of the IDs that have no marker.', oidPage),
+  daos_oit_list_filter: withoutStub({ oh: oit, page: items('struct daos_wire_marked *', 'OUT', '*nr'), nr, anchor }),
   daos_oit_mark: remote('Sets the marker of an ID; NULL removes it.', {
     oh: oit,
     oid,

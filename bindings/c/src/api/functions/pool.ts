@@ -1,10 +1,28 @@
 import { RESULT_BYTES_MAX, globalIn, globalOut, queriedProps } from '../compound_parameters.js';
-import { delivered, event, inout, items, newHandle, number, optional, optionalText, pool, text, unsigned } from '../parameters.js';
+import {
+  delivered,
+  event,
+  inout,
+  items,
+  newHandle,
+  number,
+  optional,
+  optionalText,
+  parameter,
+  pool,
+  text,
+  unsigned,
+} from '../parameters.js';
 import { connecting, remote } from '../table.js';
-import { attributeFunctions } from './attributes.js';
+import { attributeFunctions, permissionQuery } from './attributes.js';
 
 const attributes = attributeFunctions(pool);
 const info = optional(items('daos_pool_info_t *', 'INOUT'));
+const filter = parameter(
+  'daos_pool_cont_filter_t *',
+  (name) => `daos_call_filter(&call, ${name})`,
+  (frame) => ({ combination: frame.number(), parts: frame.list(() => frame.region()) }),
+);
 
 export const POOL = {
   daos_pool_connect2: connecting('Connects by label or UUID, with one of the DAOS_PC flags. A NULL `sys` is the default system.', {
@@ -49,6 +67,17 @@ export const POOL = {
       cbuf: optional(items('struct daos_pool_cont_info *', 'OUT', '*ncont')),
       ev: event,
     },
+  ),
+  daos_pool_filter_cont: remote('As daos_pool_list_cont, for the containers that match. A NULL filter matches all.', {
+    poh: pool,
+    filter,
+    ncont: inout('daos_size_t'),
+    cbuf: optional(items('struct daos_pool_cont_info2 *', 'OUT', '*ncont')),
+    ev: event,
+  }),
+  daos_pool_get_perms: remote(
+    'The DAOS_ACL_PERM bits of a user of this host. `props` has the ACL, the owner and the group.',
+    permissionQuery,
   ),
   daos_pool_list_attr: attributes.list,
   daos_pool_get_attr: attributes.get,

@@ -19,6 +19,20 @@ export const WIRE = {
       size: 16,
       fields: { type: ['uint16_t', 0, 2], flags: ['uint16_t', 2, 2], size: ['uint32_t', 4, 4], number: ['uint64_t', 8, 8] },
     },
+    'struct daos_wire_pool': {
+      size: 404,
+      fields: {
+        uuid: ['uint8_t [16]', 0, 16],
+        label: ['char [128]', 16, 128],
+        rank_count: ['uint32_t', 144, 4],
+        ranks: ['uint32_t [64]', 148, 256],
+      },
+    },
+    /** An object ID and its marker; a `size` of 0 stands for none. */
+    'struct daos_wire_marked': {
+      size: 56,
+      fields: { lo: ['uint64_t', 0, 8], hi: ['uint64_t', 8, 8], size: ['uint64_t', 16, 8], marker: ['uint8_t [32]', 24, 32] },
+    },
     'struct daos_wire_stat': {
       size: 88,
       fields: {

@@ -8,18 +8,19 @@ import {
   DaosError,
   PrincipalType,
   acePrincipalText,
+  aceVerbose,
+  aclContainerPermissions,
   contOpenFlagsValid,
   uuidToBytes,
 } from '@daos/common';
 
 import type { CONTAINER, PROPERTY, SECURITY } from '../../api/functions/container.js';
 import type { Arguments, Handlers } from '../../api/table.js';
-import { DAOS_TYPES } from '../../api/types/daos_types.js';
 import { entriesOf, propBytes, propertyName, propsByName, type PropEntry } from '../../wire/properties.js';
-import { structBytes } from '../../wire/struct.js';
 import { stringBytes, wordBytes } from '../../wire/values.js';
 import { ATTRIBUTE_HANDLERS } from './attributes.js';
-import { closedOnFailure } from './pool.js';
+import { returnPermissions } from './permissions.js';
+import { closedOnFailure, countersBytes } from './pool.js';
 
 const [SNAPSHOT_CREATE, SNAPSHOT_OIT] = [1, 2];
 
@@ -30,7 +31,7 @@ export const CONTAINER_HANDLERS: Handlers<typeof CONTAINER> = {
 
   async daos_cont_open2({ poh, cont, flags, coh, info }) {
     const container = await poh.contOpen(cont, openOptionsOf(flags));
-    if (!info.isNull) info.write(await closedOnFailure(container, infoOf(container)));
+    if (!info.isNull) info.write(countersBytes(await closedOnFailure(container, container.query())));
     coh.set(container, poh);
   },
 
@@ -40,7 +41,7 @@ export const CONTAINER_HANDLERS: Handlers<typeof CONTAINER> = {
   daos_cont_global2local: async ({ poh, glob, coh }) => coh.set(await poh.contFromGlobal(glob), poh),
 
   async daos_cont_query({ coh, info, props: { types, result } }) {
-    if (!info.isNull) info.write(await infoOf(coh));
+    if (!info.isNull) info.write(countersBytes(await coh.query()));
     if (!result.isNull) result.write(await queryProps(coh, types.length > 0 ? types : Object.values(ContProp)));
   },
 
@@ -57,6 +58,7 @@ export const CONTAINER_HANDLERS: Handlers<typeof CONTAINER> = {
 
   daos_cont_set_owner: (args) => setOwner(args, false),
   daos_cont_set_owner_no_check: (args) => setOwner(args, true),
+  daos_cont_get_perms: (args) => returnPermissions(args, ContProp, aclContainerPermissions),
   daos_cont_list_attr: ATTRIBUTE_HANDLERS.list,
   daos_cont_get_attr: ATTRIBUTE_HANDLERS.get,
   daos_cont_set_attr: ATTRIBUTE_HANDLERS.set,
@@ -102,6 +104,8 @@ export const SECURITY_HANDLERS: Handlers<typeof SECURITY> = {
     count.set(acl.entries.length);
   },
 
+  daos_ace_str_get_verbose: ({ text, buffer }) => buffer.write(stringBytes([aceVerbose(text)])),
+
   // Reading the argument has validated it.
   daos_acl_validate: () => undefined,
 };
@@ -141,18 +145,6 @@ function openOptionsOf(flags: number): ContainerOpenOptions {
     force: has(ContOpenFlag.FORCE),
     keepTimes: has(ContOpenFlag.RO_MDSTATS),
   };
-}
-
-async function infoOf(container: Container): Promise<Buffer> {
-  const info = await container.query();
-  return structBytes(DAOS_TYPES.structs.daos_cont_info_t, {
-    ci_uuid: uuidToBytes(info.uuid),
-    ci_lsnapshot: info.latestSnapshot,
-    ci_nhandles: info.handleCount,
-    ci_nsnapshots: info.snapshotCount,
-    ci_md_otime: info.openTime,
-    ci_md_mtime: info.closeModifyTime,
-  });
 }
 
 async function queryProps(container: Container, types: readonly number[]): Promise<Buffer> {

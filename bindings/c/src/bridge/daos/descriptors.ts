@@ -44,7 +44,7 @@ function returnMap({ type, map, mapRecxs }: Descriptor, size: number, present: r
   new StructView(DAOS_OBJ.structs.daos_iom_t, map.bytes).set({
     iom_type: type,
     iom_size: size,
-    iom_nr_out: sorted.length,
+    iom_nr_out: type === IodType.ARRAY ? sorted.length : Number(size > 0),
     iom_recx_lo: recxBytes([sorted[0] ?? none]),
     iom_recx_hi: recxBytes([sorted.at(-1) ?? none]),
   });

@@ -1,8 +1,10 @@
 import type { FetchedValue } from '@daos/client';
-import { Cond, DaosError, EPOCH_MAX, QueryFlag, isDaosError } from '@daos/common';
+import { Cond, DaosError, EPOCH_MAX, QueryFlag, isDaosError, type ObjectId } from '@daos/common';
 
 import type { OBJECT } from '../../api/functions/object.js';
 import type { Handlers } from '../../api/table.js';
+import { WIRE } from '../../api/types/wire.js';
+import { structBytes } from '../../wire/struct.js';
 import { oidBytes, oidsOf, recxBytes, wordBytes } from '../../wire/values.js';
 import { fetchIodOf, returnFetched, updateIodOf } from './descriptors.js';
 import { listKeys, nextPage, setAnchorOfPart, splitAnchors } from './listing.js';
@@ -99,5 +101,16 @@ export const OBJECT_HANDLERS: Handlers<typeof OBJECT> = {
   daos_oit_list: async (args) => args.oids.write(oidBytes(await nextPage(args, (options) => args.oh.list(options)))),
   daos_oit_list_unmarked: async (args) =>
     args.oids.write(oidBytes(await nextPage(args, (options) => args.oh.list({ ...options, only: 'unmarked' })))),
+
+  async daos_oit_list_filter(args) {
+    const records: Buffer[] = [];
+    const only = (oid: ObjectId, marker: Uint8Array | undefined): boolean => {
+      records.push(structBytes(WIRE.structs['struct daos_wire_marked'], { ...oid, marker, size: marker?.length }));
+      return true;
+    };
+    await nextPage(args, (options) => args.oh.list({ ...options, only }));
+    args.page.write(Buffer.concat(records));
+  },
+
   daos_oit_mark: ({ oh, oid, marker }) => oh.mark(oid, marker.isNull ? undefined : marker.bytes),
 };

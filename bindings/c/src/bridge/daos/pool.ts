@@ -1,24 +1,38 @@
-import type { PoolInfo, PoolTargetInfo, PoolTierInfo } from '@daos/client';
-import { DaosError, PoolConnectFlag, PoolProp, poolConnectFlagsValid, uuidToBytes } from '@daos/common';
+import type { ContainerCounters, ContainerFilter, PoolInfo, PoolTargetInfo, PoolTierInfo } from '@daos/client';
+import {
+  CONTAINER_LABEL_NOT_SET,
+  DaosError,
+  PoolConnectFlag,
+  PoolProp,
+  aclPermissions,
+  poolConnectFlagsValid,
+  uuidToBytes,
+} from '@daos/common';
 
 import type { POOL } from '../../api/functions/pool.js';
-import type { Handlers } from '../../api/table.js';
+import type { Arguments, Handlers } from '../../api/table.js';
 import { DAOS_POOL } from '../../api/types/daos_pool.js';
+import { DAOS_TYPES } from '../../api/types/daos_types.js';
 import type { Region } from '../../wire/frame.js';
 import { entriesOf, propBytes, propertyName } from '../../wire/properties.js';
 import { StructView, structBytes } from '../../wire/struct.js';
+import { rankBytes } from '../../wire/values.js';
 import { ATTRIBUTE_HANDLERS } from './attributes.js';
+import { returnPermissions } from './permissions.js';
 
 const { structs } = DAOS_POOL;
 const [ENGINES_ENABLED, ENGINES_DISABLED, ENGINES_DEAD] = [4n, 8n, 16n];
 const REBUILD_STATES = { busy: 0, idle: 1, done: 2 } as const;
 const TARGET_STATES: readonly PoolTargetInfo['state'][] = ['unknown', 'down_out', 'down', 'up', 'up_in', 'new', 'drain'];
+const FILTER_MATCHES = ['all', 'any'] as const;
+const FILTER_KEYS = ['openTime', 'modifyTime', 'snapshotCount', 'handleCount'] as const;
+const FILTER_RELATIONS = ['==', '!=', '<', '<=', '>', '>='] as const;
 
 export const POOL_HANDLERS: Handlers<typeof POOL> = {
   async daos_pool_connect2({ pool: name, sys, flags, poh, info }, { session }) {
     if (!poolConnectFlagsValid(flags)) throw new DaosError('INVAL', 'specify exactly one of DAOS_PC_RO, DAOS_PC_RW and DAOS_PC_EX');
     const mode = flags === PoolConnectFlag.RO ? 'ro' : flags === PoolConnectFlag.RW ? 'rw' : 'ex';
-    const pool = await (await session.registry.system(sys || undefined)).poolConnect(name, { mode });
+    const pool = await (await session.registry.system(sys)).poolConnect(name, { mode });
     if (!info.isNull) writeInfo(info, await closedOnFailure(pool, pool.query()));
     poh.set(pool);
   },
@@ -35,7 +49,7 @@ export const POOL_HANDLERS: Handlers<typeof POOL> = {
       const types = props.types.length > 0 ? props.types : Object.values(PoolProp);
       props.result.write(propBytes(entriesOf(types, await poh.getProps(props.types.map(propertyName)))));
     }
-    ranks.write(Buffer.from(Uint32Array.from(ranksOf(found, bits) ?? []).buffer));
+    ranks.write(rankBytes(ranksOf(found, bits) ?? []));
     if (!info.isNull) writeInfo(info, found);
   },
 
@@ -51,10 +65,17 @@ export const POOL_HANDLERS: Handlers<typeof POOL> = {
   async daos_pool_list_cont({ poh, ncont, cbuf }) {
     const found = await poh.contList();
     ncont.set(found.length);
-    const layout = structs['struct daos_pool_cont_info'];
-    cbuf.write(Buffer.concat(found.map(({ uuid, label }) => structBytes(layout, { pci_uuid: uuidToBytes(uuid), pci_label: label }))));
+    cbuf.write(Buffer.concat(found.map(identityBytes)));
   },
 
+  async daos_pool_filter_cont({ poh, filter, ncont, cbuf }) {
+    const found = await poh.contFilter(filterOf(filter));
+    ncont.set(found.length);
+    const layout = structs['struct daos_pool_cont_info2'];
+    cbuf.write(Buffer.concat(found.map((each) => structBytes(layout, { pci_id: identityBytes(each), pci_cinfo: countersBytes(each) }))));
+  },
+
+  daos_pool_get_perms: (args) => returnPermissions(args, PoolProp, aclPermissions),
   daos_pool_list_attr: ATTRIBUTE_HANDLERS.list,
   daos_pool_get_attr: ATTRIBUTE_HANDLERS.get,
   daos_pool_set_attr: ATTRIBUTE_HANDLERS.set,
@@ -69,6 +90,36 @@ export async function closedOnFailure<T>(handle: { close(): Promise<void> }, ste
     await handle.close().catch(() => undefined);
     throw error;
   }
+}
+
+/** A `daos_cont_info_t`. */
+export function countersBytes(counters: ContainerCounters): Buffer {
+  return structBytes(DAOS_TYPES.structs.daos_cont_info_t, {
+    ci_uuid: uuidToBytes(counters.uuid),
+    ci_lsnapshot: counters.latestSnapshot,
+    ci_nhandles: counters.handleCount,
+    ci_nsnapshots: counters.snapshotCount,
+    ci_md_otime: counters.openTime,
+    ci_md_mtime: counters.closeModifyTime,
+  });
+}
+
+function identityBytes({ uuid, label = CONTAINER_LABEL_NOT_SET }: Pick<ContainerCounters, 'uuid' | 'label'>): Buffer {
+  return structBytes(structs['struct daos_pool_cont_info'], { pci_uuid: uuidToBytes(uuid), pci_label: label });
+}
+
+function filterOf({ combination, parts }: Arguments<typeof POOL.daos_pool_filter_cont.parameters>['filter']): ContainerFilter {
+  const chosen = <T>(choices: readonly T[], index: number): T => {
+    const choice = choices[index];
+    if (choice === undefined) throw new DaosError('INVAL', `${index} is not a PCF constant of its kind`);
+    return choice;
+  };
+  const conditions = parts.map(({ bytes }) => {
+    const part = new StructView(structs['struct daos_pool_cont_filter_part'], bytes);
+    const [key, is] = [chosen(FILTER_KEYS, part.number('pcfp_key')), chosen(FILTER_RELATIONS, part.number('pcfp_func'))];
+    return { key, is, value: part.bigint('pcfp_val64') };
+  });
+  return { match: chosen(FILTER_MATCHES, combination), conditions };
 }
 
 function ranksOf({ enabledRanks, disabledRanks, deadRanks }: PoolInfo, bits: bigint): readonly number[] | undefined {

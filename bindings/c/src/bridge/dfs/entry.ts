@@ -1,6 +1,6 @@
 import { constants } from 'node:fs';
 
-import { ObjectType, objectIdClassId, objectIdEquals } from '@daos/common';
+import { ObjectType, objectIdClassId, objectIdEquals, objectIdType } from '@daos/common';
 import { DfsDirectory, DfsFile, dfsHandleFromGlobal, dfsHandleToGlobal, type DfsHandle, type FileRange } from '@daos/dfs';
 
 import type { DFS_ENTRY } from '../../api/functions/dfs.js';
@@ -29,6 +29,7 @@ import {
   creationOptions,
   directoryOf,
   entryOf,
+  failure,
   lookupName,
   lookupPath,
   openName,
@@ -47,7 +48,11 @@ export const ENTRY_HANDLERS: Handlers<typeof DFS_ENTRY> = {
     copy.set(entryOf(await dfsHandleFromGlobal(dfs, dfsHandleToGlobal(dfs, handle), accessOf(flags))));
   },
 
-  dfs_release: ({ obj }, { session }) => session.close(obj),
+  dfs_release({ obj }, { session }) {
+    if (obj.handle instanceof DfsFile) session.forget(obj.handle.array);
+    return session.close(obj);
+  },
+
   dfs_obj_local2global: ({ dfs, obj, glob }) => glob(dfsHandleToGlobal(dfs.dfs, obj.handle)),
 
   async dfs_obj_global2local({ dfs, flags, glob, obj }) {
@@ -111,6 +116,19 @@ export const ENTRY_HANDLERS: Handlers<typeof DFS_ENTRY> = {
 
   dfs_writex: (args) => asFile(args.obj.handle).writex(args.data.bytes, fileRangesOf(args)),
   dfs_get_size: async ({ obj, size }) => size.set(await asFile(obj.handle).size()),
+
+  async dfs_get_size_by_oid({ dfs: { dfs }, oid, chunk_size, size }) {
+    if (objectIdType(oid) !== ObjectType.ARRAY_BYTE) throw failure('EINVAL', 'the object is not a file');
+    const shape = { cellSize: 1, chunkSize: chunk_size || dfs.chunkSize };
+    await using array = dfs.container.arrayOpenWithAttr(oid, { ...shape, mode: 'ro', at: dfs.fs.snapshot });
+    size.set(await array.getSize());
+  },
+
+  dfs_get_file_oh({ obj, oh }, { session }) {
+    const { array } = asFile(obj.handle);
+    oh.set(session.idOf(array) || session.add('array', array));
+  },
+
   dfs_punch: ({ obj, offset, length }) => asFile(obj.handle).punch(offset, length),
 };
 

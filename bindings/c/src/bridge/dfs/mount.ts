@@ -34,11 +34,11 @@ type CreateArguments = Arguments<typeof DFS_MOUNT.dfs_cont_create.parameters>;
 export const MOUNT_HANDLERS: Handlers<typeof DFS_MOUNT> = {
   async dfs_connect({ pool, sys, cont, flags, attr, dfs }, { session }) {
     const options = { mode: mountModeOf(flags & ~O_CREAT), ...(flags & O_CREAT ? { create: createOptionsOf(attr) } : {}) };
-    addConnection(dfs, await dfsConnect(await session.registry.system(sys || undefined), pool, cont, options), session);
+    addConnection(dfs, await dfsConnect(await session.registry.system(sys), pool, cont, options), session);
   },
 
   async dfs_connect_snap({ pool, sys, cont, dfs, ...snapshot }, { session }) {
-    addConnection(dfs, await dfsConnect(await session.registry.system(sys || undefined), pool, cont, snapshotOf(snapshot)), session);
+    addConnection(dfs, await dfsConnect(await session.registry.system(sys), pool, cont, snapshotOf(snapshot)), session);
   },
 
   async dfs_disconnect({ dfs }, { session }) {
@@ -48,7 +48,7 @@ export const MOUNT_HANDLERS: Handlers<typeof DFS_MOUNT> = {
   },
 
   async dfs_destroy({ pool: name, sys, cont, force }, { session }) {
-    await using pool = await (await session.registry.system(sys || undefined)).poolConnect(name);
+    await using pool = await (await session.registry.system(sys)).poolConnect(name);
     await pool.contDestroy(cont, { force });
   },
 
