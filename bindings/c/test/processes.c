@@ -180,3 +180,62 @@ TEST(forked_child_destroys_a_queue_that_a_thread_of_its_parent_polls)
 	OK(daos_eq_destroy(eq, 0));
 	OK(pthread_join(thread, NULL));
 }
+
+static pthread_barrier_t forking;
+
+static int
+pause_for_fork(daos_obj_id_t oid, d_iov_t *marker)
+{
+	pthread_barrier_wait(&forking);
+	pthread_barrier_wait(&forking);
+	return -DER_CANCELED;
+}
+
+static void *
+list_with_event(void *ev)
+{
+	daos_epoch_t  epoch;
+	daos_handle_t oit;
+
+	OK(daos_cont_create_snap_opt(coh, &epoch, NULL, DAOS_SNAP_OPT_CR | DAOS_SNAP_OPT_OIT, NULL));
+	OK(daos_oit_open(coh, epoch, &oit, NULL));
+	OK(daos_oit_list_filter(oit, &(daos_obj_id_t){0}, &(uint32_t){1}, &(daos_anchor_t){0}, pause_for_fork, ev));
+	return NULL;
+}
+
+TEST(forked_child_fails_an_event_that_a_thread_of_its_parent_is_submitting)
+{
+	daos_event_t ev;
+	pthread_t    thread;
+	pid_t        child;
+
+	OK(pthread_barrier_init(&forking, NULL, 2));
+	OK(daos_event_init(&ev, DAOS_HDL_INVAL, NULL));
+	OK(pthread_create(&thread, NULL, list_with_event, &ev));
+	pthread_barrier_wait(&forking);
+	child = fork();
+	if (child == 0)
+		_exit(daos_event_test(&ev, DAOS_EQ_NOWAIT, NULL) != 0 || ev.ev_error != -DER_UNREACH);
+	OK(status_of(child));
+	pthread_barrier_wait(&forking);
+	OK(pthread_join(thread, NULL));
+	EQUAL(ev.ev_error, -DER_CANCELED);
+}
+
+TEST(bridge_does_not_start_with_the_privileges_that_seteuid_gave_up)
+{
+	char  message[256] = {0};
+	FILE *saved        = stderr;
+	int   rc;
+
+	OK(daos_fini());
+	OK(daos_init());
+	if (seteuid(getuid() + 1) != 0)
+		return; /* only root can */
+	stderr = fmemopen(message, sizeof(message), "w");
+	rc     = daos_pool_connect(pool_label, NULL, DAOS_PC_RO, &poh, NULL, NULL);
+	fclose(stderr);
+	stderr = saved;
+	OK(seteuid(getuid()));
+	HOLDS(rc == -DER_NO_PERM && strstr(message, "use setuid") != NULL);
+}
