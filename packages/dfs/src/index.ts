@@ -1,6 +1,6 @@
 export { dfsCheck, type DfsCheckOptions, type DfsCheckResult } from './check/check.js';
-export { DfsConnection, dfsConnect, dfsConnectionFromGlobal, type DfsConnectOptions } from './connection.js';
-export { dfsFromGlobal, dfsHandleFromGlobal, dfsHandleToGlobal, dfsToGlobal } from './global_handle.js';
+export { DfsConnection, dfsConnect, dfsConnectionFromGlobal, type DfsConnectOptions } from './sharing/connection.js';
+export { dfsFromGlobal, dfsHandleFromGlobal, dfsHandleToGlobal, dfsToGlobal } from './sharing/global_handle.js';
 export { Dfs, type AccessMask, type DfsDefaults } from './dfs.js';
 export { DfsDirectory, type OpenOptions } from './handles/directory.js';
 export type { DirectoryEntry, DirectoryEntryPlus } from './handles/listed.js';

@@ -2,10 +2,10 @@ import { decodeGlobalHandle, f, messageCodec } from '@daos/cart';
 import type { Container, Daos, Pool } from '@daos/client';
 import { isDaosError } from '@daos/common';
 
-import type { Dfs } from './dfs.js';
-import { dfsCall, isDfsError } from './error.js';
+import type { Dfs } from '../dfs.js';
+import { dfsCall, isDfsError } from '../error.js';
 import { dfsFromGlobal, dfsToGlobal } from './global_handle.js';
-import { dfsContCreate, dfsMount, type DfsContCreateOptions, type DfsMountOptions } from './mount.js';
+import { dfsContCreate, dfsMount, type DfsContCreateOptions, type DfsMountOptions } from '../mount.js';
 
 const MAGIC = 0xda05_df53;
 /** How often a mount waits for another client that is still formatting the container: 4 s in all. */

@@ -1,15 +1,15 @@
 import { decodeGlobalHandle, f, messageCodec } from '@daos/cart';
 import type { Container } from '@daos/client';
 
-import type { Dfs } from './dfs.js';
-import { DfsError, dfsCall } from './error.js';
-import { FileSystem } from './file_system.js';
-import { DfsDirectory } from './handles/directory.js';
-import { DfsFile, type FileAccess } from './handles/file.js';
-import type { DfsHandle } from './handles/handle.js';
-import { DfsSymlink } from './handles/symlink.js';
-import { decodeInode, encodeInode } from './layout.js';
-import { mounted } from './mount.js';
+import type { Dfs } from '../dfs.js';
+import { DfsError, dfsCall } from '../error.js';
+import { FileSystem } from '../file_system.js';
+import { DfsDirectory } from '../handles/directory.js';
+import { DfsFile, type FileAccess } from '../handles/file.js';
+import type { DfsHandle } from '../handles/handle.js';
+import { DfsSymlink } from '../handles/symlink.js';
+import { decodeInode, encodeInode } from '../layout.js';
+import { mounted } from '../mount.js';
 
 const MOUNT_MAGIC = 0xda05_df51;
 const HANDLE_MAGIC = 0xda05_df52;
