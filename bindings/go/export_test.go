@@ -1,0 +1,6 @@
+package daos
+
+const CallsMax = callsMax
+
+// CallsInFlight includes abandoned calls.
+func CallsInFlight() int { return len(slots) }

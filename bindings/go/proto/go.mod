@@ -1,0 +1,3 @@
+module daos/proto
+
+go 1.25
