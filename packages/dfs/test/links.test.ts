@@ -72,6 +72,7 @@ describe('a path', () => {
     expect(dunsResolvePath('daos://tank/home/a//b/')).toEqual({ pool: 'tank', container: 'home', path: '/a/b' });
     expect(dunsResolvePath('daos://tank')).toEqual({ pool: 'tank', container: undefined, path: '/' });
     expect(dunsResolvePath(`/${POOL}/${CONTAINER}/a`, { noPrefix: true })).toEqual({ pool: POOL, container: CONTAINER, path: '/a' });
+    expect(dunsResolvePath(`//${POOL}/${CONTAINER}`, { noPrefix: true })).toEqual({ pool: POOL, container: CONTAINER, path: '/' });
   });
 
   it('says why it leads nowhere', () => {

@@ -37,7 +37,9 @@ export interface DunsPath {
  */
 export function dunsResolvePath(path: string, options: DunsResolveOptions = {}): DunsPath {
   if (path.startsWith(SCHEME)) return named(path.slice(SCHEME.length), path, isId);
-  if (options.noPrefix && isUuid(path.split('/')[1] ?? '')) return named(path.slice(1), path, isUuid);
+  // ROMIO removes only `daos:` from a file name, which leaves two slashes.
+  const unrooted = path.replace(/^\/+/, '');
+  if (options.noPrefix && unrooted !== path && isUuid(unrooted.split('/')[0] ?? '')) return named(unrooted, path, isUuid);
   if (options.noCheckPath) throw new DfsError('EINVAL', 'duns_resolve_path', path, 'expected daos://pool/container[/path]');
   if (options.noReverseLookup) return linkedExactly(path);
   const { type, pool, container, path: inside, isReadOnly, snapshot } = resolveHostPath(path, { follow: true, fileLinks: true });
