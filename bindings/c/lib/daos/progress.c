@@ -36,8 +36,8 @@ daos_wake_all(void)
 		eventfd_write(wake_fd, 1);
 }
 
-static int64_t
-now_us(void)
+int64_t
+daos_now_us(void)
 {
 	struct timespec now;
 
@@ -80,14 +80,14 @@ bool
 daos_wait_until(bool (*is_done)(void *arg), void *arg, int64_t timeout_us)
 {
 	int64_t left_us     = timeout_us < 0 ? TIMEOUT_US_MAX : MIN(timeout_us, TIMEOUT_US_MAX);
-	int64_t deadline_us = now_us() + left_us;
+	int64_t deadline_us = daos_now_us() + left_us;
 
 	for (bool is_first = true;; is_first = false) {
 		while (channel_complete_one() || daos_op_fail_orphan())
 			;
 		if (is_done(arg))
 			return true;
-		if (!is_first && (left_us = deadline_us - now_us()) <= 0)
+		if (!is_first && (left_us = deadline_us - daos_now_us()) <= 0)
 			return false;
 		if (!is_polled && channel_socket() >= 0) {
 			poll_channel(left_us);

@@ -10,6 +10,9 @@
 void daos_lock(void);
 void daos_unlock(void);
 
+/* The monotonic clock of all timeouts. */
+int64_t daos_now_us(void);
+
 /* With the lock held: completes calls until `is_done` holds, and returns false if the timeout expires first. */
 bool daos_wait_until(bool (*is_done)(void *arg), void *arg, int64_t timeout_us);
 /* With the lock held: makes all waiting threads evaluate their conditions again. */

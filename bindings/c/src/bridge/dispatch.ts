@@ -14,6 +14,7 @@ import { KV_HANDLERS } from './daos/kv.js';
 import { OBJECT_HANDLERS } from './daos/object.js';
 import { POOL_HANDLERS } from './daos/pool.js';
 import { SYSTEM_HANDLERS } from './daos/system.js';
+import { TASK_HANDLERS } from './daos/task.js';
 import { TRANSACTION_HANDLERS } from './daos/transaction.js';
 import { ADMINISTRATION_HANDLERS } from './dfs/administration.js';
 import { DUNS_HANDLERS } from './dfs/duns.js';
@@ -32,6 +33,7 @@ const HANDLERS: Readonly<Record<string, (args: never, frame: Frame) => unknown>>
   ...OBJECT_HANDLERS,
   ...KV_HANDLERS,
   ...ARRAY_HANDLERS,
+  ...TASK_HANDLERS,
   ...MOUNT_HANDLERS,
   ...ENTRY_HANDLERS,
   ...LISTING_HANDLERS,

@@ -6,6 +6,7 @@ import { DUNS } from './duns.js';
 import { ARRAY, KV, OBJECT } from './object.js';
 import { POOL } from './pool.js';
 import { SYSTEM } from './system.js';
+import { TASK } from './tasks.js';
 
 const BY_HEADER: Readonly<Record<string, Readonly<Record<string, Remote>>>> = {
   'daos_mgmt.h': SYSTEM,
@@ -17,6 +18,7 @@ const BY_HEADER: Readonly<Record<string, Readonly<Record<string, Remote>>>> = {
   'daos_obj.h': OBJECT,
   'daos_kv.h': KV,
   'daos_array.h': ARRAY,
+  'daos_task.h': TASK,
   'daos_fs.h': { ...DFS_MOUNT, ...DFS_ENTRY, ...DFS_LISTING, ...DFS_ADMINISTRATION },
   'daos_fs_sys.h': DFS_SYS,
   'daos_uns.h': DUNS,

@@ -1,3 +1,5 @@
+import { TASK_PROTOTYPES } from './tasks.js';
+
 /** The functions that are written in C, below lib/: for each header, prototypes and their documentation. */
 export const LOCAL: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'daos_security.h': {
@@ -52,6 +54,7 @@ export const LOCAL: Readonly<Record<string, Readonly<Record<string, string>>>> =
     'int daos_eq_query(daos_handle_t eqh, daos_eq_query_t query, unsigned int nevents, daos_event_t **events)':
       'Counts the events in the given states. With `events`, lists up to `nevents` of them; they stay in the queue.',
   },
+  ...TASK_PROTOTYPES,
   'daos.h': {
     'int daos_init(void)': 'Initializes the library. Calls nest: each needs its daos_fini.',
     'int daos_fini(void)': 'The last call waits for the operations in flight and closes the handles that this process has opened.',

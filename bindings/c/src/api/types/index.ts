@@ -11,6 +11,7 @@ import { DAOS_OBJ_CLASS } from './daos_obj_class.js';
 import { DAOS_POOL } from './daos_pool.js';
 import { DAOS_PROP } from './daos_prop.js';
 import { DAOS_SECURITY } from './daos_security.js';
+import { DAOS_TASK, DAOS_TSE } from './daos_task.js';
 import { DAOS_TYPES } from './daos_types.js';
 import { DAOS_UNS } from './daos_uns.js';
 import { DAOS_VERSION } from './daos_version.js';
@@ -18,6 +19,7 @@ import { GURT_COMMON, GURT_DEBUG, GURT_DLOG, GURT_HASH, GURT_LIST, GURT_TYPES } 
 
 /** The constants and types of each public header. Their values and layouts are those of DAOS 2.8. */
 export const TYPES: Readonly<Record<string, Types>> = {
+  'daos/tse.h': DAOS_TSE,
   'daos_api.h': DAOS_API,
   'daos_array.h': DAOS_ARRAY,
   'daos_cont.h': DAOS_CONT,
@@ -32,6 +34,7 @@ export const TYPES: Readonly<Record<string, Types>> = {
   'daos_pool.h': DAOS_POOL,
   'daos_prop.h': DAOS_PROP,
   'daos_security.h': DAOS_SECURITY,
+  'daos_task.h': DAOS_TASK,
   'daos_types.h': DAOS_TYPES,
   'daos_uns.h': DAOS_UNS,
   'daos_version.h': DAOS_VERSION,
