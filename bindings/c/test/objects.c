@@ -196,3 +196,18 @@ TEST(array_keeps_its_sizes_until_it_is_destroyed)
 	OK(daos_array_destroy(oh, DAOS_TX_NONE, NULL));
 	EQUAL(daos_array_open(coh, oid, DAOS_TX_NONE, DAOS_OO_RO, &cell, &chunk, &oh, NULL), -DER_NONEXIST);
 }
+
+TEST(objects_can_be_closed_after_their_container)
+{
+	daos_handle_t own, object, kv, array;
+
+	OK(daos_cont_open(poh, container_label, DAOS_COO_RW, &own, NULL, NULL));
+	OK(daos_obj_open(own, new_oid(DAOS_OT_MULTI_HASHED), DAOS_OO_RW, &object, NULL));
+	OK(daos_kv_open(own, new_oid(DAOS_OT_KV_HASHED), DAOS_OO_RW, &kv, NULL));
+	OK(daos_array_create(own, new_oid(DAOS_OT_ARRAY), DAOS_TX_NONE, 1, 1024, &array, NULL));
+	OK(daos_cont_close(own, NULL));
+	EQUAL(daos_kv_put(kv, DAOS_TX_NONE, 0, "k", 1, "v", NULL), -DER_NO_HDL);
+	OK(daos_obj_close(object, NULL));
+	OK(daos_kv_close(kv, NULL));
+	OK(daos_array_close(array, NULL));
+}

@@ -49,7 +49,7 @@ export const CONTAINER = {
     info,
     ev: event,
   }),
-  daos_cont_close: remote('DER_BUSY while objects or mounts are open through the handle.', { coh: container, ev: event }),
+  daos_cont_close: remote('DER_BUSY while a mount uses the handle. Its objects can be closed later.', { coh: container, ev: event }),
   daos_cont_destroy2: remote('DER_BUSY while it has open handles, unless `force` evicts them.', {
     poh: pool,
     cont: text,

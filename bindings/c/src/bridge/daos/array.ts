@@ -9,22 +9,22 @@ import { inTx } from './transaction.js';
 
 export const ARRAY_HANDLERS: Handlers<typeof ARRAY> = {
   async daos_array_create({ coh, oid, th, cell_size: cellSize, chunk_size: chunkSize, oh }) {
-    oh.set(await coh.arrayCreate({ oid, cellSize, chunkSize, ...inTx(th) }), coh);
+    oh.set(await coh.arrayCreate({ oid, cellSize, chunkSize, ...inTx(th) }));
   },
 
   async daos_array_open({ coh, oid, th, mode, cell_size, chunk_size, oh }) {
     const array = await coh.arrayOpen(oid, { mode: modeOf(mode), ...inTx(th) });
     cell_size.set(array.cellSize);
     chunk_size.set(array.chunkSize);
-    oh.set(array, coh);
+    oh.set(array);
   },
 
   daos_array_open_with_attr({ coh, oid, mode, cell_size: cellSize, chunk_size: chunkSize, oh }) {
-    oh.set(coh.arrayOpenWithAttr(oid, { cellSize, chunkSize, mode: modeOf(mode) }), coh);
+    oh.set(coh.arrayOpenWithAttr(oid, { cellSize, chunkSize, mode: modeOf(mode) }));
   },
 
   daos_array_local2global: ({ oh, glob }) => glob(oh.toGlobal()),
-  daos_array_global2local: ({ coh, glob, mode, oh }) => oh.set(coh.arrayFromGlobal(glob, mode === 0 ? {} : { mode: modeOf(mode) }), coh),
+  daos_array_global2local: ({ coh, glob, mode, oh }) => oh.set(coh.arrayFromGlobal(glob, mode === 0 ? {} : { mode: modeOf(mode) })),
   daos_array_close: ({ oh }, { session }) => session.close(oh),
   daos_array_destroy: ({ oh, th }) => oh.destroy(inTx(th)),
 

@@ -7,7 +7,7 @@ import { modeOf } from './object.js';
 import { inTx } from './transaction.js';
 
 export const KV_HANDLERS: Handlers<typeof KV> = {
-  daos_kv_open: ({ coh, oid, mode, oh }) => oh.set(coh.kvOpen(oid, { mode: modeOf(mode) }), coh),
+  daos_kv_open: ({ coh, oid, mode, oh }) => oh.set(coh.kvOpen(oid, { mode: modeOf(mode) })),
   daos_kv_close: ({ oh }, { session }) => session.close(oh),
   daos_kv_destroy: ({ oh, th }) => oh.destroy(inTx(th)),
   daos_kv_put: ({ oh, th, flags, key, value }) => oh.put(key, value.bytes, { flags, ...inTx(th) }),

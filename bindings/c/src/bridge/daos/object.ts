@@ -23,7 +23,7 @@ export const OBJECT_HANDLERS: Handlers<typeof OBJECT> = {
     oid.write(oidBytes(oidsOf(oid.bytes).map((user) => coh.generateOid(user, type, { class: cid, hints }))));
   },
 
-  daos_obj_open: ({ coh, oid, mode, oh }) => oh.set(coh.objOpen(oid, { mode: modeOf(mode) }), coh),
+  daos_obj_open: ({ coh, oid, mode, oh }) => oh.set(coh.objOpen(oid, { mode: modeOf(mode) })),
   daos_obj_close: ({ oh }, { session }) => session.close(oh),
 
   async daos_obj_punch({ oh, th, flags }) {
@@ -96,7 +96,7 @@ export const OBJECT_HANDLERS: Handlers<typeof OBJECT> = {
   daos_obj_key2anchor: async ({ oh, dkey, akey, anchor }) =>
     anchor.resetTo(await oh.keyToAnchor(dkey, akey.isNull ? undefined : akey.copy())),
 
-  daos_oit_open: async ({ coh, epoch, oh }) => oh.set(await coh.oitOpen(epoch), coh),
+  daos_oit_open: async ({ coh, epoch, oh }) => oh.set(await coh.oitOpen(epoch)),
   daos_oit_close: ({ oh }, { session }) => session.close(oh),
   daos_oit_list: async (args) => args.oids.write(oidBytes(await nextPage(args, (options) => args.oh.list(options)))),
   daos_oit_list_unmarked: async (args) =>
