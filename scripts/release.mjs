@@ -1,6 +1,6 @@
 // npm run release [-- --built] [-- --to DIR]: what machines run and nothing else, for this platform: Debian packages, and archives with
 // and without Node.js. --built takes what is built already, --no-node leaves out the variants with Node.js, --quick makes Debian packages only
-// (where there is dpkg), which are larger, and leaves out the C SDK.
+// (where there is dpkg), which are larger, and leaves out the C SDK and the Python wheel.
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -19,7 +19,7 @@ if (!options.built) {
 // These load what is compiled.
 const { PACKAGES } = await import('./lib/release/contents.mjs');
 const { makeTree } = await import('./lib/release/tree.mjs');
-const { makeSdkTrees } = await import('./lib/release/sdk.mjs');
+const { makeSdkTrees, makeSdkWheel } = await import('./lib/release/sdk.mjs');
 const { hasDpkg, makeDeb } = await import('./lib/release/deb.mjs');
 
 const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
@@ -38,6 +38,7 @@ try {
     });
   }
   if (!options.quick) await step('Making the C SDK', async () => (await makeSdkTrees(work, version)).forEach(pack));
+  if (!options.quick) await step('Making the Python wheel', async () => made.push(await makeSdkWheel(work, release)));
   if (!options.quick || !hasDpkg()) await step('Packing the archive', () => archive(`${top}.tar.gz`));
   if (!options['no-node']) await step('Packing Node.js', packNode);
 } finally {

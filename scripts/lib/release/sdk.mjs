@@ -4,6 +4,7 @@ import { mkdirSync, readdirSync, renameSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
 import { makeSdk } from '../sdk.mjs';
+import { makeWheel } from '../wheel.mjs';
 
 const LIBDIR = `lib/${process.arch === 'arm64' ? 'aarch64' : 'x86_64'}-linux-gnu`;
 
@@ -34,4 +35,14 @@ export async function makeSdkTrees(work, version, cflags = ['-O2', '-s']) {
       recommends: ['uuid-dev'],
     },
   ];
+}
+
+/**
+ * Makes the Python wheel in `directory`, from the libraries that `makeSdkTrees` has laid out.
+ * @param {string} work
+ * @param {string} directory
+ * @returns {Promise<string>} its path
+ */
+export function makeSdkWheel(work, directory) {
+  return makeWheel(join(work, 'daos-libs/usr'), LIBDIR, directory);
 }

@@ -1,0 +1,31 @@
+"""DAOS for Python: named dictionaries and NumPy arrays, with transactions.
+
+`pydaos.fs` is the fsspec file system for `daos://`, and `pydaos.torch` has datasets and checkpoints for PyTorch.
+"""
+
+from typing import TYPE_CHECKING
+
+from ._native.errors import PyDError
+from ._native.values import ObjClassID
+from ._objects.checker import check
+from ._objects.container import DCont, DObjNotFound, InvalidModeError
+from ._objects.dictionary import DDict
+from ._objects.transaction import Transaction
+
+__all__ = ["DCont", "DDict", "DObjNotFound", "InvalidModeError", "ObjClassID", "PyDError", "Transaction", "check"]
+
+if TYPE_CHECKING:
+    from ._objects.array import DArray as DArray
+else:
+
+    def __getattr__(name: str) -> object:
+        """Import NumPy only for programs that use arrays."""
+        if name != "DArray":
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        from ._objects.array import DArray
+
+        return DArray
+
+
+def _cleanup() -> None:
+    """Programs for DAOS call this to end the library early. Here each container closes with its last reference, which leaves no work."""

@@ -1,0 +1,1 @@
+"""Files and directories in a POSIX container, on libdfs."""

@@ -1,0 +1,161 @@
+"""The file system of a POSIX container, by absolute path. Failures raise OSError."""
+
+from __future__ import annotations
+
+import errno
+import os
+import posixpath
+import stat
+import time
+import uuid
+from ctypes import byref, c_uint32, c_uint64
+from typing import Any, NamedTuple
+
+from .._native import abi
+from .._native.container import Container
+from .._native.errors import PyDError, as_os_error, check_errno
+from .._native.library import Handle, lib, process
+from .._native.values import c_string
+from .entry import Entry
+
+# The mask can only be read by setting it. The strictest one does no harm to a thread that creates a file meanwhile.
+_UMASK = os.umask(0o077)
+os.umask(_UMASK)
+
+
+class Creation(NamedTuple):
+    """How a missing file is created. A class or chunk size of 0 is the directory's default."""
+
+    mode: int = 0o666 & ~_UMASK
+    class_id: int = 0
+    chunk_size: int = 0
+    makes_parents: bool = False
+
+
+class _Connection(NamedTuple):
+    handle: Handle
+    container_uuid: uuid.UUID
+
+
+class Mount:
+    """Connects at first use, and again in a forked child, in an unpickled copy, and after the bridge was lost.
+
+    Unless it is `read_only`, it is writable if the container's ACL allows that.
+    """
+
+    def __init__(self, pool: str, cont: str, read_only: bool = False) -> None:
+        self._pool, self._cont, self._read_only = pool, cont, read_only
+        self._connection: _Connection | None = None
+
+    def connect(self) -> _Connection:
+        """The connection of this process."""
+        connection = self._connection
+        if connection is None or not connection.handle.is_current:
+            with process.lock:
+                if self._connection is None or not self._connection.handle.is_current:
+                    self._connection = self._mount()
+                connection = self._connection
+        return connection
+
+    def url(self, path: str) -> str:
+        """The name of a path for users."""
+        return f"daos://{self._pool}/{self._cont}{path}"
+
+    def stat(self, path: str, follow: bool = True) -> abi.struct_stat:
+        """The attributes of an entry."""
+        attributes = abi.struct_stat()
+        self._call(lib.dfs_sys_stat, path, 0 if follow else os.O_NOFOLLOW, byref(attributes))
+        return attributes
+
+    def exists(self, path: str) -> bool:
+        """Whether there is an entry, even a dangling symbolic link."""
+        try:
+            self.stat(path, follow=False)
+        except (FileNotFoundError, NotADirectoryError):
+            return False
+        return True
+
+    def open_directory(self, path: str) -> Entry:
+        """Open a directory."""
+        return self._lookup(path, os.O_RDONLY, stat.S_IFDIR)
+
+    def open(self, path: str, flags: int = os.O_RDONLY, creation: Creation = Creation()) -> Entry:  # noqa: B008 (immutable)
+        """Open a file, with the access mode, O_CREAT, O_EXCL and O_TRUNC of open(2)."""
+        if not flags & os.O_CREAT:
+            return self._lookup(path, flags, stat.S_IFREG)
+        try:
+            return self._create(path, flags, creation)
+        except FileNotFoundError:
+            if not creation.makes_parents:
+                raise
+        self.mkdir(posixpath.dirname(path), parents=True)
+        return self._create(path, flags, creation)
+
+    def mkdir(self, path: str, parents: bool = False) -> None:
+        """Create a directory. With `parents` also its ancestors, and it may exist."""
+        self._call(lib.dfs_sys_mkdir_p if parents else lib.dfs_sys_mkdir, path, 0o777 & ~_UMASK, 0)
+
+    def remove(self, path: str, recursive: bool = False) -> None:
+        """Remove a file, a symbolic link or a directory."""
+        self._call(lib.dfs_sys_remove, path, recursive, None)
+
+    def rename(self, source: str, target: str) -> None:
+        """Rename atomically, as rename(2)."""
+        names = [c_string(posixpath.basename(path), "path") for path in (source, target)]
+        with self.open_directory(posixpath.dirname(source)) as old, self.open_directory(posixpath.dirname(target)) as new:
+            code = lib.dfs_move(self.connect().handle, old.handle, names[0], new.handle, names[1], None)
+        check_errno(code, f"{self.url(source)} -> {self.url(target)}")
+
+    def touch(self, path: str) -> None:
+        """Set the access and the modification time to the present."""
+        now = abi.struct_timespec(*divmod(time.time_ns(), 10**9))
+        self._call(lib.dfs_sys_utimens, path, (abi.struct_timespec * 2)(now, now), 0)
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return Mount, (self._pool, self._cont, self._read_only)
+
+    def _call(self, function: Any, path: str, *arguments: object) -> Handle:
+        handle = self.connect().handle
+        check_errno(function(handle, c_string(path, "path"), *arguments), self.url(path))
+        return handle
+
+    def _lookup(self, path: str, flags: int, file_type: int) -> Entry:
+        value, mode = c_uint64(), c_uint32()
+        entry = Entry(self._call(lib.dfs_lookup, path, flags, byref(value), byref(mode), None), value, self.url(path))
+        if stat.S_IFMT(mode.value) != file_type:
+            entry.close()
+            code = errno.ENOTDIR if file_type == stat.S_IFDIR else errno.EISDIR if stat.S_ISDIR(mode.value) else errno.EINVAL
+            check_errno(code, self.url(path))
+        return entry
+
+    def _create(self, path: str, flags: int, creation: Creation) -> Entry:
+        value, mode = c_uint64(), stat.S_IFREG | stat.S_IMODE(creation.mode)
+        try:
+            mount = self._call(lib.dfs_sys_open, path, mode, flags, creation.class_id, creation.chunk_size, None, byref(value))
+        except OSError as error:
+            # This function does not follow a symbolic link, and has one code for all entries that are not files.
+            if error.errno not in (errno.EINVAL, errno.ELOOP) or not self.exists(path):
+                raise
+            return self._lookup(path, flags & ~os.O_CREAT, stat.S_IFREG)
+        return Entry(mount, value, self.url(path))
+
+    def _mount(self) -> _Connection:
+        try:
+            container = self._open_container()
+        except PyDError as error:
+            raise as_os_error(error) from None
+        if container.layout != abi.DAOS_PROP_CO_LAYOUT_POSIX:
+            container.close()
+            raise OSError(errno.ENOTDIR, f"the type of container {container.name} is not POSIX, so it holds no files")
+        value, flags = c_uint64(), os.O_RDWR if container.is_writable else os.O_RDONLY
+        check_errno(lib.dfs_mount(container.pool_handle, container.handle, flags, byref(value)), self.url("/"))
+        return _Connection(Handle(value, lib.dfs_umount, container.handle), container.uuid)
+
+    def _open_container(self) -> Container:
+        if not self._read_only:
+            try:
+                return Container(self._pool, self._cont, abi.DAOS_COO_RW)
+            except PyDError as error:
+                if error.rc != -abi.DER_NO_PERM:
+                    raise
+        return Container(self._pool, self._cont, abi.DAOS_COO_RO)

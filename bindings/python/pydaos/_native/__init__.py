@@ -1,0 +1,1 @@
+"""The C libraries through ctypes: declarations, handles, errors and concurrency."""

@@ -1,0 +1,1 @@
+"""Named dictionaries and arrays in a PYTHON container, on libdaos."""

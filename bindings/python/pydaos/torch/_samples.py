@@ -1,0 +1,61 @@
+"""Finds and reads the files of a dataset."""
+
+from __future__ import annotations
+
+import posixpath
+import stat
+
+from .._files.entry import TRANSFER_BYTES
+from .._files.mount import Mount
+from .._native import abi
+from .._native.concurrency import parallel_map
+
+# A path in the container, and the size of the file.
+Sample = tuple[str, int]
+
+
+def connect(pool: str | None, cont: str | None, read_only: bool) -> Mount:
+    """Connect now, so that a wrong name fails where it was given."""
+    if pool is None or cont is None:
+        raise ValueError("give the label or UUID of a pool and of a container")
+    mount = Mount(str(pool), str(cont), read_only)
+    mount.connect()
+    return mount
+
+
+def scan(mount: Mount, root: str, page_entries: int) -> list[Sample]:
+    """The files below a directory, and the symbolic links to files. They are sorted, so all ranks of a job number them alike."""
+
+    def split(path: str) -> list[tuple[str, int]]:
+        with mount.open_directory(path) as directory:
+            return [(path, part) for part in range(directory.part_count())]
+
+    def list_part(work: tuple[str, int]) -> list[tuple[str, abi.struct_stat]]:
+        path, part = work
+        with mount.open_directory(path) as directory:
+            return [(posixpath.join(path, name), attributes) for name, attributes in directory.list(part, page_entries)]
+
+    samples: list[Sample] = []
+    level = [root]
+    while level:
+        parts = [part for each in parallel_map(split, level) for part in each]
+        entries = [entry for each in parallel_map(list_part, parts) for entry in each]
+        level = [path for path, attributes in entries if stat.S_ISDIR(attributes.st_mode)]
+        links = [path for path, attributes in entries if stat.S_ISLNK(attributes.st_mode)]
+        entries += zip(links, parallel_map(mount.stat, links))
+        samples += [(path, attributes.st_size) for path, attributes in entries if stat.S_ISREG(attributes.st_mode)]
+    return sorted(samples)
+
+
+def read(mount: Mount, sample: Sample) -> bytearray:
+    """The whole file. Its known size saves a round trip; one more byte shows whether it has grown since the scan."""
+    path, size = sample
+    with mount.open(path) as entry:
+        if size < TRANSFER_BYTES and len(data := entry.read(0, size + 1)) <= size:
+            return data
+        return entry.read(0)
+
+
+def share_of(samples: list[Sample], worker: int, workers: int) -> list[Sample]:
+    """The consecutive samples of one worker. The shares differ by at most one."""
+    return samples[len(samples) * worker // workers : len(samples) * (worker + 1) // workers]
