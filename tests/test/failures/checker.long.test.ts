@@ -331,7 +331,7 @@ describe('the system checker, on three servers', () => {
 
   function expectData(label: string): Promise<void> {
     return withContainer(label, undefined, async (cont) => {
-      const kv = await cont.kvOpen(stores.get(label)!);
+      const kv = cont.kvOpen(stores.get(label)!);
       expect(await Promise.all(KEYS.map((key) => kv.get(key, { encoding: 'utf8' })))).toEqual(KEYS);
     });
   }
