@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { daosInit, type Container } from '@daos/client';
 import { LocalSystem, POOL_LABEL } from '@daos/local-app';
 import Table from 'cli-table3';
-import { Command, Option } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 
 const SERVERS = 5;
 /** Not the first server, which leads the management service of a new system. */
@@ -30,6 +30,7 @@ const FAULTS: Record<string, (system: LocalSystem, pid: number) => Promise<() =>
 interface StallPerfOptions {
   readonly faults: readonly string[];
   readonly dir: string;
+  readonly env: Readonly<Record<string, string>>;
   readonly json?: boolean;
 }
 
@@ -86,9 +87,9 @@ async function measureOn(cont: Container, fault: string, system: LocalSystem): P
   }
 }
 
-async function measureFault(fault: string, parent: string): Promise<Stall[]> {
+async function measureFault(fault: string, { dir: parent, env }: StallPerfOptions): Promise<Stall[]> {
   const dir = await mkdtemp(join(parent, 'stall_perf-'));
-  const system = new LocalSystem({ dir: join(dir, 'system'), servers: SERVERS, targets: 1 });
+  const system = new LocalSystem({ dir: join(dir, 'system'), servers: SERVERS, targets: 1, engineEnv: env });
   try {
     await system.start();
     await using daos = await daosInit({ agentDir: system.agentDir });
@@ -101,21 +102,28 @@ async function measureFault(fault: string, parent: string): Promise<Stall[]> {
   }
 }
 
+function withVariable(text: string, env: StallPerfOptions['env']): StallPerfOptions['env'] {
+  const [, name, value] = /^(\w+)=(.*)$/.exec(text) ?? [];
+  if (name === undefined || value === undefined) throw new InvalidArgumentError('expected NAME=VALUE');
+  return { ...env, [name]: value };
+}
+
 /** The program: parses arguments, runs, prints. */
 export async function main(argv: readonly string[]): Promise<void> {
   const names = Object.keys(FAULTS);
-  const { faults, dir, json } = new Command('stall_perf')
+  const options = new Command('stall_perf')
     .description(`Measures how long reads and writes stall when one engine fails, on temporary systems of ${SERVERS} servers.`)
     .addOption(
       new Option('--faults <names...>', 'SIGKILL or SIGSTOP of the engine; orderly stop of its server').choices(names).default(names),
     )
     .option('-D, --dir <dir>', "directory for the systems' storage", tmpdir())
+    .option('--env <name=value...>', 'environment of the engines, such as CRT_EVENT_DELAY=1', withVariable, {})
     .option('--json', 'print one JSON object per result')
     .parse([...argv])
     .opts<StallPerfOptions>();
   const stalls: Stall[] = [];
-  for (const fault of faults) stalls.push(...(await measureFault(fault, dir)));
+  for (const fault of options.faults) stalls.push(...(await measureFault(fault, options)));
   const table = new Table({ head: ['fault', 'class', 'longest read (s)', 'longest write (s)'], style: { head: [], border: [] } });
   table.push(...stalls.map((stall) => [stall.fault, stall.class, stall.read_seconds, stall.write_seconds]));
-  process.stdout.write(`${json ? stalls.map((stall) => JSON.stringify(stall)).join('\n') : table.toString()}\n`);
+  process.stdout.write(`${options.json ? stalls.map((stall) => JSON.stringify(stall)).join('\n') : table.toString()}\n`);
 }
