@@ -48,6 +48,11 @@ def test_an_iterable_dataset_yields_each_sample_once(root):
         assert [each for worker in range(workers) for each in share_of(dataset.objects, worker, workers)] == dataset.objects
 
 
+def test_a_dataset_warns_of_the_option_that_it_ignores(root):
+    with pytest.warns(UserWarning, match="dir_cache_size"):
+        assert len(Dataset("tank", "home", root, dir_cache_size=1)) == len(FILES)
+
+
 def test_a_dataset_rejects_a_wrong_place():
     with pytest.raises(ValueError, match="pool"):
         Dataset(cont="home")

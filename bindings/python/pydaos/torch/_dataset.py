@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import importlib.util
+import warnings
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Callable
 
@@ -33,7 +34,7 @@ def _unchanged(data: bytearray) -> bytearray:
 class _Files:
     """`objects` lists the path and the size of each sample. `transform_fn` turns the bytearray of a file into a sample.
 
-    `dir_cache_size` is accepted for programs that were written for DAOS. It has no effect: the client sizes its own cache of directories.
+    `dir_cache_size` is accepted for programs that were written for DAOS. Setting it only warns: the client sizes its own directory cache.
     """
 
     def __init__(
@@ -46,6 +47,8 @@ class _Files:
         dir_cache_size: int | None = None,
     ) -> None:
         super().__init__()
+        if dir_cache_size is not None:
+            warnings.warn("dir_cache_size has no effect: the client sizes its own directory cache", stacklevel=2)
         root = "/" if path is None else str(path)
         if not root.startswith("/"):
             raise ValueError(f"the path {root!r} must begin with a slash, which is the root of the container")
