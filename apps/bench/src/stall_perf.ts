@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { daosInit, type Container } from '@daos/client';
+import { daosInit, type Container, type KvObject } from '@daos/client';
 import { LocalSystem, POOL_LABEL } from '@daos/local-app';
 import Table from 'cli-table3';
 import { Command, InvalidArgumentError, Option } from 'commander';
@@ -12,10 +12,10 @@ const SERVERS = 5;
 /** Not the first server, which leads the management service of a new system. */
 const VICTIM = 2;
 const CLASSES = ['RP_2GX', 'EC_2P1GX'];
-/** Enough for every engine to hold some of them. */
-const KEYS = Array.from({ length: 16 }, (_, i) => `key ${i}`);
+/** Of each class. One object does not span all engines, so it could miss the victim. */
+const OBJECTS = 16;
+const KEY = 'key';
 const VALUE = Buffer.alloc(16_384, 'v');
-const OPERATION = { timeoutMs: 180_000 };
 const PAUSE_MS = 50;
 /** Lets the replicas learn the outcome of the first writes. */
 const SETTLE_MS = 3000;
@@ -47,30 +47,33 @@ function signal(pid: number, now: NodeJS.Signals, later?: NodeJS.Signals): () =>
   return () => void (later && process.kill(pid, later));
 }
 
-/** Repeats an operation on all keys, through the fault and once more after it. Returns the longest call in seconds. */
-async function longestCall(run: (key: string) => Promise<unknown>, isInjected: () => boolean): Promise<number> {
+/** Repeats an operation on all objects, through the fault and once more after it. Returns the longest call in seconds. */
+async function longestCall(
+  objects: readonly KvObject[],
+  run: (kv: KvObject) => Promise<unknown>,
+  isInjected: () => boolean,
+): Promise<number> {
   let longestMs = 0;
   for (let isLast = false; !isLast; await sleep(PAUSE_MS)) {
     isLast = isInjected();
     const startedMs = performance.now();
-    await Promise.all(KEYS.map(run));
+    await Promise.all(objects.map(run));
     longestMs = Math.max(longestMs, performance.now() - startedMs);
   }
   return Math.round(longestMs / 100) / 10;
 }
 
 async function measureOn(cont: Container, fault: string, system: LocalSystem): Promise<Stall[]> {
-  const objects = await Promise.all(
-    CLASSES.map(async (name) => ({ name, read: await cont.kvCreate({ class: name }), written: await cont.kvCreate({ class: name }) })),
-  );
-  for (const { read } of objects) await Promise.all(KEYS.map((key) => read.put(key, VALUE)));
+  const create = (name: string): Promise<KvObject[]> => Promise.all(Array.from({ length: OBJECTS }, () => cont.kvCreate({ class: name })));
+  const objects = await Promise.all(CLASSES.map(async (name) => ({ name, read: await create(name), written: await create(name) })));
+  for (const { read } of objects) await Promise.all(read.map((kv) => kv.put(KEY, VALUE)));
   await sleep(SETTLE_MS);
   let undo: (() => void) | undefined;
   const isInjected = (): boolean => undo !== undefined;
   const stalls = objects.map(async ({ name, read, written }): Promise<Stall> => {
     const [reads, writes] = await Promise.all([
-      longestCall((key) => read.get(key, OPERATION), isInjected),
-      longestCall((key) => written.put(key, VALUE, OPERATION), isInjected),
+      longestCall(read, (kv) => kv.get(KEY), isInjected),
+      longestCall(written, (kv) => kv.put(KEY, VALUE), isInjected),
     ]);
     return { fault, class: name, read_seconds: reads, write_seconds: writes };
   });
