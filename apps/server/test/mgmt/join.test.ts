@@ -61,6 +61,16 @@ describe('joining the system', () => {
     });
   });
 
+  it('refuses an engine that a pool has fenced, in the form that the first release of the checker stored', () => {
+    const pools = JSON.parse(
+      '[{"uuid":"11111111-1111-4111-8111-111111111111","label":"tank","state":"Ready","replicas":[0],"replicasVersion":0,"ranks":[0,1],' +
+        '"tierBytes":[1,1],"fencedEngines":["00000000-0000-4000-8000-000000000001"]}]',
+    );
+    const state = SystemState.restore({ ...stateOf(member(0), member(1)).snapshot(), pools });
+    expect(() => join(state, request(1))).toThrow(/rank 1 may have an obsolete replica/);
+    expect(join(state, request(0))).toMatchObject({ rank: 0 });
+  });
+
   it('keeps the rank of a formatted engine that the database does not know, and refuses it if it holds pools', () => {
     const state = stateOf(member(1));
     expect(join(state, request(5), true)).toMatchObject({ rank: 5, isNew: true });
