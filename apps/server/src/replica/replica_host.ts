@@ -40,7 +40,7 @@ export interface ReplicaHostOptions {
  *
  * 1. `open` finds what the folder holds. A replica of a database goes on with it.
  * 2. Without one, the first of the configured replicas makes a new database, as soon as a majority of them has answered that
- *    they hold none: storage that was formatted anew never begins a second system. If its storage holds pools, the database
+ *    they hold none: reformatted storage never starts a second system. If its storage holds pools, the database
  *    is lost: it creates none, and waits for a copy.
  * 3. All others wait until a leader sends them its log.
  * 4. After a recovery elsewhere, this copy belongs to an earlier generation: it is given up, and the replica waits as in 3.

@@ -36,7 +36,7 @@ export function serveShardRebuild(system: PoolSystem): void {
     dcRsvcCall(system.peer(pool), rpc, UUID_NIL, body, { signal: stopping.signal });
   const own = (target: number) => [{ rank: xs.engine.rank, targets: [target] }];
   xs.operation(ShardRebuildOp.CHECK_IN_SERVICE, (shard: CorruptShard) => {
-    // whoever has taken a target out decides about its return
+    // an existing exclusion is not the repair's to undo
     if (statusOf(system, shard) !== UPIN) throw new DaosError('BUSY', 'the target is not in service');
   });
   xs.operation(ShardRebuildOp.EXCLUDE, async (shard: CorruptShard) => {

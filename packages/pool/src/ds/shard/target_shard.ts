@@ -18,7 +18,7 @@ export interface DsPoolChild {
   readonly vos: VosPool;
   /** Version of the pool map that this target knows; 0 before it got one. */
   readonly mapVersion: number;
-  /** Read anew at each decision: they may change at any time. Defaults until the leader was asked. */
+  /** Never cached by callers: they may change at any time. Defaults until the leader has sent them. */
   readonly props: PoolTargetProps;
   /** Under the shard's data file. */
   readonly device: BioDevice | undefined;
