@@ -63,6 +63,26 @@ TEST(anchors_hold_the_position_among_long_ordered_keys_with_erasure_coding)
 	EQUAL(length, sizeof(key));
 }
 
+TEST(many_values_are_stored_removed_and_fetched_in_one_call)
+{
+	daos_handle_t kv = new_kv();
+	daos_key_t    keys[4];
+	d_iov_t       values[4];
+	int64_t       sizes[4];
+	char          found[5];
+	char         *texts[] = {"one", "", "too long", "4"};
+
+	for (int i = 0; i < 4; i++) {
+		d_iov_set(&keys[i], &"abcd"[i], 1);
+		d_iov_set(&values[i], texts[i], strlen(texts[i]));
+	}
+	OK(daos_kv_put(kv, DAOS_TX_NONE, 0, "b", 3, "old", NULL));
+	OK(daos_kv_put_many(kv, DAOS_TX_NONE, 4, keys, values, NULL));
+	OK(daos_kv_get_many(kv, DAOS_TX_NONE, 4, keys, sizes, sizeof(found), found, NULL));
+	HOLDS(sizes[0] == 3 && sizes[1] == -1 && sizes[2] == 8 && sizes[3] == 1);
+	HOLDS(memcmp(found, "one4", 4) == 0);
+}
+
 TEST(transaction_commits_copies_of_its_values_and_restarts_after_a_conflict)
 {
 	daos_handle_t kv = new_kv(), th;

@@ -100,6 +100,14 @@ def test_bulk_operations_cover_several_pages_and_large_values(cont, name):
     assert request == {**items, "none": None}
 
 
+def test_bulk_operations_span_batches_of_values_that_exceed_their_expected_size(cont, name):
+    items = {f"large {index}": bytes([index]) * (7 << 20) for index in range(3)} | {f"{index}": b"v" for index in range(3)}
+    d = cont.dict(name, items)
+    assert d.bget(dict.fromkeys(items), value_size=1) == items
+    d.bput({"0": None, "1": "", "2": "w"})
+    assert d.bget(dict.fromkeys("012")) == {"0": None, "1": None, "2": b"w"}
+
+
 def test_bad_keys_and_values_change_nothing(cont, name):
     d = cont.dict(name, {"a": "1"})
     with pytest.raises(ValueError, match="zero byte"):

@@ -1,6 +1,18 @@
 import { Cond, DaosError, IodType, isDaosError, objectIdToString, objectTypeIsKv, type Iod, type ObjectId, type Recx } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
-import { dcObjFetch, dcObjListDkeys, dcObjOpen, dcObjPunch, dcObjPunchDkey, dcObjUpdate, type DcObject } from '@daos/object/dc';
+import {
+  dcObjFetch,
+  dcObjFindMany,
+  dcObjListDkeys,
+  dcObjOpen,
+  dcObjPunch,
+  dcObjPunchDkey,
+  dcObjPunchMany,
+  dcObjUpdate,
+  dcObjUpdateMany,
+  type DcObject,
+  type DkeyUpdate,
+} from '@daos/object/dc';
 
 import { keyBytes, valueBytes } from './keys.js';
 import { eachOf } from './object.js';
@@ -31,10 +43,18 @@ export class ClientKv implements KvObject {
   }
 
   async put(key: Key, value: Value, options: OpOptions & { tx?: Tx; flags?: number } = {}): Promise<void> {
-    const dkey = keyBytes(key);
-    const bytes = value instanceof Uint8Array ? value : valueBytes(value, `key "${Buffer.from(dkey).toString()}"`);
-    const iod: Iod = { akey: VALUE_AKEY, type: IodType.SINGLE, size: bytes.length, recxs: NO_RECXS };
-    await dcObjUpdate(this.dc, dkey, [iod], [bytes], writeOptions(options.tx, options));
+    const { dkey, iods, values } = updateOf(key, value);
+    await dcObjUpdate(this.dc, dkey, iods, values, writeOptions(options.tx, options));
+  }
+
+  async putMany(entries: Iterable<readonly [Key, Value]>, options: OpOptions & { tx?: Tx } = {}): Promise<void> {
+    const updates = listOf(entries, 'putMany', 'a Map or an array of [key, value] pairs, such as Object.entries(object)').map(
+      (entry, i) => {
+        if (!Array.isArray(entry)) throw new DaosError('INVAL', `entry ${i} of putMany is not a [key, value] pair`);
+        return updateOf(checkedKey(entry[0], i), entry[1]);
+      },
+    );
+    await dcObjUpdateMany(this.dc, updates, writeOptions(options.tx, unconditional(options)));
   }
 
   get(key: Key, options: BufferEncoding | (ReadOptions & { encoding: BufferEncoding })): Promise<string | undefined>;
@@ -46,6 +66,20 @@ export class ClientKv implements KvObject {
     return options.encoding ? value?.toString(options.encoding) : value;
   }
 
+  getMany(keys: Iterable<Key>, options: BufferEncoding | (ReadOptions & { encoding: BufferEncoding })): Promise<(string | undefined)[]>;
+  getMany(keys: Iterable<Key>, options?: ReadOptions): Promise<(Buffer | undefined)[]>;
+  async getMany(
+    keys: Iterable<Key>,
+    given: BufferEncoding | (ReadOptions & { encoding?: BufferEncoding }) = {},
+  ): Promise<(Buffer | string | undefined)[]> {
+    const options = typeof given === 'string' ? { encoding: given } : given;
+    const found = await dcObjFindMany(this.dc, keysOf(keys, 'getMany'), FETCH_IODS, readOptions(options.tx, options));
+    return found.map((fetched) => {
+      const value = fetched?.[0] && bufferOf(fetched[0].data);
+      return options.encoding ? value?.toString(options.encoding) : value;
+    });
+  }
+
   async size(key: Key, options: OpOptions & { tx?: Tx } = {}): Promise<number | undefined> {
     const found = await this.find(key, true, options);
     return found?.size;
@@ -53,6 +87,10 @@ export class ClientKv implements KvObject {
 
   async remove(key: Key, options: OpOptions & { tx?: Tx; flags?: number } = {}): Promise<void> {
     await dcObjPunchDkey(this.dc, keyBytes(key), writeOptions(options.tx, options));
+  }
+
+  async removeMany(keys: Iterable<Key>, options: OpOptions & { tx?: Tx } = {}): Promise<void> {
+    await dcObjPunchMany(this.dc, keysOf(keys, 'removeMany'), writeOptions(options.tx, unconditional(options)));
   }
 
   async list(options: DkeyListOptions & { tx?: Tx } = {}): Promise<ListPage<Buffer>> {
@@ -92,6 +130,33 @@ export class ClientKv implements KvObject {
       throw error;
     }
   }
+}
+
+function updateOf(key: Key, value: Value): DkeyUpdate {
+  const dkey = keyBytes(key);
+  const bytes = value instanceof Uint8Array ? value : valueBytes(value, `key "${Buffer.from(dkey).toString()}"`);
+  return { dkey, iods: [{ akey: VALUE_AKEY, type: IodType.SINGLE, size: bytes.length, recxs: NO_RECXS }], values: [bytes] };
+}
+
+/** A string is iterable too, but its characters are not what the caller means. */
+function listOf<T>(items: Iterable<T>, method: string, expected: string): T[] {
+  if (typeof items !== 'object' || typeof items?.[Symbol.iterator] !== 'function')
+    throw new DaosError('INVAL', `${method} takes ${expected}`);
+  return [...items];
+}
+
+function keysOf(keys: Iterable<Key>, method: string): Uint8Array[] {
+  return listOf(keys, method, 'an array or another iterable of keys').map((key, i) => keyBytes(checkedKey(key, i)));
+}
+
+function checkedKey(key: unknown, index: number): Key {
+  if (typeof key === 'string' || key instanceof Uint8Array) return key;
+  throw new DaosError('INVAL', `key ${index} is ${key === null ? 'null' : typeof key}, not a string or Uint8Array`);
+}
+
+function unconditional<T extends object>(options: T): T {
+  if ('flags' in options && options.flags) throw new DaosError('INVAL', 'conditions apply to one key at a time: use put or remove');
+  return options;
 }
 
 /** The same bytes as a Buffer, which knows encodings. */

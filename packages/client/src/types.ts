@@ -218,12 +218,26 @@ export interface KvObject extends AsyncDisposable {
   readonly oid: ObjectId;
   /** `flags`: Cond.DKEY_INSERT / DKEY_UPDATE. */
   put(key: Key, value: Value, options?: OpOptions & { tx?: Tx; flags?: number }): Promise<void>;
+  /**
+   * Stores many values with one RPC per target, 1,024 keys and 1 MiB; all are durable when it resolves. The last value of a repeated key
+   * wins. An invalid entry fails the call before anything is written. Without `tx` it is not atomic: after a failure, any of the keys may
+   * have their new value.
+   */
+  putMany(entries: Iterable<readonly [Key, Value]>, options?: OpOptions & { tx?: Tx }): Promise<void>;
   /** undefined when the key is absent. With an encoding (`'utf8'`) text, else bytes. */
   get(key: Key, options: BufferEncoding | (OpOptions & { tx?: Tx; encoding: BufferEncoding })): Promise<string | undefined>;
   get(key: Key, options?: OpOptions & { tx?: Tx }): Promise<Buffer | undefined>;
+  /** As `get`, for many keys in their order, with one RPC per target, 1,024 keys and 1 MiB. In a transaction, each key takes an RPC. */
+  getMany(
+    keys: Iterable<Key>,
+    options: BufferEncoding | (OpOptions & { tx?: Tx; encoding: BufferEncoding }),
+  ): Promise<(string | undefined)[]>;
+  getMany(keys: Iterable<Key>, options?: OpOptions & { tx?: Tx }): Promise<(Buffer | undefined)[]>;
   /** Size of the value in bytes, undefined when the key is absent. */
   size(key: Key, options?: OpOptions & { tx?: Tx }): Promise<number | undefined>;
   remove(key: Key, options?: OpOptions & { tx?: Tx; flags?: number }): Promise<void>;
+  /** Removes many keys, in batches like those of `putMany`. */
+  removeMany(keys: Iterable<Key>, options?: OpOptions & { tx?: Tx }): Promise<void>;
   list(options?: DkeyListOptions & { tx?: Tx }): Promise<ListPage<Buffer>>;
   keys(options?: OpOptions & { tx?: Tx }): AsyncIterable<Buffer>;
   /** Punches the whole object. */

@@ -37,6 +37,41 @@ describe('KV', () => {
     return keys.sort();
   }
 
+  it('putMany, getMany and removeMany', async () => {
+    const kv = await cont.kvCreate();
+    await kv.putMany(Object.entries({ a: '1', b: Buffer.from('2'), empty: '' }));
+    await kv.putMany(new Map([[Buffer.from([255]), 'binary']]));
+    await kv.putMany([]);
+    expect(await kv.getMany(['b', 'none', 'empty', 'a', Buffer.from([255]), 'a'], 'utf8')).toEqual([
+      '2',
+      undefined,
+      '',
+      '1',
+      'binary',
+      '1',
+    ]);
+    await cont.runTx(async (tx) => {
+      await kv.putMany([['b', (await kv.getMany(new Set(['a']), { tx }))[0] as Buffer]], { tx });
+      await kv.removeMany(['a', 'none'], { tx });
+    });
+    await kv.removeMany(['empty', Buffer.from([255])]);
+    expect([await keysOf(kv), await kv.getMany(['b'])]).toEqual([['b'], [Buffer.from('1')]]);
+  });
+
+  it('refuses a bad batch as a whole, and says what it expects', async () => {
+    const kv = await cont.kvCreate();
+    const good = ['good', 'value'];
+    await expect(kv.putMany({ a: '1' } as never)).rejects.toThrow('Object.entries');
+    await expect(kv.putMany([good, 'ab'] as never)).rejects.toThrow('entry 1 of putMany is not a [key, value] pair');
+    await expect(kv.putMany([good, [7, 'v']] as never)).rejects.toThrow('key 1 is number');
+    await expect(kv.putMany([good, ['k', undefined]] as never)).rejects.toThrow('the value of key "k" is undefined');
+    await expect(kv.putMany([good] as never, { flags: Cond.DKEY_INSERT } as never)).rejects.toThrow('use put or remove');
+    await expect(kv.putMany([good, ['k'.repeat(8193), 'v']] as never)).rejects.toThrow('exceeds the limit of 8192');
+    await expect(kv.putMany([good, ['k', Buffer.alloc(2 ** 26 + 1)]] as never)).rejects.toThrow('update 1 has 67108865 bytes');
+    await expect(kv.getMany('key')).rejects.toThrow('getMany takes an array');
+    expect(await keysOf(kv)).toEqual([]);
+  });
+
   it('put, get, size, overwrite, remove, list, destroy', async () => {
     const kv = await cont.kvCreate();
     const names = Array.from({ length: 100 }, (_, i) => `key-${String(i).padStart(3, '0')}`);

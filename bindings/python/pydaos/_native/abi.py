@@ -164,6 +164,8 @@ PARAMETERS: dict[str, tuple[Any, ...]] = {
     "daos_kv_put": (_HANDLE, _HANDLE, c_uint64, _TEXT, c_uint64, _POINTER, _POINTER),
     "daos_kv_get": (_HANDLE, _HANDLE, c_uint64, _TEXT, _POINTER, _POINTER, _POINTER),
     "daos_kv_remove": (_HANDLE, _HANDLE, c_uint64, _TEXT, _POINTER),
+    "daos_kv_put_many": (_HANDLE, _HANDLE, c_uint32, _POINTER, _POINTER, _POINTER),
+    "daos_kv_get_many": (_HANDLE, _HANDLE, c_uint32, _POINTER, _POINTER, c_uint64, _POINTER, _POINTER),
     "daos_kv_list": (_HANDLE, _HANDLE, _POINTER, _POINTER, _POINTER, _POINTER, _POINTER),
     "daos_array_create": (_HANDLE, daos_obj_id_t, _HANDLE, c_uint64, c_uint64, _POINTER, _POINTER),
     "daos_array_open": (_HANDLE, daos_obj_id_t, _HANDLE, c_uint32, _POINTER, _POINTER, _POINTER, _POINTER),

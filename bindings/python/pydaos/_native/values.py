@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import ctypes
 import enum
-from ctypes import addressof, c_char
+from collections.abc import Sequence
+from ctypes import addressof, c_char, c_uint64
+from itertools import accumulate
 
 from . import abi
 from .errors import PyDError
@@ -39,6 +41,18 @@ class ScatterList(abi.d_sg_list_t):
     def __init__(self, address: int, size: int) -> None:
         self._iov = abi.d_iov_t(address, size, size)
         super().__init__(1, 0, addressof(self._iov))
+
+
+def iov_array(buffers: Sequence[bytes]) -> ctypes.Array[c_uint64]:
+    """A `d_iov_t` for each buffer. They lie in one allocation with a copy of the bytes, which takes far less time than a structure each."""
+    head_words, data = 3 * len(buffers), b"".join(buffers)
+    words = (c_uint64 * (head_words + len(data) // 8 + 1))()
+    start = addressof(words) + 8 * head_words
+    ctypes.memmove(start, data, len(data))
+    sizes = [len(buffer) for buffer in buffers]
+    words[0:head_words:3] = list(accumulate(sizes, initial=start))[:-1]
+    words[1:head_words:3] = words[2:head_words:3] = sizes
+    return words
 
 
 def _object_classes() -> dict[str, int]:

@@ -50,7 +50,10 @@ class DDict(NamedObject):
         self.put(key, None)
 
     def bget(self, d: _Request, value_size: int | None = None) -> _Request:
-        """Set each key of `d` to its stored value, or to None, with 16 reads in flight. Return `d`."""
+        """Set each key of `d` to its stored value, or to None, with one RPC per target and batch. Return `d`.
+
+        `value_size` is the expected size of a value. It determines the number of keys in the first batch.
+        """
         if d is not None:
             keys, capacity = list(d), self.value_size if value_size is None else value_size
             for key, value in zip(keys, self._store.get_all([c_string(key, "key") for key in keys], capacity, self._tx)):
@@ -58,7 +61,7 @@ class DDict(NamedObject):
         return d
 
     def bput(self, d: Mapping[Any, Value] | None) -> None:
-        """Store all items, with 16 writes in flight. This is atomic only within a transaction."""
+        """Store all items, with one RPC per target and batch. This is atomic only within a transaction."""
         if d is not None:
             # All are encoded first, so a bad item stops the call before it has changed anything.
             items = {c_string(key, "key"): _encode(key, value) for key, value in d.items()}

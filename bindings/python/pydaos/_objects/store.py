@@ -5,14 +5,14 @@ from __future__ import annotations
 import ctypes
 import mmap
 from collections.abc import Iterable, Iterator, Sequence
-from ctypes import addressof, byref, c_uint32, c_uint64
+from ctypes import addressof, byref, c_int64, c_uint32, c_uint64
 
 from .._native import abi
 from .._native.concurrency import run, run_all
 from .._native.container import Container
 from .._native.errors import check
 from .._native.library import Handle, blocking, lib
-from .._native.values import ScatterList, decode, pointer_to
+from .._native.values import ScatterList, decode, iov_array, pointer_to
 
 # In place of a transaction: each operation is atomic on its own.
 NO_TRANSACTION = 0
@@ -21,6 +21,9 @@ _VALUE_BYTES_MAX = 64 << 20
 _PAGE_KEYS = 1024
 # Larger than the longest key, so that every page has one.
 _PAGE_BYTES = 64 << 10
+# What one call of the C library carries.
+_BATCH_KEYS = 16384
+_BATCH_BYTES = 16 << 20
 
 
 def new_oid(container: Container, object_type: int, class_id: int) -> abi.daos_obj_id_t:
@@ -60,10 +63,31 @@ class Store:
         return operation.value
 
     def get_all(self, keys: Sequence[bytes], capacity: int, tx: Handle | int) -> list[bytes | None]:
-        """As `get`, in parallel."""
-        operations = [_Get(self, key, capacity, tx) for key in keys]
-        run_all(operations)
-        return [operation.value for operation in operations]
+        """As `get`, in batches. `capacity` sizes the first batch, and the values found size the next."""
+        values: list[bytes | None] = []
+        while len(values) < len(keys):
+            count = max(1, min(_BATCH_KEYS, _BATCH_BYTES // max(1, capacity)))
+            batch = self._get_batch(keys[len(values) : len(values) + count], tx)
+            capacity = 2 * sum(len(value or b"") for value in batch) // len(batch)
+            values += batch
+        return values
+
+    def _get_batch(self, keys: Sequence[bytes], tx: Handle | int) -> list[bytes | None]:
+        sizes, buffer = (c_int64 * len(keys))(), mmap.mmap(-1, _BATCH_BYTES, flags=mmap.MAP_PRIVATE)
+        rc = lib.daos_kv_get_many(self.handle, tx, len(keys), iov_array(keys), sizes, _BATCH_BYTES, pointer_to(memoryview(buffer)), None)
+        check(rc, f"cannot read {len(keys)} keys of {self.subject}")
+        values: list[bytes | None] = [None] * len(keys)
+        left_out, offset = {}, 0
+        for index, size in enumerate(sizes):
+            if offset + size > _BATCH_BYTES:
+                left_out[index] = _Get(self, keys[index], size, tx)
+            elif size >= 0:
+                values[index] = buffer[offset : offset + size]
+                offset += size
+        run_all(left_out.values())
+        for index, operation in left_out.items():
+            values[index] = operation.value
+        return values
 
     def has(self, key: bytes, tx: Handle | int) -> bool:
         """Whether the key exists, without a transfer of its value."""
@@ -75,11 +99,18 @@ class Store:
 
     def put(self, key: bytes, value: bytes, tx: Handle | int, flags: int = 0) -> None:
         """Store a value. An empty one removes the key."""
-        run(_Put(self, key, value, tx, flags))
+        if value:
+            rc = lib.daos_kv_put(self.handle, tx, flags, key, len(value), value, None)
+        else:
+            rc = lib.daos_kv_remove(self.handle, tx, flags, key, None)
+        check(rc, f"cannot write key {decode(key)!r} of {self.subject}")
 
     def put_all(self, items: Iterable[tuple[bytes, bytes]], tx: Handle | int) -> None:
-        """As `put`, in parallel."""
-        run_all(_Put(self, key, value, tx, 0) for key, value in items)
+        """As `put`, in batches."""
+        for batch in _batches(items):
+            keys, values = zip(*batch)
+            rc = lib.daos_kv_put_many(self.handle, tx, len(batch), iov_array(keys), iov_array(values), None)
+            check(rc, f"cannot write {len(batch)} keys of {self.subject}, from {decode(keys[0])!r} on")
 
     def keys(self, tx: Handle | int, page_keys: int = _PAGE_KEYS) -> Iterator[bytes]:
         """All keys, in no particular order."""
@@ -120,14 +151,14 @@ class _Get:
         del self._buffer
 
 
-class _Put:
-    def __init__(self, store: Store, key: bytes, value: bytes, tx: Handle | int, flags: int) -> None:
-        self._store, self._key, self._value, self._tx, self._flags = store, key, value, tx, flags
-
-    def start(self, event: int | None) -> int:
-        if not self._value:
-            return int(lib.daos_kv_remove(self._store.handle, self._tx, self._flags, self._key, event))
-        return int(lib.daos_kv_put(self._store.handle, self._tx, self._flags, self._key, len(self._value), self._value, event))
-
-    def finish(self, rc: int) -> None:
-        check(rc, f"cannot write key {decode(self._key)!r} of {self._store.subject}")
+def _batches(items: Iterable[tuple[bytes, bytes]]) -> Iterator[list[tuple[bytes, bytes]]]:
+    batch: list[tuple[bytes, bytes]] = []
+    size = 0
+    for key, value in items:
+        if batch and (len(batch) == _BATCH_KEYS or size + len(key) + len(value) > _BATCH_BYTES):
+            yield batch
+            batch, size = [], 0
+        batch.append((key, value))
+        size += len(key) + len(value)
+    if batch:
+        yield batch

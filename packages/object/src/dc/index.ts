@@ -11,13 +11,14 @@ export {
 } from './list/enumerate.js';
 export { dcObjDkeysFrom } from './list/ascending.js';
 export { dcObjFetch } from './fetch.js';
-export { dcObjFetchMany } from './fetch_many.js';
+export { dcObjFetchMany, dcObjFindMany } from './fetch_many.js';
 export { dcObjUpdate, type ObjIoOptions } from './io.js';
 export type { ObjectLayout } from './layout.js';
 export { dcObjInsert } from './lease/insert.js';
 export { DcLease } from './lease/lease.js';
 export { dcObjKeepRoster, dcObjLacks } from './lease/rosters.js';
 export { dcObjLife, type ObjLife } from './life.js';
+export { dcObjPunchMany, dcObjUpdateMany, type DkeyUpdate } from './modify_many.js';
 export { DcObject, dcObjOpen } from './object.js';
 export { dcObjListAll } from './list/oids.js';
 export { dcObjPunch, dcObjPunchAkeys, dcObjPunchDkey, dcObjPunchSmall, dcTxPunchGroup } from './punch.js';

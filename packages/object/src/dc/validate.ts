@@ -7,8 +7,8 @@ import type { DcObject } from './object.js';
 
 const INDEX_END = 1n << 63n;
 const LEXICAL_KEY_BYTES_MAX = 100;
-/** A key travels inside the body of a message. */
-const KEY_BYTES_MAX = 1024 * 1024;
+/** As in the targets' index. */
+const KEY_BYTES_MAX = 8192;
 const AKEY_CONDITIONS = Cond.AKEY_INSERT | Cond.AKEY_UPDATE | Cond.AKEY_FETCH;
 const UPDATE_CONDITIONS = Cond.DKEY_INSERT | Cond.DKEY_UPDATE | Cond.AKEY_INSERT | Cond.AKEY_UPDATE | Cond.PER_AKEY;
 const FETCH_CONDITIONS = Cond.DKEY_FETCH | Cond.AKEY_FETCH | Cond.PER_AKEY;

@@ -40,6 +40,8 @@ export const ObjFlag = {
   KEY_ANCHORS: 1 << 29,
   /** From a leader, not in DAOS: the transaction writes nothing anywhere. */
   READ_ONLY: 1 << 30,
+  /** Not in DAOS: in a fetch of many dkeys, one that fails gets a `DkeyOutcome` and does not fail the others. */
+  DKEY_OUTCOMES: 1 << 30,
 } as const;
 
 /** Descriptors of one request; akeys of one punch. */

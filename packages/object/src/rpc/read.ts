@@ -31,7 +31,11 @@ export const OBJ_FETCH = defineRpc({
 });
 
 const fetchMany = { head, dkeys: f.array(f.bytes), iods: f.array(iod) };
-/** Not in DAOS: the same descriptors of several dkeys of one group. The reply has those of each dkey in turn, 1 MiB at most. */
+
+/** With `ObjFlag.DKEY_OUTCOMES`, the size in each descriptor of a dkey that does not exist, or that the client has to fetch on its own. */
+export const DkeyOutcome = { ABSENT: -1, SKIPPED: -2 } as const;
+
+/** Not in DAOS: the same descriptors of several dkeys of one group. The reply has those of the first dkeys in turn, as many as fit 1 MiB. */
 export const OBJ_FETCH_MANY = defineRpc({
   name: 'OBJ_FETCH_MANY',
   module: MODULE,

@@ -202,6 +202,23 @@ export const KV = {
     },
   ),
   daos_kv_remove: remote('Removes a key.', { oh: kv, th: tx, flags: flags64, key: byteString, ev: event }),
+  daos_kv_put_many: remote(
+    'Not in DAOS. Stores values with one RPC per target; an empty one removes its key. It is atomic only in a transaction.',
+    { oh: kv, th: tx, nr: unused('unsigned int'), keys: keys('nr'), values: { ...keys('nr'), type: 'd_iov_t *' }, ev: event },
+  ),
+  daos_kv_get_many: remote(
+    'Not in DAOS. Fetches values with one RPC per target. `sizes` gets the size of each, -1 for a missing key. `values` gets them back to back, without each one that exceeds the rest of `capacity`.',
+    {
+      oh: kv,
+      th: tx,
+      nr: unused('unsigned int'),
+      keys: keys('nr'),
+      sizes: items('int64_t *', 'OUT', 'nr'),
+      capacity: unused('daos_size_t'),
+      values: items('void *', 'OUT', 'capacity'),
+      ev: event,
+    },
+  ),
   daos_kv_list: remote('As daos_obj_list_dkey.', { oh: kv, th: tx, ...keyPage }),
 };
 

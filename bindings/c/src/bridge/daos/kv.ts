@@ -22,5 +22,24 @@ export const KV_HANDLERS: Handlers<typeof KV> = {
   },
 
   daos_kv_remove: ({ oh, th, flags, key }) => oh.remove(key, { flags, ...inTx(th) }),
+
+  async daos_kv_put_many({ oh, th, keys, values }) {
+    const entries = new Map(keys.map((key, i) => [key.toString('latin1'), [key, values[i] as Buffer] as const]));
+    const stored = [...entries.values()].filter(([, value]) => value.length > 0);
+    const removed = [...entries.values()].filter(([, value]) => value.length === 0).map(([key]) => key);
+    await oh.putMany(stored, inTx(th));
+    await oh.removeMany(removed, inTx(th));
+  },
+
+  async daos_kv_get_many({ oh, th, keys, sizes, values }) {
+    let at = 0;
+    for (const [i, value] of (await oh.getMany(keys, inTx(th))).entries()) {
+      sizes.bytes.writeBigInt64LE(BigInt(value?.length ?? -1), 8 * i);
+      if (value && at + value.length <= values.capacity) at += value.copy(values.bytes, at);
+    }
+    sizes.commit();
+    values.commit(at);
+  },
+
   daos_kv_list: (args) => listKeys(args, (options) => args.oh.list({ ...options, ...inTx(args.th) })),
 };
