@@ -46,6 +46,8 @@ describe('the metrics of a context', () => {
     expect([read('req_recv', SERVER_TAG), read('resp_sent', SERVER_TAG), read('active_rpcs', SERVER_TAG)]).toEqual([2, 1, 1]);
     await slow;
     expect([read('active_rpcs'), read('active_rpcs', SERVER_TAG)]).toEqual([0, 0]);
+    // a handshake and two calls
+    expect([read('frames_sent'), read('frames_sent', SERVER_TAG)]).toEqual([3, 3]);
   });
 
   it('count replies that came too late for their caller to be there', async () => {

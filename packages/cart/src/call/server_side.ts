@@ -11,7 +11,6 @@ import type { HandlerTable } from './handler_table.js';
 import type { InboundRequest } from './inbound_request.js';
 import type { RequestMemory } from './request_memory.js';
 import type { ServerConnection } from '../connection/server_connection.js';
-import type { NetMetrics } from '../net_metrics.js';
 import type { Impostor, RpcDef, RpcReply } from '../types.js';
 
 /** What a handler of any RPC answers; undefined is right for a one-way RPC only. */
@@ -30,7 +29,6 @@ export interface ServerSide extends ConnectionSide, Judge {
   readonly pool: BufferPool;
   /** Limits the log lines that one peer can cause. */
   readonly complaints: RateLimit;
-  readonly metrics: NetMetrics;
   readonly handlers: HandlerTable;
   /** Knows this context's rank. */
   readonly group: PrimaryGroup;

@@ -11,7 +11,6 @@ import { FrameFlag, FrameType, HEADER_BYTES, NO_RANK, type FrameHeader } from '.
 import { sliceBlocks } from '../wire/frame_writer.js';
 import { ERROR_BODY, HELLO, HELLO_REPLY, helloSelf, versionText } from '../wire/hello.js';
 import { INLINE_BYTES_MAX, TIMEOUT_MAX_MS } from '../limits.js';
-import type { NetMetrics } from '../net_metrics.js';
 import { PeerClock } from './peer_clock.js';
 import type { SystemSecret } from './proof.js';
 import { ServerProof } from './server_proof.js';
@@ -27,7 +26,6 @@ const KEEP_RATIO = 4;
 export interface ClientSide extends ConnectionSide {
   /** Undefined: connections are not protected. */
   readonly identity: TlsIdentity | undefined;
-  readonly metrics: NetMetrics;
   /** See `CartOptions`. */
   readonly secret: SystemSecret | undefined;
   readonly isProofOptional: boolean;

@@ -9,6 +9,7 @@ import type { FrameReceiver } from '../wire/frame_parser.js';
 import { FrameParser } from '../wire/frame_parser.js';
 import { FrameWriter } from '../wire/frame_writer.js';
 import { SILENCE_MS_MAX, UNSENT_BYTES_HIGH } from '../limits.js';
+import type { NetMetrics } from '../net_metrics.js';
 import { widenSendBuffer } from './send_buffer.js';
 import type { ByteReceiver, SocketReader } from './socket_reader.js';
 
@@ -39,11 +40,12 @@ export interface ConnectionSide {
   readonly flusher: Flusher;
   /** The clock that messages move. */
   readonly hlc: Hlc | undefined;
+  readonly metrics: NetMetrics;
 }
 
 /** What the two ends of a connection have in common: a socket, a parser of what comes, a writer of what goes. */
 export abstract class Connection implements FrameReceiver, ByteReceiver {
-  readonly writer = new FrameWriter();
+  readonly writer: FrameWriter;
   protected readonly parser = new FrameParser(this);
   /** Wire time when the chunk came whose frames are being handled: the clock is read once for all of them. */
   protected receivedAt = 0;
@@ -63,7 +65,9 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
     protected readonly socket: Socket,
     private readonly input: SocketReader | undefined,
     private readonly common: ConnectionSide,
-  ) {}
+  ) {
+    this.writer = new FrameWriter(common.metrics.frames);
+  }
 
   abstract onFrame: FrameReceiver['onFrame'];
   abstract landing: FrameReceiver['landing'];

@@ -1,5 +1,8 @@
+import type { Counter } from '@daos/gurt';
+
 import { BodyWriter } from './body_writer.js';
 import { FrameHeader, HEADER_BYTES } from './frame.js';
+import { traceFrame } from './frame_trace.js';
 
 /** Data blocks up to this length are copied behind the body: cheaper than one more entry of a gather list. */
 const COPY_MAX = 16 * 1024;
@@ -15,6 +18,8 @@ export class FrameWriter {
   private readonly out = new BodyWriter();
   /** Bytes of data that wait to be taken, not counting what was copied. */
   attachedBytes = 0;
+
+  constructor(private readonly frames?: Counter) {}
 
   get isEmpty(): boolean {
     return this.out.isEmpty;
@@ -41,6 +46,8 @@ export class FrameWriter {
     const { out, header } = this;
     header.bodyLength = out.pos - out.messageStart - HEADER_BYTES;
     header.dataLength = dataLength;
+    this.frames?.increment();
+    traceFrame('sent', header);
     if (dataLength > 0 && dataLength <= COPY_MAX && data) {
       out.ensure(dataLength);
       header.write(out.view, out.messageStart);
