@@ -1,7 +1,7 @@
-// npm run bench: a one-minute selection of vos_perf and daos_perf, printed beside DAOS's own figures.
+// npm run bench: the cost table. Arguments go to cost_perf; `npm run bench -- --help` lists them.
 import { checkNode, ensureBuilt, ensureInstalled } from './lib/workspace.mjs';
 
 checkNode();
 await ensureInstalled();
 await ensureBuilt();
-await import('../apps/bench/dist/src/measure/selection.js');
+await import('../apps/bench/bin/cost_perf.mjs');

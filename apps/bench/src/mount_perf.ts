@@ -4,6 +4,7 @@ import { resolve } from 'node:path';
 
 import { Command, InvalidArgumentError } from 'commander';
 
+import { withInterruption } from './measure/interruption.js';
 import { scaledCount, wholeNumber } from './measure/size_option.js';
 import { runBenchmark } from './mount/benchmark.js';
 import { JOB_IDS, type JobId, type JobSizes } from './mount/jobs.js';
@@ -59,16 +60,11 @@ async function measure(options: Options, directories: readonly string[]): Promis
   const places = [...options.places.map((id) => own[id]), ...directories.map((path) => directoryPlace(path, existingDirectory(path)))];
   const onProgress = (line: string): void => void process.stderr.write(`${line}\n`);
 
-  const interruption = new AbortController();
-  const interrupt = (): void => interruption.abort(new Error('interrupted'));
-  process.once('SIGINT', interrupt).once('SIGTERM', interrupt);
-  try {
-    return await inTemporaryDirectory(dir, (inputs) =>
-      runBenchmark({ ...options, places, inputs, onProgress, timeoutSeconds: options.timeout, signal: interruption.signal }),
-    );
-  } finally {
-    process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
-  }
+  return withInterruption((signal) =>
+    inTemporaryDirectory(dir, (inputs) =>
+      runBenchmark({ ...options, places, inputs, onProgress, timeoutSeconds: options.timeout, signal }),
+    ),
+  );
 }
 
 function existingDirectory(path: string): string {

@@ -1,0 +1,48 @@
+import { execFile } from 'node:child_process';
+import { mkdtemp, readdir, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+
+import { WORKLOADS } from '../src/cost/catalog.js';
+import type { CostRecord } from '../src/cost/cost_record.js';
+
+let dir: string;
+
+beforeAll(async () => {
+  dir = await mkdtemp(join(tmpdir(), 'bench-'));
+});
+
+afterAll(() => rm(dir, { recursive: true, force: true }));
+
+async function run<T>(program: string, args: string): Promise<T[]> {
+  const script = fileURLToPath(new URL(`../../bin/${program}.mjs`, import.meta.url));
+  const { stdout } = await promisify(execFile)(process.execPath, [script, ...args.split(' '), '--dir', dir, '--json']);
+  expect(await readdir(dir)).toEqual([]);
+  return stdout
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line) as T);
+}
+
+describe('cost_perf', () => {
+  it('measures every workload, with the known costs of operations without redundancy', async () => {
+    const records = await run<CostRecord>('cost_perf', '--engines 2 --classes none --peers daos,disk --seconds 0.2 --warm-up 0.05');
+    const of = (workload: string) => records.find((record) => record.peer === 'daos' && record.workload === workload)!;
+    expect(records.map(({ peer, workload }) => `${peer} ${workload}`)).toEqual([
+      ...WORKLOADS.map(({ name }) => `daos ${name}`),
+      'disk write-1m',
+      'disk read-1m',
+    ]);
+    for (const workload of ['put', 'get', 'write-4k', 'read-4k', 'read-1m']) {
+      expect(of(workload).round_trips).toBe(1);
+      // Background messages, such as those of the pool service, add a little.
+      expect(Math.floor(of(workload).messages!)).toBe(2);
+    }
+    expect(of('tx').messages).toBeGreaterThanOrEqual(4);
+    expect(of('put').log_flushes).toBeGreaterThanOrEqual(1 / 16);
+    expect(of('put').server_cpu_us).toBeGreaterThan(0);
+    expect(records.at(-1)).toMatchObject({ messages: null, server_cpu_us: null });
+  });
+});
