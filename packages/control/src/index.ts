@@ -91,6 +91,7 @@ export {
   poolQuery,
   poolQueryTargets,
   poolSetProp,
+  targetStateName,
   type PoolCreateParams,
   type PoolListing,
 } from './api/pool.js';
@@ -121,6 +122,7 @@ export {
 export { LOG_FUNCTIONS, SERVER_INFOS, SERVER_LOGS, collectLog, type CollectLogParams, type LogFunction } from './api/support.js';
 export { DMG_LOG_FOLDER, HOST_LOG_FOLDERS, archiveCollectedLogs } from './log_archive.js';
 export { planServerConfig, type HostOffer, type NetClass, type ServerConfigWishes } from './config/server_config_plan.js';
+export { hostActivity } from './api/activity.js';
 export { networkScan } from './api/network.js';
 export { formatFabric, hostFabric, type HostFabric } from './host/fabric.js';
 export { Sysfs } from './host/sysfs.js';
@@ -139,12 +141,13 @@ export {
   type MetricSetType,
   type ScrapedMetric,
 } from './text/prometheus_text.js';
-export type { PoolHealth } from './pool_health.js';
+export { silentPoolProblem, type PoolHealth } from './pool_health.js';
 export { tierBytesOfShare } from './api/pool_size.js';
 export {
   POOL_QUERY_BITS,
   POOL_QUERY_MASK_DEFAULT,
   formatPoolQuery,
+  isPoolHealthy,
   poolInfoJson,
   tierImbalance,
   type PoolInfo,

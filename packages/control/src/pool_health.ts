@@ -32,6 +32,11 @@ export function poolHealthLines(health: PoolHealth): string[] {
   ];
 }
 
+/** The problem of a pool whose query failed with `error`. */
+export function silentPoolProblem(error: string): PoolHealth['problems'][number] {
+  return { text: `the pool service does not respond, and may have lost its quorum: ${error}`, command: 'dmg system query' };
+}
+
 export function poolHealthJson(health: PoolHealth): Record<string, unknown> {
   const { containers, serviceFailures, managementFailures, problems } = health;
   return {

@@ -73,6 +73,11 @@ export interface PoolInfo {
   readonly health?: PoolHealth | undefined;
 }
 
+/** Of a pool that was queried with its health: it has full redundancy and no problem. */
+export function isPoolHealthy({ rebuild, health }: PoolInfo): boolean {
+  return rebuild?.degraded === false && (health?.problems.length ?? 0) === 0;
+}
+
 /** Spread of a tier's free space over the targets, in percent of one target's share. */
 export function tierImbalance(pool: PoolInfo, tier: PoolTier): number {
   if (tier.totalBytes === 0n || pool.activeTargets === 0) return 0;

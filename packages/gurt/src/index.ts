@@ -56,6 +56,7 @@ export {
 } from './telemetry/metric_wire.js';
 export type { MetricNode } from './telemetry/metric_tree.js';
 export { prometheusText, type MetricSource } from './telemetry/prometheus.js';
+export { prometheusName } from './telemetry/prometheus_name.js';
 export type { StatsGauge } from './telemetry/stats.js';
 export { Telemetry, telemetry } from './telemetry/telemetry.js';
 export { Upkeep, type UpkeepOptions } from './upkeep.js';

@@ -1,6 +1,16 @@
 import type { Daos } from '@daos/client';
 import { isDaosError } from '@daos/common';
-import { DAOS_VERSION, RankSet, describeError, formatPoolQuery, formatTable, poolInfoJson, type PoolInfo } from '@daos/control';
+import {
+  DAOS_VERSION,
+  RankSet,
+  describeError,
+  formatPoolQuery,
+  formatTable,
+  isPoolHealthy,
+  poolInfoJson,
+  silentPoolProblem,
+  type PoolInfo,
+} from '@daos/control';
 import { VerbFailure, type VerbContext, type VerbResult } from '@daos/control/cli';
 
 import { poolInfoOf } from '../pool/pool_info.js';
@@ -54,13 +64,14 @@ function unlessEarlierRelease(error: unknown): undefined {
 }
 
 function isHealthy(pool: CheckedPool): boolean {
-  return 'info' in pool && pool.info.rebuild?.degraded === false && (pool.info.health?.problems.length ?? 0) === 0;
+  return 'info' in pool && isPoolHealthy(pool.info);
 }
 
 function poolText(pool: CheckedPool, isVerbose: boolean): string {
   const title = `${pool.name}: ${isHealthy(pool) ? 'healthy' : 'not healthy'}\n`;
   if ('error' in pool) {
-    return `${title}- Problem: the pool service does not respond, and may have lost its quorum: ${pool.error}\n- Next command: dmg system query\n`;
+    const { text, command } = silentPoolProblem(pool.error);
+    return `${title}- Problem: ${text}\n- Next command: ${command}\n`;
   }
   const rows = (pool.info.health?.containers ?? []).map(({ name, redundancyFactor, failures }) => ({
     Container: name,

@@ -1,6 +1,6 @@
-import { formatTargetInfo, poolQuery, poolQueryTargets, targetInfoJson, type TargetInfo } from '@daos/control';
+import { formatTargetInfo, poolQuery, poolQueryTargets, targetInfoJson, targetStateName, type TargetInfo } from '@daos/control';
 import type { VerbContext, VerbResult } from '@daos/control/cli';
-import { PoolQueryTargetInfo_TargetState, StorageMediaType, type PoolQueryTargetInfo } from '@daos/proto/mgmt/pool';
+import { StorageMediaType, type PoolQueryTargetInfo } from '@daos/proto/mgmt/pool';
 
 import { failAs, poolArgument, unwrapSetup, withControl } from '../session.js';
 
@@ -27,7 +27,7 @@ async function allTargets(query: () => Promise<{ totalTargets: number; totalEngi
 
 function targetInfo({ state, space, memFileBytes, mdOnSsdActive }: PoolQueryTargetInfo): TargetInfo {
   return {
-    state: (PoolQueryTargetInfo_TargetState[state] ?? 'unknown').toLowerCase().replace(/^state_/, ''),
+    state: targetStateName(state),
     tiers: space.map(({ mediaType, total, free }) => ({
       mediaType: mediaType === StorageMediaType.NVME ? 'nvme' : 'scm',
       totalBytes: total,

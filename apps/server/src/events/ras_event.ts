@@ -85,10 +85,14 @@ function shortHostname(): string {
   return hostname().split('.')[0] ?? '';
 }
 
+export function rasEventName({ id }: RASEvent): string {
+  return NAMES[id] ?? OWN_NAMES[id] ?? String(id);
+}
+
 /** One log line: `&&& RAS id: [..] ts: [..] ...` with the fields that are set. */
 export function formatRasEvent(event: RASEvent): string {
   const fields: [string, string][] = [
-    ['id', NAMES[event.id] ?? OWN_NAMES[event.id] ?? String(event.id)],
+    ['id', rasEventName(event)],
     ['ts', event.timestamp],
     ['host', event.hostname],
     ['type', TYPE_NAMES[event.type] ?? String(event.type)],

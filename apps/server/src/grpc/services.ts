@@ -1,5 +1,6 @@
 import { DaosError } from '@daos/common';
 import { MgmtMethod } from '@daos/drpc';
+import type { HostActivityReq } from '@daos/proto/ctl/activity';
 import type { NetworkScanReq } from '@daos/proto/ctl/network';
 import type { RanksReq } from '@daos/proto/ctl/ranks';
 import type { SetLogMasksReq } from '@daos/proto/ctl/server';
@@ -48,6 +49,7 @@ import type { ClusterEventReq, ClusterEventResp } from '@daos/proto/shared/event
 import type { ServerContext } from '../context.js';
 import { setEngineLogMasks } from '../ctl/log_masks.js';
 import { collectLog } from '../ctl/collect_log.js';
+import { hostActivity } from '../ctl/host_activity.js';
 import { networkScan } from '../ctl/network_scan.js';
 import { nvmeAddDevice, nvmeRebind, smdManage, smdQuery } from '../ctl/smd.js';
 import { storageFormat } from '../ctl/storage_format.js';
@@ -93,6 +95,7 @@ export function ctlHandlers(context: ServerContext, ranks: LocalRankHandler): Ha
     smdQuery: async (request: SmdQueryReq) => smdQuery(context, request),
     smdManage: async (request: SmdManageReq) => smdManage(context, request),
     setEngineLogMasks: async (request: SetLogMasksReq) => setEngineLogMasks(context, request),
+    hostActivity: async (request: HostActivityReq) => hostActivity(context, request),
     prepShutdownRanks: rankOperation('PrepShutdownRanks'),
     stopRanks: rankOperation('StopRanks'),
     startRanks: rankOperation('StartRanks'),

@@ -13,6 +13,7 @@ import {
   PoolGetPropResp,
   PoolQueryReq,
   PoolQueryResp,
+  PoolQueryTargetInfo_TargetState,
   PoolQueryTargetReq,
   PoolQueryTargetResp,
   PoolRebuildStatus_State,
@@ -203,6 +204,11 @@ function poolStateName(state: PoolServiceState): string {
 
 function rebuildStateName(state: PoolRebuildStatus_State): string {
   return (PoolRebuildStatus_State[state] ?? 'unknown').toLowerCase();
+}
+
+/** `up_in`, `down_out` and so on. */
+export function targetStateName(state: PoolQueryTargetInfo_TargetState): string {
+  return (PoolQueryTargetInfo_TargetState[state] ?? 'unknown').toLowerCase().replace(/^state_/, '');
 }
 
 /** Space and state of targets of one rank. */

@@ -3,6 +3,7 @@
 
 /* eslint-disable */
 import type { handleUnaryCall, UntypedServiceImplementation } from "@grpc/grpc-js";
+import { HostActivityReq, HostActivityResp } from "./activity.js";
 import { CheckEngineActReq, CheckEngineActResp } from "./check.js";
 import { NetworkScanReq, NetworkScanResp } from "./network.js";
 import { RanksReq, RanksResp } from "./ranks.js";
@@ -152,6 +153,16 @@ export const CtlSvcService = {
     responseSerialize: (value: CheckEngineActResp): Buffer => Buffer.from(CheckEngineActResp.encode(value).finish()),
     responseDeserialize: (value: Buffer): CheckEngineActResp => CheckEngineActResp.decode(value),
   },
+  /** Not in DAOS. */
+  hostActivity: {
+    path: "/ctl.CtlSvc/HostActivity" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: HostActivityReq): Buffer => Buffer.from(HostActivityReq.encode(value).finish()),
+    requestDeserialize: (value: Buffer): HostActivityReq => HostActivityReq.decode(value),
+    responseSerialize: (value: HostActivityResp): Buffer => Buffer.from(HostActivityResp.encode(value).finish()),
+    responseDeserialize: (value: Buffer): HostActivityResp => HostActivityResp.decode(value),
+  },
 } as const;
 
 export interface CtlSvcServer extends UntypedServiceImplementation {
@@ -169,4 +180,6 @@ export interface CtlSvcServer extends UntypedServiceImplementation {
   startRanks: handleUnaryCall<RanksReq, RanksResp>;
   collectLog: handleUnaryCall<CollectLogReq, CollectLogResp>;
   checkEngineRepair: handleUnaryCall<CheckEngineActReq, CheckEngineActResp>;
+  /** Not in DAOS. */
+  hostActivity: handleUnaryCall<HostActivityReq, HostActivityResp>;
 }
