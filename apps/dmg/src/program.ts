@@ -39,6 +39,19 @@ const VERSION: CliVerb = {
   run: async (context) => (await import('./version.js')).showVersion(context),
 };
 
+const CONSOLE: CliVerb = {
+  name: 'console',
+  description: 'serve a read-only web console until interrupted',
+  options: [
+    { flags: '--listen <host:port>', description: 'address; any but loopback requires TLS (default: 127.0.0.1:9190)' },
+    { flags: '--tls-cert <file>', description: 'certificate chain in PEM format, for HTTPS' },
+    { flags: '--tls-key <file>', description: 'private key of the certificate' },
+    { flags: '--token-file <file>', description: 'file with the access token (default: a random token, printed with the URL)' },
+    { flags: '--allow-host <name>', description: 'additional host name by which browsers reach the console; repeatable', repeatable: true },
+  ],
+  run: async (context) => (await import('./console.js')).run(context),
+};
+
 const SET_OWNER: CliVerb = {
   name: 'set-owner',
   description: 'change the owner user or group of a container',
@@ -74,6 +87,7 @@ export const PROGRAM: CliProgram = {
   commands: [
     CHECK_GROUP,
     CONFIG_GROUP,
+    CONSOLE,
     group('container', 'containers', [SET_OWNER], ['cont']),
     manpageVerb(8, () => PROGRAM),
     group('network', 'fabric', [NETWORK_SCAN], ['net']),

@@ -1,6 +1,8 @@
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
+import { WebConsole } from '@daos/console-app';
+import { ControlClient, loadControlConfig } from '@daos/control';
 import { parseSize, sizeComplaint } from '@daos/control/arguments';
 import { errorMessage, steadyOutput, unsignedOption } from '@daos/gurt';
 import { Command, InvalidArgumentError } from 'commander';
@@ -67,9 +69,15 @@ async function startCommand({ mount: folder, async, ...options }: StartOptions):
   }
   // a script that waits for "ready" and then writes to the folder must not get below the mount
   const mount = folder === undefined ? undefined : await mountAt(system, folder, { async });
-  printReady(system, Date.now() - started);
+  using client = new ControlClient(await loadControlConfig(system.controlConfig));
+  // The system is usable without a console.
+  const webConsole = await WebConsole.start(client, { listen: '127.0.0.1:0' }).catch((error: unknown) => {
+    process.stderr.write(`ERROR: no web console: ${errorMessage(error)}\n`);
+  });
+  printReady(system, Date.now() - started, webConsole?.loginUrl);
   const reason = await Promise.race([interrupted, system.unexpectedExit()]);
   if (reason !== 'interrupted') process.stderr.write(`ERROR: ${reason}\n`);
+  await webConsole?.close();
   await mount?.stop();
   const orderly = await stopSystem(system);
   process.exitCode = reason === 'interrupted' && orderly ? 0 : 1;
@@ -94,7 +102,7 @@ async function stopSystem(system: LocalSystem): Promise<boolean> {
   return orderly;
 }
 
-function printReady(system: LocalSystem, ms: number): void {
+function printReady(system: LocalSystem, ms: number, consoleUrl: string | undefined): void {
   const folder = system.folder.dir;
   const isDefault = relative(process.cwd(), folder) === '.daos';
   const dmgOption = isDefault ? '' : ` -o ${shellWord(system.controlConfig)}`;
@@ -102,6 +110,7 @@ function printReady(system: LocalSystem, ms: number): void {
   process.stdout.write(
     [
       `DAOS system ready in ${(ms / 1000).toFixed(1)} s: pool ${POOL_LABEL}, container ${CONTAINER_LABEL}, data in ${folder}`,
+      ...(consoleUrl === undefined ? [] : [`Web console: ${consoleUrl}`]),
       'Try in another shell, from this directory:',
       `  ${programPath('dmg')}${dmgOption} pool query ${POOL_LABEL}`,
       `  ${agentEnv}${programPath('daos')} filesystem copy --src docs --dst daos://${POOL_LABEL}/${CONTAINER_LABEL}/docs`,

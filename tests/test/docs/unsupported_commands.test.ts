@@ -161,6 +161,8 @@ describe("the README's list of unsupported commands", () => {
       [/^storage replace nvme$/, `--host ${host} --old-uuid ${device} --new-uuid ${device}`],
       [/^storage set nvme-faulty$/, `--host ${host} --uuid ${device} --force`],
       [/^support collect-log$/, `--target-folder ${join(temp.work, 'logs')} --log-type control`],
+      // Otherwise it serves until it is interrupted; console.long.test.ts runs it.
+      [/^console$/, `--token-file ${join(temp.work, 'absent')}`],
       [/^system cleanup$/, 'machine'],
       [/^system (clear-exclude|drain|exclude|reintegrate|start)$/, '--ranks 9'],
       [/^system set-attr$/, 'key:value'],

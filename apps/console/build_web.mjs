@@ -1,0 +1,24 @@
+// @ts-check
+// Builds the page with Vite into one module, dist/web/assets.js. Programs bundle it like any other code, so a release has no files to locate.
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { build } from 'vite';
+
+// Vite would otherwise follow the caller's value, which is "test" under jest, and bundle React's development build.
+process.env['NODE_ENV'] = 'production';
+const result = await build({
+  configFile: false,
+  root: join(import.meta.dirname, 'web'),
+  base: './',
+  logLevel: 'warn',
+  esbuild: { jsx: 'automatic', legalComments: 'eof' },
+  // The content security policy allows nothing inline.
+  build: { write: false, assetsInlineLimit: 0, modulePreload: false, reportCompressedSize: false },
+});
+if (!('output' in result)) throw new Error('Vite did not return a single bundle');
+
+const files = result.output.map((file) => [`/${file.fileName}`, file.type === 'chunk' ? file.code : Buffer.from(file.source).toString()]);
+const directory = join(import.meta.dirname, 'dist/web');
+mkdirSync(directory, { recursive: true });
+writeFileSync(join(directory, 'assets.js'), `export const ASSETS = new Map(${JSON.stringify(files)});\n`);

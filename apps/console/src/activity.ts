@@ -1,0 +1,50 @@
+import { hostActivity, resolveHosts, type ControlClient } from '@daos/control';
+import type { HostActivityResp_Event } from '@daos/proto/ctl/activity';
+
+import { IO_METRICS, IoMeter } from './io_meter.js';
+import type { ActivityReport, EventReport, RankReport } from './reports.js';
+
+/** A server waits 1.5 s for a stalled engine. */
+const HOST_TIMEOUT_MS = 2_500;
+const EVENTS_MAX = 100;
+const NO_RANK = 0xffff_ffff;
+const SEVERITIES: Readonly<Record<number, EventReport['severity']>> = { 1: 'error', 2: 'warning' };
+
+/** The I/O rates and RAS events of all servers. Events stay known after their server has gone. */
+export class Activity {
+  private readonly meter = new IoMeter();
+  private hosts: readonly string[];
+  private events: readonly EventReport[] = [];
+
+  constructor(private readonly client: ControlClient) {
+    this.hosts = resolveHosts(client.config.hostlist, client.config.port);
+  }
+
+  /** From now on, asks the servers of these ranks: the configuration need not list them all. */
+  follow(ranks: readonly RankReport[]): void {
+    const addresses = ranks.filter(({ state }) => state !== 'AdminExcluded').map(({ address }) => address);
+    if (addresses.length > 0) this.hosts = [...new Set(addresses)];
+  }
+
+  async query(signal: AbortSignal): Promise<ActivityReport> {
+    const { hosts } = this;
+    const { answers, errors } = await hostActivity(this.client, IO_METRICS, { hosts, signal, timeoutMs: HOST_TIMEOUT_MS });
+    const reported = answers.flatMap(({ response }) => response.events.flatMap(eventOf));
+    // Each poll returns the events of the last one, and the leader also has those that were forwarded to it.
+    const distinct = new Map([...this.events, ...reported].map((event) => [JSON.stringify(event), event]));
+    this.events = [...distinct.values()].sort((a, b) => b.timeMs - a.timeMs).slice(0, EVENTS_MAX);
+    const readings = answers.flatMap(({ response }) => response.engines);
+    return {
+      samples: this.meter.add(Date.now(), readings),
+      events: this.events,
+      failures: errors.entries().map(({ hosts, short }) => `${hosts}: ${short}`),
+    };
+  }
+}
+
+function eventOf({ name, event }: HostActivityResp_Event): EventReport[] {
+  if (!event) return [];
+  const { timestamp, severity, msg: message, hostname: host, rank, poolUuid } = event;
+  const timeMs = Date.parse(timestamp) || 0;
+  return [{ timeMs, name, severity: SEVERITIES[severity] ?? 'notice', message, host, rank: rank === NO_RANK ? undefined : rank, poolUuid }];
+}

@@ -1,0 +1,84 @@
+import { X509Certificate, randomBytes } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
+import { isIP } from 'node:net';
+import { createSecureContext } from 'node:tls';
+
+import { errorMessage } from '@daos/gurt';
+
+/** The options of `dmg console`. */
+export interface ConsoleOptions {
+  /** `HOST:PORT`; port 0 is any free port. */
+  readonly listen: string;
+  readonly tlsCert?: string | undefined;
+  readonly tlsKey?: string | undefined;
+  /** Default: a random token. */
+  readonly tokenFile?: string | undefined;
+  readonly allowHosts?: readonly string[] | undefined;
+}
+
+export interface Settings {
+  /** An IPv6 address has no brackets. */
+  readonly host: string;
+  readonly port: number;
+  readonly tls: { readonly cert: string; readonly key: string; readonly certificate: X509Certificate } | undefined;
+  readonly token: string;
+  /** In lower case. */
+  readonly hostNames: readonly string[];
+}
+
+const PORT_MAX = 65_535;
+const TOKEN_BYTES = 24;
+/** Long enough that guessing is hopeless, and valid in an HTTP header. */
+const TOKEN_PATTERN = /^[!-~]{16,1024}$/;
+const HOST_NAME_PATTERN = /^[\w.-]+$/;
+
+/** Checks the options and reads the files that they name. An error names the option at fault. */
+export async function loadSettings({ listen, tlsCert, tlsKey, tokenFile, allowHosts = [] }: ConsoleOptions): Promise<Settings> {
+  const { host, port } = parseAddress(listen);
+  const invalid = allowHosts.find((name) => !HOST_NAME_PATTERN.test(name));
+  if (invalid !== undefined) throw new Error(`--allow-host ${JSON.stringify(invalid)}: expected a host name, without scheme or port`);
+  const tls = await loadTls(tlsCert, tlsKey);
+  if (!tls && !isLoopback(host)) {
+    throw new Error(`--listen ${listen} is not a loopback address: add --tls-cert and --tls-key, or forward a loopback port with ssh -L`);
+  }
+  const token = tokenFile === undefined ? randomBytes(TOKEN_BYTES).toString('base64url') : await loadToken(tokenFile);
+  return { host, port, tls, token, hostNames: ['localhost', host, ...allowHosts].map((name) => name.toLowerCase()) };
+}
+
+function parseAddress(address: string): { host: string; port: number } {
+  const [, ipv6, name, port] = /^(?:\[(.+)\]|([\w.-]+)):(\d+)$/.exec(address) ?? [];
+  const host = ipv6 !== undefined && isIP(ipv6) === 6 ? ipv6 : name;
+  if (host !== undefined && Number(port) <= PORT_MAX) return { host, port: Number(port) };
+  throw new Error(`--listen ${JSON.stringify(address)}: expected HOST:PORT, such as 127.0.0.1:9190 or [::1]:9190`);
+}
+
+function isLoopback(host: string): boolean {
+  return host === 'localhost' || host === '::1' || (isIP(host) === 4 && host.startsWith('127.'));
+}
+
+async function loadTls(certFile: string | undefined, keyFile: string | undefined): Promise<Settings['tls']> {
+  if (certFile === undefined && keyFile === undefined) return undefined;
+  if (certFile === undefined || keyFile === undefined) throw new Error('--tls-cert and --tls-key must be given together');
+  const cert = await readOption('--tls-cert', certFile);
+  const key = await readOption('--tls-key', keyFile);
+  try {
+    const certificate = new X509Certificate(cert);
+    // An empty key would be taken for none.
+    createSecureContext({ cert, key: Buffer.from(key) });
+    return { cert, key, certificate };
+  } catch (cause) {
+    throw new Error(`${certFile} and ${keyFile} are not a certificate and its key in PEM format: ${errorMessage(cause)}`, { cause });
+  }
+}
+
+async function loadToken(file: string): Promise<string> {
+  const token = (await readOption('--token-file', file)).trim();
+  if (TOKEN_PATTERN.test(token)) return token;
+  throw new Error(`--token-file ${file}: expected one word of 16 to 1024 ASCII characters, such as the output of "openssl rand -hex 24"`);
+}
+
+async function readOption(option: string, file: string): Promise<string> {
+  return readFile(file, 'utf8').catch((cause: unknown) => {
+    throw new Error(`${option}: cannot read ${file}: ${errorMessage(cause)}`, { cause });
+  });
+}

@@ -1,0 +1,36 @@
+import { poolQueryTargets, targetStateName, type ControlClient } from '@daos/control';
+import { Semaphore } from '@daos/gurt';
+import type { PoolQueryTargetInfo, StorageTargetUsage } from '@daos/proto/mgmt/pool';
+
+import type { HealthReport, RankSpace, SpaceReport, TargetSpace, Usage } from './reports.js';
+
+const RANK_TIMEOUT_MS = 3_000;
+const QUERIES_IN_FLIGHT_MAX = 16;
+
+/** `dmg pool query-targets` for every joined rank of every pool that responds. */
+export async function querySpace(client: ControlClient, { pools, ranks }: HealthReport, signal: AbortSignal): Promise<SpaceReport> {
+  const joined = new Set(ranks.filter(({ state }) => state === 'Joined').map(({ rank }) => rank));
+  const slots = new Semaphore(QUERIES_IN_FLIGHT_MAX);
+  const rankSpace = async (uuid: string, rank: number): Promise<RankSpace> => {
+    if (!joined.has(rank)) return { rank };
+    const query = () => poolQueryTargets(client, uuid, { rank, targets: [] }, { signal, timeoutMs: RANK_TIMEOUT_MS });
+    return slots.run(query).then(
+      ({ infos }) => ({ rank, targets: infos.map(targetOf) }),
+      () => ({ rank }),
+    );
+  };
+  const spaces = pools.map(async ({ uuid, details }) => ({
+    uuid,
+    ranks: await Promise.all((details?.ranks ?? []).map((rank) => rankSpace(uuid, rank))),
+  }));
+  return { pools: await Promise.all(spaces) };
+}
+
+function targetOf({ state, space: [metadata, data] }: PoolQueryTargetInfo): TargetSpace {
+  return { state: targetStateName(state), metadata: usageOf(metadata), data: usageOf(data) };
+}
+
+function usageOf(tier: StorageTargetUsage | undefined): Usage {
+  const { total = 0n, free = 0n } = tier ?? {};
+  return { usedBytes: Number(total - free), totalBytes: Number(total) };
+}

@@ -1,0 +1,114 @@
+import { once } from 'node:events';
+import { createServer, type IncomingMessage, type RequestListener, type Server } from 'node:http';
+import { createServer as createTlsServer } from 'node:https';
+import type { AddressInfo, Socket } from 'node:net';
+import { extname } from 'node:path';
+
+import type { ControlClient } from '@daos/control';
+import { errorMessage } from '@daos/gurt';
+
+import { hasToken, isAllowedHost } from './access.js';
+import { Monitor } from './monitor.js';
+import { loadSettings, type ConsoleOptions, type Settings } from './settings.js';
+
+const CONNECTIONS_MAX = 256;
+/** A request has no body. Node checks these limits on a timer, which is the only one that runs while no page is open. */
+const LIMITS = { requestTimeout: 10_000, headersTimeout: 10_000 };
+const CONTENT_TYPES: Readonly<Record<string, string>> = {
+  '.html': 'text/html',
+  '.js': 'text/javascript',
+  '.css': 'text/css',
+  '.svg': 'image/svg+xml',
+};
+const HEADERS = {
+  // Trusted Types make the browser refuse any string that a script assigns as markup.
+  'Content-Security-Policy':
+    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
+    "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'",
+  'Cache-Control': 'no-store',
+  'Cross-Origin-Resource-Policy': 'same-origin',
+  'Referrer-Policy': 'no-referrer',
+  'X-Content-Type-Options': 'nosniff',
+};
+
+interface Reply {
+  readonly status: number;
+  readonly body: string;
+  /** Default: plain text. */
+  readonly type?: string | undefined;
+  readonly headers?: Readonly<Record<string, string>>;
+}
+
+/** The console's HTTP server: the page, which holds no data, and below `/api/` the reports, which require the token. */
+export class WebConsole {
+  private readonly server: Server;
+  private readonly sockets = new Set<Socket>();
+
+  private constructor(
+    private readonly settings: Settings,
+    private readonly monitor: Monitor,
+  ) {
+    const listener: RequestListener = (request, response) => {
+      void this.reply(request)
+        .catch((error: unknown): Reply => ({ status: 500, body: errorMessage(error) }))
+        .then(({ status, body, type = 'text/plain', headers }) => {
+          response.writeHead(status, { ...HEADERS, ...headers, 'Content-Type': `${type}; charset=utf-8` }).end(body);
+        });
+    };
+    const { tls } = settings;
+    this.server = tls ? createTlsServer({ ...LIMITS, cert: tls.cert, key: tls.key }, listener) : createServer(LIMITS, listener);
+    this.server.maxConnections = CONNECTIONS_MAX;
+    // `closeAllConnections` misses those that have not finished the TLS handshake.
+    this.server.on('connection', (socket: Socket) => this.sockets.add(socket.once('close', () => this.sockets.delete(socket))));
+  }
+
+  /** Listens. It sends nothing to the system until a page asks, so the system need not be running. */
+  static async start(client: ControlClient, options: ConsoleOptions): Promise<WebConsole> {
+    const settings = await loadSettings(options);
+    const webConsole = new WebConsole(settings, new Monitor(client));
+    await once(webConsole.server.listen(settings.port, settings.host), 'listening').catch((cause: unknown) => {
+      throw new Error(`cannot listen on ${options.listen}: ${errorMessage(cause)}; choose another address with --listen`, { cause });
+    });
+    return webConsole;
+  }
+
+  get url(): string {
+    const { host, tls } = this.settings;
+    const { port } = this.server.address() as AddressInfo;
+    return `${tls ? 'https' : 'http'}://${host.includes(':') ? `[${host}]` : host}:${port}/`;
+  }
+
+  /** The token is in the fragment, which a browser sends to no server or proxy. */
+  get loginUrl(): string {
+    return `${this.url}#token=${encodeURIComponent(this.settings.token)}`;
+  }
+
+  /** Drops all connections and cancels the queries in progress. */
+  async close(): Promise<void> {
+    this.monitor.close();
+    const closed = once(this.server.close(), 'close');
+    for (const socket of this.sockets) socket.destroy();
+    await closed;
+  }
+
+  private async reply({ method, url = '', headers }: IncomingMessage): Promise<Reply> {
+    if (!isAllowedHost(this.settings, headers.host)) {
+      return { status: 421, body: 'The console is not served under this host name. Add it with: dmg console --allow-host NAME' };
+    }
+    if (method !== 'GET' && method !== 'HEAD') return { status: 405, body: 'The console is read-only.', headers: { Allow: 'GET, HEAD' } };
+    const [path = ''] = url.split('?', 1);
+    if (!path.startsWith('/api/')) return asset(path === '/' ? '/index.html' : path);
+    if (!hasToken(this.settings, headers.authorization)) {
+      return { status: 401, body: 'The token is missing or wrong.', headers: { 'WWW-Authenticate': 'Bearer' } };
+    }
+    const report = this.monitor.report(path.slice('/api/'.length));
+    return report ? { status: 200, body: JSON.stringify(await report), type: 'application/json' } : NOT_FOUND;
+  }
+}
+
+const NOT_FOUND: Reply = { status: 404, body: 'Not found.' };
+
+async function asset(path: string): Promise<Reply> {
+  const body = (await import('#assets')).ASSETS.get(path);
+  return body === undefined ? NOT_FOUND : { status: 200, body, type: CONTENT_TYPES[extname(path)] };
+}

@@ -1,0 +1,9 @@
+import 'uplot/dist/uPlot.min.css';
+import './style.css';
+
+import { createRoot } from 'react-dom/client';
+
+import { App } from './app';
+
+const root = document.getElementById('root');
+if (root) createRoot(root).render(<App />);
