@@ -126,6 +126,11 @@ export interface RpcRequest<Req> {
    * The view is valid until the handler's promise settles; it may be sent back as data of the reply.
    */
   data(): Uint8Array | Promise<Uint8Array>;
+  /**
+   * Keeps what `data` has returned valid beyond the handler, until the result is called; the reply must not contain it.
+   * Absent where that memory is never reused.
+   */
+  keepData?(data: Uint8Array): () => void;
   /** How long the sender still waits, in ms; at least 1, Infinity when it waits for ever. */
   timeLeftMs(): number;
   /** HLC of the message, already merged into this process's clock (of SWIM's, unless it is too far ahead). */

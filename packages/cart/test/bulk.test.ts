@@ -162,6 +162,30 @@ describe('data of a request that is pulled', () => {
 });
 
 describe('a handler', () => {
+  it.each([1000, 1024 * 1024])('can keep its data of %d bytes from being reused by later requests', async (bytes) => {
+    const server = await startServer();
+    const client = clientOf(server);
+    const kept: Uint8Array[] = [];
+    const releases: (() => void)[] = [];
+    server.handle(MISSING, async (request) => {
+      const data = await request.data();
+      kept.push(data);
+      releases.push(request.keepData?.(data) as () => void);
+      return { output: {} };
+    });
+    const send = (fill: number) => client.call(TO, MISSING, {}, { data: [Buffer.alloc(bytes, fill)] });
+    try {
+      await send(1);
+      await send(2);
+      releases[1]?.();
+      await send(3);
+      expect(kept.map((data) => sumOf(data) / bytes)).toEqual([1, 3, 3]);
+    } finally {
+      await client.close();
+      await server.close();
+    }
+  });
+
   it('sees DER_CANCELED when the caller gave up while its data waited for memory', async () => {
     const server = await startServer({ bulkBudgetBytes: 1024 * 1024 });
     const client = clientOf(server);

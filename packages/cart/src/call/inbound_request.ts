@@ -23,6 +23,7 @@ export class InboundRequest implements RpcRequest<unknown> {
   private readonly hlcHigh: number;
   private readonly hlcLow: number;
   private pull: BulkPull | undefined;
+  private kept: Uint8Array | undefined;
 
   constructor(
     header: FrameHeader,
@@ -63,10 +64,17 @@ export class InboundRequest implements RpcRequest<unknown> {
     return this.pull.done;
   }
 
-  /** The handler is through: its data may be overwritten, unless it goes back as `sent`. Called once. */
+  keepData(data: Uint8Array): () => void {
+    if (data.length === 0) return () => undefined;
+    this.kept = data;
+    return () => this.connection.side.pool.give(data as Buffer);
+  }
+
+  /** The handler is through: its data may be overwritten, unless it is kept or goes back as `sent`. Called once. */
   finish(sent: readonly Uint8Array[] | undefined): void {
-    this.pull?.finish(sent);
-    if (this.inline && !isAmong(this.inline, sent)) this.connection.side.pool.give(this.inline);
+    const inUse = this.kept ? [this.kept] : sent;
+    this.pull?.finish(inUse);
+    if (this.inline && !isAmong(this.inline, inUse)) this.connection.side.pool.give(this.inline);
   }
 }
 
