@@ -180,11 +180,6 @@ describe('a leader', () => {
     expect([leader.shard.read('key'), leader.told, leader.shard.openCount]).toEqual(['value 2', [], 0]);
   });
 
-  it('tells the others of a wide transaction at once, since it holds what it has touched there', async () => {
-    await leader.write(1n, { isWide: true });
-    expect(leader.told).toEqual(['prepare 1', 'prepare 2', 'commit 1', 'commit 2']);
-  });
-
   it('keeps nothing of a transaction that only reads, and lets its client read again when something has changed', async () => {
     const epoch = await leader.write(1n);
     const read = (since: Epoch): Promise<Epoch> =>

@@ -16,6 +16,8 @@ export interface DecidedDtx {
 
 /** The others hear of a transaction after so long, along with those that were decided meanwhile. */
 const COMMIT_AFTER_MS = 50;
+/** After a participant has waited for a commit, those that block operations are sent at once for this long. */
+const EAGER_MS = 1000;
 const RETRY_AFTER_MS_MAX = 1000;
 
 /** Decided transactions of one container. */
@@ -38,6 +40,7 @@ class Queue {
 export class DtxCommitter {
   private readonly queues = new PlaceMap<Queue>();
   private readonly telling = new Set<Promise<void>>();
+  private eagerUntilMs = -Infinity;
   private isClosed = false;
 
   constructor(
@@ -45,13 +48,21 @@ export class DtxCommitter {
     private readonly calls: DtxCalls,
   ) {}
 
-  /** Has the others told soon; `isUrgent`: at once, since somebody may wait for it there. */
-  add(place: DtxPlace, dtx: DecidedDtx, isUrgent: boolean): void {
+  /** Adds a commit to the next batch. `isBlocking`: on the participants, operations that meet the transaction have to wait for it. */
+  add(place: DtxPlace, dtx: DecidedDtx, isBlocking: boolean): void {
     if (this.isClosed) return;
     const queue = this.queueOf(place);
     queue.fresh.push(dtx);
+    const isUrgent = isBlocking && this.host.clock.monotonicMs() < this.eagerUntilMs;
     if (isUrgent || queue.fresh.length >= DTX_IDS_MAX) this.flush(queue);
     else queue.freshTimer ??= this.host.clock.setTimer(COMMIT_AFTER_MS, () => this.flush(queue));
+  }
+
+  /** An operation waits on a participant. Such a workload is likely to wait again, so it gains more from latency than from batches. */
+  hurry(place: DtxPlace): void {
+    this.eagerUntilMs = this.host.clock.monotonicMs() + EAGER_MS;
+    const queue = this.queues.get(place);
+    if (queue) this.flush(queue);
   }
 
   /** Some that were told of in vain are tried again. */

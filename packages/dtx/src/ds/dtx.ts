@@ -76,14 +76,21 @@ export class Dtx {
 
   /**
    * Serves DTX_CHECK. The sender may commit what all have prepared: no crash takes it back any more, nor a leader of before, whose
-   * orders this target refuses when it knows the sender's pool map.
+   * orders this target refuses when it knows the sender's pool map. Without tries it is only a request for pending commits.
    */
   async check(place: DtxPlace, tries: readonly DtxTry[], version: number): Promise<readonly DtxStanding[]> {
-    if (version > this.host.mapVersion(place)) return tries.map(() => DtxStanding.UNDECIDED);
+    this.committer.hurry(place);
+    if (tries.length === 0 || version > this.host.mapVersion(place)) return tries.map(() => DtxStanding.UNDECIDED);
     const standings = await this.standingsOf(place, tries);
     // somebody waits for it, and it may be for this target to decide it
     if (standings.includes(DtxStanding.PREPARED)) this.resync.hurry(place);
     return standings;
+  }
+
+  /** A read has met an undecided transaction: asks the leaders that may be holding back its commit to send their batches. */
+  requestCommits(place: DtxPlace): void {
+    // This is only a hint: the commits come anyway.
+    for (const leader of this.resync.takeBlockingLeaders(place)) this.calls.check(leader, place, []).catch(() => undefined);
   }
 
   /** A container was opened: what a restart has left undecided there is decided now. */

@@ -74,7 +74,7 @@ export class DtxLeader {
     const durable = make(handle);
     if (!handle.isComplete) {
       // refused, or on its way to the device
-      return durable.then(
+      return Promise.race([durable, handle.made()]).then(
         () => this.goOn(transaction, work, { handle, durable }),
         (error: unknown) => {
           this.underWay.end(work);
@@ -142,7 +142,7 @@ export class DtxLeader {
 
   /**
    * The leader does its part first: its checks and conditions hold, and what it writes is in place, before the others hear of it. So when
-   * all others have prepared it, it counts, also if the leader is excluded then.
+   * all others have prepared it, it counts, also if the leader is excluded then. Its flush runs in parallel with theirs.
    */
   private async attempt(transaction: DtxTransaction, isResent: boolean): Promise<Epoch> {
     return this.haveOthers(transaction, await this.makeHere(transaction), isResent);
@@ -223,8 +223,8 @@ export class DtxLeader {
       const handle = new DtxHandle({ id, epoch: this.host.now(), isSolo, version, modificationCount, ...(membership && { membership }) });
       try {
         const durable = make(handle);
-        // what a wide one holds must not get lost while others have it: they could not tell that it was let go
-        if (isWide || !handle.isComplete) await durable;
+        if (modificationCount === 0) await durable;
+        else if (!handle.isComplete) await Promise.race([durable, handle.made()]);
         return { handle, durable };
       } catch (error) {
         if (isDaosError(error, 'INPROGRESS')) {

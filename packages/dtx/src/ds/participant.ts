@@ -35,7 +35,10 @@ export class DtxParticipation {
     const membership = participantsEncode(participants);
     const handle = new DtxHandle({ id, epoch, isLeader: false, membership, version });
     return make(handle).then(
-      () => this.underWay.end(work),
+      () => {
+        this.underWay.end(work);
+        this.prepared(task, handle);
+      },
       (error: unknown) => {
         this.underWay.end(work);
         if (handle.isComplete) throw error;
@@ -60,7 +63,8 @@ export class DtxParticipation {
     }
   }
 
-  private async make({ id, place, participants, version, epoch, isWide, modificationCount = 1, make }: DtxTask): Promise<void> {
+  private async make(task: DtxTask): Promise<void> {
+    const { id, place, participants, version, epoch, isWide, modificationCount = 1, make } = task;
     const membership = participantsEncode(participants, isWide);
     let patience: Patience | undefined;
     for (;;) {
@@ -68,12 +72,18 @@ export class DtxParticipation {
       checkMapVersion(this.host, place, version);
       const handle = new DtxHandle({ id, epoch, isLeader: false, membership, version, modificationCount });
       try {
-        return await make(handle);
+        await make(handle);
+        return this.prepared(task, handle);
       } catch (error) {
         patience ??= new Patience(this.host, this.resync, place, id, false);
         await patience.wait(error, handle);
       }
     }
+  }
+
+  /** Other transactions do not block reads: the client turns to their leader, which has all of the value. */
+  private prepared({ place, participants: [leader] }: DtxTask, { isWide, mustCommitNow }: DtxHandle): void {
+    if (leader && (isWide || mustCommitNow)) this.resync.noteBlockingLeader(place, leader);
   }
 
   /**

@@ -101,7 +101,10 @@ export class SimServer {
     this.dtx = dtx;
     const rpc = connect(process, async (_from, { hlc: theirs, version, body }) => {
       hlc.receive(theirs);
-      const answer = await this.serve(dtx, body, version, async (to, order) => void (await call(to, order)));
+      const answer = await this.serve(dtx, body, version, async (to, order) => void (await call(to, order))).catch((error: unknown) => {
+        if (isDaosError(error, 'INPROGRESS') && (body.kind === 'read' || body.kind === 'fetch')) dtx.requestCommits(PLACE);
+        throw error;
+      });
       return { ...answer, hlc: hlc.get() };
     });
     dtx.opened(PLACE);

@@ -212,7 +212,7 @@ export class SimShard implements DtxShard {
       const entry = this.enter(handle);
       run(entry);
       entry?.held.add(key);
-      handle.madeCount++;
+      handle.countMade();
       if (entry && handle.isComplete) {
         this.record({ kind: 'prepare', entry });
         if (isSolo) this.record({ kind: 'commit', id: entry.id, keepsEntry: false });

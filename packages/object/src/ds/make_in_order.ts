@@ -10,7 +10,7 @@ export async function makeInOrder(dtx: DtxHandle, makes: readonly Make[]): Promi
   for (const [i, make] of makes.entries()) {
     durable = make(dtx);
     // one that is not done yet waits for the device, or was refused
-    if (dtx.madeCount <= i) await durable;
+    if (dtx.madeCount <= i) await Promise.race([durable, dtx.made(i + 1)]);
     // they become durable in their order, and fail together: the last one tells
     else durable.catch(() => undefined);
   }

@@ -26,6 +26,7 @@ import { Salvage } from './salvage.js';
 import { admit } from './session/admission.js';
 import { TargetSessions } from './session/target_sessions.js';
 import { SpaceWait } from './space_wait.js';
+import { Deposits } from './tx/deposits.js';
 import { WriteFence } from './write_fence.js';
 
 /** Finds the open container of a request on this target. */
@@ -44,6 +45,7 @@ type Reading<T> = RpcReply<T> | Promise<RpcReply<T>>;
 export class ObjTarget {
   readonly metrics: ObjMetrics;
   readonly writes = new WriteFence();
+  readonly deposits = new Deposits();
   readonly lists: ParticipantLists;
   readonly leases: TargetLeases;
   readonly sessions: TargetSessions;
@@ -84,10 +86,25 @@ export class ObjTarget {
   read<T>(request: ReadRequest, run: (admitted: AdmittedRead) => Reading<T>): Reading<T> {
     const { head } = request.input;
     const found = this.handleFor(head, true);
-    const once = (admitted: AdmittedRead): Reading<T> => whenDurable(admitted, request.input.dkey ?? undefined, run);
+    const hurrying = (admitted: AdmittedRead): Reading<T> => {
+      try {
+        const reading = run(admitted);
+        if (reading instanceof Promise) reading.catch((error: unknown) => this.readFailed(head, error));
+        return reading;
+      } catch (error) {
+        this.readFailed(head, error);
+        throw error;
+      }
+    };
+    const once = (admitted: AdmittedRead): Reading<T> => whenDurable(admitted, request.input.dkey ?? undefined, hurrying);
     const runAs = (admitted: AdmittedRead): Reading<T> => (admitted.dtx ? readPatiently(() => once(admitted)) : once(admitted));
     if (found instanceof Promise) return found.then((handle) => this.afterRecall(handle, request, runAs));
     return this.afterRecall(found, request, runAs);
+  }
+
+  /** If the read has met an undecided transaction, its commit may be waiting in a batch. */
+  readFailed({ pool, container }: Pick<ObjHead, 'pool' | 'container'>, error: unknown): void {
+    if (isDaosError(error, 'INPROGRESS')) this.dtx.requestCommits({ pool, container });
   }
 
   /** Runs a read once no other client holds an exclusive lease on what it reads. No lease concerns a read of the past. */

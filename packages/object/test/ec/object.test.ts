@@ -142,6 +142,7 @@ describe('an object with erasure code', () => {
     const cells = Array.from({ length: 4 }, (_, i) => Buffer.from(Array.from({ length: 64 }, (_byte, j) => (37 * i + 11 * j + 5) % 256)));
     const obj = system.open('EC_4P3G1', 64);
     await dcObjUpdate(obj, DKEY, [array(256, 256)], [Buffer.concat(cells)]);
+    await system.settled();
     const start = dkeyToEcStart(obj.type, DKEY, 7);
     for (let cell = 0; cell < 7; cell++) {
       const place = obj.placesOf(0).find(({ shard }) => shard === (start + cell) % 7);

@@ -71,7 +71,7 @@ export class MemoryContainer implements VosObjects {
     if (this.transactions.has(hlc)) throw new DaosError('ALREADY', 'the transaction is committed');
     run();
     if (handle) {
-      handle.madeCount++;
+      handle.countMade();
       this.transactions.set(hlc, 'under way');
     }
     try {

@@ -239,7 +239,7 @@ export class DtxTable implements OpenTransactions {
 
   /** A modification was applied; the last one prepares the transaction, or commits it when it is alone. */
   finish(handle: DtxHandle): void {
-    handle.madeCount++;
+    handle.countMade();
     if (!handle.isComplete || !handle.id) return;
     if (handle.owner === 0) {
       if (handle.isSolo) this.committed.add(handle.id, handle.epoch);

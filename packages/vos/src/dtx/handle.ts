@@ -92,7 +92,7 @@ export class DtxHandle {
   hasFailed = false;
   /** Transactions that an operation has to wait for: ask their leaders, then try again with `refreshed`. */
   readonly waitFor: DtxId[] = [];
-  /** It must be committed before its result is told: others could build on it unseen. */
+  /** Until it is committed it blocks other operations, which could otherwise build on it unseen. */
   mustCommitNow = false;
   /** It was committed before: the operation is a repetition. */
   wasCommitted = false;
@@ -104,6 +104,7 @@ export class DtxHandle {
   unheld: DtxPart[] | undefined;
   /** Of a solo one: what its last modification makes readers see. */
   written: WrittenPart[] | undefined;
+  private waiters: { readonly count: number; readonly resolve: () => void }[] | undefined;
 
   /** DER_INVAL for a bound below the epoch or a negative count. */
   constructor(params: DtxParams) {
@@ -132,6 +133,20 @@ export class DtxHandle {
    */
   makeInOneGo(): void {
     if (this.isSolo && this.isReal && this.isWide && this.opSeq === 0) this.unheld = [];
+  }
+
+  /** Resolves when `count` modifications are made, which is before they are durable; never if one is refused. */
+  made(count = this.modificationCount): Promise<void> {
+    if (this.madeCount >= count) return Promise.resolve();
+    return new Promise((resolve) => (this.waiters ??= []).push({ count, resolve }));
+  }
+
+  /** One of its modifications is made. */
+  countMade(): void {
+    this.madeCount++;
+    if (!this.waiters) return;
+    for (const { count, resolve } of this.waiters) if (count <= this.madeCount) resolve();
+    this.waiters = this.waiters.filter(({ count }) => count > this.madeCount);
   }
 
   /** Others can see, commit or abort it. */

@@ -4,6 +4,7 @@ import type { DtxId } from '@daos/vos';
 
 import type { DtxDecider } from './decider.js';
 import type { DtxHost, DtxPlace, OpenDtx } from '../host.js';
+import { targetNo, type DtxParticipant } from '../participants.js';
 import { PlaceMap } from '../place_map.js';
 import type { DtxUnderWay } from '../under_way.js';
 
@@ -24,6 +25,8 @@ class Watched {
   /** It has to be looked at again at once. */
   isUrgent = false;
   retryMs = RETRY_MS_MIN;
+  /** By `targetNo`: leaders of transactions that block reads here until their commit arrives. */
+  readonly blockingLeaders = new Map<number, DtxParticipant>();
 
   constructor(readonly place: DtxPlace) {}
 }
@@ -44,6 +47,19 @@ export class DtxResync {
     const known = this.watched.get(place);
     if (known) known.isFresh = true;
     else this.begin(place, LOOK_MS);
+  }
+
+  /** In a container that is being watched, a transaction of this leader blocks reads. */
+  noteBlockingLeader(place: DtxPlace, leader: DtxParticipant): void {
+    this.watched.get(place)?.blockingLeaders.set(targetNo(leader), leader);
+  }
+
+  /** Those that were noted since the last call. */
+  takeBlockingLeaders(place: DtxPlace): DtxParticipant[] {
+    const noted = this.watched.get(place)?.blockingLeaders;
+    const leaders = [...(noted?.values() ?? [])];
+    noted?.clear();
+    return leaders;
   }
 
   /** Looks at once: something may have to be decided. */

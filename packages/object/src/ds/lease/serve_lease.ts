@@ -24,7 +24,7 @@ export async function serveLease(target: ObjTarget, request: RpcRequest<ObjLease
       return replyOf(admitted);
     }
     const content = contentOf(input, admitted, data);
-    const found = readNow(admitted, dkey, content.iods);
+    const found = readNow(target, admitted, dkey, content.iods);
     if (!found) return replyOf(admitted);
     compareValues(content, found);
     return replyOf(admitted, target.leases.grant(key, holder, lastWritten(found), admitted.epoch));
@@ -35,7 +35,7 @@ export async function serveLease(target: ObjTarget, request: RpcRequest<ObjLease
  * Reads as a transaction does, so that nothing older is written afterwards. Undefined when that has to wait, for the disk or for somebody who is
  * undecided: something newer may be there by then.
  */
-function readNow(admitted: AdmittedRead, dkey: Uint8Array, iods: readonly Iod[]): VosFetchedIod[] | undefined {
+function readNow(target: ObjTarget, admitted: AdmittedRead, dkey: Uint8Array, iods: readonly Iod[]): VosFetchedIod[] | undefined {
   const { handle, unit: oid, flavours, epoch, dtx } = admitted;
   try {
     const found = handle.container.fetch({ oid, flavours, epoch, flags: 0, dkey, iods, bytesMax: LEASED_BYTES_MAX }, dtx);
@@ -43,6 +43,7 @@ function readNow(admitted: AdmittedRead, dkey: Uint8Array, iods: readonly Iod[])
     found.catch(() => undefined);
   } catch (error) {
     if (!isDaosError(error, 'INPROGRESS')) throw error;
+    target.readFailed({ pool: handle.poolUuid, container: handle.containerUuid }, error);
   }
   return undefined;
 }

@@ -74,6 +74,7 @@ async function stateOf(
     const value = (await handle.container.fetch(request))[0]?.pieces[0]?.data;
     return { maxEpoch, privateValue: value && Buffer.from(value) };
   } catch (error) {
+    target.readFailed({ pool: handle.poolUuid, container: handle.containerUuid }, error);
     // The client then reads the state with ordinary requests, which retry or report the error.
     if (isDaosError(error)) return undefined;
     throw error;
