@@ -60,6 +60,8 @@ export interface ShardCall<Req, Rep> {
   readonly apiFlags: number;
   /** Of a transaction, which names the request. When it has read something, DER_TX_RESTART is for its user; a refused id always is. */
   readonly tx?: { readonly id: bigint; readonly hasRead: boolean } | undefined;
+  /** What has to precede an attempt, if anything. It is finished before `make` is called and `data` is read. */
+  readonly precede?: (head: ObjHead, leftMs: number) => Promise<void> | undefined;
   readonly make: (head: ObjHead) => Req;
   readonly data?: readonly Uint8Array[] | undefined;
   readonly sink?: Uint8Array | undefined;
@@ -116,6 +118,19 @@ function newDti({ cont }: ShardTarget): bigint {
 }
 
 function attempt<Req, Rep>(
+  call: ShardCall<Req, Rep>,
+  address: ShardAddress,
+  head: ObjHead,
+  leftMs: number,
+  totalMs: number,
+): Promise<CallResult<Rep>> {
+  const preceding = call.precede?.(head, leftMs);
+  if (!preceding) return send(call, address, head, leftMs, totalMs);
+  const deadline = performance.now() + leftMs;
+  return preceding.then(() => send(call, address, head, Math.max(1, deadline - performance.now()), totalMs));
+}
+
+function send<Req, Rep>(
   call: ShardCall<Req, Rep>,
   address: ShardAddress,
   head: ObjHead,

@@ -10,6 +10,7 @@ import {
   OBJ_REPLICATED_PUNCH_DKEYS,
   OBJ_REPLICATED_UPDATE,
   OBJ_CPD,
+  OBJ_DEPOSIT,
   OBJ_DKEY_ENUMERATE,
   OBJ_EC_PICTURE,
   OBJ_EC_QUERY,
@@ -42,7 +43,7 @@ import { startRepairs } from './repair/start_repairs.js';
 import { FETCH_CLASS, UPDATE_CLASS } from './request_class.js';
 import { serveAcquire, serveSession } from './session/serve_session.js';
 import { ObjTarget, type HandleLookup } from './target.js';
-import { serveTransaction } from './tx/transaction.js';
+import { serveDeposit, serveTransaction } from './tx/transaction.js';
 import { serveUpdate } from './update.js';
 import { VERIFY_VALUE, verifyValue } from './verify_values.js';
 import { serveWrites } from './write_handlers.js';
@@ -87,6 +88,7 @@ export function serveObjects(xs: Xstream, lookup?: HandleLookup): ObjTarget {
     serveTransaction,
     UPDATE_CLASS,
   );
+  xs.handle(OBJ_DEPOSIT, (request) => serveDeposit(target, request));
   xs.handle(
     OBJ_DKEY_ENUMERATE,
     metrics.keys('dkey_enum', (request) => serveDkeys(target, request)),
@@ -158,7 +160,9 @@ export const objModule: EngineModule = {
       children.onStop((pool) => {
         metrics.removePool(pool);
       });
-    } else provideMaps(xs);
+      return { cleanup: () => target.deposits.close() };
+    }
+    provideMaps(xs);
     return {};
   },
 };

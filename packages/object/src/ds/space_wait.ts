@@ -34,12 +34,12 @@ export class SpaceWait {
   constructor(private readonly host: SpaceWaitHost) {}
 
   /** A rejected promise when the modification has to give way to overdue ones. */
-  refusal(write: Write): Promise<never> | undefined {
+  refusal(write: Write, bytes = write.dataLength): Promise<never> | undefined {
     if (this.precedenceUntilMs.size === 0) return undefined;
     const { head } = write.input;
     const nowMs = hlcToMs(this.host.now());
     for (const [pool, untilMs] of this.precedenceUntilMs) if (untilMs <= nowMs) this.precedenceUntilMs.delete(pool);
-    const givesWay = this.precedenceUntilMs.has(head.pool) && write.dataLength >= BULK_BYTES_MIN && !isOverdue(head, nowMs);
+    const givesWay = this.precedenceUntilMs.has(head.pool) && bytes >= BULK_BYTES_MIN && !isOverdue(head, nowMs);
     if (!givesWay || !canRetry(write)) return undefined;
     return Promise.reject(new DaosError('UPDATE_AGAIN', `earlier writes are waiting for space in pool ${head.pool}`));
   }

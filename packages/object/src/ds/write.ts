@@ -40,6 +40,8 @@ export interface WriteTask<Req> {
   readonly isWide?: boolean;
   /** Steps on this target, 1 unless given; 0 in a transaction that only reads. */
   readonly modificationCount?: number;
+  /** Of its values; the request's data, unless given. */
+  readonly bytes?: number;
 }
 
 /** A request to modify objects, as the target sees it that got it. */
@@ -123,7 +125,10 @@ export class LeaderWrite<Req extends WriteIn> implements ObjWrite<Req> {
         if (tries++ > 0) target.metrics.restarted(head.pool);
         if ((head.flags & ObjFlag.NOT_AFTER) !== 0 && dtx.epoch > head.epoch) return Promise.reject(tooLate(head));
         return (
-          target.sessions.fence(head) ?? target.leases.refusal(head, modifies, dtx.epoch) ?? target.space.refusal(this.request) ?? make(dtx)
+          target.sessions.fence(head) ??
+          target.leases.refusal(head, modifies, dtx.epoch) ??
+          target.space.refusal(this.request, task.bytes) ??
+          make(dtx)
         );
       },
       shard: task.container,
@@ -192,7 +197,10 @@ export class FollowerWrite<Req extends WriteIn> implements ObjWrite<Req> {
     return sessions.admitWrite(head, task.modifies, task.reads ?? [], () => this.prepare(task, answer));
   }
 
-  private prepare<T>({ make, modifies, isWide = false, modificationCount = 1 }: WriteTask<Req>, answer: (epoch: Epoch) => T): Promise<T> {
+  private prepare<T>(
+    { make, modifies, isWide = false, modificationCount = 1, bytes }: WriteTask<Req>,
+    answer: (epoch: Epoch) => T,
+  ): Promise<T> {
     const {
       participants,
       request: {
@@ -213,7 +221,7 @@ export class FollowerWrite<Req extends WriteIn> implements ObjWrite<Req> {
       isResent,
       isWide,
       modificationCount,
-      make: (handle) => sessions.fence(head) ?? leases.refusal(head, modifies, epoch) ?? space.refusal(this.request) ?? make(handle),
+      make: (handle) => sessions.fence(head) ?? leases.refusal(head, modifies, epoch) ?? space.refusal(this.request, bytes) ?? make(handle),
     });
     return prepared.then(
       () => {

@@ -8,6 +8,8 @@ export const REPLICATED_VERSION = 11;
 
 /** Flags of a request (ORF_*), numbered as in DAOS. */
 export const ObjFlag = {
+  /** The values of a transaction are not behind its body: the client has sent each target its own, with OBJ_DEPOSIT. */
+  BULK_BIND: 1 << 0,
   /** The same logical request was sent before. */
   RESEND: 1 << 1,
   /** A client reports corruption that it saw in data from this target; nothing is read. */

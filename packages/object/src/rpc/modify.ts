@@ -113,6 +113,20 @@ const txOp = f.struct({
 const cpd = { head, participants, readEpoch: f.u64, ...checksumKind, ops: f.array(txOp) };
 export const OBJ_CPD = replicatedRpc('CPD', 18, 129, cpd);
 
+/**
+ * Not in DAOS, whose targets pull from the client: the values of the operations that this target will get of the transaction that the head
+ * names, back to back. See `ObjFlag.BULK_BIND`.
+ */
+export const OBJ_DEPOSIT = defineRpc({
+  name: 'OBJ_DEPOSIT',
+  module: MODULE,
+  version: REPLICATED_VERSION,
+  index: 141,
+  callers: 'anyone',
+  request: { head },
+  reply: answer,
+});
+
 /** The longest that a modification waits for a lease, and the most that one is for. */
 export const LEASE_MS_MAX = 250;
 export const LEASED_BYTES_MAX = 1024;

@@ -22,7 +22,7 @@ const CONTAINER = uuidGenerate();
 const HANDLE = uuidGenerate();
 
 /** Looks at a call on its way; what it throws, the caller gets. */
-export type OnCall = (name: string, to: number) => void | Promise<void>;
+export type OnCall = (name: string, to: number, dataBytes?: number) => void | Promise<void>;
 
 /** One target: the object service and transactions on a shard on disk. */
 class VosTarget {
@@ -31,6 +31,7 @@ class VosTarget {
   /** For what encodes stripes here. */
   groupHost!: GroupHost;
   pool!: VosPool;
+  private served!: ReturnType<typeof serveObjects>;
   private readonly handlers = new Map<unknown, RpcHandler<never, unknown>>();
 
   constructor(
@@ -102,7 +103,7 @@ class VosTarget {
       cart,
       handle: (rpc: unknown, handler: RpcHandler<never, unknown>) => void handlers.set(rpc, handler),
     } as unknown as Xstream;
-    const served = serveObjects(xs, () => found);
+    const served = (this.served = serveObjects(xs, () => found));
     served.metrics.addPool(POOL);
     serveEncoding(served, async (_pool, _container, work) => work(this.container));
     serveRepairs(served, async (_pool, _container, work) => work(this.container));
@@ -122,6 +123,7 @@ class VosTarget {
 
   /** Stops in order. */
   async stop(): Promise<void> {
+    this.served.deposits.close();
     await this.dtx.close();
     this.container.close();
     await this.pool.close();
@@ -259,7 +261,7 @@ export class VosTargets {
 
   /** `srcRank`: undefined for a client. */
   async call<Req, Rep>(target: number, rpc: RpcDef<Req, Rep>, input: Req, data: Uint8Array, srcRank?: number): Promise<RpcReply<Rep>> {
-    await this.onCall(rpc.name, target);
+    await this.onCall(rpc.name, target, data.length);
     const reply = await this.at(target).serve(rpc, input, data, srcRank);
     await this.onReply(rpc.name, target);
     return reply;

@@ -10,6 +10,7 @@ import type { Reliance } from '../lease/reliance.js';
 import { Scratch } from '../ec/scratch.js';
 import { spreadOperations } from '../ec/spread.js';
 import { checksummerFor } from '../wire_iod.js';
+import { depositValues, isWorthDepositing } from './deposit.js';
 import { encodeOperations, isReading, type EncodedOperation, type TxOperation } from './operation.js';
 import { participantsOf, placedData, placedOperations, planTx, type TxPlan, type TxTarget } from './plan.js';
 
@@ -34,6 +35,8 @@ export class TxCommit implements ReplicaRoute {
   /** Who may have prepared an undecided try, the leader first. */
   private before: readonly TxTarget[] = [];
   private isUndecided = false;
+  /** Each try deposits its values: they are erasure-coded and large enough, and no deposit has failed. */
+  private isDirect: boolean;
   private id: bigint;
   /** Leases end with their pool map: a shard may have moved to a target that has never heard of them. */
   private readonly leasedMapVersion: number | undefined;
@@ -51,6 +54,7 @@ export class TxCommit implements ReplicaRoute {
     this.leasedMapVersion = sessionFlags & ObjFlag.LEASED ? cont.pool.map.version : undefined;
     this.encoded = encodeOperations(cont, operations, this.data);
     this.hasRead = operations.some(isReading);
+    this.isDirect = this.scratch !== undefined && isWorthDepositing(this.data);
     const client = clientIdOf(cont);
     this.to = {
       cont,
@@ -103,13 +107,23 @@ export class TxCommit implements ReplicaRoute {
     return false;
   }
 
+  /** Sends the values of this try straight to their targets, where that pays. */
+  deposit(head: ObjHead, leftMs: number, signal: AbortSignal | undefined): Promise<void> | undefined {
+    const { cont, encoded, data } = this;
+    if (!this.isDirect) return undefined;
+    return depositValues(cont, head, { plan: this.plan as TxPlan, encoded, data }, leftMs, signal).then((isAccepted) => {
+      this.isDirect = isAccepted;
+    });
+  }
+
   /** The request, as the plan of this try has it. */
   requestFor(head: ObjHead): ObjCpdIn {
     const plan = this.plan as TxPlan;
     const checksummer = checksummerFor(this.cont);
     const isLeaseLost = head.mapVersion !== (this.leasedMapVersion ?? head.mapVersion);
+    const flags = head.flags | (isLeaseLost ? ObjFlag.LEASE_LOST : 0) | (this.isDirect ? ObjFlag.BULK_BIND : 0);
     return {
-      head: isLeaseLost ? { ...head, flags: head.flags | ObjFlag.LEASE_LOST } : head,
+      head: flags === head.flags ? head : { ...head, flags },
       participants: participantsOf(plan),
       readEpoch: this.readEpoch,
       checksumType: checksummer?.type ?? 0,
@@ -120,7 +134,7 @@ export class TxCommit implements ReplicaRoute {
 
   /** What goes with it. */
   get presentData(): readonly Uint8Array[] {
-    return placedData(this.plan as TxPlan, this.encoded, this.data);
+    return this.isDirect ? [] : placedData(this.plan as TxPlan, this.encoded, this.data);
   }
 
   private judge(error: unknown): void {
@@ -161,6 +175,10 @@ class CommitCall implements ShardCall<ObjCpdIn, ObjAnswer> {
   /** Known when the request is made. */
   get data(): readonly Uint8Array[] {
     return this.route.presentData;
+  }
+
+  precede(head: ObjHead, leftMs: number): Promise<void> | undefined {
+    return this.route.deposit(head, leftMs, this.options.signal);
   }
 
   make(head: ObjHead): ObjCpdIn {

@@ -1,20 +1,50 @@
-import type { RpcReply } from '@daos/cart';
+import type { RpcReply, RpcRequest } from '@daos/cart';
 import { DaosError } from '@daos/common';
 import type { DtxHandle, VosObjects } from '@daos/vos';
 
-import { TxOpKind, type ObjAnswer, type ObjCpdIn } from '../../rpc.js';
+import { ObjFlag, TxOpKind, type ObjAnswer, type ObjCpdIn, type ObjHead } from '../../rpc.js';
 import type { ModifiedPart } from '../lease/grants.js';
 import { makeInOrder } from '../make_in_order.js';
 import { answerOf, type Admitted, type ObjTarget } from '../target.js';
-import { isCheck, isOfOneDkey, isReadOnly, TxParts } from './tx_parts.js';
+import { isCheck, isOfOneDkey, hasValuesAt, isReadOnly, TxParts } from './tx_parts.js';
 import { stepsOf, type TxStep } from './tx_steps.js';
 import type { ObjWrite, WriteTask } from '../write.js';
+
+/** Serves OBJ_DEPOSIT. It never waits for another request, so deposits cannot deadlock with the transactions that use them. */
+export async function serveDeposit(target: ObjTarget, request: RpcRequest<{ readonly head: ObjHead }>): Promise<RpcReply<ObjAnswer>> {
+  const { head } = request.input;
+  const { deposits } = target;
+  const admitted = await target.admitWrite(head);
+  deposits.checkRoom(request.dataLength);
+  const data = await request.data();
+  deposits.checkRoom(data.length);
+  deposits.put(head, { data, release: request.keepData?.(data) ?? (() => undefined) });
+  return { output: answerOf(admitted, 0n) };
+}
 
 /**
  * Serves a transaction: all that it has read is as it was, and all of its modifications are made, or none. The leader gets it from the
  * client, whom it answers when it counts; the others get their own operations from the leader.
  */
-export async function serveTransaction(target: ObjTarget, write: ObjWrite<ObjCpdIn>): Promise<RpcReply<ObjAnswer>> {
+export function serveTransaction(target: ObjTarget, write: ObjWrite<ObjCpdIn>): Promise<RpcReply<ObjAnswer>> {
+  const { input } = write.request;
+  const { engine, target: index } = target.xs;
+  const place = write.participants.findIndex((one) => one.rank === engine.rank && one.target === index);
+  if ((input.head.flags & ObjFlag.BULK_BIND) !== 0 && hasValuesAt(input, place)) {
+    const { data, release } = target.deposits.take(input.head);
+    return serveOperations(target, write, place, data).finally(release);
+  }
+  // Another target may have refused its deposit.
+  target.deposits.drop(input.head);
+  return serveOperations(target, write, place);
+}
+
+async function serveOperations(
+  target: ObjTarget,
+  write: ObjWrite<ObjCpdIn>,
+  ownPlace: number,
+  deposited?: Uint8Array,
+): Promise<RpcReply<ObjAnswer>> {
   const { request, participants } = write;
   const { input } = request;
   if (participants.length !== input.participants.length / 3) throw new DaosError('INVAL', 'a transaction lists a target twice');
@@ -23,14 +53,13 @@ export async function serveTransaction(target: ObjTarget, write: ObjWrite<ObjCpd
   // what goes on at once does: a small transaction waits for nothing but the disk
   const looked = admit();
   let admitted = looked instanceof Promise ? await looked : looked;
-  const coming = request.data();
+  const coming = deposited ?? request.data();
   const data = coming instanceof Promise ? await coming : coming;
   const isOrdered = isOfOneDkey(input, write.isLeader);
-  const tx = new TxParts(input, data, onlyReads, isOrdered);
+  const tx = new TxParts(input, data, ownPlace, onlyReads, isOrdered);
   // found out before anybody has begun
   if (write.isLeader) for (const place of participants.keys()) tx.at(place);
-  const { engine, target: index } = target.xs;
-  const own = tx.at(participants.findIndex((one) => one.rank === engine.rank && one.target === index));
+  const own = tx.at(ownPlace);
   const checks: TxStep[] = [];
   const modifications: TxStep[] = [];
   const modifies: ModifiedPart[] = [];
@@ -61,6 +90,7 @@ export async function serveTransaction(target: ObjTarget, write: ObjWrite<ObjCpd
     container,
     isConditional: checks.length > 0,
     isWide: !isOrdered,
+    bytes: data.length,
     modificationCount: onlyReads ? 0 : steps.length,
     messageFor: (to) => tx.messageFor(participants.indexOf(to)),
   };

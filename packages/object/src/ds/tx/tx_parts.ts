@@ -20,6 +20,7 @@ export class TxParts {
   constructor(
     private readonly input: ObjCpdIn,
     data: Uint8Array,
+    ownPlace: number,
     private readonly isReadOnly: boolean,
     private readonly isOfOneDkey: boolean,
   ) {
@@ -29,7 +30,7 @@ export class TxParts {
     this.parts = [];
     for (let i = 0; i < participants.length; i += 3) this.parts.push([]);
     let at = 0;
-    for (const op of ops) this.add(op, data.subarray(at, (at += op.dataBytes)));
+    for (const op of ops) this.add(op, data.subarray(at, (at += this.isDeposited && !isAt(op, ownPlace) ? 0 : op.dataBytes)));
     if (at !== data.length) throw new DaosError('IO_INVAL', `operations describe ${at} bytes, ${data.length} were sent`);
   }
 
@@ -49,8 +50,13 @@ export class TxParts {
     const ops = own.map(({ op, shards }) => ({ ...op, places: shards.flatMap((shard) => [place, shard]) }));
     return {
       input: { ...input, head: { ...input.head, flags }, ops },
-      data: own.flatMap(({ value }) => (value.length > 0 ? [value] : [])),
+      data: this.isDeposited ? [] : own.flatMap(({ value }) => (value.length > 0 ? [value] : [])),
     };
+  }
+
+  /** Each participant has only its own values. */
+  private get isDeposited(): boolean {
+    return (this.input.head.flags & ObjFlag.BULK_BIND) !== 0;
   }
 
   private add(op: ObjTxOp, value: Uint8Array): void {
@@ -66,6 +72,14 @@ export class TxParts {
       else parts.push({ op, value, shards: [shard] });
     }
   }
+}
+
+function isAt({ places }: ObjTxOp, place: number): boolean {
+  return places.some((one, i) => i % 2 === 0 && one === place);
+}
+
+export function hasValuesAt({ ops }: ObjCpdIn, place: number): boolean {
+  return ops.some((op) => op.dataBytes > 0 && isAt(op, place));
 }
 
 /** True for an operation that only looks whether something is as the transaction has it. */
