@@ -38,14 +38,14 @@ describe('object enumeration, query, punch', () => {
   it('keeps a page of long keys below its byte limit and goes on at the right key', () =>
     withSystem({}, async (system) => {
       const obj = newObject(system);
-      const keys = Array.from({ length: 6 }, (_, i) => `${i}`.repeat(400_000));
+      const keys = Array.from({ length: 200 }, (_, i) => `${100 + i}`.repeat(2700));
       for (const key of keys) await put(obj, 'dkey', key, 'v');
       const seen: string[] = [];
       let anchor: Uint8Array | undefined;
       let pages = 0;
       do {
         // The fake's anchors are keys; only the service's own page limit is looked at here.
-        const page = await dcObjListAkeys(obj, DKEY, { limit: 100, ...(anchor && { anchor: anchor.subarray(0, 100) }) });
+        const page = await dcObjListAkeys(obj, DKEY, { limit: 1000, ...(anchor && { anchor: anchor.subarray(0, 100) }) });
         seen.push(...page.items.map(text));
         anchor = page.next;
         pages++;
