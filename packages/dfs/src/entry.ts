@@ -20,7 +20,7 @@ import {
 
 /** Entries of one folder: each is a dkey of the folder's object, named by the child. What is given a transaction is part of it. */
 
-const INODE_IOD: FetchIod = { akey: AKEY_INODE, type: 'array', recordSize: 1, recxs: [{ idx: 0n, nr: BigInt(INODE_BYTES_MAX) }] };
+export const INODE_IOD: FetchIod = { akey: AKEY_INODE, type: 'array', recordSize: 1, recxs: [{ idx: 0n, nr: BigInt(INODE_BYTES_MAX) }] };
 const OID_RECXS = [{ idx: BigInt(InodeOffset.OID), nr: BigInt(OID_BYTES) }] as const;
 /** Only which object it is: changes of mode, owner and times do not touch it. */
 const OID_IOD: FetchIod = { akey: AKEY_INODE, type: 'array', recordSize: 1, recxs: OID_RECXS };
@@ -29,7 +29,7 @@ const OID_IOD: FetchIod = { akey: AKEY_INODE, type: 'array', recordSize: 1, recx
 export const ENTRY_IODS: readonly FetchIod[] = [INODE_IOD, { akey: AKEY_SYMLINK, type: 'single' }];
 
 /** What was found of an inode; undefined: nothing. */
-function inodeOf(value: FetchedValue | undefined): Inode | undefined {
+export function inodeOf(value: FetchedValue | undefined): Inode | undefined {
   const last = value?.present.at(-1);
   return last && value && decodeInode(value.data.subarray(0, Number(last.idx + last.nr)));
 }
@@ -80,6 +80,12 @@ export type ModeAndGroup = Pick<Inode, 'mode' | 'gid'>;
 export function entryGroupLease(folder: DaosObject, name: Buffer, oid: ObjectId, { mode, gid }: ModeAndGroup): Lease {
   const fields = [...changedFields({ mode }), { offset: InodeOffset.OID, bytes: encodeOid(oid) }, ...changedFields({ gid })];
   return folder.lease(name, [iodOfFields(fields)]);
+}
+
+/** The fields that identify a directory, decide who may use it, and that its new entries inherit. */
+export function iodOfAccess({ mode, oid, chunkSize, objectClass, uid, gid }: Inode): UpdateIod {
+  const id = { offset: InodeOffset.OID, bytes: encodeOid(oid) };
+  return iodOfFields([...changedFields({ mode }), id, ...changedFields({ chunkSize, objectClass, uid, gid })]);
 }
 
 function naming(oid: ObjectId | undefined): UpdateIod[] {

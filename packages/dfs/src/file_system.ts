@@ -77,7 +77,7 @@ export class FileSystem {
     return this.container.objOpen(oid, { mode: this.writable ? 'rw' : 'ro', at: this.snapshot });
   }
 
-  openFileArray(inode: Inode, mode: 'ro' | 'rw'): ArrayObject {
+  openFileArray(inode: Pick<Inode, 'oid' | 'chunkSize'>, mode: 'ro' | 'rw'): ArrayObject {
     return this.container.arrayOpenWithAttr(inode.oid, { cellSize: 1, chunkSize: this.chunkSizeOf(inode), mode, at: this.snapshot });
   }
 
@@ -91,6 +91,11 @@ export class FileSystem {
   async newFileOid(parent: Inode, className?: string): Promise<ObjectId> {
     const classId = parent.objectClass || this.superblock.fileClass;
     return this.container.generateOid(await this.oids.next(), OTYPE_FILE, classOptions(classId, className));
+  }
+
+  /** Object ID of a class that the caller chooses. */
+  async newOid(type: number, create: ObjectCreateOptions): Promise<ObjectId> {
+    return this.container.generateOid(await this.oids.next(), type, create);
   }
 
   /** As `newFileOid` or `newDirectoryOid`, without waiting. A promise when the caller has to wait for it and ask again. */
@@ -113,7 +118,7 @@ export class FileSystem {
   }
 
   /** Chunk size of a file: its own, else the container's default. */
-  chunkSizeOf(inode: Inode): number {
+  chunkSizeOf(inode: Pick<Inode, 'chunkSize'>): number {
     return inode.chunkSize || this.superblock.chunkSize;
   }
 

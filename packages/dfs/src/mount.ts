@@ -46,6 +46,8 @@ export interface DfsContCreateOptions extends DfsFormat {
   readonly label?: string;
   readonly props?: PropValues;
   readonly attrs?: Readonly<Record<string, Uint8Array>>;
+  /** Owner of the root directory; by default the effective user and group of this process. */
+  readonly rootOwner?: Pick<Inode, 'uid' | 'gid'>;
 }
 
 /** Creates a POSIX container with an empty file system. EEXIST when the label is taken. A failed creation leaves nothing. */
@@ -60,7 +62,7 @@ export async function dfsContCreate(pool: Pool, options: DfsContCreateOptions = 
       ...(options.attrs === undefined ? {} : { attrs: options.attrs }),
     });
     try {
-      await format(pool, uuid, superblock);
+      await format(pool, uuid, superblock, options.rootOwner);
     } catch (error) {
       await pool.contDestroy(uuid, { force: true });
       throw error;
@@ -142,7 +144,7 @@ function classOrNone(name: string | undefined): number {
   return name === undefined ? 0 : classId(name);
 }
 
-async function format(pool: Pool, uuid: Uuid, superblock: Superblock): Promise<void> {
+async function format(pool: Pool, uuid: Uuid, superblock: Superblock, owner?: Pick<Inode, 'uid' | 'gid'>): Promise<void> {
   const container = await pool.contOpen(uuid, { mode: 'rw' });
   try {
     const rootOid = container.generateOid(ROOT_OID, OTYPE_DIRECTORY);
@@ -150,7 +152,7 @@ async function format(pool: Pool, uuid: Uuid, superblock: Superblock): Promise<v
     await container.setProps({ roots: [superblockOid, rootOid].map((oid) => `${oid.hi}.${oid.lo}`).join(',') });
     const object = container.objOpen(superblockOid, { mode: 'rw' });
     await writeSuperblock(object, superblock);
-    await insertRoot(object, rootOid);
+    await insertRoot(object, rootOid, owner);
     await object.close();
   } finally {
     await container.close();
@@ -163,7 +165,7 @@ export async function writeSuperblock(object: DaosObject, superblock: Superblock
   await object.update(undefined, SUPERBLOCK_DKEY, iods, { flags: Cond.DKEY_INSERT });
 }
 
-export async function insertRoot(superblockObject: DaosObject, oid: ObjectId): Promise<void> {
+export async function insertRoot(superblockObject: DaosObject, oid: ObjectId, owner?: Pick<Inode, 'uid' | 'gid'>): Promise<void> {
   const now = nowNs();
   const inode = {
     mode: ROOT_MODE,
@@ -172,8 +174,8 @@ export async function insertRoot(superblockObject: DaosObject, oid: ObjectId): P
     ctimeNs: now,
     chunkSize: 0,
     objectClass: 0,
-    uid: effectiveUid(),
-    gid: effectiveGid(),
+    uid: owner?.uid ?? effectiveUid(),
+    gid: owner?.gid ?? effectiveGid(),
     valueLength: 0,
     objectHlc: 0n,
   };

@@ -1,6 +1,7 @@
 import type { Container } from '@daos/client';
 import { isDaosError, objectIdToString, type ObjectId } from '@daos/common';
 
+import { UploadRecords } from '../keyspace/upload_records.js';
 import { dfsMount } from '../mount.js';
 import { markBelow } from './mark.js';
 import { relink } from './relink.js';
@@ -33,6 +34,7 @@ export async function dfsCheck(container: Container, options: DfsCheckOptions = 
   report(`marked ${count + 1} files/directories`);
   named.add(objectIdToString(container.namesOid));
   for await (const { oid } of container.names({ signal })) named.add(objectIdToString(oid));
+  for await (const oid of new UploadRecords(files.fs).objects()) named.add(objectIdToString(oid));
   report('Checking unmarked OIDs');
   const leaked: string[] = [];
   const inconsistent: string[] = [];

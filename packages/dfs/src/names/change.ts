@@ -29,6 +29,7 @@ export interface Spot extends EntryPlace {
 /** One try of a change: its transaction, and what it opens for as long. */
 export class Change {
   private readonly opened: (DaosObject | ArrayObject)[] = [];
+  private readonly deferred: (() => Promise<void>)[] = [];
   private readonly guesses: Link[] = [];
   private readonly altered: EntryPlace[] = [];
   private readonly unlinked: { readonly open: OpenInode; readonly inode: Inode }[] = [];
@@ -104,7 +105,13 @@ export class Change {
     else await this.dropObject(inode);
   }
 
+  /** Runs `action` when the change is over, whatever its outcome. */
+  defer(action: () => Promise<void>): void {
+    this.deferred.push(action);
+  }
+
   async close(): Promise<void> {
+    for (const action of this.deferred) await action();
     await Promise.all(this.opened.map((object) => object.close()));
     for (const { open } of this.unlinked) await this.fs.openInodes.release(open);
   }

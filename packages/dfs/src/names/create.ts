@@ -314,7 +314,7 @@ export async function newSymlink(fs: FileSystem, spot: Spot, target: PathLike, o
   return { inode, target: bytes };
 }
 
-function newInode({ superblock }: FileSystem, mode: number, { uid = effectiveUid(), gid = effectiveGid() }: OwnerOptions): Inode {
+export function newInode({ superblock }: FileSystem, mode: number, { uid = effectiveUid(), gid = effectiveGid() }: OwnerOptions): Inode {
   const now = nowNs();
   return {
     mode,

@@ -30,6 +30,19 @@ export function aclWithMode(acl: Buffer, mode: number): Buffer {
   return copy;
 }
 
+/** Whether the ACL grants the `rwx` bits in `wanted` to a user who does not own the file, by the algorithm of acl(5). */
+export function aclGrants(acl: Buffer, file: { mode: number; gid: number }, uid: number, gids: readonly number[], wanted: number): boolean {
+  const grants = (bits: number): boolean => (bits & wanted) === wanted;
+  const mask = file.mode >> 3;
+  const ofGroups: number[] = [];
+  for (let at = HEADER_BYTES; at < acl.length; at += ENTRY_BYTES) {
+    const [tag, bits, id] = [acl.readUInt16LE(at), acl.readUInt16LE(at + 2), acl.readUInt32LE(at + 4)];
+    if (tag === Tag.USER && id === uid) return grants(bits & mask);
+    if (tag === Tag.GROUP_OBJ ? gids.includes(file.gid) : tag === Tag.GROUP && gids.includes(id)) ofGroups.push(bits & mask);
+  }
+  return ofGroups.length > 0 ? ofGroups.some(grants) : grants(file.mode);
+}
+
 /** The offsets of the entries that stand for the owner, group and other bits of the mode. */
 function modeEntries(acl: Buffer): (number | undefined)[] {
   const offsets = new Map<number, number>();

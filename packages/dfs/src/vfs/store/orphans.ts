@@ -36,10 +36,16 @@ export class Orphans {
 
   async record(tx: Transaction, oid: ObjectId, isAdded: boolean): Promise<void> {
     const file = objectIdToString(oid);
-    const akey = `${this.owners.get(file) ?? this.locks.session.id}/${file}`;
+    const akey = this.akeyOf(file);
     if (isAdded) await this.fs.shared.update(tx, ORPHANS_DKEY, [{ akey, type: 'single', value: Uint8Array.of(ORPHAN_RECORD_VERSION) }]);
     else await this.fs.shared.punchAkeys(tx, ORPHANS_DKEY, [akey]);
     if (isAdded) this.owners.set(file, akey.slice(0, -file.length - 1));
+  }
+
+  /** False when the file was linked, or freed because this client was taken for dead. */
+  async isRecorded(tx: Transaction, oid: ObjectId): Promise<boolean> {
+    const [record] = await this.fs.shared.fetch(tx, ORPHANS_DKEY, [{ akey: this.akeyOf(objectIdToString(oid)), type: 'single' }]);
+    return (record?.size ?? 0) > 0;
   }
 
   /** After a commit that has removed the record. */
@@ -76,5 +82,9 @@ export class Orphans {
         await shared.punchAkeys(tx, ORPHANS_DKEY, [akey]);
       });
     }
+  }
+
+  private akeyOf(file: string): string {
+    return `${this.owners.get(file) ?? this.locks.session.id}/${file}`;
   }
 }

@@ -227,6 +227,15 @@ export class LeaseSession {
     });
   }
 
+  /** Reads the states of objects with one RPC per target, and leases nothing. Undefined for an object whose targets did not all reply. */
+  statesOf(oids: readonly ObjectId[]): Promise<(ObjectState | undefined)[]> {
+    const holder = { recalled: () => undefined };
+    return this.acquire(
+      oids.map((oid) => new ObjectLease('', oid, undefined, holder)),
+      LeaseLevel.NONE,
+    );
+  }
+
   /** After a target has fenced a modification: finds out which sessions have ended, and opens new ones in their place. */
   async verify(): Promise<void> {
     await Promise.all([...this.links.values()].map((link) => link.poll(0)));

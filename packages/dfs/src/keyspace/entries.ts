@@ -1,0 +1,77 @@
+import type { DaosObject, FetchIod, FetchedValue, Tx, UpdateIod } from '@daos/client';
+import { DaosError } from '@daos/common';
+
+import { INODE_IOD, inodeOf, iodOfAccess } from '../entry.js';
+import type { FileSystem } from '../file_system.js';
+import { XATTR_PREFIX, isDirectory, isFile, type Inode } from '../layout.js';
+import { LINK_XATTR } from '../links/container_link.js';
+import { isReference, sharedName } from '../names/shared_inodes.js';
+import { ACCESS_ACL, DEFAULT_ACL } from '../vfs/xattr_names.js';
+
+const akeyOf = (name: string): Buffer => Buffer.concat([XATTR_PREFIX, Buffer.from(name)]);
+
+/** The extended attributes that are read with an entry. */
+export const Akey = {
+  link: akeyOf(LINK_XATTR),
+  annotation: akeyOf('user.daos.annotation'),
+  mark: akeyOf('user.daos.mark'),
+  acl: akeyOf(ACCESS_ACL),
+  defaultAcl: akeyOf(DEFAULT_ACL),
+} as const;
+
+const IODS: readonly FetchIod[] = [INODE_IOD, ...Object.values(Akey).map((akey) => ({ akey, type: 'single' as const }))];
+/** Up to the annotation. */
+const LISTING_IODS = IODS.slice(0, 3);
+
+export interface Entry extends Readonly<Record<keyof typeof Akey, Buffer | undefined>> {
+  readonly inode: Inode;
+  /** The record under the name: `inode`, or for a hard link the reference to it. */
+  readonly named: Inode;
+  /** Where the inode and its extended attributes are stored. */
+  readonly holder: DaosObject;
+  readonly dkey: Buffer;
+}
+
+/** What a listing knows of an entry. */
+export type ListedEntry = Pick<Entry, 'inode' | 'link' | 'annotation'>;
+
+/** Symbolic links, special files and container links have no key, and are never followed. */
+export function kindOf({ inode, link }: ListedEntry): 'file' | 'directory' | 'other' {
+  if (link) return 'other';
+  return isFile(inode) ? 'file' : isDirectory(inode) ? 'directory' : 'other';
+}
+
+export async function fetchEntry(fs: FileSystem, directory: DaosObject, name: Buffer, tx: Tx): Promise<Entry | undefined> {
+  const entry = decodeEntry(directory, name, await directory.fetch(tx, name, IODS));
+  if (!entry || !isReference(entry.inode)) return entry;
+  const dkey = sharedName(entry.inode.oid);
+  const shared = decodeEntry(fs.shared, dkey, await fs.shared.fetch(tx, dkey, IODS));
+  if (!shared) throw new DaosError('IO', 'the inode of a hard link is missing');
+  return { ...shared, named: entry.inode };
+}
+
+/** One RPC per redundancy group. Each entry is read at a moment of its own. */
+export async function fetchListed(fs: FileSystem, directory: DaosObject, names: readonly Buffer[]): Promise<(ListedEntry | undefined)[]> {
+  const values = await directory.fetchMany(names, LISTING_IODS);
+  const entries = names.map((name, i) => decodeEntry(directory, name, values[i] ?? []));
+  const links = entries.flatMap((entry, i) => (entry && isReference(entry.inode) ? [{ i, name: entry.dkey }] : []));
+  await Promise.all(links.map(async ({ i, name }) => (entries[i] = await fs.read((tx) => fetchEntry(fs, directory, name, tx)))));
+  return entries;
+}
+
+/** All that a path depends on in a directory's entry, for `Transaction.expect` and leases. */
+export function guardOf(entry: Entry): UpdateIod[] {
+  const xattrs = (['link', 'mark', 'acl', 'defaultAcl'] as const).map((name): UpdateIod => ({
+    akey: Akey[name],
+    type: 'single',
+    value: entry[name] ?? null,
+  }));
+  return [iodOfAccess(entry.inode), ...xattrs];
+}
+
+function decodeEntry(holder: DaosObject, dkey: Buffer, values: readonly FetchedValue[]): Entry | undefined {
+  const inode = inodeOf(values[0]);
+  if (!inode) return undefined;
+  const xattr = (index: number): Buffer | undefined => (values[index]?.size ? Buffer.from(values[index].data) : undefined);
+  return { inode, named: inode, holder, dkey, link: xattr(1), annotation: xattr(2), mark: xattr(3), acl: xattr(4), defaultAcl: xattr(5) };
+}

@@ -1,0 +1,268 @@
+import type { Container } from '@daos/client';
+import type { Epoch } from '@daos/common';
+
+import type { Dfs } from '../dfs.js';
+import { entryChange } from '../entry.js';
+import { DfsError } from '../error.js';
+import { nowNs, type FileSystem } from '../file_system.js';
+import type { Inode } from '../layout.js';
+import type { FileLocks } from '../locks/file_locks.js';
+import { dfsMount } from '../mount.js';
+import { orphanRecords } from '../orphan_records.js';
+import { Orphans } from '../vfs/store/orphans.js';
+import { decodeAnnotation, encodeAnnotation, type KeyInfo } from './annotation.js';
+import { BLOCK_BYTES, readBlocks } from './blocks.js';
+import { Akey, kindOf, type Entry } from './entries.js';
+import { parseKey, type KeyPath } from './key.js';
+import { ListingPage, type ListRequest, type ListResult } from './listing.js';
+import { NameIndex } from './name_index.js';
+import { Paths, type Walk } from './paths.js';
+import { Access, requireAccess, type User } from './permissions.js';
+import { Publisher, currentInfo, type Condition, type Publication } from './publish.js';
+import { VersionReader } from './reader.js';
+import { Remover } from './removal.js';
+import { UnnamedFiles, type Staged } from './unnamed.js';
+import type { Part, Upload } from './upload_records.js';
+import { Uploads, type PartSource } from './uploads.js';
+
+/** Content up to this size, and up to one chunk, is stored by the commit that names it. */
+const INLINE_BYTES_MAX = 256 * 1024;
+
+/** One version of a key. Close it. */
+export interface OpenKey {
+  readonly info: KeyInfo;
+  /** A block is valid until the next one is requested. ESTALE when the version is gone. */
+  read(offset: number, length: number): AsyncIterable<Buffer> | Iterable<Buffer>;
+  close(): Promise<void>;
+}
+
+export interface PutRequest {
+  /** The exact length of `data`. If reading `data` throws, nothing is stored. */
+  readonly size: number;
+  readonly data: AsyncIterable<Uint8Array>;
+  /** Called when all data has been read. */
+  readonly annotation: () => Uint8Array;
+  readonly condition?: Condition | undefined;
+}
+
+export interface CompleteRequest {
+  /** Returns the parts to join, in order, or throws. It may be called more than once. */
+  readonly select: (parts: readonly Part[]) => Promise<readonly Part[]>;
+  /** Called after the last `select`. */
+  readonly annotation: () => Uint8Array;
+  readonly condition?: Condition | undefined;
+}
+
+/**
+ * The files of a container as an object store, on behalf of many users: see docs/keyspace.md. Refusals are `DfsError`s, and failures of
+ * the store are `DaosError`s.
+ */
+export class Keyspace {
+  private readonly fs: FileSystem;
+  private readonly locks: FileLocks;
+  private readonly orphans: Orphans;
+  private readonly paths: Paths;
+  private readonly unnamed: UnnamedFiles;
+  private readonly publisher: Publisher;
+  private readonly remover: Remover;
+  private readonly uploads: Uploads;
+  private readonly index = new NameIndex();
+
+  private constructor(private readonly dfs: Dfs) {
+    const fs = (this.fs = dfs.fs);
+    this.locks = dfs.fileLocks();
+    this.orphans = new Orphans(fs, this.locks);
+    this.paths = new Paths(fs);
+    this.unnamed = new UnnamedFiles(fs, this.orphans);
+    this.publisher = new Publisher(fs, this.unnamed);
+    this.remover = new Remover(fs, this.paths, this.unnamed);
+    this.uploads = new Uploads(fs, this.unnamed);
+    this.orphans.start();
+  }
+
+  /** The container must be open for writing, and stays the caller's. Throws what `dfsMount` throws. */
+  static async mount(container: Container): Promise<Keyspace> {
+    return new Keyspace(await dfsMount(container, { mode: 'rw' }));
+  }
+
+  /** When the file system was created, unless the root's time was set since. */
+  get createdNs(): bigint {
+    return this.dfs.root.inode.mtimeNs;
+  }
+
+  /** Undefined when the key does not exist. `isWhole`: the caller will read all of it, so a small file is read at once. */
+  async open(key: string, user: User, { isWhole = false } = {}): Promise<OpenKey | undefined> {
+    const { fs } = this;
+    const path = parseKey(key);
+    const found = await this.paths.read(async (walk) => {
+      const entry = await find(walk, path, user, Access.READ);
+      if (!entry) return undefined;
+      const likelySize = isWhole && !path.isDirectory ? (decodeAnnotation(entry.annotation)?.size ?? 0) : 0;
+      const content = likelySize > 0 && likelySize <= INLINE_BYTES_MAX ? Buffer.allocUnsafe(likelySize) : undefined;
+      const [info] = await Promise.all([
+        currentInfo(fs, key, entry, walk.tx),
+        content && fs.openFileArray(entry.inode, 'ro').read({ idx: 0n, nr: BigInt(likelySize) }, content, { tx: walk.tx }),
+      ]);
+      return info && { info, inode: entry.inode, at: walk.tx.epoch, content: info.size === likelySize ? content : undefined };
+    });
+    return found && this.opened(found.info, found.inode, found.at, found.content);
+  }
+
+  /** Stores a key atomically and durably. A key that ends in a slash is a directory, and has no data. */
+  async put(key: string, user: User, { size, data, annotation, condition }: PutRequest): Promise<void> {
+    const request = { path: parseKey(key), user, condition };
+    if (request.path.isDirectory && size > 0)
+      throw new DfsError('EINVAL', 'put', key, 'a key that ends in "/" is a directory: it has no data');
+    const stage = async (source: AsyncIterable<Uint8Array>): Promise<void> =>
+      this.unnamed.stage(await this.parentFor(request), source, (staged) => this.publish(request, staged, annotation()));
+    if (size > INLINE_BYTES_MAX) return stage(data);
+    const content = await collect(data, size);
+    if (request.path.isDirectory) return this.paths.change((walk, change) => this.publisher.directory(walk, change, request, annotation()));
+    const isStored = await this.paths.change(async (walk, change) => {
+      const { directory } = await walk.to(request.path.parents, user, key);
+      if (size > this.fs.chunkSizeOf(directory.entry.inode)) return false;
+      await this.publisher.file(walk, change, request, content, annotation());
+      return true;
+    });
+    if (!isStored) await stage(once(content));
+  }
+
+  /**
+   * Replaces the annotation of a key, and binds it to the present content. `setsTime` also sets the modification time. Returns the key as it
+   * was; undefined when it does not exist.
+   */
+  annotate(
+    key: string,
+    user: User,
+    { setsTime }: { setsTime: boolean },
+    update: (current: KeyInfo) => Uint8Array,
+  ): Promise<KeyInfo | undefined> {
+    const path = parseKey(key);
+    return this.paths.change(async (walk, { tx }) => {
+      const entry = await find(walk, path, user, Access.WRITE);
+      const info = await currentInfo(this.fs, key, entry, tx);
+      if (!entry || !info) return undefined;
+      const value = encodeAnnotation(info, update(info));
+      const times = { ctimeNs: nowNs(), ...(setsTime && !path.isDirectory && { mtimeNs: nowNs(), objectHlc: info.epoch }) };
+      await entryChange(tx, entry.holder, entry.dkey, times, [{ akey: Akey.annotation, type: 'single', value }]);
+      return info;
+    });
+  }
+
+  /** A key that does not exist is no error. */
+  remove(key: string, user: User, condition?: Condition): Promise<void> {
+    return this.remover.remove({ path: parseKey(key), user, condition });
+  }
+
+  list(user: User, request: ListRequest): Promise<ListResult> {
+    return new ListingPage(this.fs, this.index, user, request).read(this.paths);
+  }
+
+  async createUpload(key: string, user: User, note: string): Promise<Upload> {
+    const path = parseKey(key);
+    if (path.isDirectory) throw new DfsError('EINVAL', 'upload', key, 'a key that ends in "/" is a directory: it has no data');
+    return this.uploads.create(key, user.uid, note, await this.parentFor({ path, user }));
+  }
+
+  /** Undefined when the key has no such upload. EACCES unless it is the user's, or the user owns the root directory. */
+  async findUpload(key: string, id: string, user: User): Promise<Upload | undefined> {
+    const upload = await this.uploads.find(id);
+    if (upload?.key !== key) return undefined;
+    if (upload.uid === user.uid || (await this.managesUploads(user))) return upload;
+    throw new DfsError('EACCES', 'upload', key, `the upload belongs to uid ${upload.uid}`);
+  }
+
+  /** Those that `findUpload` allows, in no order. */
+  async listUploads(user: User): Promise<Upload[]> {
+    const [uploads, seesAll] = await Promise.all([this.uploads.list(), this.managesUploads(user)]);
+    return uploads.filter(({ uid }) => seesAll || uid === user.uid);
+  }
+
+  listParts(upload: Upload): Promise<Part[]> {
+    return this.uploads.parts(upload);
+  }
+
+  putPart(upload: Upload, source: PartSource): Promise<void> {
+    return this.uploads.putPart(upload, source, this.dfs.root.inode);
+  }
+
+  async completeUpload(upload: Upload, user: User, { select, annotation, condition }: CompleteRequest): Promise<void> {
+    const request = { path: parseKey(upload.key), user, condition };
+    await this.uploads.complete(upload, await this.parentFor(request), select, (staged) => this.publish(request, staged, annotation()));
+  }
+
+  abortUpload(upload: Upload): Promise<void> {
+    return this.uploads.abort(upload);
+  }
+
+  /** Runs `destroy` if there is no key, and refuses all changes meanwhile, for at most `timeoutMs`. ENOTEMPTY otherwise. */
+  async whileEmpty(timeoutMs: number, destroy: () => Promise<void>): Promise<void> {
+    await this.remover.closeIfEmpty(timeoutMs);
+    try {
+      await destroy();
+    } catch (error) {
+      // The mark expires by itself.
+      await this.remover.reopen().catch(() => undefined);
+      throw error;
+    }
+  }
+
+  /** Frees ended uploads. True when there are unnamed files: those of dead clients are freed if this stays mounted for half a minute. */
+  async sweep(): Promise<boolean> {
+    await this.uploads.sweep();
+    return (await orphanRecords(this.fs).next()).done !== true;
+  }
+
+  async close(): Promise<void> {
+    this.orphans.stop();
+    await this.locks.close();
+    await this.dfs.umount();
+  }
+
+  private opened(info: KeyInfo, inode: Inode, at: Epoch, content: Buffer | undefined): OpenKey {
+    const close = info.size > BLOCK_BYTES ? this.unnamed.pin(info.oid) : () => Promise.resolve();
+    const read: OpenKey['read'] = (offset, length) => {
+      if (length === 0) return [];
+      if (content) return [content.subarray(offset, offset + length)];
+      const reader = new VersionReader(this.fs, this.fs.openFileArray(inode, 'ro'), info, at);
+      return readBlocks(offset, length, (into, from) => reader.read(into, from));
+    };
+    return { info, read, close };
+  }
+
+  /** Fails before any data is stored if the commit would. Returns the directory that decides the class and chunk size. */
+  private async parentFor(request: Publication): Promise<Inode> {
+    return (await this.paths.read((walk) => this.publisher.target(walk, request))).directory.entry.inode;
+  }
+
+  private publish(request: Publication, staged: Staged, annotation: Uint8Array): Promise<void> {
+    return this.paths.change((walk, change) => this.publisher.file(walk, change, request, staged, annotation));
+  }
+
+  private async managesUploads({ uid }: User): Promise<boolean> {
+    return uid === 0 || uid === (await this.paths.read((walk) => walk.root())).entry.inode.uid;
+  }
+}
+
+/** The entry of a key, to which the user must have the `wanted` access. */
+async function find(walk: Walk, path: KeyPath, user: User, wanted: number): Promise<Entry | undefined> {
+  const { directory, missing } = await walk.to(path.parents, user, path.key);
+  const entry = missing.length === 0 ? await walk.entry(directory, path.name) : undefined;
+  if (!entry || kindOf(entry) !== (path.isDirectory ? 'directory' : 'file')) return undefined;
+  requireAccess(user, entry, wanted, path.key);
+  return entry;
+}
+
+async function collect(data: AsyncIterable<Uint8Array>, size: number): Promise<Buffer> {
+  const content = Buffer.allocUnsafe(size);
+  let length = 0;
+  for await (const chunk of data) {
+    content.set(chunk, length);
+    length += chunk.length;
+  }
+  return content.subarray(0, length);
+}
+
+async function* once(content: Buffer): AsyncGenerator<Buffer> {
+  yield content;
+}

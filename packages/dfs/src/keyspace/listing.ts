@@ -1,0 +1,199 @@
+import type { DaosObject } from '@daos/client';
+import { objectIdEquals } from '@daos/common';
+import { forEachLimit } from '@daos/gurt';
+
+import type { FileSystem } from '../file_system.js';
+import { NO_CONTENT, infoOf, type KeyInfo } from './annotation.js';
+import { fetchEntry, fetchListed, kindOf, type ListedEntry } from './entries.js';
+import { KEY_BYTES_MAX, fromByteString, isName, toByteString, type ByteString } from './key.js';
+import { lowerBound, type NameIndex } from './name_index.js';
+import type { Paths } from './paths.js';
+import { Access, permits, requireAccess, type User } from './permissions.js';
+import { currentInfo } from './publish.js';
+
+/** Sorts after every key that starts with what precedes it: UTF-8 has no such byte. */
+const END = '\xff';
+const BATCH_NAMES_MIN = 16;
+const STATS_IN_FLIGHT = 32;
+
+export interface ListRequest {
+  readonly prefix: string;
+  /** Keys that contain it after the prefix are reported once, up to its end. Empty: none. */
+  readonly delimiter: string;
+  /** Only keys and common prefixes that sort after this, which need not exist. */
+  readonly after: string;
+  /** Of keys and common prefixes together. */
+  readonly limit: number;
+  /** The same for all pages of one listing, and for no other. Later pages may then miss keys that were added after the first. */
+  readonly listing?: string;
+}
+
+export interface ListResult {
+  readonly keys: readonly KeyInfo[];
+  readonly prefixes: readonly string[];
+  /** `after` for the next page; undefined at the end. */
+  readonly next: string | undefined;
+}
+
+interface Child {
+  readonly key: ByteString;
+  readonly entry: ListedEntry;
+  readonly parent: DaosObject;
+  readonly name: Buffer;
+}
+
+/** One page of keys in byte order: a depth-first walk that reads the entries of little more than what it returns. */
+export class ListingPage {
+  private readonly prefix: ByteString;
+  private readonly delimiter: ByteString;
+  private after: ByteString;
+  /** One more than the limit shows that there is another page. */
+  private readonly found: (Child | ByteString)[] = [];
+
+  constructor(
+    private readonly fs: FileSystem,
+    private readonly index: NameIndex,
+    private readonly user: User,
+    private readonly request: ListRequest,
+  ) {
+    this.prefix = toByteString(request.prefix);
+    this.delimiter = toByteString(request.delimiter);
+    this.after = toByteString(request.after);
+  }
+
+  /** EACCES when the directory of the prefix is not readable. Those below it that are not are left out. */
+  async read(paths: Paths): Promise<ListResult> {
+    const { prefix, user, request } = this;
+    const names = prefix.split('/');
+    const namePrefix = names.pop() ?? '';
+    const key = prefix.slice(0, prefix.length - namePrefix.length);
+    const start = await paths.read(async (walk) => {
+      if (!names.every(isName)) return undefined;
+      const { directory, missing } = await walk.to(names, user, request.prefix);
+      if (missing.length > 0) return undefined;
+      requireAccess(user, directory.entry, Access.READ, request.prefix);
+      const { holder: parent, dkey: name } = directory.entry;
+      const entry = key !== '' && namePrefix === '' ? await fetchEntry(this.fs, parent, name, walk.tx) : undefined;
+      return { object: directory.object, own: entry?.annotation && { key, entry, parent, name } };
+    });
+    if (start && request.limit > 0) {
+      if (start.own) this.add(start.own);
+      await this.visit(start.object, key, namePrefix, await this.index.namesOf(start.object, request.listing));
+    }
+    const page = this.found.slice(0, request.limit);
+    const last = this.isFull ? page.at(-1) : undefined;
+    return {
+      keys: await this.infosOf(page.filter((item) => typeof item !== 'string')),
+      prefixes: page.filter((item) => typeof item === 'string').map(fromByteString),
+      next: last === undefined ? undefined : fromByteString(typeof last === 'string' ? last : last.key),
+    };
+  }
+
+  private get isFull(): boolean {
+    return this.found.length > this.request.limit;
+  }
+
+  /**
+   * The index is sorted by name, but a directory sorts as `name/`: after `name.txt`, and before `name0`. So a directory waits until the
+   * names have passed its key. Each one that is added sorts before those that wait already.
+   */
+  private async visit(directory: DaosObject, key: ByteString, namePrefix: ByteString, names: readonly ByteString[]): Promise<void> {
+    const waiting: Child[] = [];
+    const enterUpTo = async (limit: ByteString): Promise<void> => {
+      for (let next = waiting.at(-1); next && next.key < limit && !this.isFull; next = waiting.at(-1)) {
+        waiting.pop();
+        await this.enter(next);
+      }
+    };
+    for (const batch of this.batches(key, namePrefix, names)) {
+      const dkeys = batch.map((name) => Buffer.from(name, 'latin1'));
+      const entries = await fetchListed(this.fs, directory, dkeys);
+      for (const [i, name] of dkeys.entries()) {
+        const [entry, path] = [entries[i], key + (batch[i] ?? '')];
+        if (waiting.length > 0) await enterUpTo(path);
+        if (this.isFull) return;
+        const kind = entry && kindOf(entry);
+        if (entry && kind === 'directory') waiting.push({ key: `${path}/`, entry, parent: directory, name });
+        else if (entry && kind === 'file' && !this.rollUp(path)) this.add({ key: path, entry, parent: directory, name });
+      }
+    }
+    await enterUpTo(END);
+  }
+
+  /** The names that can have keys after `after`, which advances meanwhile. */
+  private *batches(key: ByteString, namePrefix: ByteString, names: readonly ByteString[]): Generator<ByteString[]> {
+    const rest = (): ByteString => (this.after.startsWith(key) ? this.after.slice(key.length) : this.after < key ? '' : END);
+    const end = lowerBound(names, namePrefix + END);
+    let earlier = leadingNames(rest()).filter((name) => name.startsWith(namePrefix) && names[lowerBound(names, name)] === name);
+    for (let at = lowerBound(names, namePrefix); !this.isFull; earlier = []) {
+      at = Math.max(at, lowerBound(names, rest()));
+      const count = Math.max(BATCH_NAMES_MIN, this.request.limit + 2 - this.found.length);
+      const batch = [...earlier, ...names.slice(at, Math.min(end, at + count))];
+      if (batch.length === 0) return;
+      at += count;
+      yield batch;
+    }
+  }
+
+  private async enter(child: Child): Promise<void> {
+    const { fs } = this;
+    const { key, parent, name } = child;
+    if (key.length > KEY_BYTES_MAX || key + END <= this.after || this.rollUp(key)) return;
+    if (child.entry.annotation) this.add(child);
+    if (this.isFull) return;
+    const object = fs.openDirectoryObject(child.entry.inode.oid);
+    const [entry, names] = await Promise.all([
+      fs.read((tx) => fetchEntry(fs, parent, name, tx)),
+      this.index.namesOf(object, this.request.listing),
+    ]);
+    const isSame = entry !== undefined && objectIdEquals(entry.inode.oid, object.oid);
+    if (isSame && permits(this.user, entry, Access.READ | Access.SEARCH)) await this.visit(object, key, '', names);
+  }
+
+  private add(child: Child): void {
+    if (child.key > this.after && child.key.length <= KEY_BYTES_MAX) this.found.push(child);
+  }
+
+  /** True when the key belongs to a common prefix. All other keys of that prefix are skipped from then on. */
+  private rollUp(key: ByteString): boolean {
+    const at = this.delimiter === '' ? -1 : key.indexOf(this.delimiter, this.prefix.length);
+    if (at < 0) return false;
+    const common = key.slice(0, at + this.delimiter.length);
+    if (common > this.after) this.found.push(common);
+    if (common + END > this.after) this.after = common + END;
+    return true;
+  }
+
+  /** Sizes take one RPC per target. A file that may have been replaced since its entry was read is read again with it. */
+  private async infosOf(children: readonly Child[]): Promise<KeyInfo[]> {
+    const { fs } = this;
+    const files = children.filter(({ entry }) => kindOf(entry) === 'file');
+    const states = await fs.container.leaseSession().statesOf(files.map(({ entry }) => entry.inode.oid));
+    const doubted: [number, Child][] = [];
+    let file = 0;
+    const infos = children.map((child, i): KeyInfo | undefined => {
+      const { key, entry } = child;
+      if (kindOf(entry) === 'directory') return infoOf(fromByteString(key), entry, NO_CONTENT);
+      const state = states[file++];
+      const info = state && infoOf(fromByteString(key), entry, fs.openFileArray(entry.inode, 'ro').statOf(state));
+      if (!info || info.isAnnotationStale || (info.size === 0 && info.epoch !== 0n)) doubted.push([i, child]);
+      return info;
+    });
+    await forEachLimit(doubted, STATS_IN_FLIGHT, async ([i, { key, parent, name }]) => {
+      infos[i] = await fs.read(async (tx) => {
+        const entry = await fetchEntry(fs, parent, name, tx);
+        return entry && kindOf(entry) === 'file' ? currentInfo(fs, fromByteString(key), entry, tx) : undefined;
+      });
+    });
+    return infos.filter((info) => info !== undefined);
+  }
+}
+
+/** The names that sort before `rest`, but as directories would contain it or sort after it. */
+function leadingNames(rest: ByteString): ByteString[] {
+  const names: ByteString[] = [];
+  for (let length = 1; length < rest.length && rest[length - 1] !== '/'; length++) {
+    if (rest.charAt(length) <= '/') names.push(rest.slice(0, length));
+  }
+  return names;
+}

@@ -1,0 +1,165 @@
+import type { DaosObject, Lease, Tx, UpdateIod } from '@daos/client';
+import { DaosError, objectIdEquals } from '@daos/common';
+import { LruMap } from '@daos/gurt';
+
+import { DfsError } from '../error.js';
+import type { FileSystem } from '../file_system.js';
+import { ROOT_NAME } from '../layout.js';
+import { changeNames, type Change } from '../names/change.js';
+import { isClosed } from './annotation.js';
+import { fetchEntry, guardOf, kindOf, type Entry } from './entries.js';
+import type { ByteString } from './key.js';
+import { Access, requireAccess, type User } from './permissions.js';
+
+const DIRECTORIES_CACHED_MAX = 4096;
+/** A lease covers 1 KiB of values, which a long ACL exceeds. */
+const LEASED_BYTES_MAX = 768;
+
+/** A directory as it was last read. Its annotation may be out of date; the rest is covered by `guard`. */
+export class Directory {
+  readonly object: DaosObject;
+  readonly guard: readonly UpdateIod[];
+  readonly lease: Lease | undefined;
+  private readonly fingerprint: Buffer;
+
+  constructor(
+    fs: FileSystem,
+    readonly entry: Entry,
+  ) {
+    this.object = fs.openDirectoryObject(entry.inode.oid);
+    this.guard = guardOf(entry);
+    this.fingerprint = fingerprintOf(this.guard);
+    this.lease = this.fingerprint.length <= LEASED_BYTES_MAX ? entry.holder.lease(entry.dkey, this.guard) : undefined;
+  }
+
+  matches(entry: Entry | undefined): boolean {
+    return entry !== undefined && fingerprintOf(guardOf(entry)).equals(this.fingerprint);
+  }
+}
+
+function fingerprintOf(guard: readonly UpdateIod[]): Buffer {
+  return Buffer.concat(guard.flatMap(({ value }) => [Buffer.from(`${value?.length ?? 0}:`), Buffer.from(value ?? '')]));
+}
+
+/** How far a path exists. */
+export interface Reached {
+  readonly directory: Directory;
+  /** The components below `directory` that are not directories. */
+  readonly missing: readonly ByteString[];
+  /** The first of them exists as something else. */
+  readonly isBlocked: boolean;
+}
+
+/** One attempt of an operation: its transaction, and the cached directories that it has assumed to be unchanged. */
+export class Walk<T extends Tx = Tx> {
+  readonly assumed: Directory[] = [];
+
+  constructor(
+    private readonly fs: FileSystem,
+    private readonly cache: LruMap<ByteString, Directory>,
+    readonly tx: T,
+    readonly mayAssume: boolean,
+  ) {}
+
+  /** Descends from the root, and follows no link of any kind. EACCES when the user may not search a directory. */
+  async to(names: readonly ByteString[], user: User, key: string): Promise<Reached> {
+    let directory = await this.root();
+    let path = '';
+    for (let depth = 0; ; depth++) {
+      requireAccess(user, directory.entry, Access.SEARCH, key);
+      const name = names[depth];
+      if (name === undefined) return { directory, missing: [], isBlocked: false };
+      path += `${name}/`;
+      const cached = this.assume(path, directory.object);
+      const entry = cached ? cached.entry : await this.entry(directory, name);
+      if (!entry || kindOf(entry) !== 'directory') {
+        this.cache.delete(path);
+        return { directory, missing: names.slice(depth), isBlocked: entry !== undefined };
+      }
+      directory = cached ?? this.remember(path, entry);
+    }
+  }
+
+  async root(): Promise<Directory> {
+    const cached = this.assume('', this.fs.shared);
+    if (cached) return cached;
+    const entry = await fetchEntry(this.fs, this.fs.shared, ROOT_NAME, this.tx);
+    if (!entry) throw new DaosError('IO', 'the root directory has no entry: "daos filesystem fix-root" recreates it');
+    return this.remember('', entry);
+  }
+
+  entry(directory: Directory, name: ByteString): Promise<Entry | undefined> {
+    return fetchEntry(this.fs, directory.object, Buffer.from(name, 'latin1'), this.tx);
+  }
+
+  /** For a read-only transaction. Costs no RPC while the leases hold. */
+  async wasRight(): Promise<boolean> {
+    const doubted = this.assumed.filter(({ lease }) => lease?.covers(this.tx) !== true);
+    if (doubted.length === 0) return true;
+    const entries = await Promise.all(doubted.map(({ entry }) => fetchEntry(this.fs, entry.holder, entry.dkey, this.tx)));
+    return doubted.every((directory, i) => directory.matches(entries[i]));
+  }
+
+  private assume(path: ByteString, parent: DaosObject): Directory | undefined {
+    const cached = this.mayAssume ? this.cache.get(path) : undefined;
+    if (!cached || !objectIdEquals(cached.entry.holder.oid, parent.oid)) return undefined;
+    if (!this.assumed.includes(cached)) this.assumed.push(cached);
+    return cached;
+  }
+
+  /** An unchanged directory keeps its lease. */
+  private remember(path: ByteString, entry: Entry): Directory {
+    const cached = this.cache.get(path);
+    if (cached && objectIdEquals(cached.entry.holder.oid, entry.holder.oid) && cached.matches(entry)) return cached;
+    const directory = new Directory(this.fs, entry);
+    this.cache.set(path, directory);
+    return directory;
+  }
+}
+
+/**
+ * Runs operations on paths, each as one transaction. The first attempt takes directories from a cache. Its result or refusal counts only
+ * if their identity and permissions were current, so a `chmod` or `rename` by any client applies to the next operation.
+ */
+export class Paths {
+  private readonly cache = new LruMap<ByteString, Directory>(DIRECTORIES_CACHED_MAX);
+
+  constructor(private readonly fs: FileSystem) {}
+
+  read<T>(read: (walk: Walk) => Promise<T>): Promise<T> {
+    return this.fs.read(async (tx) => {
+      const walk = new Walk(this.fs, this.cache, tx, true);
+      try {
+        const result = await read(walk);
+        if (await walk.wasRight()) return result;
+      } catch (error) {
+        if (error instanceof DaosError || (await walk.wasRight())) throw error;
+      }
+      return read(new Walk(this.fs, this.cache, tx, false));
+    });
+  }
+
+  /** EBUSY while the keyspace is closed. */
+  async change<T>(make: (walk: Walk, change: Change) => Promise<T>): Promise<T> {
+    let last: Walk | undefined;
+    const run = (mayAssume: boolean): Promise<T> =>
+      changeNames(this.fs, [], async (change) => {
+        const { tx } = change;
+        const walk = (last = new Walk(this.fs, this.cache, tx, mayAssume && change.mayGuess));
+        if (isClosed((await walk.root()).entry.mark)) throw new DfsError('EBUSY', 'change', '/', 'the container is being destroyed');
+        const result = await make(walk, change);
+        for (const { lease, entry, guard } of walk.assumed) {
+          if (lease) tx.rely(lease);
+          else tx.expect(entry.holder, entry.dkey, guard);
+        }
+        return result;
+      });
+    try {
+      return await run(true);
+    } catch (error) {
+      // No commit has checked the assumptions behind this refusal.
+      if (error instanceof DaosError || !last?.mayAssume) throw error;
+      return run(false);
+    }
+  }
+}
