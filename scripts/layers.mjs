@@ -14,7 +14,7 @@ const halves = (half) => SERVICES.map((service) => `${service}/${half}`);
 const RPC = halves('rpc');
 const DC = [...L2, 'placement', ...RPC, ...halves('dc')];
 const DS = [...L4, ...RPC, ...halves('dc'), ...halves('ds')];
-const CLIENT = [...DC, 'client', 'dfs', 'control'];
+const CLIENT = [...DC, 'client', 'dfs', 'control', 's3'];
 
 /** Folder -> names after `@daos/` that its sources may import. Only tests, which this does not bind, import `simulation`. */
 export const MAY_IMPORT = {
@@ -41,6 +41,7 @@ export const MAY_IMPORT = {
   'packages/client': DC,
   'packages/simulation': ['gurt', 'common'],
   'packages/dfs': [...L2, 'client'],
+  'packages/s3': ['gurt', 'common', 'native', 'client', 'dfs'],
   'packages/control': L2,
   'apps/agent': [...DC, 'client', 'control'],
   'apps/console': ['gurt', 'proto', 'control'],
@@ -49,6 +50,7 @@ export const MAY_IMPORT = {
   'apps/bench': [...CLIENT, 'rdb', 'vos', 'local-app', 'metrics-app'],
   'apps/cart': [...L1, 'cart', 'client', 'control'],
   'apps/dfuse': ['gurt', 'common', 'native', 'client', 'dfs'],
+  'apps/s3': ['gurt', 'common', 'client', 'control', 's3'],
   'apps/ddb': ['gurt', 'common', 'native', 'vea', 'bio', 'vos', 'rdb'],
   'apps/local': [...CLIENT, 'console-app'],
   'apps/metrics': ['gurt', 'common', 'drpc'],
@@ -58,7 +60,15 @@ export const MAY_IMPORT = {
 };
 
 /** All names that can follow `@daos/` in an import. */
-export const IMPORTABLE = [...L4, ...SERVICES.flatMap((s) => [`${s}/rpc`, `${s}/dc`, `${s}/ds`]), 'client', 'dfs', 'control', 'simulation'];
+export const IMPORTABLE = [
+  ...L4,
+  ...SERVICES.flatMap((s) => [`${s}/rpc`, `${s}/dc`, `${s}/ds`]),
+  'client',
+  'dfs',
+  'control',
+  's3',
+  'simulation',
+];
 
 /** Throws when a package or program has no row, or a row has no folder. */
 export function checkLayerTable(root) {

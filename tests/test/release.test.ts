@@ -34,6 +34,7 @@ describe('a release, installed in a fresh root folder', () => {
       'daos_agent',
       'daos_engine',
       'daos_metrics',
+      'daos_s3',
       'daos_server',
       'ddb',
       'dfuse',
@@ -58,7 +59,7 @@ describe('a release, installed in a fresh root folder', () => {
   });
 
   itWith('dpkg-deb', 'objdump')('declares the newest glibc that the binaries of each package need', async () => {
-    expect(release.debs).toHaveLength(3);
+    expect(release.debs).toHaveLength(4);
     for (const deb of release.debs) {
       const unpacked = `${deb}.files`;
       await run('dpkg-deb', ['-x', deb, unpacked]);

@@ -6,6 +6,7 @@ import { CONTAINER_ARGUMENTS, PATH_OPTION } from './arguments.js';
 import { CHECK_VERB } from './health/check_verb.js';
 import { NET_TEST_VERB } from './health/net_test_verb.js';
 import { POOL_GROUP } from './pool/group.js';
+import { S3_GROUP } from './s3/group.js';
 
 const GLOBAL_OPTIONS: readonly CliOption[] = [
   { flags: '--debug', description: 'log debug messages and the causes of a failure, unless D_LOG_MASK is set' },
@@ -64,6 +65,7 @@ export const PROGRAM: CliProgram = {
     manpageVerb(1, () => PROGRAM),
     OBJECT_GROUP,
     POOL_GROUP,
+    S3_GROUP,
     {
       name: 'server-version',
       description: "show the servers' version",

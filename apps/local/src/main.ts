@@ -10,12 +10,14 @@ import { Command, InvalidArgumentError } from 'commander';
 import { runDemo } from './demo.js';
 import { LocalMount, type LocalMountOptions } from './mount.js';
 import { CONTAINER_LABEL, LocalSystem, POOL_LABEL, type LocalSystemOptions } from './local_system.js';
+import { LocalGateway } from './s3.js';
 
 const EXIT_INTERRUPTED = 130;
 const PROGRAMS = fileURLToPath(new URL('../../../../node_modules/.bin', import.meta.url));
 
 function buildProgram(): Command {
   const unsigned = unsignedOption(InvalidArgumentError);
+  const port = unsignedOption(InvalidArgumentError, 0, 65_535);
   const program = new Command('daos_local').description('Runs a complete DAOS system on this host, in one directory.');
   program
     .command('start', { isDefault: true })
@@ -29,6 +31,7 @@ function buildProgram(): Command {
     .option('--fabric-port <port>', 'first TCP port of the engines; default: a free range', unsigned)
     .option('--mount <directory>', 'mount the container there while the system runs')
     .option('--async', 'with --mount: files are durable at fsync and unmount rather than at close, as on a local disk')
+    .option('--s3 <port>', 'serve S3 at this port of 127.0.0.1, and write the endpoint and a key to DIR/s3.env', port)
     .action((options: StartOptions) => startCommand(options));
   program
     .command('demo')
@@ -49,9 +52,9 @@ function poolSize(text: string): bigint {
   return bytes;
 }
 
-type StartOptions = LocalSystemOptions & LocalMountOptions & { readonly mount?: string };
+type StartOptions = LocalSystemOptions & LocalMountOptions & { readonly mount?: string; readonly s3?: number };
 
-async function startCommand({ mount: folder, async, ...options }: StartOptions): Promise<void> {
+async function startCommand({ mount: folder, async, s3, ...options }: StartOptions): Promise<void> {
   if (async && folder === undefined) throw new Error('--async is an option of the mount: add --mount DIRECTORY, or omit --async');
   steadyOutput();
   const started = Date.now();
@@ -69,15 +72,17 @@ async function startCommand({ mount: folder, async, ...options }: StartOptions):
   }
   // a script that waits for "ready" and then writes to the folder must not get below the mount
   const mount = folder === undefined ? undefined : await mountAt(system, folder, { async });
+  const gateway = s3 === undefined ? undefined : await serveS3(system, s3, mount);
   using client = new ControlClient(await loadControlConfig(system.controlConfig));
   // The system is usable without a console.
   const webConsole = await WebConsole.start(client, { listen: '127.0.0.1:0' }).catch((error: unknown) => {
     process.stderr.write(`ERROR: no web console: ${errorMessage(error)}\n`);
   });
   printReady(system, Date.now() - started, webConsole?.loginUrl);
-  const reason = await Promise.race([interrupted, system.unexpectedExit()]);
+  const reason = await Promise.race([interrupted, system.unexpectedExit(), ...(gateway ? [gateway.unexpectedExit()] : [])]);
   if (reason !== 'interrupted') process.stderr.write(`ERROR: ${reason}\n`);
   await webConsole?.close();
+  await gateway?.stop();
   await mount?.stop();
   const orderly = await stopSystem(system);
   process.exitCode = reason === 'interrupted' && orderly ? 0 : 1;
@@ -90,6 +95,19 @@ async function mountAt(system: LocalSystem, directory: string, options: LocalMou
     process.stdout.write(`Container ${CONTAINER_LABEL} is mounted at ${mount.directory}\n`);
     return mount;
   } catch (error) {
+    await stopSystem(system);
+    throw error;
+  }
+}
+
+/** Stops the mount and the system if the gateway fails. */
+async function serveS3(system: LocalSystem, port: number, mount: LocalMount | undefined): Promise<LocalGateway> {
+  try {
+    const gateway = await LocalGateway.start(system, port);
+    process.stdout.write(`S3 is served at ${gateway.url}; for its credentials run: . ${shellWord(gateway.envFile)}\n`);
+    return gateway;
+  } catch (error) {
+    await mount?.stop();
     await stopSystem(system);
     throw error;
   }

@@ -37,5 +37,13 @@ export const PACKAGES = [
       tool('cart_ctl', 'cart', 1),
     ],
   },
+  {
+    name: 'daos-s3',
+    summary: 'S3 gateway of a DAOS system',
+    unit: 'daos_s3',
+    user: 'daos_s3',
+    recommends: ['daos-client'],
+    programs: [program('daos_s3', 's3', 8)],
+  },
   { name: 'daos-admin', summary: 'command for administrators of a DAOS system', programs: [program('dmg', 'dmg', 8)] },
 ];

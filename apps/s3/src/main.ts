@@ -1,0 +1,83 @@
+import { open, readFile } from 'node:fs/promises';
+import type { Writable } from 'node:stream';
+import { setTimeout } from 'node:timers/promises';
+import { createSecureContext } from 'node:tls';
+
+import { daosInit, type Daos, type Pool } from '@daos/client';
+import { isDaosError } from '@daos/common';
+import { MetricsEndpoint } from '@daos/control/metrics_endpoint';
+import { errorMessage, getLogger, steadyOutput } from '@daos/gurt';
+import { Gateway, type GatewayOptions } from '@daos/s3';
+
+import { gatewayProgram, type Address, type GatewayFlags } from './program.js';
+
+const log = getLogger('s3');
+
+/** After the drain. If the system is down by then, the agent closes the handles later. */
+const CLOSE_TIMEOUT_MS = 8000;
+
+async function run(flags: GatewayFlags): Promise<void> {
+  const tls = await readTls(flags);
+  const accessLog = flags.accessLog === undefined ? undefined : await openAccessLog(flags.accessLog);
+  let onStop = (): void => process.exit(0);
+  for (const signal of ['SIGTERM', 'SIGINT'] as const) process.on(signal, () => onStop());
+  if (process.env['DAOS_PARENT_WATCH'] === '1') for (const event of ['end', 'error']) process.stdin.on(event, () => onStop()).resume();
+
+  const daos = await daosInit(flags.sysName === undefined ? {} : { system: flags.sysName });
+  const pool = await connect(daos, flags.pool);
+  const domains = [...(flags.domain ?? []), 'localhost'];
+  const gateway = await Gateway.start({ pool, ...flags.listen, tls, domains, idleTimeoutMs: flags.idleTimeout * 1000, accessLog });
+  const metrics = flags.metrics && (await MetricsEndpoint.listen(flags.metrics.host, flags.metrics.port, () => gateway.metrics()));
+  const metricsNote = flags.metrics && metrics ? `, metrics at ${urlOf('http', flags.metrics, metrics.port)}/metrics` : '';
+  process.stdout.write(`Serving pool ${flags.pool} at ${urlOf(tls ? 'https' : 'http', flags.listen, gateway.port)}${metricsNote}\n`);
+
+  await new Promise<void>((resolve) => (onStop = resolve));
+  const drainMs = flags.drainTimeout * 1000;
+  const closing = gateway.stop(drainMs).then(() => daos.close());
+  await Promise.race([
+    closing.catch((error: unknown) => log.warn(`disconnecting: ${errorMessage(error)}`)),
+    setTimeout(drainMs + CLOSE_TIMEOUT_MS),
+  ]);
+  if (accessLog) await Promise.race([new Promise((resolve) => accessLog.write('', resolve)), setTimeout(1000)]);
+}
+
+/** A gateway that may not create containers can still serve existing ones. */
+function connect(daos: Daos, pool: string): Promise<Pool> {
+  return daos.poolConnect(pool, { mode: 'rw', reconnect: true }).catch((error: unknown) => {
+    if (!isDaosError(error, 'NO_PERM')) throw error;
+    return daos.poolConnect(pool, { mode: 'ro', reconnect: true });
+  });
+}
+
+async function readTls({ tlsCert, tlsKey }: GatewayFlags): Promise<GatewayOptions['tls']> {
+  if (tlsCert === undefined && tlsKey === undefined) return undefined;
+  if (tlsCert === undefined || tlsKey === undefined) throw new Error('TLS needs both --tls-cert and --tls-key');
+  try {
+    const tls = { cert: await readFile(tlsCert), key: await readFile(tlsKey) };
+    if (tls.cert.length === 0 || tls.key.length === 0) throw new Error('a file is empty');
+    createSecureContext(tls);
+    return tls;
+  } catch (error) {
+    throw new Error(`cannot use the certificate ${tlsCert} with the key ${tlsKey}: ${errorMessage(error)}`, { cause: error });
+  }
+}
+
+async function openAccessLog(path: string): Promise<Writable> {
+  if (path === '-') return process.stdout;
+  const file = await open(path, 'a', 0o640).catch((error: unknown) => {
+    throw new Error(`cannot open the access log: ${errorMessage(error)}`, { cause: error });
+  });
+  return file.createWriteStream().on('error', (error) => log.error(`the access log ${path} is no longer written: ${error.message}`));
+}
+
+function urlOf(scheme: string, { host }: Address, port: number): string {
+  return `${scheme}://${host.includes(':') ? `[${host}]` : host}:${port}`;
+}
+
+steadyOutput();
+run(gatewayProgram().parse().opts<GatewayFlags>()).then(
+  () => process.exit(0),
+  (error: unknown) => {
+    process.stderr.write(`ERROR: daos_s3: ${errorMessage(error)}\n`, () => process.exit(1));
+  },
+);

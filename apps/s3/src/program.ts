@@ -1,0 +1,66 @@
+import { DAOS_VERSION } from '@daos/common';
+import { unsignedOption } from '@daos/gurt';
+import { HEALTH_PATH, IDLE_TIMEOUT_MS_DEFAULT } from '@daos/s3';
+import { Command, InvalidArgumentError } from 'commander';
+
+/** Below the 30 s after which Kubernetes kills a pod. */
+const DRAIN_SECONDS_DEFAULT = 20;
+const SECONDS_MAX = 86_400;
+
+export interface Address {
+  readonly host: string;
+  readonly port: number;
+}
+
+export interface GatewayFlags {
+  readonly pool: string;
+  readonly listen: Address;
+  readonly tlsCert?: string;
+  readonly tlsKey?: string;
+  readonly domain?: readonly string[];
+  readonly metrics?: Address;
+  readonly accessLog?: string;
+  readonly idleTimeout: number;
+  readonly drainTimeout: number;
+  readonly sysName?: string;
+}
+
+export function gatewayProgram(): Command {
+  const seconds = (min: number): ((text: string) => number) => unsignedOption(InvalidArgumentError, min, SECONDS_MAX);
+  return new Command('daos_s3')
+    .description('Serves the POSIX containers of a pool as S3 buckets.')
+    .version(`daos_s3 version ${DAOS_VERSION}`, '--version', 'show the version')
+    .requiredOption('--pool <label>', 'label or UUID of the pool')
+    .requiredOption('--listen <host:port>', 'address of the endpoint, such as 127.0.0.1:9000 or [::]:9000', parseAddress)
+    .option('--tls-cert <file>', 'serve HTTPS with this certificate chain (PEM)')
+    .option('--tls-key <file>', 'private key of the certificate (PEM)')
+    .option('--domain <name>', 'also accept BUCKET.NAME as the host; repeatable', (name, names: string[] = []) => [
+      ...names,
+      parseDomain(name),
+    ])
+    .option('--metrics <host:port>', 'serve Prometheus metrics at /metrics of this address', parseAddress)
+    .option('--access-log <file>', 'append one line of JSON per request; "-" is standard output')
+    .option(
+      '--idle-timeout <seconds>',
+      'close a connection that makes no progress for this long',
+      seconds(1),
+      IDLE_TIMEOUT_MS_DEFAULT / 1000,
+    )
+    .option('--drain-timeout <seconds>', 'time that requests get to finish after SIGTERM', seconds(0), DRAIN_SECONDS_DEFAULT)
+    .option('-G, --sys-name <name>', 'system name')
+    .helpOption('-h, --help', 'print this help')
+    .addHelpText('after', `\nCreate access keys with "daos s3 create-key". Probes can GET ${HEALTH_PATH} without one.`)
+    .allowExcessArguments(false);
+}
+
+function parseAddress(text: string): Address {
+  const [, ipv6, name, port = ''] = /^(?:\[([^\]]+)\]|([^:]+)):(\d{1,5})$/.exec(text) ?? [];
+  const host = ipv6 ?? name;
+  if (host === undefined || Number(port) > 65_535) throw new InvalidArgumentError('Expected HOST:PORT, such as 127.0.0.1:9000.');
+  return { host, port: Number(port) };
+}
+
+function parseDomain(text: string): string {
+  if (/^[a-z0-9-]+(\.[a-z0-9-]+)*$/i.test(text)) return text;
+  throw new InvalidArgumentError('Expected a host name without scheme or port, such as s3.example.com.');
+}

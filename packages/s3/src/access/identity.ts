@@ -1,0 +1,32 @@
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+
+import { DaosError } from '@daos/common';
+import type { User } from '@daos/dfs/keyspace';
+import { userNames } from '@daos/native';
+
+/** A user as both kinds of access control know it: ACLs by name, and file modes by number. */
+export interface Identity extends User {
+  readonly user: string;
+  /** The primary group comes first. */
+  readonly groups: readonly string[];
+}
+
+const LOOKUP_TIMEOUT_MS = 10_000;
+
+/** Asks the name service of this host. Undefined for an unknown user. */
+export async function lookUpUser(user: string): Promise<Identity | undefined> {
+  const id = async (flag: string): Promise<number[]> => {
+    const { stdout } = await promisify(execFile)('id', [flag, '--', user], { timeout: LOOKUP_TIMEOUT_MS });
+    return stdout.trim().split(' ').map(Number);
+  };
+  try {
+    const [[uid = NaN], gids] = await Promise.all([id('-u'), id('-G')]);
+    const [gid = NaN] = gids;
+    const names = await userNames(uid, gid);
+    return { user: names.user ?? user, uid, gid, gids, groups: [names.group ?? String(gid), ...names.groups] };
+  } catch (error) {
+    if ((error as { code?: unknown }).code === 1) return undefined;
+    throw new DaosError('MISC', `cannot look up user "${user}": ${String(error)}`, { cause: error });
+  }
+}

@@ -1,0 +1,36 @@
+import type { PropValue } from '@daos/client';
+import { Acl, aclPermissions, type Ownership } from '@daos/common';
+
+import { S3Error } from '../errors.js';
+import type { Identity } from './identity.js';
+
+export const POLICY_PROPS = ['acl', 'owner', 'group', 'label'];
+
+/** The ACL of a pool or container. The servers know only the gateway's own user, so the gateway applies it to the users of its keys. */
+export class Policy {
+  readonly label: string;
+  readonly ownership: Ownership;
+  private readonly acl: Acl;
+
+  /** `props` are the values of `POLICY_PROPS`. */
+  constructor(
+    private readonly kind: 'pool' | 'container',
+    props: readonly PropValue[],
+  ) {
+    const value = (name: string): PropValue['value'] | undefined => props.find((prop) => prop.name === name)?.value;
+    const entries = value('acl');
+    this.acl = Acl.parse(typeof entries === 'object' ? entries : []);
+    this.ownership = { user: String(value('owner')), group: String(value('group')) };
+    this.label = String(value('label'));
+  }
+
+  /** `Permission` bits. */
+  permissionsOf({ user, groups }: Identity): number {
+    return aclPermissions(this.acl, this.ownership, { user: `${user}@`, groups: groups.map((group) => `${group}@`) });
+  }
+
+  /** `letters` names the missing permissions as an ACL entry does. */
+  denial({ user }: Identity, letters: string): S3Error {
+    return new S3Error('AccessDenied', `The ACL of ${this.kind} ${this.label} does not grant "${letters}" to user ${user}.`);
+  }
+}

@@ -1,0 +1,137 @@
+// AWS Signature Version 4, in the Authorization header or in the query.
+import { createHmac, hash, timingSafeEqual } from 'node:crypto';
+
+import { LruMap } from '@daos/gurt';
+
+import { S3Error, type S3ErrorCode } from '../errors.js';
+import type { Exchange } from '../http/exchange.js';
+import { uriEncode } from '../http/target.js';
+import { SKEW_MS_MAX, checkSkew, expired, mismatch, type Claim } from './claim.js';
+
+export const ALGORITHM_V4 = 'AWS4-HMAC-SHA256';
+export const UNSIGNED_PAYLOAD = 'UNSIGNED-PAYLOAD';
+const EXPIRES_SECONDS_MAX = 7 * 24 * 3600;
+const EMPTY_SHA256 = hash('sha256', '');
+const CREDENTIAL = /^([^/]+)\/(\d{8}\/[^/]*\/s3\/aws4_request)$/;
+const TIMESTAMP = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z$/;
+
+const signingKeys = new LruMap<string, Buffer>(1024);
+
+/** The signatures of a request and its chunks. Each covers the one before it. */
+export class SignatureChain {
+  constructor(
+    private readonly key: Buffer,
+    /** The timestamp and the scope, on two lines. */
+    private readonly context: string,
+    private previous: string,
+  ) {}
+
+  /** `sha256` is that of the chunk's data. */
+  verifyChunk(sha256: string, signature: string): void {
+    this.verify('PAYLOAD', `${EMPTY_SHA256}\n${sha256}`, signature);
+  }
+
+  verifyTrailer(lines: string, signature: string): void {
+    this.verify('TRAILER', hash('sha256', lines), signature);
+  }
+
+  private verify(kind: string, digests: string, signature: string): void {
+    if (!isSignature(this.key, `${ALGORITHM_V4}-${kind}\n${this.context}\n${this.previous}\n${digests}`, signature)) throw mismatch();
+    this.previous = signature;
+  }
+}
+
+interface Fields {
+  readonly credential: string | undefined;
+  readonly signedHeaders: string | undefined;
+  readonly signature: string | undefined;
+  readonly timestamp: string;
+  readonly payloadHash: string;
+}
+
+export function headerClaimV4(exchange: Exchange, authorization: string): Claim<SignatureChain> {
+  const field = (name: string): string | undefined => new RegExp(`[ ,]${name}=([^ ,]+)`).exec(authorization)?.[1];
+  const date = exchange.header('x-amz-date') ?? exchange.header('date') ?? '';
+  const timeMs = TIMESTAMP.test(date) ? timeOf(date) : Date.parse(date);
+  checkSkew(timeMs);
+  const payloadHash = exchange.header('x-amz-content-sha256');
+  if (payloadHash === undefined) throw new S3Error('InvalidRequest', 'The header x-amz-content-sha256 is missing.');
+  const timestamp = TIMESTAMP.test(date) ? date : new Date(timeMs).toISOString().replace(/[-:]|\.\d+/g, '');
+  const fields = { credential: field('Credential'), signedHeaders: field('SignedHeaders'), signature: field('Signature') };
+  return claimOf(exchange, { ...fields, timestamp, payloadHash }, 'AuthorizationHeaderMalformed');
+}
+
+export function queryClaimV4(exchange: Exchange): Claim<SignatureChain> {
+  const field = (name: string): string | undefined => exchange.query.get(`X-Amz-${name}`);
+  const [timestamp = '', expires = ''] = [field('Date'), field('Expires')];
+  const timeMs = timeOf(timestamp);
+  if (field('Algorithm') !== ALGORITHM_V4 || Number.isNaN(timeMs) || !/^-?\d+$/.test(expires) || Number(expires) > EXPIRES_SECONDS_MAX) {
+    const needs = `X-Amz-Algorithm=${ALGORITHM_V4}, X-Amz-Date, and X-Amz-Expires of at most ${EXPIRES_SECONDS_MAX} seconds`;
+    throw new S3Error('AuthorizationQueryParametersError', `A presigned URL needs ${needs}.`);
+  }
+  if (Date.now() > timeMs + Number(expires) * 1000) throw expired();
+  if (timeMs > Date.now() + SKEW_MS_MAX) throw new S3Error('AccessDenied', 'The request is not yet valid.');
+  const fields = { credential: field('Credential'), signedHeaders: field('SignedHeaders'), signature: field('Signature') };
+  const payloadHash = exchange.header('x-amz-content-sha256') ?? UNSIGNED_PAYLOAD;
+  return claimOf(exchange, { ...fields, timestamp, payloadHash }, 'AuthorizationQueryParametersError');
+}
+
+function claimOf(exchange: Exchange, fields: Fields, malformed: S3ErrorCode): Claim<SignatureChain> {
+  const { signedHeaders, signature, timestamp } = fields;
+  const [, keyId, scope] = CREDENTIAL.exec(fields.credential ?? '') ?? [];
+  if (keyId === undefined || !scope?.startsWith(timestamp.slice(0, 8)) || signedHeaders === undefined || signature === undefined) {
+    throw new S3Error(
+      malformed,
+      "Expected SignedHeaders, Signature and Credential=KEY/DATE/REGION/s3/aws4_request, with the request's date.",
+    );
+  }
+  const names = signedHeaders.split(';');
+  const unsigned = Object.keys(exchange.request.headers).find((name) => mustBeSigned(name) && !names.includes(name));
+  if (unsigned !== undefined) throw new S3Error('AccessDenied', `The header ${unsigned} is not signed.`);
+  const verify = (secret: string): SignatureChain => {
+    const { method, target } = exchange;
+    const key = signingKey(secret, scope);
+    const context = `${timestamp}\n${scope}`;
+    const headers = names.map((name) => `${name}:${exchange.sentHeader(name).replace(/[ \t]+/g, ' ')}\n`).join('');
+    const rest = `${canonicalQuery(target.query)}\n${headers}\n${signedHeaders}\n${fields.payloadHash}`;
+    const isSigned = (path: string): boolean =>
+      isSignature(key, `${ALGORITHM_V4}\n${context}\n${hash('sha256', Buffer.from(`${method}\n${path}\n${rest}`, 'latin1'))}`, signature);
+    // Some clients sign the path as they send it, and others its canonical encoding.
+    if (!isSigned(target.rawPath) && !isSigned(uriEncode(target.path, true))) throw mismatch();
+    return new SignatureChain(key, context, signature);
+  };
+  return { keyId, verify };
+}
+
+/** The payload hash is part of the canonical request in any case. */
+function mustBeSigned(header: string): boolean {
+  return header === 'host' || (header.startsWith('x-amz-') && header !== 'x-amz-content-sha256');
+}
+
+function canonicalQuery(query: ReadonlyMap<string, string>): string {
+  const pairs = [...query].filter(([name]) => name !== 'X-Amz-Signature').map(([name, value]) => [uriEncode(name), uriEncode(value)]);
+  return pairs
+    .sort(([a = ''], [b = '']) => (a < b ? -1 : 1))
+    .map((pair) => pair.join('='))
+    .join('&');
+}
+
+function timeOf(timestamp: string): number {
+  return TIMESTAMP.test(timestamp) ? Date.parse(timestamp.replace(TIMESTAMP, '$1-$2-$3T$4:$5:$6Z')) : NaN;
+}
+
+function signingKey(secret: string, scope: string): Buffer {
+  const name = `${secret}/${scope}`;
+  let key = signingKeys.get(name);
+  if (!key) {
+    key = scope.split('/').reduce<Buffer>((last, part) => createHmac('sha256', last).update(part).digest(), Buffer.from(`AWS4${secret}`));
+    signingKeys.set(name, key);
+  }
+  return key;
+}
+
+function isSignature(key: Buffer, text: string, signature: string): boolean {
+  return (
+    /^[0-9a-f]{64}$/.test(signature) && timingSafeEqual(createHmac('sha256', key).update(text).digest(), Buffer.from(signature, 'hex'))
+  );
+}

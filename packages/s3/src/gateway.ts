@@ -1,0 +1,187 @@
+import { once } from 'node:events';
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { createServer as createTlsServer } from 'node:https';
+import type { AddressInfo } from 'node:net';
+import type { Duplex, Writable } from 'node:stream';
+import { inspect } from 'node:util';
+
+import type { Pool } from '@daos/client';
+import { DaosError, Permission } from '@daos/common';
+import { RateLimit, errorMessage, getLogger, pollUntil } from '@daos/gurt';
+
+import { Authenticator } from './access/authenticator.js';
+import { AccessKeys } from './access/keys.js';
+import { Buckets } from './buckets/buckets.js';
+import { S3Error, toS3Error } from './errors.js';
+import { Exchange } from './http/exchange.js';
+import { XML_DECLARATION, formatXml } from './http/xml.js';
+import { Observer, asciiJson } from './observer.js';
+import { addCorsHeaders, preflight } from './operations/cors.js';
+import { routeOf } from './routes.js';
+
+const log = getLogger('s3');
+
+/** For probes. It needs no signature, and no bucket name starts with an underscore. */
+export const HEALTH_PATH = '/_health';
+export const IDLE_TIMEOUT_MS_DEFAULT = 60_000;
+/** With the request line. */
+const HEADER_BYTES_MAX = 16 * 1024;
+const CONNECTIONS_MAX = 4096;
+const REQUESTS_MAX = 512;
+/** For the requests that were cut off at the end of a drain to free their data. */
+const CLEANUP_MS = 3000;
+const POLL_MS = 20;
+
+export interface GatewayOptions {
+  /** Connected with `reconnect`. It stays the caller's. */
+  readonly pool: Pool;
+  readonly host: string;
+  /** 0: any free one. */
+  readonly port: number;
+  /** In PEM. */
+  readonly tls?: { readonly cert: Buffer; readonly key: Buffer } | undefined;
+  /** `BUCKET.DOMAIN` addresses a bucket. */
+  readonly domains: readonly string[];
+  readonly idleTimeoutMs: number;
+  /** Receives one line of JSON per request. */
+  readonly accessLog?: Writable | undefined;
+}
+
+/** An S3 endpoint for the POSIX containers of a pool. All of its state is in the pool, so any number of gateways can serve one. */
+export class Gateway {
+  private readonly authenticator: Authenticator;
+  private readonly buckets: Buckets;
+  private readonly observer: Observer;
+  private readonly domains: readonly string[];
+  private readonly failures = new RateLimit(10_000);
+  private activeRequests = 0;
+  private isDraining = false;
+
+  private constructor(
+    private readonly server: Server,
+    private readonly keys: AccessKeys,
+    options: GatewayOptions,
+  ) {
+    this.authenticator = new Authenticator(keys);
+    this.buckets = new Buckets(options.pool);
+    this.observer = new Observer(options.accessLog);
+    this.domains = options.domains.map((domain) => domain.toLowerCase()).sort((a, b) => b.length - a.length);
+    server.on('request', (request: IncomingMessage, response: ServerResponse) => void this.serve(new Exchange(request, response, false)));
+    server.on('checkContinue', (request, response) => void this.serve(new Exchange(request, response, true)));
+    server.on('clientError', refuseConnection);
+  }
+
+  static async start(options: GatewayOptions): Promise<Gateway> {
+    const { pool, host, port } = options;
+    const server = newServer(options);
+    const gateway = new Gateway(server, await AccessKeys.open(pool, { create: true }), options);
+    try {
+      await once(server.listen(port, host), 'listening');
+    } catch (error) {
+      await gateway.stop(0);
+      throw new Error(`cannot listen on ${host}:${port}: ${errorMessage(error)}`, { cause: error });
+    }
+    server.on('error', (error) => log.error(`accepting a connection: ${error.message}`));
+    void gateway.buckets.sweep();
+    return gateway;
+  }
+
+  get port(): number {
+    return (this.server.address() as AddressInfo).port;
+  }
+
+  metrics(): Promise<string> {
+    return this.observer.metrics(this.activeRequests);
+  }
+
+  /** Stops listening, and lets the requests in progress finish for at most `drainMs`. Those that do not have no effect. */
+  async stop(drainMs: number): Promise<void> {
+    const isIdle = (): boolean => this.activeRequests === 0;
+    this.isDraining = true;
+    this.server.close();
+    await pollUntil(isIdle, { everyMs: POLL_MS, timeoutMs: drainMs });
+    if (!isIdle()) log.warn(`closing the connections of ${this.activeRequests} requests that are still in progress`);
+    this.server.closeAllConnections();
+    await pollUntil(isIdle, { everyMs: POLL_MS, timeoutMs: CLEANUP_MS });
+    await this.buckets.close();
+    await this.keys[Symbol.asyncDispose]();
+  }
+
+  private async serve(exchange: Exchange): Promise<void> {
+    const { request, response } = exchange;
+    if (this.isDraining) response.shouldKeepAlive = false;
+    if (request.url === HEALTH_PATH) return exchange.send(this.isDraining ? 503 : 200);
+    const client = request.socket.remoteAddress;
+    const closed = new Promise((resolve) => response.once('close', resolve));
+    try {
+      if (++this.activeRequests > REQUESTS_MAX)
+        throw new S3Error('SlowDown', `The gateway serves at most ${REQUESTS_MAX} requests at a time.`);
+      await this.dispatch(exchange);
+    } catch (error) {
+      const refusal = toS3Error(error);
+      if (refusal.status >= 500 && !(error instanceof S3Error)) this.logFailure(exchange, error);
+      exchange.fail(refusal);
+    }
+    exchange.discardBody();
+    // A pipelined response that has not got the socket yet gets no event when that closes.
+    if (response.socket && !response.socket.destroyed) await closed;
+    this.activeRequests--;
+    this.observer.record(exchange, client);
+  }
+
+  private async dispatch(exchange: Exchange): Promise<void> {
+    const { buckets } = this;
+    exchange.parse(this.domains);
+    if (exchange.method === 'OPTIONS') {
+      exchange.operation = 'Preflight';
+      return preflight(exchange, buckets);
+    }
+    const origin = exchange.header('origin');
+    if (origin !== undefined) await addCorsHeaders(exchange, buckets, origin);
+    const route = routeOf(exchange);
+    exchange.operation = route.name;
+    const { keyId, identity, chain } = await this.authenticator.authenticate(exchange);
+    exchange.caller = { keyId, user: identity.user };
+    const policy = await buckets.policy.get();
+    if (!(policy.permissionsOf(identity) & (Permission.READ | Permission.GET_PROP))) throw policy.denial(identity, 'r');
+    await route.run({ exchange, identity, chain, buckets });
+  }
+
+  private logFailure({ id, operation, target }: Exchange, error: unknown): void {
+    const text = error instanceof DaosError ? error.message : inspect(error);
+    this.failures.run(operation, (suppressed) => log.error(`${operation} ${target.rawPath} (${id}): ${asciiJson(text)}`, { suppressed }));
+  }
+}
+
+function newServer({ tls, idleTimeoutMs }: GatewayOptions): Server {
+  const settings = {
+    maxHeaderSize: HEADER_BYTES_MAX,
+    headersTimeout: idleTimeoutMs,
+    keepAliveTimeout: idleTimeoutMs,
+    // An upload may take any time as long as it makes progress.
+    requestTimeout: 0,
+    connectionsCheckingInterval: Math.min(idleTimeoutMs / 4, 5000),
+  };
+  const server = tls ? createTlsServer({ ...settings, ...tls, handshakeTimeout: idleTimeoutMs }) : createServer(settings);
+  server.maxConnections = CONNECTIONS_MAX;
+  // Node.js would silently drop the headers beyond its default count.
+  server.maxHeadersCount = 0;
+  // Later than the timeout of the headers, which has an error to send.
+  server.setTimeout(idleTimeoutMs * 1.5);
+  return server;
+}
+
+/** For a request that Node.js could not parse, or whose headers did not arrive. */
+function refuseConnection(cause: NodeJS.ErrnoException, socket: Duplex): void {
+  const isResponding = (socket as { _httpMessage?: ServerResponse | null })._httpMessage?.headersSent === true;
+  if (!socket.writable || isResponding) return void socket.destroy();
+  const { status, code, message } =
+    cause.code === 'HPE_HEADER_OVERFLOW'
+      ? new S3Error('RequestHeaderSectionTooLarge', `The request line and headers can have at most ${HEADER_BYTES_MAX} bytes.`)
+      : cause.code === 'ERR_HTTP_REQUEST_TIMEOUT'
+        ? new S3Error('RequestTimeout', 'The headers of the request did not arrive in time.')
+        : new S3Error('BadRequest', 'The request is not valid HTTP.');
+  const body = XML_DECLARATION + formatXml('Error', { Code: code, Message: message });
+  const head = `HTTP/1.1 ${status} Bad Request\r\nConnection: close\r\nContent-Type: application/xml\r\nContent-Length: ${body.length}`;
+  socket.end(`${head}\r\n\r\n${body}`, () => socket.destroy());
+}

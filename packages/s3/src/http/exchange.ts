@@ -1,0 +1,186 @@
+import { randomBytes } from 'node:crypto';
+import type { IncomingHttpHeaders, IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http';
+
+import { S3Error } from '../errors.js';
+import { NO_TARGET, parseTarget, type Target } from './target.js';
+import { XML_DECLARATION, formatXml, type XmlFields } from './xml.js';
+
+/** A slow operation sends whitespace this often, so that clients and proxies keep waiting. */
+const KEEP_ALIVE_MS = 10_000;
+/** The unread body of a refused request is discarded for this long: a client that is cut off while it sends never sees the error. */
+const DISCARD_MS_MAX = 10_000;
+/** The JavaScript SDK presigns every PUT with the CRC32 of an empty body. */
+const EMPTY_CRC32 = 'AAAAAA==';
+
+const ID_PREFIX = randomBytes(4).toString('hex').toUpperCase();
+let exchanges = 0;
+
+/** One request and its response. */
+export class Exchange {
+  readonly id = ID_PREFIX + (exchanges++).toString(16).toUpperCase().padStart(8, '0');
+  readonly method: string;
+  readonly startedMs = performance.now();
+  target: Target = NO_TARGET;
+  /** With the `x-amz-*` parameters of the query, where presigners move headers. */
+  headers: IncomingHttpHeaders;
+  /** Added to the response, whatever it is. */
+  readonly commonHeaders: OutgoingHttpHeaders = { 'x-amz-request-id': this.id };
+  operation = 'Unknown';
+  caller: { readonly keyId: string; readonly user: string } | undefined;
+  error: S3Error | undefined;
+  receivedBytes = 0;
+  sentBytes = 0;
+  private isBodyRead = false;
+  private isPadded = false;
+
+  constructor(
+    readonly request: IncomingMessage,
+    readonly response: ServerResponse,
+    private readonly expectsContinue: boolean,
+  ) {
+    this.method = request.method ?? '';
+    this.headers = request.headers;
+    response.on('timeout', () => this.timeOut());
+  }
+
+  get query(): ReadonlyMap<string, string> {
+    return this.target.query;
+  }
+
+  /** Nothing has been consumed or sent, so the operation can start again. */
+  get isUntouched(): boolean {
+    return !this.isBodyRead && !this.response.headersSent;
+  }
+
+  parse(domains: readonly string[]): void {
+    this.target = parseTarget(this.request.url ?? '', this.header('host') ?? '', domains);
+    for (const [parameter, value] of this.query) {
+      const name = parameter.toLowerCase();
+      if (!name.startsWith('x-amz-') || (name === 'x-amz-checksum-crc32' && value === EMPTY_CRC32)) continue;
+      if (!/^[!#-'*+.^-z|~\d-]+$/.test(name)) throw new S3Error('InvalidArgument', `"${parameter}" is not a valid header name.`);
+      this.headers = { ...this.headers, [name]: headerValue(parameter, value) };
+    }
+  }
+
+  /** Values have one character per byte. */
+  header(name: string): string | undefined {
+    const value = this.headers[name];
+    return typeof value === 'string' ? value : undefined;
+  }
+
+  /** As signatures cover it: without the query's, and with repeated headers joined by a bare comma. */
+  sentHeader(name: string): string {
+    const value = this.request.headers[name];
+    if (typeof value !== 'string') return '';
+    return value.includes(', ') ? (this.request.headersDistinct[name]?.join(',') ?? value) : value;
+  }
+
+  /** A client that expects `100 Continue` sends the body only when this is iterated. */
+  async *body(): AsyncGenerator<Buffer> {
+    this.isBodyRead = true;
+    if (this.expectsContinue) this.response.writeContinue();
+    try {
+      for await (const chunk of this.request.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
+        this.receivedBytes += chunk.length;
+        yield chunk;
+      }
+    } catch {
+      throw new S3Error('IncompleteBody', 'The connection ended before the body did.');
+    }
+  }
+
+  send(status: number, headers: OutgoingHttpHeaders = {}, body?: Buffer): void {
+    const length = body?.length ?? (status === 204 || status === 304 ? undefined : (headers['content-length'] ?? 0));
+    this.writeHead(status, length === undefined ? headers : { ...headers, 'content-length': length });
+    if (this.method !== 'HEAD') this.sentBytes += body?.length ?? 0;
+    this.response.end(body);
+  }
+
+  sendXml(name: string, content: XmlFields | string, headers: OutgoingHttpHeaders = {}, status = 200): void {
+    if (this.isPadded) this.response.end(formatXml(name, content));
+    else this.send(status, { ...headers, 'content-type': 'application/xml' }, Buffer.from(XML_DECLARATION + formatXml(name, content)));
+  }
+
+  /** The status is sent with the first block, so a failure to read it is an ordinary error. */
+  async stream(status: number, headers: OutgoingHttpHeaders, blocks: AsyncIterable<Buffer> | Iterable<Buffer>): Promise<void> {
+    const { response } = this;
+    for await (const block of blocks) {
+      if (!response.headersSent) this.writeHead(status, headers);
+      await new Promise<void>((resolve, reject) => {
+        const fail = (): void => reject(new S3Error('IncompleteBody', 'The connection ended before the response did.'));
+        response.once('close', fail).write(block, (error) => {
+          response.off('close', fail);
+          if (error) fail();
+          else resolve();
+        });
+      });
+      this.sentBytes += block.length;
+    }
+    if (response.headersSent) response.end();
+    else this.send(status, headers);
+  }
+
+  /** For work whose result is sent with `sendXml`. As in S3, a failure after the first whitespace is reported with status 200. */
+  async keepAlive<T>(work: Promise<T>): Promise<T> {
+    const timer = setInterval(() => {
+      if (!this.isPadded) this.writeHead(200, { 'content-type': 'application/xml' });
+      this.response.write(this.isPadded ? ' ' : XML_DECLARATION);
+      this.isPadded = true;
+    }, KEEP_ALIVE_MS);
+    try {
+      return await work;
+    } finally {
+      clearInterval(timer);
+    }
+  }
+
+  fail(error: S3Error): void {
+    const { response, target } = this;
+    if (this.error) return;
+    this.error = error;
+    // Only a broken connection tells the client that a body is incomplete.
+    if (response.headersSent && !this.isPadded) response.destroy();
+    else
+      this.sendXml(
+        'Error',
+        { Code: error.code, Message: error.message, Resource: target.rawPath, RequestId: this.id },
+        error.headers,
+        error.status,
+      );
+  }
+
+  /** Call it when the operation is over. */
+  discardBody(): void {
+    const { request } = this;
+    if (request.complete || request.destroyed) return void request.resume();
+    const timer = setTimeout(() => request.complete || request.destroy(), DISCARD_MS_MAX).unref();
+    request.once('close', () => clearTimeout(timer)).resume();
+  }
+
+  /** Node.js mangles a Content-Disposition that is not ASCII if it follows Content-Length, so callers put that last. */
+  private writeHead(status: number, headers: OutgoingHttpHeaders): void {
+    this.response.writeHead(status, { ...this.commonHeaders, ...headers });
+  }
+
+  /** The socket was idle. If the request is complete and unanswered, the gateway is the one that is slow. */
+  private timeOut(): void {
+    const { request, response } = this;
+    if (response.headersSent) {
+      if (!this.isPadded) response.destroy();
+    } else if (this.isBodyRead && !request.complete && request.readableLength === 0) {
+      response.once('finish', () => request.destroy());
+      this.fail(new S3Error('RequestTimeout', 'The body of the request did not arrive in time.', { connection: 'close' }));
+    } else if (request.socket.timeout) request.socket.setTimeout(request.socket.timeout);
+  }
+}
+
+export function isHeaderValue(value: string): boolean {
+  return !/[^\t -~\x80-\xff]/.test(value);
+}
+
+/** The value of a query parameter as that of a header: its UTF-8 bytes, without line breaks. */
+export function headerValue(parameter: string, text: string): string {
+  const value = Buffer.from(text).toString('latin1');
+  if (isHeaderValue(value)) return value;
+  throw new S3Error('InvalidArgument', `The value of ${parameter} contains control characters.`);
+}

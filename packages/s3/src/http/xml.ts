@@ -1,0 +1,100 @@
+import { isUtf8 } from 'node:buffer';
+
+import sax from 'sax';
+
+import { S3Error } from '../errors.js';
+
+/** A CompleteMultipartUpload of 10,000 parts with checksums takes about 2 MiB and 40,000 elements. */
+export const XML_BYTES_MAX = 4 * 1024 * 1024;
+const XML_ELEMENTS_MAX = 100_000;
+const XML_DEPTH_MAX = 8;
+
+export const XML_DECLARATION = '<?xml version="1.0" encoding="UTF-8"?>\n';
+const NAMESPACE = 'http://s3.amazonaws.com/doc/2006-03-01/';
+
+export class XmlElement {
+  readonly children: XmlElement[] = [];
+  text = '';
+
+  constructor(readonly name: string) {}
+
+  all(name: string): XmlElement[] {
+    return this.children.filter((child) => child.name === name);
+  }
+
+  optional(name: string): string | undefined {
+    const [first, second] = this.all(name);
+    if (second || first?.children.length) throw malformedXml(`${name} must occur once, and contain only text`);
+    return first?.text;
+  }
+
+  required(name: string): string {
+    const text = this.optional(name);
+    if (text === undefined) throw malformedXml(`${this.name} has no ${name}`);
+    return text;
+  }
+}
+
+export function malformedXml(reason: string): S3Error {
+  return new S3Error('MalformedXML', `The XML is not valid: ${reason}.`);
+}
+
+/** Accepts no document type, and therefore no entities but the predefined ones. */
+export function parseXml(bytes: Buffer, rootName: string): XmlElement {
+  if (!isUtf8(bytes)) throw malformedXml('it is not UTF-8');
+  const document = new XmlElement('');
+  const open = [document];
+  let elements = 0;
+  const options = { strictEntities: true, position: false };
+  const parser = sax.parser(true, options);
+  parser.onerror = (error) => {
+    throw malformedXml(error.message.split('\n', 1).join('').replace(/\.$/, ''));
+  };
+  parser.ondoctype = () => {
+    throw malformedXml('it has a document type');
+  };
+  parser.onopentag = ({ name }) => {
+    if (open.length > XML_DEPTH_MAX) throw malformedXml(`it is more than ${XML_DEPTH_MAX} levels deep`);
+    if (++elements > XML_ELEMENTS_MAX) throw malformedXml(`it has more than ${XML_ELEMENTS_MAX} elements`);
+    const element = new XmlElement(name.slice(name.indexOf(':') + 1));
+    open.at(-1)?.children.push(element);
+    open.push(element);
+  };
+  parser.onclosetag = () => void open.pop();
+  parser.ontext = parser.oncdata = (text) => void ((open.at(-1) ?? document).text += text);
+  parser.write(bytes.toString()).close();
+  const [root, second] = document.children;
+  if (root?.name !== rootName || second) throw malformedXml(`expected one ${rootName} element`);
+  return root;
+}
+
+type XmlValue = string | number | boolean | XmlFields | undefined;
+
+/** Child elements by name. An array repeats its element, and undefined omits it. */
+export interface XmlFields {
+  readonly [name: string]: XmlValue | readonly XmlValue[];
+}
+
+/** A document without its declaration. All strings are written as text. */
+export function formatXml(name: string, content: XmlFields | string): string {
+  return `<${name}${name === 'Error' ? '' : ` xmlns="${NAMESPACE}"`}>${contentOf(content)}</${name}>`;
+}
+
+function contentOf(value: NonNullable<XmlValue>): string {
+  if (typeof value !== 'object') return typeof value === 'string' ? escapeText(value) : String(value);
+  let text = '';
+  for (const name in value) {
+    const field = value[name];
+    for (const item of (Array.isArray(field) ? field : [field]) as readonly XmlValue[]) {
+      if (item !== undefined) text += `<${name}>${contentOf(item)}</${name}>`;
+    }
+  }
+  return text;
+}
+
+const ENTITIES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;' };
+
+/** Control characters become character references, as in S3. XML 1.0 forbids most of them, which is what `encoding-type=url` is for. */
+function escapeText(text: string): string {
+  return text.replace(/[&<>\p{Cc}\ufffe\uffff]/gu, (character) => ENTITIES[character] ?? `&#x${character.charCodeAt(0).toString(16)};`);
+}

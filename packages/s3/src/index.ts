@@ -1,0 +1,1 @@
+export { Gateway, HEALTH_PATH, IDLE_TIMEOUT_MS_DEFAULT, type GatewayOptions } from './gateway.js';

@@ -1,0 +1,104 @@
+// What S3 knows of an object beside its data. It is stored as JSON in the annotation of the key.
+import { hash } from 'node:crypto';
+
+import type { KeyInfo } from '@daos/dfs/keyspace';
+
+import { ALGORITHM_NAMES, type Checksum } from './body/checksums.js';
+import { S3Error } from './errors.js';
+import { isHeaderValue, type Exchange } from './http/exchange.js';
+
+const VERSION = 1;
+const METADATA_PREFIX = 'x-amz-meta-';
+const METADATA_BYTES_MAX = 2048;
+export const CONTENT_HEADERS = ['cache-control', 'content-disposition', 'content-encoding', 'content-language', 'content-type', 'expires'];
+
+export type Pairs = readonly (readonly [name: string, value: string])[];
+
+/** What the client has said about an object. It stays with the file when that is modified. */
+export interface Description {
+  /** Content headers and user metadata, by lowercase name. */
+  readonly headers: Pairs;
+  readonly tags: Pairs;
+}
+
+export interface ObjectRecord extends Description {
+  /** Without quotes. */
+  readonly etag: string;
+  readonly checksum?: Checksum | undefined;
+  /** Of the multipart upload that has made the object. */
+  readonly uploadId?: string | undefined;
+  /** Its parts, in runs of one size. */
+  readonly parts?: readonly (readonly [count: number, size: number])[] | undefined;
+}
+
+export function encodeRecord(record: ObjectRecord): Buffer {
+  return Buffer.from(JSON.stringify({ version: VERSION, ...record }));
+}
+
+/**
+ * A file that was not written through S3, or was modified since, gets an ETag that changes with every write. It ends in `-1`, because
+ * clients take 32 hexadecimal digits for an MD5.
+ */
+export function recordOf(info: KeyInfo): ObjectRecord {
+  const stored = decodeRecord(info.annotation);
+  if (stored && !info.isAnnotationStale) return stored;
+  const etag = `${hash('md5', `${info.oid.hi}.${info.oid.lo}.${info.epoch}`)}-1`;
+  return { etag, headers: stored?.headers ?? [], tags: stored?.tags ?? [] };
+}
+
+/** The owner of a file can set its annotation through a mount, so one that is not valid counts as absent. */
+export function decodeRecord(bytes: Buffer | undefined): ObjectRecord | undefined {
+  if (!bytes) return undefined;
+  try {
+    const { version, ...record } = JSON.parse(bytes.toString()) as ObjectRecord & { version: unknown };
+    const { etag, headers, tags, checksum, parts = [] } = record;
+    const isValid =
+      version === VERSION &&
+      [etag, checksum?.value ?? '', ...headers.flat(), ...tags.flat()].every((text) => typeof text === 'string') &&
+      [...headers, ...tags].every((pair) => Array.isArray(pair) && pair.length === 2) &&
+      /^[0-9a-f]{32}(-\d+)?$/.test(etag) &&
+      headers.every(([name, value]) => isStoredHeader(name) && /^[!#-'*+.^-z|~\d-]+$/.test(name) && isHeaderValue(value)) &&
+      (checksum === undefined || (ALGORITHM_NAMES.includes(checksum.algorithm) && /^[\w+/=-]+$/.test(checksum.value))) &&
+      parts.every(([count, size]) => Number.isSafeInteger(count) && Number.isSafeInteger(size) && count > 0 && size >= 0);
+    return isValid ? record : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** The headers of a request that are stored with the object. */
+export function storedHeadersOf(exchange: Exchange): Pairs {
+  const headers: [string, string][] = [];
+  let metadataBytes = 0;
+  for (const name of Object.keys(exchange.headers).filter(isStoredHeader)) {
+    const sent = exchange.header(name) ?? '';
+    const value = name === 'content-encoding' ? withoutAwsChunked(sent) : sent;
+    if (name.startsWith(METADATA_PREFIX)) metadataBytes += name.length - METADATA_PREFIX.length + value.length;
+    else if (value === '') continue;
+    headers.push([name, value]);
+  }
+  if (metadataBytes > METADATA_BYTES_MAX)
+    throw new S3Error('MetadataTooLarge', `User metadata can have at most ${METADATA_BYTES_MAX} bytes.`);
+  return headers;
+}
+
+function isStoredHeader(name: string): boolean {
+  return name.startsWith(METADATA_PREFIX) || CONTENT_HEADERS.includes(name);
+}
+
+function withoutAwsChunked(encodings: string): string {
+  return encodings
+    .split(',')
+    .filter((encoding) => encoding.trim() !== 'aws-chunked')
+    .join(',')
+    .trim();
+}
+
+export function quoted(etag: string): string {
+  return `"${etag}"`;
+}
+
+/** In whole seconds, as HTTP dates are, and within the years that they can express. */
+export function lastModifiedOf({ mtimeNs }: KeyInfo): Date {
+  return new Date(Math.min(Math.max(Number(mtimeNs / 1_000_000_000n), 0), 253_402_300_799) * 1000);
+}

@@ -1,0 +1,62 @@
+import type { Writable } from 'node:stream';
+
+import { Counter, Gauge, Histogram, Registry } from 'prom-client';
+
+import type { Exchange } from './http/exchange.js';
+
+/** A log that cannot be written loses lines rather than hold up requests. */
+const LOG_BUFFER_BYTES_MAX = 8 * 1024 * 1024;
+const DURATION_BUCKETS = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1, 2.5, 10, 60];
+
+/** The metrics and the access log. */
+export class Observer {
+  private readonly registry = new Registry();
+  private readonly requests = this.counter('s3_requests_total', 'Requests that have ended', ['operation', 'status']);
+  private readonly received = this.counter('s3_received_bytes_total', 'Bytes of request bodies');
+  private readonly sent = this.counter('s3_sent_bytes_total', 'Bytes of response bodies');
+  private readonly dropped = this.counter('s3_access_log_dropped_total', 'Lines that the access log could not take');
+  private readonly duration = new Histogram({
+    name: 's3_request_duration_seconds',
+    help: 'Time from the headers of a request to the end of its response',
+    labelNames: ['operation'],
+    buckets: DURATION_BUCKETS,
+    registers: [this.registry],
+  });
+  private readonly active = new Gauge({ name: 's3_active_requests', help: 'Requests in progress', registers: [this.registry] });
+
+  constructor(private readonly accessLog: Writable | undefined) {}
+
+  record(exchange: Exchange, client: string | undefined): void {
+    const { operation, error, receivedBytes, sentBytes } = exchange;
+    const status = error?.status ?? exchange.response.statusCode;
+    const durationMs = performance.now() - exchange.startedMs;
+    this.requests.inc({ operation, status });
+    this.duration.observe({ operation }, durationMs / 1000);
+    this.received.inc(receivedBytes);
+    this.sent.inc(sentBytes);
+    if (!this.accessLog) return;
+    if (!this.accessLog.writable || this.accessLog.writableLength > LOG_BUFFER_BYTES_MAX) return this.dropped.inc();
+    // The query is left out: that of a presigned URL is a credential.
+    const { bucket, key } = exchange.target;
+    const line = {
+      ...{ time: new Date().toISOString(), requestId: exchange.id, client, ...exchange.caller, operation, bucket, key },
+      ...{ status, error: error?.code, receivedBytes, sentBytes, durationMs: Math.round(durationMs * 10) / 10 },
+    };
+    this.accessLog.write(`${asciiJson(line)}\n`);
+  }
+
+  /** In Prometheus's text format. */
+  metrics(activeRequests: number): Promise<string> {
+    this.active.set(activeRequests);
+    return this.registry.metrics();
+  }
+
+  private counter(name: string, help: string, labelNames: string[] = []): Counter {
+    return new Counter({ name, help, labelNames, registers: [this.registry] });
+  }
+}
+
+/** Escapes every character that a terminal or a line-based tool might interpret. */
+export function asciiJson(value: unknown): string {
+  return JSON.stringify(value).replace(/[^ -~]/g, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);
+}

@@ -1,0 +1,143 @@
+import { isIP } from 'node:net';
+
+import { Permission, PoolCapability, PoolConnectFlag, isDaosError, isLabel, poolCapabilities } from '@daos/common';
+import { dfsContCreate } from '@daos/dfs';
+import { forEachLimit } from '@daos/gurt';
+
+import { readDocument } from '../body/payload.js';
+import { S3Error, notImplemented, toS3Error } from '../errors.js';
+import { parseXml } from '../http/xml.js';
+import { integerParameter, ownerXml, type BucketCall, type Call } from './call.js';
+
+const OPENS_IN_FLIGHT = 8;
+const BUCKETS_MAX = 10_000;
+const DESTROY_TIMEOUT_MS = 60_000;
+/** Covers the destruction, and the difference between the clocks of gateways. */
+const CLOSED_MS = 2 * DESTROY_TIMEOUT_MS;
+
+/** Lists the buckets that the caller may read. */
+export async function listBuckets({ exchange, identity, buckets }: Call): Promise<void> {
+  const [prefix, after = ''] = [exchange.query.get('prefix'), exchange.query.get('continuation-token')];
+  const limit = integerParameter(exchange, 'max-buckets', 1, BUCKETS_MAX) ?? BUCKETS_MAX;
+  const labels = (await buckets.labels()).filter((label) => label > after && label.startsWith(prefix ?? ''));
+  const createdNs = new Map<string, bigint>();
+  await forEachLimit(labels, OPENS_IN_FLIGHT, async (label) => {
+    if (createdNs.size > limit) return;
+    try {
+      const isPassing = true;
+      await buckets.use(
+        label,
+        async (bucket) => (await bucket.allows(identity, 'read')) && createdNs.set(label, bucket.keyspace.createdNs),
+        { isPassing },
+      );
+    } catch (error) {
+      // A container that cannot be served is not a bucket, and one that is damaged must not hide the others.
+      if (toS3Error(error).code === 'ServiceUnavailable') throw error;
+    }
+  });
+  const found = labels.filter((label) => createdNs.has(label));
+  const page = found.slice(0, limit);
+  exchange.sendXml('ListAllMyBucketsResult', {
+    Owner: ownerXml(identity.uid, identity),
+    Buckets: { Bucket: page.map((Name) => ({ Name, CreationDate: dateOf(createdNs.get(Name) ?? 0n).toISOString() })) },
+    ContinuationToken: found.length > limit ? page.at(-1) : undefined,
+    Prefix: prefix,
+  });
+}
+
+/** As in us-east-1, it succeeds for a bucket that the caller can already write to: clients call it before they upload. */
+export async function createBucket(call: Call): Promise<void> {
+  const { exchange } = call;
+  const label = exchange.target.bucket;
+  const document = await readDocument(call);
+  const setting =
+    document.length === 0
+      ? undefined
+      : parseXml(document, 'CreateBucketConfiguration').children.find(({ name }) => name !== 'LocationConstraint');
+  if (setting) throw notImplemented(`The bucket setting ${setting.name}`);
+  const isWritable = (await isWritableBucket(call)) ?? ((await createContainer(call)) || (await isWritableBucket(call)));
+  if (!isWritable) throw new S3Error('BucketAlreadyExists', `The pool already has a container with the label "${label}".`);
+  exchange.send(200, { location: `/${label}` });
+}
+
+export async function headBucket({ exchange, bucket }: BucketCall): Promise<void> {
+  // Nothing else here would notice that the container is gone.
+  bucket.policy.invalidate();
+  await bucket.policy.get();
+  exchange.send(200, { 'x-amz-bucket-region': 'us-east-1' });
+}
+
+export async function getBucketLocation({ exchange }: BucketCall): Promise<void> {
+  exchange.sendXml('LocationConstraint', '');
+}
+
+export async function getBucketVersioning({ exchange }: BucketCall): Promise<void> {
+  exchange.sendXml('VersioningConfiguration', {});
+}
+
+export async function deleteBucket({ exchange, identity, buckets, bucket }: BucketCall): Promise<void> {
+  const { container, keyspace } = bucket;
+  const policy = await bucket.policy.get();
+  const ofPool = poolCapabilities((await buckets.policy.get()).permissionsOf(identity), PoolConnectFlag.RW);
+  if (!(ofPool & PoolCapability.DEL_CONT) && !(policy.permissionsOf(identity) & Permission.DEL_CONT)) throw policy.denial(identity, 'd');
+  const hasNamedObjects = (await container.names()[Symbol.asyncIterator]().next()).done !== true;
+  if (hasNamedObjects || (await container.listSnapshots()).length > 0) {
+    throw new S3Error('BucketNotEmpty', 'The container has snapshots or named objects: destroy it with "daos container destroy".');
+  }
+  // Other gateways have it open.
+  await keyspace.whileEmpty(CLOSED_MS, () => buckets.pool.contDestroy(container.uuid, { force: true, timeoutMs: DESTROY_TIMEOUT_MS }));
+  buckets.forget(exchange.target.bucket);
+  exchange.send(204);
+}
+
+/** Undefined when there is no such bucket. */
+async function isWritableBucket({ exchange, identity, buckets }: Call): Promise<boolean | undefined> {
+  try {
+    const canRepeat = (): boolean => true;
+    return await buckets.use(
+      exchange.target.bucket,
+      (bucket) => {
+        bucket.policy.invalidate();
+        return bucket.allows(identity, 'write');
+      },
+      { canRepeat },
+    );
+  } catch (error) {
+    const { code } = toS3Error(error);
+    if (code !== 'NoSuchBucket' && code !== 'AccessDenied') throw error;
+    return code === 'NoSuchBucket' ? undefined : false;
+  }
+}
+
+/** The container belongs to the caller, and its ACL also admits the gateway. False when the label is taken. */
+async function createContainer({ exchange, identity, buckets }: Call): Promise<boolean> {
+  const label = exchange.target.bucket;
+  if (!/^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/.test(label) || /\.[.-]|-\./.test(label) || isIP(label) || !isLabel(label)) {
+    const rule = 'A bucket name has 3 to 63 lowercase letters, digits, dots and hyphens, and is neither an IP address nor a UUID.';
+    throw new S3Error('InvalidBucketName', rule);
+  }
+  const policy = await buckets.policy.get();
+  if (!(poolCapabilities(policy.permissionsOf(identity), PoolConnectFlag.RW) & PoolCapability.CREATE_CONT))
+    throw policy.denial(identity, 'c');
+  const { pool } = buckets;
+  const { user, groups, uid, gid } = identity;
+  const uuid = await dfsContCreate(pool, { rootOwner: { uid, gid } });
+  try {
+    await using container = await pool.contOpen(uuid, { mode: 'rw' });
+    const [owner, { entries, owner: gateway }] = [`${user}@`, await container.getAcl()];
+    const acl = gateway === owner ? entries : [...entries, `A::${gateway}:rwdtTa`];
+    // The label comes last and with the owner, so the bucket appears complete or not at all.
+    await container.setProps({ label, acl, owner, group: `${groups[0] ?? user}@` });
+    return true;
+  } catch (error) {
+    // After another failure the label may have been set, and the bucket be in use.
+    if (!isDaosError(error, 'EXIST')) throw error;
+  }
+  await pool.contDestroy(uuid, { force: true });
+  return false;
+}
+
+function dateOf(timeNs: bigint): Date {
+  const date = new Date(Number(timeNs / 1_000_000n));
+  return Number.isNaN(date.getTime()) ? new Date(0) : date;
+}

@@ -1,0 +1,46 @@
+import type { Identity } from '../access/identity.js';
+import type { SignatureChain } from '../access/signature_v4.js';
+import { headerOf, typeOf, type Checksum } from '../body/checksums.js';
+import type { Bucket } from '../buckets/bucket.js';
+import type { Buckets } from '../buckets/buckets.js';
+import { S3Error } from '../errors.js';
+import type { Exchange } from '../http/exchange.js';
+import type { XmlFields } from '../http/xml.js';
+
+/** An authenticated request. */
+export interface Call {
+  readonly exchange: Exchange;
+  readonly identity: Identity;
+  readonly chain: SignatureChain | undefined;
+  readonly buckets: Buckets;
+}
+
+/** One that the ACL of its bucket allows. */
+export interface BucketCall extends Call {
+  readonly bucket: Bucket;
+  readonly key: string;
+}
+
+export function integerParameter({ query }: Exchange, name: string, min = 0, max = 2 ** 31 - 1): number | undefined {
+  const text = query.get(name);
+  if (text === undefined) return undefined;
+  if (/^\d+$/.test(text) && Number(text) >= min && Number(text) <= max) return Number(text);
+  throw new S3Error('InvalidArgument', `${name} must be an integer from ${min} to ${max}.`);
+}
+
+/** Buckets are not versioned, so the only version of an object is `null`. */
+export function checkVersion(versionId: string | undefined): void {
+  if (versionId !== undefined && versionId !== 'null') throw new S3Error('InvalidArgument', 'Buckets have no versions but "null".');
+}
+
+export function ownerXml(uid: number, { user, uid: callerUid }: Identity): XmlFields {
+  return { ID: uid, DisplayName: uid === callerUid ? user : uid };
+}
+
+export function checksumHeaders(checksum: Checksum | undefined): Record<string, string> {
+  return checksum ? { [headerOf(checksum.algorithm)]: checksum.value, 'x-amz-checksum-type': typeOf(checksum) } : {};
+}
+
+export function checksumXml(checksum: Checksum | undefined, { withType = true } = {}): XmlFields {
+  return checksum ? { [`Checksum${checksum.algorithm}`]: checksum.value, ChecksumType: withType ? typeOf(checksum) : undefined } : {};
+}

@@ -1,0 +1,41 @@
+import type { Condition, KeyInfo } from '@daos/dfs/keyspace';
+
+import { S3Error, noSuchKey } from '../errors.js';
+import type { Exchange } from '../http/exchange.js';
+import { lastModifiedOf, recordOf } from '../object_record.js';
+
+/** `list` is the value of If-Match or If-None-Match. Quotes are optional, as in S3. */
+export function matchesEtag(list: string, etag: string): boolean {
+  return list.split(',').some((item) => ['*', etag].includes(item.trim().replace(/^(?:W\/)?"(.*)"$/, '$1')));
+}
+
+export function preconditionFailed(header: string): S3Error {
+  return new S3Error('PreconditionFailed', `The condition ${header} does not hold.`);
+}
+
+/** Evaluates the conditions of a read in the order of RFC 9110, 13.2.2. True for "not modified". `prefix` precedes the header names. */
+export function isNotModified(exchange: Exchange, info: KeyInfo, etag: string, prefix = ''): boolean {
+  const header = (name: string): string | undefined => exchange.header(`${prefix}if-${name}`);
+  const modifiedMs = lastModifiedOf(info).getTime();
+  const [match, noneMatch] = [header('match'), header('none-match')];
+  if (match !== undefined && !matchesEtag(match, etag)) throw preconditionFailed('If-Match');
+  // A missing or invalid date is NaN, with which every comparison is false.
+  if (match === undefined && modifiedMs > Date.parse(header('unmodified-since') ?? '')) throw preconditionFailed('If-Unmodified-Since');
+  return noneMatch === undefined ? modifiedMs <= Date.parse(header('modified-since') ?? '') : matchesEtag(noneMatch, etag);
+}
+
+/** The condition of a write or delete. */
+export function writeCondition(match: string | undefined, noneMatch?: string): Condition | undefined {
+  if (match === undefined && noneMatch === undefined) return undefined;
+  return (current) => {
+    if (!current && match !== undefined) throw noSuchKey();
+    if (!current) return;
+    const { etag } = recordOf(current);
+    if (match !== undefined && !matchesEtag(match, etag)) throw preconditionFailed('If-Match');
+    if (noneMatch !== undefined && matchesEtag(noneMatch, etag)) throw preconditionFailed('If-None-Match');
+  };
+}
+
+export function conditionOf(exchange: Exchange): Condition | undefined {
+  return writeCondition(exchange.header('if-match'), exchange.header('if-none-match'));
+}

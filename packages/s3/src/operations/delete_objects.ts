@@ -1,0 +1,50 @@
+import { DaosError } from '@daos/common';
+import { isDfsError } from '@daos/dfs';
+import { forEachLimit } from '@daos/gurt';
+
+import { readDocument } from '../body/payload.js';
+import { notImplemented, toS3Error } from '../errors.js';
+import { malformedXml, parseXml, type XmlFields } from '../http/xml.js';
+import { checkVersion, type BucketCall } from './call.js';
+import { writeCondition } from './conditions.js';
+
+const KEYS_MAX = 1000;
+const DELETES_IN_FLIGHT = 16;
+
+export async function deleteObject(call: BucketCall): Promise<void> {
+  await remove(call, call.key, call.exchange.header('if-match'));
+  call.exchange.send(204);
+}
+
+export async function deleteObjects(call: BucketCall): Promise<void> {
+  const { exchange } = call;
+  const request = parseXml(await readDocument(call), 'Delete');
+  const isQuiet = request.optional('Quiet')?.trim() === 'true';
+  const objects = request.all('Object').map((object) => {
+    if ((object.optional('Size') ?? object.optional('LastModifiedTime')) !== undefined) throw notImplemented('A condition on size or time');
+    return { Key: object.required('Key'), VersionId: object.optional('VersionId'), etag: object.optional('ETag') };
+  });
+  if (objects.length === 0 || objects.length > KEYS_MAX) throw malformedXml(`it must name 1 to ${KEYS_MAX} objects`);
+  const errors = new Map<number, XmlFields>();
+  const deleting = forEachLimit(objects.entries(), DELETES_IN_FLIGHT, async ([i, { Key, VersionId, etag }]) => {
+    try {
+      checkVersion(VersionId);
+      await remove(call, Key, etag);
+    } catch (error) {
+      // With the store unavailable, each further key would wait for its own timeout.
+      if (error instanceof DaosError) throw error;
+      const { code, message } = toS3Error(error);
+      errors.set(i, { Key, VersionId, Code: code, Message: message });
+    }
+  });
+  await exchange.keepAlive(deleting);
+  const deleted = objects.flatMap(({ Key, VersionId }, i) => (isQuiet || errors.has(i) ? [] : [{ Key, VersionId }]));
+  exchange.sendXml('DeleteResult', { Deleted: deleted, Error: objects.map((_, i) => errors.get(i)) });
+}
+
+/** A key that is not a valid path does not exist, which is no error. */
+async function remove({ bucket, identity }: BucketCall, key: string, etag: string | undefined): Promise<void> {
+  await bucket.keyspace.remove(key, identity, writeCondition(etag)).catch((error: unknown) => {
+    if (!isDfsError(error, 'EINVAL')) throw error;
+  });
+}

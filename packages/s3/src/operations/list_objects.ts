@@ -1,0 +1,128 @@
+import { randomBytes } from 'node:crypto';
+
+import type { KeyInfo, ListResult } from '@daos/dfs/keyspace';
+
+import { typeOf } from '../body/checksums.js';
+import { S3Error } from '../errors.js';
+import type { Exchange } from '../http/exchange.js';
+import { uriEncode } from '../http/target.js';
+import type { XmlFields } from '../http/xml.js';
+import { lastModifiedOf, quoted, recordOf } from '../object_record.js';
+import { integerParameter, ownerXml, type BucketCall } from './call.js';
+
+export const PAGE_ITEMS_MAX = 1000;
+/** A continuation token: its version, the ID of the listing, and the last key. */
+const TOKEN = /^1([0-9a-f]{16})([\w-]+)$/;
+
+/** The parameters that all listings share. */
+export class ListParameters {
+  readonly prefix: string;
+  readonly delimiter: string;
+  readonly limit: number;
+  readonly encodingType: string | undefined;
+
+  constructor(exchange: Exchange, limitName: string) {
+    const { query } = exchange;
+    this.prefix = query.get('prefix') ?? '';
+    this.delimiter = query.get('delimiter') ?? '';
+    this.limit = Math.min(integerParameter(exchange, limitName) ?? PAGE_ITEMS_MAX, PAGE_ITEMS_MAX);
+    this.encodingType = query.get('encoding-type');
+    if ((this.encodingType ?? 'url') !== 'url') throw new S3Error('InvalidArgument', 'encoding-type must be "url".');
+  }
+
+  encode(text: string | undefined): string | undefined {
+    return this.encodingType === undefined || text === undefined ? text : uriEncode(text, true);
+  }
+
+  get xml(): XmlFields {
+    return { Prefix: this.encode(this.prefix), Delimiter: this.encode(this.delimiter || undefined), EncodingType: this.encodingType };
+  }
+
+  prefixesXml(prefixes: readonly string[]): XmlFields[] {
+    return prefixes.map((prefix) => ({ Prefix: this.encode(prefix) }));
+  }
+}
+
+export async function listObjects(call: BucketCall): Promise<void> {
+  const { exchange } = call;
+  const marker = exchange.query.get('marker') ?? '';
+  const { page, parameters, head } = await list(call, marker);
+  exchange.sendXml('ListBucketResult', {
+    ...head,
+    // This operation alone returns the prefix as it is, and clients do not decode it.
+    Prefix: parameters.prefix,
+    Marker: parameters.encode(marker),
+    NextMarker: parameters.encode(page.next),
+    Contents: page.keys.map((info) => objectXml(call, parameters, info, true)),
+    CommonPrefixes: parameters.prefixesXml(page.prefixes),
+  });
+}
+
+export async function listObjectsV2(call: BucketCall): Promise<void> {
+  const { exchange } = call;
+  const { query } = exchange;
+  if (query.get('list-type') !== '2') throw new S3Error('InvalidArgument', 'list-type must be 2.');
+  const [token, startAfter] = [query.get('continuation-token'), query.get('start-after')];
+  const { listing, after } = token ? parseToken(token) : { listing: randomBytes(8).toString('hex'), after: startAfter ?? '' };
+  const { page, parameters, head } = await list(call, after, listing);
+  exchange.sendXml('ListBucketResult', {
+    ...head,
+    KeyCount: page.keys.length + page.prefixes.length,
+    StartAfter: parameters.encode(startAfter),
+    ContinuationToken: token,
+    NextContinuationToken: page.next && `1${listing}${Buffer.from(page.next).toString('base64url')}`,
+    Contents: page.keys.map((info) => objectXml(call, parameters, info, query.get('fetch-owner') === 'true')),
+    CommonPrefixes: parameters.prefixesXml(page.prefixes),
+  });
+}
+
+/** Each object has the one version `null`. */
+export async function listObjectVersions(call: BucketCall): Promise<void> {
+  const { exchange } = call;
+  const marker = exchange.query.get('key-marker') ?? '';
+  const { page, parameters, head } = await list(call, marker);
+  exchange.sendXml('ListVersionsResult', {
+    ...head,
+    KeyMarker: parameters.encode(marker),
+    VersionIdMarker: exchange.query.get('version-id-marker') ?? '',
+    NextKeyMarker: parameters.encode(page.next),
+    NextVersionIdMarker: page.next && 'null',
+    Version: page.keys.map((info) => ({ ...objectXml(call, parameters, info, true), VersionId: 'null', IsLatest: true })),
+    CommonPrefixes: parameters.prefixesXml(page.prefixes),
+  });
+}
+
+async function list(
+  { exchange, bucket, identity }: BucketCall,
+  after: string,
+  listing?: string,
+): Promise<{ page: ListResult; parameters: ListParameters; head: XmlFields }> {
+  const parameters = new ListParameters(exchange, 'max-keys');
+  const { prefix, delimiter, limit } = parameters;
+  const page = await bucket.keyspace.list(identity, { prefix, delimiter, after, limit, ...(listing && { listing }) });
+  return {
+    page,
+    parameters,
+    head: { Name: exchange.target.bucket, ...parameters.xml, MaxKeys: limit, IsTruncated: page.next !== undefined },
+  };
+}
+
+function parseToken(token: string): { listing: string; after: string } {
+  const [, listing, key] = TOKEN.exec(token) ?? [];
+  if (listing === undefined || key === undefined) throw new S3Error('InvalidArgument', 'The continuation token is not valid.');
+  return { listing, after: Buffer.from(key, 'base64url').toString() };
+}
+
+function objectXml({ identity }: BucketCall, parameters: ListParameters, info: KeyInfo, hasOwner: boolean): XmlFields {
+  const { etag, checksum } = recordOf(info);
+  return {
+    Key: parameters.encode(info.key),
+    LastModified: lastModifiedOf(info).toISOString(),
+    ETag: quoted(etag),
+    ChecksumAlgorithm: checksum?.algorithm,
+    ChecksumType: checksum && typeOf(checksum),
+    Size: info.size,
+    Owner: hasOwner ? ownerXml(info.uid, identity) : undefined,
+    StorageClass: 'STANDARD',
+  };
+}

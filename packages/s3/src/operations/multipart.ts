@@ -1,0 +1,158 @@
+import type { Part, Upload } from '@daos/dfs/keyspace';
+
+import { headerOf, isCrc, parseAlgorithm, type Algorithm } from '../body/checksums.js';
+import { DigestedData, type Digests } from '../body/digests.js';
+import { BODY_BYTES_MAX, objectPayload } from '../body/payload.js';
+import { S3Error } from '../errors.js';
+import { parseCopyRange } from '../http/range.js';
+import type { XmlFields } from '../http/xml.js';
+import { quoted, type Description } from '../object_record.js';
+import { checksumXml, integerParameter, ownerXml, type BucketCall } from './call.js';
+import { PARTS_MAX } from './get_object.js';
+import { ListParameters, PAGE_ITEMS_MAX } from './list_objects.js';
+import { descriptionOf, withCopySource } from './put_object.js';
+
+/** The note of an upload's record, whose version covers it. That of a part is its `Digests`. */
+export interface UploadNote extends Description {
+  readonly algorithm?: Algorithm | undefined;
+  readonly checksumType?: string | undefined;
+}
+
+export function uploadNoteOf({ note }: Upload): UploadNote {
+  return JSON.parse(note) as UploadNote;
+}
+
+export function digestsOf({ note }: Part): Digests {
+  return JSON.parse(note) as Digests;
+}
+
+export function noSuchUpload(): S3Error {
+  return new S3Error('NoSuchUpload', 'The upload does not exist, or was completed or aborted.');
+}
+
+export async function uploadOf({ exchange, bucket, key, identity }: BucketCall): Promise<Upload> {
+  const upload = await bucket.keyspace.findUpload(key, exchange.query.get('uploadId') ?? '', identity);
+  if (!upload) throw noSuchUpload();
+  return upload;
+}
+
+export async function createMultipartUpload({ exchange, bucket, key, identity }: BucketCall): Promise<void> {
+  const named = exchange.header('x-amz-checksum-algorithm');
+  const algorithm = named === undefined ? undefined : parseAlgorithm(named);
+  const types = algorithm ? [...(algorithm === 'CRC64NVME' ? [] : ['COMPOSITE']), ...(isCrc(algorithm) ? ['FULL_OBJECT'] : [])] : [];
+  const checksumType = exchange.header('x-amz-checksum-type') ?? types[0];
+  if (checksumType !== undefined && !types.includes(checksumType)) {
+    throw new S3Error('InvalidRequest', `The checksum type ${checksumType} cannot be used with ${algorithm ?? 'no algorithm'}.`);
+  }
+  const note: UploadNote = { ...descriptionOf(exchange), algorithm, checksumType };
+  const { id } = await bucket.keyspace.createUpload(key, identity, JSON.stringify(note));
+  const headers = algorithm && { 'x-amz-checksum-algorithm': algorithm, 'x-amz-checksum-type': checksumType };
+  exchange.sendXml('InitiateMultipartUploadResult', { Bucket: exchange.target.bucket, Key: key, UploadId: id }, headers);
+}
+
+export async function uploadPart(call: BucketCall): Promise<void> {
+  const [number, upload] = [partNumberOf(call), await uploadOf(call)];
+  const { etag, checksum } = await storePart(call, upload, number, objectPayload(call, uploadNoteOf(upload).algorithm));
+  call.exchange.send(200, { etag: quoted(etag), ...(checksum && { [headerOf(checksum.algorithm)]: checksum.value }) });
+}
+
+export async function uploadPartCopy(call: BucketCall): Promise<void> {
+  const { exchange } = call;
+  const [number, upload] = [partNumberOf(call), await uploadOf(call)];
+  const copy = withCopySource(call, (object) => {
+    const [header, { size }] = [exchange.header('x-amz-copy-source-range'), object.info];
+    const { offset, length } = header === undefined ? { offset: 0, length: size } : parseCopyRange(header, size);
+    if (length > BODY_BYTES_MAX) throw new S3Error('EntityTooLarge', 'A part can have at most 5 GiB.');
+    return storePart(call, upload, number, new DigestedData(length, object.read(offset, length), uploadNoteOf(upload).algorithm));
+  });
+  const { etag, checksum } = await exchange.keepAlive(copy);
+  exchange.sendXml('CopyPartResult', {
+    LastModified: new Date().toISOString(),
+    ETag: quoted(etag),
+    ...checksumXml(checksum, { withType: false }),
+  });
+}
+
+export async function abortMultipartUpload(call: BucketCall): Promise<void> {
+  await call.bucket.keyspace.abortUpload(await uploadOf(call));
+  call.exchange.send(204);
+}
+
+export async function listParts(call: BucketCall): Promise<void> {
+  const { exchange, bucket, key, identity } = call;
+  const limit = Math.min(integerParameter(exchange, 'max-parts') ?? PAGE_ITEMS_MAX, PAGE_ITEMS_MAX);
+  const marker = integerParameter(exchange, 'part-number-marker') ?? 0;
+  const upload = await uploadOf(call);
+  const parts = (await bucket.keyspace.listParts(upload)).filter(({ number }) => number > marker);
+  const page = parts.slice(0, limit);
+  exchange.sendXml('ListPartsResult', {
+    Bucket: exchange.target.bucket,
+    Key: key,
+    ...uploadXml(upload, identity),
+    PartNumberMarker: marker,
+    NextPartNumberMarker: page.at(-1)?.number ?? marker,
+    MaxParts: limit,
+    IsTruncated: limit > 0 && parts.length > limit,
+    Part: page.map((part) => {
+      const { etag, checksum } = digestsOf(part);
+      const LastModified = new Date(part.createdMs).toISOString();
+      return { PartNumber: part.number, LastModified, ETag: quoted(etag), Size: part.size, ...checksumXml(checksum, { withType: false }) };
+    }),
+  });
+}
+
+export async function listMultipartUploads({ exchange, bucket, identity }: BucketCall): Promise<void> {
+  const parameters = new ListParameters(exchange, 'max-uploads');
+  const { prefix, delimiter, limit } = parameters;
+  const [keyMarker = '', idMarker = ''] = [exchange.query.get('key-marker'), exchange.query.get('upload-id-marker')];
+  const compare = (a: string, b: string): number => Buffer.compare(Buffer.from(a), Buffer.from(b));
+  const items = (await bucket.keyspace.listUploads(identity))
+    .filter(({ key }) => key.startsWith(prefix))
+    .map((upload) => {
+      const at = delimiter === '' ? -1 : upload.key.indexOf(delimiter, prefix.length);
+      return at < 0 ? { key: upload.key, id: upload.id, upload } : { key: upload.key.slice(0, at + delimiter.length), id: '' };
+    })
+    .filter(({ key, id }) => compare(key, keyMarker) > 0 || (key === keyMarker && idMarker !== '' && id > idMarker))
+    .sort((a, b) => compare(a.key, b.key) || compare(a.id, b.id))
+    .filter(({ key, id }, i, all) => id !== '' || all[i - 1]?.key !== key);
+  const page = items.slice(0, limit);
+  exchange.sendXml('ListMultipartUploadsResult', {
+    Bucket: exchange.target.bucket,
+    ...parameters.xml,
+    KeyMarker: parameters.encode(keyMarker),
+    UploadIdMarker: idMarker,
+    NextKeyMarker: parameters.encode(page.at(-1)?.key),
+    NextUploadIdMarker: page.at(-1)?.id,
+    MaxUploads: limit,
+    IsTruncated: limit > 0 && items.length > limit,
+    Upload: page.map(
+      ({ key, upload }) =>
+        upload && { Key: parameters.encode(key), Initiated: new Date(upload.createdMs).toISOString(), ...uploadXml(upload, identity) },
+    ),
+    CommonPrefixes: parameters.prefixesXml(page.filter(({ upload }) => !upload).map(({ key }) => key)),
+  });
+}
+
+function uploadXml(upload: Upload, identity: BucketCall['identity']): XmlFields {
+  const { algorithm, checksumType } = uploadNoteOf(upload);
+  const owner = ownerXml(upload.uid, identity);
+  return {
+    UploadId: upload.id,
+    Initiator: owner,
+    Owner: owner,
+    StorageClass: 'STANDARD',
+    ChecksumAlgorithm: algorithm,
+    ChecksumType: checksumType,
+  };
+}
+
+function partNumberOf({ exchange }: BucketCall): number {
+  const number = integerParameter(exchange, 'partNumber', 1, PARTS_MAX);
+  if (number === undefined) throw new S3Error('InvalidArgument', 'partNumber is missing.');
+  return number;
+}
+
+async function storePart({ bucket }: BucketCall, upload: Upload, number: number, content: DigestedData): Promise<Digests> {
+  await bucket.keyspace.putPart(upload, { number, size: content.size, data: content.data, note: () => JSON.stringify(content.digests) });
+  return content.digests;
+}
