@@ -1,6 +1,7 @@
 import { REDUNDANCIES, WORKLOADS } from '../src/cost/catalog.js';
-import { costRecord } from '../src/cost/cost_record.js';
-import { costTable } from '../src/cost/cost_table.js';
+import { costChart } from '../src/cost/cost_chart.js';
+import { costRecord, parseCostRecords } from '../src/cost/cost_record.js';
+import { costMarkdown, costTable } from '../src/cost/cost_table.js';
 import type { Measurement } from '../src/cost/peer.js';
 import { serialRoundTrips, type FrameEvent } from '../src/cost/round_trips.js';
 import { costProgram, measureCosts, type CostOptions } from '../src/cost_perf.js';
@@ -66,6 +67,34 @@ describe('a cost record', () => {
     const table = costTable([recordOf('daos', { before, after }), recordOf('rados', { before, after: { ...after, seconds: 15 } })]);
     const cells = /^.*RADOS.*$/m.exec(table)![0].split('│');
     expect(cells.slice(1, 10).map((cell) => cell.trim())).toEqual(['64 B put', 'RP_2', 'RADOS', '200', '2.5', '', '250', '4', '']);
+  });
+
+  describe('in a report', () => {
+    const daos = recordOf('daos', { before, after, roundTrips: 2 });
+    const rados = recordOf('rados', { before, after: { ...after, seconds: 15, messages: 6007 } });
+    const parse = (...records: unknown[]) => parseCostRecords(records.map((record) => `${JSON.stringify(record)}\n`).join(''), 'costs');
+
+    it('shares a line with its peer, and replaces an earlier record of its row', () => {
+      const lines = costMarkdown(parse({ ...daos, ops_per_s: 1 }, rados, daos, { ...daos, class: 'RP_3' })).split('\n');
+      expect(lines.slice(2)).toEqual([
+        '| 64 B put | RP_2 | 500 | 200 | 2.5 |  |  | 250 (250) | 4 (6) | 2 |  | 0 (0) |',
+        '|  | RP_3 | 500 |  |  |  |  | 250 | 4 | 2 |  | 0 |',
+      ]);
+    });
+
+    it('is a bar whose length is proportional to its rate', () => {
+      const bars = [...costChart([daos, rados]).matchAll(/<rect class="bar (\w+)"[^>]* width="([\d.]+)"/g)];
+      expect(bars.map(([, peer]) => peer)).toEqual(['daos', 'rados']);
+      expect(Number(bars[0]![2]) / Number(bars[1]![2])).toBeCloseTo(2.5);
+    });
+
+    it('is rejected if it is malformed, or from a run with other settings', () => {
+      for (const bad of [null, { name: 'fetch' }, { ...daos, class: '<g>' }, { ...daos, messages: 'four' }, { ...daos, ops_per_s: 0 }]) {
+        expect(() => parse(daos, bad)).toThrow('costs:2 is not a record of cost_perf --json');
+      }
+      expect(() => parse()).toThrow('costs is empty');
+      expect(() => parse(daos, { ...rados, engines: 5 })).toThrow('costs mixes runs that cannot be compared');
+    });
   });
 });
 

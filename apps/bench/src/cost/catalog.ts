@@ -30,11 +30,11 @@ export interface Workload {
 export const WORKLOADS: readonly Workload[] = [
   { name: 'put', title: '64 B put', kind: 'put', bytes: 64 },
   { name: 'get', title: '64 B get', kind: 'get', bytes: 64 },
-  { name: 'tx', title: 'two-target transaction', kind: 'tx', bytes: 64 },
   { name: 'write-4k', title: '4 KiB write', kind: 'write', bytes: 4 * KIB },
   { name: 'read-4k', title: '4 KiB read', kind: 'read', bytes: 4 * KIB },
   { name: 'write-1m', title: '1 MiB write', kind: 'write', bytes: MIB },
   { name: 'read-1m', title: '1 MiB read', kind: 'read', bytes: MIB },
+  { name: 'tx', title: 'two-target transaction', kind: 'tx', bytes: 64 },
 ];
 
 /** The load is spread over this many DAOS objects of one redundancy group each, or RADOS placement groups. */

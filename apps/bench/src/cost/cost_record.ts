@@ -1,4 +1,4 @@
-import type { Redundancy, Workload } from './catalog.js';
+import { REDUNDANCIES, WORKLOADS, type Redundancy, type Workload } from './catalog.js';
 import type { Counters, Measurement, PeerOptions } from './peer.js';
 
 export const PEER_TITLES = { daos: 'DAOS', rados: 'RADOS', disk: 'raw disk' } as const;
@@ -53,6 +53,41 @@ export function costRecord(
     disk_flushes: perOperation('diskFlushes'),
     disk_bytes: perOperation('diskBytes'),
   };
+}
+
+/** Parses the output of `cost_perf --json`. A later record of the same row replaces an earlier one, so a repeated row can be appended. */
+export function parseCostRecords(text: string, source: string): CostRecord[] {
+  const rows = new Map<string, CostRecord>();
+  for (const [index, line] of text.split('\n').entries()) {
+    if (line.trim() === '') continue;
+    const record = parseRecord(line);
+    if (!record) throw new Error(`${source}:${index + 1} is not a record of cost_perf --json`);
+    rows.set(`${record.peer} ${record.class} ${record.workload}`, record);
+  }
+  const records = [...rows.values()];
+  const settings = new Set(records.map(settingsOf));
+  if (settings.size === 0) throw new Error(`${source} is empty; fill it with the output of cost_perf --json`);
+  if (settings.size > 1) throw new Error(`${source} mixes runs that cannot be compared: ${[...settings].join('; ')}`);
+  return records;
+}
+
+export function settingsOf({ engines, in_flight }: CostRecord): string {
+  return `${engines} engines or OSDs, ${in_flight} calls in flight`;
+}
+
+function parseRecord(line: string): CostRecord | undefined {
+  try {
+    const record = JSON.parse(line) as CostRecord;
+    const { peer, class: className, workload, ...figures } = record;
+    const isKnown =
+      Object.hasOwn(PEER_TITLES, peer) &&
+      REDUNDANCIES.some(({ name }) => name === className) &&
+      WORKLOADS.some(({ name }) => name === workload);
+    const isNumeric = Object.values(figures).every((value) => value === null || typeof value === 'number');
+    return isKnown && isNumeric && record.ops_per_s > 0 ? record : undefined;
+  } catch {
+    return undefined;
+  }
 }
 
 function rounded(value: number): number {

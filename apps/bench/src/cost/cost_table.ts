@@ -22,39 +22,68 @@ export function comparisonsOf(records: readonly CostRecord[]): Comparison[] {
 
 /** Three significant digits and at most two decimals; empty for what was not measured. */
 export function formatFigure(value: number | null | undefined): string {
-  if (value === null || value === undefined) return '';
+  if (typeof value !== 'number' || Number.isNaN(value)) return '';
   return Number(value.toPrecision(3)).toLocaleString('en-US', { maximumFractionDigits: 2 });
 }
 
-export function kibOf(bytes: number | null): number | null {
-  return bytes === null ? null : bytes / 1024;
+interface Column {
+  readonly title: string;
+  readonly of: (record: CostRecord) => number | null;
+  /** Another column shows the same cost as the disk sees it. */
+  readonly isDetail?: boolean;
 }
 
-const COLUMNS: readonly (readonly [title: string, of: (record: CostRecord) => number | null])[] = [
-  ['client\nCPU us', (record) => record.client_cpu_us],
-  ['server\nCPU us', (record) => record.server_cpu_us],
-  ['messages', (record) => record.messages],
-  ['round\ntrips', (record) => record.round_trips],
-  ['log\nflushes', (record) => record.log_flushes],
-  ['written\nKiB', (record) => kibOf(record.written_bytes)],
-  ['disk\nflushes', (record) => record.disk_flushes],
-  ['disk\nKiB', (record) => kibOf(record.disk_bytes)],
+const COLUMNS: readonly Column[] = [
+  { title: 'Client CPU, µs', of: (record) => record.client_cpu_us },
+  { title: 'Server CPU, µs', of: (record) => record.server_cpu_us },
+  { title: 'Messages', of: (record) => record.messages },
+  { title: 'Round trips', of: (record) => record.round_trips },
+  { title: 'Log flushes', of: (record) => record.log_flushes, isDetail: true },
+  { title: 'Written KiB', of: (record) => kibOf(record.written_bytes), isDetail: true },
+  { title: 'Disk flushes', of: (record) => record.disk_flushes },
+  { title: 'Disk KiB', of: (record) => kibOf(record.disk_bytes) },
 ];
 
 /** For the terminal: every figure, and one line per peer. */
 export function costTable(records: readonly CostRecord[]): string {
-  const figures = ['ops/s', 'DAOS\n/ peer', ...COLUMNS.map(([title]) => title)];
+  const figures = ['Per second', 'DAOS / peer', ...COLUMNS.map(({ title }) => title)].map((title) => title.replace(' ', '\n'));
   const table = new Table({
-    head: ['operation', 'class', 'peer', ...figures],
+    head: ['Operation', 'Class', 'Peer', ...figures],
     colAligns: ['left', 'left', 'left', ...figures.map(() => 'right' as const)],
     style: { head: [], border: [], compact: true },
   });
   for (const { workload, className, peers } of comparisonsOf(records)) {
     for (const record of Object.values(peers)) {
-      const ratio = peers.daos && record !== peers.daos ? peers.daos.ops_per_s / record.ops_per_s : null;
-      const values = [record.ops_per_s, ratio, ...COLUMNS.map(([, of]) => of(record))];
+      const ratio = record === peers.daos ? null : ratioOf(peers.daos, record);
+      const values = [record.ops_per_s, ratio, ...COLUMNS.map(({ of }) => of(record))];
       table.push([workload.title, className, PEER_TITLES[record.peer], ...values.map(formatFigure)]);
     }
   }
   return table.toString();
+}
+
+/** For the manual: one line per workload and class, with the costs of RADOS in parentheses. */
+export function costMarkdown(records: readonly CostRecord[]): string {
+  const columns = COLUMNS.filter(({ isDetail }) => !isDetail);
+  const figures = ['DAOS, per second', 'RADOS', 'Ratio', 'Raw disk', ...columns.map(({ title }) => title)];
+  const rows = comparisonsOf(records).map(({ workload, className, peers: { daos, rados, disk } }, i, all) => [
+    all[i - 1]?.workload === workload ? '' : workload.title,
+    className,
+    ...[daos?.ops_per_s, rados?.ops_per_s, ratioOf(daos, rados), disk?.ops_per_s].map(formatFigure),
+    ...columns.map(({ of }) => withPeer(formatFigure(daos && of(daos)), formatFigure(rados && of(rados)))),
+  ]);
+  const line = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`;
+  return [line(['Operation', 'Class', ...figures]), `|---|---|${'--:|'.repeat(figures.length)}`, ...rows.map(line)].join('\n');
+}
+
+function withPeer(own: string, peer: string): string {
+  return peer === '' ? own : `${own} (${peer})`.trim();
+}
+
+function ratioOf(own: CostRecord | undefined, peer: CostRecord | undefined): number | null {
+  return own && peer ? own.ops_per_s / peer.ops_per_s : null;
+}
+
+function kibOf(bytes: number | null): number | null {
+  return bytes === null ? null : bytes / 1024;
 }
