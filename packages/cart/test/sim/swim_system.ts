@@ -2,7 +2,7 @@ import { Hlc } from '@daos/common';
 import type { Timer } from '@daos/gurt';
 import type { Simulation, SimProcess, SimulationOptions } from '@daos/simulation';
 
-import type { SwimEvent, SwimMessage } from '../../src/swim/message.js';
+import type { SwimEvent, SwimMessage, SwimSend } from '../../src/swim/message.js';
 import { SWIM_DEFAULTS, type SwimParameters } from '../../src/swim/parameters.js';
 import { Swim } from '../../src/swim/swim.js';
 
@@ -30,6 +30,8 @@ export const SWIM_SIMULATION: Omit<SimulationOptions<Packet>, 'seed' | 'faults'>
 export class SwimSystem {
   /** Deaths that members were told of by the protocol, and whose life after their death. */
   readonly events: Seen[] = [];
+  /** Sees every message that a member sends. */
+  onSend: ((send: SwimSend) => void) | undefined;
   private readonly died = new Set<number>();
   private readonly swims: Swim[] = [];
   /** Incarnations with which the group was last changed, by rank. */
@@ -88,6 +90,7 @@ export class SwimSystem {
       process,
       swim,
       (event) => this.note(process.id, event),
+      (send) => this.onSend?.(send),
       (rank) => this.simulation.processes[rank],
     ).start();
   }
@@ -102,6 +105,7 @@ class Host {
     private readonly process: SimProcess<Packet>,
     private readonly swim: Swim,
     private readonly onEvent: (event: SwimEvent) => void,
+    private readonly onSend: (send: SwimSend) => void,
     private readonly peer: (rank: number) => SimProcess<Packet> | undefined,
   ) {}
 
@@ -121,6 +125,7 @@ class Host {
       const peer = this.peer(to);
       if (peer) this.process.send(peer, { sentMs: this.process.clock.wallMs(), message });
     }
+    sends.forEach(this.onSend);
     events.forEach(this.onEvent);
     if (this.swim.wakeAtMs === this.timerAtMs) return;
     this.timer?.cancel();
