@@ -264,14 +264,26 @@ export const POOL_ACL_DELETE = defineServiceRpc({
   reply: aclFields,
 });
 
+const mapFields = { pool: f.uuid, version: f.u32, term: f.int, leaderRank: f.u32, svcRanks: f.array(f.u32) };
+
 /** Server to server: the leader hands its map to a rank of the pool; the map follows behind the request. */
 export const POOL_TGT_MAP_UPDATE = defineRpc({
   ...pool,
   name: 'POOL_TGT_MAP_UPDATE',
   index: 64,
   callers: 'servers',
-  request: { pool: f.uuid, version: f.u32, term: f.int, leaderRank: f.u32, svcRanks: f.array(f.u32) },
+  request: mapFields,
   reply: {},
+});
+
+/** As `POOL_TGT_MAP_UPDATE`, with the changes from an earlier map as data. They are applied only if the result has the SHA-256 `digest`. */
+export const POOL_TGT_MAP_DELTA = defineRpc({
+  ...pool,
+  name: 'POOL_TGT_MAP_DELTA',
+  index: 100,
+  callers: 'servers',
+  request: { ...mapFields, digest: f.bytes },
+  reply: { isApplied: f.bool },
 });
 
 /** Bytes that clients can still write to the pool, before redundancy. Absent when no rank reports its space. */

@@ -18,10 +18,7 @@ interface Run {
   count: number;
 }
 
-/**
- * The changes from one version of a map to a later one of the same pool.
- * @deprecated Unused by DAOS itself; kept for compatibility.
- */
+/** The changes from one version of a map to a later one of the same pool. */
 export function poolMapDeltaEncode(from: PoolMap, to: PoolMap): Buffer {
   const before = from.components();
   const after = to.components();
@@ -80,7 +77,6 @@ function componentEquals(a: PoolComponent, b: PoolComponent): boolean {
 /**
  * The later version of a map. Throws DER_MISMATCH when the changes are from another version than this map's, in which
  * case the whole map has to be fetched; DER_INVAL when they are damaged, DER_DF_INCOMPT when their format is unknown.
- * @deprecated Unused by DAOS itself; kept for compatibility.
  */
 export function poolMapDeltaApply(map: PoolMap, bytes: Uint8Array): PoolMap {
   if (bytes.length < HEADER_BYTES) throw damaged(`truncated at ${bytes.length} bytes`);

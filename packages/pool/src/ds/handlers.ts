@@ -18,12 +18,14 @@ import {
   POOL_PROP_SET,
   POOL_QUERY,
   POOL_QUERY_INFO,
+  POOL_TGT_MAP_DELTA,
   POOL_TGT_MAP_UPDATE,
   POOL_TGT_QUERY,
   POOL_TGT_QUERY_MAP,
 } from '../rpc.js';
 import { PoolQueryBit } from '../types.js';
 import { PATH_USER } from './service/layout.js';
+import { applyMapDelta } from './service/map_transfer.js';
 import { serveMembership } from './membership/serve.js';
 import { poolAclDelete, poolAclUpdate } from './ops/acl.js';
 import { attrsGet, attrsList } from './ops/attr_ops.js';
@@ -175,6 +177,14 @@ function serveRanks(system: PoolSystem): void {
     checkServer(POOL_TGT_QUERY.name, request);
     const { input } = request;
     return { output: { targets: await system.querySpace(input.pool) } };
+  });
+  system.caller.handle(POOL_TGT_MAP_DELTA, async (request) => {
+    checkServer(POOL_TGT_MAP_DELTA.name, request);
+    const { pool, version: mapVersion, digest, ...rest } = request.input;
+    const changes = await request.data();
+    const map = applyMapDelta(system.lookup(pool).map, { changes, digest });
+    if (map) await system.updateMap(pool, { ...rest, mapVersion, map });
+    return { output: { isApplied: map !== undefined } };
   });
   system.caller.handle(POOL_TGT_MAP_UPDATE, async (request) => {
     checkServer(POOL_TGT_MAP_UPDATE.name, request);

@@ -8,16 +8,16 @@ import { SystemGetPropReq, SystemGetPropResp } from '@daos/proto/mgmt/system';
 import type { RdbReplicaId } from '@daos/rdb';
 import { dsSecValidateCredential } from '@daos/security/ds';
 
-import { POOL_TGT_MAP_UPDATE, POOL_TGT_QUERY } from '../rpc.js';
+import { POOL_TGT_QUERY } from '../rpc.js';
 import { POOL_PROP_KEY, poolPropValue } from './iv/prop_class.js';
 import { SYSTEM_SELF_HEAL_DEFAULT, systemSelfHealParse, type SystemSelfHeal } from './membership/system_policy.js';
+import { pushMapTo, type MapDelta } from './service/map_transfer.js';
 import type { PoolServiceHost } from './service/pool_service.js';
 import { replicaCreate, replicaDestroy, replicaStatus, type ReplicaStart, type ReplicaStatus } from './replicas/remote.js';
 import type { TargetSpace } from './shard/space.js';
 import type { PoolMapRecord } from './shard/storage.js';
 import type { PoolSystem } from './system.js';
 
-const MAP_PUSH_TIMEOUT_MS = 10_000;
 export const SPACE_TIMEOUT_MS = 10_000;
 const SELF_HEAL = 'self_heal';
 const log = getLogger('pool');
@@ -42,10 +42,8 @@ export class EngineServiceHost implements PoolServiceHost {
     return dsSecValidateCredential(this.system.xs, credential);
   }
 
-  async pushMap(pool: Uuid, rank: number, { map, mapVersion, ...rest }: PoolMapRecord, signal: AbortSignal): Promise<void> {
-    const input = { pool, version: mapVersion, ...rest };
-    const options = { data: [map], timeoutMs: MAP_PUSH_TIMEOUT_MS, signal };
-    await this.system.caller.call({ rank, tag: TAG_SYSTEM }, POOL_TGT_MAP_UPDATE, input, options);
+  pushMap(pool: Uuid, rank: number, record: PoolMapRecord, signal: AbortSignal, delta?: MapDelta): Promise<void> {
+    return pushMapTo(this.system.caller, { pool, rank, record, delta, signal });
   }
 
   async createReplica(pool: Uuid, replica: RdbReplicaId, start: ReplicaStart): Promise<void> {

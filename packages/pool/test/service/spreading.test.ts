@@ -1,6 +1,15 @@
 import { PoolProp } from '@daos/common';
 import { until } from '@daos/gurt/testing';
-import { dsPoolSvcExclude, dsPoolSvcExtend, dsPoolSvcReint, dsPoolSvcSetProp, dsPoolTgtCreate, type PoolSvcTarget } from '@daos/pool/ds';
+import {
+  POOL_SYSTEM,
+  dsPoolSvcExclude,
+  dsPoolSvcExtend,
+  dsPoolSvcReint,
+  dsPoolSvcSetProp,
+  dsPoolTgtCreate,
+  type PoolSvcTarget,
+} from '@daos/pool/ds';
+import { jest } from '@jest/globals';
 
 import { Cluster } from '../cluster.js';
 
@@ -43,9 +52,15 @@ describe('what the leader of a pool tells its engines', () => {
     expect(await versionOf(1)).toBe(mapVersion);
   });
 
-  it('is every version of the map', async () => {
+  it('is every version of the map, as a delta from the one before', async () => {
+    const calls = jest.spyOn(xs().tls(POOL_SYSTEM).caller, 'call');
     const { mapVersion } = await dsPoolSvcExclude(xs(), pool, [{ rank: 1 }]);
     await until(async () => (await versionOf(0)) === mapVersion && (await versionOf(2)) === mapVersion);
+    const ofMap = calls.mock.calls.filter(
+      ([, { name }, input]) => name.includes('TGT_MAP') && (input as { version: number }).version === mapVersion,
+    );
+    calls.mockRestore();
+    expect(new Set(ofMap.map(([, { name }]) => name))).toEqual(new Set(['POOL_TGT_MAP_DELTA']));
   });
 
   it('reaches a running engine that was excluded while the properties changed, when it is reintegrated', async () => {

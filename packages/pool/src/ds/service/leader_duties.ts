@@ -5,6 +5,7 @@ import { MapDistributor } from '@daos/rsvc';
 import { AutoReintegration } from '../membership/auto_reintegration.js';
 import { SelfHeal } from '../membership/self_heal.js';
 import { poolGetProps } from '../ops/props.js';
+import { MapSender } from './map_sender.js';
 import type { PoolService } from './pool_service.js';
 import { ReplicaUpkeep } from '../replicas/upkeep.js';
 import type { PoolMapRecord } from '../shard/storage.js';
@@ -18,6 +19,7 @@ export class LeaderDuties {
   readonly upkeep: ReplicaUpkeep;
   readonly reintegration: AutoReintegration;
   private readonly selfHeal: SelfHeal;
+  private readonly sender: MapSender;
   private readonly distributor = new MapDistributor(() => this.distributeMap());
   private readonly stopped = new AbortController();
 
@@ -25,6 +27,7 @@ export class LeaderDuties {
     private readonly service: PoolService,
     private readonly term: number,
   ) {
+    this.sender = new MapSender(service.host, service.uuid);
     this.selfHeal = new SelfHeal(service);
     this.upkeep = new ReplicaUpkeep(service, term);
     this.reintegration = new AutoReintegration(service);
@@ -99,12 +102,8 @@ export class LeaderDuties {
   }
 
   private async distributeMap(): Promise<number> {
-    const { map, host, uuid } = this.service;
-    const { signal } = this.stopped;
-    const record = this.mapRecord();
-    // ranks that are away are told when they are back; an excluded one has to know it before it can be taken back
-    const others = map.ranks().filter((rank) => rank !== host.rank && host.isMember(rank));
-    const told = await Promise.allSettled([host.rank, ...others].map((rank) => host.pushMap(uuid, rank, record, signal)));
+    const { map } = this.service;
+    const told = await this.sender.send(map, this.mapRecord(), this.stopped.signal);
     // with every map: a rank that returns or joins has missed the properties, and needs the map to receive them
     await this.spreadProps();
     for (const result of told) if (result.status === 'rejected') throw result.reason;

@@ -11,6 +11,7 @@ import { decodeU32, encodeU32 } from './codec.js';
 import type { RebuildRequest } from '../membership/rebuild_policy.js';
 import { SYSTEM_SELF_HEAL_DEFAULT, type SystemSelfHeal } from '../membership/system_policy.js';
 import { LeaderDuties } from './leader_duties.js';
+import type { MapDelta } from './map_transfer.js';
 import type { ContainerState } from './container_state.js';
 import type { AuditTargets, PoolRebuild } from './pool_rebuild.js';
 import { OpFault } from './op_fault.js';
@@ -33,8 +34,8 @@ export interface PoolServiceHost {
   systemSelfHeal(): Promise<SystemSelfHeal>;
   /** Has all ranks of the pool know its properties, by and by. Only after the map was handed to this rank. */
   spreadProps(pool: Uuid, props: readonly PropertyEntry[]): void;
-  /** Hands the map to one rank. */
-  pushMap(pool: Uuid, rank: number, record: PoolMapRecord, signal: AbortSignal): Promise<void>;
+  /** Hands the map to one rank; as `delta`, if the rank has its base. */
+  pushMap(pool: Uuid, rank: number, record: PoolMapRecord, signal: AbortSignal, delta?: MapDelta): Promise<void>;
   /** Makes a replica of the service on its rank, or finds it running. */
   createReplica(pool: Uuid, replica: RdbReplicaId, start: ReplicaStart): Promise<void>;
   /** Removes a replica from its rank, or an older one. */
