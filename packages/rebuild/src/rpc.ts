@@ -38,7 +38,10 @@ export const REBUILD_PREPARE = defineRpc({
   reply: { epoch: f.u64 },
 });
 
-/** Begins: copies, or deletes, everything up to an epoch. */
+/**
+ * Starts to copy or delete everything up to an epoch. Each target reads the work lists of all targets, even if the run was started by
+ * `REBUILD_START_ANNOUNCED`.
+ */
 export const REBUILD_START = defineRpc({
   name: 'REBUILD_START',
   module: MODULE,
@@ -46,6 +49,28 @@ export const REBUILD_START = defineRpc({
   index: 1,
   callers: 'servers',
   request: { ...run, epoch: f.u64 },
+  reply: {},
+});
+
+/** As `REBUILD_START`, but each target reads only the work lists that are announced to it, until `REBUILD_SEAL`. */
+export const REBUILD_START_ANNOUNCED = defineRpc({
+  name: 'REBUILD_START_ANNOUNCED',
+  module: MODULE,
+  version: VERSION,
+  index: 17,
+  callers: 'servers',
+  request: { ...run, epoch: f.u64 },
+  reply: {},
+});
+
+/** All engines have finished their scans, so every work list has been announced. */
+export const REBUILD_SEAL = defineRpc({
+  name: 'REBUILD_SEAL',
+  module: MODULE,
+  version: VERSION,
+  index: 18,
+  callers: 'servers',
+  request: run,
   reply: {},
 });
 
@@ -110,6 +135,17 @@ const missingShard = {
   sources: f.array(f.u32),
 };
 export type MissingShardMessage = MessageOf<typeof missingShard>;
+
+/** A source has a work list for the called target. DER_NONEXIST until that has started the run. */
+export const REBUILD_ANNOUNCE = defineRpc({
+  name: 'REBUILD_ANNOUNCE',
+  module: MODULE,
+  version: VERSION,
+  index: 19,
+  callers: 'servers',
+  request: { ...run, sourceId: f.u32 },
+  reply: {},
+});
 
 /**
  * A target asks another one which shards it has to fill. `from`: how many it was told of already; those are forgotten. DER_NONEXIST while

@@ -67,8 +67,11 @@ class Fixture {
       engines: {
         prepare: async (rank, run) => (this.note('prepare', rank, run), 7n),
         start: async (rank, run) => this.note('start', rank, run),
+        startAnnounced: async (rank, run) => this.note('start', rank, run),
+        seal: async () => undefined,
         status: async (_rank, { op }) => ({
           ...COUNTS,
+          isScanned: true,
           isDone: op === RebuildOp.REBUILD ? this.isDone : this.isClean,
           status: op === RebuildOp.REBUILD ? this.status : this.cleaningStatus,
         }),

@@ -13,7 +13,15 @@ import { Credential, ValidateCredResp } from '@daos/proto/security/auth';
 import type { RdbTx } from '@daos/rdb';
 import { credentialEncode, credentialSign } from '@daos/security/credential';
 
-import { REBUILD_END, REBUILD_PREPARE, REBUILD_START, REBUILD_STATUS, type RebuildOp } from '../../src/rpc.js';
+import {
+  REBUILD_END,
+  REBUILD_PREPARE,
+  REBUILD_SEAL,
+  REBUILD_START,
+  REBUILD_START_ANNOUNCED,
+  REBUILD_STATUS,
+  type RebuildOp,
+} from '../../src/rpc.js';
 import type { ProbeShard } from './probe_module.js';
 
 const MIB = 1024 * 1024;
@@ -39,6 +47,8 @@ export interface Progress {
 
 /** What a test does in the middle of a run. */
 export interface Besides {
+  /** Starts the run as a leader of an earlier release does. */
+  readonly isUnannounced?: boolean;
   readonly beforeStart?: () => Promise<void>;
   readonly beforeEnd?: () => Promise<void>;
 }
@@ -116,7 +126,9 @@ export class Engines {
     const answers = await Promise.all(ranks.map((rank) => this.patiently(() => this.call(rank, REBUILD_PREPARE, input))));
     const epoch = answers.reduce((most, answer) => (answer.epoch > most ? answer.epoch : most), 0n);
     await besides.beforeStart?.();
-    await Promise.all(ranks.map((rank) => this.call(rank, REBUILD_START, { ...input, epoch })));
+    await Promise.all(
+      ranks.map((rank) => this.call(rank, besides.isUnannounced ? REBUILD_START : REBUILD_START_ANNOUNCED, { ...input, epoch })),
+    );
     for (;;) {
       const all = await Promise.all(ranks.map((rank) => this.call(rank, REBUILD_STATUS, input)));
       const failed = all.find(({ status }) => status !== 0);
@@ -126,6 +138,9 @@ export class Engines {
         if (failed) throw new Error(`the run failed with ${failed.status}`);
         const sum = (field: keyof Progress): bigint => all.reduce((total, one) => total + one[field], 0n);
         return { found: sum('found'), objects: sum('objects'), records: sum('records'), bytes: sum('bytes') };
+      }
+      if (!besides.isUnannounced && all.every(({ scanned }) => scanned)) {
+        await Promise.all(ranks.map((rank) => this.call(rank, REBUILD_SEAL, input)));
       }
       await new Promise((resolve) => setTimeout(resolve, STATUS_PAUSE_MS));
     }

@@ -17,10 +17,10 @@ export interface Entry {
 }
 
 export type Request =
-  | { readonly kind: 'prepare' | 'status' | 'end'; readonly run: RebuildRun }
-  | { readonly kind: 'start'; readonly run: RebuildRun; readonly epoch: Epoch }
+  | { readonly kind: 'prepare' | 'seal' | 'status' | 'end'; readonly run: RebuildRun }
+  | { readonly kind: 'start' | 'startAnnounced'; readonly run: RebuildRun; readonly epoch: Epoch }
   | { readonly kind: 'discard'; readonly targets: readonly number[] }
-  | { readonly kind: 'list'; readonly run: RebuildRun; readonly rank: number }
+  | { readonly kind: 'announce' | 'list'; readonly run: RebuildRun; readonly rank: number }
   | { readonly kind: 'export'; readonly run: RebuildRun; readonly place: Place; readonly epoch: Epoch; readonly part: number }
   | { readonly kind: 'write'; readonly mapVersion: number; readonly place: Place; readonly entry: Entry }
   | { readonly kind: 'read'; readonly mapVersion: number; readonly place: Place };

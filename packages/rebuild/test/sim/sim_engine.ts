@@ -20,12 +20,18 @@ interface Running {
   readonly run: RebuildRun;
   readonly placement: Placement;
   started: Epoch | undefined;
+  /** Ranks whose lists it reads. */
+  readonly sources: Set<number>;
+  isSealed: boolean;
+  isScanned: boolean;
   isDone: boolean;
   status: number;
   objects: number;
 }
 
 export interface EngineWorld {
+  /** The engine neither sends nor serves announcements. */
+  readonly isEarlierRelease: boolean;
   readonly pool: PoolState;
   readonly oids: readonly ObjectId[];
   processOf(rank: number): Process;
@@ -56,11 +62,20 @@ export class SimEngine {
   }
 
   async serve(request: Request): Promise<Reply> {
+    if (this.world.isEarlierRelease && ['startAnnounced', 'seal', 'announce'].includes(request.kind)) throw new DaosError('UNREG');
     switch (request.kind) {
       case 'prepare':
         return this.prepare(request.run);
       case 'start':
+        this.start(request.run, request.epoch);
+        return this.seal(request.run, true);
+      case 'startAnnounced':
         return this.start(request.run, request.epoch);
+      case 'seal':
+        return this.seal(request.run, false);
+      case 'announce':
+        this.known(request.run).sources.add(request.rank);
+        return undefined;
       case 'status':
         return this.status(request.run);
       case 'end':
@@ -93,7 +108,17 @@ export class SimEngine {
     if (version > run.version || (running && isOlder(run, running.run))) throw new DaosError('STALE', 'an old run');
     if (version < run.version || this.shards.hasUndecided()) throw new DaosError('BUSY', 'not ready');
     if (!running || isOlder(running.run, run)) {
-      this.running = { run, placement, started: undefined, isDone: false, status: 0, objects: 0 };
+      this.running = {
+        run,
+        placement,
+        started: undefined,
+        sources: new Set(),
+        isSealed: false,
+        isScanned: false,
+        isDone: false,
+        status: 0,
+        objects: 0,
+      };
     }
     return this.world.now();
   }
@@ -110,7 +135,7 @@ export class SimEngine {
     running.started = epoch;
     this.process.task(async () => {
       try {
-        if (run.op === RebuildOp.REBUILD) await this.fill(running, epoch);
+        if (run.op === RebuildOp.REBUILD) await Promise.all([this.scan(running), this.fill(running, epoch)]);
         else await this.reclaim(running, epoch);
         running.isDone = true;
       } catch (error) {
@@ -121,9 +146,16 @@ export class SimEngine {
     return undefined;
   }
 
+  private seal(run: RebuildRun, hasAllSources: boolean): undefined {
+    const running = this.known(run);
+    if (hasAllSources) for (const { rank } of running.placement.map.targetsByStatus(HOLDING)) running.sources.add(rank);
+    running.isSealed = true;
+    return undefined;
+  }
+
   private status(run: RebuildRun): EngineStatus {
-    const { isDone, status, objects } = this.known(run);
-    return { isDone, status, found: objects, objects, records: objects, bytes: 0 };
+    const { isScanned, isDone, status, objects } = this.known(run);
+    return { isScanned, isDone, status, found: objects, objects, records: objects, bytes: 0 };
   }
 
   private discard(targets: readonly number[]): undefined {
@@ -155,11 +187,24 @@ export class SimEngine {
     return entries.filter((_, i) => i % PARTS === part);
   }
 
+  private async scan(running: Running): Promise<void> {
+    for (const rank of this.world.isEarlierRelease ? [] : running.placement.map.ranks()) {
+      await this.process.sleep(this.process.random.next() * WORK_MS);
+      if (this.list(running, rank).length === 0) continue;
+      await this.ask(running, rank, { kind: 'announce', run: running.run, rank: this.rank }).catch((error: unknown) => {
+        if (!isDaosError(error, 'UNREG')) throw error;
+      });
+    }
+    running.isScanned = true;
+  }
+
   private async fill(running: Running, epoch: Epoch): Promise<void> {
-    const { map } = running.placement;
-    const sources = new Set(map.targetsByStatus(HOLDING).map(({ rank }) => rank));
+    while (!running.isSealed) {
+      await this.process.sleep(RETRY_MS);
+      this.check(running);
+    }
     const wanted = new Map<string, Place>();
-    for (const rank of sources) {
+    for (const rank of [...running.sources]) {
       const places = (await this.ask(running, rank, { kind: 'list', run: running.run, rank: this.rank })) as readonly Place[];
       for (const place of places) wanted.set(JSON.stringify(place), place);
     }

@@ -187,7 +187,15 @@ export class SimSystem {
   private async boot(process: Process, rank: number): Promise<void> {
     const shards = this.shards[rank];
     if (!shards) throw new Error(`no rank ${rank}`);
-    const world = { pool: this.pool, oids: this.oids, processOf: (of: number) => this.processOf(of), now: () => this.now() };
+    // In a quarter of the seeds, each incarnation may be of either release.
+    const isEarlierRelease = this.simulation.seed % 4 === 0 && process.random.below(3) === 0;
+    const world = {
+      isEarlierRelease,
+      pool: this.pool,
+      oids: this.oids,
+      processOf: (of: number) => this.processOf(of),
+      now: () => this.now(),
+    };
     const engine = new SimEngine(world, process, rank, shards, () => rpc);
     const rpc: Rpc = new SimRpc<Request, Reply>(process, (_from, request) => engine.serve(request));
     this.rpcs.set(rank, rpc);
@@ -243,6 +251,8 @@ export class SimSystem {
     return {
       prepare: (rank, run) => call(rank, { kind: 'prepare', run }),
       start: (rank, run, epoch) => call(rank, { kind: 'start', run, epoch }),
+      startAnnounced: (rank, run, epoch) => call(rank, { kind: 'startAnnounced', run, epoch }),
+      seal: (rank, run) => call(rank, { kind: 'seal', run }),
       status: (rank, run) => call(rank, { kind: 'status', run }),
       end: (rank, run) => call(rank, { kind: 'end', run }),
     };

@@ -14,7 +14,7 @@ const names = (shards: readonly ListedShard[]): number[] => shards.map(({ unit }
 
 describe('lists of shards that other targets have to fill', () => {
   it('tell again what was not acknowledged, and end only when all is told', async () => {
-    const lists = new ShardLists();
+    const lists = new ShardLists(async () => undefined);
     for (const lo of [1, 2, 3]) await lists.add(shardFor(7, lo));
     expect(names(lists.next(7, 0).shards)).toEqual([1, 2, 3]);
     expect(names(lists.next(7, 0).shards)).toEqual([1, 2, 3]);
@@ -26,8 +26,21 @@ describe('lists of shards that other targets have to fill', () => {
     expect(lists.next(8, 0)).toEqual({ shards: [], isEnd: true });
   });
 
+  it('are announced once each, before the scan continues', async () => {
+    const events: string[] = [];
+    const lists = new ShardLists(async (targetId) => {
+      await new Promise((resolve) => setImmediate(resolve));
+      events.push(`announced to ${targetId}`);
+    });
+    for (const [lo, targetId] of [7, 8, 7].entries()) {
+      await lists.add(shardFor(targetId, lo));
+      events.push(`added ${lo}`);
+    }
+    expect(events).toEqual(['announced to 7', 'added 0', 'announced to 8', 'added 1', 'added 2']);
+  });
+
   it('hold up the scan until they are fetched', async () => {
-    const lists = new ShardLists();
+    const lists = new ShardLists(async () => undefined);
     let added = 0;
     const scan = (async () => {
       for (; added < 10_000; added++) await lists.add(shardFor(7, added));

@@ -5,7 +5,7 @@ import { dsPoolLookup, type ContainerAudit, type DsPool } from '@daos/pool/ds';
 
 import { compareRuns, opOf, runText, type RunId } from '../run_id.js';
 import type { AuditArgs } from '../target/audit.js';
-import { RebuildTargetOp, type DiscardArgs, type PrepareArgs, type StartArgs } from '../target/rebuild_target.js';
+import { RebuildTargetOp, type DiscardArgs, type PrepareArgs, type SealArgs, type StartArgs } from '../target/rebuild_target.js';
 import type { TargetProgress } from '../target/target_run.js';
 
 /** A run whose leader has not asked for so long ends by itself. */
@@ -61,6 +61,12 @@ export class RebuildEngine {
       run.isStarted = true;
       log.info(`pool ${pool}: ${runText(id)} started, covering data up to epoch ${epoch}`);
     });
+  }
+
+  /** See `TargetRun.seal`. DER_NONEXIST when the run was not started. */
+  async seal(pool: Uuid, id: RunId, hasAllSources: boolean): Promise<void> {
+    this.running(pool, id);
+    await this.xs.onTargets<SealArgs, void>(RebuildTargetOp.SEAL, { pool, run: id, hasAllSources });
   }
 
   /** The sum of all targets. DER_NONEXIST when the run was not started. */

@@ -2,7 +2,16 @@ import type { RpcDef, RpcRequest } from '@daos/cart';
 import type { Xstream } from '@daos/engine';
 import { POOL_SYSTEM, checkServer } from '@daos/pool/ds';
 
-import { REBUILD_AUDIT, REBUILD_DISCARD, REBUILD_END, REBUILD_PREPARE, REBUILD_START, REBUILD_STATUS } from '../../rpc.js';
+import {
+  REBUILD_AUDIT,
+  REBUILD_DISCARD,
+  REBUILD_END,
+  REBUILD_PREPARE,
+  REBUILD_SEAL,
+  REBUILD_START,
+  REBUILD_START_ANNOUNCED,
+  REBUILD_STATUS,
+} from '../../rpc.js';
 import { RebuildEngine } from './rebuild_engine.js';
 
 /** Serves the leaders of pools in the system xstream. */
@@ -18,6 +27,15 @@ export function startRebuildEngine(xs: Xstream): RebuildEngine {
   serve(REBUILD_PREPARE, async ({ pool, run }) => ({ epoch: await engine.prepare(pool, run) }));
   serve(REBUILD_START, async ({ pool, run, epoch }) => {
     await engine.start(pool, run, epoch);
+    await engine.seal(pool, run, true);
+    return {};
+  });
+  serve(REBUILD_START_ANNOUNCED, async ({ pool, run, epoch }) => {
+    await engine.start(pool, run, epoch);
+    return {};
+  });
+  serve(REBUILD_SEAL, async ({ pool, run }) => {
+    await engine.seal(pool, run, false);
     return {};
   });
   serve(REBUILD_STATUS, async ({ pool, run }) => {

@@ -1,6 +1,8 @@
-import { DaosError, isTransient, pause, type Epoch, type RetryClock } from '@daos/common';
+import { DaosError, isDaosError, isTransient, pause, type Epoch, type RetryClock } from '@daos/common';
 import { getLogger } from '@daos/gurt';
 
+import { RebuildOp } from '../../rpc.js';
+import { RunTally } from './run_tally.js';
 import type { EngineStatus, RebuildCounts, RebuildEngines, RebuildRun } from './types.js';
 
 /** Between two questions to an engine, at the most; how far it is is asked more often in a short run. */
@@ -11,6 +13,8 @@ const PAUSE_SHARE = 0.05;
 const NOT_READY_MS = 10;
 /** After so long without an answer somebody should look. */
 const SILENT_MS = 30_000;
+/** An engine ends a run that is not polled for five minutes. */
+const KEEP_ALIVE_MS = 60_000;
 const log = getLogger('rebuild');
 
 export interface RunParams {
@@ -31,55 +35,108 @@ export interface RunParams {
  * Takes a run through its phases on all engines: ready, begun, done. What is written up to the latest time of any engine, when all were
  * ready, is its matter; what is written later goes to the right places by itself. Throws the first error of an engine.
  */
-export async function conductRun({ onReady, ...params }: RunParams): Promise<void> {
-  const { run, ranks, engines, signal, onProgress } = params;
-  // one that fails ends the others
-  const ended = new AbortController();
-  const all = { ...params, signal: AbortSignal.any([signal, ended.signal]) };
-  try {
-    const epochs = await Promise.all(ranks.map((rank) => asking(all, rank, () => engines.prepare(rank, run, all.signal))));
+export async function conductRun({ onReady, onProgress, ...params }: RunParams): Promise<void> {
+  const { run, ranks, engines } = params;
+  await withMembers(params, async (members) => {
+    const epochs = await callEach(members, ({ rank, signal }) => engines.prepare(rank, run, signal));
     const epoch = epochs.reduce<Epoch>((latest, one) => (one > latest ? one : latest), 0n);
     await onReady?.();
-    if (signal.aborted) throw canceled();
-    await Promise.all(ranks.map((rank) => asking(all, rank, () => engines.start(rank, run, epoch, all.signal))));
-    const latest = new Map<number, EngineStatus>();
+    const needsSeal = run.op === RebuildOp.REBUILD && (await startAnnounced(members, epoch));
+    if (!needsSeal) await callEach(members, ({ rank, signal }) => engines.start(rank, run, epoch, signal));
+    const tally = new RunTally(ranks.length);
     await Promise.all(
-      ranks.map((rank) =>
-        watch(all, rank, (status) => {
-          latest.set(rank, status);
-          onProgress(sum([...latest.values()]));
-        }),
-      ),
+      members.map(async (member) => {
+        await watch(member, { tally, needsSeal, onProgress });
+        void keepAlive(member);
+      }),
     );
-  } catch (error) {
-    ended.abort();
-    throw error;
-  }
+  });
 }
 
 /** Has the engines forget a run. */
-export async function endRun(params: Omit<RunParams, 'onProgress' | 'onReady'>): Promise<void> {
-  const { run, ranks, engines, signal } = params;
-  await Promise.all(ranks.map((rank) => asking(params, rank, () => engines.end(rank, run, signal))));
+export async function endRun(params: CommonParams): Promise<void> {
+  const { run, engines } = params;
+  await withMembers(params, (members) => callEach(members, ({ rank, signal }) => engines.end(rank, run, signal)));
 }
 
-/** Asks an engine until everything there is done. */
-async function watch(params: Omit<RunParams, 'onReady'>, rank: number, report: (status: EngineStatus) => void): Promise<void> {
-  const { engines, run, signal, clock } = params;
-  const beganMs = clock.monotonicMs();
-  for (;;) {
-    const status = await asking(params, rank, () => engines.status(rank, run, signal));
-    if (status.status !== 0) throw failureOf(rank, status);
-    report(status);
-    if (status.isDone) return;
-    await pause(Math.min(PAUSE_MS, Math.max(PAUSE_MS_MIN, PAUSE_SHARE * (clock.monotonicMs() - beganMs))), signal, clock);
+type CommonParams = Omit<RunParams, 'onProgress' | 'onReady'>;
+
+/** One engine in a run. */
+interface Member extends Omit<CommonParams, 'ranks'> {
+  readonly rank: number;
+}
+
+/**
+ * Cancels the calls to all engines when `work` settles. Each engine has its own signal, because adding a listener to a shared one takes
+ * time proportional to the listeners that it has.
+ */
+async function withMembers(params: CommonParams, work: (members: readonly Member[]) => Promise<unknown>): Promise<void> {
+  const { ranks, signal } = params;
+  if (signal.aborted) throw canceled();
+  const controllers = ranks.map((rank) => ({ rank, controller: new AbortController() }));
+  const cancel = (): void => controllers.forEach(({ controller }) => controller.abort());
+  signal.addEventListener('abort', cancel);
+  try {
+    await work(controllers.map(({ rank, controller }) => ({ ...params, rank, signal: controller.signal })));
+  } finally {
+    signal.removeEventListener('abort', cancel);
+    cancel();
   }
 }
 
-type Asking = Pick<RunParams, 'name' | 'clock' | 'signal'>;
+function callEach<T>(members: readonly Member[], call: (member: Member) => Promise<T>): Promise<T[]> {
+  return Promise.all(members.map((member) => asking(member, () => call(member))));
+}
+
+/** False if an engine is of an earlier release: it announces no work lists, so the others must not rely on announcements. */
+async function startAnnounced(members: readonly Member[], epoch: Epoch): Promise<boolean> {
+  const accepted = await callEach(members, async ({ engines, rank, run, signal }) => {
+    try {
+      await engines.startAnnounced(rank, run, epoch, signal);
+      return true;
+    } catch (error) {
+      if (isDaosError(error, 'UNREG')) return false;
+      throw error;
+    }
+  });
+  return !accepted.includes(false);
+}
+
+interface Watching extends Pick<RunParams, 'onProgress'> {
+  readonly tally: RunTally;
+  readonly needsSeal: boolean;
+}
+
+/** Polls an engine until it is done, and seals its sources as soon as all engines have scanned. */
+async function watch(member: Member, { tally, needsSeal, onProgress }: Watching): Promise<void> {
+  const { engines, rank, run, signal, clock } = member;
+  const beganMs = clock.monotonicMs();
+  for (let isSealed = !needsSeal; ;) {
+    const status = await asking(member, () => engines.status(rank, run, signal));
+    if (status.status !== 0) throw failureOf(rank, status);
+    tally.report(rank, status);
+    onProgress(tally.counts);
+    if (status.isDone) return;
+    if (!isSealed && tally.isScanned) {
+      await asking(member, () => engines.seal(rank, run, signal));
+      isSealed = true;
+    } else {
+      await pause(Math.min(PAUSE_MS, Math.max(PAUSE_MS_MIN, PAUSE_SHARE * (clock.monotonicMs() - beganMs))), signal, clock);
+    }
+  }
+}
+
+/** An engine that is done must stay in the run while others read from it. If it fails, those that need it report that. */
+async function keepAlive({ name, engines, rank, run, signal, clock }: Member): Promise<void> {
+  for (;;) {
+    await pause(KEEP_ALIVE_MS, signal, clock);
+    if (signal.aborted) return;
+    await engines.status(rank, run, signal).catch((error: unknown) => log.debug(`${name}: cannot poll rank ${rank}: ${String(error)}`));
+  }
+}
 
 /** Repeats a call until the engine answers it. */
-async function asking<T>({ name, clock, signal }: Asking, rank: number, call: () => Promise<T>): Promise<T> {
+async function asking<T>({ name, rank, clock, signal }: Member, call: () => Promise<T>): Promise<T> {
   const sinceMs = clock.monotonicMs();
   let isTold = false;
   let pauseMs = NOT_READY_MS;
@@ -107,15 +164,4 @@ function failureOf(rank: number, { status }: EngineStatus): DaosError {
 
 function canceled(): DaosError {
   return new DaosError('CANCELED', 'the rebuild run was stopped');
-}
-
-function sum(statuses: readonly RebuildCounts[]): RebuildCounts {
-  const total = { found: 0, objects: 0, records: 0, bytes: 0 };
-  for (const { found, objects, records, bytes } of statuses) {
-    total.found += found;
-    total.objects += objects;
-    total.records += records;
-    total.bytes += bytes;
-  }
-  return total;
 }

@@ -2,7 +2,16 @@ import { TAG_SYSTEM, type CallOptions, type RpcCaller, type RpcDef } from '@daos
 import { isDaosError, type Uuid } from '@daos/common';
 import type { ContainerAudit } from '@daos/pool/ds';
 
-import { REBUILD_AUDIT, REBUILD_DISCARD, REBUILD_END, REBUILD_PREPARE, REBUILD_START, REBUILD_STATUS } from '../../rpc.js';
+import {
+  REBUILD_AUDIT,
+  REBUILD_DISCARD,
+  REBUILD_END,
+  REBUILD_PREPARE,
+  REBUILD_SEAL,
+  REBUILD_START,
+  REBUILD_START_ANNOUNCED,
+  REBUILD_STATUS,
+} from '../../rpc.js';
 import type { RebuildEngines } from './types.js';
 
 /** An engine answers at once, or that it is not ready; only the end of a run waits for what is being copied. */
@@ -18,10 +27,12 @@ export function rebuildEngines(caller: RpcCaller, pool: Uuid): RebuildEngines {
   return {
     prepare: async (rank, run, signal) => (await call(rank, REBUILD_PREPARE, { pool, run }, { signal })).epoch,
     start: async (rank, run, epoch, signal) => void (await call(rank, REBUILD_START, { pool, run, epoch }, { signal })),
+    startAnnounced: async (rank, run, epoch, signal) => void (await call(rank, REBUILD_START_ANNOUNCED, { pool, run, epoch }, { signal })),
+    seal: async (rank, run, signal) => void (await call(rank, REBUILD_SEAL, { pool, run }, { signal })),
     status: async (rank, run, signal) => {
-      const { done, status, found, objects, records, bytes } = await call(rank, REBUILD_STATUS, { pool, run }, { signal });
+      const { scanned, done, status, found, objects, records, bytes } = await call(rank, REBUILD_STATUS, { pool, run }, { signal });
       const counts = { found: Number(found), objects: Number(objects), records: Number(records), bytes: Number(bytes) };
-      return { isDone: done, status, ...counts };
+      return { isScanned: scanned, isDone: done, status, ...counts };
     },
     end: async (rank, run, signal) => void (await call(rank, REBUILD_END, { pool, run }, { signal, timeoutMs: END_TIMEOUT_MS })),
   };

@@ -20,6 +20,8 @@ export interface RebuildCounts {
 }
 
 export interface EngineStatus extends RebuildCounts {
+  /** Its scans have ended, and their work lists are announced. */
+  readonly isScanned: boolean;
   /** Everything that this engine has to do is done, and lasts. */
   readonly isDone: boolean;
   /** 0, or the first error. */
@@ -30,6 +32,9 @@ export interface EngineStatus extends RebuildCounts {
 export interface RebuildEngines {
   prepare(rank: number, run: RebuildRun, signal: AbortSignal): Promise<Epoch>;
   start(rank: number, run: RebuildRun, epoch: Epoch, signal: AbortSignal): Promise<void>;
+  /** Fails with DER_UNREG on an engine of an earlier release. */
+  startAnnounced(rank: number, run: RebuildRun, epoch: Epoch, signal: AbortSignal): Promise<void>;
+  seal(rank: number, run: RebuildRun, signal: AbortSignal): Promise<void>;
   status(rank: number, run: RebuildRun, signal: AbortSignal): Promise<EngineStatus>;
   end(rank: number, run: RebuildRun, signal: AbortSignal): Promise<void>;
 }

@@ -1,4 +1,3 @@
-import { targetTag } from '@daos/cart';
 import {
   ComponentStatus,
   DaosError,
@@ -15,14 +14,16 @@ import { Semaphore, getLogger } from '@daos/gurt';
 import type { ShardPlace } from '@daos/placement';
 import { TierFullError, vosShardCopy, type VosContainer, type VosExported, type VosShardCopy, type VosShardExport } from '@daos/vos';
 
-import { REBUILD_LIST, type MissingShardMessage } from '../../rpc.js';
+import type { MissingShardMessage } from '../../rpc.js';
 import { ClientWatch } from './client_watch.js';
 import { digestsAt, mayHaveEarlierState } from './earlier_state.js';
+import { readList } from './list_calls.js';
 import { LostShards, SourceLost } from './lost_shard.js';
 import { isUnreplicated } from './placement_plan.js';
 import type { RunContext } from './run_context.js';
 import { flavoursOf } from './serve_reads.js';
 import { ShardReads } from './shard_reads.js';
+import type { SourceLists } from './source_lists.js';
 import { Turns } from './turns.js';
 
 /**
@@ -30,17 +31,14 @@ import { Turns } from './turns.js';
  * several garbage collections, and each costs twice the processor time. `ShardReads` bounds the memory.
  */
 const OBJECTS_MAX = 128;
-const LIST_TIMEOUT_MS = 10_000;
-const LIST_PAUSE_MS_MIN = 5;
-const LIST_PAUSE_MS_MAX = 500;
-const { UP, UPIN, DRAIN } = ComponentStatus;
+const { UP, UPIN } = ComponentStatus;
 
 const log = getLogger('rebuild');
 
 /** Where a shard comes from, for `vosShardCopy`. */
 type CopyOrigin = Pick<VosShardCopy, 'settled' | 'read' | 'digests' | 'written'>;
 
-/** Fills the shards that this target is to have: asks all others for them, and copies each from where it can be read. */
+/** Fills the shards that this target is to have: reads its work lists, and copies each from where it can be read. */
 export class Pull {
   private readonly slots = new Semaphore(OBJECTS_MAX);
   private readonly turns: Turns;
@@ -61,23 +59,17 @@ export class Pull {
   }
 
   /** Resolves when all shards are filled; throws the first failure when nothing goes on any more. */
-  async run(): Promise<void> {
-    const sources = this.context.settings.map.targets.filter(({ status }) => (status & (UPIN | DRAIN)) !== 0);
-    const lists = sources.map(({ rank, index }) => new ListReader(this.context, rank, index));
-    let pauseMs = LIST_PAUSE_MS_MIN;
+  async run(lists: SourceLists): Promise<void> {
+    const { context } = this;
     try {
-      while (lists.length > 0) {
-        let isNews = false;
-        for (const list of [...lists]) {
-          const { shards, isEnd } = await list.next();
+      await lists.readAll({
+        read: (sourceId, from) => readList(context, sourceId, from),
+        take: async (shards) => {
           await Promise.all(shards.map((shard) => this.turns.run(() => this.begin(shard))));
-          if (shards.length > 0) isNews = true;
-          if (isEnd) lists.splice(lists.indexOf(list), 1);
           if (this.failure) throw this.failure;
-        }
-        pauseMs = isNews ? LIST_PAUSE_MS_MIN : Math.min(2 * pauseMs, LIST_PAUSE_MS_MAX);
-        if (!isNews && lists.length > 0) await this.context.sleep(pauseMs);
-      }
+        },
+        signal: context.signal,
+      });
     } finally {
       await Promise.all(this.copying);
       this.turns.end();
@@ -272,41 +264,5 @@ export class Pull {
       if (!isDaosError(error, 'NONEXIST', 'BUSY')) throw error;
     });
     return undefined;
-  }
-}
-
-/** What one target has found for this one. */
-class ListReader {
-  private heard = 0n;
-
-  constructor(
-    private readonly context: RunContext,
-    private readonly rank: number,
-    private readonly index: number,
-  ) {}
-
-  async next(): Promise<{ readonly shards: readonly MissingShardMessage[]; readonly isEnd: boolean }> {
-    const { context } = this;
-    const {
-      xs,
-      self,
-      settings: { pool, run, map },
-    } = context;
-    const own = map.targetOf(self.rank, self.target);
-    if (!own) return { shards: [], isEnd: true };
-    const to = { rank: this.rank, tag: targetTag(this.index) };
-    const retry = context.patience((error) => Retry.isSilent(error) || isDaosError(error, 'NONEXIST'));
-    for (;;) {
-      context.checkRunning();
-      try {
-        const input = { pool, run, targetId: own.id, from: this.heard };
-        const { output } = await xs.cart.call(to, REBUILD_LIST, input, { timeoutMs: LIST_TIMEOUT_MS, signal: context.signal });
-        this.heard += BigInt(output.shards.length);
-        return output;
-      } catch (error) {
-        context.checkRunning();
-        await retry(error);
-      }
-    }
   }
 }

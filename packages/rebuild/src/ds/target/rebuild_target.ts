@@ -5,7 +5,7 @@ import type { Xstream } from '@daos/engine';
 import { POOL_CHILDREN, checkServer, dsPoolChildLookup, dsPoolReplaceShard } from '@daos/pool/ds';
 import { vosDtxActive, vosShardObjects, type VosContainer } from '@daos/vos';
 
-import { REBUILD_LIST, RebuildOp } from '../../rpc.js';
+import { REBUILD_ANNOUNCE, REBUILD_LIST, RebuildOp } from '../../rpc.js';
 import { compareRuns, runText, type RunId } from '../run_id.js';
 import { auditTarget, type AuditArgs } from './audit.js';
 import { isUnreplicated } from './placement_plan.js';
@@ -22,6 +22,7 @@ const FREE_PAUSE_MS = 100;
 export const RebuildTargetOp = {
   PREPARE: 'rebuild.prepare',
   START: 'rebuild.start',
+  SEAL: 'rebuild.seal',
   STATUS: 'rebuild.status',
   END: 'rebuild.end',
   AUDIT: 'rebuild.audit',
@@ -50,6 +51,12 @@ export interface StartArgs {
   readonly map: Uint8Array;
 }
 
+export interface SealArgs {
+  readonly pool: Uuid;
+  readonly run: RunId;
+  readonly hasAllSources: boolean;
+}
+
 /** The runs of one target, one a pool. */
 class RebuildTarget {
   private readonly runs = new Map<Uuid, TargetRun>();
@@ -72,6 +79,9 @@ class RebuildTarget {
   }
 
   start({ pool, run, op, epoch, map }: StartArgs): void {
+    // The engine repeats this if another target failed to start. A second run would lose the announcements so far.
+    const running = this.runs.get(pool);
+    if (running && compareRuns(run, running.settings.run) === 0) return;
     this.xs.hlc.receive(epoch);
     // what is newer is not copied: overwritten values may give their space back
     if (op === RebuildOp.REBUILD) this.still.get(pool)?.upTo(epoch);
@@ -178,12 +188,19 @@ export function startRebuildTarget(xs: Xstream): void {
   const target = new RebuildTarget(xs);
   xs.operation(RebuildTargetOp.PREPARE, (args: PrepareArgs) => target.prepare(args));
   xs.operation(RebuildTargetOp.START, (args: StartArgs) => target.start(args));
+  xs.operation(RebuildTargetOp.SEAL, ({ pool, run, hasAllSources }: SealArgs) => target.runFor(pool, run).seal(hasAllSources));
   xs.operation(RebuildTargetOp.STATUS, (pool: Uuid) => target.status(pool));
   xs.operation(RebuildTargetOp.END, (pool: Uuid) => target.end(pool));
   xs.operation(RebuildTargetOp.AUDIT, (args: AuditArgs) => auditTarget(xs, args));
   xs.operation(RebuildTargetOp.DISCARD, (args: DiscardArgs) => target.discard(args));
   // others wait for works in the shard, and a run has some until it is ended
   xs.tls(POOL_CHILDREN).onStop((pool) => target.end(pool), true);
+  xs.handle(REBUILD_ANNOUNCE, (request) => {
+    checkServer(REBUILD_ANNOUNCE.name, request);
+    const { pool, run, sourceId } = request.input;
+    target.runFor(pool, run).sources.add(sourceId);
+    return { output: {} };
+  });
   xs.handle(REBUILD_LIST, (request) => {
     checkServer(REBUILD_LIST.name, request);
     const { pool, run, targetId, from } = request.input;

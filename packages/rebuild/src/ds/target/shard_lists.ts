@@ -28,12 +28,17 @@ export class ShardLists {
   /** All that was ever added. */
   count = 0;
 
+  /** `announce` resolves when a target knows that there is a list for it. */
+  constructor(private readonly announce: (targetId: number) => Promise<void>) {}
+
   /** Adds a shard; resolves when there is room for the next one. */
   async add(shard: ListedShard): Promise<void> {
+    const isFirst = !this.lists.has(shard.targetId);
     const list = this.lists.get(shard.targetId) ?? { first: 0, shards: [] };
     this.lists.set(shard.targetId, list);
     list.shards.push(shard);
     this.count++;
+    if (isFirst) await this.announce(shard.targetId);
     while (list.shards.length >= WAITING_MAX && !this.isEnded) await new Promise<void>((resolve) => (this.wake = resolve));
   }
 

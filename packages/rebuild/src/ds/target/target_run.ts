@@ -10,12 +10,14 @@ import { POOL_CHILDREN } from '@daos/pool/ds';
 import { RebuildOp, type MissingShardMessage } from '../../rpc.js';
 import { runText } from '../run_id.js';
 import { forgetMissing, mayHaveEarlierState } from './earlier_state.js';
+import { announceList } from './list_calls.js';
 import { isBeyondRepair, missingShards, standInShards } from './placement_plan.js';
 import { Pull } from './pull.js';
 import { reclaim } from './reclaim.js';
 import { RunContext, type RunCounts, type RunSettings } from './run_context.js';
 import { scanObjects } from './scan.js';
 import { ShardLists, type ListedShard } from './shard_lists.js';
+import { SourceLists } from './source_lists.js';
 
 export interface TargetProgress extends RunCounts {
   readonly scanned: boolean;
@@ -30,7 +32,8 @@ const log = getLogger('rebuild');
 /** One run, as far as it concerns one target. */
 export class TargetRun {
   private readonly context: RunContext;
-  private readonly lists = new ShardLists();
+  private readonly lists = new ShardLists((targetId) => announceList(this.context, targetId));
+  readonly sources = new SourceLists();
   private readonly works: Promise<void>;
   private isScanned = false;
   private isDone = false;
@@ -54,6 +57,12 @@ export class TargetRun {
     if (this.error) throw new DaosError('NONEXIST', `the scan has failed: ${this.error.message}`);
     const { shards, isEnd } = this.lists.next(targetId, Number(from));
     return { shards: shards.map(messageOf), isEnd };
+  }
+
+  /** No further list will be announced. With `hasAllSources`, any target may have one without announcing it. */
+  seal(hasAllSources: boolean): void {
+    if (hasAllSources) for (const { id } of this.settings.map.targetsByStatus(UPIN | DRAIN)) this.sources.add(id);
+    this.sources.seal();
   }
 
   /** Resolves when nothing of it goes on any more. */
@@ -80,7 +89,7 @@ export class TargetRun {
   }
 
   private async rebuild(): Promise<void> {
-    const works = [this.scan(), new Pull(this.context).run()];
+    const works = [this.scan(), new Pull(this.context).run(this.sources)];
     if (mayHaveEarlierState(this.context)) works.push(forgetMissing(this.context));
     // the first failure is told at once; what the other one still does ends with the run
     for (const work of works) work.catch((error: unknown) => this.fail(error));
