@@ -33,6 +33,11 @@ describe('the coordination of a rebuild', () => {
     expect(system.calls['REBUILD_SEAL']).toBeUndefined();
   });
 
+  it('lets no destination finish before the slowest scan, and polls no list meanwhile', async () => {
+    const { system, shards } = await rebuilt({ engines: 21, targetsPerEngine: 2, shardsPerTarget: 2, scanMs: MINUTE / 2 });
+    expect(system.calls['REBUILD_LIST']).toBeLessThanOrEqual(2 * shards);
+  });
+
   it('finishes when lists are longer than a scan may run ahead', async () => {
     await rebuilt({ engines: 3, targetsPerEngine: 1, shardsPerTarget: 10_000 });
   });

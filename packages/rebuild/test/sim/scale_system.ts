@@ -29,6 +29,8 @@ export interface ScaleSetting {
   readonly shardsPerTarget: number;
   /** Rank 0 neither sends nor serves announcements. */
   readonly hasEarlierRelease?: boolean;
+  /** Rank 0 begins its scan so late. */
+  readonly scanMs?: number;
   /** Rank 0 needs this long to copy what it has been listed. */
   readonly copyMs?: number;
 }
@@ -113,7 +115,7 @@ export class ScaleSystem {
   }
 
   private bootEngine(process: SimProcess<Packet>, rank: number, survivors: readonly number[]): void {
-    const { targetsPerEngine, shardsPerTarget, hasEarlierRelease, copyMs = 0 } = this.setting;
+    const { targetsPerEngine, shardsPerTarget, hasEarlierRelease, scanMs = 0, copyMs = 0 } = this.setting;
     const isEarlier = hasEarlierRelease === true && rank === 0;
     const caller = this.callerOf(process, new SimRpc(process, async (_, request) => serve(request)));
     const endpointOf = (id: number): Endpoint => ({ rank: this.map.targetById(id)!.rank, tag: this.map.targetById(id)!.index });
@@ -130,6 +132,7 @@ export class ScaleSystem {
     const counts = { found: 0n, objects: 0n, records: 0n, bytes: 0n };
 
     const scan = async (target: Target): Promise<void> => {
+      if (rank === 0) await process.sleep(scanMs);
       for (let i = 0; i < shardsPerTarget; i++, counts.found++) {
         const unit = { oid: { hi: 0n, lo: BigInt(this.deliveries.push(0) - 1) }, shard: 0, layoutVersion: 1 };
         await target.lists.add({

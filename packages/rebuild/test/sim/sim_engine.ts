@@ -13,6 +13,7 @@ const HOLDING = UPIN | DRAIN;
 /** Histories travel in two parts. */
 const PARTS = 2;
 const WORK_MS = 40;
+const SCAN_MS = 800;
 const RETRY_MS = 300;
 const CALL_MS = 1000;
 
@@ -188,8 +189,8 @@ export class SimEngine {
   }
 
   private async scan(running: Running): Promise<void> {
+    await this.process.sleep(this.process.random.next() * SCAN_MS);
     for (const rank of this.world.isEarlierRelease ? [] : running.placement.map.ranks()) {
-      await this.process.sleep(this.process.random.next() * WORK_MS);
       if (this.list(running, rank).length === 0) continue;
       await this.ask(running, rank, { kind: 'announce', run: running.run, rank: this.rank }).catch((error: unknown) => {
         if (!isDaosError(error, 'UNREG')) throw error;
