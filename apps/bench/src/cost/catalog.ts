@@ -25,11 +25,15 @@ export interface Workload {
   readonly kind: 'write' | 'read' | 'put' | 'get' | 'tx';
   /** Of one value. */
   readonly bytes: number;
+  /** Keys in each call of `putMany` or `getMany`. Every key counts as an operation. */
+  readonly batch?: number;
 }
 
 export const WORKLOADS: readonly Workload[] = [
   { name: 'put', title: '64 B put', kind: 'put', bytes: 64 },
   { name: 'get', title: '64 B get', kind: 'get', bytes: 64 },
+  { name: 'put-many', title: '64 B putMany, per key', kind: 'put', bytes: 64, batch: 100 },
+  { name: 'get-many', title: '64 B getMany, per key', kind: 'get', bytes: 64, batch: 100 },
   { name: 'write-4k', title: '4 KiB write', kind: 'write', bytes: 4 * KIB },
   { name: 'read-4k', title: '4 KiB read', kind: 'read', bytes: 4 * KIB },
   { name: 'write-1m', title: '1 MiB write', kind: 'write', bytes: MIB },
@@ -40,7 +44,7 @@ export const WORKLOADS: readonly Workload[] = [
 /** The load is spread over this many DAOS objects of one redundancy group each, or RADOS placement groups. */
 export const PLACEMENT_GROUPS = 32;
 
-/** The number of values that a read workload writes first and then reads repeatedly. They fit in the caches of either system. */
-export function workingSetOf({ bytes }: Workload): number {
-  return Math.min(512, (64 * MIB) / bytes);
+/** The number of calls whose values a read workload writes first and then reads repeatedly. These fit in the caches of either system. */
+export function workingSetOf({ bytes, batch }: Workload): number {
+  return batch ? PLACEMENT_GROUPS : Math.min(512, (64 * MIB) / bytes);
 }

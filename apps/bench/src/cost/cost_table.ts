@@ -20,9 +20,10 @@ export function comparisonsOf(records: readonly CostRecord[]): Comparison[] {
   );
 }
 
-/** Three significant digits and at most two decimals; empty for what was not measured. */
+/** Three significant digits and at most two decimals, but never 0 for a small cost; empty for what was not measured. */
 export function formatFigure(value: number | null | undefined): string {
   if (typeof value !== 'number' || Number.isNaN(value)) return '';
+  if (value > 0 && value < 0.01) return value.toLocaleString('en-US', { maximumSignificantDigits: 1 });
   return Number(value.toPrecision(3)).toLocaleString('en-US', { maximumFractionDigits: 2 });
 }
 

@@ -26,9 +26,9 @@ export async function prepareCall(cont: Container, objectClass: string, workload
     case 'read':
       return afterFill(workload, writeCall(objects(), value), readCall(objects(), value.length));
     case 'put':
-      return putCall(kvs(), value);
+      return putCall(kvs(), value, workload.batch);
     case 'get':
-      return afterFill(workload, putCall(kvs(), value), getCall(kvs(), value.length));
+      return afterFill(workload, putCall(kvs(), value, workload.batch), getCall(kvs(), value.length, workload.batch));
     case 'tx':
       return transactionCall(cont, kvs(), value);
   }
@@ -56,12 +56,20 @@ function readCall(objects: readonly DaosObject[], bytes: number): Call {
   };
 }
 
-function putCall(kvs: readonly KvObject[], value: Buffer): Call {
-  return (n) => cyclic(kvs, n).put(`${n}`, value);
+function putCall(kvs: readonly KvObject[], value: Buffer, batch: number | undefined): Call {
+  if (batch === undefined) return (n) => cyclic(kvs, n).put(`${n}`, value);
+  return (n) => cyclic(kvs, n).putMany(keysOf(n, batch).map((key) => [key, value]));
 }
 
-function getCall(kvs: readonly KvObject[], bytes: number): Call {
-  return async (n) => checkLength(n, (await cyclic(kvs, n).get(`${n}`))?.length ?? 0, bytes);
+function getCall(kvs: readonly KvObject[], bytes: number, batch: number | undefined): Call {
+  if (batch === undefined) return async (n) => checkLength(n, (await cyclic(kvs, n).get(`${n}`))?.length ?? 0, bytes);
+  return async (n) => {
+    for (const value of await cyclic(kvs, n).getMany(keysOf(n, batch))) checkLength(n, value?.length ?? 0, bytes);
+  };
+}
+
+function keysOf(call: number, batch: number): string[] {
+  return Array.from({ length: batch }, (_, i) => `${call * batch + i}`);
 }
 
 /** Puts a key into each of two objects whose first shards are on different engines. */
@@ -71,8 +79,8 @@ function transactionCall(cont: Container, kvs: readonly KvObject[], value: Buffe
   return (n) => cont.runTx((tx) => Promise.all(cyclic(pairs, n).map((kv) => kv.put(`${n}`, value, { tx }))));
 }
 
-function checkLength(key: number, found: number, expected: number): void {
-  if (found !== expected) throw new Error(`key ${key}: read ${found} bytes instead of ${expected}`);
+function checkLength(call: number, found: number, expected: number): void {
+  if (found !== expected) throw new Error(`call ${call} read ${found} bytes instead of ${expected}`);
 }
 
 function cyclic<T>(items: readonly T[], n: number): T {

@@ -58,7 +58,7 @@ export class DaosPeer implements Peer {
       return call(calls++);
     };
     const pids = this.system.enginePids();
-    const kernel = (): Counters => ({ ...kernelCounters(process.pid, pids, dir), operations: calls });
+    const kernel = (): Counters => ({ ...kernelCounters(process.pid, pids, dir), operations: calls * (workload.batch ?? 1) });
 
     await measure(inFlight, inFlight, next, { secondsMin: warmUpSeconds });
     // Reading the metrics costs CPU time, so it happens outside the kernel's counters.

@@ -23,8 +23,8 @@ export class RadosPeer implements Peer {
     this.cluster = new CephCluster(options.dir, options.signal);
   }
 
-  supports(_: Redundancy, { kind }: Workload): boolean {
-    return kind in MODES;
+  supports(_: Redundancy, { kind, batch }: Workload): boolean {
+    return kind in MODES && batch === undefined;
   }
 
   async start(redundancies: readonly Redundancy[]): Promise<void> {

@@ -50,7 +50,7 @@ export function dfusePlace(flags: readonly string[], parent: string, rdFac: numb
 }
 
 export async function inTemporaryDirectory<T>(parent: string, work: (directory: string) => Promise<T>): Promise<T> {
-  const directory = await mkdtemp(join(parent, 'mount_perf-'));
+  const directory = await mkdtemp(join(parent, 'bench-'));
   try {
     return await work(directory);
   } finally {

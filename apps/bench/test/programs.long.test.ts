@@ -7,6 +7,7 @@ import { promisify } from 'node:util';
 
 import { WORKLOADS } from '../src/cost/catalog.js';
 import type { CostRecord } from '../src/cost/cost_record.js';
+import type { GrowthRecord } from '../src/growth/growing_store.js';
 
 let dir: string;
 
@@ -40,9 +41,22 @@ describe('cost_perf', () => {
       // Background messages, such as those of the pool service, add a little.
       expect(Math.floor(of(workload).messages!)).toBe(2);
     }
+    for (const workload of ['put-many', 'get-many']) expect(of(workload).messages).toBeCloseTo(2 / 100);
     expect(of('tx').messages).toBeGreaterThanOrEqual(4);
     expect(of('put').log_flushes).toBeGreaterThanOrEqual(1 / 16);
     expect(of('put').server_cpu_us).toBeGreaterThan(0);
     expect(records.at(-1)).toMatchObject({ messages: null, server_cpu_us: null });
+  });
+});
+
+describe('growth_perf', () => {
+  it('reports each size, and finds the keys after the restart', async () => {
+    const records = await run<GrowthRecord>('growth_perf', '--keys 2500');
+    expect(records.map(({ keys }) => keys)).toEqual([2500]);
+    for (const figure of Object.values(records[0]!)) expect(figure).toBeGreaterThan(0);
+  });
+
+  it('rejects sizes that do not grow', async () => {
+    await expect(run('growth_perf', '--keys 2000,1000')).rejects.toThrow('expected ascending numbers of keys');
   });
 });
