@@ -59,9 +59,11 @@ describe('metrics of a pool', () => {
     const metrics = await read();
     const svc = [...metrics].filter(([path]) => path.startsWith('svc/')).map(([path, { type, value }]) => [path, type, value]);
     expect(svc).toEqual([
+      ['svc/degraded', 'gauge', 0],
       ['svc/degraded_ranks', 'gauge', 0],
       ['svc/disabled_targets', 'gauge', 0],
       ['svc/draining_targets', 'gauge', 0],
+      ['svc/failures_tolerated', 'gauge', 0],
       ['svc/leader', 'gauge', 0],
       ['svc/map_version', 'counter', 1],
       ['svc/open_pool_handles', 'gauge', 0],

@@ -72,7 +72,10 @@ describe('metrics of the object service', () => {
         ...KEY_OPS.map((op) => `io/ops/${op}/latency/tgt_0 stats_gauge us`),
         ...['fetch', 'update', ...STAGES].flatMap((op) => SIZES.map((size) => `io/latency/${op}/${size}/tgt_0 stats_gauge us`)),
         ...['fetch', 'update'].map((op) => `${poolPath(`xferred/${op}`)} counter bytes`),
-        ...['resent', 'restarted', 'retry'].map((name) => `${poolPath(name)} counter updates`),
+        ...['resent', 'restarted', 'retry', 'EC_update/full_stripe', 'EC_update/partial'].map(
+          (name) => `${poolPath(name)} counter updates`,
+        ),
+        ...['stripes', 'blocked'].map((name) => `${poolPath(`EC_agg/${name}`)} counter `),
       ].sort(),
     );
   });

@@ -6,7 +6,8 @@ import { Superseded } from './superseded/superseded.js';
 import { ContainerHandle } from './container.js';
 import { ContainerChanges, type VosContainerChange } from './container_changes.js';
 import { OpenContainer } from './open_container.js';
-import type { AggregateStatistics, GcStatistics } from './contract/statistics.js';
+import type { AggregateStatistics, DtxStatistics, GcStatistics } from './contract/statistics.js';
+import { dtxStatisticsOf } from './dtx/dtx_statistics.js';
 import type { Garbage } from './garbage.js';
 import { ContainerRows } from './layout/container_rows.js';
 import { VosFlag } from './ops/flags.js';
@@ -225,6 +226,10 @@ export class PoolHandle implements VosPool {
 
   aggregateStatistics(): AggregateStatistics {
     return this.store.aggregated;
+  }
+
+  dtxStatistics(): DtxStatistics {
+    return dtxStatisticsOf([...this.containers.values()].map(({ dtx }) => dtx));
   }
 
   objectCacheHits(): number {

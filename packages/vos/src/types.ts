@@ -5,7 +5,7 @@ import type { SliceOptions } from './aggregate/pacer.js';
 import type { VosContainerChange } from './container_changes.js';
 import type { AggregateOptions } from './contract/aggregate_options.js';
 import type { DtxStatus, VosArrayRemove, VosDtxRead, VosMarkCorruption, VosPastExtent, VosRestate } from './contract/requests.js';
-import type { AggregateStatistics, GcStatistics } from './contract/statistics.js';
+import type { AggregateStatistics, DtxStatistics, GcStatistics } from './contract/statistics.js';
 import type { EcStripe, IodChecksums, KeyFlavours } from './contract/values.js';
 import type { DtxId } from './dtx/dtx_id.js';
 import type { DtxHandle, DtxMembership } from './dtx/handle.js';
@@ -105,6 +105,7 @@ export interface VosPool {
   /** Resolves when all that was acknowledged or enqueued before is durable. */
   flush(): Promise<void>;
   aggregateStatistics(): AggregateStatistics;
+  dtxStatistics(): DtxStatistics;
   /** How often an object was looked for and found in memory, since the pool was opened. */
   objectCacheHits(): number;
   /** What garbage collection has removed since the pool was opened or the numbers were reset. */

@@ -1,10 +1,11 @@
 import { ComponentStatus } from '@daos/common';
 import { dsContOnOpen } from '@daos/container/ds';
-import { tlsKey, TlsTag, type EngineModule, type Xstream } from '@daos/engine';
+import { tlsKey, TlsTag, type EngineModule, type TargetXstream, type Xstream } from '@daos/engine';
 import { checkServer, POOL_CHILDREN, POOL_SYSTEM } from '@daos/pool/ds';
 
 import { DTX_ABORT, DTX_CHECK, DTX_COMMIT } from '../rpc.js';
 import { Dtx } from './dtx.js';
+import { DtxMetrics } from './metrics.js';
 import { IN_SERVICE, TargetHost, type InServiceArgs } from './target_host.js';
 
 const { UPIN, DRAIN } = ComponentStatus;
@@ -15,7 +16,14 @@ export function dsDtx(xs: Xstream): Dtx {
   return xs.tls(DTX);
 }
 
-function startTarget(xs: Xstream): Dtx {
+function startMetrics(xs: TargetXstream): DtxMetrics {
+  const metrics = new DtxMetrics(xs.target, xs.hlc);
+  xs.tls(POOL_CHILDREN).onStart(({ uuid, vos }) => metrics.addPool(uuid, vos));
+  xs.tls(POOL_CHILDREN).onStop((pool) => metrics.removePool(pool));
+  return metrics;
+}
+
+function startTarget(xs: Xstream, metrics: DtxMetrics): Dtx {
   const dtx = new Dtx(new TargetHost(xs));
   xs.provide(DTX, dtx);
   dsContOnOpen(xs, (pool, container) => dtx.opened({ pool, container }));
@@ -23,18 +31,21 @@ function startTarget(xs: Xstream): Dtx {
   xs.handle(DTX_COMMIT, async (request) => {
     checkServer(DTX_COMMIT.name, request);
     const { ids, ...place } = request.input;
+    metrics.receivedCommit(place.pool, ids.length);
     await dtx.commit(place, ids);
     return { output: {} };
   });
   xs.handle(DTX_ABORT, async (request) => {
     checkServer(DTX_ABORT.name, request);
     const { id, epoch, version, ...place } = request.input;
+    metrics.received(place.pool, 'abort');
     await dtx.abort(place, { id, epoch }, version);
     return { output: {} };
   });
   xs.handle(DTX_CHECK, async (request) => {
     checkServer(DTX_CHECK.name, request);
     const { tries, version, ...place } = request.input;
+    metrics.received(place.pool, 'check');
     return { output: { standings: await dtx.check(place, tries, version) } };
   });
   return dtx;
@@ -47,8 +58,9 @@ export const dtxModule: EngineModule = {
   version: 4,
   start(xs) {
     if (xs.kind === 'target') {
-      const dtx = startTarget(xs);
-      return { cleanup: () => dtx.close() };
+      const metrics = startMetrics(xs);
+      const dtx = startTarget(xs, metrics);
+      return { cleanup: () => dtx.close().finally(metrics.stop) };
     }
     xs.operation(IN_SERVICE, ({ pool, participants }: InServiceArgs) => {
       const { map } = xs.tls(POOL_SYSTEM).lookup(pool);

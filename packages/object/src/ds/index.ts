@@ -81,13 +81,7 @@ export function serveObjects(xs: Xstream, lookup?: HandleLookup): ObjTarget {
     (handler) => metrics.keys('akey_punch', handler),
     servePunch,
   );
-  serveWrites<ObjCpdIn, ObjCpdIn>(
-    target,
-    { replicas: OBJ_CPD },
-    (handler) => metrics.keys('compound', handler),
-    serveTransaction,
-    UPDATE_CLASS,
-  );
+  serveWrites<ObjCpdIn, ObjCpdIn>(target, { replicas: OBJ_CPD }, (handler) => metrics.transaction(handler), serveTransaction, UPDATE_CLASS);
   xs.handle(OBJ_DEPOSIT, (request) => serveDeposit(target, request));
   xs.handle(
     OBJ_DKEY_ENUMERATE,

@@ -1,8 +1,9 @@
 import type { RpcHandler, RpcReply, RpcRequest } from '@daos/cart';
-import type { Uuid } from '@daos/common';
-import { telemetry, type StatsGauge } from '@daos/gurt';
+import { IodType, objectIdIsErasureCoded, type Uuid } from '@daos/common';
+import { telemetry, type Counter, type StatsGauge } from '@daos/gurt';
 import type { FileIoListener } from '@daos/vos';
 
+import { PARITY_INDEX } from '../ec/stripes.js';
 import {
   activeOf,
   countFailedUpdate,
@@ -17,7 +18,7 @@ import {
   type ObjOp,
   type PoolCounters,
 } from '../op_metrics.js';
-import { ObjFlag, type ObjHead } from '../rpc.js';
+import { ObjFlag, TxOpKind, type ObjCpdIn, type ObjHead, type ObjIod } from '../rpc.js';
 
 /** Parts of an operation whose time is told apart, too. */
 const STAGES = {
@@ -29,6 +30,13 @@ const STAGES = {
 } as const;
 export type ObjStage = keyof typeof STAGES;
 
+interface TargetPoolCounters extends PoolCounters {
+  readonly ecFullStripe: Counter;
+  readonly ecPartial: Counter;
+  readonly ecEncoded: Counter;
+  readonly ecDeferred: Counter;
+}
+
 type ObjRequest = RpcRequest<{ readonly head: ObjHead }>;
 type Failed = (request: ObjRequest, error: unknown) => void;
 
@@ -37,7 +45,7 @@ type Failed = (request: ObjRequest, error: unknown) => void;
  * a pool does: a request only counts.
  */
 export class ObjMetrics {
-  private readonly pools = new Map<Uuid, PoolCounters>();
+  private readonly pools = new Map<Uuid, TargetPoolCounters>();
   private readonly stages: Readonly<Record<ObjStage, readonly StatsGauge[]>>;
   private readonly statsGauge: MakeMetric<StatsGauge>;
 
@@ -65,10 +73,15 @@ export class ObjMetrics {
 
   /** From now on what is done in the pool is counted; requests for pools that are not here leave no trace there. */
   addPool(pool: Uuid): void {
-    this.pools.set(
-      pool,
-      poolCountersOf((path, description, unit) => telemetry.counter(`pool/${pool}/${path}/tgt_${this.target}`, { description, unit })),
-    );
+    const counter: MakeMetric<Counter> = (path, description, unit) =>
+      telemetry.counter(`pool/${pool}/${path}/tgt_${this.target}`, { description, unit });
+    this.pools.set(pool, {
+      ...poolCountersOf(counter),
+      ecFullStripe: counter('EC_update/full_stripe', 'Erasure-coded updates that wrote parity', 'updates'),
+      ecPartial: counter('EC_update/partial', 'Erasure-coded updates that wrote only copies instead of parity', 'updates'),
+      ecEncoded: counter('EC_agg/stripes', 'Stripes of small writes that were encoded into parity', ''),
+      ecDeferred: counter('EC_agg/blocked', 'Stripe encoding attempts that were deferred', ''),
+    });
   }
 
   /** The metrics themselves go with all others of the pool. */
@@ -79,6 +92,14 @@ export class ObjMetrics {
   /** A modification is tried again at a later epoch. */
   restarted(pool: Uuid): void {
     this.pools.get(pool)?.restarted.increment();
+  }
+
+  stripesEncoded(pool: Uuid, stripes: number): void {
+    this.pools.get(pool)?.ecEncoded.increment(stripes);
+  }
+
+  encodingDeferred(pool: Uuid): void {
+    this.pools.get(pool)?.ecDeferred.increment();
   }
 
   /** A handler of updates: with the data that the request brings. */
@@ -105,6 +126,16 @@ export class ObjMetrics {
       let bytes = 0;
       if (data) for (const piece of data) bytes += piece.length;
       return bytes;
+    });
+  }
+
+  /** A handler of transactions, which include all updates of erasure-coded objects. The leader counts the bytes of all participants. */
+  transaction<Req extends ObjCpdIn, Rep>(handler: RpcHandler<Req, Rep>): RpcHandler<Req, Rep> {
+    const latency = latencyOf('compound', this.statsGauge);
+    return this.counted('compound', handler, ({ input }, _reply, us) => {
+      latency.set(us);
+      const pool = this.pools.get(input.head.pool);
+      if (pool) countWrites(pool, input);
     });
   }
 
@@ -139,7 +170,7 @@ export class ObjMetrics {
   private counted<Req extends { readonly head: ObjHead }, Rep>(
     op: ObjOp,
     handler: RpcHandler<Req, Rep>,
-    succeeded: (request: ObjRequest, reply: RpcReply<unknown>, us: number) => void,
+    succeeded: (request: RpcRequest<Req>, reply: RpcReply<unknown>, us: number) => void,
     failed?: Failed,
   ): RpcHandler<Req, Rep> {
     const active = activeOf(op, this.statsGauge);
@@ -174,4 +205,19 @@ export class ObjMetrics {
       return reply;
     };
   }
+}
+
+function countWrites(pool: TargetPoolCounters, { ops }: ObjCpdIn): void {
+  let ecUpdates: Counter | undefined;
+  for (const { kind, oid, iods, dataBytes } of ops) {
+    if (dataBytes === 0 || kind === TxOpKind.EXPECT) continue;
+    pool.bytes.update.increment(dataBytes);
+    if (objectIdIsErasureCoded(oid)) ecUpdates = iods.some(isEncoded) ? pool.ecFullStripe : (ecUpdates ?? pool.ecPartial);
+  }
+  ecUpdates?.increment();
+}
+
+/** Parity of an array, or a part of a single value that was split. */
+function isEncoded({ type, size, recxs: [first] }: ObjIod): boolean {
+  return size > 0 && first !== undefined && (type === IodType.SINGLE || first >= PARITY_INDEX);
 }

@@ -13,7 +13,7 @@ interface WriteRpcs<Single, Req extends Single> {
   readonly replicas: ReplicatedRpc<Req>;
 }
 
-type Counted = <Req extends WriteIn>(handler: RpcHandler<Req, ObjAnswer>) => RpcHandler<Req, ObjAnswer>;
+type Counted<In> = <Req extends In>(handler: RpcHandler<Req, ObjAnswer>) => RpcHandler<Req, ObjAnswer>;
 
 /**
  * Serves a kind of modification, from whomever it comes: a client has this target lead it, a leader has it take part. Only what clients
@@ -22,7 +22,7 @@ type Counted = <Req extends WriteIn>(handler: RpcHandler<Req, ObjAnswer>) => Rpc
 export function serveWrites<Single extends WriteIn, Req extends Single>(
   target: ObjTarget,
   { single, replicas }: WriteRpcs<Single, Req>,
-  counted: Counted,
+  counted: Counted<NoInfer<Single>>,
   serve: (target: ObjTarget, write: ObjWrite<NoInfer<Single>>) => RpcReply<ObjAnswer> | Promise<RpcReply<ObjAnswer>>,
   requestClass?: RequestClass<NoInfer<Single>, ObjAnswer>,
 ): void {

@@ -34,3 +34,15 @@ export interface GcStatistics {
   readonly singvs: number;
   readonly recxs: number;
 }
+
+/** The distributed transactions in the open containers of a shard. */
+export interface DtxStatistics {
+  /** Neither committed nor aborted here. */
+  readonly active: number;
+  /** The active ones that are decided, and wait for their commit. */
+  readonly committable: number;
+  /** Remembered, to recognize a resent request. */
+  readonly committed: number;
+  /** The clock reading in the ID of the oldest active one. */
+  readonly oldestHlc: bigint | undefined;
+}

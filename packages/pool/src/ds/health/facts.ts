@@ -11,6 +11,11 @@ export function ranksInUse(service: PoolService): number[] {
   return [...new Set([...serving, ...service.serviceRanks()])].sort((a, b) => a - b);
 }
 
+/** Those of them that failure detection has declared dead. */
+export function deadRanksInUse(service: PoolService): number[] {
+  return ranksInUse(service).filter((rank) => !service.host.isMember(rank));
+}
+
 export function toleranceFacts(service: PoolService, tx: RdbTx, deadRanks: readonly number[]): Omit<ToleranceFacts, 'containers'> {
   return {
     map: service.map,

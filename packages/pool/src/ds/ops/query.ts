@@ -3,7 +3,7 @@ import { failPoint } from '@daos/engine';
 import { FailId, getLogger } from '@daos/gurt';
 
 import { POOL_REBUILD_NONE, PoolQueryBit, type PoolQueryResult, type PoolTargetInfo, type PoolTargetState } from '../../types.js';
-import { ranksInUse, toleranceFacts } from '../health/facts.js';
+import { deadRanksInUse, toleranceFacts } from '../health/facts.js';
 import { isDegraded } from '../health/tolerance.js';
 import { POOL_GLOBAL_VERSION, PoolKey } from '../service/layout.js';
 import type { PoolService } from '../service/pool_service.js';
@@ -16,7 +16,7 @@ const NO_SPACE = { totalBytes: 0, freeBytes: 0 };
 /** Answers a query. Space is of the ranks that reply in time; the others count as dead, like those that failure detection has found. */
 export async function poolQuery(service: PoolService, bits: number): Promise<PoolQueryResult> {
   const { map } = service;
-  const deadRanks = ranksInUse(service).filter((rank) => !service.host.isMember(rank));
+  const deadRanks = deadRanksInUse(service);
   // judging the containers takes a lookup each, which connections and the queries of a complete pool are spared
   const judgesContainers = (bits & PoolQueryBit.REBUILD_STATUS) !== 0 && map.activeTargetCount() < map.targets.length;
   const facts = await service.read((tx) => ({

@@ -8,6 +8,7 @@ import type { AuthSys } from '@daos/security/rpc';
 import type { PoolContainer } from '../../types.js';
 import { poolBootstrap, type PoolBootstrap } from './bootstrap.js';
 import { decodeU32, encodeU32 } from './codec.js';
+import { deadRanksInUse, toleranceFacts } from '../health/facts.js';
 import type { RebuildRequest } from '../membership/rebuild_policy.js';
 import { SYSTEM_SELF_HEAL_DEFAULT, type SystemSelfHeal } from '../membership/system_policy.js';
 import { LeaderDuties } from './leader_duties.js';
@@ -216,6 +217,7 @@ export class PoolService implements RsvcLeader {
       rank: this.host.rank,
       map: this.map,
       openHandles: this.number(tx, PoolKey.NHANDLES),
+      tolerance: () => ({ ...toleranceFacts(this, tx, deadRanksInUse(this)), containers: this.containerStates(tx) }),
     }));
     return 'up';
   }

@@ -1,19 +1,25 @@
 import { ComponentStatus, type PoolMap, type Uuid } from '@daos/common';
 import { telemetry } from '@daos/gurt';
 
+import { containerTolerance, isDegraded, serviceTolerance, type ToleranceFacts } from '../health/tolerance.js';
+
 /** What the metrics tell of a pool's service. */
 interface ServiceFacts {
   readonly rank: number;
   readonly map: PoolMap;
   readonly openHandles: number;
+  readonly tolerance: () => ToleranceFacts;
 }
 
 const DISABLED = ComponentStatus.DOWN | ComponentStatus.DOWNOUT;
+/** Judging the containers takes several lookups each, so the result is reused for this long unless the pool map changes. */
+const HEALTH_AGE_MS_MAX = 10_000;
 
 /** What the leader of a pool's service knows, for as long as it leads; other replicas have zeros, as in DAOS. */
 export class ServiceMetrics {
   private readonly stopReading: () => void;
   private readonly directory: string;
+  private judged = { atMs: -Infinity, mapVersion: 0 };
 
   /** `facts` are asked for when metrics are read. */
   constructor(
@@ -24,6 +30,7 @@ export class ServiceMetrics {
     this.refresh();
     this.stopReading = telemetry.onRead(() => {
       this.refresh();
+      this.refreshHealth();
     });
   }
 
@@ -42,6 +49,16 @@ export class ServiceMetrics {
     this.gauge('disabled_targets', 'Pool storage targets (disabled)', map.targetsByStatus(DISABLED).length);
     this.gauge('draining_targets', 'Pool storage targets (draining)', map.targetsByStatus(ComponentStatus.DRAIN).length);
     telemetry.counter(`${this.directory}/map_version`, { description: 'Pool map version' }).set(map.version);
+  }
+
+  private refreshHealth(): void {
+    const { map, tolerance } = this.facts();
+    if (map.version === this.judged.mapVersion && performance.now() - this.judged.atMs < HEALTH_AGE_MS_MAX) return;
+    this.judged = { atMs: performance.now(), mapVersion: map.version };
+    const facts = tolerance();
+    const failures = facts.containers.reduce((least, one) => Math.min(least, containerTolerance(facts, one)), serviceTolerance(facts));
+    this.gauge('degraded', 'Data redundancy: 0 normal, 1 degraded', Number(isDegraded(facts)));
+    this.gauge('failures_tolerated', 'Failures that the service and all containers tolerate; negative if one is unavailable', failures);
   }
 
   private gauge(name: string, description: string, value: number): void {

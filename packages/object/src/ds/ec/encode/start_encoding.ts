@@ -1,6 +1,5 @@
 import { dsContOnAggregation } from '@daos/container/ds';
 import type { Uuid } from '@daos/common';
-import { telemetry, type Counter } from '@daos/gurt';
 
 import { PoolRules } from '../pool_rules.js';
 import type { ObjTarget } from '../../target.js';
@@ -14,12 +13,8 @@ export function startEncoding(target: ObjTarget): void {
 }
 
 function hostOf(target: ObjTarget, pool: Uuid): EncoderHost {
-  const { xs } = target;
+  const { xs, metrics } = target;
   const rules = new PoolRules(xs, pool);
-  const counterOf = (name: string, description: string): Counter =>
-    telemetry.counter(`pool/${pool}/EC_agg/${name}/tgt_${xs.target}`, { description });
-  const encoded = counterOf('stripes', 'Stripes of small writes that were encoded into parity');
-  const failed = counterOf('blocked', 'Stripe encoding attempts that were deferred');
   return {
     pool,
     rank: xs.engine.rank,
@@ -30,10 +25,10 @@ function hostOf(target: ObjTarget, pool: Uuid): EncoderHost {
     mapVersion: () => rules.mapVersion,
     rulesOf: (container) => rules.of(container),
     encoded: (stripes) => {
-      encoded.increment(stripes);
+      metrics.stripesEncoded(pool, stripes);
     },
     failed: () => {
-      failed.increment();
+      metrics.encodingDeferred(pool);
     },
   };
 }
