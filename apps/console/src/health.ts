@@ -19,16 +19,15 @@ import { errorText } from './error_text.js';
 import type { HealthReport, PoolDetails, PoolReport, PoolStatus, Problem, RankReport, Tolerance } from './reports.js';
 
 const SYSTEM_TIMEOUT_MS = 3_000;
-/** The pool service waits 3 s for a silent rank. */
+/** The server waits 1 s for a silent engine, and the pool service another 3 s. */
 const POOL_TIMEOUT_MS = 6_000;
 /** Without `space`, which waits for every target. */
-const PARTS: readonly PoolQueryPart[] = ['rebuild', 'enabled_engines', 'disabled_engines', 'dead_engines'];
-const WORST_FIRST: readonly PoolStatus[] = ['unavailable', 'rebuilding', 'degraded', 'healthy'];
+const PARTS: readonly PoolQueryPart[] = ['rebuild', 'enabled_engines', 'disabled_engines'];
+const WORST_FIRST: readonly PoolStatus[] = ['unavailable', 'unresponsive', 'rebuilding', 'degraded', 'healthy'];
 
 interface CheckedPool {
   readonly report: PoolReport;
   readonly problems: readonly Problem[];
-  readonly info?: PoolInfo;
 }
 
 /** Combines `dmg system query` with the health that `dmg pool query` shows of each pool. The pool services assess that health. */
@@ -66,10 +65,10 @@ async function checkPool(client: ControlClient, listed: PoolInfo, signal: AbortS
       managementService: health?.managementFailures,
     };
     const report = { ...identity, status: statusOf(info, tolerance), tolerance, details: detailsOf(info) };
-    return { report, problems: health?.problems ?? [], info };
+    return { report, problems: health?.problems ?? [] };
   } catch (error) {
     return {
-      report: { ...identity, status: 'unavailable', tolerance: { poolService: -1 } },
+      report: { ...identity, status: 'unresponsive', tolerance: {} },
       problems: [silentPoolProblem(errorText(error))],
     };
   }
@@ -104,33 +103,36 @@ function detailsOf({ totalTargets, disabledTargets, serviceLeader, serviceRanks,
 function combine(members: readonly SystemMember[], downReplicas: readonly string[], checked: CheckedPool[]): Omit<HealthReport, 'system'> {
   const severity = ({ report }: CheckedPool): number => WORST_FIRST.indexOf(report.status);
   const pools = checked.toSorted((a, b) => severity(a) - severity(b) || a.report.name.localeCompare(b.report.name));
-  const responding = pools.filter(({ info }) => info !== undefined);
-  const ranks = members.map((member) => rankOf(member, pools)).sort((a, b) => a.rank - b.rank);
+  const responding = pools.filter(({ report }) => report.status !== 'unresponsive');
+  const silent = new RankSet(pools.flatMap(ranksToStart));
+  const ranks = members.map((member) => rankOf(member, silent)).sort((a, b) => a.rank - b.rank);
   const least = (subject: keyof Tolerance): number | undefined => {
     const known = pools.flatMap(({ report }) => report.tolerance[subject] ?? []);
-    return known.length > 0 ? Math.min(...known) : undefined;
+    // A pool that does not respond may tolerate less than the others.
+    const isComplete = subject === 'managementService' || responding.length === pools.length;
+    return isComplete && known.length > 0 ? Math.min(...known) : undefined;
   };
   const tolerance = { data: least('data'), poolService: least('poolService'), managementService: least('managementService') };
   // A pool that responds has the most specific advice. One that does not respond waits for its ranks.
   const problems = [
     ...poolProblems(responding),
     ...(tolerance.managementService === undefined ? downReplicas.map(replicaProblem) : []),
-    ...rankProblems(ranks.filter(({ rank }) => !responding.some((pool) => reportsRank(pool, rank)))),
-    ...poolProblems(pools.filter(({ info }) => info === undefined)),
+    ...rankProblems(ranks.filter(({ rank }) => !silent.has(rank))),
+    ...poolProblems(pools.filter(({ report }) => report.status === 'unresponsive')),
   ];
   const worst = pools[0]?.report.status ?? 'healthy';
   const status = worst === 'healthy' && problems.length > 0 ? 'degraded' : worst;
   return { status, problems, tolerance, ranks, pools: pools.map(({ report }) => report) };
 }
 
-function rankOf({ rank, faultDomain, addr, state, info }: SystemMember, pools: readonly CheckedPool[]): RankReport {
+function rankOf({ rank, faultDomain, addr, state, info }: SystemMember, silent: RankSet): RankReport {
   const name = memberStateByName(state) ?? 'Unknown';
-  const isSilent = name === 'Joined' && pools.some((pool) => pool.info?.deadRanks?.has(rank) && !pool.info.disabledRanks?.has(rank));
-  return { rank, faultDomain, address: addr, state: isSilent ? 'Unresponsive' : name, reason: info };
+  return { rank, faultDomain, address: addr, state: name === 'Joined' && silent.has(rank) ? 'Unresponsive' : name, reason: info };
 }
 
-function reportsRank({ info, problems }: CheckedPool, rank: number): boolean {
-  return problems.length > 0 && (info?.deadRanks?.has(rank) === true || info?.disabledRanks?.has(rank) === true);
+/** The pool service probes its ranks, and so knows of a silent one long before the system. It names them only in its advice. */
+function ranksToStart({ problems }: CheckedPool): number[] {
+  return problems.flatMap(({ command = '' }) => [...RankSet.parse(/^dmg system start --ranks=([\d,]+)$/.exec(command)?.[1] ?? '')]);
 }
 
 /** What several pools report in the same words, such as a lost replica of the management service, is listed once. */

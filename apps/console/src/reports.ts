@@ -7,7 +7,8 @@ export interface Reports {
   readonly activity: ActivityReport;
 }
 
-export type PoolStatus = 'healthy' | 'rebuilding' | 'degraded' | 'unavailable';
+/** `unresponsive`: the pool service did not reply, which says nothing about the data. */
+export type PoolStatus = 'healthy' | 'rebuilding' | 'degraded' | 'unresponsive' | 'unavailable';
 
 export interface Problem {
   readonly text: string;

@@ -10,9 +10,14 @@ const SUMMARIES: Readonly<Record<HealthReport['status'], string>> = {
   healthy: 'No pool or rank reports a problem.',
   rebuilding: 'Data is available, and is being copied between targets.',
   degraded: 'Data is available, but the system needs attention.',
+  unresponsive: 'A pool service is waiting for a stalled rank, is electing a leader, or has lost its quorum.',
   unavailable: 'Some data cannot be accessed.',
   unreachable: 'The state of the system is unknown.',
 };
+
+function summaryOf({ status, tolerance }: HealthReport): string {
+  return SUMMARIES[status] + (tolerance.data === 0 && status !== 'unavailable' ? ' A single failure can make data unavailable.' : '');
+}
 
 /** `health` is undefined until the first report. */
 export function StatusBanner({ health }: { readonly health: HealthReport | undefined }): ReactNode {
@@ -24,7 +29,7 @@ export function StatusBanner({ health }: { readonly health: HealthReport | undef
       <div className="verdict">
         <Icon tone={tone} />
         <h2 role="status">{label}</h2>
-        <p className="muted">{health && SUMMARIES[health.status]}</p>
+        <p className="muted">{health && summaryOf(health)}</p>
       </div>
       {problems.length > 0 && <Problems problems={problems} />}
       {pools.map(
@@ -100,7 +105,11 @@ export function Overview({ health, space }: { readonly health: HealthReport; rea
         <dl className="figures">
           <Fraction label="Ranks" part={ranks.filter(({ state }) => state === 'Joined').length} whole={ranks.length} />
           <Fraction label="Pool targets" part={sum('totalTargets') - sum('disabledTargets')} whole={sum('totalTargets')} />
-          <Fraction label="Pools" part={pools.filter(({ status }) => status !== 'unavailable').length} whole={pools.length} />
+          <Fraction
+            label="Pools"
+            part={pools.filter(({ status, details }) => details && status !== 'unavailable').length}
+            whole={pools.length}
+          />
         </dl>
       </Tile>
       <Capacity space={space} />

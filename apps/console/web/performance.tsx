@@ -110,7 +110,7 @@ function optionsOf({ format, scaleMin }: Quantity, width: number, onCursor: (ind
     },
     axes: [
       { ...AXIS, size: 22, space: 90, grid: { show: false }, values: (_plot, ticks) => ticks.map((tick) => formatTime(tick * 1000)) },
-      { ...AXIS, size: 62, space: 28, grid: { stroke: '#7d879530', width: 1 }, values: (_plot, ticks) => ticks.map(format) },
+      { ...AXIS, size: 62, space: 20, grid: { stroke: '#7d879530', width: 1 }, values: (_plot, ticks) => ticks.map(format) },
     ],
     series: [{}, ...SERIES.map(({ color }) => ({ stroke: color, fill: `${color}1c`, width: 1.5, points: { show: false } }))],
   };

@@ -58,7 +58,7 @@ function Pool({ pool: { uuid, name, status, tolerance, details }, space, startsO
             <dt>Rebuild</dt>
             <dd>{details.rebuild ? rebuildSummary(details.rebuild) : 'unknown'}</dd>
           </dl>
-          {space && <Targets ranks={space.ranks} />}
+          {space && space.ranks.length > 0 && <Targets ranks={space.ranks} />}
           <Containers {...details} />
         </>
       )}

@@ -9,6 +9,7 @@ export const STATUS: Readonly<Record<HealthReport['status'], { readonly label: s
   healthy: { label: 'Healthy', tone: 'good' },
   rebuilding: { label: 'Rebuilding', tone: 'busy' },
   degraded: { label: 'Degraded', tone: 'warn' },
+  unresponsive: { label: 'Not responding', tone: 'bad' },
   unavailable: { label: 'Unavailable', tone: 'bad' },
   unreachable: { label: 'Unreachable', tone: 'bad' },
 };

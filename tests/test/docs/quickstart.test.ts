@@ -113,7 +113,10 @@ describe('npm start in the foreground', () => {
   it('prints a ready line with commands that work, and ends with 0 at Ctrl-C; a second start finds the data', async () => {
     const work = await mkdtemp(join(tmpdir(), 'daos-start-'));
     try {
-      const first = await startAndStop(work, async (commands) => {
+      const first = await startAndStop(work, async (commands, output) => {
+        const [, url, token] = /^Web console: (\S+)#token=(\S+)$/m.exec(output) ?? [];
+        const report = await fetch(`${url}api/health`, { headers: { authorization: `Bearer ${token}` } });
+        expect(await report.json()).toMatchObject({ status: 'healthy', pools: [{ name: 'tank' }] });
         expect(commands).toHaveLength(3);
         for (const command of commands.filter((line) => !line.includes('copy'))) {
           const [bin = '', ...args] = command.replace(/^\S*node_modules\/\.bin\//, '').split(' ');
@@ -159,7 +162,7 @@ describe('npm start in the foreground', () => {
 /** Starts a system in `cwd`, runs `use` with the printed commands once it is ready, then interrupts it as Ctrl-C does. */
 function startAndStop(
   cwd: string,
-  use: (commands: string[]) => Promise<void>,
+  use: (commands: string[], output: string) => Promise<void>,
 ): Promise<{ code: number | null; signal: NodeJS.Signals | null }> {
   return new Promise((done, fail) => {
     const child = spawn(process.execPath, [resolve(WORKSPACE, 'apps/local/bin/daos_local.mjs'), 'start'], {
@@ -176,7 +179,7 @@ function startAndStop(
         .split('\n')
         .filter((line) => /^ {2}\S*node_modules\/\.bin\//.test(line))
         .map((line) => line.trim());
-      used = use(commands)
+      used = use(commands, output)
         .catch(fail)
         .finally(() => child.kill('SIGINT'));
     };
