@@ -1,6 +1,10 @@
-import { execFile } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdir, readFile, readdir, rm, writeFile } from 'node:fs/promises';
+import type { IncomingMessage } from 'node:http';
+import { get } from 'node:https';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 
 import { InstalledRelease, TempSystem, WORKSPACE } from '../src/index.js';
@@ -85,8 +89,46 @@ describe('a release, installed in a fresh root folder', () => {
       const env = { DAOS_AGENT_DRPC_DIR: agentDir };
       await installed('daos', ['filesystem', 'put', join(WORKSPACE, 'LICENSE'), 'daos://tank/home/licence'], env);
       expect(await installed('daos', ['filesystem', 'cat', 'daos://tank/home/licence'], env)).toMatch(/BSD/);
+      await checkConsole(controlConfig, certificates);
     } finally {
       await temp.remove();
     }
   });
+
+  it('has the alert rules and the dashboard', async () => {
+    expect(await readdir(join(root, 'usr/share/daos/monitoring'))).toEqual(['daos_alerts.yml', 'daos_dashboard.json']);
+  });
+
+  /** The installed `dmg console` serves its page and reports over TLS, under the name in its certificate. */
+  async function checkConsole(controlConfig: string, certificates: string): Promise<void> {
+    const [tokenFile, token] = [join(release.directory, 'token'), 'a-token-of-21-letters'];
+    await writeFile(tokenFile, token);
+    const tls = ['--tls-cert', join(certificates, 'server.crt'), '--tls-key', join(certificates, 'server.key')];
+    const args = ['-o', controlConfig, 'console', '--listen', '127.0.0.1:0', '--token-file', tokenFile, ...tls];
+    const child = spawn(join(release.programsDir, 'dmg'), args, {
+      env: { DAOS_NODE: process.execPath },
+      stdio: ['ignore', 'pipe', 'inherit'],
+    });
+    const exited = once(child, 'exit');
+    try {
+      const line = String((await once(child.stdout, 'data'))[0]);
+      expect(line).not.toContain(token);
+      const options = {
+        ca: await readFile(join(certificates, 'daosCA.crt')),
+        headers: { host: 'server', authorization: `Bearer ${token}` },
+      };
+      const read = async (path: string): Promise<string> =>
+        text((await once(get(`${/https:\S+/.exec(line)?.[0]}${path}`, options), 'response'))[0] as IncomingMessage);
+      expect(await read('')).toContain('<title>DAOS console</title>');
+      expect(JSON.parse(await read('api/health'))).toMatchObject({ status: 'healthy', pools: [{ name: 'tank' }] });
+      const activity = JSON.parse(await read('api/activity')) as object;
+      expect(activity).toMatchObject({
+        failures: [],
+        events: expect.arrayContaining([expect.objectContaining({ name: 'engine_format_required' })]),
+      });
+    } finally {
+      child.kill('SIGTERM');
+    }
+    expect(await exited).toEqual([0, null]);
+  }
 });
