@@ -14,6 +14,17 @@ describe('leader search', () => {
     expect(s.choose()).toBe(asked[0]);
   });
 
+  it('begins at a leader that has announced itself, and does not return to it in the same term once it has failed', () => {
+    const s = search(1, 2, 3);
+    s.learn(2, 5);
+    expect([s.choose(), s.choose()]).toEqual([2, 2]);
+    s.complete(2, { transport: new DaosError('TIMEDOUT') });
+    s.learn(2, 5);
+    expect(s.choose()).not.toBe(2);
+    s.learn(2, 6);
+    expect(s.choose()).toBe(2);
+  });
+
   it('gives DER_NOTREPLICA when no rank is left', () => {
     const s = search(1);
     expect(s.complete(1, { status: NOTREPLICA })).toBe('rechoose');

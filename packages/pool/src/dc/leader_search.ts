@@ -51,6 +51,11 @@ export class LeaderSearch {
     return rank;
   }
 
+  /** Takes in a leader that has announced itself, unless this term or a later one is known. */
+  learn(rank: number, term: number): void {
+    this.adopt(rank, { rank, term }, false);
+  }
+
   /** Takes in what rank `asked` gave. `proceed`: the reply is the service's answer; `rechoose`: ask another rank. */
   complete(asked: number, outcome: TryOutcome): 'proceed' | 'rechoose' {
     const { transport, status, hint } = outcome;

@@ -60,6 +60,8 @@ export class PoolHandle implements DcPool {
   /** Newest version seen in any reply. */
   private noted: number;
   private refreshing: Promise<PoolMap> | undefined;
+  /** The ranks are asked for the map in turn, so one that hangs is not asked twice in a row. */
+  private mapSource = Math.floor(Math.random() * 2 ** 30);
   private disconnected = false;
 
   /** With `connectAgain`, an evicted handle is replaced. */
@@ -213,7 +215,7 @@ export class PoolHandle implements DcPool {
   private async fetchMap(options: DcOptions): Promise<PoolMap> {
     const deadline = performance.now() + (options.timeoutMs ?? TIMEOUT_MS_DEFAULT);
     const ranks = this.current.enabledRanks();
-    const rank = ranks[Math.floor(Math.random() * ranks.length)];
+    const rank = ranks[this.mapSource++ % ranks.length];
     try {
       if (rank !== undefined) await this.fetchMapFrom(rank, options);
     } catch (error) {

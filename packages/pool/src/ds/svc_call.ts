@@ -9,11 +9,12 @@ import { POOL_SYSTEM } from './system.js';
 
 /** Calls the leader of a pool's service in the name of the administrator, from the system xstream of any engine. */
 export async function svcCall<Req, Rep>(xs: Xstream, pool: PoolSvcTarget, rpc: ServiceRpc<Req, Rep>, body: Req): Promise<Rep> {
+  const system = xs.tls(POOL_SYSTEM);
   const peer = {
-    cart: xs.tls(POOL_SYSTEM).caller,
+    cart: system.caller,
     hlc: xs.hlc,
     pool: pool.poolUuid,
-    search: new LeaderSearch(pool.svcRanks),
+    search: system.withLeader(pool.poolUuid, new LeaderSearch(pool.svcRanks)),
   };
   return (await dcRsvcCall(peer, rpc, UUID_NIL, body, { timeoutMs: pool.timeoutMs })).body;
 }

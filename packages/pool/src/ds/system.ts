@@ -118,7 +118,14 @@ export class PoolSystem {
     let search = this.searches.get(pool);
     if (!search) this.searches.set(pool, (search = new LeaderSearch(svcRanks)));
     else if (search.candidates.length === 0) search.reset(svcRanks);
-    return { cart: this.caller, hlc: this.xs.hlc, pool, search };
+    return { cart: this.caller, hlc: this.xs.hlc, pool, search: this.withLeader(pool, search) };
+  }
+
+  /** Makes a search begin at the leader that has sent the pool map. Another replica may hang, which costs the timeout of an RPC. */
+  withLeader(pool: Uuid, search: LeaderSearch): LeaderSearch {
+    const record = this.serviceRecord(pool);
+    if (record && search.candidates.includes(record.leaderRank)) search.learn(record.leaderRank, record.term);
+    return search;
   }
 
   /** Starts every pool found in the storage; the administrator hears of one that cannot be started, and it is left alone. */
