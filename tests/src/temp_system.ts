@@ -63,6 +63,15 @@ export class TempSystem {
     return temp;
   }
 
+  /** The process of a rank's engine, which has to be running. */
+  async pidOfRank(rank: number): Promise<number> {
+    const env = { DAOS_AGENT_DRPC_DIR: this.system.agentDir };
+    const { stdout, stderr } = await runCommand('cart', 'cart_ctl', ['get_pid', '--rank', String(rank)], { env });
+    const pid = /pid: (\d+)/.exec(stdout)?.[1];
+    if (pid === undefined) throw new Error(`cart_ctl did not report the process of rank ${rank}: ${stderr}`);
+    return Number(pid);
+  }
+
   dmg(args: readonly string[], options: CommandOptions = {}): Promise<CommandResult> {
     return runCommand('dmg', 'dmg', ['-o', this.system.controlConfig, ...args], options);
   }

@@ -54,6 +54,18 @@ describe('hedged reads', () => {
     expect(pings).toEqual([0, 1, 2, 3]);
   });
 
+  it('look for an alternative while their target hangs, and move as soon as there is one', async () => {
+    const { hedge, pass } = fixture(0);
+    const seen = { looks: 0, cancels: 0 };
+    const onHung = () => (++seen.looks < 3 ? Promise.reject(new DaosError('TIMEDOUT')) : Promise.resolve());
+    const end = hedge.watch({ endpoint: at(0), peers: () => [at(0)], onHung, hasAlternative: () => seen.looks === 3 }, () => {
+      seen.cancels++;
+      end();
+    });
+    await pass(10_000);
+    expect(seen).toEqual({ looks: 3, cancels: 1 });
+  });
+
   it('leave a slow read with a target that replies to probes', async () => {
     const { cancelled, read, pass } = fixture(1);
     read(0);

@@ -41,7 +41,7 @@ describe('engines of one system', () => {
   });
 
   it('find out one that stands still and exclude it; when it goes on it ends, starts again, and is back', async () => {
-    const pid = await pidOf(RANK);
+    const pid = await temp.pidOfRank(RANK);
     process.kill(pid, 'SIGSTOP');
     try {
       await until(async () => (await states())[RANK] === 'excluded', 200);
@@ -50,7 +50,7 @@ describe('engines of one system', () => {
       process.kill(pid, 'SIGCONT');
     }
     await until(async () => (await states())[RANK] === 'joined', 200);
-    expect(await pidOf(RANK)).not.toBe(pid);
+    expect(await temp.pidOfRank(RANK)).not.toBe(pid);
     expect(await states()).toEqual(['joined', 'joined', 'joined']);
   }, 240_000);
 
@@ -79,14 +79,6 @@ describe('engines of one system', () => {
     const { code, stdout, stderr } = await runCommand('metrics', 'daos_metrics', args);
     if (code !== 0) throw new Error(`daos_metrics does not tell ${path} of engine ${index}: ${stderr}`);
     return stdout.trimEnd().split('\n').at(-1)?.split(',') ?? [];
-  }
-
-  async function pidOf(rank: number): Promise<number> {
-    const args = ['get_pid', '--rank', String(rank)];
-    const { stdout, stderr } = await runCommand('cart', 'cart_ctl', args, { env: { DAOS_AGENT_DRPC_DIR: temp.system.agentDir } });
-    const pid = /pid: (\d+)/.exec(stdout)?.[1];
-    if (pid === undefined) throw new Error(`cart_ctl does not tell the process of rank ${rank}: ${stderr}`);
-    return Number(pid);
   }
 
   /** Of the members, by rank. */

@@ -1,7 +1,7 @@
 import { daosInit, type Daos } from '@daos/client';
 import { until } from '@daos/gurt/testing';
 
-import { runCommand, TempSystem } from '../../src/index.js';
+import { TempSystem } from '../../src/index.js';
 
 const CLIENTS = 4;
 /** Per client. The more there are, the more likely a reply is lost. */
@@ -50,7 +50,7 @@ describe('a pool whose service has three replicas', () => {
     await Promise.race([done, until(() => created() > (CLIENTS * CONTAINERS) / 4)]);
     const { svc_ldr: leader, svc_reps: replicas } = await service();
     expect(replicas).toHaveLength(3);
-    process.kill(await pidOf(leader), 'SIGKILL');
+    process.kill(await temp.pidOfRank(leader), 'SIGKILL');
     await done;
     const pauses = creators.map(({ longestGapMs }) => Math.round(longestGapMs));
     process.stdout.write(`longest pause of each client: ${pauses.join(', ')} ms\n`);
@@ -66,13 +66,5 @@ describe('a pool whose service has three replicas', () => {
   async function service(): Promise<{ svc_ldr: number; svc_reps: number[] }> {
     const { stdout } = await temp.dmg(['pool', 'query', 'tank', '--json']);
     return (JSON.parse(stdout) as { response: { svc_ldr: number; svc_reps: number[] } }).response;
-  }
-
-  async function pidOf(rank: number): Promise<number> {
-    const env = { DAOS_AGENT_DRPC_DIR: temp.system.agentDir };
-    const { stdout, stderr } = await runCommand('cart', 'cart_ctl', ['get_pid', '--rank', String(rank)], { env });
-    const pid = /pid: (\d+)/.exec(stdout)?.[1];
-    if (pid === undefined) throw new Error(`cart_ctl does not tell the process of rank ${rank}: ${stderr}`);
-    return Number(pid);
   }
 });

@@ -1,7 +1,7 @@
 import { daosInit, type Container, type Daos, type KvObject, type Pool } from '@daos/client';
 import { dfsContCreate, dfsMount } from '@daos/dfs';
 
-import { runCommand, TempSystem } from '../../src/index.js';
+import { TempSystem } from '../../src/index.js';
 import { Pace } from '../pace.js';
 
 /** Of the pool's ranks one may fail; on one host, ranks are what fails apart. */
@@ -65,7 +65,7 @@ describe('objects with copies', () => {
     const kv = await cont.kvCreate();
     await Promise.all(Array.from({ length: KEYS }, (_, i) => kv.put(`key ${i}`, Buffer.from(`${i}`))));
 
-    process.kill(await pidOf(1), 'SIGKILL');
+    process.kill(await temp.pidOfRank(1), 'SIGKILL');
     expect(content.equals(await dfs.readFile('/file'))).toBe(true);
     for (let i = 0; i < KEYS; i++) expect(numberOf(await kv.get(`key ${i}`))).toBe(i);
     const keys: string[] = [];
@@ -79,7 +79,7 @@ describe('objects with copies', () => {
   });
 
   it('are the same in all copies, and lose no acknowledged write, after engines were killed under load', async () => {
-    const pids = [await pidOf(0), await pidOf(2)];
+    const pids = [await temp.pidOfRank(0), await temp.pidOfRank(2)];
     await countDuring(async (counters, pace) => {
       for (const pid of pids) {
         await counted(counters);
@@ -92,7 +92,7 @@ describe('objects with copies', () => {
   }, 180_000);
 
   it('are written without an engine that stays down, when that is excluded from the pool', async () => {
-    const pid = await pidOf(1);
+    const pid = await temp.pidOfRank(1);
     await countDuring(async (counters, pace) => {
       await counted(counters);
       // it was restarted before: the next time comes minutes later
@@ -128,13 +128,5 @@ describe('objects with copies', () => {
     const before = counters.map(({ acknowledged }) => acknowledged);
     while (counters.some(({ acknowledged }, i) => acknowledged < (before[i] ?? 0) + 5))
       await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-
-  async function pidOf(rank: number): Promise<number> {
-    const env = { DAOS_AGENT_DRPC_DIR: temp.system.agentDir };
-    const { stdout, stderr } = await runCommand('cart', 'cart_ctl', ['get_pid', '--rank', String(rank)], { env });
-    const pid = /pid: (\d+)/.exec(stdout)?.[1];
-    if (pid === undefined) throw new Error(`cart_ctl does not tell the process of rank ${rank}: ${stderr}`);
-    return Number(pid);
   }
 });

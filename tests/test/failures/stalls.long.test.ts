@@ -77,8 +77,27 @@ describe('objects with redundancy while engines are away', () => {
     await dfs.umount();
   });
 
+  it('resends the writes that a paused engine leads as soon as it is excluded', async () => {
+    const stores = [await cont.kvCreate({ class: 'RP_4G1' }), await cont.kvCreate({ class: 'EC_2P2G1' })];
+    // The exclusion itself must not wait for the paused engine, as it would for the pool's leader or the server's first engine.
+    const pids = await Promise.all([0, 1, 2, 3].map((rank) => temp.pidOfRank(rank)));
+    const leader = Number(/leader=(\d)/.exec((await temp.dmg(['pool', 'query', 'tank'])).stdout)?.[1]);
+    const rank = pids.findIndex((pid, i) => i !== leader && pid !== temp.system.enginePids()[0]);
+    const paused = pids[rank]!;
+    process.kill(paused, 'SIGSTOP');
+    try {
+      // The first attempt may take all of this time, so a write that waits for its RPC to time out fails.
+      const writes = Promise.all(stores.flatMap((kv) => KEYS.map((key) => kv.put(key, valueOf(key), { timeoutMs: 20_000 }))));
+      writes.catch(() => undefined);
+      await until(async () => (await temp.dmg(['pool', 'exclude', '--force', `--ranks=${rank}`, 'tank'])).code === 0, 500);
+      await writes;
+    } finally {
+      process.kill(paused, 'SIGCONT');
+    }
+    for (const kv of stores) expect(await kv.getMany(KEYS, 'utf8')).toEqual(KEYS.map(valueOf));
+  });
+
   it('opens and overwrites an existing file when the pool is too small for a new one', async () => {
-    await until(async () => (await temp.dmg(['pool', 'exclude', '--force', '--ranks=3', 'tank'])).code === 0, 500);
     await until(async () => (await poolQuery(admin, 'tank', ['rebuild'])).rebuild?.derivedState === 'done', 200);
     const dfs = await dfsMount(cont);
     await dfs.writeFile('/a', 'new');

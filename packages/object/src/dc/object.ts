@@ -16,10 +16,9 @@ import { layoutGroup, type ShardPlace } from '@daos/placement';
 
 import { keyFlavours, objectIdClassBits } from '../key_flavours.js';
 import type { ObjHead } from '../rpc.js';
-import { LeaderRoute, ReadRoute, SilentRanks, leaderOf, type ReplicaSource } from './replicas.js';
+import { LeaderRoute, ReadRoute, leaderOf, type ReplicaSource } from './replicas.js';
 import { clientIdOf, requestHead, type HeadParts } from './head.js';
-import { Hedge } from './hedge/hedge.js';
-import { pingTarget } from './hedge/ping.js';
+import { livenessOf, watchLeader } from './hedge/liveness.js';
 import { Erasure } from './ec/erasure.js';
 import { computeLayout, type ObjectLayout } from './layout.js';
 import type { ShardAddress, ShardTarget } from './retry.js';
@@ -33,16 +32,6 @@ interface CachedLayout {
 
 /** Readers that have just written through the same handle ask the leader for so long. */
 const FRESH_MS = 2000;
-/** Per pool in use. */
-const liveness = new WeakMap<object, Liveness>();
-
-type Liveness = Required<Pick<ReplicaSource, 'silentRanks' | 'hedge'>>;
-
-function newLiveness(pool: DcCont['pool']): Liveness {
-  const made = { silentRanks: new SilentRanks(), hedge: new Hedge((endpoint) => pingTarget(pool.system.cart, endpoint)) };
-  liveness.set(pool, made);
-  return made;
-}
 
 /**
  * An open object: an id, its class and where its shards are. Opening is local and says nothing about existence.
@@ -132,7 +121,11 @@ export class DcObject implements ShardTarget {
 
   /** Where a modification of a dkey, or of a whole group, goes. For objects with replicas. */
   leaderRoute(group: number, dkey?: Uint8Array): LeaderRoute {
-    return new LeaderRoute(() => this.replicasOf(group), this.hashOf(group, dkey));
+    return new LeaderRoute(
+      () => this.replicasOf(group),
+      this.hashOf(group, dkey),
+      (leader, cancel) => watchLeader(this.cont.pool, leader, cancel),
+    );
   }
 
   /** All places that hold a replica of a group, or are being filled with one. */
@@ -206,8 +199,7 @@ export class DcObject implements ShardTarget {
 
   /** The places of a group, for those who choose among them. */
   replicasOf(group: number): ReplicaSource {
-    const { pool } = this.cont;
-    const known = liveness.get(pool) ?? newLiveness(pool);
+    const known = livenessOf(this.cont.pool);
     const isFresh = performance.now() - this.writtenMs < FRESH_MS;
     return { subject: this.subject, replicas: this.placesOf(group), silentRanks: known.silentRanks, hedge: known.hedge, isFresh };
   }

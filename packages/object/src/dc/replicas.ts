@@ -10,7 +10,7 @@ export interface ReplicaRoute {
   address(): ShardAddress;
   /** After a failure: whether the next attempt goes to another replica, at once. */
   turnsFrom(error: unknown): boolean;
-  /** Of reads: hedges the attempt that went to the last address, until the returned function is called. */
+  /** Hedges the attempt that went to the last address, until the returned function is called. */
   watch?(cancel: (error: DaosError) => void): (() => void) | undefined;
 }
 
@@ -117,17 +117,23 @@ export class MovingRoute implements ModifyRoute {
 /** Of a group with replicas: one of those in service leads. */
 export class LeaderRoute implements ModifyRoute {
   participants: readonly number[] = [];
+  private last: ShardAddress | undefined;
 
   constructor(
     private readonly source: () => ReplicaSource,
     private readonly hash: bigint,
+    private readonly watchLeader?: (leader: Endpoint, cancel: (error: DaosError) => void) => () => void,
   ) {}
 
   address(): ShardAddress {
     const source = this.source();
     const leader = leaderOf(source, this.hash);
     this.participants = participantsOf(leader, source.replicas);
-    return addressOf(leader);
+    return (this.last = addressOf(leader));
+  }
+
+  watch(cancel: (error: DaosError) => void): (() => void) | undefined {
+    return this.last && this.watchLeader?.(this.last.endpoint, cancel);
   }
 
   turnsFrom(): boolean {

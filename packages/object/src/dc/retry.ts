@@ -142,7 +142,7 @@ function send<Req, Rep>(
   const { route } = call;
   let unwatch: (() => void) | undefined;
   const answer = cart.call(address.endpoint, call.rpc, call.make(head), {
-    timeoutMs: Math.min(leftMs, Math.max(ATTEMPT_TIMEOUT_MS_MIN, totalMs / 3)),
+    timeoutMs: Math.ceil(Math.min(leftMs, Math.max(ATTEMPT_TIMEOUT_MS_MIN, totalMs / 3))),
     data: call.data,
     sink: call.sink,
     signal,

@@ -11,12 +11,14 @@ const PROBE_VALID_MS = 500;
 const TICK_MS = 100;
 const TAGS_MAX = 1024;
 
-/** One attempt of a read that other targets of its group could serve too. */
+/** One attempt of an operation that other targets of its group could serve too. */
 export interface HedgedRead {
   /** Where the attempt went. */
   readonly endpoint: Endpoint;
   /** All targets in service of its group. */
   peers(): readonly Endpoint[];
+  /** Looks for an alternative to a hung target. It may fail. */
+  onHung?(): Promise<unknown>;
   /** Whether the targets that are not hung suffice for the read. */
   hasAlternative(): boolean;
 }
@@ -78,6 +80,7 @@ export class Hedge {
     const { read } = entry;
     entry.checkAtMs = Infinity;
     await Promise.all(read.peers().map((peer) => this.probe(peer)));
+    if (read.onHung && this.pending.has(entry) && this.isHung(read.endpoint)) await read.onHung().catch(() => undefined);
     entry.checkAtMs = this.clock.monotonicMs() + PROBE_VALID_MS;
     if (!this.pending.has(entry) || !this.isHung(read.endpoint) || !read.hasAlternative()) return;
     entry.cancel(new DaosError('TIMEDOUT', `rank ${read.endpoint.rank} did not reply to a probe within ${PROBE_TIMEOUT_MS} ms`));

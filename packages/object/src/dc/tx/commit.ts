@@ -4,6 +4,7 @@ import type { DcCont } from '@daos/container/dc';
 
 import { OBJ_CPD, ObjFlag, type ObjAnswer, type ObjCpdIn, type ObjHead } from '../../rpc.js';
 import type { ReplicaRoute } from '../replicas.js';
+import { watchLeader } from '../hedge/liveness.js';
 import { clientIdOf, requestHead } from '../head.js';
 import { callRetrying, isIdRefused, type ObjOptions, type ShardAddress, type ShardCall, type ShardTarget } from '../retry.js';
 import type { Reliance } from '../lease/reliance.js';
@@ -99,6 +100,11 @@ export class TxCommit implements ReplicaRoute {
     this.plan = planTx(this.operations, this.before);
     const { rank, target } = this.plan.leader;
     return { shard: 0, endpoint: { rank, tag: targetTag(target) } };
+  }
+
+  watch(cancel: (error: DaosError) => void): (() => void) | undefined {
+    const { leader, targets } = this.plan as TxPlan;
+    return targets.length > 1 ? watchLeader(this.cont.pool, { rank: leader.rank, tag: targetTag(leader.target) }, cancel) : undefined;
   }
 
   /** There is only one leader to ask. */

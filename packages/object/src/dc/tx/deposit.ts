@@ -1,9 +1,9 @@
 import { DATA_BYTES_MAX, targetTag } from '@daos/cart';
-import { Retry, isDaosError } from '@daos/common';
+import { Retry, isDaosError, type DaosError } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
 
 import { OBJ_DEPOSIT, type ObjHead } from '../../rpc.js';
-import { SilentRanks } from '../replicas.js';
+import { livenessOf } from '../hedge/liveness.js';
 import type { EncodedOperation } from './operation.js';
 import type { TxPlan } from './plan.js';
 
@@ -11,9 +11,6 @@ import type { TxPlan } from './plan.js';
 const BYTES_MIN = 32 * 1024;
 /** Leaves the attempt time to go through the leader. */
 const TIMEOUT_MS = 10_000;
-
-/** By pool: ranks that have lately not accepted a deposit. */
-const refusers = new WeakMap<DcCont['pool'], SilentRanks>();
 
 /** The values of a transaction, and where they go. */
 export interface PlacedValues {
@@ -42,21 +39,26 @@ export async function depositValues(
   signal: AbortSignal | undefined,
 ): Promise<boolean> {
   const { targets } = values.plan;
-  const refusing = refusers.get(pool) ?? new SilentRanks();
-  refusers.set(pool, refusing);
-  if (targets.some(({ rank }) => refusing.has(rank))) return false;
+  const { refusingRanks, hedge } = livenessOf(pool);
+  if (targets.some(({ rank }) => refusingRanks.has(rank))) return false;
   const timeoutMs = Math.min(TIMEOUT_MS, leftMs / 2);
   const shares = sharesOf(values);
   const accepted = targets.map(async ({ rank, target }, place) => {
     const data = shares[place] as Uint8Array[];
+    const endpoint = { rank, tag: targetTag(target) };
+    let unwatch: (() => void) | undefined;
+    const onStart = (cancel: (error: DaosError) => void): void => {
+      unwatch = hedge.watch({ endpoint, peers: () => [endpoint], hasAlternative: () => true }, cancel);
+    };
     try {
-      if (data.length > 0)
-        await pool.system.cart.call({ rank, tag: targetTag(target) }, OBJ_DEPOSIT, { head }, { data, timeoutMs, signal });
+      if (data.length > 0) await pool.system.cart.call(endpoint, OBJ_DEPOSIT, { head }, { data, timeoutMs, signal, onStart });
       return true;
     } catch (error) {
       if (!isDaosError(error)) throw error;
-      if (Retry.isSilent(error) || isDaosError(error, 'UNREG', 'OVERLOAD_RETRY')) refusing.add(rank);
+      if (Retry.isSilent(error) || isDaosError(error, 'UNREG', 'OVERLOAD_RETRY')) refusingRanks.add(rank);
       return false;
+    } finally {
+      unwatch?.();
     }
   });
   return (await Promise.all(accepted)).every(Boolean);
