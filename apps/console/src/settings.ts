@@ -1,7 +1,6 @@
-import { X509Certificate, randomBytes } from 'node:crypto';
+import { X509Certificate, createPrivateKey, randomBytes } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
-import { createSecureContext } from 'node:tls';
 
 import { errorMessage } from '@daos/gurt';
 
@@ -63,8 +62,8 @@ async function loadTls(certFile: string | undefined, keyFile: string | undefined
   const key = await readOption('--tls-key', keyFile);
   try {
     const certificate = new X509Certificate(cert);
-    // An empty key would be taken for none.
-    createSecureContext({ cert, key: Buffer.from(key) });
+    // OpenSSL accepts an empty key, or one of another algorithm, and then fails every handshake.
+    if (!certificate.checkPrivateKey(createPrivateKey(key))) throw new Error('the key belongs to another certificate');
     return { cert, key, certificate };
   } catch (cause) {
     throw new Error(`${certFile} and ${keyFile} are not a certificate and its key in PEM format: ${errorMessage(cause)}`, { cause });

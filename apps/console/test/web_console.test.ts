@@ -1,9 +1,11 @@
+import { generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { request, type IncomingMessage, type RequestOptions } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { rootCertificates } from 'node:tls';
 
 import { WebConsole, type ConsoleOptions } from '../src/index.js';
 import { loadSettings } from '../src/settings.js';
@@ -16,6 +18,8 @@ const file = (name: string, content: string): string => {
   writeFileSync(join(directory, name), content);
   return join(directory, name);
 };
+
+const OTHER_KEY = String(generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' }));
 
 let system: FakeSystem;
 let webConsole: WebConsole;
@@ -99,6 +103,7 @@ it.each<[Partial<ConsoleOptions>, RegExp]>([
   [{ listen: 'localhost:65536' }, /expected HOST:PORT/],
   [{ tlsKey: 'key' }, /must be given together/],
   [{ tlsCert: file('text', 'text'), tlsKey: file('text', 'text') }, /not a certificate and its key/],
+  [{ tlsCert: file('cert', rootCertificates[0]!), tlsKey: file('key', OTHER_KEY) }, /belongs to another certificate/],
   [{ tokenFile: join(directory, 'absent') }, /--token-file: cannot read .*absent/],
   [{ tokenFile: file('short', 'secret\n') }, /one word of 16 to 1024/],
   [{ allowHosts: ['https://console.example'] }, /without scheme or port/],

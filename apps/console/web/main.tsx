@@ -1,5 +1,7 @@
 import 'uplot/dist/uPlot.min.css';
-import './style.css';
+import './styles/base.css';
+import './styles/sections.css';
+import './styles/narrow.css';
 
 import { createRoot } from 'react-dom/client';
 

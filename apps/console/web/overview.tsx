@@ -1,10 +1,10 @@
 import { useState, type ReactNode } from 'react';
 
 import type { HealthReport, Problem, SpaceReport } from '../src/reports';
-import { formatPercent, plural, sentence } from './format';
+import { formatPercent, sentence } from './format';
 import { RebuildProgress } from './rebuild';
-import { TIERS, UsageBar, shareOf, targetsInService, totalOf, usageText } from './usage';
-import { Failures, Icon, STATUS } from './widgets';
+import { TIERS, UsageBar, alarmOf, shareOf, targetsInService, totalOf, usageText } from './usage';
+import { Badge, Failures, Icon, STATUS } from './widgets';
 
 const SUMMARIES: Readonly<Record<HealthReport['status'], string>> = {
   healthy: 'No pool or rank reports a problem.',
@@ -122,11 +122,10 @@ function Capacity({ space }: { readonly space: SpaceReport | undefined }): React
   const targets = targetsInService(space?.pools ?? []);
   const fullest = targets.reduce((most, { data, metadata }) => Math.max(most, shareOf(data), shareOf(metadata)), 0);
   const tiers = TIERS.map((tier) => ({ tier, usage: totalOf(targets, tier) })).filter(({ usage }) => usage.totalBytes > 0);
+  const alarm = alarmOf(fullest);
+  const text = `fullest target: ${formatPercent(fullest)}`;
   return (
-    <Tile
-      title="Pool capacity"
-      note={targets.length > 0 ? `fullest of ${plural(targets.length, 'target')}: ${formatPercent(fullest)}` : ''}
-    >
+    <Tile title="Pool capacity" note={targets.length > 0 && (alarm ? <Badge tone={alarm} label={text} /> : text)}>
       {tiers.length === 0 && <p className="muted">No target reports its space.</p>}
       <dl className="capacity">
         {tiers.map(({ tier, usage }) => (
@@ -143,7 +142,7 @@ function Capacity({ space }: { readonly space: SpaceReport | undefined }): React
   );
 }
 
-function Tile({ title, note, children }: { readonly title: string; readonly note?: string; readonly children: ReactNode }): ReactNode {
+function Tile({ title, note, children }: { readonly title: string; readonly note?: ReactNode; readonly children: ReactNode }): ReactNode {
   return (
     <section className="card" aria-label={title}>
       <div className="heading">

@@ -39,8 +39,12 @@ function Pool({ pool: { uuid, name, status, tolerance, details }, space, startsO
       <summary>
         <h3>{name}</h3>
         <Badge {...STATUS[status]} />
-        {usage && <span className="muted">{usageText(usage)}</span>}
-        {usage && <UsageBar usage={usage} subject={name} />}
+        {usage && (
+          <span className="used">
+            <span className="muted">{usageText(usage)}</span>
+            <UsageBar usage={usage} subject={name} />
+          </span>
+        )}
       </summary>
       {!details && <p className="muted">The pool service does not respond.</p>}
       {isOpen && details && (

@@ -2,7 +2,7 @@ import type { ReactNode } from 'react';
 
 import type { PoolSpace, TargetSpace, Usage } from '../src/reports';
 import { formatBytes, formatPercent } from './format';
-import { Bar } from './widgets';
+import { Bar, type Tone } from './widgets';
 
 export const TIERS = ['data', 'metadata'] as const;
 export type Tier = (typeof TIERS)[number];
@@ -32,12 +32,17 @@ export function usageText({ usedBytes, totalBytes }: Usage): string {
   return `${formatBytes(usedBytes)} of ${formatBytes(totalBytes)}`;
 }
 
+/** Undefined while there is enough free space. */
+export function alarmOf(share: number): Tone | undefined {
+  if (share >= SHARE_CRITICAL) return 'bad';
+  return share >= SHARE_WARNING ? 'warn' : undefined;
+}
+
 export function UsageBar({ usage, subject }: { readonly usage: Usage; readonly subject: string }): ReactNode {
   const share = shareOf(usage);
-  const tone = share >= SHARE_CRITICAL ? 'bad' : share >= SHARE_WARNING ? 'warn' : 'busy';
   return (
     <span className="usage">
-      <Bar role="meter" share={share} tone={tone} label={`${subject}: ${usageText(usage)} used`} />
+      <Bar role="meter" share={share} tone={alarmOf(share) ?? 'busy'} label={`${subject}: ${usageText(usage)} used`} />
       <span>{formatPercent(share)}</span>
     </span>
   );
