@@ -77,10 +77,12 @@ const CLUSTER_EVENT = unaryMethod('/mgmt.MgmtSvc/ClusterEvent', ClusterEventReq,
     expect(await temp.dmg(command.split(' '))).toMatchObject({ code: 0, stderr: '' });
   }
 
-  /** Over all engines. */
-  async function total(metric: string): Promise<number> {
-    const { answers } = await hostActivity(admin, [metric]);
-    return answers.flatMap(({ response }) => response.engines).reduce((sum, { totals }) => sum + totals[0]!.value, 0);
+  /** Waits for the sum of a metric over the engines. A reading omits an engine that is slow to respond. */
+  function reaches(metric: string, isExpected: (total: number) => boolean): Promise<void> {
+    return until(async () => {
+      const { answers } = await hostActivity(admin, [metric]);
+      return isExpected(answers.flatMap(({ response }) => response.engines).reduce((sum, { totals }) => sum + totals[0]!.value, 0));
+    }, 100);
   }
 
   it('asks for the token, takes it from the printed URL, and removes it from the address bar', async () => {
@@ -96,7 +98,7 @@ const CLUSTER_EVENT = unaryMethod('/mgmt.MgmtSvc/ClusterEvent', ClusterEventReq,
 
   it('shows the tolerated failures, ranks, targets and containers', async () => {
     expect(await region('Failures tolerated').locator('dd').allInnerTexts()).toEqual(['2', '1', '0']);
-    expect(await total('engine_pool_svc_failures_tolerated')).toBe(1);
+    await reaches('engine_pool_svc_failures_tolerated', (total) => total === 1);
     expect(await region('Ranks').getByText('Joined', { exact: true }).count()).toBe(RANKS.length);
     expect(await page.getByRole('row', { name: 'datasets' }).getByRole('cell').allInnerTexts()).toEqual(['datasets', '2', '2']);
     await page.getByRole('meter', { name: /^Rank 3, target 0, data: .* of \d.* used$/ }).waitFor();
@@ -113,10 +115,10 @@ const CLUSTER_EVENT = unaryMethod('/mgmt.MgmtSvc/ClusterEvent', ClusterEventReq,
       return (await isMeasured('IOPS')) && (await isMeasured('Throughput')) && isMeasured('Mean latency');
     }, 50);
     // Each of the two other replicas is told of each update.
-    await until(async () => (await total('engine_pool_entries_dtx_batched_total')) >= 2 * written, 100);
-    expect(await total('engine_pool_ops_dtx_commit')).toBeGreaterThan(0);
-    expect(await total('engine_io_dtx_committed')).toBeGreaterThanOrEqual(2 * written);
-    await until(async () => (await total('engine_pool_dtx_active')) === 0, 100);
+    await reaches('engine_pool_entries_dtx_batched_total', (total) => total >= 2 * written);
+    await reaches('engine_pool_ops_dtx_commit', (total) => total > 0);
+    await reaches('engine_io_dtx_committed', (total) => total >= 2 * written);
+    await reaches('engine_pool_dtx_active', (total) => total === 0);
   });
 
   it('shows markup in an event as text', async () => {
@@ -167,14 +169,14 @@ const CLUSTER_EVENT = unaryMethod('/mgmt.MgmtSvc/ClusterEvent', ClusterEventReq,
       await becomes('Rebuilding');
       await page.getByRole('progressbar', { name: 'Rebuild of tank' }).waitFor();
       await shows('Ranks', new RegExp(`Rank ${stalled}127[\\d.:]+Unresponsive`));
-      await until(async () => (await total('engine_pool_svc_degraded')) === 1, 100);
+      await reaches('engine_pool_svc_degraded', (total) => total === 1);
     } finally {
       process.kill(paused, 'SIGCONT');
     }
     await dmg(`system exclude --ranks=${killed}`);
     await becomes('Healthy');
     await shows('Events', 'pool_rebuild_finished');
-    expect(await total('engine_pool_svc_degraded')).toBe(0);
+    await reaches('engine_pool_svc_degraded', (total) => total === 0);
   });
 
   it('stops showing health when its reports are late', async () => {
