@@ -11,8 +11,8 @@ import { fillValue, verifyValue } from '../measure/stamp.js';
 
 const CONTAINER_LABEL = 'growth';
 const VALUE_BYTES = 64;
-const BATCH_KEYS = 500;
-const IN_FLIGHT = 8;
+const BATCH_KEYS = 250;
+const IN_FLIGHT = 4;
 const READ_KEYS_MAX = 200_000;
 /** The unit of `Stats.blocks`. */
 const BLOCK_BYTES = 512;
