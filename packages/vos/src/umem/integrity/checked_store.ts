@@ -16,6 +16,12 @@ const MISS_MARGIN_ROWS = 4;
 /** A slice of a verification holds the thread for less than a millisecond. */
 const SLICE_ROWS = 256;
 const SLICE_PAUSE_MS = 2;
+/**
+ * Without a filter, each lookup that is verified by its neighbors lengthens the next slices by the rows that take about as long. A busy
+ * thread runs few slices, and at their usual length it would insert rows faster than the first verification reads them.
+ */
+const ROWS_PER_VERIFIED_MISS = 16;
+const SLICE_ROWS_MAX = 32_768;
 /** The filter is rebuilt when it has this many times more keys than the index, since it does not forget removed keys. */
 const FILTER_STALE_FACTOR = 8;
 const FILTER_STALE_KEYS_MIN = 65_536;
@@ -46,6 +52,8 @@ export class CheckedStore implements LmdbStore {
   private readonly building: KeyFilter[] = [];
   /** Within one transaction: writes from `from` to before `to` (undefined: the end) land between rows that were verified. */
   private verifiedGap: { readonly from: Uint8Array; readonly to: Uint8Array | undefined } | undefined;
+  /** Rows by which the next slices are longer. */
+  private owedRows = 0;
   private writing: Promise<unknown> | undefined;
   /** Transactions that were begun. */
   private commits = 0;
@@ -64,6 +72,8 @@ export class CheckedStore implements LmdbStore {
   /** Starts the first verification. `onDamage` is called once: now, or from within the read that finds a corruption. */
   watch(onDamage: (error: DaosError) => void): void {
     this.onDamage = onDamage;
+    // Lookups during the replay of the log are no reason to delay the first requests.
+    this.owedRows = 0;
     if (this.damage) onDamage(this.damage);
     else this.verifyInBackground();
   }
@@ -73,7 +83,7 @@ export class CheckedStore implements LmdbStore {
     if (this.filter?.mayContain(keySum) === false) return undefined;
     const stored = this.store.getBinaryFast(key);
     if (stored === undefined) {
-      this.rows.verifyAbsent(key, MISS_MARGIN_ROWS);
+      this.verifyAbsent(key, MISS_MARGIN_ROWS);
       return undefined;
     }
     if (stored !== this.shared?.bytes && Object.hasOwn(stored, 'length')) this.shared = { bytes: stored, view: viewOf(stored) };
@@ -172,20 +182,21 @@ export class CheckedStore implements LmdbStore {
       for (let last: Uint8Array | undefined; ;) {
         this.checkOpen();
         const start = last && { bytes: Uint8Array.of(...last, 0), length: last.length + 1 };
+        const limit = this.nextSliceRows();
         let count = 0;
-        for (const { key } of this.rows.scan(start, undefined, false, SLICE_ROWS)) {
+        for (const { key } of this.rows.scan(start, undefined, false, limit)) {
           if (last && compareBytes(last, key) >= 0) throw this.rows.damaged(key, 'is out of order');
           filter.add(keyChecksum(key, key.length));
           last = key;
           count++;
         }
         total += count;
-        if (count < SLICE_ROWS && commits === this.commits && total < entryCount) {
+        if (count < limit && commits === this.commits && total < entryCount) {
           throw this.rows.damaged(last ?? EMPTY, `is the last of ${total} that can be read, of ${entryCount}`);
         }
-        if (count < SLICE_ROWS) this.filter = filter;
+        if (count < limit) this.filter = filter;
         yield count;
-        if (count < SLICE_ROWS) return;
+        if (count < limit) return;
       }
     } finally {
       this.building.splice(this.building.indexOf(filter), 1);
@@ -194,7 +205,7 @@ export class CheckedStore implements LmdbStore {
 
   private verifyInBackground(): void {
     const run = async (): Promise<void> => {
-      for await (const count of this.verify()) if (count === SLICE_ROWS) await sleep(SLICE_PAUSE_MS, undefined, { ref: false });
+      for await (const count of this.verify()) if (count >= SLICE_ROWS) await sleep(SLICE_PAUSE_MS, undefined, { ref: false });
     };
     run().catch((error: unknown) => {
       if (!this.isClosed && !isDaosError(error, 'CSUM')) getLogger('vos').error(`cannot verify the index ${this.path}: ${String(error)}`);
@@ -224,7 +235,18 @@ export class CheckedStore implements LmdbStore {
     const gap = this.verifiedGap;
     if (gap && compareKey(gap.from, key) <= 0 && (!gap.to || compareKey(gap.to, key) > 0)) return;
     if (this.store.getBinaryFast(key) !== undefined) return;
-    this.verifiedGap = { to: this.rows.verifyAbsent(key, 1), from: key.bytes.slice(0, key.length) };
+    this.verifiedGap = { to: this.verifyAbsent(key, 1), from: key.bytes.slice(0, key.length) };
+  }
+
+  private verifyAbsent(key: StoreKey, marginRows: number): Uint8Array | undefined {
+    if (!this.filter) this.owedRows += ROWS_PER_VERIFIED_MISS;
+    return this.rows.verifyAbsent(key, marginRows);
+  }
+
+  private nextSliceRows(): number {
+    const extra = this.filter ? 0 : Math.min(this.owedRows, SLICE_ROWS_MAX - SLICE_ROWS);
+    this.owedRows -= extra;
+    return SLICE_ROWS + extra;
   }
 
   private newRows(): CheckedRows {
