@@ -9,6 +9,9 @@ import { WORKLOADS } from '../src/cost/catalog.js';
 import type { CostRecord } from '../src/cost/cost_record.js';
 import type { GrowthRecord } from '../src/growth/growing_store.js';
 
+/** Of the pool and container services, during one row. */
+const BACKGROUND_MESSAGES_MAX = 200;
+
 let dir: string;
 
 beforeAll(async () => {
@@ -36,12 +39,12 @@ describe('cost_perf', () => {
       'disk write-1m',
       'disk read-1m',
     ]);
-    for (const workload of ['put', 'get', 'write-4k', 'read-4k', 'read-1m']) {
-      expect(of(workload).round_trips).toBe(1);
-      // Background messages, such as those of the pool service, add a little.
-      expect(Math.floor(of(workload).messages!)).toBe(2);
+    for (const { name, batch = 1 } of WORKLOADS.filter(({ name }) => !['tx', 'write-1m'].includes(name))) {
+      const { round_trips, messages, operations } = of(name);
+      expect(round_trips).toBe(1);
+      expect(messages).toBeGreaterThanOrEqual(2 / batch);
+      expect(messages).toBeLessThan(2 / batch + BACKGROUND_MESSAGES_MAX / operations + 0.001);
     }
-    for (const workload of ['put-many', 'get-many']) expect(of(workload).messages).toBeCloseTo(2 / 100);
     expect(of('tx').messages).toBeGreaterThanOrEqual(4);
     expect(of('put').log_flushes).toBeGreaterThanOrEqual(1 / 16);
     expect(of('put').server_cpu_us).toBeGreaterThan(0);
