@@ -3,8 +3,8 @@ import { systemClock, type Backoff, type Clock } from '@daos/gurt';
 import type { DerName } from './der.js';
 import { DaosError, isDaosError } from './error.js';
 
-/** The connection could not be made, or broke. */
-const DISCONNECTED = ['UNREACH', 'HG'] as const;
+/** The connection could not be made, broke, or leads to another engine that has taken over the address. */
+const DISCONNECTED = ['UNREACH', 'HG', 'BAD_TARGET'] as const;
 const SILENT = [...DISCONNECTED, 'OOG', 'TIMEDOUT', 'NOREPLY'] as const;
 const UNREACHABLE = [...SILENT, 'CANCELED', 'GRPVER', 'EXCLUDED'] as const;
 const TRANSIENT = [...UNREACHABLE, 'AGAIN', 'BUSY', 'NOTLEADER'] as const;
@@ -13,8 +13,8 @@ const CONTENDED = ['INPROGRESS', 'UPDATE_AGAIN', 'OVERLOAD_RETRY'] as const;
 
 /** Every class of errors that decides about a retry or a failover. The first group is general; the second is the policy of one caller each. */
 const CLASSES = {
-  /** The engine may listen at another address now. */
-  isMisaddressed: [...DISCONNECTED, 'OOG'],
+  /** The engine may listen at another address now. An address that has vanished does not reset its connections: they time out. */
+  isMisaddressed: [...DISCONNECTED, 'OOG', 'TIMEDOUT'],
   /** The engine may still be starting. */
   isNotListening: [...DISCONNECTED, 'TIMEDOUT'],
   /** A replicated service has no reachable leader for now. */

@@ -236,7 +236,7 @@ export class ClientConnection extends Connection {
     this.writer.header.version = reply.version;
     this.observeClock(header);
     this.onAnswer();
-    const proof = this.proof?.answer(nonce);
+    const proof = this.proof?.answer(nonce, header.srcRank);
     if (proof) this.sendProof(proof);
     else this.becomeReady();
   }

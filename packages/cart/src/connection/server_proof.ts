@@ -1,6 +1,7 @@
 import { DaosError } from '@daos/common';
 
 import type { Endpoint } from '../types.js';
+import { NO_RANK } from '../wire/frame.js';
 import { newNonce, NONCE_BYTES, type Greeting, type SystemSecret } from './proof.js';
 
 /** An engine's side of the proofs on a connection that it has opened to another engine. */
@@ -17,9 +18,13 @@ export class ServerProof {
   ) {}
 
   /** The proof that the peer asks for with its nonce. When it asks for none, undefined if that may be, else DER_UNREACH. */
-  answer(serverNonce: Uint8Array): Uint8Array | undefined {
+  answer(serverNonce: Uint8Array, serverRank = NO_RANK): Uint8Array | undefined {
     if (serverNonce.length === 0 && this.isOptional) return undefined;
     if (serverNonce.length !== NONCE_BYTES) throw this.notProven();
+    // A proof names both ends, so an engine that has taken over the address would report the caller as an impostor.
+    if (serverRank !== NO_RANK && serverRank !== this.to.rank) {
+      throw new DaosError('UNREACH', `the address of rank ${this.to.rank} now belongs to rank ${serverRank}`);
+    }
     this.greeting = { caller: this.self, server: this.to, callerNonce: this.nonce, serverNonce: Buffer.from(serverNonce) };
     return this.secret.prove('caller', this.greeting);
   }

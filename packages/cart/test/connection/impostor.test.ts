@@ -75,6 +75,13 @@ describe('an engine of a system with a secret', () => {
     expect(impostors).toMatchObject([{ rank: 1 }]);
   });
 
+  it('is unreachable as the rank whose address it has taken over, and reports no impostor', async () => {
+    const engine = keep(claimant(server, 1, SECRET));
+    engine.setGroup([{ rank: 2, uri: server.uri }]);
+    await expect(engine.call({ ...TO, rank: 2 }, ORDER, {})).rejects.toThrow(/DER_UNREACH.*address of rank 2 now belongs to rank 0/);
+    expect(impostors).toEqual([]);
+  });
+
   it('does not take a proof for another rank, nor one that was heard before', async () => {
     const heard = await hear(server);
     const replay = await RawClient.connect(server);

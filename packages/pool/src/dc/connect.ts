@@ -23,22 +23,22 @@ const FLAGS = { ro: PoolConnectFlag.RO, rw: PoolConnectFlag.RW, ex: PoolConnectF
 export async function dcPoolConnect(system: DcSystem, labelOrUuid: string, options: DcPoolConnectOptions = {}): Promise<DcPool> {
   if (labelOrUuid === '') throw new DaosError('INVAL', 'specify a pool by label or UUID');
   const { mode = 'ro', reconnect = false } = options;
-  const connected = await connect(system, labelOrUuid, { handle: uuidGenerate(), flags: FLAGS[mode], reconnect }, options);
+  const connected = await connect(system, labelOrUuid, { handle: uuidGenerate(), flags: FLAGS[mode] }, options);
   if (!reconnect) return new PoolHandle(connected);
   return new PoolHandle(connected, async (handle, limits) => {
     await system.refreshRanks?.();
-    return connect(system, connected.peer.pool, { handle, flags: connected.flags, reconnect }, limits);
+    return connect(system, connected.peer.pool, { handle, flags: connected.flags }, limits);
   });
 }
 
 async function connect(
   system: DcSystem,
   labelOrUuid: string,
-  { handle, flags, reconnect }: { readonly handle: Uuid; readonly flags: number; readonly reconnect: boolean },
+  { handle, flags }: { readonly handle: Uuid; readonly flags: number },
   options: DcOptions,
 ): Promise<ConnectedPool> {
   const [found, credential] = await Promise.all([system.findPool(labelOrUuid, options), system.credential()]);
-  const peer = servicePeer(system, found, reconnect);
+  const peer = servicePeer(system, found);
   const body = { flags, credential, bits: 0, layoutVersion: POOL_LAYOUT_VERSION };
   // Told meanwhile: so somebody knows of the handle whenever this process is killed.
   const [answer] = await Promise.all([
@@ -54,13 +54,13 @@ async function connect(
   return { system, peer, label: info.label ?? found.label, handle, flags, capas, map };
 }
 
-export function servicePeer(system: DcSystem, found: Omit<FoundPool, 'label'>, reconnect: boolean): ServicePeer {
+export function servicePeer(system: DcSystem, found: Omit<FoundPool, 'label'>): ServicePeer {
   return {
     cart: system.cart,
     hlc: system.hlc,
     pool: found.uuid,
     search: new LeaderSearch(found.serviceRanks),
     findRanks: async () => (await system.findPool(found.uuid)).serviceRanks,
-    onMisaddressed: reconnect ? () => void system.refreshRanks?.() : undefined,
+    onMisaddressed: () => void system.refreshRanks?.(),
   };
 }

@@ -46,5 +46,5 @@ export function dcPoolGlobal2Local(system: DcSystem, bytes: Uint8Array): DcPool 
   if (found.system !== system.name) throw new DaosError('INVAL', `the handle is for system "${found.system}", not "${system.name}"`);
   const { label, handle, flags, capas } = found;
   const map = PoolMap.decode(found.map, found.mapVersion);
-  return new PoolHandle({ system, peer: servicePeer(system, found, false), label, handle, flags, capas, map, isShared: true });
+  return new PoolHandle({ system, peer: servicePeer(system, found), label, handle, flags, capas, map, isShared: true });
 }
