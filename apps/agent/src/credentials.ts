@@ -4,7 +4,7 @@ import { hostname } from 'node:os';
 
 import { DaosError } from '@daos/common';
 import { Fault } from '@daos/control';
-import { LruMap } from '@daos/gurt';
+import { LruMap, keyModeMax } from '@daos/gurt';
 import { userNames, type PeerCredentials, type UserNames } from '@daos/native';
 import { encodeMessage } from '@daos/proto';
 import { GetCredResp } from '@daos/proto/security/auth';
@@ -13,8 +13,6 @@ import { credentialSign, type AuthSys } from '@daos/security/credential';
 import type { AgentConfig, MappedUser } from './config.js';
 
 const CACHED_MAX = 1024;
-/** A key is for its owner's eyes. */
-const KEY_MODE_MAX = 0o400;
 
 interface Cached {
   readonly response: Uint8Array;
@@ -83,9 +81,11 @@ function principal(name: string): string {
 export function loadSigningKey(path: string): KeyObject {
   let pem: Buffer;
   try {
-    const mode = statSync(path).mode & 0o777;
-    if ((mode & ~KEY_MODE_MAX) !== 0) {
-      throw keyFault(902, `${path} has insecure permissions 0${mode.toString(8)} (at most 0400)`, `chmod 0400 ${path}`);
+    const stat = statSync(path);
+    const [mode, modeMax] = [stat.mode & 0o777, keyModeMax(stat.uid)];
+    if ((mode & ~modeMax) !== 0) {
+      const allowed = `0${modeMax.toString(8)}`;
+      throw keyFault(902, `${path} has insecure permissions 0${mode.toString(8)} (at most ${allowed})`, `chmod ${allowed} ${path}`);
     }
     pem = readFileSync(path);
   } catch (error) {

@@ -1,7 +1,7 @@
 import { alignedBuffer } from '@daos/native';
 
 import { DaosError } from '@daos/common';
-import { assert } from '@daos/gurt';
+import { assert, memoryBudget } from '@daos/gurt';
 
 /** Where buffers start: a page, which is what O_DIRECT and the kernel's zero-copy paths want. */
 export const BUFFER_ALIGNMENT_BYTES = 4096;
@@ -82,7 +82,7 @@ export class BufferPool {
     this.serveWaiters();
   });
 
-  constructor(private readonly bytesMax = POOL_BYTES_DEFAULT) {
+  constructor(private readonly bytesMax = memoryBudget(POOL_BYTES_DEFAULT)) {
     assert(bytesMax >= POOLED_BYTES_MAX, `a buffer pool holds at least ${POOLED_BYTES_MAX} bytes`);
   }
 

@@ -1,6 +1,6 @@
 import { isAligned } from '@daos/native';
 
-import { assert } from '@daos/gurt';
+import { assert, memoryBudget } from '@daos/gurt';
 
 import type { BlockIo, WriteRun } from './block_io.js';
 import { BUFFER_ALIGNMENT_BYTES, BufferPool, POOLED_BYTES_MAX } from './buffer_pool.js';
@@ -114,7 +114,7 @@ export class DirectIo implements BlockIo {
   }
 
   private static ownPool(): BufferPool {
-    return (DirectIo.pool ??= new BufferPool(DIRECT_POOL_BYTES));
+    return (DirectIo.pool ??= new BufferPool(memoryBudget(DIRECT_POOL_BYTES)));
   }
 }
 

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 
 import { DaosError } from '@daos/common';
-import { getLogger, RateLimit, systemClock, systemRandom } from '@daos/gurt';
+import { getLogger, memoryBudget, RateLimit, systemClock, systemRandom } from '@daos/gurt';
 
 import { uriOf } from './connection/address.js';
 import { BufferPool } from './connection/buffer_pool.js';
@@ -69,7 +69,7 @@ export class CartContext implements RpcCaller {
   private readonly flusher = new Flusher();
   private readonly timer = new DeadlineTimer();
   private readonly memory: ServerSide['memory'];
-  private readonly pool = new BufferPool(POOL_RETAINED_BYTES);
+  private readonly pool = new BufferPool(memoryBudget(POOL_RETAINED_BYTES));
   private readonly bulks: BulkTable;
   /** The ranks that can be called. */
   readonly group: PrimaryGroup;
@@ -124,10 +124,10 @@ export class CartContext implements RpcCaller {
     this.collectives = new Collectives(this.makeCollectiveHost());
     if (listen) this.serveInternal();
     const memory = (pulledBytesMax: number): RequestMemory =>
-      new RequestMemory(pulledBytesMax, INBOUND_BYTES_MAX, () => setImmediate(this.regulateAll));
+      new RequestMemory(pulledBytesMax, memoryBudget(INBOUND_BYTES_MAX), () => setImmediate(this.regulateAll));
     this.memory = {
-      clients: memory(listen?.bulkBudgetBytes ?? BULK_BUDGET_BYTES),
-      engines: memory(listen?.engineBulkBudgetBytes ?? ENGINE_BULK_BUDGET_BYTES),
+      clients: memory(listen?.bulkBudgetBytes ?? memoryBudget(BULK_BUDGET_BYTES)),
+      engines: memory(listen?.engineBulkBudgetBytes ?? memoryBudget(ENGINE_BULK_BUDGET_BYTES)),
     };
     this.serverSide = this.makeServerSide(listen?.closedAtFirst ? 'closed' : 'open');
     this.metrics.activeOf.add(this.activeRpcs);

@@ -1,3 +1,5 @@
+import { memoryBudget } from '@daos/gurt';
+
 import { mapViews } from './compact.js';
 
 /** Views that are shorter go as clones. */
@@ -17,6 +19,7 @@ export interface Staged {
  */
 export class StagingMemory {
   private readonly free = new Map<number, SharedArrayBuffer[]>();
+  private readonly retainedMax = memoryBudget(RETAINED_BYTES_MAX);
   private retained = 0;
 
   copy(value: unknown): Staged {
@@ -35,7 +38,7 @@ export class StagingMemory {
   /** Nobody looks at the copies any more. */
   release({ memory }: Staged): void {
     for (const space of memory) {
-      if (this.retained + space.byteLength > RETAINED_BYTES_MAX) return;
+      if (this.retained + space.byteLength > this.retainedMax) return;
       this.retained += space.byteLength;
       const others = this.free.get(space.byteLength);
       if (others) others.push(space);

@@ -23,11 +23,13 @@ export { LOG_FACILITIES, LogLevel, LogMask, logLevelParse } from './log/log_mask
 export { PortClaims, findFreePorts, portsAreFree, type FreePortsOptions } from './free_ports.js';
 export { IntChains, IntMap, intKeyOf, type Chained } from './int_map.js';
 export { parseUnsigned, parseUnsignedBig, unsignedOption } from './text/integer.js';
+export { keyModeMax } from './key_mode.js';
 export { LruMap } from './lru_map.js';
 export { pollUntil, type PollOptions } from './poll.js';
 export { identifyProcess, processState, waitForProcessEnd, type ProcessIdentity, type ProcessState } from './process_identity.js';
 export { seededRandom, systemRandom, type Random } from './random.js';
 export { RateLimit } from './rate_limit.js';
+export { cgroupLimits, memoryBudget, usableCpus, usableMemoryBytes, type CgroupLimits } from './resource_limits.js';
 export { replaceFile, syncFolder } from './replace_file.js';
 export type { Duration, TimerSnapshot } from './telemetry/duration.js';
 export type { HistogramShape } from './telemetry/histogram.js';

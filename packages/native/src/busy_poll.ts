@@ -1,4 +1,4 @@
-import { availableParallelism } from 'node:os';
+import { usableCpus } from '@daos/gurt';
 
 import { addon, type BusyPollHandle } from './addon.js';
 import { PollPolicy } from './poll_policy.js';
@@ -23,9 +23,9 @@ export class BusyPoll {
     this.handle = addon().busyPollOpen(this.state);
   }
 
-  /** One for each thread, which waits for events so long without sleeping. Undefined on a host with a single processor. */
+  /** One for each thread, which waits for events so long without sleeping. Undefined with less than two CPUs. */
   static open(windowUs: number): BusyPoll | undefined {
-    return availableParallelism() > 1 ? new BusyPoll(windowUs) : undefined;
+    return usableCpus() > 1 ? new BusyPoll(windowUs) : undefined;
   }
 
   /** True while the loop does not sleep. */

@@ -3,21 +3,21 @@ import { readFileSync, statSync } from 'node:fs';
 
 import type { ServerCredentials } from '@grpc/grpc-js';
 import { Fault } from '@daos/control';
+import { keyModeMax } from '@daos/gurt';
 
 import type { TransportSection } from '../config/schema.js';
 
 type Grpc = typeof import('@grpc/grpc-js');
 
-const KEY_MODE_MAX = 0o400;
 const CERT_MODE_MAX = 0o664;
 const GUIDE = "generate certificates with 'daos_server cert generate' and set their paths in transport_config, or set allow_insecure: true";
 
 /** Credentials of the control port: mutual TLS, or none when the configuration allows that. Faults 901-903. */
 export function loadServerCredentials(grpc: Grpc, transport: TransportSection): ServerCredentials {
   if (transport.allow_insecure) return grpc.ServerCredentials.createInsecure();
-  const ca = readPem(transport.ca_cert, CERT_MODE_MAX, 'cert');
-  const cert = readPem(transport.cert, CERT_MODE_MAX, 'cert');
-  const key = readPem(transport.key, KEY_MODE_MAX, 'key');
+  const ca = readPem(transport.ca_cert, 'cert');
+  const cert = readPem(transport.cert, 'cert');
+  const key = readPem(transport.key, 'key');
   checkCertificate(transport.ca_cert, ca);
   checkCertificate(transport.cert, cert);
   try {
@@ -29,7 +29,7 @@ export function loadServerCredentials(grpc: Grpc, transport: TransportSection): 
   return grpc.ServerCredentials.createSsl(ca, [{ private_key: key, cert_chain: cert }], true);
 }
 
-function readPem(path: string, modeMax: number, what: 'cert' | 'key'): Buffer {
+function readPem(path: string, what: 'cert' | 'key'): Buffer {
   const stat = statSync(path, { throwIfNoEntry: false });
   if (!stat) {
     throw new Fault({
@@ -40,6 +40,7 @@ function readPem(path: string, modeMax: number, what: 'cert' | 'key'): Buffer {
     });
   }
   const mode = stat.mode & 0o777;
+  const modeMax = what === 'key' ? keyModeMax(stat.uid) : CERT_MODE_MAX;
   if ((mode & ~modeMax) !== 0) {
     throw new Fault({
       domain: 'security',

@@ -1,3 +1,5 @@
+import { memoryBudget } from '@daos/gurt';
+
 import type { ValueRecord } from '../value_record.js';
 import type { IndexRange } from './extent_ref.js';
 
@@ -33,6 +35,7 @@ interface CachedArray {
 export class LiveCache {
   private readonly arrays = new Map<number, CachedArray>();
   private latest = -1;
+  private readonly bytesMax = memoryBudget(BYTES_MAX);
   private bytes = 0;
 
   /** The rows of an array, to be changed only through `put` and `remove`. */
@@ -104,7 +107,7 @@ export class LiveCache {
   }
 
   private shrink(akeyNo: number): void {
-    while (this.bytes > BYTES_MAX) {
+    while (this.bytes > this.bytesMax) {
       const oldest = this.oldest();
       this.forget(oldest);
       if (oldest === akeyNo) return;
