@@ -21,15 +21,18 @@ interface Page {
 /** Makes the page `/metrics`. */
 export type MetricsSource = () => Promise<string>;
 
-/** The HTTP endpoint that Prometheus scrapes: `/metrics`, and a page at `/` that links to it. */
+/** Lists why a service is not ready. */
+export type ReadinessSource = () => Promise<readonly string[]>;
+
+/** The HTTP endpoint for Prometheus and for probes: `/metrics`, `/livez`, `/readyz`, and a page at `/` that links to the metrics. */
 export class MetricsEndpoint {
   private constructor(private readonly server: Server) {}
 
   /** Listens on a port, 0 for any that is free. Throws an error of one line when it cannot. */
-  static async listen(host: string, port: number, source: MetricsSource): Promise<MetricsEndpoint> {
+  static async listen(host: string, port: number, source: MetricsSource, readiness?: ReadinessSource): Promise<MetricsEndpoint> {
     const server = createServer(
       { maxHeaderSize: HEADER_BYTES_MAX, requestTimeout: REQUEST_TIMEOUT_MS, headersTimeout: REQUEST_TIMEOUT_MS },
-      (request, response) => void answer(source, request, response),
+      (request, response) => void answer(request, response, source, readiness),
     );
     server.maxConnections = CONNECTIONS_MAX;
     await new Promise<void>((resolve, reject) => {
@@ -54,24 +57,28 @@ export class MetricsEndpoint {
   }
 }
 
-async function answer(source: MetricsSource, request: IncomingMessage, response: ServerResponse): Promise<void> {
-  const { status, type, text } = await pageFor(source, request);
+async function answer(
+  request: IncomingMessage,
+  response: ServerResponse,
+  source: MetricsSource,
+  readiness?: ReadinessSource,
+): Promise<void> {
+  const { status, type, text } = await pageFor(request, source, readiness).catch((error: unknown) => plain(500, errorMessage(error)));
   const head = { 'Content-Type': type, 'Content-Length': Buffer.byteLength(text), ...(status === 405 && { Allow: 'GET, HEAD' }) };
   response.writeHead(status, head).end(request.method === 'HEAD' ? undefined : text);
 }
 
-async function pageFor(source: MetricsSource, request: IncomingMessage): Promise<Page> {
-  if (request.method !== 'GET' && request.method !== 'HEAD') return failure(405, 'only GET and HEAD are served');
+async function pageFor(request: IncomingMessage, source: MetricsSource, readiness?: ReadinessSource): Promise<Page> {
+  if (request.method !== 'GET' && request.method !== 'HEAD') return plain(405, 'only GET and HEAD are served');
   const path = request.url?.split('?', 1)[0];
   if (path === '/') return { status: 200, type: HTML_TYPE, text: FRONT_PAGE };
-  if (path !== '/metrics') return failure(404, 'not found; see /metrics');
-  try {
-    return { status: 200, type: PROMETHEUS_TYPE, text: await source() };
-  } catch (error) {
-    return failure(500, errorMessage(error));
-  }
+  if (path === '/metrics') return { status: 200, type: PROMETHEUS_TYPE, text: await source() };
+  if (path === '/livez') return plain(200, 'ok');
+  if (path !== '/readyz' || !readiness) return plain(404, 'not found; see /metrics');
+  const problems = await readiness();
+  return problems.length === 0 ? plain(200, 'ok') : plain(503, problems.join('\n'));
 }
 
-function failure(status: number, text: string): Page {
+function plain(status: number, text: string): Page {
   return { status, type: 'text/plain; charset=utf-8', text: `${text}\n` };
 }

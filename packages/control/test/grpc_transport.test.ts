@@ -1,3 +1,5 @@
+import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
+
 import { Metadata, Server, ServerCredentials, type ServiceError } from '@grpc/grpc-js';
 import { unaryMethod } from '@daos/proto';
 import { MgmtSvcService } from '@daos/proto/mgmt/mgmt';
@@ -90,6 +92,28 @@ describe('gRPC to a server', () => {
     const waiting = transport.call(address, METHOD, SystemQueryReq.fromPartial({}), { timeoutMs: 5000, signal: controller.signal });
     setTimeout(() => controller.abort(new Error('interrupted')), 20);
     await expect(waiting).rejects.toThrow('interrupted');
+  });
+
+  it('opens a new connection after a timeout, because the address of the old one may have vanished', async () => {
+    const { transport, address } = await open(() => Promise.resolve(SystemQueryResp.fromPartial({})));
+    const sockets: Socket[] = [];
+    const relay = createServer((socket) => {
+      const server = connect(Number(address.split(':')[1]), '127.0.0.1');
+      sockets.push(socket, server);
+      socket.pipe(server).pipe(socket);
+    });
+    await new Promise<void>((resolve) => relay.listen(0, '127.0.0.1', resolve));
+    const call = (timeoutMs: number) =>
+      transport.call(`127.0.0.1:${(relay.address() as AddressInfo).port}`, METHOD, SystemQueryReq.fromPartial({}), { timeoutMs });
+    try {
+      await call(30_000);
+      sockets[0]?.unpipe();
+      await expect(call(50)).rejects.toBeInstanceOf(CallTimeoutError);
+      await expect(call(30_000)).resolves.toMatchObject({ members: [] });
+    } finally {
+      for (const socket of sockets) socket.destroy();
+      relay.close();
+    }
   });
 
   it('is not called when the interruption came before the first call was made', async () => {

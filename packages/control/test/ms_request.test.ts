@@ -120,6 +120,12 @@ describe('a request to the management service', () => {
     expect(play.now).toBeLessThanOrEqual(300_000);
   });
 
+  it('returns to the configured servers when the leader that they named is silent', async () => {
+    const play = new Play({ a: [new NotLeaderError('gone:10001', [])], 'gone:10001': [new CallTimeoutError('late')] });
+    await expect(ask(play, ['a'], { triesMax: 3 })).rejects.toThrow('max retries exceeded');
+    expect(play.calls).toEqual(['a', 'gone:10001', 'a']);
+  });
+
   it('ends at its number of tries', async () => {
     const play = new Play({ a: [new CallTimeoutError('late')] });
     await expect(ask(play, ['a'], { triesMax: 3 })).rejects.toThrow('max retries exceeded');

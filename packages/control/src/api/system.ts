@@ -27,6 +27,9 @@ const SYSTEM_ERASE = unaryMethod('/mgmt.MgmtSvc/SystemErase', SystemEraseReq, Sy
 const LEADER_QUERY = unaryMethod('/mgmt.MgmtSvc/LeaderQuery', LeaderQueryReq, LeaderQueryResp);
 const GET_ATTACH_INFO = unaryMethod('/mgmt.MgmtSvc/GetAttachInfo', GetAttachInfoReq, GetAttachInfoResp);
 
+/** Replicas serve it from memory, so a longer silence means that the connection is lost. */
+const ATTACH_INFO_TRY_MS = 5_000;
+
 /** Which members of the system are meant; all of them when nothing is given. */
 export interface MemberSelection {
   /** Rank set text. */
@@ -149,6 +152,7 @@ export async function getAttachInfo(
   const message = GetAttachInfoReq.fromPartial({ sys: client.sys, allRanks: info.allRanks ?? false });
   return client.callMs('GetAttachInfoReq', GET_ATTACH_INFO, message, {
     ...options,
+    tryTimeoutMs: ATTACH_INFO_TRY_MS,
     canRetry: (error) => hasSentence(error, Sentinel.EMPTY_GROUP_MAP),
   });
 }

@@ -1,3 +1,5 @@
+import { isIPv4 } from 'node:net';
+
 import type { ChannelOptions, Client, ServiceError, connectivityState } from '@grpc/grpc-js';
 import type { UnaryMethod } from '@daos/proto';
 
@@ -20,6 +22,8 @@ const SERVER_KEEPALIVE_MS = 30_000;
  * one before, and the call that waits on it fails.
  */
 const KEEPALIVE_MS = 5 * 60_000 + 10_000;
+/** A name can move to another address while its old one still accepts calls, and only a new connection resolves it again. */
+const NAMED_CONNECTION_MS_MAX = 10_000;
 /** For finding out why a TLS handshake was closed. */
 const PROBE_MS_MAX = 5_000;
 const RECEIVE_BYTES_MAX = 64 * 1024 * 1024;
@@ -37,11 +41,14 @@ interface Connection {
   /** Runs from the first call that finds the connection not established. */
   connectTimer?: NodeJS.Timeout | undefined;
   hasTimedOut: boolean;
+  /** From this time on, as `performance.now()` counts, calls open a new connection. */
+  expiresMs: number;
 }
 
 /**
  * gRPC to servers: one connection per address, made at the first call. A connection that could not be made is discarded, so that the next
- * call dials at once instead of failing until the library's backoff ends: callers have their own.
+ * call dials at once instead of failing until the library's backoff ends: callers have their own. A connection expires when a call on
+ * it times out, because an address that has vanished does not reset its connections.
  */
 export class GrpcTransport implements RpcTransport {
   private readonly connections = new Map<string, Connection>();
@@ -90,6 +97,7 @@ export class GrpcTransport implements RpcTransport {
     return new Promise((resolve, reject) => {
       const onEnd = (error: ServiceError | null, response?: Resp): void => {
         signal?.removeEventListener('abort', cancel);
+        if (error?.code === grpc.status.DEADLINE_EXCEEDED) connection.expiresMs = 0;
         this.discardIfFailed(grpc, address);
         // Without an error, grpc-js has received exactly one message.
         if (!error) resolve(response as Resp);
@@ -105,6 +113,7 @@ export class GrpcTransport implements RpcTransport {
 
   private connectionTo(grpc: Grpc, address: string): Connection {
     this.discardIfFailed(grpc, address);
+    this.discardIfExpired(grpc, address);
     const connection = this.connections.get(address) ?? this.open(grpc, address);
     // Not `waitForReady`: its watchers outlive `close`, and keep the process alive.
     if (stateOf(connection) !== grpc.connectivityState.READY) {
@@ -122,7 +131,9 @@ export class GrpcTransport implements RpcTransport {
     if (!this.config.allow_insecure) this.tls ??= loadClientTls(this.config);
     const credentials = channelCredentials(grpc, this.tls);
     // Without the scheme, a host named "unix" or "dns" would be taken for one.
-    const connection = { client: new grpc.Client(`dns:///${address}`, credentials, this.channelOptions()), hasTimedOut: false };
+    const client = new grpc.Client(`dns:///${address}`, credentials, this.channelOptions());
+    const expiresMs = isIPv4(address.replace(/:\d+$/, '')) ? Infinity : performance.now() + NAMED_CONNECTION_MS_MAX;
+    const connection = { client, hasTimedOut: false, expiresMs };
     this.connections.set(address, connection);
     return connection;
   }
@@ -146,6 +157,13 @@ export class GrpcTransport implements RpcTransport {
   private discardIfFailed(grpc: Grpc, address: string): void {
     const connection = this.connections.get(address);
     if (connection && stateOf(connection) === grpc.connectivityState.TRANSIENT_FAILURE) this.discard(address);
+  }
+
+  /** Calls that wait for the connection would fail with it; `CONNECT_MS_MAX` limits their wait. */
+  private discardIfExpired(grpc: Grpc, address: string): void {
+    const connection = this.connections.get(address);
+    if (!connection || performance.now() < connection.expiresMs) return;
+    if (stateOf(connection) !== grpc.connectivityState.CONNECTING) this.discard(address);
   }
 
   private discard(address: string): void {

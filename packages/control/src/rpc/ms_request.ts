@@ -209,7 +209,8 @@ function nextHosts<Req, Resp>(
     return withPorts(context, error.leaderHint === '' ? error.replicas : [error.leaderHint], hosts);
   }
   if (error instanceof NotReplicaError) return withPorts(context, error.replicas, hosts);
-  if (error instanceof CallTimeoutError) return hosts;
+  // A redirection may have led to an address that has vanished.
+  if (error instanceof CallTimeoutError) return start;
   if (error instanceof RpcStatusError && error.code === GRPC_UNIMPLEMENTED) return undefined;
   if (isUnavailable(error)) return request.failOnUnavailable ? undefined : hosts;
   if (isFault(error, ...CONNECTION_FAULTS)) {
