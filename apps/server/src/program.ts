@@ -46,6 +46,7 @@ const start: CliVerb = {
     { flags: '-d, --socket_dir <path>', description: 'directory for Unix sockets' },
     { flags: '-i, --insecure', description: 'run without certificates' },
     SYSLOG,
+    { flags: '--host-name <name>', description: "this server's name; it is a replica only if mgmt_svc_replicas lists this name" },
     { flags: '--auto-format', description: 'format storage automatically' },
   ],
   run: async (context) => {

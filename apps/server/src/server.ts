@@ -1,29 +1,18 @@
 import { mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { hostname } from 'node:os';
 import { join } from 'node:path';
 
-import {
-  DAOS_VERSION,
-  GrpcTransport,
-  SYSTEM_TIMING,
-  clientFaults,
-  invokeMs,
-  isFault,
-  isUninitialized,
-  loadGrpc,
-  versionedSystemName,
-  type ControlLog,
-  type MsRequest,
-} from '@daos/control';
+import { DAOS_VERSION, ControlClient, GrpcTransport, loadGrpc, versionedSystemName, type ControlLog } from '@daos/control';
 import { MetricsEndpoint } from '@daos/control/metrics_endpoint';
 import { isDaosError } from '@daos/common';
 import { DrpcModule, DrpcServer, drpcCall } from '@daos/drpc';
-import { errorMessage } from '@daos/gurt';
+import { cgroupLimits, errorMessage } from '@daos/gurt';
 import { unaryMethod } from '@daos/proto';
 import { CtlSvcService } from '@daos/proto/ctl/control';
 import { StorageFormatReq } from '@daos/proto/ctl/storage';
 import { MgmtSvcService } from '@daos/proto/mgmt/mgmt';
 import { RaftTransportService } from '@daos/proto/raft/transport';
-import { FabricSecretReq, FabricSecretResp, JoinReq, JoinResp, JoinResp_State } from '@daos/proto/mgmt/svc';
+import { FabricSecretReq, FabricSecretResp, JoinReq, JoinResp_State } from '@daos/proto/mgmt/svc';
 import { ClusterEventReq, ClusterEventResp } from '@daos/proto/shared/event';
 import type { NotifyReadyReq } from '@daos/proto/srv/srv';
 
@@ -45,6 +34,7 @@ import { loadServerCredentials } from './grpc/server_credentials.js';
 import { ctlHandlers, mgmtHandlers, raftHandlers } from './grpc/services.js';
 import { parseVersion } from './grpc/version_check.js';
 import { EngineClient } from './harness/engine_client.js';
+import { planResources } from './harness/engine_resources.js';
 import { Harness } from './harness/harness.js';
 import type { EngineInstance, FabricSecret, InstanceHooks, JoinOutcome } from './harness/instance.js';
 import type { Superblock } from './harness/superblock.js';
@@ -56,26 +46,29 @@ import { Supervisor } from './supervisor.js';
 import { groupUpdateOf } from './system/group_updater.js';
 import { HostCaller } from './system/host_caller.js';
 import { ManagementService } from './system/management_service.js';
-import { findOwnAddress, hostOfAddress, type OwnAddress } from './system/own_address.js';
+import { requestJoin } from './system/join_request.js';
+import { awaitOwnAddress, findOwnAddress, hostOfAddress, shortName, type OwnAddress } from './system/own_address.js';
 import { RANK_NONE } from './system/member.js';
+import { readinessProblems } from './telemetry/readiness.js';
 import { EngineScraper } from './telemetry/engine_scraper.js';
 
 const SOCKET_NAME = 'daos_server.sock';
 const ENGINE_SOCKET_RE = /^daos_engine.*\.sock$/;
 const SOCKET_PATH_BYTES_MAX = 107;
 const GRPC_CLOSE_GRACE_MS = 2_000;
-const JOIN_TIMEOUT_MS = 60 * 60_000;
-const JOIN_TRY_TIMEOUT_MS = 10_000;
 const EVENT_TIMEOUT_MS = 60_000;
 const SECRET_TIMEOUT_MS = 10_000;
 
-const JOIN = unaryMethod('/mgmt.MgmtSvc/Join', JoinReq, JoinResp);
 const FABRIC_SECRET = unaryMethod('/mgmt.MgmtSvc/FabricSecret', FabricSecretReq, FabricSecretResp);
 const CLUSTER_EVENT = unaryMethod('/mgmt.MgmtSvc/ClusterEvent', ClusterEventReq, ClusterEventResp);
 
 export interface ServerOptions {
   /** Formats storage without being asked, as soon as every engine waits for it. */
   readonly autoFormat?: boolean;
+  /** See `OwnAddressOptions`. */
+  readonly hostName?: string | undefined;
+  /** Ends the wait for DNS at the start. */
+  readonly signal?: AbortSignal;
 }
 
 /**
@@ -87,6 +80,8 @@ export class DaosServer {
   private readonly ms: ManagementService;
   private readonly events: EventHub;
   private readonly transport: GrpcTransport;
+  /** Of the management service, wherever its leader is. */
+  private readonly client: ControlClient;
   private readonly creator: PoolCreator;
   private readonly context: ServerContext;
   private readonly supervisor: Supervisor;
@@ -104,8 +99,15 @@ export class DaosServer {
     private readonly options: ServerOptions,
   ) {
     this.transport = new GrpcTransport(config.transport, 'server');
+    this.client = new ControlClient(
+      { name: config.systemName, port: config.port, hostlist: [...config.replicas], transport_config: config.transport, path: undefined },
+      { transport: this.transport },
+    );
     this.events = new EventHub(log);
+    const { resources, notices } = planResources(config.engines, cgroupLimits());
+    for (const notice of notices) log.notice(notice);
     this.harness = new Harness(config.engines, {
+      resources,
       certificates: config.transport,
       systemName: config.systemName,
       socketDir: config.socketDir,
@@ -135,8 +137,7 @@ export class DaosServer {
       ms: this.ms,
       autoRestart: config.autoRestart,
       minDelayMs: config.autoRestartMinDelayMs,
-      forward: (message, timeoutMs = EVENT_TIMEOUT_MS) =>
-        this.callMs({ name: 'ClusterEventReq', method: CLUSTER_EVENT, message, timeoutMs }),
+      forward: (message, timeoutMs = EVENT_TIMEOUT_MS) => this.client.callMs('ClusterEventReq', CLUSTER_EVENT, message, { timeoutMs }),
     });
     this.storageWatch = new StorageWatch(() => this.harness.instances.map(watched), storageReports(this.events));
     const hosts = new HostCaller(own.address, this.ranks(), this.transport);
@@ -155,7 +156,7 @@ export class DaosServer {
   /** Starts everything and returns; engines go on starting. Throws a fault or error of one clear line. */
   static async start(config: ServerConfig, log: ControlLog, options: ServerOptions = {}): Promise<DaosServer> {
     const socketPath = prepareSocketDir(config.socketDir);
-    const own = await findOwnAddress(config.listenHost, config.port, config.replicas);
+    const own = await awaitOwnAddress(() => findOwnAddress(config.listenHost, config.port, config.replicas, options), log, options.signal);
     const lock = await ServerLock.take(config.socketDir, (pid) => {
       log.notice(`daos_server process ${pid} was killed but is still blocked on disk I/O; waiting for it to exit`);
     });
@@ -255,7 +256,8 @@ export class DaosServer {
     if (config.telemetryPort === 0) return;
     const scraper = new EngineScraper({ instances: harness.instances, log });
     try {
-      this.telemetry = await MetricsEndpoint.listen(config.listenHost, config.telemetryPort, () => scraper.text());
+      const readiness = () => readinessProblems(this.context, this.client);
+      this.telemetry = await MetricsEndpoint.listen(config.listenHost, config.telemetryPort, () => scraper.text(), readiness);
       log.info(`telemetry exporter listening on ${config.listenHost}:${config.telemetryPort}`);
     } catch (error) {
       log.error(errorMessage(error));
@@ -336,9 +338,10 @@ export class DaosServer {
       checkMode: instance.isCheckMode,
       replace,
       hasPools: instance.storage.hasPools(),
+      hostName: shortName(this.options.hostName ?? hostname()),
     });
     if (this.ms.leads) return joinSystem(this.context, request, this.own.address);
-    const response = await this.requestJoin(request, signal);
+    const response = await requestJoin(this.client, request, this.log, signal);
     return {
       rank: response.rank,
       mapVersion: response.mapVersion,
@@ -351,36 +354,9 @@ export class DaosServer {
   private async fabricSecret(instance: EngineInstance, signal: AbortSignal): Promise<FabricSecret> {
     const message = FabricSecretReq.fromPartial({ sys: versionedSystemName(this.config.systemName), uuid: instance.uuid ?? '' });
     if (this.ms.leads) return this.ms.fabricSecret(message.uuid);
-    const request = { name: 'FabricSecretReq', method: FABRIC_SECRET, message, timeoutMs: SECRET_TIMEOUT_MS };
-    const { fabricSecret, fabricProofOptional } = await this.callMs(request, signal);
+    const limits = { timeoutMs: SECRET_TIMEOUT_MS, signal };
+    const { fabricSecret, fabricProofOptional } = await this.client.callMs('FabricSecretReq', FABRIC_SECRET, message, limits);
     return { fabricSecret, isProofOptional: fabricProofOptional };
-  }
-
-  private requestJoin(request: JoinReq, signal: AbortSignal): Promise<JoinResp> {
-    return this.callMs(
-      {
-        name: 'JoinReq',
-        method: JOIN,
-        message: request,
-        timeoutMs: JOIN_TIMEOUT_MS,
-        tryTimeoutMs: JOIN_TRY_TIMEOUT_MS,
-        canRetry: (error) => isUninitialized(error) || isFault(error, ...clientFaults.RETRYABLE_CONNECTION_FAULTS),
-      },
-      signal,
-    );
-  }
-
-  private callMs<Req, Resp>(request: MsRequest<Req, Resp>, signal?: AbortSignal): Promise<Resp> {
-    return invokeMs(
-      {
-        transport: this.transport,
-        hosts: this.config.replicas,
-        controlPort: this.config.port,
-        timing: SYSTEM_TIMING,
-        signal,
-      },
-      request,
-    );
   }
 }
 

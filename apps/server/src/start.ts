@@ -23,10 +23,16 @@ export async function runStart(context: VerbContext): Promise<VerbResult> {
   for (const notice of config.noEffectNotices) log.announce(notice, (text) => context.io.notice(text));
   let server: DaosServer | undefined;
   try {
-    server = await DaosServer.start(config, log, { autoFormat: options['autoFormat'] === true });
+    server = await DaosServer.start(config, log, {
+      autoFormat: options['autoFormat'] === true,
+      hostName: text(options['hostName']),
+      signal: context.signal,
+    });
     await aborted(context.signal);
     await server.stop();
   } catch (error) {
+    // Stopped before it had started.
+    if (!server && error === context.signal.reason) return undefined;
     // On the console the command line prints it.
     if (config.logFile !== '') log.error(errorMessage(error));
     throw error;

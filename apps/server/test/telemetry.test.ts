@@ -3,6 +3,7 @@ import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
+import { storageFormat, systemStop } from '@daos/control';
 import { DrpcModule, DrpcServer, drpcCall, type DrpcHandler } from '@daos/drpc';
 import { encodeMetrics, findFreePorts, type MetricSnapshot } from '@daos/gurt';
 
@@ -102,6 +103,22 @@ describe('daos_server with a telemetry_port', () => {
     expect(text).toContain('engine_fake_targets{target="0",rank="1"} 2');
     await system.stop();
     await expect(metrics(port)).rejects.toThrow();
+  });
+
+  it('is alive from the start, and ready only while its engines run', async () => {
+    const port = await findFreePorts(1);
+    const probe = async (path: string) => {
+      const response = await fetch(`http://127.0.0.1:${port}${path}`);
+      return `${response.status} ${await response.text()}`;
+    };
+    system = await TestSystem.create();
+    await system.start({}, `telemetry_port: ${port}`);
+    await system.waitFor(async () => (await probe('/readyz')) === '503 engine 0: AwaitFormat\n');
+    expect(await probe('/livez')).toBe('200 ok\n');
+    await storageFormat(system.client);
+    await system.waitFor(async () => (await probe('/readyz')) === '200 ok\n');
+    await systemStop(system.client, { force: true });
+    expect([await probe('/readyz'), await probe('/livez')]).toEqual(['503 engine 0: Stopped\n', '200 ok\n']);
   });
 
   it('starts all the same when the port is taken', async () => {

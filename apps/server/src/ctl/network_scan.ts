@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs';
-import { availableParallelism, networkInterfaces } from 'node:os';
+import { networkInterfaces } from 'node:os';
 
 import { DaosError } from '@daos/common';
+import { usableCpus } from '@daos/gurt';
 import type { FabricInterface, NetworkScanReq, NetworkScanResp } from '@daos/proto/ctl/network';
 
 /** Providers that engines can use, the best first. */
@@ -26,7 +27,7 @@ export function networkScan({ provider, excludeinterfaces }: NetworkScanReq): Ne
     (others.length > 0 ? others : devices).map((device) => ({ ...device, provider: name, priority })),
   );
   const numacount = numaNodeCount();
-  return { interfaces, numacount, corespernuma: Math.floor(availableParallelism() / numacount) };
+  return { interfaces, numacount, corespernuma: Math.floor(usableCpus() / numacount) };
 }
 
 export function hardwareType(device: string): number {

@@ -33,6 +33,7 @@ async function scmNamespace(context: ServerContext, instance: EngineInstance, wi
   const usage = await localUsage(instance, context.ms.localDb?.state.pools ?? []);
   const { mount } = instance.storage;
   return ScmNamespace.fromPartial({
+    uuid: instance.uuid ?? '',
     blockdev: mount,
     size: usage.scm.totalBytes,
     mount: {

@@ -35,7 +35,8 @@ const ALLOWED: Readonly<Record<string, readonly Component[] | undefined>> = {
   '/mgmt.MgmtSvc/PoolExtend': ADMIN,
   '/mgmt.MgmtSvc/PoolResize': ADMIN,
   '/mgmt.MgmtSvc/PoolReintegrate': ADMIN_SERVER,
-  '/mgmt.MgmtSvc/PoolQuery': ADMIN,
+  // A server is ready only while all pools are healthy.
+  '/mgmt.MgmtSvc/PoolQuery': ADMIN_SERVER,
   '/mgmt.MgmtSvc/PoolQueryTarget': ADMIN,
   '/mgmt.MgmtSvc/PoolSetProp': ADMIN,
   '/mgmt.MgmtSvc/PoolGetProp': ADMIN,

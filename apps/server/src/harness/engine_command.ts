@@ -3,6 +3,7 @@ import { dirname, join, resolve } from 'node:path';
 
 import type { EngineConfig } from '../config/engine_config.js';
 import type { TransportSection } from '../config/schema.js';
+import type { EngineResources } from './engine_resources.js';
 import type { EngineStorage } from './storage.js';
 
 /** How an engine's process is started. */
@@ -19,6 +20,7 @@ export interface EngineCommandOptions {
   readonly fabricHost: string;
   /** The certificates are for engines as well when they say `secure_fabric`. */
   readonly certificates: TransportSection;
+  readonly resources?: EngineResources;
 }
 
 /** Variables that an engine needs of its server's environment; all others are given by the configuration. */
@@ -90,10 +92,15 @@ function engineEnvironment(config: EngineConfig, options: EngineCommandOptions):
   if (config.data) env['VOS_BDEV_CLASS'] = 'AIO';
   const { ca_cert: ca, cert, key, secure_fabric: isSecure } = options.certificates;
   if (isSecure) Object.assign(env, { D_TLS_CA_CERT: resolve(ca), D_TLS_CERT: resolve(cert), D_TLS_KEY: resolve(key) });
+  const { threadMib, heapMib, v8Threads } = options.resources ?? {};
+  if (threadMib !== undefined) env['DAOS_THREAD_MEMORY'] = String(threadMib);
   for (const pair of config.env) {
     const split = pair.indexOf('=');
     env[pair.slice(0, split)] = pair.slice(split + 1);
   }
+  const limits = [...(heapMib ? [`--max-old-space-size=${heapMib}`] : []), ...(v8Threads ? [`--v8-pool-size=${v8Threads}`] : [])];
+  // The administrator's options come last, and so take precedence.
+  if (limits.length > 0) env['NODE_OPTIONS'] = [...limits, env['NODE_OPTIONS'] ?? ''].join(' ').trim();
   // The engine ends when the pipe on its standard input does: no server, no engine.
   env['DAOS_PARENT_WATCH'] = '1';
   return env;

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
-import { totalmem } from 'node:os';
 
 import { ContextError, Sysfs, formatBanner, formatBytes, formatFabric, formatTable, hostFabric } from '@daos/control';
 import { generateConfig, jsonText, type VerbContext, type VerbResult } from '@daos/control/cli';
+import { usableMemoryBytes } from '@daos/gurt';
 import type { NetworkScanResp } from '@daos/proto/ctl/network';
 
 import { loadServerConfig } from '../config/server_config.js';
@@ -12,7 +12,7 @@ const HOST = 'localhost';
 
 /** `daos_server config generate`: a configuration for this host, which needs no running server. */
 export function runConfigGenerate(context: VerbContext): Promise<VerbResult> {
-  return generateConfig(context, 'daos_server', async () => ({ ...scanFabric(''), memoryBytes: BigInt(totalmem()) }));
+  return generateConfig(context, 'daos_server', async () => ({ ...scanFabric(''), memoryBytes: BigInt(usableMemoryBytes()) }));
 }
 
 /** `daos_server network scan`. */

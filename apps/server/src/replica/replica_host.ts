@@ -39,9 +39,9 @@ export interface ReplicaHostOptions {
  * This server's place for a replica of the system database, from empty storage to a voter.
  *
  * 1. `open` finds what the folder holds. A replica of a database goes on with it.
- * 2. Without one, the first of the configured replicas makes a new database, as soon as a majority of them has answered that
- *    they hold none: reformatted storage never starts a second system. If its storage holds pools, the database
- *    is lost: it creates none, and waits for a copy.
+ * 2. Without one, the first of the configured replicas creates a database once all others have confirmed that they hold none. A
+ *    majority is not enough: the one that is silent may hold the last copy. If its storage holds pools, the database is lost: it
+ *    creates none, and waits for a copy.
  * 3. All others wait until a leader sends them its log.
  * 4. After a recovery elsewhere, this copy belongs to an earlier generation: it is given up, and the replica waits as in 3.
  */
@@ -170,7 +170,7 @@ export class ReplicaHost {
       const isFoundersTurn = isFounder && !isElsewhere && answers.length + 1 >= majority;
       const wasLost = this.isLost;
       this.isLost = isFoundersTurn && hasPools();
-      if (isFoundersTurn && !this.isLost) {
+      if (isFoundersTurn && !this.isLost && answers.length === otherReplicas.length) {
         await this.inTurn(() => this.found());
         return;
       }
@@ -213,16 +213,17 @@ export class ReplicaHost {
 
   /** Tells the others where this replica is now, until each of them has heard it. */
   private async greet(): Promise<void> {
-    let left = this.options.otherReplicas;
-    while (left.length > 0 && !this.closing.signal.aborted) {
-      const answers = await Promise.all(left.map(async (address) => ({ address, answer: await this.ask(address) })));
-      left = answers.filter(({ answer }) => !answer?.replica).map(({ address }) => address);
-      if (left.length > 0) await sleep(GREETING_PAUSE_MS, undefined, { signal: this.closing.signal });
-    }
+    const { signal } = this.closing;
+    while (!signal.aborted && (await this.askAll()).some((answer) => !answer?.replica))
+      await sleep(GREETING_PAUSE_MS, undefined, { signal });
   }
 
-  private askAll(): Promise<(RaftHello | undefined)[]> {
-    return Promise.all(this.options.otherReplicas.map((address) => this.ask(address)));
+  /** A stale DNS record can lead to this server, or to one that another name leads to as well. That replica counts as silent. */
+  private async askAll(): Promise<(RaftHello | undefined)[]> {
+    const { otherReplicas, ownAddress } = this.options;
+    const answers = await Promise.all(otherReplicas.map((address) => this.ask(address)));
+    const addresses = [ownAddress, ...answers.map((answer) => answer?.address)];
+    return answers.map((answer, index) => (addresses.indexOf(answer?.address) > index ? answer : undefined));
   }
 
   private async ask(address: string): Promise<RaftHello | undefined> {

@@ -32,12 +32,12 @@ export function nextVoterChange(view: VoterView): VoterChange | undefined {
   const answered = answers.filter((answer) => answer !== undefined && answer.replica !== '') as RaftHello[];
   const isConfigured = (voter: string) => voter === self.replica || answered.some((answer) => answer.replica === voter);
   const left = voters.filter((voter) => !isConfigured(voter));
-  const replaced = left.find((voter) => answered.some((answer) => answer.address === birthplaceOf(voter)));
+  // A voter that has moved to the address of a silent one does not replace it.
+  const newcomers = answered.filter((answer) => !voters.includes(answer.replica));
+  const replaced = left.find((voter) => newcomers.some((answer) => answer.address === birthplaceOf(voter)));
   if (replaced !== undefined) return { remove: replaced };
   if (answered.length === answers.length && left[0] !== undefined) return { remove: left[0] };
-  const joining = answered.find(
-    (answer) => !voters.includes(answer.replica) && view.memberAddresses.has(answer.address) && mayJoin(self, answer),
-  );
+  const joining = newcomers.find((answer) => view.memberAddresses.has(answer.address) && mayJoin(self, answer));
   return joining && { add: joining.replica };
 }
 

@@ -65,14 +65,16 @@ export function planJoin(state: SystemState, request: JoinReq, address: string, 
   return { change: { op: SystemOp.ADD_MEMBER, member: memberOf(request, address, rank) }, rank, isNew: true };
 }
 
-/** The member that stands where the joining engine does: the same server, fabric port and fault domain, but other storage. */
+/** The member that stands where the joining engine does: the same host, ports and fault domain, but other storage. */
 export function findTwin(state: SystemState, request: JoinReq, address: string): Member | undefined {
-  return state.members.find(
-    (member) =>
-      member.address === address &&
-      member.fabricUri === request.uri &&
-      member.faultDomain === request.srvFaultDomain &&
-      member.uuid !== request.uuid.toLowerCase(),
+  const others = state.members.filter(
+    ({ faultDomain, uuid }) => faultDomain === request.srvFaultDomain && uuid !== request.uuid.toLowerCase(),
+  );
+  const atAddress = others.find((member) => member.address === address && member.fabricUri === request.uri);
+  // Several hosts can share a fault domain such as /rack1; one that ends in the host's name identifies the host at any IP address.
+  if (atAddress || request.srvFaultDomain.split(/[/=]/).at(-1) !== request.hostName) return atAddress;
+  return others.find(
+    (member) => member.state !== 'AdminExcluded' && isSamePort(member.address, address) && isSamePort(member.fabricUri, request.uri),
   );
 }
 
@@ -117,8 +119,11 @@ function findExisting(state: SystemState, request: JoinReq): Member | undefined 
 
 function rejoin(state: SystemState, request: JoinReq, address: string, member: Member): JoinPlan {
   if (member.state === 'AdminExcluded') throw new Error(`rank ${member.rank} is administratively excluded`);
-  if (!isSameHost(member.address, address)) {
-    throw new Error(`rank ${member.rank} is at ${member.address} and cannot join from ${address}`);
+  if (!isSameHost(member.address, address) && member.faultDomain !== request.srvFaultDomain) {
+    throw new Error(
+      `rank ${member.rank} is at ${member.address} and cannot join from ${address} in another fault domain: ` +
+        `give the host its former name, or set fault_path: ${member.faultDomain}`,
+    );
   }
   checkDepth(state, request.srvFaultDomain, member);
   return {
@@ -129,9 +134,13 @@ function rejoin(state: SystemState, request: JoinReq, address: string, member: M
 }
 
 /** Equal hosts: a server may be started again on another control port. */
-function isSameHost(address: string, other: string): boolean {
+export function isSameHost(address: string, other: string): boolean {
   const host = (text: string) => text.slice(0, text.lastIndexOf(':'));
   return host(address) === host(other);
+}
+
+function isSamePort(address: string, other: string): boolean {
+  return address.split(':').at(-1) === other.split(':').at(-1);
 }
 
 /** Storage that was lost comes back empty: the engine takes over the rank. */

@@ -1,7 +1,13 @@
 import { lookup } from 'node:dns/promises';
-import { networkInterfaces } from 'node:os';
+import { isIPv4 } from 'node:net';
+import { hostname, networkInterfaces } from 'node:os';
+
+import type { ControlLog } from '@daos/control';
+import { pollUntil } from '@daos/gurt';
 
 const ANY_HOST = '0.0.0.0';
+const LOOPBACK = '127.0.0.1';
+const DNS_WAIT = { everyMs: 250, timeoutMs: 60_000 };
 
 /** Where this server stands among the replicas of the management service. */
 export interface OwnAddress {
@@ -12,22 +18,67 @@ export interface OwnAddress {
   readonly address: string;
   /** Its entry in the list of replicas; undefined when it is none. */
   readonly replica: string | undefined;
+  /** Entries that may be this server, but whose names do not resolve. */
+  readonly unresolved: readonly string[];
 }
 
-/** Finds this server in the list of replicas (`host:port`): by its port and by any address of this host. */
-export async function findOwnAddress(listenHost: string, port: number, replicas: readonly string[]): Promise<OwnAddress> {
+export interface OwnAddressOptions {
+  /** The server's name. It is then a replica only if it is listed under this name, whatever DNS says. */
+  readonly hostName?: string | undefined;
+  /** IPv4 addresses of a name, lowest first; none when it cannot be resolved. */
+  readonly resolve?: (host: string) => Promise<readonly string[]>;
+}
+
+/**
+ * Finds this server in the list of replicas (`host:port`), among the entries with its port. Its host name counts first, because DNS may
+ * not have its address yet, or may still assign that address to another name. Otherwise any address of this host counts.
+ */
+export async function findOwnAddress(
+  listenHost: string,
+  port: number,
+  replicas: readonly string[],
+  { hostName, resolve = resolveHost }: OwnAddressOptions = {},
+): Promise<OwnAddress> {
+  const candidates = replicas.filter((replica) => replica.endsWith(`:${port}`));
+  const named = candidates.filter((replica) => shortName(hostOfAddress(replica)) === shortName(hostName ?? hostname()));
+  const isNamed = named.length === 1;
   const own = new Set(localAddresses());
   const isLocalSystem = replicas.every((replica) => isLoopback(hostOfAddress(replica)));
-  for (const replica of replicas) {
-    if (Number(replica.slice(replica.lastIndexOf(':') + 1)) !== port) continue;
-    const found = (await resolveHost(hostOfAddress(replica))).find((ip) => own.has(ip) || isLoopback(ip));
+  const unresolved: string[] = [];
+  for (const replica of isNamed || hostName !== undefined ? named : candidates) {
+    const addresses = await resolve(hostOfAddress(replica));
+    if (addresses.length === 0) unresolved.push(replica);
+    const found = addresses.find((ip) => own.has(ip) || isLoopback(ip)) ?? (isNamed ? LOOPBACK : undefined);
     if (found === undefined) continue;
-    if (listenHost !== ANY_HOST) return { address: `${listenHost}:${port}`, replica };
+    if (listenHost !== ANY_HOST) return { address: `${listenHost}:${port}`, replica, unresolved: [] };
     // Many hosts resolve their own name to a loopback address, where no other host finds them.
     const address = isLoopback(found) && !isLocalSystem ? (externalAddress() ?? found) : found;
-    return { address: `${address}:${port}`, replica };
+    return { address: `${address}:${port}`, replica, unresolved: [] };
   }
-  return { address: `${listenHost}:${port}`, replica: undefined };
+  return { address: `${listenHost}:${port}`, replica: undefined, unresolved };
+}
+
+/** Repeats `find` while a name that does not resolve may be this server's. After a minute the server counts as no replica. */
+export async function awaitOwnAddress(
+  find: () => Promise<OwnAddress>,
+  log: Pick<ControlLog, 'notice'>,
+  signal?: AbortSignal,
+): Promise<OwnAddress> {
+  let own = await find();
+  if (own.unresolved.length === 0) return own;
+  log.notice(`waiting for DNS to resolve ${own.unresolved.join(', ')}, which may be this host; --host-name avoids the wait`);
+  const isKnown = await pollUntil(async () => {
+    signal?.throwIfAborted();
+    own = await find();
+    return own.unresolved.length === 0;
+  }, DNS_WAIT);
+  if (!isKnown) log.notice(`${own.unresolved.join(', ')} cannot be resolved: starting without a replica of the management service`);
+  return own;
+}
+
+/** `storage1` of `Storage1.example.com`. */
+export function shortName(host: string): string {
+  return isIPv4(host) ? host : (host.split('.')[0] ?? '').toLowerCase();
 }
 
 /** `storage1` of `storage1:10001`. */

@@ -105,7 +105,7 @@ describe('joining the system', () => {
     const state = stateOf(member(0), member(1), member(2, { state: 'AdminExcluded' }));
     expect(() => join(state, request(1, { uuid: UUID(7) }))).toThrow(/belongs to UUID/);
     expect(() => join(state, request(1, { rank: 7 }))).toThrow(/has rank 1/);
-    expect(() => join(state, request(1, { addr: '10.9.9.9:10001' }))).toThrow(/cannot join from/);
+    expect(() => join(state, request(1, { addr: '10.9.9.9:10001', srvFaultDomain: '/h9' }))).toThrow(/cannot join from.*fault_path: \/h1/);
     expect(() => join(state, request(2))).toThrow(/administratively excluded/);
     expect(() => join(state, request(3, { uuid: 'x' }))).toThrow(/INVAL/);
     expect(() => join(state, request(3, { srvFaultDomain: 'x' }))).toThrow(Fault);
@@ -129,6 +129,30 @@ describe('joining the system', () => {
     const plan = join(state, request(1, { uuid: UUID(9), rank: RANK_NONE, replace: true }));
     expect(plan).toMatchObject({ rank: 1, isNew: false });
     expect(() => join(state, request(5, { rank: RANK_NONE, replace: true }))).toThrow(/code = 403/);
+  });
+
+  describe('from a new IP address', () => {
+    const moved = { addr: '10.9.9.9:10001', uri: 'ofi+tcp://10.9.9.9:31416', hostName: 'h1' };
+    const empty = { ...moved, uuid: UUID(9), rank: RANK_NONE };
+
+    it('keeps the rank in the same fault domain', () => {
+      expect(join(stateOf(member(1)), request(1, moved)).change).toMatchObject({
+        member: { rank: 1, address: moved.addr, fabricUri: moved.uri },
+      });
+    });
+
+    it('recognizes a host that lost its storage by its name', () => {
+      const state = stateOf(member(0), member(1));
+      expect(() => join(state, request(1, empty))).toThrow(/code = 404/);
+      expect(join(state, request(1, { ...empty, replace: true }))).toMatchObject({ rank: 1, isNew: false });
+    });
+
+    it('adds a rank for another engine of the host, another host of the fault domain, or a host that had left', () => {
+      const added = { rank: 2, isNew: true };
+      expect(join(stateOf(member(1)), request(1, { ...empty, uri: 'ofi+tcp://10.9.9.9:32416' }))).toMatchObject(added);
+      expect(join(stateOf(member(1)), request(1, { ...empty, hostName: 'h9' }))).toMatchObject(added);
+      expect(join(stateOf(member(1, { state: 'AdminExcluded' })), request(1, empty))).toMatchObject(added);
+    });
   });
 
   it('puts the caller in place of a wildcard address', () => {

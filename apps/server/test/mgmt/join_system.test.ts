@@ -63,3 +63,28 @@ describe('an engine that replaces another', () => {
     expect(given.notices).toEqual([expect.stringMatching(/^rank 1 waits for its replacement: .* in pool tank: .*DER_TIMEDOUT/)]);
   });
 });
+
+describe('an engine at a new IP address', () => {
+  const member = makeMember(1);
+  const request = JoinReq.fromPartial({ uuid: member.uuid, rank: 1, addr: '10.9.9.9:10001', uri: 'ofi+tcp://10.9.9.9:31416' });
+
+  /** `scan`: the reply at its former address. */
+  function join(scan: () => Promise<unknown>) {
+    const context = {
+      ms: { leads: true, localDb: { state: { memberByUuid: () => member } }, join: () => Promise.resolve('joined') },
+      transport: { call: scan },
+      events: { publish: () => undefined },
+    };
+    return joinSystem(context as unknown as ServerContext, request, request.addr);
+  }
+  const holding = (uuid: string) => () => Promise.resolve({ scm: { namespaces: [{ uuid }] } });
+
+  it('joins when its former address is silent or belongs to another server', async () => {
+    expect(await join(() => Promise.reject(new Error('no route')))).toBe('joined');
+    expect(await join(holding('other storage'))).toBe('joined');
+  });
+
+  it('is refused as a copy while its storage is still in use at the former address', async () => {
+    await expect(join(holding(member.uuid))).rejects.toThrow(`the storage of rank 1 is still in use at ${member.address}`);
+  });
+});

@@ -19,6 +19,10 @@ export class ReplicaCluster {
   readonly services = new Map<string, ManagementService>();
   /** Servers that nobody reaches, and that reach nobody. */
   readonly cutOff = new Set<string>();
+  /** Stale DNS records: calls for the key reach the value. */
+  readonly misdirected = new Map<string, string>();
+  /** Number of `Hello` calls that each server has made. */
+  readonly hellos = new Map<string, number>();
   /** Engines that do not run, by UUID. */
   readonly idle = new Set<string>();
   /** Servers whose storage holds pools. */
@@ -141,7 +145,8 @@ export class ReplicaCluster {
     return {
       call: async <Req, Resp>(to: string, method: UnaryMethod<Req, Resp>, request: Req): Promise<Resp> => {
         await new Promise((resolve) => setImmediate(resolve));
-        const target = this.services.get(to);
+        if (method.path === '/RaftTransport/Hello') this.hellos.set(from, (this.hellos.get(from) ?? 0) + 1);
+        const target = this.services.get(this.misdirected.get(to) ?? to);
         if (!target || this.cutOff.has(from) || this.cutOff.has(to)) throw clientFaults.faultRefused(to);
         const answer: unknown =
           method.path === '/RaftTransport/Hello' ? await target.hello(request as RaftHello) : await target.receive(request as RaftPacket);

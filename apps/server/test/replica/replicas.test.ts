@@ -141,6 +141,24 @@ describe('replicas of the management service', () => {
     await cluster.until(() => value(formatted, 'kept') === 'yes');
   });
 
+  it.each([
+    ['is down', undefined],
+    ['resolves to the second', 1],
+    ['resolves to the first', 0],
+  ])('create no database on two empty ones while the third %s', async (_, reached) => {
+    cluster = await ReplicaCluster.create(3);
+    const [first = '', second = '', third = ''] = cluster.addresses;
+    if (reached !== undefined) cluster.misdirected.set(third, cluster.addresses[reached] ?? '');
+    await cluster.start(second);
+    const founder = await cluster.start(first);
+    // A second round of questions shows that the first one has decided nothing.
+    await cluster.until(() => (cluster.hellos.get(first) ?? 0) > 2 || founder.leads);
+    expect(founder.voterAddresses).toEqual([]);
+    cluster.misdirected.clear();
+    await cluster.start(third);
+    expect(await cluster.untilLeader()).toBe(founder);
+  });
+
   it('drop a replica that is not configured any more', async () => {
     cluster = await ReplicaCluster.create(5);
     await cluster.startAll();

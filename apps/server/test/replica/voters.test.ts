@@ -31,6 +31,10 @@ describe('the group of replicas with a vote', () => {
     expect(next({ voters: [A, B, C], answers: [answer(B), answer(C)] })).toBeUndefined();
   });
 
+  it('keeps a silent voter whose former address another voter has now', () => {
+    expect(next({ voters: [A, B, C], answers: [answer(B, { address: '10.0.0.3:10001' }), undefined] })).toBeUndefined();
+  });
+
   it('loses a replica that is not configured any more, once all others have answered', () => {
     expect(next({ voters: [A, B, C], answers: [answer(B)] })).toEqual({ remove: C });
   });

@@ -48,6 +48,8 @@ export interface JoinReq {
   replace: boolean;
   /** Not in DAOS: the storage of the engine holds pools. */
   hasPools: boolean;
+  /** Not in DAOS: the short name of the host, which outlasts its IP address. */
+  hostName: string;
 }
 
 export interface JoinResp {
@@ -528,6 +530,7 @@ function createBaseJoinReq(): JoinReq {
     checkMode: false,
     replace: false,
     hasPools: false,
+    hostName: "",
   };
 }
 
@@ -581,6 +584,9 @@ export const JoinReq: MessageFns<JoinReq> = {
     }
     if (message.hasPools !== false) {
       writer.uint32(8008).bool(message.hasPools);
+    }
+    if (message.hostName !== "") {
+      writer.uint32(8018).string(message.hostName);
     }
     return writer;
   },
@@ -720,6 +726,14 @@ export const JoinReq: MessageFns<JoinReq> = {
             message.hasPools = reader.bool();
             continue;
           }
+          case 1002: {
+            if (tag !== 8018) {
+              break;
+            }
+
+            message.hostName = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -753,6 +767,7 @@ export const JoinReq: MessageFns<JoinReq> = {
     message.checkMode = object.checkMode ?? false;
     message.replace = object.replace ?? false;
     message.hasPools = object.hasPools ?? false;
+    message.hostName = object.hostName ?? "";
     return message;
   },
 };

@@ -1,0 +1,29 @@
+import { RpcStatusError, clientFaults, isFault, isUninitialized, type ControlClient, type ControlLog } from '@daos/control';
+import { RateLimit, errorMessage } from '@daos/gurt';
+import { unaryMethod } from '@daos/proto';
+import { JoinReq, JoinResp } from '@daos/proto/mgmt/svc';
+
+/** An engine waits for its system as long as its server runs: the other servers may start at any time. */
+const JOIN_TIMEOUT_MS = Infinity;
+const TRY_TIMEOUT_MS = 10_000;
+const NOTICE_INTERVAL_MS = 60_000;
+const GRPC_PERMISSION_DENIED = 7;
+
+const JOIN = unaryMethod('/mgmt.MgmtSvc/Join', JoinReq, JoinResp);
+
+/** Asks the management service to admit an engine, until it decides or `signal` aborts. The log says what the engine waits for. */
+export function requestJoin(client: ControlClient, request: JoinReq, log: ControlLog, signal: AbortSignal): Promise<JoinResp> {
+  const notices = new RateLimit(NOTICE_INTERVAL_MS);
+  const canRetry = (error: unknown): boolean => {
+    if (!mayPass(error)) return false;
+    notices.run('join', () => log.notice(`engine ${request.idx} is waiting to join the system: ${errorMessage(error)}`));
+    return true;
+  };
+  return client.callMs('JoinReq', JOIN, request, { timeoutMs: JOIN_TIMEOUT_MS, tryTimeoutMs: TRY_TIMEOUT_MS, canRetry, signal });
+}
+
+/** Without certificates, the replicas refuse a server until its name resolves to its current address. */
+function mayPass(error: unknown): boolean {
+  const isUnknownHost = error instanceof RpcStatusError && error.code === GRPC_PERMISSION_DENIED;
+  return isUnknownHost || isUninitialized(error) || isFault(error, ...clientFaults.CONNECTION_FAULTS);
+}
