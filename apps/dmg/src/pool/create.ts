@@ -8,6 +8,7 @@ import {
   isFault,
   isLabel,
   poolCreate,
+  poolList,
   readAclFile,
   tierBytesOfShare,
   type ControlClient,
@@ -54,6 +55,7 @@ interface CreateOptions {
   /** Of each time that the flag was given. */
   readonly properties?: readonly (readonly PoolProperty[])[];
   readonly aclFile?: string;
+  readonly ifNotExists?: boolean;
 }
 
 /** What the size options ask for. `notice` tells the user how they were understood. */
@@ -77,6 +79,13 @@ export async function run(context: VerbContext): Promise<VerbResult> {
   }
   const acl = options.aclFile === undefined ? [] : readAclFile(options.aclFile, 'pool create failed');
   const plan = planSize(options);
+  const existing = options.ifNotExists
+    ? await withControl(context, (client) => findPool(client, label)).catch(failAs('pool create failed'))
+    : undefined;
+  if (existing) {
+    context.io.print(`Pool ${label} already exists (${existing}) and was not changed\n`);
+    return { json: { uuid: existing, existed: true } };
+  }
   context.io.print(`${plan.notice}\n`);
   if (plan.singleTier) context.io.notice('Creating DAOS pool with only a single tier of storage');
   const owner = currentOwner();
@@ -107,6 +116,13 @@ export async function run(context: VerbContext): Promise<VerbResult> {
   warnSmallScm(context, created);
   context.io.print(createdText(created));
   return { json: createdJson(created) };
+}
+
+/** The UUID of the pool with this label. A pool that is being created may still fail, so it counts as neither present nor absent. */
+async function findPool(client: ControlClient, label: string): Promise<string | undefined> {
+  const found = (await poolList(client, { noQuery: true })).pools.find((pool) => pool.label === label);
+  if (found?.state !== 'Creating' && found?.state !== 'Destroying') return found?.uuid;
+  throw new Error(`pool ${label} is in the state ${found.state}: retry when that has finished`);
 }
 
 function checkSizeOptions(options: CreateOptions): void {

@@ -76,6 +76,7 @@ const CREATE_OPTIONS: readonly CliOption[] = [
     typeName: 'main.tierRatioFlag',
   },
   { flags: '-r, --ranks <ranks>', description: 'ranks of the pool', parse: ranks, typeName: 'ui.RankSetFlag' },
+  { flags: '--if-not-exists', description: 'succeed without a change if a pool has this label' },
 ];
 
 const OUTFILE_OPTIONS: readonly CliOption[] = [

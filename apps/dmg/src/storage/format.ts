@@ -29,6 +29,13 @@ export async function run(context: VerbContext): Promise<VerbResult> {
   return { json };
 }
 
+/** One text for each distinct failure of a format, with its hosts. */
+export function formatFailures(results: HostResults<StorageFormatResp>): string[] {
+  return splitResults(results)
+    .errors.entries()
+    .map(({ hosts, text }) => `${hosts}: ${text}`);
+}
+
 /** Failures of devices count as failures of their host. */
 function splitResults(results: HostResults<StorageFormatResp>): { errors: HostErrors; good: HostResults<StorageFormatResp> } {
   const errors = results.errors;

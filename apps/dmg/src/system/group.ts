@@ -1,4 +1,4 @@
-import { parseMemberStates, RankSet } from '@daos/control/arguments';
+import { parseMemberStates, RankSet, unsigned } from '@daos/control/arguments';
 import type { CliArgument, CliGroup, CliOption } from '@daos/control/cli';
 
 import { LIST_POOLS_OPTIONS } from '../pool/group.js';
@@ -80,6 +80,12 @@ export const SYSTEM_GROUP: CliGroup = {
       description: 'show properties',
       args: [keysArgument('properties to get', false)],
       run: async (context) => (await import('./properties.js')).runGet(context),
+    },
+    {
+      name: 'init',
+      description: 'format new servers and wait until all have joined; safe to repeat, and never formats in place of lost storage',
+      options: [{ flags: '--timeout <seconds>', description: 'time to wait (default: 600)', parse: unsigned, typeName: 'uint32' }],
+      run: async (context) => (await import('./init.js')).run(context),
     },
     {
       name: 'leader-query',
