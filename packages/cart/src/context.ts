@@ -418,6 +418,7 @@ export class CartContext implements RpcCaller {
       hlc: this.options.hlc,
       identity: this.identity,
       metrics: this.metrics,
+      onSilence: this.options.onSilence,
       stamp: (header: FrameHeader): void => stamper.stamp(header),
       merge: (high: number, low: number, opcode: number): void => stamper.merge(high, low, opcode),
     };

@@ -18,6 +18,8 @@ export interface CartOptions extends Partial<CallLimits> {
   readonly faultHook?: FaultHook;
   /** Called when a peer's clock is too far ahead of this host's, at most once an hour. */
   readonly onClockDrift?: () => void;
+  /** Called every few seconds while an endpoint has calls but sends no reply: its rank may have moved to another address. */
+  readonly onSilence?: () => void;
   readonly random?: Random;
   /**
    * Connections are encrypted, and both ends prove who they are by certificates of one authority. Default: what

@@ -30,7 +30,7 @@ export class ClientSystem implements DcSystem {
   ) {
     const environment = environmentOf(attached);
     this.tls = tlsFilesOf(environment);
-    this.cart = cartClient({ environment, ...(this.tls && { tls: this.tls }) });
+    this.cart = cartClient({ environment, onSilence: () => void this.refreshRanks(), ...(this.tls && { tls: this.tls }) });
     this.setMembers(attached.members);
   }
 

@@ -29,6 +29,7 @@ export interface ClientSide extends ConnectionSide {
   /** See `CartOptions`. */
   readonly secret: SystemSecret | undefined;
   readonly isProofOptional: boolean;
+  readonly onSilence?: (() => void) | undefined;
   /** Fills in the fields of a header that say who sends. */
   stamp(header: FrameHeader): void;
   /** Merges the HLC of a reply to an RPC, in words. Throws DER_HLC_SYNC, but not for SWIM. */

@@ -10,6 +10,9 @@ import { CONNECT_TIMEOUT_MS, LEAVE_TIMEOUT_MS, QUEUE_MAX } from '../limits.js';
 import { SocketReader } from './socket_reader.js';
 import { RpcFeature, type Endpoint } from '../types.js';
 
+/** An address that has vanished resets no connection, so its calls would otherwise wait for their whole timeout. */
+const SILENCE_MS = 2_000;
+
 /**
  * The sending side towards one endpoint: a queue of calls, and a connection that is made when there is something to
  * send and made anew after it was lost. At most `inFlightMax` calls are on the wire, the rest waits in order.
@@ -22,6 +25,7 @@ export class Outgoing implements Ticking {
   private ready = false;
   private stopConnectTimer: (() => void) | undefined;
   private isTicking = false;
+  private silenceEndsMs = Infinity;
 
   constructor(
     private readonly to: Endpoint,
@@ -92,9 +96,19 @@ export class Outgoing implements Ticking {
       else waiting++;
     }
     for (const call of this.connection?.calls ?? []) if (nowMs >= call.deadlineMs) this.expire(call);
+    // Every reply clears the flag.
+    const hasReplied = this.connection?.isClockDue === false;
     if (this.connection) this.connection.isClockDue = true;
     this.isTicking = waiting > 0 || this.connecting !== undefined || (this.connection?.calls.size ?? 0) > 0;
+    this.watchSilence(nowMs, hasReplied);
     return this.isTicking;
+  }
+
+  private watchSilence(nowMs: number, hasReplied: boolean): void {
+    const isOver = nowMs >= this.silenceEndsMs;
+    if (hasReplied || !this.isTicking || isOver) this.silenceEndsMs = Infinity;
+    else this.silenceEndsMs = Math.min(this.silenceEndsMs, nowMs + SILENCE_MS);
+    if (isOver) this.side.onSilence?.();
   }
 
   /** Fails every call with the error and closes. The next call connects again. */
