@@ -19,7 +19,7 @@ beforeAll(() => {
 afterAll(tearDown);
 
 /** Runs the command on three servers. `members`: the state of each rank; undefined while the management service has no quorum. */
-async function init(disks: Disk[], members: string[] | undefined, timeout = 0) {
+async function init(disks: Disk[], members: string[] | undefined, flags = ['--timeout=0']) {
   const formatted: number[] = [];
   const indexOf = (address: string) => Number(address[1]);
   const ran = await dmg(
@@ -45,7 +45,7 @@ async function init(disks: Disk[], members: string[] | undefined, timeout = 0) {
         return StorageFormatResp.fromPartial({});
       },
     },
-    ...['system', 'init', `--timeout=${timeout}`],
+    ...['system', 'init', ...flags],
   );
   return { ...ran, formatted };
 }
@@ -58,7 +58,7 @@ describe('dmg system init', () => {
     ['formats a server that is added after a rank has left', [0, 1, 'empty'], ['joined', 'joined', 'adminexcluded'], [2]],
     ['changes nothing in a complete system', [0, 1, 2], ['joined', 'joined', 'joined'], []],
   ])('%s', async (_, disks, members, formatted) => {
-    expect(await init(disks, members, 60)).toMatchObject({ code: 0, formatted });
+    expect(await init(disks, members, [])).toMatchObject({ code: 0, formatted });
   });
 
   it.each<[string, Disk[], string[] | undefined, RegExp]>([
@@ -69,6 +69,12 @@ describe('dmg system init', () => {
     ['a rank is down', [0, 1, 2], ['joined', 'errored', 'joined'], /waiting for the engines of s1:10001 to join/],
   ])('formats nothing and fails while %s', async (_, disks, members, message) => {
     expect(await init(disks, members)).toMatchObject({ code: 1, formatted: [], err: expect.stringMatching(message) });
+  });
+
+  it('with --existing adds servers, but creates no system', async () => {
+    expect(await init([0, 1, 'empty'], ['joined', 'joined'], ['--existing'])).toMatchObject({ code: 0, formatted: [2] });
+    const refused = await init(['empty', 'empty', 'empty'], undefined, ['--existing']);
+    expect(refused).toMatchObject({ code: 1, formatted: [], err: expect.stringContaining('attach the original disks') });
   });
 });
 

@@ -84,7 +84,10 @@ export const SYSTEM_GROUP: CliGroup = {
     {
       name: 'init',
       description: 'format new servers and wait until all have joined; safe to repeat, and never formats in place of lost storage',
-      options: [{ flags: '--timeout <seconds>', description: 'time to wait (default: 600)', parse: unsigned, typeName: 'uint32' }],
+      options: [
+        { flags: '--existing', description: 'fail instead of creating a system when all servers are empty' },
+        { flags: '--timeout <seconds>', description: 'time to wait (default: 600)', parse: unsigned, typeName: 'uint32' },
+      ],
       run: async (context) => (await import('./init.js')).run(context),
     },
     {

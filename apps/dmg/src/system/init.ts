@@ -26,7 +26,7 @@ interface Storage {
  * replied, and then only if no server has a rank yet, or if every rank of the running system still has its storage.
  */
 export async function run(context: VerbContext): Promise<VerbResult> {
-  const { timeout } = context.options;
+  const { timeout, existing } = context.options;
   const seconds = typeof timeout === 'number' ? timeout : TIMEOUT_SECONDS_DEFAULT;
   const formatted: string[] = [];
   await withControl(context, async (client) => {
@@ -38,7 +38,7 @@ export async function run(context: VerbContext): Promise<VerbResult> {
     };
     let awaited: string | undefined;
     const isDone = async (): Promise<boolean> => {
-      const next = await advance(client, format);
+      const next = await advance(client, format, existing === true);
       if (next !== undefined && next !== awaited) context.io.print(`Waiting for ${next}\n`);
       awaited = next;
       return next === undefined;
@@ -52,7 +52,11 @@ export async function run(context: VerbContext): Promise<VerbResult> {
 }
 
 /** Takes the next step. Returns what to wait for, or undefined when the system is complete. */
-async function advance(client: ControlClient, format: (hosts: readonly string[]) => Promise<void>): Promise<string | undefined> {
+async function advance(
+  client: ControlClient,
+  format: (hosts: readonly string[]) => Promise<void>,
+  mustExist: boolean,
+): Promise<string | undefined> {
   const { answers, errors } = await storageScan(client, CALL);
   if (!errors.isEmpty)
     return errors
@@ -65,6 +69,13 @@ async function advance(client: ControlClient, format: (hosts: readonly string[])
   const empty = answers.map(({ host }) => host).filter((host) => !storage.some((one) => one.host === host));
   const twice = storage.find(({ uuid }, index) => uuid !== '' && storage.findIndex((other) => other.uuid === uuid) < index);
   if (twice) return `DNS: ${twice.host} leads to the same server as another name`;
+
+  if (mustExist && storage.length === 0) {
+    throw new Error(
+      'the storage of all servers is empty; nothing was formatted: attach the original disks, or create a new system by running ' +
+        '`dmg system init` without --existing',
+    );
+  }
 
   let members: readonly SystemMember[] = [];
   if (storage.some(({ rank }) => rank !== RANK_NONE)) {
