@@ -16,6 +16,8 @@ const STALE_EXIT_WAIT_MS = 5_000;
 /** One that was killed ends when the disk has done what it was asked for. */
 const KILLED_EXIT_WAIT_MS = 120_000;
 const PROGRAM_WORD = 'daos_engine';
+/** An engine without a log file writes its whole log to standard error, each line with its level first. */
+const BELOW_ERROR = /^(DBUG|INFO|NOTE|WARN) /;
 
 export interface ExitStatus {
   readonly code: number | null;
@@ -68,7 +70,8 @@ export class EngineProcess {
       log.info(`daos_engine:${index} ${line}`);
     });
     forward(child.stderr, (line) => {
-      log.error(`daos_engine:${index} ${line}`);
+      if (BELOW_ERROR.test(line)) log.info(`daos_engine:${index} ${line}`);
+      else log.error(`daos_engine:${index} ${line}`);
     });
     const pid = child.pid;
     const engineId = pid === undefined ? undefined : identifyProcess(pid);
