@@ -66,7 +66,7 @@ export class DcTx {
     private readonly limits?: TxLimits,
   ) {
     this.began = cont.pool.system.hlc.get();
-    if (options.at !== undefined) checkPast(options, options.at, this.began);
+    if (options.at !== undefined) checkPast(options, options.at, this.began, chosenEpochs.get(cont));
     this.readEpoch = options.at ?? 0n;
   }
 
@@ -295,6 +295,7 @@ export class DcTx {
     try {
       const result = await this.sendAt(call, 0n);
       this.readEpoch = result.output.epoch;
+      if (this.readEpoch > (chosenEpochs.get(this.cont) ?? 0n)) chosenEpochs.set(this.cont, this.readEpoch);
       return result;
     } catch (error) {
       if (!isDaosError(error, 'NONEXIST')) throw error;
@@ -332,8 +333,12 @@ export class DcTx {
   }
 }
 
+/** The highest read epoch that a target has chosen for each handle. It is in the past even if the client's clock is behind. */
+const chosenEpochs = new WeakMap<DcCont, Epoch>();
+
 /** Nothing could be written below an epoch to come that has been read. */
-function checkPast({ readOnly }: TxOptions, at: Epoch, now: Epoch): void {
+function checkPast({ readOnly }: TxOptions, at: Epoch, own: Epoch, chosen = 0n): void {
+  const now = own > chosen ? own : chosen;
   if (!readOnly) throw new DaosError('INVAL', 'a transaction at a given epoch must be read-only: set readOnly');
   if (at <= 0n || at > now) throw new DaosError('INVAL', `epoch ${at} is not in the past: must be 1 to ${now}`);
 }
