@@ -2,6 +2,9 @@
 import type { DaosObject, Transaction } from '@daos/client';
 
 import { keepDirectoryTimes, modifiedEpochOf } from '../src/directory_times.js';
+import { IMPLICIT_MARK, closedMark, decodeAnnotation, encodeAnnotation, isClosed } from '../src/keyspace/annotation.js';
+import { Akey } from '../src/keyspace/entries.js';
+import { UploadRecords } from '../src/keyspace/upload_records.js';
 import { Orphans } from '../src/vfs/store/orphans.js';
 import { fakeMount } from './fake_mount.js';
 
@@ -42,5 +45,41 @@ describe('the record of an unlinked file whose session has ended', () => {
     await new Orphans(dfs.fs, locks).reap();
     expect(await dfs.fs.openFileArray(inode, 'ro').getSize()).toBe(size);
     await locks.close();
+  });
+});
+
+describe('version 1 of the records of a keyspace', () => {
+  it('has annotations under the same names, which count only in a known version', () => {
+    const sample = '01' + '0807060504030201' + '0500000000000000' + '0900000000000000' + '0700000000000000' + '6869';
+    const version = { oid: { lo: 9n, hi: 7n }, size: 5, epoch: 0x0102030405060708n };
+    expect([Akey.annotation, Akey.mark].map(String)).toEqual(['x:user.daos.annotation', 'x:user.daos.mark']);
+    expect(encodeAnnotation(version, Buffer.from('hi')).toString('hex')).toBe(sample);
+    expect(decodeAnnotation(Buffer.from(sample, 'hex'))).toEqual({ ...version, payload: Buffer.from('hi') });
+    expect(decodeAnnotation(Buffer.from(`02${sample.slice(2)}`, 'hex'))).toBeUndefined();
+  });
+
+  it('has marks', () => {
+    expect([IMPLICIT_MARK, closedMark(0x0102)].map((mark) => mark.toString('hex'))).toEqual(['0101', '01020201000000000000']);
+    expect(['01020201000000000000', '01020000000000100000'].map((mark) => isClosed(Buffer.from(mark, 'hex')))).toEqual([false, true]);
+  });
+
+  it('has uploads, and refuses those of a later version', async () => {
+    const { dfs } = await fakeMount();
+    const put = (dkey: string, akey: string, value: string) => dfs.fs.shared.update(undefined, dkey, [{ akey, type: 'single', value }]);
+    await put(
+      'uploads',
+      'ab',
+      '{"version":1,"id":"ab","key":"k","uid":5,"createdMs":6,"note":"n","file":"1.2","chunkSize":0,"strideBytes":8}',
+    );
+    await put('u:ab', 'p:1', '{"version":1,"number":1,"size":8,"createdMs":7,"note":"m"}');
+    await put('u:ab', 'p:2', '{"version":1,"number":2,"size":9,"createdMs":7,"note":"m","aside":{"file":"3.4","chunkSize":0}}');
+    await put('u:ab', 'c:3', '{"version":1}');
+    const records = new UploadRecords(dfs.fs);
+    const [upload] = await records.uploads();
+    expect([upload?.key, upload?.uid, upload?.note, upload?.strideBytes]).toEqual(['k', 5, 'n', 8]);
+    expect(await records.parts('ab')).toMatchObject({ parts: [{ size: 8 }, { size: 9 }], hasClaims: true });
+    expect((await records.objectsOf(upload!)).map(({ hi, lo }) => `${hi}.${lo}`)).toEqual(['1.2', '3.4']);
+    await put('uploads', 'cd', '{"version":2}');
+    await expect(records.upload('cd')).rejects.toThrow(/has version 2/);
   });
 });

@@ -3,7 +3,7 @@ import { objectIdEquals, type Epoch, type ObjectId } from '@daos/common';
 
 import { decodeOid, encodeOid, isDirectory } from '../layout.js';
 import { effectiveTimes } from '../stat.js';
-import type { ListedEntry } from './entries.js';
+import type { Entry } from './entries.js';
 
 const VERSION = 1;
 /** An annotation: the version, the content that it describes, and the caller's payload. */
@@ -49,7 +49,7 @@ export function decodeAnnotation(bytes: Buffer | undefined): (ContentVersion & {
 
 export const NO_CONTENT = { size: 0n, maxEpoch: 0n } as const;
 
-export function infoOf(key: string, entry: ListedEntry, { size, maxEpoch }: { size: bigint; maxEpoch: Epoch }): KeyInfo {
+export function infoOf(key: string, entry: Entry, { size, maxEpoch }: { size: bigint; maxEpoch: Epoch }): KeyInfo {
   const { inode } = entry;
   const stored = decodeAnnotation(entry.annotation);
   return {

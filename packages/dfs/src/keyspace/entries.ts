@@ -1,5 +1,6 @@
 import type { DaosObject, FetchIod, FetchedValue, Tx, UpdateIod } from '@daos/client';
 import { DaosError } from '@daos/common';
+import { forEachLimit } from '@daos/gurt';
 
 import { INODE_IOD, inodeOf, iodOfAccess } from '../entry.js';
 import type { FileSystem } from '../file_system.js';
@@ -8,20 +9,22 @@ import { LINK_XATTR } from '../links/container_link.js';
 import { isReference, sharedName } from '../names/shared_inodes.js';
 import { ACCESS_ACL, DEFAULT_ACL } from '../vfs/xattr_names.js';
 
+const LINKS_IN_FLIGHT = 32;
+
 const akeyOf = (name: string): Buffer => Buffer.concat([XATTR_PREFIX, Buffer.from(name)]);
 
 /** The extended attributes that are read with an entry. */
 export const Akey = {
-  link: akeyOf(LINK_XATTR),
   annotation: akeyOf('user.daos.annotation'),
+  link: akeyOf(LINK_XATTR),
   mark: akeyOf('user.daos.mark'),
   acl: akeyOf(ACCESS_ACL),
   defaultAcl: akeyOf(DEFAULT_ACL),
 } as const;
 
 const IODS: readonly FetchIod[] = [INODE_IOD, ...Object.values(Akey).map((akey) => ({ akey, type: 'single' as const }))];
-/** Up to the annotation. */
-const LISTING_IODS = IODS.slice(0, 3);
+/** All that a listing needs of a file. */
+const FILE_IODS = IODS.slice(0, 2);
 
 export interface Entry extends Readonly<Record<keyof typeof Akey, Buffer | undefined>> {
   readonly inode: Inode;
@@ -32,13 +35,9 @@ export interface Entry extends Readonly<Record<keyof typeof Akey, Buffer | undef
   readonly dkey: Buffer;
 }
 
-/** What a listing knows of an entry. */
-export type ListedEntry = Pick<Entry, 'inode' | 'link' | 'annotation'>;
-
 /** Symbolic links, special files and container links have no key, and are never followed. */
-export function kindOf({ inode, link }: ListedEntry): 'file' | 'directory' | 'other' {
-  if (link) return 'other';
-  return isFile(inode) ? 'file' : isDirectory(inode) ? 'directory' : 'other';
+export function kindOf({ inode, link }: Entry): 'file' | 'directory' | 'other' {
+  return isFile(inode) ? 'file' : isDirectory(inode) && !link ? 'directory' : 'other';
 }
 
 export async function fetchEntry(fs: FileSystem, directory: DaosObject, name: Buffer, tx: Tx): Promise<Entry | undefined> {
@@ -50,12 +49,23 @@ export async function fetchEntry(fs: FileSystem, directory: DaosObject, name: Bu
   return { ...shared, named: entry.inode };
 }
 
-/** One RPC per redundancy group. Each entry is read at a moment of its own. */
-export async function fetchListed(fs: FileSystem, directory: DaosObject, names: readonly Buffer[]): Promise<(ListedEntry | undefined)[]> {
-  const values = await directory.fetchMany(names, LISTING_IODS);
-  const entries = names.map((name, i) => decodeEntry(directory, name, values[i] ?? []));
-  const links = entries.flatMap((entry, i) => (entry && isReference(entry.inode) ? [{ i, name: entry.dkey }] : []));
-  await Promise.all(links.map(async ({ i, name }) => (entries[i] = await fs.read((tx) => fetchEntry(fs, directory, name, tx)))));
+/** A few RPCs per redundancy group. Each entry is read at a moment of its own, and a file without its ACL. */
+export async function fetchListed(fs: FileSystem, directory: DaosObject, names: readonly Buffer[]): Promise<(Entry | undefined)[]> {
+  const entries: (Entry | undefined)[] = [];
+  const fetch = async (wanted: readonly { i: number; name: Buffer }[], iods: readonly FetchIod[]): Promise<void> => {
+    const values = await directory.fetchMany(
+      wanted.map(({ name }) => name),
+      iods,
+    );
+    wanted.forEach(({ i, name }, j) => (entries[i] = decodeEntry(directory, name, values[j] ?? [])));
+  };
+  const all = names.map((name, i) => ({ i, name }));
+  const having = (isKind: (inode: Inode) => boolean): typeof all => all.filter(({ i }) => entries[i] && isKind(entries[i].inode));
+  await fetch(all, FILE_IODS);
+  await fetch(having(isDirectory), IODS);
+  await forEachLimit(having(isReference), LINKS_IN_FLIGHT, async ({ i, name }) => {
+    entries[i] = await fs.read((tx) => fetchEntry(fs, directory, name, tx));
+  });
   return entries;
 }
 
@@ -73,5 +83,5 @@ function decodeEntry(holder: DaosObject, dkey: Buffer, values: readonly FetchedV
   const inode = inodeOf(values[0]);
   if (!inode) return undefined;
   const xattr = (index: number): Buffer | undefined => (values[index]?.size ? Buffer.from(values[index].data) : undefined);
-  return { inode, named: inode, holder, dkey, link: xattr(1), annotation: xattr(2), mark: xattr(3), acl: xattr(4), defaultAcl: xattr(5) };
+  return { inode, named: inode, holder, dkey, annotation: xattr(1), link: xattr(2), mark: xattr(3), acl: xattr(4), defaultAcl: xattr(5) };
 }

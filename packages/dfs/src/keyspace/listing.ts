@@ -1,10 +1,9 @@
 import type { DaosObject } from '@daos/client';
-import { objectIdEquals } from '@daos/common';
 import { forEachLimit } from '@daos/gurt';
 
 import type { FileSystem } from '../file_system.js';
 import { NO_CONTENT, infoOf, type KeyInfo } from './annotation.js';
-import { fetchEntry, fetchListed, kindOf, type ListedEntry } from './entries.js';
+import { fetchEntry, fetchListed, kindOf, type Entry } from './entries.js';
 import { KEY_BYTES_MAX, fromByteString, isName, toByteString, type ByteString } from './key.js';
 import { lowerBound, type NameIndex } from './name_index.js';
 import type { Paths } from './paths.js';
@@ -37,7 +36,7 @@ export interface ListResult {
 
 interface Child {
   readonly key: ByteString;
-  readonly entry: ListedEntry;
+  readonly entry: Entry;
   readonly parent: DaosObject;
   readonly name: Buffer;
 }
@@ -136,18 +135,12 @@ export class ListingPage {
   }
 
   private async enter(child: Child): Promise<void> {
-    const { fs } = this;
-    const { key, parent, name } = child;
+    const { key, entry } = child;
     if (key.length > KEY_BYTES_MAX || key + END <= this.after || this.rollUp(key)) return;
-    if (child.entry.annotation) this.add(child);
-    if (this.isFull) return;
-    const object = fs.openDirectoryObject(child.entry.inode.oid);
-    const [entry, names] = await Promise.all([
-      fs.read((tx) => fetchEntry(fs, parent, name, tx)),
-      this.index.namesOf(object, this.request.listing),
-    ]);
-    const isSame = entry !== undefined && objectIdEquals(entry.inode.oid, object.oid);
-    if (isSame && permits(this.user, entry, Access.READ | Access.SEARCH)) await this.visit(object, key, '', names);
+    if (entry.annotation) this.add(child);
+    if (this.isFull || !permits(this.user, entry, Access.READ | Access.SEARCH)) return;
+    const object = this.fs.openDirectoryObject(entry.inode.oid);
+    await this.visit(object, key, '', await this.index.namesOf(object, this.request.listing));
   }
 
   private add(child: Child): void {

@@ -29,8 +29,10 @@ export class Remover {
     const { key } = path;
     const parent = await this.paths.change(async (walk, change) => {
       const { directory, missing } = await walk.to(path.parents, user, key);
-      const entry = missing.length === 0 ? await walk.entry(directory, path.name) : undefined;
-      if (!entry || kindOf(entry) !== (path.isDirectory ? 'directory' : 'file')) return undefined;
+      if (missing.length > 0) return undefined;
+      const entry = await walk.entry(directory, path.name);
+      // An earlier attempt may have removed the key, and failed before it pruned.
+      if (!entry || kindOf(entry) !== (path.isDirectory ? 'directory' : 'file')) return directory;
       requireRemovable(user, directory.entry, entry, key);
       condition?.(await currentInfo(this.fs, key, entry, walk.tx));
       if (!path.isDirectory) {
