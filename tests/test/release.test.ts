@@ -7,6 +7,9 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 
+import { LocalGateway } from '@daos/local-app';
+import { signRequest } from '@daos/s3/testing';
+
 import { InstalledRelease, TempSystem, WORKSPACE } from '../src/index.js';
 import { itWith } from '../src/mounts.js';
 
@@ -90,6 +93,7 @@ describe('a release, installed in a fresh root folder', () => {
       await installed('daos', ['filesystem', 'put', join(WORKSPACE, 'LICENSE'), 'daos://tank/home/licence'], env);
       expect(await installed('daos', ['filesystem', 'cat', 'daos://tank/home/licence'], env)).toMatch(/BSD/);
       await checkConsole(controlConfig, certificates);
+      await checkGateway(temp);
     } finally {
       await temp.remove();
     }
@@ -98,6 +102,13 @@ describe('a release, installed in a fresh root folder', () => {
   it('has the alert rules and the dashboard', async () => {
     expect(await readdir(join(root, 'usr/share/daos/monitoring'))).toEqual(['daos_alerts.yml', 'daos_dashboard.json']);
   });
+
+  async function checkGateway({ system }: TempSystem): Promise<void> {
+    const gateway = await LocalGateway.start(system, 0);
+    const { headers } = signRequest({ method: 'GET', path: '/home/licence', headers: { host: new URL(gateway.url).host } }, gateway.key);
+    expect(await (await fetch(`${gateway.url}/home/licence`, { headers })).text()).toMatch(/BSD/);
+    expect(await gateway.stop()).toBe(true);
+  }
 
   /** The installed `dmg console` serves its page and reports over TLS, under the name in its certificate. */
   async function checkConsole(controlConfig: string, certificates: string): Promise<void> {

@@ -68,6 +68,7 @@ export class Gateway {
     this.domains = options.domains.map((domain) => domain.toLowerCase()).sort((a, b) => b.length - a.length);
     server.on('request', (request: IncomingMessage, response: ServerResponse) => void this.serve(new Exchange(request, response, false)));
     server.on('checkContinue', (request, response) => void this.serve(new Exchange(request, response, true)));
+    server.on('checkExpectation', (request, response) => void this.serve(new Exchange(request, response, false)));
     server.on('clientError', refuseConnection);
   }
 

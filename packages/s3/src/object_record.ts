@@ -5,11 +5,12 @@ import type { KeyInfo } from '@daos/dfs/keyspace';
 
 import { ALGORITHM_NAMES, type Checksum } from './body/checksums.js';
 import { S3Error } from './errors.js';
-import { isHeaderValue, type Exchange } from './http/exchange.js';
+import { isHeaderName, isHeaderValue, type Exchange } from './http/exchange.js';
 
 const VERSION = 1;
 const METADATA_PREFIX = 'x-amz-meta-';
 const METADATA_BYTES_MAX = 2048;
+export const PARTS_MAX = 10_000;
 export const CONTENT_HEADERS = ['cache-control', 'content-disposition', 'content-encoding', 'content-language', 'content-type', 'expires'];
 
 export type Pairs = readonly (readonly [name: string, value: string])[];
@@ -29,6 +30,8 @@ export interface ObjectRecord extends Description {
   readonly uploadId?: string | undefined;
   /** Its parts, in runs of one size. */
   readonly parts?: readonly (readonly [count: number, size: number])[] | undefined;
+  /** The values of their checksums. */
+  readonly partChecksums?: readonly string[] | undefined;
 }
 
 export function encodeRecord(record: ObjectRecord): Buffer {
@@ -51,14 +54,16 @@ export function decodeRecord(bytes: Buffer | undefined): ObjectRecord | undefine
   if (!bytes) return undefined;
   try {
     const { version, ...record } = JSON.parse(bytes.toString()) as ObjectRecord & { version: unknown };
-    const { etag, headers, tags, checksum, parts = [] } = record;
+    const { etag, headers, tags, checksum, parts = [], partChecksums = [] } = record;
     const isValid =
       version === VERSION &&
-      [etag, checksum?.value ?? '', ...headers.flat(), ...tags.flat()].every((text) => typeof text === 'string') &&
+      [etag, ...headers.flat(), ...tags.flat()].every((text) => typeof text === 'string') &&
       [...headers, ...tags].every((pair) => Array.isArray(pair) && pair.length === 2) &&
       /^[0-9a-f]{32}(-\d+)?$/.test(etag) &&
-      headers.every(([name, value]) => isStoredHeader(name) && /^[!#-'*+.^-z|~\d-]+$/.test(name) && isHeaderValue(value)) &&
-      (checksum === undefined || (ALGORITHM_NAMES.includes(checksum.algorithm) && /^[\w+/=-]+$/.test(checksum.value))) &&
+      headers.every(([name, value]) => isStoredHeader(name) && isHeaderName(name) && isHeaderValue(value)) &&
+      (checksum === undefined || ALGORITHM_NAMES.includes(checksum.algorithm)) &&
+      partChecksums.concat(checksum ? [checksum.value] : []).every((value) => typeof value === 'string' && /^[\w+/=-]+$/.test(value)) &&
+      parts.reduce((sum, [count]) => sum + count, 0) <= PARTS_MAX &&
       parts.every(([count, size]) => Number.isSafeInteger(count) && Number.isSafeInteger(size) && count > 0 && size >= 0);
     return isValid ? record : undefined;
   } catch {
@@ -92,6 +97,24 @@ function withoutAwsChunked(encodings: string): string {
     .filter((encoding) => encoding.trim() !== 'aws-chunked')
     .join(',')
     .trim();
+}
+
+export interface ObjectPart {
+  readonly number: number;
+  readonly offset: number;
+  readonly length: number;
+  readonly checksum: Checksum | undefined;
+}
+
+/** Empty unless the object was uploaded in parts, and their sizes are recorded. */
+export function partsOf({ parts: runs = [], checksum, partChecksums }: ObjectRecord): ObjectPart[] {
+  const lengths = runs.flatMap(([count, size]) => Array<number>(count).fill(size));
+  let end = 0;
+  return lengths.map((length, i) => {
+    const value = partChecksums?.[i];
+    end += length;
+    return { number: i + 1, offset: end - length, length, checksum: checksum && value ? { ...checksum, value } : undefined };
+  });
 }
 
 export function quoted(etag: string): string {

@@ -31,13 +31,13 @@ function route(name: string, pattern: string, run: Route['run'], parameters: rea
 
 function inBucket(need: Need, run: (call: BucketCall) => Promise<void>): Route['run'] {
   return (call) => {
-    const { exchange, identity, buckets } = call;
+    const { exchange, identity, chain, buckets } = call;
     const { bucket: label, key } = exchange.target;
     return buckets.use(
       label,
       async (bucket) => {
         await bucket.authorize(identity, need);
-        await run({ ...call, bucket, key });
+        await run({ exchange, identity, chain, buckets, bucket, key });
       },
       { canRepeat: () => exchange.isUntouched },
     );
@@ -102,7 +102,7 @@ export const ROUTES: readonly Route[] = [
 /** Signatures, headers that a presigner has moved into the query, and the `x-` parameters that S3 reserves for logs. */
 const COMMON_PARAMETER = /^(x-.*|AWSAccessKeyId|Signature|Expires|content-type|content-md5)$/i;
 const UNSUPPORTED_HEADER =
-  /^x-amz-((copy-source-)?server-side-encryption|object-lock-|grant-|website-redirect-|write-offset-|rename-|if-match-|(source-)?expected-bucket-owner|mfa)/;
+  /^x-amz-((copy-source-)?server-side-encryption|object-lock-|grant-|website-redirect-|write-offset-|rename-|if-match-initiated-time|(source-)?expected-bucket-owner|mfa)/;
 /** Headers of unsupported features, with the values that ask for what the gateway does anyway. */
 const DEFAULT_VALUES = new Map([
   ['x-amz-acl', ['private', 'bucket-owner-full-control']],

@@ -26,7 +26,9 @@ export async function lookUpUser(user: string): Promise<Identity | undefined> {
     const names = await userNames(uid, gid);
     return { user: names.user ?? user, uid, gid, gids, groups: [names.group ?? String(gid), ...names.groups] };
   } catch (error) {
-    if ((error as { code?: unknown }).code === 1) return undefined;
+    // A minimal container image has no `id`, and knows no users either.
+    const { code } = error as { code?: unknown };
+    if (code === 1 || code === 'ENOENT') return undefined;
     throw new DaosError('MISC', `cannot look up user "${user}": ${String(error)}`, { cause: error });
   }
 }

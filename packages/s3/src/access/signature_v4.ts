@@ -12,6 +12,8 @@ export const ALGORITHM_V4 = 'AWS4-HMAC-SHA256';
 export const UNSIGNED_PAYLOAD = 'UNSIGNED-PAYLOAD';
 const EXPIRES_SECONDS_MAX = 7 * 24 * 3600;
 const EMPTY_SHA256 = hash('sha256', '');
+const FIELD_NAMES = ['Credential', 'SignedHeaders', 'Signature'];
+const HEADER_FIELDS = FIELD_NAMES.map((name) => new RegExp(`[ ,]${name}=([^ ,]+)`));
 const CREDENTIAL = /^([^/]+)\/(\d{8}\/[^/]*\/s3\/aws4_request)$/;
 const TIMESTAMP = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z$/;
 
@@ -50,15 +52,14 @@ interface Fields {
 }
 
 export function headerClaimV4(exchange: Exchange, authorization: string): Claim<SignatureChain> {
-  const field = (name: string): string | undefined => new RegExp(`[ ,]${name}=([^ ,]+)`).exec(authorization)?.[1];
   const date = exchange.header('x-amz-date') ?? exchange.header('date') ?? '';
   const timeMs = TIMESTAMP.test(date) ? timeOf(date) : Date.parse(date);
   checkSkew(timeMs);
   const payloadHash = exchange.header('x-amz-content-sha256');
   if (payloadHash === undefined) throw new S3Error('InvalidRequest', 'The header x-amz-content-sha256 is missing.');
   const timestamp = TIMESTAMP.test(date) ? date : new Date(timeMs).toISOString().replace(/[-:]|\.\d+/g, '');
-  const fields = { credential: field('Credential'), signedHeaders: field('SignedHeaders'), signature: field('Signature') };
-  return claimOf(exchange, { ...fields, timestamp, payloadHash }, 'AuthorizationHeaderMalformed');
+  const [credential, signedHeaders, signature] = HEADER_FIELDS.map((field) => field.exec(authorization)?.[1]);
+  return claimOf(exchange, { credential, signedHeaders, signature, timestamp, payloadHash }, 'AuthorizationHeaderMalformed');
 }
 
 export function queryClaimV4(exchange: Exchange): Claim<SignatureChain> {
@@ -71,9 +72,9 @@ export function queryClaimV4(exchange: Exchange): Claim<SignatureChain> {
   }
   if (Date.now() > timeMs + Number(expires) * 1000) throw expired();
   if (timeMs > Date.now() + SKEW_MS_MAX) throw new S3Error('AccessDenied', 'The request is not yet valid.');
-  const fields = { credential: field('Credential'), signedHeaders: field('SignedHeaders'), signature: field('Signature') };
+  const [credential, signedHeaders, signature] = FIELD_NAMES.map(field);
   const payloadHash = exchange.header('x-amz-content-sha256') ?? UNSIGNED_PAYLOAD;
-  return claimOf(exchange, { ...fields, timestamp, payloadHash }, 'AuthorizationQueryParametersError');
+  return claimOf(exchange, { credential, signedHeaders, signature, timestamp, payloadHash }, 'AuthorizationQueryParametersError');
 }
 
 function claimOf(exchange: Exchange, fields: Fields, malformed: S3ErrorCode): Claim<SignatureChain> {
@@ -117,7 +118,8 @@ function canonicalQuery(query: ReadonlyMap<string, string>): string {
 }
 
 function timeOf(timestamp: string): number {
-  return TIMESTAMP.test(timestamp) ? Date.parse(timestamp.replace(TIMESTAMP, '$1-$2-$3T$4:$5:$6Z')) : NaN;
+  const [, year, month, day, hours, minutes, seconds] = TIMESTAMP.exec(timestamp) ?? [];
+  return Date.UTC(Number(year), Number(month) - 1, Number(day), Number(hours), Number(minutes), Number(seconds));
 }
 
 function signingKey(secret: string, scope: string): Buffer {

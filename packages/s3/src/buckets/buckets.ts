@@ -77,10 +77,10 @@ export class Buckets {
     }
   }
 
-  /** After the container was destroyed. */
+  /** For the user of a bucket that has destroyed its container. */
   forget(label: string): void {
     const slot = this.slots.get(label);
-    if (slot) this.evict(slot);
+    if (slot?.users) this.evict(slot);
   }
 
   /** Visits every bucket, to free what dead gateways have left. Never rejects. */

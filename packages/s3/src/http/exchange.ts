@@ -57,8 +57,9 @@ export class Exchange {
     for (const [parameter, value] of this.query) {
       const name = parameter.toLowerCase();
       if (!name.startsWith('x-amz-') || (name === 'x-amz-checksum-crc32' && value === EMPTY_CRC32)) continue;
-      if (!/^[!#-'*+.^-z|~\d-]+$/.test(name)) throw new S3Error('InvalidArgument', `"${parameter}" is not a valid header name.`);
-      this.headers = { ...this.headers, [name]: headerValue(parameter, value) };
+      if (!isHeaderName(name)) throw new S3Error('InvalidArgument', `"${parameter}" is not a valid header name.`);
+      if (this.headers === this.request.headers) this.headers = { ...this.headers };
+      this.headers[name] = headerValue(parameter, value);
     }
   }
 
@@ -104,12 +105,16 @@ export class Exchange {
   /** The status is sent with the first block, so a failure to read it is an ordinary error. */
   async stream(status: number, headers: OutgoingHttpHeaders, blocks: AsyncIterable<Buffer> | Iterable<Buffer>): Promise<void> {
     const { response } = this;
+    const { socket } = this.request;
     for await (const block of blocks) {
       if (!response.headersSent) this.writeHead(status, headers);
       await new Promise<void>((resolve, reject) => {
         const fail = (): void => reject(new S3Error('IncompleteBody', 'The connection ended before the response did.'));
-        response.once('close', fail).write(block, (error) => {
-          response.off('close', fail);
+        // A pipelined response that is still queued gets no event of its own.
+        if (socket.destroyed) return fail();
+        socket.once('close', fail);
+        response.write(block, (error) => {
+          socket.off('close', fail);
           if (error) fail();
           else resolve();
         });
@@ -172,6 +177,11 @@ export class Exchange {
       this.fail(new S3Error('RequestTimeout', 'The body of the request did not arrive in time.', { connection: 'close' }));
     } else if (request.socket.timeout) request.socket.setTimeout(request.socket.timeout);
   }
+}
+
+/** In lowercase. */
+export function isHeaderName(name: string): boolean {
+  return /^[!#-'*+.^-z|~\d-]+$/.test(name);
 }
 
 export function isHeaderValue(value: string): boolean {

@@ -7,6 +7,8 @@ import { S3Error } from '../errors.js';
 import type { Exchange } from '../http/exchange.js';
 import type { XmlFields } from '../http/xml.js';
 
+export const PAGE_ITEMS_MAX = 1000;
+
 /** An authenticated request. */
 export interface Call {
   readonly exchange: Exchange;
@@ -21,8 +23,11 @@ export interface BucketCall extends Call {
   readonly key: string;
 }
 
-export function integerParameter({ query }: Exchange, name: string, min = 0, max = 2 ** 31 - 1): number | undefined {
-  const text = query.get(name);
+export function integerParameter({ query }: Exchange, name: string, min?: number, max?: number): number | undefined {
+  return parseInteger(name, query.get(name), min, max);
+}
+
+export function parseInteger(name: string, text: string | undefined, min = 0, max = 2 ** 31 - 1): number | undefined {
   if (text === undefined) return undefined;
   if (/^\d+$/.test(text) && Number(text) >= min && Number(text) <= max) return Number(text);
   throw new S3Error('InvalidArgument', `${name} must be an integer from ${min} to ${max}.`);

@@ -7,15 +7,16 @@ import { checkChecksum, combineCrcs, compositeOf, createHasher, isCrc, parseAlgo
 import { checksumHeader, readDocument } from '../body/payload.js';
 import { S3Error, toS3Error } from '../errors.js';
 import { malformedXml, parseXml } from '../http/xml.js';
-import { encodeRecord, quoted, type ObjectRecord } from '../object_record.js';
+import { PARTS_MAX, encodeRecord, quoted, type ObjectRecord } from '../object_record.js';
 import { checksumXml, type BucketCall } from './call.js';
-import { conditionOf } from './conditions.js';
-import { PARTS_MAX, withObject } from './get_object.js';
+import { writeCondition } from './conditions.js';
+import { withObject } from './get_object.js';
 import { digestsOf, uploadNoteOf, uploadOf } from './multipart.js';
 
 const PART_BYTES_MIN = 5 * 1024 * 1024;
-/** An annotation has at most 64 KiB. */
+/** An annotation has at most 64 KiB, and listings read it whole. */
 const PART_RUNS_MAX = 1000;
+const PART_CHECKSUMS_MAX = 256;
 
 /** A part as the request names it. */
 interface Listed {
@@ -62,14 +63,10 @@ async function complete(call: BucketCall, upload: Upload, listed: readonly Liste
     const [size, declared] = [parts.reduce((sum, part) => sum + part.size, 0), exchange.header('x-amz-mp-object-size')];
     if (declared !== undefined && declared !== String(size))
       throw new S3Error('InvalidRequest', `The parts have ${size} bytes, not ${declared}.`);
-    record = {
-      etag: etagOf(listed),
-      checksum: await checksumOf(call, upload, parts),
-      headers,
-      tags,
-      uploadId: upload.id,
-      parts: runsOf(parts),
-    };
+    const checksum = await checksumOf(call, upload, parts);
+    const partChecksums =
+      checksum && parts.length <= PART_CHECKSUMS_MAX ? parts.map((part) => digestsOf(part).checksum?.value ?? '') : undefined;
+    record = { etag: etagOf(listed), checksum, headers, tags, uploadId: upload.id, parts: runsOf(parts), partChecksums };
     return parts;
   };
   const selected = (): ObjectRecord => {
@@ -79,7 +76,7 @@ async function complete(call: BucketCall, upload: Upload, listed: readonly Liste
   await bucket.keyspace.completeUpload(upload, identity, {
     select,
     annotation: () => encodeRecord(selected()),
-    condition: conditionOf(exchange),
+    condition: writeCondition(exchange),
   });
   return selected();
 }

@@ -24,8 +24,8 @@ export function isNotModified(exchange: Exchange, info: KeyInfo, etag: string, p
   return noneMatch === undefined ? modifiedMs <= Date.parse(header('modified-since') ?? '') : matchesEtag(noneMatch, etag);
 }
 
-/** The condition of a write or delete. */
-export function writeCondition(match: string | undefined, noneMatch?: string): Condition | undefined {
+export function writeCondition(exchange: Exchange): Condition | undefined {
+  const [match, noneMatch] = [exchange.header('if-match'), exchange.header('if-none-match')];
   if (match === undefined && noneMatch === undefined) return undefined;
   return (current) => {
     if (!current && match !== undefined) throw noSuchKey();
@@ -36,6 +36,13 @@ export function writeCondition(match: string | undefined, noneMatch?: string): C
   };
 }
 
-export function conditionOf(exchange: Exchange): Condition | undefined {
-  return writeCondition(exchange.header('if-match'), exchange.header('if-none-match'));
+/** What an object must have to be deleted, as the request gives it. */
+export function deleteCondition(etag: string | undefined, size: string | undefined, modified: string | undefined): Condition | undefined {
+  if ((etag ?? size ?? modified) === undefined) return undefined;
+  return (current) => {
+    if (!current) throw noSuchKey();
+    if (etag !== undefined && !matchesEtag(etag, recordOf(current).etag)) throw preconditionFailed('If-Match');
+    if (size !== undefined && size !== String(current.size)) throw preconditionFailed('on the size');
+    if (modified !== undefined && Date.parse(modified) !== lastModifiedOf(current).getTime()) throw preconditionFailed('on the time');
+  };
 }

@@ -1,19 +1,24 @@
 import { DaosError } from '@daos/common';
 import { isDfsError } from '@daos/dfs';
+import type { Condition } from '@daos/dfs/keyspace';
 import { forEachLimit } from '@daos/gurt';
 
 import { readDocument } from '../body/payload.js';
-import { notImplemented, toS3Error } from '../errors.js';
+import { toS3Error } from '../errors.js';
 import { malformedXml, parseXml, type XmlFields } from '../http/xml.js';
 import { checkVersion, type BucketCall } from './call.js';
-import { writeCondition } from './conditions.js';
+import { deleteCondition } from './conditions.js';
 
 const KEYS_MAX = 1000;
 const DELETES_IN_FLIGHT = 16;
 
 export async function deleteObject(call: BucketCall): Promise<void> {
-  await remove(call, call.key, call.exchange.header('if-match'));
-  call.exchange.send(204);
+  const { exchange } = call;
+  const [etag, size, modified] = ['if-match', 'x-amz-if-match-size', 'x-amz-if-match-last-modified-time'].map((name) =>
+    exchange.header(name),
+  );
+  await remove(call, call.key, deleteCondition(etag, size, modified));
+  exchange.send(204);
 }
 
 export async function deleteObjects(call: BucketCall): Promise<void> {
@@ -21,15 +26,15 @@ export async function deleteObjects(call: BucketCall): Promise<void> {
   const request = parseXml(await readDocument(call), 'Delete');
   const isQuiet = request.optional('Quiet')?.trim() === 'true';
   const objects = request.all('Object').map((object) => {
-    if ((object.optional('Size') ?? object.optional('LastModifiedTime')) !== undefined) throw notImplemented('A condition on size or time');
-    return { Key: object.required('Key'), VersionId: object.optional('VersionId'), etag: object.optional('ETag') };
+    const condition = deleteCondition(object.optional('ETag'), object.optional('Size'), object.optional('LastModifiedTime'));
+    return { Key: object.required('Key'), VersionId: object.optional('VersionId'), condition };
   });
   if (objects.length === 0 || objects.length > KEYS_MAX) throw malformedXml(`it must name 1 to ${KEYS_MAX} objects`);
   const errors = new Map<number, XmlFields>();
-  const deleting = forEachLimit(objects.entries(), DELETES_IN_FLIGHT, async ([i, { Key, VersionId, etag }]) => {
+  const deleting = forEachLimit(objects.entries(), DELETES_IN_FLIGHT, async ([i, { Key, VersionId, condition }]) => {
     try {
       checkVersion(VersionId);
-      await remove(call, Key, etag);
+      await remove(call, Key, condition);
     } catch (error) {
       // With the store unavailable, each further key would wait for its own timeout.
       if (error instanceof DaosError) throw error;
@@ -43,8 +48,8 @@ export async function deleteObjects(call: BucketCall): Promise<void> {
 }
 
 /** A key that is not a valid path does not exist, which is no error. */
-async function remove({ bucket, identity }: BucketCall, key: string, etag: string | undefined): Promise<void> {
-  await bucket.keyspace.remove(key, identity, writeCondition(etag)).catch((error: unknown) => {
+async function remove({ bucket, identity }: BucketCall, key: string, condition: Condition | undefined): Promise<void> {
+  await bucket.keyspace.remove(key, identity, condition).catch((error: unknown) => {
     if (!isDfsError(error, 'EINVAL')) throw error;
   });
 }

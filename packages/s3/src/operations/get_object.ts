@@ -1,16 +1,25 @@
 import type { OutgoingHttpHeaders } from 'node:http';
 
-import type { KeyInfo, OpenKey } from '@daos/dfs/keyspace';
 import { isDfsError } from '@daos/dfs';
+import type { KeyInfo, OpenKey } from '@daos/dfs/keyspace';
 
+import { typeOf } from '../body/checksums.js';
 import { S3Error, noSuchKey, notImplemented } from '../errors.js';
 import { headerValue, type Exchange } from '../http/exchange.js';
 import { parseRange, type ByteRange } from '../http/range.js';
-import { CONTENT_HEADERS, lastModifiedOf, quoted, recordOf, type ObjectRecord } from '../object_record.js';
-import { checksumHeaders, checksumXml, integerParameter, type BucketCall } from './call.js';
+import type { XmlFields } from '../http/xml.js';
+import {
+  CONTENT_HEADERS,
+  PARTS_MAX,
+  lastModifiedOf,
+  partsOf,
+  quoted,
+  recordOf,
+  type ObjectPart,
+  type ObjectRecord,
+} from '../object_record.js';
+import { PAGE_ITEMS_MAX, checksumHeaders, checksumXml, integerParameter, parseInteger, type BucketCall } from './call.js';
 import { isNotModified } from './conditions.js';
-
-export const PARTS_MAX = 10_000;
 
 /** Runs `use` with one version of a key. A key that is not a valid path does not exist. */
 export async function withObject<T>(
@@ -49,11 +58,16 @@ export function getObject(call: BucketCall): Promise<void> {
       if (override !== undefined) headers[name] = headerValue(`response-${name}`, override);
     }
     if (record.tags.length > 0) headers['x-amz-tagging-count'] = record.tags.length;
-    if (record.parts && exchange.query.has('partNumber')) headers['x-amz-mp-parts-count'] = partCountOf(record);
-    const range = rangeOf(exchange, info, record, Object.values(validators));
-    const { offset, length } = range ?? { offset: 0, length: info.size };
+    const part = requestedPart(exchange, info, record);
+    if (part && record.parts) headers['x-amz-mp-parts-count'] = partsOf(record).length;
+    const range = part?.length ? part : requestedRange(exchange, info, Object.values(validators));
+    const { offset, length } = range ?? { offset: 0, length: part ? 0 : info.size };
     if (range) headers['content-range'] = `bytes ${offset}-${offset + length - 1}/${info.size}`;
-    else if (exchange.header('x-amz-checksum-mode')?.toUpperCase() === 'ENABLED') Object.assign(headers, checksumHeaders(record.checksum));
+    // Clients compare the checksum with the bytes that they receive.
+    const checksum = part ? part.checksum : range ? undefined : record.checksum;
+    if (record.checksum && checksum && exchange.header('x-amz-checksum-mode')?.toUpperCase() === 'ENABLED') {
+      Object.assign(headers, checksumHeaders(checksum), { 'x-amz-checksum-type': typeOf(record.checksum) });
+    }
     headers['content-length'] = length;
     await exchange.stream(range ? 206 : 200, headers, isGet ? object.read(offset, length) : []);
   };
@@ -67,7 +81,7 @@ export function getObjectAttributes(call: BucketCall): Promise<void> {
     const attributes = {
       ETag: record.etag,
       Checksum: record.checksum && checksumXml(record.checksum),
-      ObjectParts: record.parts && { PartsCount: partCountOf(record) },
+      ObjectParts: record.parts && partsXml(exchange, record),
       StorageClass: 'STANDARD',
       ObjectSize: info.size,
     };
@@ -80,21 +94,34 @@ export function getObjectAttributes(call: BucketCall): Promise<void> {
 }
 
 /** Undefined for the whole object. */
-function rangeOf(exchange: Exchange, { size }: KeyInfo, record: ObjectRecord, validators: readonly string[]): ByteRange | undefined {
+function requestedRange(exchange: Exchange, { size }: KeyInfo, validators: readonly string[]): ByteRange | undefined {
   const [header, ifRange] = [exchange.header('range'), exchange.header('if-range')];
-  const number = integerParameter(exchange, 'partNumber', 1, PARTS_MAX);
-  if (number === undefined)
-    return header === undefined || (ifRange && !validators.includes(ifRange)) ? undefined : parseRange(header, size);
-  if (header !== undefined) throw new S3Error('InvalidRequest', 'A request can have a Range or a partNumber, not both.');
-  if (record.uploadId !== undefined && !record.parts) throw notImplemented('partNumber for an object with so many different part sizes');
-  let [offset, rest] = [0, number - 1];
-  for (const [count, length] of record.parts ?? [[1, size]]) {
-    if (rest < count) return size === 0 ? undefined : { offset: offset + rest * length, length };
-    [offset, rest] = [offset + count * length, rest - count];
-  }
-  throw new S3Error('InvalidPartNumber', `The object has no part ${number}.`);
+  return header === undefined || (ifRange && !validators.includes(ifRange)) ? undefined : parseRange(header, size);
 }
 
-function partCountOf({ parts = [] }: ObjectRecord): number {
-  return parts.reduce((sum, [count]) => sum + count, 0);
+/** An object that was not uploaded in parts is its own part 1. */
+function requestedPart(exchange: Exchange, { size }: KeyInfo, record: ObjectRecord): ObjectPart | undefined {
+  const number = integerParameter(exchange, 'partNumber', 1, PARTS_MAX);
+  if (number === undefined) return undefined;
+  if (exchange.header('range') !== undefined) throw new S3Error('InvalidRequest', 'A request can have a Range or a partNumber, not both.');
+  if (record.uploadId !== undefined && !record.parts) throw notImplemented('partNumber for an object with so many different part sizes');
+  const part = (record.parts ? partsOf(record) : [{ number: 1, offset: 0, length: size, checksum: record.checksum }])[number - 1];
+  if (!part) throw new S3Error('InvalidPart', `The object has no part ${number}.`);
+  return part;
+}
+
+function partsXml(exchange: Exchange, record: ObjectRecord): XmlFields {
+  const [limit = PAGE_ITEMS_MAX, marker = 0] = ['x-amz-max-parts', 'x-amz-part-number-marker'].map((name) =>
+    parseInteger(name, exchange.header(name)),
+  );
+  const parts = partsOf(record);
+  const page = parts.slice(marker, marker + Math.min(limit, PAGE_ITEMS_MAX));
+  return {
+    PartsCount: parts.length,
+    PartNumberMarker: marker,
+    NextPartNumberMarker: marker + page.length,
+    MaxParts: limit,
+    IsTruncated: marker + page.length < parts.length,
+    Part: page.map(({ number, length, checksum }) => ({ PartNumber: number, Size: length, ...checksumXml(checksum, { withType: false }) })),
+  };
 }

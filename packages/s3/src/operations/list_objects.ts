@@ -8,9 +8,8 @@ import type { Exchange } from '../http/exchange.js';
 import { uriEncode } from '../http/target.js';
 import type { XmlFields } from '../http/xml.js';
 import { lastModifiedOf, quoted, recordOf } from '../object_record.js';
-import { integerParameter, ownerXml, type BucketCall } from './call.js';
+import { PAGE_ITEMS_MAX, integerParameter, ownerXml, type BucketCall } from './call.js';
 
-export const PAGE_ITEMS_MAX = 1000;
 /** A continuation token: its version, the ID of the listing, and the last key. */
 const TOKEN = /^1([0-9a-f]{16})([\w-]+)$/;
 
@@ -49,7 +48,7 @@ export async function listObjects(call: BucketCall): Promise<void> {
   const { page, parameters, head } = await list(call, marker);
   exchange.sendXml('ListBucketResult', {
     ...head,
-    // This operation alone returns the prefix as it is, and clients do not decode it.
+    // botocore does not decode the prefix of this operation.
     Prefix: parameters.prefix,
     Marker: parameters.encode(marker),
     NextMarker: parameters.encode(page.next),

@@ -6,10 +6,9 @@ import { BODY_BYTES_MAX, objectPayload } from '../body/payload.js';
 import { S3Error } from '../errors.js';
 import { parseCopyRange } from '../http/range.js';
 import type { XmlFields } from '../http/xml.js';
-import { quoted, type Description } from '../object_record.js';
-import { checksumXml, integerParameter, ownerXml, type BucketCall } from './call.js';
-import { PARTS_MAX } from './get_object.js';
-import { ListParameters, PAGE_ITEMS_MAX } from './list_objects.js';
+import { PARTS_MAX, quoted, type Description } from '../object_record.js';
+import { PAGE_ITEMS_MAX, checksumXml, integerParameter, ownerXml, type BucketCall } from './call.js';
+import { ListParameters } from './list_objects.js';
 import { descriptionOf, withCopySource } from './put_object.js';
 
 /** The note of an upload's record, whose version covers it. That of a part is its `Digests`. */

@@ -8,7 +8,7 @@ import type { Exchange } from '../http/exchange.js';
 import { parseQuery, splitAt, uriDecode } from '../http/target.js';
 import { encodeRecord, quoted, recordOf, storedHeadersOf, type Description, type ObjectRecord } from '../object_record.js';
 import { checkVersion, checksumHeaders, checksumXml, type BucketCall } from './call.js';
-import { conditionOf, isNotModified, preconditionFailed } from './conditions.js';
+import { isNotModified, preconditionFailed, writeCondition } from './conditions.js';
 import { withObject } from './get_object.js';
 import { tagsOfHeader } from './tagging.js';
 
@@ -62,9 +62,10 @@ async function store(
   description: Description,
   content: DigestedData,
 ): Promise<ObjectRecord> {
-  const record = (): ObjectRecord => ({ ...content.digests, ...description });
+  const { headers, tags } = description;
+  const record = (): ObjectRecord => ({ etag: content.digests.etag, checksum: content.digests.checksum, headers, tags });
   const { size, data } = content;
-  await bucket.keyspace.put(key, identity, { size, data, annotation: () => encodeRecord(record()), condition: conditionOf(exchange) });
+  await bucket.keyspace.put(key, identity, { size, data, annotation: () => encodeRecord(record()), condition: writeCondition(exchange) });
   return record();
 }
 
@@ -73,7 +74,7 @@ async function redescribe(call: BucketCall, describe: (current: Description) => 
   const { exchange, bucket, key, identity } = call;
   const before = await bucket.keyspace.annotate(key, identity, { setsTime: true }, (current) => {
     const record = recordOf(current);
-    conditionOf(exchange)?.(current);
+    writeCondition(exchange)?.(current);
     if (isNotModified(exchange, current, record.etag, 'x-amz-copy-source-')) throw preconditionFailed('on the source');
     return encodeRecord({ ...record, ...describe(record) });
   });
