@@ -58,11 +58,8 @@ async function advance(
   mustExist: boolean,
 ): Promise<string | undefined> {
   const { answers, errors } = await storageScan(client, CALL);
-  if (!errors.isEmpty)
-    return errors
-      .entries()
-      .map(({ hosts, short }) => `${hosts} (${short})`)
-      .join(', ');
+  const silent = errors.entries().map(({ hosts, short }) => `${hosts} (${short})`);
+  if (silent.length > 0) return silent.join(', ');
   const storage = answers.flatMap(({ host, response }) =>
     (response.scm?.namespaces ?? []).map(({ uuid, mount }): Storage => ({ host, uuid, rank: mount?.rank ?? RANK_NONE })),
   );
