@@ -1,11 +1,18 @@
 import { isNoRoom } from '@daos/common';
 import { getLogger } from '@daos/gurt';
 
+import { ByteRanges, type ByteRange } from './byte_ranges.js';
+
 const log = getLogger('bio');
 
-/** Blocks are had for this much of a file at a time: few enough bytes to lose, enough writes to share the cost. */
-const REGION_BYTES = 64 * 1024 * 1024;
-/** After a region was refused for want of room, writes get their own blocks alone for so long. */
+/** Blocks are allocated in aligned units, so that small writes share one call. */
+const UNIT_BYTES_MIN = 128 * 1024;
+/** Which blocks a reopened file has is learned one unit at a time, so a large file has large units: about this many cover it. */
+const UNITS_PER_FILE = 1024;
+/** A run of writes has a quarter of its length preallocated, and at least one unit. */
+const AHEAD_SHARE = 4;
+const STEP_BYTES_MAX = 64 * 1024 * 1024;
+/** After the file system was found full, writes get only their own blocks for this long. */
 const REFUSED_MS = 10_000;
 
 interface Range {
@@ -13,113 +20,131 @@ interface Range {
   readonly length: number;
 }
 
+interface Request extends ByteRange {
+  readonly done: Promise<void>;
+}
+
 /**
- * Gets the blocks of a sparse file from the file system ahead of the writes. A flush whose writes had no blocks yet
- * waits for the file system's journal, several times as long as the data takes. Writes that come to the second half of a
- * region have the next one allocated beside them, so that those who go on there find it ready.
+ * Allocates the blocks of a sparse file ahead of its writes. A write to allocated blocks cannot find the file system full, so an index may
+ * refer to it before it is flushed. Preallocation grows with the run of blocks that a write extends: a file that holds little takes little.
  */
 export class Allocation {
-  private readonly known = new Set<number>();
-  private readonly underWay = new Map<number, Promise<void>>();
-  /** False when a region was refused that nobody needed yet: from then on each is asked for by those who do. */
-  private looksAhead = true;
-  private possible: boolean;
+  private readonly allocated = new ByteRanges();
+  /** For each run that is longer than a few units, what was last preallocated behind it. */
+  private readonly ahead = new ByteRanges();
+  private readonly requests = new Set<Request>();
+  private readonly unitBytes: number;
+  private isSupported: boolean;
   private refusedUntil = 0;
 
-  /** `allocate` gives a range its blocks; it changes no content and no size. `fileBytes` 0: not a file. */
+  /** `allocate` gives a range its blocks; it changes no content and no size. `fileBytes` 0: not a file. `occupiedBytes`: its blocks so far. */
   constructor(
     private fileBytes: number,
     private readonly allocate: (offset: number, length: number) => Promise<void>,
+    occupiedBytes = 0,
   ) {
-    this.possible = fileBytes > 0;
+    this.unitBytes = Math.min(Math.max(2 ** Math.floor(Math.log2(occupiedBytes / UNITS_PER_FILE)), UNIT_BYTES_MIN), STEP_BYTES_MAX);
+    this.isSupported = fileBytes > 0;
   }
 
   /** True when a range has its blocks for sure, so that a write there cannot find the file system full. */
   has(offset: number, length: number): boolean {
-    if (this.fileBytes === 0) return true;
-    for (let region = Math.floor(offset / REGION_BYTES); region * REGION_BYTES < offset + length; region++) {
-      if (!this.known.has(region)) return false;
-    }
-    return true;
+    return this.fileBytes === 0 || this.allocated.around(offset, offset + length) !== undefined;
+  }
+
+  /** Ranges that were allocated ahead of long runs of writes, which may never have reached them. */
+  preallocated(): ByteRange[] {
+    return this.ahead.list();
   }
 
   /**
-   * Undefined when the ranges have their blocks already. Else the promise fails when the file system has no room for them: a write that
-   * went ahead would find out at its flush only, and a failed flush loses data without telling which.
+   * Undefined when the ranges have their blocks already. Otherwise the promise rejects when the file system has no space for them: a write
+   * that went ahead would fail only at its flush, and a failed flush loses data without reporting which.
    */
   prepare(ranges: readonly Range[]): Promise<void> | undefined {
-    if (!this.possible) return undefined;
-    let missing: Set<number> | undefined;
-    for (const { offset, length } of ranges) {
-      for (const region of regionsOf(offset, length)) if (!this.known.has(region)) (missing ??= new Set()).add(region);
-      this.lookAhead(offset + length);
+    if (!this.isSupported) return undefined;
+    let missing: Range[] | undefined;
+    for (const range of ranges) {
+      if (this.has(range.offset, range.length)) this.lookAhead(range);
+      else (missing ??= []).push(range);
     }
-    return missing && this.prepareRegions(missing, ranges);
+    return missing && this.prepareMissing(missing);
   }
 
-  /** The file has become longer: its former last region may lack blocks. */
+  /** The file has become longer. */
   extended(fileBytes: number): void {
-    this.known.delete(Math.floor(this.fileBytes / REGION_BYTES));
     this.fileBytes = fileBytes;
   }
 
   /** A range has lost its blocks. */
   punched(offset: number, length: number): void {
-    for (const region of regionsOf(offset, length)) this.known.delete(region);
+    this.allocated.remove(offset, offset + length);
+    this.ahead.remove(offset, offset + length);
   }
 
-  /** Resolves when nothing is asked of the file system any more. */
+  /** Resolves when the allocations that are in flight have ended. */
   async idle(): Promise<void> {
-    await Promise.allSettled(this.underWay.values());
+    await Promise.allSettled([...this.requests].map(({ done }) => done));
   }
 
-  private async prepareRegions(regions: ReadonlySet<number>, ranges: readonly Range[]): Promise<void> {
-    if (performance.now() < this.refusedUntil) return this.takeRanges(ranges);
-    for (const region of regions) {
-      try {
-        await this.take(region);
-      } catch (error) {
-        if (isNoRoom(error)) {
-          this.refusedUntil = performance.now() + REFUSED_MS;
-          return this.takeRanges(ranges);
-        }
-        // such a file system finds blocks as it is written to
-        this.possible = false;
+  private get isRefused(): boolean {
+    return performance.now() < this.refusedUntil;
+  }
+
+  private async prepareMissing(ranges: readonly Range[]): Promise<void> {
+    for (const range of ranges) {
+      const { offset, length } = range;
+      const end = offset + length;
+      if (!this.has(offset, length) && !this.isRefused) await this.tryRequest(offset - (offset % this.unitBytes), this.unitEnd(end));
+      if (!this.isSupported) return;
+      if (!this.has(offset, length)) await this.request(offset, end);
+      this.lookAhead(range);
+    }
+  }
+
+  /** Preallocates behind a write when less than half of its run's share is left. */
+  private lookAhead({ offset, length }: Range): void {
+    const end = offset + length;
+    const run = this.allocated.around(offset, end);
+    if (!run) return;
+    const aheadBytes = Math.min(Math.max((end - run.start) / AHEAD_SHARE, this.unitBytes), STEP_BYTES_MAX);
+    if (run.end - end >= aheadBytes / 2 || run.end >= this.fileBytes || this.requestAround(run.end, run.end + 1) || this.isRefused) return;
+    const aheadEnd = this.unitEnd(end + aheadBytes);
+    void this.tryRequest(run.end, aheadEnd);
+    if (aheadBytes === this.unitBytes) return;
+    this.ahead.remove(run.start, end);
+    this.ahead.add(end, aheadEnd);
+  }
+
+  private unitEnd(end: number): number {
+    return Math.min(Math.ceil(end / this.unitBytes) * this.unitBytes, this.fileBytes);
+  }
+
+  private async tryRequest(start: number, end: number): Promise<void> {
+    try {
+      await this.request(start, end);
+    } catch (error) {
+      if (isNoRoom(error)) this.refusedUntil = performance.now() + REFUSED_MS;
+      else if (this.isSupported) {
+        this.isSupported = false;
         log.info('space is allocated as it is written', { reason: String(error) });
-        return;
       }
     }
   }
 
-  private async takeRanges(ranges: readonly Range[]): Promise<void> {
-    for (const { offset, length } of ranges) if (!this.has(offset, length)) await this.allocate(offset, length);
+  private request(start: number, end: number): Promise<void> {
+    const earlier = this.requestAround(start, end);
+    if (earlier) return earlier.done;
+    const done = this.allocate(start, end - start)
+      .then(() => this.allocated.add(start, end))
+      .finally(() => this.requests.delete(request));
+    const request = { start, end, done };
+    this.requests.add(request);
+    return done;
   }
 
-  private take(region: number): Promise<void> {
-    const underWay = this.underWay.get(region);
-    if (underWay) return underWay;
-    const offset = region * REGION_BYTES;
-    const regionBytes = (): number => Math.min(REGION_BYTES, this.fileBytes - offset);
-    const length = regionBytes();
-    const taken = this.allocate(offset, length)
-      .then(() => {
-        // the file may have been extended meanwhile
-        if (length === regionBytes()) this.known.add(region);
-      })
-      .finally(() => this.underWay.delete(region));
-    this.underWay.set(region, taken);
-    return taken;
+  private requestAround(start: number, end: number): Request | undefined {
+    for (const request of this.requests) if (request.start <= start && end <= request.end) return request;
+    return undefined;
   }
-
-  private lookAhead(end: number): void {
-    const next = Math.floor((end + REGION_BYTES / 2) / REGION_BYTES);
-    if (this.known.has(next) || !this.known.has(next - 1) || !this.looksAhead || next * REGION_BYTES >= this.fileBytes) return;
-    this.take(next).catch(() => (this.looksAhead = false));
-  }
-}
-
-function regionsOf(offset: number, length: number): number[] {
-  const first = Math.floor(offset / REGION_BYTES);
-  const last = Math.floor((offset + length - 1) / REGION_BYTES);
-  return Array.from({ length: last - first + 1 }, (_, i) => first + i);
 }

@@ -4,6 +4,7 @@ import { DaosError } from '@daos/common';
 
 import type { BlockIo } from './block_io.js';
 import { BufferPool, type BufferLease } from './buffer_pool.js';
+import type { ByteRange } from './byte_ranges.js';
 import type { BioDevice } from './device/device.js';
 import { ioError } from './io_error.js';
 import { isBlockDevice, openIo, type Access } from './open_io.js';
@@ -46,9 +47,9 @@ export class BioFile {
   private readonly device: BioDevice | undefined;
   private readonly pool: BufferPool;
   private closed = false;
-  /** Calls that may have reads at the device. */
-  private readsUnderWay = 0;
-  private readsEnded: (() => void) | undefined;
+  /** Reads and allocations that may be at the device. */
+  private callsUnderWay = 0;
+  private callsEnded: (() => void) | undefined;
 
   private constructor(
     private readonly io: BlockIo,
@@ -174,6 +175,23 @@ export class BioFile {
    */
   isAllocated(offset: number, length: number): boolean {
     return this.io.isAllocated?.(SUPERBLOCK_BYTES + offset, Math.ceil(length / BLOCK_BYTES) * BLOCK_BYTES) ?? true;
+  }
+
+  /** Tries to make `isAllocated` true for a range. Never rejects: a write there reports what is wrong. */
+  async allocate(offset: number, length: number): Promise<void> {
+    if (this.refuse(offset, length) !== undefined) return;
+    const allocated = this.held(async () => this.io.allocate?.(SUPERBLOCK_BYTES + offset, Math.ceil(length / BLOCK_BYTES) * BLOCK_BYTES));
+    await (this.device ? orStopped(this.device, allocated) : allocated);
+  }
+
+  /** Ranges that were allocated ahead of writes, and may be unused. */
+  preallocated(): ByteRange[] {
+    return (this.io.preallocated?.() ?? []).map(({ start, end }) => ({ start: start - SUPERBLOCK_BYTES, end: end - SUPERBLOCK_BYTES }));
+  }
+
+  /** Starts to move completed writes to the device. It makes nothing durable, but shortens the next `flush`. */
+  startWriteback(): void {
+    if (!this.closed) this.io.startWriteback?.();
   }
 
   /** Bytes that the file occupies in its file system; 0 when the backend cannot tell. */
@@ -302,7 +320,7 @@ export class BioFile {
   async close(): Promise<void> {
     if (this.closed) return;
     this.closed = true;
-    const isQuiet = this.queue.isIdle && this.readsUnderWay === 0;
+    const isQuiet = this.queue.isIdle && this.callsUnderWay === 0;
     const released = this.release();
     await (isQuiet || !this.device ? released : orStopped(this.device, released));
   }
@@ -310,7 +328,7 @@ export class BioFile {
   private async release(): Promise<void> {
     await this.queue.idle();
     // a read that still holds the descriptor would get the bytes of the file that has its number next
-    if (this.readsUnderWay > 0) await new Promise<void>((resolve) => (this.readsEnded = resolve));
+    if (this.callsUnderWay > 0) await new Promise<void>((resolve) => (this.callsEnded = resolve));
     this.queue.close();
     await this.io.close();
   }
@@ -347,13 +365,18 @@ export class BioFile {
     }
   }
 
-  private async readAll(ranges: readonly ReadRange[]): Promise<void> {
-    this.readsUnderWay++;
+  private readAll(ranges: readonly ReadRange[]): Promise<void> {
+    return this.held(() => this.readRanges(ranges));
+  }
+
+  /** Keeps the descriptor open during a call that does not go through the queue. */
+  private async held(call: () => Promise<void>): Promise<void> {
+    this.callsUnderWay++;
     try {
-      await this.readRanges(ranges);
+      await call();
     } finally {
-      this.readsUnderWay--;
-      if (this.readsUnderWay === 0) this.readsEnded?.();
+      this.callsUnderWay--;
+      if (this.callsUnderWay === 0) this.callsEnded?.();
     }
   }
 

@@ -1,3 +1,5 @@
+import type { ByteRange } from './byte_ranges.js';
+
 /** Bytes for one place of a device: `buffers` back to back from `offset`. */
 export interface WriteRun {
   readonly offset: number;
@@ -17,6 +19,12 @@ export interface BlockIo {
   resize(bytes: number): Promise<void>;
   /** True when a write of this range cannot find the file system full. Left out where none can. */
   isAllocated?(offset: number, length: number): boolean;
+  /** Tries to make `isAllocated` true for a range. Never rejects: the write that follows reports what is wrong. */
+  allocate?(offset: number, length: number): Promise<void>;
+  /** Ranges that were allocated ahead of writes, and may be unused. */
+  preallocated?(): ByteRange[];
+  /** Starts to move what was written from the page cache to the device. It makes nothing durable, but shortens the next flush. */
+  startWriteback?(): void;
   /** Bytes that the file occupies in its file system. */
   allocatedBytes?(): number;
   /**

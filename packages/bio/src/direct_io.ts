@@ -4,6 +4,7 @@ import { assert, memoryBudget } from '@daos/gurt';
 
 import type { BlockIo, WriteRun } from './block_io.js';
 import { BUFFER_ALIGNMENT_BYTES, BufferPool, POOLED_BYTES_MAX } from './buffer_pool.js';
+import type { ByteRange } from './byte_ranges.js';
 
 const BLOCK_BYTES = BUFFER_ALIGNMENT_BYTES;
 /** Bytes of a batch that are copied and at the device at once. */
@@ -35,6 +36,14 @@ export class DirectIo implements BlockIo {
 
   isAllocated(offset: number, length: number): boolean {
     return this.io.isAllocated?.(offset, length) ?? true;
+  }
+
+  async allocate(offset: number, length: number): Promise<void> {
+    await this.io.allocate?.(offset, length);
+  }
+
+  preallocated(): ByteRange[] {
+    return this.io.preallocated?.() ?? [];
   }
 
   allocatedBytes(): number {

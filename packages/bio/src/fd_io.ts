@@ -1,9 +1,10 @@
 import { closeSync, constants, fstatSync, ftruncateSync } from 'node:fs';
 
-import { fileAllocate, filePunchHole, fileReadNow, fileSize, openInPlace } from '@daos/native';
+import { fileAllocate, filePunchHole, fileReadNow, fileSize, fileStartWriteback, openInPlace } from '@daos/native';
 
 import { Allocation } from './allocation.js';
 import type { BlockIo, WriteRun } from './block_io.js';
+import type { ByteRange } from './byte_ranges.js';
 
 const STAT_BLOCK_BYTES = 512;
 
@@ -30,6 +31,8 @@ export abstract class FdIo implements BlockIo {
   private allocation: Allocation | undefined;
   /** Writes wait for it: one that overtook it could be erased. Never rejects. */
   private punching: Promise<void> | undefined;
+  /** Never rejects. */
+  private writeback: Promise<void> | undefined;
 
   protected constructor(
     readonly path: string,
@@ -54,6 +57,23 @@ export abstract class FdIo implements BlockIo {
 
   isAllocated(offset: number, length: number): boolean {
     return this.allocated().has(offset, length);
+  }
+
+  async allocate(offset: number, length: number): Promise<void> {
+    await this.punching;
+    await this.allocated()
+      .prepare([{ offset, length }])
+      ?.catch(() => undefined);
+  }
+
+  preallocated(): ByteRange[] {
+    return this.allocated().preallocated();
+  }
+
+  startWriteback(): void {
+    // the kernel keeps an error for the next flush to report
+    const ended = (): void => (this.writeback = undefined);
+    this.writeback ??= fileStartWriteback(this.fd).then(ended, ended);
   }
 
   allocatedBytes(): number {
@@ -89,6 +109,7 @@ export abstract class FdIo implements BlockIo {
     // the descriptor's number may be another file's next
     await this.punching;
     await this.allocation?.idle();
+    await this.writeback;
     closeSync(this.fd);
   }
 
@@ -98,6 +119,7 @@ export abstract class FdIo implements BlockIo {
 
   private newAllocation(): Allocation {
     const stat = fstatSync(this.fd);
-    return new Allocation(stat.isFile() ? stat.size : 0, (offset, length) => fileAllocate(this.fd, offset, length));
+    const allocate = (offset: number, length: number): Promise<void> => fileAllocate(this.fd, offset, length);
+    return new Allocation(stat.isFile() ? stat.size : 0, allocate, stat.blocks * STAT_BLOCK_BYTES);
   }
 }

@@ -1,6 +1,7 @@
 export { BioFile, type BioFileOpenOptions, type BioFileOptions, type ReadRange } from './bio_file.js';
 export type { BlockIo, WriteRun } from './block_io.js';
 export { BUFFER_ALIGNMENT_BYTES, BufferLease, BufferPool, type BufferPoolStatistics } from './buffer_pool.js';
+export type { ByteRange } from './byte_ranges.js';
 export { BioDevice, type DeviceEvent, type DeviceOptions, type DeviceReactions } from './device/device.js';
 export { deviceFolderFormat, deviceFolderRead } from './device/device_folder.js';
 export { DeviceSet, type DeviceReport, type DeviceSetOptions, type FoundDevice } from './device/device_set.js';

@@ -8,79 +8,79 @@ import { BioFile } from '../src/index.js';
 const MIB = 1024 * 1024;
 
 describe('Allocation', () => {
-  it('gets each region once, cut at the end of the file', async () => {
+  const KIB = 1024;
+
+  /** A file system with `freeBytes` left. */
+  function recording(fileBytes: number, freeBytes = Infinity, occupiedBytes = 0) {
     const asked: number[][] = [];
-    const allocation = new Allocation(100 * MIB, async (offset, length) => {
-      asked.push([offset, length]);
-    });
-    await allocation.prepare([{ offset: 63 * MIB, length: MIB }]);
-    expect(asked).toEqual([[0, 64 * MIB]]);
-    expect([allocation.has(0, 64 * MIB), allocation.has(63 * MIB, MIB + 1), allocation.has(64 * MIB, 1)]).toEqual([true, false, false]);
-    await allocation.prepare([{ offset: 63 * MIB, length: MIB + 1 }]);
-    expect(asked).toEqual([
-      [0, 64 * MIB],
-      [64 * MIB, 36 * MIB],
-    ]);
-    expect(allocation.prepare([{ offset: 0, length: 100 * MIB }])).toBeUndefined();
-  });
-
-  it('gets the next region when writes come to the second half of one, for those who go on there to wait for', async () => {
-    const asked: number[] = [];
-    let got = (): void => undefined;
-    const allocation = new Allocation(192 * MIB, (offset) => {
-      asked.push(offset / MIB);
-      return offset === 0 ? Promise.resolve() : new Promise((resolve) => (got = resolve));
-    });
-    await allocation.prepare([{ offset: 0, length: 31 * MIB }]);
-    expect(allocation.prepare([{ offset: 0, length: 31 * MIB }])).toBeUndefined();
-    expect(asked).toEqual([0]);
-    expect(allocation.prepare([{ offset: 31 * MIB, length: MIB }])).toBeUndefined();
-    expect(allocation.prepare([{ offset: 40 * MIB, length: MIB }])).toBeUndefined();
-    expect(asked).toEqual([0, 64]);
-    const needed = allocation.prepare([{ offset: 64 * MIB, length: MIB }]);
-    const closing = allocation.idle();
-    expect(allocation.has(64 * MIB, MIB)).toBe(false);
-    got();
-    await Promise.all([needed, closing]);
-    expect(allocation.has(64 * MIB, MIB)).toBe(true);
-    expect(asked).toEqual([0, 64]);
-  });
-
-  it('goes on with the blocks that it has when the next region cannot be had', async () => {
-    const asked: number[] = [];
-    const allocation = new Allocation(128 * MIB, (offset) => {
-      asked.push(offset / MIB);
-      return offset === 0 ? Promise.resolve() : Promise.reject(new Error('ENOSPC'));
-    });
-    await allocation.prepare([{ offset: 0, length: MIB }]);
-    for (const at of [32, 33]) {
-      expect(allocation.prepare([{ offset: at * MIB, length: MIB }])).toBeUndefined();
-      await allocation.idle();
-    }
-    expect(asked).toEqual([0, 64]);
-    expect(allocation.has(0, 64 * MIB)).toBe(true);
-    await allocation.prepare([{ offset: 64 * MIB, length: MIB }]);
-    expect([asked, allocation.has(64 * MIB, MIB)]).toEqual([[0, 64, 64], false]);
-  });
-
-  it('gets the blocks of a write alone when there is no room for a region, and refuses the write when there is none for them', async () => {
-    const asked: number[][] = [];
-    let left = 8 * MIB;
-    const allocation = new Allocation(128 * MIB, async (offset, length) => {
-      asked.push([offset / MIB, length / MIB]);
+    let left = freeBytes;
+    const allocate = async (offset: number, length: number): Promise<void> => {
+      asked.push([offset / KIB, length / KIB]);
       if (length > left) throw Object.assign(new Error('no space left on device'), { code: 'ENOSPC' });
       left -= length;
-    });
-    await allocation.prepare([{ offset: MIB, length: 5 * MIB }]);
-    await expect(allocation.prepare([{ offset: 70 * MIB, length: 5 * MIB }])).rejects.toMatchObject({ code: 'ENOSPC' });
-    await allocation.prepare([{ offset: 70 * MIB, length: 3 * MIB }]);
+    };
+    const allocation = new Allocation(fileBytes, allocate, occupiedBytes);
+    /** True when the write had to wait. */
+    const write = async (offset: number, length: number): Promise<boolean> => {
+      const prepared = allocation.prepare([{ offset, length }]);
+      await prepared;
+      await allocation.idle();
+      return prepared !== undefined;
+    };
+    return { allocation, asked, write };
+  }
+
+  it('starts with 128 KiB, and stops at the end of the file', async () => {
+    const { allocation, asked, write } = recording(200 * KIB);
+    await Promise.all([write(0, 4096), write(4096, 4096)]);
+    expect(asked).toEqual([[0, 128]]);
+    expect([allocation.has(0, 128 * KIB), allocation.has(0, 128 * KIB + 1)]).toEqual([true, false]);
+    expect([await write(64 * KIB, 4096), await write(128 * KIB, 72 * KIB)]).toEqual([false, false]);
     expect(asked).toEqual([
-      [0, 64],
-      [1, 5],
-      [70, 5],
-      [70, 3],
+      [0, 128],
+      [128, 72],
     ]);
-    expect(allocation.has(MIB, 5 * MIB)).toBe(false);
+  });
+
+  it('stays ahead of a stream of writes by at most a quarter of its length, and 64 MiB', async () => {
+    const { allocation, asked, write } = recording(4096 * MIB);
+    let waits = 0;
+    for (let mib = 1; mib <= 1024; mib++) {
+      if (await write((mib - 1) * MIB, MIB)) waits++;
+      expect(allocation.has(mib * MIB + Math.min((mib * MIB) / 4, 64 * MIB) + 128 * KIB, 1)).toBe(false);
+    }
+    expect(waits).toBeLessThan(8);
+    expect(asked.length).toBeLessThan(80);
+    const [ahead, ...others] = allocation.preallocated();
+    expect([others, (ahead?.start ?? 0) > 960 * MIB, allocation.has((ahead?.end ?? 0) - 1, 1)]).toEqual([[], true, true]);
+  });
+
+  it('forgets what is punched, and only that', async () => {
+    const { allocation, write } = recording(MIB);
+    await write(0, MIB);
+    allocation.punched(4096, 8192);
+    expect([0, 4096, 8192, 12_288].map((offset) => allocation.has(offset, 4096))).toEqual([true, false, false, true]);
+    expect([await write(8192, 4096), allocation.has(0, MIB)]).toEqual([true, true]);
+  });
+
+  it('learns a large file in large units', async () => {
+    const { asked, write } = recording(1024 * 1024 * MIB, Infinity, 16 * 1024 * MIB);
+    await write(17 * MIB, 4096);
+    expect(asked).toEqual([[16 * 1024, 16 * 1024]]);
+  });
+
+  it('gets the blocks of a write alone when there is no room for a unit, and refuses the write when there is none for them', async () => {
+    const { allocation, asked, write } = recording(128 * MIB, 32 * KIB);
+    await write(4 * KIB, 20 * KIB);
+    await expect(write(MIB, 20 * KIB)).rejects.toMatchObject({ code: 'ENOSPC' });
+    await write(MIB, 12 * KIB);
+    expect(asked).toEqual([
+      [0, 128],
+      [4, 20],
+      [1024, 20],
+      [1024, 12],
+    ]);
+    expect([allocation.has(4 * KIB, 20 * KIB), allocation.has(MIB, 20 * KIB)]).toEqual([true, false]);
   });
 
   it('gives up when the file system cannot, and asks nothing of a device', async () => {
@@ -111,7 +111,11 @@ describe('Allocation', () => {
       expect(again.isAllocated(0, 1)).toBe(false);
       await again.write(8192, [Buffer.from('second')]);
       await again.flush();
-      expect(again.isAllocated(0, MIB)).toBe(true);
+      expect([again.isAllocated(0, 65_536), again.isAllocated(MIB / 2, 4096)]).toEqual([true, false]);
+      await again.allocate(MIB / 2, 4096);
+      again.startWriteback();
+      expect(again.isAllocated(MIB / 2, 4096)).toBe(true);
+      expect(again.allocatedBytes()).toBeLessThan(MIB / 2);
       expect(Buffer.from(await again.read(0, 5)).toString()).toBe('first');
       expect(await again.read(4096, 4096)).toEqual(Buffer.alloc(4096));
       await again.close();

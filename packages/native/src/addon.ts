@@ -24,6 +24,7 @@ interface Addon {
   write(fd: number, offsets: readonly number[], counts: readonly number[], buffers: readonly Uint8Array[], sync: boolean): Promise<number>;
   allocate(fd: number, offset: number, length: number): Promise<number>;
   punchHole(fd: number, offset: number, length: number): Promise<number>;
+  startWriteback(fd: number): Promise<number>;
   size(fd: number): number;
   makeDirect(fd: number, sectorBytes: number): number;
   map(fd: number, length: number): ArrayBuffer;

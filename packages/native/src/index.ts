@@ -19,6 +19,7 @@ export {
   fileRead,
   fileReadNow,
   fileSize,
+  fileStartWriteback,
   fileWrite,
   isAligned,
   type FileRun,

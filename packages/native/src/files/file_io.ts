@@ -64,6 +64,11 @@ export async function filePunchHole(fd: number, offset: number, length: number):
   }
 }
 
+/** Starts to write a file's dirty pages to its device, on a helper thread. It does not wait for them, and makes nothing durable. */
+export async function fileStartWriteback(fd: number): Promise<void> {
+  await addon().startWriteback(fd);
+}
+
 /** Bytes of a file or of a block device. */
 export function fileSize(fd: number): number {
   return addon().size(fd);

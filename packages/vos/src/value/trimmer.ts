@@ -7,23 +7,26 @@ import { VEA_BLOCK_BYTES, type Vea } from '@daos/vea';
 
 import type { Umem } from '../umem/umem.js';
 
-/** Space is returned in aligned segments of 4 MiB: smaller holes would fragment the file for little gain. */
-const SEGMENT_BLOCKS = 1024;
+/** Space is returned in aligned segments of 1 MiB: smaller holes would fragment the file for little gain. */
+const SEGMENT_BLOCKS = 256;
 const SEGMENT_BYTES = SEGMENT_BLOCKS * VEA_BLOCK_BYTES;
 /** Writes wait for a trim, so one covers at most 32 MiB. */
-const RUN_SEGMENTS_MAX = 8;
+const RUN_SEGMENTS_MAX = 32;
 const INTERVAL_MS = 6000;
 /** A shard that has allocated more than 8 MiB in an interval is busy: it will reuse its free blocks, which is faster than new ones. */
 const BUSY_BLOCKS = 2048;
+/** A busy shard keeps the free blocks that it needs for so many intervals: they outlast the time from one aggregation to the next. */
+const KEPT_INTERVALS = 8;
 /** A segment that is not entirely free after this many passes holds live data. They outlast the aging of freed blocks. */
 const PASSES_MAX = 6;
 /** Aged extents that are released, or segments that are examined, before other work gets a turn. */
 const SLICE_ENTRIES = 1024;
-/** What a file may occupy beyond its live data without a sweep: the regions that are preallocated for writes. */
-const SLACK_BYTES = 256 * 1024 * 1024;
+/** What a file may occupy beyond its live data without a sweep, for preallocation: a share of that data, within limits. */
+const SLACK_SHARE = 4;
+const SLACK_BYTES = { min: 16 * 1024 * 1024, max: 256 * 1024 * 1024 } as const;
 
 /**
- * Returns the freed blocks of a data file to the file system, while the shard is not busy with writes.
+ * Returns the freed blocks of a data file to the file system, except those that a busy shard is about to reuse.
  *
  * It trims only blocks that the allocator could hand out at that moment: their release is sealed in the log, so neither the index nor a
  * recovery refers to them, and a trim is as safe as a write there. Nothing is stored; blocks that were freed before the shard was opened are
@@ -41,7 +44,7 @@ export class Trimmer {
 
   constructor(
     private readonly umem: Pick<Umem, 'checkWritable'>,
-    private readonly file: Pick<BioFile, 'trim' | 'allocatedBytes'>,
+    private readonly file: Pick<BioFile, 'trim' | 'allocatedBytes' | 'preallocated'>,
     private readonly vea: Vea,
   ) {}
 
@@ -51,9 +54,7 @@ export class Trimmer {
 
   freed(block: number, blocks: number): void {
     if (this.isStopped) return;
-    for (let segment = Math.floor(block / SEGMENT_BLOCKS); segment * SEGMENT_BLOCKS < block + blocks; segment++) {
-      this.candidates.set(segment, PASSES_MAX);
-    }
+    this.nominate(block * VEA_BLOCK_BYTES, (block + blocks) * VEA_BLOCK_BYTES, PASSES_MAX);
     this.schedule();
   }
 
@@ -66,6 +67,8 @@ export class Trimmer {
   /** Trims the segments that are free and have aged. */
   async pass(): Promise<void> {
     await this.releaseAged();
+    // freed blocks are reused first, so the writes will not reach what was preallocated for them
+    if (!this.isBusy) for (const { start, end } of this.file.preallocated()) this.nominate(start, end, 1);
     const segments = Uint32Array.from(this.candidates.keys()).sort();
     for (let i = 0; i < segments.length && this.mayRun; i++) {
       if (i % SLICE_ENTRIES === 0) await setImmediate();
@@ -74,8 +77,29 @@ export class Trimmer {
     await this.sweep();
   }
 
+  private get isBusy(): boolean {
+    return this.allocatedBlocks > BUSY_BLOCKS;
+  }
+
   private get mayRun(): boolean {
-    return !this.isStopped && this.allocatedBlocks <= BUSY_BLOCKS;
+    return !this.isStopped && (!this.isBusy || this.spareBytes > KEPT_INTERVALS * this.allocatedBlocks * VEA_BLOCK_BYTES);
+  }
+
+  /** Live data, and blocks that are still aging. */
+  private get usedBytes(): number {
+    const { vea } = this;
+    return (vea.totalBlocks - vea.freeBlocks + vea.statistics().agingBlocks) * VEA_BLOCK_BYTES;
+  }
+
+  private get spareBytes(): number {
+    return this.file.allocatedBytes() - this.usedBytes;
+  }
+
+  private nominate(start: number, end: number, passes: number): void {
+    const { candidates } = this;
+    for (let segment = Math.floor(start / SEGMENT_BYTES); segment * SEGMENT_BYTES < end; segment++) {
+      candidates.set(segment, Math.max(passes, candidates.get(segment) ?? 0));
+    }
   }
 
   private schedule(): void {
@@ -107,7 +131,7 @@ export class Trimmer {
 
   /** The allocator does this only while it allocates or frees. */
   private async releaseAged(): Promise<void> {
-    while (this.mayRun) {
+    while (!this.isStopped) {
       // dissolving an empty chunk writes rows
       this.umem.checkWritable();
       if ((await this.vea.flush({ force: false, entriesMax: SLICE_ENTRIES })) < SLICE_ENTRIES) return;
@@ -125,11 +149,10 @@ export class Trimmer {
   }
 
   private async sweep(): Promise<void> {
-    const { file, vea } = this;
     for (let steps = 1; this.sweepAt !== undefined && this.mayRun; steps++) {
       const segment = this.sweepAt;
-      const usedBytes = (vea.totalBlocks - vea.freeBlocks + vea.statistics().agingBlocks) * VEA_BLOCK_BYTES;
-      const isDone = segment * SEGMENT_BLOCKS >= vea.totalBlocks || file.allocatedBytes() <= usedBytes + SLACK_BYTES;
+      const slackBytes = Math.min(Math.max(this.usedBytes / SLACK_SHARE, SLACK_BYTES.min), SLACK_BYTES.max);
+      const isDone = segment * SEGMENT_BLOCKS >= this.vea.totalBlocks || this.spareBytes <= slackBytes;
       this.sweepAt = isDone ? undefined : segment + Math.max(1, await this.trimFrom(segment, () => true));
       if (steps % SLICE_ENTRIES === 0) await setImmediate();
     }

@@ -15,6 +15,7 @@ describe('freed blocks of a data file', () => {
   let trimmer: Trimmer;
   let trimmed: number[][];
   let fileMib: number;
+  let ahead: { start: number; end: number }[];
 
   beforeEach(() => {
     const rows = new IndexVeaStore(new MemoryUmem());
@@ -22,10 +23,11 @@ describe('freed blocks of a data file', () => {
     nowMs = 0;
     trimmed = [];
     fileMib = 0;
+    ahead = [];
     vea = Vea.load(rows, { reusesFirst: true, nowMs: () => nowMs });
     const trim = (offset: number, length: number) => Promise.resolve(trimmed.push([offset / MIB, length / MIB]) > 0);
     const allocatedBytes = () => trimmed.reduce((mib, [, length = 0]) => mib - length, fileMib) * MIB;
-    trimmer = new Trimmer({ checkWritable: () => undefined }, { trim, allocatedBytes }, vea);
+    trimmer = new Trimmer({ checkWritable: () => undefined }, { trim, allocatedBytes, preallocated: () => ahead }, vea);
   });
   afterEach(() => trimmer.stop());
 
@@ -61,8 +63,8 @@ describe('freed blocks of a data file', () => {
     await trimmer.pass();
     await trimmer.pass();
     expect(trimmed).toEqual([
-      [0, 8],
-      [12, 4],
+      [0, 9],
+      [10, 6],
     ]);
   });
 
@@ -71,7 +73,7 @@ describe('freed blocks of a data file', () => {
     await vea.flush();
     expect(vea.reserve(MIB_BLOCKS).offset).toBe(0);
     await trimmer.pass();
-    expect(trimmed).toEqual([[4, 4]]);
+    expect(trimmed).toEqual([[1, 7]]);
   });
 
   it('are trimmed when they held small values', async () => {
@@ -82,16 +84,16 @@ describe('freed blocks of a data file', () => {
   });
 
   it('are found by a sweep when they were freed before the shard was opened', async () => {
-    fileMib = 320;
+    fileMib = 80;
     allocate(fileMib * MIB_BLOCKS);
     vea.free(0, 5 * MIB_BLOCKS);
-    vea.free(6 * MIB_BLOCKS, 314 * MIB_BLOCKS);
+    vea.free(6 * MIB_BLOCKS, 74 * MIB_BLOCKS);
     await vea.flush();
     await trimmer.pass();
     expect(trimmed).toEqual([
-      [0, 4],
-      [8, 32],
-      [40, 32],
+      [0, 5],
+      [6, 32],
+      [38, 32],
     ]);
   });
 
@@ -101,6 +103,22 @@ describe('freed blocks of a data file', () => {
     trimmer.allocated(100 * MIB_BLOCKS);
     await trimmer.pass();
     expect(trimmed).toEqual([]);
+  });
+
+  it('are trimmed on a busy shard as far as it will not need them soon', async () => {
+    fileMib = 256;
+    free(allocate(fileMib * MIB_BLOCKS), fileMib * MIB_BLOCKS);
+    nowMs += 10_000;
+    trimmer.allocated(20 * MIB_BLOCKS);
+    await trimmer.pass();
+    expect(trimmed.map(([, mib]) => mib)).toEqual([32, 32, 32]);
+  });
+
+  it('take along what was preallocated behind live data', async () => {
+    allocate(2 * MIB_BLOCKS);
+    ahead = [{ start: MIB, end: 10 * MIB }];
+    await trimmer.pass();
+    expect(trimmed).toEqual([[2, 8]]);
   });
 });
 

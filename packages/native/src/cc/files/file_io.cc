@@ -160,6 +160,19 @@ class AllocateJob : public FileJob {
   bool punch_;
 };
 
+class WritebackJob : public FileJob {
+ public:
+  WritebackJob(Napi::Env env, int fd) : FileJob(env), fd_(fd) {}
+
+ private:
+  // Without a WAIT flag the call does not consume write errors: the next fdatasync reports them.
+  void Run() override {
+    if (sync_file_range(fd_, 0, 0, SYNC_FILE_RANGE_WRITE) != 0) Fail(errno, "sync_file_range");
+  }
+
+  int fd_;
+};
+
 // read(fd, offset, into: Uint8Array): Promise<number>
 Napi::Value Read(const Napi::CallbackInfo& info) {
   const int fd = info[0].As<Napi::Number>().Int32Value();
@@ -225,6 +238,12 @@ Napi::Value PunchHole(const Napi::CallbackInfo& info) {
   return job->Start();
 }
 
+// startWriteback(fd): Promise<number>; 0 when the dirty pages are submitted
+Napi::Value StartWriteback(const Napi::CallbackInfo& info) {
+  auto* job = new WritebackJob(info.Env(), info[0].As<Napi::Number>().Int32Value());
+  return job->Start();
+}
+
 // remainder(buffer: Uint8Array, alignment: number): its address modulo `alignment`
 Napi::Value Remainder(const Napi::CallbackInfo& info) {
   const Napi::Uint8Array data = info[0].As<Napi::Uint8Array>();
@@ -266,6 +285,7 @@ void InitFileIo(Napi::Env env, Napi::Object exports) {
   exports.Set("write", Napi::Function::New(env, Write));
   exports.Set("allocate", Napi::Function::New(env, Allocate));
   exports.Set("punchHole", Napi::Function::New(env, PunchHole));
+  exports.Set("startWriteback", Napi::Function::New(env, StartWriteback));
   exports.Set("remainder", Napi::Function::New(env, Remainder));
   exports.Set("makeDirect", Napi::Function::New(env, MakeDirect));
   exports.Set("size", Napi::Function::New(env, Size));
