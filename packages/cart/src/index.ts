@@ -39,6 +39,7 @@ export {
   RpcFeature,
   type CallOptions,
   type CallResult,
+  type DataProgress,
   type Endpoint,
   type GroupMember,
   type Impostor,

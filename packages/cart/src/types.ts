@@ -116,6 +116,12 @@ export interface RpcCaller {
   call<Req, Rep>(to: Endpoint, rpc: RpcDef<Req, Rep>, input: Req, options?: CallOptions): Promise<CallResult<Rep>>;
 }
 
+/**
+ * The first `bytes` bytes of `data` have arrived; it is the buffer that the pull resolves with. If the pull fails, the buffer is reused at
+ * once. An error that this throws fails the pull.
+ */
+export type DataProgress = (data: Uint8Array, bytes: number) => void;
+
 /** One request as its handler sees it. */
 export interface RpcRequest<Req> {
   readonly input: Req;
@@ -124,8 +130,9 @@ export interface RpcRequest<Req> {
   /**
    * Bytes behind the body: at once when they came inline, pulled from the client's bulk handle otherwise.
    * The view is valid until the handler's promise settles; it may be sent back as data of the reply.
+   * `onProgress` of the first call follows a pull until just before its last bytes.
    */
-  data(): Uint8Array | Promise<Uint8Array>;
+  data(onProgress?: DataProgress): Uint8Array | Promise<Uint8Array>;
   /**
    * Keeps what `data` has returned valid beyond the handler, until the result is called; the reply must not contain it.
    * Absent where that memory is never reused.

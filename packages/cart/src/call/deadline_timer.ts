@@ -2,8 +2,6 @@ import { systemClock, type Clock, type Timer } from '@daos/gurt';
 
 /** Deadlines are kept to this many ms: one timer serves all calls of a context. */
 export const TICK_MS = 20;
-/** The timer stops after this many ticks without work. */
-const IDLE_TICKS_MAX = 5;
 
 /** Looks at its own deadlines when time has passed. */
 export interface Ticking {
@@ -19,7 +17,6 @@ export interface Ticking {
 export class DeadlineTimer {
   private readonly members = new Set<Ticking>();
   private timer: Timer | undefined;
-  private idleTicks = 0;
   private closed = false;
 
   constructor(private readonly clock: Clock = systemClock) {}
@@ -32,7 +29,6 @@ export class DeadlineTimer {
   watch(member: Ticking): void {
     if (this.closed) return;
     this.members.add(member);
-    this.idleTicks = 0;
     this.timer ??= this.clock.setTimer(TICK_MS, () => this.tick());
   }
 
@@ -65,8 +61,7 @@ export class DeadlineTimer {
   private tick(): void {
     const now = this.now();
     for (const member of this.members) if (!member.tick(now)) this.members.delete(member);
-    this.idleTicks = this.members.size === 0 ? this.idleTicks + 1 : 0;
-    const goOn = this.timer !== undefined && this.idleTicks < IDLE_TICKS_MAX;
+    const goOn = this.timer !== undefined && this.members.size > 0;
     this.timer = goOn ? this.clock.setTimer(TICK_MS, () => this.tick()) : undefined;
   }
 }

@@ -5,7 +5,7 @@ import { BULK_PIECE_BYTES, BULK_PIECES_IN_FLIGHT, SERVING_MAX, TIMEOUT_MAX_MS } 
 import { timeLeftMs } from '../wire/deadline.js';
 import { NO_RANK, type FrameHeader } from '../wire/frame.js';
 import type { RequestMemory } from './request_memory.js';
-import type { RpcRequest } from '../types.js';
+import type { DataProgress, RpcRequest } from '../types.js';
 import type { ServerConnection } from '../connection/server_connection.js';
 
 const NOTHING = Buffer.alloc(0);
@@ -58,9 +58,9 @@ export class InboundRequest implements RpcRequest<unknown> {
   }
 
   /** Throws DER_TIMEDOUT, DER_HG or DER_CANCELED when the bytes cannot be had from the client. */
-  data(): Uint8Array | Promise<Uint8Array> {
+  data(onProgress?: DataProgress): Uint8Array | Promise<Uint8Array> {
     if (this.bulkLength === 0) return this.inline ?? NOTHING;
-    this.pull ??= new BulkPull(this.rpcId, this.bulkLength, this.timeLeftMs(), this.connection, this.memory.pulled);
+    this.pull ??= new BulkPull(this.rpcId, this.bulkLength, this.timeLeftMs(), this.connection, this.memory.pulled, onProgress);
     return this.pull.done;
   }
 
@@ -95,7 +95,7 @@ export class BulkPull {
   private piecesOut = 0;
   /** Where a piece is landing, or was. */
   private landing: Uint8Array | undefined;
-  private failure: DaosError | undefined;
+  private failure: Error | undefined;
   private handlerDone = false;
   private giveUpWaiting: (() => void) | undefined;
   private readonly stopTimer: () => void;
@@ -106,6 +106,7 @@ export class BulkPull {
     timeLeftMs: number,
     private readonly connection: ServerConnection,
     private readonly budget: BulkBudget,
+    private readonly onProgress?: DataProgress,
   ) {
     const timeoutMs = Math.min(timeLeftMs, TIMEOUT_MAX_MS);
     this.done = new Promise((resolve, reject) => {
@@ -154,8 +155,21 @@ export class BulkPull {
     this.received += length;
     if (status !== 0) this.fail(DaosError.fromStatus(status, 'the sender canceled the request'));
     else if (this.received === this.length && this.buffer) this.complete(this.buffer);
-    else this.askMore();
+    else {
+      this.askMore();
+      this.progress(0);
+    }
     this.forgetWhenIdle();
+  }
+
+  /** So many bytes of the next piece are in place. */
+  progress(pieceBytes: number): void {
+    if (!this.buffer) return;
+    try {
+      this.onProgress?.(this.buffer, this.received + pieceBytes);
+    } catch (error) {
+      this.fail(error as Error);
+    }
   }
 
   /** The connection is gone. */
@@ -202,7 +216,7 @@ export class BulkPull {
     this.resolve(buffer);
   }
 
-  private fail(error: DaosError): void {
+  private fail(error: Error): void {
     if (this.isOver) return;
     this.failure = error;
     this.stopTimer();

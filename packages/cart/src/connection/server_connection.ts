@@ -112,6 +112,10 @@ export class ServerConnection extends Connection {
     return this.pullOf(header).place(header.bulk, header.dataLength);
   };
 
+  onLanded({ type, rpcId, value }: FrameHeader, bytes: number): void {
+    if (type === FrameType.BULK_DATA && value === 0) this.pulls.get(rpcId)?.progress(bytes);
+  }
+
   onFrame = (
     header: FrameHeader,
     buf: Buffer,

@@ -21,6 +21,8 @@ export interface FrameReceiver {
    * Throws to refuse the frame.
    */
   landing(header: FrameHeader): Uint8Array | undefined;
+  /** So many bytes of the frame's long data have landed, and more are to come. */
+  onLanded?(header: FrameHeader, bytes: number): void;
 }
 
 /** The shared buffer of this thread, with its view: to make one for each chunk costs as much as a frame. */
@@ -78,6 +80,7 @@ export class FrameParser {
     this.landedBytes += length;
     this.landingLeft -= length;
     if (this.landingLeft === 0) this.finishLanding();
+    else if (this.target) this.receiver.onLanded?.(this.header, this.landedBytes);
   }
 
   /**
