@@ -6,7 +6,7 @@ import type { ExtentWatch } from '../value/extent/extent_watch.js';
 import type { ValueRecord } from '../value/value_record.js';
 import { eachRecord } from './extents_pass.js';
 import type { Path } from './path.js';
-import { VisibleExtents } from './visible_extents.js';
+import { ShownRecords } from './shown_records.js';
 import { akeyNow, type AkeyNow, type AggregationContext } from './aggregation_context.js';
 
 /**
@@ -27,7 +27,7 @@ export async function aggregateCodedArray(work: AggregationContext, path: Path, 
 }
 
 class CodedArrayPass {
-  private readonly visible: VisibleExtents;
+  private readonly shown: ShownRecords;
   private isBusy = false;
 
   constructor(
@@ -36,7 +36,7 @@ class CodedArrayPass {
     private readonly stripe: EcStripe,
     private readonly watch: ExtentWatch,
   ) {
-    this.visible = new VisibleExtents(work);
+    this.shown = new ShownRecords(work, path, watch);
   }
 
   async run(): Promise<boolean> {
@@ -45,7 +45,7 @@ class CodedArrayPass {
   }
 
   private async prune(record: ValueRecord, { state }: AkeyNow): Promise<void> {
-    const { work, watch, visible } = this;
+    const { work, watch, shown } = this;
     if (record.owner !== 0) {
       if (work.view.availability(record.owner, false) === Availability.ABORTED) this.delete(record);
       else this.isBusy = true;
@@ -56,18 +56,17 @@ class CodedArrayPass {
       return;
     }
     if (record.minor === MINOR_REMOVE) return;
-    if (watch.isDisturbed) visible.forget();
-    watch.isDisturbed = false;
-    const isSeen = await visible.shows(this.path, record);
+    const { changes } = watch;
+    const isSeen = await shown.shows(record);
     // whoever was waited for may have changed it
     const now = akeyNow(work, this.path);
-    if (watch.isDisturbed || !now) {
+    if (isSeen === undefined || changes !== watch.changes || !now) {
       this.isBusy = true;
       return;
     }
     if ((isSeen && !this.isUnderParity(now, record)) || !this.isReplaced(now, record)) return;
-    this.delete(record);
-    if (isSeen) visible.forget();
+    if (isSeen) this.delete(record);
+    else shown.unseen(() => this.delete(record, 'deleteCovered'));
   }
 
   /** Each cell that the record has all of was written, or punched, as a whole since. */
@@ -110,14 +109,12 @@ class CodedArrayPass {
     return to > from ? { lo: from, hi: to - 1n } : undefined;
   }
 
-  private delete(record: ValueRecord): void {
+  private delete(record: ValueRecord, how: 'delete' | 'deleteCovered' = 'delete'): void {
     const { extents, heads } = this.work.container.store;
     const head = this.path.current() as AkeyHead | undefined;
-    if (!head || !extents.delete(head, record)) return;
+    if (!head || !extents[how](head, record)) return;
     this.work.counts.recxs++;
     heads.modified(head);
-    // our own change
-    this.watch.isDisturbed = false;
     this.work.pacer.spend('delete');
   }
 }

@@ -1,3 +1,4 @@
+import { MINOR_MAX } from '../ilog/punch_mark.js';
 import { INDEX_MAX, extentName, isSameExtent } from '../value/extent/extent_ref.js';
 import type { ExtentWatch } from '../value/extent/extent_watch.js';
 import type { ValueRecord } from '../value/value_record.js';
@@ -57,6 +58,8 @@ export class ExtentMerge {
   /** Some straddling records are not in the map. */
   private hasForgotten = false;
   private isBusy = false;
+  /** Of the watch, when the round began. */
+  private uncoverings = 0;
 
   constructor(
     private readonly work: AggregationContext,
@@ -87,6 +90,7 @@ export class ExtentMerge {
     let tries = 0;
     this.straddlers.clear();
     this.hasForgotten = false;
+    this.uncoverings = this.watch.uncoverings;
     for (let at: bigint | undefined = 0n; at !== undefined;) {
       if (this.watch.isDisturbed) this.forget();
       this.watch.isDisturbed = false;
@@ -219,7 +223,10 @@ export class ExtentMerge {
       if (record.hi > hi) continue;
       this.straddlers.delete(name);
       const now = isReplaced && !this.watch.isDisturbed ? akeyNow(this.work, this.path) : undefined;
-      if (!now || !extents.delete(now.head, record)) continue;
+      if (!now) continue;
+      // it may be as new as what replaces it, and then can come up again where a newer record is deleted
+      const isCovered = record.minor <= MINOR_MAX && this.watch.uncoverings === this.uncoverings;
+      if (!(isCovered ? extents.deleteCovered(now.head, record) : extents.delete(now.head, record))) continue;
       this.work.counts.mergedRecs++;
       heads.modified(now.head);
       this.watch.isDisturbed = false;

@@ -1,13 +1,13 @@
 import { Availability } from '../dtx/view.js';
 import type { AkeyHead } from '../layout/head.js';
-import { MINOR_REMOVE, isSameExtent, type ExtentRef } from '../value/extent/extent_ref.js';
+import { MINOR_REMOVE, isNewer, isSameExtent, type ExtentRef } from '../value/extent/extent_ref.js';
 import type { ExtentWatch } from '../value/extent/extent_watch.js';
 import type { ExtentEntry } from '../value/extent/sweep.js';
 import type { ValueRecord } from '../value/value_record.js';
 import { ExtentMerge } from './extent_merge.js';
 import { remainsOf } from './merge_plan.js';
 import type { Path } from './path.js';
-import { VisibleExtents } from './visible_extents.js';
+import { ShownRecords } from './shown_records.js';
 import { Rewrite, note, type RewriteResult } from './rewrite.js';
 import { akeyNow, stampOf, type AkeyNow, type AggregationContext } from './aggregation_context.js';
 
@@ -47,22 +47,25 @@ export async function discardArray(work: AggregationContext, path: Path): Promis
 }
 
 class ArrayPass {
-  private readonly visible: VisibleExtents;
+  private readonly shown: ShownRecords;
   private readonly rewrite: Rewrite;
   private isBusy = false;
   private hasRemovals = false;
+  /** The last punched record that was left for the second round, and the array's changes then. */
+  private punched: { readonly record: ValueRecord; changes: number } | undefined;
 
   constructor(
     private readonly work: AggregationContext,
     private readonly path: Path,
     private readonly watch: ExtentWatch,
   ) {
-    this.visible = new VisibleExtents(work);
+    this.shown = new ShownRecords(work, path, watch);
     this.rewrite = new Rewrite(work, path, watch);
   }
 
   async run(): Promise<boolean> {
     await eachRecord(this.work, this.path, (record, now) => this.prune(record, now));
+    if (this.punched) await eachRecord(this.work, this.path, (record, now) => this.prunePunched(record, now));
     if (this.hasRemovals) {
       let isLeft = false;
       await eachRecord(this.work, this.path, async (record) => {
@@ -85,15 +88,28 @@ class ArrayPass {
       }
       return;
     }
-    if (state.punch.hides(record.epoch, record.minor)) this.delete(record);
+    if (state.punch.hides(record.epoch, record.minor)) this.pruneIfCovered(record);
     else if (record.minor === MINOR_REMOVE) this.hasRemovals = true;
     else {
-      if (this.watch.isDisturbed) this.visible.forget();
-      this.watch.isDisturbed = false;
-      if (await this.visible.shows(this.path, record)) return;
-      if (this.watch.isDisturbed) this.isBusy = true;
-      else this.delete(record);
+      const { changes } = this.watch;
+      const shows = await this.shown.shows(record);
+      if (shows === true) return;
+      if (shows === undefined || changes !== this.watch.changes) this.isBusy = true;
+      else this.deleteCovered(record);
     }
+  }
+
+  /** Punched records that may lie on top go in a second round: deleting one of them first would bring up each of its versions in turn. */
+  private pruneIfCovered(record: ValueRecord): void {
+    const { changes } = this.watch;
+    const above = this.punched?.changes === changes ? this.punched.record : undefined;
+    if (above && above.lo <= record.lo && above.hi >= record.hi && isNewer(above, record)) this.deleteCovered(record);
+    else this.punched = { record, changes };
+  }
+
+  private prunePunched(record: ValueRecord, { state }: AkeyNow): Promise<void> {
+    if (record.owner === 0 && state.punch.hides(record.epoch, record.minor)) this.delete(record);
+    return Promise.resolve();
   }
 
   /**
@@ -136,10 +152,17 @@ class ArrayPass {
     );
   }
 
-  private delete(ref: ExtentRef): void {
+  private deleteCovered(ref: ExtentRef): void {
+    const { punched, watch } = this;
+    const isPunchedCurrent = punched?.changes === watch.changes;
+    this.shown.unseen(() => this.delete(ref, 'deleteCovered'));
+    if (isPunchedCurrent) punched.changes = watch.changes;
+  }
+
+  private delete(ref: ExtentRef, how: 'delete' | 'deleteCovered' = 'delete'): void {
     const { extents, heads } = this.work.container.store;
     const head = this.path.current() as AkeyHead | undefined;
-    if (!head || !extents.delete(head, ref)) return;
+    if (!head || !extents[how](head, ref)) return;
     this.work.counts.recxs++;
     heads.modified(head);
     // our own change

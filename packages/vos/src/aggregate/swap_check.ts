@@ -2,7 +2,7 @@ import type { Epoch } from '@daos/common';
 
 import type { PunchMark } from '../ilog/punch_mark.js';
 import type { AkeyHead } from '../layout/head.js';
-import { isSameExtent, type IndexRange } from '../value/extent/extent_ref.js';
+import { extentName, isSameExtent, maxOf, minOf, type IndexRange } from '../value/extent/extent_ref.js';
 import type { Extents } from '../value/extents.js';
 import type { ValueRecord } from '../value/value_record.js';
 import type { VisiblePiece } from '../value/visibility.js';
@@ -26,14 +26,16 @@ export function swapObjection(view: SwapView, outputs: readonly Output[], source
     if (isSame(seen, parts) || (isOfSameAge(seen, parts) && parts.every(({ record }) => isThere(view, record)))) continue;
     return `readers see ${piecesText(seen)} where ${piecesText(parts)} would be replaced`;
   }
-  for (const source of sources) {
-    if (outputs.some((output) => isInside(source, output))) continue;
-    const lost = look(view, source).find(
-      (piece) => isSameExtent(piece.record, source) && !outputs.some((output) => isInside(piece, output)),
-    );
-    if (lost) return `${piecesText([lost])} would be lost`;
-  }
-  return undefined;
+  const reaching = sources.filter((source) => !outputs.some((output) => isInside(source, output)));
+  if (reaching.length === 0) return undefined;
+  // one look for all of them: they may overlap deeply
+  const hull = reaching.reduce<IndexRange>(
+    (all, { lo, hi }) => ({ lo: minOf(all.lo, lo), hi: maxOf(all.hi, hi) }),
+    reaching[0] as ValueRecord,
+  );
+  const names = new Set(reaching.map(extentName));
+  const lost = look(view, hull).find((piece) => names.has(extentName(piece.record)) && !outputs.some((output) => isInside(piece, output)));
+  return lost && `${piecesText([lost])} would be lost`;
 }
 
 function look({ extents, head, epoch, punch }: SwapView, { lo, hi }: IndexRange): VisiblePiece[] {

@@ -63,6 +63,11 @@ export class Extents {
     this.upkeep = new ExtentUpkeep(umem, data, this.spilled);
   }
 
+  /** Counts the work of searches for covered records. */
+  get historySteps(): number {
+    return this.spilled.history.steps;
+  }
+
   /**
    * Everything that can refuse a write; changes nothing. The result is the minor epoch to write with: the
    * given one, but rebuild never replaces what it wrote and gets the next one free. Throws DER_NO_PERM (data
@@ -148,11 +153,22 @@ export class Extents {
   delete(head: AkeyHead, ref: ExtentRef): boolean {
     const record = this.find(head, ref);
     if (!record) return false;
-    this.watches.changed(head, ref);
+    this.watches.deleted(head, ref);
     this.upgrade(head);
     this.data.free(record);
     const isLast = head.isSpilled ? this.spilled.remove(head, ref) : EmbeddedExtents.remove(head, ref);
     if (isLast) resetHead(head);
+    return true;
+  }
+
+  /** As `delete`, for a record that newer ones cover completely: its cost does not depend on how many they are. */
+  deleteCovered(head: AkeyHead, ref: ExtentRef): boolean {
+    if (!head.hasLive) return this.delete(head, ref);
+    const record = this.spilled.history.get(head.no, ref);
+    if (!record) return false;
+    this.watches.changed(head, ref);
+    this.data.free(record);
+    this.spilled.history.remove(head.no, ref);
     return true;
   }
 

@@ -5,8 +5,10 @@ import type { AkeyHead } from '../../layout/head.js';
 /** Tells somebody who looks at old records of one array, and is not always there, that some of them changed. */
 export class ExtentWatch {
   isDisturbed = false;
-  /** Grows with each change, those of the watcher included. */
+  /** Grows with each change, those of the watcher included, and when a newer record is deleted: that uncovers old ones. */
   changes = 0;
+  /** Deletions, of any epoch, that may have brought covered records to the top. */
+  uncoverings = 0;
 
   constructor(
     readonly akeyNo: number,
@@ -25,6 +27,15 @@ export class ExtentWatches {
     });
     this.watches = [...this.watches, watch];
     return watch;
+  }
+
+  deleted(head: AkeyHead, ref: { readonly epoch: Epoch }): void {
+    this.changed(head, ref);
+    for (const watch of this.watches) {
+      if (watch.akeyNo !== head.no) continue;
+      watch.uncoverings++;
+      if (ref.epoch > watch.hi) watch.changes++;
+    }
   }
 
   changed({ no }: AkeyHead, { epoch }: { readonly epoch: Epoch }): void {

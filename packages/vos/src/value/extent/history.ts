@@ -25,6 +25,8 @@ const ALL_BITS = 0xffff_ffff_ffff_ffffn;
  * step by step, and the one that ends first answers: about twice the cost of the better one at most.
  */
 export class History {
+  /** Steps of all searches by place so far. */
+  steps = 0;
   private readonly key = new IndexKey();
   private readonly timeFrom = new IndexKey();
   private readonly timeTo = new IndexKey();
@@ -99,6 +101,7 @@ export class History {
     for (const range of open) {
       for (const record of this.places.search(head, range, { lo: 0n, hi: view.epoch }, isLast)) {
         if (record) found.push(record);
+        this.steps++;
         yield;
       }
     }

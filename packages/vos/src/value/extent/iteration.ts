@@ -8,6 +8,7 @@ import type { Umem, UmemEntry } from '../../umem/umem.js';
 import { ValueRecord } from '../value_record.js';
 import { INDEX_MAX, isSameExtent, refOf, type ExtentRef } from './extent_ref.js';
 import { show } from './insert_rules.js';
+import { decodeEntry } from './live_space.js';
 import { classesOf, widthClass } from './place_search.js';
 import { ExtentFlag, type ExtentEntry } from './sweep.js';
 
@@ -93,6 +94,12 @@ export class RecordMerge {
   }
 
   next(): ValueRecord | undefined {
+    let record = this.least();
+    while (record?.isApart) record = this.least();
+    return record;
+  }
+
+  private least(): ValueRecord | undefined {
     let best = -1;
     for (let i = 0; i < this.heads.length; i++) {
       const record = this.heads[i];
@@ -126,12 +133,15 @@ export class RecordMerge {
     return this.umem.range({ from: key, to });
   }
 
+  /** A row that is no record yields a stand-in at its own index, so that a page reads no rows beyond its last record. */
   private *ofLive(from: ExtentRef | undefined): Generator<ValueRecord> {
     const key = new IndexKey().space(Space.LIVE).u48(this.head.no);
     const to = new IndexKey().assign(key.copy()).toPrefixEnd();
     if (from) key.u64(from.lo);
-    for (const record of records(this.umem.range({ from: key, to }))) {
-      if (!record.isApart && (!from || mergeOrder(record, from) >= 0)) yield record;
+    for (const row of this.umem.range({ from: key, to })) {
+      const { lo, record } = decodeEntry(row);
+      if (record.isApart) yield ValueRecord.hole(0n, 0, lo, lo).asApart();
+      else if (!from || mergeOrder(record, from) >= 0) yield record;
     }
   }
 }

@@ -133,7 +133,7 @@ export class LiveSpace {
   }
 }
 
-function decodeEntry({ key, value }: UmemEntry): LiveRow {
+export function decodeEntry({ key, value }: UmemEntry): LiveRow {
   return decode(value, viewOf(key).getBigUint64(KEY_LO_AT));
 }
 

@@ -112,7 +112,8 @@ export class SpilledExtents {
     const freed = rows.filter(({ record }) => isSameExtent(record, ref));
     if (freed[0]?.record.isApart !== false) this.history.remove(no, ref);
     if (freed.length === 0) return false;
-    const below = this.history.look(head, TOP, freed, []);
+    // it lay on top there, so nothing newer can come up
+    const below = this.history.look(head, { ...TOP, epoch: ref.epoch }, freed, []);
     const kept = rows.filter((row) => !freed.includes(row));
     const after = joinPieces([...kept, ...below].sort((a, b) => (a.lo < b.lo ? -1 : 1)));
     this.redraw(head, rows, after);
