@@ -180,6 +180,34 @@ describe('object I/O over the network', () => {
       expect(system.containers[0]?.updates).toBe(2);
     }));
 
+  it('hands a large array to the shard and verifies it while it arrives, and stores nothing of it when any chunk is damaged', () =>
+    withSystem({ checksum: { ...CRC32, chunkBytes: 3000 } }, async (system) => {
+      const obj = newObject(system);
+      const value = Buffer.alloc(7 * 400_000, 'pipeline');
+      const iod = array(7, [1001, 300_000], [500_000, 100_000]);
+      const events: (number | string)[] = [];
+      const intake = { received: (bytes: number) => events.push(bytes), release: () => events.push('released') };
+      Object.assign(system.containers[0] ?? {}, { intake: () => intake });
+      const damaged = [0, 0.5, 0.999];
+      system.caller.tamper = <Req>(input: Req): Req => {
+        const [sent] = (input as { iods?: readonly { checksums: Uint8Array }[] }).iods ?? [];
+        const share = sent && damaged.shift();
+        if (!sent || share === undefined) return input;
+        const checksums = sent.checksums.map((byte, i) => (i === Math.floor(share * sent.checksums.length) ? byte ^ 1 : byte));
+        return { ...input, iods: [{ ...sent, checksums }] };
+      };
+      await dcObjUpdate(obj, DKEY, [iod], [value]);
+      expect([damaged, system.containers[0]?.updates]).toEqual([[], 1]);
+      const attempts = events.join().split('released').slice(0, -1);
+      const reached = attempts.map((attempt) => Math.max(...attempt.split(',').map(Number)));
+      expect(reached).toHaveLength(4);
+      expect(reached[0]).toBeLessThanOrEqual(1 << 20);
+      expect(reached[3]).toBeGreaterThanOrEqual(2 << 20);
+      expect(reached[3]).toBeLessThan(value.length);
+      const [found] = await dcObjFetch(obj, DKEY, [iod]);
+      expect(value.equals(found?.data ?? Buffer.alloc(0))).toBe(true);
+    }));
+
   it.each([true, false])(
     'is refused with DER_CSUM when it brings no checksums to a container that has them (server verifies: %s)',
     (serverVerify) =>

@@ -11,6 +11,7 @@ import { NO_DKEY } from './fresh_writes.js';
 import { markCorruption } from './ops/mark.js';
 import { arrayRemove } from './ops/remove.js';
 import { restateArray } from './ops/restate.js';
+import type { UpdateValues } from './ops/update_space.js';
 import { deleteKey, deleteObject } from './ops/delete.js';
 import { DF_VERSION } from './shard/superblock.js';
 import type {
@@ -25,6 +26,7 @@ import type {
   VosContainerInfo,
   VosFetch,
   VosFetchedIod,
+  VosIntake,
   VosKeyDelete,
   VosListParams,
   VosPage,
@@ -70,6 +72,10 @@ export class ContainerHandle implements VosContainer {
     } catch (error) {
       return this.refused(error, handle);
     }
+  }
+
+  intake(request: UpdateValues): VosIntake | undefined {
+    return this.isOpen ? this.state.updates.space.intake(request) : undefined;
   }
 
   readIsDurable(oid?: UnitOid, flavours?: KeyFlavours, dkey?: Uint8Array): Promise<void> | undefined {

@@ -131,6 +131,16 @@ export interface VosUpdate {
   readonly values: readonly Uint8Array[];
   readonly checksums?: readonly (IodChecksums | undefined)[];
   readonly onFileIo?: FileIoListener;
+  /** What `intake` returned for these values. */
+  readonly intake?: VosIntake | undefined;
+}
+
+/** Writes the values of a large update to the data file while they are still being received. The index knows nothing of them yet. */
+export interface VosIntake {
+  /** The first `bytes` bytes of the values, taken back to back, are in their buffers and will not change. */
+  received(bytes: number): void;
+  /** Frees the space unless an update has used it. Call it once, when the update has ended or will not be made. */
+  release(): void;
 }
 
 /**
@@ -295,6 +305,8 @@ export interface VosContainerInfo {
 export interface VosObjects {
   readonly uuid: Uuid;
   update(request: VosUpdate, handle?: DtxHandle): Promise<void>;
+  /** For an update whose buffers are still being filled. Undefined when an early start gains nothing, or the update may be rejected. */
+  intake?(request: Pick<VosUpdate, 'dkey' | 'iods' | 'values' | 'checksums' | 'flags'>): VosIntake | undefined;
   /**
    * For whoever has read something in this turn, of an object or below one of its dkeys (without an object: of the container): resolves when
    * that is durable, so that no crash takes it back any more; undefined: it is. DER_INPROGRESS when it does not come to that.

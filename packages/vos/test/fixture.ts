@@ -3,6 +3,7 @@ import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
+import { BioFile } from '@daos/bio';
 import { IodType, uuidGenerate, type Epoch, type Iod, type Recx, type UnitOid, type Uuid } from '@daos/common';
 
 import { vosPoolCreate, vosPoolDestroy, type KeyFlavours, type VosContainer } from '../src/index.js';
@@ -47,6 +48,9 @@ export const BUSY_TUNING: UmemTuning = {
   batchBytesMax: 300,
   logBytesMax: 16_384,
 };
+
+/** A data file whose blocks cannot be preallocated: each value for it is durable before the index changes. */
+export const DATA_FIRST: PoolOpenOptions = { openData: (path) => BioFile.open(path, { access: 'node' }) };
 
 const MEMORY_FOLDER = '/dev/shm';
 const MEMORY_BYTES_MIN = 4 * 1024 * MIB;

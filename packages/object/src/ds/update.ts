@@ -2,6 +2,7 @@ import type { RpcReply } from '@daos/cart';
 import { Cond, DaosError } from '@daos/common';
 
 import type { ObjAnswer, ObjUpdateIn, ObjValuesIn } from '../rpc.js';
+import { IncomingValues } from './incoming_values.js';
 import { checksumsOf, iodsOf, valuesOf } from './iods.js';
 import { answerOf, type Admitted, type ObjPart, type ObjTarget } from './target.js';
 import { verifyValues, type ObjContent } from './verify_values.js';
@@ -19,39 +20,35 @@ export function serveUpdate(target: ObjTarget, write: ObjWrite<ObjUpdateIn>): Pr
 function receive(target: ObjTarget, write: ObjWrite<ObjUpdateIn>, admitted: Admitted): Promise<RpcReply<ObjAnswer>> {
   const { request } = write;
   if ((request.input.head.apiFlags & ~CONDITIONS) !== 0) throw new DaosError('INVAL', 'invalid flags for an update');
-  const coming = request.data();
-  if (!(coming instanceof Promise)) return verify(target, write, admitted, coming, false);
+  let incoming: IncomingValues | undefined;
+  const incomingOf = (data: Uint8Array): IncomingValues =>
+    (incoming ??= new IncomingValues(target, admitted, request.input, contentOf(request.input, admitted, data)));
+  const coming = request.data((data, bytes) => incomingOf(data).received(bytes));
+  if (!(coming instanceof Promise)) return verify(target, write, admitted, coming);
   const startMs = performance.now();
-  return coming.then((data) => {
-    target.metrics.stage('bulk_update', data.length, startMs);
-    return verify(target, write, admitted, data, true);
-  });
+  return coming
+    .then(async (data) => {
+      target.metrics.stage('bulk_update', data.length, startMs);
+      const content = await incomingOf(data).complete();
+      // meanwhile its handle may have been taken away
+      return store(target, write, await target.admitWrite(request.input.head), content, data);
+    })
+    .finally(() => incoming?.release());
 }
 
-function verify(
-  target: ObjTarget,
-  write: ObjWrite<ObjUpdateIn>,
-  admitted: Admitted,
-  data: Uint8Array,
-  hasWaited: boolean,
-): Promise<RpcReply<ObjAnswer>> {
+function verify(target: ObjTarget, write: ObjWrite<ObjUpdateIn>, admitted: Admitted, data: Uint8Array): Promise<RpcReply<ObjAnswer>> {
   const { input } = write.request;
   const content = contentOf(input, admitted, data);
   const verified = verifyValues(target, admitted, content);
-  if (!verified && !hasWaited) return store(target, write, admitted, content, data);
-  // meanwhile its handle may have been taken away
-  const again = async (): Promise<Admitted> => {
-    await verified;
-    return target.admitWrite(input.head);
-  };
-  return again().then((renewed) => store(target, write, renewed, content, data));
+  if (!verified) return store(target, write, admitted, content, data);
+  return verified.then(() => target.admitWrite(input.head)).then((renewed) => store(target, write, renewed, content, data));
 }
 
 function store(
   target: ObjTarget,
   write: ObjWrite<ObjUpdateIn>,
   admitted: Admitted,
-  { iods, values, checksums }: ObjContent,
+  { iods, values, checksums, intake }: ObjContent,
   data: Uint8Array,
 ): Promise<RpcReply<ObjAnswer>> {
   const { input } = write.request;
@@ -72,8 +69,8 @@ function store(
       const { epoch } = dtx;
       // a spread would make objects that the runtime cannot tell to be alike: each property of them is looked for then
       const update = checksums
-        ? { oid, flavours, epoch, flags, dkey, iods, values, onFileIo, checksums }
-        : { oid, flavours, epoch, flags, dkey, iods, values, onFileIo };
+        ? { oid, flavours, epoch, flags, dkey, iods, values, onFileIo, intake, checksums }
+        : { oid, flavours, epoch, flags, dkey, iods, values, onFileIo, intake };
       return container.update(update, dtx);
     }),
     modifies: [{ oid: unit.oid, dkey }],

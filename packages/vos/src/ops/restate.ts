@@ -11,7 +11,8 @@ import { MINOR_RESTATED } from '../value/extent/extent_ref.js';
 import { ValueRecord } from '../value/value_record.js';
 import { checkIods, checkValues, checkWriteEpoch } from './arguments.js';
 import { VosFlag } from './flags.js';
-import { UpdateSpace, type Place } from './update_space.js';
+import type { Place } from './placement.js';
+import { UpdateSpace } from './update_space.js';
 import { WriteScope } from './write_scope.js';
 
 /**

@@ -18,7 +18,8 @@ import { checkDistinctAkeys, checkExtentsApart, checkIods, checkValues, checkWri
 import { VosFlag } from './flags.js';
 import { checkNotCorrupt } from './check_corrupt.js';
 import { countSuperseded } from '../superseded/count_superseded.js';
-import { ALONGSIDE_BYTES_MAX, UpdateSpace, type Place } from './update_space.js';
+import type { Place, Placement } from './placement.js';
+import { ALONGSIDE_BYTES_MAX, UpdateSpace } from './update_space.js';
 import { WriteScope } from './write_scope.js';
 
 const DKEY_MUST_EXIST = Cond.DKEY_UPDATE | Cond.AKEY_UPDATE;
@@ -40,9 +41,8 @@ interface AkeyFound {
 }
 
 /**
- * One update: all checks first, then all writes, so that a refused one leaves no trace. Large values for the data
- * file, unless they come as a stream, and those for which it has to grow, are written and made durable before; the index is changed (and the
- * checks made again) when that is done.
+ * One update: all checks first, then all writes, so that a refused one leaves no trace. Some updates wait for the data file in between,
+ * and are then checked again: see `runWithFile`.
  */
 export class Update implements StagedMaker {
   private object: ObjectHead | undefined;
@@ -57,7 +57,7 @@ export class Update implements StagedMaker {
   /** It was staged: the row of its transaction is durable, or whoever waits for that is told. */
   private isPromised = false;
   private readonly scope: WriteScope;
-  private readonly space: UpdateSpace;
+  readonly space: UpdateSpace;
 
   constructor(private readonly container: Container) {
     this.scope = new WriteScope(container, Intent.UPDATE);
@@ -99,10 +99,11 @@ export class Update implements StagedMaker {
     this.scope.begin(request.epoch, handle);
     try {
       this.check(request);
-      // what was checked is remembered in this object until it is applied: an update that waits needs its own
-      const places = fileBytes <= ALONGSIDE_BYTES_MAX || borrowed ? this.placesAlongside(request, fileBytes, borrowed) : undefined;
-      if (!places) return this.runWithFile(request);
-      this.apply(request, places);
+      const placement = fileBytes > 0 ? this.space.place(request) : undefined;
+      const isAlongside = fileBytes <= ALONGSIDE_BYTES_MAX || borrowed !== undefined;
+      if (placement && !(isAlongside && placement.hasBlocks)) return this.runWithFile(request, placement, isAlongside, borrowed);
+      placement?.writeAlongside(request, borrowed);
+      this.apply(request, placement?.places ?? NO_PLACES);
     } catch (error) {
       throw this.scope.fail(error);
     }
@@ -159,7 +160,7 @@ export class Update implements StagedMaker {
     try {
       this.check(request);
       if (this.object && epoch <= this.object.sync) return false;
-      places = this.placesAlongside(request, fileBytes);
+      places = fileBytes > 0 ? this.space.writeAlongside(request) : NO_PLACES;
     } catch {
       return false;
     }
@@ -228,28 +229,41 @@ export class Update implements StagedMaker {
     }
   }
 
-  /** Undefined: the data must be there before the index is changed. */
-  private placesAlongside(request: VosUpdate, fileBytes: number, borrowed?: Promise<unknown>[]): readonly Place[] | undefined {
-    return fileBytes > 0 ? this.space.writeAlongside(request, borrowed) : NO_PLACES;
-  }
-
-  private async runWithFile(request: VosUpdate): Promise<void> {
-    const own = new Update(this.container);
+  /** Waits for the file system to allocate the blocks, if the data may then go beside the log; otherwise for the data to be durable. */
+  private async runWithFile(
+    request: VosUpdate,
+    placement: Placement,
+    mayGoAlongside: boolean,
+    borrowed?: Promise<unknown>[],
+  ): Promise<void> {
+    const { container } = this;
+    const { umem, data } = container.store;
+    // what was checked is remembered in this object until it is applied: an update that waits needs its own
+    const own = new Update(container);
     own.scope.take(this.scope);
+    let isInBatch = false;
     try {
       own.scope.pause();
-      await own.space.write(request, (places) => {
-        // other updates went on meanwhile
-        this.container.checkOpen();
-        this.container.dtx.staged.makeWay(request.oid, request.dkey);
-        own.scope.resume();
-        own.check(request);
-        own.apply(request, places);
-      });
+      if (mayGoAlongside) await placement.allocate();
+      const isAlongside = mayGoAlongside && placement.hasBlocks;
+      if (!isAlongside) await placement.writeDurably(request);
+      // other updates went on meanwhile
+      container.checkOpen();
+      container.dtx.staged.makeWay(request.oid, request.dkey);
+      own.scope.resume();
+      own.check(request);
+      if (isAlongside) {
+        data.checkDevice(placement.bytes);
+        umem.checkWritable();
+        isInBatch = true;
+        placement.writeAlongside(request, borrowed);
+      }
+      own.apply(request, placement.places);
     } catch (error) {
+      if (!isInBatch) placement.cancel();
       throw own.scope.fail(error);
     }
-    await this.container.store.umem.durable();
+    await umem.durable();
   }
 
   /** Everything that can refuse the update. Changes nothing but what this object remembers. */

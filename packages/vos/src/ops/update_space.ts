@@ -1,28 +1,20 @@
-import { DaosError, IodType, type Iod } from '@daos/common';
-import type { VeaReservation } from '@daos/vea';
+import { IodType, isDaosError, type Iod } from '@daos/common';
 
-import { EMPTY } from '../layout/bytes.js';
 import { SPACE_PER_UPDATE_BYTES, SPACE_PER_VALUE_BYTES } from '../space.js';
 import type { Store } from '../store.js';
 import type { VosUpdate } from '../types.js';
-import type { DataStore } from '../value/data_store.js';
-import { PIECES_MAX, type DataPiece } from '../value/value_record.js';
-
-/** A larger single value is stored in pieces of this size, which need not lie together. */
-const GANG_PIECE_BYTES = 8 * 1024 * 1024;
+import type { DataPiece } from '../value/value_record.js';
+import { checkValues } from './arguments.js';
+import { Intake } from './intake.js';
+import { Placement, type Place, type PlacedPiece } from './placement.js';
 
 /** An update with no more than this for the data file does not wait for it before the index is changed. */
 export const ALONGSIDE_BYTES_MAX = 32 * 1024;
 /** Nor does a larger one in a stream of such, while no more than this is on its way with it. */
 const STREAM_BYTES_MAX = 4 * 1024 * 1024;
 
-export interface PlacedPiece {
-  readonly reservation: VeaReservation;
-  readonly bytes: number;
-}
-
-/** Space for one value or extent in the data file; undefined: it goes into the index. */
-export type Place = readonly PlacedPiece[] | undefined;
+/** What decides how much space an update takes. */
+export type UpdateValues = Pick<VosUpdate, 'dkey' | 'iods' | 'values' | 'checksums' | 'flags' | 'intake'>;
 
 /** Finds room for the values of an update. */
 export class UpdateSpace {
@@ -32,7 +24,7 @@ export class UpdateSpace {
    * How much of the update goes to the data file. DER_NOSPACE when it does not fit, DER_OVERLOAD_RETRY when too much is
    * on its way, DER_NVME_IO when the device does not serve.
    */
-  check(request: VosUpdate): number {
+  check(request: UpdateValues): number {
     const { data, space } = this.store;
     let indexBytes = SPACE_PER_UPDATE_BYTES + request.dkey.length;
     let fileBytes = 0;
@@ -52,21 +44,36 @@ export class UpdateSpace {
         else indexBytes += bytes;
       }
     }
-    space.checkUpdate(indexBytes, fileBytes, request.flags);
+    // the blocks of an intake count as used already
+    space.checkUpdate(indexBytes, Intake.of(request, data) ? 0 : fileBytes, request.flags);
     if (fileBytes > 0) data.checkDevice(fileBytes);
     return fileBytes;
   }
 
   /**
    * Whether an update with so many bytes for the data file is a large one that goes beside the log all the same. Whatever is logged after it
-   * waits for its data, so that is for one that follows a large one of its container: nobody else seems to be at work. Ask for each.
+   * waits for its data, so that is for one that is alone on the shard, or follows a large one of its container. Ask for each.
    */
   isStreamed(containerNo: number, fileBytes: number): boolean {
-    const { data } = this.store;
+    const { data, umem } = this.store;
     const isLarge = fileBytes > ALONGSIDE_BYTES_MAX;
     const follows = data.lastLargeOf === containerNo;
     data.lastLargeOf = isLarge ? containerNo : 0;
-    return isLarge && follows && data.pendingBytes + fileBytes <= STREAM_BYTES_MAX;
+    if (!isLarge) return false;
+    return (data.pendingBytes === 0 && umem.isAwaited !== true) || (follows && data.pendingBytes + fileBytes <= STREAM_BYTES_MAX);
+  }
+
+  /** See `VosObjects.intake`. While other updates keep the device busy, they overlap with the reception of this one anyway. */
+  intake(request: UpdateValues): Intake | undefined {
+    const { data } = this.store;
+    try {
+      checkValues(request.iods, request.values);
+      return data.pendingBytes === 0 && this.check(request) > ALONGSIDE_BYTES_MAX ? new Intake(data, request) : undefined;
+    } catch (error) {
+      // the update reports it, if it still holds then
+      if (isDaosError(error)) return undefined;
+      throw error;
+    }
   }
 
   /** Bytes of an update of single values that go to the data file. */
@@ -76,44 +83,23 @@ export class UpdateSpace {
     return bytes;
   }
 
-  /**
-   * Starts to write what goes to the data file; the batch that is being collected is durable only when the data is,
-   * too. For values that `check` has let pass. Undefined when the file may still have to grow for it: then
-   * nothing was written, and the data has to be there first. DER_NOSPACE. `borrowed`: see `DataStore.writeAlongside`.
-   */
-  writeAlongside(request: VosUpdate, borrowed?: Promise<unknown>[]): Place[] | undefined {
-    const { data } = this.store;
-    const places: Place[] = [];
-    const reserved: VeaReservation[] = [];
-    const parts: Uint8Array[] = [];
-    try {
-      forEachValue(request, (bytes) => {
-        if (!data.takes(bytes.length)) {
-          places.push(undefined);
-          return;
-        }
-        const reservation = data.reserve(bytes.length);
-        reserved.push(reservation);
-        parts.push(bytes);
-        places.push([{ reservation, bytes: bytes.length }]);
-      });
-    } catch (error) {
-      data.cancel(reserved);
-      throw error;
-    }
-    if (!reserved.every((reservation) => data.hasBlocks(reservation))) {
-      data.cancel(reserved);
+  /** Reserves blocks for values that `check` has let pass, or takes those of their intake. DER_NOSPACE, DER_REC2BIG. */
+  place(request: VosUpdate): Placement {
+    const { data, umem } = this.store;
+    // nothing may stay reserved when the index rejects the modification
+    umem.checkWritable();
+    return Intake.of(request, data)?.take() ?? new Placement(data, request);
+  }
+
+  /** As `Placement.writeAlongside`. Undefined, and nothing is written, when the file may have to grow first. Throws as `place`. */
+  writeAlongside(request: VosUpdate): Place[] | undefined {
+    const placement = this.place(request);
+    if (!placement.hasBlocks) {
+      placement.cancel();
       return undefined;
     }
-    const startMs = performance.now();
-    const writes = reserved.map((reservation, i) => data.writeAlongside(reservation, parts[i] as Uint8Array, borrowed));
-    // a failure is the batch's
-    if (request.onFileIo)
-      (writes.length === 1 ? (writes[0] as Promise<void>) : Promise.all(writes)).then(
-        () => tellWritten(request, parts, startMs),
-        () => undefined,
-      );
-    return places;
+    placement.writeAlongside(request);
+    return placement.places;
   }
 
   /**
@@ -121,25 +107,12 @@ export class UpdateSpace {
    * in the order of the values, which checks anew and changes the index. On an error the space is given back.
    */
   async write(request: VosUpdate, apply: (places: Place[]) => void): Promise<void> {
-    const { data } = this.store;
-    const places: Place[] = [];
-    const reserved: VeaReservation[] = [];
-    const parts: Uint8Array[] = [];
-    const writes: Promise<void>[] = [];
-    const startMs = performance.now();
+    const placement = this.place(request);
     try {
-      forEachValue(request, (bytes, isSingle) => {
-        places.push(data.takes(bytes.length) ? reserveValue(data, bytes, isSingle, reserved, parts) : undefined);
-      });
-      reserved.forEach((reservation, i) => writes.push(data.write(reservation, parts[i] as Uint8Array)));
-      writes.push(data.flush());
-      await Promise.all(writes);
-      tellWritten(request, parts, startMs);
-      apply(places);
+      await placement.writeDurably(request);
+      apply(placement.places);
     } catch (error) {
-      // a block may be handed out again only when nothing is on its way to it
-      await Promise.allSettled(writes);
-      data.cancel(reserved);
+      placement.cancel();
       throw error;
     }
   }
@@ -150,52 +123,5 @@ export class UpdateSpace {
       this.store.data.publish(reservation);
       return { block: reservation.offset, bytes };
     });
-  }
-}
-
-/** Sets space aside for a value; what is to be written there is added to `reserved` and `parts`. DER_NOSPACE, DER_REC2BIG. */
-export function reserveValue(
-  data: DataStore,
-  bytes: Uint8Array,
-  isSingle: boolean,
-  reserved: VeaReservation[],
-  parts: Uint8Array[],
-): readonly PlacedPiece[] {
-  const pieceBytes = isSingle && bytes.length > GANG_PIECE_BYTES ? GANG_PIECE_BYTES : bytes.length;
-  if (bytes.length > pieceBytes * PIECES_MAX) throw new DaosError('REC2BIG', `single value of ${bytes.length} bytes is too large`);
-  const pieces: PlacedPiece[] = [];
-  for (let at = 0; at < bytes.length; at += pieceBytes) {
-    const part = bytes.subarray(at, at + pieceBytes);
-    const reservation = data.reserve(part.length);
-    reserved.push(reservation);
-    parts.push(part);
-    pieces.push({ reservation, bytes: part.length });
-  }
-  return pieces;
-}
-
-function tellWritten({ onFileIo }: VosUpdate, parts: readonly Uint8Array[], startMs: number): void {
-  if (!onFileIo) return;
-  let bytes = 0;
-  for (const part of parts) bytes += part.length;
-  onFileIo(bytes, startMs);
-}
-
-/** Calls back with the bytes of each single value and each extent, in the order in which places are used. */
-function forEachValue({ iods, values }: VosUpdate, visit: (bytes: Uint8Array, isSingle: boolean) => void): void {
-  for (let i = 0; i < iods.length; i++) {
-    const iod = iods[i] as Iod;
-    const value = values[i] ?? EMPTY;
-    if (iod.size === 0) continue;
-    if (iod.type === IodType.SINGLE) {
-      visit(value, true);
-      continue;
-    }
-    let at = 0;
-    for (const { nr } of iod.recxs) {
-      const bytes = Number(nr) * iod.size;
-      if (bytes > 0) visit(value.subarray(at, at + bytes), false);
-      at += bytes;
-    }
   }
 }

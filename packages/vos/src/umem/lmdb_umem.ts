@@ -79,6 +79,7 @@ export class LmdbUmem implements Umem {
       onTime: () => this.checkpointOnTime(),
       onRefused: (error, times) => this.awaitRoom(error, times),
       onFailure: (error) => this.checkpointFailed(error),
+      isHealthy: () => !this.refusal && !unapplied,
       onEnded: () => this.afterCheckpoint(),
     });
     void room.renew();
@@ -215,6 +216,10 @@ export class LmdbUmem implements Umem {
 
   usedBytes(): number {
     return this.checkpointer.storeBytes + this.layers.active.bytes + (this.layers.frozen?.bytes ?? 0);
+  }
+
+  get isAwaited(): boolean {
+    return this.log.waiters + (this.batch?.waiters ?? 0) > 0;
   }
 
   pendingBytes(): number {

@@ -130,6 +130,8 @@ export interface Umem {
   setCheckpointPolicy(policy: CheckpointPolicy): void;
   /** Bytes of the pages that the index occupies, with an estimate for what is not in pages yet. */
   usedBytes(): number;
+  /** True while a caller waits for a batch to become durable. */
+  readonly isAwaited?: boolean;
   /** Bytes modified but not durable yet. */
   pendingBytes(): number;
   /** Verifies all stored rows against their checksums, one slice per step; undefined when they have none. DER_CSUM. */

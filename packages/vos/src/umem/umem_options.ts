@@ -20,6 +20,8 @@ export interface UmemTuning {
   readonly batchBytesMax: number;
   /** Limit of one log file: the log, since the other file only waits for its checkpoint. */
   readonly logBytesMax: number;
+  /** Log files that have grown are compared with the load this often. Default 20 s. */
+  readonly logShrinkMs?: number;
 }
 
 export const UMEM_TUNING: UmemTuning = {

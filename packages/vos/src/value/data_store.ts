@@ -21,6 +21,16 @@ const LOGGED_BYTES_MAX = 16 * 1024;
 const AGGREGATION_WINDOWS = 5;
 const AGGREGATION_WINDOW_BYTES = 8 * 1024 * 1024;
 
+/** Bytes of a value and their blocks. */
+export interface DataPart {
+  readonly reservation: VeaReservation;
+  readonly bytes: Uint8Array;
+  /** So many of them were passed to `writeEarly`: whole blocks, or all. */
+  earlyBytes: number;
+  /** CRC-32C of these. */
+  earlyCrc: number;
+}
+
 /**
  * The data file of a pool and its free space. A value is placed (memory only), written, made durable, and
  * then published together with the index record that points at it.
@@ -138,6 +148,31 @@ export class DataStore {
     return this.counted(bytes.length, this.open().file.write(reservation.offset * VEA_BLOCK_BYTES, [bytes]));
   }
 
+  /** Writes from `start` bytes into a reservation, for a value that is still being received. It does not count as pending. */
+  writeEarly(reservation: VeaReservation, start: number, bytes: Uint8Array): Promise<void> {
+    return this.open().file.write(reservation.offset * VEA_BLOCK_BYTES + start, [bytes]);
+  }
+
+  startWriteback(): void {
+    this.open().file.startWriteback();
+  }
+
+  /** Writes what `early` has not, and flushes. When it settles, no write is in flight. `early`: see `Placement`. */
+  writeDurably(parts: readonly DataPart[], early: Promise<boolean> | undefined): Promise<void> {
+    const bytes = parts.reduce((sum, part) => sum + part.bytes.length, 0);
+    return this.counted(bytes, this.writeRest(parts, early));
+  }
+
+  /** Tries to make `hasBlocks` true. Never rejects. */
+  allocate({ offset, blocks }: VeaReservation): Promise<void> {
+    return this.open().file.allocate(offset * VEA_BLOCK_BYTES, blocks * VEA_BLOCK_BYTES);
+  }
+
+  /** True when `writeAlongside` puts so many bytes into the log. */
+  fitsLog(bytes: number): boolean {
+    return bytes <= LOGGED_BYTES_MAX;
+  }
+
   /** True when writing there cannot find the file system full. */
   hasBlocks({ offset, blocks }: VeaReservation): boolean {
     return this.open().file.isAllocated(offset * VEA_BLOCK_BYTES, blocks * VEA_BLOCK_BYTES);
@@ -145,48 +180,72 @@ export class DataStore {
 
   /** True when `writeAlongside` can write so many bytes there, and needs no flush for them. */
   isLogged(reservation: VeaReservation, bytes: number): boolean {
-    return bytes <= LOGGED_BYTES_MAX && this.hasBlocks(reservation);
+    return this.fitsLog(bytes) && this.hasBlocks(reservation);
   }
 
   /**
    * Writes beside the batch that is being collected: that is durable only when these bytes are. Should they not get
    * there, the index takes no more modifications: only for space that `hasBlocks`, after `checkDevice`. The promise need
    * not be looked at, and `bytes` may change after the call: a caller that waits for the batch may be refused while they are still to
-   * be written. With `borrowed` they are not copied, and must stay as they are until what is added there has resolved.
+   * be written.
    */
-  writeAlongside(reservation: VeaReservation, bytes: Uint8Array, borrowed?: Promise<unknown>[]): Promise<void> {
+  writeAlongside(reservation: VeaReservation, bytes: Uint8Array): Promise<void> {
     // an index that takes nothing more says so before something is on its way that nobody waits for
     this.umem.touch();
     const offset = reservation.offset * VEA_BLOCK_BYTES;
-    const hold = (own: Uint8Array): Uint8Array => {
-      this.alongside.set(reservation.offset, own);
-      this.bytesUnderWay += own.length;
-      return own;
-    };
-    if (bytes.length <= LOGGED_BYTES_MAX) return this.umem.logData({ offset, bytes, write: (own) => this.logged.add(offset, hold(own)) });
-    const run = { offset, buffers: [hold(borrowed ? bytes : ownCopy(bytes))] };
-    const done = borrowed ? this.writeBorrowed(run, borrowed) : this.writeInCompany([run], true);
+    if (this.fitsLog(bytes.length))
+      return this.umem.logData({ offset, bytes, write: (own) => this.logged.add(offset, this.hold(reservation, own)) });
+    const done = this.writeInCompany([runOf(reservation, this.hold(reservation, ownCopy(bytes)))], true);
     this.umem.dependsOn({ offset, bytes: bytes.length, crc: crc32c(bytes), done });
     return done;
   }
 
+  /**
+   * As `writeAlongside` for all parts of a large update, with one flush and without a copy: the bytes must stay as they are until what is
+   * added to `borrowed` has resolved. `early`: see `Placement`.
+   */
+  writeBorrowed(parts: readonly DataPart[], early: Promise<boolean> | undefined, borrowed: Promise<unknown>[]): Promise<void>[] {
+    this.umem.touch();
+    const logged = parts.filter(({ bytes }) => this.fitsLog(bytes.length));
+    const writes = logged.map(({ reservation, bytes }) => this.writeAlongside(reservation, bytes));
+    const flushed = parts.filter(({ bytes }) => !this.fitsLog(bytes.length));
+    if (flushed.length === 0) return writes;
+    const done = this.writeOrCopy(flushed, early, borrowed);
+    for (const { reservation, bytes, earlyBytes, earlyCrc } of flushed) {
+      const crc = crc32c(bytes.subarray(earlyBytes), earlyCrc);
+      this.umem.dependsOn({ offset: reservation.offset * VEA_BLOCK_BYTES, bytes: bytes.length, crc, done });
+    }
+    return [...writes, done];
+  }
+
   /** The caller's bytes are read for one try. What has to wait for room goes on with a copy. */
-  private async writeBorrowed(run: DataRun, borrowed: Promise<unknown>[]): Promise<void> {
-    const tried = this.writeOnce([run], true).then(
-      () => this.letGo(run),
+  private async writeOrCopy(parts: readonly DataPart[], early: Promise<boolean> | undefined, borrowed: Promise<unknown>[]): Promise<void> {
+    const runs = parts.map(({ reservation, bytes }) => runOf(reservation, this.hold(reservation, bytes)));
+    const tried = this.writeRest(parts, early).then(
+      () => this.letGo(runs),
       (error: unknown) => {
-        const own = ownCopy(run.buffers[0] as Uint8Array);
-        run.buffers[0] = own;
-        this.alongside.set(run.offset / VEA_BLOCK_BYTES, own);
-        return { error };
+        this.letGo(runs);
+        if (!isDaosError(error, 'NOSPACE')) throw error;
+        return parts.map(({ reservation, bytes }) => runOf(reservation, this.hold(reservation, ownCopy(bytes))));
       },
     );
-    borrowed.push(tried);
-    const failed = await tried;
-    if (!failed) return;
-    if (isDaosError(failed.error, 'NOSPACE')) return this.writeInCompany([run], true);
-    this.letGo(run);
-    throw failed.error;
+    borrowed.push(tried.catch(() => undefined));
+    const copies = await tried;
+    if (copies) await this.writeInCompany(copies, true);
+  }
+
+  private async writeRest(parts: readonly DataPart[], early: Promise<boolean> | undefined): Promise<void> {
+    const isEarlyKept = early !== undefined && (await early);
+    const left = isEarlyKept ? parts.filter(({ bytes, earlyBytes }) => earlyBytes < bytes.length) : parts;
+    const runs = left.map(({ reservation, bytes, earlyBytes }) => runOf(reservation, bytes, isEarlyKept ? earlyBytes : 0));
+    await this.writeOnce(runs, true);
+  }
+
+  /** Reads are served from these bytes until `letGo`. */
+  private hold(reservation: VeaReservation, bytes: Uint8Array): Uint8Array {
+    this.alongside.set(reservation.offset, bytes);
+    this.bytesUnderWay += bytes.length;
+    return bytes;
   }
 
   /** Resolves when what was written before is durable. */
@@ -240,16 +299,18 @@ export class DataStore {
     try {
       await (this.umem.insist ? this.umem.insist(write) : write());
     } finally {
-      for (const run of runs) this.letGo(run);
+      this.letGo(runs);
     }
   }
 
-  private letGo({ offset, buffers }: DataRun): void {
-    let block = offset / VEA_BLOCK_BYTES;
-    for (const { length } of buffers) {
-      this.alongside.delete(block);
-      this.bytesUnderWay -= length;
-      block += blocksFor(length);
+  private letGo(runs: readonly DataRun[]): void {
+    for (const { offset, buffers } of runs) {
+      let block = offset / VEA_BLOCK_BYTES;
+      for (const { length } of buffers) {
+        this.alongside.delete(block);
+        this.bytesUnderWay -= length;
+        block += blocksFor(length);
+      }
     }
   }
 
@@ -283,7 +344,9 @@ export class DataStore {
     for (const piece of pieces) {
       const lo = Math.max(from, start);
       const hi = Math.min(from + bytes, start + piece.bytes);
-      if (lo < hi) reads.push(file.read(piece.block * VEA_BLOCK_BYTES + (lo - start), hi - lo, into.subarray(lo - from, hi - from)));
+      const coming = this.alongside.get(piece.block);
+      if (lo < hi && coming) into.set(coming.subarray(lo - start, hi - start), lo - from);
+      else if (lo < hi) reads.push(file.read(piece.block * VEA_BLOCK_BYTES + (lo - start), hi - lo, into.subarray(lo - from, hi - from)));
       start += piece.bytes;
     }
     await Promise.all(reads);
@@ -321,6 +384,10 @@ export class DataStore {
     if (!file || !vea) throw new Error('the pool has no data file');
     return { file, vea };
   }
+}
+
+function runOf(reservation: VeaReservation, bytes: Uint8Array, start = 0): DataRun {
+  return { offset: reservation.offset * VEA_BLOCK_BYTES + start, buffers: [start > 0 ? bytes.subarray(start) : bytes] };
 }
 
 export function blocksFor(bytes: number): number {

@@ -1,7 +1,7 @@
 import { EPOCH_MAX, type DaosError } from '@daos/common';
 
 import type { DtxHandle, VosContainer } from '../../src/index.js';
-import { TestPool, bytes } from '../fixture.js';
+import { DATA_FIRST, TestPool, bytes } from '../fixture.js';
 import { TxObject, begin, idOf } from './dtx_fixture.js';
 
 /** So large that it is on the device before the index changes. */
@@ -14,7 +14,7 @@ let container: VosContainer;
 let object: TxObject;
 
 beforeAll(async () => {
-  test = await TestPool.create();
+  test = await TestPool.create({}, DATA_FIRST);
 });
 beforeEach(async () => {
   container = await test.newContainer();

@@ -1,7 +1,7 @@
 import { Cond, EPOCH_MAX, IodType, type Epoch, type Iod } from '@daos/common';
 
 import { DTX_WIDE, type DtxHandle, type DtxParams, type VosContainer, type VosDtxRead } from '../../src/index.js';
-import { TestPool, array, bytes, single } from '../fixture.js';
+import { DATA_FIRST, TestPool, array, bytes, single } from '../fixture.js';
 import { A, D, TxObject, begin, idOf } from './dtx_fixture.js';
 
 const OTHER = { d: bytes('other') };
@@ -11,7 +11,7 @@ let container: VosContainer;
 let object: TxObject;
 
 beforeAll(async () => {
-  test = await TestPool.create();
+  test = await TestPool.create({}, DATA_FIRST);
 });
 beforeEach(async () => {
   container = await test.newContainer();

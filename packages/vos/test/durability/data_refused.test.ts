@@ -14,7 +14,7 @@ const NVME_BYTES = 16 * MIB;
 const SMALL = Buffer.alloc(5000, 's');
 /** Is flushed beside the log. */
 const MEDIUM = Buffer.alloc(20_000, 'm');
-/** Is written before the index is changed. */
+/** Is written before the index is changed, unless it is alone or follows a large one. */
 const LARGE = Buffer.alloc(100_000, 'l');
 
 /** A file of which nobody knows whether it has its blocks. */
@@ -128,11 +128,12 @@ describe('a large update', () => {
     await write('first', LARGE);
   });
 
-  it('goes beside the log when it follows a large one, up to 4 MiB', async () => {
-    expect(await goesBesideLog('second')).toBe(true);
-    expect(await goesBesideLog('huge', Buffer.alloc(4 * MIB + 1, 'h'))).toBe(false);
+  it('goes beside the log when it is alone, or follows a large one with up to 4 MiB in flight', async () => {
+    const HUGE = Buffer.alloc(4 * MIB + 1, 'h');
+    expect(await Promise.all([goesBesideLog('a'), goesBesideLog('b'), goesBesideLog('c', HUGE)])).toEqual([true, true, false]);
     await write('small', SMALL);
-    expect(await goesBesideLog('third')).toBe(false);
+    expect(await goesBesideLog('huge', HUGE)).toBe(true);
+    expect(await Promise.all([write('tiny', Buffer.from('t')), goesBesideLog('third')])).toEqual([undefined, false]);
     io.hasBlocks = false;
     expect(await goesBesideLog('fourth')).toBe(false);
   });
@@ -204,6 +205,7 @@ describe('what waits for the disk', () => {
   });
 
   it('is known while it is on its way', async () => {
+    io.hasBlocks = true;
     const { data } = test.pool.store;
     const writes = [write('d', LARGE), write('e', SMALL)];
     expect(data.pendingBytes).toBe(LARGE.length + SMALL.length);

@@ -10,8 +10,8 @@ import { INDEX_LIMIT } from './model/values.js';
 const CHUNK_BYTES = 16;
 /** Of the last two, which go to the data file, one is in the log, too, and the other is flushed beside it. */
 const SINGLE_BYTES = [1, 20, 64, 700, 5000, 20_000];
-/** Goes to the data file before the index changes, unless it follows another such. */
-const SINGLE_BYTES_LATE = 40_000;
+/** Goes to the data file before the index changes, unless it is alone or follows another such. */
+export const SINGLE_BYTES_LATE = 40_000;
 
 export function pick<T>(random: Random, from: readonly T[]): T {
   return from[random.below(from.length)] as T;

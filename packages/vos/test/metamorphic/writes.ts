@@ -5,7 +5,7 @@ import { single, unitOid } from '../fixture.js';
 import type { Context, IssueOptions } from './context.js';
 import type { Model } from './model/model.js';
 import { INDEX_LIMIT } from './model/values.js';
-import { checksumsOf, pick, randomIod, randomValue, show, showIod, shuffled } from './values.js';
+import { SINGLE_BYTES_LATE, checksumsOf, pick, randomIod, randomValue, show, showIod, shuffled } from './values.js';
 
 const FILE_BYTES_MIN = 4096;
 
@@ -56,9 +56,13 @@ export class Writes {
     const isLate = fileBytesOf(iods, values) > context.world.lateBytes;
     if (isLate) await context.settle();
     if (!within) context.updates.push({ id, dkey, epoch });
+    // every other large update has a part of its values written before it is made
+    const intake = isLate && epoch % 2n === 0n ? context.container.intake?.(request) : undefined;
+    intake?.received(SINGLE_BYTES_LATE);
+    const update = (): Promise<void> => context.container.update({ ...request, intake }, within?.handle);
     return this.make(
       { text, epoch, isLate, within },
-      () => context.container.update(request, within?.handle),
+      intake ? () => update().finally(() => intake.release()) : update,
       (model) => model.update(id, request),
       (model, tx) => model.applyUpdate(id, request, tx),
     );

@@ -47,8 +47,8 @@ describe('checkpoints', () => {
     const [first, second] = sizes as [number, number];
     expect(first).toBeGreaterThan(192 * 1024);
     expect(first).toBeLessThan(256 * 1024);
-    expect(second).toBeGreaterThan(1.5 * MIB);
-    expect(second).toBeLessThan(2 * MIB);
+    expect(second).toBeGreaterThan(0.75 * MIB);
+    expect(second).toBeLessThan(MIB);
   });
 
   it('are made when too many entries are in memory', async () => {

@@ -11,6 +11,8 @@ import { writeCheckpoint } from './checkpoint.js';
 import { CHECKPOINT_POLICY, type CheckpointPolicy } from './checkpoint_policy.js';
 import { CheckpointSchedule } from './checkpoint_schedule.js';
 
+const LOG_SHRINK_MS = 20_000;
+
 /** The parts of an index that a checkpoint works on. */
 export interface CheckpointedIndex {
   readonly path: string;
@@ -26,6 +28,8 @@ export interface CheckpointerHooks {
   /** A transaction of LMDB has failed so many times. Resolves when to try it again; a rejection ends the checkpoint. */
   onRefused(error: DaosError, times: number): Promise<void>;
   onFailure(error: unknown): void;
+  /** False while the log may hold records that are not in LMDB and never will be: a recovery needs them. */
+  isHealthy(): boolean;
   /** A checkpoint has ended, also one that failed. The next one may begin. */
   onEnded(): void;
 }
@@ -39,6 +43,8 @@ export class Checkpointer {
   /** The log holds bytes of the data file that may not be durable there. */
   hasLoggedData = false;
   private readonly schedule: CheckpointSchedule;
+  private shrinkTimer: NodeJS.Timeout | undefined;
+  private isStopped = false;
 
   constructor(
     private readonly index: CheckpointedIndex,
@@ -47,6 +53,7 @@ export class Checkpointer {
   ) {
     this.schedule = new CheckpointSchedule(options.checkpoint ?? CHECKPOINT_POLICY, { ...UMEM_TUNING, ...options }, () => hooks.onTime());
     this.measure();
+    this.shrinkLater();
   }
 
   /** DER_INVAL. */
@@ -57,6 +64,8 @@ export class Checkpointer {
   /** The time of the policy does not run out any more. */
   stopTimer(): void {
     this.schedule.restart();
+    this.isStopped = true;
+    clearTimeout(this.shrinkTimer);
   }
 
   /** Ask between batches. */
@@ -102,8 +111,20 @@ export class Checkpointer {
     await writeCheckpoint(store, frozen, position, { path, sliceEntries, onFailure: (error, times) => this.hooks.onRefused(error, times) });
     layers.thaw();
     this.measure();
+    this.shrinkLater();
     void room.renew();
     onEvent?.({ type: 'checkpointDone', entries, bytes, ms: performance.now() - started });
+  }
+
+  /** A full file system would not give the blocks back, and the log needs them to free space. */
+  private shrinkLater(): void {
+    const { log, room } = this.index;
+    if (this.shrinkTimer || this.isStopped || !log.hasGrown) return;
+    this.shrinkTimer = setTimeout(() => {
+      this.shrinkTimer = undefined;
+      if (!this.underWay && !room.shortage && this.hooks.isHealthy()) log.shrink();
+      this.shrinkLater();
+    }, this.options.logShrinkMs ?? LOG_SHRINK_MS).unref();
   }
 
   private measure(): void {

@@ -5,7 +5,7 @@ import { LogBuffer } from './log_buffer.js';
 import type { LogPosition } from './log_position.js';
 import { sequenceAfter, sequenceDistance } from './sequence.js';
 import type { LogWriteListener } from '../umem_event.js';
-import type { Wal } from './wal.js';
+import { BYTES_FIRST, type Wal } from './wal.js';
 
 /** A batch on its way to the disk. */
 interface Flush {
@@ -23,9 +23,9 @@ interface Flush {
 
 /**
  * A file that gets blocks while its own records are flushed holds them up by milliseconds each time. So the file that is not
- * written gets them: so many times what the other has, up to a limit.
+ * written gets them: so many times what the other holds, rounded up to a power of two, up to a limit.
  */
-const GROWTH = 8;
+const GROWTH = 4;
 
 interface SealWaiter {
   readonly sequence: number;
@@ -58,6 +58,8 @@ export class LogWriter {
   /** The last record with data beside it, until it is sealed. */
   private lastWithData: number | undefined;
   private bytesInFlight = 0;
+  /** The longest generation since the last `shrink`. */
+  private peakBytes = 0;
   private last: Pick<Batch, 'promise' | 'answer'> = { promise: Promise.resolve(), answer: Promise.resolve() };
   private failure: DaosError | undefined;
 
@@ -157,6 +159,7 @@ export class LogWriter {
 
   /** Goes on in the other file, whose content must not be needed any more. The result is where that begins. */
   switchLog(): LogPosition {
+    this.peakBytes = Math.max(this.peakBytes, this.wal.bytes);
     this.position = { generation: sequenceAfter(this.position.generation, 1), sequence: this.position.sequence };
     this.wal.restart();
     return this.position;
@@ -211,6 +214,20 @@ export class LogWriter {
     return wal.isNearlyFull && !other.isGrowing && other.blockBytes > wal.blockBytes;
   }
 
+  /** True when a file has more blocks than that of a new log. */
+  get hasGrown(): boolean {
+    return this.isDurable && this.wals.some(({ blockBytes }) => blockBytes > BYTES_FIRST);
+  }
+
+  /** Truncates files that are more than twice as large as the load since the last call needs. No checkpoint may be under way. */
+  shrink(): void {
+    const wanted = this.wantedFor(Math.max(this.peakBytes, this.wal.bytes));
+    this.peakBytes = 0;
+    // the records of the other file are in the index
+    this.other.restart();
+    for (const wal of this.wals) if (wal.blockBytes > (wanted > BYTES_FIRST ? 2 * wanted : wanted)) wal.shrink(wanted);
+  }
+
   private get wal(): Wal {
     return this.wals[(this.position.generation % 2) as 0 | 1];
   }
@@ -221,8 +238,13 @@ export class LogWriter {
 
   private growOther(): void {
     const { wal, other } = this;
-    const wanted = Math.min(GROWTH * wal.blockBytes, this.aheadBytesMax);
-    if (wal.bytes * GROWTH > wal.blockBytes && other.blockBytes < wanted && !other.isGrowing) other.reserve(wanted);
+    if (wal.bytes * GROWTH <= other.blockBytes || other.isGrowing) return;
+    const wanted = Math.min(this.wantedFor(wal.bytes), this.aheadBytesMax);
+    if (other.blockBytes < wanted) other.reserve(wanted);
+  }
+
+  private wantedFor(generationBytes: number): number {
+    return Math.max(BYTES_FIRST, 2 ** Math.ceil(Math.log2(GROWTH * generationBytes)));
   }
 
   private settleWith(flush: Flush, write: Promise<void>): void {

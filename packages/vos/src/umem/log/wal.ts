@@ -11,7 +11,7 @@ import type { Room } from '../space/room.js';
  */
 
 /** Blocks are written with zeros ahead of the log, so that a flush need not wait for the file system's journal. */
-const BYTES_FIRST = 256 * 1024;
+export const BYTES_FIRST = 256 * 1024;
 /** So many at a time: each flush of the log beside them takes them, too. */
 const STEP_BYTES = 512 * 1024;
 /** When less is left and the log has not gone on in its other file, this one gets blocks while it is written. */
@@ -157,25 +157,42 @@ export class Wal {
     this.growStep();
   }
 
+  /**
+   * Returns the blocks behind `end` to the file system, in the background; none of this generation's records. A file that is not the
+   * active one must not be needed any more. Appends behind the new end wait as they do for growth.
+   */
+  shrink(end: number): void {
+    const bytes = Math.ceil(Math.max(end, this.position + LEFT_BYTES_MIN) / PAGE_BYTES_MAX) * PAGE_BYTES_MAX;
+    if (this.growing || bytes >= this.zeroed) return;
+    this.zeroed = bytes;
+    this.wanted = 0;
+    // a file that keeps its length has more blocks than are counted on, and holds only older generations there
+    const truncated = this.file.truncate(bytes).catch(() => undefined);
+    this.resize(truncated);
+  }
+
   private growStep(): void {
     // records that wait for this step, or go on behind the blocks that there are, must not be overwritten by the next
     const from = Math.ceil(Math.max(this.zeroed, this.position) / PAGE_BYTES_MAX) * PAGE_BYTES_MAX;
     if (this.growing || !this.canGrow || from >= this.wanted) return;
     const bytes = Math.min(STEP_BYTES, this.wanted - from);
-    this.growing = this.writeZeros(from, bytes)
-      .then(
-        () => {
-          this.zeroed = Math.max(this.zeroed, from + bytes);
-        },
-        () => {
-          // no failure of the log yet: the append that needs the space will tell
-          this.canGrow = false;
-        },
-      )
-      .then(() => {
-        this.growing = undefined;
-        this.growStep();
-      });
+    const grown = this.writeZeros(from, bytes).then(
+      () => {
+        this.zeroed = Math.max(this.zeroed, from + bytes);
+      },
+      () => {
+        // no failure of the log yet: the append that needs the space will tell
+        this.canGrow = false;
+      },
+    );
+    this.resize(grown);
+  }
+
+  private resize(done: Promise<void>): void {
+    this.growing = done.then(() => {
+      this.growing = undefined;
+      this.growStep();
+    });
   }
 
   private async writeZeros(from: number, bytes: number): Promise<void> {

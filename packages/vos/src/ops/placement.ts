@@ -1,0 +1,151 @@
+import { DaosError, IodType, type Iod } from '@daos/common';
+import type { VeaReservation } from '@daos/vea';
+
+import { EMPTY } from '../layout/bytes.js';
+import type { VosUpdate } from '../types.js';
+import type { DataPart, DataStore } from '../value/data_store.js';
+import { PIECES_MAX } from '../value/value_record.js';
+
+/** A larger single value is stored in pieces of this size, which need not lie together. */
+const GANG_PIECE_BYTES = 8 * 1024 * 1024;
+
+export interface PlacedPiece {
+  readonly reservation: VeaReservation;
+  readonly bytes: number;
+}
+
+/** Space for one value or extent in the data file; undefined: it goes into the index. */
+export type Place = readonly PlacedPiece[] | undefined;
+
+/** A part of an update, and where it starts in the update's values, taken back to back. */
+export interface PlacedPart extends DataPart {
+  readonly start: number;
+}
+
+/**
+ * The blocks that one update has reserved in the data file. Life cycle:
+ *
+ * 1. The constructor reserves them. An `Intake` may write to them while the values are being received.
+ * 2. `writeAlongside` or `writeDurably` writes the rest.
+ * 3. The update publishes `places`, or calls `cancel`.
+ */
+export class Placement {
+  /** One for each single value and extent, in the order of the update. */
+  readonly places: Place[] = [];
+  readonly parts: PlacedPart[] = [];
+  /** Resolves when the early writes have ended: false when one failed, so that all have to be repeated. */
+  early: Promise<boolean> | undefined;
+
+  /** DER_NOSPACE, DER_REC2BIG; nothing stays reserved then. */
+  constructor(
+    private readonly data: DataStore,
+    request: Pick<VosUpdate, 'iods' | 'values'>,
+  ) {
+    const reserved: VeaReservation[] = [];
+    const buffers: Uint8Array[] = [];
+    let start = 0;
+    try {
+      forEachValue(request, (bytes, isSingle) => {
+        this.places.push(data.takes(bytes.length) ? reserveValue(data, bytes, isSingle, reserved, buffers) : undefined);
+        for (let i = this.parts.length, at = start; i < reserved.length; at += (buffers[i++] as Uint8Array).length) {
+          this.parts.push({
+            reservation: reserved[i] as VeaReservation,
+            bytes: buffers[i] as Uint8Array,
+            start: at,
+            earlyBytes: 0,
+            earlyCrc: 0,
+          });
+        }
+        start += bytes.length;
+      });
+    } catch (error) {
+      data.cancel(reserved);
+      throw error;
+    }
+  }
+
+  /** True when writing cannot find the file system full. */
+  get hasBlocks(): boolean {
+    return this.parts.every(({ reservation }) => this.data.hasBlocks(reservation));
+  }
+
+  /** Tries to make `hasBlocks` true, without a flush. Never rejects. */
+  async allocate(): Promise<void> {
+    await Promise.all(this.parts.map(({ reservation }) => this.data.allocate(reservation)));
+  }
+
+  /**
+   * Starts to write; the batch that is being collected is durable only when the data is, too, and a failure is the batch's. Requires
+   * `hasBlocks`. With `borrowed` the values are not copied: see `DataStore.writeBorrowed`.
+   */
+  writeAlongside({ onFileIo }: VosUpdate, borrowed?: Promise<unknown>[]): void {
+    const { data, parts } = this;
+    const startMs = performance.now();
+    const writes = borrowed
+      ? data.writeBorrowed(parts, this.early, borrowed)
+      : parts.map(({ reservation, bytes }) => data.writeAlongside(reservation, bytes));
+    if (!onFileIo) return;
+    (writes.length === 1 ? (writes[0] as Promise<void>) : Promise.all(writes)).then(
+      () => onFileIo(this.bytes, startMs),
+      () => undefined,
+    );
+  }
+
+  /** Writes and flushes. When it settles, no write is in flight. */
+  async writeDurably({ onFileIo }: VosUpdate): Promise<void> {
+    const startMs = performance.now();
+    await this.data.writeDurably(this.parts, this.early);
+    onFileIo?.(this.bytes, startMs);
+  }
+
+  /** Frees the blocks as soon as no early write to them is in flight. Not after `writeAlongside`. */
+  cancel(): void {
+    const cancel = (): void => this.data.cancel(this.parts.map(({ reservation }) => reservation));
+    if (this.early) void this.early.then(cancel);
+    else cancel();
+  }
+
+  get bytes(): number {
+    return this.parts.reduce((sum, { bytes }) => sum + bytes.length, 0);
+  }
+}
+
+/** Sets space aside for a value; what is to be written there is added to `reserved` and `parts`. DER_NOSPACE, DER_REC2BIG. */
+export function reserveValue(
+  data: DataStore,
+  bytes: Uint8Array,
+  isSingle: boolean,
+  reserved: VeaReservation[],
+  parts: Uint8Array[],
+): readonly PlacedPiece[] {
+  const pieceBytes = isSingle && bytes.length > GANG_PIECE_BYTES ? GANG_PIECE_BYTES : bytes.length;
+  if (bytes.length > pieceBytes * PIECES_MAX) throw new DaosError('REC2BIG', `single value of ${bytes.length} bytes is too large`);
+  const pieces: PlacedPiece[] = [];
+  for (let at = 0; at < bytes.length; at += pieceBytes) {
+    const part = bytes.subarray(at, at + pieceBytes);
+    const reservation = data.reserve(part.length);
+    reserved.push(reservation);
+    parts.push(part);
+    pieces.push({ reservation, bytes: part.length });
+  }
+  return pieces;
+}
+
+/** Calls back with the bytes of each single value and each extent, in the order in which places are used. */
+function forEachValue({ iods, values }: Pick<VosUpdate, 'iods' | 'values'>, visit: (bytes: Uint8Array, isSingle: boolean) => void): void {
+  for (let i = 0; i < iods.length; i++) {
+    const iod = iods[i] as Iod;
+    const value = values[i] ?? EMPTY;
+    if (iod.size === 0) continue;
+    if (iod.type === IodType.SINGLE) {
+      visit(value, true);
+      continue;
+    }
+    let at = 0;
+    for (const { nr } of iod.recxs) {
+      const bytes = Number(nr) * iod.size;
+      if (bytes > 0) visit(value.subarray(at, at + bytes), false);
+      at += bytes;
+    }
+  }
+}
