@@ -254,6 +254,35 @@ describe('aggregation of a pool on one target', () => {
     expect(rests).toContain(SLOWED_REST_MS);
   });
 
+  it('aggregates beside clients once overwrites have made the shard grow, and not for new data', async () => {
+    const pool = { dir: join(dir, 'large'), uuid: uuidGenerate() };
+    await vosPoolCreate({ ...pool, scmBytes: 16 << 20, nvmeBytes: 1 << 30 });
+    const large = await vosPoolOpen(pool);
+    await large.containerCreate(uuid);
+    const own = large.containerOpen(uuid);
+    const busy = new PoolAggregator({ ...aggregator['host'], vos: large, turns: turns() }, { ...AGGREGATOR_TIMING, gap: GAP });
+    const value = Buffer.alloc(4 << 20);
+    const iods = [{ ...IODS[0], akey: Buffer.from('a'), type: IodType.SINGLE, size: value.length, recxs: [] }];
+    const usedMib = async (key: string): Promise<number> => {
+      await own.update({ ...AT, dkey: Buffer.from(key), epoch: ++now, iods, values: [value] });
+      await busy.round();
+      return (large.query().nvme.totalBytes - large.query().nvme.freeBytes) / (1 << 20);
+    };
+    [reclaim, isIdle] = ['lazy', false];
+    try {
+      for (let key = 0; key < 7; key++) await usedMib(`key ${key}`);
+      expect(questions).toEqual([]);
+      let most = 0;
+      for (let round = 0; round < 24; round++) most = Math.max(most, await usedMib('key 0'));
+      // 28 MiB are live, and the gap holds 20
+      expect(most).toBeLessThanOrEqual(80);
+      expect(questions.length).toBeLessThan(8);
+    } finally {
+      await busy.stop();
+      await large.close();
+    }
+  });
+
   const freeShare = (): number => vos.query().scm.freeBytes / vos.query().scm.totalBytes;
   /** Overwrites one value until no more than a share of the space is free. Returns the next epoch. */
   async function fill(share: number, from: Epoch, shard = 0): Promise<Epoch> {

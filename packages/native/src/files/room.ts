@@ -39,9 +39,11 @@ export class GrowthReserve {
   /** Up to here the file has blocks. */
   private end = 0;
 
+  /** The reserve is as large as the file, from `bytesMin` up to `bytes`. */
   constructor(
     private readonly path: string,
     readonly bytes: number,
+    private readonly bytesMin = bytes,
   ) {}
 
   /**
@@ -52,10 +54,11 @@ export class GrowthReserve {
     const fd = openSync(this.path, flags.O_RDWR);
     try {
       const { size } = fstatSync(fd);
+      const bytes = Math.min(Math.max(size, this.bytesMin), this.bytes);
       // most of it is still there
-      if (this.end - size >= this.bytes / 2 && this.end > 0) return undefined;
-      await fileAllocate(fd, size, this.bytes);
-      this.end = size + this.bytes;
+      if (this.end - size >= bytes / 2 && this.end > 0) return undefined;
+      await fileAllocate(fd, size, bytes);
+      this.end = size + bytes;
       return undefined;
     } catch (error) {
       const { code = '' } = error as NodeJS.ErrnoException;

@@ -10,7 +10,8 @@ import { Wal } from './log/wal.js';
 import { Room, type RoomReserve } from './space/room.js';
 import { UMEM_TUNING, type UmemOptions } from './umem_options.js';
 
-/** Behind the end of the index: for a checkpoint of what frees space, when the disk is full. */
+/** Behind the end of the index: for a checkpoint of what frees space, when the disk is full. That copies no more pages than the index has. */
+const RESERVE_BYTES_MIN = 1024 * 1024;
 const RESERVE_BYTES_MAX = 4 * 1024 * 1024;
 const RESERVE_SHARE = 8;
 
@@ -75,7 +76,7 @@ function storeOf(path: string, usableBytes: number, { openStore = openLmdb, hasC
 /** None for an index that lives for moments only, or in memory: such a one says how it is opened. */
 function reserveOf(path: string, usableBytes: number, { reserve, openStore }: UmemOptions): RoomReserve | undefined {
   if (reserve || openStore) return reserve;
-  return new GrowthReserve(path, Math.ceil(Math.min(RESERVE_BYTES_MAX, usableBytes / RESERVE_SHARE)));
+  return new GrowthReserve(path, Math.ceil(Math.min(RESERVE_BYTES_MAX, usableBytes / RESERVE_SHARE)), RESERVE_BYTES_MIN);
 }
 
 /** What LMDB throws has a number, or none at all: other errors stay as they are. */

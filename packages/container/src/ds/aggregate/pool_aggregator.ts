@@ -6,6 +6,7 @@ import type { AggregateOptions, EcStripe, VosContainer, VosContainerChange, VosP
 
 import { untilAborted } from '../background.js';
 import type { StripeEncoding } from './encoding.js';
+import { GrowthWatch } from './growth_watch.js';
 import { AggregationHolds, type AggregationHold } from './holds.js';
 import { aggregationSteps } from './ranges.js';
 
@@ -72,7 +73,7 @@ const PRESSURE_SHARE = 0.2;
  * clients have left meanwhile, or it would never end.
  */
 const RELIEF_SHARE = 0.6;
-/** Between slices of a container that its history slows. Without a rest, each request of its clients would wait for a slice. */
+/** Between slices of a container that its history slows or bloats. Without a rest, each request of its clients would wait for a slice. */
 export const SLOWED_REST_MS = 4;
 /** How long a look at the space is good for: it is asked between all slices. */
 const SPACE_LOOK_MS = 100;
@@ -83,6 +84,8 @@ const FAILURE_REST_MS = 60_000;
 /** One with something left for later is tried again after this, then after twice as long, up to the last one. */
 const RETRY_REST_MS = 1000;
 const RETRY_REST_MS_MAX = 32_000;
+
+const TIERS: readonly VosTier[] = ['scm', 'nvme'];
 
 const log = getLogger('cont');
 
@@ -102,7 +105,7 @@ interface Rest {
 /**
  * Aggregates the containers of one pool on one target, round after round, until it is stopped.
  *
- * One round: may it run (property `reclaim`; idle in lazy mode, unless space is short or history slows requests) → containers that were written to
+ * One round: may it run (property `reclaim`; idle in lazy mode, unless space is short or history is costly) → containers that were written to
  * since they were aggregated, or that lost a snapshot → for each: ask the leader for its snapshots, then take the upper
  * bound, then have whole stripes encoded, then aggregate up to each snapshot and up to the bound. A container is looked at once
  * per gap, more often when space is short.
@@ -126,6 +129,7 @@ export class PoolAggregator {
   private readonly valuesTo = new Map<Uuid, Epoch>();
   /** Containers with stripes that had to wait. */
   private readonly unencoded = new Set<Uuid>();
+  private readonly growth = new GrowthWatch();
   private lookedAtMs = -Infinity;
   private wasShort = false;
   private wantedUntilMs = -Infinity;
@@ -218,16 +222,26 @@ export class PoolAggregator {
   async round(): Promise<void> {
     const reclaim = this.host.reclaim();
     if (reclaim === 'disabled') return;
-    const slowed = this.slowed();
+    const bloated = this.bloated();
+    const slowed = new Set([...this.slowed(), ...bloated]);
     const waits = reclaim === 'lazy' && !this.isShort() && !this.host.isIdle();
     if (waits && slowed.size === 0) return;
-    const due = this.due();
+    const due = this.due(slowed);
     // all history is gone that may go: what is used now is in use
     if (due.size === 0 && !this.holds.isAll && this.holds.epoch === 0n) this.wasShort = false;
     for (const container of due) {
       if (this.stopped.signal.aborted || this.holds.isAll) return;
       if (!waits || slowed.has(container)) await this.container(container, slowed.has(container));
     }
+    if ([...bloated].some((container) => due.has(container))) this.growth.aggregated(this.host.vos.query());
+  }
+
+  /** Containers with overwritten or punched data, once the shard has grown. */
+  private bloated(): Set<Uuid> {
+    const { vos } = this.host;
+    const changes = this.growth.hasGrown(vos.query()) && this.holds.epoch === 0n ? vos.containersChanged() : [];
+    const hasSuperseded = ({ uuid, hae }: VosContainerChange): boolean => TIERS.some((tier) => vos.supersededEpoch(uuid, tier) > hae);
+    return new Set(changes.filter(hasSuperseded).map(({ uuid }) => uuid));
   }
 
   /** To give way to their clients would cost those more than it saves. Beside a hold the keys stay that are in their way. */
@@ -236,10 +250,10 @@ export class PoolAggregator {
     return new Set(changes.filter(({ isSlowed }) => isSlowed).map(({ uuid }) => uuid));
   }
 
-  private due(): Set<Uuid> {
+  private due(slowed: ReadonlySet<Uuid>): Set<Uuid> {
     // what a deleted snapshot kept apart is older than a hold
     const due = new Set(this.holds.epoch > 0n ? [] : [...this.notified, ...this.unencoded, ...(this.host.encoding?.()?.due() ?? [])]);
-    for (const change of this.host.vos.containersChanged()) if (this.isDue(change)) due.add(change.uuid);
+    for (const change of this.host.vos.containersChanged()) if (this.isDue(change, slowed.has(change.uuid))) due.add(change.uuid);
     const nowMs = performance.now();
     for (const uuid of due) {
       if (this.host.isDeparting(uuid) || this.transformed.has(uuid) || (this.resting.get(uuid)?.untilMs ?? 0) > nowMs) due.delete(uuid);
@@ -247,12 +261,12 @@ export class PoolAggregator {
     return due;
   }
 
-  private isDue({ uuid, hae, lastWrite }: VosContainerChange): boolean {
+  private isDue({ uuid, hae, lastWrite }: VosContainerChange, isSlowed: boolean): boolean {
     const { gap } = this.timing;
     const upper = this.host.now() - gap;
     const done = this.holds.epoch > 0n ? this.valuesDone(uuid) : hae;
     if (lastWrite <= done) return false;
-    return this.isShort() ? done < upper - gap / 16n : done <= upper - gap;
+    return this.isShort() || isSlowed ? done < upper - gap / 16n : done <= upper - gap;
   }
 
   private valuesDone(container: Uuid): Epoch {
