@@ -26,6 +26,7 @@ import type { SwimStart } from './swim/swim_thread.js';
 import type { TargetStart } from './xstream/target_worker.js';
 import type { EngineOptions, RunningEngine } from './types.js';
 import { FIRST_TARGET_THREAD, SYSTEM } from './xstream/xstream_base.js';
+import { warnOfLongSlices } from './xstream/slice_watch.js';
 import { beatPeriodMs, watchSettings } from './xstream/xstream_watch.js';
 
 const log = getLogger('server');
@@ -65,6 +66,7 @@ class EngineRun implements RunningEngine {
   private clock: EngineClock | undefined;
   private offload: Offload | undefined;
   private beating: NodeJS.Timeout | undefined;
+  private stopSliceWatch: (() => void) | undefined;
   private listener: { close(): Promise<void> } | undefined;
   private stopped: Promise<void> | undefined;
   private end: { resolve: () => void; reject: (error: Error) => void } | undefined;
@@ -162,17 +164,18 @@ class EngineRun implements RunningEngine {
     serveSwimEvents(xs);
     const watch = watchSettings(process.env);
     const beats = Heartbeats.create(options.targetCount);
-    this.beating = beats.start(0, beatPeriodMs(0, watch));
+    this.beating = beats.start(0, beatPeriodMs(watch));
     await this.startSwim(xs, { host, port: port + TAG_SWIM, clock: clock.start, beats: beats.memory, watch });
     await this.startHelpers(xs, constants, lines);
     await this.startTargets(xs, constants, (target) => ({
       clock: clock.start,
       beats: beats.memory,
-      beatPeriodMs: beatPeriodMs(1 + target, watch),
+      watch,
       helpers: portsOf(lines, target),
     }));
     xs.threads = this.threads;
     await xs.modules.start(xs, modules);
+    this.stopSliceWatch = warnOfLongSlices('the system xstream', watch.unitRuntimeMaxMs);
   }
 
   private async startSwim(xs: SystemXstream, data: SwimStart): Promise<void> {
@@ -198,7 +201,7 @@ class EngineRun implements RunningEngine {
   private async startTargets(
     xs: SystemXstream,
     constants: EngineConstants,
-    own: (target: number) => Pick<TargetStart, 'clock' | 'beats' | 'beatPeriodMs' | 'helpers'>,
+    own: (target: number) => Pick<TargetStart, 'clock' | 'beats' | 'watch' | 'helpers'>,
   ): Promise<void> {
     const { options, host, port } = this;
     const script = new URL('./xstream/target_worker.js', import.meta.url);
@@ -302,6 +305,7 @@ class EngineRun implements RunningEngine {
 
   private async endThreads(): Promise<void> {
     clearInterval(this.beating);
+    this.stopSliceWatch?.();
     this.offload?.close();
     const threads = [...this.threads, ...this.helpers, ...(this.swim ? [this.swim] : [])];
     await Promise.all(threads.map((thread) => thread.terminate()));

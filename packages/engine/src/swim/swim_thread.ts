@@ -6,7 +6,7 @@ import { parentPort, workerData } from 'node:worker_threads';
 
 import { cartListen, SwimDriver, swimDropFault, SwimStatus, TAG_SWIM, type CartContext, type Impostor, type SwimEvent } from '@daos/cart';
 import { DaosError, type ClockReading } from '@daos/common';
-import { assert, configureLogging, getLogger, RateLimit, setLogRank } from '@daos/gurt';
+import { assert, configureLogging, getLogger, setLogRank } from '@daos/gurt';
 
 import { CLOCK_LEAD } from '../clock/engine_clock.js';
 import { ThreadClock } from '../clock/thread_clock.js';
@@ -20,7 +20,7 @@ import { CLOCK_DRIFT, IMPOSTOR, SWIM_DEAD_RANKS, SWIM_EVENT, SWIM_INCARNATION } 
 import { ThreadLink } from '../xstream/thread_link.js';
 import type { LogMasks } from '../types.js';
 import { SYSTEM } from '../xstream/xstream_base.js';
-import { lookPeriodMs, XstreamWatch, type WatchEvent, type WatchSettings } from '../xstream/xstream_watch.js';
+import { beatPeriodMs, XstreamWatch, type WatchEvent, type WatchSettings } from '../xstream/xstream_watch.js';
 
 export interface SwimStart {
   readonly host: string;
@@ -33,7 +33,6 @@ export interface SwimStart {
 }
 
 const THREAD_ID = 1;
-const COMPLAINT_INTERVAL_MS = 10_000;
 const log = getLogger('server');
 
 type Operations = Readonly<Record<string, (args: never) => unknown>>;
@@ -74,20 +73,13 @@ function operationsOf(cart: CartContext, swim: SwimDriver, clock: ThreadClock): 
 
 function startWatch({ beats, watch }: SwimStart): void {
   const core = new XstreamWatch(new Heartbeats(beats), watch);
-  const complaints = new RateLimit(COMPLAINT_INTERVAL_MS);
   setInterval(() => {
-    for (const event of core.check(performance.now())) report(event, watch, complaints);
-  }, lookPeriodMs(watch)).unref();
+    for (const event of core.check(performance.now())) report(event, watch);
+  }, beatPeriodMs(watch)).unref();
 }
 
-function report({ kind, index, ms }: WatchEvent, { kills }: WatchSettings, complaints: RateLimit): void {
+function report({ index, ms }: WatchEvent, { kills }: WatchSettings): void {
   const name = index === 0 ? 'the system xstream' : `target ${index - 1}`;
-  if (kind === 'long') {
-    complaints.run(name, (suppressed) => {
-      log.warn(`${name} was blocked by a single task for ${ms} ms`, suppressed > 0 ? { suppressed } : undefined);
-    });
-    return;
-  }
   log.crit(`${name} has made no progress for ${ms} ms${kills ? '; killing the engine' : ''}`);
   if (kills) process.kill(process.pid, 'SIGKILL');
 }

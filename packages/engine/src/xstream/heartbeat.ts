@@ -1,6 +1,3 @@
-/** How often a thread shows that it makes progress, in ms: often where long slices are looked for, else seldom. */
-export const BEAT_MS = { close: 16, loose: 1000 } as const;
-
 /** Counters of all watched threads in shared memory: 0 is the system xstream's, 1 + t target t's. */
 export class Heartbeats {
   private readonly counts: Int32Array;

@@ -18,9 +18,11 @@ import { loadModules } from './module_list.js';
 import { Offload, offloadJobs } from './offload.js';
 import { raiseImpostor } from '../ras.js';
 import { plainError } from './plain_error.js';
+import { warnOfLongSlices } from './slice_watch.js';
 import { ThreadLink } from './thread_link.js';
 import type { ModuleSpecifier } from '../types.js';
 import { FIRST_TARGET_THREAD, SYSTEM, XstreamBase } from './xstream_base.js';
+import { beatPeriodMs, type WatchSettings } from './xstream_watch.js';
 
 export interface TargetStart {
   readonly target: number;
@@ -32,7 +34,7 @@ export interface TargetStart {
   /** See `EngineClock.start`. */
   readonly clock: ClockReading | undefined;
   readonly beats: SharedArrayBuffer;
-  readonly beatPeriodMs: number;
+  readonly watch: WatchSettings;
   /** To the helper threads. */
   readonly helpers: readonly MessagePort[];
 }
@@ -54,7 +56,8 @@ async function main(): Promise<void> {
   assert(port, 'a target runs in a thread of its own');
   const start = workerData as TargetStart;
   configureLogging({ threadId: FIRST_TARGET_THREAD + start.target });
-  new Heartbeats(start.beats).start(1 + start.target, start.beatPeriodMs);
+  new Heartbeats(start.beats).start(1 + start.target, beatPeriodMs(start.watch));
+  if (start.watch.watchesAll) warnOfLongSlices(`target ${start.target}`, start.watch.unitRuntimeMaxMs);
   try {
     configureFaults();
     const modules = await loadModules(start.modules);

@@ -1,7 +1,12 @@
 import { DaosError } from '@daos/common';
 import { parseUnsigned } from '@daos/gurt';
 
-import { BEAT_MS, type Heartbeats } from './heartbeat.js';
+import type { Heartbeats } from './heartbeat.js';
+
+/** Threads beat so many times within the limit for inactivity, and no more often than the shortest period allows. */
+const BEATS_PER_LIMIT = 30;
+const BEAT_MS_MIN = 1000;
+const BEAT_MS_MAX = 10_000;
 
 /** Settings of the watchdog and the monitor, from DAOS's environment variables. */
 export interface WatchSettings {
@@ -25,19 +30,13 @@ export function watchSettings(environment: NodeJS.ProcessEnv): WatchSettings {
   };
 }
 
-/** How often the thread of a counter has to beat. */
-export function beatPeriodMs(index: number, { unitRuntimeMaxMs, watchesAll }: WatchSettings): number {
-  return unitRuntimeMaxMs > 0 && (index === 0 || watchesAll) ? BEAT_MS.close : BEAT_MS.loose;
+/** How often each thread beats, and how often the counters are checked. */
+export function beatPeriodMs({ inactiveMaxMs }: WatchSettings): number {
+  return inactiveMaxMs === 0 ? BEAT_MS_MAX : Math.min(Math.max(inactiveMaxMs / BEATS_PER_LIMIT, BEAT_MS_MIN), BEAT_MS_MAX);
 }
 
-/** How often somebody has to look at the counters: as often as the fastest of them beats. */
-export function lookPeriodMs(settings: WatchSettings): number {
-  return beatPeriodMs(0, settings);
-}
-
+/** An xstream has made no progress for `ms`. */
 export interface WatchEvent {
-  /** A slice was long and has ended; or the xstream does not come back. */
-  readonly kind: 'long' | 'stuck';
   readonly index: number;
   readonly ms: number;
 }
@@ -51,12 +50,12 @@ interface Watched {
 const NO_EVENTS: readonly WatchEvent[] = [];
 
 /**
- * Finds threads that are held up, by their heartbeats. A pure core: `check` is called every `lookPeriodMs`. Time that passes
+ * Finds threads that are stuck, by their heartbeats. A pure core: `check` is called every `beatPeriodMs`. Time that passes
  * between two checks counts for two periods at most, so that a process that was suspended finds nobody stuck.
  */
 export class XstreamWatch {
   private readonly watched: Watched[];
-  private readonly passedMsMax: number;
+  private readonly periodMs: number;
   private lastMs: number | undefined;
 
   constructor(
@@ -64,13 +63,12 @@ export class XstreamWatch {
     private readonly settings: WatchSettings,
   ) {
     this.watched = Array.from({ length: beats.length }, (_, index) => ({ count: beats.count(index), quietMs: 0, isReported: false }));
-    this.passedMsMax = 2 * lookPeriodMs(settings);
+    this.periodMs = beatPeriodMs(settings);
   }
 
   check(nowMs: number): readonly WatchEvent[] {
-    const passedMs = Math.min(nowMs - (this.lastMs ?? nowMs), this.passedMsMax);
+    const passedMs = Math.min(nowMs - (this.lastMs ?? nowMs), 2 * this.periodMs);
     this.lastMs = nowMs;
-    // an idle engine does little else than this
     let events = NO_EVENTS;
     for (let index = 0; index < this.watched.length; index++) {
       const event = this.checkOne(this.watched[index] as Watched, index, passedMs);
@@ -85,21 +83,17 @@ export class XstreamWatch {
       watched.quietMs += passedMs;
       return this.stuck(watched, index);
     }
-    const { quietMs } = watched;
     watched.count = count;
     watched.quietMs = 0;
     watched.isReported = false;
-    const { unitRuntimeMaxMs } = this.settings;
-    const periodMs = beatPeriodMs(index, this.settings);
-    if (periodMs !== BEAT_MS.close || quietMs <= unitRuntimeMaxMs + periodMs) return undefined;
-    return { kind: 'long', index, ms: Math.round(quietMs) };
+    return undefined;
   }
 
   private stuck(watched: Watched, index: number): WatchEvent | undefined {
     const { inactiveMaxMs } = this.settings;
-    if (inactiveMaxMs === 0 || watched.isReported || watched.quietMs < inactiveMaxMs + BEAT_MS.loose) return undefined;
+    if (inactiveMaxMs === 0 || watched.isReported || watched.quietMs < inactiveMaxMs + this.periodMs) return undefined;
     watched.isReported = true;
-    return { kind: 'stuck', index, ms: Math.round(watched.quietMs) };
+    return { index, ms: Math.round(watched.quietMs) };
   }
 }
 

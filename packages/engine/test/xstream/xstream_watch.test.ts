@@ -1,7 +1,7 @@
-import { BEAT_MS, Heartbeats } from '../../src/xstream/heartbeat.js';
+import { Heartbeats } from '../../src/xstream/heartbeat.js';
 import { beatPeriodMs, watchSettings, XstreamWatch, type WatchEvent } from '../../src/xstream/xstream_watch.js';
 
-const { close, loose } = BEAT_MS;
+const PERIOD_MS = 1000;
 
 describe('the watch over xstreams', () => {
   const settings = { unitRuntimeMaxMs: 32, watchesAll: false, inactiveMaxMs: 10_000, kills: true };
@@ -20,7 +20,7 @@ describe('the watch over xstreams', () => {
   const pass = (ms: number, alive: readonly number[]): WatchEvent[] => {
     const events: WatchEvent[] = [];
     for (const end = now + ms; now < end;) {
-      now += close;
+      now += PERIOD_MS;
       for (const index of alive) beats.beat(index);
       events.push(...watch.check(now));
     }
@@ -31,31 +31,11 @@ describe('the watch over xstreams', () => {
     expect(pass(60_000, [0, 1, 2])).toEqual([]);
   });
 
-  it('reports a long slice of the system xstream when it has ended', () => {
-    expect(pass(80, [1, 2])).toEqual([]);
-    expect(pass(close, [0, 1, 2])).toEqual([{ kind: 'long', index: 0, ms: 80 }]);
-    expect(pass(close, [0, 1, 2])).toEqual([]);
-  });
-
-  it('takes a slice for long only when it was longer than the limit and a beat', () => {
-    pass(48, [1, 2]);
-    expect(pass(close, [0, 1, 2])).toEqual([]);
-  });
-
-  it('reports long slices of targets only when told to', () => {
-    pass(80, [0]);
-    expect(pass(close, [0, 1, 2])).toEqual([]);
-    watch = new XstreamWatch(beats, { ...settings, watchesAll: true });
-    watch.check(now);
-    pass(80, [0, 2]);
-    expect(pass(close, [0, 1, 2])).toEqual([{ kind: 'long', index: 1, ms: 80 }]);
-  });
-
   it('finds an xstream stuck that makes no progress, once', () => {
     expect(pass(10_000, [0, 1])).toEqual([]);
-    expect(pass(10_000, [0, 1])).toEqual([{ kind: 'stuck', index: 2, ms: expect.any(Number) }]);
-    pass(close, [0, 1, 2]);
-    expect(pass(12_000, [0, 1])).toMatchObject([{ kind: 'stuck', index: 2 }]);
+    expect(pass(10_000, [0, 1])).toEqual([{ index: 2, ms: expect.any(Number) }]);
+    pass(PERIOD_MS, [0, 1, 2]);
+    expect(pass(12_000, [0, 1])).toMatchObject([{ index: 2 }]);
   });
 
   it('finds nobody stuck when all were suspended together', () => {
@@ -67,7 +47,7 @@ describe('the watch over xstreams', () => {
   it('finds nothing when it is switched off', () => {
     watch = new XstreamWatch(beats, { ...settings, unitRuntimeMaxMs: 0, inactiveMaxMs: 0 });
     expect(pass(60_000, [])).toEqual([]);
-    expect(pass(close, [0, 1, 2])).toEqual([]);
+    expect(pass(PERIOD_MS, [0, 1, 2])).toEqual([]);
   });
 
   it('is set by the environment', () => {
@@ -83,9 +63,7 @@ describe('the watch over xstreams', () => {
     expect(() => watchSettings({ DAOS_SCHED_INACTIVE_MAX: '5s' })).toThrow(expect.objectContaining({ der: 'INVAL' }) as Error);
   });
 
-  it('needs close beats only where long slices are looked for', () => {
-    expect([0, 1].map((index) => beatPeriodMs(index, settings))).toEqual([close, loose]);
-    expect(beatPeriodMs(1, { ...settings, watchesAll: true })).toBe(close);
-    expect(beatPeriodMs(0, { ...settings, unitRuntimeMaxMs: 0 })).toBe(loose);
+  it('wakes a thread every 10 s by default, and more often only for a lower limit', () => {
+    expect([watchSettings({}), settings, { ...settings, inactiveMaxMs: 0 }].map(beatPeriodMs)).toEqual([10_000, 1000, 10_000]);
   });
 });
