@@ -10,6 +10,7 @@ import type { ReclaimMode } from '@daos/pool/ds';
 import { DtxHandle, vosPoolCreate, vosPoolOpen, type VosContainer, type VosPool } from '@daos/vos';
 
 import type { StripeEncoding } from '../src/ds/aggregate/encoding.js';
+import { secondsToEpochs } from '../src/ds/aggregate/gap.js';
 import {
   AGGREGATOR_TIMING,
   PoolAggregator,
@@ -281,6 +282,22 @@ describe('aggregation of a pool on one target', () => {
       await busy.stop();
       await large.close();
     }
+  });
+
+  it('wakes once in 10 s while nothing is written, and at once when a snapshot is deleted', async () => {
+    const [sleeps, own] = [[] as number[], turns()];
+    const sleep = own.sleep.bind(own);
+    own.sleep = (ms) => {
+      sleeps.push(ms);
+      return sleep(ms);
+    };
+    const idle = new PoolAggregator({ ...aggregator['host'], turns: own }, { ...AGGREGATOR_TIMING, gap: secondsToEpochs(20) });
+    idle.start();
+    await until(() => sleeps.length > 0);
+    idle.snapshotDeleted(uuid);
+    for (let turn = 0; turn < 10; turn++) await new Promise(setImmediate);
+    await idle.stop();
+    expect([sleeps[0], questions]).toEqual([10_000, [uuid]]);
   });
 
   const freeShare = (): number => vos.query().scm.freeBytes / vos.query().scm.totalBytes;

@@ -1,4 +1,4 @@
-import { DaosError, isDaosError, objectIdClass, objectIdIsErasureCoded, type Epoch, type ObjectId, type Uuid } from '@daos/common';
+import { DaosError, hlcToMs, isDaosError, objectIdClass, objectIdIsErasureCoded, type Epoch, type ObjectId, type Uuid } from '@daos/common';
 import type { SchedRequest } from '@daos/engine';
 import { getLogger, telemetry, type Duration } from '@daos/gurt';
 import { clientTiers, type ReclaimMode } from '@daos/pool/ds';
@@ -132,6 +132,8 @@ export class PoolAggregator {
   private readonly growth = new GrowthWatch();
   private lookedAtMs = -Infinity;
   private wasShort = false;
+  /** It sleeps longer than a round, because it has nothing to do. */
+  private isDormant = false;
   private wantedUntilMs = -Infinity;
 
   constructor(
@@ -157,6 +159,7 @@ export class PoolAggregator {
   /** A snapshot of the container was deleted. */
   snapshotDeleted(container: Uuid): void {
     this.notified.add(container);
+    if (this.isDormant) this.host.turns.wakeup();
   }
 
   /** For a writer that found a tier full: true when space is about to be freed there. Aggregation then runs as under space pressure. */
@@ -210,12 +213,23 @@ export class PoolAggregator {
     while (!signal.aborted) {
       try {
         await this.round();
-        await turns.sleep(this.isShort() ? this.timing.pressureRoundMs : this.timing.roundMs);
+        await this.pause();
       } catch (error) {
         if (!signal.aborted) log.error(`aggregation of pool ${this.host.vos.uuid} failed: ${String(error)}`);
         await turns.sleep(this.timing.roundMs);
       }
     }
+  }
+
+  /** What is written from now on cannot be aggregated within the gap, so without work it sleeps for half of that. */
+  private async pause(): Promise<void> {
+    const { vos, turns } = this.host;
+    const { gap, roundMs, pressureRoundMs } = this.timing;
+    if (this.isShort()) return turns.sleep(pressureRoundMs);
+    const pending = this.notified.size + this.unencoded.size + this.resting.size + vos.containersChanged().length;
+    this.isDormant = pending === 0;
+    await turns.sleep(this.isDormant ? Math.max(roundMs, hlcToMs(gap) / 2) : roundMs);
+    this.isDormant = false;
   }
 
   /** One round; for tests also from outside. */

@@ -9,6 +9,8 @@ const PUBLISH_MS = 1000;
 export class ScrubTelemetry {
   private readonly root: string;
   private publishedMs = -Infinity;
+  /** By path. Looking a metric up costs more than all else that an idle target does. */
+  private readonly published = new Map<string, number>();
 
   constructor(
     pool: Uuid,
@@ -23,14 +25,18 @@ export class ScrubTelemetry {
     if (now - this.publishedMs < PUBLISH_MS) return;
     this.publishedMs = now;
     for (const { path, type, unit, description, value } of SCRUB_METRICS) {
+      const current = value(this.statistics);
+      if (this.published.get(path) === current) continue;
+      this.published.set(path, current);
       const name = `${this.root}/${path}`;
-      if (type === 'timestamp') telemetry.timestamp(name, { unit, description }).record(value(this.statistics) * 1000);
-      else if (type === 'counter') telemetry.counter(name, { unit, description }).set(value(this.statistics));
-      else telemetry.gauge(name, { unit, description }).set(value(this.statistics));
+      if (type === 'timestamp') telemetry.timestamp(name, { unit, description }).record(current * 1000);
+      else if (type === 'counter') telemetry.counter(name, { unit, description }).set(current);
+      else telemetry.gauge(name, { unit, description }).set(current);
     }
   }
 
   remove(): void {
     telemetry.remove(this.root);
+    this.published.clear();
   }
 }
