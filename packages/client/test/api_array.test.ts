@@ -1,3 +1,4 @@
+import { clientMessages } from '@daos/cart';
 import { ObjectType, isDaosError, type Recx } from '@daos/common';
 import { seededRandom } from '@daos/gurt';
 import { forSeeds, seedsOf } from '@daos/gurt/testing';
@@ -157,6 +158,23 @@ describe('Array', () => {
       expect(await array.getSize()).toBe(size);
       expect(await (await cont.arrayOpen(array.oid)).getSize()).toBe(size);
     }
+  });
+
+  it('truncates a sparse array with as many RPCs at 1 PiB as at 1 MiB', async () => {
+    const { requests } = clientMessages();
+    const cost = async (size: bigint): Promise<number> => {
+      const array = await byteArray(1024);
+      await array.write(range(0, 1), Buffer.from('a'));
+      const before = requests.total;
+      for (const next of [size, size / 2n, 1n]) await array.setSize(next);
+      const sent = requests.total - before;
+      expect(await array.getSize()).toBe(1n);
+      return sent;
+    };
+    const small = await cost(1n << 20n);
+    expect(small).toBeGreaterThan(0);
+    // the chunks may lie on other targets
+    expect(await cost(1n << 50n)).toBeLessThan(2 * small);
   });
 
   it('an empty byte array reads nothing; after a write further on, holes below the end are zero', async () => {

@@ -85,8 +85,10 @@ export class Overlay implements KeySource {
     }
     if (!value) return;
     if (length > (fields[at + VALUE_ROOM] as number)) {
-      fields[at + VALUE_AT] = arena.take(length);
-      fields[at + VALUE_ROOM] = length;
+      // the old place is not reused, so a value that grows with each put would take memory by the square of its size
+      const room = before > 0 ? length + (length >>> 2) : length;
+      fields[at + VALUE_AT] = arena.take(room);
+      fields[at + VALUE_ROOM] = room;
     }
     arena.write(fields[at + VALUE_AT] as number, value, start, end);
   }

@@ -10,6 +10,14 @@ function key(text: string): IndexKey {
 }
 
 describe('the overlay', () => {
+  it('takes memory in proportion to the size of a value that grows with each put', () => {
+    const overlay = new Overlay();
+    const value = Buffer.alloc(32_000, 'v');
+    for (let length = 16; length <= value.length; length += 16) overlay.put(key('hot'), value, 0, length);
+    expect(value.equals(overlay.valueOf(overlay.find(key('hot'))) ?? Buffer.alloc(0))).toBe(true);
+    expect(overlay['arena']['chunks'].reduce((sum, { length }) => sum + length, 0)).toBeLessThan(20 * value.length);
+  });
+
   it.each(seedsOf('umem/overlay', 1))('answers as a sorted map does, for any order of puts, removals and scans: DAOS_SEED=%d', (seed) => {
     const random = seededRandom(seed);
     const overlay = new Overlay();
