@@ -6,6 +6,7 @@ import type { BlockIo } from './block_io.js';
 import { BufferPool, type BufferLease } from './buffer_pool.js';
 import type { ByteRange } from './byte_ranges.js';
 import type { BioDevice } from './device/device.js';
+import { counted, orStopped, refuseFor } from './device/guards.js';
 import { ioError } from './io_error.js';
 import { isBlockDevice, openIo, type Access } from './open_io.js';
 import { BLOCK_BYTES, SUPERBLOCK_BYTES, superblockDecode, superblockEncode } from './superblock.js';
@@ -427,25 +428,6 @@ export class BioFile {
   private invalid(what: string, offset: number, length: number, why: string): DaosError {
     return new DaosError(this.closed ? 'NO_HDL' : 'INVAL', `${what} of ${length} bytes at ${offset} of ${this.io.path}: ${why}`);
   }
-}
-
-/** Resolves as `done` does, or before that when the device serves no more. */
-function orStopped(device: BioDevice, done: Promise<void>): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const unwatch = device.onStop(resolve);
-    void done.then(resolve, reject).finally(unwatch);
-  });
-}
-
-function refuseFor(device: BioDevice | undefined, what: string): void {
-  const refusal = device?.refusal(what);
-  if (refusal) throw refusal;
-}
-
-/** The error, counted by the device when it is one of the media. */
-function counted(device: BioDevice | undefined, kind: 'read' | 'write', error: DaosError): DaosError {
-  if (error.der === 'NVME_IO') device?.mediaError(kind, error.detail);
-  return error;
 }
 
 /** DER_NOSPACE when the device is too small. */

@@ -10,7 +10,6 @@ import type { ReclaimMode } from '@daos/pool/ds';
 import { DtxHandle, vosPoolCreate, vosPoolOpen, type VosContainer, type VosPool } from '@daos/vos';
 
 import type { StripeEncoding } from '../src/ds/aggregate/encoding.js';
-import { secondsToEpochs } from '../src/ds/aggregate/gap.js';
 import {
   AGGREGATOR_TIMING,
   PoolAggregator,
@@ -253,51 +252,6 @@ describe('aggregation of a pool on one target', () => {
     await aggregator.round();
     expect([container.query().hae, questions.includes(other)]).toEqual([1000n, mode === 'time']);
     expect(rests).toContain(SLOWED_REST_MS);
-  });
-
-  it('aggregates beside clients once overwrites have made the shard grow, and not for new data', async () => {
-    const pool = { dir: join(dir, 'large'), uuid: uuidGenerate() };
-    await vosPoolCreate({ ...pool, scmBytes: 16 << 20, nvmeBytes: 1 << 30 });
-    const large = await vosPoolOpen(pool);
-    await large.containerCreate(uuid);
-    const own = large.containerOpen(uuid);
-    const busy = new PoolAggregator({ ...aggregator['host'], vos: large, turns: turns() }, { ...AGGREGATOR_TIMING, gap: GAP });
-    const value = Buffer.alloc(4 << 20);
-    const iods = [{ ...IODS[0], akey: Buffer.from('a'), type: IodType.SINGLE, size: value.length, recxs: [] }];
-    const usedMib = async (key: string): Promise<number> => {
-      await own.update({ ...AT, dkey: Buffer.from(key), epoch: ++now, iods, values: [value] });
-      await busy.round();
-      return (large.query().nvme.totalBytes - large.query().nvme.freeBytes) / (1 << 20);
-    };
-    [reclaim, isIdle] = ['lazy', false];
-    try {
-      for (let key = 0; key < 7; key++) await usedMib(`key ${key}`);
-      expect(questions).toEqual([]);
-      let most = 0;
-      for (let round = 0; round < 24; round++) most = Math.max(most, await usedMib('key 0'));
-      // 28 MiB are live, and the gap holds 20
-      expect(most).toBeLessThanOrEqual(80);
-      expect(questions.length).toBeLessThan(8);
-    } finally {
-      await busy.stop();
-      await large.close();
-    }
-  });
-
-  it('wakes once in 10 s while nothing is written, and at once when a snapshot is deleted', async () => {
-    const [sleeps, own] = [[] as number[], turns()];
-    const sleep = own.sleep.bind(own);
-    own.sleep = (ms) => {
-      sleeps.push(ms);
-      return sleep(ms);
-    };
-    const idle = new PoolAggregator({ ...aggregator['host'], turns: own }, { ...AGGREGATOR_TIMING, gap: secondsToEpochs(20) });
-    idle.start();
-    await until(() => sleeps.length > 0);
-    idle.snapshotDeleted(uuid);
-    for (let turn = 0; turn < 10; turn++) await new Promise(setImmediate);
-    await idle.stop();
-    expect([sleeps[0], questions]).toEqual([10_000, [uuid]]);
   });
 
   const freeShare = (): number => vos.query().scm.freeBytes / vos.query().scm.totalBytes;

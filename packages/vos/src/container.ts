@@ -11,7 +11,7 @@ import { NO_DKEY } from './fresh_writes.js';
 import { markCorruption } from './ops/mark.js';
 import { arrayRemove } from './ops/remove.js';
 import { restateArray } from './ops/restate.js';
-import type { UpdateValues } from './ops/update_space.js';
+import type { UpdateValues } from './ops/space/update_space.js';
 import { deleteKey, deleteObject } from './ops/delete.js';
 import { DF_VERSION } from './shard/superblock.js';
 import type {

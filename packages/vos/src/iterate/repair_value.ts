@@ -4,7 +4,7 @@ import type { VeaReservation } from '@daos/vea';
 import { EMPTY, ownCopy } from '../layout/bytes.js';
 import type { AkeyHead } from '../layout/head.js';
 import { VosFlag } from '../ops/flags.js';
-import { reserveValue } from '../ops/placement.js';
+import { reserveValue } from '../ops/space/placement.js';
 import { SPACE_PER_VALUE_BYTES } from '../space.js';
 import type { Store } from '../store.js';
 import { ValueRecord } from '../value/value_record.js';

@@ -8,7 +8,7 @@ import { dtxIdText } from '../dtx/dtx_id.js';
 import { EMPTY, ownCopy } from '../layout/bytes.js';
 import type { AkeyHead, DkeyHead, Head, ObjectHead } from '../layout/head.js';
 import { VosFlag } from '../ops/flags.js';
-import { reserveValue, type PlacedPiece } from '../ops/placement.js';
+import { reserveValue, type PlacedPiece } from '../ops/space/placement.js';
 import { SPACE_PER_UPDATE_BYTES, SPACE_PER_VALUE_BYTES } from '../space.js';
 import type { KeyFlavours, VosContainer } from '../types.js';
 import { ValueRecord, type RecordState } from '../value/value_record.js';

@@ -11,8 +11,8 @@ import { MINOR_RESTATED } from '../value/extent/extent_ref.js';
 import { ValueRecord } from '../value/value_record.js';
 import { checkIods, checkValues, checkWriteEpoch } from './arguments.js';
 import { VosFlag } from './flags.js';
-import type { Place } from './placement.js';
-import { UpdateSpace } from './update_space.js';
+import type { Place } from './space/placement.js';
+import { UpdateSpace } from './space/update_space.js';
 import { WriteScope } from './write_scope.js';
 
 /**

@@ -14,12 +14,12 @@ import type { IodChecksums, VosUpdate } from '../types.js';
 import { chunkCount, recordsPerChunk } from '../value/chunks.js';
 import { EXTENT_RECORDS_MAX } from '../value/extents.js';
 import { ValueRecord, type DataPiece } from '../value/value_record.js';
-import { checkDistinctAkeys, checkExtentsApart, checkIods, checkValues, checkWriteEpoch } from './arguments.js';
+import { checkDistinctAkeys, checkExtentsApart, checkIods, checkValues, checkWriteEpoch, isWholeValue } from './arguments.js';
 import { VosFlag } from './flags.js';
 import { checkNotCorrupt } from './check_corrupt.js';
 import { countSuperseded } from '../superseded/count_superseded.js';
-import type { Place, Placement } from './placement.js';
-import { ALONGSIDE_BYTES_MAX, UpdateSpace } from './update_space.js';
+import { ownedBy, type Place, type Placement } from './space/placement.js';
+import { ALONGSIDE_BYTES_MAX, UpdateSpace } from './space/update_space.js';
 import { WriteScope } from './write_scope.js';
 
 const DKEY_MUST_EXIST = Cond.DKEY_UPDATE | Cond.AKEY_UPDATE;
@@ -451,11 +451,6 @@ export class Update implements StagedMaker {
   }
 }
 
-/** A single value, neither punched nor conditional. */
-function isWholeValue({ type, size, wholeSize, flags = 0 }: ShardIod): boolean {
-  return type === IodType.SINGLE && size > 0 && wholeSize === undefined && flags === 0;
-}
-
 /** Reads a level's log; nothing is there when the level is not. DER_DATA_LOSS when it is marked corrupt. */
 function parse(head: Head | undefined, state: LogState, { epoch, bound, view }: WriteScope): void {
   if (!head) return;
@@ -466,11 +461,4 @@ function parse(head: Head | undefined, state: LogState, { epoch, bound, view }: 
 /** Refuses an epoch at which the log cannot take an update. */
 function checkLog(head: Head, { epoch, minor, identity }: WriteScope): void {
   head.log.decide({ epoch, minor, isPunch: false, owner: identity, lo: epoch });
-}
-
-/** The record with what few have: an owner, or data in several pieces. */
-function ownedBy(record: ValueRecord, owner: number, pieces: readonly DataPiece[] | undefined): ValueRecord {
-  const isGang = pieces !== undefined && pieces.length > 1;
-  if (owner === 0 && !isGang) return record;
-  return record.with({ owner, ...(isGang ? { pieces } : {}) });
 }

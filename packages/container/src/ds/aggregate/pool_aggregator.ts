@@ -1,14 +1,15 @@
-import { DaosError, hlcToMs, isDaosError, objectIdClass, objectIdIsErasureCoded, type Epoch, type ObjectId, type Uuid } from '@daos/common';
+import { DaosError, hlcToMs, isDaosError, type Epoch, type Uuid } from '@daos/common';
 import type { SchedRequest } from '@daos/engine';
 import { getLogger, telemetry, type Duration } from '@daos/gurt';
 import { clientTiers, type ReclaimMode } from '@daos/pool/ds';
-import type { AggregateOptions, EcStripe, VosContainer, VosContainerChange, VosPool, VosPoolInfo, VosTier } from '@daos/vos';
+import type { AggregateOptions, VosContainer, VosContainerChange, VosPool, VosPoolInfo, VosTier } from '@daos/vos';
 
 import { untilAborted } from '../background.js';
 import type { StripeEncoding } from './encoding.js';
 import { GrowthWatch } from './growth_watch.js';
 import { AggregationHolds, type AggregationHold } from './holds.js';
 import { aggregationSteps } from './ranges.js';
+import { stripeOf } from './stripe_of.js';
 
 /** What the container's service says before a container is aggregated. */
 export interface ContHistory {
@@ -445,10 +446,4 @@ export class PoolAggregator {
 
 function isShortOfSpace(info: VosPoolInfo, share: number): boolean {
   return clientTiers(info).some(({ totalBytes, freeBytes }) => freeBytes < totalBytes * share);
-}
-
-/** How the arrays of an object are cut; undefined for one without erasure code. */
-function stripeOf(oid: ObjectId, cellRecords: number): EcStripe | undefined {
-  if (!objectIdIsErasureCoded(oid)) return undefined;
-  return { cellSize: BigInt(cellRecords), stripeSize: BigInt(cellRecords * objectIdClass(oid).dataCells) };
 }

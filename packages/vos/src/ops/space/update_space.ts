@@ -1,10 +1,10 @@
 import { IodType, isDaosError, type Iod } from '@daos/common';
 
-import { SPACE_PER_UPDATE_BYTES, SPACE_PER_VALUE_BYTES } from '../space.js';
-import type { Store } from '../store.js';
-import type { VosUpdate } from '../types.js';
-import type { DataPiece } from '../value/value_record.js';
-import { checkValues } from './arguments.js';
+import { SPACE_PER_UPDATE_BYTES, SPACE_PER_VALUE_BYTES } from '../../space.js';
+import type { Store } from '../../store.js';
+import type { VosUpdate } from '../../types.js';
+import type { DataPiece } from '../../value/value_record.js';
+import { checkValues } from '../arguments.js';
 import { Intake } from './intake.js';
 import { Placement, type Place, type PlacedPiece } from './placement.js';
 

@@ -1,10 +1,10 @@
 import { DaosError, IodType, type Iod } from '@daos/common';
 import type { VeaReservation } from '@daos/vea';
 
-import { EMPTY } from '../layout/bytes.js';
-import type { VosUpdate } from '../types.js';
-import type { DataPart, DataStore } from '../value/data_store.js';
-import { PIECES_MAX } from '../value/value_record.js';
+import { EMPTY } from '../../layout/bytes.js';
+import type { VosUpdate } from '../../types.js';
+import type { DataPart, DataStore } from '../../value/data_store.js';
+import { PIECES_MAX, type DataPiece, type ValueRecord } from '../../value/value_record.js';
 
 /** A larger single value is stored in pieces of this size, which need not lie together. */
 const GANG_PIECE_BYTES = 8 * 1024 * 1024;
@@ -148,4 +148,11 @@ function forEachValue({ iods, values }: Pick<VosUpdate, 'iods' | 'values'>, visi
       at += bytes;
     }
   }
+}
+
+/** The record with what few have: an owner, or data in several pieces. */
+export function ownedBy(record: ValueRecord, owner: number, pieces: readonly DataPiece[] | undefined): ValueRecord {
+  const isGang = pieces !== undefined && pieces.length > 1;
+  if (owner === 0 && !isGang) return record;
+  return record.with({ owner, ...(isGang ? { pieces } : {}) });
 }

@@ -1,7 +1,7 @@
 import { crc32c } from '@daos/native';
 
-import type { VosIntake, VosUpdate } from '../types.js';
-import type { DataStore } from '../value/data_store.js';
+import type { VosIntake, VosUpdate } from '../../types.js';
+import type { DataStore } from '../../value/data_store.js';
 import { Placement, type PlacedPart } from './placement.js';
 
 /** A value that is still arriving is written in multiples of this: smaller writes cost more than they hide. */
