@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 
-import type { Container, KvObject, Pool } from '@daos/client';
+import type { Container, KvObject, Pool, PropValues } from '@daos/client';
 import { DaosError, isDaosError, principalIsValid } from '@daos/common';
 
 import { CONFIGURATION_TTL_MS } from '../expiring.js';
@@ -12,6 +12,7 @@ export { lookUpUser, type Identity } from './identity.js';
 /** No bucket can be created under this name, because it has an underscore. */
 export const KEYS_CONTAINER = 's3_keys';
 const OWNER_ONLY = ['A::OWNER@:rwdtTaAo'];
+const REDUNDANCY_FACTOR_MAX = 2;
 const VERSION = 1;
 const ID = /^DAOS[0-9A-F]{16}$/;
 
@@ -35,9 +36,11 @@ export class AccessKeys implements AsyncDisposable {
     const open = (): Promise<Container> => pool.contOpen(KEYS_CONTAINER, { mode: 'rw' });
     const container = await open().catch(async (error: unknown) => {
       if (!create || !isDaosError(error, 'NONEXIST')) throw error;
-      await pool.contCreate({ label: KEYS_CONTAINER, props: { acl: OWNER_ONLY } }).catch((refusal: unknown) => {
-        if (!isDaosError(refusal, 'EXIST')) throw refusal;
-      });
+      await pool
+        .contCreate({ label: KEYS_CONTAINER, props: { acl: OWNER_ONLY, ...(await redundancyOf(pool)) } })
+        .catch((refusal: unknown) => {
+          if (!isDaosError(refusal, 'EXIST')) throw refusal;
+        });
       return open();
     });
     return new AccessKeys(container, await container.kv('keys'));
@@ -74,6 +77,12 @@ export class AccessKeys implements AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void> {
     return this.container.close();
   }
+}
+
+/** Every request depends on the keys, so they are replicated even in a pool whose containers have no redundancy by default. */
+async function redundancyOf(pool: Pool): Promise<PropValues> {
+  const [[factor], { enabledRanks }] = await Promise.all([pool.getProps(['rd_fac']), pool.query()]);
+  return Number(factor?.value) > 0 ? {} : { rd_lvl: 'rank', rd_fac: String(Math.min(enabledRanks.length - 1, REDUNDANCY_FACTOR_MAX)) };
 }
 
 export function decodeAccessKey(id: string, text: string): AccessKey {
