@@ -14,7 +14,7 @@ import { gatewayProgram, type Address, type GatewayFlags } from './program.js';
 const log = getLogger('s3');
 
 /** After the drain. If the system is down by then, the agent closes the handles later. */
-const CLOSE_TIMEOUT_MS = 8000;
+const CLOSE_TIMEOUT_MS = 5000;
 
 async function run(flags: GatewayFlags): Promise<void> {
   const tls = await readTls(flags);
@@ -32,12 +32,9 @@ async function run(flags: GatewayFlags): Promise<void> {
   process.stdout.write(`Serving pool ${flags.pool} at ${urlOf(tls ? 'https' : 'http', flags.listen, gateway.port)}${metricsNote}\n`);
 
   await new Promise<void>((resolve) => (onStop = resolve));
-  const drainMs = flags.drainTimeout * 1000;
-  const closing = gateway.stop(drainMs).then(() => daos.close());
-  await Promise.race([
-    closing.catch((error: unknown) => log.warn(`disconnecting: ${errorMessage(error)}`)),
-    setTimeout(drainMs + CLOSE_TIMEOUT_MS),
-  ]);
+  await gateway.drain(flags.drainTimeout * 1000);
+  const closing = gateway.close().then(() => daos.close());
+  await Promise.race([closing.catch((error: unknown) => log.warn(`disconnecting: ${errorMessage(error)}`)), setTimeout(CLOSE_TIMEOUT_MS)]);
   if (accessLog) await Promise.race([new Promise((resolve) => accessLog.write('', resolve)), setTimeout(1000)]);
 }
 

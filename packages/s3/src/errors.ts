@@ -71,7 +71,7 @@ export function notImplemented(what: string): S3Error {
 }
 
 export function noSuchKey(): S3Error {
-  return new S3Error('NoSuchKey', 'The key does not exist.');
+  return new S3Error('NoSuchKey', 'The key does not exist.', { 'x-amz-delete-marker': 'false' });
 }
 
 /** The refusals of a keyspace. */

@@ -79,7 +79,7 @@ export class Gateway {
     try {
       await once(server.listen(port, host), 'listening');
     } catch (error) {
-      await gateway.stop(0);
+      await gateway.close();
       throw new Error(`cannot listen on ${host}:${port}: ${errorMessage(error)}`, { cause: error });
     }
     server.on('error', (error) => log.error(`accepting a connection: ${error.message}`));
@@ -96,7 +96,7 @@ export class Gateway {
   }
 
   /** Stops listening, and lets the requests in progress finish for at most `drainMs`. Those that do not have no effect. */
-  async stop(drainMs: number): Promise<void> {
+  async drain(drainMs: number): Promise<void> {
     const isIdle = (): boolean => this.activeRequests === 0;
     this.isDraining = true;
     this.server.close();
@@ -104,6 +104,10 @@ export class Gateway {
     if (!isIdle()) log.warn(`closing the connections of ${this.activeRequests} requests that are still in progress`);
     this.server.closeAllConnections();
     await pollUntil(isIdle, { everyMs: POLL_MS, timeoutMs: CLEANUP_MS });
+  }
+
+  /** After `drain`. It waits for the system if that is down. */
+  async close(): Promise<void> {
     await this.buckets.close();
     await this.keys[Symbol.asyncDispose]();
   }

@@ -23,7 +23,7 @@ export let alice: Credentials, bob: Credentials;
 export let Bucket: string, dfs: Dfs;
 let buckets = 0;
 
-/** Registers the hooks that set the variables above. */
+/** Registers the hooks that set the variables above. Call it in a `describe`: at the top level, the system would be removed first. */
 export function useGateways(): void {
   beforeAll(async () => {
     temp = await TempSystem.start();

@@ -37,8 +37,8 @@ export interface OpenKey {
 }
 
 export interface PutRequest {
-  /** The exact length of `data`. If reading `data` throws, nothing is stored. */
-  readonly size: number;
+  /** The exact length of `data`, if it is known. If reading `data` throws, nothing is stored. */
+  readonly size: number | undefined;
   readonly data: AsyncIterable<Uint8Array>;
   /** Called when all data has been read. */
   readonly annotation: () => Uint8Array;
@@ -111,11 +111,11 @@ export class Keyspace {
   /** Stores a key atomically and durably. A key that ends in a slash is a directory, and has no data. */
   async put(key: string, user: User, { size, data, annotation, condition }: PutRequest): Promise<void> {
     const request = { path: parseKey(key), user, condition };
-    if (request.path.isDirectory && size > 0)
+    if (request.path.isDirectory && size !== 0)
       throw new DfsError('EINVAL', 'put', key, 'a key that ends in "/" is a directory: it has no data');
     const stage = async (source: AsyncIterable<Uint8Array>): Promise<void> =>
       this.unnamed.stage(await this.parentFor(request), source, (staged) => this.publish(request, staged, annotation()));
-    if (size > INLINE_BYTES_MAX) return stage(data);
+    if (size === undefined || size > INLINE_BYTES_MAX) return stage(data);
     const content = await collect(data, size);
     if (request.path.isDirectory) return this.paths.change((walk, change) => this.publisher.directory(walk, change, request, annotation()));
     const isStored = await this.paths.change(async (walk, change) => {

@@ -51,13 +51,13 @@ export interface Reached {
 }
 
 /** One attempt of an operation: its transaction, and the cached directories that it has assumed to be unchanged. */
-export class Walk<T extends Tx = Tx> {
+export class Walk {
   readonly assumed: Directory[] = [];
 
   constructor(
     private readonly fs: FileSystem,
     private readonly cache: LruMap<ByteString, Directory>,
-    readonly tx: T,
+    readonly tx: Tx,
     readonly mayAssume: boolean,
   ) {}
 

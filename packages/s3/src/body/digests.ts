@@ -17,7 +17,8 @@ export class DigestedData {
 
   /** `verify` runs before `data` ends, so its exception keeps the data from being published. */
   constructor(
-    readonly size: number,
+    /** Undefined: it is not known in advance. */
+    readonly size: number | undefined,
     source: AsyncIterable<Buffer> | Iterable<Buffer>,
     algorithm: Algorithm | undefined,
     verify?: (digests: Digests) => void,

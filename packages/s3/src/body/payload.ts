@@ -32,29 +32,34 @@ export function checksumHeader(exchange: Exchange): Checksum | undefined {
 
 /** The data of an object or part. `required` is the checksum algorithm of its upload. */
 export function objectPayload(source: Source, required?: Algorithm): DigestedData {
-  const size = declaredSize(source.exchange);
-  if (size !== undefined && size > BODY_BYTES_MAX)
-    throw new S3Error('EntityTooLarge', 'A request can carry at most 5 GiB: use more parts.');
-  if (size === undefined) throw new S3Error('MissingContentLength', 'The request needs Content-Length or x-amz-decoded-content-length.');
-  const tooLong = (): S3Error => new S3Error('IncompleteBody', `The body is longer than the declared ${size} bytes.`);
-  return payload(source, { bytesMin: size, bytesMax: size, tooLong }, checksumHeader(source.exchange), required);
+  const { exchange } = source;
+  const size = declaredSize(exchange);
+  const tooLarge = (): S3Error => new S3Error('EntityTooLarge', 'A request can carry at most 5 GiB: use more parts.');
+  if (size === undefined && exchange.header('transfer-encoding') === undefined) throw missingLength();
+  if (size !== undefined && size > BODY_BYTES_MAX) throw tooLarge();
+  return payload(source, { size, bytesMax: BODY_BYTES_MAX, tooLarge }, checksumHeader(exchange), required);
+}
+
+export function missingLength(): S3Error {
+  return new S3Error('MissingContentLength', 'The request needs Content-Length or x-amz-decoded-content-length.');
 }
 
 /** The XML of a request. The checksum header of a CompleteMultipartUpload is that of the object, and `isChecksummed` is false. */
 export async function readDocument(source: Source, { isChecksummed = true } = {}): Promise<Buffer> {
-  const size = declaredSize(source.exchange) ?? 0;
-  const tooLong = (): S3Error => new S3Error('MaxMessageLengthExceeded', `An XML body can have at most ${XML_BYTES_MAX} bytes.`);
-  if (size > XML_BYTES_MAX) throw tooLong();
+  const size = declaredSize(source.exchange);
+  const tooLarge = (): S3Error => new S3Error('MaxMessageLengthExceeded', `An XML body can have at most ${XML_BYTES_MAX} bytes.`);
+  if (size !== undefined && size > XML_BYTES_MAX) throw tooLarge();
   const checksum = isChecksummed ? checksumHeader(source.exchange) : undefined;
   const chunks: Buffer[] = [];
-  for await (const chunk of payload(source, { bytesMin: size, bytesMax: XML_BYTES_MAX, tooLong }, checksum).data) chunks.push(chunk);
+  for await (const chunk of payload(source, { size, bytesMax: XML_BYTES_MAX, tooLarge }, checksum).data) chunks.push(chunk);
   return Buffer.concat(chunks);
 }
 
 interface Length {
-  readonly bytesMin: number;
+  /** As declared. */
+  readonly size: number | undefined;
   readonly bytesMax: number;
-  readonly tooLong: () => S3Error;
+  readonly tooLarge: () => S3Error;
 }
 
 function payload({ exchange, chain }: Source, length: Length, header: Checksum | undefined, required?: Algorithm): DigestedData {
@@ -68,7 +73,7 @@ function payload({ exchange, chain }: Source, length: Length, header: Checksum |
   const algorithm = sent ?? required ?? (wanted === undefined ? undefined : parseAlgorithm(wanted));
   const trailers = new Map<string, string>();
   const data = decode(exchange, framingOf(exchange, chain), length, trailers);
-  return new DigestedData(length.bytesMin, data, algorithm, ({ etag, checksum }) => {
+  return new DigestedData(length.size, data, algorithm, ({ etag, checksum }) => {
     if (md5 !== undefined && Buffer.from(md5, 'base64').toString('hex') !== etag) {
       throw new S3Error('BadDigest', 'The MD5 of the data differs from Content-MD5.');
     }
@@ -107,16 +112,18 @@ async function* decode(
   trailers: Map<string, string>,
 ): AsyncGenerator<Buffer> {
   const hash = sha256 === undefined ? undefined : createHash('sha256');
+  const wrongLength = (): S3Error => new S3Error('IncompleteBody', `The body does not have the declared ${length.size} bytes.`);
   let bytes = 0;
   for await (const received of exchange.body()) {
     hash?.update(received);
     for (const chunk of decoder?.push(received) ?? [received]) {
-      if ((bytes += chunk.length) > length.bytesMax) throw length.tooLong();
+      if ((bytes += chunk.length) > length.bytesMax) throw length.tooLarge();
+      if (bytes > (length.size ?? bytes)) throw wrongLength();
       yield chunk;
     }
   }
   for (const [name, value] of decoder?.end() ?? []) trailers.set(name, value);
-  if (bytes < length.bytesMin) throw new S3Error('IncompleteBody', `The body has ${bytes} of the declared ${length.bytesMin} bytes.`);
+  if (bytes < (length.size ?? bytes)) throw wrongLength();
   if (hash?.digest('hex') !== sha256)
     throw new S3Error('XAmzContentSHA256Mismatch', 'The SHA-256 of the body differs from x-amz-content-sha256.');
 }

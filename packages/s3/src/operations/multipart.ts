@@ -2,7 +2,7 @@ import type { Part, Upload } from '@daos/dfs/keyspace';
 
 import { headerOf, isCrc, parseAlgorithm, type Algorithm } from '../body/checksums.js';
 import { DigestedData, type Digests } from '../body/digests.js';
-import { BODY_BYTES_MAX, objectPayload } from '../body/payload.js';
+import { BODY_BYTES_MAX, missingLength, objectPayload } from '../body/payload.js';
 import { S3Error } from '../errors.js';
 import { parseCopyRange } from '../http/range.js';
 import type { XmlFields } from '../http/xml.js';
@@ -152,6 +152,8 @@ function partNumberOf({ exchange }: BucketCall): number {
 }
 
 async function storePart({ bucket }: BucketCall, upload: Upload, number: number, content: DigestedData): Promise<Digests> {
-  await bucket.keyspace.putPart(upload, { number, size: content.size, data: content.data, note: () => JSON.stringify(content.digests) });
+  const { size, data } = content;
+  if (size === undefined) throw missingLength();
+  await bucket.keyspace.putPart(upload, { number, size, data, note: () => JSON.stringify(content.digests) });
   return content.digests;
 }
