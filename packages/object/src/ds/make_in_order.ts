@@ -6,13 +6,20 @@ export type Make = (dtx: DtxHandle) => Promise<void>;
 /** Makes modifications in their order: in one batch, where nothing has to be written to the data file before. */
 export async function makeInOrder(dtx: DtxHandle, makes: readonly Make[]): Promise<void> {
   dtx.makeInOneGo();
+  const borrowed: Promise<unknown>[] = (dtx.borrowed = []);
   let durable: Promise<void> | undefined;
-  for (const [i, make] of makes.entries()) {
-    durable = make(dtx);
-    // one that is not done yet waits for the device, or was refused
-    if (dtx.madeCount <= i) await Promise.race([durable, dtx.made(i + 1)]);
-    // they become durable in their order, and fail together: the last one tells
-    else durable.catch(() => undefined);
+  try {
+    for (const make of makes) {
+      const [before, count] = [durable, dtx.madeCount + 1];
+      durable = make(dtx);
+      // one that is not done yet waits for the device, or was refused
+      if (dtx.madeCount < count) await Promise.race([durable, dtx.made(count)]);
+      // they become durable in their order, and fail together: the last one tells
+      else if (durable !== before) durable.catch(() => undefined);
+    }
+    await durable;
+  } catch (error) {
+    await Promise.all(borrowed);
+    throw error;
   }
-  await durable;
 }

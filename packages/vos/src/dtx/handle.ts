@@ -102,6 +102,11 @@ export class DtxHandle {
   owner = 0;
   /** What it would hold if others had a turn before its end; undefined: it holds that. See `makeInOneGo`. */
   unheld: DtxPart[] | undefined;
+  /**
+   * Given a list, large values are flushed beside the log without a copy, also when there are several modifications. After a failure the
+   * caller keeps all values unchanged until the promises in it have resolved.
+   */
+  borrowed: Promise<unknown>[] | undefined;
   /** Of a solo one: what its last modification makes readers see. */
   written: WrittenPart[] | undefined;
   private waiters: { readonly count: number; readonly resolve: () => void }[] | undefined;

@@ -80,7 +80,7 @@ export class Update implements StagedMaker {
       dtx,
       store: { umem },
     } = this.container;
-    const isStreamed = this.space.isStreamed(this.container.no, fileBytes);
+    const isStreamed = this.space.isStreamed(this.container.no, fileBytes, (handle?.madeCount ?? 0) > 0);
     if (handle && fileBytes === 0 && this.stage(request, handle)) return umem.durable();
     if (handle?.isWide) dtx.staged.makeWayToAll(true);
     else if (!dtx.staged.isEmpty) dtx.staged.makeWay(request.oid, request.dkey);
@@ -89,8 +89,8 @@ export class Update implements StagedMaker {
       if (handle) dtx.committedAtOnce(handle);
       return umem.durable();
     }
-    // of several modifications, the caller need only wait for the last
-    if (isStreamed && (handle?.modificationCount ?? 1) === 1) return this.runStreamed(request, handle, fileBytes);
+    // of several modifications the caller need only wait for the last, unless it looks after `borrowed`
+    if (isStreamed && (!handle || handle.modificationCount === 1 || handle.borrowed)) return this.runStreamed(request, handle, fileBytes);
     return this.runChecked(request, handle, fileBytes);
   }
 
@@ -112,7 +112,7 @@ export class Update implements StagedMaker {
 
   /** A copy would cost more than is gained, so the caller's values are written: it hears of a failure only when they are read no more. */
   private async runStreamed(request: VosUpdate, handle: DtxHandle | undefined, fileBytes: number): Promise<void> {
-    const borrowed: Promise<unknown>[] = [];
+    const borrowed = handle?.borrowed ?? [];
     try {
       await this.runChecked(request, handle, fileBytes, borrowed);
     } catch (error) {

@@ -4,7 +4,7 @@ import { Cond } from '@daos/common';
 import { seededRandom } from '@daos/gurt';
 import { until } from '@daos/gurt/testing';
 
-import type { VosIntake, VosUpdate } from '../../src/index.js';
+import { DtxHandle, type VosIntake, type VosUpdate } from '../../src/index.js';
 import { NODE_LOG_FILES, type LogFiles } from '../../src/umem/log/log_files.js';
 import { HASHED, MIB, TestPool, array, bytes, single, unitOid } from '../fixture.js';
 
@@ -116,6 +116,23 @@ describe('a large update that is alone and lands on new blocks', () => {
     flushEnded();
     await done;
     expect([io.flushes, logWrites]).toEqual([1, 1]);
+  });
+});
+
+describe('a transaction with a small and a large value', () => {
+  it('flushes the data and its log record at the same time', async () => {
+    io.isSparse = false;
+    const large = updateOf(VALUE.subarray(0, MIB));
+    const small = { ...updateOf(bytes('v'), true), dkey: bytes('other') };
+    const handle = new DtxHandle({ id: { uuid, hlc: 1n }, epoch: 1n, isSolo: true, modificationCount: 2 });
+    handle.borrowed = [];
+    const flushEnded = gate();
+    const done = Promise.all([container().update(small, handle), container().update(large, handle)]);
+    expect(handle.isComplete).toBe(true);
+    await until(() => io.flushes === 1 && logWrites === 1, 5);
+    flushEnded();
+    await done;
+    expect([io.flushes, logWrites, handle.borrowed.length, await stored(large)]).toEqual([1, 1, 1, 'the value']);
   });
 });
 

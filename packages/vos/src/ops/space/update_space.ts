@@ -52,12 +52,13 @@ export class UpdateSpace {
 
   /**
    * Whether an update with so many bytes for the data file is a large one that goes beside the log all the same. Whatever is logged after it
-   * waits for its data, so that is for one that is alone on the shard, or follows a large one of its container. Ask for each.
+   * waits for its data, so that is for one that is alone on the shard, follows a large one of its container, or continues a
+   * transaction. Ask for each.
    */
-  isStreamed(containerNo: number, fileBytes: number): boolean {
+  isStreamed(containerNo: number, fileBytes: number, isContinued = false): boolean {
     const { data, umem } = this.store;
     const isLarge = fileBytes > ALONGSIDE_BYTES_MAX;
-    const follows = data.lastLargeOf === containerNo;
+    const follows = isContinued || data.lastLargeOf === containerNo;
     data.lastLargeOf = isLarge ? containerNo : 0;
     if (!isLarge) return false;
     return (data.pendingBytes === 0 && umem.isAwaited !== true) || (follows && data.pendingBytes + fileBytes <= STREAM_BYTES_MAX);
