@@ -117,6 +117,8 @@ describe("the README's list of unsupported commands", () => {
       [/^container overwrite-acl$/, `tank home --acl-file ${acl}`],
       [/^container update-acl$/, 'tank home --entry A::OWNER@:rwdtTaAo'],
       [/^container link$/, `tank home --path ${join(temp.work, 'link')}`],
+      [/^s3 revoke-key$/, 'tank UNKNOWN'],
+      [/^s3 /, 'tank'],
       [/^object query$/, 'tank home 0.1'],
       [/^container |^filesystem (check|scan|fix-root|fix-sb)$/, 'tank home'],
       [/^filesystem fix-entry$/, 'tank home --dfs-path /dir --type'],
