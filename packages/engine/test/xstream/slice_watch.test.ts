@@ -28,7 +28,7 @@ describe('the watch over long tasks', () => {
       let iterations = 0;
       watchSlices(-1, () => iterations++);
       await sleep(300);
-      console.log(iterations);`);
+      console.log(JSON.stringify(iterations));`);
     expect(iterations).toBeGreaterThan(0);
     expect(iterations).toBeLessThan(8);
   });

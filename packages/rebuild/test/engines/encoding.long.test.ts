@@ -1,4 +1,4 @@
-import { IodType, PoolProp, isDaosError, type Epoch, type Iod } from '@daos/common';
+import { IodType, PoolProp, type Epoch, type Iod } from '@daos/common';
 import { dcContCreateSnapshot, type DcCont } from '@daos/container/dc';
 import { seededRandom } from '@daos/gurt';
 import { dcObjFetch, dcObjQueryKey, dcObjUpdate, type DcObject } from '@daos/object/dc';
@@ -55,17 +55,6 @@ describe('an erasure-coded log of small records', () => {
     return bytes;
   }
 
-  /** The same while stripes are being encoded. */
-  async function settledBytes(): Promise<number> {
-    for (;;) {
-      try {
-        return await storedBytes();
-      } catch (error) {
-        if (!isDaosError(error, 'INPROGRESS')) throw error;
-      }
-    }
-  }
-
   it('takes the space of its parity after a while, in the background, and nobody sees when', async () => {
     const random = seededRandom(7);
     const bytes = random.bytes(BYTES);
@@ -88,7 +77,7 @@ describe('an erasure-coded log of small records', () => {
     expect(await storedBytes()).toBe(2 * BYTES);
     // clients are busy all the time
     await setReclaim(RECLAIM_TIME);
-    for (const endMs = Date.now() + PATIENCE_MS; (await settledBytes()) > BYTES + 2 * CELL_BYTES + PIECE_BYTES;) {
+    for (const endMs = Date.now() + PATIENCE_MS; (await storedBytes()) > BYTES + 2 * CELL_BYTES + PIECE_BYTES;) {
       expect(Date.now()).toBeLessThan(endMs);
       await expectAll();
       await new Promise((resolve) => setTimeout(resolve, 50));

@@ -3,7 +3,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { TAG_SYSTEM, cartClient, type CartContext, type RpcDef } from '@daos/cart';
-import { ComponentStatus, Hlc, MapOp, isDaosError, poolMapUpdate, uuidGenerate, type Epoch, type UnitOid, type Uuid } from '@daos/common';
+import {
+  ComponentStatus,
+  Hlc,
+  MapOp,
+  isDaosError,
+  poolMapUpdate,
+  retrying,
+  uuidGenerate,
+  type Epoch,
+  type UnitOid,
+  type Uuid,
+} from '@daos/common';
 import { DrpcModule } from '@daos/drpc';
 import { startEngine, type RunningEngine } from '@daos/engine';
 import { dcPoolConnect, type DcPool } from '@daos/pool/dc';
@@ -165,10 +176,11 @@ export class Engines {
     return (await caller.call({ rank, tag: TAG_SYSTEM }, rpc, input, { timeoutMs: 10_000 })).output;
   }
 
-  /** What a target has of a shard at some epochs. */
+  /** What a target has of a shard at some epochs, once the commits of its writes have arrived. */
   content(rank: number, target: number, container: Uuid, oid: UnitOid, epochs: readonly Epoch[]): Promise<string[]> {
     const args = { pool: this.pool, container, oid, epochs };
-    return this.engine(rank).xs.onTarget<ProbeShard, string[]>(target, 'probe.shard', args);
+    const rules = { pauses: { nextMs: () => 10 }, mayPass: (error: unknown) => isDaosError(error, 'INPROGRESS'), timeoutMs: 60_000 };
+    return retrying(rules, () => this.engine(rank).xs.onTarget<ProbeShard, string[]>(target, 'probe.shard', args));
   }
 
   /** Changes what a target has of the larger values of a shard, but not their checksums. */
