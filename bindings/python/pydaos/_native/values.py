@@ -6,7 +6,7 @@ import ctypes
 import enum
 from collections.abc import Sequence
 from ctypes import addressof, c_char, c_uint64
-from itertools import accumulate
+from itertools import accumulate, islice
 
 from . import abi
 from .errors import PyDError
@@ -50,8 +50,9 @@ def iov_array(buffers: Sequence[bytes]) -> ctypes.Array[c_uint64]:
     start = addressof(words) + 8 * head_words
     ctypes.memmove(start, data, len(data))
     sizes = [len(buffer) for buffer in buffers]
-    words[0:head_words:3] = list(accumulate(sizes, initial=start))[:-1]
-    words[1:head_words:3] = words[2:head_words:3] = sizes
+    words[0:head_words:3] = list(islice(accumulate(sizes, initial=start), len(sizes)))
+    words[1:head_words:3] = list(sizes)
+    words[2:head_words:3] = list(sizes)
     return words
 
 
