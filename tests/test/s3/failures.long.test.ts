@@ -4,8 +4,8 @@ import type { IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 
-import { daosInit } from '@daos/client';
-import { dfsCheck } from '@daos/dfs';
+import { daosInit, type DaosObject } from '@daos/client';
+import { dfsCheck, dfsContCreate, dfsMount } from '@daos/dfs';
 import { seededRandom } from '@daos/gurt';
 import { until } from '@daos/gurt/testing';
 import type { Credentials } from '@daos/s3/testing';
@@ -77,6 +77,42 @@ describe('with two gateways', () => {
     expect([(await buffer(download)).equals(DATA), (await first.send('GET /home/slow')).body.equals(DATA)]).toEqual([true, true]);
     expect(String((await first.send('GET /home/old')).body)).toBe('acknowledged');
     await until(async () => (await unnamed()) === 0, 100);
+  });
+
+  it('lists a key whose commit was undecided during an earlier listing of its large directory', async () => {
+    await using daos = await daosInit({ agentDir: temp.system.agentDir });
+    const pool = await daos.poolConnect('tank');
+    const rankOf = (object: DaosObject) => object.layout().groups[0]![0]!.rank;
+    await dfsContCreate(pool, { label: 'undecided', objectClass: 'S1' });
+    const dfs = await dfsMount(await pool.contOpen('undecided', { mode: 'rw' }), { posix: true });
+    const { fs, root } = dfs;
+    const directory = fs.openDirectoryObject(root.oid);
+    const body = { kind: 'file', content: Buffer.alloc(0) } as const;
+    await root.batches.create(Array.from({ length: 300 }, (_, i) => ({ directory: root, name: `${i}`, body, attributes: {} })));
+    let elsewhere = directory;
+    while (rankOf(elsewhere) === rankOf(directory)) elsewhere = fs.openDirectoryObject(await fs.newDirectoryOid(root.inode));
+    const iod = { akey: 'DFS_INODE', type: 'array', recordSize: 1 } as const;
+    const [inode] = await directory.fetch(undefined, '0', [{ ...iod, recxs: [{ idx: 0n, nr: 256n }] }]);
+    const entry = { ...iod, recxs: inode!.present, value: inode!.data.subarray(0, Number(inode!.present.at(-1)!.nr)) };
+    const list = async () => String((await first.send('GET /undecided?prefix=late')).body).match(/(?<=<Key>)[^<]+/g);
+    expect(await list()).toBeNull();
+
+    // The directory's target has most to do, so it leads the transaction, and waits for the stopped one.
+    const pid = await temp.pidOfRank(rankOf(elsewhere));
+    const before = await directory.queryMaxEpoch(undefined);
+    process.kill(pid, 'SIGSTOP');
+    const commit = fs.container.runTx(async (tx) => {
+      for (const name of ['late1', 'late2']) await directory.update(tx, name, [entry]);
+      await elsewhere.update(tx, 'other', [entry]);
+    });
+    try {
+      await until(async () => (await directory.queryMaxEpoch(undefined)) > before);
+      await Promise.race([list(), new Promise((resolve) => setTimeout(resolve, 700))]);
+    } finally {
+      process.kill(pid, 'SIGCONT');
+    }
+    await commit;
+    expect(await list()).toEqual(['late1', 'late2']);
   });
 
   it('serves a replicated bucket, with the same ETags, after a rank is excluded', async () => {

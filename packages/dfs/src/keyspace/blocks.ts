@@ -23,7 +23,7 @@ function recycle(block: Buffer): void {
 }
 
 /** A queued promise may fail before it is awaited. */
-function queued<T>(promise: Promise<T>): Promise<T> {
+export function queued<T>(promise: Promise<T>): Promise<T> {
   promise.catch(() => undefined);
   return promise;
 }

@@ -16,15 +16,17 @@ const akeyOf = (name: string): Buffer => Buffer.concat([XATTR_PREFIX, Buffer.fro
 /** The extended attributes that are read with an entry. */
 export const Akey = {
   annotation: akeyOf('user.daos.annotation'),
+  acl: akeyOf(ACCESS_ACL),
   link: akeyOf(LINK_XATTR),
   mark: akeyOf('user.daos.mark'),
-  acl: akeyOf(ACCESS_ACL),
   defaultAcl: akeyOf(DEFAULT_ACL),
 } as const;
 
 const IODS: readonly FetchIod[] = [INODE_IOD, ...Object.values(Akey).map((akey) => ({ akey, type: 'single' as const }))];
+/** The other attributes belong to directories. */
+export const FILE_IODS = IODS.slice(0, 3);
 /** All that a listing needs of a file. */
-const FILE_IODS = IODS.slice(0, 2);
+const LISTED_IODS = IODS.slice(0, 2);
 
 export interface Entry extends Readonly<Record<keyof typeof Akey, Buffer | undefined>> {
   readonly inode: Inode;
@@ -40,11 +42,11 @@ export function kindOf({ inode, link }: Entry): 'file' | 'directory' | 'other' {
   return isFile(inode) ? 'file' : isDirectory(inode) && !link ? 'directory' : 'other';
 }
 
-export async function fetchEntry(fs: FileSystem, directory: DaosObject, name: Buffer, tx: Tx): Promise<Entry | undefined> {
-  const entry = decodeEntry(directory, name, await directory.fetch(tx, name, IODS));
+export async function fetchEntry(fs: FileSystem, directory: DaosObject, name: Buffer, tx: Tx, iods = IODS): Promise<Entry | undefined> {
+  const entry = decodeEntry(directory, name, await directory.fetch(tx, name, iods));
   if (!entry || !isReference(entry.inode)) return entry;
   const dkey = sharedName(entry.inode.oid);
-  const shared = decodeEntry(fs.shared, dkey, await fs.shared.fetch(tx, dkey, IODS));
+  const shared = decodeEntry(fs.shared, dkey, await fs.shared.fetch(tx, dkey, iods));
   if (!shared) throw new DaosError('IO', 'the inode of a hard link is missing');
   return { ...shared, named: entry.inode };
 }
@@ -61,7 +63,7 @@ export async function fetchListed(fs: FileSystem, directory: DaosObject, names: 
   };
   const all = names.map((name, i) => ({ i, name }));
   const having = (isKind: (inode: Inode) => boolean): typeof all => all.filter(({ i }) => entries[i] && isKind(entries[i].inode));
-  await fetch(all, FILE_IODS);
+  await fetch(all, LISTED_IODS);
   await fetch(having(isDirectory), IODS);
   await forEachLimit(having(isReference), LINKS_IN_FLIGHT, async ({ i, name }) => {
     entries[i] = await fs.read((tx) => fetchEntry(fs, directory, name, tx));
@@ -83,5 +85,5 @@ function decodeEntry(holder: DaosObject, dkey: Buffer, values: readonly FetchedV
   const inode = inodeOf(values[0]);
   if (!inode) return undefined;
   const xattr = (index: number): Buffer | undefined => (values[index]?.size ? Buffer.from(values[index].data) : undefined);
-  return { inode, named: inode, holder, dkey, annotation: xattr(1), link: xattr(2), mark: xattr(3), acl: xattr(4), defaultAcl: xattr(5) };
+  return { inode, named: inode, holder, dkey, annotation: xattr(1), acl: xattr(2), link: xattr(3), mark: xattr(4), defaultAcl: xattr(5) };
 }

@@ -12,7 +12,7 @@ import { orphanRecords } from '../orphan_records.js';
 import { Orphans } from '../vfs/store/orphans.js';
 import { decodeAnnotation, encodeAnnotation, type KeyInfo } from './annotation.js';
 import { BLOCK_BYTES, readBlocks } from './blocks.js';
-import { Akey, kindOf, type Entry } from './entries.js';
+import { Akey, FILE_IODS, kindOf, type Entry } from './entries.js';
 import { parseKey, type KeyPath } from './key.js';
 import { ListingPage, type ListRequest, type ListResult } from './listing.js';
 import { NameIndex } from './name_index.js';
@@ -39,6 +39,7 @@ export interface OpenKey {
 export interface PutRequest {
   /** The exact length of `data`, if it is known. If reading `data` throws, nothing is stored. */
   readonly size: number | undefined;
+  /** A chunk is not used after the next one was requested. */
   readonly data: AsyncIterable<Uint8Array>;
   /** Called when all data has been read. */
   readonly annotation: () => Uint8Array;
@@ -66,13 +67,14 @@ export class Keyspace {
   private readonly publisher: Publisher;
   private readonly remover: Remover;
   private readonly uploads: Uploads;
-  private readonly index = new NameIndex();
+  private readonly index: NameIndex;
 
   private constructor(private readonly dfs: Dfs) {
     const fs = (this.fs = dfs.fs);
     this.locks = dfs.fileLocks();
     this.orphans = new Orphans(fs, this.locks);
     this.paths = new Paths(fs);
+    this.index = new NameIndex(fs);
     this.unnamed = new UnnamedFiles(fs, this.orphans);
     this.publisher = new Publisher(fs, this.unnamed);
     this.remover = new Remover(fs, this.paths, this.unnamed);
@@ -247,7 +249,7 @@ export class Keyspace {
 /** The entry of a key, to which the user must have the `wanted` access. */
 async function find(walk: Walk, path: KeyPath, user: User, wanted: number): Promise<Entry | undefined> {
   const { directory, missing } = await walk.to(path.parents, user, path.key);
-  const entry = missing.length === 0 ? await walk.entry(directory, path.name) : undefined;
+  const entry = missing.length === 0 ? await walk.entry(directory, path.name, path.isDirectory ? undefined : FILE_IODS) : undefined;
   if (!entry || kindOf(entry) !== (path.isDirectory ? 'directory' : 'file')) return undefined;
   requireAccess(user, entry, wanted, path.key);
   return entry;

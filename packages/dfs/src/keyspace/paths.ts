@@ -1,4 +1,4 @@
-import type { DaosObject, Lease, Tx, UpdateIod } from '@daos/client';
+import type { DaosObject, FetchIod, Lease, Tx, UpdateIod } from '@daos/client';
 import { DaosError, objectIdEquals } from '@daos/common';
 import { LruMap } from '@daos/gurt';
 
@@ -88,8 +88,8 @@ export class Walk {
     return this.remember('', entry);
   }
 
-  entry(directory: Directory, name: ByteString): Promise<Entry | undefined> {
-    return fetchEntry(this.fs, directory.object, Buffer.from(name, 'latin1'), this.tx);
+  entry(directory: Directory, name: ByteString, iods?: readonly FetchIod[]): Promise<Entry | undefined> {
+    return fetchEntry(this.fs, directory.object, Buffer.from(name, 'latin1'), this.tx, iods);
   }
 
   /** For a read-only transaction. Costs no RPC while the leases hold. */
