@@ -10,6 +10,7 @@ import { isHeaderName, isHeaderValue, type Exchange } from './http/exchange.js';
 const VERSION = 1;
 const METADATA_PREFIX = 'x-amz-meta-';
 const METADATA_BYTES_MAX = 2048;
+const CHECKSUM = /^[\w+/=-]+$/;
 export const PARTS_MAX = 10_000;
 export const CONTENT_HEADERS = ['cache-control', 'content-disposition', 'content-encoding', 'content-language', 'content-type', 'expires'];
 
@@ -34,6 +35,8 @@ export interface ObjectRecord extends Description {
   readonly partChecksums?: readonly string[] | undefined;
 }
 
+type StoredRecord = ObjectRecord & { readonly version: unknown };
+
 export function encodeRecord(record: ObjectRecord): Buffer {
   return Buffer.from(JSON.stringify({ version: VERSION, ...record }));
 }
@@ -53,22 +56,34 @@ export function recordOf(info: KeyInfo): ObjectRecord {
 export function decodeRecord(bytes: Buffer | undefined): ObjectRecord | undefined {
   if (!bytes) return undefined;
   try {
-    const { version, ...record } = JSON.parse(bytes.toString()) as ObjectRecord & { version: unknown };
-    const { etag, headers, tags, checksum, parts = [], partChecksums = [] } = record;
-    const isValid =
-      version === VERSION &&
-      [etag, ...headers.flat(), ...tags.flat()].every((text) => typeof text === 'string') &&
-      [...headers, ...tags].every((pair) => Array.isArray(pair) && pair.length === 2) &&
-      /^[0-9a-f]{32}(-\d+)?$/.test(etag) &&
-      headers.every(([name, value]) => isStoredHeader(name) && isHeaderName(name) && isHeaderValue(value)) &&
-      (checksum === undefined || ALGORITHM_NAMES.includes(checksum.algorithm)) &&
-      partChecksums.concat(checksum ? [checksum.value] : []).every((value) => typeof value === 'string' && /^[\w+/=-]+$/.test(value)) &&
-      parts.reduce((sum, [count]) => sum + count, 0) <= PARTS_MAX &&
-      parts.every(([count, size]) => Number.isSafeInteger(count) && Number.isSafeInteger(size) && count > 0 && size >= 0);
-    return isValid ? record : undefined;
+    const { version, etag, checksum, headers, tags, uploadId, parts, partChecksums } = JSON.parse(bytes.toString()) as StoredRecord;
+    const record = { etag, checksum, headers, tags, uploadId, parts, partChecksums };
+    return version === VERSION && isValid(record) ? record : undefined;
   } catch {
     return undefined;
   }
+}
+
+/** May also throw for a record that is not. */
+function isValid({ etag, checksum, headers, tags, parts = [], partChecksums = [] }: ObjectRecord): boolean {
+  return (
+    matches(/^[0-9a-f]{32}(-\d+)?$/, etag) &&
+    headers.every(isPair) &&
+    headers.every(([name, value]) => isStoredHeader(name) && isHeaderName(name) && isHeaderValue(value)) &&
+    tags.every(isPair) &&
+    (checksum === undefined || (ALGORITHM_NAMES.includes(checksum.algorithm) && matches(CHECKSUM, checksum.value))) &&
+    partChecksums.every((value) => matches(CHECKSUM, value)) &&
+    parts.reduce((sum, [count]) => sum + count, 0) <= PARTS_MAX &&
+    parts.every(([count, size]) => Number.isSafeInteger(count) && Number.isSafeInteger(size) && count > 0 && size >= 0)
+  );
+}
+
+function isPair(pair: unknown): boolean {
+  return Array.isArray(pair) && pair.length === 2 && pair.every((text) => typeof text === 'string');
+}
+
+function matches(pattern: RegExp, text: unknown): boolean {
+  return typeof text === 'string' && pattern.test(text);
 }
 
 /** The headers of a request that are stored with the object. */

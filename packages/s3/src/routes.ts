@@ -8,7 +8,7 @@ import { checkVersion, type BucketCall, type Call } from './operations/call.js';
 import { completeMultipartUpload } from './operations/complete_upload.js';
 import { deleteBucketCors, getBucketCors, putBucketCors } from './operations/cors.js';
 import { deleteObject, deleteObjects } from './operations/delete_objects.js';
-import { getObject, getObjectAttributes } from './operations/get_object.js';
+import { OVERRIDE_PREFIX, getObject, getObjectAttributes } from './operations/get_object.js';
 import { listObjectVersions, listObjects, listObjectsV2 } from './operations/list_objects.js';
 import * as multipart from './operations/multipart.js';
 import { copyObject, putObject } from './operations/put_object.js';
@@ -45,7 +45,7 @@ function inBucket(need: Need, run: (call: BucketCall) => Promise<void>): Route['
 }
 
 const LIST = ['prefix', 'delimiter', 'encoding-type'];
-const GET = ['versionId', 'partNumber', ...CONTENT_HEADERS.map((name) => `response-${name}`)];
+const GET = ['versionId', 'partNumber', ...CONTENT_HEADERS.map((name) => OVERRIDE_PREFIX + name)];
 
 /** The first that matches applies. */
 export const ROUTES: readonly Route[] = [

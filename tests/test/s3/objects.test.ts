@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 
-import { GetObjectCommand, PutObjectCommand, type CompletedPart } from '@aws-sdk/client-s3';
+import { GetObjectCommand, PutObjectCommand, paginateListObjectsV2, type CompletedPart } from '@aws-sdk/client-s3';
 import { getSignedUrl } from '@aws-sdk/s3-request-presigner';
 import { objectIdToString } from '@daos/common';
 import { Keyspace } from '@daos/dfs/keyspace';
@@ -80,6 +80,18 @@ describe('through S3', () => {
       expect(await put((body) => body.slice(0, body.indexOf('\r\n0;') + 2))).toBe('400 IncompleteBody');
       expect(await keys()).toEqual([]);
       expect([await put((body) => body), String(await read('k'))]).toEqual(['200', '123456789']);
+    });
+
+    it('are copied from a source in which a plus sign is a space', async () => {
+      await outcome('PUT a%20b%2B', { body: 'text' });
+      expect(await outcome('PUT k', { headers: { 'x-amz-copy-source': `${Bucket}/a+b%2B` } })).toBe('200');
+      expect(String(await read('k'))).toBe('text');
+    });
+
+    it('are deleted by a document that arrives in many chunks', async () => {
+      await outcome('PUT k', { body: 'x' });
+      const body = `<Delete>${' '.repeat(MIB)}<Object><Key>k</Key></Object>${' '.repeat(MIB)}</Delete>`;
+      expect([await outcome('POST ?delete', { body }), await keys()]).toEqual(['200', []]);
     });
 
     it('can have a length that is not declared', async () => {
@@ -232,6 +244,16 @@ describe('through S3', () => {
         expect({ prefix, start, delimiter, listed }).toEqual({ prefix, start, delimiter, listed: expected.sort(compare) });
       }
       await keyspace.close();
+    });
+
+    it('are listed in order from a directory of files and subdirectories that takes several batches', async () => {
+      const all = Array.from({ length: 30 }, (_, i) => [`${i}/k`, `${i}.txt`, `${i}_.txt`]).flat();
+      await Promise.all(all.map((key) => outcome(`PUT ${key}`, { body: '' })));
+      for (const pageSize of [7, 1000]) {
+        const listed = [];
+        for await (const page of paginateListObjectsV2({ client: s3, pageSize }, { Bucket })) listed.push(...page.Contents!);
+        expect(listed.map(({ Key }) => Key)).toEqual(all.toSorted());
+      }
     });
 
     it('of a large directory are listed in pages, and a new one at once', async () => {

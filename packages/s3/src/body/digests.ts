@@ -12,6 +12,7 @@ export interface Digests {
 
 /** Data on its way to the store, and its digests once it has passed. */
 export class DigestedData {
+  /** A chunk is valid until the next one is requested. */
   readonly data: AsyncGenerator<Buffer>;
   private result: Digests | undefined;
 

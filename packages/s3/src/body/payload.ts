@@ -51,7 +51,7 @@ export async function readDocument(source: Source, { isChecksummed = true } = {}
   if (size !== undefined && size > XML_BYTES_MAX) throw tooLarge();
   const checksum = isChecksummed ? checksumHeader(source.exchange) : undefined;
   const chunks: Buffer[] = [];
-  for await (const chunk of payload(source, { size, bytesMax: XML_BYTES_MAX, tooLarge }, checksum).data) chunks.push(chunk);
+  for await (const chunk of payload(source, { size, bytesMax: XML_BYTES_MAX, tooLarge }, checksum).data) chunks.push(Buffer.from(chunk));
   return Buffer.concat(chunks);
 }
 

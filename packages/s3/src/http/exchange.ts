@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import type { IncomingHttpHeaders, IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http';
 
 import { S3Error } from '../errors.js';
+import { chunksOf } from './chunks.js';
 import { NO_TARGET, parseTarget, type Target } from './target.js';
 import { XML_DECLARATION, formatXml, type XmlFields } from './xml.js';
 
@@ -76,12 +77,12 @@ export class Exchange {
     return value.includes(', ') ? (this.request.headersDistinct[name]?.join(',') ?? value) : value;
   }
 
-  /** A client that expects `100 Continue` sends the body only when this is iterated. */
+  /** A client that expects `100 Continue` sends the body only when this is iterated. A chunk is valid until the next one is requested. */
   async *body(): AsyncGenerator<Buffer> {
     this.isBodyRead = true;
     if (this.expectsContinue) this.response.writeContinue();
     try {
-      for await (const chunk of this.request.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
+      for await (const chunk of chunksOf(this.request)) {
         this.receivedBytes += chunk.length;
         yield chunk;
       }
@@ -164,7 +165,7 @@ export class Exchange {
 
   /** Node.js mangles a Content-Disposition that is not ASCII if it follows Content-Length, so callers put that last. */
   private writeHead(status: number, headers: OutgoingHttpHeaders): void {
-    this.response.writeHead(status, { ...this.commonHeaders, ...headers });
+    this.response.writeHead(status, Object.assign({}, this.commonHeaders, headers));
   }
 
   /** The socket was idle. If the request is complete and unanswered, the gateway is the one that is slow. */

@@ -85,16 +85,22 @@ function contentOf(value: NonNullable<XmlValue>): string {
   let text = '';
   for (const name in value) {
     const field = value[name];
-    for (const item of (Array.isArray(field) ? field : [field]) as readonly XmlValue[]) {
-      if (item !== undefined) text += `<${name}>${contentOf(item)}</${name}>`;
-    }
+    if (!Array.isArray(field)) text += elementOf(name, field as XmlValue);
+    else for (const item of field as readonly XmlValue[]) text += elementOf(name, item);
   }
   return text;
 }
 
+function elementOf(name: string, value: XmlValue): string {
+  return value === undefined ? '' : `<${name}>${contentOf(value)}</${name}>`;
+}
+
 const ENTITIES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;' };
+/** Printable ASCII without the characters above. */
+const PLAIN_TEXT = /^[ -%'-;=?-~]*$/;
 
 /** Control characters become character references, as in S3. XML 1.0 forbids most of them, which is what `encoding-type=url` is for. */
 function escapeText(text: string): string {
+  if (PLAIN_TEXT.test(text)) return text;
   return text.replace(/[&<>\p{Cc}\ufffe\uffff]/gu, (character) => ENTITIES[character] ?? `&#x${character.charCodeAt(0).toString(16)};`);
 }

@@ -16,12 +16,13 @@ export function preconditionFailed(header: string): S3Error {
 /** Evaluates the conditions of a read in the order of RFC 9110, 13.2.2. True for "not modified". `prefix` precedes the header names. */
 export function isNotModified(exchange: Exchange, info: KeyInfo, etag: string, prefix = ''): boolean {
   const header = (name: string): string | undefined => exchange.header(`${prefix}if-${name}`);
+  const [match, noneMatch, unmodifiedSince, modifiedSince] = ['match', 'none-match', 'unmodified-since', 'modified-since'].map(header);
+  if ((match ?? noneMatch ?? unmodifiedSince ?? modifiedSince) === undefined) return false;
   const modifiedMs = lastModifiedOf(info).getTime();
-  const [match, noneMatch] = [header('match'), header('none-match')];
   if (match !== undefined && !matchesEtag(match, etag)) throw preconditionFailed('If-Match');
   // A missing or invalid date is NaN, with which every comparison is false.
-  if (match === undefined && modifiedMs > Date.parse(header('unmodified-since') ?? '')) throw preconditionFailed('If-Unmodified-Since');
-  return noneMatch === undefined ? modifiedMs <= Date.parse(header('modified-since') ?? '') : matchesEtag(noneMatch, etag);
+  if (match === undefined && modifiedMs > Date.parse(unmodifiedSince ?? '')) throw preconditionFailed('If-Unmodified-Since');
+  return noneMatch === undefined ? modifiedMs <= Date.parse(modifiedSince ?? '') : matchesEtag(noneMatch, etag);
 }
 
 export function writeCondition(exchange: Exchange): Condition | undefined {

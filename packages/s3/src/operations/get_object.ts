@@ -9,7 +9,6 @@ import { headerValue, type Exchange } from '../http/exchange.js';
 import { parseRange, type ByteRange } from '../http/range.js';
 import type { XmlFields } from '../http/xml.js';
 import {
-  CONTENT_HEADERS,
   PARTS_MAX,
   lastModifiedOf,
   partsOf,
@@ -20,6 +19,8 @@ import {
 } from '../object_record.js';
 import { PAGE_ITEMS_MAX, checksumHeaders, checksumXml, integerParameter, parseInteger, type BucketCall } from './call.js';
 import { isNotModified } from './conditions.js';
+
+export const OVERRIDE_PREFIX = 'response-';
 
 /** Runs `use` with one version of a key. A key that is not a valid path does not exist. */
 export async function withObject<T>(
@@ -44,23 +45,23 @@ export function getObject(call: BucketCall): Promise<void> {
   const isGet = exchange.method === 'GET';
   const send = async (object: OpenKey, record: ObjectRecord): Promise<void> => {
     const { info } = object;
-    const validators = { etag: quoted(record.etag), 'last-modified': lastModifiedOf(info).toUTCString() };
+    const [etag, modified] = [quoted(record.etag), lastModifiedOf(info).toUTCString()];
+    const headers: OutgoingHttpHeaders = { etag, 'last-modified': modified };
     if (isNotModified(exchange, info, record.etag)) {
-      return exchange.send(304, {
-        ...validators,
-        ...Object.fromEntries(record.headers.filter(([name]) => /^(cache-control|expires)$/.test(name))),
-      });
+      for (const [name, value] of record.headers) if (name === 'cache-control' || name === 'expires') headers[name] = value;
+      return exchange.send(304, headers);
     }
-    const headers: OutgoingHttpHeaders = { ...validators, 'accept-ranges': 'bytes', 'content-type': 'application/octet-stream' };
+    headers['accept-ranges'] = 'bytes';
+    headers['content-type'] = 'application/octet-stream';
     for (const [name, value] of record.headers) headers[name] = value;
-    for (const name of CONTENT_HEADERS) {
-      const override = exchange.query.get(`response-${name}`);
-      if (override !== undefined) headers[name] = headerValue(`response-${name}`, override);
+    // The route admits only those of content headers.
+    for (const [name, value] of exchange.query) {
+      if (name.startsWith(OVERRIDE_PREFIX)) headers[name.slice(OVERRIDE_PREFIX.length)] = headerValue(name, value);
     }
     if (record.tags.length > 0) headers['x-amz-tagging-count'] = record.tags.length;
     const part = requestedPart(exchange, info, record);
     if (part && record.parts) headers['x-amz-mp-parts-count'] = partsOf(record).length;
-    const range = part?.length ? part : requestedRange(exchange, info, Object.values(validators));
+    const range = part?.length ? part : requestedRange(exchange, info, [etag, modified]);
     const { offset, length } = range ?? { offset: 0, length: part ? 0 : info.size };
     if (range) headers['content-range'] = `bytes ${offset}-${offset + length - 1}/${info.size}`;
     // Clients compare the checksum with the bytes that they receive.

@@ -85,7 +85,8 @@ async function redescribe(call: BucketCall, describe: (current: Description) => 
 function copySourceOf(exchange: Exchange): { bucket: string; key: string } {
   const [path, query] = splitAt(Buffer.from(exchange.header('x-amz-copy-source') ?? '', 'latin1').toString(), '?');
   checkVersion(parseQuery(query).get('versionId'));
-  const [bucket, key] = splitAt(uriDecode(path).replace(/^\//, ''), '/');
+  // As in S3, a plus sign is a space. s5cmd relies on that.
+  const [bucket, key] = splitAt(uriDecode(path.replaceAll('+', ' ')).replace(/^\//, ''), '/');
   if (bucket === '' || key === '') throw new S3Error('InvalidArgument', 'x-amz-copy-source must have the form BUCKET/KEY.');
   return { bucket, key };
 }
