@@ -7,7 +7,7 @@ import { pollUntil } from '@daos/gurt';
 import type { KubeObject } from './objects.js';
 import { NODE_ADDRESS, succeeds, type Sandbox } from './sandbox.js';
 
-/** A real kube-apiserver with its etcd. It validates and stores objects; no controller acts on them. */
+/** A real kube-apiserver with its etcd. It validates and stores objects; only in a `Cluster` do controllers act on them. */
 export class ApiServer {
   private constructor(private readonly sandbox: Sandbox) {}
 
@@ -31,6 +31,7 @@ export class ApiServer {
       '--etcd-servers=http://127.0.0.1:2379',
       `--advertise-address=${NODE_ADDRESS}`,
       '--service-cluster-ip-range=10.79.0.0/24',
+      '--kubelet-preferred-address-types=InternalIP',
       `--cert-dir=${path('')}`,
       `--token-auth-file=${path('tokens.csv')}`,
       '--service-account-issuer=https://kubernetes.default.svc',

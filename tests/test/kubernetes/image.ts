@@ -1,55 +1,26 @@
 // `npm run test:image`: builds the image, and runs its default command and the chart's pods in it. It takes minutes, so it is in neither tier.
-import { execFile } from 'node:child_process';
-import { chownSync, cpSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { chownSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 
 import { until } from '@daos/gurt/testing';
 
-import { WORKSPACE } from '../../src/index.js';
 import { Container, type Image } from '../../src/kubernetes/container.js';
+import { BUILD_TIMEOUT_MS, ImageBuilder } from '../../src/kubernetes/image_builder.js';
 import { Sandbox } from '../../src/kubernetes/sandbox.js';
 import { chartScenario } from './chart_scenario.js';
 
-const BUILD_TIMEOUT_MS = 900_000;
-const run = promisify(execFile);
-
-const directory = mkdtempSync(join(tmpdir(), 'daos-image-'));
+const builder = new ImageBuilder();
 let image: Image;
 let config: { User: string; Cmd: string[]; Env?: string[]; Volumes: object };
 
-/** In a mount namespace, with storage and temporary files of its own. */
-async function buildah(...args: string[]): Promise<string> {
-  const storage = ['--storage-driver=vfs', `--root=${directory}/storage`, `--runroot=${directory}/run`];
-  const env = { ...process.env, TMPDIR: directory };
-  return (await run('unshare', ['--mount', '--net', 'buildah', ...storage, ...args], { env })).stdout.trim();
-}
-
-/** Debian 12, from `DAOS_BASE_TAR` or else from the mirror of `mmdebstrap`. */
-async function baseArchive(): Promise<string> {
-  const given = process.env['DAOS_BASE_TAR'];
-  if (given !== undefined) return given;
-  const archive = join(directory, 'base.tar');
-  await run('unshare', ['--mount', 'mmdebstrap', '--quiet', '--variant=apt', 'bookworm', archive, 'http://deb.debian.org/debian']);
-  return archive;
-}
-
 beforeAll(async () => {
-  const context = join(directory, 'context');
-  cpSync(join(WORKSPACE, 'packaging/image'), join(context, 'packaging/image'), { recursive: true });
-  await run(process.execPath, [join(WORKSPACE, 'scripts/release.mjs'), '--built', '--quick', '--to', join(context, 'release')]);
-  const base = await buildah('from', 'scratch');
-  await buildah('add', base, await baseArchive(), '/');
-  await buildah('config', '--env=PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin', base);
-  await buildah('commit', '--rm', base, 'localhost/base');
-  const file = join(context, 'packaging/image/Containerfile');
-  await buildah('build', '--pull-never', '--network=host', '--build-arg=BASE=localhost/base', `--file=${file}`, '--tag=daos', context);
-  ({ config } = (JSON.parse(await buildah('inspect', '--type=image', 'daos')) as { OCIv1: { config: typeof config } }).OCIv1);
-  image = { root: await buildah('mount', await buildah('from', '--pull-never', 'daos')), env: config.Env ?? [], mounts: [] };
+  await builder.buildDaos();
+  ({ config } = (JSON.parse(await builder.buildah('inspect', '--type=image', 'daos')) as { OCIv1: { config: typeof config } }).OCIv1);
+  const root = await builder.buildah('mount', await builder.buildah('from', '--pull-never', 'daos'));
+  image = { root, env: config.Env ?? [], mounts: [] };
 }, BUILD_TIMEOUT_MS);
 
-afterAll(() => rmSync(directory, { recursive: true, force: true }));
+afterAll(() => builder.remove());
 
 describe("the image's default command", () => {
   let sandbox: Sandbox;
