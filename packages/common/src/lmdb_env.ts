@@ -1,4 +1,4 @@
-import { closeSync, openSync } from 'node:fs';
+import { closeSync, openSync, renameSync } from 'node:fs';
 
 import { lmdbCheckRoom } from './lmdb_file.js';
 import { lmdbLockFile } from './lmdb_lock.js';
@@ -25,23 +25,24 @@ export class LmdbEnv<Store extends LmdbHandle> {
   private opened: Store | undefined;
 
   private constructor(
-    private readonly open: () => Store,
+    private path: string,
+    private readonly open: (path: string) => Store,
     private readonly release: () => void,
   ) {
-    this.opened = open();
+    this.opened = open(path);
   }
 
   /**
    * Opens the file at `path` with `open`, a call of LMDB, so that neither it nor a later transaction ends the process where there is no
    * room. DER_NOSPACE; what `open` throws.
    */
-  static open<Store extends LmdbHandle>(path: string, open: () => Store): LmdbEnv<Store> {
+  static open<Store extends LmdbHandle>(path: string, open: (path: string) => Store): LmdbEnv<Store> {
     lmdbCheckRoom(path);
     // the lock is named after the file
     closeSync(openSync(path, 'a', 0o664));
     const release = lmdbLockFile(path);
     try {
-      return new LmdbEnv(open, release);
+      return new LmdbEnv(path, open, release);
     } catch (error) {
       release();
       throw error;
@@ -50,7 +51,7 @@ export class LmdbEnv<Store extends LmdbHandle> {
 
   /** Another one after `reopen`. Throws what `open` throws, when that has failed. */
   get store(): Store {
-    return (this.opened ??= this.open());
+    return (this.opened ??= this.open(this.path));
   }
 
   /** For when a transaction has failed, and none is under way. Its stores, tables and iterators are of no use then. */
@@ -59,9 +60,21 @@ export class LmdbEnv<Store extends LmdbHandle> {
     this.opened = undefined;
     if (given) closeNow(given);
     try {
-      this.opened = this.open();
+      this.opened = this.open(this.path);
     } catch {
       // tried again, and told, when the store is asked for
+    }
+  }
+
+  /** Renames the open file, with its lock file. Throws only if the file keeps its name. The caller flushes the directory. */
+  rename(to: string): void {
+    const from = this.path;
+    renameSync(from, to);
+    this.path = to;
+    try {
+      renameSync(`${from}-lock`, `${to}-lock`);
+    } catch {
+      // The open file has its lock, and the next open initializes the one that it finds.
     }
   }
 

@@ -38,6 +38,7 @@ export function isFull(error: unknown): boolean {
 export class GrowthReserve {
   /** Up to here the file has blocks. */
   private end = 0;
+  private inode = 0;
 
   /** The reserve is as large as the file, from `bytesMin` up to `bytes`. */
   constructor(
@@ -53,7 +54,9 @@ export class GrowthReserve {
   async renew(): Promise<Error | undefined> {
     const fd = openSync(this.path, flags.O_RDWR);
     try {
-      const { size } = fstatSync(fd);
+      const { size, ino } = fstatSync(fd);
+      // The file may have been replaced.
+      if (ino !== this.inode) [this.inode, this.end] = [ino, 0];
       const bytes = Math.min(Math.max(size, this.bytesMin), this.bytes);
       // most of it is still there
       if (this.end - size >= bytes / 2 && this.end > 0) return undefined;

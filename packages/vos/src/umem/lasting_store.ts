@@ -1,4 +1,7 @@
+import { dirname } from 'node:path';
+
 import { lmdbIsGivenUp, type LmdbEnv } from '@daos/common';
+import { syncFolder } from '@daos/gurt';
 
 import type { LmdbStore, StoreKey, StoreSpan } from './lmdb_store.js';
 import type { UmemEntry } from './umem.js';
@@ -12,9 +15,22 @@ const ANY_KEY: StoreKey = { bytes: new Uint8Array(1), length: 1 };
 export class LastingStore implements LmdbStore {
   private store: LmdbStore;
   private isWriting = false;
+  /** The directory in which the file has a name that may not be durable. */
+  private unsyncedDirectory: string | undefined;
 
-  constructor(private readonly env: LmdbEnv<LmdbStore>) {
+  constructor(private env: LmdbEnv<LmdbStore>) {
     this.store = env.store;
+  }
+
+  /**
+   * Continues on `copy`, which has the same rows and takes the name `path`. Call it between batches. Returns the former environment, for
+   * the caller to close. A power loss may bring the former file back until the next batch, which therefore flushes the directory first.
+   */
+  replace(copy: LmdbEnv<LmdbStore>, path: string): LmdbEnv<LmdbStore> {
+    const [former, store] = [this.env, copy.store];
+    copy.rename(path);
+    [this.env, this.store, this.unsyncedDirectory] = [copy, store, dirname(path)];
+    return former;
   }
 
   getBinaryFast(key: StoreKey): Uint8Array | undefined {
@@ -63,6 +79,8 @@ export class LastingStore implements LmdbStore {
   }
 
   async batch(action: () => void): Promise<boolean> {
+    if (this.unsyncedDirectory !== undefined) await syncFolder(this.unsyncedDirectory);
+    this.unsyncedDirectory = undefined;
     const { store } = this;
     this.isWriting = true;
     try {

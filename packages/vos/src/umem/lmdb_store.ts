@@ -55,6 +55,10 @@ export interface LmdbStore {
  * transactions are done when the kernel has them: the caller flushes the file, and until then it counts for nothing.
  */
 export function openLmdb(path: string, usableBytes: number, { isUnsynced = false } = {}): LmdbStore {
+  return new LastingStore(openEnv(path, usableBytes, isUnsynced));
+}
+
+export function openEnv(path: string, usableBytes: number, isUnsynced = false): LmdbEnv<LmdbStore> {
   const options = {
     keyEncoder: {
       writeKey(key: StoreKey, target: Uint8Array, start: number): number {
@@ -79,10 +83,16 @@ export function openLmdb(path: string, usableBytes: number, { isUnsynced = false
   try {
     if (lmdbFileState(path) === 'other') throw new Error('it is not an LMDB file');
     closeSync(openInPlace(path, constants.O_RDWR | constants.O_CREAT, 0o664));
-    return new LastingStore(LmdbEnv.open(path, () => lmdb.open(path, options) as unknown as LmdbStore));
+    return LmdbEnv.open(path, (file) => lmdb.open(file, options) as unknown as LmdbStore);
   } catch (error) {
     if (error instanceof DaosError) throw error;
     if (isNoRoom(error)) throw diskError(error, `the index ${path}`);
     throw new DaosError('DF_INVAL', `cannot open the index ${path}: ${(error as Error).message}`, { cause: error });
   }
+}
+
+/** The bytes of the pages that are in use. */
+export function usedBytesOf(store: LmdbStore): number {
+  const { treeBranchPageCount, treeLeafPageCount, overflowPages, pageSize } = store.getStats();
+  return (treeBranchPageCount + treeLeafPageCount + overflowPages) * pageSize;
 }

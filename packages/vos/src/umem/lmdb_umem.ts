@@ -58,7 +58,7 @@ export class LmdbUmem implements Umem {
   private isClosed = false;
 
   private constructor(
-    { store, wals, position, room, event, unapplied }: UmemFiles,
+    { store, wals, position, room, compactor, event, unapplied }: UmemFiles,
     private readonly path: string,
     usableBytes: number,
     private readonly options: UmemOptions,
@@ -75,7 +75,7 @@ export class LmdbUmem implements Umem {
       onFailure: (error) => this.fail(error),
       onWritten: options.onLogWrite,
     });
-    this.checkpointer = new Checkpointer({ path, store, layers: this.layers, log: this.log, room }, options, {
+    this.checkpointer = new Checkpointer({ path, store, layers: this.layers, log: this.log, room, compactor }, options, {
       onTime: () => this.checkpointOnTime(),
       onRefused: (error, times) => this.awaitRoom(error, times),
       onFailure: (error) => this.checkpointFailed(error),
@@ -249,6 +249,7 @@ export class LmdbUmem implements Umem {
     this.room.close();
     await this.log.tail.catch(() => undefined);
     await this.checkpointing;
+    await this.checkpointer.stopCompaction();
     if (!this.failure) this.refuse(new DaosError('SHUTDOWN', `index ${this.path} is closed`));
     try {
       await this.log.close();

@@ -2,11 +2,13 @@ import { lmdbError } from '@daos/common';
 import { GrowthReserve } from '@daos/native';
 
 import { CheckedStore } from './integrity/checked_store.js';
+import { LastingStore } from './lasting_store.js';
 import { openLmdb, type LmdbStore } from './lmdb_store.js';
 import { NODE_LOG_FILES, type LogFile } from './log/log_files.js';
 import { positionReplace } from './log/log_position.js';
 import { recover, type Recovered } from './log/recovery.js';
 import { Wal } from './log/wal.js';
+import { Compactor } from './space/compactor.js';
 import { Room, type RoomReserve } from './space/room.js';
 import { UMEM_TUNING, type UmemOptions } from './umem_options.js';
 
@@ -25,10 +27,12 @@ export interface UmemFiles extends Recovered {
   readonly store: LmdbStore;
   readonly wals: readonly [Wal, Wal];
   readonly room: Room;
+  /** Undefined for an index that is not a plain LMDB file. */
+  readonly compactor: Compactor | undefined;
 }
 
 export async function umemFilesCreate(paths: LmdbUmemPaths, usableBytes: number, options: UmemOptions): Promise<void> {
-  const store = storeOf(paths.index, usableBytes, options);
+  const { store } = storeOf(paths.index, usableBytes, options);
   try {
     for (const path of paths.logs) await Wal.create(options.logFiles ?? NODE_LOG_FILES, path);
     store.transactionSync(() => positionReplace(store, { generation: 1, sequence: 1 }));
@@ -47,7 +51,7 @@ export async function umemFilesOpen<T>(
   adopt: (files: UmemFiles) => T,
 ): Promise<T> {
   const { logFiles = NODE_LOG_FILES, logBytesMax = UMEM_TUNING.logBytesMax } = options;
-  const store = storeOf(paths.index, usableBytes, options);
+  const { store, unchecked } = storeOf(paths.index, usableBytes, options);
   const opened: LogFile[] = [];
   const openLog = async (path: string): Promise<LogFile> => {
     const file = await logFiles.open(path);
@@ -59,7 +63,9 @@ export async function umemFilesOpen<T>(
     const recovered = await recover(store, files, options.dataFile);
     const room = new Room(paths.index, reserveOf(paths.index, usableBytes, options));
     const wals = [await Wal.open(files[0], logBytesMax, room), await Wal.open(files[1], logBytesMax, room)] as const;
-    return adopt({ ...recovered, store, wals, room });
+    const compactor =
+      unchecked instanceof LastingStore ? new Compactor(paths.index, usableBytes, unchecked, room, options.compaction) : undefined;
+    return adopt({ ...recovered, store, wals, room, compactor });
   } catch (error) {
     const failure = umemError(error, paths.index);
     for (const file of opened) await file.close();
@@ -68,9 +74,13 @@ export async function umemFilesOpen<T>(
   }
 }
 
-function storeOf(path: string, usableBytes: number, { openStore = openLmdb, hasChecksums = false }: UmemOptions): LmdbStore {
-  const store = openStore(path, usableBytes);
-  return hasChecksums ? new CheckedStore(store, path) : store;
+function storeOf(
+  path: string,
+  usableBytes: number,
+  { openStore = openLmdb, hasChecksums = false }: UmemOptions,
+): { store: LmdbStore; unchecked: LmdbStore } {
+  const unchecked = openStore(path, usableBytes);
+  return { store: hasChecksums ? new CheckedStore(unchecked, path) : unchecked, unchecked };
 }
 
 /** None for an index that lives for moments only, or in memory: such a one says how it is opened. */

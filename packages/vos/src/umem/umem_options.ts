@@ -2,6 +2,7 @@ import type { CheckpointPolicy } from './checkpoint/checkpoint_policy.js';
 import type { LogFiles } from './log/log_files.js';
 import type { LogWriteListener, UmemListener } from './umem_event.js';
 import type { LmdbStore } from './lmdb_store.js';
+import type { CompactionTuning } from './space/compactor.js';
 import type { RoomReserve } from './space/room.js';
 import type { UmemDataFile } from './umem.js';
 
@@ -22,6 +23,7 @@ export interface UmemTuning {
   readonly logBytesMax: number;
   /** Log files that have grown are compared with the load this often. Default 20 s. */
   readonly logShrinkMs?: number;
+  readonly compaction?: CompactionTuning;
 }
 
 export const UMEM_TUNING: UmemTuning = {

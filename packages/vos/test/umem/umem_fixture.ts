@@ -47,6 +47,7 @@ export class TestUmem {
   async crash(): Promise<void> {
     this.disk.crash();
     this.disk.fault = () => undefined;
+    await this.umem['checkpointer'].stopCompaction();
     await this.store?.close();
   }
 

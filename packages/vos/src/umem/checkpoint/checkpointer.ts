@@ -1,10 +1,11 @@
 import type { DaosError } from '@daos/common';
 
 import type { Layers } from '../layers.js';
-import type { LmdbStore } from '../lmdb_store.js';
+import { usedBytesOf, type LmdbStore } from '../lmdb_store.js';
 import type { LogPosition } from '../log/log_position.js';
 import type { LogWriter } from '../log/log_writer.js';
 import type { Overlay } from '../overlay.js';
+import type { Compactor } from '../space/compactor.js';
 import { inAnyCompany, type Room } from '../space/room.js';
 import { UMEM_TUNING, type UmemOptions } from '../umem_options.js';
 import { writeCheckpoint } from './checkpoint.js';
@@ -20,6 +21,7 @@ export interface CheckpointedIndex {
   readonly layers: Layers;
   readonly log: LogWriter;
   readonly room: Room;
+  readonly compactor: Compactor | undefined;
 }
 
 export interface CheckpointerHooks {
@@ -52,8 +54,9 @@ export class Checkpointer {
     private readonly hooks: CheckpointerHooks,
   ) {
     this.schedule = new CheckpointSchedule(options.checkpoint ?? CHECKPOINT_POLICY, { ...UMEM_TUNING, ...options }, () => hooks.onTime());
-    this.measure();
+    this.storeBytes = usedBytesOf(index.store);
     this.shrinkLater();
+    index.compactor?.resume();
   }
 
   /** DER_INVAL. */
@@ -68,6 +71,11 @@ export class Checkpointer {
     clearTimeout(this.shrinkTimer);
   }
 
+  /** Call it after the last checkpoint, before the store is closed. */
+  async stopCompaction(): Promise<void> {
+    await this.index.compactor?.stop();
+  }
+
   /** Ask between batches. */
   isDue(): boolean {
     const { layers, log } = this.index;
@@ -78,7 +86,8 @@ export class Checkpointer {
   /** Freezes the overlay and goes on in the other log file, unless a checkpoint is under way. Call it at the end of a batch. */
   start(): Promise<void> {
     if (this.underWay) return this.underWay;
-    const { layers, log } = this.index;
+    const { layers, log, compactor } = this.index;
+    compactor?.suspend();
     this.schedule.restart();
     const frozen = layers.freeze();
     const bytesBefore = log.bytes;
@@ -96,7 +105,7 @@ export class Checkpointer {
   }
 
   private async write(frozen: Overlay, position: LogPosition, hasLoggedData: boolean): Promise<void> {
-    const { path, store, layers, log, room } = this.index;
+    const { path, store, layers, log, room, compactor } = this.index;
     const { dataFile, durability, onEvent, sliceEntries = UMEM_TUNING.sliceEntries } = this.options;
     const { count: entries, bytes } = frozen;
     const started = performance.now();
@@ -110,8 +119,9 @@ export class Checkpointer {
     if (hasLoggedData && dataFile) await room.insist(() => inAnyCompany(() => dataFile.flush()));
     await writeCheckpoint(store, frozen, position, { path, sliceEntries, onFailure: (error, times) => this.hooks.onRefused(error, times) });
     layers.thaw();
-    this.measure();
+    this.storeBytes = usedBytesOf(store);
     this.shrinkLater();
+    compactor?.resume();
     void room.renew();
     onEvent?.({ type: 'checkpointDone', entries, bytes, ms: performance.now() - started });
   }
@@ -125,10 +135,5 @@ export class Checkpointer {
       if (!this.underWay && !room.shortage && this.hooks.isHealthy()) log.shrink();
       this.shrinkLater();
     }, this.options.logShrinkMs ?? LOG_SHRINK_MS).unref();
-  }
-
-  private measure(): void {
-    const { treeBranchPageCount, treeLeafPageCount, overflowPages, pageSize } = this.index.store.getStats();
-    this.storeBytes = (treeBranchPageCount + treeLeafPageCount + overflowPages) * pageSize;
   }
 }

@@ -8,6 +8,7 @@ import type { UmemEntry } from '../umem.js';
 import { ROW_CHECKSUM_BYTES, keyChecksum, rowCorrect, rowIsIntact, rowSeal } from './row_checksum.js';
 
 const SLICE_ROWS = 1024;
+const SLICE_BYTES = 1024 * 1024;
 /** More corrupt rows are no isolated bit errors. */
 const CORRECTED_ROWS_MAX = 65_536;
 
@@ -17,8 +18,13 @@ export async function copyWithChecksums(from: LmdbStore, to: LmdbStore, signal?:
     const sealed = new Uint8Array(value.length + ROW_CHECKSUM_BYTES);
     sealed.set(value);
     rowSeal(keyChecksum(key, key.length), viewOf(sealed), 0, value.length);
-    if (!to.putSync(storeKey(key), sealed, { append: true })) throw new DaosError('DF_INVAL', 'the records of the index are out of order');
+    appendRow(to, key, sealed);
   });
+}
+
+/** Copies an index into an empty one, whose pages are filled completely. The rows keep their checksums, right or wrong. */
+export function copyUnchanged(from: LmdbStore, to: LmdbStore, signal: AbortSignal): Promise<void> {
+  return copyRows(from, to, signal, ({ key, value }) => appendRow(to, key, value));
 }
 
 /**
@@ -51,14 +57,15 @@ export async function copyCorrected(from: LmdbStore, to: LmdbStore, signal?: Abo
 /** One cursor reads all rows: a seek could be misdirected by a corrupt key. */
 async function copyRows(from: LmdbStore, to: LmdbStore, signal: AbortSignal | undefined, copy: (row: UmemEntry) => void): Promise<void> {
   let slice: UmemEntry[] = [];
-  let count = 0;
+  let [count, sliceBytes] = [0, 0];
   const write = (): void => {
     to.transactionSync(() => slice.forEach(copy));
     count += slice.length;
-    slice = [];
+    [slice, sliceBytes] = [[], 0];
   };
   for (const row of from.getRange({ start: undefined, end: undefined })) {
-    if (slice.push(row) < SLICE_ROWS) continue;
+    sliceBytes += row.value.length;
+    if (slice.push(row) < SLICE_ROWS && sliceBytes < SLICE_BYTES) continue;
     write();
     await nextTurn();
     if (signal?.aborted) throw new DaosError('CANCELED', 'the rewrite of the index was cancelled');
@@ -66,6 +73,10 @@ async function copyRows(from: LmdbStore, to: LmdbStore, signal: AbortSignal | un
   write();
   const { entryCount = count } = from.getStats();
   if (count !== entryCount) throw beyondRepair(`${count} of its ${entryCount} records can be read`);
+}
+
+function appendRow(to: LmdbStore, key: Uint8Array, value: Uint8Array): void {
+  if (!to.putSync(storeKey(key), value, { append: true })) throw new DaosError('DF_INVAL', 'the records of the index are out of order');
 }
 
 function storeKey(bytes: Uint8Array): StoreKey {
