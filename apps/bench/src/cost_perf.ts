@@ -43,8 +43,8 @@ export function costProgram(): Command {
     .option('--peers <list>', `${namesOf(PEERS)} (default: those that are installed)`, selectionOf(PEERS))
     .option('--engines <n>', 'number of engines, each with one target, and of OSDs', wholeNumber, 5)
     .option('--in-flight <n>', 'number of concurrent calls', wholeNumber, 16)
-    .option('--seconds <s>', 'measured time of each row', positiveSeconds, 1.2)
-    .option('--warm-up <s>', 'time for which each row runs before it is measured', positiveSeconds, 0.5)
+    .option('--seconds <s>', 'measured time of each row', positiveSeconds, 3)
+    .option('--warm-up <s>', 'time for which each row runs before it is measured', positiveSeconds, 5)
     .option('--dir <dir>', 'directory on the disk to measure', tmpdir())
     .option('--json', 'print one JSON object per row, as soon as it is measured');
 }

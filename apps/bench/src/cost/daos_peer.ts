@@ -17,8 +17,6 @@ import { kernelCounters, untilIdle, type Counters, type Measurement, type Peer, 
 import { parseFrameTrace, serialRoundTrips } from './round_trips.js';
 
 const CONTAINER_LABEL = 'cost';
-/** The first workload of a class runs code that V8 has not optimized yet, in every engine. */
-const FIRST_WARM_UP_FACTOR = 6;
 /** The pause lets the messages that follow an operation finish before the next one is traced. */
 const TRACED = { operations: 8, pauseMs: 10 };
 const TRACE_MASK = 'hg=DEBUG';
@@ -49,7 +47,6 @@ export class DaosPeer implements Peer {
 
   async measure(redundancy: Redundancy, workload: Workload): Promise<Measurement> {
     const { dir, inFlight, warmUp, seconds, signal } = this.options;
-    const warmUpSeconds = this.cont ? warmUp : warmUp * FIRST_WARM_UP_FACTOR;
     this.cont ??= await this.createContainer(redundancy);
     const call = await prepareCall(this.cont, redundancy.objectClass, workload);
     let calls = 0;
@@ -60,7 +57,7 @@ export class DaosPeer implements Peer {
     const pids = this.system.enginePids();
     const kernel = (): Counters => ({ ...kernelCounters(process.pid, pids, dir), operations: calls * (workload.batch ?? 1) });
 
-    await measure(inFlight, inFlight, next, { secondsMin: warmUpSeconds });
+    await measure(inFlight, inFlight, next, { secondsMin: warmUp });
     // Reading the metrics costs CPU time, so it happens outside the kernel's counters.
     const before = { ...(await this.metrics()), ...kernel() };
     await measure(inFlight, inFlight, next, { secondsMin: seconds });
