@@ -36,7 +36,7 @@ const WORKLOADS = {
 
 async function createShard(dir, uuid, layoutVersion) {
   await vosPoolCreate({ dir, uuid, scmBytes: SCM_BYTES, nvmeBytes: 0 });
-  if (layoutVersion === LayoutVersion.CHECKSUMS) return;
+  if (layoutVersion >= LayoutVersion.CHECKSUMS) return;
   const paths = pathsOf(dir, undefined);
   await Promise.all([paths.index, ...paths.logs].map((path) => rm(path)));
   await LmdbUmem.create(paths, SCM_BYTES);

@@ -2,9 +2,10 @@ import { IodType, isDaosError } from '@daos/common';
 import { getLogger } from '@daos/gurt';
 
 import { EMPTY, getU48, viewOf } from './layout/bytes.js';
-import { AkeyHead, DkeyHead, KeyRecord, type Head } from './layout/head.js';
+import { AkeyHead, DkeyHead, KeyRecord, OBJECT_LOG_COUNT_AT, type Head } from './layout/head.js';
 import { ANCHOR_SORT_KEY_BYTES_MAX, PREFIX_BYTES } from './layout/heads.js';
 import { IndexKey } from './layout/index_key.js';
+import { removeSegments } from './layout/log_segments.js';
 import { Space } from './layout/spaces.js';
 import type { Store } from './store.js';
 import { Drains, type Drain } from './umem/drain.js';
@@ -222,7 +223,7 @@ export class Garbage {
   }
 
   private removeDeadAkey({ value }: UmemEntry): boolean {
-    if (!this.removeValues(AkeyHead.decode(0, EMPTY, 0, EMPTY, value))) return false;
+    if (!this.removeValues(AkeyHead.decode(0, EMPTY, 0, EMPTY, value, this.store.umem))) return false;
     this.counts.akeys++;
     return true;
   }
@@ -242,7 +243,9 @@ export class Garbage {
   private removeContainer({ key }: UmemEntry): boolean {
     const containerNo = getU48(viewOf(key), DYING_NO_AT);
     const isEmpty = this.removeBelow(Space.OBJECT, containerNo, ({ value }) => {
-      if (!this.removeDkeys(getU48(viewOf(value), 0))) return false;
+      const view = viewOf(value);
+      if (!this.removeDkeys(getU48(view, 0))) return false;
+      removeSegments(this.store.umem, getU48(view, 0), view.getUint32(OBJECT_LOG_COUNT_AT));
       this.counts.objs++;
       return true;
     });
@@ -257,7 +260,7 @@ export class Garbage {
       const no = KeyRecord.no(viewOf(entry.value));
       this.store.heads.forgetDkey(objectNo, DkeyHead.keyOf(entry.value));
       if (!this.removeAkeys(no)) return false;
-      this.removeLongKey(entry);
+      this.removeSideRows(entry);
       if (no !== 0) this.counts.dkeys++;
       return true;
     });
@@ -265,10 +268,10 @@ export class Garbage {
 
   private removeAkeys(dkeyNo: number): boolean {
     return this.removeBelow(Space.AKEY, dkeyNo, (entry) => {
-      const head = AkeyHead.decode(dkeyNo, EMPTY, 0, EMPTY, entry.value);
+      const head = AkeyHead.decode(dkeyNo, EMPTY, 0, EMPTY, entry.value, this.store.umem);
       this.store.heads.forgetAkey(dkeyNo, AkeyHead.keyOf(entry.value));
       if (head.no !== 0 && !this.removeValues(head)) return false;
-      this.removeLongKey(entry);
+      this.removeSideRows(entry);
       if (head.no !== 0) this.counts.akeys++;
       return true;
     });
@@ -324,9 +327,12 @@ export class Garbage {
     return true;
   }
 
-  private removeLongKey({ key, value }: UmemEntry): void {
+  /** The rows that belong to the head of a dkey or akey. */
+  private removeSideRows({ key, value }: UmemEntry): void {
+    const view = viewOf(value);
+    removeSegments(this.store.umem, KeyRecord.no(view), KeyRecord.logCount(view));
     if (key.length - PREFIX_BYTES <= ANCHOR_SORT_KEY_BYTES_MAX) return;
-    this.store.umem.remove(this.key.space(Space.LONG_KEY).u48(KeyRecord.no(viewOf(value))));
+    this.store.umem.remove(this.key.space(Space.LONG_KEY).u48(KeyRecord.no(view)));
   }
 }
 

@@ -39,11 +39,11 @@ export {
   type VosIterStand,
 } from './iterate/types.js';
 export { VosFlag } from './ops/flags.js';
-export { vosPoolAddChecksums, vosPoolDestroy, vosPoolKill, vosPoolOpen, vosPoolRepair } from './shard/open_shards.js';
+export { vosPoolUpgradeLayout, vosPoolDestroy, vosPoolKill, vosPoolOpen, vosPoolRepair } from './shard/open_shards.js';
 export { vosPoolFinishReplace, vosPoolReplace } from './shard/replace.js';
 export { VosPoolFlag } from './shard/pool_flags.js';
 export { vosHoldsShard, vosPoolCreate, type DataOpener, type VosPoolOpenParams } from './shard/pool_files.js';
-export { DF_VERSION, LayoutVersion, PoolCompat } from './shard/superblock.js';
+export { DF_VERSION, LAYOUT_VERSION, LayoutVersion, PoolCompat } from './shard/superblock.js';
 export { TierFullError, type VosTier } from './tier.js';
 export { TargetTimestamps } from './ts/pool_timestamps.js';
 export { vosPoolHasLostData, vosPoolReset } from './shard/lost_data.js';

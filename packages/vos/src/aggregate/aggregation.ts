@@ -4,19 +4,10 @@ import { assert } from '@daos/gurt';
 import type { Container } from '../container_state.js';
 import { Intent } from '../dtx/view.js';
 import { CollapseMode, collapse } from '../ilog/collapse.js';
-import { IncarnationLog } from '../ilog/incarnation_log.js';
+import type { IncarnationLog } from '../ilog/incarnation_log.js';
 import { PunchMark } from '../ilog/punch_mark.js';
 import { viewOf } from '../layout/bytes.js';
-import {
-  AKEY_LOG_AT,
-  AKEY_MAX_EPOCH_AT,
-  AkeyHead,
-  DkeyHead,
-  KeyRecord,
-  OBJECT_MAX_WRITE_AT,
-  ObjectHead,
-  type Head,
-} from '../layout/head.js';
+import { AKEY_MAX_EPOCH_AT, AkeyHead, DkeyHead, OBJECT_MAX_WRITE_AT, ObjectHead, type Head } from '../layout/head.js';
 import { Space } from '../layout/spaces.js';
 import { unitOidDecode } from '../layout/unit_oid.js';
 import { maxOf } from '../value/extent/extent_ref.js';
@@ -206,8 +197,8 @@ export class Aggregation {
     const { filter, work } = this;
     const view = viewOf(value);
     if (view.getBigUint64(AKEY_MAX_EPOCH_AT) > filter) return true;
-    const log = IncarnationLog.decode(value, AKEY_LOG_AT, KeyRecord.logCount(view), view);
-    if (log.count === 0 || log.isCorrupted || log.entry(log.count - 1).epoch > filter) return true;
+    const newest = AkeyHead.newestLogEpoch(view);
+    if (newest === undefined || newest > filter) return true;
     return parent.stateAt(work.range.hi, work.view).punch.epoch > filter;
   }
 

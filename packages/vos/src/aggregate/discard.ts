@@ -3,10 +3,10 @@ import { DaosError, EPOCH_MAX, IodType, type Epoch, type EpochRange, type KeyFla
 import type { Container } from '../container_state.js';
 import { Intent } from '../dtx/view.js';
 import { CollapseMode, collapse } from '../ilog/collapse.js';
-import { IncarnationLog, type LogEntry } from '../ilog/incarnation_log.js';
+import type { IncarnationLog, LogEntry } from '../ilog/incarnation_log.js';
 import { MINOR_MAX, PunchMark } from '../ilog/punch_mark.js';
 import { viewOf } from '../layout/bytes.js';
-import { AKEY_LOG_AT, AKEY_MAX_EPOCH_AT, AkeyHead, KeyRecord, OBJECT_MAX_WRITE_AT, ObjectHead, type Head } from '../layout/head.js';
+import { AKEY_MAX_EPOCH_AT, AkeyHead, OBJECT_MAX_WRITE_AT, ObjectHead, type Head } from '../layout/head.js';
 import { isSameOid } from '../layout/heads.js';
 import { Space } from '../layout/spaces.js';
 import { unitOidDecode } from '../layout/unit_oid.js';
@@ -182,8 +182,8 @@ export class Discard {
     const view = viewOf(value);
     const { lo } = this.work.range;
     if (view.getBigUint64(AKEY_MAX_EPOCH_AT) >= lo) return true;
-    const log = IncarnationLog.decode(value, AKEY_LOG_AT, KeyRecord.logCount(view), view);
-    return log.count === 0 || log.entry(log.count - 1).epoch >= lo;
+    const newest = AkeyHead.newestLogEpoch(view);
+    return newest === undefined || newest >= lo;
   }
 
   private async values(path: Path, { kind }: AkeyHead, until: Epoch): Promise<Left> {

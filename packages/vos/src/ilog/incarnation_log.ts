@@ -6,7 +6,10 @@ import { EntryStatus, type LogState, type LogViewer } from './log_state.js';
 const ENTRY_BYTES = 16;
 /** In the stored number of entries: what the log stands for is corrupt. */
 const CORRUPTED = 0x8000_0000;
-const COUNT_MASK = 0x7fff_ffff;
+/** In the stored number of entries: the older ones are in segments, and are not counted. */
+const SEGMENTED = 0x4000_0000;
+const COUNT_MASK = 0x3fff_ffff;
+const NO_SEGMENTS: readonly Uint8Array[] = [];
 const VERSION_MASK = 0xff_ffff;
 /** Later than all epochs. */
 const NEVER = 1n << 64n;
@@ -39,11 +42,17 @@ export interface LogEntry {
   readonly punchMinor: number;
 }
 
+/** Where the segments of a log are stored, by their ordinal. */
+export interface SegmentStore {
+  put(ordinal: number, bytes: Uint8Array): void;
+  remove(ordinal: number): void;
+}
+
 /**
  * Answers whether an object, dkey or akey exists at an epoch: creations and punches, one entry per epoch,
  * oldest first. An entry has the minor epoch of its update and of its punch (0: none); it is a punch when the
  * punch came last. Stored as: epoch u64 | update minor u16 | punch minor u16 | owning transaction u32 (0:
- * committed).
+ * committed). The head has the newest entries, at least one; those of a long log before them are in segments.
  */
 export class IncarnationLog {
   // made with their first entry: an array that grows has room for sixteen more, and most logs have one
@@ -53,6 +62,9 @@ export class IncarnationLog {
   private owners: number[] = [];
   /** Entries of transactions that are not committed. */
   private ownedCount = 0;
+  private punchCount = 0;
+  /** `ends`: the entry after each stored segment that is up to date. `stored` also counts those that are not. */
+  private segments: { readonly ends: number[]; stored: number } | undefined;
   /** Counts changes, modulo 2^24. */
   version = 0;
   /** See `isPlainAt`. */
@@ -60,19 +72,29 @@ export class IncarnationLog {
   isCorrupted = false;
 
   /** DER_DF_INVAL when the bytes are no log. */
-  static decode(bytes: Uint8Array, at: number, countField: number, view = viewOf(bytes)): IncarnationLog {
+  static decode(bytes: Uint8Array, at: number, countField: number, view = viewOf(bytes), segments = NO_SEGMENTS): IncarnationLog {
     const log = new IncarnationLog();
     const count = countField & COUNT_MASK;
     if (at + count * ENTRY_BYTES > bytes.length) throw damaged(`${count} entries in ${bytes.length - at} bytes`);
     log.isCorrupted = countField >= CORRUPTED;
-    for (let i = 0; i < count; i++) {
-      const entry = at + i * ENTRY_BYTES;
-      const epoch = view.getBigUint64(entry);
-      if (i > 0 && epoch <= (log.epochs[i - 1] as Epoch)) throw damaged(`epoch ${epoch} follows ${log.epochs[i - 1]}`);
-      log.insert(i, epoch, view.getUint32(entry + 8), view.getUint32(entry + 12));
+    if (IncarnationLog.isSegmented(countField)) {
+      if (segments.length === 0) throw damaged('its older entries are missing');
+      const ends = segments.map((segment) => log.append(viewOf(segment), 0, Math.floor(segment.length / ENTRY_BYTES)));
+      log.segments = { ends, stored: ends.length };
     }
+    log.append(view, at, count);
     log.notePlain();
     return log;
+  }
+
+  static isSegmented(countField: number): boolean {
+    return (countField & SEGMENTED) !== 0;
+  }
+
+  /** The epoch of the newest entry of a stored log; undefined when it is empty or corrupt. Needs no segments. */
+  static newestEpoch(view: DataView, at: number, countField: number): Epoch | undefined {
+    const bytes = IncarnationLog.bytesFor(countField);
+    return bytes === 0 || countField >= CORRUPTED ? undefined : view.getBigUint64(at + bytes - ENTRY_BYTES);
   }
 
   /** Bytes of a stored log, from its stored number of entries. */
@@ -86,11 +108,17 @@ export class IncarnationLog {
 
   /** The number of entries as it is stored. */
   get countField(): number {
-    return this.isCorrupted ? (this.epochs.length | CORRUPTED) >>> 0 : this.epochs.length;
+    const { headFrom } = this;
+    return ((this.epochs.length - headFrom) | (headFrom > 0 ? SEGMENTED : 0) | (this.isCorrupted ? CORRUPTED : 0)) >>> 0;
   }
 
   get encodedBytes(): number {
-    return this.epochs.length * ENTRY_BYTES;
+    return (this.epochs.length - this.headFrom) * ENTRY_BYTES;
+  }
+
+  /** The first entry that is stored in the head. */
+  private get headFrom(): number {
+    return this.segments?.ends.at(-1) ?? 0;
   }
 
   /** True when all entries count for everybody. */
@@ -106,12 +134,34 @@ export class IncarnationLog {
     return this.plainFrom <= epoch;
   }
 
+  /** Writes the entries of the head. */
   encode(view: DataView, at: number): void {
-    for (let i = 0; i < this.epochs.length; i++) {
-      view.setBigUint64(at + i * ENTRY_BYTES, this.epochs[i] as Epoch);
-      view.setUint32(at + i * ENTRY_BYTES + 8, this.minors[i] as number);
-      view.setUint32(at + i * ENTRY_BYTES + 12, this.owners[i] as number);
+    this.encodeRange(view, at, this.headFrom, this.epochs.length);
+  }
+
+  /** False when `storeSegments` would do nothing. */
+  needsSegments(entriesEach: number): boolean {
+    return this.epochs.length - this.headFrom > 2 * entriesEach || this.segments?.ends.length !== this.segments?.stored;
+  }
+
+  /** Brings the stored segments up to date, and leaves at most twice `entriesEach` in the head, which must be stored next. */
+  storeSegments(store: SegmentStore, entriesEach: number): void {
+    const { ends, stored } = (this.segments ??= { ends: [], stored: 0 });
+    for (let from = this.headFrom; this.epochs.length - from > 2 * entriesEach; from += entriesEach) {
+      const bytes = new Uint8Array(entriesEach * ENTRY_BYTES);
+      this.encodeRange(viewOf(bytes), 0, from, from + entriesEach);
+      store.put(ends.length, bytes);
+      ends.push(from + entriesEach);
     }
+    for (let ordinal = ends.length; ordinal < stored; ordinal++) store.remove(ordinal);
+    this.segments.stored = ends.length;
+    this.version = (this.version + 1) & VERSION_MASK;
+  }
+
+  /** For a head that is being removed. From now on it would be stored with all entries. */
+  removeSegments(store: SegmentStore): void {
+    for (let ordinal = 0; ordinal < (this.segments?.stored ?? 0); ordinal++) store.remove(ordinal);
+    this.segments = undefined;
   }
 
   entry(i: number): LogEntry {
@@ -235,7 +285,7 @@ export class IncarnationLog {
     while (at > 0 && (this.epochs[at - 1] as Epoch) > epoch) at--;
     if (action === LogAction.CHANGE) {
       const kept = (this.minors[at - 1] as number) & (isPunch ? 0xffff_0000 : 0xffff);
-      this.minors[at - 1] = (kept | bits) >>> 0;
+      this.setMinors(at - 1, (kept | bits) >>> 0);
     } else {
       this.insert(at, epoch, bits >>> 0, owner);
     }
@@ -253,7 +303,7 @@ export class IncarnationLog {
     } else {
       const own = this.entry(at);
       if (own.updateMinor >= updateMinor && own.punchMinor >= punchMinor) return false;
-      this.minors[at] = ((Math.max(own.updateMinor, updateMinor) << 16) | Math.max(own.punchMinor, punchMinor)) >>> 0;
+      this.setMinors(at, ((Math.max(own.updateMinor, updateMinor) << 16) | Math.max(own.punchMinor, punchMinor)) >>> 0);
     }
     this.changed();
     return true;
@@ -269,7 +319,7 @@ export class IncarnationLog {
       this.removeAt(at);
       return true;
     }
-    this.minors[at] = (updateMinor << 16) >>> 0;
+    this.setMinors(at, (updateMinor << 16) >>> 0);
     this.changed();
     return true;
   }
@@ -285,8 +335,40 @@ export class IncarnationLog {
     }
   }
 
+  private encodeRange(view: DataView, start: number, from: number, to: number): void {
+    for (let i = from, at = start; i < to; i++, at += ENTRY_BYTES) {
+      view.setBigUint64(at, this.epochs[i] as Epoch);
+      view.setUint32(at + 8, this.minors[i] as number);
+      view.setUint32(at + 12, this.owners[i] as number);
+    }
+  }
+
+  /** Adds stored entries, and returns the new count. */
+  private append(view: DataView, start: number, count: number): number {
+    for (let at = start; at < start + count * ENTRY_BYTES; at += ENTRY_BYTES) {
+      const epoch = view.getBigUint64(at);
+      const last = this.epochs.at(-1);
+      if (last !== undefined && epoch <= last) throw damaged(`epoch ${epoch} follows ${last}`);
+      this.insert(this.epochs.length, epoch, view.getUint32(at + 8), view.getUint32(at + 12));
+    }
+    return this.epochs.length;
+  }
+
+  /** Moves the entries from the segment of `at` on back into the head. */
+  private invalidateFrom(at: number): void {
+    while (this.headFrom > at) this.segments?.ends.pop();
+  }
+
+  private setMinors(at: number, minors: number): void {
+    this.invalidateFrom(at);
+    this.punchCount += punchesIn(minors) - punchesIn(this.minors[at] as number);
+    this.minors[at] = minors;
+  }
+
   private insert(at: number, epoch: Epoch, minors: number, owner: number): void {
+    this.invalidateFrom(at);
     if (owner !== 0) this.ownedCount++;
+    this.punchCount += punchesIn(minors);
     if (this.epochs.length === 0) {
       this.epochs = [epoch];
       this.minors = [minors];
@@ -301,6 +383,7 @@ export class IncarnationLog {
   /** An entry of a transaction counts from now on. DER_NONEXIST when there is none. */
   persist(epoch: Epoch, owner: number): void {
     const at = this.entryOf(epoch, owner);
+    this.invalidateFrom(at);
     this.owners[at] = 0;
     this.ownedCount--;
     this.changed();
@@ -313,7 +396,10 @@ export class IncarnationLog {
 
   /** @internal For collapsing: takes one entry out. */
   removeAt(at: number): void {
+    // The head keeps at least one entry.
+    this.invalidateFrom(Math.max(0, Math.min(at, this.epochs.length - 2)));
     if (this.owners[at] !== 0) this.ownedCount--;
+    this.punchCount -= punchesIn(this.minors[at] as number);
     this.epochs.splice(at, 1);
     this.minors.splice(at, 1);
     this.owners.splice(at, 1);
@@ -337,7 +423,9 @@ export class IncarnationLog {
   }
 
   private find(epoch: Epoch): number {
-    return this.epochs.lastIndexOf(epoch);
+    let at = this.epochs.length - 1;
+    while (at >= 0 && (this.epochs[at] as Epoch) > epoch) at--;
+    return at >= 0 && this.epochs[at] === epoch ? at : -1;
   }
 
   private changed(): void {
@@ -346,11 +434,13 @@ export class IncarnationLog {
   }
 
   private notePlain(): void {
-    const { epochs, minors } = this;
-    let isPlain = epochs.length > 0 && this.ownedCount === 0 && !this.isCorrupted;
-    for (let i = 0; isPlain && i < minors.length; i++) isPlain = ((minors[i] as number) & 0xffff) === 0;
-    this.plainFrom = isPlain ? (epochs[0] as Epoch) : NEVER;
+    const isPlain = this.epochs.length > 0 && this.ownedCount === 0 && this.punchCount === 0 && !this.isCorrupted;
+    this.plainFrom = isPlain ? (this.epochs[0] as Epoch) : NEVER;
   }
+}
+
+function punchesIn(minors: number): number {
+  return (minors & 0xffff) === 0 ? 0 : 1;
 }
 
 function damaged(how: string): DaosError {

@@ -2,10 +2,11 @@ import { DaosError, IodType, uuidFromBytes } from '@daos/common';
 
 import type { IncarnationLog } from '../ilog/incarnation_log.js';
 import { LogState } from '../ilog/log_state.js';
-import { EMPTY, compareBytes, ownCopy, viewOf } from '../layout/bytes.js';
-import { AkeyHead, DkeyHead, KeyRecord, ObjectHead } from '../layout/head.js';
+import { EMPTY, compareBytes, getU48, ownCopy, viewOf } from '../layout/bytes.js';
+import { AkeyHead, DkeyHead, KeyRecord, OBJECT_MAX_WRITE_AT, ObjectHead } from '../layout/head.js';
 import { PREFIX_BYTES } from '../layout/heads.js';
 import { IndexKey } from '../layout/index_key.js';
+import type { SegmentSource } from '../layout/log_segments.js';
 import { Space } from '../layout/spaces.js';
 import { unitOidDecode } from '../layout/unit_oid.js';
 import { appendAnchorKey, appendAnchorNo } from '../ops/list/anchor.js';
@@ -26,7 +27,7 @@ interface KeyKind {
   readonly type: typeof VosIterType.OBJ | typeof VosIterType.DKEY | typeof VosIterType.AKEY;
   readonly space: number;
   readonly noOf: (value: Uint8Array) => number;
-  readonly logOf: (value: Uint8Array) => IncarnationLog;
+  readonly logOf: (value: Uint8Array, source: SegmentSource) => IncarnationLog;
   /** The level below. */
   readonly childOf: (value: Uint8Array) => VosIterType | undefined;
 }
@@ -34,15 +35,15 @@ interface KeyKind {
 export const OBJECTS: KeyKind = {
   type: VosIterType.OBJ,
   space: Space.OBJECT,
-  noOf: (value) => ObjectHead.decode(0, EMPTY, 0, EMPTY, value).no,
-  logOf: (value) => ObjectHead.decode(0, EMPTY, 0, EMPTY, value).log,
+  noOf: (value) => getU48(viewOf(value), 0),
+  logOf: (value, source) => ObjectHead.decode(0, EMPTY, 0, EMPTY, value, source).log,
   childOf: () => VosIterType.DKEY,
 };
 export const DKEYS: KeyKind = {
   type: VosIterType.DKEY,
   space: Space.DKEY,
   noOf: (value) => KeyRecord.no(viewOf(value)),
-  logOf: (value) => DkeyHead.logOf(value),
+  logOf: DkeyHead.logOf,
   childOf: () => VosIterType.AKEY,
 };
 export const AKEYS: KeyKind = {
@@ -110,7 +111,7 @@ export class KeyLevel implements Level {
     const no = kind.noOf(value);
     // the place of a removed key
     if (no === 0) return undefined;
-    const log = kind.logOf(value);
+    const log = kind.logOf(value, context.store.umem);
     const state = new LogState().reset(parent.state);
     log.parse(context.range.hi, context.bound, context.view, state);
     const isShown = this.isShown(row, log, state, budget);
@@ -161,7 +162,7 @@ export class KeyLevel implements Level {
     const { kind } = this;
     const common = { epoch: state.create, punchEpoch: state.punch.epoch, objectPunchEpoch, isCorrupted };
     if (kind.type === VosIterType.OBJ) {
-      const { maxWrite } = ObjectHead.decode(0, EMPTY, 0, EMPTY, value);
+      const maxWrite = viewOf(value).getBigUint64(OBJECT_MAX_WRITE_AT);
       return {
         type: kind.type,
         oid: unitOidDecode(key.subarray(PREFIX_BYTES)),

@@ -5,6 +5,7 @@ import { ValueRecord, isSoleSingle, singleBytes, singleEncode } from '../value/v
 import { Slab } from '../umem/slab.js';
 import { EMPTY, copyBytes, getU48, ownCopy, setU48, viewOf } from './bytes.js';
 import { IncarnationLog } from '../ilog/incarnation_log.js';
+import { readLog, type SegmentSource } from './log_segments.js';
 
 /**
  * Heads are the index records of objects, dkeys and akeys, kept decoded in memory and written back when a
@@ -41,6 +42,7 @@ export abstract class Head {
 const OBJECT_FIXED_BYTES = 18;
 /** Where the highest epoch of a stored object's modifications stands. */
 export const OBJECT_MAX_WRITE_AT = 6;
+export const OBJECT_LOG_COUNT_AT = 14;
 const SYNC_BYTES = 8;
 
 export class ObjectHead extends Head {
@@ -49,11 +51,11 @@ export class ObjectHead extends Head {
   /** Transactions at or below it are all decided. */
   sync: Epoch = 0n;
 
-  static decode(parent: number, key: Uint8Array, hash: number, indexKey: Uint8Array, bytes: Uint8Array): ObjectHead {
+  static decode(parent: number, key: Uint8Array, hash: number, indexKey: Uint8Array, bytes: Uint8Array, source: SegmentSource): ObjectHead {
     const view = viewOf(bytes);
     const head = new ObjectHead(parent, key, hash, indexKey, getU48(view, 0));
     head.maxWrite = view.getBigUint64(6);
-    head.log = IncarnationLog.decode(bytes, OBJECT_FIXED_BYTES, view.getUint32(14));
+    head.log = readLog(source, bytes, view, OBJECT_FIXED_BYTES, view.getUint32(OBJECT_LOG_COUNT_AT));
     const end = OBJECT_FIXED_BYTES + head.log.encodedBytes;
     if (bytes.length >= end + SYNC_BYTES) head.sync = view.getBigUint64(end);
     return head;
@@ -66,7 +68,7 @@ export class ObjectHead extends Head {
   override encode(_into: Uint8Array, view: DataView): void {
     setU48(view, 0, this.no);
     view.setBigUint64(6, this.maxWrite);
-    view.setUint32(14, this.log.countField);
+    view.setUint32(OBJECT_LOG_COUNT_AT, this.log.countField);
     this.log.encode(view, OBJECT_FIXED_BYTES);
     if (this.sync > 0n) view.setBigUint64(OBJECT_FIXED_BYTES + this.log.encodedBytes, this.sync);
   }
@@ -97,16 +99,16 @@ export class DkeyHead extends Head {
   /** In memory only: index key of an akey that was there when one was looked for last. */
   akeyFound: Uint8Array | undefined;
 
-  static decode(parent: number, key: Uint8Array, hash: number, indexKey: Uint8Array, bytes: Uint8Array): DkeyHead {
+  static decode(parent: number, key: Uint8Array, hash: number, indexKey: Uint8Array, bytes: Uint8Array, source: SegmentSource): DkeyHead {
     const view = viewOf(bytes);
     const head = new DkeyHead(parent, key, hash, indexKey, KeyRecord.no(view));
-    head.log = DkeyHead.logOf(bytes, view);
+    head.log = DkeyHead.logOf(bytes, source, view);
     return head;
   }
 
   /** The log of a stored dkey. */
-  static logOf(bytes: Uint8Array, view = viewOf(bytes)): IncarnationLog {
-    return IncarnationLog.decode(bytes, KeyRecord.FIXED_BYTES, KeyRecord.logCount(view));
+  static logOf(bytes: Uint8Array, source: SegmentSource, view = viewOf(bytes)): IncarnationLog {
+    return readLog(source, bytes, view, DKEY_LOG_AT, KeyRecord.logCount(view));
   }
 
   /** The key of a stored dkey. */
@@ -117,7 +119,7 @@ export class DkeyHead extends Head {
   }
 
   override get encodedBytes(): number {
-    return KeyRecord.FIXED_BYTES + IncarnationLog.bytesFor(this.log.count) + this.key.length;
+    return KeyRecord.FIXED_BYTES + this.log.encodedBytes + this.key.length;
   }
 
   override encode(into: Uint8Array, view: DataView): void {
@@ -125,7 +127,7 @@ export class DkeyHead extends Head {
     view.setUint16(6, this.key.length);
     view.setUint32(8, this.log.countField);
     this.log.encode(view, KeyRecord.FIXED_BYTES);
-    into.set(this.key, KeyRecord.FIXED_BYTES + IncarnationLog.bytesFor(this.log.count));
+    into.set(this.key, KeyRecord.FIXED_BYTES + this.log.encodedBytes);
   }
 }
 
@@ -172,7 +174,7 @@ export class AkeyHead extends Head {
   private packedEpoch: Epoch = 0n;
   private isPacked = false;
 
-  static decode(parent: number, key: Uint8Array, hash: number, indexKey: Uint8Array, bytes: Uint8Array): AkeyHead {
+  static decode(parent: number, key: Uint8Array, hash: number, indexKey: Uint8Array, bytes: Uint8Array, source: SegmentSource): AkeyHead {
     const view = viewOf(bytes);
     const head = new AkeyHead(parent, key, hash, indexKey, KeyRecord.no(view));
     const logCount = KeyRecord.logCount(view);
@@ -184,7 +186,7 @@ export class AkeyHead extends Head {
     head.recordSize = view.getUint32(16);
     head.maxEpoch = view.getBigUint64(AKEY_MAX_EPOCH_AT);
     head.widthClasses = view.getBigUint64(28);
-    head.log = IncarnationLog.decode(bytes, AKEY_LOG_AT, logCount);
+    head.log = readLog(source, bytes, view, AKEY_LOG_AT, logCount);
     let at = AKEY_LOG_AT + IncarnationLog.bytesFor(logCount) + KeyRecord.keyBytes(view);
     const count = view.getUint16(AKEY_VALUES_AT);
     if (count === 1 && isSoleSingle(bytes, at)) {
@@ -248,7 +250,7 @@ export class AkeyHead extends Head {
   /** Makes a row with all but the value. */
   private layRow(valueBytes: number): DataView {
     this.isPacked = true;
-    this.valueAt = AKEY_LOG_AT + IncarnationLog.bytesFor(this.log.count) + this.key.length;
+    this.valueAt = AKEY_LOG_AT + this.log.encodedBytes + this.key.length;
     this.rowVersion = this.log.version;
     this.row = rows.take(this.valueAt + valueBytes);
     const view = viewOf(this.row);
@@ -277,8 +279,14 @@ export class AkeyHead extends Head {
     return this.isPacked ? this.valueAt : 0;
   }
 
-  static logOf(bytes: Uint8Array): IncarnationLog {
-    return IncarnationLog.decode(bytes, AKEY_LOG_AT, KeyRecord.logCount(viewOf(bytes)));
+  static logOf(bytes: Uint8Array, source: SegmentSource): IncarnationLog {
+    const view = viewOf(bytes);
+    return readLog(source, bytes, view, AKEY_LOG_AT, KeyRecord.logCount(view));
+  }
+
+  /** Undefined when the log is empty or corrupt. */
+  static newestLogEpoch(view: DataView): Epoch | undefined {
+    return IncarnationLog.newestEpoch(view, AKEY_LOG_AT, KeyRecord.logCount(view));
   }
 
   static keyOf(bytes: Uint8Array): Uint8Array {
@@ -288,7 +296,7 @@ export class AkeyHead extends Head {
   }
 
   override get encodedBytes(): number {
-    const fixed = AKEY_LOG_AT + IncarnationLog.bytesFor(this.log.count) + this.key.length;
+    const fixed = AKEY_LOG_AT + this.log.encodedBytes + this.key.length;
     return fixed + (this.isPacked ? this.row.length - this.valueAt : valuesBytes(this.values));
   }
 
@@ -315,7 +323,7 @@ export class AkeyHead extends Head {
     view.setBigUint64(28, this.widthClasses);
     let at = AKEY_LOG_AT;
     this.log.encode(view, at);
-    at += IncarnationLog.bytesFor(this.log.count);
+    at += this.log.encodedBytes;
     copyBytes(this.key, 0, this.key.length, into, at);
     return at + this.key.length;
   }

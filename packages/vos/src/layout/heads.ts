@@ -5,6 +5,7 @@ import { bytesEqual, getU48, hash32, ownCopy, setU48, viewOf } from './bytes.js'
 import { AKEY_LOG_AT, AkeyHead, DkeyHead, Head, ObjectHead, headKey } from './head.js';
 import { HeadCache } from './head_cache.js';
 import { IndexKey } from './index_key.js';
+import { segmentsOf } from './log_segments.js';
 import { MURMUR_BYTES } from './murmur.js';
 import { COLLISIONS_MAX, appendSortKey, mayCollide } from './sort_key.js';
 import { Meta, Space } from './spaces.js';
@@ -29,7 +30,7 @@ const HASHED_INDEX_KEY_BYTES = PREFIX_BYTES + 1 + MURMUR_BYTES + 1;
 const VACANT = new Uint8Array(AKEY_LOG_AT);
 const ENCODE_BYTES_MIN = 16 * 1024;
 
-type Decode<H extends Head> = (parent: number, key: Uint8Array, hash: number, indexKey: Uint8Array, bytes: Uint8Array) => H;
+type Decode<H extends Head> = (parent: number, key: Uint8Array, hash: number, indexKey: Uint8Array, bytes: Uint8Array, umem: Umem) => H;
 
 /**
  * All heads of one pool: finds them in the cache or the index, makes new ones, and writes the changed ones
@@ -60,6 +61,8 @@ export class Heads {
 
   constructor(
     private readonly umem: Umem,
+    /** Entries in a segment of an incarnation log. Infinity for a layout without segments. */
+    private readonly segmentEntries: number,
     { objectBits, dkeyBits, akeyBits }: HeadSlots = HEAD_SLOTS,
   ) {
     const onEvict = (head: Head): void => this.evicted(head);
@@ -106,7 +109,7 @@ export class Heads {
     objectKey(this.key, container).raw(this.oidBytes);
     const stored = this.umem.get(this.key);
     if (!stored) return undefined;
-    const head = ObjectHead.decode(container, ownCopy(this.oidBytes), hash, this.key.copy(), stored);
+    const head = ObjectHead.decode(container, ownCopy(this.oidBytes), hash, this.key.copy(), stored, this.umem);
     this.objects.add(head);
     return head;
   }
@@ -177,6 +180,7 @@ export class Heads {
     if (head instanceof AkeyHead) this.akeys.forget(head);
     else if (head instanceof DkeyHead) this.dkeys.forget(head);
     else this.objects.forget(head as ObjectHead);
+    head.log.removeSegments(segmentsOf(this.umem, head.no));
     this.key.assign(head.indexKey);
     if (this.hasSuccessor(head)) this.umem.put(this.key, VACANT);
     else this.umem.remove(this.key);
@@ -227,7 +231,7 @@ export class Heads {
     const hash = hash32(key, parent);
     const cached = cache.find(parent, key, hash);
     if (cached) return cached;
-    const head = decode(parent, headKey(key), hash, indexKey, stored);
+    const head = decode(parent, headKey(key), hash, indexKey, stored, this.umem);
     cache.add(head);
     return head;
   }
@@ -276,6 +280,7 @@ export class Heads {
   private write(head: Head): void {
     if (!head.isDirty) return;
     head.isDirty = false;
+    if (head.log.needsSegments(this.segmentEntries)) head.log.storeSegments(segmentsOf(this.umem, head.no), this.segmentEntries);
     const row = head.storedRow;
     if (row) {
       this.umem.put(this.key.assign(head.indexKey), row);
@@ -308,7 +313,7 @@ export class Heads {
       const stored = this.umem.get(this.key);
       if (!stored) return undefined;
       if (collides && !bytesEqual(keyOf(stored), key)) continue;
-      const head = decode(parent, headKey(key), hash, this.key.copy(), stored);
+      const head = decode(parent, headKey(key), hash, this.key.copy(), stored, this.umem);
       cache.add(head);
       return head;
     }

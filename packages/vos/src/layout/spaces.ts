@@ -21,6 +21,7 @@
  *   LIVE        · akey no, lo                             → extent, or what shows of one that stands in VALUE
  *   TIME        · akey no, epoch descending, minor descending, lo, nr → (empty) the extents in VALUE by age
  *   LONG_KEY    · no                                      → sort key that does not fit into a listing anchor
+ *   LOG_SEGMENT · no, ordinal                             → older entries of a long incarnation log
  *   LOGGED_DATA · byte offset                             → bytes of the data file; in the log only, never in the index
  */
 export const Space = {
@@ -39,6 +40,7 @@ export const Space = {
   LIVE: 0x53,
   TIME: 0x54,
   LONG_KEY: 0x58,
+  LOG_SEGMENT: 0x59,
   LOGGED_DATA: 0xe0,
 } as const;
 

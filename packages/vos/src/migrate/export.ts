@@ -133,7 +133,7 @@ class Export {
     for (const { key, value } of this.dkeyRows(objectNo, start?.dkey)) {
       if (this.isFull()) return { dkey: key };
       const { lo, hi } = this.request.epr;
-      const log = copyLog(DkeyHead.logOf(value), lo, hi, this.counts);
+      const log = copyLog(DkeyHead.logOf(value, this.container.store.umem), lo, hi, this.counts);
       this.unwritten = { key: DkeyHead.keyOf(value), log };
       if (log.entries.length > 0 || log.isCorrupted) this.writeDkey();
       const isSame = start !== undefined && Buffer.compare(start.dkey, key) === 0;
@@ -148,13 +148,13 @@ class Export {
     const { lo, hi } = this.request.epr;
     for (const { key, value } of this.below(Space.AKEY, dkeyNo, start?.akey)) {
       if (this.isFull()) return { akey: key };
-      const log = copyLog(AkeyHead.logOf(value), lo, hi, this.counts);
+      const log = copyLog(AkeyHead.logOf(value, this.container.store.umem), lo, hi, this.counts);
       const hasValues = viewOf(value).getBigUint64(AKEY_MAX_EPOCH_AT) >= lo;
       this.passed++;
       if (!hasValues && log.entries.length === 0 && !log.isCorrupted) continue;
       this.writeDkey();
       // not from the cache, which is for those who come back
-      const head = AkeyHead.decode(dkeyNo, EMPTY, 0, key, value);
+      const head = AkeyHead.decode(dkeyNo, EMPTY, 0, key, value, this.container.store.umem);
       this.writer.akey(AkeyHead.keyOf(value), head.kind, log);
       if (!hasValues) continue;
       this.passed--;

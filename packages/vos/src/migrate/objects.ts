@@ -27,7 +27,7 @@ export function vosShardObjects(container: VosContainer, limit: number, anchor?:
     .filter(({ value }) => getU48(viewOf(value), 0) !== 0)
     .map(({ key, value }): VosShardObject => {
       const name = key.subarray(PREFIX_BYTES);
-      const { log } = ObjectHead.decode(no, name, 0, key, value);
+      const { log } = ObjectHead.decode(no, name, 0, key, value, store.umem);
       return { oid: unitOidDecode(name), since: log.count > 0 ? log.entry(0).epoch : 0n };
     });
   return { items, next: rows.length < limit ? undefined : rows.at(-1)?.key };

@@ -151,11 +151,11 @@ export class NewerSearch {
       );
     for (const { value } of rows) {
       if (space === Space.DKEY) {
-        this.checkLog({ log: DkeyHead.logOf(value) }, true);
+        this.checkLog({ log: DkeyHead.logOf(value, store.umem) }, true);
         this.checkBelow(Space.AKEY, KeyRecord.no(viewOf(value)));
         continue;
       }
-      const akey = AkeyHead.decode(parentNo, value, 0, value, value);
+      const akey = AkeyHead.decode(parentNo, value, 0, value, value, store.umem);
       this.checkLog(akey, true);
       this.checkValues(akey, []);
     }

@@ -225,7 +225,7 @@ export class Punch {
     for (const { key, value } of this.akeysOf(dkey)) {
       if (punched.has(KeyRecord.no(viewOf(value)))) continue;
       const state = this.sibling.reset(this.atDkey);
-      AkeyHead.logOf(value).parse(epoch, bound, view, state);
+      AkeyHead.logOf(value, this.container.store.umem).parse(epoch, bound, view, state);
       if (state.exists) {
         dkey.akeyFound = key;
         return true;

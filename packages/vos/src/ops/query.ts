@@ -8,6 +8,7 @@ import type { IncarnationLog } from '../ilog/incarnation_log.js';
 import { LogState } from '../ilog/log_state.js';
 import { IndexKey } from '../layout/index_key.js';
 import { checkKey } from '../layout/sort_key.js';
+import type { SegmentSource } from '../layout/log_segments.js';
 import { Space } from '../layout/spaces.js';
 import { TsLevel, tsKeyHash } from '../ts/ts_level.js';
 import type { VosObjectLife, VosQuery, VosQueryResult } from '../types.js';
@@ -84,7 +85,7 @@ export class Query {
       const state = new LogState().reset(above);
       return head && this.scope.sees(head, state) ? this.inDkey(request, head.no, state) : undefined;
     }
-    for (const { value, state } of this.candidates(request, Space.DKEY, objectNo, above, (value) => DkeyHead.logOf(value))) {
+    for (const { value, state } of this.candidates(request, Space.DKEY, objectNo, above, DkeyHead.logOf)) {
       const found = this.inDkey(request, KeyRecord.no(viewOf(value)), state);
       if (found) return { dkey: ownCopy(DkeyHead.keyOf(value)), ...found };
     }
@@ -100,7 +101,7 @@ export class Query {
       return head && this.scope.sees(head, state) ? this.inAkey(request, head, state) : undefined;
     }
     for (const { value, state } of this.candidates(request, Space.AKEY, dkeyNo, above, AkeyHead.logOf)) {
-      const found = this.inAkey(request, AkeyHead.decode(dkeyNo, value, 0, value, value), state);
+      const found = this.inAkey(request, AkeyHead.decode(dkeyNo, value, 0, value, value, this.container.store.umem), state);
       if (found) return { akey: ownCopy(AkeyHead.keyOf(value)), ...found };
     }
     return undefined;
@@ -123,14 +124,14 @@ export class Query {
     space: number,
     parentNo: number,
     above: LogState,
-    logOf: (value: Uint8Array) => IncarnationLog,
+    logOf: (value: Uint8Array, source: SegmentSource) => IncarnationLog,
   ): Generator<{ value: Uint8Array; state: LogState }> {
     const { epoch, bound, view } = this.scope;
     const from = new IndexKey().space(space).u48(parentNo);
     const to = new IndexKey().space(space).u48(parentNo).toPrefixEnd();
     for (const { value } of this.container.store.umem.range({ from, to, reverse: (flags & QueryFlag.MAX) !== 0 })) {
       const state = new LogState().reset(above);
-      const log = logOf(value);
+      const log = logOf(value, this.container.store.umem);
       log.parse(epoch, bound, view, state);
       const exists = state.create !== 0n;
       this.container.historyCost.passed(log.count, exists);

@@ -6,7 +6,7 @@ import { assert, getLogger } from '@daos/gurt';
 import type { PoolHandle } from '../pool.js';
 import { pathsOf, poolOpenFiles, poolRemoveData, poolRemoveFiles, type PoolOpenOptions, type VosPoolOpenParams } from './pool_files.js';
 import { EXCLUSIVE_FLAGS, VosPoolFlag } from './pool_flags.js';
-import { addIndexChecksums, repairIndex } from './rewrite_index.js';
+import { upgradeLayout, repairIndex } from './rewrite_index.js';
 import type { VosPool } from '../types.js';
 import { CHECKPOINT_POLICY } from '../umem/checkpoint/checkpoint_policy.js';
 import type { UpgradeListener } from './upgrade.js';
@@ -82,12 +82,12 @@ export async function vosPoolDestroy(dir: string): Promise<void> {
 }
 
 /**
- * Adds checksums to the index of a shard (layout 3), which older releases cannot open afterwards. Needs disk space for a copy of the index.
+ * Brings a shard to the current layout, which older releases cannot open. From layout 2, that needs disk space for a copy of the index.
  * After a crash or an error the shard has either layout, with all its data. DER_BUSY while it is open, DER_NOSPACE, DER_CANCELED.
  */
-export async function vosPoolAddChecksums(dir: string, signal?: AbortSignal): Promise<void> {
+export async function vosPoolUpgradeLayout(dir: string, signal?: AbortSignal): Promise<void> {
   checkClosed(dir);
-  await addIndexChecksums(pathsOf(dir, undefined), signal);
+  await upgradeLayout(pathsOf(dir, undefined), signal);
 }
 
 /**

@@ -11,6 +11,7 @@ import { newAggregateCounts } from '../aggregate/statistics.js';
 import { Garbage, type GcSlice, type GcTurns } from '../garbage.js';
 import { Heads, type HeadSlots } from '../layout/heads.js';
 import { KeyPeek } from '../layout/key_peek.js';
+import { SEGMENT_ENTRIES } from '../layout/log_segments.js';
 import { PoolHandle, type ShardFiles } from '../pool.js';
 import { PERSISTENT_FLAGS, VosPoolFlag } from './pool_flags.js';
 import { folderOnDisk, type ShardFolder } from './shard_folder.js';
@@ -93,6 +94,8 @@ export interface PoolOpenOptions extends UmemOptions {
   readonly folder?: ShardFolder;
   /** Places of the caches of heads; fewer make a shard that lives for moments only cheaper. */
   readonly headSlots?: HeadSlots;
+  /** Entries in a segment of an incarnation log. */
+  readonly segmentEntries?: number;
 }
 
 export interface ShardPaths {
@@ -234,14 +237,15 @@ async function openStore(
 ): Promise<OpenedStore> {
   const { scmBytes, nvmeBytes } = superblock;
   const { device } = params;
-  const { openData = params.openData ?? openDataFile, headSlots, ...umemTuning } = options;
+  const { openData = params.openData ?? openDataFile, headSlots, segmentEntries = SEGMENT_ENTRIES, ...umemTuning } = options;
   const file = nvmeBytes >= VEA_BLOCK_BYTES ? await openData(paths.data, device) : undefined;
   let umem: LmdbUmem | undefined;
   try {
     const hasChecksums = superblock.layoutVersion >= LayoutVersion.CHECKSUMS;
     umem = await LmdbUmem.open(paths, scmBytes, { ...umemOptions(params), hasChecksums, dataFile: file, ...umemTuning });
     const vea = file && loadAllocator(umem, file, nvmeBytes);
-    return { store: storeOf(umem, new DataStore(umem, file, vea, device), superblock, params, headSlots), vea };
+    const heads = new Heads(umem, superblock.layoutVersion >= LayoutVersion.LOG_SEGMENTS ? segmentEntries : Infinity, headSlots);
+    return { store: storeOf(umem, heads, new DataStore(umem, file, vea, device), superblock, params), vea };
   } catch (error) {
     await umem?.close();
     await file?.close();
@@ -262,7 +266,7 @@ function openDataFile(path: string, device: BioDevice | undefined): Promise<BioF
   return BioFile.open(path, { device });
 }
 
-function storeOf(umem: LmdbUmem, data: DataStore, superblock: Superblock, params: VosPoolOpenParams, headSlots?: HeadSlots): Store {
+function storeOf(umem: LmdbUmem, heads: Heads, data: DataStore, superblock: Superblock, params: VosPoolOpenParams): Store {
   const { scmBytes } = superblock;
   const now = params.now ?? ((): Epoch => 0n);
   const timestamps = params.timestamps ?? new TargetTimestamps(now());
@@ -270,7 +274,7 @@ function storeOf(umem: LmdbUmem, data: DataStore, superblock: Superblock, params
   space.resize(superblock);
   return {
     umem,
-    heads: new Heads(umem, headSlots),
+    heads,
     peek: new KeyPeek(umem),
     data,
     singles: new SingleValues(umem, data),

@@ -6,7 +6,7 @@ import { DaosError, isDaosError, lmdbError } from '@daos/common';
 import { copyCorrected, copyWithChecksums } from '../umem/integrity/index_copy.js';
 import { openLmdb, type LmdbStore } from '../umem/lmdb_store.js';
 import { lockShard } from './shard_lock.js';
-import { LayoutVersion, superblockRead, superblockWrite, syncPath, type Superblock } from './superblock.js';
+import { LAYOUT_VERSION, LayoutVersion, superblockRead, superblockWrite, syncPath, type Superblock } from './superblock.js';
 
 /*
  * An index gets its checksums, or is repaired, as a copy that then replaces it. The original is not modified, so an interrupted rewrite
@@ -21,17 +21,19 @@ export interface IndexPaths {
 }
 
 /**
- * Brings a closed shard from layout 2 to layout 3. The new superblock commits the change; `finishIndexRewrite` puts the copy in place, now
+ * Brings a closed shard from layout 2 or 3 to the current one. The new superblock commits the change; `finishIndexRewrite` puts the copy in place, now
  * or after a crash. DER_BUSY, DER_NOSPACE, DER_CANCELED.
  */
-export function addIndexChecksums(paths: IndexPaths, signal?: AbortSignal): Promise<void> {
+export function upgradeLayout(paths: IndexPaths, signal?: AbortSignal): Promise<void> {
   return exclusively(paths, async (superblock) => {
-    if (superblock.layoutVersion >= LayoutVersion.CHECKSUMS) return;
+    if (superblock.layoutVersion === LAYOUT_VERSION) return;
     if (superblock.layoutVersion < LayoutVersion.LIVE_ROWS) {
       throw new DaosError('DF_INCOMPT', `${paths.superblock} has layout version ${superblock.layoutVersion}: open the shard once first`);
     }
-    await writeCopy(paths.index, upgradedPath(paths), superblock, (from, to) => copyWithChecksums(from, to, signal));
-    const upgraded = { ...superblock, layoutVersion: LayoutVersion.CHECKSUMS };
+    if (superblock.layoutVersion < LayoutVersion.CHECKSUMS) {
+      await writeCopy(paths.index, upgradedPath(paths), superblock, (from, to) => copyWithChecksums(from, to, signal));
+    }
+    const upgraded = { ...superblock, layoutVersion: LAYOUT_VERSION };
     await superblockWrite(paths.superblock, upgraded);
     await finishIndexRewrite(paths, upgraded);
   });

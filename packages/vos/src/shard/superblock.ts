@@ -22,8 +22,10 @@ export const LayoutVersion = {
   LIVE_ROWS: 2,
   /** The rows of the index have checksums. */
   CHECKSUMS: 3,
+  /** Long incarnation logs have segments. */
+  LOG_SEGMENTS: 4,
 } as const;
-export const LAYOUT_VERSION = LayoutVersion.CHECKSUMS;
+export const LAYOUT_VERSION = LayoutVersion.LOG_SEGMENTS;
 export const LAYOUT_VERSION_MIN = LayoutVersion.FIRST;
 const BYTES = 4096;
 const PATH_AT = 44;

@@ -97,7 +97,7 @@ export class ExtentRig {
     const { head } = this;
     const bytes = new Uint8Array(head.encodedBytes);
     head.encode(bytes, viewOf(bytes));
-    this.head = AkeyHead.decode(head.parent, head.key, head.hash, head.indexKey, bytes);
+    this.head = AkeyHead.decode(head.parent, head.key, head.hash, head.indexKey, bytes, this.umem);
   }
 
   /** Rows in the index, by space. */

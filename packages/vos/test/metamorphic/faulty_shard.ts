@@ -89,6 +89,7 @@ export class FaultyShard {
       checkpoint: { mode: random.below(6) === 0 ? 'disabled' : 'lazy', frequencySeconds: 60, thresholdPercent: 50 },
       // of few places: heads fall out of the caches as they do when there are millions
       headSlots: { objectBits: 1 + random.below(3), dkeyBits: 1 + random.below(4), akeyBits: 1 + random.below(5) },
+      segmentEntries: 1,
     };
   }
 

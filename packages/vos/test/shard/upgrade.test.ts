@@ -4,10 +4,11 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gunzipSync } from 'node:zlib';
 
-import { vosPoolAddChecksums, vosPoolOpen, type VosContainer, type VosPool } from '../../src/index.js';
+import { vosPoolUpgradeLayout, vosPoolOpen, type VosContainer, type VosPool } from '../../src/index.js';
 import { poolOpen } from '../../src/shard/open_shards.js';
 import { TxObject } from '../dtx/dtx_fixture.js';
-import { HASHED, array, bytes, single, unitOid } from '../fixture.js';
+import { HASHED, TestObject, array, bytes, single, unitOid } from '../fixture.js';
+import { expectCycles } from '../ilog/cycles.js';
 
 const POOL = '3f0a1b2c-4d5e-4f60-8a7b-9c0d1e2f3a4b';
 const CONTAINER = '11111111-2222-4333-8444-555555555555';
@@ -193,9 +194,9 @@ describe('checksums of the index (layout 3)', () => {
     const dir = await unpack(name);
     await expectShard(dir, 2);
     await expectShard(dir, 2);
-    await vosPoolAddChecksums(dir);
-    await vosPoolAddChecksums(dir);
-    await expectShard(dir, 3);
+    await vosPoolUpgradeLayout(dir);
+    await vosPoolUpgradeLayout(dir);
+    await expectShard(dir, 4);
   });
 
   it('are added or not when a crash interrupts the upgrade, depending on the superblock', async () => {
@@ -203,22 +204,33 @@ describe('checksums of the index (layout 3)', () => {
     await expectShard(dir, 2);
     const [uncommitted, committed] = [join(root, 'uncommitted'), join(root, 'committed')];
     for (const copy of [uncommitted, committed]) await cp(dir, copy, { recursive: true });
-    await vosPoolAddChecksums(dir);
+    await vosPoolUpgradeLayout(dir);
     for (const copy of [uncommitted, committed]) await cp(join(dir, 'index.mdb'), join(copy, 'index.mdb.upgraded'));
     await cp(join(dir, 'superblock'), join(committed, 'superblock'));
     await expectShard(uncommitted, 2);
-    await expectShard(committed, 3);
+    await expectShard(committed, 4);
   });
 
-  it('are read from a stored shard', async () => {
-    await expectShard(await unpack('layout-3'), 3);
+  it('are read from a stored shard, also after its upgrade', async () => {
+    const dir = await unpack('layout-3');
+    await expectShard(dir, 3);
+    await vosPoolUpgradeLayout(dir);
+    await expectShard(dir, 4);
+  });
+});
+
+describe('a stored shard with segments of incarnation logs (layout 4)', () => {
+  it('shows a key that was created and punched 100 times at every epoch', async () => {
+    const pool = await poolOpen({ dir: await unpack('layout-4'), uuid: POOL });
+    await expectCycles(new TestObject(pool.containerOpen(CONTAINER)), 100);
+    await pool.close();
   });
 });
 
 describe('a stored shard with updates that were prepared and not made (format 2 of open transactions)', () => {
-  it.each([2, 3])('has them in layout %d, and they are committed or taken back', async (layout) => {
+  it.each([2, 4])('has them in layout %d, and they are committed or taken back', async (layout) => {
     const dir = await unpack('staged');
-    if (layout === 3) await vosPoolAddChecksums(dir);
+    if (layout === 4) await vosPoolUpgradeLayout(dir);
     const pool = await poolOpen({ dir, uuid: POOL });
     const object = new TxObject(pool.containerOpen(CONTAINER));
     const idOf = (n: number) => ({ uuid: `aaaaaaaa-bbbb-4ccc-8ddd-00000000000${n}`, hlc: BigInt(n * 10) });

@@ -2,7 +2,7 @@ import { TAG_SYSTEM } from '@daos/cart';
 import { DaosError, isDaosError, pause, type Uuid } from '@daos/common';
 import type { TargetXstream } from '@daos/engine';
 import { errorMessage, getLogger } from '@daos/gurt';
-import { LayoutVersion, vosPoolAddChecksums } from '@daos/vos';
+import { LAYOUT_VERSION, LayoutVersion, vosPoolUpgradeLayout } from '@daos/vos';
 
 import { POOL_TGT_UPGRADE } from '../../rpc.js';
 import type { PoolService } from '../service/pool_service.js';
@@ -16,7 +16,7 @@ const CALL_TIMEOUT_MS = 15_000;
 const log = getLogger('pool');
 
 /**
- * Has the enabled ranks of a pool add checksums to their indexes. Each shard is upgraded atomically, and a repeated call continues with the
+ * Has the enabled ranks of a pool upgrade their shards' layout. Each shard is upgraded atomically, and a repeated call continues with the
  * others. DER_AGAIN while some are still being rewritten, DER_NOTSUPPORTED for a rank of an older release.
  */
 export async function upgradeShards({ caller }: PoolSystem, { uuid: pool, map }: PoolService): Promise<void> {
@@ -50,13 +50,14 @@ export function serveShardUpgrade({ caller, xs }: PoolSystem): void {
 }
 
 export function startShardUpgrade(xs: TargetXstream, children: PoolChildren): void {
-  const hasChecksums = (pool: Uuid): boolean => children.query(pool).layoutVersion >= LayoutVersion.CHECKSUMS;
+  const layoutOf = (pool: Uuid): number => children.query(pool).layoutVersion;
   children.onStart(({ uuid }) => {
-    if (!hasChecksums(uuid)) log.info(`pool ${uuid}: the index of target ${xs.target} has no checksums; dmg pool upgrade adds them`);
+    if (layoutOf(uuid) < LayoutVersion.CHECKSUMS)
+      log.info(`pool ${uuid}: the index of target ${xs.target} has no checksums; dmg pool upgrade adds them`);
   });
   xs.operation(UPGRADE_SHARD, async (pool: Uuid) => {
-    if (hasChecksums(pool)) return;
-    await children.rewrite(pool, ({ dir }, signal) => vosPoolAddChecksums(dir, signal));
-    log.info(`pool ${pool}: the index of target ${xs.target} has checksums now`);
+    if (layoutOf(pool) === LAYOUT_VERSION) return;
+    await children.rewrite(pool, ({ dir }, signal) => vosPoolUpgradeLayout(dir, signal));
+    log.info(`pool ${pool}: the shard of target ${xs.target} has layout ${LAYOUT_VERSION} now`);
   });
 }

@@ -89,14 +89,14 @@ export class ChangeSearch<P> {
     switch (key[0]) {
       case Space.OBJECT: {
         level.at++;
-        const object = ObjectHead.decode(0, EMPTY, 0, EMPTY, value);
+        const object = ObjectHead.decode(0, EMPTY, 0, EMPTY, value, this.umem);
         if (object.maxWrite >= reader.lo && reader.enters(object.log, state)) this.descend(Space.DKEY, object.no, state);
         return false;
       }
       case Space.DKEY: {
         level.at++;
         const no = KeyRecord.no(viewOf(value));
-        if (no !== 0 && reader.enters(DkeyHead.logOf(value), state)) this.descend(Space.AKEY, no, state);
+        if (no !== 0 && reader.enters(DkeyHead.logOf(value, this.umem), state)) this.descend(Space.AKEY, no, state);
         return false;
       }
       default:
@@ -105,7 +105,7 @@ export class ChangeSearch<P> {
   }
 
   private visitAkey(level: Level<P>, { key, value }: UmemEntry, state: LogState, reader: ChangeReader<P>, budget: RowBudget): boolean {
-    const head = AkeyHead.decode(0, EMPTY, 0, EMPTY, value);
+    const head = AkeyHead.decode(0, EMPTY, 0, EMPTY, value, this.umem);
     const { within } = level;
     level.within = undefined;
     level.at++;

@@ -10,6 +10,7 @@ import { AkeyHead, DkeyHead, KeyRecord, ObjectHead } from '../../layout/head.js'
 import { ANCHOR_SORT_KEY_BYTES_MAX, PREFIX_BYTES } from '../../layout/heads.js';
 import { IndexKey } from '../../layout/index_key.js';
 import { appendSortKey, checkKey } from '../../layout/sort_key.js';
+import type { SegmentSource } from '../../layout/log_segments.js';
 import { Space } from '../../layout/spaces.js';
 import { unitOidDecode } from '../../layout/unit_oid.js';
 import type { Store } from '../../store.js';
@@ -49,7 +50,7 @@ interface Level {
   /** What is in force at the parent. */
   readonly above: LogState;
   readonly keyOf: (value: Uint8Array) => Uint8Array;
-  readonly logOf: (value: Uint8Array) => IncarnationLog;
+  readonly logOf: (value: Uint8Array, source: SegmentSource) => IncarnationLog;
 }
 
 /** What the searches for changes of one page have in common. */
@@ -90,13 +91,7 @@ export class List {
       const above = new LogState();
       const object = this.findObject(params, above);
       if (!object) return END;
-      const level = {
-        space: Space.DKEY,
-        parentNo: object.no,
-        above,
-        keyOf: DkeyHead.keyOf,
-        logOf: (value: Uint8Array) => DkeyHead.logOf(value),
-      };
+      const level = { space: Space.DKEY, parentNo: object.no, above, keyOf: DkeyHead.keyOf, logOf: DkeyHead.logOf };
       return this.keys(params, level, handle);
     });
   }
@@ -161,7 +156,7 @@ export class List {
       if (last && (items.length === limit || searches.budget.rows <= 0)) return { items, next: anchorAtKey(last, false) };
       searches.budget.rows--;
       last = key.subarray(PREFIX_BYTES);
-      const { log } = ObjectHead.decode(no, last, 0, key, value);
+      const { log } = ObjectHead.decode(no, last, 0, key, value, this.store.umem);
       if (!this.sees(log, this.state.reset(undefined))) continue;
       const isChanged = this.isChanged(key, undefined, searches);
       if (typeof isChanged === 'number') return { items, next: anchorWithSearch(anchorAtKey(last, true), isChanged) };
@@ -211,7 +206,7 @@ export class List {
       searches.budget.rows--;
       last = entry;
       const { key, value } = entry;
-      if (!this.sees(level.logOf(value), this.state.reset(level.above))) continue;
+      if (!this.sees(level.logOf(value, this.store.umem), this.state.reset(level.above))) continue;
       const isChanged = this.isChanged(key, level.above, searches);
       if (typeof isChanged === 'number') return { items, next: anchorWithSearch(anchorOf(entry, true), isChanged) };
       if (isChanged) items.push(ownCopy(level.keyOf(value)));
