@@ -8,15 +8,7 @@ import { S3Error, noSuchKey, notImplemented } from '../errors.js';
 import { headerValue, type Exchange } from '../http/exchange.js';
 import { parseRange, type ByteRange } from '../http/range.js';
 import type { XmlFields } from '../http/xml.js';
-import {
-  PARTS_MAX,
-  lastModifiedOf,
-  partsOf,
-  quoted,
-  recordOf,
-  type ObjectPart,
-  type ObjectRecord,
-} from '../object_record.js';
+import { PARTS_MAX, lastModifiedOf, partsOf, quoted, recordOf, type ObjectPart, type ObjectRecord } from '../object_record.js';
 import { PAGE_ITEMS_MAX, checksumHeaders, checksumXml, integerParameter, parseInteger, type BucketCall } from './call.js';
 import { isNotModified } from './conditions.js';
 
