@@ -18,6 +18,8 @@ export abstract class Head {
   isDirty = false;
   /** Set while the cache holds it; a changed head is always there. */
   isCached = false;
+  /** Set when a lookup has found it in a `KeyCache`. */
+  isReused = false;
 
   constructor(
     /** Number of the parent: container, object or dkey. */

@@ -5,6 +5,7 @@ import { bytesEqual, getU48, hash32, ownCopy, setU48, viewOf } from './bytes.js'
 import { AKEY_LOG_AT, AkeyHead, DkeyHead, Head, ObjectHead, headKey } from './head.js';
 import { HeadCache } from './head_cache.js';
 import { IndexKey } from './index_key.js';
+import { KeyCache } from './key_cache.js';
 import { segmentsOf } from './log_segments.js';
 import { MURMUR_BYTES } from './murmur.js';
 import { COLLISIONS_MAX, appendSortKey, mayCollide } from './sort_key.js';
@@ -38,8 +39,8 @@ type Decode<H extends Head> = (parent: number, key: Uint8Array, hash: number, in
  */
 export class Heads {
   private readonly objects: HeadCache<ObjectHead>;
-  private readonly dkeys: HeadCache<DkeyHead>;
-  private readonly akeys: HeadCache<AkeyHead>;
+  private readonly dkeys: KeyCache<DkeyHead>;
+  private readonly akeys: KeyCache<AkeyHead>;
   private dirty: Head[] = [];
   private readonly key = new IndexKey();
   private readonly oidBytes = new Uint8Array(OID_BYTES);
@@ -67,8 +68,8 @@ export class Heads {
   ) {
     const onEvict = (head: Head): void => this.evicted(head);
     this.objects = new HeadCache<ObjectHead>(objectBits, onEvict);
-    this.dkeys = new HeadCache<DkeyHead>(dkeyBits, onEvict);
-    this.akeys = new HeadCache<AkeyHead>(akeyBits, onEvict);
+    this.dkeys = new KeyCache<DkeyHead>(dkeyBits, onEvict);
+    this.akeys = new KeyCache<AkeyHead>(akeyBits, onEvict);
     const stored = umem.get(counterKey(this.key));
     if (stored) this.nextNo = this.nextNoStored = getU48(viewOf(stored), 0);
     umem.onBatchEnd(() => this.writeBack());
@@ -221,7 +222,7 @@ export class Heads {
   }
 
   private load<H extends Head>(
-    cache: HeadCache<H>,
+    cache: HeadCache<H> | KeyCache<H>,
     parent: number,
     key: Uint8Array,
     indexKey: Uint8Array,
@@ -239,8 +240,8 @@ export class Heads {
   /** Call after every change of a head. */
   modified(head: Head): void {
     if (!head.isCached) {
-      if (head instanceof AkeyHead) this.akeys.add(head);
-      else if (head instanceof DkeyHead) this.dkeys.add(head);
+      if (head instanceof AkeyHead) this.akeys.addNew(head);
+      else if (head instanceof DkeyHead) this.dkeys.addNew(head);
       else this.objects.add(head as ObjectHead);
     }
     if (head.isDirty) return;
@@ -296,7 +297,7 @@ export class Heads {
   }
 
   private find<H extends Head>(
-    cache: HeadCache<H>,
+    cache: KeyCache<H>,
     space: number,
     parent: number,
     key: Uint8Array,
