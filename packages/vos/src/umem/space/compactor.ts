@@ -91,6 +91,8 @@ export class Compactor {
   }
 
   private async writeCopy(signal: AbortSignal): Promise<void> {
+    // If its rename has failed, the lock file of the last copy is still in use by the index.
+    await this.removeCopy();
     signal.throwIfAborted();
     const copy = openLmdb(this.copyPath, this.usableBytes, { isUnsynced: true });
     await copyUnchanged(this.store, copy, signal).finally(() => copy.close());
