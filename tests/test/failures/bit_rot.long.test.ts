@@ -189,6 +189,8 @@ describe('bit rot', () => {
   });
 
   it('beyond correction has a replicated shard rebuilt when it is found at a start, and keeps unreplicated objects', async () => {
+    // Otherwise the start would create it, while the corrupt target is being excluded.
+    await pool.contCreate({ label: 'home' });
     await pool.contCreate({ label: 'plain' });
     const { kv: plain } = await filled('plain', 'SX', 'bystander');
     await plain.put('large', Buffer.alloc(LARGE_BYTES, 7));
