@@ -55,7 +55,7 @@ export class TargetShard {
   /** Undefined before the start and while the shard is suspended. */
   private place: ShardPlace | undefined;
   private open: OpenShard | undefined;
-  /** Why it is closed. Undefined: it is about to be opened. */
+  /** Why it is closed. Undefined while it is being opened, closed or rewritten. */
   private refusal: DaosError | undefined;
   /** What `query` reports during a rewrite. */
   private lastInfo: VosPoolInfo | undefined;
@@ -77,10 +77,10 @@ export class TargetShard {
     return this.isDamaged;
   }
 
-  /** DER_AGAIN while it is being opened or rewritten, DER_NVME_IO while it is suspended or cannot be opened. */
+  /** DER_AGAIN while it is being opened, closed or rewritten, DER_NVME_IO while it is suspended or cannot be opened. */
   child(): DsPoolChild {
     if (this.open) return this.open.child;
-    throw this.refusal ?? new DaosError('AGAIN', `${this.name} is being opened, repaired or upgraded`);
+    throw this.refusal ?? new DaosError('AGAIN', `${this.name} is being opened, closed, repaired or upgraded`);
   }
 
   query(): VosPoolInfo {
@@ -117,9 +117,12 @@ export class TargetShard {
   /** Cancels a rewrite, and closes it for good. */
   stop(): Promise<void> {
     this.stopping.abort();
-    return this.inTurn(() => {
-      this.refusal = new DaosError('NONEXIST', `pool ${this.pool} is not on this target`);
-      return this.deactivate();
+    return this.inTurn(async () => {
+      try {
+        await this.deactivate();
+      } finally {
+        this.refusal = new DaosError('NONEXIST', `pool ${this.pool} is not on this target`);
+      }
     });
   }
 
@@ -127,13 +130,11 @@ export class TargetShard {
   rewrite<T>(work: ShardRewrite<T>): Promise<T> {
     const { signal } = this.stopping;
     return this.inTurn(async () => {
-      const { place, open } = this;
+      const { place } = this;
       if (signal.aborted || !place) throw new DaosError('CANCELED', `${this.name} is stopping or suspended`);
-      this.lastInfo = open?.child.vos.query() ?? this.lastInfo;
-      // new requests must not open containers behind the hooks that close them
-      this.open = this.refusal = undefined;
+      this.lastInfo = this.open?.child.vos.query() ?? this.lastInfo;
       try {
-        await this.deactivate(open);
+        await this.deactivate();
         const result = await work(place, signal);
         this.isDamaged = false;
         return result;
@@ -188,11 +189,12 @@ export class TargetShard {
   }
 
   /** Ends what goes on in it and closes it, whatever fails of that; throws the first error then. */
-  private async deactivate(open = this.open): Promise<void> {
+  private async deactivate(): Promise<void> {
+    const { pool, host, open } = this;
+    // new requests must not open containers behind the hooks that close them
+    this.open = this.refusal = undefined;
     if (!open) return;
-    const { pool, host } = this;
     const close = async (): Promise<void> => {
-      this.open = undefined;
       host.sched.removePool(pool);
       open.metrics.stop();
       closePoolMetrics(pool);
