@@ -13,6 +13,7 @@ export {
   dsContOnAggregation,
   dsContOnDamage,
   dsContOnOpen,
+  dsContOnShardClose,
   dsContOnSnapshot,
   dsContPlacement,
   dsContReclaimFor,

@@ -50,6 +50,7 @@ export class ContTarget {
   private readonly unknown = new LruMap<Uuid, number>(UNKNOWN_MAX);
   private settleWrites: () => Promise<void> = () => Promise.resolve();
   private readonly openHooks: ((pool: Uuid, container: Uuid) => void)[] = [];
+  private readonly closeHooks: (() => void)[] = [];
   /** What goes on in shards without a handle, by pool and container. */
   private readonly works = new Map<string, Set<Promise<unknown>>>();
 
@@ -114,6 +115,11 @@ export class ContTarget {
   /** See `dsContOnOpen`. */
   onOpen(hook: (pool: Uuid, container: Uuid) => void): void {
     this.openHooks.push(hook);
+  }
+
+  /** See `dsContOnShardClose`. */
+  onShardClose(hook: () => void): void {
+    this.closeHooks.push(hook);
   }
 
   /** See `dsContShard`. */
@@ -210,6 +216,7 @@ export class ContTarget {
 
   /** Before the pool's shard is closed. */
   async closePool(pool: Uuid): Promise<void> {
+    for (const hook of this.closeHooks) hook();
     for (const [uuid, { poolUuid }] of this.handles) if (poolUuid === pool) this.forget(uuid);
     await Promise.all([...this.works.keys()].filter((key) => key.startsWith(pool)).map((key) => this.worksEnd(key)));
   }
@@ -225,13 +232,12 @@ export class ContTarget {
   }
 
   private async fetch(pool: Uuid, handle: Uuid): Promise<DsContHandle> {
-    try {
-      const { mapVersion } = dsPoolChildLookup(this.xs, pool);
-      return await this.admit(await this.xs.onSystem<HandleUuid, ContGrant>(ContTargetOp.FETCH, { pool, handle }), mapVersion);
-    } catch (error) {
+    const { mapVersion } = dsPoolChildLookup(this.xs, pool);
+    const grant = await this.xs.onSystem<HandleUuid, ContGrant>(ContTargetOp.FETCH, { pool, handle }).catch((error: unknown) => {
       if (isDaosError(error, 'NO_HDL')) this.unknown.set(handle, performance.now() + UNKNOWN_MS);
       throw error;
-    }
+    });
+    return this.admit(grant, mapVersion);
   }
 
   private isUnknown(handle: Uuid): boolean {
@@ -322,6 +328,11 @@ export function dsContSuspect(xs: TargetXstream, container: ContUuids, place: Sc
 /** Runs a hook in a target xstream whenever a container is opened there for its first handle. */
 export function dsContOnOpen(xs: TargetXstream, hook: (pool: Uuid, container: Uuid) => void): void {
   xs.tls(CONT_TARGET).onOpen(hook);
+}
+
+/** Runs a hook in a target xstream in the turn in which the handles of a pool are dropped because its shard is being closed. */
+export function dsContOnShardClose(xs: TargetXstream, hook: () => void): void {
+  xs.tls(CONT_TARGET).onShardClose(hook);
 }
 
 /**

@@ -1,4 +1,4 @@
-import { dsContOnSnapshot } from '@daos/container/ds';
+import { dsContOnShardClose, dsContOnSnapshot } from '@daos/container/ds';
 import type { EngineModule, Xstream } from '@daos/engine';
 import { POOL_CHILDREN } from '@daos/pool/ds';
 
@@ -56,7 +56,7 @@ export { RestoredShard, type LostShard } from './ec/restore/restored_shard.js';
 export function serveObjects(xs: Xstream, lookup?: HandleLookup): ObjTarget {
   const target = new ObjTarget(xs, lookup);
   const { metrics } = target;
-  xs.handle(
+  target.serve(
     OBJ_FETCH,
     metrics.fetch((request) => serveFetch(target, request)),
     FETCH_CLASS,
@@ -82,50 +82,50 @@ export function serveObjects(xs: Xstream, lookup?: HandleLookup): ObjTarget {
     servePunch,
   );
   serveWrites<ObjCpdIn, ObjCpdIn>(target, { replicas: OBJ_CPD }, (handler) => metrics.transaction(handler), serveTransaction, UPDATE_CLASS);
-  xs.handle(OBJ_DEPOSIT, (request) => serveDeposit(target, request));
-  xs.handle(
+  target.serve(OBJ_DEPOSIT, (request) => serveDeposit(target, request));
+  target.serve(
     OBJ_DKEY_ENUMERATE,
     metrics.keys('dkey_enum', (request) => serveDkeys(target, request)),
   );
-  xs.handle(
+  target.serve(
     OBJ_AKEY_ENUMERATE,
     metrics.keys('akey_enum', (request) => serveAkeys(target, request)),
   );
-  xs.handle(
+  target.serve(
     OBJ_RECX_ENUMERATE,
     metrics.keys('recx_enum', (request) => serveRecxs(target, request)),
   );
-  xs.handle(
+  target.serve(
     OBJ_QUERY_KEY,
     metrics.keys('key_query', (request) => serveQuery(target, request, request.input)),
   );
-  xs.handle(
+  target.serve(
     OBJ_LIFE,
     metrics.keys('key_query', (request) => serveLife(target, request)),
   );
-  xs.handle(
+  target.serve(
     OBJ_KEY2ANCHOR,
     metrics.keys('key2anchor', (request) => serveKeyToAnchor(target, request, request.input.dkey, request.input.akey)),
   );
-  xs.handle(
+  target.serve(
     OBJ_EC_PICTURE,
     metrics.keys('recx_enum', (request) => servePicture(target, request)),
   );
-  xs.handle(
+  target.serve(
     OBJ_EC_QUERY,
     metrics.keys('key_query', (request) => serveStripeQuery(target, request)),
   );
-  xs.handle(
+  target.serve(
     OBJ_OID_LIST,
     metrics.keys('obj_enum', (request) => serveOids(target, request)),
   );
-  xs.handle(OBJ_LEASE, (request) => serveLease(target, request));
-  xs.handle(OBJ_SESSION, (request) => serveSession(target, request));
-  xs.handle(
+  target.serve(OBJ_LEASE, (request) => serveLease(target, request));
+  target.serve(OBJ_SESSION, (request) => serveSession(target, request));
+  target.serve(
     OBJ_ACQUIRE,
     metrics.keys('key_query', (request) => serveAcquire(target, request)),
   );
-  xs.handle(
+  target.serve(
     OBJ_FETCH_MANY,
     metrics.keys('akey_enum', (request) => serveFetchMany(target, request)),
   );
@@ -147,6 +147,7 @@ export const objModule: EngineModule = {
       startEncoding(target);
       startRepairs(target);
       dsContOnSnapshot(xs, () => sessions.olderMapsOver().then(() => writes.settled()));
+      dsContOnShardClose(xs, () => target.closings.began());
       const children = xs.tls(POOL_CHILDREN);
       children.onStart(({ uuid }) => {
         metrics.addPool(uuid);

@@ -1,4 +1,4 @@
-import type { RpcReply, RpcRequest } from '@daos/cart';
+import type { RpcDef, RpcHandler, RpcReply, RpcRequest } from '@daos/cart';
 import { dsContHandleLookup, dsContReclaimFor, type DsContHandle } from '@daos/container/ds';
 import {
   DaosError,
@@ -10,7 +10,7 @@ import {
   type Epoch,
   type UnitOid,
 } from '@daos/common';
-import type { Xstream } from '@daos/engine';
+import type { RequestClass, Xstream } from '@daos/engine';
 import { dsDtx, type Dtx } from '@daos/dtx/ds';
 import { RateLimit } from '@daos/gurt';
 import { DtxHandle, type KeyFlavours } from '@daos/vos';
@@ -25,6 +25,7 @@ import { readPatiently } from './read_patience.js';
 import { Salvage } from './salvage.js';
 import { admit } from './session/admission.js';
 import { TargetSessions } from './session/target_sessions.js';
+import { ShardClosings } from './shard_closings.js';
 import { SpaceWait } from './space_wait.js';
 import { Deposits } from './tx/deposits.js';
 import { WriteFence } from './write_fence.js';
@@ -46,6 +47,7 @@ export class ObjTarget {
   readonly metrics: ObjMetrics;
   readonly writes = new WriteFence();
   readonly deposits = new Deposits();
+  readonly closings = new ShardClosings();
   readonly lists: ParticipantLists;
   readonly leases: TargetLeases;
   readonly sessions: TargetSessions;
@@ -76,6 +78,11 @@ export class ObjTarget {
   /** The transactions of this target, looked up once. */
   get dtx(): Dtx {
     return (this.ownDtx ??= dsDtx(this.xs));
+  }
+
+  /** Registers the handler of requests that name a container handle. */
+  serve<Req, Rep>(rpc: RpcDef<Req, Rep>, handler: RpcHandler<Req, Rep>, requestClass?: RequestClass<Req, Rep>): void {
+    this.xs.handle(rpc, this.closings.retryable(handler), requestClass);
   }
 
   /**

@@ -26,19 +26,18 @@ export function serveWrites<Single extends WriteIn, Req extends Single>(
   serve: (target: ObjTarget, write: ObjWrite<NoInfer<Single>>) => RpcReply<ObjAnswer> | Promise<RpcReply<ObjAnswer>>,
   requestClass?: RequestClass<NoInfer<Single>, ObjAnswer>,
 ): void {
-  const { xs } = target;
   if (single)
-    xs.handle(
+    target.serve(
       single,
       counted((request) => serve(target, new LeaderWrite(target, request))),
       requestClass,
     );
-  xs.handle(
+  target.serve(
     replicas.lead,
     counted((request) => serve(target, new LeaderWrite(target, request, replicas.tgt))),
     requestClass,
   );
-  xs.handle(
+  target.serve(
     replicas.tgt,
     (request) => {
       checkServer(replicas.tgt.name, request);

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { EPOCH_MAX, IodType, isDaosError, type Epoch, type UnitOid } from '@daos/common';
 import { dsContShard } from '@daos/container/ds';
 import type { EngineModule } from '@daos/engine';
-import { dsPoolChildLookup } from '@daos/pool/ds';
+import { POOL_CHILDREN, dsPoolChildLookup, type PoolChildren } from '@daos/pool/ds';
 import { vosShardExport, vosShardImport, vosShardObjects, type VosContainer } from '@daos/vos';
 
 import { flavoursOf } from '../../src/ds/target/serve_reads.js';
@@ -28,6 +28,7 @@ export const probeModule: EngineModule = {
   id: 41,
   version: 1,
   startTarget(xs) {
+    let place: Parameters<PoolChildren['resume']>[0]['places'][number] | undefined;
     xs.operation('probe.shard', ({ pool, container, oid, epochs }: ProbeShard) =>
       dsContShard(xs, pool, container, async (vos) => {
         const seen: string[] = [];
@@ -52,6 +53,14 @@ export const probeModule: EngineModule = {
         if (isDaosError(error, 'NONEXIST')) return [];
         throw error;
       }
+    });
+    // as a repair and a layout upgrade do
+    xs.operation('probe.rewrite', (pool: string) => xs.tls(POOL_CHILDREN).rewrite(pool, () => Promise.resolve()));
+    // as the replacement of a device does
+    xs.operation('probe.resume', async (pool: string) => {
+      const children = xs.tls(POOL_CHILDREN);
+      place ??= await children.rewrite(pool, (found) => Promise.resolve(found));
+      await children.resume({ pool, places: [place] });
     });
     xs.operation('probe.containers', (pool: string) => dsPoolChildLookup(xs, pool).vos.containerList());
     return {};
