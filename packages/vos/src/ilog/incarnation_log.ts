@@ -270,7 +270,7 @@ export class IncarnationLog {
     if (isSameKind) return isPunch || minor <= updated ? LogAction.NONE : LogAction.CHANGE;
     if (minor <= updated || minor <= punched) {
       const what = isPunch ? 'a punch' : 'an update';
-      throw new DaosError('NO_PERM', `${what} at epoch ${epoch}conflicts with the opposite operation at the same epoch`);
+      throw new DaosError('NO_PERM', `${what} at epoch ${epoch} conflicts with the opposite operation at the same epoch`);
     }
     return LogAction.CHANGE;
   }
