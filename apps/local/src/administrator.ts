@@ -118,7 +118,7 @@ const POOL_LABEL_PROPERTY = 1;
 /** Creates a POSIX container unless the label is taken. */
 export async function ensureContainer(agentDir: string, poolLabel: string, label: string): Promise<void> {
   const { daosInit } = await import('@daos/client');
-  const { dfsContCreate } = await import('@daos/dfs');
+  const { dfsContCreate, isDfsError } = await import('@daos/dfs');
   const mayPass = (error: unknown): boolean => isDaosError(error, 'AGENT_COMM');
   const rules = { pauses: { nextMs: () => POLL_MS }, timeoutMs: AGENT_LISTENS_WITHIN_MS, mayPass };
   const daos = await retrying(rules, () => daosInit({ agentDir }));
@@ -127,7 +127,7 @@ export async function ensureContainer(agentDir: string, poolLabel: string, label
     const containers = await pool.contList();
     if (containers.some((container) => container.label === label)) return;
     await dfsContCreate(pool, { label }).catch((error: unknown) => {
-      if (!isDaosError(error, 'EXIST')) throw error;
+      if (!isDfsError(error, 'EEXIST')) throw error;
     });
   } finally {
     await daos.close();

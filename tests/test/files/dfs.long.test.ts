@@ -93,6 +93,11 @@ describe('DFS', () => {
     await other.umount();
   });
 
+  it('gets one default container when several programs create it at the same time', async () => {
+    await Promise.all([1, 2, 3].map(() => ensureContainer(temp.system.agentDir, 'tank', 'raced')));
+    expect((await pool.contList()).filter(({ label }) => label === 'raced')).toHaveLength(1);
+  });
+
   describe('mount', () => {
     it('of a container without POSIX layout is EINVAL', async () => {
       await pool.contCreate({ label: 'plain' });
