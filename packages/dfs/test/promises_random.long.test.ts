@@ -5,7 +5,7 @@ import { compareWithNode } from '../src/testing/index.js';
 import { fakeMount } from './fake_mount.js';
 
 describe('random calls of dfsPromises', () => {
-  it.each(seedsOf('promises_random', 4, { first: 4 }))(
+  it.each(seedsOf('promises_random', 10, { first: 4 }))(
     'with seed %i give the results, errors and trees of node:fs/promises',
     async (seed) => {
       const { succeeded, failed } = await compareWithNode(dfsPromises((await fakeMount()).dfs), seed, 300);

@@ -17,7 +17,7 @@ describe('daos fs, compared with coreutils', () => {
   });
   afterAll(() => temp.remove());
 
-  it.each(seedsOf('files/coreutils', 2, { first: 100 }))(
+  it.each(seedsOf('files/coreutils', 4, { first: 100 }))(
     'agrees for daos:// paths: seed %i',
     (seed) => compareWithCoreutils(temp, seed, 100),
     600_000,
@@ -41,7 +41,7 @@ describe('daos fs, compared with coreutils', () => {
       for (const name of ['synced', 'unpacked']) expect(fileXattr(Buffer.from(join(temp.work, name)), LINK_XATTR)).toBeUndefined();
     });
 
-    it.each(seedsOf('files/coreutils', 1, { first: 200 }))(
+    it.each(seedsOf('files/coreutils', 2, { first: 200 }))(
       'agrees for paths spelt either way: seed %i',
       (seed) => compareWithCoreutils(temp, seed, 100, join(temp.work, 'mount')),
       600_000,

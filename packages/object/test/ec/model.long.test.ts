@@ -11,7 +11,7 @@ const LANES = 3;
 const PARTS = [0, 1, 2, 3, 4];
 
 describe('an object with erasure code', () => {
-  const all = seedsOf('ec/model', 60);
+  const all = seedsOf('ec/model', 105);
 
   it.each(PARTS.slice(0, all.length))('shows what a flat one would, whatever is written and whoever fails (part %i)', async (part) => {
     const seeds = all.filter((_seed, i) => i % PARTS.length === part);
