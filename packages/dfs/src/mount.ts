@@ -1,5 +1,5 @@
 import type { Container, DaosObject, Pool, PropValues } from '@daos/client';
-import { Cond, isDaosError, objectIdParse, type Epoch, type ObjectId, type Uuid } from '@daos/common';
+import { Cond, isDaosError, objectIdParse, retrying, type Epoch, type ObjectId, type Uuid } from '@daos/common';
 
 import { DfsDirectory } from './handles/directory.js';
 import { Dfs } from './dfs.js';
@@ -23,6 +23,9 @@ import {
   type Inode,
   type Superblock,
 } from './layout.js';
+
+/** Each further try takes another exclusion at the wrong moment. */
+const CREATE_TRIES_MAX = 3;
 
 const HINTS_BYTES_MAX = 127;
 const ROOT_MODE = S_IFDIR | 0o755;
@@ -54,7 +57,7 @@ export interface DfsContCreateOptions extends DfsFormat {
 export async function dfsContCreate(pool: Pool, options: DfsContCreateOptions = {}): Promise<Uuid> {
   const path = options.label ?? '(new container)';
   const superblock = newSuperblock(options, path);
-  return dfsCall('dfs_cont_create', path, async () => {
+  const create = async (): Promise<Uuid> => {
     const uuid = await pool.contCreate({
       type: 'POSIX',
       ...(options.label === undefined ? {} : { label: options.label }),
@@ -68,7 +71,10 @@ export async function dfsContCreate(pool: Pool, options: DfsContCreateOptions = 
       throw error;
     }
     return uuid;
-  });
+  };
+  // An exclusion can make the new container unclean before it is formatted. Nothing is lost, and the next one is healthy.
+  const rules = { pauses: { nextMs: () => 0 }, triesMax: CREATE_TRIES_MAX, mayPass: (error: unknown) => isDaosError(error, 'RF') };
+  return dfsCall('dfs_cont_create', path, () => retrying(rules, create));
 }
 
 export interface DfsMountOptions {
