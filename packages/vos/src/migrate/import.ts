@@ -5,6 +5,8 @@ import { stateOf } from '../container.js';
 import type { Container } from '../container_state.js';
 import { DtxState, type ActiveDtx } from '../dtx/active_dtx.js';
 import { dtxIdText } from '../dtx/dtx_id.js';
+import type { IncarnationLog } from '../ilog/incarnation_log.js';
+import { isRedundant } from '../ilog/redundant_entry.js';
 import { EMPTY, ownCopy } from '../layout/bytes.js';
 import type { AkeyHead, DkeyHead, Head, ObjectHead } from '../layout/head.js';
 import { VosFlag } from '../ops/flags.js';
@@ -27,7 +29,7 @@ export interface VosImported {
   /** Values that were not there yet. */
   readonly records: number;
   readonly bytes: number;
-  /** Entries of logs, and holes, that were missing, or are gone because they were wrong. */
+  /** Entries of logs, and holes, that were missing, or are gone because they were wrong. Redundant entries do not count. */
   readonly changes: number;
 }
 
@@ -170,17 +172,17 @@ class Import {
     this.object = object;
     this.dkey = this.akey = undefined;
     this.newest = maxWrite;
-    this.merge(object, log);
+    this.merge(object, log, []);
   }
 
   private applyDkey({ key, log }: DkeyRow): void {
     const { heads } = this.container;
-    const { no } = above(this.object);
+    const { no, log: objectLog } = above(this.object);
     this.dkey = heads.findDkey(no, key, this.flavours.dkey);
     if (!this.dkey) heads.modified((this.dkey = heads.newDkey(no, key, this.flavours.dkey)));
     this.dkeyLog = log;
     this.akey = undefined;
-    this.merge(this.dkey, log);
+    this.merge(this.dkey, log, [objectLog]);
   }
 
   private applyAkey({ key, type, log }: AkeyRow): void {
@@ -193,7 +195,7 @@ class Import {
       akey.kind = type;
       heads.modified(akey);
     }
-    this.merge(akey, log);
+    this.merge(akey, log, [above(this.object).log, dkey.log]);
     this.correctDkey(dkey, log);
   }
 
@@ -248,9 +250,9 @@ class Import {
     return new ValueRecord(epoch, minor, size, lo, hi, isExtent, block, sums, inIndex, false, state);
   }
 
-  private merge(head: Head, { entries, isCorrupted }: CopiedLog): void {
+  private merge(head: Head, { entries, isCorrupted }: CopiedLog, parents: readonly IncarnationLog[]): void {
     const { log } = head;
-    let changes = 0;
+    const { version } = log;
     for (const entry of entries) {
       this.met(entry.epoch);
       const own = log.at(entry.epoch);
@@ -258,12 +260,11 @@ class Import {
         if (!this.isLeftOver(own.owner)) throw this.undecided(own.owner);
         log.abort(entry.epoch, own.owner);
       }
-      if (log.merge(entry)) changes++;
+      const matters = !isRedundant(entry, log, parents);
+      if (log.merge(entry) && matters) this.changes++;
     }
-    if (isCorrupted && log.markCorrupted()) changes++;
-    if (changes === 0) return;
-    this.changes += changes;
-    this.container.heads.modified(head);
+    if (isCorrupted && log.markCorrupted()) this.changes++;
+    if (log.version !== version) this.container.heads.modified(head);
   }
 
   private met(epoch: Epoch): void {
