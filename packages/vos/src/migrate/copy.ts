@@ -37,8 +37,8 @@ export interface VosCopied {
  * Copies an object while clients go on modifying it here and there. Cut short, or done twice, it does no harm.
  *
  * Where older data is missing, some modifications leave something else than they should: a punch of the last akey punches the dkey, and
- * a wide hole lies only over what is there. So logs and holes of newer epochs are compared as well, again and again, until nothing was
- * different: from then on all modifications have found the same here as there.
+ * a wide hole lies only over what is there. So logs and holes of newer epochs are copied as well, in rounds, until a round changes no
+ * key's existence: from then on, all modifications have the same effect on both shards.
  */
 export async function vosShardCopy(container: VosContainer, copy: VosShardCopy): Promise<VosCopied> {
   const { oid, flavours, epoch, settled, digests } = copy;

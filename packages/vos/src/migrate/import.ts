@@ -29,7 +29,7 @@ export interface VosImported {
   /** Values that were not there yet. */
   readonly records: number;
   readonly bytes: number;
-  /** Entries of logs, and holes, that were missing, or are gone because they were wrong. Redundant entries do not count. */
+  /** Log entries that were missing and not redundant, or were wrong. Later modifications may have had another effect because of them. */
   readonly changes: number;
 }
 
@@ -221,10 +221,8 @@ class Import {
     const present = record.isExtent ? extents.find(akey, record) : singles.recordAt(akey, record.epoch);
     if (present && !this.isLeftOver(present.owner)) return;
     const stored = this.stored(row);
-    if (record.isExtent) {
-      extents.write(akey, stored);
-      if (record.isHole) this.changes++;
-    } else singles.write(akey, stored);
+    if (record.isExtent) extents.write(akey, stored);
+    else singles.write(akey, stored);
     this.container.heads.modified(akey);
     this.records++;
     this.bytes += record.dataBytes;

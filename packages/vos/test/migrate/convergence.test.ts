@@ -1,8 +1,8 @@
 import type { Epoch } from '@daos/common';
 
-import { vosShardCopy, vosShardExport, vosShardImport } from '../../src/index.js';
-import { TxObject, begin, idOf } from '../dtx/dtx_fixture.js';
-import { HASHED, TestPool, bytes } from '../fixture.js';
+import { AggregateFlag, vosShardCopy, vosShardExport, vosShardImport } from '../../src/index.js';
+import { A, TxObject, begin, idOf } from '../dtx/dtx_fixture.js';
+import { HASHED, TestPool, array, bytes } from '../fixture.js';
 
 const ROUNDS_MAX = 10;
 
@@ -45,6 +45,13 @@ describe('a copy of an object that clients never stop writing', () => {
       for (const commit of commits) await commit();
       await put(destination, epoch, key);
       await put(destination, epoch + 1n, key);
+    },
+    'the destination has aggregated a hole that was overwritten': async (epoch) => {
+      for (const replica of [source, destination]) {
+        await replica.update(epoch, [array(A, 0, [0, 4])], [bytes('')]);
+        await replica.extent(epoch + 1n, 0, 'data');
+      }
+      await destination.container.aggregate({ lo: 2n, hi: epoch + 1n }, { flags: AggregateFlag.FORCE_MERGE, valuesOnly: { since: 1n } });
     },
   };
 
