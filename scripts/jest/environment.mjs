@@ -1,7 +1,10 @@
 // @ts-check
+import { relative } from 'node:path';
 import { runInContext } from 'node:vm';
 
 import { TestEnvironment } from 'jest-environment-node';
+
+import { recordCpuTime, secondsUsed } from './cpu_time.mjs';
 
 /** Built-ins that the data path uses. Those that fake timers replace (`Date`, `performance`) must stay properties of the global object. */
 const BUILT_INS = `Array, ArrayBuffer, BigInt, BigInt64Array, BigUint64Array, Buffer, DataView, Float64Array, Int32Array, JSON, Map, Math,
@@ -12,9 +15,25 @@ const BUILT_INS = `Array, ArrayBuffer, BigInt, BigInt64Array, BigUint64Array, Bu
  * optimize. This does for ES modules what the option `sandboxInjectedGlobals` does for CommonJS.
  */
 export default class Environment extends TestEnvironment {
+  #start = secondsUsed();
+  #path;
+
+  /** @param {ConstructorParameters<typeof TestEnvironment>} parameters */
+  constructor(...parameters) {
+    super(...parameters);
+    const [{ projectConfig }, { testPath }] = parameters;
+    this.#path = relative(projectConfig.rootDir, testPath);
+  }
+
   /** @override */
   async setup() {
     await super.setup();
     if (this.context) runInContext(`const { ${BUILT_INS} } = globalThis;`, this.context);
+  }
+
+  /** @override */
+  async teardown() {
+    await super.teardown();
+    recordCpuTime(this.#path, this.#start);
   }
 }
