@@ -35,10 +35,9 @@ describe('dcMgmtPoolFind', () => {
     const late = new FakeCaller((_, nth) => (nth > 5 ? pool : new DaosError('TIMEDOUT')));
     await expect(dcMgmtPoolFind(late, [0, 1], 'tank')).resolves.toMatchObject({ uuid: pool.uuid });
     const never = new FakeCaller(() => new DaosError('UNREACH', 'rank is down'));
-    const started = Date.now();
     await expect(dcMgmtPoolFind(never, [0], 'tank', { timeoutMs: 200 })).rejects.toThrow('rank is down');
-    // it would go on for a minute without
-    expect(Date.now() - started).toBeLessThan(30_000);
+    // The default deadline of a minute allows many more rounds.
+    expect(never.asked.length).toBeLessThan(20);
   });
 
   it('asks where the engines are now when none has answered', async () => {

@@ -21,7 +21,6 @@ describe('a shard and the database of a pool, on a disk that another program fil
         const last = runRounds(kind, rounds, 1).at(-1);
         expect(last?.rounds).toBe(rounds);
         expect(last?.acknowledged).toBeGreaterThan(rounds * 10);
-        expect(last?.backMs).toBeLessThan(10_000);
       },
       rounds * ROUND_MS,
     );

@@ -49,13 +49,12 @@ describe('pair tree', () => {
     expect(new PairTree().third(0)).toBe(0);
   });
 
-  it('stays fast with many extents', () => {
+  it('needs a logarithmic number of comparisons', () => {
     const tree = new PairTree();
-    const started = performance.now();
     for (let i = 0; i < 100_000; i++) tree.insert((i * 7919) % 100_003, i);
-    let found = 0;
-    for (let i = 0; i < 100_000; i++) if (tree.floor(i, Infinity) !== 0) found++;
-    expect(found).toBe(100_000);
-    expect(performance.now() - started).toBeLessThan(5_000);
+    const compare = jest.spyOn(tree as unknown as { compare: () => number }, 'compare');
+    for (let i = 0; i < 100_000; i += 100) expect(tree.floor(i, Infinity)).not.toBe(0);
+    expect(compare.mock.calls.length / 1000).toBeGreaterThan(10);
+    expect(compare.mock.calls.length / 1000).toBeLessThan(40);
   });
 });

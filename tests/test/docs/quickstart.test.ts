@@ -147,11 +147,9 @@ describe('npm start in the foreground', () => {
       const started = system.start();
       started.catch(() => undefined);
       await until(() => steps.some((step) => step.startsWith('waiting')), 50);
-      // without it the engines have more than a minute
-      const cancelled = Date.now();
       system.cancelStart();
-      await expect(started).rejects.toThrow();
-      expect(Date.now() - cancelled).toBeLessThan(30_000);
+      // The deadline for joining would give another error.
+      await expect(started).rejects.toThrow(/the system is stopping|cancel/i);
     } finally {
       await system.stop();
       await rm(work, { recursive: true, force: true });

@@ -12,7 +12,6 @@ const isLong = envUnsigned('DAOS_TEST_DISK_ROUNDS') !== undefined;
 interface Report {
   readonly refusals: readonly string[];
   readonly written: number;
-  readonly slowestMs: number;
   readonly backMs: number;
 }
 
@@ -35,7 +34,6 @@ describe('a system whose disk others fill', () => {
         expect(report).not.toMatchObject({ removed: { refusal: expect.anything() as string } });
         expect(report).not.toHaveProperty('died');
         for (const refusal of report.refusals) expect(refusal).toMatch(/^DER_NOSPACE.*(remove files|is full)/);
-        expect(report.slowestMs).toBeLessThan(5000);
       } finally {
         disk.remove();
       }

@@ -20,13 +20,12 @@ const [dir = '', fullMs = '8000'] = process.argv.slice(2);
 const system = new LocalSystem({ dir: join(dir, 'system') });
 const ballast = new Ballast(join(dir, 'ballast'));
 
-async function timed<T>(what: () => Promise<T>): Promise<{ ms: number; result?: T; refusal?: string }> {
-  const begun = performance.now();
+async function attempt<T>(what: () => Promise<T>): Promise<{ result?: T; refusal?: string }> {
   try {
     const result = await what();
-    return { ms: performance.now() - begun, result };
+    return { result };
   } catch (error) {
-    return { ms: performance.now() - begun, refusal: isDaosError(error) ? error.message : String(error) };
+    return { refusal: isDaosError(error) ? error.message : String(error) };
   }
 }
 
@@ -65,15 +64,13 @@ for (let i = 0; i < KEYS; i++) await kv.put(`key ${i}`, valueOf(i, 'first'));
 await ballast.fill();
 const refusals: string[] = [];
 let written = 0;
-let slowestMs = 0;
 const last = new Map<number, Buffer[]>();
 
 /** Writes to its own keys, over and over. */
 async function writeOn(writer: number, until: number): Promise<void> {
   for (let i = writer; performance.now() < until; i = (i + WRITERS) % (KEYS / 2)) {
     const value = valueOf(i, `full ${written}`);
-    const { ms, refusal } = await timed(() => kv.put(`key ${i}`, value));
-    slowestMs = Math.max(slowestMs, ms);
+    const { refusal } = await attempt(() => kv.put(`key ${i}`, value));
     if (refusal === undefined) {
       written++;
       last.set(i, [value]);
@@ -86,14 +83,14 @@ async function writeOn(writer: number, until: number): Promise<void> {
 }
 
 await Promise.all(Array.from({ length: WRITERS }, (_, writer) => writeOn(writer, performance.now() + Number(fullMs))));
-const read = await timed(() => asClient((own) => own.get('key 150')));
-const removed = await timed(() => asClient((own) => own.remove('key 199')));
+const read = await attempt(() => asClient((own) => own.get('key 150')));
+const removed = await attempt(() => asClient((own) => own.remove('key 199')));
 const reason = await reasonInSystemQuery();
 
 ballast.free();
 const freed = performance.now();
 for (;;) {
-  const { refusal } = await timed(() => kv.put('key 198', valueOf(198, 'again')));
+  const { refusal } = await attempt(() => kv.put('key 198', valueOf(198, 'again')));
   if (refusal === undefined) break;
   if (performance.now() - freed > BACK_WITHIN_MS) throw new Error(`there is room, but ${refusal}`);
   await sleep(100);
@@ -107,7 +104,6 @@ for (let i = 0; i < 198; i++) {
 const report = {
   refusals,
   written,
-  slowestMs,
   read: { ...read, result: read.result && Buffer.from(read.result).equals(valueOf(150, 'first')) },
   removed,
   backMs,

@@ -105,12 +105,18 @@ describe('RaftNode', () => {
 
   it('confirms a leader in one round trip when it has no lease', async () => {
     await group.close();
-    const heartbeatMs = 3000;
-    group = new RaftGroup({ ...FAST, electionTimeoutMs: 10_000, heartbeatMs, usesLeases: false });
+    group = new RaftGroup({ ...FAST, electionTimeoutMs: 10_000, heartbeatMs: 3000, usesLeases: false });
     const { node } = await startAll();
-    const startMs = performance.now();
-    for (let i = 0; i < 3; i++) await node.confirmLeadership(node.term);
-    expect(performance.now() - startMs).toBeLessThan(heartbeatMs);
+    let turns = 0;
+    let isConfirmed = false;
+    const confirmed = (async () => {
+      for (let i = 0; i < 3; i++) await node.confirmLeadership(node.term);
+      isConfirmed = true;
+    })();
+    // A message takes one turn of the event loop. Waiting for a heartbeat would take thousands.
+    for (; !isConfirmed; turns++) await new Promise((resolve) => setTimeout(resolve, 1));
+    await confirmed;
+    expect(turns).toBeLessThan(1000);
   });
 
   it('confirms a leader only while a majority follows it', async () => {

@@ -1,3 +1,5 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+
 import { TAG_SYSTEM, type RpcDef } from '@daos/cart';
 import { IodType, ObjectType, objectClassByName, objectIdEncode, pause, type ObjectClass } from '@daos/common';
 import { dcContCreate, dcContOpen } from '@daos/container/dc';
@@ -9,7 +11,7 @@ import { REBUILD_PREPARE, REBUILD_START, RebuildOp } from '../../src/rpc.js';
 import { Engines } from './engines.js';
 
 /** Half of the time for which a target asks the pool's service before it gives up. */
-const STOPPED_WITHIN_MS = 10_000;
+const HALF_OF_RETRIES_MS = 10_000;
 /** Time for the scan to ask. Where that is too short, the run ends before it asks, and the test passes without meeting the case. */
 const ASKED_AFTER_MS = 200;
 
@@ -35,8 +37,10 @@ describe('an engine that stops amid a run', () => {
     // its scan asks how the container's objects are placed
     await callOwn(REBUILD_START, { ...input, epoch });
     await pause(ASKED_AFTER_MS);
-    const began = performance.now();
-    await engines.engine(1).stop();
-    expect(performance.now() - began).toBeLessThan(STOPPED_WITHIN_MS);
+    const retries = new AbortController();
+    const stillAsking = sleep(HALF_OF_RETRIES_MS, 'still asking', { signal: retries.signal });
+    const stopped = engines.engine(1).stop();
+    expect(await Promise.race([stopped.then(() => 'stopped'), stillAsking])).toBe('stopped');
+    retries.abort();
   });
 });

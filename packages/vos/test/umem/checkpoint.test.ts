@@ -1,3 +1,5 @@
+import { until } from '@daos/gurt/testing';
+
 import { recordBytes } from '../../src/umem/log/log_record.js';
 import { CHECKPOINT_POLICY } from '../../src/umem/checkpoint/checkpoint_policy.js';
 import { openLmdb, type LmdbStore } from '../../src/umem/lmdb_store.js';
@@ -64,7 +66,7 @@ describe('checkpoints', () => {
     await pause(1200);
     expect(test.types()).toEqual(['replayed']);
     test.umem.setCheckpointPolicy({ mode: 'timed', frequencySeconds: 1, thresholdPercent: 50 });
-    await pause(1200);
+    await until(() => test.types().includes('checkpointDone'));
     await test.umem.settled();
     expect(last('checkpointDone')).toMatchObject({ entries: 3 });
     expect((last('checkpointDone') as { ms: number }).ms).toBeGreaterThan(0);
