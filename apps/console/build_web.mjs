@@ -1,7 +1,7 @@
 // @ts-check
 // Builds the page with Vite into one module, dist/web/assets.js. Programs bundle it like any other code, so a release has no files to locate.
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 
 import { build } from 'vite';
 
@@ -22,3 +22,8 @@ const files = result.output.map((file) => [`/${file.fileName}`, file.type === 'c
 const directory = join(import.meta.dirname, 'dist/web');
 mkdirSync(directory, { recursive: true });
 writeFileSync(join(directory, 'assets.js'), `export const ASSETS = new Map(${JSON.stringify(files)});\n`);
+
+// for the licence notices
+const modules = result.output.flatMap((file) => (file.type === 'chunk' ? file.moduleIds : [])).filter((id) => id.startsWith('/'));
+const inputs = modules.map((id) => relative(join(import.meta.dirname, '../..'), id));
+writeFileSync(join(directory, 'assets.js.inputs.json'), JSON.stringify(inputs));

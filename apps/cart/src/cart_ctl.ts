@@ -11,7 +11,7 @@ import {
   type CartContext,
   type CtlFault,
 } from '@daos/cart';
-import { DAOS_VERSION, DaosError } from '@daos/common';
+import { DaosError, versionLine } from '@daos/common';
 import { RankSet, RankSetError } from '@daos/control';
 import { Argument, Command, Option } from 'commander';
 
@@ -79,7 +79,7 @@ const COMMANDS: Readonly<Record<string, Ask>> = {
 export function main(argv: readonly string[], streams = STREAMS): Promise<number> {
   const program = new Command('cart_ctl')
     .description('Inspects the CaRT contexts of running engines.')
-    .version(`cart_ctl version ${DAOS_VERSION}`, '--version', 'show the version')
+    .version(versionLine('cart_ctl'), '--version', 'show the version')
     .addArgument(new Argument('<command>', 'command to run').choices(Object.keys(COMMANDS)))
     .option('--group-name <name>', 'DAOS system name', 'daos_server')
     .addOption(new Option('--rank <ranks>', 'ranks to query, e.g. 0-3,7, or all').default('all'))

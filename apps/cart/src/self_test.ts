@@ -13,7 +13,7 @@ import {
   type SelfTestPlan,
   type SelfTestResult,
 } from '@daos/cart';
-import { DAOS_VERSION, DaosError } from '@daos/common';
+import { DaosError, versionLine } from '@daos/common';
 import { unsignedOption } from '@daos/gurt';
 import { Command, InvalidArgumentError, Option } from 'commander';
 
@@ -54,7 +54,7 @@ export function main(argv: readonly string[], streams = STREAMS): Promise<number
 function programOf(streams: Streams): Command {
   return new Command('self_test')
     .description('Measures RPCs between the ranks of a system: rate, bandwidth, latency.')
-    .version(`self_test version ${DAOS_VERSION}`, '--version', 'show the version')
+    .version(versionLine('self_test'), '--version', 'show the version')
     .option('-g, --group-name <name>', 'DAOS system name', 'daos_server')
     .option(
       '-e, --endpoint <ranks:tags>',

@@ -1,4 +1,4 @@
-import { hostActivity, resolveHosts, type ControlClient } from '@daos/control';
+import { DAOS_VERSION, hostActivity, resolveHosts, type ControlClient } from '@daos/control';
 import type { HostActivityResp_Event } from '@daos/proto/ctl/activity';
 
 import { IO_METRICS, IoMeter } from './io_meter.js';
@@ -34,7 +34,9 @@ export class Activity {
     const distinct = new Map([...this.events, ...reported].map((event) => [JSON.stringify(event), event]));
     this.events = [...distinct.values()].sort((a, b) => b.timeMs - a.timeMs).slice(0, EVENTS_MAX);
     const readings = answers.flatMap(({ response }) => response.engines);
+    const builds = new Set(answers.map(({ response }) => response.build || 'package 0.1.0'));
     return {
+      versions: [`DAOS ${DAOS_VERSION}`, ...[...builds].sort()].join(' · '),
       samples: this.meter.add(Date.now(), readings),
       events: this.events,
       failures: errors.entries().map(({ hosts, short }) => `${hosts}: ${short}`),

@@ -110,6 +110,8 @@ export interface ActivityReport {
   readonly events: readonly EventReport[];
   /** Servers that are missing from the newest sample, with the reason. */
   readonly failures: readonly string[];
+  /** DAOS's version, and the distinct builds that the responding servers run. */
+  readonly versions: string;
 }
 
 export interface IoSample {

@@ -52,6 +52,7 @@ function Dashboard(session: { readonly token: string; readonly onRefused: () => 
           </>
         )}
         {health && activity && <Events events={activity.events} pools={health.pools} />}
+        {activity && <footer className="muted">{activity.versions}</footer>}
       </main>
     </>
   );

@@ -97,5 +97,7 @@ it('shows the system', async () => {
     status: 0,
   });
   expect((await daos(fakeSystem(), 'server-version')).out).toBe('DAOS Control Server version 2.9.100\n');
-  expect((await daos(fakeSystem(), 'version')).out).toBe('DAOS CLI version 2.9.100, libdaos v2.8.0\n');
+  expect((await daos(fakeSystem(), 'version')).out).toMatch(
+    /^DAOS CLI version 2\.9\.100, libdaos v2\.8\.0 \(package \d+\.\d+\.\d+, commit [\w-]+\)\n$/,
+  );
 });

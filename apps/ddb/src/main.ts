@@ -1,8 +1,8 @@
-import { DaosError } from '@daos/common';
+import { DaosError, versionLine } from '@daos/common';
 import { errorMessage } from '@daos/gurt';
 import { Command, CommanderError } from 'commander';
 
-import { ddbVersion, isCommand, runWords } from './commands/table.js';
+import { isCommand, runWords } from './commands/table.js';
 import type { DdbStore } from './pool/ddb_store.js';
 import { VosDdbStore } from './pool/vos_ddb_store.js';
 import { Session } from './session.js';
@@ -93,7 +93,7 @@ function programOf({ output, error }: DdbStreams): Command {
     .option('-f, --cmd_file <path>', 'run the commands in a file')
     .option('-p, --db_path <path>', 'directory of the system database')
     .option('-s, --vos_path <path>', 'shard to open')
-    .version(`ddb version ${ddbVersion()}`, '-v, --version')
+    .version(versionLine('ddb'), '-v, --version')
     .passThroughOptions()
     .exitOverride()
     .configureOutput({

@@ -49,7 +49,7 @@ describe('ddb', () => {
     expect(code).toBe(0);
     expect(out).toContain(OTHER);
     expect(store.opened).toEqual([]);
-    expect((await run(['version'])).out).toMatch(/^ddb version \d+\.\d+\.\d+\n$/);
+    expect((await run(['version'])).out).toMatch(/^ddb version 2\.9\.100 \(package \d+\.\d+\.\d+, commit [\w-]+\)\n$/);
     expect((await run(['--version'])).out).toMatch(/^ddb version/);
   });
 

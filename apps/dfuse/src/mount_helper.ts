@@ -1,6 +1,6 @@
 import { parseArgs } from 'node:util';
 
-import { DAOS_VERSION } from '@daos/common';
+import { versionLine } from '@daos/common';
 
 import { MOUNT_OPTIONS_HELP } from './mount_options.js';
 import { runDfuse } from './run.js';
@@ -29,7 +29,7 @@ const FLAGS = {
 /** Runs as /sbin/mount.daos, which mount(8) calls; the result is its exit code. */
 export async function mountHelper(argv: readonly string[]): Promise<number> {
   if (argv.includes('--version')) {
-    process.stdout.write(`mount.daos version ${DAOS_VERSION}\n`);
+    process.stdout.write(`${versionLine('mount.daos')}\n`);
     return 0;
   }
   if (argv.includes('--help')) {

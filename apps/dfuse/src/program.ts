@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 
-import { DAOS_VERSION, DaosError } from '@daos/common';
+import { DaosError, versionLine } from '@daos/common';
 import { dunsResolvePath } from '@daos/dfs';
 import { Command, type OutputConfiguration } from 'commander';
 
@@ -37,7 +37,7 @@ const DAOS_URI = /^daos:\/\/(?:([^/]+)(?:\/([^/]+))?\/?)?$/;
 export function dfuseProgram(output: OutputConfiguration): Command {
   return new Command('dfuse')
     .description('Mounts a POSIX container. To unmount: fusermount3 -u DIRECTORY, or umount DIRECTORY')
-    .version(`dfuse version ${DAOS_VERSION}`, '--version', 'print the version')
+    .version(versionLine('dfuse'), '--version', 'print the version')
     .argument('[mountpoint]', 'directory to mount on')
     .argument('[pool]', 'label or UUID, or daos://POOL[/CONTAINER]')
     .argument('[container]', 'label or UUID')

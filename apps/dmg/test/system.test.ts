@@ -147,7 +147,7 @@ it('shows leader and versions', async () => {
   );
   const info = GetAttachInfoResp.fromPartial({ buildInfo: { major: 2, minor: 9, patch: 100 } });
   expect((await dmg({ GetAttachInfo: info }, 'server-version')).out).toBe('DAOS Control Server version 2.9.100\n');
-  expect((await dmg({}, 'version')).out).toBe('DAOS Admin Tool version 2.9.100\n');
+  expect((await dmg({}, 'version')).out).toMatch(/^DAOS Admin Tool version 2\.9\.100 \(package \d+\.\d+\.\d+, commit [\w-]+\)\n$/);
 });
 
 it('names the way out where it finds neither a configuration nor certificates', async () => {

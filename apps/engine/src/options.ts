@@ -1,6 +1,6 @@
 import { networkInterfaces } from 'node:os';
 
-import { DAOS_VERSION, DaosError } from '@daos/common';
+import { DaosError, versionLine } from '@daos/common';
 import type { EngineOptions } from '@daos/engine';
 import { unsignedOption } from '@daos/gurt';
 import { Command, InvalidArgumentError } from 'commander';
@@ -39,7 +39,7 @@ function program(): Command {
   const any = unsignedOption(InvalidArgumentError, 0, 0xffff_ffff);
   return new Command('daos_engine')
     .description('data plane of one rank of a DAOS system; started by daos_server')
-    .version(`daos_engine version ${DAOS_VERSION}`, '--version', 'show the version')
+    .version(versionLine('daos_engine'), '--version', 'show the version')
     .option('-t, --targets <n>', 'number of targets, one thread each (default: 1)', unsignedOption(InvalidArgumentError, 1, TARGETS_MAX))
     .option('-c, --cores <n>', 'deprecated, same as --targets', unsignedOption(InvalidArgumentError, 1, TARGETS_MAX))
     .option('-x, --xshelpernr <n>', 'number of helper threads, at most two per target (default: 0)', any)

@@ -3,13 +3,12 @@ import { mkdtemp, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
+
+import { programScript } from '@daos/common';
 
 import { CONTAINER_LABEL, LocalSystem, POOL_LABEL } from './local_system.js';
 import { compareTrees, treeSize, type TreeSize } from './tree.js';
 
-const DAOS_COMMAND = resolve(fileURLToPath(import.meta.url), '../../../../daos/bin/daos.mjs');
-const DMG_COMMAND = resolve(fileURLToPath(import.meta.url), '../../../../dmg/bin/dmg.mjs');
 const MB = 1e6;
 /** Two are lost, and two hold the replicas then. */
 const ENGINES_MIN = 4;
@@ -135,17 +134,17 @@ class Demo {
   }
 
   private async daos(args: string[]): Promise<void> {
-    await this.command(DAOS_COMMAND, args);
+    await this.command('daos', args);
   }
 
   private dmg(args: string[]): Promise<string> {
-    return this.command(DMG_COMMAND, ['-o', this.system?.controlConfig ?? '', ...args]);
+    return this.command('dmg', ['-o', this.system?.controlConfig ?? '', ...args]);
   }
 
   /** Runs a command; its progress bar goes to the terminal. Resolves with its output. */
   private command(program: string, args: string[]): Promise<string> {
     return new Promise((done, fail) => {
-      const child = spawn(process.execPath, [program, ...args], {
+      const child = spawn(process.execPath, [programScript(program, program), ...args], {
         stdio: ['ignore', 'pipe', process.stderr.isTTY ? 'inherit' : 'pipe'],
         env: { ...process.env, DAOS_AGENT_DRPC_DIR: this.system?.agentDir ?? '' },
         signal: this.controller.signal,
@@ -156,8 +155,7 @@ class Demo {
       child.once('error', fail);
       child.once('exit', (code) => {
         if (code === 0) done(Buffer.concat(output).toString());
-        else
-          fail(new Error(`${basename(program, '.mjs')} ${args.join(' ')} exited with code ${code}:\n${Buffer.concat(output).toString()}`));
+        else fail(new Error(`${program} ${args.join(' ')} exited with code ${code}:\n${Buffer.concat(output).toString()}`));
       });
     });
   }

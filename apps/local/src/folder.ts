@@ -1,10 +1,13 @@
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, symlinkSync, unlinkSync, writeFileSync, lstatSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, readdirSync, symlinkSync, unlinkSync, lstatSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
-import { parse, stringify } from 'yaml';
+import { dirname, join, resolve } from 'node:path';
 
-import { SIZES_DEFAULT, planSizes, type TierSizes } from './sizes.js';
+import { replaceFile, syncFolder } from '@daos/gurt';
+import { stringify } from 'yaml';
+
+import { planSizes, type TierSizes } from './sizes.js';
+import { damagedConfig, readStoredServer } from './stored_config.js';
 
 /** The kernel's limit for a Unix socket's path, less the longest socket name that lives below the run folder. */
 const RUN_PATH_BYTES_MAX = 107 - '/s9/daos_engine_4194304.sock'.length;
@@ -94,34 +97,29 @@ export class SystemFolder {
 
   /** Ports and target counts that the servers' configurations hold. */
   readPlan(): ServerPlan[] {
-    const plans: ServerPlan[] = [];
-    for (let index = 0; existsSync(this.serverConfig(index)); index++) {
-      const config = parse(readFileSync(this.serverConfig(index), 'utf8')) as {
-        port: number;
-        engines: { targets: number; fabric_iface_port: number }[];
-      };
-      const engines = config.engines.map((engine) => ({ targets: engine.targets, fabricPort: engine.fabric_iface_port }));
-      plans.push({ port: config.port, engines });
-    }
-    return plans;
+    if (!this.exists) return [];
+    const { mgmt_svc_replicas: servers } = readStoredServer(this.serverConfig(0));
+    return servers.map((_, index) => {
+      const { port, engines } = readStoredServer(this.serverConfig(index));
+      return { port, engines: engines.map((engine) => ({ targets: engine.targets, fabricPort: engine.fabric_iface_port })) };
+    });
   }
 
   /** Writes the configuration files. Storage sizes are chosen once and kept by later calls, unless a default pool of `poolBytes` needs more. */
-  writeConfigs(
+  async writeConfigs(
     servers: readonly ServerPlan[],
     socketDir: string,
     engineEnv: Readonly<Record<string, string>> = {},
     poolBytes?: bigint,
-  ): void {
+  ): Promise<void> {
     const engineCount = servers.reduce((sum, server) => sum + server.engines.length, 0);
+    this.checkStorageOf(engineCount);
     const sizes = planSizes(this.dir, engineCount, this.exists ? this.readSizes() : undefined, poolBytes);
     const hosts = servers.length === 1 ? ['127.0.0.1'] : servers.map((server) => `127.0.0.1:${server.port}`);
     const [{ port } = { port: 0 }] = servers;
-    for (const [index, server] of servers.entries()) {
-      writeFileSync(
-        this.serverConfig(index),
-        HEADER + stringify(this.serverFile(index, server, { replicas: hosts, socketDir, sizes, engineEnv })),
-      );
+    // The first server's file comes last: a system exists from then on, with the files of all its servers.
+    for (const [index, server] of [...servers.entries()].reverse()) {
+      await writeConfig(this.serverConfig(index), this.serverFile(index, server, { replicas: hosts, socketDir, sizes, engineEnv }));
     }
     const common = { name: 'daos_server', port };
     const agent = {
@@ -131,8 +129,17 @@ export class SystemFolder {
       runtime_dir: socketDir,
       log_file: join(this.logDir, 'daos_agent.log'),
     };
-    writeFileSync(this.agentConfig, HEADER + stringify(agent));
-    writeFileSync(this.controlConfig, HEADER + stringify({ ...common, transport_config: this.transport('admin'), hostlist: hosts }));
+    await writeConfig(this.agentConfig, agent);
+    await writeConfig(this.controlConfig, { ...common, transport_config: this.transport('admin'), hostlist: hosts });
+    await syncFolder(dirname(this.dir));
+  }
+
+  /** Without this check, a start after the loss of the configuration would leave out engines that hold data. */
+  private checkStorageOf(engineCount: number): void {
+    const storage = join(this.dir, 'storage');
+    const stored = existsSync(storage) ? readdirSync(storage).filter((name) => /^engine\d+$/.test(name)).length : 0;
+    if (stored <= engineCount) return;
+    throw damagedConfig(this.serverConfig(0), `does not list all ${stored} engines whose storage is in ${storage}`);
   }
 
   private transport(component: 'server' | 'agent' | 'admin'): object {
@@ -171,12 +178,15 @@ export class SystemFolder {
   }
 
   readSizes(): TierSizes {
-    const config = parse(readFileSync(this.serverConfig(0), 'utf8')) as {
-      engines: { storage: { scm_size?: number; bdev_size?: number }[] }[];
-    };
-    const storage = config.engines[0]?.storage;
-    return { scmGib: storage?.[0]?.scm_size ?? SIZES_DEFAULT.scmGib, dataGib: storage?.[1]?.bdev_size ?? SIZES_DEFAULT.dataGib };
+    const [metadata, data] = readStoredServer(this.serverConfig(0)).engines[0].storage;
+    return { scmGib: metadata.scm_size, dataGib: data.bdev_size };
   }
+}
+
+/** Durable when it resolves. A file that is up to date is left alone. */
+async function writeConfig(path: string, config: object): Promise<void> {
+  const text = HEADER + stringify(config);
+  if (!existsSync(path) || readFileSync(path, 'utf8') !== text) await replaceFile(path, text, 0o644);
 }
 
 /** What the configurations of all servers have in common. */

@@ -1,7 +1,7 @@
 import { existsSync, rmSync } from 'node:fs';
-import { join, resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 
+import { programScript } from '@daos/common';
 import { formatBytes } from '@daos/control';
 import { PortClaims, pollUntil } from '@daos/gurt';
 
@@ -31,7 +31,7 @@ export interface LocalSystemOptions extends FolderOptions {
   readonly onStep?: (step: string) => void;
   /** Environment of one server's process beside this one's; of it, its engines get `NODE_OPTIONS`. */
   readonly serverEnv?: (server: number) => NodeJS.ProcessEnv;
-  /** Folder with the programs of a release (`usr/bin`). Default: those of this workspace. */
+  /** Folder with the programs of a release (`usr/bin`). Default: those of this installation. */
   readonly programsDir?: string;
 }
 
@@ -161,7 +161,7 @@ export class LocalSystem {
   /** How a program of DAOS is started. */
   program(app: string, name: string, ...args: string[]): [string, ...string[]] {
     const { programsDir } = this.options;
-    return programsDir === undefined ? [process.execPath, appScript(app, name), ...args] : [join(programsDir, name), ...args];
+    return programsDir === undefined ? [process.execPath, programScript(app, name), ...args] : [join(programsDir, name), ...args];
   }
 
   private processes(): ManagedProcess[] {
@@ -182,7 +182,7 @@ export class LocalSystem {
   private async configure(socketDir: string): Promise<number> {
     const { folder, options, ports } = this;
     const plan = folder.exists ? await replanServers(folder.readPlan(), options, folder.dir, ports) : await planServers(options, ports);
-    folder.writeConfigs(plan, socketDir, options.engineEnv, options.size);
+    await folder.writeConfigs(plan, socketDir, options.engineEnv, options.size);
     this.serverCount = plan.length;
     this.admin = await Administrator.connect(folder.controlConfig);
     if (this.isCancelled) throw new Error('the start was cancelled');
@@ -270,10 +270,6 @@ async function describeEnd({ name, logFile, exited }: ManagedProcess): Promise<s
 
 async function stopOne(process: ManagedProcess | undefined): Promise<boolean> {
   return process?.isRunning ? process.stop(STOP_TIMEOUT_MS) : true;
-}
-
-function appScript(app: string, bin: string): string {
-  return resolve(fileURLToPath(import.meta.url), '../../../..', app, 'bin', `${bin}.mjs`);
 }
 
 async function waitForPath(path: string): Promise<void> {

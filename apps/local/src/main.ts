@@ -1,6 +1,7 @@
-import { join, relative } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { existsSync } from 'node:fs';
+import { basename, join, relative } from 'node:path';
 
+import { commandDirectory, versionLine } from '@daos/common';
 import { WebConsole } from '@daos/console-app';
 import { ControlClient, loadControlConfig } from '@daos/control';
 import { parseSize, sizeComplaint } from '@daos/control/arguments';
@@ -13,12 +14,16 @@ import { CONTAINER_LABEL, LocalSystem, POOL_LABEL, type LocalSystemOptions } fro
 import { LocalGateway } from './s3.js';
 
 const EXIT_INTERRUPTED = 130;
-const PROGRAMS = fileURLToPath(new URL('../../../../node_modules/.bin', import.meta.url));
 
 function buildProgram(): Command {
   const unsigned = unsignedOption(InvalidArgumentError);
   const port = unsignedOption(InvalidArgumentError, 0, 65_535);
   const program = new Command('daos_local').description('Runs a complete DAOS system on this host, in one directory.');
+  program.version(versionLine('daos_local'), '--version', 'show the version');
+  program
+    .command('version')
+    .description('show the version')
+    .action(() => void process.stdout.write(`${versionLine('daos_local')}\n`));
   program
     .command('start', { isDefault: true })
     .description('run a system in the foreground; Ctrl-C shuts it down cleanly')
@@ -125,13 +130,15 @@ function printReady(system: LocalSystem, ms: number, consoleUrl: string | undefi
   const isDefault = relative(process.cwd(), folder) === '.daos';
   const dmgOption = isDefault ? '' : ` -o ${shellWord(system.controlConfig)}`;
   const agentEnv = isDefault ? '' : `DAOS_AGENT_DRPC_DIR=${shellWord(system.agentDir)} `;
+  const sample = existsSync('docs') ? 'docs' : system.folder.logDir;
+  const copy = `--src ${shellWord(sample)} --dst daos://${POOL_LABEL}/${CONTAINER_LABEL}/${basename(sample)}`;
   process.stdout.write(
     [
       `DAOS system ready in ${(ms / 1000).toFixed(1)} s: pool ${POOL_LABEL}, container ${CONTAINER_LABEL}, data in ${folder}`,
       ...(consoleUrl === undefined ? [] : [`Web console: ${consoleUrl}`]),
       'Try in another shell, from this directory:',
       `  ${programPath('dmg')}${dmgOption} pool query ${POOL_LABEL}`,
-      `  ${agentEnv}${programPath('daos')} filesystem copy --src docs --dst daos://${POOL_LABEL}/${CONTAINER_LABEL}/docs`,
+      `  ${agentEnv}${programPath('daos')} filesystem copy ${copy}`,
       `  ${agentEnv}${programPath('daos')} container query ${POOL_LABEL} ${CONTAINER_LABEL}`,
       'Ctrl-C stops it; the data stays for the next start.',
       '',
@@ -141,7 +148,10 @@ function printReady(system: LocalSystem, ms: number, consoleUrl: string | undefi
 
 /** Elsewhere `npx` would ask the npm registry for programs of these names, which are not ours. */
 function programPath(name: string): string {
-  return shellWord(relative(process.cwd(), join(PROGRAMS, name)));
+  const path = join(commandDirectory(), name);
+  const below = relative(process.cwd(), path);
+  if (below.startsWith('..')) return shellWord(path);
+  return shellWord(below.includes('/') ? below : `./${below}`);
 }
 
 function shellWord(text: string): string {

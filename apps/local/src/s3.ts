@@ -1,9 +1,9 @@
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
 
 import { daosInit } from '@daos/client';
-import { pollUntil } from '@daos/gurt';
+import { pollUntil, replaceFile } from '@daos/gurt';
 import { AccessKeys, lookUpUser, type AccessKey } from '@daos/s3/keys';
 
 import { POOL_LABEL, type LocalSystem } from './local_system.js';
@@ -39,10 +39,8 @@ export class LocalGateway {
       throw new Error(`the S3 gateway did not start: ${process.logTail(1)}`);
     }
     const env = { AWS_ENDPOINT_URL: url, AWS_ACCESS_KEY_ID: key.id, AWS_SECRET_ACCESS_KEY: key.secret, AWS_REGION: 'us-east-1' };
-    // The mode applies only to a new file.
-    rmSync(envFile, { force: true });
     const lines = Object.entries(env).map(([name, value]) => `export ${name}=${value}\n`);
-    writeFileSync(envFile, lines.join(''), { mode: 0o600, flag: 'wx' });
+    await replaceFile(envFile, lines.join(''));
     return new LocalGateway(url, key, envFile, process);
   }
 

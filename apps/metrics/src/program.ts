@@ -1,4 +1,4 @@
-import { DAOS_VERSION } from '@daos/common';
+import { versionLine } from '@daos/common';
 import { unsignedOption, type MetricType } from '@daos/gurt';
 import { Command, InvalidArgumentError } from 'commander';
 
@@ -32,7 +32,7 @@ export function metricsProgram(streams: MetricsStreams): Command {
   const unsigned = unsignedOption(InvalidArgumentError);
   return new Command('daos_metrics')
     .description('Prints the metrics of an engine running on this host.')
-    .version(`daos_metrics version ${DAOS_VERSION}`, '--version', 'show the version')
+    .version(versionLine('daos_metrics'), '--version', 'show the version')
     .option('-S, --srv_idx <index>', 'index of the engine on this host', unsigned, 0)
     .option('-s, --snapshot', 'show timer snapshots')
     .option('-c, --counter', 'show counters')

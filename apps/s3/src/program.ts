@@ -1,4 +1,4 @@
-import { DAOS_VERSION } from '@daos/common';
+import { versionLine } from '@daos/common';
 import { unsignedOption } from '@daos/gurt';
 import { HEALTH_PATH, IDLE_TIMEOUT_MS_DEFAULT } from '@daos/s3';
 import { Command, InvalidArgumentError } from 'commander';
@@ -29,7 +29,7 @@ export function gatewayProgram(): Command {
   const seconds = (min: number): ((text: string) => number) => unsignedOption(InvalidArgumentError, min, SECONDS_MAX);
   return new Command('daos_s3')
     .description('Serves the POSIX containers of a pool as S3 buckets.')
-    .version(`daos_s3 version ${DAOS_VERSION}`, '--version', 'show the version')
+    .version(versionLine('daos_s3'), '--version', 'show the version')
     .requiredOption('--pool <label>', 'label or UUID of the pool')
     .requiredOption('--listen <host:port>', 'address of the endpoint, such as 127.0.0.1:9000 or [::]:9000', parseAddress)
     .option('--tls-cert <file>', 'serve HTTPS with this certificate chain (PEM)')

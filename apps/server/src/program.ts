@@ -7,7 +7,7 @@ import {
   type VerbContext,
   type VerbResult,
 } from '@daos/control/cli';
-import { DAOS_VERSION } from '@daos/control';
+import { DAOS_VERSION, currentBuild, versionLine } from '@daos/control';
 import { unsignedOption } from '@daos/gurt';
 
 import { CONFIG, withIgnoreConfig } from './config_options.js';
@@ -118,8 +118,8 @@ const support: CliGroup = {
 
 function showVersion(context: VerbContext): Promise<VerbResult> {
   const name = 'DAOS Control Server';
-  context.io.print(`${name} version ${DAOS_VERSION}\n`);
-  return Promise.resolve({ json: { name, version: DAOS_VERSION } });
+  context.io.print(`${versionLine(name)}\n`);
+  return Promise.resolve({ json: { name, version: DAOS_VERSION, ...currentBuild() } });
 }
 
 /** The command line of `daos_server`. */

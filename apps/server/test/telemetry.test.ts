@@ -46,6 +46,7 @@ describe('the scraper of engines', () => {
         'engine_sched_total_time{xstream="2",rank="10"} 7',
         'engine_sched_total_time{xstream="2",rank="11"} 7',
         'engine_scrape_failures{rank="10"} 0',
+        expect.stringMatching(/^engine_build_info\{version="2\.9\.100",package_version="\d+\.\d+\.\d+",commit="[\w-]+"\} 1$/),
       ]),
     );
     expect(text).not.toContain('rank="12"');

@@ -1,4 +1,5 @@
 export { DAOS_VERSION } from './daos_version.js';
+export { buildText, commandDirectory, currentBuild, programScript, versionLine, type Build } from './installation.js';
 export { DER, DER_UNKNOWN, derDescription, derName, type DerName } from './der.js';
 export { DaosError, daosErrorFrom, isDaosError } from './error.js';
 export { Retry, isTransient, isUnreachable, pause, retrying, type RetryClock, type RetryRules } from './retry.js';

@@ -30,7 +30,7 @@ export {
   type MemberState,
 } from './member_state.js';
 export { yamlText } from './text/yaml_text.js';
-export { DAOS_VERSION, versionedSystemName } from './version.js';
+export { DAOS_VERSION, buildText, currentBuild, versionLine, versionedSystemName } from './version.js';
 export {
   CONTROL_PORT_DEFAULT,
   SYSTEM_NAME_DEFAULT,

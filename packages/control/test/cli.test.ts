@@ -76,7 +76,9 @@ describe('a command line', () => {
       expect(parseCommandLine(PROGRAM, argv)).toMatchObject({ verb: { name: 'version' }, args: [] });
     }
     const bare = { ...PROGRAM, commands: PROGRAM.commands.slice(0, 1) };
-    expect(parseCommandLine(bare, ['--version'])).toEqual({ help: expect.stringMatching(/^tool version \d+\.\d+\.\d+\n$/) });
+    expect(parseCommandLine(bare, ['--version'])).toEqual({
+      help: expect.stringMatching(/^tool version 2\.9\.100 \(package \d+\.\d+\.\d+, commit [\w-]+\)\n$/),
+    });
   });
 
   it('takes any number of an argument that may be repeated', () => {

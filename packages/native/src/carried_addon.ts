@@ -23,7 +23,9 @@ let failure: Error | undefined;
  */
 export function loadAddon(): unknown {
   if (failure) throw failure;
-  const folder = fileURLToPath(new URL('native', import.meta.url));
+  const own = fileURLToPath(new URL('native', import.meta.url));
+  // An npm package cannot hold symbolic links, so its programs share one directory.
+  const folder = existsSync(own) ? own : join(own, '../../native');
   const machine = `${process.platform}-${process.arch}`;
   const delivered = join(folder, `${machine}.node`);
   const built = join(folder, `${machine}-built.node`);
@@ -38,7 +40,7 @@ export function loadAddon(): unknown {
     }
   }
   const why = errorMessage(reason);
-  // Only the package for programs carries the sources.
+  // Only the npm packages carry the sources.
   if (!existsSync(join(folder, 'src'))) {
     throw (failure = new Error(`the native addon does not load (${why}): build the release on this distribution with "npm run release"`));
   }

@@ -1,6 +1,4 @@
-import { readFileSync } from 'node:fs';
-
-import { DaosError } from '@daos/common';
+import { DaosError, versionLine } from '@daos/common';
 
 import { commandRun, commandUsage, type DdbCommand } from '../command.js';
 import type { Session } from '../session.js';
@@ -15,7 +13,7 @@ const version: DdbCommand = {
   name: 'version',
   description: 'show the version of ddb',
   run(session) {
-    session.print(`ddb version ${ddbVersion()}`);
+    session.print(versionLine('ddb'));
   },
 };
 
@@ -72,10 +70,4 @@ export function commandOf(name: string): DdbCommand {
 export async function runWords(session: Session, words: readonly string[]): Promise<void> {
   const [name, ...rest] = words;
   if (name !== undefined) await commandRun(commandOf(name), rest, session);
-}
-
-export function ddbVersion(): string {
-  const text = readFileSync(new URL('../../../package.json', import.meta.url), 'utf8');
-  const { version: number } = JSON.parse(text) as { version: string };
-  return number;
 }

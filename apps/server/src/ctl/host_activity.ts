@@ -1,3 +1,4 @@
+import { buildText } from '@daos/control';
 import { prometheusName, type MetricSnapshot } from '@daos/gurt';
 import type { HostActivityReq, HostActivityResp, HostActivityResp_Engine, HostActivityResp_Total } from '@daos/proto/ctl/activity';
 
@@ -14,6 +15,7 @@ export async function hostActivity({ harness, events }: ServerContext, { metrics
   return {
     engines: engines.filter((engine) => engine !== undefined),
     events: events.recent.map((event) => ({ name: rasEventName(event), event })),
+    build: buildText(),
   };
 }
 

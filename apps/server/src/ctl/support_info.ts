@@ -1,5 +1,5 @@
 import { DaosError } from '@daos/common';
-import { DAOS_VERSION, formatTopology, readTopology } from '@daos/control';
+import { formatTopology, readTopology, versionLine } from '@daos/control';
 import { writeOutput } from '@daos/control/support';
 import { prometheusText } from '@daos/gurt';
 
@@ -11,7 +11,7 @@ const METRICS_TIMEOUT_MS = 30_000;
 export async function writeServerInfo({ harness }: Pick<LogSource, 'harness'>, what: string, folder: string): Promise<void> {
   switch (what) {
     case 'daos_server version':
-      return writeOutput(folder, what, `DAOS Control Server version ${DAOS_VERSION}\n`);
+      return writeOutput(folder, what, `${versionLine('DAOS Control Server')}\n`);
     case 'daos_metrics': {
       const ready = harness.instances.filter(({ state }) => state === 'Ready');
       if (ready.length === 0) throw new DaosError('UNREACH', 'no engine is running on this server: there are no metrics');

@@ -1,5 +1,6 @@
-import { createRequire } from 'node:module';
-import { dirname, join, resolve } from 'node:path';
+import { resolve } from 'node:path';
+
+import { programScript } from '@daos/common';
 
 import type { EngineConfig } from '../config/engine_config.js';
 import type { TransportSection } from '../config/schema.js';
@@ -34,9 +35,7 @@ const IO_THREADS_MAX = 256;
 
 /** The engine's program: `DAOS_ENGINE_PATH`, else the one of this installation. */
 function enginePath(): string {
-  const path = process.env['DAOS_ENGINE_PATH'];
-  if (path !== undefined) return path;
-  return join(dirname(createRequire(import.meta.url).resolve('@daos/engine-app/package.json')), 'bin', 'daos_engine.mjs');
+  return process.env['DAOS_ENGINE_PATH'] ?? programScript('engine', 'daos_engine');
 }
 
 /** Flags and environment of `daos_engine`, named as in DAOS. */

@@ -1,4 +1,4 @@
-import type { ControlLog } from '@daos/control';
+import { DAOS_VERSION, currentBuild, type ControlLog } from '@daos/control';
 import { errorMessage, prometheusText, RateLimit, type MetricSnapshot, type MetricSource } from '@daos/gurt';
 
 import type { EngineInstance } from '../harness/instance.js';
@@ -39,7 +39,7 @@ export class EngineScraper {
   private async scrape(): Promise<string> {
     const ready = this.options.instances.filter(({ state }) => state === 'Ready');
     const sources = await Promise.all(ready.map((instance) => this.sourceOf(instance)));
-    return prometheusText(sources);
+    return prometheusText([...sources, buildSource()]);
   }
 
   private async sourceOf(instance: ScrapedInstance): Promise<MetricSource> {
@@ -70,5 +70,14 @@ function failureMetric(value: number): MetricSnapshot {
     description: 'Number of scrapes to which this engine did not respond',
     unit: '',
     value,
+  };
+}
+
+/** A server and its engines come from one package. */
+function buildSource(): MetricSource {
+  const description = 'Always 1; the labels identify the build of this server';
+  return {
+    labels: { version: DAOS_VERSION, ...currentBuild() },
+    metrics: [{ path: 'build_info', type: 'gauge', description, unit: '', value: 1 }],
   };
 }

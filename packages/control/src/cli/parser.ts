@@ -1,7 +1,7 @@
 import { errorMessage } from '@daos/gurt';
 import { Command, CommanderError, Option } from 'commander';
 
-import { DAOS_VERSION } from '../version.js';
+import { versionLine } from '../version.js';
 import { closestWord } from './closest.js';
 import {
   UsageError,
@@ -60,7 +60,7 @@ const VERSION: CliOption = { flags: '--version', description: 'show the version'
 function showVersion(program: CliProgram, command: Command, found: Found): void {
   const verb = program.commands.find((candidate) => candidate.name === 'version');
   if (verb && 'run' in verb) found({ verb, options: mergedOptions(command), args: [] });
-  else found({ help: `${program.name} version ${DAOS_VERSION}\n` });
+  else found({ help: `${versionLine(program.name)}\n` });
 }
 
 /** `create [OPTIONS] <pool label>`: a command in the list of its group. */

@@ -3,7 +3,6 @@ import { getLogger, parseUnsigned } from '@daos/gurt';
 
 /** Minimum age of what is aggregated, in seconds. */
 export const AGG_GAP_VARIABLE = 'DAOS_VOS_AGG_GAP';
-/** Clients rely on it: a punch that they do not find within half of it has not happened (`handles/fate.ts` of `@daos/dfs`). */
 const GAP_SECONDS_MIN = 20;
 const GAP_SECONDS_MAX = 180;
 

@@ -20,6 +20,8 @@ export interface HostActivityResp {
   engines: HostActivityResp_Engine[];
   /** Oldest first. */
   events: HostActivityResp_Event[];
+  /** Package version and commit of the server, for display. Empty before version 0.2.0. */
+  build: string;
 }
 
 /** A metric, summed over all its labels. */
@@ -110,7 +112,7 @@ export const HostActivityReq: MessageFns<HostActivityReq> = {
 };
 
 function createBaseHostActivityResp(): HostActivityResp {
-  return { engines: [], events: [] };
+  return { engines: [], events: [], build: "" };
 }
 
 export const HostActivityResp: MessageFns<HostActivityResp> = {
@@ -120,6 +122,9 @@ export const HostActivityResp: MessageFns<HostActivityResp> = {
     }
     for (const v of message.events) {
       HostActivityResp_Event.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message.build !== "") {
+      writer.uint32(26).string(message.build);
     }
     return writer;
   },
@@ -153,6 +158,14 @@ export const HostActivityResp: MessageFns<HostActivityResp> = {
             message.events.push(HostActivityResp_Event.decode(reader, reader.uint32()));
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.build = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -172,6 +185,7 @@ export const HostActivityResp: MessageFns<HostActivityResp> = {
     const message = createBaseHostActivityResp();
     message.engines = object.engines?.map((e) => HostActivityResp_Engine.fromPartial(e)) || [];
     message.events = object.events?.map((e) => HostActivityResp_Event.fromPartial(e)) || [];
+    message.build = object.build ?? "";
     return message;
   },
 };
