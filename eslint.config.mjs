@@ -6,7 +6,7 @@ import { IMPORTABLE, MAY_IMPORT, checkLayerTable } from './scripts/layers.mjs';
 
 checkLayerTable(import.meta.dirname);
 
-const IGNORED = ['**/dist/', '**/build/', '**/node_modules/', '**/gen/', '.nx/', '.daos/', '**/*.d.ts'];
+const IGNORED = ['**/dist/', '**/build/', '**/node_modules/', '**/gen/', '.nx/', '.daos/', 'release/', '**/*.d.ts'];
 
 /** An RPC that does not say who may call it would be open to everybody. */
 const RPC_WITHOUT_CALLERS = {

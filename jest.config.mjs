@@ -3,18 +3,22 @@
 // `*.long.test.ts` belongs to `npm run test:long`, all others to `npm test`.
 import { fileURLToPath } from 'node:url';
 
+import { bundleConditions } from './scripts/jest/conditions.mjs';
+
 /** @type {(name: string) => string} */
 const script = (name) => fileURLToPath(new URL(`scripts/jest/${name}.mjs`, import.meta.url));
 
 /** @type {import('jest').Config} */
 export default {
   testMatch: ['**/dist/test/**/*.test.js'],
-  modulePathIgnorePatterns: ['<rootDir>/(\\.nx|\\.daos|dist|release)/'],
+  modulePathIgnorePatterns: ['<rootDir>/(\\.nx|\\.daos|build|dist|release)/'],
   transform: process.argv.some((word) => /^--(collect-?)?coverage/i.test(word))
     ? { '/(packages|apps)/[^/]+/dist/src/.*\\.js$': script('source_maps') }
     : {},
   testEnvironment: script('environment'),
+  testEnvironmentOptions: { customExportConditions: ['node', 'node-addons', ...bundleConditions()] },
   globalSetup: script('global_setup'),
+  globalTeardown: script('shared_systems'),
   setupFilesAfterEnv: [script('setup')],
   reporters: ['default', script('watchdog'), script('no_skips')],
   // A limit for tests that hang. How long the others take depends on the load of the machine.

@@ -1,12 +1,12 @@
 // @ts-check
-// The nx target `build` of the package in the working directory: strips the types from each source file, and with --bundle also bundles
-// the app. Types are checked by the target `typecheck`.
+// The nx target `build` of the package in the working directory: strips the types from each source file, then bundles an app (--bundle)
+// or a library's exports. Types are checked by the target `typecheck`.
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
 
 import { build } from 'esbuild';
 
-import { bundleProgram, entryPointsOf } from './lib/bundle.mjs';
+import { bundleLibrary, bundleProgram, entryPointsOf } from './lib/bundle.mjs';
 
 const PARTS = ['src', 'test', 'bench'];
 
@@ -40,6 +40,7 @@ try {
   await compile(modules ?? [], {});
   await compile(commonJs ?? [], { format: 'cjs', outExtension: { '.js': '.cjs' } });
   if (process.argv.includes('--bundle')) await bundleProgram('dist/bundle', entryPointsOf(basename(process.cwd())));
+  else await bundleLibrary(process.cwd());
 } catch (error) {
   // esbuild has printed its own errors.
   if (!(error instanceof Error && 'errors' in error)) throw error;

@@ -1,10 +1,11 @@
 // @ts-check
 // Bundles programs with esbuild, so that a command or an engine thread opens a few files instead of hundreds of modules.
-import { readdirSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { readFileSync, readdirSync, rmSync } from 'node:fs';
+import { basename, join } from 'node:path';
 
 import { build } from 'esbuild';
 
+import { ADDON_SOURCE, writeNotices } from './notices.mjs';
 import { ROOT } from './workspace.mjs';
 
 /** @typedef {Record<string, string>} EntryPoints compiled modules by their path in the bundle, without extension */
@@ -50,12 +51,13 @@ export function entryPointsOf(app) {
  * Replaces `outdir` with a bundle. Code that is imported dynamically gets chunks of its own, which are loaded on first use.
  * @param {string} outdir
  * @param {EntryPoints} entryPoints
- * @param {{ portable?: boolean }} [options] `portable`: for a release, see `PORTABLE_ADDON`
+ * @param {{ portable?: boolean }} [options] `portable`: for a release, see `PORTABLE_ADDON`; it gets the licence notices
  * @returns {Promise<void>}
  */
 export async function bundleProgram(outdir, entryPoints, { portable = false } = {}) {
   rmSync(outdir, { recursive: true, force: true });
-  await build({
+  const { metafile } = await build({
+    metafile: portable,
     entryPoints,
     outdir,
     chunkNames: 'chunk-[hash]',
@@ -74,5 +76,32 @@ export async function bundleProgram(outdir, entryPoints, { portable = false } = 
     legalComments: 'linked',
     logLevel: 'warning',
     logOverride: { 'ignored-bare-import': 'silent' },
+  });
+  if (metafile) writeNotices(outdir, [...Object.keys(metafile.inputs), ADDON_SOURCE]);
+}
+
+/**
+ * Bundles those exports of a package that have the condition `bundled-<directory>`, which the tests of other packages enable.
+ * @param {string} directory
+ * @returns {Promise<void>}
+ */
+export async function bundleLibrary(directory) {
+  /** @type {{ exports?: Record<string, Record<string, string>> }} */
+  const { exports = {} } = JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8'));
+  const bundled = Object.values(exports).filter((targets) => targets[`bundled-${basename(directory)}`] !== undefined);
+  if (bundled.length === 0) return;
+  const outdir = join(directory, 'dist/bundle');
+  rmSync(outdir, { recursive: true, force: true });
+  await build({
+    entryPoints: bundled.map((targets) => join(directory, targets['default'] ?? '')),
+    outbase: join(directory, 'dist'),
+    outdir,
+    bundle: true,
+    splitting: true,
+    packages: 'external',
+    format: 'esm',
+    platform: 'node',
+    target: 'node20',
+    logLevel: 'error',
   });
 }

@@ -8,6 +8,7 @@ import { build } from 'esbuild';
 
 import { nodeHeadersDir } from '../../packages/native/scripts/headers.mjs';
 import { PORTABLE_ADDON } from './bundle.mjs';
+import { ADDON_SOURCE, writeNotices } from './notices.mjs';
 import { ROOT, run } from './workspace.mjs';
 
 /** What `import ... from 'daos'` offers: read as JavaScript and as types. */
@@ -37,7 +38,8 @@ export function declareLibrary() {
  */
 export async function makeLibrary({ target = join(ROOT, 'dist'), types = false } = {}) {
   rmSync(target, { recursive: true, force: true });
-  await build({
+  const { metafile } = await build({
+    metafile: true,
     stdin: { contents: ENTRY, resolveDir: ROOT },
     outfile: join(target, 'index.js'),
     bundle: true,
@@ -51,6 +53,7 @@ export async function makeLibrary({ target = join(ROOT, 'dist'), types = false }
     logLevel: 'warning',
     plugins: [PORTABLE_ADDON],
   });
+  writeNotices(target, [...Object.keys(metafile.inputs), ADDON_SOURCE]);
   writeFileSync(join(target, 'package.json'), '{ "type": "commonjs" }\n');
   writeFileSync(join(target, 'index.mjs'), PASS_ON);
   if (types) {
@@ -116,7 +119,7 @@ function declarationOf(specifier, from) {
  * @param {string} target
  * @returns {void}
  */
-function copyAddon(target) {
+export function copyAddon(target) {
   const source = join(ROOT, 'packages', 'native');
   cpSync(join(source, 'build/Release/daos_native.node'), join(target, `${process.platform}-${process.arch}.node`));
   cpSync(join(source, 'src/cc'), join(target, 'src'), { recursive: true });

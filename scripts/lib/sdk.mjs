@@ -8,7 +8,7 @@ import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 
 import { bundleProgram } from './bundle.mjs';
-import { ROOT } from './workspace.mjs';
+import { ROOT, fail } from './workspace.mjs';
 
 const SOURCES = join(ROOT, 'bindings/c');
 const API_VERSION = '2.8.0';
@@ -53,18 +53,22 @@ export async function generateSources(include, work) {
 }
 
 /**
- * Puts `include`, the libraries with their pkg-config files, and `lib/daos/bridge` below `prefix`.
+ * Puts `include`, `lib64` with the libraries and their pkg-config files, and `lib/daos/bridge` below `prefix`.
  * @param {string} prefix
- * @param {{ libdir?: string, cflags?: readonly string[] }} [options] `libdir` is relative to `prefix`
+ * @param {{ sanitize?: boolean | undefined }} [options] for tests: with AddressSanitizer, UndefinedBehaviorSanitizer and -Werror
  * @returns {Promise<void>}
  */
-export async function makeSdk(prefix, { libdir = 'lib64', cflags = ['-O2'] } = {}) {
+export async function makeSdk(prefix, { sanitize = false } = {}) {
+  const cflags = sanitize ? ['-g', '-fsanitize=address,undefined', '-fno-sanitize-recover', '-Werror'] : ['-O2', '-g'];
   const work = mkdtempSync(join(tmpdir(), 'daos-sdk-'));
+  removeSdk(prefix);
   try {
     await generateSources(join(prefix, 'include'), work);
+    writePkgConfigs(prefix, 'lib64');
     for (const library of LIBRARIES) {
-      writePkgConfig(library, prefix, libdir);
-      await link(library, join(prefix, libdir), work, [`-I${join(prefix, 'include')}`, ...cflags]);
+      await link(library, join(prefix, 'lib64'), work, [`-I${join(prefix, 'include')}`, ...cflags]).catch((error) =>
+        fail(`cannot build the SDK, which needs a C compiler: ${error.message}`),
+      );
     }
     await addBridge(join(prefix, 'lib/daos/bridge'));
   } finally {
@@ -73,11 +77,20 @@ export async function makeSdk(prefix, { libdir = 'lib64', cflags = ['-O2'] } = {
 }
 
 /**
+ * @param {string} prefix
+ * @param {string} libdir relative to `prefix`
+ * @returns {void}
+ */
+export function writePkgConfigs(prefix, libdir) {
+  for (const library of LIBRARIES) writePkgConfig(library, prefix, libdir);
+}
+
+/**
  * Removes the libraries of an earlier build, and nothing else: the prefix may be shared with other software.
  * @param {string} prefix
  * @returns {void}
  */
-export function removeSdk(prefix) {
+function removeSdk(prefix) {
   const directory = join(prefix, 'lib64');
   const isOurs = (/** @type {string} */ file) => LIBRARIES.some(({ name }) => file.startsWith(`lib${name}.so`));
   for (const file of existsSync(directory) ? readdirSync(directory).filter(isOurs) : []) rmSync(join(directory, file));
@@ -92,7 +105,8 @@ async function link({ name, version, headers, needs }, directory, work, cflags) 
     ...['-std=gnu11', '-D_GNU_SOURCE', '-fPIC', '-shared', '-pthread', '-fno-semantic-interposition', ...WARNINGS, ...cflags],
     ...[`-I${work}`, `-I${join(SOURCES, 'lib/daos')}`, ...own, join(work, `${name}.c`), '-o', join(directory, file)],
     // A library stays loaded: its fork handlers and the calls in flight outlive a dlclose.
-    `-Wl,-soname,${soname},-rpath,$ORIGIN,-z,nodelete,--no-as-needed,--version-script,${join(SOURCES, 'lib/exports.map')}`,
+    `-Wl,-soname,${soname},-rpath,$ORIGIN,-z,nodelete,--no-as-needed`,
+    ...['-Xlinker', `--version-script=${join(SOURCES, 'lib/exports.map')}`],
     ...[`-L${directory}`, ...needs.map((needed) => `-l${needed}`), '-ldl'],
   ]);
   if (!version) return;
@@ -128,4 +142,6 @@ async function addBridge(directory) {
     join(directory, 'native', `${process.platform}-${process.arch}.node`),
   );
   write(join(directory, 'package.json'), '{ "type": "module" }\n');
+  // Applications run with a PATH of their own, under mpiexec for example.
+  symlinkSync(process.execPath, join(directory, 'node'));
 }

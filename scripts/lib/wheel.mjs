@@ -7,7 +7,8 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 
-import { ROOT } from './workspace.mjs';
+import { strip } from './release/files.mjs';
+import { ROOT, rootManifest } from './workspace.mjs';
 
 /** By their sonames, because a wheel cannot hold symbolic links. */
 const LIBRARIES = ['libgurt.so.4', 'libdaos.so.2', 'libdfs.so', 'libduns.so'];
@@ -17,12 +18,11 @@ const TAG = `py3-none-linux_${process.arch === 'arm64' ? 'aarch64' : 'x86_64'}`;
 
 /**
  * @param {string} prefix of an SDK
- * @param {string} libdir relative to `prefix`
  * @param {string} directory where the wheel is put
  * @returns {Promise<string>} its path
  */
-export async function makeWheel(prefix, libdir, directory) {
-  const { version, license } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
+export async function makeWheel(prefix, directory) {
+  const { version, license } = rootManifest();
   const wheel = join(directory, `pydaos-${version}-${TAG}.whl`);
   const info = `pydaos-${version}.dist-info`;
   const work = mkdtempSync(join(tmpdir(), 'daos-wheel-'));
@@ -31,7 +31,8 @@ export async function makeWheel(prefix, libdir, directory) {
     cpSync(join(ROOT, 'bindings/python/pydaos'), join(work, 'pydaos'), { recursive: true, filter: except('__pycache__') });
     // The link to the Node.js of this machine means nothing on another.
     cpSync(join(prefix, BRIDGE), join(sdk, BRIDGE), { recursive: true, filter: except('node') });
-    for (const name of LIBRARIES) cpSync(realpathSync(join(prefix, libdir, name)), join(sdk, 'lib64', name));
+    for (const name of LIBRARIES) cpSync(realpathSync(join(prefix, 'lib64', name)), join(sdk, 'lib64', name));
+    strip(sdk);
     cpSync(join(ROOT, 'LICENSE'), join(work, info, 'LICENSE'));
     for (const [name, lines] of Object.entries(metadataOf(version, license))) writeLines(join(work, info, name), lines);
     const files = readdirSync(work, { recursive: true, encoding: 'utf8' }).filter((path) => statSync(join(work, path)).isFile());

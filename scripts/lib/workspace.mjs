@@ -1,6 +1,6 @@
 // @ts-check
 // What every entry script does first: install the dependencies and have nx build. Runs in an empty clone, so it imports only Node's modules.
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -119,6 +119,29 @@ export async function ensureInstalled() {
  * @returns {Promise<void>}
  */
 export function ensureBuilt(projects = []) {
+  writeFileSync(join(ROOT, '.commit'), `${currentCommit()}\n`);
   const args = ['run-many', '--targets=build', ...(projects.length > 0 ? [`--projects=${projects.join()}`] : [])];
   return step('Building', () => run(process.execPath, [NX, ...args, '--outputStyle=static'], { what: 'the build' }));
+}
+
+/**
+ * Brings artifacts up to date, with all that they are made from.
+ * @param {readonly string[]} names targets of packaging/project.json
+ * @returns {Promise<void>}
+ */
+export function ensureArtifacts(names) {
+  const args = ['run-many', `--targets=${names.join()}`, '--projects=packaging', '--outputStyle=static'];
+  return step('Packaging', () => run(process.execPath, [NX, ...args], { what: 'packaging' }));
+}
+
+/** @returns {string} as `Build.commit` of `@daos/common` */
+export function currentCommit() {
+  // Without its own history, the checkout may lie in an unrelated repository.
+  const args = ['--git-dir=.git', 'describe', '--always', '--dirty', '--abbrev=8', '--exclude=*'];
+  return spawnSync('git', args, { cwd: ROOT, encoding: 'utf8' }).stdout?.trim() || 'unknown';
+}
+
+/** @returns {{ name: string, version: string, license: string } & Record<string, unknown>} the root `package.json` */
+export function rootManifest() {
+  return JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
 }

@@ -2,22 +2,20 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 
-import { WORKSPACE } from './commands.js';
+import { ARTIFACTS } from './artifacts.js';
 
 const run = promisify(execFile);
 
-/** The C SDK of this checkout, built into a directory. */
+/** The C SDK of this checkout. */
 export class CSdk {
+  static readonly PLAIN = new CSdk(ARTIFACTS.sdk, []);
+  /** Only programs that `compile` makes can load its libraries. */
+  static readonly SANITIZED = new CSdk(ARTIFACTS.sanitizedSdk, ['-g', '-fsanitize=address,undefined', '-fno-sanitize-recover']);
+
   private constructor(
     readonly prefix: string,
     private readonly cflags: readonly string[],
   ) {}
-
-  /** With `sanitize`, only programs that `compile` makes can load the libraries. */
-  static async make(prefix: string, { sanitize = false } = {}): Promise<CSdk> {
-    await run(process.execPath, [join(WORKSPACE, 'scripts/sdk.mjs'), '--built', '--to', prefix, ...(sanitize ? ['--sanitize'] : [])]);
-    return new CSdk(prefix, sanitize ? ['-g', '-fsanitize=address,undefined', '-fno-sanitize-recover'] : []);
-  }
 
   /** Compiles and links a program with the flags that pkg-config gives. */
   async compile(program: string, sources: readonly string[], flags: readonly string[] = []): Promise<void> {

@@ -6,3 +6,4 @@ export { printedBlocks, printedCommands } from './printed.js';
 export { InstalledRelease } from './installed_release.js';
 export { Runbook } from './runbook.js';
 export { CSdk } from './c_sdk.js';
+export { ARTIFACTS } from './artifacts.js';

@@ -1,37 +1,25 @@
 import { execFile } from 'node:child_process';
-import { mkdir, mkdtemp, readdir, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 
-import { WORKSPACE } from './commands.js';
+import { ARTIFACTS } from './artifacts.js';
 
 const run = promisify(execFile);
 
-/** The Debian packages of this checkout or, without dpkg, its archive, unpacked into an empty root directory. */
+/** A release archive of this checkout, unpacked into an empty root directory. */
 export class InstalledRelease {
   readonly root: string;
 
-  private constructor(
-    readonly directory: string,
-    readonly debs: readonly string[],
-  ) {
+  private constructor(readonly directory: string) {
     this.root = join(directory, 'root');
   }
 
-  static async make(): Promise<InstalledRelease> {
-    const directory = await mkdtemp(join(tmpdir(), 'daos-release-'));
-    await run(process.execPath, [join(WORKSPACE, 'scripts/release.mjs'), '--built', '--no-node', '--quick', '--to', directory]);
-    const files = (await readdir(directory)).map((name) => join(directory, name));
-    const release = new InstalledRelease(
-      directory,
-      files.filter((path) => path.endsWith('.deb')),
-    );
+  static async make(archive = ARTIFACTS.archive): Promise<InstalledRelease> {
+    const release = new InstalledRelease(await mkdtemp(join(tmpdir(), 'daos-release-')));
     await mkdir(release.root);
-    for (const path of files) {
-      if (path.endsWith('.deb')) await run('dpkg-deb', ['-x', path, release.root]);
-      else await run('tar', ['-C', release.root, '--strip-components=1', '-xzf', path]);
-    }
+    await run('tar', ['-C', release.root, '--strip-components=1', '-xzf', archive]);
     return release;
   }
 

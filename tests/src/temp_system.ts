@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { LocalSystem, type LocalSystemOptions } from '@daos/local-app';
 
 import { runCommand, type CommandOptions, type CommandResult } from './commands.js';
+import { sharedSystem } from './shared_system.js';
 import type { TestNetwork } from './test_network.js';
 
 /**
@@ -60,6 +61,14 @@ export class TempSystem {
       await temp.remove();
       throw error;
     }
+    return temp;
+  }
+
+  /** For a suite that neither stops nor reconfigures anything: see `sharedSystem`. */
+  static async shared({ targets }: { readonly targets?: number } = {}): Promise<TempSystem> {
+    const system = await sharedSystem(targets, { ...process.env, ...ENGINE_ENV });
+    const temp = new TempSystem(await mkdtemp(join(tmpdir(), 'daos-test-')), system);
+    open.add(temp);
     return temp;
   }
 

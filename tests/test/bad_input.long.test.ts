@@ -21,7 +21,7 @@ describe('wrong input', () => {
   let temp: TempSystem;
 
   beforeAll(async () => {
-    temp = await TempSystem.start();
+    temp = await TempSystem.shared();
   });
   afterAll(async () => {
     await temp.remove();

@@ -1,16 +1,13 @@
-import { execFile } from 'node:child_process';
 import { chmod, cp, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { promisify } from 'node:util';
+import { basename, join } from 'node:path';
 
-import { Machines, WORKSPACE, machinesMissing, printedBlocks, printedCommands, type CommandResult } from '../src/index.js';
+import { ARTIFACTS, Machines, machinesMissing, printedBlocks, printedCommands, type CommandResult } from '../src/index.js';
 
-const run = promisify(execFile);
 const SERVERS = ['storage1', 'storage2', 'storage3'];
 const CLIENT = 'client1';
 const MINUTE_MS = 60_000;
-/** A directory with packages that were made before; without one they are made from this checkout. */
+/** A directory with packages that were made before; without one those of this checkout. */
 const { DAOS_PACKAGES: chosen } = process.env;
 const missing = machinesMissing();
 
@@ -26,7 +23,7 @@ const ELSEWHERE: readonly (readonly [RegExp, string])[] = [[/^tar -C \//, 'anoth
   beforeAll(async () => {
     folder = await mkdtemp(join(tmpdir(), 'daos-deploy-'));
     commands = await printedCommands('docs/operations/deployment.md');
-    if (chosen === undefined) await run(process.execPath, [join(WORKSPACE, 'scripts/release.mjs'), '--built', '--quick', '--to', folder]);
+    if (chosen === undefined) for (const deb of ARTIFACTS.debs()) await cp(deb, join(folder, basename(deb)));
     else await cp(chosen, folder, { recursive: true });
     // all users of the machines see it
     await chmod(folder, 0o755);

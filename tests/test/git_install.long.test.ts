@@ -9,7 +9,7 @@ import { TempSystem, WORKSPACE, outsideNx, printedBlocks } from '../src/index.js
 const run = promisify(execFile);
 
 it('the client library, installed from a git URL, has types and runs the program of the README', async () => {
-  const temp = await TempSystem.start();
+  const temp = await TempSystem.shared();
   try {
     const cwd = temp.work;
     await writeFile(join(cwd, 'package.json'), '{}');

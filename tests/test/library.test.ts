@@ -4,12 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 
-import { TempSystem, WORKSPACE, printedBlocks } from '../src/index.js';
+import { ARTIFACTS, TempSystem, printedBlocks } from '../src/index.js';
 
 const run = promisify(execFile);
 const INSTALLED_BYTES_MAX = 5_000_000;
-/** Its types are checked and declared first, unless that was done. */
-const PACK_TIMEOUT_MS = 600_000;
 
 describe('the package for programs, in an empty folder', () => {
   let temp: TempSystem;
@@ -18,13 +16,11 @@ describe('the package for programs, in an empty folder', () => {
 
   beforeAll(async () => {
     folder = await mkdtemp(join(tmpdir(), 'daos-library-'));
-    temp = await TempSystem.start();
+    temp = await TempSystem.shared();
     // the run of all tests asks for colours
     env = { ...process.env, NODE_OPTIONS: '', FORCE_COLOR: '0', DAOS_AGENT_DRPC_DIR: temp.system.agentDir };
-    await run(process.execPath, [join(WORKSPACE, 'scripts/pack.mjs'), '--built', '--to', folder]);
-    const { version } = JSON.parse(await readFile(join(WORKSPACE, 'package.json'), 'utf8')) as { version: string };
-    await run('npm', ['install', '--offline', '--no-audit', '--no-fund', join(folder, `daos-${version}.tgz`)], { cwd: folder });
-  }, PACK_TIMEOUT_MS);
+    await run('npm', ['install', '--offline', '--no-audit', '--no-fund', ARTIFACTS.clientPackage], { cwd: folder });
+  });
   afterAll(async () => {
     await temp.remove();
     await rm(folder, { recursive: true, force: true });
@@ -42,6 +38,7 @@ describe('the package for programs, in an empty folder', () => {
     expect(Number.parseInt(stdout, 10)).toBeLessThan(INSTALLED_BYTES_MAX);
     const lock = JSON.parse(await readFile(join(folder, 'package-lock.json'), 'utf8')) as { packages: object };
     expect(Object.keys(lock.packages)).toEqual(['', 'node_modules/daos']);
+    expect(await readFile(join(folder, 'node_modules/daos/dist/THIRD_PARTY_NOTICES'), 'utf8')).toMatch(/^msgpackr .*\n\nMIT License/m);
   });
 
   it('runs the program of the README', async () => {

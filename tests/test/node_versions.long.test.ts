@@ -3,7 +3,7 @@ import { mkdir, readFile, readdir, readlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 
-import { InstalledRelease, TempSystem, WORKSPACE, outsideNx, printedBlocks } from '../src/index.js';
+import { ARTIFACTS, InstalledRelease, TempSystem, WORKSPACE, outsideNx, printedBlocks } from '../src/index.js';
 
 const run = promisify(execFile);
 /** The oldest supported release, and the newest of each supported line. */
@@ -19,12 +19,10 @@ describe('a release that one Node.js has built', () => {
     release = await InstalledRelease.make();
     project = join(release.directory, 'project');
     await mkdir(project);
-    await run(process.execPath, [join(WORKSPACE, 'scripts/pack.mjs'), '--built', '--to', project]);
-    const library = (await readdir(project)).map((name) => `./${name}`);
     // The npm package `node` takes its binaries from these.
     const nodes = [...VERSIONS, TOO_OLD].map((version) => `node-${version}@npm:node-linux-${process.arch}@${version}`);
     await writeFile(join(project, 'package.json'), '{}');
-    await run('npm', ['install', '--no-audit', '--no-fund', '--no-bin-links', '--ignore-scripts', ...library, ...nodes], {
+    await run('npm', ['install', '--no-audit', '--no-fund', '--no-bin-links', '--ignore-scripts', ARTIFACTS.clientPackage, ...nodes], {
       cwd: project,
       env: outsideNx(),
     });

@@ -72,7 +72,7 @@ it('dmg loads gRPC when it calls a server', async () => {
 });
 
 it('daos queries a pool without gRPC', async () => {
-  const temp = await TempSystem.start();
+  const temp = await TempSystem.shared();
   const env = { DAOS_AGENT_DRPC_DIR: temp.system.agentDir };
   const { files, modules } = await loadedBy('daos', ['pool', 'query', 'tank'], env).finally(() => temp.remove());
   expect(modules).toContain('net');

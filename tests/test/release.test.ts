@@ -3,14 +3,15 @@ import { once } from 'node:events';
 import { mkdir, readFile, readdir, rm, writeFile } from 'node:fs/promises';
 import type { IncomingMessage } from 'node:http';
 import { get } from 'node:https';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 
+import { buildText, currentBuild } from '@daos/common';
 import { LocalGateway } from '@daos/local-app';
 import { signRequest } from '@daos/s3/testing';
 
-import { InstalledRelease, TempSystem, WORKSPACE } from '../src/index.js';
+import { ARTIFACTS, InstalledRelease, TempSystem, WORKSPACE } from '../src/index.js';
 import { itWith } from '../src/mounts.js';
 
 const run = promisify(execFile);
@@ -23,7 +24,7 @@ describe('a release, installed in a fresh root folder', () => {
   beforeAll(async () => {
     release = await InstalledRelease.make();
     ({ root } = release);
-  }, 900_000);
+  });
   afterAll(() => release.remove());
 
   const installed: InstalledRelease['run'] = (...args) => release.run(...args);
@@ -40,6 +41,7 @@ describe('a release, installed in a fresh root folder', () => {
       'daos',
       'daos_agent',
       'daos_engine',
+      'daos_local',
       'daos_metrics',
       'daos_s3',
       'daos_server',
@@ -50,10 +52,17 @@ describe('a release, installed in a fresh root folder', () => {
       'self_test',
     ];
     expect(programs.sort()).toEqual(names);
+    const { package_version: version, commit } = currentBuild();
+    expect(version).toBe(ARTIFACTS.version);
     for (const name of names) {
       expect(await installed(name, ['--help'])).toMatch(/^Usage: /i);
-      expect(await installed(name, ['--version'])).toMatch(/ version \d+\.\d+\.\d+/);
+      expect(await installed(name, ['--version'])).toMatch(new RegExp(` version 2.9.100.* \\(package ${version}, commit ${commit}\\)\n$`));
     }
+    expect(JSON.parse(await installed('dmg', ['version', '--json'])).response).toMatchObject({
+      version: '2.9.100',
+      package_version: version,
+      commit,
+    });
     await expect(installed('dmg', ['version'], { DAOS_NODE: '/nowhere/node' })).rejects.toThrow(/there is no Node.js \(\/nowhere\/node\)/);
   });
 
@@ -65,15 +74,46 @@ describe('a release, installed in a fresh root folder', () => {
     await rm(own, { recursive: true });
   });
 
-  itWith('dpkg-deb', 'objdump')('declares the newest glibc that the binaries of each package need', async () => {
-    expect(release.debs).toHaveLength(4);
-    for (const deb of release.debs) {
-      const unpacked = `${deb}.files`;
+  it('has the licence notices of the code in each bundle, that of the console included', async () => {
+    const notices = await readFile(join(root, 'usr/lib/daos/dmg/THIRD_PARTY_NOTICES'), 'utf8');
+    for (const name of ['yaml', 'zod', 'react-dom', 'uplot', 'node-addon-api']) {
+      const licence = (await readdir(join(WORKSPACE, 'node_modules', name))).find((file) => file.startsWith('LICENSE'))!;
+      expect(notices).toContain((await readFile(join(WORKSPACE, 'node_modules', name, licence), 'utf8')).trim());
+    }
+    expect(await readFile(join(root, 'usr/lib/daos/node_modules/THIRD_PARTY_NOTICES'), 'utf8')).toContain('OpenLDAP Public License');
+  });
+
+  it('has the C libraries where the loader of a host without dpkg looks', async () => {
+    expect(await readdir(join(root, 'usr/lib64'))).toEqual(expect.arrayContaining(['libdaos.so.2', 'libdfs.so']));
+  });
+
+  itWith('dpkg-deb', 'objdump')('comes as Debian packages with copyright, changelog, stripped binaries and their glibc', async () => {
+    const debs = ARTIFACTS.debs().filter((deb) => !/daos-(devel|node)_/.test(basename(deb)));
+    expect(debs).toHaveLength(6);
+    for (const deb of debs) {
+      const [name = ''] = basename(deb).split('_');
+      const unpacked = join(release.directory, name);
       await run('dpkg-deb', ['-x', deb, unpacked]);
-      const { stdout: headers } = await run('find', [unpacked, '-type', 'f', '-name', '*.node', '-exec', 'objdump', '-p', '{}', '+']);
+      expect(await readdir(join(unpacked, 'usr/share/doc', name))).toEqual(['changelog.gz', 'copyright']);
+      const binaries = ['-type', 'f', '(', '-name', '*.node', '-o', '-name', '*.so*', ')'];
+      const { stdout: headers } = await run('find', [
+        unpacked,
+        ...binaries,
+        '-exec',
+        'objdump',
+        '-pf',
+        '{}',
+        '+',
+        '-exec',
+        'objdump',
+        '-t',
+        '{}',
+        '+',
+      ]);
+      expect(headers).not.toMatch(/^SYMBOL TABLE:\n(?!no symbols)/m);
       const needed = Math.max(...[...headers.matchAll(/ GLIBC_2\.(\d+)/g)].map(([, minor]) => Number(minor)));
       const { stdout: depends } = await run('dpkg-deb', ['-f', deb, 'Depends']);
-      expect(depends).toMatch(new RegExp(`^libc6 \\(>= 2\\.${needed}\\), libstdc\\+\\+6 \\(>= \\d+\\)$`, 'm'));
+      expect(depends).toMatch(new RegExp(`^libc6 \\(>= 2\\.${needed}\\), libstdc\\+\\+6 \\(>= \\d+\\)(, daos-.*)?$`, 'm'));
     }
   });
 
@@ -135,6 +175,7 @@ describe('a release, installed in a fresh root folder', () => {
       const activity = JSON.parse(await read('api/activity')) as object;
       expect(activity).toMatchObject({
         failures: [],
+        versions: `DAOS 2.9.100 · ${buildText()}`,
         events: expect.arrayContaining([expect.objectContaining({ name: 'engine_format_required' })]),
       });
     } finally {

@@ -7,7 +7,7 @@ import { startEngine, type RunningEngine } from '@daos/engine';
 import { dsPoolTgtCreate, dsPoolTgtDestroy } from '@daos/pool/ds';
 
 const MIB = 1024 * 1024;
-const url = new URL('../../../pool/dist/src/ds/index.js', import.meta.url).href;
+const url = import.meta.resolve('@daos/pool/ds');
 
 describe('pools with a data tier of their own', () => {
   const dir = mkdtempSync(join(tmpdir(), 'daos-data-'));

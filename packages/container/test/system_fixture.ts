@@ -15,7 +15,7 @@ import { credentialEncode, credentialSign, type AuthSys } from '@daos/security/c
 const MIB = 1024 * 1024;
 const moduleUrl = (path: string): string => new URL(`../../../${path}`, import.meta.url).href;
 const MODULES = [
-  { url: moduleUrl('pool/dist/src/ds/index.js'), exportName: 'poolModule' },
+  { url: import.meta.resolve('@daos/pool/ds'), exportName: 'poolModule' },
   { url: moduleUrl('container/dist/src/ds/index.js'), exportName: 'contModule' },
   { url: moduleUrl('container/dist/test/probe_module.js'), exportName: 'probeModule' },
 ];

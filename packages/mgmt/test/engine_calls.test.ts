@@ -58,11 +58,10 @@ import { dcMgmtPoolFind, dcMgmtPoolGetSvcRanks, dcMgmtPoolList } from '../src/dc
 
 const MIB = 1024n * 1024n;
 const TARGETS = 2;
-const url = (path: string) => new URL(`../../../${path}`, import.meta.url).href;
 const MODULES = [
-  { url: url('mgmt/dist/src/ds/index.js'), exportName: 'mgmtModule' },
-  { url: url('pool/dist/src/ds/index.js'), exportName: 'poolModule' },
-  { url: url('container/dist/src/ds/index.js'), exportName: 'contModule' },
+  { url: import.meta.resolve('@daos/mgmt/ds'), exportName: 'mgmtModule' },
+  { url: import.meta.resolve('@daos/pool/ds'), exportName: 'poolModule' },
+  { url: import.meta.resolve('@daos/container/ds'), exportName: 'contModule' },
 ];
 const dir = mkdtempSync(join(tmpdir(), 'daos-mgmt-'));
 const engines: RunningEngine[] = [];

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 
 import { entryPointsOf } from '../bundle.mjs';
-import { ROOT } from '../workspace.mjs';
+import { ROOT, rootManifest } from '../workspace.mjs';
 
 /** `app`: directory below `apps`. `section`: of the manual. */
 const program = (name, app, section) => ({ name, app, section, entryPoints: entryPointsOf(app) });
@@ -46,4 +46,10 @@ export const PACKAGES = [
     programs: [program('daos_s3', 's3', 8)],
   },
   { name: 'daos-admin', summary: 'command for administrators of a DAOS system', programs: [program('dmg', 'dmg', 8)] },
+  {
+    name: 'daos-local',
+    summary: 'complete DAOS system on one host, started with one command',
+    depends: ['server', 'client', 's3', 'admin'].map((name) => `daos-${name} (= ${rootManifest().version})`),
+    programs: [program('daos_local', 'local', 1)],
+  },
 ];

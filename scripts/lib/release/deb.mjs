@@ -1,10 +1,13 @@
 // Debian packages, made with dpkg-deb.
 import { spawnSync } from 'node:child_process';
-import { chmodSync, mkdirSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { chmodSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { gzipSync } from 'node:zlib';
 
+import { ROOT, currentCommit } from '../workspace.mjs';
 import { systemLibrariesOf } from './system_libraries.mjs';
-import { write } from './tree.mjs';
+import { write } from './files.mjs';
+import { writeCopyright } from './tree.mjs';
 
 const ARCHITECTURES = { x64: 'amd64', arm64: 'arm64' };
 
@@ -27,7 +30,7 @@ export function makeDeb(
     Package: name,
     Version: version,
     Architecture: architecture,
-    Maintainer: 'the maintainers of DAOS for Node.js <maintainers@invalid>',
+    Maintainer: maintainer(),
     Section: 'admin',
     Priority: 'optional',
     // A Node.js that was installed otherwise does as well.
@@ -45,11 +48,16 @@ export function makeDeb(
     write(join(control, script), `#!/bin/sh\nset -e\n${text}`);
     chmodSync(join(control, script), 0o755);
   }
-  if (hasLibraries) write(join(control, 'triggers'), 'activate-noawait ldconfig\n');
+  if (hasLibraries) {
+    write(join(control, 'triggers'), 'activate-noawait ldconfig\n');
+    write(join(control, 'shlibs'), shlibsOf(root, `${name} (>= ${version})`));
+  }
+  writeCopyright(root, name);
+  write(join(root, 'usr/share/doc', name, 'changelog.gz'), gzipSync(changelogOf(name, version), { level: 9 }));
   const file = join(release, `${name}_${version}_${architecture}.deb`);
   const { status, stderr } = spawnSync(
     'dpkg-deb',
-    ['--build', '--root-owner-group', ...(quick ? ['-Znone'] : ['-Zgzip', '-z9']), root, file],
+    ['--build', '--root-owner-group', ...(quick ? ['-Znone'] : ['-Zgzip', '-z6']), root, file],
     {
       encoding: 'utf8',
     },
@@ -57,6 +65,35 @@ export function makeDeb(
   if (status !== 0) throw new Error(`dpkg-deb: ${stderr}`);
   rmSync(control, { recursive: true });
   return file;
+}
+
+/**
+ * `DEBFULLNAME` and `DEBEMAIL`, as for Debian's own tools; else the last committer's address.
+ * @returns {string}
+ */
+function maintainer() {
+  const address = process.env['DEBEMAIL'] || lastCommit('%ce') || 'maintainers@example.org';
+  return `${process.env['DEBFULLNAME'] || 'DAOS for Node.js maintainers'} <${address}>`;
+}
+
+/** @type {(format: string) => string | undefined} */
+function lastCommit(format) {
+  return spawnSync('git', ['--git-dir=.git', 'log', '-1', `--format=${format}`], { cwd: ROOT, encoding: 'utf8' }).stdout?.trim();
+}
+
+/**
+ * Debian requires one. The history itself is in git.
+ * @type {(name: string, version: string) => string}
+ */
+function changelogOf(name, version) {
+  const date = new Date(lastCommit('%cI') || Date.now()).toUTCString().replace('GMT', '+0000');
+  return `${name} (${version}) unstable; urgency=medium\n\n  * Built from commit ${currentCommit()}.\n\n -- ${maintainer()}  ${date}\n`;
+}
+
+/** @type {(root: string, dependency: string) => string} */
+function shlibsOf(root, dependency) {
+  const sonames = readdirSync(root, { recursive: true, encoding: 'utf8' }).map((path) => /^(lib\w+)\.so\.(\d+)$/.exec(basename(path)));
+  return sonames.map((soname) => (soname ? `${soname[1]} ${soname[2]} ${dependency}\n` : '')).join('');
 }
 
 /**

@@ -8,7 +8,7 @@ import { gzipSync } from 'node:zlib';
 import { completionScript } from '../../../packages/control/dist/src/cli/completion.js';
 import { parseCommandLine } from '../../../packages/control/dist/src/cli/index.js';
 import { ROOT } from '../workspace.mjs';
-import { write } from './tree.mjs';
+import { write } from './files.mjs';
 
 /** `usr/share/man/man8/dmg.8.gz` and the like: the program's help, and that of each of its commands. */
 export async function writeManuals(root, programs, version) {

@@ -1,28 +1,37 @@
 // @ts-check
 // The C SDK as two packages: what programs need to run, and what is needed to compile them.
-import { mkdirSync, readdirSync, renameSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { cpSync, mkdirSync, readdirSync, renameSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
 
-import { makeSdk } from '../sdk.mjs';
-import { makeWheel } from '../wheel.mjs';
+import { writePkgConfigs } from '../sdk.mjs';
+import { strip } from './files.mjs';
 
-const LIBDIR = `lib/${process.arch === 'arm64' ? 'aarch64' : 'x86_64'}-linux-gnu`;
+const DEBIAN_LIBDIR = `lib/${process.arch === 'arm64' ? 'aarch64' : 'x86_64'}-linux-gnu`;
+/** Where the loaders of RHEL and SUSE look. */
+export const ARCHIVE_LIBDIR = 'lib64';
 
 /**
  * Lays both out below `work`, each in the directory of its name.
+ * @param {string} sdk the prefix of an SDK
  * @param {string} work
  * @param {string} version
- * @param {readonly string[]} [cflags]
- * @returns {Promise<{ name: string, summary: string, depends?: string[], recommends?: string[], hasLibraries?: boolean }[]>}
+ * @param {string} [libdir] below `usr`
+ * @returns {{ name: string, summary: string, depends?: string[], recommends?: string[], hasLibraries?: boolean }[]}
  */
-export async function makeSdkTrees(work, version, cflags = ['-O2', '-s']) {
+export function makeSdkTrees(sdk, work, version, libdir = DEBIAN_LIBDIR) {
   const [runtime, development] = [join(work, 'daos-libs/usr'), join(work, 'daos-devel/usr')];
-  await makeSdk(runtime, { libdir: LIBDIR, cflags });
+  // The link to the Node.js of this machine means nothing on another.
+  const copy = { recursive: true, verbatimSymlinks: true, filter: (/** @type {string} */ path) => basename(path) !== 'node' };
+  cpSync(join(sdk, 'lib/daos'), join(runtime, 'lib/daos'), copy);
+  cpSync(join(sdk, 'lib64'), join(runtime, libdir), copy);
+  cpSync(join(sdk, 'include'), join(development, 'include'), copy);
+  writePkgConfigs(runtime, libdir);
+  strip(runtime);
   // libdfs.so and libduns.so have no version, so programs load them by that name.
-  const linkerNames = readdirSync(join(runtime, LIBDIR), { withFileTypes: true }).filter(
+  const linkerNames = readdirSync(join(runtime, libdir), { withFileTypes: true }).filter(
     (entry) => entry.isSymbolicLink() && entry.name.endsWith('.so'),
   );
-  for (const path of ['include', join(LIBDIR, 'pkgconfig'), ...linkerNames.map(({ name }) => join(LIBDIR, name))]) {
+  for (const path of [join(libdir, 'pkgconfig'), ...linkerNames.map(({ name }) => join(libdir, name))]) {
     mkdirSync(dirname(join(development, path)), { recursive: true });
     renameSync(join(runtime, path), join(development, path));
   }
@@ -35,14 +44,4 @@ export async function makeSdkTrees(work, version, cflags = ['-O2', '-s']) {
       recommends: ['uuid-dev'],
     },
   ];
-}
-
-/**
- * Makes the Python wheel in `directory`, from the libraries that `makeSdkTrees` has laid out.
- * @param {string} work
- * @param {string} directory
- * @returns {Promise<string>} its path
- */
-export function makeSdkWheel(work, directory) {
-  return makeWheel(join(work, 'daos-libs/usr'), LIBDIR, directory);
 }

@@ -1,52 +1,64 @@
 // Lays out the files of a package as they are going to be on a machine.
-import { spawnSync } from 'node:child_process';
-import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { dirname, join, relative } from 'node:path';
+import { join, relative } from 'node:path';
 
 import { bundleProgram } from '../bundle.mjs';
-import { ROOT } from '../workspace.mjs';
+import { NOTICES, writeNotices } from '../notices.mjs';
+import { ROOT, currentCommit, rootManifest } from '../workspace.mjs';
+import { PACKAGES } from './contents.mjs';
+import { strip, write } from './files.mjs';
 import { writeCompletions, writeManuals } from './manual.mjs';
 
 const LIB = 'usr/lib/daos';
-/** `daos_server` finds the engine where the workspace has it. */
-const ENGINE_FOLDER = `${LIB}/node_modules/@daos/engine-app`;
-const ENGINE_START = 'bin/daos_engine.mjs';
 const START = 'start.mjs';
 const PACKAGING = join(ROOT, 'packaging');
 
-export async function makeTree(root, { name, programs, needsLmdb }, version) {
+/**
+ * Replaces `directory` with one tree for each package of programs.
+ * @param {string} directory
+ * @returns {Promise<void>}
+ */
+export async function makePrograms(directory) {
+  rmSync(directory, { recursive: true, force: true });
+  for (const definition of PACKAGES) await makeTree(join(directory, definition.name), definition, rootManifest().version);
+}
+
+async function makeTree(root, { name, programs, needsLmdb }, version) {
   const files = join(PACKAGING, name.replace('daos-', ''));
-  cpSync(files, root, { recursive: true });
-  for (const program of programs) await addProgram(root, name, program);
-  if (needsLmdb) addPackage(join(root, LIB, 'node_modules'), 'lmdb', ROOT);
-  const docs = join(root, 'usr/share/doc', name);
-  mkdirSync(docs, { recursive: true });
-  cpSync(join(ROOT, 'LICENSE'), join(docs, 'copyright'));
-  for (const { app } of programs) write(join(root, LIB, app, 'package.json'), `{ "type": "module", "version": "${version}" }\n`);
+  if (existsSync(files)) cpSync(files, root, { recursive: true });
+  for (const program of programs) await addProgram(root, name, program, version);
+  const modules = join(root, LIB, 'node_modules');
+  if (needsLmdb) writeNotices(modules, addPackage(modules, 'lmdb', ROOT));
+  strip(root);
+  writeCopyright(root, name);
   await writeManuals(root, programs, version);
   await writeCompletions(root, programs);
 }
 
-/** `owner`: the package, whose programs share one addon. */
-async function addProgram(root, owner, { name, app, entryPoints }) {
-  const isEngine = name === 'daos_engine';
-  // As deep as in the workspace: programs look for the package.json of their app.
-  const folder = isEngine ? join(ENGINE_FOLDER, 'dist/bundle') : join(LIB, app, 'dist/bundle', name);
-  const bundle = join(root, folder);
+/**
+ * @param {string} root
+ * @param {string} name of the package
+ * @returns {void}
+ */
+export function writeCopyright(root, name) {
+  const others = `Third-party code has its notices beside it, in the files ${NOTICES} and LICENSE below /${LIB}.`;
+  write(join(root, 'usr/share/doc', name, 'copyright'), `${readFileSync(join(ROOT, 'LICENSE'), 'utf8')}\n${others}\n`);
+}
+
+/** `owner`: the package, whose programs share one addon. `installation.ts` of `@daos/common` relies on this layout. */
+async function addProgram(root, owner, { name, entryPoints }, version) {
+  const bundle = join(root, LIB, name);
   await bundleProgram(bundle, entryPoints, { portable: true });
   cpSync(join(PACKAGING, START), join(bundle, START));
+  write(join(bundle, 'package.json'), `${JSON.stringify({ name: 'daos', version, type: 'module' })}\n`);
+  write(join(bundle, '.commit'), `${currentCommit()}\n`);
   const addon = join(root, LIB, `${owner}.node`);
   if (!existsSync(addon)) cpSync(join(ROOT, 'packages/native/build/Release/daos_native.node'), addon);
   mkdirSync(join(bundle, 'native'));
   symlinkSync(relative(join(bundle, 'native'), addon), join(bundle, 'native', `${process.platform}-${process.arch}.node`));
-  if (isEngine) {
-    write(join(root, ENGINE_FOLDER, 'package.json'), '{ "type": "module" }\n');
-    write(join(root, ENGINE_FOLDER, ENGINE_START), `import '../dist/bundle/${START}';\n`);
-  }
   const starter = readFileSync(join(PACKAGING, 'program.sh'), 'utf8');
-  const start = join(folder.slice(LIB.length + 1), START);
-  write(join(root, 'usr/bin', name), starter.replaceAll('PROGRAM', name).replace('START', start));
+  write(join(root, 'usr/bin', name), starter.replaceAll('PROGRAM', name).replace('START', join(name, START)));
   chmodSync(join(root, 'usr/bin', name), 0o755);
   if (!name.startsWith('mount.')) return;
   // where mount(8) looks for its helpers
@@ -54,21 +66,13 @@ async function addProgram(root, owner, { name, app, entryPoints }) {
   symlinkSync(`../bin/${name}`, join(root, 'usr/sbin', name));
 }
 
-/** Copies an installed package with all that it depends on: what runs, not what it was made of. */
+/** Copies an installed package with all that it depends on: what runs, not what it was made of. Returns their directories. */
 function addPackage(target, name, from) {
-  if (existsSync(join(target, name))) return;
   const source = folderOf(name, from);
-  if (source === undefined) return;
+  if (source === undefined || existsSync(join(target, name))) return [];
   cpSync(source, join(target, name), { recursive: true, dereference: true, filter: isNeeded });
-  strip(join(target, name));
   const { dependencies = {}, optionalDependencies = {} } = JSON.parse(readFileSync(join(source, 'package.json'), 'utf8'));
-  for (const needed of Object.keys({ ...dependencies, ...optionalDependencies })) addPackage(target, needed, source);
-}
-
-/** Addons come with the names of all that is in them, which only debuggers read and which are four fifths of their size. */
-function strip(folder) {
-  const addons = readdirSync(folder).filter((name) => name.endsWith('.node'));
-  if (addons.length > 0) spawnSync('strip', ['--strip-unneeded', ...addons], { cwd: folder, stdio: 'ignore' });
+  return [source, ...Object.keys({ ...dependencies, ...optionalDependencies }).flatMap((needed) => addPackage(target, needed, source))];
 }
 
 /** Hidden files are what an author has left behind. */
@@ -85,13 +89,4 @@ function folderOf(name, from) {
     if (existsSync(join(folder, name, 'package.json'))) return join(folder, name);
   }
   return undefined;
-}
-
-export function write(path, text) {
-  mkdirSync(dirname(path), { recursive: true });
-  writeFileSync(path, text);
-}
-
-export function namesIn(folder) {
-  return existsSync(folder) ? readdirSync(folder) : [];
 }

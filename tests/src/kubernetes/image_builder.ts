@@ -1,10 +1,10 @@
 import { execFile } from 'node:child_process';
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 
-import { WORKSPACE } from '../index.js';
+import { ARTIFACTS, WORKSPACE } from '../index.js';
 
 export const BUILD_TIMEOUT_MS = 900_000;
 const run = promisify(execFile);
@@ -23,7 +23,7 @@ export class ImageBuilder {
   async buildDaos(): Promise<void> {
     const context = join(this.directory, 'context');
     cpSync(join(WORKSPACE, 'packaging/image'), join(context, 'packaging/image'), { recursive: true });
-    await run(process.execPath, [join(WORKSPACE, 'scripts/release.mjs'), '--built', '--quick', '--to', join(context, 'release')]);
+    for (const deb of ARTIFACTS.debs()) cpSync(deb, join(context, 'release', basename(deb)));
     await this.fromScratch('base', await this.baseArchive(), '--env=PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin');
     const file = join(context, 'packaging/image/Containerfile');
     await this.buildah(

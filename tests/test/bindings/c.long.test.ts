@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { daosInit } from '@daos/client';
 import { dfsConnect } from '@daos/dfs';
 
-import { CSdk, TempSystem, WORKSPACE } from '../../src/index.js';
+import { ARTIFACTS, CSdk, TempSystem, WORKSPACE } from '../../src/index.js';
 import { itWith } from '../../src/mounts.js';
 
 const DIRECTORY = join(WORKSPACE, 'bindings/c/test');
@@ -21,7 +21,7 @@ const output = async (program: string, ...args: string[]) => (await promisify(ex
 describe('the C libraries', () => {
   const it = itWith('cc', 'pkg-config', 'dpkg-deb');
   let temp: TempSystem;
-  let sdk: CSdk;
+  const sdk = CSdk.SANITIZED;
 
   function run(program: string, args: readonly string[], env: NodeJS.ProcessEnv = {}) {
     const options = {
@@ -37,7 +37,6 @@ describe('the C libraries', () => {
 
   beforeAll(async () => {
     temp = await TempSystem.start({ engines: 3 });
-    sdk = await CSdk.make(join(temp.work, 'sdk'), { sanitize: true });
     writeFileSync(join(temp.work, 'example.c'), /```c\n(.*?)```/s.exec(MANUAL)![1]!);
     await Promise.all([
       sdk.compile(join(temp.work, 'tests'), SOURCES, ['-D_GNU_SOURCE', '-pthread']),
@@ -76,14 +75,10 @@ describe('the C libraries', () => {
   });
 
   it('work from the Debian packages, which share no file', async () => {
-    const [work, root] = [join(temp.work, 'packages'), join(temp.work, 'root')];
-    const script = `
-      import { makeDeb } from './scripts/lib/release/deb.mjs';
-      import { makeSdkTrees } from './scripts/lib/release/sdk.mjs';
-      const work = process.argv[1];
-      for (const each of await makeSdkTrees(work, '1.0', ['-O0'])) console.log(makeDeb(work + '/' + each.name, each, '1.0', work, { quick: true }));`;
-    const [libs = '', devel = ''] = (await output(process.execPath, '--input-type=module', '-e', script, work)).trim().split('\n');
-    expect(await output('dpkg-deb', '--field', devel, 'Depends')).toContain('daos-libs (= 1.0)');
+    const root = join(temp.work, 'root');
+    const [libs = '', devel = ''] = ['libs', 'devel'].map((name) => ARTIFACTS.debs().find((deb) => deb.includes(`/daos-${name}_`)));
+    expect(await output('dpkg-deb', '--field', devel, 'Depends')).toContain(`daos-libs (= ${ARTIFACTS.version})`);
+    expect(await output('dpkg-deb', '--info', libs, 'shlibs')).toContain(`libdaos 2 daos-libs (>= ${ARTIFACTS.version})`);
     const files = async (deb: string): Promise<string[]> => (await output('dpkg-deb', '-X', deb, root)).match(/^.*[^/\n]$/gm) ?? [];
     const runtime = await files(libs);
     expect(runtime.filter((file) => /libdaos\.so\.2$|libdfs\.so$|\.h$/.test(file))).toHaveLength(2);

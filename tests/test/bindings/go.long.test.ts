@@ -25,7 +25,6 @@ describe('the Go module', () => {
   const work = mkdtempSync(join(tmpdir(), 'daos-go-'));
   const [certificates, copy] = [join(work, 'certificates'), join(work, 'bindings/go')];
   let temp: TempSystem;
-  let sdk: CSdk;
 
   /** Resolves with the output. Rejects with all of it, since `go test` reports failures on stdout. */
   function run(cwd: string, [program = '', ...args]: readonly string[], env: NodeJS.ProcessEnv = {}): Promise<string> {
@@ -34,7 +33,7 @@ describe('the Go module', () => {
       GOPROXY: 'off',
       CGO_ENABLED: '1',
       CC: 'cc',
-      PKG_CONFIG_PATH: join(sdk.prefix, 'lib64/pkgconfig'),
+      PKG_CONFIG_PATH: join(CSdk.PLAIN.prefix, 'lib64/pkgconfig'),
       DAOS_AGENT_DRPC_DIR: temp.system.agentDir,
       D_BUSY_POLL: '0',
     };
@@ -46,10 +45,9 @@ describe('the Go module', () => {
   }
 
   beforeAll(async () => {
-    // Go caches a package by its directory, but not by the output of pkg-config, which names this run's SDK.
     cpSync(MODULE, copy, { recursive: true });
     expect(await runCommand('server', 'daos_server', ['cert', 'generate', '--dir', certificates])).toMatchObject({ code: 0 });
-    [temp, sdk] = await Promise.all([TempSystem.start({ certificates, targets: 2 }), CSdk.make(join(work, 'sdk'))]);
+    temp = await TempSystem.start({ certificates, targets: 2 });
   });
   afterAll(async () => {
     await temp.remove();

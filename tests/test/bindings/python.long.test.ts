@@ -38,7 +38,7 @@ describe('pydaos', () => {
       PYTHONPATH: join(temp.work, 'site'),
       D_BUSY_POLL: '0',
       DAOS_AGENT_DRPC_DIR: temp.system.agentDir,
-      DAOS_TEST_SDK: join(temp.work, 'sdk'),
+      DAOS_TEST_SDK: CSdk.PLAIN.prefix,
     };
     return new Promise((resolve, reject) => {
       execFile(PYTHON, args, { cwd: temp.work, env, maxBuffer: 64 << 20 }, (error, stdout) =>
@@ -48,7 +48,7 @@ describe('pydaos', () => {
   }
 
   async function install(): Promise<void> {
-    const wheels = join((await CSdk.make(join(temp.work, 'sdk'))).prefix, 'python');
+    const wheels = join(CSdk.PLAIN.prefix, 'python');
     await python('-m', 'pip', 'install', '--disable-pip-version-check', '--no-index', '--find-links', wheels, '--target', 'site', 'pydaos');
   }
 
@@ -66,7 +66,7 @@ describe('pydaos', () => {
   }
 
   beforeAll(async () => {
-    temp = await TempSystem.start();
+    temp = await TempSystem.shared();
     daos = await daosInit({ agentDir: temp.system.agentDir });
     pool = await daos.poolConnect(POOL);
     await Promise.all([install(), populate()]);

@@ -13,7 +13,7 @@ import { compareWithCoreutils } from './coreutils_comparison.js';
 describe('daos fs, compared with coreutils', () => {
   let temp: TempSystem;
   beforeAll(async () => {
-    temp = await TempSystem.start();
+    temp = await TempSystem.shared();
   });
   afterAll(() => temp.remove());
 

@@ -19,7 +19,7 @@ describe('DFS', () => {
   let dfs: Dfs;
 
   beforeAll(async () => {
-    temp = await TempSystem.start();
+    temp = await TempSystem.shared();
     daos = await daosInit({ agentDir: temp.system.agentDir });
     pool = await daos.poolConnect('tank');
     await dfsContCreate(pool, { label: 'posix' });

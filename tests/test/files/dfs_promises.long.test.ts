@@ -11,7 +11,7 @@ describe('random calls of dfsPromises on a real system', () => {
   let dfs: Dfs;
 
   beforeAll(async () => {
-    temp = await TempSystem.start();
+    temp = await TempSystem.shared();
     daos = await daosInit({ agentDir: temp.system.agentDir });
     const pool = await daos.poolConnect('tank');
     await dfsContCreate(pool, { label: 'promises' });

@@ -65,7 +65,7 @@ describe('daos fs copy of many small files', () => {
   };
 
   beforeAll(async () => {
-    temp = await TempSystem.start({ targets: 1 });
+    temp = await TempSystem.shared({ targets: 1 });
     client = await daosInit({ agentDir: temp.system.agentDir });
     files = await dfsMount(await (await client.poolConnect('tank')).contOpen('home', { mode: 'rw' }));
     for (let i = 0; i < FILES; i++) {

@@ -50,7 +50,7 @@ describe('files by command, as a user types them', () => {
   }
 
   beforeAll(async () => {
-    temp = await TempSystem.start();
+    temp = await TempSystem.shared();
     home = join(temp.work, 'user');
     await mkdir(join(home, 'photos', '2026', 'empty'), { recursive: true });
     await writeFile(join(home, 'photos', 'notes.txt'), 'it works\n');

@@ -52,7 +52,7 @@ if (missing) it.skip(`daos with paths of this host: not here, ${missing}`, () =>
   }
 
   beforeAll(async () => {
-    temp = await TempSystem.start({ targets: 1 });
+    temp = await TempSystem.shared({ targets: 1 });
     await mount('m', 'home', '--disable-caching');
     client = await daosInit({ agentDir: temp.system.agentDir });
     files = await dfsMount(await (await client.poolConnect('tank')).contOpen('home', { mode: 'rw' }));

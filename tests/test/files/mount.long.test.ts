@@ -30,7 +30,7 @@ if (missing) it.skip(`a mounted container: not here, ${missing}`, () => undefine
   };
 
   beforeAll(async () => {
-    temp = await TempSystem.start();
+    temp = await TempSystem.shared();
     folder = join(temp.work, 'mounted');
     dfuse = await mountAt(folder);
   });

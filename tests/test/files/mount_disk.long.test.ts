@@ -30,7 +30,7 @@ const obstacle = mountObstacle();
   }
 
   beforeAll(async () => {
-    temp = await TempSystem.start();
+    temp = await TempSystem.shared();
     chmodSync(temp.work, 0o755);
     await mount('main', ...(isRoot ? ['-M'] : []));
   });

@@ -26,7 +26,7 @@ const obstacle = mountObstacle();
     runCommand('dfuse', 'mount.daos', [source, directory, '-o', options], { env: { DAOS_AGENT_DRPC_DIR: temp.system.agentDir } });
 
   beforeAll(async () => {
-    temp = await TempSystem.start({ targets: 1 });
+    temp = await TempSystem.shared({ targets: 1 });
     await mkdir((directory = join(temp.work, 'mounted')));
   });
   afterEach(async () => {

@@ -28,7 +28,7 @@ if (missing) it.skip(`writes to a mounted container: not here, ${missing}`, () =
   };
 
   beforeAll(async () => {
-    temp = await TempSystem.start();
+    temp = await TempSystem.shared();
     folder = join(temp.work, 'mounted');
     dfuse = await mountAt(folder);
   });

@@ -35,7 +35,7 @@ const BIN = process.env['PATH']!.split(':').findLast((directory) => existsSync(j
 let temp: TempSystem, key: Credentials, source: string, certificate: string;
 
 beforeAll(async () => {
-  temp = await TempSystem.start();
+  temp = await TempSystem.shared();
   key = await createKey(temp);
   [source, certificate] = [join(temp.work, 'source'), join(temp.work, 'cert.pem')];
   await mkdir(join(source, 'a/b c'), { recursive: true });

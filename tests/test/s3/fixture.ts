@@ -26,7 +26,7 @@ let buckets = 0;
 /** Registers the hooks that set the variables above. Call it in a `describe`: at the top level, the system would be removed first. */
 export function useGateways(): void {
   beforeAll(async () => {
-    temp = await TempSystem.start();
+    temp = await TempSystem.shared();
     local = await LocalGateway.start(temp.system, 0);
     const options = ['--domain', 's3.test', '--access-log', join(temp.work, 'access.log')];
     [gateway, alice, bob] = await Promise.all([
