@@ -67,16 +67,8 @@ describe('the npm package daos-local, for an ordinary user in an empty directory
   let running: Running | undefined;
   /** The user can read everything, because Node.js may be installed in a private directory. */
   const asUser = (...command: string[]): string[] => [
-    ...[
-      'nsenter',
-      `--target=${host!.pid}`,
-      '--mount',
-      `--wd=${cwd}`,
-      'setpriv',
-      `--reuid=${NOBODY}`,
-      `--regid=${NOBODY}`,
-      '--clear-groups',
-    ],
+    ...['nsenter', `--target=${host!.pid}`, '--mount', 'env', `--chdir=${cwd}`],
+    ...['setpriv', `--reuid=${NOBODY}`, `--regid=${NOBODY}`, '--clear-groups'],
     ...['--inh-caps=+dac_read_search', '--ambient-caps=+dac_read_search', ...command],
   ];
   const shell = async (line: string): Promise<string> => (await run('env', asUser('sh', '-ec', line), { env })).stdout;
@@ -101,7 +93,7 @@ describe('the npm package daos-local, for an ordinary user in an empty directory
     const options = ['--dir', 'the system', '--mount', 'the mount', '--s3', '0'];
     const command = asUser('npx', '--yes', '--package', '../daos-local.tgz', 'daos_local', 'start', ...options);
     running = await startSystem(command, cwd, env);
-    await shell("cp -a ../docs 'the mount'");
+    await shell("mountpoint 'the mount' && cp -a ../docs 'the mount'");
     await killAll(running);
     running = await startSystem(command, cwd, env);
     expect(await shell("diff -r ../docs 'the mount/docs' && ls 'the mount/docs'")).toContain('concepts\n');

@@ -21,7 +21,7 @@ const OBSERVER = `
   const session = new (require('node:inspector').Session)();
   session.connect();
   session.on('Debugger.scriptParsed', ({ params }) => {
-    if (params.url.includes(process.env.WORKSPACE)) { found.files++; found.bytes += params.length; }
+    if (decodeURI(params.url).includes(process.env.WORKSPACE)) { found.files++; found.bytes += params.length; }
   });
   process.on('exit', () => {
     session.post('Debugger.enable');

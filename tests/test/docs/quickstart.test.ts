@@ -119,7 +119,7 @@ describe('npm start in the foreground', () => {
         expect(await report.json()).toMatchObject({ status: 'healthy', pools: [{ name: 'tank' }] });
         expect(commands).toHaveLength(3);
         for (const command of commands.filter((line) => !line.includes('copy'))) {
-          const [bin = '', ...args] = command.replace(/^\S*node_modules\/\.bin\//, '').split(' ');
+          const [bin = '', ...args] = command.replace(/^.*node_modules\/\.bin\/(\w+)'?/, '$1').split(' ');
           const result = await runCommand(bin, bin, args, { cwd: work });
           expect({ command, ...result }).toMatchObject({ code: 0 });
         }
@@ -175,7 +175,7 @@ function startAndStop(
       if (used || !output.includes('Ctrl-C stops it')) return;
       const commands = output
         .split('\n')
-        .filter((line) => /^ {2}\S*node_modules\/\.bin\//.test(line))
+        .filter((line) => /^ {2}.*node_modules\/\.bin\//.test(line))
         .map((line) => line.trim());
       used = use(commands, output)
         .catch(fail)
