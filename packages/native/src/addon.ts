@@ -49,6 +49,7 @@ interface Addon {
   seqReceiveFds(fd: number): number[] | null | undefined;
   seqSend(fd: number, parts: readonly Uint8Array[]): number;
   setSendBuffer(fd: number, bytes: number): number;
+  setUserTimeout(fd: number, ms: number): void;
   peerCredentials(fd: number): PeerCredentials;
   closeFd(fd: number): void;
   lockTake(path: string): ProcessLockHandle;

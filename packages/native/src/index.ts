@@ -38,6 +38,6 @@ export {
   receiveDescriptors,
   type SeqPacketHandlers,
 } from './seqpacket.js';
-export { setSendBuffer } from './socket_buffer.js';
+export { setSendBuffer, setUserTimeout } from './socket_buffer.js';
 export { Uring } from './files/uring.js';
 export { userNames } from './user.js';

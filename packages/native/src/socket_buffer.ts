@@ -7,3 +7,8 @@ import { addon } from './addon.js';
 export function setSendBuffer(fd: number, bytes: number): number {
   return addon().setSendBuffer(fd, bytes);
 }
+
+/** Makes the kernel break a TCP connection whose data has not been acknowledged for this long. Throws for any other descriptor. */
+export function setUserTimeout(fd: number, ms: number): void {
+  addon().setUserTimeout(fd, ms);
+}

@@ -95,6 +95,10 @@ export class RsvcRegistry<L extends RsvcLeader> {
     return [...this.services.values()].filter(({ state }) => state === 'up').map(({ leader }) => leader);
   }
 
+  find(id: Uuid): RsvcService<L> | undefined {
+    return this.services.get(id);
+  }
+
   ids(): Uuid[] {
     return [...this.services.keys()];
   }

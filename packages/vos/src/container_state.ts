@@ -71,8 +71,10 @@ export class Container {
     this.heads = store.heads;
     this.exclusion = new Exclusion(store.aggregated);
     this.active = new ActiveRows(store.umem, row.no);
-    this.committed = new CommittedRows(store.umem, row.no, store.nowSeconds, (newest) => {
-      this.forgot(newest);
+    this.committed = new CommittedRows(store.umem, row.no, {
+      nowSeconds: store.nowSeconds,
+      horizonSeconds: () => store.dtxHorizonSeconds(uuid),
+      forgot: (newest) => this.forgot(newest),
     });
     this.modBound = store.now();
     this.aggregatedTo = this.modBound;

@@ -1,4 +1,4 @@
-import type { Epoch } from '@daos/common';
+import type { Epoch, Uuid } from '@daos/common';
 
 import type { AggregateCounts } from './aggregate/statistics.js';
 import type { KeyPeek } from './layout/key_peek.js';
@@ -23,6 +23,8 @@ export interface Store {
   now(): Epoch;
   /** Wall clock, for commit times. */
   nowSeconds(): number;
+  /** Somebody may still ask for the outcome of a container's transactions that were committed since this time. */
+  dtxHorizonSeconds(container: Uuid): number;
   /** The pool's part of the target's timestamp cache. */
   readonly timestamps: PoolTimestamps;
   /** What aggregations have done. */

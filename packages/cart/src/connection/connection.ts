@@ -10,7 +10,7 @@ import { FrameParser } from '../wire/frame_parser.js';
 import { FrameWriter } from '../wire/frame_writer.js';
 import { SILENCE_MS_MAX, UNSENT_BYTES_HIGH } from '../limits.js';
 import type { NetMetrics } from '../net_metrics.js';
-import { widenSendBuffer } from './send_buffer.js';
+import { tuneSocket } from './send_buffer.js';
 import type { ByteReceiver, SocketReader } from './socket_reader.js';
 
 const NOTHING = new Uint8Array(0);
@@ -115,7 +115,7 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
     const { socket, input } = this;
     socket.setNoDelay(true);
     socket.setKeepAlive(true, SILENCE_MS_MAX);
-    widenSendBuffer(socket);
+    tuneSocket(socket);
     if (input) input.receiver = this;
     else socket.on('data', (chunk: Buffer) => this.take(() => this.parser.feed(chunk))).resume();
     socket.on('drain', () => this.onDrain());

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 
-import { setSendBuffer } from '@daos/native';
+import { setSendBuffer, setUserTimeout } from '@daos/native';
 import { getLogger } from '@daos/gurt';
 
 const log = getLogger('crt');
@@ -11,19 +11,23 @@ const log = getLogger('crt');
  */
 const SEND_BUFFER_BYTES = 1024 * 1024;
 
+/** TCP doubles the pause between retransmissions up to two minutes, for which a connection would stay silent after its link is back. */
+const UNACKNOWLEDGED_MS_MAX = 15_000;
+
 /** The socket's handle below `net`, which has no public name. */
 type WithHandle = Socket & { readonly _handle?: { readonly fd?: number } | null };
 
 let isAvailable = true;
 
-/** Gives a Unix socket a larger send buffer. Without the native addon it stays as it is, and works. TCP sizes its own. */
-export function widenSendBuffer(socket: Socket): void {
+/** Gives a Unix socket a larger send buffer, and a TCP socket a limit on retransmissions. Without the native addon both work as they are. */
+export function tuneSocket(socket: Socket): void {
   const fd = (socket as WithHandle)._handle?.fd;
-  if (!isAvailable || socket.remoteAddress !== undefined || fd === undefined || fd < 0) return;
+  if (!isAvailable || fd === undefined || fd < 0) return;
   try {
-    setSendBuffer(fd, SEND_BUFFER_BYTES);
+    if (socket.remoteAddress === undefined) setSendBuffer(fd, SEND_BUFFER_BYTES);
+    else setUserTimeout(fd, UNACKNOWLEDGED_MS_MAX);
   } catch (error) {
     isAvailable = false;
-    log.debug(`cannot enlarge send buffers: ${(error as Error).message}`);
+    log.debug(`cannot set socket options: ${(error as Error).message}`);
   }
 }

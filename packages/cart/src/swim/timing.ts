@@ -9,7 +9,7 @@ const PING_TIMEOUT_STEP_MS = 32;
 /** Time-outs double this often at most: a network that is still too slow then is down. */
 const DOUBLINGS_MAX = 4;
 
-/** The parameters as they are now: a bad network stretches them. */
+/** The parameters as they are now: a bad network stretches them, and a good one shrinks them again. */
 export class SwimTiming {
   periodMs: number;
   suspectTimeoutMs: number;
@@ -63,6 +63,12 @@ export class SwimTiming {
   good(): boolean {
     if (++this.goodMessages < GOOD_MESSAGES) return false;
     this.goodMessages = 0;
+    if (this.glitches === 0 && this.doublings > 0) {
+      this.doublings--;
+      this.periodMs /= 2;
+      this.suspectTimeoutMs /= 2;
+      this.pingTimeoutMs = Math.max(this.configured.pingTimeoutMs, this.pingTimeoutMs / 2);
+    }
     this.glitches = 0;
     return true;
   }

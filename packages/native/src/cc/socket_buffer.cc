@@ -1,4 +1,6 @@
-// Buffers of stream sockets, which Node cannot set.
+// Options of stream sockets that Node cannot set.
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/socket.h>
 
 #include <cerrno>
@@ -22,10 +24,18 @@ Napi::Value SetSendBuffer(const Napi::CallbackInfo& info) {
   return Napi::Number::New(info.Env(), granted);
 }
 
+// setUserTimeout(fd, ms)
+void SetUserTimeout(const Napi::CallbackInfo& info) {
+  const int fd = info[0].As<Napi::Number>().Int32Value();
+  const unsigned int ms = info[1].As<Napi::Number>().Uint32Value();
+  if (setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &ms, sizeof ms) != 0) throw ErrnoError(info.Env(), errno, "setsockopt");
+}
+
 }  // namespace
 
 void InitSocketBuffer(Napi::Env env, Napi::Object exports) {
   exports.Set("setSendBuffer", Napi::Function::New(env, SetSendBuffer));
+  exports.Set("setUserTimeout", Napi::Function::New(env, SetUserTimeout));
 }
 
 }  // namespace daos

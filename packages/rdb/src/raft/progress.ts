@@ -26,6 +26,8 @@ export class Progress {
   isWaiting = false;
   /** Last entry of each append that is on its way. */
   private inflight: number[] = [];
+  /** When `match` last rose. */
+  private matchedMs = -Infinity;
 
   constructor(
     /** First entry to send. */
@@ -64,6 +66,7 @@ export class Progress {
 
   accepted(index: number, base: number, nowMs: number): void {
     if (index > this.match || this.state !== 'replicate') this.movedMs = nowMs;
+    if (index > this.match) this.matchedMs = nowMs;
     this.match = Math.max(this.match, index);
     this.next = Math.max(this.next, this.match + 1);
     this.inflight = this.inflight.filter((last) => last > index);
@@ -75,7 +78,10 @@ export class Progress {
 
   /** The logs differ at the entry before the refused ones: go back by term (paper 5.3). Late refusals say nothing. */
   refused(reply: AppendReply, log: RaftLog): void {
-    if (this.state === 'snapshot' || reply.index <= this.match) return;
+    if (this.state === 'snapshot') return;
+    // The follower has lost entries that it had accepted, so its storage was restored from an old image.
+    if (reply.index > 0 && reply.hintIndex < this.match && reply.stampMs > this.matchedMs) this.match = 0;
+    if (reply.index <= this.match) return;
     if (this.state === 'probe' && reply.index !== this.next - 1) return;
     const candidate = log.lastOfTerm(Math.min(reply.hintIndex, reply.index - 1), reply.hintTerm);
     this.probe(Math.max(candidate, this.match) + 1);

@@ -10,13 +10,26 @@ import { dtxUuidBytes, type DtxId } from './dtx_id.js';
 
 /** A client may send a modification again for so long, in seconds. */
 const REMEMBERED_SECONDS = 120;
-/** More than these are forgotten earlier, oldest first: they take about 100 MB of memory. */
+/** So many take about 100 MB of memory. Of more, the oldest are forgotten early or, behind the horizon, kept on disk only. */
 const REMEMBERED_MAX = 1 << 21;
 /** Rows forgotten in one batch, which adds one. */
 const FORGOTTEN_ROWS = 2;
 
 /** Rows read back in one call of `index`. */
 const ROWS_PER_SLICE = 64;
+
+/** Clocks of engines may differ by a second, and commit times are rounded. */
+const HORIZON_MARGIN_SECONDS = 10;
+
+export interface CommittedHost {
+  nowSeconds(): number;
+  /** Transactions that were committed since then are not forgotten. */
+  horizonSeconds(): number;
+  /** Called with the newest clock value in the ids of those that are forgotten, in the batch that removes them. */
+  forgot(newest: Epoch): void;
+  /** For tests. */
+  readonly inMemoryMax?: number;
+}
 
 /** Committed transactions of one container: ids in memory, one row per batch in the index, oldest first. */
 export class CommittedRows {
@@ -32,13 +45,15 @@ export class CommittedRows {
   private indexEnd = 0;
   /** No row is old enough to be forgotten before. */
   private nextForgetting = 0;
+  /** Rows below this one are not in the table. */
+  private evictedTo = 0;
+  /** The newest clock value in their ids. */
+  private newestEvicted = -1n;
 
   constructor(
     private readonly umem: Umem,
     private readonly containerNo: number,
-    private readonly nowSeconds: () => number,
-    /** Called with the newest clock value in the ids of those that are forgotten, in the batch that removes them. */
-    private readonly forgot: (newest: Epoch) => void,
+    private readonly host: CommittedHost,
   ) {
     for (const { key } of this.umem.range({ ...this.bounds(), reverse: true, limit: 1 })) this.nextRow = rowOf(key) + 1;
     this.indexEnd = this.nextRow;
@@ -57,30 +72,29 @@ export class CommittedRows {
   /** Reads some more rows of an earlier run. True when all are read. DER_IO when one is damaged. */
   index(): boolean {
     if (this.isIndexed) return true;
-    const from = this.rowKey(this.indexedTo);
     let last = this.indexEnd;
     let rows = 0;
-    const to = new IndexKey().space(Space.DTX_COMMITTED).u48(this.containerNo).u48(this.indexEnd);
-    for (const { key, value } of this.umem.range({ from, to, limit: ROWS_PER_SLICE })) {
+    for (const { key, value } of this.umem.range({ ...this.between(this.indexedTo, this.indexEnd), limit: ROWS_PER_SLICE })) {
       for (const { uuid, hlc, epoch, commitTime } of committedBlobDecode(value)) this.table.add(uuid, hlc, epoch, commitTime);
       last = rowOf(key);
       rows++;
     }
     this.indexedTo = rows < ROWS_PER_SLICE ? this.indexEnd : last + 1;
+    this.evict(this.indexedTo, Infinity);
     return this.isIndexed;
   }
 
   has(id: DtxId): boolean {
-    return this.table.has(dtxUuidBytes(id.uuid), id.hlc);
+    return this.table.has(dtxUuidBytes(id.uuid), id.hlc) || this.evictedEpochOf(id) !== undefined;
   }
 
   epochOf(id: DtxId): Epoch | undefined {
-    return this.table.epochOf(dtxUuidBytes(id.uuid), id.hlc);
+    return this.table.epochOf(dtxUuidBytes(id.uuid), id.hlc) ?? this.evictedEpochOf(id);
   }
 
   add(id: DtxId, epoch: Epoch): void {
     const uuid = dtxUuidBytes(id.uuid);
-    const commitTime = this.nowSeconds();
+    const commitTime = this.host.nowSeconds();
     if (!this.table.add(uuid, id.hlc, epoch, commitTime)) return;
     this.umem.touch();
     if (this.pending.count === 0) this.forgetOld(commitTime);
@@ -136,13 +150,47 @@ export class CommittedRows {
 
   /** Called once per batch that adds some. */
   private forgetOld(now: number): void {
-    if (!this.index() || (now < this.nextForgetting && this.table.count <= REMEMBERED_MAX)) return;
-    const oldest = this.table.count > REMEMBERED_MAX ? now : now - REMEMBERED_SECONDS;
+    if (!this.index() || (now < this.nextForgetting && !this.isCrowded)) return;
+    const oldest = Math.min(this.isCrowded ? now : now - REMEMBERED_SECONDS, this.host.horizonSeconds() - HORIZON_MARGIN_SECONDS);
     for (let i = 0; i < FORGOTTEN_ROWS; i++) {
       if (this.aggregate(oldest)) continue;
       this.nextForgetting = now + 1;
-      return;
+      break;
     }
+    this.evict(this.nextRow, FORGOTTEN_ROWS);
+  }
+
+  private get isCrowded(): boolean {
+    return this.table.count > (this.host.inMemoryMax ?? REMEMBERED_MAX);
+  }
+
+  /** Takes the oldest rows below `end` out of the table while it is too large. */
+  private evict(end: number, rowsMax: number): void {
+    for (let rows = 0; rows < rowsMax && this.isCrowded; rows++) {
+      const [entry] = this.umem.range({ ...this.between(Math.max(this.evictedTo, this.oldestRow), end), limit: 1 });
+      if (!entry) return;
+      for (const row = new CommittedBlobReader(entry.value); row.next();) {
+        this.table.remove(row.uuid, row.hlc, row.commitTime);
+        if (row.hlc > this.newestEvicted) this.newestEvicted = row.hlc;
+      }
+      this.evictedTo = rowOf(entry.key) + 1;
+    }
+  }
+
+  /** A scan, which only a transaction causes that has been undecided for millions of others. */
+  private evictedEpochOf(id: DtxId): Epoch | undefined {
+    if (id.hlc > this.newestEvicted || this.oldestRow >= this.evictedTo) return undefined;
+    const uuid = Buffer.from(dtxUuidBytes(id.uuid));
+    for (const { value } of this.umem.range(this.between(this.oldestRow, this.evictedTo))) {
+      const found = committedBlobDecode(value).find((dtx) => dtx.hlc === id.hlc && uuid.equals(dtx.uuid));
+      if (found) return found.epoch;
+    }
+    return undefined;
+  }
+
+  private between(first: number, end: number): { from: IndexKey; to: IndexKey } {
+    const keyOf = (row: number): IndexKey => new IndexKey().space(Space.DTX_COMMITTED).u48(this.containerNo).u48(row);
+    return { from: keyOf(first), to: keyOf(end) };
   }
 
   private forget(row: CommittedBlobReader): void {
@@ -151,7 +199,7 @@ export class CommittedRows {
       this.table.remove(row.uuid, row.hlc, row.commitTime);
       if (row.hlc > newest) newest = row.hlc;
     }
-    this.forgot(newest);
+    this.host.forgot(newest);
   }
 
   /** Called when a batch ends. */

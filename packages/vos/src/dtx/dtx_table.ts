@@ -297,11 +297,15 @@ export class DtxTable implements OpenTransactions {
 
   /**
    * Aborts. DER_NO_PERM when it is committed; DER_NONEXIST when it is unknown, of another epoch, or of a newer
-   * version of the pool map.
+   * version of the pool map. A later try that has committed here must not keep an earlier one open on other targets.
    */
   abort(id: DtxId, epoch: Epoch | undefined, version = Infinity): void {
+    const known = this.find(id)?.epoch ?? this.committed.epochOf(id);
+    if (epoch !== undefined && known !== undefined && known !== epoch) {
+      throw new DaosError('NONEXIST', `transaction ${dtxIdText(id)} has epoch ${known}, not ${epoch}`);
+    }
     const dtx = this.undecided(id);
-    if ((epoch !== undefined && epoch !== dtx.epoch) || version < dtx.version) {
+    if (version < dtx.version) {
       throw new DaosError('NONEXIST', `transaction ${dtxIdText(id)} is open at epoch ${dtx.epoch}, version ${dtx.version}`);
     }
     this.undo(dtx);

@@ -64,6 +64,8 @@ export interface VosPoolOpenParams {
   /** Timestamp cache of the target, shared by its pools. Default: one of the pool's own. */
   readonly timestamps?: TargetTimestamps;
   readonly nowSeconds?: () => number;
+  /** See `Store`. Default: nobody asks. */
+  readonly dtxHorizonSeconds?: (container: Uuid) => number;
   /** `none`: the last moments may be lost when the operating system crashes. Default: `full`. */
   readonly durability?: 'full' | 'none';
   /** When the index is brought up to the log. */
@@ -281,6 +283,7 @@ function storeOf(umem: LmdbUmem, heads: Heads, data: DataStore, superblock: Supe
     extents: new Extents(umem, data),
     space,
     now,
+    dtxHorizonSeconds: params.dtxHorizonSeconds ?? (() => Infinity),
     nowSeconds: params.nowSeconds ?? (() => Math.floor(Date.now() / 1000)),
     timestamps: timestamps.forPool(),
     aggregated: newAggregateCounts(),
