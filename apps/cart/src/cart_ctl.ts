@@ -10,12 +10,14 @@ import {
   CTL_SET_LOG,
   type CartContext,
   type CtlFault,
+  type RpcDef,
 } from '@daos/cart';
 import { DaosError, versionLine } from '@daos/common';
 import { RankSet, RankSetError } from '@daos/control';
 import { Argument, Command, Option } from 'commander';
 
 import { attach } from './attach.js';
+import { changeAsAdministrator, type Change } from './change.js';
 import { faultAttributeParse } from './fault_attribute.js';
 import { runProgram, STREAMS, type Streams } from './run_program.js';
 
@@ -31,7 +33,8 @@ interface Options {
 }
 
 /** Asks one rank; the result is what is printed of it, line by line. */
-type Ask = (context: CartContext, rank: number, options: Options) => Promise<string[]>;
+type Ask = (context: CartContext, rank: number, options: Options, change: ChangeRank) => Promise<string[]>;
+type ChangeRank = <Req>(rpc: RpcDef<Req, object>, input: Req) => Promise<void>;
 
 const COMMANDS: Readonly<Record<string, Ask>> = {
   async get_uri_cache(context, rank) {
@@ -48,25 +51,25 @@ const COMMANDS: Readonly<Record<string, Ask>> = {
   async get_pid(context, rank) {
     return [`pid: ${(await context.call({ rank, tag: 0 }, CTL_GET_PID, {})).output.pid}`];
   },
-  async set_log(context, rank, { logMask }) {
-    await context.call({ rank, tag: 0 }, CTL_SET_LOG, { mask: needed('set_log', '-l MASK', logMask) });
+  async set_log(_context, _rank, { logMask }, change) {
+    await change(CTL_SET_LOG, { mask: needed('set_log', '-l MASK', logMask) });
     return [`log mask: ${logMask}`];
   },
-  async add_log_msg(context, rank, { message }) {
-    await context.call({ rank, tag: 0 }, CTL_ADD_LOG_MSG, { message: needed('add_log_msg', '-m MESSAGE', message) });
+  async add_log_msg(_context, _rank, { message }, change) {
+    await change(CTL_ADD_LOG_MSG, { message: needed('add_log_msg', '-m MESSAGE', message) });
     return ['message written to the log'];
   },
-  async set_fi_attr(context, rank, { attr }) {
+  async set_fi_attr(_context, _rank, { attr }, change) {
     const fault = needed('set_fi_attr', '--attr ID,MAX_FAULTS,PROBABILITY,ERR_CODE', attr);
-    await context.call({ rank, tag: 0 }, CTL_SET_FI_ATTR, fault);
+    await change(CTL_SET_FI_ATTR, fault);
     return [`fault ${fault.id} is set`];
   },
-  async enable_fi(context, rank) {
-    await context.call({ rank, tag: 0 }, CTL_FI_TOGGLE, { isEnabled: true });
+  async enable_fi(_context, _rank, _options, change) {
+    await change(CTL_FI_TOGGLE, { isEnabled: true });
     return ['faults are enabled'];
   },
-  async disable_fi(context, rank) {
-    await context.call({ rank, tag: 0 }, CTL_FI_TOGGLE, { isEnabled: false });
+  async disable_fi(_context, _rank, _options, change) {
+    await change(CTL_FI_TOGGLE, { isEnabled: false });
     return ['faults are disabled'];
   },
   async dump_counters(context, rank) {
@@ -76,7 +79,7 @@ const COMMANDS: Readonly<Record<string, Ask>> = {
 };
 
 /** Runs cart_ctl with the words of a command line; the result is its exit code. */
-export function main(argv: readonly string[], streams = STREAMS): Promise<number> {
+export function main(argv: readonly string[], streams = STREAMS, change: Change = changeAsAdministrator): Promise<number> {
   const program = new Command('cart_ctl')
     .description('Inspects the CaRT contexts of running engines.')
     .version(versionLine('cart_ctl'), '--version', 'show the version')
@@ -93,12 +96,15 @@ export function main(argv: readonly string[], streams = STREAMS): Promise<number
     )
     .option('--use_daos_agent_env', 'get addresses from the agent, ignoring CRT_ATTACH_INFO_PATH')
     .option('-n, --no_sync', 'do not wait for all ranks in the attach file to respond')
-    .addHelpText('after', '\nThe fault injection commands require engines started with a fault configuration (D_FI_CONFIG).')
-    .action((name: string, _, command: Command) => run(COMMANDS[name] as Ask, command.opts<Options>(), streams));
+    .addHelpText(
+      'after',
+      '\nCommands that change an engine need the configuration and the certificate of dmg.\nThe fault injection commands require engines started with a fault configuration (D_FI_CONFIG).',
+    )
+    .action((name: string, _, command: Command) => run(COMMANDS[name] as Ask, command.opts<Options>(), streams, change));
   return runProgram(program, argv, streams);
 }
 
-async function run(ask: Ask, options: Options, { output }: Streams): Promise<void> {
+async function run(ask: Ask, options: Options, { output }: Streams, change: Change): Promise<void> {
   const context = await attach(options.groupName, {
     path: options.cfg_path,
     useAgent: options.use_daos_agent_env,
@@ -106,7 +112,7 @@ async function run(ask: Ask, options: Options, { output }: Streams): Promise<voi
   });
   try {
     for (const rank of ranksOf(options.rank, context)) {
-      const lines = await ask(context, rank, options);
+      const lines = await ask(context, rank, options, (rpc, input) => change(rank, rpc.opcode, rpc.request.encode(input)));
       output.write(`rank ${rank}\n${lines.map((line) => `${line}\n`).join('')}`);
     }
   } finally {

@@ -4,11 +4,25 @@ import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
 
-import { cartListen, serveCtl, serveSelfTest, uriOf, type CartContext, type CtlFault, type CtlFaults } from '@daos/cart';
+import {
+  CTL_ADD_LOG_MSG,
+  CTL_FI_TOGGLE,
+  CTL_SET_FI_ATTR,
+  CTL_SET_LOG,
+  cartClient,
+  cartListen,
+  serveCtl,
+  serveSelfTest,
+  uriOf,
+  type CartContext,
+  type CtlChange,
+  type CtlFault,
+  type CtlFaults,
+} from '@daos/cart';
 import { Hlc } from '@daos/common';
 import { findFreePorts } from '@daos/gurt';
 
-import { main as cartCtl } from '../src/cart_ctl.js';
+import { main as cartCtlMain } from '../src/cart_ctl.js';
 import { main as selfTest } from '../src/self_test.js';
 
 interface Ran {
@@ -22,6 +36,8 @@ type Program = typeof selfTest;
 let dir: string;
 let contexts: CartContext[];
 let masks: string[];
+const changes: CtlChange[] = [];
+const cartCtl: Program = (argv, streams) => cartCtlMain(argv, streams, (rank, opcode, request) => changes[rank]!(opcode, request));
 let faults: (CtlFault | boolean)[];
 
 async function run(program: Program, ...argv: string[]): Promise<Ran> {
@@ -42,7 +58,7 @@ beforeAll(async () => {
   contexts = await Promise.all([0, 1].map((rank) => cartListen({ host: '127.0.0.1', port: 0, tag: 0, rank, hlc: new Hlc() })));
   for (const [rank, context] of contexts.entries()) {
     serveSelfTest(context);
-    serveCtl(context, {
+    changes[rank] = serveCtl(context, {
       contexts: () => [{ tag: 0, uri: context.uri }],
       setLogMask: (mask) => void masks.push(mask),
       ...(rank === 0 && { faults: ctlFaults }),
@@ -165,6 +181,20 @@ describe('cart_ctl', () => {
     expect((await run(cartCtl, ...args('set_log', '-l', 'ERR,rpc=DEBUG'))).code).toBe(0);
     expect(masks).toEqual(['ERR,rpc=DEBUG', 'ERR,rpc=DEBUG']);
     expect((await run(cartCtl, ...args('add_log_msg', '-m', 'here'))).code).toBe(0);
+  });
+
+  it('cannot change an engine over the data plane', async () => {
+    const client = cartClient();
+    client.setGroup([{ rank: 0, uri: contexts[0]!.uri }]);
+    const to = { rank: 0, tag: 0 };
+    const outcomes = await Promise.allSettled([
+      client.call(to, CTL_SET_LOG, { mask: 'DEBUG' }),
+      client.call(to, CTL_ADD_LOG_MSG, { message: 'forged' }),
+      client.call(to, CTL_FI_TOGGLE, { isEnabled: true }),
+      client.call(to, CTL_SET_FI_ATTR, { id: 1, maxFaults: 0, probabilityPercent: 100, errorCode: 0 }),
+    ]);
+    await client.close();
+    expect(outcomes).toMatchObject(Array(4).fill({ reason: { der: 'NO_PERM' } }));
   });
 
   it('sets, enables and disables faults', async () => {

@@ -89,6 +89,7 @@ async function main(): Promise<number> {
     engine = started;
     void started.ready.then(() => announce(started));
     await Promise.race([stopAsked, engine.ended]);
+    if (asked !== undefined) await engine.xs.leave();
     await engine.stop();
     return 0;
   } catch (error) {

@@ -64,12 +64,12 @@ export class Supervisor {
     events.publish(rasEvent(RasId.ENGINE_DIED, RasType.STATE_CHANGE, RasSeverity.NOTICE, text, fields));
   }
 
-  /** The server has stopped this engine and is about to exit. Reporting it as dead spares writers the wait for failure detection. */
+  /** The server has stopped this engine and is about to exit. */
   async departed({ index, rank, storedIncarnation }: EngineInstance): Promise<void> {
     if (rank === undefined || this.isOnlyReplica) return;
     const fields = { rank, incarnation: BigInt(storedIncarnation) };
     const text = `DAOS engine ${index} has stopped: daos_server was shut down`;
-    const event = rasEvent(RasId.SWIM_RANK_DEAD, RasType.STATE_CHANGE, RasSeverity.NOTICE, text, fields);
+    const event = rasEvent(RasId.ENGINE_STOPPED, RasType.STATE_CHANGE, RasSeverity.NOTICE, text, fields);
     await this.forward(event, DEPARTURE_TIMEOUT_MS).catch((error: unknown) => {
       this.options.log.info(`the management service was not informed that rank ${rank} has stopped: ${errorMessage(error)}`);
     });

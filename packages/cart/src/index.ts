@@ -59,7 +59,7 @@ export { SECRET_BYTES } from './connection/proof.js';
 export { tlsFilesOf, type TlsFiles } from './connection/tls_identity.js';
 export { DATA_BYTES_MAX, INLINE_BYTES_MAX } from './limits.js';
 export * from './ctl/rpc.js';
-export { serveCtl, type CtlFault, type CtlFaults, type CtlHost } from './ctl/service.js';
+export { serveCtl, type CtlChange, type CtlFault, type CtlFaults, type CtlHost } from './ctl/service.js';
 export { SELF_TEST_START, SELF_TEST_STATUS } from './self_test/rpc.js';
 export {
   SELF_TEST_ENDPOINTS_MAX,

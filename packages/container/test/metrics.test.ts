@@ -59,14 +59,22 @@ describe('metrics of a pool', () => {
     const metrics = await read();
     const svc = [...metrics].filter(([path]) => path.startsWith('svc/')).map(([path, { type, value }]) => [path, type, value]);
     expect(svc).toEqual([
+      ['svc/broken_links', 'gauge', 0],
+      ['svc/client_complaints', 'gauge', 0],
       ['svc/degraded', 'gauge', 0],
       ['svc/degraded_ranks', 'gauge', 0],
       ['svc/disabled_targets', 'gauge', 0],
+      ['svc/doubting_ranks', 'gauge', 0],
       ['svc/draining_targets', 'gauge', 0],
+      ['svc/failing_ranks', 'gauge', 0],
       ['svc/failures_tolerated', 'gauge', 0],
       ['svc/leader', 'gauge', 0],
       ['svc/map_version', 'counter', 1],
       ['svc/open_pool_handles', 'gauge', 0],
+      ['svc/rebuild_stalled', 'gauge', 0],
+      ['svc/rolled_back_ranks', 'gauge', 0],
+      ['svc/slow_ranks', 'gauge', 0],
+      ['svc/stalled_ranks', 'gauge', 0],
       ['svc/total_ranks', 'gauge', 1],
       ['svc/total_targets', 'gauge', 2],
     ]);

@@ -123,6 +123,8 @@ export { LOG_FUNCTIONS, SERVER_INFOS, SERVER_LOGS, collectLog, type CollectLogPa
 export { DMG_LOG_FOLDER, HOST_LOG_FOLDERS, archiveCollectedLogs } from './log_archive.js';
 export { planServerConfig, type HostOffer, type NetClass, type ServerConfigWishes } from './config/server_config_plan.js';
 export { hostActivity } from './api/activity.js';
+export { cartCtlChange } from './api/cart_ctl.js';
+export { poolListTransactions } from './api/transactions.js';
 export { networkScan } from './api/network.js';
 export { formatFabric, hostFabric, type HostFabric } from './host/fabric.js';
 export { Sysfs } from './host/sysfs.js';
@@ -148,6 +150,7 @@ export {
   POOL_QUERY_MASK_DEFAULT,
   formatPoolQuery,
   isPoolHealthy,
+  isWarning,
   poolInfoJson,
   tierImbalance,
   type PoolInfo,

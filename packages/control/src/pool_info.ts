@@ -75,7 +75,12 @@ export interface PoolInfo {
 
 /** Of a pool that was queried with its health: it has full redundancy and no problem. */
 export function isPoolHealthy({ rebuild, health }: PoolInfo): boolean {
-  return rebuild?.degraded === false && (health?.problems.length ?? 0) === 0;
+  return rebuild?.degraded === false && (health?.problems ?? []).every(isWarning);
+}
+
+/** What a client has reported proves nothing about the servers. */
+export function isWarning({ text }: { readonly text: string }): boolean {
+  return text.startsWith('warning: ');
 }
 
 /** Spread of a tier's free space over the targets, in percent of one target's share. */

@@ -67,6 +67,8 @@ export const MgmtMethod = {
   POOL_REBUILD_START: 250,
   POOL_REBUILD_STOP: 251,
   POOL_SELF_HEAL_EVAL: 252,
+  /** Not in DAOS. */
+  CART_CTL: 290,
 } as const;
 
 export const SrvMethod = {

@@ -77,6 +77,7 @@ class Group {
       now: () => this.hlc.get(),
       mapVersion: () => 1,
       isHere: ({ rank }) => rank === self,
+      isUnclean: () => Promise.resolve(false),
       inService: async (_place, participants) => participants,
       withShard: async (_place, work) => work(this.shard(self)),
     };

@@ -1,5 +1,6 @@
 import { DaosError, Hlc, type DerName, type Epoch } from '@daos/common';
 import { systemClock } from '@daos/gurt';
+import { until } from '@daos/gurt/testing';
 
 import { Dtx, DtxStanding, type DtxHost, type DtxTransaction, type DtxParticipant } from '../src/ds/index.js';
 import { participantsDecode, participantsEncode } from '../src/ds/participants.js';
@@ -21,6 +22,9 @@ class Leader {
   standing: DtxStanding = DtxStanding.UNKNOWN;
   readonly dtx: Dtx;
   private readonly hlc = new Hlc();
+  isUnclean = false;
+  /** How often the health of the container was asked for. */
+  looks = 0;
 
   constructor() {
     const tell =
@@ -34,10 +38,17 @@ class Leader {
       peers: {
         commit: tell('commit'),
         abort: tell('abort'),
-        check: (_to, _place, tries) => Promise.resolve(tries.map(() => this.standing)),
+        check: async ({ rank }, _place, tries) => {
+          if (this.deaf.has(rank)) throw new DaosError('TIMEDOUT', 'deaf');
+          return tries.map(() => this.standing);
+        },
       },
       now: () => this.hlc.get(),
       mapVersion: () => this.mapVersion,
+      isUnclean: async () => {
+        this.looks++;
+        return this.isUnclean;
+      },
       isHere: ({ rank }) => rank === 0,
       inService: (_place, participants) => Promise.resolve(participants.filter(({ rank }) => !this.excluded.has(rank))),
       withShard: async (_place, work) => {
@@ -305,5 +316,52 @@ describe('the participants of a transaction', () => {
     const kept = participantsEncode(PARTICIPANTS);
     expect(participantsDecode(kept)).toEqual(PARTICIPANTS);
     expect(() => participantsDecode({ ...kept, bytes: kept.bytes.subarray(1) })).toThrow('DER_IO');
+  });
+});
+
+describe('a transaction in doubt', () => {
+  let leader: Leader;
+  beforeEach(async () => {
+    leader = new Leader();
+    leader.deaf.add(1).add(2);
+    await expect(leader.write(1n, { isWide: true }, () => 'TIMEDOUT')).rejects.toMatchObject({ der: 'TIMEDOUT' });
+  });
+  afterEach(() => leader.dtx.close());
+
+  const looked = async (): Promise<void> => {
+    leader.dtx.mapChanged(PLACE.pool);
+    await until(() => leader.looks > 1 || leader.shard.openCount === 0);
+  };
+
+  it('is aborted when the others have forgotten so old a transaction', async () => {
+    leader.standing = DtxStanding.FORGOTTEN;
+    leader.deaf.clear();
+    await until(() => leader.shard.openCount === 0);
+    expect(leader.shard.read('key')).toBeUndefined();
+  });
+
+  it.each([
+    ['never prepared it', DtxStanding.UNKNOWN, undefined],
+    ['had prepared it', DtxStanding.PREPARED, 'value 1'],
+  ])('waits for an excluded group of an unclean container, which %s', async (_, standing, value) => {
+    leader.isUnclean = true;
+    leader.excluded.add(1).add(2);
+    await looked();
+    const { undecided, oldest, suspects } = leader.dtx.survey(PLACE.pool);
+    expect(undecided).toMatchObject([{ container: PLACE.container, dtx: { epoch: oldest } }]);
+    expect(suspects.sort()).toEqual([1, 2]);
+    leader.standing = standing;
+    leader.deaf.clear();
+    await until(() => leader.shard.openCount === 0);
+    expect(leader.shard.read('key')).toBe(value);
+  });
+
+  it('commits when the owner has accepted the loss of that group', async () => {
+    leader.isUnclean = true;
+    leader.excluded.add(1).add(2);
+    await looked();
+    leader.isUnclean = false;
+    await until(() => leader.shard.openCount === 0);
+    expect(leader.shard.read('key')).toBe('value 1');
   });
 });

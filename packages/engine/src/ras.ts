@@ -34,6 +34,9 @@ export const RasId = {
   /** Not in DAOS. */
   ENGINE_IMPOSTOR: 1001,
   POOL_CORRUPTION_REPAIRED: 1010,
+  POOL_FAULT_DETECTED: 1011,
+  POOL_FAULT_CLEARED: 1012,
+  POOL_STORAGE_ROLLED_BACK: 1013,
 } as const;
 export const RasType = { STATE_CHANGE: 1, INFO: 2 } as const;
 export const RasSeverity = { ERROR: 1, WARNING: 2, NOTICE: 3 } as const;

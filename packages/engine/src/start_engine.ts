@@ -152,7 +152,7 @@ class EngineRun implements RunningEngine {
     const xs = new SystemXstream({ engine: new EngineFacts(constants), clock, cart, callServer, offload });
     this.xstream = xs;
     serveSelfTest(cart);
-    serveCtl(cart, { contexts: () => this.contexts(), setLogMask: (mask) => setLogMask(xs, mask), faults: ctlFaults(xs) });
+    xs.ctlChange = serveCtl(cart, { contexts: () => this.contexts(), setLogMask: (mask) => setLogMask(xs, mask), faults: ctlFaults(xs) });
     xs.onReady = () => {
       noteEngineReady(xs.engine.rank);
       this.becomeReady?.();

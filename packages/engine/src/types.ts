@@ -1,4 +1,4 @@
-import type { CartContext, GroupMember, PrimaryGroup, RpcCaller, RpcDef, RpcHandler } from '@daos/cart';
+import type { CartContext, CtlChange, GroupMember, PrimaryGroup, RpcCaller, RpcDef, RpcHandler } from '@daos/cart';
 import type { Epoch, Hlc } from '@daos/common';
 
 import type { CollectiveOptions, TargetOutcome } from './xstream/collective.js';
@@ -41,6 +41,8 @@ export interface ModuleInstance {
    * had come.
    */
   storedEpoch?(): Epoch | Promise<Epoch>;
+  /** In the system xstream, before a planned stop, while everything still runs. It takes a few seconds at most. */
+  leave?(): Promise<void>;
   /** Before networking stops, in reverse order; errors are logged and do not stop the rest. */
   cleanup?(): void | Promise<void>;
   /** Last call, in reverse order. */
@@ -170,6 +172,10 @@ export interface Xstream extends TargetXstream {
   setUp(): Promise<void>;
   /** SET_LOG_MASKS: applies to every xstream. Returns a complaint for each part not understood. */
   setLogMasks(masks: LogMasks): Promise<string[]>;
+  /** Prepares the rest of the system for a planned stop, once: see `ModuleInstance.leave`. */
+  leave(): Promise<void>;
+  /** A modifying command of `cart_ctl`, from an administrator. */
+  ctlChange: CtlChange;
   /**
    * Changes which places fail, in every thread of the engine. DER_INVAL for a bad number; DER_NOSYS
    * for attributes when the engine has no D_FI_CONFIG.

@@ -1,5 +1,5 @@
 /** An engine with a D_FI_CONFIG in all of its threads: prints whether a fault fires on its targets. The storage folder is the argument. */
-import { cartClient, CTL_FI_TOGGLE, CTL_SET_FI_ATTR } from '@daos/cart';
+import { CTL_FI_TOGGLE, CTL_SET_FI_ATTR, type RpcDef } from '@daos/cart';
 
 import { startEngine } from '../src/index.js';
 
@@ -7,18 +7,15 @@ const ID = 78;
 const [, , dir = ''] = process.argv;
 const modules = [{ url: new URL('./sample_module.js', import.meta.url).href, exportName: 'sampleModule' }];
 const engine = await startEngine({ modules, targetCount: 2, storageDir: dir, socketDir: dir, standalone: { rank: 0 } });
-const client = cartClient();
-client.setGroup([{ rank: 0, uri: engine.uri }]);
-const at = { rank: 0, tag: 0 };
+const change = <Req>(rpc: RpcDef<Req, object>, input: Req) => engine.xs.ctlChange(rpc.opcode, rpc.request.encode(input));
 const fired: boolean[][] = [];
 const look = async (): Promise<void> => void fired.push(await engine.xs.onTargets<number, boolean>('fails', ID));
 await look();
-await client.call(at, CTL_SET_FI_ATTR, { id: ID, maxFaults: 0, probabilityPercent: 100, errorCode: 0 });
+await change(CTL_SET_FI_ATTR, { id: ID, maxFaults: 0, probabilityPercent: 100, errorCode: 0 });
 await look();
-await client.call(at, CTL_FI_TOGGLE, { isEnabled: false });
+await change(CTL_FI_TOGGLE, { isEnabled: false });
 await look();
-await client.call(at, CTL_FI_TOGGLE, { isEnabled: true });
+await change(CTL_FI_TOGGLE, { isEnabled: true });
 await look();
-await client.close();
 await engine.stop();
 process.stdout.write(JSON.stringify(fired));

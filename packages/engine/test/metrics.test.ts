@@ -126,14 +126,12 @@ describe('the log of an engine', () => {
         'unknown log facility "none"',
         'unknown debug stream "yours"',
       ]);
-      const client = cartClient();
-      client.setGroup([{ rank: 3, uri: engine.uri }]);
-      await expect(client.call({ rank: 3, tag: 0 }, CTL_SET_LOG, { mask: 'ERR,none=INFO' })).rejects.toMatchObject({
+      const setLog = (mask: string) => engine.xs.ctlChange(CTL_SET_LOG.opcode, CTL_SET_LOG.request.encode({ mask }));
+      await expect(setLog('ERR,none=INFO')).rejects.toMatchObject({
         der: 'INVAL',
         message: expect.stringContaining('unknown log facility "none"') as string,
       });
-      await client.call({ rank: 3, tag: 0 }, CTL_SET_LOG, { mask: 'ERR' });
-      await client.close();
+      await setLog('ERR');
       expect(await engine.xs.setLogMasks({ masks: 'ERR', streams: 'all', subsystems: '' })).toEqual([]);
     } finally {
       await engine.stop();

@@ -59,7 +59,10 @@ describe('an update whose data comes later than its request', () => {
     };
     const iods = [{ akey: Buffer.from('a'), type: IodType.SINGLE, size: value.length, recxs: [], flags: 0 }];
     const input = { head, dkey: Buffer.from('dkey'), checksumType: 0, checksumChunk: 0, iods } as unknown as ObjUpdateIn;
-    return serveUpdate(target, new LeaderWrite(target, { input, data: () => data } as unknown as RpcRequest<ObjUpdateIn>));
+    return serveUpdate(
+      target,
+      new LeaderWrite(target, { input, data: () => data, timeLeftMs: () => Infinity } as unknown as RpcRequest<ObjUpdateIn>),
+    );
   }
 
   it('is not executed when its handle was closed, or evicted, in the meantime', async () => {

@@ -39,7 +39,7 @@ describe('write fence', () => {
     const target = new ObjTarget({ hlc, target: 0, engine: { rank: 0 }, tls: () => dtx } as unknown as Xstream);
     const modify = (make: () => Promise<void>) => {
       const head = { dtiClient: uuidGenerate(), dtiHlc: hlc.get(), epoch: 0n } as ObjHead;
-      const write = new LeaderWrite(target, { input: { head } } as RpcRequest<{ head: ObjHead }>);
+      const write = new LeaderWrite(target, { input: { head }, timeLeftMs: () => Infinity } as RpcRequest<{ head: ObjHead }>);
       return write.run(
         {
           make,

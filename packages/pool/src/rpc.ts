@@ -21,6 +21,7 @@ export {
   type RankTargets,
 } from './membership_rpc.js';
 export { POOL_REPLICAS_ADD, POOL_REPLICAS_REMOVE, POOL_SVC_STOP, RSVC_START, RSVC_STOP } from './replica_rpc.js';
+export { POOL_REPORT_FAILURE, REPORT_ITEMS_MAX } from './lease_rpc.js';
 export { propsFromWire, propsToWire } from './props_wire.js';
 export { defineServiceRpc, propField, type ServiceReply, type ServiceRequest, type ServiceRpc, type WireProp } from './service_rpc.js';
 export {

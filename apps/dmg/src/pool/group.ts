@@ -175,6 +175,12 @@ export const POOL_GROUP: CliGroup = {
       run: async (context) => (await import('./list.js')).run(context),
     },
     {
+      name: 'list-transactions',
+      description: 'list transactions that are in doubt, and why',
+      args: [POOL],
+      run: async (context) => (await import('./transactions.js')).run(context),
+    },
+    {
       name: 'overwrite-acl',
       description: 'replace the access control list',
       options: [{ flags: '-a, --acl-file <file>', description: 'ACL file, one entry per line', required: true }],

@@ -21,6 +21,9 @@ export async function applyEventOnLeader(event: RASEvent, ms: ManagementService,
       if (!excludesDeadRanks(db.state.attributes)) return;
       await markMember(event, db, log, 'Excluded');
       break;
+    case RasId.ENGINE_STOPPED:
+      await markMember(event, db, log, 'Stopped');
+      break;
     case RasId.STORAGE_FULL:
       ms.rankNotes.set(event.rank, event.msg);
       await explain(event.rank, db, event.msg);
@@ -43,7 +46,7 @@ function isStale(event: RASEvent, memberIncarnation: string): boolean {
   return event.incarnation !== 0n && event.incarnation < BigInt(memberIncarnation);
 }
 
-async function markMember(event: RASEvent, db: SystemDb, log: ControlLog, state: 'Errored' | 'Excluded'): Promise<void> {
+async function markMember(event: RASEvent, db: SystemDb, log: ControlLog, state: 'Errored' | 'Excluded' | 'Stopped'): Promise<void> {
   await db.updateMember(event.rank, (member) => {
     if (isStale(event, member.incarnation) || !isLegalTransition(member.state, state)) return undefined;
     log.error(`rank ${member.rank}: ${member.state}->${state} (${event.msg})`);

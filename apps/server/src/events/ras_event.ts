@@ -16,6 +16,7 @@ export const RasId = {
   /** Not in DAOS. */
   STORAGE_FULL: 1002,
   STORAGE_HAS_ROOM: 1003,
+  ENGINE_STOPPED: 1004,
 } as const;
 
 export const RasType = { ANY: 0, STATE_CHANGE: 1, INFO: 2 } as const;
@@ -59,7 +60,11 @@ const OWN_NAMES: Readonly<Record<number, string>> = {
   1001: 'engine_impostor',
   1002: 'storage_full',
   1003: 'storage_has_room',
+  1004: 'engine_stopped',
   1010: 'pool_corruption_repaired',
+  1011: 'pool_fault_detected',
+  1012: 'pool_fault_cleared',
+  1013: 'pool_storage_rolled_back',
 };
 const TYPE_NAMES = ['ANY', 'STATE_CHANGE', 'INFO'];
 const SEVERITY_NAMES = ['UNKNOWN', 'ERROR', 'WARNING', 'NOTICE'];

@@ -22,6 +22,7 @@ const ALLOWED: Readonly<Record<string, readonly Component[] | undefined>> = {
   '/ctl.CtlSvc/StartRanks': SERVER,
   '/ctl.CtlSvc/CollectLog': ADMIN,
   '/ctl.CtlSvc/HostActivity': ADMIN,
+  '/ctl.CtlSvc/CartCtl': ADMIN,
   '/ctl.CtlSvc/CheckEngineRepair': SERVER,
   '/mgmt.MgmtSvc/Join': SERVER,
   '/mgmt.MgmtSvc/FabricSecret': SERVER,

@@ -1,6 +1,7 @@
 import { DaosError } from '@daos/common';
 import { MgmtMethod } from '@daos/drpc';
 import type { HostActivityReq } from '@daos/proto/ctl/activity';
+import type { CartCtlReq } from '@daos/proto/ctl/cart_ctl';
 import type { NetworkScanReq } from '@daos/proto/ctl/network';
 import type { RanksReq } from '@daos/proto/ctl/ranks';
 import type { SetLogMasksReq } from '@daos/proto/ctl/server';
@@ -48,6 +49,7 @@ import type { ClusterEventReq, ClusterEventResp } from '@daos/proto/shared/event
 
 import type { ServerContext } from '../context.js';
 import { setEngineLogMasks } from '../ctl/log_masks.js';
+import { cartCtl } from '../ctl/cart_ctl.js';
 import { collectLog } from '../ctl/collect_log.js';
 import { hostActivity } from '../ctl/host_activity.js';
 import { networkScan } from '../ctl/network_scan.js';
@@ -95,6 +97,7 @@ export function ctlHandlers(context: ServerContext, ranks: LocalRankHandler): Ha
     smdQuery: async (request: SmdQueryReq) => smdQuery(context, request),
     smdManage: async (request: SmdManageReq) => smdManage(context, request),
     setEngineLogMasks: async (request: SetLogMasksReq) => setEngineLogMasks(context, request),
+    cartCtl: async (request: CartCtlReq) => cartCtl(context, request),
     hostActivity: async (request: HostActivityReq) => hostActivity(context, request),
     prepShutdownRanks: rankOperation('PrepShutdownRanks'),
     stopRanks: rankOperation('StopRanks'),

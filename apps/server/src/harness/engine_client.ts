@@ -2,6 +2,7 @@ import { DaosError, daosErrorFrom } from '@daos/common';
 import { CheckMethod, DrpcModule, MgmtMethod, TelemetryMethod } from '@daos/drpc';
 import { decodeMetricsReply, encodeMetrics, type MetricSnapshot } from '@daos/gurt';
 import { encodeMessage, type MessageType } from '@daos/proto';
+import { CartCtlReq, CartCtlResp } from '@daos/proto/ctl/cart_ctl';
 import { SetLogMasksReq, SetLogMasksResp } from '@daos/proto/ctl/server';
 import { DaosResp, FailureDetail, GroupUpdateReq, GroupUpdateResp, PingRankReq, PrepShutdownReq, SetRankReq } from '@daos/proto/mgmt/svc';
 
@@ -64,6 +65,15 @@ export class EngineClient {
   async setLogMasks(request: SetLogMasksReq): Promise<string[]> {
     const { errors } = await this.call(MgmtMethod.SET_LOG_MASKS, SetLogMasksReq, request, SetLogMasksResp);
     return errors;
+  }
+
+  /** The status is the caller's to interpret. */
+  async cartCtl(request: CartCtlReq): Promise<CartCtlResp> {
+    const body = encodeMessage(CartCtlReq, request);
+    return decode(
+      CartCtlResp,
+      await this.drpc(this.socketPath, DrpcModule.MGMT, MgmtMethod.CART_CTL, body, { timeoutMs: CALL_TIMEOUT_MS }),
+    );
   }
 
   /** All metrics of the engine. */

@@ -8,7 +8,7 @@ import type { ServerContext } from '../context.js';
 const PROBE_TIMEOUT_MS = 3000;
 const HELLO = unaryMethod('/RaftTransport/Hello', RaftHello, RaftHello);
 
-/** Probes the configured replicas of the management service. It needs no quorum, and this server need not be a replica. */
+/** Probes the voters of the management service; its configured replicas where this server does not know them. It needs no quorum, and this server need not be a replica. */
 export async function msHealth({ ms, config, transport }: ServerContext): Promise<MsHealthResp> {
   // a caller that names no replica and no database changes nothing at the other end
   const anonymous = RaftHello.fromPartial({ sys: versionedSystemName(config.systemName) });
@@ -17,6 +17,9 @@ export async function msHealth({ ms, config, transport }: ServerContext): Promis
     const reply = await transport.call(address, HELLO, anonymous, { timeoutMs: PROBE_TIMEOUT_MS }).catch(() => undefined);
     return reply !== undefined && reply.database !== '';
   };
-  const isUp = await Promise.all(ms.replicas.map(hasDatabase));
-  return { replicas: ms.replicas.length, down: ms.replicas.filter((_, i) => !isUp[i]) };
+  // After a recovery from the loss of the quorum, the configuration still names the lost servers.
+  const voters = ms.replicas.filter((address) => ms.voterAddresses.includes(address));
+  const replicas = voters.length > 0 && voters.length === ms.voterAddresses.length ? voters : ms.replicas;
+  const isUp = await Promise.all(replicas.map(hasDatabase));
+  return { replicas: replicas.length, down: replicas.filter((_, i) => !isUp[i]) };
 }

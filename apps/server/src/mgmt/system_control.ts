@@ -1,4 +1,4 @@
-import { DaosError } from '@daos/common';
+import { DaosError, pause } from '@daos/common';
 import { memberStateByName } from '@daos/control';
 import type {
   SystemExcludeReq,
@@ -18,6 +18,8 @@ import { isLegalTransition } from '../system/member.js';
 import { namedMembers, selectMembers, withoutAdminExcluded, type Selection } from '../system/selection.js';
 import type { SystemDb } from '../system/system_db.js';
 
+const LEAVE_TIMEOUT_MS = 5000;
+
 /**
  * Stops ranks: first in order (unless forced), then their processes. A rank that cannot prepare stops it there. Which of the two
  * steps the request names does not matter: DAOS's tools have named none of them since 2020.
@@ -33,6 +35,8 @@ export async function stopSystem(context: ServerContext, request: SystemStopReq)
       raiseFailure(context, RasId.SYSTEM_STOP_FAILED, 'prep shutdown', results);
       return answer(results);
     }
+  } else if (request.ranks !== '' || request.hosts !== '') {
+    await letLeave(context, selection);
   }
   const results = await context.hosts.onMembers('StopRanks', selection.members, request.force);
   await recordStates(db, results);
@@ -40,6 +44,14 @@ export async function stopSystem(context: ServerContext, request: SystemStopReq)
     raiseFailure(context, RasId.SYSTEM_STOP_FAILED, 'stop', results);
   }
   return answer(results);
+}
+
+/** Before ranks are killed, they may hand over to the rest. Those that hang are killed all the same. */
+async function letLeave({ hosts }: ServerContext, { members }: Selection): Promise<void> {
+  const over = new AbortController();
+  await Promise.race([hosts.onMembers('PrepShutdownRanks', members, false), pause(LEAVE_TIMEOUT_MS, over.signal)]).finally(() =>
+    over.abort(),
+  );
 }
 
 /** Starts ranks that are stopped, in check mode while the checker is enabled; those that run are a success. */

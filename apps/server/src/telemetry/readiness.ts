@@ -1,4 +1,4 @@
-import { describeError, poolList, poolQuery, type ControlClient } from '@daos/control';
+import { describeError, isWarning, poolList, poolQuery, type ControlClient } from '@daos/control';
 
 import type { ServerContext } from '../context.js';
 import { msHealth } from '../mgmt/ms_health.js';
@@ -41,7 +41,8 @@ async function poolProblems(client: ControlClient): Promise<string[]> {
 async function problemsOf(client: ControlClient, pool: string): Promise<string[]> {
   try {
     const { rebuild, health } = await poolQuery(client, pool, ['rebuild'], { ...LIMITS, health: true });
-    return [...(rebuild?.degraded === false ? [] : ['data redundancy is degraded']), ...(health?.problems ?? []).map(({ text }) => text)];
+    const problems = (health?.problems ?? []).filter((problem) => !isWarning(problem));
+    return [...(rebuild?.degraded === false ? [] : ['data redundancy is degraded']), ...problems.map(({ text }) => text)];
   } catch (error) {
     return [describeError(error)];
   }

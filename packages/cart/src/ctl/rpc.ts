@@ -1,13 +1,14 @@
 import { defineRpc, type RpcSpec } from '../wire/define_rpc.js';
 import { f, type MessageOf } from '../wire/field.js';
-import type { RpcDef } from '../types.js';
+import type { RpcCallers, RpcDef } from '../types.js';
 
 type Fields = Readonly<Record<string, unknown>>;
 
 function ctl<Req extends Fields, Rep extends Fields>(
   spec: Pick<RpcSpec<Req, Rep>, 'name' | 'index' | 'request' | 'reply'>,
+  callers: RpcCallers = 'anyone',
 ): RpcDef<MessageOf<Req>, MessageOf<Rep>> {
-  return defineRpc({ module: 0xf3, version: 1, callers: 'anyone', ...spec });
+  return defineRpc({ module: 0xf3, version: 1, callers, ...spec });
 }
 
 /** The addresses that the process knows, by rank and tag. */
@@ -31,21 +32,24 @@ export const CTL_LS = ctl({
 });
 
 /** Sets the log mask of the whole process (`ERR,rpc=DEBUG`). */
-export const CTL_SET_LOG = ctl({ name: 'CTL_SET_LOG', index: 4, request: { mask: f.str }, reply: {} });
+export const CTL_SET_LOG = ctl({ name: 'CTL_SET_LOG', index: 4, request: { mask: f.str }, reply: {} }, 'servers');
 
 /** Writes a line to the log, so that one finds a place in it again. */
-export const CTL_ADD_LOG_MSG = ctl({ name: 'CTL_ADD_LOG_MSG', index: 5, request: { message: f.str }, reply: {} });
+export const CTL_ADD_LOG_MSG = ctl({ name: 'CTL_ADD_LOG_MSG', index: 5, request: { message: f.str }, reply: {} }, 'servers');
 
 /** Adds an attribute to the faults of the whole process: see `CtlFault`. */
-export const CTL_SET_FI_ATTR = ctl({
-  name: 'CTL_SET_FI_ATTR',
-  index: 7,
-  request: { id: f.u32, maxFaults: f.u32, probabilityPercent: f.u32, errorCode: f.int, argument: f.nullable(f.str) },
-  reply: {},
-});
+export const CTL_SET_FI_ATTR = ctl(
+  {
+    name: 'CTL_SET_FI_ATTR',
+    index: 7,
+    request: { id: f.u32, maxFaults: f.u32, probabilityPercent: f.u32, errorCode: f.int, argument: f.nullable(f.str) },
+    reply: {},
+  },
+  'servers',
+);
 
 /** Lets the faults of the whole process fire, or not. */
-export const CTL_FI_TOGGLE = ctl({ name: 'CTL_FI_TOGGLE', index: 8, request: { isEnabled: f.bool }, reply: {} });
+export const CTL_FI_TOGGLE = ctl({ name: 'CTL_FI_TOGGLE', index: 8, request: { isEnabled: f.bool }, reply: {} }, 'servers');
 
 /** Counters of the context that answers; they go to its log, too. */
 export const CTL_DUMP_COUNTERS = ctl({

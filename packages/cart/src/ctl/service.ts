@@ -4,6 +4,7 @@ import { DaosError } from '@daos/common';
 import { getLogger } from '@daos/gurt';
 
 import type { CartContext } from '../context.js';
+import type { RpcDef } from '../types.js';
 import {
   CTL_ADD_LOG_MSG,
   CTL_DUMP_COUNTERS,
@@ -50,40 +51,55 @@ export interface CtlHost {
   readonly faults?: CtlFaults;
 }
 
-/** Lets a context answer `cart_ctl`. */
-export function serveCtl(context: CartContext, host: CtlHost): void {
+/** Executes the encoded request of a modifying RPC. DER_UNREG for another opcode. */
+export type CtlChange = (opcode: number, request: Uint8Array) => Promise<void>;
+
+/**
+ * Lets a context answer `cart_ctl`. Clients may only look: an administrator's changes come through the control plane, which has
+ * authenticated them, and are handed to the returned function.
+ */
+export function serveCtl(context: CartContext, host: CtlHost): CtlChange {
+  const changes = new Map<number, (request: Uint8Array) => Promise<void> | void>();
+  const change = <Req>(rpc: RpcDef<Req, object>, run: (input: Req) => Promise<void> | void): void => {
+    changes.set(rpc.opcode, (request) => run(rpc.request.decode(request)));
+    context.handle(rpc, async ({ input }) => {
+      await run(input);
+      return { output: {} };
+    });
+  };
   context.handle(CTL_GET_HOSTNAME, () => ({ output: { hostname: hostname() } }));
   context.handle(CTL_GET_PID, () => ({ output: { pid: process.pid } }));
   context.handle(CTL_LS, () => ({ output: { contexts: host.contexts() } }));
   context.handle(CTL_GET_URI_CACHE, () => ({
     output: { entries: context.groupMembers().map(({ rank, uri }) => ({ rank, tag: 0, uri })) },
   }));
-  context.handle(CTL_SET_LOG, async ({ input }) => {
+  change(CTL_SET_LOG, async (input) => {
     if (input.mask === '') throw new DaosError('INVAL', 'the log mask is empty; expected e.g. ERR or INFO,rpc=DEBUG');
     await host.setLogMask(input.mask);
-    return { output: {} };
   });
-  context.handle(CTL_ADD_LOG_MSG, ({ input }) => {
+  change(CTL_ADD_LOG_MSG, (input) => {
     if (input.message.length > MESSAGE_CHARS_MAX) {
       throw new DaosError('INVAL', `the message has ${input.message.length} characters, at most ${MESSAGE_CHARS_MAX} are logged`);
     }
     log.crit(input.message);
-    return { output: {} };
   });
-  context.handle(CTL_SET_FI_ATTR, async ({ input }) => {
+  change(CTL_SET_FI_ATTR, async (input) => {
     checkFault(input);
     await faultsOf(host).set(input);
-    return { output: {} };
   });
-  context.handle(CTL_FI_TOGGLE, async ({ input }) => {
+  change(CTL_FI_TOGGLE, async (input) => {
     await faultsOf(host).enable(input.isEnabled);
-    return { output: {} };
   });
   context.handle(CTL_DUMP_COUNTERS, () => {
     const counters = countersOf(context);
     log.note(counters.map(({ name, value }) => `${name}: ${value}`).join(', '));
     return { output: { counters } };
   });
+  return async (opcode, request) => {
+    const run = changes.get(opcode);
+    if (!run) throw new DaosError('UNREG', `opcode 0x${opcode.toString(16)} is not a modifying command of cart_ctl`);
+    await run(request);
+  };
 }
 
 function faultsOf({ faults }: CtlHost): CtlFaults {

@@ -21,10 +21,10 @@ export interface DsContHandle {
   /** While the container is unclean: the pool map version at which it was last healthy. */
   readonly uncleanSince?: number | undefined;
   /**
-   * Resolves when the container's health is known for a request's pool map version, and `checkEpoch` can decide about `epoch`.
-   * Undefined when both are cached, which is the normal case.
+   * Resolves when the target has a lease for the request, the container's health is known for the request's pool map version, and
+   * `checkEpoch` can decide about `epoch`. Undefined when all that holds already, which is the normal case. DER_UNREACH without a lease.
    */
-  prepare?(mapVersion: number, epoch: Epoch | undefined): Promise<void> | undefined;
+  prepare?(mapVersion: number, epoch: Epoch | undefined, isWrite?: boolean): Promise<void> | undefined;
   /** DER_EP_OLD when aggregation may have removed what was visible at the epoch. Call it in the same turn as the read. */
   checkEpoch?(epoch: Epoch): void;
 }

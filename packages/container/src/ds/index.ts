@@ -10,6 +10,7 @@ export type { ContPlacement } from './ops/placement.js';
 export {
   dsContHandleLookup,
   dsContHoldStill,
+  dsContIsUnclean,
   dsContOnAggregation,
   dsContOnDamage,
   dsContOnOpen,

@@ -13,6 +13,7 @@ import type { DsContHandle } from './handle.js';
 import { openOrCreate } from './open_or_create.js';
 import type { ContPlacement } from './ops/placement.js';
 import type { ContModuleOptions } from './options.js';
+import type { ContHealth } from './redundancy.js';
 import { startScrub, type FindSoundBytes, type TargetScrub } from './scrub/target_scrub.js';
 import { ContTargetOp, type ContSnapshotTaken, type ContStatusChange, type ContUuids } from './target_op.js';
 
@@ -181,6 +182,11 @@ export class ContTarget {
       throw error;
     }
     return hold;
+  }
+
+  /** The failed targets of an unclean container may return with transactions in doubt. */
+  mayBeUnclean(pool: Uuid, container: Uuid, mapVersion: number): boolean {
+    return !this.containers.get(`${pool}/${container}`)?.health.isKnownHealthy(mapVersion);
   }
 
   statusChanged({ pool, container, isUnclean }: ContStatusChange): void {
@@ -356,6 +362,11 @@ export function dsContPlacement(xs: TargetXstream, pool: Uuid, container: Uuid):
   return xs.onSystem<ContUuids, ContPlacement>(ContTargetOp.PLACEMENT, { pool, container });
 }
 
+/** Asks the leader. DER_NONEXIST when the container is gone, DER_UNREG from a release that cannot tell. */
+export async function dsContIsUnclean(xs: TargetXstream, pool: Uuid, container: Uuid): Promise<boolean> {
+  return (await xs.onSystem<ContUuids, ContHealth>(ContTargetOp.HEALTH, { pool, container })).isUnclean;
+}
+
 /** Marks a container unclean because a rebuild cannot restore one of its objects. DER_NONEXIST when it is gone. */
 export function dsContReportLoss(xs: TargetXstream, pool: Uuid, container: Uuid): Promise<void> {
   return xs.onSystem<ContUuids, void>(ContTargetOp.REPORT_LOSS, { pool, container });
@@ -373,5 +384,6 @@ export function startContTarget(xs: TargetXstream, options: ContModuleOptions): 
   xs.operation(ContTargetOp.STATUS, (args: ContStatusChange) => target.statusChanged(args));
   xs.operation(ContTargetOp.SNAPSHOT_DELETED, ({ pool, container }: ContUuids) => aggregation.snapshotDeleted(pool, container));
   xs.tls(POOL_CHILDREN).onMapChange((pool) => target.mapChanged(pool));
+  xs.tls(POOL_CHILDREN).onForgetOutcomes((pool, container, mapVersion) => target.mayBeUnclean(pool, container, mapVersion));
   xs.tls(POOL_CHILDREN).onStop((pool) => target.closePool(pool));
 }

@@ -35,7 +35,7 @@ import type { ControlClient, ControlOptions } from './control_client.js';
 const POOL_CREATE = unaryMethod('/mgmt.MgmtSvc/PoolCreate', PoolCreateReq, PoolCreateResp);
 const POOL_DESTROY = unaryMethod('/mgmt.MgmtSvc/PoolDestroy', PoolDestroyReq, PoolDestroyResp);
 const POOL_EVICT = unaryMethod('/mgmt.MgmtSvc/PoolEvict', PoolEvictReq, PoolEvictResp);
-const POOL_QUERY = unaryMethod('/mgmt.MgmtSvc/PoolQuery', PoolQueryReq, PoolQueryResp);
+export const POOL_QUERY = unaryMethod('/mgmt.MgmtSvc/PoolQuery', PoolQueryReq, PoolQueryResp);
 const POOL_QUERY_TARGET = unaryMethod('/mgmt.MgmtSvc/PoolQueryTarget', PoolQueryTargetReq, PoolQueryTargetResp);
 const POOL_GET_PROP = unaryMethod('/mgmt.MgmtSvc/PoolGetProp', PoolGetPropReq, PoolGetPropResp);
 const POOL_SET_PROP = unaryMethod('/mgmt.MgmtSvc/PoolSetProp', PoolSetPropReq, PoolSetPropResp);

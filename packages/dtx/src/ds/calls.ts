@@ -1,4 +1,4 @@
-import { DaosError, type Uuid } from '@daos/common';
+import { DaosError, Retry, type Uuid } from '@daos/common';
 import { IntMap } from '@daos/gurt';
 import type { DtxId } from '@daos/vos';
 
@@ -16,6 +16,9 @@ export interface WaitingCall {
 export class DtxCalls implements DtxPeers {
   private readonly waiting = new IntMap<WaitingCall>();
   private lastNo = 0;
+  /** As of the last `takeSuspects`. */
+  private readonly waitedBefore = new WeakSet<WaitingCall>();
+  private readonly silentRanks = new Set<number>();
 
   constructor(private readonly host: DtxHost) {}
 
@@ -42,6 +45,7 @@ export class DtxCalls implements DtxPeers {
         },
         (error: unknown) => {
           this.end(call);
+          if (Retry.isSilent(error)) this.silentRanks.add(to.rank);
           reject(error as Error);
         },
       );
@@ -57,6 +61,17 @@ export class DtxCalls implements DtxPeers {
 
   end(call: number): void {
     this.waiting.delete(call);
+  }
+
+  /** The ranks that have failed a call since this was last asked, or that have kept one of this pool waiting since then. */
+  takeSuspects(pool: Uuid): number[] {
+    const ranks = new Set(this.silentRanks);
+    this.silentRanks.clear();
+    for (const call of this.waiting.values().filter(({ place }) => place.pool === pool)) {
+      if (this.waitedBefore.has(call)) ranks.add(call.to.rank);
+      this.waitedBefore.add(call);
+    }
+    return [...ranks];
   }
 
   async mapChanged(pool: Uuid): Promise<void> {

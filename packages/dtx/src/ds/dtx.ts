@@ -10,7 +10,7 @@ import { dtxStanding } from './known.js';
 import { DtxLeader } from './leader.js';
 import { checkMapVersion, mapVersionComes } from './map_version.js';
 import { DtxParticipation } from './participant.js';
-import { DtxResync } from './resync/resync.js';
+import { DtxResync, type DtxSurvey } from './resync/resync.js';
 import { abortHere } from './take_back.js';
 import type { DtxTask, DtxTransaction } from './transaction.js';
 import { DtxUnderWay } from './under_way.js';
@@ -103,6 +103,11 @@ export class Dtx {
     // without a map, calls end by their deadlines
     this.calls.mapChanged(pool).catch((error: unknown) => log.warn(`cannot read the map of pool ${pool}: ${String(error)}`));
     this.resync.mapChanged(pool);
+  }
+
+  /** See `DtxResync.survey` and `DtxCalls.takeSuspects`. */
+  survey(pool: Uuid): DtxSurvey & { readonly suspects: number[] } {
+    return { ...this.resync.survey(pool), suspects: this.calls.takeSuspects(pool) };
   }
 
   async close(): Promise<void> {

@@ -26,7 +26,7 @@ export const DtxStanding = {
   PREPARED: 2,
   /** It counts. */
   COMMITTED: 3,
-  /** It is older than what this target remembers: `COMMITTED` or `UNKNOWN`. */
+  /** It is older than what this target remembers. To a participant that still holds it that means `UNKNOWN`: commits are kept for those. */
   FORGOTTEN: 4,
 } as const;
 export type DtxStanding = (typeof DtxStanding)[keyof typeof DtxStanding];
@@ -34,6 +34,8 @@ export type DtxStanding = (typeof DtxStanding)[keyof typeof DtxStanding];
 /** A transaction that is not decided on this target. */
 export interface OpenDtx extends DtxTry {
   readonly participants: readonly DtxParticipant[];
+  /** See `DtxTransaction.isWide`. */
+  readonly isWide?: boolean;
   /** From before a restart of this engine. */
   readonly isReindexed: boolean;
   /** It counts, and somebody may not have heard of it. */
@@ -41,7 +43,7 @@ export interface OpenDtx extends DtxTry {
 }
 
 /** A container's transactions on this target. */
-export type DtxShard = Pick<VosContainer, 'dtxCommit' | 'dtxAbort' | 'dtxCheck' | 'dtxMarkCommittable' | 'dtxSetFlags'> & {
+export type DtxShard = Pick<VosContainer, 'dtxCommit' | 'dtxAbort' | 'dtxCheck' | 'dtxMarkCommittable'> & {
   /** Those that are prepared, and not committed everywhere yet; `among`: only of these. */
   dtxOpen(among?: readonly DtxId[]): readonly OpenDtx[];
   /** Newest clock reading in the ids of transactions that were forgotten. */
@@ -68,6 +70,13 @@ export interface DtxHost {
   isHere(participant: DtxParticipant): boolean;
   /** Those that the pool counts on, in their order. */
   inService(place: DtxPlace, participants: readonly DtxParticipant[]): Promise<readonly DtxParticipant[]>;
+  /** Whether more targets have failed than the container's redundancy covers. Rejects when that cannot be told now. */
+  isUnclean(place: DtxPlace): Promise<boolean>;
   /** Works with a container, which stays open meanwhile. DER_NONEXIST when it is not, or no longer, on this target. */
   withShard<T>(place: DtxPlace, work: (shard: DtxShard) => T | Promise<T>): Promise<T>;
+}
+
+/** Whether a participant that says this has not committed the try, and never will. */
+export function isAbsent(standing: DtxStanding | undefined): boolean {
+  return standing === DtxStanding.UNKNOWN || standing === DtxStanding.FORGOTTEN;
 }

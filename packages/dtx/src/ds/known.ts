@@ -16,8 +16,10 @@ export function dtxKnown(shard: DtxShard, id: DtxId): DtxKnown {
     if (state === 'inited') return { standing: DtxStanding.UNDECIDED, epoch };
     return { standing: state === 'prepared' ? DtxStanding.PREPARED : DtxStanding.COMMITTED, epoch };
   } catch (error) {
-    // nobody could tell what became of those that are marked
-    const isForgotten = isDaosError(error, 'NONEXIST') ? id.hlc <= shard.newestForgotten : isDaosError(error, 'TX_UNCERTAIN', 'DATA_LOSS');
+    // An ORPHAN mark says only that the transaction has been prepared for a long time.
+    const [orphan] = isDaosError(error, 'TX_UNCERTAIN') ? shard.dtxOpen([id]) : [];
+    if (orphan) return { standing: orphan.isCommitted ? DtxStanding.COMMITTED : DtxStanding.PREPARED, epoch: orphan.epoch };
+    const isForgotten = isDaosError(error, 'NONEXIST') ? id.hlc <= shard.newestForgotten : isDaosError(error, 'DATA_LOSS');
     if (isForgotten) return { standing: DtxStanding.FORGOTTEN, epoch: 0n };
     return { standing: isDaosError(error, 'NONEXIST') ? DtxStanding.UNKNOWN : DtxStanding.UNDECIDED, epoch: 0n };
   }

@@ -4,7 +4,7 @@ import { DtxHandle, dtxIdText, type DtxId } from '@daos/vos';
 
 import type { DtxCalls } from './calls.js';
 import type { DtxCommitter } from './committer.js';
-import { DtxStanding, type DtxHost, type DtxPlace, type DtxShard } from './host.js';
+import { DtxStanding, isAbsent, type DtxHost, type DtxPlace, type DtxShard } from './host.js';
 import { dtxKnown, type DtxKnown } from './known.js';
 import { checkMapVersion } from './map_version.js';
 import { othersOf, participantsEncode, type DtxParticipant } from './participants.js';
@@ -246,8 +246,7 @@ export class DtxLeader {
   private async checkGone({ id, place }: DtxTransaction, others: readonly DtxParticipant[], cause: unknown): Promise<void> {
     const serving = await this.host.inService(place, others);
     const answers = await Promise.allSettled(serving.map((to) => this.calls.check(to, place, [{ id, epoch: 0n }])));
-    const isGone = (standing?: DtxStanding): boolean => standing === DtxStanding.UNKNOWN || standing === DtxStanding.FORGOTTEN;
-    if (answers.every((answer) => answer.status === 'fulfilled' && isGone(answer.value[0]))) return;
+    if (answers.every((answer) => answer.status === 'fulfilled' && isAbsent(answer.value[0]))) return;
     throw new DaosError('INPROGRESS', `an earlier attempt of transaction ${dtxIdText(id)} has not been cleaned up yet`, { cause });
   }
 

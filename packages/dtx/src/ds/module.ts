@@ -1,11 +1,12 @@
 import { ComponentStatus } from '@daos/common';
 import { dsContOnOpen } from '@daos/container/ds';
 import { tlsKey, TlsTag, type EngineModule, type TargetXstream, type Xstream } from '@daos/engine';
-import { checkServer, POOL_CHILDREN, POOL_SYSTEM } from '@daos/pool/ds';
+import { checkServer, dsPoolChildLookup, POOL_CHILDREN, POOL_SYSTEM } from '@daos/pool/ds';
 
 import { DTX_ABORT, DTX_CHECK, DTX_COMMIT } from '../rpc.js';
 import { Dtx } from './dtx.js';
 import { DtxMetrics } from './metrics.js';
+import { startReports } from './report.js';
 import { IN_SERVICE, TargetHost, type InServiceArgs } from './target_host.js';
 
 const { UPIN, DRAIN } = ComponentStatus;
@@ -26,6 +27,7 @@ function startMetrics(xs: TargetXstream): DtxMetrics {
 function startTarget(xs: Xstream, metrics: DtxMetrics): Dtx {
   const dtx = new Dtx(new TargetHost(xs));
   xs.provide(DTX, dtx);
+  startReports(xs, dtx);
   dsContOnOpen(xs, (pool, container) => dtx.opened({ pool, container }));
   xs.tls(POOL_CHILDREN).onMapChange((pool) => dtx.mapChanged(pool));
   xs.handle(DTX_COMMIT, async (request) => {
@@ -46,6 +48,7 @@ function startTarget(xs: Xstream, metrics: DtxMetrics): Dtx {
     checkServer(DTX_CHECK.name, request);
     const { tries, version, ...place } = request.input;
     metrics.received(place.pool, 'check');
+    dsPoolChildLookup(xs, place.pool).lease.checkCurrent();
     return { output: { standings: await dtx.check(place, tries, version) } };
   });
   return dtx;

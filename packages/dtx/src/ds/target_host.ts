@@ -1,6 +1,6 @@
 import { targetTag, type RpcDef } from '@daos/cart';
-import type { Epoch } from '@daos/common';
-import { dsContShard } from '@daos/container/ds';
+import { isDaosError, type Epoch } from '@daos/common';
+import { dsContIsUnclean, dsContShard } from '@daos/container/ds';
 import type { Xstream } from '@daos/engine';
 import { systemClock } from '@daos/gurt';
 import { dsPoolChildLookup } from '@daos/pool/ds';
@@ -34,10 +34,10 @@ class VosDtxShard implements DtxShard {
   dtxOpen(among?: readonly DtxId[]): readonly OpenDtx[] {
     const open: OpenDtx[] = [];
     for (const dtx of vosDtxActive(this.vos)) {
-      if (!dtx.isPrepared || dtx.has(DtxFlag.ORPHAN | DtxFlag.CORRUPTED)) continue;
+      if (!dtx.isPrepared || dtx.has(DtxFlag.CORRUPTED)) continue;
       if (among && !among.some((id) => dtxIdEquals(id, dtx.id))) continue;
-      const { id, epoch, membership, isReindexed, isCommittable } = dtx;
-      open.push({ id, epoch, isReindexed, isCommitted: isCommittable, participants: participantsDecode(membership) });
+      const { id, epoch, membership, isReindexed, isCommittable, isWide } = dtx;
+      open.push({ id, epoch, isWide, isReindexed, isCommitted: isCommittable, participants: participantsDecode(membership) });
     }
     return open;
   }
@@ -56,10 +56,6 @@ class VosDtxShard implements DtxShard {
 
   dtxMarkCommittable(id: DtxId): void {
     this.vos.dtxMarkCommittable(id);
-  }
-
-  dtxSetFlags(id: DtxId, flags: number): Promise<void> {
-    return this.vos.dtxSetFlags(id, flags);
   }
 }
 
@@ -95,6 +91,15 @@ export class TargetHost implements DtxHost {
 
   inService({ pool }: DtxPlace, participants: readonly DtxParticipant[]): Promise<readonly DtxParticipant[]> {
     return this.xs.onSystem<InServiceArgs, readonly DtxParticipant[]>(IN_SERVICE, { pool, participants });
+  }
+
+  async isUnclean({ pool, container }: DtxPlace): Promise<boolean> {
+    try {
+      return await dsContIsUnclean(this.xs, pool, container);
+    } catch (error) {
+      if (isDaosError(error, 'UNREG', 'NONEXIST')) return false;
+      throw error;
+    }
   }
 
   withShard<T>({ pool, container }: DtxPlace, work: (shard: DtxShard) => T | Promise<T>): Promise<T> {

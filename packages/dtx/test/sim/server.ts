@@ -91,6 +91,7 @@ export class SimServer {
       now: () => hlc.get(),
       isHere: (participant) => participant.rank === rank,
       mapVersion: () => this.version,
+      isUnclean: () => Promise.resolve(false),
       inService: async (_place, participants) => {
         await process.sleep(process.random.next() * MAP_MS_MAX);
         return participants.filter((one) => layout.serves(one.rank, this.version));

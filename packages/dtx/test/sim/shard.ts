@@ -196,10 +196,6 @@ export class SimShard implements DtxShard {
     entry.isCommitted = true;
   }
 
-  dtxSetFlags(id: DtxId): Promise<void> {
-    return Promise.reject(new Error(`transaction ${dtxIdText(id)} was given up, though nothing is ever forgotten here`));
-  }
-
   /** One modification, or check, of a transaction. The last one prepares it, or commits it when it is alone. */
   private async step(handle: DtxHandle, key: string, run: (entry: Entry | undefined) => void): Promise<void> {
     const { modificationCount, isSolo } = handle;

@@ -75,6 +75,11 @@ export class ModuleList {
   }
 
   /** In reverse order; errors are logged. */
+  async leave(): Promise<void> {
+    await this.reverse('leave');
+  }
+
+  /** In reverse order; errors are logged. */
   async cleanup(): Promise<void> {
     await this.reverse('cleanup');
   }
@@ -85,7 +90,7 @@ export class ModuleList {
     this.started.length = 0;
   }
 
-  private async reverse(step: 'cleanup' | 'fini'): Promise<void> {
+  private async reverse(step: 'leave' | 'cleanup' | 'fini'): Promise<void> {
     for (const { name, instance } of [...this.started].reverse()) {
       try {
         await instance[step]?.();

@@ -25,6 +25,7 @@ export interface SystemXstreamOptions {
 
 /** The main thread: metadata services, dRPC, and the lead over the targets. */
 export class SystemXstream extends XstreamBase implements Xstream {
+  ctlChange: Xstream['ctlChange'] = () => Promise.reject(new DaosError('UNINIT', 'the engine is starting'));
   readonly kind = 'system';
   threads: readonly EngineThread[] = [];
   /** Xstream 1. */
@@ -33,6 +34,7 @@ export class SystemXstream extends XstreamBase implements Xstream {
   /** Called once, when SET_UP is through. */
   onReady: (() => void) | undefined;
   readonly iv: IncastVariables;
+  private leaving: Promise<void> | undefined;
   private readonly drpcHandlers = new Map<number, DrpcMethodHandler>();
   private setUpOnce: Promise<void> | undefined;
   private groupChanges: Promise<unknown> = Promise.resolve();
@@ -79,6 +81,10 @@ export class SystemXstream extends XstreamBase implements Xstream {
     const others = [...this.threads.keys(), ...(this.swim ? [SWIM] : []), ...this.helpers.map((_, index) => helperXstream(index))];
     const results = await Promise.allSettled(others.map((to) => this.runOn(to, name, args, timeoutMs)));
     for (const result of results) if (result.status === 'rejected') throw result.reason;
+  }
+
+  leave(): Promise<void> {
+    return (this.leaving ??= this.modules.leave());
   }
 
   handleDrpc(module: number, handler: DrpcMethodHandler): void {

@@ -1,6 +1,7 @@
 import { DaosError } from '@daos/common';
 import { MgmtMethod } from '@daos/drpc';
 import { DEAD_RANKS, type Xstream } from '@daos/engine';
+import { CartCtlReq, CartCtlResp } from '@daos/proto/ctl/cart_ctl';
 import { SetLogMasksReq, SetLogMasksResp } from '@daos/proto/ctl/server';
 import { PoolCreateReq, PoolCreateResp } from '@daos/proto/mgmt/pool';
 import {
@@ -45,6 +46,7 @@ export function engineMethods(xs: Xstream, group: GroupDistribution): ReadonlyMa
       MgmtMethod.PREP_SHUTDOWN,
       drpcMethod('PREP_SHUTDOWN', PrepShutdownReq, DaosResp, async (request) => {
         requireOwnRank(xs, request.rank);
+        await xs.leave();
         return {};
       }),
     ],
@@ -80,6 +82,18 @@ export function engineMethods(xs: Xstream, group: GroupDistribution): ReadonlyMa
       drpcMethod('SET_LOG_MASKS', SetLogMasksReq, SetLogMasksResp, async (request) => {
         const { masks, streams, subsystems } = request;
         return { errors: await xs.setLogMasks({ masks, streams, subsystems }) };
+      }),
+    ],
+    [
+      MgmtMethod.CART_CTL,
+      drpcMethod('CART_CTL', CartCtlReq, CartCtlResp, async ({ opcode, request }) => {
+        try {
+          await xs.ctlChange(opcode, request);
+          return {};
+        } catch (error) {
+          if (!(error instanceof DaosError)) throw error;
+          return { status: error.status, detail: error.detail };
+        }
       }),
     ],
   ]);

@@ -5,6 +5,7 @@ import {
   dsPoolQueryTargets,
   dsPoolSvcDeleteAcl,
   dsPoolSvcDestroy,
+  dsPoolSvcDoubts,
   dsPoolSvcEvict,
   dsPoolSvcGetAcl,
   dsPoolSvcGetProp,
@@ -174,7 +175,9 @@ async function poolQuery(xs: Xstream, request: PoolQueryReq): Promise<Partial<Po
   const selfHealPolicy = bits & PoolQueryBit.SELF_HEAL_POLICY ? await selfHealText(xs, request) : '';
   const response = queryToWire(result, bits);
   if (response.rebuild?.status) response.rebuild.failure = await dsPoolSvcRebuildFailure(xs, svcTarget(request));
-  return { ...response, queryMask: request.queryMask, selfHealPolicy, health: health && healthToWire(health) };
+  const doubts = request.transactions ? await dsPoolSvcDoubts(xs, svcTarget(request)) : undefined;
+  const transactions = doubts && { count: doubts.count, inDoubt: [...doubts.doubts] };
+  return { ...response, transactions, queryMask: request.queryMask, selfHealPolicy, health: health && healthToWire(health) };
 }
 
 function healthToWire({ containers, problems, ...counts }: PoolHealth): PoolQueryResp['health'] {

@@ -1,11 +1,13 @@
 import type { CallResult, Endpoint, RpcDef } from '@daos/cart';
-import { DaosError, Retry, isDaosError, type Epoch, type Uuid } from '@daos/common';
+import { DaosError, Retry, isDaosError, pause, type Epoch, type Uuid } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
 import type { RequestMeter } from '@daos/pool/dc';
 
 import { ObjFlag, type ObjAnswer, type ObjHead } from '../rpc.js';
 import type { ReplicaRoute } from './replicas.js';
+import { failedWritesOver, writeFailed, type UnansweredAttempt } from './failed_writes.js';
 import type { HeadParts } from './head.js';
+import { reportFailure } from './report_failure.js';
 import type { DcTx } from './tx/tx.js';
 
 /** Options of every object operation. */
@@ -26,8 +28,12 @@ export const OPERATION_TIMEOUT_MS = 60_000;
 const ATTEMPT_TIMEOUT_MS_MIN = 20_000;
 /** A map refresh that takes longer gives way to the next attempt: the target may be there although the service is not. */
 const REFRESH_TIMEOUT_MS = 5000;
+/** The management service may be electing a leader, which must not hold up I/O. */
+const RANKS_WAIT_MS = 1000;
 /** A modification that a target calls damaged is sent so many times more: then the damage is not on the way. */
 const CSUM_RETRIES_MAX = 10;
+/** An operation with a shorter deadline may miss it in a healthy system. */
+const REPORTED_TIMEOUT_MS_MIN = 10_000;
 const STARVING_AFTER = 10;
 const DELAY_MS_MAX = 3000;
 /** An engine that restarts is used this soon after it is back. A refused connection costs it nothing. */
@@ -91,13 +97,16 @@ export function callRetrying<Req, Rep extends ObjAnswer>(
   const dti = call.tx?.id ?? (call.write ? newDti(obj) : 0n);
   const timeoutMs = options.timeoutMs ?? OPERATION_TIMEOUT_MS;
   const { handle } = obj.cont;
-  const again = (error: unknown): Promise<CallResult<Rep>> => retry(given, present, dti, handle, started + timeoutMs, timeoutMs, error);
+  let first: Sent | undefined;
+  const again = (error: unknown): Promise<CallResult<Rep>> =>
+    retryToEnd({ given, present, dti, handle, deadline: started + timeoutMs, totalMs: timeoutMs, last: first, unanswered: [] }, error);
   // each operation passes here: one promise, and no generator
   try {
     const address = addressOf(call);
     const { flags, apiFlags } = call;
     const head = obj.head({ shard: address.shard, flags, apiFlags, dtiHlc: dti, epoch: options.epoch });
-    return attempt(call, address, head, timeoutMs, timeoutMs).then((result) => {
+    first = { endpoint: address.endpoint, head, deadlineMs: 0 };
+    return attempt(call, first, timeoutMs, timeoutMs).then((result) => {
       try {
         return accepted(call, result);
       } catch (error) {
@@ -109,6 +118,35 @@ export function callRetrying<Req, Rep extends ObjAnswer>(
   }
 }
 
+/** An attempt. Its deadline is 0 until it is sent. */
+interface Sent extends UnansweredAttempt {
+  deadlineMs: number;
+}
+
+/** An operation whose first attempt has failed. */
+interface Retried<Req, Rep> {
+  readonly given: ShardCall<Req, Rep>;
+  readonly present: PresentCall<Req, Rep> | undefined;
+  readonly dti: bigint;
+  readonly handle: Uuid;
+  readonly deadline: number;
+  readonly totalMs: number;
+  readonly unanswered: Sent[];
+  last: Sent | undefined;
+}
+
+async function retryToEnd<Req, Rep extends ObjAnswer>(retried: Retried<Req, Rep>, firstError: unknown): Promise<CallResult<Rep>> {
+  const { given, unanswered, totalMs } = retried;
+  try {
+    return await retry(retried, firstError);
+  } catch (error) {
+    if (given.write) writeFailed(given.obj.cont, unanswered);
+    if (retried.last && totalMs >= REPORTED_TIMEOUT_MS_MIN && Retry.isSilent(error))
+      reportFailure(given.obj.cont.pool, retried.last.endpoint.rank);
+    throw error;
+  }
+}
+
 function addressOf<Req, Rep>({ obj, group, route }: ShardCall<Req, Rep>): ShardAddress {
   return route ? route.address() : obj.address(group);
 }
@@ -117,32 +155,24 @@ function newDti({ cont }: ShardTarget): bigint {
   return cont.pool.system.hlc.get();
 }
 
-function attempt<Req, Rep>(
-  call: ShardCall<Req, Rep>,
-  address: ShardAddress,
-  head: ObjHead,
-  leftMs: number,
-  totalMs: number,
-): Promise<CallResult<Rep>> {
-  const preceding = call.precede?.(head, leftMs);
-  if (!preceding) return send(call, address, head, leftMs, totalMs);
+function attempt<Req, Rep>(call: ShardCall<Req, Rep>, sent: Sent, leftMs: number, totalMs: number): Promise<CallResult<Rep>> {
+  const waiting = call.write ? failedWritesOver(call.obj.cont, sent.head, leftMs, call.options.signal) : undefined;
+  const preceding = waiting ?? call.precede?.(sent.head, leftMs);
+  if (!preceding) return send(call, sent, leftMs, totalMs);
   const deadline = performance.now() + leftMs;
-  return preceding.then(() => send(call, address, head, Math.max(1, deadline - performance.now()), totalMs));
+  return preceding.then(() => (waiting ? attempt : send)(call, sent, Math.max(1, deadline - performance.now()), totalMs));
 }
 
-function send<Req, Rep>(
-  call: ShardCall<Req, Rep>,
-  address: ShardAddress,
-  head: ObjHead,
-  leftMs: number,
-  totalMs: number,
-): Promise<CallResult<Rep>> {
+function send<Req, Rep>(call: ShardCall<Req, Rep>, sent: Sent, leftMs: number, totalMs: number): Promise<CallResult<Rep>> {
+  const { endpoint, head } = sent;
   const { signal } = call.options;
   const { cart, meter } = call.obj.cont.pool.system;
   const { route } = call;
   let unwatch: (() => void) | undefined;
-  const answer = cart.call(address.endpoint, call.rpc, call.make(head), {
-    timeoutMs: Math.ceil(Math.min(leftMs, Math.max(ATTEMPT_TIMEOUT_MS_MIN, totalMs / 3))),
+  const timeoutMs = Math.ceil(Math.min(leftMs, Math.max(ATTEMPT_TIMEOUT_MS_MIN, totalMs / 3)));
+  if (call.write && !signal?.aborted) sent.deadlineMs = performance.now() + timeoutMs;
+  const answer = cart.call(endpoint, call.rpc, call.make(head), {
+    timeoutMs,
     data: call.data,
     sink: call.sink,
     signal,
@@ -196,20 +226,12 @@ class Overloaded extends DaosError {
   }
 }
 
-async function retry<Req, Rep extends ObjAnswer>(
-  given: ShardCall<Req, Rep>,
-  present: PresentCall<Req, Rep> | undefined,
-  firstDti: bigint,
-  firstHandle: Uuid,
-  deadline: number,
-  totalMs: number,
-  firstError: unknown,
-): Promise<CallResult<Rep>> {
+async function retry<Req, Rep extends ObjAnswer>(retried: Retried<Req, Rep>, firstError: unknown): Promise<CallResult<Rep>> {
+  const { given, present, deadline, totalMs } = retried;
   const { obj } = given;
   let call = given;
   let error = firstError;
-  let dti = firstDti;
-  let handle = firstHandle;
+  let { dti, handle } = retried;
   let resend = call.write ? ObjFlag.RESEND : 0;
   let renamed = false;
   let mayBeMade = false;
@@ -218,6 +240,8 @@ async function retry<Req, Rep extends ObjAnswer>(
     const turns = call.options.signal?.aborted !== true && call.route?.turnsFrom(error) === true;
     if (isDaosError(error, 'CSUM')) damaged++;
     if (Retry.isUpdateUndecided(error)) mayBeMade = true;
+    const { last } = retried;
+    if (last?.deadlineMs && isDaosError(error, 'HG', 'TIMEDOUT', 'NOREPLY', 'CANCELED')) retried.unanswered.push(last);
     if (!turns) checkFinal(call, error, damaged);
     if (isIdRefused(error)) {
       // made again under another id it could undo what others have written since
@@ -255,7 +279,8 @@ async function retry<Req, Rep extends ObjAnswer>(
       const head = obj.head({ shard: address.shard, flags, apiFlags, dtiHlc: dti, enqueueId, epoch });
       const leftMs = deadline - performance.now();
       if (leftMs <= 0) throw gaveUp(call, error, retries, totalMs);
-      return accepted(call, await attempt(call, address, head, leftMs, totalMs));
+      retried.last = { endpoint: address.endpoint, head, deadlineMs: 0 };
+      return accepted(call, await attempt(call, retried.last, leftMs, totalMs));
     } catch (next) {
       error = next;
       if (call.write && !isIdRefused(error)) resend = ObjFlag.RESEND;
@@ -287,13 +312,18 @@ export async function refreshRoutes(
 ): Promise<void> {
   const timeoutMs = Math.min(REFRESH_TIMEOUT_MS, deadline - performance.now());
   if (timeoutMs <= 0) return;
-  if (Retry.isMisaddressed(error)) await pool.system.refreshRanks?.();
+  if (Retry.isMisaddressed(error)) await atMost(RANKS_WAIT_MS, pool.system.refreshRanks?.());
   try {
     await pool.refreshMap({ timeoutMs, signal });
   } catch (failure) {
     // The pool service may be down together with the target: the next attempt decides. A lost handle is final.
     if (isDaosError(failure, 'NO_HDL', 'NO_PERM', 'NONEXIST')) throw failure;
   }
+}
+
+async function atMost(ms: number, work: Promise<unknown> | undefined): Promise<void> {
+  const over = new AbortController();
+  await Promise.race([work, pause(ms, over.signal)]).finally(() => over.abort());
 }
 
 function where<Req, Rep>(call: ShardCall<Req, Rep>): string {

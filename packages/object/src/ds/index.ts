@@ -9,6 +9,7 @@ import {
   OBJ_REPLICATED_PUNCH_AKEYS,
   OBJ_REPLICATED_PUNCH_DKEYS,
   OBJ_REPLICATED_UPDATE,
+  OBJ_CANCEL,
   OBJ_CPD,
   OBJ_DEPOSIT,
   OBJ_DKEY_ENUMERATE,
@@ -119,6 +120,10 @@ export function serveObjects(xs: Xstream, lookup?: HandleLookup): ObjTarget {
     OBJ_OID_LIST,
     metrics.keys('obj_enum', (request) => serveOids(target, request)),
   );
+  target.serve(OBJ_CANCEL, async ({ input: { head } }) => {
+    await target.cancel(head);
+    return { output: {} };
+  });
   target.serve(OBJ_LEASE, (request) => serveLease(target, request));
   target.serve(OBJ_SESSION, (request) => serveSession(target, request));
   target.serve(
@@ -149,6 +154,7 @@ export const objModule: EngineModule = {
       dsContOnSnapshot(xs, () => sessions.olderMapsOver().then(() => writes.settled()));
       dsContOnShardClose(xs, () => target.closings.began());
       const children = xs.tls(POOL_CHILDREN);
+      children.onReport((pool) => target.trouble.report(pool, writes));
       children.onStart(({ uuid }) => {
         metrics.addPool(uuid);
       });

@@ -18,6 +18,7 @@ import { DtxHandle, type KeyFlavours } from '@daos/vos';
 import { checksummerOf } from '../checksum.js';
 import { keyFlavours } from '../key_flavours.js';
 import { LeaseLevel, ObjFlag, type ObjAnswer, type ObjHead } from '../rpc.js';
+import { Cancellations } from './cancellations.js';
 import { TargetLeases } from './lease/target_leases.js';
 import { ObjMetrics } from './metrics.js';
 import { ParticipantLists } from './participant_lists.js';
@@ -29,6 +30,7 @@ import { ShardClosings } from './shard_closings.js';
 import { SpaceWait } from './space_wait.js';
 import { Deposits } from './tx/deposits.js';
 import { WriteFence } from './write_fence.js';
+import { WriteTrouble } from './write_trouble.js';
 
 /** Finds the open container of a request on this target. */
 export type HandleLookup = typeof dsContHandleLookup;
@@ -46,6 +48,8 @@ type Reading<T> = RpcReply<T> | Promise<RpcReply<T>>;
 export class ObjTarget {
   readonly metrics: ObjMetrics;
   readonly writes = new WriteFence();
+  readonly trouble = new WriteTrouble();
+  readonly cancellations = new Cancellations();
   readonly deposits = new Deposits();
   readonly closings = new ShardClosings();
   readonly lists: ParticipantLists;
@@ -139,6 +143,12 @@ export class ObjTarget {
     return found instanceof Promise ? found.then((handle) => this.writable(handle, head)) : this.writable(found, head);
   }
 
+  /** Serves OBJ_CANCEL. It needs no lease, since it only prevents something. */
+  async cancel(head: ObjHead): Promise<void> {
+    await this.lookup(this.xs, head.pool, head.handle);
+    this.cancellations.add(head);
+  }
+
   /** Admits a transaction that modifies nothing anywhere. What `check` throws. */
   async admitChecks(head: ObjHead): Promise<Admitted> {
     const handle = await this.handleFor(head, false);
@@ -161,7 +171,7 @@ export class ObjTarget {
   }
 
   private prepare(handle: DsContHandle, head: ObjHead, isRead: boolean): DsContHandle | Promise<DsContHandle> {
-    const preparing = handle.prepare?.(head.mapVersion, isRead ? pastEpochOf(head) : undefined);
+    const preparing = handle.prepare?.(head.mapVersion, isRead ? pastEpochOf(head) : undefined, !isRead);
     return preparing || handle.uncleanSince !== undefined ? this.prepareSlowly(handle, head, isRead, preparing) : handle;
   }
 

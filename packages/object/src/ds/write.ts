@@ -125,6 +125,7 @@ export class LeaderWrite<Req extends WriteIn> implements ObjWrite<Req> {
         if (tries++ > 0) target.metrics.restarted(head.pool);
         if ((head.flags & ObjFlag.NOT_AFTER) !== 0 && dtx.epoch > head.epoch) return Promise.reject(tooLate(head));
         return (
+          target.cancellations.refusal(this.request) ??
           target.sessions.fence(head) ??
           target.leases.refusal(head, modifies, dtx.epoch) ??
           target.space.refusal(this.request, task.bytes) ??
@@ -143,6 +144,7 @@ export class LeaderWrite<Req extends WriteIn> implements ObjWrite<Req> {
       },
       (error: unknown) => {
         writes.end(phase);
+        target.trouble.failed(head.pool, error);
         // that something exists, or does not, is an answer like that of a read
         const durable = isDaosError(error, 'EXIST', 'NONEXIST') ? task.container.readIsDurable() : undefined;
         if (!durable) throw target.space.reported(this.request, error);
@@ -230,6 +232,7 @@ export class FollowerWrite<Req extends WriteIn> implements ObjWrite<Req> {
       },
       (error: unknown) => {
         writes.end(phase);
+        this.target.trouble.failed(head.pool, error);
         throw space.reported(this.request, error);
       },
     );

@@ -167,3 +167,14 @@ export type ObjCpdIn = MessageOf<typeof cpd>;
 export type ObjTxOp = ObjCpdIn['ops'][number];
 export type ObjLeaseIn = MessageOf<typeof lease>;
 export type ObjLeased = MessageOf<typeof leased>;
+
+/** Not in DAOS. After the reply, the target starts no further try of the modification that the head names. */
+export const OBJ_CANCEL = defineRpc({
+  name: 'OBJ_CANCEL',
+  module: MODULE,
+  version: REPLICATED_VERSION,
+  index: 142,
+  callers: 'anyone',
+  request: { head },
+  reply: {},
+});

@@ -180,6 +180,7 @@ class VosTarget {
       now: () => hlc.get(),
       mapVersion: () => system.mapVersion,
       isHere: (one) => system.indexOf(one) === index,
+      isUnclean: () => Promise.resolve(false),
       inService: (_place, participants) => Promise.resolve(participants),
       withShard: async <T>(_place: DtxPlace, work: (shard: DtxShard) => T | Promise<T>) => {
         while (!this.container.dtxReindexCommitted());

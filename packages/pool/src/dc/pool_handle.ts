@@ -61,6 +61,7 @@ export class PoolHandle implements DcPool {
   private noted: number;
   private refreshing: Promise<PoolMap> | undefined;
   /** The ranks are asked for the map in turn, so one that hangs is not asked twice in a row. */
+  private mapTimeoutMs = MAP_TIMEOUT_MS_MIN;
   private mapSource = Math.floor(Math.random() * 2 ** 30);
   private disconnected = false;
 
@@ -218,8 +219,10 @@ export class PoolHandle implements DcPool {
     const rank = ranks[this.mapSource++ % ranks.length];
     try {
       if (rank !== undefined) await this.fetchMapFrom(rank, options);
+      this.mapTimeoutMs = MAP_TIMEOUT_MS_MIN;
     } catch (error) {
       if (!(error instanceof DaosError) || isDaosError(error, 'CANCELED')) throw error;
+      if (isDaosError(error, 'TIMEDOUT')) this.mapTimeoutMs = Math.min(2 * this.mapTimeoutMs, MAP_TIMEOUT_MS);
     }
     if (this.current.version >= this.noted) return this.current;
     const timeoutMs = Math.max(1, deadline - performance.now());
@@ -233,7 +236,7 @@ export class PoolHandle implements DcPool {
       POOL_TGT_QUERY_MAP,
       { pool: this.uuid, version: this.mapVersion },
       {
-        timeoutMs: Math.min(options.timeoutMs ?? MAP_TIMEOUT_MS, MAP_TIMEOUT_MS),
+        timeoutMs: Math.min(options.timeoutMs ?? Infinity, this.mapTimeoutMs),
         ...(options.signal ? { signal: options.signal } : {}),
       },
     );
@@ -247,6 +250,8 @@ export class PoolHandle implements DcPool {
   }
 }
 
+/** The rank that is asked may be the one that hangs, so the first timeout is short. */
+const MAP_TIMEOUT_MS_MIN = 1000;
 const MAP_TIMEOUT_MS = 10_000;
 
 /** A handle that is being closed goes with its pool. */

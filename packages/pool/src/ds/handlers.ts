@@ -26,6 +26,7 @@ import {
 import { PoolQueryBit } from '../types.js';
 import { PATH_USER } from './service/layout.js';
 import { applyMapDelta } from './service/map_transfer.js';
+import { serveLeases } from './lease/serve.js';
 import { serveMembership } from './membership/serve.js';
 import { poolAclDelete, poolAclUpdate } from './ops/acl.js';
 import { attrsGet, attrsList } from './ops/attr_ops.js';
@@ -49,6 +50,7 @@ export function servePools(system: PoolSystem): void {
   serveAvailable(system);
   serveAdmin(system);
   serveMembership(system);
+  serveLeases(system);
   serveRebuild(system);
   serveRanks(system);
   serveReplicas(system);

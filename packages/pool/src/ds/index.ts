@@ -35,6 +35,7 @@ export {
   dsPoolTgtDestroy,
 } from './svc_client.js';
 export {
+  dsPoolSvcDoubts,
   dsPoolSvcDrain,
   dsPoolSvcEvalSelfHeal,
   dsPoolSvcExclude,
@@ -67,3 +68,4 @@ export type { PoolIv } from './iv/pool_iv.js';
 export type { SystemSelfHeal } from './membership/system_policy.js';
 export type { PoolHandleRecord } from './user.js';
 export { withoutReturning } from './membership/map_plan.js';
+export type { TargetReport } from './faults/target_report.js';

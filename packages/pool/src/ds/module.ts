@@ -4,6 +4,7 @@ import type { DataOpener } from '@daos/vos';
 import { startChildren } from './shard/child.js';
 import { ENGINE_DEVICES, EngineDevices } from './devices/engine_devices.js';
 import { startTargetDevice } from './devices/target_device.js';
+import { leavePools } from './faults/leave.js';
 import { serveShardRebuild } from './integrity/shard_rebuild.js';
 import { startShardRepair } from './integrity/shard_repair.js';
 import { serveShardUpgrade, startShardUpgrade } from './integrity/shard_upgrade.js';
@@ -51,6 +52,7 @@ export function poolModuleWith({ openData }: PoolModuleOptions = {}): EngineModu
           await system.setup();
           await devices.applyState();
         },
+        leave: () => leavePools(system),
         cleanup: () => system.cleanup(),
         fini: () => devices.close(),
       };

@@ -9,6 +9,7 @@ import type { RdbReplicaId } from '@daos/rdb';
 import { dsSecValidateCredential } from '@daos/security/ds';
 
 import { POOL_TGT_QUERY } from '../rpc.js';
+import type { RankWatch } from './faults/rank_watch.js';
 import { POOL_PROP_KEY, poolPropValue } from './iv/prop_class.js';
 import { SYSTEM_SELF_HEAL_DEFAULT, systemSelfHealParse, type SystemSelfHeal } from './membership/system_policy.js';
 import { pushMapTo, type MapDelta } from './service/map_transfer.js';
@@ -36,6 +37,10 @@ export class EngineServiceHost implements PoolServiceHost {
 
   isMember(rank: number): boolean {
     return this.system.isAlive(rank);
+  }
+
+  watch(pool: Uuid): RankWatch {
+    return this.system.watch(pool);
   }
 
   validateCredential(credential: Uint8Array) {

@@ -11,8 +11,12 @@ import { LeaderSearch } from '../dc/leader_search.js';
 import type { ServicePeer } from '../dc/service_call.js';
 import type { PoolTgtCreateParams } from './api.js';
 import { ChildOp } from './shard/child.js';
+import { PeerWatch } from './faults/peer_watch.js';
+import { rankWatchOf, type RankWatch } from './faults/rank_watch.js';
 import { PoolIv } from './iv/pool_iv.js';
 import { POOL_PROP_KEY, poolPropClass } from './iv/prop_class.js';
+import { PoolLease } from './lease/pool_lease.js';
+import type { StorageState } from './lease/storage_history.js';
 import { LocalCaller } from './local_caller.js';
 import { poolGetProps } from './ops/props.js';
 import { closePoolMetrics, openSystemMetrics } from './shard/pool_metrics.js';
@@ -31,6 +35,7 @@ export interface DsPool {
   readonly record: PoolMapRecord | undefined;
   /** Variables that its engines share; their master is the leader of its service. */
   readonly iv: PoolIv;
+  readonly lease: PoolLease;
 }
 
 /** A class of incast variables, as one pool has it. */
@@ -45,6 +50,9 @@ export class PoolSystem {
   readonly services: RsvcRegistry<PoolService>;
   /** Aborts when the engine stops. */
   readonly stopping = new AbortController();
+  readonly peers: PeerWatch;
+  /** The engine is about to stop. */
+  isLeaving = false;
   private readonly pools = new Map<Uuid, DsPool>();
   private readonly extensions: PoolServiceExtensionFactory[] = [];
   /** Pools that are being made or removed. */
@@ -63,10 +71,19 @@ export class PoolSystem {
     const host = new EngineServiceHost(this);
     this.storage = new PoolStorage(xs.engine);
     this.caller = new LocalCaller(xs);
+    this.peers = new PeerWatch(xs, this.stopping.signal);
+    const router = new RdbRouter({ cart: xs.cart, handle: (rpc, handler) => xs.handle(rpc, handler) });
     this.services = new RsvcRegistry<PoolService>({
       name: (id) => `service of pool ${id}`,
       locate: (id) => this.storage.rdbPath(id),
-      transport: new RdbRouter({ cart: xs.cart, handle: (rpc, handler) => xs.handle(rpc, handler) }),
+      transport: {
+        attach: (replica) => router.attach(replica),
+        detach: (replica) => router.detach(replica),
+        // A replica that may have forgotten its votes and entries neither votes nor acknowledges.
+        send: (pool, from, to, message) => {
+          if ((this.storageState(pool) ?? 'current') === 'current') router.send(pool, from, to, message);
+        },
+      },
       leader: (id, service) => new PoolService(id, host, () => service().rdb, this.extensions),
     });
     xs.group.onChange(() => {
@@ -100,6 +117,20 @@ export class PoolSystem {
     const known = this.pools.get(pool);
     if (!known) throw new DaosError('NONEXIST', `pool ${pool} is not on rank ${this.xs.engine.rank}`);
     return known;
+  }
+
+  /** Undefined when the pool is not on this engine. */
+  storageState(pool: Uuid): StorageState | undefined {
+    return this.pools.get(pool)?.lease.history.state;
+  }
+
+  /** This engine's running replica of a pool's service. */
+  replicaOf(pool: Uuid): RdbReplica | undefined {
+    return this.services.find(pool)?.rdb;
+  }
+
+  watch(pool: Uuid): RankWatch {
+    return rankWatchOf(this, pool);
   }
 
   /** Pools that are on this engine. */
@@ -145,6 +176,7 @@ export class PoolSystem {
 
   async cleanup(): Promise<void> {
     this.stopping.abort();
+    await Promise.all([...this.pools.values()].map(({ lease }) => lease.stop()));
     // The targets close their shards themselves.
     await this.services.stopAll();
     await Promise.all([...this.pools.values()].map(({ iv }) => iv.stop()));
@@ -168,7 +200,7 @@ export class PoolSystem {
           nvmeBytes: nvmeBytesPerTarget,
         });
         await this.storage.publish(pool);
-        await this.startPool(pool);
+        await this.startPool(pool, true);
       } catch (error) {
         await this.removePool(pool);
         throw error;
@@ -214,10 +246,11 @@ export class PoolSystem {
     await this.storage.writeMap(pool, record);
     // it may have been destroyed meanwhile
     if (this.pools.get(pool)?.iv !== known.iv) return;
-    this.pools.set(pool, { uuid: pool, map, record, iv: known.iv });
+    this.pools.set(pool, { ...known, map, record });
     this.searches.delete(pool);
     known.iv.update({ ...record, map });
     await this.xs.onTargets(ChildOp.MAP_VERSION, { pool, mapVersion: record.mapVersion });
+    known.lease.mapAdopted(record.mapVersion);
     if (!known.record) this.fetchProps(pool, known.iv);
   }
 
@@ -239,9 +272,10 @@ export class PoolSystem {
     return RdbReplica.exists(this.storage.rdbPath(pool)) ? [this.xs.engine.rank] : [];
   }
 
-  private async startPool(pool: Uuid): Promise<void> {
+  private async startPool(pool: Uuid, isNew = false): Promise<void> {
     if (this.pools.has(pool)) return;
     const record = await this.storage.readMap(pool);
+    const lease = await PoolLease.open(this, pool, isNew);
     const places = this.places((target) => this.storage.shard(pool, target));
     await this.xs.onTargets(ChildOp.START, { pool, places, mapVersion: record?.mapVersion ?? 0 });
     const map = record && PoolMap.decode(record.map, record.mapVersion);
@@ -250,7 +284,8 @@ export class PoolSystem {
       pool,
       this.ivClasses.map((make) => make(pool)),
     );
-    this.pools.set(pool, { uuid: pool, map, record, iv });
+    this.pools.set(pool, { uuid: pool, map, record, iv, lease });
+    lease.start(record?.mapVersion ?? 0);
     openSystemMetrics(pool);
     if (!map) return;
     iv.update({ ...record, map });
@@ -274,9 +309,9 @@ export class PoolSystem {
   }
 
   private async stopPool(pool: Uuid): Promise<void> {
-    const iv = this.pools.get(pool)?.iv;
+    const known = this.pools.get(pool);
     this.pools.delete(pool);
-    await iv?.stop();
+    await Promise.all([known?.lease.stop(), known?.iv.stop()]);
     this.searches.delete(pool);
     closePoolMetrics(pool);
     await this.xs.onTargets(ChildOp.STOP, pool);

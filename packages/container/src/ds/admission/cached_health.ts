@@ -45,6 +45,10 @@ export class CachedHealth {
     return this.query.until(() => mapVersion <= this.verifiedVersion);
   }
 
+  isKnownHealthy(mapVersion: number): boolean {
+    return mapVersion <= this.verifiedVersion && !this.isUnclean;
+  }
+
   /** Notifications and grants carry no version and may be reordered, so the next request verifies them. */
   notified(isUnclean: boolean): void {
     this.notifications++;

@@ -88,14 +88,19 @@ export class TargetHandle implements DsContHandle {
     return this.grant.checksum;
   }
 
-  prepare(mapVersion: number, epoch: Epoch | undefined): Promise<void> | undefined {
-    const { health, epochs } = this.open;
-    const verifying = health.verify(mapVersion);
-    if (epoch === undefined) return verifying;
-    return verifying ? verifying.then(() => epochs.prepare(epoch)) : epochs.prepare(epoch);
+  prepare(mapVersion: number, epoch: Epoch | undefined, isWrite = false): Promise<void> | undefined {
+    const leasing = this.child.lease.admit(isWrite ? mapVersion : 0);
+    return leasing ? leasing.then(() => this.prepareLeased(mapVersion, epoch)) : this.prepareLeased(mapVersion, epoch);
   }
 
   checkEpoch(epoch: Epoch): void {
     this.open.epochs.check(epoch);
+  }
+
+  private prepareLeased(mapVersion: number, epoch: Epoch | undefined): Promise<void> | undefined {
+    const { health, epochs } = this.open;
+    const verifying = health.verify(mapVersion);
+    if (epoch === undefined) return verifying;
+    return verifying ? verifying.then(() => epochs.prepare(epoch)) : epochs.prepare(epoch);
   }
 }

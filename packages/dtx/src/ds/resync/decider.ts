@@ -1,11 +1,10 @@
 import { isDaosError } from '@daos/common';
 import { getLogger } from '@daos/gurt';
-import { DtxFlag, dtxIdText, type DtxId } from '@daos/vos';
 
 import { DTX_IDS_MAX } from '../../rpc.js';
 import type { DtxCalls } from '../calls.js';
 import type { DecidedDtx, DtxCommitter } from '../committer.js';
-import { DtxStanding, type DtxHost, type DtxPlace, type DtxTry, type OpenDtx } from '../host.js';
+import { DtxStanding, isAbsent, type DtxHost, type DtxPlace, type DtxTry, type OpenDtx } from '../host.js';
 import { dtxKnown } from '../known.js';
 import { byTarget, targetNo, type DtxParticipant } from '../participants.js';
 import { abortHere, takeBack } from '../take_back.js';
@@ -16,11 +15,16 @@ const log = getLogger('dtx');
 /** An open transaction whose acting leader this target is. */
 interface Led extends DecidedDtx, DtxTry {
   readonly dtx: OpenDtx;
+  /** Excluded participants whose votes are needed all the same. */
+  readonly missed: readonly DtxParticipant[];
 }
 
 /**
  * Decides transactions whose usual course was cut short. The acting leader, the first participant that the pool counts on, asks all others:
  * what all have prepared counts, since the client may have been told so; what one does not know does not. The others ask the acting leader.
+ *
+ * An excluded participant has no vote, because the rest of its redundancy group stands for it. In an unclean container there may be no
+ * such rest, so a transaction over several groups waits for all its participants, or until the owner has accepted the loss.
  */
 export class DtxDecider {
   constructor(
@@ -47,12 +51,16 @@ export class DtxDecider {
     const serves = await this.servingOf(place, open);
     const led: Led[] = [];
     const followed: { readonly dtx: OpenDtx; readonly leader: DtxParticipant }[] = [];
+    const isIncomplete = ({ isWide, isCommitted, participants }: OpenDtx): boolean =>
+      isWide === true && !isCommitted && !participants.every(serves);
+    const needsAll = open.some(isIncomplete) && (await this.host.isUnclean(place).catch(() => true));
     for (const dtx of open) {
       const { id, epoch } = dtx;
       if (this.underWay.has(id)) continue;
       const [leader, ...others] = dtx.participants.filter(serves);
       if (!leader) continue;
-      if (this.host.isHere(leader)) led.push({ id, epoch, others, dtx });
+      const missed = needsAll && isIncomplete(dtx) ? dtx.participants.filter((one) => !serves(one)) : [];
+      if (this.host.isHere(leader)) led.push({ id, epoch, others, dtx, missed });
       else followed.push({ dtx, leader });
     }
     const byLeader = byTarget(followed, ({ leader }) => [leader]);
@@ -79,11 +87,11 @@ export class DtxDecider {
       const ending: Promise<unknown>[] = [];
       for (const one of led) {
         const known = standings.get(one) ?? [];
-        const knows = (standing: DtxStanding): boolean => known.includes(standing);
         const isPrepared = known.every((standing) => standing === DtxStanding.PREPARED);
-        if (one.dtx.isCommitted || isPrepared || knows(DtxStanding.COMMITTED)) counting.push(one);
-        else if (knows(DtxStanding.UNKNOWN)) ending.push(takeBack(this.host, this.calls, place, one, one.others));
-        else if (!knows(DtxStanding.UNDECIDED)) ending.push(this.giveUp(place, one.id));
+        // One that was refilled may not know a transaction that a silent one has committed.
+        const mayAbort = one.missed.length === 0 || !known.includes(DtxStanding.UNDECIDED);
+        if (one.dtx.isCommitted || isPrepared || known.includes(DtxStanding.COMMITTED)) counting.push(one);
+        else if (mayAbort && known.some(isAbsent)) ending.push(takeBack(this.host, this.calls, place, one, one.others));
       }
       await Promise.all([...ending, this.commit(place, counting)]);
     } finally {
@@ -120,19 +128,18 @@ export class DtxDecider {
     // another leader may have asked this target since, and relies on what it was told
     if (this.host.mapVersion(place) !== version) return;
     const committed = dtxs.filter((_, i) => standings[i] === DtxStanding.COMMITTED).map(({ id }) => id);
-    const unknown = dtxs.filter((_, i) => standings[i] === DtxStanding.UNKNOWN);
+    const unknown = dtxs.filter((_, i) => isAbsent(standings[i]));
     await this.host.withShard(place, async (shard) => {
       if (committed.length > 0) await shard.dtxCommit(committed);
       await Promise.all(unknown.map((dtx) => unlessDecided(() => abortHere(shard, dtx))));
     });
-    await Promise.all(dtxs.filter((_, i) => standings[i] === DtxStanding.FORGOTTEN).map(({ id }) => this.giveUp(place, id)));
   }
 
   /** What the others know of each. */
   private async standingsOf(place: DtxPlace, led: readonly Led[]): Promise<ReadonlyMap<Led, readonly DtxStanding[]>> {
     const found = new Map<Led, DtxStanding[]>(led.map((one) => [one, []]));
     await Promise.all(
-      byTarget(led, ({ others }) => others).map(async ({ to, things }) => {
+      byTarget(led, ({ others, missed }) => [...others, ...missed]).map(async ({ to, things }) => {
         const standings = await this.ask(place, to, things);
         things.forEach((one, i) => found.get(one)?.push(standings[i] ?? DtxStanding.UNDECIDED));
       }),
@@ -151,12 +158,6 @@ export class DtxDecider {
       log.debug(`cannot query rank ${to.rank} target ${to.target} for the status of ${tries.length} transactions: ${String(error)}`);
       return tries.map(() => DtxStanding.UNDECIDED);
     }
-  }
-
-  /** Nobody remembers what became of it: readers of what it wrote here are told so, and ask another replica. */
-  private async giveUp(place: DtxPlace, id: DtxId): Promise<void> {
-    log.error(`the outcome of transaction ${dtxIdText(id)} can no longer be determined: its writes on this target are not trusted`);
-    await this.host.withShard(place, (shard) => unlessDecided(() => shard.dtxSetFlags(id, DtxFlag.ORPHAN)));
   }
 }
 

@@ -1,4 +1,4 @@
-import { hlcToMs, isDaosError, type Uuid } from '@daos/common';
+import { hlcToMs, isDaosError, type Epoch, type Uuid } from '@daos/common';
 import { getLogger, type Timer } from '@daos/gurt';
 import type { DtxId } from '@daos/vos';
 
@@ -16,6 +16,11 @@ const DOUBT_MS = 1000;
 /** What is nobody's business else is tried again sooner, at first after so long, then after twice as long each time. */
 const RETRY_MS_MIN = 10;
 
+export interface DtxSurvey {
+  readonly oldest: Epoch;
+  readonly undecided: readonly { readonly container: Uuid; readonly dtx: OpenDtx }[];
+}
+
 /** A container that is looked after. */
 class Watched {
   timer: Timer | undefined;
@@ -25,10 +30,16 @@ class Watched {
   /** It has to be looked at again at once. */
   isUrgent = false;
   retryMs = RETRY_MS_MIN;
+  /** What the last look has left undecided. */
+  undecided: readonly OpenDtx[] = [];
   /** By `targetNo`: leaders of transactions that block reads here until their commit arrives. */
   readonly blockingLeaders = new Map<number, DtxParticipant>();
 
-  constructor(readonly place: DtxPlace) {}
+  /** `oldest`: whatever is undecided there is not older, or was prepared later. */
+  constructor(
+    readonly place: DtxPlace,
+    public oldest: Epoch,
+  ) {}
 }
 
 /** Finds transactions that nobody is going to decide in the usual way: an engine was restarted or excluded, a message was lost. */
@@ -46,7 +57,7 @@ export class DtxResync {
   watch(place: DtxPlace): void {
     const known = this.watched.get(place);
     if (known) known.isFresh = true;
-    else this.begin(place, LOOK_MS);
+    else this.begin(place, LOOK_MS, this.host.now());
   }
 
   /** In a container that is being watched, a transaction of this leader blocks reads. */
@@ -66,7 +77,7 @@ export class DtxResync {
   hurry(place: DtxPlace): void {
     const known = this.watched.get(place);
     if (!known) {
-      this.begin(place, 0);
+      this.begin(place, 0, 0n);
       return;
     }
     known.retryMs = RETRY_MS_MIN;
@@ -77,6 +88,15 @@ export class DtxResync {
   /** What was led by a target that does not serve any more needs another leader. */
   mapChanged(pool: Uuid): void {
     for (const { place } of this.watched.ofPool(pool)) this.hurry(place);
+  }
+
+  /** The transactions of a pool that were undecided at the last look, and the epoch from which others have to keep their outcomes. */
+  survey(pool: Uuid): DtxSurvey {
+    const watched = this.watched.ofPool(pool);
+    return {
+      oldest: watched.reduce((oldest, one) => (one.oldest < oldest ? one.oldest : oldest), this.host.now()),
+      undecided: watched.flatMap(({ place, undecided }) => undecided.map((dtx) => ({ container: place.container, dtx }))),
+    };
   }
 
   close(): void {
@@ -94,8 +114,8 @@ export class DtxResync {
     return (await undecided()).length === 0;
   }
 
-  private begin(place: DtxPlace, delayMs: number): void {
-    const watched = new Watched(place);
+  private begin(place: DtxPlace, delayMs: number, oldest: Epoch): void {
+    const watched = new Watched(place, oldest);
     this.watched.set(place, watched);
     this.schedule(watched, delayMs);
   }
@@ -115,7 +135,10 @@ export class DtxResync {
     let dueCount = 0;
     try {
       await this.decider.decide(place, await this.due(place, await this.open(place)));
+      const now = this.host.now();
       const left = await this.open(place);
+      watched.undecided = left.filter(({ isCommitted }) => !isCommitted);
+      watched.oldest = left.reduce((oldest, { epoch }) => (epoch < oldest ? epoch : oldest), now);
       openCount = left.length;
       dueCount = (await this.due(place, left)).length;
     } catch (error) {

@@ -20,6 +20,10 @@ export interface HealthFacts extends ToleranceFacts {
   readonly name: string;
   readonly isAlive: (rank: number) => boolean;
   readonly returns: readonly RankReturn[];
+  /** What ranks and clients have reported. */
+  readonly faults?: readonly PoolProblem[];
+  /** How long the rebuild still waits for excluded ranks. */
+  readonly holdMs?: number;
   readonly rebuild: PoolRebuildStatus;
   /** Replicas of the management service, and the addresses of those that do not respond; undefined: unknown. */
   readonly management: { readonly replicas: number; readonly down: readonly string[] } | undefined;
@@ -29,9 +33,11 @@ export interface HealthFacts extends ToleranceFacts {
 const CONTAINERS_MAX = 256;
 /** Containers that one sentence names. */
 const NAMES_MAX = 5;
+const FAULTS_MAX = 32;
 const PROBLEM_FINDERS = [
   managementProblems,
   silentRanks,
+  reportedFaults,
   rebuildProblems,
   absentRanks,
   excludedRanks,
@@ -72,12 +78,24 @@ function silentRanks({ deadRanks, map, name }: HealthFacts): PoolProblem[] {
   return [{ text, command: `dmg system start --ranks=${list}` }];
 }
 
-function rebuildProblems({ rebuild, map, name }: HealthFacts): PoolProblem[] {
+function reportedFaults({ faults = [] }: HealthFacts): PoolProblem[] {
+  return faults.slice(0, FAULTS_MAX).map(({ text, command }) => ({ text, command }));
+}
+
+function rebuildProblems({ rebuild, map, name, holdMs = 0 }: HealthFacts): PoolProblem[] {
   const { UP, DOWN, DRAIN } = ComponentStatus;
   const start = `dmg pool rebuild start ${name}`;
   if (map.targetsByStatus(UP | DOWN | DRAIN).length === 0) return [];
   if (rebuildIsStopped(rebuild)) return [{ text: 'the rebuild was stopped', command: start }];
   if (rebuild.state !== 'busy') return [{ text: 'a self_heal policy holds the rebuild back', command: start }];
+  if (holdMs > 0) {
+    return [
+      {
+        text: `writes go on without the excluded ranks; a rebuild starts in ${Math.ceil(holdMs / 1000)} s unless they return`,
+        command: start,
+      },
+    ];
+  }
   const failure = rebuild.errorStatus === 0 ? '' : ` again, after it failed with ${DaosError.fromStatus(rebuild.errorStatus).message}`;
   return [{ text: `data is being rebuilt${failure}`, command: `dmg pool query --watch ${name}` }];
 }

@@ -6,6 +6,7 @@ import { MsHealthResp } from '@daos/proto/srv/srv';
 import { POOL_QUERY_HEALTH } from '../../membership_rpc.js';
 import { POOL_TGT_QUERY_MAP } from '../../rpc.js';
 import { POOL_REBUILD_NONE, type PoolHealth } from '../../types.js';
+import { rebuildHoldMs } from '../membership/rebuild_hold.js';
 import { idleReplicas } from '../replicas/idle_replicas.js';
 import { checkPoolHandle, servePoolRpc } from '../serve.js';
 import { poolLabel } from '../service/pool_props.js';
@@ -39,6 +40,8 @@ async function poolHealth(system: PoolSystem, service: PoolService): Promise<Poo
       name: poolLabel(tx) ?? service.uuid,
       isAlive: (rank) => service.host.isMember(rank),
       returns,
+      faults: service.duties?.failures?.faults ?? [],
+      holdMs: rebuildHoldMs(tx),
       rebuild: service.rebuild?.status ?? POOL_REBUILD_NONE,
       management,
     }),

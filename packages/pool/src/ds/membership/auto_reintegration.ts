@@ -1,5 +1,5 @@
 import { MapOp, PoolProp, isDaosError, uuidGenerate } from '@daos/common';
-import { Upkeep, errorMessage, getLogger } from '@daos/gurt';
+import { Upkeep, errorMessage, getLogger, parseUnsigned } from '@daos/gurt';
 import type { RdbTx } from '@daos/rdb';
 
 import { rebuildIsStopped } from '../../types.js';
@@ -9,6 +9,7 @@ import { absencesLoad } from './absences.js';
 import { poolChangeTargets, rebuildRulesOf } from './map_change.js';
 import { rebuildsAutomatically } from './rebuild_policy.js';
 import { absentTargets, planReturns, type RankReturn } from './return_plan.js';
+import { checkFit } from './returning.js';
 
 /** While a rank is back but not reintegrated. Back-offs expire, and system properties change, without an event. */
 const REVIEW_MS = 2000;
@@ -61,12 +62,14 @@ export class AutoReintegration {
 
   private plan(): Promise<RankReturn[]> {
     const { service } = this;
+    const backoffSeconds = parseUnsigned(process.env['DAOS_REINT_BACKOFF'], 0, 3600);
     return service.read((tx) =>
       planReturns({
         map: service.map,
         absences: absencesLoad(tx),
-        isAlive: (rank) => service.host.isMember(rank),
+        isAlive: (rank) => service.host.isMember(rank) && !service.duties?.failures?.isAway(rank),
         nowMs: Date.now(),
+        backoffMs: backoffSeconds === undefined ? undefined : 1000 * backoffSeconds,
         objection: this.objection(tx),
         uncleanSince: service.containerStates(tx).flatMap(({ unclean, healthyVersion }) => (unclean ? [healthyVersion] : [])),
       }),
@@ -86,6 +89,7 @@ export class AutoReintegration {
     const { service } = this;
     const op = { clientId: uuidGenerate(), clientTime: service.host.hlc.get() };
     try {
+      await checkFit(service, rank);
       await poolChangeTargets(service, op, { op: MapOp.REINT, targets: [{ rank, targets }], source: 'detection' });
       this.failures.delete(rank);
       log.info(`pool ${service.uuid}: rank ${rank} has returned and is being reintegrated`);

@@ -1,6 +1,8 @@
 import { isDaosError } from '@daos/common';
 import type { Xstream } from '@daos/engine';
 
+import { POOL_LIST_DOUBTS } from '../../lease_rpc.js';
+import type { DoubtList } from '../faults/doubts.js';
 import {
   POOL_DRAIN,
   POOL_EVAL_SELF_HEAL,
@@ -107,6 +109,11 @@ export async function dsPoolSvcHealth(xs: Xstream, pool: PoolSvcTarget): Promise
     if (isDaosError(error, 'UNREG')) return undefined;
     throw error;
   }
+}
+
+/** The transactions in doubt; see `POOL_LIST_DOUBTS`. */
+export function dsPoolSvcDoubts(xs: Xstream, pool: PoolSvcTarget): Promise<DoubtList> {
+  return svcCall(xs, pool, POOL_LIST_DOUBTS, {});
 }
 
 function wire(targets: readonly RankTargets[]): { rank: number; targets: readonly number[] }[] {

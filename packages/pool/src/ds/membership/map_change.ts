@@ -20,6 +20,7 @@ import {
   type MapRules,
   type TargetsChange,
 } from './map_plan.js';
+import { holdMsOf, rebuildHoldMs, rebuildHoldSet } from './rebuild_hold.js';
 import { planRebuild, type RebuildRequest, type RebuildRules } from './rebuild_policy.js';
 import { absentTargets, withAttempt, withFailures, withoutTargets, type Absence } from './return_plan.js';
 import { byRank, prepareReturning } from './returning.js';
@@ -47,7 +48,7 @@ export async function poolExtend(service: PoolService, op: OpId, extension: Exte
   return service.write(
     op,
     async (tx) => {
-      const plan = planExtension(service.map, extension, rulesOf(tx));
+      const plan = planExtension(service.map, extension, mapRulesOf(tx));
       return replace(service, tx, { plan, op: MapOp.EXTEND, source: 'admin' });
     },
     mapChangeDecode,
@@ -57,10 +58,15 @@ export async function poolExtend(service: PoolService, op: OpId, extension: Exte
 /** Queues the change of targets in a transaction. */
 export function changeTargets(service: PoolService, tx: RdbTx, change: TargetsChange): Written<PoolMapChange> {
   const isOverruled = change.op === MapOp.REINT && change.source === 'detection' && !isAbsent(service.map, tx, change);
-  const plan = isOverruled ? { map: service.map, rebuildVersion: 0 } : planTargetsChange(service.map, change, rulesOf(tx));
+  const plan = isOverruled ? { map: service.map, rebuildVersion: 0 } : planTargetsChange(service.map, change, mapRulesOf(tx));
   if (change.op === MapOp.EXCLUDE && !change.force && plan.map !== service.map) checkContainers(service, tx, plan.map);
   if (!isOverruled) absencesUpdate(tx, (absences) => absencesAfter(absences, change, service.map, plan.map));
-  return replace(service, tx, { plan, op: change.op, source: change.source });
+  const isChanged = plan.map !== service.map;
+  const holdMs = change.absence ? holdMsOf(change.absence) : 0;
+  const endsHold = !isChanged && change.source === 'admin' && change.op === MapOp.EXCLUDE && rebuildHoldMs(tx) > 0;
+  if (isChanged || endsHold) rebuildHoldSet(tx, holdMs);
+  const written = replace(service, tx, { plan, op: change.op, source: change.source, holdMs });
+  return endsHold ? { ...written, committed: () => service.policyChanged() } : written;
 }
 
 /** False when a command has named one of the targets while their automatic reintegration was being prepared. */
@@ -73,7 +79,10 @@ function absencesAfter(absences: readonly Absence[], change: TargetsChange, befo
   const ids = namedTargets(before, change).map(({ id }) => id);
   const ranks = change.targets.map(({ rank }) => rank);
   if (change.source === 'admin') return withoutTargets(absences, ids);
-  return change.op === MapOp.REINT ? withAttempt(absences, ranks, Date.now()) : withFailures(absences, before, after);
+  if (change.op === MapOp.REINT) return withAttempt(absences, ranks, Date.now());
+  // An orderly stop is no failure, so it costs no back-off.
+  const isForgiven = ({ rank }: Absence): boolean => change.absence === 'planned' && ranks.includes(rank);
+  return withFailures(absences, before, after).map((absence) => (isForgiven(absence) ? { ...absence, attempts: 0 } : absence));
 }
 
 /** DER_RF when containers would lose data that only the excluded targets hold. */
@@ -88,14 +97,15 @@ interface Replacement {
   readonly plan: MapPlan;
   readonly op: MapOp;
   readonly source: MapChangeSource;
+  readonly holdMs?: number;
 }
 
-function replace(service: PoolService, tx: RdbTx, { plan, op, source }: Replacement): Written<PoolMapChange> {
+function replace(service: PoolService, tx: RdbTx, { plan, op, source, holdMs = 0 }: Replacement): Written<PoolMapChange> {
   const { map, rebuildVersion } = plan;
   const result = { mapVersion: map.version, rebuildVersion };
   if (map === service.map) return { result, data: mapChangeEncode(result) };
   if (map.rankDomain(service.host.rank)?.status !== ComponentStatus.UPIN) service.handOver(`rank ${service.host.rank} is leaving the pool`);
-  const rebuild = planRebuild(op, rebuildVersion, source, rebuildRulesOf(service, tx));
+  const rebuild = planRebuild(op, rebuildVersion, source, { ...rebuildRulesOf(service, tx), holdMs });
   const adopt = service.replaceMap(tx, map, op, rebuild);
   const committed = () => {
     report(service, map, op, rebuild);
@@ -109,8 +119,9 @@ export function rebuildRulesOf(service: PoolService, tx: RdbTx): RebuildRules & 
   return {
     selfHeal: poolPropNumber(tx, PoolProp.SELF_HEAL),
     systemRebuilds: service.systemPolicy.rebuilds,
+    holdMs: rebuildHoldMs(tx),
     isDisabled: process.env['DAOS_REBUILD'] === 'no',
-    isReadOnly: rulesOf(tx).readOnlyVersion !== undefined,
+    isReadOnly: mapRulesOf(tx).readOnlyVersion !== undefined,
   };
 }
 
@@ -120,7 +131,7 @@ function report(service: PoolService, map: PoolMap, op: MapOp, rebuild: RebuildR
   log.info(`pool ${service.uuid}: ${name} produced map version ${map.version}${pending}`);
 }
 
-function rulesOf(tx: RdbTx): MapRules {
+export function mapRulesOf(tx: RdbTx): MapRules {
   return {
     failedNodesMax: failedNodesMax(process.env['DAOS_POOL_RF']),
     readOnlyVersion: poolPropNumber(tx, PoolProp.REINT_MODE) === Number(REINT_NO_DATA_SYNC) ? readOnlyVersion(tx) : undefined,

@@ -12,6 +12,7 @@ import {
 } from '@daos/common';
 
 import type { RankTargets } from '../../membership_rpc.js';
+import type { AbsenceKind } from './rebuild_hold.js';
 
 /** Who wants a change: the administrator, or the detection of failures. */
 export type MapChangeSource = 'admin' | 'detection';
@@ -22,6 +23,8 @@ export interface TargetsChange {
   readonly source: MapChangeSource;
   /** Excludes whatever redundancy is lost by that. */
   readonly force?: boolean;
+  /** Of an exclusion whose rebuild waits for the ranks to return. */
+  readonly absence?: AbsenceKind;
 }
 
 export interface Extension {

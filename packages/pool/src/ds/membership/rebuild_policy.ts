@@ -20,6 +20,8 @@ export interface RebuildRules {
   readonly systemRebuilds: boolean;
   /** `DAOS_REBUILD=no`. */
   readonly isDisabled: boolean;
+  /** How long the excluded ranks are still waited for. */
+  readonly holdMs?: number;
 }
 
 const SOON_MS = 2000;
@@ -33,12 +35,12 @@ export function rebuildsAutomatically({ selfHeal, systemRebuilds }: RebuildRules
 
 /** Whether and when data moves after a change of the map. Policies bind what happens by itself, not the administrator. */
 export function planRebuild(op: MapOp, version: number, source: MapChangeSource, rules: RebuildRules): RebuildRequest | undefined {
-  const { selfHeal, isDisabled } = rules;
+  const { selfHeal, isDisabled, holdMs = 0 } = rules;
   if (version === 0 || isDisabled) return undefined;
   const isDelayed = op === MapOp.EXCLUDE && (selfHeal & PoolSelfHeal.DELAY_REBUILD) !== 0;
   if (source === 'detection' && !rebuildsAutomatically(rules)) return undefined;
   if (isDelayed) return { version, delayMs: undefined };
-  return { version, delayMs: op === MapOp.EXTEND ? SOON_MS : GROUPED_MS };
+  return { version, delayMs: op === MapOp.EXTEND ? SOON_MS : Math.max(GROUPED_MS, holdMs) };
 }
 
 export interface ResumptionRules extends RebuildRules {
@@ -51,7 +53,7 @@ export interface ResumptionRules extends RebuildRules {
 /** Whether and when data moves that a new leader, or the administrator, finds unmoved: as of `RebuildRequest`, undefined for not at all. */
 export function planResumption(
   map: PoolMap,
-  { selfHeal, systemRebuilds, isDisabled, isReadOnly, isByHand }: ResumptionRules,
+  { selfHeal, systemRebuilds, isDisabled, isReadOnly, isByHand, holdMs = 0 }: ResumptionRules,
 ): Pick<RebuildRequest, 'delayMs'> | undefined {
   if (isDisabled) return undefined;
   const delayMs = isByHand ? 0 : GROUPED_MS;
@@ -59,5 +61,6 @@ export function planResumption(
   if (isReadOnly || !map.targets.some(({ status }) => status === ComponentStatus.DOWN)) return undefined;
   if ((selfHeal & PoolSelfHeal.DELAY_REBUILD) !== 0) return { delayMs: undefined };
   const isAutomatic = systemRebuilds && (selfHeal & PoolSelfHeal.REBUILD) !== 0;
-  return isByHand || isAutomatic ? { delayMs } : undefined;
+  if (isByHand) return { delayMs };
+  return isAutomatic ? { delayMs: Math.max(delayMs, holdMs) } : undefined;
 }

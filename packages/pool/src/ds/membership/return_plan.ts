@@ -25,6 +25,8 @@ export interface ReturnFacts {
   readonly absences: readonly Absence[];
   readonly isAlive: (rank: number) => boolean;
   readonly nowMs: number;
+  /** Default `BACKOFF_MS`. */
+  readonly backoffMs?: number | undefined;
   /** The policy or command that prevents automatic reintegration, if any. */
   readonly objection: string | undefined;
   /** For each unclean container, the map version at which it was last healthy. */
@@ -43,6 +45,7 @@ export type RankReturn = ReturnVerdict & {
 /** The minimum time between the first and the second reintegration of a rank. It doubles with each further one. */
 const BACKOFF_MS = 60_000;
 const BACKOFF_MS_MAX = 3_600_000;
+const DOUBLINGS_MAX = 16;
 /** A rank that has needed no reintegration for so long starts without a back-off. */
 const FORGET_MS = 2 * BACKOFF_MS_MAX;
 const { UP, UPIN, DRAIN, DOWN, DOWNOUT } = ComponentStatus;
@@ -105,7 +108,7 @@ function verdictOn(absence: Absence, targets: readonly PoolTarget[], facts: Retu
   const first = mustReturnFirst(targets, facts);
   if (first) return { state: 'queued', reason: `rank ${first.rank} holds data of an unclean container and has to return first` };
   if (objection !== undefined) return held(objection);
-  const waitMs = backoffLeftMs(absence, nowMs);
+  const waitMs = backoffLeftMs(absence, nowMs, facts.backoffMs ?? BACKOFF_MS);
   return waitMs > 0 ? held(`it has failed repeatedly; the next attempt is in ${Math.ceil(waitMs / 1000)} s`) : { state: 'due' };
 }
 
@@ -119,9 +122,9 @@ function mustReturnFirst(targets: readonly PoolTarget[], { map, uncleanSince }: 
 }
 
 /** A wall clock that was set back ends the back-off instead of extending it. */
-function backoffLeftMs({ attempts, attemptedMs }: Absence, nowMs: number): number {
+function backoffLeftMs({ attempts, attemptedMs }: Absence, nowMs: number, firstMs: number): number {
   if (attempts === 0 || nowMs < attemptedMs) return 0;
-  return attemptedMs + Math.min(BACKOFF_MS * 2 ** (attempts - 1), BACKOFF_MS_MAX) - nowMs;
+  return attemptedMs + Math.min(firstMs * 2 ** Math.min(attempts - 1, DOUBLINGS_MAX), BACKOFF_MS_MAX) - nowMs;
 }
 
 function isOut({ status }: PoolTarget): boolean {

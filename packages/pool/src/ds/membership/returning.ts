@@ -1,4 +1,4 @@
-import { ComponentStatus, DaosError, PoolProp, type PoolTarget, type Uuid } from '@daos/common';
+import { ComponentStatus, DaosError, PoolProp, retrying, type PoolTarget, type Uuid } from '@daos/common';
 
 import type { RankTargets } from '../../membership_rpc.js';
 import { REINT_INCREMENTAL, REINT_NO_DATA_SYNC, poolPropNumber } from '../service/pool_props.js';
@@ -9,6 +9,7 @@ import { namedTargets, type TargetsChange } from './map_plan.js';
 import { absentTargets } from './return_plan.js';
 
 const { UPIN, DRAIN, DOWN, DOWNOUT } = ComponentStatus;
+const VERIFY_RETRY = { pauses: { nextMs: () => 100 }, timeoutMs: 5000 };
 
 /**
  * Prepares excluded targets for their reintegration:
@@ -30,16 +31,50 @@ export async function prepareReturning(service: PoolService, change: TargetsChan
   if (mode !== REINT_NO_DATA_SYNC) checkSourcesPresent(service, returning);
   const ranks = byRank(returning);
   await Promise.all(ranks.map(async ({ rank }) => service.duties?.sendMap(rank)));
+  const outdated = await rolledBackRanks(service, ranks);
 
   // an administrator's exclusion may have been for damaged storage, which an audit of object IDs would not notice
   const absent = absentTargets(map, absences);
-  const isTrusted = isAutomatic && returning.every((target) => absent.includes(target));
+  const isTrusted = isAutomatic && outdated.length === 0 && returning.every((target) => absent.includes(target));
   const audit = (containers: readonly ContainerAudit[]): Promise<Uuid[]> =>
     isTrusted ? rebuild.audit(ranks, containers) : Promise.resolve([]);
   await service.targetsReturning(returning, audit);
 
+  if (mode === REINT_NO_DATA_SYNC && outdated.length > 0) {
+    throw new DaosError('NO_PERM', `rank ${outdated} has gone back in time; set reintegration:data_sync to rebuild its data`);
+  }
   if (mode === REINT_NO_DATA_SYNC) return;
-  await rebuild.discard(ranks, { keepsReplicas: change.source === 'detection' || mode === REINT_INCREMENTAL });
+  await rebuild.discard(ranks, { keepsReplicas: outdated.length === 0 && (change.source === 'detection' || mode === REINT_INCREMENTAL) });
+  const isOut = ({ status }: PoolTarget): boolean => (status & (DOWN | DOWNOUT)) !== 0;
+  const emptied = outdated.filter((rank) =>
+    map.targets.every((target) => target.rank !== rank || (isOut(target) && returning.includes(target))),
+  );
+  await Promise.all(emptied.map(async (rank) => service.duties?.failures?.watch.discarded(rank)));
+}
+
+/** DER_AGAIN while the fault lasts for which a rank may have been excluded: its links are tried in both directions. */
+export async function checkFit(service: PoolService, rank: number): Promise<void> {
+  const watch = service.duties?.failures?.watch;
+  if (!watch) return;
+  const peers = [...new Set(service.map.targetsByStatus(UPIN | DRAIN).map((target) => target.rank))].filter((peer) => peer !== rank);
+  const [failure, probe] = await Promise.all([watch.ping(rank), watch.probe(rank, peers)]);
+  const [peer] = probe?.unreachable ?? [];
+  if (failure) throw new DaosError('AGAIN', 'one of its ports does not respond');
+  if (peer) throw new DaosError('AGAIN', `it cannot reach rank ${peer.rank}`);
+  if (probe?.stalled !== undefined) throw new DaosError('AGAIN', `${probe.stalled} does not respond`);
+  if (probe?.isLeaving) throw new DaosError('AGAIN', 'it is stopping');
+}
+
+/** DER_AGAIN while a rank that has just started does not know yet. */
+async function rolledBackRanks(service: PoolService, ranks: readonly RankTargets[]): Promise<number[]> {
+  const watch = service.duties?.failures?.watch;
+  const isRolledBack = async (rank: number): Promise<boolean> => {
+    const probe = await watch?.probe(rank, []);
+    if (probe && !probe.isVerified) throw new DaosError('AGAIN', `rank ${rank} has not verified the age of its storage yet`);
+    return probe?.isRolledBack === true;
+  };
+  const verdicts = await Promise.all(ranks.map(({ rank }) => retrying(VERIFY_RETRY, () => isRolledBack(rank))));
+  return ranks.filter((_, i) => verdicts[i]).map(({ rank }) => rank);
 }
 
 export function byRank(targets: readonly PoolTarget[]): Required<RankTargets>[] {

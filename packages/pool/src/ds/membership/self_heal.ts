@@ -1,14 +1,14 @@
 import type { RankEvent } from '@daos/cart';
 import { ComponentStatus, MapOp, PoolProp, isDaosError, uuidGenerate } from '@daos/common';
-import { getLogger, parseUnsigned } from '@daos/gurt';
+import { getLogger } from '@daos/gurt';
 
 import { poolGetProps } from '../ops/props.js';
 import type { PoolService } from '../service/pool_service.js';
+import { eventDelayMs } from './event_delay.js';
 import { poolChangeTargets } from './map_change.js';
 import { RankEvents } from './rank_events.js';
 import { PoolSelfHeal } from './rebuild_policy.js';
 
-const QUIET_S_DEFAULT = 10;
 const OUT = ComponentStatus.NEW | ComponentStatus.DOWN | ComponentStatus.DOWNOUT;
 const log = getLogger('pool');
 
@@ -25,7 +25,7 @@ export class SelfHeal {
 
   constructor(
     private readonly service: PoolService,
-    quietMs = quietMsOf(process.env['CRT_EVENT_DELAY']),
+    quietMs = eventDelayMs(),
   ) {
     this.events = new RankEvents({ quietMs, handle: (events) => this.handle(events) });
   }
@@ -65,7 +65,7 @@ export class SelfHeal {
     else service.duties?.upkeep.request();
     const dead = events.filter(({ type, rank }) => type === 'DEAD' && isIn(service, rank)).map(({ rank }) => rank);
     if (dead.length === 0) return 'done';
-    const why = await this.objection();
+    const why = await exclusionObjection(service);
     if (why !== undefined) {
       log.warn(`pool ${service.uuid}: rank ${dead.join(',')} is dead but remains in the pool: ${why}`);
       return 'held';
@@ -86,27 +86,22 @@ export class SelfHeal {
       throw error;
     }
   }
+}
 
-  /** Why dead ranks are not to be excluded, if so. */
-  private async objection(): Promise<string | undefined> {
-    const { service } = this;
-    service.applySystemPolicy(await service.host.systemSelfHeal());
-    const [prop] = await poolGetProps(service, [PoolProp.SELF_HEAL]);
-    const selfHeal = Number(prop?.value);
-    if (!service.systemPolicy.excludes) return "the system's self_heal lacks pool_exclude";
-    if ((selfHeal & PoolSelfHeal.EXCLUDE) === 0) return "the pool's self_heal lacks exclude";
-    const isMoving = (selfHeal & (PoolSelfHeal.REBUILD | PoolSelfHeal.DELAY_REBUILD)) !== 0;
-    if (isMoving && service.systemPolicy.rebuilds && !service.movesData)
-      return 'its data cannot be rebuilt yet (set self_heal:exclude to exclude it anyway)';
-    return undefined;
-  }
+/** Why failed ranks are not to be excluded, if so. */
+export async function exclusionObjection(service: PoolService): Promise<string | undefined> {
+  service.applySystemPolicy(await service.host.systemSelfHeal());
+  const [prop] = await poolGetProps(service, [PoolProp.SELF_HEAL]);
+  const selfHeal = Number(prop?.value);
+  if (!service.systemPolicy.excludes) return "the system's self_heal lacks pool_exclude";
+  if ((selfHeal & PoolSelfHeal.EXCLUDE) === 0) return "the pool's self_heal lacks exclude";
+  const isMoving = (selfHeal & (PoolSelfHeal.REBUILD | PoolSelfHeal.DELAY_REBUILD)) !== 0;
+  if (isMoving && service.systemPolicy.rebuilds && !service.movesData)
+    return 'its data cannot be rebuilt yet (set self_heal:exclude to exclude it anyway)';
+  return undefined;
 }
 
 function isIn(service: PoolService, rank: number): boolean {
   const domain = service.map.rankDomain(rank);
   return domain !== undefined && (domain.status & OUT) === 0;
-}
-
-function quietMsOf(text: string | undefined): number {
-  return 1000 * (parseUnsigned(text, 0, 99_999) ?? QUIET_S_DEFAULT);
 }

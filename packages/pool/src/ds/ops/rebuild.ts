@@ -4,6 +4,7 @@ import { rebuildToWire } from '../../info_wire.js';
 import { POOL_REBUILD_FAILURE, POOL_REBUILD_QUERY, POOL_REBUILD_START, POOL_REBUILD_STOP } from '../../membership_rpc.js';
 import { POOL_REBUILD_NONE } from '../../types.js';
 import { rebuildRulesOf } from '../membership/map_change.js';
+import { rebuildHoldSet } from '../membership/rebuild_hold.js';
 import { planResumption } from '../membership/rebuild_policy.js';
 import { checkPoolHandle, servePoolRpc } from '../serve.js';
 import type { PoolRebuild } from '../service/pool_rebuild.js';
@@ -24,6 +25,7 @@ export function serveRebuild(system: PoolSystem): void {
     POOL_REBUILD_START,
     async ({ service }) => {
       const rules = await service.read((tx) => rebuildRulesOf(service, tx));
+      if (rules.holdMs) await service.change(async (tx) => rebuildHoldSet(tx, 0));
       const plan = planResumption(service.map, { ...rules, isByHand: true });
       await rebuildOf(service).start(plan?.delayMs);
       return { body: {} };

@@ -68,7 +68,9 @@ function serveStartAndStop(system: PoolSystem): void {
   system.caller.handle(RSVC_QUERY, async (request) => {
     checkServer(RSVC_QUERY.name, request);
     const { id } = request.input;
-    return { output: { isStored: RdbReplica.exists(system.storage.rdbPath(id)), isRunning: system.services.ids().includes(id) } };
+    // The leader replaces a replica that has gone back in time like one that is lost.
+    const isStored = RdbReplica.exists(system.storage.rdbPath(id)) && system.storageState(id) !== 'rolledBack';
+    return { output: { isStored, isRunning: isStored && system.services.ids().includes(id) } };
   });
   system.caller.handle(RSVC_STOP, async (request) => {
     checkServer(RSVC_STOP.name, request);

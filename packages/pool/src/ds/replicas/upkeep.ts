@@ -1,7 +1,8 @@
-import { DaosError, PoolProp, isDaosError, isUnreachable, pause, retrying } from '@daos/common';
+import { ComponentStatus, DaosError, PoolProp, isDaosError, isUnreachable, pause, retrying } from '@daos/common';
 import { Backoff, getLogger } from '@daos/gurt';
 import { isSameReplica, type RdbReplicaId } from '@daos/rdb';
 
+import { rebuildHoldMs } from '../membership/rebuild_hold.js';
 import { poolGetProps } from '../ops/props.js';
 import type { PoolService } from '../service/pool_service.js';
 import { idleReplicas } from './idle_replicas.js';
@@ -95,6 +96,7 @@ export class ReplicaUpkeep {
   private async round(): Promise<boolean> {
     try {
       const isChanged = await this.change();
+      if (isChanged === undefined) return false;
       if (isChanged) this.service.duties?.announceMap();
       if (isChanged || !this.isTold) this.tell();
       return true;
@@ -105,12 +107,14 @@ export class ReplicaUpkeep {
     }
   }
 
-  private async change(): Promise<boolean> {
+  /** Undefined while a rank with a replica is expected back. */
+  private async change(): Promise<boolean | undefined> {
     const { service } = this;
     const [prop] = await poolGetProps(service, [PoolProp.SVC_REDUN_FAC]);
     // A rank that has lost its storage can be back before the service has noticed its absence. It must not count as a voter.
     const { missing } = await idleReplicas(service);
     for (const rank of missing) await this.removeOne(rank);
+    if (missing.length === 0 && (await this.isReplicaExpected())) return undefined;
     const { add, remove } = planReplicas({
       map: service.map,
       replicas: service.serviceRanks(),
@@ -123,6 +127,14 @@ export class ReplicaUpkeep {
     for (const rank of remove) await this.removeOne(rank);
     await this.clearReturned();
     return missing.length + add.length + remove.length > 0;
+  }
+
+  private async isReplicaExpected(): Promise<boolean> {
+    const { service } = this;
+    const awaited = ComponentStatus.UP | ((await service.read(rebuildHoldMs)) > 0 ? ComponentStatus.DOWN : 0);
+    const replicas = service.serviceRanks();
+    const isOut = (rank: number): boolean => service.map.rankDomain(rank)?.status !== ComponentStatus.UPIN;
+    return service.map.targetsByStatus(awaited).some(({ rank }) => replicas.includes(rank) && isOut(rank));
   }
 
   private async addOne(rank: number): Promise<void> {

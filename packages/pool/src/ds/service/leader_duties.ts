@@ -2,6 +2,7 @@ import type { RankEvent } from '@daos/cart';
 import { isUnreachable, retrying } from '@daos/common';
 import { MapDistributor } from '@daos/rsvc';
 
+import { FailureWatch } from '../faults/failure_watch.js';
 import { AutoReintegration } from '../membership/auto_reintegration.js';
 import { SelfHeal } from '../membership/self_heal.js';
 import { poolGetProps } from '../ops/props.js';
@@ -18,6 +19,7 @@ const SEND_MAP_RETRY = { pauses: { nextMs: () => 250 }, timeoutMs: 10_000, mayPa
 export class LeaderDuties {
   readonly upkeep: ReplicaUpkeep;
   readonly reintegration: AutoReintegration;
+  readonly failures: FailureWatch | undefined;
   private readonly selfHeal: SelfHeal;
   private readonly sender: MapSender;
   private readonly distributor = new MapDistributor(() => this.distributeMap());
@@ -31,18 +33,22 @@ export class LeaderDuties {
     this.selfHeal = new SelfHeal(service);
     this.upkeep = new ReplicaUpkeep(service, term);
     this.reintegration = new AutoReintegration(service);
+    const watch = service.host.watch?.(service.uuid);
+    this.failures = watch && new FailureWatch(service, watch);
   }
 
   start(): void {
     this.distributor.request();
     this.selfHeal.start();
     this.reintegration.start();
+    this.failures?.start();
     this.upkeep.request();
   }
 
   async stop(): Promise<void> {
     this.stopped.abort();
     this.reintegration.stop();
+    this.failures?.stop();
     await Promise.all([this.distributor.stop(), this.selfHeal.stop(), this.upkeep.stop()]);
   }
 
@@ -53,7 +59,9 @@ export class LeaderDuties {
 
   onRankEvent(event: RankEvent): void {
     this.selfHeal.onEvent(event);
-    if (event.type === 'ALIVE') this.reintegration.request();
+    if (event.type !== 'ALIVE') return;
+    this.failures?.restarted(event.rank);
+    this.reintegration.request();
   }
 
   /** Ranks have come back: they may have missed a map, or hold a replica that was replaced, or other things that are gone. */

@@ -8,6 +8,7 @@ import type { AuthSys } from '@daos/security/rpc';
 import type { PoolContainer } from '../../types.js';
 import { poolBootstrap, type PoolBootstrap } from './bootstrap.js';
 import { decodeU32, encodeU32 } from './codec.js';
+import type { RankWatch } from '../faults/rank_watch.js';
 import { deadRanksInUse, toleranceFacts } from '../health/facts.js';
 import type { RebuildRequest } from '../membership/rebuild_policy.js';
 import { SYSTEM_SELF_HEAL_DEFAULT, type SystemSelfHeal } from '../membership/system_policy.js';
@@ -46,6 +47,8 @@ export interface PoolServiceHost {
   tellIncompatible(pool: Uuid, what: string): void;
   /** Tells the management service where the replicas are. */
   tellReplicas(pool: Uuid, ranks: readonly number[], term: number): void;
+  /** The leases and reports of the pool's ranks; absent where the service runs without targets. */
+  watch?(pool: Uuid): RankWatch;
   /** Space of the pool on the targets of one rank. */
   queryRank(pool: Uuid, rank: number): Promise<TargetSpace[]>;
 }
@@ -216,6 +219,7 @@ export class PoolService implements RsvcLeader {
     this.metrics = new ServiceMetrics(this.uuid, () => ({
       rank: this.host.rank,
       map: this.map,
+      faults: this.inTerm?.failures?.faults ?? [],
       openHandles: this.number(tx, PoolKey.NHANDLES),
       tolerance: () => ({ ...toleranceFacts(this, tx, deadRanksInUse(this)), containers: this.containerStates(tx) }),
     }));

@@ -1,6 +1,7 @@
 import { ComponentStatus, type PoolMap, type Uuid } from '@daos/common';
 import { telemetry } from '@daos/gurt';
 
+import { FAULT_KINDS, type Fault } from '../faults/problems.js';
 import { containerTolerance, isDegraded, serviceTolerance, type ToleranceFacts } from '../health/tolerance.js';
 
 /** What the metrics tell of a pool's service. */
@@ -8,6 +9,7 @@ interface ServiceFacts {
   readonly rank: number;
   readonly map: PoolMap;
   readonly openHandles: number;
+  readonly faults: readonly Fault[];
   readonly tolerance: () => ToleranceFacts;
 }
 
@@ -40,7 +42,10 @@ export class ServiceMetrics {
   }
 
   private refresh(): void {
-    const { rank, map, openHandles } = this.facts();
+    const { rank, map, openHandles, faults } = this.facts();
+    for (const [kind, description] of Object.entries(FAULT_KINDS)) {
+      this.gauge(kind, description, faults.filter((fault) => fault.kind === kind).length);
+    }
     this.gauge('leader', 'Pool service leader rank', rank);
     this.gauge('open_pool_handles', 'Pool handles held by clients', openHandles);
     this.gauge('total_ranks', 'Pool storage ranks (total)', map.ranks().length);

@@ -3,6 +3,8 @@ import { DaosError, type Epoch, type Uuid } from '@daos/common';
 import { tlsKey, TlsTag, type TargetXstream, type XstreamScheduler } from '@daos/engine';
 import { TargetTimestamps, vosPoolCreate, type DataOpener, type VosPool, type VosPoolCreateParams, type VosPoolInfo } from '@daos/vos';
 
+import type { TargetReport } from '../faults/target_report.js';
+import type { LeaseState } from '../lease/target_lease.js';
 import type { ShardPlace } from './storage.js';
 import { storedEpoch } from './stored_epoch.js';
 import type { PoolTargetProps } from './target_props.js';
@@ -21,6 +23,8 @@ export const ChildOp = {
   QUERY: 'pool.childQuery',
   MAP_VERSION: 'pool.childMapVersion',
   PROPS: 'pool.childProps',
+  LEASE: 'pool.childLease',
+  REPORT: 'pool.childReport',
 } as const;
 
 export interface ShardCreateArgs {
@@ -46,6 +50,11 @@ export interface MapVersionArgs {
   readonly mapVersion: number;
 }
 
+export interface LeaseArgs {
+  readonly pool: Uuid;
+  readonly state: LeaseState;
+}
+
 export interface PropsArgs {
   readonly pool: Uuid;
   readonly props: PoolTargetProps;
@@ -55,6 +64,7 @@ export interface PropsArgs {
 export class PoolChildren {
   private readonly shards = new Map<Uuid, TargetShard>();
   private readonly mapHooks: ((pool: Uuid) => void)[] = [];
+  private readonly reportHooks: ((pool: Uuid) => TargetReport)[] = [];
   private readonly host: ShardHost;
 
   constructor(
@@ -64,7 +74,7 @@ export class PoolChildren {
     sched: XstreamScheduler,
     openData: DataOpener | undefined,
   ) {
-    const hooks = { start: [], stop: [], corrupt: [] };
+    const hooks = { start: [], stop: [], corrupt: [], keepsOutcomes: [] };
     this.host = { target, hlc, sched, openData, hooks, timestamps: new TargetTimestamps(hlc.get()), device: undefined };
   }
 
@@ -102,6 +112,24 @@ export class PoolChildren {
   /** Runs when this target knows a newer map of a pool; the system xstream has it already. */
   onMapChange(hook: (pool: Uuid) => void): void {
     this.mapHooks.push(hook);
+  }
+
+  /** Runs once a second for each pool. Each field of the report comes from one hook. */
+  onReport(hook: (pool: Uuid) => TargetReport): void {
+    this.reportHooks.push(hook);
+  }
+
+  /** While a hook returns true, the outcomes of a container's transactions are kept however old they are. */
+  onForgetOutcomes(keeps: (pool: Uuid, container: Uuid, mapVersion: number) => boolean): void {
+    this.host.hooks.keepsOutcomes.push(keeps);
+  }
+
+  report(pool: Uuid): TargetReport {
+    return Object.assign({}, ...this.reportHooks.map((hook) => hook(pool))) as TargetReport;
+  }
+
+  setLease({ pool, state }: LeaseArgs): void {
+    this.shards.get(pool)?.lease.update(state);
   }
 
   async create({ pool, places, scmBytes, nvmeBytes }: ShardCreateArgs): Promise<void> {
@@ -233,5 +261,7 @@ export function startChildren(xs: TargetXstream, openData?: DataOpener): PoolChi
   xs.operation(ChildOp.QUERY, (pool: Uuid) => children.query(pool));
   xs.operation(ChildOp.MAP_VERSION, (args: MapVersionArgs) => children.setMapVersion(args));
   xs.operation(ChildOp.PROPS, (args: PropsArgs) => children.setProps(args));
+  xs.operation(ChildOp.LEASE, (args: LeaseArgs) => children.setLease(args));
+  xs.operation(ChildOp.REPORT, (pool: Uuid) => children.report(pool));
   return children;
 }

@@ -1,9 +1,10 @@
 import type { BioDevice } from '@daos/bio';
-import { DaosError, isDaosError, type Hlc, type Uuid } from '@daos/common';
+import { DaosError, hlcToUnixNs, isDaosError, type Hlc, type Uuid } from '@daos/common';
 import { ReqType, type SchedTierSpace, type XstreamScheduler } from '@daos/engine';
 import { getLogger } from '@daos/gurt';
 import { vosPoolFinishReplace, vosPoolOpen, type DataOpener, type TargetTimestamps, type VosPool, type VosPoolInfo } from '@daos/vos';
 
+import { TargetLease } from '../lease/target_lease.js';
 import { logMetrics, logWriteMetrics } from '../service/log_metrics.js';
 import { closePoolMetrics, openPoolMetrics } from './pool_metrics.js';
 import { gcMetrics, ShardMetrics } from './shard_metrics.js';
@@ -20,6 +21,7 @@ export interface DsPoolChild {
   readonly mapVersion: number;
   /** Never cached by callers: they may change at any time. Defaults until the leader has sent them. */
   readonly props: PoolTargetProps;
+  readonly lease: TargetLease;
   /** Under the shard's data file. */
   readonly device: BioDevice | undefined;
 }
@@ -37,6 +39,7 @@ export interface ShardHost {
     readonly start: ((child: DsPoolChild) => void)[];
     readonly stop: ((pool: Uuid) => void | Promise<void>)[];
     readonly corrupt: ((pool: Uuid, damage: DaosError) => void)[];
+    readonly keepsOutcomes: ((pool: Uuid, container: Uuid, mapVersion: number) => boolean)[];
   };
 }
 
@@ -52,6 +55,7 @@ interface OpenShard {
 export class TargetShard {
   mapVersion = 0;
   props = poolTargetProps([]);
+  readonly lease: TargetLease;
   /** Undefined before the start and while the shard is suspended. */
   private place: ShardPlace | undefined;
   private open: OpenShard | undefined;
@@ -67,7 +71,9 @@ export class TargetShard {
   constructor(
     private readonly pool: Uuid,
     private readonly host: ShardHost,
-  ) {}
+  ) {
+    this.lease = new TargetLease(pool);
+  }
 
   get isOpen(): boolean {
     return this.open !== undefined;
@@ -213,7 +219,7 @@ export class TargetShard {
   /** Opens a shard whose requests and garbage collection take their turns. */
   private async openFiles({ dir, dataPath }: ShardPlace): Promise<VosPool> {
     const { pool } = this;
-    const { target, hlc, sched, timestamps, device, openData } = this.host;
+    const { target, hlc, sched, timestamps, device, openData, hooks } = this.host;
     let opened: VosPool | undefined;
     sched.addPool(pool, () => (opened ? clientTiers(opened.query()) : []));
     openPoolMetrics(pool);
@@ -224,6 +230,10 @@ export class TargetShard {
         uuid: pool,
         now: () => hlc.get(),
         nowSeconds: () => Math.floor(hlc.nowWallMs() / 1000),
+        dtxHorizonSeconds: (container) =>
+          hooks.keepsOutcomes.some((keeps) => keeps(pool, container, this.mapVersion))
+            ? 0
+            : Number(hlcToUnixNs(this.lease.horizon) / 1_000_000_000n),
         timestamps,
         checkpoint: this.props.checkpoint,
         onEvent: (event) => (event.type === 'corrupt' ? this.corrupted(event.error) : count(event)),
@@ -246,6 +256,7 @@ export class TargetShard {
 function childOf(shard: TargetShard, parts: Pick<DsPoolChild, 'uuid' | 'vos' | 'device'>): DsPoolChild {
   return {
     ...parts,
+    lease: shard.lease,
     get mapVersion() {
       return shard.mapVersion;
     },

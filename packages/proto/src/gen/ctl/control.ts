@@ -4,6 +4,7 @@
 /* eslint-disable */
 import type { handleUnaryCall, UntypedServiceImplementation } from "@grpc/grpc-js";
 import { HostActivityReq, HostActivityResp } from "./activity.js";
+import { CartCtlReq, CartCtlResp } from "./cart_ctl.js";
 import { CheckEngineActReq, CheckEngineActResp } from "./check.js";
 import { NetworkScanReq, NetworkScanResp } from "./network.js";
 import { RanksReq, RanksResp } from "./ranks.js";
@@ -163,6 +164,15 @@ export const CtlSvcService = {
     responseSerialize: (value: HostActivityResp): Buffer => Buffer.from(HostActivityResp.encode(value).finish()),
     responseDeserialize: (value: Buffer): HostActivityResp => HostActivityResp.decode(value),
   },
+  cartCtl: {
+    path: "/ctl.CtlSvc/CartCtl" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: CartCtlReq): Buffer => Buffer.from(CartCtlReq.encode(value).finish()),
+    requestDeserialize: (value: Buffer): CartCtlReq => CartCtlReq.decode(value),
+    responseSerialize: (value: CartCtlResp): Buffer => Buffer.from(CartCtlResp.encode(value).finish()),
+    responseDeserialize: (value: Buffer): CartCtlResp => CartCtlResp.decode(value),
+  },
 } as const;
 
 export interface CtlSvcServer extends UntypedServiceImplementation {
@@ -182,4 +192,5 @@ export interface CtlSvcServer extends UntypedServiceImplementation {
   checkEngineRepair: handleUnaryCall<CheckEngineActReq, CheckEngineActResp>;
   /** Not in DAOS. */
   hostActivity: handleUnaryCall<HostActivityReq, HostActivityResp>;
+  cartCtl: handleUnaryCall<CartCtlReq, CartCtlResp>;
 }

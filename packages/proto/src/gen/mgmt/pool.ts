@@ -190,6 +190,8 @@ export interface PoolQueryReq {
   queryMask: bigint;
   /** Not in DAOS: asks for PoolQueryResp.health. */
   health: boolean;
+  /** Not in DAOS: asks for PoolQueryResp.transactions. */
+  transactions: boolean;
 }
 
 export interface StorageUsageStats {
@@ -252,6 +254,23 @@ export interface PoolQueryResp {
   selfHealPolicy: string;
   sysSelfHealPolicy: string;
   health: PoolHealth | undefined;
+  transactions: PoolTransactions | undefined;
+}
+
+/** Not in DAOS: the transactions that targets have held undecided for more than 10 s. */
+export interface PoolTransactions {
+  /** Includes those that the list omits. */
+  count: number;
+  inDoubt: PoolTransactions_Transaction[];
+}
+
+export interface PoolTransactions_Transaction {
+  id: string;
+  container: string;
+  rank: number;
+  target: number;
+  seconds: number;
+  reason: string;
 }
 
 /** Not in DAOS: how many more failures a pool tolerates (-1: the subject is unavailable), and its problems. */
@@ -2844,7 +2863,7 @@ export const ListContResp_Cont: MessageFns<ListContResp_Cont> = {
 };
 
 function createBasePoolQueryReq(): PoolQueryReq {
-  return { sys: "", id: "", svcRanks: [], queryMask: 0n, health: false };
+  return { sys: "", id: "", svcRanks: [], queryMask: 0n, health: false, transactions: false };
 }
 
 export const PoolQueryReq: MessageFns<PoolQueryReq> = {
@@ -2870,6 +2889,9 @@ export const PoolQueryReq: MessageFns<PoolQueryReq> = {
     }
     if (message.health !== false) {
       writer.uint32(8008).bool(message.health);
+    }
+    if (message.transactions !== false) {
+      writer.uint32(8016).bool(message.transactions);
     }
     return writer;
   },
@@ -2937,6 +2959,14 @@ export const PoolQueryReq: MessageFns<PoolQueryReq> = {
             message.health = reader.bool();
             continue;
           }
+          case 1002: {
+            if (tag !== 8016) {
+              break;
+            }
+
+            message.transactions = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2959,6 +2989,7 @@ export const PoolQueryReq: MessageFns<PoolQueryReq> = {
     message.svcRanks = object.svcRanks?.map((e) => e) || [];
     message.queryMask = (object.queryMask !== undefined && object.queryMask !== null) ? BigInt(object.queryMask) : 0n;
     message.health = object.health ?? false;
+    message.transactions = object.transactions ?? false;
     return message;
   },
 };
@@ -3308,6 +3339,7 @@ function createBasePoolQueryResp(): PoolQueryResp {
     selfHealPolicy: "",
     sysSelfHealPolicy: "",
     health: undefined,
+    transactions: undefined,
   };
 }
 
@@ -3397,6 +3429,9 @@ export const PoolQueryResp: MessageFns<PoolQueryResp> = {
     }
     if (message.health !== undefined) {
       PoolHealth.encode(message.health, writer.uint32(8010).fork()).join();
+    }
+    if (message.transactions !== undefined) {
+      PoolTransactions.encode(message.transactions, writer.uint32(8018).fork()).join();
     }
     return writer;
   },
@@ -3624,6 +3659,14 @@ export const PoolQueryResp: MessageFns<PoolQueryResp> = {
             message.health = PoolHealth.decode(reader, reader.uint32());
             continue;
           }
+          case 1002: {
+            if (tag !== 8018) {
+              break;
+            }
+
+            message.transactions = PoolTransactions.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3672,6 +3715,191 @@ export const PoolQueryResp: MessageFns<PoolQueryResp> = {
     message.health = (object.health !== undefined && object.health !== null)
       ? PoolHealth.fromPartial(object.health)
       : undefined;
+    message.transactions = (object.transactions !== undefined && object.transactions !== null)
+      ? PoolTransactions.fromPartial(object.transactions)
+      : undefined;
+    return message;
+  },
+};
+
+function createBasePoolTransactions(): PoolTransactions {
+  return { count: 0, inDoubt: [] };
+}
+
+export const PoolTransactions: MessageFns<PoolTransactions> = {
+  encode(message: PoolTransactions, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.count !== 0) {
+      writer.uint32(8).uint32(message.count);
+    }
+    for (const v of message.inDoubt) {
+      PoolTransactions_Transaction.encode(v!, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PoolTransactions {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePoolTransactions();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.count = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.inDoubt.push(PoolTransactions_Transaction.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<PoolTransactions>): PoolTransactions {
+    return PoolTransactions.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<PoolTransactions>): PoolTransactions {
+    const message = createBasePoolTransactions();
+    message.count = object.count ?? 0;
+    message.inDoubt = object.inDoubt?.map((e) => PoolTransactions_Transaction.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBasePoolTransactions_Transaction(): PoolTransactions_Transaction {
+  return { id: "", container: "", rank: 0, target: 0, seconds: 0, reason: "" };
+}
+
+export const PoolTransactions_Transaction: MessageFns<PoolTransactions_Transaction> = {
+  encode(message: PoolTransactions_Transaction, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.id !== "") {
+      writer.uint32(10).string(message.id);
+    }
+    if (message.container !== "") {
+      writer.uint32(18).string(message.container);
+    }
+    if (message.rank !== 0) {
+      writer.uint32(24).uint32(message.rank);
+    }
+    if (message.target !== 0) {
+      writer.uint32(32).uint32(message.target);
+    }
+    if (message.seconds !== 0) {
+      writer.uint32(40).uint32(message.seconds);
+    }
+    if (message.reason !== "") {
+      writer.uint32(50).string(message.reason);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PoolTransactions_Transaction {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePoolTransactions_Transaction();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.container = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.rank = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.target = reader.uint32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.seconds = reader.uint32();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<PoolTransactions_Transaction>): PoolTransactions_Transaction {
+    return PoolTransactions_Transaction.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<PoolTransactions_Transaction>): PoolTransactions_Transaction {
+    const message = createBasePoolTransactions_Transaction();
+    message.id = object.id ?? "";
+    message.container = object.container ?? "";
+    message.rank = object.rank ?? 0;
+    message.target = object.target ?? 0;
+    message.seconds = object.seconds ?? 0;
+    message.reason = object.reason ?? "";
     return message;
   },
 };

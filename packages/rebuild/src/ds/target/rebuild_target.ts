@@ -129,8 +129,9 @@ class RebuildTarget {
     throw new DaosError(order < 0 ? 'STALE' : 'NONEXIST', `target ${this.xs.target} is working on ${runText(run.settings.run)}`);
   }
 
-  /** DER_STALE unless this target works for the run. */
+  /** DER_STALE unless this target works for the run; DER_UNREACH if its storage may be outdated. */
   checkRun(pool: Uuid, wanted: RunId): void {
+    dsPoolChildLookup(this.xs, pool).lease.checkCurrent();
     const run = this.runs.get(pool);
     if (run && compareRuns(wanted, run.settings.run) === 0) return;
     throw new DaosError('STALE', `target ${this.xs.target} is not working on ${runText(wanted)}: the run must restart`);
