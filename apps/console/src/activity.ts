@@ -1,4 +1,4 @@
-import { DAOS_VERSION, hostActivity, resolveHosts, type ControlClient } from '@daos/control';
+import { DAOS_VERSION, hostActivity, memberStateByName, resolveHosts, systemQuery, type ControlClient } from '@daos/control';
 import type { HostActivityResp_Event } from '@daos/proto/ctl/activity';
 
 import { IO_METRICS, IoMeter } from './io_meter.js';
@@ -21,9 +21,15 @@ export class Activity {
   }
 
   /** From now on, asks the servers of these ranks: the configuration need not list them all. */
-  follow(ranks: readonly RankReport[]): void {
+  follow(ranks: readonly Pick<RankReport, 'state' | 'address'>[]): void {
     const addresses = ranks.filter(({ state }) => state !== 'AdminExcluded').map(({ address }) => address);
     if (addresses.length > 0) this.hosts = [...new Set(addresses)];
+  }
+
+  /** Asks the management service for the servers. Without a reply they stay the same. */
+  async discover(): Promise<void> {
+    const found = await systemQuery(this.client, { failOnUnavailable: true }, { timeoutMs: HOST_TIMEOUT_MS }).catch(() => undefined);
+    this.follow(found?.members.map(({ addr, state }) => ({ address: addr, state: memberStateByName(state) ?? 'Unknown' })) ?? []);
   }
 
   async query(signal: AbortSignal): Promise<ActivityReport> {

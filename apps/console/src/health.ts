@@ -76,8 +76,13 @@ async function checkPool(client: ControlClient, listed: PoolInfo, signal: AbortS
 
 function statusOf(info: PoolInfo, { data = 0, poolService = 0 }: Tolerance): PoolStatus {
   if (data < 0 || poolService < 0) return 'unavailable';
-  if (info.rebuild?.derivedState === 'busy') return 'rebuilding';
+  // A rebuild is routine only while a further failure would be tolerated, and while it advances.
+  if (info.rebuild?.derivedState === 'busy' && (data > 0 || !info.rebuild.degraded) && !isRebuildStalled(info)) return 'rebuilding';
   return isPoolHealthy(info) ? 'healthy' : 'degraded';
+}
+
+function isRebuildStalled({ health }: Pick<PoolInfo, 'health'>): boolean {
+  return health?.problems.some(({ text }) => text.startsWith('the rebuild has made no progress')) === true;
 }
 
 function detailsOf({ totalTargets, disabledTargets, serviceLeader, serviceRanks, rebuild, health, ...info }: PoolInfo): PoolDetails {
@@ -94,6 +99,7 @@ function detailsOf({ totalTargets, disabledTargets, serviceLeader, serviceRanks,
       bytes: Number(rebuild.bytes ?? 0),
       seconds: rebuild.seconds ?? 0,
       failure: rebuild.failure,
+      isStalled: isRebuildStalled({ health }),
     },
     containerCount: health?.containerCount ?? 0,
     containers: health?.containers ?? [],

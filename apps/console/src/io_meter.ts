@@ -13,13 +13,16 @@ const METRICS = {
 };
 export const IO_METRICS: readonly string[] = Object.values(METRICS).flatMap((direction) => Object.values(direction).flat());
 
-const HISTORY_MS = 5 * 60_000;
-/** After a longer pause no page was open, and an average over the pause would not be a live rate. */
-const INTERVAL_MS_MAX = 10_000;
+const HISTORY_MS = 60 * 60_000;
+/** Older samples are thinned to one per `SPARSE_MS`. */
+const DENSE_MS = 5 * 60_000;
+const SPARSE_MS = 10_000;
+/** An average over a longer pause would hide that a server was not responding. */
+const INTERVAL_MS_MAX = 20_000;
 
 type Interval = readonly [before: Reading, after: Reading];
 
-/** Turns the cumulative counters of the engines into the rates of the system, and keeps those of the last five minutes. */
+/** Turns the cumulative counters of the engines into the rates of the system, and keeps those of the last hour. */
 export class IoMeter {
   private previous = new Map<number, Reading>();
   private history: readonly IoSample[] = [];
@@ -35,7 +38,9 @@ export class IoMeter {
     this.previous = current;
     const rates = { read: rateOf(intervals, METRICS.read), write: rateOf(intervals, METRICS.write) };
     const recent = this.history.filter((sample) => sample.timeMs > timeMs - HISTORY_MS && sample.timeMs < timeMs);
-    this.history = [...recent, intervals.length > 0 ? { timeMs, rates } : { timeMs }];
+    const slotOf = (sample: IoSample | undefined): number | undefined => sample && Math.floor(sample.timeMs / SPARSE_MS);
+    const kept = recent.filter((sample, i) => sample.timeMs > timeMs - DENSE_MS || slotOf(sample) !== slotOf(recent[i + 1]));
+    this.history = [...kept, intervals.length > 0 ? { timeMs, rates } : { timeMs }];
     return this.history;
   }
 }

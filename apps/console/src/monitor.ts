@@ -9,6 +9,8 @@ import { querySpace } from './space.js';
 
 /** Just below the intervals at which the page polls. */
 const MAX_AGE_MS = { health: 1_500, space: 4_000, activity: 1_500 };
+/** So that the charts have a history when a page is opened. */
+const SAMPLE_MS = 10_000;
 
 /** A query whose result all callers share while it is in progress and for `maxAgeMs` after it. */
 class SharedQuery<T> {
@@ -38,11 +40,12 @@ class SharedQuery<T> {
 }
 
 /**
- * Queries the system when a page asks, and never by itself. The load does not grow with the number of pages. The reports are separate so
- * that a rank that stalls one of them does not delay the others.
+ * Queries the system when a page asks, and samples the I/O rates in between. The load does not grow with the number of pages. The reports
+ * are separate so that a rank that stalls one of them does not delay the others.
  */
 export class Monitor {
   private readonly queries: { readonly [Name in keyof Reports]: SharedQuery<Reports[Name]> };
+  private readonly sampler: NodeJS.Timeout;
 
   constructor(client: ControlClient) {
     const activity = new Activity(client);
@@ -56,6 +59,12 @@ export class Monitor {
       space: new SharedQuery(MAX_AGE_MS.space, async (signal) => querySpace(client, await health.get(), signal)),
       activity: new SharedQuery(MAX_AGE_MS.activity, (signal) => activity.query(signal)),
     };
+    const sample = async (): Promise<unknown> => {
+      await activity.discover();
+      return this.queries.activity.get();
+    };
+    // A failure leaves a gap in the charts.
+    this.sampler = setInterval(() => void sample().catch(() => undefined), SAMPLE_MS).unref();
   }
 
   /** Undefined when there is no report of this name. */
@@ -64,6 +73,7 @@ export class Monitor {
   }
 
   close(): void {
+    clearInterval(this.sampler);
     for (const query of Object.values(this.queries)) query.cancel();
   }
 }

@@ -68,6 +68,8 @@ export interface PoolDetails {
 }
 
 export interface RebuildReport {
+  /** It has made no progress for a minute. */
+  readonly isStalled: boolean;
   readonly state: string;
   readonly objects: number;
   readonly totalObjects: number;

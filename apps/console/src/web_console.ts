@@ -12,7 +12,7 @@ import { Monitor } from './monitor.js';
 import { loadSettings, type ConsoleOptions, type Settings } from './settings.js';
 
 const CONNECTIONS_MAX = 256;
-/** A request has no body. Node checks these limits on a timer, which is the only one that runs while no page is open. */
+/** A request has no body. */
 const LIMITS = { requestTimeout: 10_000, headersTimeout: 10_000 };
 const CONTENT_TYPES: Readonly<Record<string, string>> = {
   '.html': 'text/html',
@@ -62,7 +62,7 @@ export class WebConsole {
     this.server.on('connection', (socket: Socket) => this.sockets.add(socket.once('close', () => this.sockets.delete(socket))));
   }
 
-  /** Listens. It sends nothing to the system until a page asks, so the system need not be running. */
+  /** Listens. The system need not be running. */
   static async start(client: ControlClient, options: ConsoleOptions): Promise<WebConsole> {
     const settings = await loadSettings(options);
     const webConsole = new WebConsole(settings, new Monitor(client));

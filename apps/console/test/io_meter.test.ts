@@ -29,8 +29,14 @@ it('shows neither a spike nor a negative rate when an engine returns or restarts
   expect(meter.add(1000, [reading(0, 1000, 3), reading(1, 1000, 5000)]).at(-1)?.rates?.write.opsPerSecond).toBe(0);
 });
 
-it('leaves a gap where nothing was measured, and keeps five minutes', () => {
+it('leaves a gap where nothing was measured, and keeps an hour', () => {
   meter.add(0, [reading(0, 0, 0)]);
   expect(meter.add(60_000, [reading(0, 60_000, 600)])).toEqual([{ timeMs: 0 }, { timeMs: 60_000 }]);
-  expect(meter.add(301_000, [])).toEqual([{ timeMs: 60_000 }, { timeMs: 301_000 }]);
+  expect(meter.add(3_601_000, [])).toEqual([{ timeMs: 60_000 }, { timeMs: 3_601_000 }]);
+});
+
+it('thins the samples that are older than five minutes', () => {
+  let samples: readonly unknown[] = [];
+  for (let ms = 0; ms < 3_600_000; ms += 2000) samples = meter.add(ms, []);
+  expect(samples).toHaveLength(55 * 6 + 5 * 30);
 });

@@ -7,12 +7,14 @@ import { Bar } from './widgets';
 /** A rate over less time says nothing. */
 const RATE_SECONDS_MIN = 2;
 
-export function RebuildProgress({ pool, objects, totalObjects, bytes, seconds }: RebuildReport & { readonly pool: string }): ReactNode {
+export function RebuildProgress(rebuild: RebuildReport & { readonly pool: string }): ReactNode {
+  const { pool, objects, totalObjects, bytes, seconds, isStalled } = rebuild;
   const share = totalObjects === 0 ? 0 : Math.min(1, objects / totalObjects);
-  const hasRate = seconds >= RATE_SECONDS_MIN;
+  const hasRate = seconds >= RATE_SECONDS_MIN && !isStalled;
   const parts = [
     `${formatCount(objects)} of ${plural(totalObjects, 'object')}`,
     formatBytes(bytes),
+    ...(isStalled ? ['no progress'] : []),
     ...(hasRate ? [`${formatBytes(bytes / seconds)}/s`] : []),
     ...(hasRate && share > 0 && share < 1 ? [`about ${formatDuration((seconds * (1 - share)) / share)} left`] : []),
   ];

@@ -171,3 +171,50 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, rank: '0'}
             exp_annotations: {summary: Updates on rank 0 take 2s on average. Check its disks and its network.}
+
+  - name: reported faults
+    interval: 1m
+    input_series:
+      - {series: 'engine_pool_svc_broken_links{pool="bad", rank="0"}', values: 1x10}
+      - {series: 'engine_pool_svc_broken_links{pool="good", rank="0"}', values: 0x10}
+      - {series: 'engine_pool_svc_stalled_ranks{pool="bad", rank="0"}', values: 1x10}
+      - {series: 'engine_pool_svc_stalled_ranks{pool="good", rank="0"}', values: 0x10}
+      - {series: 'engine_pool_svc_rolled_back_ranks{pool="bad", rank="0"}', values: 1x10}
+      - {series: 'engine_pool_svc_rolled_back_ranks{pool="good", rank="0"}', values: 0x10}
+      - {series: 'engine_pool_svc_slow_ranks{pool="bad", rank="0"}', values: 1x10}
+      - {series: 'engine_pool_svc_slow_ranks{pool="good", rank="0"}', values: 0x10}
+      - {series: 'engine_pool_svc_failing_ranks{pool="bad", rank="0"}', values: 1x10}
+      - {series: 'engine_pool_svc_failing_ranks{pool="good", rank="0"}', values: 0x10}
+      - {series: 'engine_pool_svc_client_complaints{pool="bad", rank="0"}', values: 1x10}
+      - {series: 'engine_pool_svc_client_complaints{pool="good", rank="0"}', values: 0x10}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: DaosLinkBroken
+        exp_alerts:
+          - exp_labels: {severity: critical, pool: bad}
+            exp_annotations: {summary: 'Requests between ranks fail. Run: dmg pool query bad'}
+      - eval_time: 6m
+        alertname: DaosRankStalled
+        exp_alerts:
+          - exp_labels: {severity: critical, pool: bad}
+            exp_annotations: {summary: 'A disk or a target does not respond. Run: dmg pool query bad'}
+      - eval_time: 6m
+        alertname: DaosRankRolledBack
+        exp_alerts:
+          - exp_labels: {severity: critical, pool: bad}
+            exp_annotations: {summary: 'The storage of a rank has gone back in time. Run: dmg pool query bad'}
+      - eval_time: 6m
+        alertname: DaosWritesHanging
+        exp_alerts:
+          - exp_labels: {severity: warning, pool: bad}
+            exp_annotations: {summary: 'Writes take more than 5 s. Run: dmg pool query bad'}
+      - eval_time: 6m
+        alertname: DaosWritesFailing
+        exp_alerts:
+          - exp_labels: {severity: critical, pool: bad}
+            exp_annotations: {summary: 'Writes fail. Run: dmg pool query bad'}
+      - eval_time: 6m
+        alertname: DaosClientsFailing
+        exp_alerts:
+          - exp_labels: {severity: warning, pool: bad}
+            exp_annotations: {summary: 'Clients give up requests. Run: dmg pool query bad'}

@@ -49,6 +49,48 @@ groups:
         annotations:
           summary: 'A pool has lost redundancy. Run: dmg pool query {{ $labels.pool }}'
 
+      - alert: DaosLinkBroken
+        expr: max by (job, pool) (engine_pool_svc_broken_links) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Requests between ranks fail. Run: dmg pool query {{ $labels.pool }}'
+
+      - alert: DaosRankStalled
+        expr: max by (job, pool) (engine_pool_svc_stalled_ranks) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'A disk or a target does not respond. Run: dmg pool query {{ $labels.pool }}'
+
+      - alert: DaosRankRolledBack
+        expr: max by (job, pool) (engine_pool_svc_rolled_back_ranks) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The storage of a rank has gone back in time. Run: dmg pool query {{ $labels.pool }}'
+
+      - alert: DaosWritesHanging
+        expr: max by (job, pool) (engine_pool_svc_slow_ranks) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Writes take more than 5 s. Run: dmg pool query {{ $labels.pool }}'
+
+      - alert: DaosWritesFailing
+        expr: max by (job, pool) (engine_pool_svc_failing_ranks) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Writes fail. Run: dmg pool query {{ $labels.pool }}'
+
+      - alert: DaosClientsFailing
+        expr: max by (job, pool) (engine_pool_svc_client_complaints) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Clients give up requests. Run: dmg pool query {{ $labels.pool }}'
+
       - alert: DaosRebuildFailed
         expr: max by (job, pool) (engine_pool_rebuild_errno) > 0
         for: 5m
