@@ -1,4 +1,5 @@
 import type { Container, Tx, UpdateIod } from '@daos/client';
+import { objectIdClass, objectIdType, type ObjectId } from '@daos/common';
 
 import { ByteBudget } from './byte_budget.js';
 import type { FailureScope } from './failure_scope.js';
@@ -16,6 +17,7 @@ const RECX_BYTES = 16;
 
 /** Stores values concurrently. A failure is reported to the scope, and thrown by the next call. */
 export class ValueWriter {
+  private readonly fitting = new Set<string>();
   private readonly budget = new ByteBudget(BYTES_IN_FLIGHT);
   private batch: ValueRecord[] = [];
   private batchBytes = 0;
@@ -65,10 +67,19 @@ export class ValueWriter {
 
   private update(tx: Tx | undefined, record: ValueRecord): Promise<void> {
     const { oid, dkey, akey, data: value } = record;
+    this.checkFits(oid);
     const iod: UpdateIod =
       record.kind === 'single'
         ? { akey, type: 'single', value }
         : { akey, type: 'array', recordSize: record.recordSize, recxs: record.recxs, value };
     return this.container.objOpen(oid).update(tx, dkey, [iod], { signal: this.scope.signal });
+  }
+
+  /** Applies the rule for new objects: DER_INVAL for an erasure code with more shards than there are fault domains in service. */
+  private checkFits(oid: ObjectId): void {
+    const { name } = objectIdClass(oid);
+    if (!name.startsWith('EC_') || this.fitting.has(name)) return;
+    this.container.generateOid({ hi: 0n, lo: 1n }, objectIdType(oid), { class: name.replace(/G\w+$/, 'G1') });
+    this.fitting.add(name);
   }
 }
