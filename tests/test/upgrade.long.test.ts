@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { mkdtemp, readFile, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -14,6 +14,8 @@ import { WORKSPACE, outsideNx, runCommand } from '../src/index.js';
 
 /** The oldest build whose systems have to go on with this one. */
 const OLD_COMMIT = '9f29beb';
+/** The last build without leases. */
+const RECENT_COMMIT = '01ccceaa';
 const MINUTE_MS = 60_000;
 /** A client that has waited so long connects anew. */
 const PATIENCE_MS = 10_000;
@@ -29,6 +31,7 @@ async function withContainer<T>(agentDir: string, use: (cont: Container) => Prom
 
 /** Clients that write one key after another, each into a store of its own, and connect anew whenever the system was away. */
 class Writers {
+  readonly errors: unknown[] = [];
   private readonly acknowledged: number[];
   private readonly writing: Promise<unknown>;
   private isOver = false;
@@ -36,18 +39,19 @@ class Writers {
   private constructor(
     private readonly agentDir: string,
     private readonly oids: readonly ObjectId[],
+    private readonly timeoutMs: number,
   ) {
     this.acknowledged = oids.map(() => 0);
     this.writing = Promise.all(oids.map((oid, writer) => this.write(oid, writer)));
   }
 
   /** In a new container with two replicas of everything. */
-  static async start(agentDir: string): Promise<Writers> {
+  static async start(agentDir: string, timeoutMs = PATIENCE_MS): Promise<Writers> {
     const args = ['container', 'create', 'tank', 'kept', '--properties=rd_fac:1,rd_lvl:rank'];
     expect(await runCommand('daos', 'daos', args, { env: { DAOS_AGENT_DRPC_DIR: agentDir } })).toMatchObject({ code: 0 });
     // old engines know no stores with names
     const make = (cont: Container) => Promise.all([0, 1, 2, 3].map(async () => (await cont.kvCreate()).oid));
-    const writers = new Writers(agentDir, await withContainer(agentDir, make));
+    const writers = new Writers(agentDir, await withContainer(agentDir, make), timeoutMs);
     await writers.progress();
     return writers;
   }
@@ -76,11 +80,14 @@ class Writers {
         const kv = cont.kvOpen(oid, { mode: 'rw' });
         while (!this.isOver) {
           const next = this.acknowledged[writer] ?? 0;
-          await kv.put(`${next}`, `${writer}:${next}`, { timeoutMs: PATIENCE_MS });
+          await kv.put(`${next}`, `${writer}:${next}`, { timeoutMs: this.timeoutMs });
           this.acknowledged[writer] = next + 1;
         }
       });
-      await writing.catch(() => sleep(200));
+      await writing.catch((error: unknown) => {
+        this.errors.push(error);
+        return sleep(200);
+      });
     }
   }
 }
@@ -118,6 +125,57 @@ class MixedSystem extends LocalSystem {
   }
 }
 
+async function build(commit: string, directory: string): Promise<void> {
+  // Its own build would spend minutes on checking types. The programs of the oldest commit run unbundled.
+  const script = `mkdir "$1"; git -C "$0" archive ${commit} | tar -x -C "$1"; cd "$1"
+    npm ci --ignore-scripts --prefer-offline --silent
+    node packages/native/scripts/build.mjs
+    for project in packages/* apps/server apps/engine apps/agent; do (cd "$project"; node "$0/scripts/build_package.mjs"); done
+    [ ${commit} = ${OLD_COMMIT} ] || for app in server engine agent; do (cd "apps/$app"; node ../../scripts/build_package.mjs --bundle); done`;
+  const child = spawn('sh', ['-ec', script, WORKSPACE, directory], { stdio: 'inherit', env: outsideNx() });
+  const [status] = (await once(child, 'close')) as [number | null];
+  if (status !== 0) throw new Error(`commit ${commit} could not be built: is this a clone with its history?`);
+}
+
+describe(`a system of three servers of commit ${RECENT_COMMIT}`, () => {
+  let folder: string;
+  let system: MixedSystem;
+
+  beforeAll(async () => {
+    folder = await mkdtemp(join(tmpdir(), 'daos-upgrade-'));
+    await build(RECENT_COMMIT, join(folder, 'old'));
+    system = new MixedSystem(join(folder, 'system'), join(folder, 'old'), 3);
+    await system.start();
+  }, 15 * MINUTE_MS);
+  afterAll(async () => {
+    await system.stop();
+    await rm(folder, { recursive: true, force: true });
+  });
+
+  const dmg = async (...args: string[]) => (await runCommand('dmg', 'dmg', ['-o', system.controlConfig, ...args])).stdout;
+
+  it(
+    'is upgraded and then restarted, one server after the other, without a property and without an error',
+    async () => {
+      await dmg('pool', 'destroy', '--force', '--recursive', 'tank');
+      await dmg('pool', 'create', '--size=1GB', 'tank');
+      const writers = await Writers.start(system.agentDir, MINUTE_MS);
+      for (const server of [2, 0, 1, 0]) {
+        await system.change(server, WORKSPACE);
+        await until(async () => /\[0-2\]\s+Joined/.test(await dmg('system', 'query')), 1000);
+        await until(async () => /disabled=0,(?![\s\S]*Problem)[\s\S]*redundancy: normal/.test(await dmg('pool', 'query', 'tank')), 1000);
+        await writers.progress();
+      }
+      await writers.finish();
+      expect(writers.errors).toEqual([]);
+      const logs = (await readdir(system.folder.logDir)).map((name) => readFile(join(system.folder.logDir, name), 'utf8'));
+      // The last restart, among new servers, has left the pool instead of holding up its writes.
+      expect((await Promise.all(logs)).join()).toMatch(/has left the pool for a planned stop/);
+    },
+    10 * MINUTE_MS,
+  );
+});
+
 describe(`a system of three servers of commit ${OLD_COMMIT}`, () => {
   let folder: string;
   let old: string;
@@ -126,15 +184,7 @@ describe(`a system of three servers of commit ${OLD_COMMIT}`, () => {
   beforeAll(async () => {
     folder = await mkdtemp(join(tmpdir(), 'daos-upgrade-'));
     old = chosen ?? join(folder, 'old');
-    if (chosen !== undefined) return;
-    // Its own build would spend minutes on checking types.
-    const script = `mkdir "$1"; git -C "$0" archive ${OLD_COMMIT} | tar -x -C "$1"; cd "$1"
-      npm ci --ignore-scripts --prefer-offline --silent
-      node packages/native/scripts/build.mjs
-      for project in packages/* apps/server apps/engine apps/agent; do (cd "$project"; node "$0/scripts/build_package.mjs"); done`;
-    const build = spawn('sh', ['-ec', script, WORKSPACE, old], { stdio: 'inherit', env: outsideNx() });
-    const [status] = (await once(build, 'close')) as [number | null];
-    if (status !== 0) throw new Error(`commit ${OLD_COMMIT} could not be built: is this a clone with its history?`);
+    if (chosen === undefined) await build(OLD_COMMIT, old);
   }, 15 * MINUTE_MS);
   afterAll(() => rm(folder, { recursive: true, force: true }));
   beforeEach(async () => {

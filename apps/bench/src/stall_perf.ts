@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { daosInit, type Container, type KvObject } from '@daos/client';
-import { LocalSystem, POOL_LABEL } from '@daos/local-app';
+import { CONTAINER_LABEL, LocalSystem, POOL_LABEL } from '@daos/local-app';
 import Table from 'cli-table3';
 import { Command, InvalidArgumentError, Option } from 'commander';
 
@@ -31,6 +31,7 @@ interface StallPerfOptions {
   readonly faults: readonly string[];
   readonly dir: string;
   readonly env: Readonly<Record<string, string>>;
+  readonly mixed?: boolean;
   readonly json?: boolean;
 }
 
@@ -90,13 +91,14 @@ async function measureOn(cont: Container, fault: string, system: LocalSystem): P
   }
 }
 
-async function measureFault(fault: string, { dir: parent, env }: StallPerfOptions): Promise<Stall[]> {
+async function measureFault(fault: string, { dir: parent, env, mixed }: StallPerfOptions): Promise<Stall[]> {
   const dir = await mkdtemp(join(parent, 'stall_perf-'));
   const system = new LocalSystem({ dir: join(dir, 'system'), servers: SERVERS, targets: 1, engineEnv: env });
   try {
     await system.start();
     await using daos = await daosInit({ agentDir: system.agentDir });
     const pool = await daos.poolConnect(POOL_LABEL);
+    if (!mixed) await pool.contDestroy(CONTAINER_LABEL);
     await pool.contCreate({ label: 'stalls', props: { rd_fac: '1', rd_lvl: '1' } });
     return await measureOn(await pool.contOpen('stalls', { mode: 'rw' }), fault, system);
   } finally {
@@ -121,6 +123,7 @@ export async function main(argv: readonly string[]): Promise<void> {
     )
     .option('-D, --dir <dir>', "directory for the systems' storage", tmpdir())
     .option('--env <name=value...>', 'environment of the engines, such as CRT_EVENT_DELAY=1', withVariable, {})
+    .option('--mixed', 'keep a container without redundancy in the pool')
     .option('--json', 'print one JSON object per result')
     .parse([...argv])
     .opts<StallPerfOptions>();
