@@ -99,6 +99,7 @@ export async function bundleLibrary(directory) {
     bundle: true,
     splitting: true,
     packages: 'external',
+    banner: { js: REQUIRE },
     format: 'esm',
     platform: 'node',
     target: 'node20',

@@ -15,7 +15,14 @@ export function hasDpkg() {
   return spawnSync('dpkg-deb', ['--version']).status === 0;
 }
 
-/** Packs a tree; returns the file. `quick`: compresses nothing. */
+/**
+ * Packs a tree; returns the file. `quick`: compresses nothing.
+ * @param {string} root
+ * @param {{ name: string, summary: string, unit?: string, user?: string, depends?: string[], recommends?: string[], hasLibraries?: boolean }} definition
+ * @param {string} version
+ * @param {string} release
+ * @param {{ quick?: boolean | undefined }} [options]
+ */
 export function makeDeb(
   root,
   { name, summary, unit, user, depends = [], recommends = [], hasLibraries },

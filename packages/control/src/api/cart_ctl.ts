@@ -11,7 +11,7 @@ const CART_CTL = unaryMethod('/ctl.CtlSvc/CartCtl', CartCtlReq, CartCtlResp);
 export async function cartCtlChange(client: ControlClient, rank: number, opcode: number, request: Uint8Array): Promise<void> {
   const member = (await systemQuery(client, { failOnUnavailable: true })).members.find((one) => one.rank === rank);
   if (!member) throw new DaosError('OOG', `rank ${rank} is not in the system`);
-  const { answers, errors } = await client.callHosts(CART_CTL, { sys: client.sys, rank, opcode, request }, [member.addr], {});
+  const { answers, errors } = await client.callHosts(CART_CTL, { sys: client.sys, rank, opcode, request: Buffer.from(request) }, [member.addr], {});
   const response = answers[0]?.response;
   if (!response) throw new DaosError('UNREACH', `the server of rank ${rank}: ${errors.entries()[0]?.text}`);
   if (response.status !== 0) throw DaosError.fromStatus(response.status, response.detail);

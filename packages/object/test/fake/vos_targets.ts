@@ -171,7 +171,6 @@ class VosTarget {
       dtxMarkCommittable: (id) => {
         container().dtxMarkCommittable(id);
       },
-      dtxSetFlags: (id, flags) => container().dtxSetFlags(id, flags),
       flush: () => this.pool.flush(),
     };
     const container = (): VosContainer => this.container;

@@ -253,7 +253,10 @@ export interface PoolQueryResp {
   mdOnSsdActive: boolean;
   selfHealPolicy: string;
   sysSelfHealPolicy: string;
-  health: PoolHealth | undefined;
+  health:
+    | PoolHealth
+    | undefined;
+  /** 1002 is taken by FailureDetail. */
   transactions: PoolTransactions | undefined;
 }
 
@@ -3431,7 +3434,7 @@ export const PoolQueryResp: MessageFns<PoolQueryResp> = {
       PoolHealth.encode(message.health, writer.uint32(8010).fork()).join();
     }
     if (message.transactions !== undefined) {
-      PoolTransactions.encode(message.transactions, writer.uint32(8018).fork()).join();
+      PoolTransactions.encode(message.transactions, writer.uint32(8026).fork()).join();
     }
     return writer;
   },
@@ -3659,8 +3662,8 @@ export const PoolQueryResp: MessageFns<PoolQueryResp> = {
             message.health = PoolHealth.decode(reader, reader.uint32());
             continue;
           }
-          case 1002: {
-            if (tag !== 8018) {
+          case 1003: {
+            if (tag !== 8026) {
               break;
             }
 
