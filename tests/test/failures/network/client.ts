@@ -28,7 +28,7 @@ async function record(kind: Operation['kind'], key: string, value: number, run: 
     (result) => ({ value: kind === 'write' ? value : Number(result ?? 0) }),
     (error: unknown) => ({ value, error: String(error) }),
   );
-  process.send!({ kind, key, startMs, endMs: nowMs(), ...outcome } satisfies Operation);
+  process.send!({ kind, client: self, key, startMs, endMs: nowMs(), ...outcome } satisfies Operation);
 }
 
 function register(name: string, write: (key: string, text: string) => Promise<unknown>, read: (key: string) => Promise<unknown>) {

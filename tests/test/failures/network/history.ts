@@ -1,6 +1,7 @@
 /** The times are of the machine's monotonic clock. A write with an error may or may not have taken effect. */
 export interface Operation {
   readonly kind: 'write' | 'read' | 'sum' | 'names';
+  readonly client: string;
   readonly key: string;
   readonly value: number;
   readonly startMs: number;
@@ -9,18 +10,21 @@ export interface Operation {
 }
 
 /**
- * The operations that no linearizable system can explain. Each register has one writer, whose values rise. So a read must return a value
+ * The operations that no linearizable system can explain, each with those that contradict it. Each register has one writer, whose values rise. So a read must return a value
  * that was being written by its end, and none below what any operation had established before its start: that also catches a failed write
  * that takes effect after a later one.
  */
-export function violations(history: readonly Operation[]): Operation[] {
+export function violations(history: readonly Operation[]): Operation[][] {
   const byKey = new Map<string, Operation[]>();
   for (const operation of history) (byKey.get(operation.key) ?? byKey.set(operation.key, []).get(operation.key)!).push(operation);
-  return history.filter(({ kind, key, value, startMs, endMs, error }) => {
-    if (error !== undefined || kind === 'write') return false;
-    if (kind !== 'read') return value !== (kind === 'sum' ? 0 : 1);
+  return history.flatMap((operation) => {
+    const { kind, key, value, startMs, endMs, error } = operation;
+    if (error !== undefined || kind === 'write') return [];
+    if (kind !== 'read') return value === (kind === 'sum' ? 0 : 1) ? [] : [[operation]];
     const others = byKey.get(key)!;
-    const wasWritten = value === 0 || others.some((other) => other.kind === 'write' && other.value === value && other.startMs < endMs);
-    return !wasWritten || others.some((other) => other.error === undefined && other.endMs < startMs && other.value > value);
+    const write = others.find((other) => other.kind === 'write' && other.value === value && other.startMs < endMs);
+    if (!write && value !== 0) return [[operation]];
+    const newer = others.find((other) => other.error === undefined && other.endMs < startMs && other.value > value);
+    return newer ? [[operation, ...others.filter((other) => other.value === newer.value && other.startMs < endMs)]] : [];
   });
 }
