@@ -2,7 +2,7 @@ export { DAOS_VERSION } from './daos_version.js';
 export { buildText, commandDirectory, currentBuild, programScript, versionLine, type Build } from './installation.js';
 export { DER, DER_UNKNOWN, derDescription, derName, type DerName } from './der.js';
 export { DaosError, daosErrorFrom, isDaosError } from './error.js';
-export { Retry, isTransient, isUnreachable, pause, retrying, type RetryClock, type RetryRules } from './retry.js';
+export { Retry, isConnectionRefused, isTransient, isUnreachable, pause, retrying, type RetryClock, type RetryRules } from './retry.js';
 export {
   HLC_EPSILON_DEFAULT,
   Hlc,

@@ -64,6 +64,11 @@ export function isUnreachable(error: unknown): error is DaosError {
   return Retry.isUnreachable(error);
 }
 
+/** The peer's host is up, and nothing listens on the port. The text is examined because the cause does not survive every hop. */
+export function isConnectionRefused(error: unknown): boolean {
+  return isDaosError(error, 'UNREACH') && error.detail.includes('ECONNREFUSED');
+}
+
 /** `Retry.isTransient`, as a type guard. */
 export function isTransient(error: unknown): error is DaosError {
   return Retry.isTransient(error);

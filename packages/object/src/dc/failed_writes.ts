@@ -1,5 +1,5 @@
 import type { Endpoint } from '@daos/cart';
-import { DaosError, Retry, isDaosError, objectIdIsNil, objectIdToString, pause } from '@daos/common';
+import { DaosError, Retry, isConnectionRefused, isDaosError, objectIdIsNil, objectIdToString, pause } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
 
 import { OBJ_CANCEL, type ObjHead } from '../rpc.js';
@@ -72,7 +72,7 @@ async function cancel({ pool }: DcCont, { endpoint, head, deadlineMs }: Unanswer
       return;
     } catch (error) {
       // Where nothing listens, the process that had the request is gone. A closed handle modifies nothing.
-      if (/ECONNREFUSED/.test(String(error)) || isDaosError(error, 'NO_HDL', 'NONEXIST')) return;
+      if (isConnectionRefused(error) || isDaosError(error, 'NO_HDL', 'NONEXIST')) return;
       await pause(Retry.isSilent(error) ? CANCEL_PAUSE_MS : Math.min(CANCEL_TIMEOUT_MS, leftMs()));
     }
   }

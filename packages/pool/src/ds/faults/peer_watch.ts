@@ -1,5 +1,5 @@
 import { TAG_SYSTEM, protoQuery, targetTag, type Endpoint } from '@daos/cart';
-import { Retry, pause } from '@daos/common';
+import { Retry, isConnectionRefused, pause } from '@daos/common';
 import type { Xstream } from '@daos/engine';
 
 import { POOL_LEASE } from '../../lease_rpc.js';
@@ -58,7 +58,7 @@ export class PeerWatch {
       tags.map((tag) =>
         protoQuery(this.xs.cart, { rank, tag }, MODULE, [VERSION], options).then(
           () => undefined,
-          (error: unknown) => (Retry.isSilent(error) ? { rank, tag, isRefused: /ECONNREFUSED/.test(String(error)) } : undefined),
+          (error: unknown) => (Retry.isSilent(error) ? { rank, tag, isRefused: isConnectionRefused(error) } : undefined),
         ),
       ),
     );
