@@ -24,7 +24,12 @@ export function violations(history: readonly Operation[]): Operation[][] {
     const others = byKey.get(key)!;
     const write = others.find((other) => other.kind === 'write' && other.value === value && other.startMs < endMs);
     if (!write && value !== 0) return [[operation]];
-    const newer = others.find((other) => other.error === undefined && other.endMs < startMs && other.value > value);
+    const newer = others.find((other) => establishes(other) && other.endMs < startMs && other.value > value);
     return newer ? [[operation, ...others.filter((other) => other.value === newer.value && other.startMs < endMs)]] : [];
   });
+}
+
+/** The kernel shows a write to the readers of its own mount before the write returns. So what they read need not be stored yet. */
+function establishes({ kind, key, client, error }: Operation): boolean {
+  return error === undefined && !(kind === 'read' && key.startsWith(`file ${client}.`));
 }
