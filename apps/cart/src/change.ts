@@ -10,8 +10,7 @@ export async function changeAsAdministrator(rank: number, opcode: number, reques
     using client = new ControlClient(await loadControlConfig());
     await cartCtlChange(client, rank, opcode, request);
   } catch (cause) {
-    if (cause instanceof DaosError) throw cause;
-    const remedy = 'only an administrator can change an engine; run this where dmg works';
-    throw new DaosError('NO_PERM', `${remedy}: ${describeError(cause)}`, { cause });
+    const remedy = 'a change needs the configuration and the certificate of dmg';
+    throw new DaosError(cause instanceof DaosError ? cause.der : 'MISC', `${describeError(cause)} (${remedy})`, { cause });
   }
 }

@@ -68,7 +68,7 @@ export const MgmtMethod = {
   POOL_REBUILD_STOP: 251,
   POOL_SELF_HEAL_EVAL: 252,
   /** Not in DAOS. */
-  CART_CTL: 290,
+  CART_CTL: 295,
 } as const;
 
 export const SrvMethod = {

@@ -79,7 +79,7 @@ describe('methods', () => {
     expect(MgmtSvcService.poolCreate.path).toBe('/mgmt.MgmtSvc/PoolCreate');
     expect(CtlSvcService.setEngineLogMasks.path).toBe('/ctl.CtlSvc/SetEngineLogMasks');
     expect(Object.keys(MgmtSvcService)).toHaveLength(53);
-    expect(Object.keys(CtlSvcService)).toHaveLength(15);
+    expect(Object.keys(CtlSvcService)).toHaveLength(16);
   });
 
   it('unaryMethod serialises like the service definition', () => {

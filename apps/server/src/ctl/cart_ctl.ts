@@ -6,6 +6,6 @@ import type { ServerContext } from '../context.js';
 /** Hands an administrator's `cart_ctl` command to the engine of a rank on this host. */
 export async function cartCtl({ harness }: ServerContext, request: CartCtlReq): Promise<CartCtlResp> {
   const instance = harness.instances.find(({ rank, state }) => rank === request.rank && state === 'Ready');
-  if (instance) return instance.requireClient().cartCtl(request);
-  return { status: new DaosError('UNREACH').status, detail: `rank ${request.rank} is not running` };
+  if (!instance) throw new DaosError('UNREACH', `rank ${request.rank} is not running`);
+  return instance.requireClient().cartCtl(request);
 }

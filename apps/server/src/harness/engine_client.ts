@@ -67,13 +67,8 @@ export class EngineClient {
     return errors;
   }
 
-  /** The status is the caller's to interpret. */
-  async cartCtl(request: CartCtlReq): Promise<CartCtlResp> {
-    const body = encodeMessage(CartCtlReq, request);
-    return decode(
-      CartCtlResp,
-      await this.drpc(this.socketPath, DrpcModule.MGMT, MgmtMethod.CART_CTL, body, { timeoutMs: CALL_TIMEOUT_MS }),
-    );
+  cartCtl(request: CartCtlReq): Promise<CartCtlResp> {
+    return this.call(MgmtMethod.CART_CTL, CartCtlReq, request, CartCtlResp);
   }
 
   /** All metrics of the engine. */

@@ -7,12 +7,15 @@ import { systemQuery } from './system.js';
 
 const CART_CTL = unaryMethod('/ctl.CtlSvc/CartCtl', CartCtlReq, CartCtlResp);
 
-/** Has the server of a rank hand it the encoded request of a modifying `cart_ctl` RPC. Throws the engine's error. */
+/** Has the server of a rank hand it the encoded request of a modifying `cart_ctl` RPC. */
 export async function cartCtlChange(client: ControlClient, rank: number, opcode: number, request: Uint8Array): Promise<void> {
   const member = (await systemQuery(client, { failOnUnavailable: true })).members.find((one) => one.rank === rank);
   if (!member) throw new DaosError('OOG', `rank ${rank} is not in the system`);
-  const { answers, errors } = await client.callHosts(CART_CTL, { sys: client.sys, rank, opcode, request: Buffer.from(request) }, [member.addr], {});
-  const response = answers[0]?.response;
-  if (!response) throw new DaosError('UNREACH', `the server of rank ${rank}: ${errors.entries()[0]?.text}`);
-  if (response.status !== 0) throw DaosError.fromStatus(response.status, response.detail);
+  const { answers, errors } = await client.callHosts(
+    CART_CTL,
+    { sys: client.sys, rank, opcode, request: Buffer.from(request) },
+    [member.addr],
+    {},
+  );
+  if (answers.length === 0) throw new Error(`rank ${rank}: ${errors.entries()[0]?.text}`);
 }

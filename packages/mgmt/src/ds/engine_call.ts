@@ -87,13 +87,8 @@ export function engineMethods(xs: Xstream, group: GroupDistribution): ReadonlyMa
     [
       MgmtMethod.CART_CTL,
       drpcMethod('CART_CTL', CartCtlReq, CartCtlResp, async ({ opcode, request }) => {
-        try {
-          await xs.ctlChange(opcode, request);
-          return {};
-        } catch (error) {
-          if (!(error instanceof DaosError)) throw error;
-          return { status: error.status, detail: error.detail };
-        }
+        await xs.ctlChange(opcode, request);
+        return {};
       }),
     ],
   ]);

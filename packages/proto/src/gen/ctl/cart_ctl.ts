@@ -18,7 +18,6 @@ export interface CartCtlReq {
 
 export interface CartCtlResp {
   status: number;
-  detail: string;
 }
 
 function createBaseCartCtlReq(): CartCtlReq {
@@ -113,16 +112,13 @@ export const CartCtlReq: MessageFns<CartCtlReq> = {
 };
 
 function createBaseCartCtlResp(): CartCtlResp {
-  return { status: 0, detail: "" };
+  return { status: 0 };
 }
 
 export const CartCtlResp: MessageFns<CartCtlResp> = {
   encode(message: CartCtlResp, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.status !== 0) {
       writer.uint32(8).int32(message.status);
-    }
-    if (message.detail !== "") {
-      writer.uint32(18).string(message.detail);
     }
     return writer;
   },
@@ -148,14 +144,6 @@ export const CartCtlResp: MessageFns<CartCtlResp> = {
             message.status = reader.int32();
             continue;
           }
-          case 2: {
-            if (tag !== 18) {
-              break;
-            }
-
-            message.detail = reader.string();
-            continue;
-          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -174,7 +162,6 @@ export const CartCtlResp: MessageFns<CartCtlResp> = {
   fromPartial(object: DeepPartial<CartCtlResp>): CartCtlResp {
     const message = createBaseCartCtlResp();
     message.status = object.status ?? 0;
-    message.detail = object.detail ?? "";
     return message;
   },
 };
