@@ -13,12 +13,16 @@ describe('a write that has failed without a reply', () => {
   it('is cancelled at its leader before the next write to the object is sent, and holds up no other object', async () => {
     const abort = new AbortController();
     let acknowledge: (() => void) | undefined;
-    const system = new ScriptedCont(async ({ name, data }) => {
-      if (name === 'OBJ_CANCEL') await new Promise<void>((resolve) => (acknowledge = resolve));
+    const cancelled: bigint[] = [];
+    const system = new ScriptedCont(({ data }) => {
       if (data !== 'A') return undefined;
       abort.abort();
       return new DaosError('CANCELED');
     });
+    system.onCancel = ({ dtiHlc }) => {
+      cancelled.push(dtiHlc);
+      return new Promise((resolve) => (acknowledge = resolve));
+    };
     const [object, other] = [system.open(), system.open()];
     await expect(put(object, 'A', { signal: abort.signal })).rejects.toMatchObject({ der: 'CANCELED' });
     const next = put(object, 'B');
@@ -28,7 +32,7 @@ describe('a write that has failed without a reply', () => {
     expect(system.of('OBJ_UPDATE').map(({ data }) => data)).toEqual(['A', 'C']);
     acknowledge!();
     await next;
-    expect(system.of('OBJ_CANCEL').map(({ head }) => head.dtiHlc)).toEqual([system.asked[0]!.head.dtiHlc]);
+    expect(cancelled).toEqual([system.asked[0]!.head.dtiHlc]);
   });
 
   it('gets no further try on the target after its cancellation or its deadline', async () => {

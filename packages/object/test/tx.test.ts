@@ -313,7 +313,7 @@ describe('the life of a transaction', () => {
     const other = new DcTx(unheard.cont);
     await put(unheard.open(), 'd', 'v', other);
     await expect(other.commit()).rejects.toThrow(/DER_EP_OLD.*can no longer be determined/);
-    expect(unheard.asked.filter(({ name }) => name !== 'OBJ_CANCEL')).toHaveLength(2);
+    expect(unheard.asked).toHaveLength(2);
   });
 
   it('takes only as much as one message carries', async () => {
@@ -424,7 +424,7 @@ describe('a modification of its own', () => {
       for (const doubt of ['TIMEDOUT', 'HG', 'INPROGRESS', 'OOG'] as const) {
         const unheard = answers(doubt, 'EP_OLD');
         await expect(put(unheard.open(), 'd', 'v', undefined, flags)).rejects.toThrow(/DER_EP_OLD.*can no longer be determined/);
-        expect(unheard.asked.filter(({ name }) => name !== 'OBJ_CANCEL')).toHaveLength(2);
+        expect(unheard.asked).toHaveLength(2);
       }
     }
   });

@@ -20,6 +20,8 @@ export type Answer = Readonly<Record<string, unknown>> | DaosError | undefined;
 /** An open container whose targets answer what the test says: for what the client half decides on its own. */
 export class ScriptedCont {
   readonly asked: Asked[] = [];
+  /** Cancellations follow failed writes in the background, so they are kept out of `asked`. */
+  onCancel: (head: ObjHead) => Promise<void> = () => Promise.resolve();
   map: PoolMap;
   readonly cont: DcCont;
   private lo = 1n;
@@ -85,6 +87,10 @@ export class ScriptedCont {
     const { head } = input as unknown as ObjCpdIn;
     const data = Buffer.concat([options?.data ?? []].flat() as Uint8Array[]).toString();
     const asked: Asked = { name: rpc.name, to, head, input: input as unknown as ObjCpdIn, data };
+    if (rpc.name === 'OBJ_CANCEL') {
+      await this.onCancel(head);
+      return { output: {} as Rep, data: Buffer.alloc(0) };
+    }
     this.asked.push(asked);
     const answer = await this.answer(asked, this.of(rpc.name).length);
     if (answer instanceof DaosError) throw answer;
