@@ -76,8 +76,7 @@ async function checkPool(client: ControlClient, listed: PoolInfo, signal: AbortS
 
 function statusOf(info: PoolInfo, { data = 0, poolService = 0 }: Tolerance): PoolStatus {
   if (data < 0 || poolService < 0) return 'unavailable';
-  // A rebuild is routine only while a further failure would be tolerated, and while it advances.
-  if (info.rebuild?.derivedState === 'busy' && (data > 0 || !info.rebuild.degraded) && !isRebuildStalled(info)) return 'rebuilding';
+  if (info.rebuild?.derivedState === 'busy' && !isRebuildStalled(info)) return 'rebuilding';
   return isPoolHealthy(info) ? 'healthy' : 'degraded';
 }
 

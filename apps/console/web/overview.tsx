@@ -21,7 +21,9 @@ function summaryOf({ status, tolerance }: HealthReport): string {
 
 /** `health` is undefined until the first report. */
 export function StatusBanner({ health }: { readonly health: HealthReport | undefined }): ReactNode {
-  const { label, tone } = health ? STATUS[health.status] : ({ label: 'Connecting', tone: 'idle' } as const);
+  const { label, tone: usual } = health ? STATUS[health.status] : ({ label: 'Connecting', tone: 'idle' } as const);
+  // A rebuild is routine only while a further failure would be tolerated.
+  const tone = health?.status === 'rebuilding' && health.tolerance.data === 0 ? 'warn' : usual;
   const { problems = [], pools = [] } = health ?? {};
   const command = problems[0]?.command;
   return (
