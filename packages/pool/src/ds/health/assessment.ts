@@ -40,6 +40,7 @@ const PROBLEM_FINDERS = [
   reportedFaults,
   rebuildProblems,
   absentRanks,
+  heldRebuild,
   excludedRanks,
   queuedRanks,
   uncleanContainers,
@@ -88,16 +89,16 @@ function rebuildProblems({ rebuild, map, name, holdMs = 0 }: HealthFacts): PoolP
   if (map.targetsByStatus(UP | DOWN | DRAIN).length === 0) return [];
   if (rebuildIsStopped(rebuild)) return [{ text: 'the rebuild was stopped', command: start }];
   if (rebuild.state !== 'busy') return [{ text: 'a self_heal policy holds the rebuild back', command: start }];
-  if (holdMs > 0) {
-    return [
-      {
-        text: `writes go on without the excluded ranks; a rebuild starts in ${Math.ceil(holdMs / 1000)} s unless they return`,
-        command: start,
-      },
-    ];
-  }
+  if (holdMs > 0) return [];
   const failure = rebuild.errorStatus === 0 ? '' : ` again, after it failed with ${DaosError.fromStatus(rebuild.errorStatus).message}`;
   return [{ text: `data is being rebuilt${failure}`, command: `dmg pool query --watch ${name}` }];
+}
+
+/** It comes after the absent ranks, whose return is the cheaper remedy. */
+function heldRebuild({ rebuild, map, name, holdMs = 0 }: HealthFacts): PoolProblem[] {
+  if (holdMs === 0 || rebuild.state !== 'busy' || map.targetsByStatus(ComponentStatus.DOWN).length === 0) return [];
+  const text = `writes go on without the excluded ranks; a rebuild starts in ${Math.ceil(holdMs / 1000)} s unless they return`;
+  return [{ text, command: `dmg pool rebuild start ${name}` }];
 }
 
 function absentRanks({ returns, name }: HealthFacts): PoolProblem[] {
