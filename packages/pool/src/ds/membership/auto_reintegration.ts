@@ -1,4 +1,4 @@
-import { MapOp, PoolProp, isDaosError, uuidGenerate } from '@daos/common';
+import { MapOp, PoolProp, isDaosError, uuidGenerate, type DaosError } from '@daos/common';
 import { Upkeep, errorMessage, getLogger, parseUnsigned } from '@daos/gurt';
 import type { RdbTx } from '@daos/rdb';
 
@@ -19,7 +19,7 @@ const log = getLogger('pool');
 export class AutoReintegration {
   private readonly upkeep: Upkeep;
   /** By rank: why the last attempt failed. */
-  private readonly failures = new Map<number, string>();
+  private readonly failures = new Map<number, DaosError>();
 
   constructor(private readonly service: PoolService) {
     this.upkeep = new Upkeep(() => this.review(), { retryMs: REVIEW_MS, onFailure: (error) => this.complain(error) });
@@ -42,7 +42,8 @@ export class AutoReintegration {
   /** The ranks that failure detection has excluded, and why they are not back in the pool. */
   async pending(): Promise<RankReturn[]> {
     return (await this.plan()).map((entry) => {
-      const reason = entry.state === 'due' ? this.failures.get(entry.rank) : undefined;
+      if (this.isAway(entry.rank)) return { rank: entry.rank, targets: entry.targets, state: 'away' };
+      const reason = entry.state === 'due' ? this.failures.get(entry.rank)?.message : undefined;
       return reason === undefined ? entry : { ...entry, state: 'held', reason };
     });
   }
@@ -67,7 +68,7 @@ export class AutoReintegration {
       planReturns({
         map: service.map,
         absences: absencesLoad(tx),
-        isAlive: (rank) => service.host.isMember(rank) && !service.duties?.failures?.isAway(rank),
+        isAlive: (rank) => service.host.isMember(rank),
         nowMs: Date.now(),
         backoffMs: backoffSeconds === undefined ? undefined : 1000 * backoffSeconds,
         objection: this.objection(tx),
@@ -95,9 +96,15 @@ export class AutoReintegration {
       log.info(`pool ${service.uuid}: rank ${rank} has returned and is being reintegrated`);
     } catch (error) {
       if (!isDaosError(error) || isLeaderGone(error)) throw error;
-      if (this.failures.get(rank) !== error.message) log.warn(`pool ${service.uuid}: cannot reintegrate rank ${rank}: ${error.message}`);
-      this.failures.set(rank, error.message);
+      const isNew = this.failures.get(rank)?.message !== error.message;
+      this.failures.set(rank, error);
+      if (isNew && !this.isAway(rank)) log.warn(`pool ${service.uuid}: cannot reintegrate rank ${rank}: ${error.message}`);
     }
+  }
+
+  /** A rank that has lost the pool's storage renews no lease either, but it is back. */
+  private isAway(rank: number): boolean {
+    return this.service.duties?.failures?.isAway(rank) === true && !isDaosError(this.failures.get(rank), 'NONEXIST');
   }
 
   private complain(error: unknown): void {

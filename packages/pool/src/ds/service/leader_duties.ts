@@ -60,7 +60,7 @@ export class LeaderDuties {
   onRankEvent(event: RankEvent): void {
     this.selfHeal.onEvent(event);
     if (event.type !== 'ALIVE') return;
-    this.failures?.restarted(event.rank);
+    if (event.source === 'GRPMOD') this.failures?.restarted(event.rank);
     this.reintegration.request();
   }
 
