@@ -16,6 +16,8 @@ interface Run {
 function check(dir: string): Run {
   const { status, stdout, stderr } = spawnSync(process.execPath, ['scripts/vectors.mjs', dir, '--no-build'], {
     cwd: ROOT,
+    // It imports compiled modules by path, which must not be mixed with bundles.
+    env: { ...process.env, NODE_OPTIONS: '' },
     encoding: 'utf8',
   });
   return { status, lines: stdout.split('\n').filter((line) => line !== ''), stderr };
