@@ -60,6 +60,16 @@ export function makeDeb(
     write(join(control, 'shlibs'), shlibsOf(root, `${name} (>= ${version})`));
   }
   writeCopyright(root, name);
+  // Libraries and modules are loaded, never executed.
+  for (const entry of readdirSync(root, { recursive: true, withFileTypes: true })) {
+    if (entry.isFile() && /\.(js|node|so[.\d]*)$/.test(entry.name)) chmodSync(join(entry.parentPath, entry.name), 0o644);
+  }
+  if (name === 'daos-node') {
+    write(
+      join(root, 'usr/share/lintian/overrides', name),
+      "# Node.js's own build links zlib statically.\ndaos-node: embedded-library zlib *\n",
+    );
+  }
   write(join(root, 'usr/share/doc', name, 'changelog.gz'), gzipSync(changelogOf(name, version), { level: 9 }));
   const file = join(release, `${name}_${version}_${architecture}.deb`);
   const { status, stderr } = spawnSync(
