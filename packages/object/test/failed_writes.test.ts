@@ -2,7 +2,7 @@ import { DaosError, IodType, pause } from '@daos/common';
 import { until } from '@daos/gurt/testing';
 
 import { dcObjUpdate, type DcObject } from '../src/dc/index.js';
-import { Cancellations } from '../src/ds/cancellations.js';
+import { Cancellations } from '../src/ds/faults/cancellations.js';
 import type { ObjHead } from '../src/rpc.js';
 import { ScriptedCont } from './fake/scripted_cont.js';
 

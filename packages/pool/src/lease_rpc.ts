@@ -4,7 +4,6 @@ import { defineRpc, f, type MessageOf } from '@daos/cart';
 import { defineServiceRpc } from './service_rpc.js';
 
 const pool = { module: 2, version: 7 };
-const ofServers = { ...pool, callers: 'servers' } as const;
 
 /** Entries of each list in a report. */
 export const REPORT_ITEMS_MAX = 16;
@@ -61,7 +60,8 @@ export type LeaseGrant = MessageOf<typeof grant>;
 
 /** With `wantsMap`, a newer pool map follows the reply, and `service` says where it came from. */
 export const POOL_LEASE = defineRpc({
-  ...ofServers,
+  ...pool,
+  callers: 'servers',
   name: 'POOL_LEASE',
   index: 101,
   request: { pool: f.uuid, wantsMap: f.bool, ...renewal },
@@ -73,7 +73,8 @@ export type RankProbe = MessageOf<typeof probed>;
 
 /** Has a rank report its state, after it has tried all ports of `peers`. */
 export const POOL_PROBE = defineRpc({
-  ...ofServers,
+  ...pool,
+  callers: 'servers',
   name: 'POOL_PROBE',
   index: 102,
   request: { pool: f.uuid, peers: f.array(f.u32) },
@@ -81,11 +82,19 @@ export const POOL_PROBE = defineRpc({
 });
 
 /** Tells a rank that was rolled back that its outdated data is discarded. */
-export const POOL_DISCARDED = defineRpc({ ...ofServers, name: 'POOL_DISCARDED', index: 103, request: { pool: f.uuid }, reply: {} });
+export const POOL_DISCARDED = defineRpc({
+  ...pool,
+  callers: 'servers',
+  name: 'POOL_DISCARDED',
+  index: 103,
+  request: { pool: f.uuid },
+  reply: {},
+});
 
 /** A rank is about to stop. The reply names the map that excludes it; 0: it stays in the pool. */
 export const POOL_LEAVE = defineServiceRpc({
-  ...ofServers,
+  ...pool,
+  callers: 'servers',
   name: 'POOL_LEAVE',
   index: 104,
   request: { rank: f.u32 },
@@ -94,7 +103,8 @@ export const POOL_LEAVE = defineServiceRpc({
 
 /** `count` includes those that the list omits. A transaction counts once for each target that holds it. */
 export const POOL_LIST_DOUBTS = defineServiceRpc({
-  ...ofServers,
+  ...pool,
+  callers: 'servers',
   name: 'POOL_LIST_DOUBTS',
   index: 105,
   request: {},

@@ -18,7 +18,8 @@ import { DtxHandle, type KeyFlavours } from '@daos/vos';
 import { checksummerOf } from '../checksum.js';
 import { keyFlavours } from '../key_flavours.js';
 import { LeaseLevel, ObjFlag, type ObjAnswer, type ObjHead } from '../rpc.js';
-import { Cancellations } from './cancellations.js';
+import { Cancellations } from './faults/cancellations.js';
+import { WriteTrouble } from './faults/write_trouble.js';
 import { TargetLeases } from './lease/target_leases.js';
 import { ObjMetrics } from './metrics.js';
 import { ParticipantLists } from './participant_lists.js';
@@ -30,7 +31,6 @@ import { ShardClosings } from './shard_closings.js';
 import { SpaceWait } from './space_wait.js';
 import { Deposits } from './tx/deposits.js';
 import { WriteFence } from './write_fence.js';
-import { WriteTrouble } from './write_trouble.js';
 
 /** Finds the open container of a request on this target. */
 export type HandleLookup = typeof dsContHandleLookup;

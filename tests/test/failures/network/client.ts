@@ -1,9 +1,10 @@
-// The load of one client host: node client.js NUMBER MOUNT. It writes its own registers, reads everybody's, and reports each operation.
+// The load of one client host: node client.js NUMBER MOUNT SEED. It writes its own registers, reads everybody's, and reports each operation.
 import { open, readFile, readdir, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { daosInit } from '@daos/client';
+import { seededRandom } from '@daos/gurt';
 
 import type { Operation } from './history.js';
 
@@ -13,11 +14,12 @@ const KEYS = [0, 1, 2, 3];
 const PAUSE_MS = 300;
 /** Shorter than most faults, so that writes fail and later ones follow. */
 const SHORT = { timeoutMs: 6000 };
-const [self = '', mount = ''] = process.argv.slice(2);
+const [self = '', mount = '', seed] = process.argv.slice(2);
+const random = seededRandom(2 * Number(seed) + Number(self));
 const cont = await (await (await daosInit()).poolConnect('tank')).contOpen('home', { mode: 'rw' });
 const bank = await cont.kv('bank', { class: 'RP_2GX' });
 const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6;
-const pick = <T>(items: readonly T[]): T => items[Math.floor(Math.random() * items.length)]!;
+const pick = <T>(items: readonly T[]): T => items[random.below(items.length)]!;
 const valueOf = (n: number): string => `${n}`.padEnd(3000);
 let counter = 0;
 let isRunning = false;
@@ -51,7 +53,7 @@ const transfer = (): Promise<void> =>
       const balances = await Promise.all(
         ACCOUNTS.map(async (name) => Number((await bank.get(name, { tx, encoding: 'utf8', ...SHORT })) ?? 0)),
       );
-      const from = Math.floor(Math.random() * (ACCOUNTS.length - 1));
+      const from = random.below(ACCOUNTS.length - 1);
       await bank.put(ACCOUNTS[from]!, `${balances[from]! - 7}`, { tx });
       await bank.put(ACCOUNTS[from + 1]!, `${balances[from + 1]! + 7}`, { tx });
       return balances.reduce((sum, balance) => sum + balance);

@@ -93,7 +93,13 @@ function schedule(random: Random): (readonly [kind: string, seconds: number, vic
   beforeAll(async () => {
     await cluster.start();
     for (const [number, name] of CLIENTS.entries()) {
-      const command = [process.execPath, fileURLToPath(new URL('client.js', import.meta.url)), `${number}`, cluster.path(name, 'mount')];
+      const command = [
+        process.execPath,
+        fileURLToPath(new URL('client.js', import.meta.url)),
+        `${number}`,
+        cluster.path(name, 'mount'),
+        `${seed}`,
+      ];
       const client = cluster.hosts.spawn(name, command, { env: cluster.envOf(name), stdio: ['ignore', 'inherit', 'inherit', 'ipc'] });
       clients.push(client.on('message', (message) => typeof message === 'object' && history.push(message as Operation)));
       await idle(client);

@@ -1,7 +1,7 @@
 import { isDaosError, type Uuid } from '@daos/common';
 import type { TargetReport } from '@daos/pool/ds';
 
-import type { WriteFence } from './write_fence.js';
+import type { WriteFence } from '../write_fence.js';
 
 /** Notices writes that fail or hang on a target, at no cost to those that succeed. */
 export class WriteTrouble {

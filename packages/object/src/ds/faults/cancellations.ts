@@ -2,7 +2,7 @@ import type { RpcRequest } from '@daos/cart';
 import { DaosError } from '@daos/common';
 import { LruMap } from '@daos/gurt';
 
-import type { ObjHead } from '../rpc.js';
+import type { ObjHead } from '../../rpc.js';
 
 /** A cancellation is needed only until the deadline of its request. */
 const REMEMBERED_MAX = 65_536;
