@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { ControlClient, loadControlConfig, poolDestroy, poolList } from '@daos/control';
+import { ControlClient, loadControlConfig, poolDestroy, poolList, systemQuery } from '@daos/control';
 import { Administrator, CONTAINER_LABEL, LocalSystem, POOL_LABEL, ensureContainer } from '@daos/local-app';
 
 /**
@@ -15,6 +15,16 @@ export async function sharedSystem(targets: number | undefined, env: NodeJS.Proc
   const system = new LocalSystem({ dir });
   await (existsSync(dir) ? replacePools(system) : startHost([dir, `${targets ?? ''}`], env));
   return system;
+}
+
+/** Fails the suite that stopped or erased a shared system, instead of whichever suite the worker runs next. */
+export async function checkIntact(system: LocalSystem): Promise<void> {
+  using client = new ControlClient(await loadControlConfig(system.controlConfig));
+  const states = await systemQuery(client, { failOnUnavailable: true }).then(
+    ({ members }) => members.map(({ state }) => state).join(),
+    String,
+  );
+  if (states !== 'joined') throw new Error(`this suite left the shared system unusable (${states}): use TempSystem.start`);
 }
 
 async function startHost(args: readonly string[], env: NodeJS.ProcessEnv): Promise<void> {

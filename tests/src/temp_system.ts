@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { LocalSystem, type LocalSystemOptions } from '@daos/local-app';
 
 import { runCommand, type CommandOptions, type CommandResult } from './commands.js';
-import { sharedSystem } from './shared_system.js';
+import { checkIntact, sharedSystem } from './shared_system.js';
 import type { TestNetwork } from './test_network.js';
 
 /**
@@ -41,6 +41,7 @@ export class TempSystem {
   private constructor(
     readonly work: string,
     readonly system: LocalSystem,
+    private readonly isShared = false,
   ) {}
 
   static async start({ network, engineEnv, productionDefaults, ...options }: TempSystemOptions = {}): Promise<TempSystem> {
@@ -67,7 +68,7 @@ export class TempSystem {
   /** For a suite that neither stops nor reconfigures anything: see `sharedSystem`. */
   static async shared({ targets }: { readonly targets?: number } = {}): Promise<TempSystem> {
     const system = await sharedSystem(targets, { ...process.env, ...ENGINE_ENV });
-    const temp = new TempSystem(await mkdtemp(join(tmpdir(), 'daos-test-')), system);
+    const temp = new TempSystem(await mkdtemp(join(tmpdir(), 'daos-test-')), system, true);
     open.add(temp);
     return temp;
   }
@@ -103,6 +104,7 @@ export class TempSystem {
     open.delete(this);
     const orderly = await this.system.stop();
     await rm(this.work, { recursive: true, force: true });
+    if (this.isShared) await checkIntact(this.system);
     return orderly;
   }
 }

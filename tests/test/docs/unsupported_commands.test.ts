@@ -72,7 +72,7 @@ describe("the README's list of unsupported commands", () => {
   let acl: string;
 
   beforeAll(async () => {
-    temp = await TempSystem.shared({ targets: 1 });
+    temp = await TempSystem.start({ targets: 1 });
     process.env['DAOS_AGENT_DRPC_DIR'] = temp.system.agentDir;
     acl = join(temp.work, 'acl');
     await writeFile(acl, 'A::OWNER@:rwdtT\n');
