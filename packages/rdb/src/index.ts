@@ -1,4 +1,6 @@
 export { entryDecode, entryEncode, RdbOpcode, type RdbEntry, type RdbOperation } from './entry.js';
+export type { Marks } from './history/mark_file.js';
+export { ACCEPT_ROLLBACK, StorageHistory, type StorageState } from './history/storage_history.js';
 export type { KvsTable } from './kvs_table.js';
 export { KvsTree, KvsTreeView, KVS_TREE_EMPTY, type KvsTreeHead } from './kvs_tree.js';
 export { RDB_ROOT, rdbIntegerKey, rdbIntegerOf, rdbStringKey, type KvsClass, type RdbPath } from './path.js';

@@ -3,7 +3,7 @@ import { setMaxListeners } from 'node:events';
 import { DaosError, PoolMap, type Uuid } from '@daos/common';
 import { IvClassId, raiseRas, tlsKey, type IvWireClass, type Xstream } from '@daos/engine';
 import { getLogger } from '@daos/gurt';
-import { RdbReplica, RdbRouter } from '@daos/rdb';
+import { RdbReplica, RdbRouter, type StorageState } from '@daos/rdb';
 import { RsvcRegistry } from '@daos/rsvc';
 import type { VosPoolInfo } from '@daos/vos';
 
@@ -16,7 +16,6 @@ import { rankWatchOf, type RankWatch } from './faults/rank_watch.js';
 import { PoolIv } from './iv/pool_iv.js';
 import { POOL_PROP_KEY, poolPropClass } from './iv/prop_class.js';
 import { PoolLease } from './lease/pool_lease.js';
-import type { StorageState } from './lease/storage_history.js';
 import { LocalCaller } from './local_caller.js';
 import { poolGetProps } from './ops/props.js';
 import { closePoolMetrics, openSystemMetrics } from './shard/pool_metrics.js';

@@ -1,10 +1,9 @@
 import { ComponentStatus, DaosError, MapOp, poolMapBuild, poolMapUpdate, type PoolMap } from '@daos/common';
+import { StorageHistory, type Marks } from '@daos/rdb';
 import { SimRpc, type SimProcess, type SimRpcMessage, type Simulation } from '@daos/simulation';
 
 import { LeaseGrantor } from '../../src/ds/lease/grantor.js';
 import { LeaseHolder } from '../../src/ds/lease/lease_holder.js';
-import type { Marks } from '../../src/ds/lease/mark_file.js';
-import { StorageHistory } from '../../src/ds/lease/storage_history.js';
 import { NO_LEASE, type LeaseState } from '../../src/ds/lease/target_lease.js';
 import { LEASE_MS } from '../../src/ds/lease/terms.js';
 import type { LeaseGrant, LeaseRenewal, RankReport } from '../../src/lease_rpc.js';

@@ -1,7 +1,3 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-
 import { poolMapBuild } from '@daos/common';
 
 import { listDoubts } from '../../src/ds/faults/doubts.js';
@@ -9,7 +5,6 @@ import { planExclusions, type FaultFacts } from '../../src/ds/faults/exclusion_p
 import { coverLinks } from '../../src/ds/faults/link_cover.js';
 import { findFaults } from '../../src/ds/faults/problems.js';
 import { LeaseGrantor } from '../../src/ds/lease/grantor.js';
-import { MarkFile } from '../../src/ds/lease/mark_file.js';
 import { tally, type LeaseReply } from '../../src/ds/lease/tally.js';
 import { rebuildHoldMs } from '../../src/ds/membership/rebuild_hold.js';
 import type { LeaseGrant, RankReport } from '../../src/lease_rpc.js';
@@ -50,25 +45,6 @@ it('the horizon is the oldest open transaction of any rank, and unknown until al
 });
 
 describe('stored formats', () => {
-  const dir = mkdtempSync(join(tmpdir(), 'daos-marks-'));
-  afterAll(() => rmSync(dir, { recursive: true }));
-  const marks = { own: 0x1122_3344_5566n, peers: new Map([[7, 9n]]) };
-
-  it('a mark file of version 1 is written and read as frozen, and a damaged copy gives way to the other', async () => {
-    const file = new MarkFile(dir);
-    await file.write(marks);
-    expect(readFileSync(join(dir, 'mark.0'), 'hex')).toBe('fb679b1601000000010000006655443322110000070000000900000000000000');
-    await file.write({ ...marks, own: marks.own + 1n });
-    expect((await new MarkFile(dir).read()).own).toBe(marks.own + 1n);
-    const newer = readFileSync(join(dir, 'mark.1'));
-    for (let at = 0; at < newer.length; at++) {
-      for (const damaged of [newer.subarray(0, at), newer.map((byte, i) => (i === at ? byte ^ 0x80 : byte))]) {
-        writeFileSync(join(dir, 'mark.1'), damaged);
-        expect(await new MarkFile(dir).read()).toEqual(marks);
-      }
-    }
-  });
-
   it('a rebuild hold of version 1 is a wall-clock time, and ends when the clock is set back far', () => {
     const lookup = (_: unknown, key: Uint8Array) =>
       Buffer.from(key).toString() === 'rebuild_hold_v1\0' ? Buffer.from('00ca9a3b00000000', 'hex') : undefined;
@@ -86,7 +62,7 @@ describe('exclusions', () => {
       ({ rank, sacrifices }) => `${rank} ${sacrifices}`,
     );
 
-  it('take the fewest ranks that mend all links, and spare the leader in a tie', () => {
+  it('take the fewest ranks that cover all broken links, and spare the leader in a tie', () => {
     expect(coverLinks(links([1, 2], [3, 2], [2, 4]), 0)).toEqual([2]);
     expect(coverLinks(links([1, 2], [1, 3]), 0)).toEqual([1]);
     expect(coverLinks(links([0, 1], [1, 0]), 1)).toEqual([0]);

@@ -1,8 +1,8 @@
 import { isDaosError, pause, type Epoch } from '@daos/common';
 import type { Clock, Timer } from '@daos/gurt';
+import type { StorageHistory } from '@daos/rdb';
 
 import type { LeaseGrant, LeaseRenewal } from '../../lease_rpc.js';
-import type { StorageHistory } from './storage_history.js';
 import { tally, type LeaseReply } from './tally.js';
 import { NO_LEASE, type LeaseState } from './target_lease.js';
 import { LEASE_MS, RENEW_MS } from './terms.js';

@@ -2,6 +2,7 @@ import { TAG_SYSTEM, type RpcReply } from '@daos/cart';
 import { DaosError, Retry, hlcToMs, type Epoch, type Uuid } from '@daos/common';
 import { RasId, RasSeverity, RasType, raiseRas } from '@daos/engine';
 import { RateLimit, errorMessage, getLogger, systemClock } from '@daos/gurt';
+import { ACCEPT_ROLLBACK, StorageHistory } from '@daos/rdb';
 
 import { POOL_LEASE, type LeaseGrant, type LeaseRenewal } from '../../lease_rpc.js';
 import { OwnFaults } from '../faults/own_faults.js';
@@ -10,13 +11,10 @@ import type { PoolMapRecord } from '../shard/storage.js';
 import type { PoolSystem } from '../system.js';
 import { LeaseGrantor } from './grantor.js';
 import { LeaseHolder } from './lease_holder.js';
-import { MarkFile } from './mark_file.js';
-import { StorageHistory } from './storage_history.js';
 import { LEASE_MS, RENEW_MS, processClockMs } from './terms.js';
 
 type LeaseAnswer = LeaseGrant & { readonly service?: Pick<PoolMapRecord, 'term' | 'leaderRank' | 'svcRanks'> | undefined };
 
-const ACCEPT_ROLLBACK = 'DAOS_ACCEPT_ROLLBACK';
 const COMPLAINT_MS = 600_000;
 const log = getLogger('pool');
 
@@ -60,9 +58,8 @@ export class PoolLease {
 
   /** `isNew`: the pool's storage has just been created. */
   static async open(system: PoolSystem, pool: Uuid, isNew: boolean): Promise<PoolLease> {
-    const file = new MarkFile(system.storage.dir(pool));
-    const history = new StorageHistory(file, await file.read(), () => system.xs.hlc.get());
-    if (isNew || process.env[ACCEPT_ROLLBACK] === '1') history.accept();
+    const history = await StorageHistory.open(system.storage.dir(pool), () => system.xs.hlc.get());
+    if (isNew) history.accept();
     return new PoolLease(system, pool, history);
   }
 
@@ -140,8 +137,8 @@ export class PoolLease {
     }
   }
 
-  /** A pool of one rank has no witness. */
-  private async mark(): Promise<void> {
+  /** Advances the own mark, and stores those of the peers. A pool of one rank has no witness. */
+  async mark(): Promise<void> {
     if (this.isAlone) return;
     await (this.marking ??= this.history
       .advance()

@@ -1,6 +1,6 @@
 import { DaosError, type Epoch, type Uuid } from '@daos/common';
+import type { StorageState } from '@daos/rdb';
 
-import type { StorageState } from './storage_history.js';
 import { processClockMs } from './terms.js';
 
 /** What the system xstream tells the targets after a renewal. */

@@ -1,13 +1,16 @@
 import type { Epoch } from '@daos/common';
 
-import type { MarkFile, Marks } from './mark_file.js';
+import { MarkFile, type Marks } from './mark_file.js';
 
 /** `unverified`: the peers have not been asked since the start. */
 export type StorageState = 'unverified' | 'current' | 'rolledBack';
 
+/** An environment variable: 1 accepts storage whatever the peers remember. */
+export const ACCEPT_ROLLBACK = 'DAOS_ACCEPT_ROLLBACK';
+
 /**
- * Detects that a pool's storage on this rank has gone back in time. The rank keeps advancing a durable mark, and tells its peers only
- * afterwards. So a peer that remembers a mark of an earlier run which the storage lacks proves that the storage is an old image.
+ * Detects that storage has gone back in time. Its owner keeps advancing a durable mark, and tells its peers only afterwards. So a peer
+ * that remembers a mark of an earlier run which the storage lacks proves that the storage is an old image.
  */
 export class StorageHistory {
   state: StorageState = 'unverified';
@@ -28,14 +31,22 @@ export class StorageHistory {
     this.peers = new Map(stored.peers);
   }
 
+  /** `now` returns rising values. */
+  static async open(dir: string, now: () => Epoch): Promise<StorageHistory> {
+    const file = new MarkFile(dir);
+    const history = new StorageHistory(file, await file.read(), now);
+    if (process.env[ACCEPT_ROLLBACK] === '1') history.accept();
+    return history;
+  }
+
   /** Remembers the mark of a peer, and returns the highest that it had reported. */
-  witness(rank: number, mark: Epoch): Epoch {
-    const known = this.peers.get(rank) ?? 0n;
-    if (mark > known) this.peers.set(rank, mark);
+  witness(peer: number, mark: Epoch): Epoch {
+    const known = this.peers.get(peer) ?? 0n;
+    if (mark > known) this.peers.set(peer, mark);
     return known;
   }
 
-  /** Whether what a peer remembers of this rank shows that the storage has gone back. */
+  /** Whether what a peer remembers shows that this storage has gone back. */
   isContradictedBy(witnessed: Epoch): boolean {
     return witnessed > this.lastOfEarlierRuns && (this.firstOfThisRun === undefined || witnessed < this.firstOfThisRun);
   }
@@ -46,7 +57,7 @@ export class StorageHistory {
     if (this.firstOfThisRun !== undefined) await Promise.all([this.store(0n), this.store(0n)]);
   }
 
-  /** Whatever the peers remember has stopped to matter: the storage is new or emptied, or the administrator accepts it. */
+  /** Whatever the peers remember no longer matters: the storage is new or emptied, or the administrator accepts it. */
   accept(): void {
     this.lastOfEarlierRuns = this.now();
     this.state = 'current';

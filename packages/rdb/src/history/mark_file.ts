@@ -6,7 +6,7 @@ import { crc32 } from 'node:zlib';
 import { DaosError, type Epoch } from '@daos/common';
 import { syncFolder } from '@daos/gurt';
 
-/** How far a rank's storage has come, and how far that of its peers had. */
+/** The progress of this storage, and the last known progress of its peers. */
 export interface Marks {
   readonly own: Epoch;
   readonly peers: ReadonlyMap<number, Epoch>;
@@ -18,8 +18,8 @@ const PEER_BYTES = 12;
 const COPIES = [0, 1];
 
 /**
- * The files `mark.0` and `mark.1` of a pool, which are overwritten in turn, so that a crash tears only one. Little-endian: the CRC-32 of
- * the rest, the version and the number of peers (u32 each), the own mark (u64), then each peer's rank (u32) and mark (u64).
+ * The files `mark.0` and `mark.1`, which are overwritten in turn, so that a crash tears only one. Little-endian: the CRC-32 of
+ * the rest, the version and the number of peers (u32 each), the own mark (u64), then each peer's number (u32) and mark (u64).
  */
 export class MarkFile {
   private next = 0;
