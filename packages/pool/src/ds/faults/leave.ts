@@ -35,8 +35,11 @@ export async function leavePools(system: PoolSystem): Promise<void> {
 async function leave(system: PoolSystem, pool: Uuid, signal: AbortSignal): Promise<void> {
   const { lease, record } = system.lookup(pool);
   const { rank } = system.xs.engine;
+  // A last mark exposes every image from before the stop. Peers that stop too store it with their second mark.
   void lease.renew();
+  void lease.mark().then(() => lease.renew());
   await pause(GATHER_MS, signal);
+  void lease.mark();
   const others = record?.svcRanks.filter((other) => other !== rank) ?? [];
   const probes = await Promise.allSettled(others.map((other) => system.watch(pool).probe(other, [])));
   const staying = probes.filter((probe) => probe.status === 'fulfilled' && !probe.value?.isLeaving).length;

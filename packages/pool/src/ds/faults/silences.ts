@@ -28,7 +28,7 @@ interface Probed {
 const SILENT_MS = 1500;
 const PROBE_PAUSE_MS = 500;
 const LEGACY_PAUSE_MS = 3000;
-/** A longer gap between two reviews means that this thread did not run, so it cannot have heard anybody. */
+/** A longer gap between two reviews means that this thread did not run, so it cannot have received renewals. */
 const OWN_PAUSE_MS = 3000;
 
 /** Finds the ranks that have stopped renewing their leases, and probes them for the cause. */
