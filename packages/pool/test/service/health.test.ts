@@ -105,6 +105,13 @@ describe('the health of a pool', () => {
     expect(next({ map: mapOf(4, EXCLUDE, REINT, FINISH_REBUILD) })).toBe('daos container set-prop tank home status:healthy');
   });
 
+  it('tells a rank that was stopped from one that has failed', () => {
+    const returns = [{ rank: 3, targets: [0], state: 'away' }] as const;
+    const text = (isStopped: boolean) => assess({ map: mapOf(4, EXCLUDE), returns, wasStopped: () => isStopped }).text;
+    expect(text(true)).toContain('rank 3 was stopped, and is excluded until it returns');
+    expect(text(false)).toContain('rank 3 failed and was excluded');
+  });
+
   it('never advises to reintegrate a rank that waits for another one', () => {
     const returns = [
       { rank: 3, targets: [0], state: 'queued', reason: 'rank 2 has to return first' },

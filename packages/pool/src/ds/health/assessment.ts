@@ -20,6 +20,8 @@ export interface HealthFacts extends ToleranceFacts {
   readonly name: string;
   readonly isAlive: (rank: number) => boolean;
   readonly returns: readonly RankReturn[];
+  /** Whether the last report of a rank announced a planned stop. */
+  readonly wasStopped?: (rank: number) => boolean;
   /** What ranks and clients have reported. */
   readonly faults?: readonly PoolProblem[];
   /** How long the rebuild still waits for excluded ranks. */
@@ -101,7 +103,7 @@ function heldRebuild({ rebuild, map, name, holdMs = 0 }: HealthFacts): PoolProbl
   return [{ text, command: `dmg pool rebuild start ${name}` }];
 }
 
-function absentRanks({ returns, name }: HealthFacts): PoolProblem[] {
+function absentRanks({ returns, wasStopped, name }: HealthFacts): PoolProblem[] {
   return returns.flatMap((entry) => {
     const { rank } = entry;
     if (entry.state === 'queued') return [];
@@ -109,7 +111,8 @@ function absentRanks({ returns, name }: HealthFacts): PoolProblem[] {
       return { text: `rank ${rank} is back, but is not reintegrated automatically: ${entry.reason}`, command: reintegrate(rank, name) };
     }
     if (entry.state === 'due') return { text: `rank ${rank} is back and about to be reintegrated`, command: `dmg pool query ${name}` };
-    const text = `rank ${rank} failed and was excluded; if it is lost for good: dmg pool exclude --ranks=${rank} ${name}`;
+    const cause = wasStopped?.(rank) ? 'was stopped, and is excluded until it returns' : 'failed and was excluded';
+    const text = `rank ${rank} ${cause}; if it is lost for good: dmg pool exclude --ranks=${rank} ${name}`;
     return { text, command: `dmg system start --ranks=${rank}` };
   });
 }

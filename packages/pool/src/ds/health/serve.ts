@@ -40,6 +40,7 @@ async function poolHealth(system: PoolSystem, service: PoolService): Promise<Poo
       name: poolLabel(tx) ?? service.uuid,
       isAlive: (rank) => service.host.isMember(rank),
       returns,
+      wasStopped: (rank) => service.duties?.failures?.watch.holders.get(rank)?.report.isLeaving ?? false,
       faults: service.duties?.failures?.faults ?? [],
       holdMs: rebuildHoldMs(tx),
       rebuild: service.rebuild?.status ?? POOL_REBUILD_NONE,
