@@ -1,6 +1,7 @@
 import { resolve } from 'node:path';
 
 import { programScript } from '@daos/common';
+import { ACCEPT_ROLLBACK } from '@daos/rdb';
 
 import type { EngineConfig } from '../config/engine_config.js';
 import type { TransportSection } from '../config/schema.js';
@@ -74,7 +75,7 @@ export function engineCommand(
 
 function engineEnvironment(config: EngineConfig, options: EngineCommandOptions): NodeJS.ProcessEnv {
   const env: NodeJS.ProcessEnv = {};
-  for (const name of [...PASSED_ALWAYS, ...config.envPassThrough]) {
+  for (const name of [...PASSED_ALWAYS, ACCEPT_ROLLBACK, ...config.envPassThrough]) {
     const value = process.env[name];
     if (value !== undefined) env[name] = value;
   }

@@ -22,6 +22,8 @@ export interface ReplicaPeersOptions {
   /** Own control address, `ip:port`. */
   readonly ownAddress: string;
   readonly identity: () => ReplicaIdentity | undefined;
+  /** See `ReplicaHistory`. */
+  readonly mark: () => bigint;
 }
 
 /**
@@ -50,7 +52,7 @@ export class ReplicaPeers {
   introduction(): RaftHello {
     const { sys, ownAddress } = this.options;
     const { replica = '', database = '', generation = 0 } = this.options.identity() ?? {};
-    return { sys, address: ownAddress, replica, database, generation };
+    return RaftHello.fromPartial({ sys, address: ownAddress, replica, database, generation, mark: this.options.mark() });
   }
 
   /** Asks the server at a configured address who it is; undefined when it does not answer. */
@@ -78,6 +80,7 @@ export class ReplicaPeers {
       database: own.database,
       generation: own.generation,
       replica: own.replica,
+      mark: this.options.mark(),
       message: Buffer.from(message.buffer, message.byteOffset, message.byteLength),
     });
     void transport

@@ -3,20 +3,21 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { DaosError, isDaosError } from '@daos/common';
 import type { ControlLog, Fault, RpcTransport } from '@daos/control';
-import { errorMessage } from '@daos/gurt';
+import { Upkeep, errorMessage } from '@daos/gurt';
 import type { RaftHello, RaftPacket } from '@daos/proto/raft/transport';
-import type { RaftParams } from '@daos/rdb';
+import { ACCEPT_ROLLBACK, type RaftParams } from '@daos/rdb';
 
 import { faultDatabaseLost } from '../faults.js';
 import { foundingIdentity, newIdentity, readIdentity, writeIdentity, type ReplicaIdentity } from './identity.js';
 import { readOldDatabase, retireOldDatabase } from './old_database.js';
 import { ReplicaPeers } from './peers.js';
 import { createReplicaFile, removeReplicaFile } from './replica_file.js';
+import { ReplicaHistory } from './replica_history.js';
 import { REPLICA_PARAMS, SystemReplica } from './system_replica.js';
 import type { VoterView } from './voters.js';
 
 const FOUNDING_PAUSE_MS = 250;
-const GREETING_PAUSE_MS = 1_000;
+const GREETING_PAUSE_MS = 500;
 
 export interface ReplicaHostOptions {
   readonly ownAddress: string;
@@ -38,16 +39,19 @@ export interface ReplicaHostOptions {
 /**
  * This server's place for a replica of the system database, from empty storage to a voter.
  *
- * 1. `open` finds what the folder holds. A replica of a database goes on with it.
+ * 1. `open` finds what the folder holds. A replica of a database goes on with it, once a majority has not contradicted its mark.
  * 2. Without one, the first of the configured replicas creates a database once all others have confirmed that they hold none. A
  *    majority is not enough: the one that is silent may hold the last copy. If its storage holds pools, the database is lost: it
  *    creates none, and waits for a copy.
  * 3. All others wait until a leader sends them its log.
  * 4. After a recovery elsewhere, this copy belongs to an earlier generation: it is given up, and the replica waits as in 3.
+ * 5. A copy that has gone back in time takes no part. It is given up likewise, once the others have a leader.
  */
 export class ReplicaHost {
   private readonly peers: ReplicaPeers;
+  private readonly greeting: Upkeep;
   private identity: ReplicaIdentity | undefined;
+  private history: ReplicaHistory | undefined;
   private current: SystemReplica | undefined;
   private folder = '';
   private isLost = false;
@@ -56,7 +60,8 @@ export class ReplicaHost {
   private tail: Promise<unknown> = Promise.resolve();
 
   constructor(private readonly options: ReplicaHostOptions) {
-    this.peers = new ReplicaPeers({ ...options, identity: () => this.identity });
+    this.peers = new ReplicaPeers({ ...options, identity: () => this.identity, mark: () => this.history?.mark ?? 0n });
+    this.greeting = new Upkeep(() => this.greet(), { retryMs: GREETING_PAUSE_MS, onFailure: (error) => this.complain(error) });
   }
 
   get replica(): SystemReplica | undefined {
@@ -85,28 +90,32 @@ export class ReplicaHost {
       this.folder = folder;
       this.closing = new AbortController();
       await mkdir(folder, { recursive: true, mode: 0o700 });
+      this.history = await ReplicaHistory.open(folder, this.options.log);
       this.identity =
         readIdentity(folder) ?? (await this.takeOverOldDatabase()) ?? (await this.become(newIdentity(this.options.ownAddress)));
-      if (this.identity.database !== '') await this.start(this.identity);
+      if (this.identity.database !== '') await this.load(this.identity);
     });
-    const background = this.identity?.database === '' ? this.findDatabase() : this.greet();
     if (this.options.otherReplicas.length === 0) {
-      await background;
+      await this.greet();
+      await this.findDatabase();
       await this.current?.untilLeads();
     } else {
-      background.catch((error: unknown) => {
-        if (!this.closing.signal.aborted) this.options.log.error(`system database: ${errorMessage(error)}`);
-      });
+      this.greeting.start();
+      this.findDatabase().catch((error: unknown) => this.complain(error));
     }
   }
 
   async close(): Promise<void> {
     this.closing.abort();
+    void this.greeting.stop();
     await this.inTurn(async () => {
       await this.current?.close();
+      const { history } = this;
       this.current = undefined;
       this.identity = undefined;
+      this.history = undefined;
       this.isLost = false;
+      await history?.idle();
     });
   }
 
@@ -123,7 +132,7 @@ export class ReplicaHost {
   async hello(caller: RaftHello): Promise<RaftHello> {
     this.peers.met(caller.replica, caller.address);
     await this.inTurn(() => this.giveWay(caller));
-    return this.peers.introduction();
+    return { ...this.peers.introduction(), witnessed: this.history?.witness(caller) ?? 0n, isLeader: this.current?.isLeader ?? false };
   }
 
   /**
@@ -140,6 +149,7 @@ export class ReplicaHost {
     });
     if (!isMeant) return;
     this.peers.met(packet.replica, packet.address);
+    this.history?.witness(packet);
     try {
       this.current?.receive(packet.replica, packet.message);
     } catch (error) {
@@ -153,9 +163,17 @@ export class ReplicaHost {
     if (!identity || identity.database === '' || identity.database !== other.database) return;
     if (identity.generation >= other.generation) return;
     this.options.log.notice('the system database was recovered on another replica: discarding this copy');
+    await this.discard();
+  }
+
+  private async stopReplica(): Promise<void> {
     await this.current?.close();
     this.current = undefined;
     this.options.onFollow();
+  }
+
+  private async discard(): Promise<void> {
+    await this.stopReplica();
     await this.become(newIdentity(this.options.ownAddress));
     await removeReplicaFile(this.folder);
   }
@@ -208,14 +226,41 @@ export class ReplicaHost {
   /** Starts as a replica of a database. Its log is there before the identity vouches for it. */
   private async begin(identity: ReplicaIdentity): Promise<void> {
     await createReplicaFile(this.folder, identity);
-    await this.start(await this.become(identity));
+    await this.load(await this.become(identity));
+    this.greeting.request();
   }
 
-  /** Tells the others where this replica is now, until each of them has heard it. */
-  private async greet(): Promise<void> {
-    const { signal } = this.closing;
-    while (!signal.aborted && (await this.askAll()).some((answer) => !answer?.replica))
-      await sleep(GREETING_PAUSE_MS, undefined, { signal });
+  /** Tells the others this replica's address and mark, and acts on what they remember. False until each of them has heard it. */
+  private async greet(): Promise<boolean> {
+    const { identity } = this;
+    if (!identity?.database) return true;
+    const replies = (await this.askAll()).flatMap((answer) => (answer?.replica ? [answer] : []));
+    await this.inTurn(async () => {
+      if (this.identity === identity) await this.judge(identity, replies);
+    });
+    return replies.length === this.options.otherReplicas.length && this.history?.state === 'current';
+  }
+
+  private async judge({ replica, database }: ReplicaIdentity, replies: readonly RaftHello[]): Promise<void> {
+    const { history, current } = this;
+    const { log, otherReplicas } = this.options;
+    if (!history) return;
+    const before = history.state;
+    const voters = current?.voters ?? [];
+    const heard = voters.filter((voter) => voter === replica || replies.some((reply) => reply.replica === voter));
+    await history.judge(replies, 2 * heard.length > voters.length || replies.length === otherReplicas.length);
+    if (history.state === 'current' && before === 'unverified') current?.start();
+    if (history.state !== 'rolledBack') return;
+    if (before !== 'rolledBack') {
+      await this.stopReplica();
+      log.error(
+        `the system database in ${this.folder} has gone back in time: it does not vote, and is replaced once the other replicas have a ` +
+          `leader (if a majority was restored and is to be kept, start daos_server once with ${ACCEPT_ROLLBACK}=1)`,
+      );
+    }
+    if (!replies.some((reply) => reply.isLeader && reply.database === database)) return;
+    log.notice('discarding the outdated copy of the system database');
+    await this.discard();
   }
 
   /** A stale DNS record can lead to this server, or to one that another name leads to as well. That replica counts as silent. */
@@ -235,10 +280,12 @@ export class ReplicaHost {
   private async become(identity: ReplicaIdentity): Promise<ReplicaIdentity> {
     await writeIdentity(this.folder, identity);
     this.identity = identity;
+    this.history?.accept();
     return identity;
   }
 
-  private async start(identity: ReplicaIdentity): Promise<void> {
+  /** The replica starts at once if its storage is known to be current. */
+  private async load(identity: ReplicaIdentity): Promise<void> {
     const { log, onLead, onFollow, notLeader, raftParams } = this.options;
     this.current = await SystemReplica.open({
       folder: this.folder,
@@ -251,7 +298,20 @@ export class ReplicaHost {
       send: (replica, message) => {
         this.peers.send(replica, message);
       },
+      afterWrite: () => this.advanceMark(),
     });
+    if (this.history?.state === 'current') this.current.start();
+  }
+
+  /** Followers send no packets to each other, so they witness each other's marks by greetings. */
+  private async advanceMark(): Promise<void> {
+    if (this.options.otherReplicas.length === 0) return;
+    await this.history?.advance();
+    this.greeting.request();
+  }
+
+  private complain(error: unknown): void {
+    if (!this.closing.signal.aborted) this.options.log.error(`system database: ${errorMessage(error)}`);
   }
 
   private inTurn<T>(run: () => Promise<T>): Promise<T> {

@@ -29,6 +29,7 @@ export interface SystemReplicaOptions {
   readonly onLead: (replica: SystemReplica) => void;
   readonly onFollow: () => void;
   readonly send: (replica: string, message: Uint8Array) => void;
+  readonly afterWrite: () => Promise<void>;
 }
 
 /** One replica of the system database: the log that is replicated, and the state that it makes. */
@@ -45,13 +46,14 @@ export class SystemReplica {
     private readonly file: RaftFile<void>,
     private readonly snapshots: SnapshotFolder,
   ) {
-    const { log, identity, onFollow, onLead, params, send } = options;
+    const { log, identity, onFollow, onLead, params, send, afterWrite } = options;
     this.db = db;
     this.node = new RaftNode({
       id: identity.replica,
       storage: file,
       params,
       send,
+      afterWrite,
       events: {
         leading: () => {
           this.led.resolve(undefined);
@@ -88,8 +90,12 @@ export class SystemReplica {
       isSnapshotDue = true;
     });
     const replica = new SystemReplica(options, db, file, snapshots);
-    replica.node.start();
     return replica;
+  }
+
+  /** Until this is called, the replica sends nothing and ignores what it receives. */
+  start(): void {
+    this.node.start();
   }
 
   /** Why the database takes no part any more, until it is opened again; undefined while all is well. */

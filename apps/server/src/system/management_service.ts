@@ -201,6 +201,8 @@ export class ManagementService {
   async hello(caller: RaftHello): Promise<RaftHello> {
     const answer = await this.requireHost().hello(caller);
     if (answer.replica === '' && !this.needsFormat) throw new Error(Sentinel.RAFT_UNAVAILABLE);
+    // A server can get a new replica without any engine joining.
+    if (this.hasSteppedUp && !this.host?.replica?.voters.includes(caller.replica)) this.voters.request();
     return answer;
   }
 

@@ -19,6 +19,8 @@ export class ReplicaCluster {
   readonly services = new Map<string, ManagementService>();
   /** Servers that nobody reaches, and that reach nobody. */
   readonly cutOff = new Set<string>();
+  /** Servers that receive greetings, but no messages of the protocol. */
+  readonly deafToPackets = new Set<string>();
   /** Stale DNS records: calls for the key reach the value. */
   readonly misdirected = new Map<string, string>();
   /** Number of `Hello` calls that each server has made. */
@@ -31,6 +33,8 @@ export class ReplicaCluster {
   readonly stepUps: string[] = [];
   /** Group maps that leaders sent to engines: version and number of members. */
   readonly groupMaps: { readonly version: number; readonly size: number }[] = [];
+  /** The last mark that each server has sent, and that each has delivered to another one (`<from> <to>`). */
+  private readonly marks = new Map<string, bigint>();
   private readonly dir = mkdtempSync(join(tmpdir(), 'daos-ms-'));
 
   private constructor(
@@ -122,6 +126,10 @@ export class ReplicaCluster {
     return found;
   }
 
+  isWitnessed(address: string, by: string): boolean {
+    return this.marks.get(`${address} ${by}`) === this.marks.get(address);
+  }
+
   async until(condition: () => boolean, timeoutMs = 120_000): Promise<void> {
     const deadline = Date.now() + timeoutMs;
     for (;;) {
@@ -146,10 +154,15 @@ export class ReplicaCluster {
       call: async <Req, Resp>(to: string, method: UnaryMethod<Req, Resp>, request: Req): Promise<Resp> => {
         await new Promise((resolve) => setImmediate(resolve));
         if (method.path === '/RaftTransport/Hello') this.hellos.set(from, (this.hellos.get(from) ?? 0) + 1);
+        const { mark } = request as RaftHello | RaftPacket;
+        const note = (key: string) => mark > (this.marks.get(key) ?? -1n) && this.marks.set(key, mark);
+        note(from);
         const target = this.services.get(this.misdirected.get(to) ?? to);
         if (!target || this.cutOff.has(from) || this.cutOff.has(to)) throw clientFaults.faultRefused(to);
+        if (method.path !== '/RaftTransport/Hello' && this.deafToPackets.has(to)) throw clientFaults.faultRefused(to);
         const answer: unknown =
           method.path === '/RaftTransport/Hello' ? await target.hello(request as RaftHello) : await target.receive(request as RaftPacket);
+        note(`${from} ${to}`);
         return answer as Resp;
       },
       close: () => undefined,

@@ -16,6 +16,8 @@ export interface RaftNodeOptions<Result> {
   /** Sends to another replica, which hands the bytes to `receive`. One-way; may lose, repeat and reorder. Must not throw. */
   readonly send: (to: RaftId, bytes: Uint8Array) => void;
   readonly events?: RaftNodeEvents;
+  /** Runs after a change of the log or the vote is durable, and before it is acknowledged. Must not reject. */
+  readonly afterWrite?: () => Promise<void>;
   readonly clock?: Clock;
   readonly random?: Random;
   /** Default: DAOS's, as the environment changes them. */
@@ -242,6 +244,7 @@ export class RaftNode<Result = void> {
       this.send(output.messages);
       if (output.write || output.apply.length > 0) await this.step(output);
       if (output.snapshot) await this.install(output.snapshot);
+      if (this.options.afterWrite && (output.write || output.snapshot)) await this.options.afterWrite();
       this.send(output.replies);
       this.follow(output);
       this.observe();

@@ -19,6 +19,11 @@ export interface RaftHello {
   database: string;
   /** Raised by a recovery: of two copies the one with the higher generation counts. */
   generation: number;
+  /** The sender's storage has durably reached this mark. */
+  mark: bigint;
+  /** In a reply: the caller's highest mark before this request. */
+  witnessed: bigint;
+  isLeader: boolean;
 }
 
 export interface RaftPacket {
@@ -29,13 +34,15 @@ export interface RaftPacket {
   /** Name of the sending replica. */
   replica: string;
   message: Buffer;
+  /** As in RaftHello. */
+  mark: bigint;
 }
 
 export interface RaftAck {
 }
 
 function createBaseRaftHello(): RaftHello {
-  return { sys: "", address: "", replica: "", database: "", generation: 0 };
+  return { sys: "", address: "", replica: "", database: "", generation: 0, mark: 0n, witnessed: 0n, isLeader: false };
 }
 
 export const RaftHello: MessageFns<RaftHello> = {
@@ -54,6 +61,21 @@ export const RaftHello: MessageFns<RaftHello> = {
     }
     if (message.generation !== 0) {
       writer.uint32(40).uint32(message.generation);
+    }
+    if (message.mark !== 0n) {
+      if (BigInt.asUintN(64, message.mark) !== message.mark) {
+        throw new globalThis.Error("value provided for field message.mark of type uint64 too large");
+      }
+      writer.uint32(48).uint64(message.mark);
+    }
+    if (message.witnessed !== 0n) {
+      if (BigInt.asUintN(64, message.witnessed) !== message.witnessed) {
+        throw new globalThis.Error("value provided for field message.witnessed of type uint64 too large");
+      }
+      writer.uint32(56).uint64(message.witnessed);
+    }
+    if (message.isLeader !== false) {
+      writer.uint32(64).bool(message.isLeader);
     }
     return writer;
   },
@@ -111,6 +133,30 @@ export const RaftHello: MessageFns<RaftHello> = {
             message.generation = reader.uint32();
             continue;
           }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.mark = reader.uint64() as bigint;
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.witnessed = reader.uint64() as bigint;
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.isLeader = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -133,12 +179,15 @@ export const RaftHello: MessageFns<RaftHello> = {
     message.replica = object.replica ?? "";
     message.database = object.database ?? "";
     message.generation = object.generation ?? 0;
+    message.mark = (object.mark !== undefined && object.mark !== null) ? BigInt(object.mark) : 0n;
+    message.witnessed = (object.witnessed !== undefined && object.witnessed !== null) ? BigInt(object.witnessed) : 0n;
+    message.isLeader = object.isLeader ?? false;
     return message;
   },
 };
 
 function createBaseRaftPacket(): RaftPacket {
-  return { sys: "", address: "", database: "", generation: 0, replica: "", message: Buffer.alloc(0) };
+  return { sys: "", address: "", database: "", generation: 0, replica: "", message: Buffer.alloc(0), mark: 0n };
 }
 
 export const RaftPacket: MessageFns<RaftPacket> = {
@@ -160,6 +209,12 @@ export const RaftPacket: MessageFns<RaftPacket> = {
     }
     if (message.message.length !== 0) {
       writer.uint32(50).bytes(message.message);
+    }
+    if (message.mark !== 0n) {
+      if (BigInt.asUintN(64, message.mark) !== message.mark) {
+        throw new globalThis.Error("value provided for field message.mark of type uint64 too large");
+      }
+      writer.uint32(56).uint64(message.mark);
     }
     return writer;
   },
@@ -225,6 +280,14 @@ export const RaftPacket: MessageFns<RaftPacket> = {
             message.message = Buffer.from(reader.bytes());
             continue;
           }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.mark = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -248,6 +311,7 @@ export const RaftPacket: MessageFns<RaftPacket> = {
     message.generation = object.generation ?? 0;
     message.replica = object.replica ?? "";
     message.message = object.message ?? Buffer.alloc(0);
+    message.mark = (object.mark !== undefined && object.mark !== null) ? BigInt(object.mark) : 0n;
     return message;
   },
 };
