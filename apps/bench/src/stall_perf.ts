@@ -3,14 +3,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { daosInit, type Container, type KvObject } from '@daos/client';
+import { daosInit, type Container, type KvObject, type Pool } from '@daos/client';
+import { ControlClient, loadControlConfig, systemQuery } from '@daos/control';
 import { CONTAINER_LABEL, LocalSystem, POOL_LABEL } from '@daos/local-app';
 import Table from 'cli-table3';
 import { Command, InvalidArgumentError, Option } from 'commander';
 
 const SERVERS = 5;
-/** Not the first server, which leads the management service of a new system. */
-const VICTIM = 2;
 const CLASSES = ['RP_2GX', 'EC_2P1GX'];
 /** Of each class. One object does not span all engines, so it could miss the victim. */
 const OBJECTS = 16;
@@ -21,10 +20,10 @@ const PAUSE_MS = 50;
 const SETTLE_MS = 3000;
 
 /** Each takes the victim's engine away, and returns what must happen before the system can stop. */
-const FAULTS: Record<string, (system: LocalSystem, pid: number) => Promise<() => void>> = {
+const FAULTS: Record<string, (system: LocalSystem, pid: number, server: number) => Promise<() => void>> = {
   kill: (_, pid) => Promise.resolve(signal(pid, 'SIGKILL')),
   pause: (_, pid) => Promise.resolve(signal(pid, 'SIGSTOP', 'SIGCONT')),
-  stop: (system) => system.stopServer(VICTIM).then(() => () => undefined),
+  stop: (system, _, server) => system.stopServer(server).then(() => () => undefined),
 };
 
 interface StallPerfOptions {
@@ -32,6 +31,7 @@ interface StallPerfOptions {
   readonly dir: string;
   readonly env: Readonly<Record<string, string>>;
   readonly mixed?: boolean;
+  readonly leader?: boolean;
   readonly json?: boolean;
 }
 
@@ -64,7 +64,7 @@ async function longestCall(
   return Math.round(longestMs / 100) / 10;
 }
 
-async function measureOn(cont: Container, fault: string, system: LocalSystem): Promise<Stall[]> {
+async function measureOn(cont: Container, fault: string, system: LocalSystem, victim: number): Promise<Stall[]> {
   const create = (name: string): Promise<KvObject[]> => Promise.all(Array.from({ length: OBJECTS }, () => cont.kvCreate({ class: name })));
   const objects = await Promise.all(CLASSES.map(async (name) => ({ name, read: await create(name), written: await create(name) })));
   for (const { read } of objects) await Promise.all(read.map((kv) => kv.put(KEY, VALUE)));
@@ -79,10 +79,10 @@ async function measureOn(cont: Container, fault: string, system: LocalSystem): P
     return { fault, class: name, read_seconds: reads, write_seconds: writes };
   });
   const inject = async (): Promise<void> => {
-    const [pid] = system.enginePids(VICTIM);
+    const [pid] = system.enginePids(victim);
     await sleep(SETTLE_MS);
-    if (pid === undefined) throw new Error(`the engine of server ${VICTIM} is not running`);
-    undo = await FAULTS[fault]?.(system, pid);
+    if (pid === undefined) throw new Error(`the engine of server ${victim} is not running`);
+    undo = await FAULTS[fault]?.(system, pid, victim);
   };
   try {
     return (await Promise.all([Promise.all(stalls), inject()]))[0];
@@ -91,7 +91,15 @@ async function measureOn(cont: Container, fault: string, system: LocalSystem): P
   }
 }
 
-async function measureFault(fault: string, { dir: parent, env, mixed }: StallPerfOptions): Promise<Stall[]> {
+/** The server whose engine leads the pool, or else the last other one: the first leads the management service of a new system. */
+async function victimOf(system: LocalSystem, pool: Pool, isLeader: boolean): Promise<number> {
+  using client = new ControlClient(await loadControlConfig(system.controlConfig));
+  const [{ leaderRank }, { members }] = await Promise.all([pool.query(), systemQuery(client, {})]);
+  const address = members.find(({ rank }) => rank === leaderRank)?.addr;
+  return system.folder.readPlan().findLastIndex(({ port }) => address?.endsWith(`:${port}`) === isLeader);
+}
+
+async function measureFault(fault: string, { dir: parent, env, mixed, leader = false }: StallPerfOptions): Promise<Stall[]> {
   const dir = await mkdtemp(join(parent, 'stall_perf-'));
   const system = new LocalSystem({ dir: join(dir, 'system'), servers: SERVERS, targets: 1, engineEnv: env });
   try {
@@ -100,7 +108,7 @@ async function measureFault(fault: string, { dir: parent, env, mixed }: StallPer
     const pool = await daos.poolConnect(POOL_LABEL);
     if (!mixed) await pool.contDestroy(CONTAINER_LABEL);
     await pool.contCreate({ label: 'stalls', props: { rd_fac: '1', rd_lvl: '1' } });
-    return await measureOn(await pool.contOpen('stalls', { mode: 'rw' }), fault, system);
+    return await measureOn(await pool.contOpen('stalls', { mode: 'rw' }), fault, system, await victimOf(system, pool, leader));
   } finally {
     await system.stop();
     await rm(dir, { recursive: true, force: true });
@@ -124,6 +132,7 @@ export async function main(argv: readonly string[]): Promise<void> {
     .option('-D, --dir <dir>', "directory for the systems' storage", tmpdir())
     .option('--env <name=value...>', 'environment of the engines, such as CRT_EVENT_DELAY=1', withVariable, {})
     .option('--mixed', 'keep a container without redundancy in the pool')
+    .option('--leader', 'fail the engine that leads the pool service')
     .option('--json', 'print one JSON object per result')
     .parse([...argv])
     .opts<StallPerfOptions>();
