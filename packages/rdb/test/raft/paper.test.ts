@@ -247,6 +247,19 @@ describe('Raft, section by section (Ongaro and Ousterhout, 2014)', () => {
     });
   });
 
+  it('a follower that has lost entries which it had accepted gets them again; a late refusal changes nothing', () => {
+    const leader = new Replica({ term: 1, entries: logOf(1, 1, 1) });
+    leader.wins();
+    const refusal = (): AppendReply => ({ ...has('b', 2, 4, leader.nowMs), isAccepted: false, hintIndex: 1, hintTerm: 1 });
+    const late = refusal();
+    leader.hears(has('b', 2, 4, leader.nowMs));
+    const resent = (messages: readonly RaftMessage[]) =>
+      messages.filter((one) => one.kind === 'append' && one.to === 'b' && one.prevIndex < 4);
+    leader.nowMs += 1;
+    expect(resent(leader.hears(late))).toEqual([]);
+    expect(resent(leader.hears(refusal()))).toEqual([expect.objectContaining({ prevIndex: 1 })]);
+  });
+
   it('7 log compaction: a follower whose next entry is gone gets the state', () => {
     const leader = new Replica({ term: 1, entries: logOf(...Array.from({ length: 600 }, () => 1)) });
     leader.wins();
