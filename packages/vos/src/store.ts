@@ -23,7 +23,7 @@ export interface Store {
   now(): Epoch;
   /** Wall clock, for commit times. */
   nowSeconds(): number;
-  /** Somebody may still ask for the outcome of a container's transactions that were committed since this time. */
+  /** A participant may still ask for the outcome of a container's transactions that were committed since this time. */
   dtxHorizonSeconds(container: Uuid): number;
   /** The pool's part of the target's timestamp cache. */
   readonly timestamps: PoolTimestamps;

@@ -15,7 +15,7 @@ const DOUBT_MS = 10_000;
 const RANKS_MAX = 64;
 const log = getLogger('dtx');
 
-/** Tells the pool which transactions this target holds undecided, also in containers that nobody has opened since the start. */
+/** Tells the pool which transactions this target holds undecided, also in containers that have not been opened since the start. */
 export function startReports(xs: TargetXstream, dtx: Dtx): void {
   const children = xs.tls(POOL_CHILDREN);
   /** Pools in which every container with an undecided transaction is being watched. */

@@ -64,7 +64,7 @@ export interface VosPoolOpenParams {
   /** Timestamp cache of the target, shared by its pools. Default: one of the pool's own. */
   readonly timestamps?: TargetTimestamps;
   readonly nowSeconds?: () => number;
-  /** See `Store`. Default: nobody asks. */
+  /** See `Store`. Default: no outcome is needed. */
   readonly dtxHorizonSeconds?: (container: Uuid) => number;
   /** `none`: the last moments may be lost when the operating system crashes. Default: `full`. */
   readonly durability?: 'full' | 'none';

@@ -1,4 +1,4 @@
-// The load of one client host: node client.js NUMBER MOUNT SEED. It writes its own registers, reads everybody's, and reports each operation.
+// The load of one client host: node client.js NUMBER MOUNT SEED. It writes its own registers, reads all of them, and reports each operation.
 import { open, readFile, readdir, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -34,7 +34,7 @@ const FAULTS: Record<string, (strike: Strike) => Promise<void>> = {
     await Promise.all([hosts.deafen(victim, other), hosts.deafen(other, victim)]);
     await lasts();
   },
-  /** The victim can connect to everybody, and nobody to it. */
+  /** The victim can open connections, but accepts none. */
   async oneWayCut({ cluster: { hosts }, victim, lasts }) {
     await hosts.drop(victim, `iifname eth0 tcp dport { 10001, ${FABRIC_PORT}-${FABRIC_PORT + 9} }`);
     await lasts();

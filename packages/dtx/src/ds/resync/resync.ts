@@ -30,7 +30,7 @@ class Watched {
   /** It has to be looked at again at once. */
   isUrgent = false;
   retryMs = RETRY_MS_MIN;
-  /** What the last look has left undecided. */
+  /** What the last pass has left undecided. */
   undecided: readonly OpenDtx[] = [];
   /** By `targetNo`: leaders of transactions that block reads here until their commit arrives. */
   readonly blockingLeaders = new Map<number, DtxParticipant>();
@@ -90,7 +90,7 @@ export class DtxResync {
     for (const { place } of this.watched.ofPool(pool)) this.hurry(place);
   }
 
-  /** The transactions of a pool that were undecided at the last look, and the epoch from which others have to keep their outcomes. */
+  /** The transactions of a pool that were undecided at the last pass, and the epoch from which others have to keep their outcomes. */
   survey(pool: Uuid): DtxSurvey {
     const watched = this.watched.ofPool(pool);
     return {
