@@ -134,6 +134,7 @@ function schedule(random: Random): (readonly [kind: string, seconds: number, vic
       for (const { kind, error, startMs } of history) if (startMs > 0) count(error === undefined ? kind : 'failed');
       history = history.filter((operation) => operation.kind === 'write').map((operation) => ({ ...operation, startMs: 0 }));
       count(kind);
+      process.stdout.write(`network chaos, seed ${seed}: passed ${kind} for ${seconds} s on ${victim}\n`);
       hasFailed = false;
     },
     1000 * SECONDS_MAX + 2 * HEALTH_MS,
