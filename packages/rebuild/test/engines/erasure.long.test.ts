@@ -87,18 +87,19 @@ describe('an erasure-coded object', () => {
 });
 
 describe('an erasure-coded object in a pool without a spare engine', () => {
-  const engines = new Engines();
+  let engines: Engines;
   let cont: DcCont;
   let pool: DcPool;
 
-  beforeAll(async () => {
+  beforeEach(async () => {
+    engines = new Engines();
     await engines.start(3);
     pool = await engines.connect();
     cont = await codedContainer(pool, CELL_BYTES);
   }, 180_000);
-  afterAll(() => engines.stop(), 180_000);
+  afterEach(() => engines.stop(), 180_000);
 
-  it('is whole again on an engine that returns with what it had', async () => {
+  it.each([false, true])('is whole again on an engine that returns with what it had (replaced meanwhile: %s)', async (isReplaced) => {
     const objects = Array.from({ length: OBJECTS }, (_, i) => ({ obj: codedObject(cont, i + 1), bytes: Buffer.alloc(6 * CELL_BYTES) }));
     const random = seededRandom(1);
     const change = async (): Promise<void> => {
@@ -117,8 +118,6 @@ describe('an erasure-coded object in a pool without a spare engine', () => {
     };
     const { xs } = engines.engine(0);
     await change();
-    // first nobody has taken its place yet, then another engine has
-    for (const isReplaced of [false, true]) {
       await engines.stopRank(2);
       const { mapVersion: without } = await dsPoolSvcExclude(xs, engines.svc, [{ rank: 2 }]);
       await pool.query({ bits: 0, timeoutMs: 10_000 });
@@ -139,8 +138,8 @@ describe('an erasure-coded object in a pool without a spare engine', () => {
       await expectAll();
       await engines.run(RebuildOp.RECLAIM, version);
       await engines.stopRank(1);
+      // The stop can leave a transaction of the background encoder in doubt, which only the exclusion decides.
+      await dsPoolSvcExclude(xs, engines.svc, [{ rank: 1 }]);
       await expectAll();
-      await engines.restartRank(1);
-    }
   }, 180_000);
 });
