@@ -72,7 +72,8 @@ export class MemberRoute implements ReplicaRoute {
 
 /**
  * Repeats a read while more members are unreachable than the group has parity, with the deadline and the backoff of a replicated read.
- * `read` records the members that it lost, and throws one of them when they are too many. That is final if too many are lost permanently.
+ * `read` records the members that it lost, and throws one of them when they are too many. That is final if too many are lost permanently;
+ * otherwise the data is only out of reach, and the read ends with DER_TIMEDOUT.
  */
 export async function awaitingMembers<T>(
   obj: DcObject,
@@ -92,7 +93,7 @@ export async function awaitingMembers<T>(
       if (!passing || losses.filter(({ isPassing }) => !isPassing).length > erasure.parityCells.length) throw error;
       const cause = passing.cause ?? new DaosError('TIMEDOUT');
       const pauseMs = delayMs(false, cause, retries);
-      if (performance.now() + pauseMs >= deadlineMs) throw error;
+      if (performance.now() + pauseMs >= deadlineMs) throw new DaosError('TIMEDOUT', passing.detail, { cause: error });
       await sleep(pauseMs, signal);
       await refreshRoutes(obj.cont.pool, cause, deadlineMs, signal);
     }
