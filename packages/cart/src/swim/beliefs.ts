@@ -210,14 +210,20 @@ export class Beliefs {
    * are dead: news of a death may miss somebody, who would count on the dead one until its own round comes to it.
    */
   compose(first: number, others: readonly number[], ownDelayMs: number): readonly SwimUpdate[] {
-    const updates: SwimUpdate[] = [];
-    this.push(updates, first);
-    if (this.self !== undefined) updates.push(this.ownUpdate(this.self, ownDelayMs));
+    const updates = this.composeWithoutNews(first, ownDelayMs);
     const end = updates.length + PIGGYBACK_MAX;
     for (const rank of others) if (updates.length < end) this.push(updates, rank);
     this.gossip.fill(updates, end);
     const dead = this.members.nextDead();
     if (dead && !updates.includes(dead)) updates.push(dead);
+    return updates;
+  }
+
+  /** For a member that will probably not receive it: each piece of news is sent only so many times. */
+  composeWithoutNews(subject: number, ownDelayMs: number): SwimUpdate[] {
+    const updates: SwimUpdate[] = [];
+    this.push(updates, subject);
+    if (this.self !== undefined) updates.push(this.ownUpdate(this.self, ownDelayMs));
     return updates;
   }
 

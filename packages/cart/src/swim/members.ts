@@ -55,6 +55,14 @@ export class Members {
     return this.known[this.dead[this.toldDead] as number];
   }
 
+  get deadCount(): number {
+    return this.dead.length;
+  }
+
+  anyDead(): number | undefined {
+    return this.dead[this.random.below(this.dead.length)];
+  }
+
   delayMs(rank: number): number {
     return this.delaysMs.get(rank) ?? 0;
   }

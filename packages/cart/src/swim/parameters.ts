@@ -26,6 +26,9 @@ export const PIGGYBACK_SENDS_MAX = 50;
 /** A new member pings nobody for so many periods. */
 export const QUIET_PERIODS = 3;
 
+/** One of the members that are taken for dead is pinged once in so many periods. */
+export const RECONNECT_PERIODS = 5;
+
 const MS_MAX = 3_600_000;
 const SUBGROUP_MAX = 64;
 

@@ -13,7 +13,7 @@ import {
   type SwimState,
 } from './message.js';
 import { Outbox } from './outbox.js';
-import { QUIET_PERIODS, type SwimParameters } from './parameters.js';
+import { QUIET_PERIODS, RECONNECT_PERIODS, type SwimParameters } from './parameters.js';
 import { Requests, type Outstanding } from './requests.js';
 import { SwimTiming } from './timing.js';
 
@@ -61,6 +61,8 @@ export class Swim {
   private target: number | undefined;
   private deadlineMs = 0;
   private nextPingMs: number;
+  /** Infinity while no member is dead. */
+  private reconnectMs = Infinity;
   private lastHeardMs: number;
   private isExcluded = false;
   /** Deadlines have got back the time up to here: lost time is given back once, whatever number of messages tell of it. */
@@ -285,9 +287,9 @@ export class Swim {
 
   // -- what goes out
 
-  private ping(nowMs: number, to: number, subject: number): number {
+  private ping(nowMs: number, to: number, subject: number, updates = this.beliefs.compose(subject, [], 0)): number {
     const token = this.requests.add(nowMs, to, subject === to ? undefined : subject);
-    this.sends.add({ to, message: { kind: 'ping', token, updates: this.beliefs.compose(subject, [], 0) } });
+    this.sends.add({ to, message: { kind: 'ping', token, updates } });
     return token;
   }
 
@@ -303,7 +305,10 @@ export class Swim {
   private progress(nowMs: number): void {
     this.endSuspicions(nowMs);
     this.endRelays(nowMs);
-    if (this.beliefs.self !== undefined) this.probe(nowMs);
+    if (this.beliefs.self !== undefined) {
+      this.probe(nowMs);
+      this.reconnect(nowMs);
+    }
     this.wakeMs = this.nextWake();
   }
 
@@ -320,6 +325,15 @@ export class Swim {
       if (this.target !== undefined) this.phase = 'begin';
     }
     if (this.phase === 'begin' && nowMs >= this.nextPingMs && this.target !== undefined) this.begin(nowMs, this.target);
+  }
+
+  /** The two sides of a partition take each other for dead. Without this, neither would learn that it has ended, or that it was excluded. */
+  private reconnect(nowMs: number): void {
+    const { members } = this.beliefs;
+    const dead = members.deadCount > 0 && nowMs >= this.reconnectMs ? members.anyDead() : undefined;
+    if (dead !== undefined) this.ping(nowMs, dead, dead, this.beliefs.composeWithoutNews(dead, 0));
+    if (members.deadCount === 0) this.reconnectMs = Infinity;
+    else if (dead !== undefined || this.reconnectMs === Infinity) this.reconnectMs = nowMs + RECONNECT_PERIODS * this.timing.periodMs;
   }
 
   private begin(nowMs: number, target: number): void {
@@ -395,7 +409,7 @@ export class Swim {
   private nextWake(): number {
     let wake = Infinity;
     if (this.beliefs.self !== undefined && this.phase !== 'select') wake = this.phase === 'begin' ? this.nextPingMs : this.deadlineMs;
-    return this.relays.earliest(this.beliefs.suspicions.earliest(wake));
+    return this.relays.earliest(this.beliefs.suspicions.earliest(Math.min(wake, this.reconnectMs)));
   }
 
   // -- glitches: when this member or its network stood still, the others are not to blame

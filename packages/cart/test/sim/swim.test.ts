@@ -140,6 +140,14 @@ describe('a group', () => {
     seedsTimeoutMs(),
   );
 
+  it('is whole again after a partition whose sides have declared each other dead', () => {
+    const system = systemOf(4, 5, [{ at: 10_000, kind: 'partition', args: { side: ['n0', 'n1'], forMs: 2 * MINUTE } }]);
+    system.simulation.run(10_000 + 2 * MINUTE);
+    expect([system.swim(0).stateOf(4)?.status, system.swim(4).stateOf(0)?.status]).toEqual([SwimStatus.DEAD, SwimStatus.DEAD]);
+    system.simulation.run(4 * MINUTE);
+    expectAllAlive(system);
+  });
+
   it('learns that a dead member has come back', () => {
     const system = systemOf(4, 8, [{ at: 10_000, kind: 'crash', args: { process: 'n3', forMs: 2 * MINUTE } }]);
     system.simulation.run(10_000 + 2 * MINUTE);

@@ -26,7 +26,7 @@ describe('a period', () => {
     expect(asked.map(({ to }) => to).sort()).toEqual([1, 3]);
     expect(events).toEqual([{ atMs: first + 2700 + 20_000, rank: dead, type: 'DEAD', source: 'SWIM' }]);
     const later = sent.filter(({ atMs, to }) => to === dead && atMs > first + 22_700);
-    expect(later).toEqual([]);
+    expect(later.map(({ atMs }) => atMs - first - 22_700).slice(0, 2)).toEqual([5000, 10_000]);
   });
 
   it('asks a suspect itself that has been silent for half of its time, once per period', () => {
