@@ -50,6 +50,8 @@ export interface RasNotice {
   /** Whom it is about; default: the engine that raises it. */
   readonly rank?: number;
   readonly incarnation?: bigint;
+  /** The engine that has declared `rank` dead. */
+  readonly reporter?: { readonly rank: number; readonly incarnation: bigint };
   readonly hwId?: string;
   readonly poolUuid?: string;
   readonly contUuid?: string;

@@ -1,7 +1,7 @@
 import type { ControlLog } from '@daos/control';
 import type { RASEvent } from '@daos/proto/shared/event';
 
-import { isAvailable, isLegalTransition } from '../system/member.js';
+import { isAvailable, isLeftOutOfGroup, isLegalTransition } from '../system/member.js';
 import type { ManagementService } from '../system/management_service.js';
 import { excludesDeadRanks } from '../system/properties.js';
 import type { SystemDb } from '../system/system_db.js';
@@ -18,7 +18,7 @@ export async function applyEventOnLeader(event: RASEvent, ms: ManagementService,
       await markMember(event, db, log, 'Errored');
       break;
     case RasId.SWIM_RANK_DEAD:
-      if (!excludesDeadRanks(db.state.attributes)) return;
+      if (!excludesDeadRanks(db.state.attributes) || !isReporterInGroup(event, db)) return;
       await markMember(event, db, log, 'Excluded');
       break;
     case RasId.ENGINE_STOPPED:
@@ -42,8 +42,15 @@ export async function applyEventOnLeader(event: RASEvent, ms: ManagementService,
 }
 
 /** News about an earlier life of a member that has started again since say nothing about it. */
-function isStale(event: RASEvent, memberIncarnation: string): boolean {
+function isStale(event: Pick<RASEvent, 'incarnation'>, memberIncarnation: string): boolean {
   return event.incarnation !== 0n && event.incarnation < BigInt(memberIncarnation);
+}
+
+/** The minority side of a partition takes all others for dead, and its reports arrive when the partition has ended. */
+function isReporterInGroup({ reporter }: RASEvent, db: SystemDb): boolean {
+  if (!reporter) return true;
+  const member = db.state.memberByRank(reporter.rank);
+  return member !== undefined && !isLeftOutOfGroup(member) && !isStale(reporter, member.incarnation);
 }
 
 async function markMember(event: RASEvent, db: SystemDb, log: ControlLog, state: 'Errored' | 'Excluded' | 'Stopped'): Promise<void> {

@@ -61,6 +61,7 @@ export function serveSwimEvents(xs: SystemXstream): void {
         severity: RasSeverity.NOTICE,
         rank,
         incarnation,
+        reporter: { rank: xs.engine.rank, incarnation: await swimIncarnation(xs) },
         msg: `SWIM marked rank ${rank} as dead.`,
       });
     } else if (xs.engine.hasRank && rank === xs.engine.rank) {

@@ -30,6 +30,8 @@ export interface RASEvent {
     | { $case: "engineStateInfo"; value: RASEvent_EngineStateEventInfo }
     | { $case: "poolSvcInfo"; value: RASEvent_PoolSvcEventInfo }
     | undefined;
+  /** Not in DAOS: the engine that has declared another rank dead. */
+  reporter: RASEvent_Reporter | undefined;
 }
 
 export interface RASEvent_EngineStateEventInfo {
@@ -41,6 +43,11 @@ export interface RASEvent_EngineStateEventInfo {
 export interface RASEvent_PoolSvcEventInfo {
   svcReps: number[];
   version: bigint;
+}
+
+export interface RASEvent_Reporter {
+  rank: number;
+  incarnation: bigint;
 }
 
 export interface ClusterEventReq {
@@ -72,6 +79,7 @@ function createBaseRASEvent(): RASEvent {
     objId: "",
     ctlOp: "",
     extendedInfo: undefined,
+    reporter: undefined,
   };
 }
 
@@ -144,6 +152,9 @@ export const RASEvent: MessageFns<RASEvent> = {
       case "poolSvcInfo":
         RASEvent_PoolSvcEventInfo.encode(message.extendedInfo.value, writer.uint32(154).fork()).join();
         break;
+    }
+    if (message.reporter !== undefined) {
+      RASEvent_Reporter.encode(message.reporter, writer.uint32(8010).fork()).join();
     }
     return writer;
   },
@@ -319,6 +330,14 @@ export const RASEvent: MessageFns<RASEvent> = {
             };
             continue;
           }
+          case 1001: {
+            if (tag !== 8010) {
+              break;
+            }
+
+            message.reporter = RASEvent_Reporter.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -380,6 +399,9 @@ export const RASEvent: MessageFns<RASEvent> = {
         break;
       }
     }
+    message.reporter = (object.reporter !== undefined && object.reporter !== null)
+      ? RASEvent_Reporter.fromPartial(object.reporter)
+      : undefined;
     return message;
   },
 };
@@ -543,6 +565,78 @@ export const RASEvent_PoolSvcEventInfo: MessageFns<RASEvent_PoolSvcEventInfo> = 
     const message = createBaseRASEvent_PoolSvcEventInfo();
     message.svcReps = object.svcReps?.map((e) => e) || [];
     message.version = (object.version !== undefined && object.version !== null) ? BigInt(object.version) : 0n;
+    return message;
+  },
+};
+
+function createBaseRASEvent_Reporter(): RASEvent_Reporter {
+  return { rank: 0, incarnation: 0n };
+}
+
+export const RASEvent_Reporter: MessageFns<RASEvent_Reporter> = {
+  encode(message: RASEvent_Reporter, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.rank !== 0) {
+      writer.uint32(8).uint32(message.rank);
+    }
+    if (message.incarnation !== 0n) {
+      if (BigInt.asUintN(64, message.incarnation) !== message.incarnation) {
+        throw new globalThis.Error("value provided for field message.incarnation of type uint64 too large");
+      }
+      writer.uint32(16).uint64(message.incarnation);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RASEvent_Reporter {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRASEvent_Reporter();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.rank = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.incarnation = reader.uint64() as bigint;
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<RASEvent_Reporter>): RASEvent_Reporter {
+    return RASEvent_Reporter.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<RASEvent_Reporter>): RASEvent_Reporter {
+    const message = createBaseRASEvent_Reporter();
+    message.rank = object.rank ?? 0;
+    message.incarnation = (object.incarnation !== undefined && object.incarnation !== null)
+      ? BigInt(object.incarnation)
+      : 0n;
     return message;
   },
 };

@@ -1,0 +1,29 @@
+import { ControlLog } from '@daos/control';
+import { RASEvent } from '@daos/proto/shared/event';
+
+import { applyEventOnLeader } from '../../src/events/leader_events.js';
+import { RasId } from '../../src/events/ras_event.js';
+import { ReplicaCluster } from './replica_cluster.js';
+
+it('a report of a dead rank counts only while its reporter is in the group, and has not started again', async () => {
+  const cluster = await ReplicaCluster.create(3);
+  const log = await ControlLog.open({ file: '/dev/null', mask: 'ERROR' });
+  try {
+    await cluster.startAll();
+    const ms = await cluster.untilLeader();
+    const db = ms.requireLeader();
+    const report = async (rank: number, reporter?: RASEvent['reporter']) => {
+      await applyEventOnLeader(RASEvent.fromPartial({ id: RasId.SWIM_RANK_DEAD, rank, reporter }), ms, log);
+      return db.state.memberByRank(rank)?.state;
+    };
+    await db.updateMember(0, () => ({ incarnation: '10' }));
+    expect(await report(2, { rank: 0, incarnation: 9n })).toBe('Joined');
+    expect(await report(2, { rank: 0, incarnation: 10n })).toBe('Excluded');
+    expect(await report(1, { rank: 2, incarnation: 99n })).toBe('Joined');
+    // An engine of version 0.1.0 names no reporter.
+    expect(await report(1)).toBe('Excluded');
+  } finally {
+    await cluster.remove();
+    await log.close();
+  }
+});
