@@ -1,69 +1,68 @@
+import { setMaxListeners } from 'node:events';
+
 import { TAG_SYSTEM, type GroupMember } from '@daos/cart';
 import type { Xstream } from '@daos/engine';
-import { errorMessage, getLogger } from '@daos/gurt';
+import { RateLimit, Upkeep, errorMessage, getLogger } from '@daos/gurt';
 
 import { MGMT_TGT_MAP_UPDATE } from '../rpc.js';
 
 const log = getLogger('mgmt');
 const MAP_UPDATE_TIMEOUT_MS = 5_000;
+const RETRY_MS = 1_000;
+const COMPLAINT_MS = 60_000;
 
 /**
  * Spreads the group map from the engine beside the management service's leader to all others.
  *
  * 1. GROUP_UPDATE applies the map here and asks for distribution.
- * 2. One round at a time tells every member; what came meanwhile makes one more round.
- * 3. A member that did not hear it is told again with the next change; the leader's periodic update brings one.
+ * 2. One round at a time tells the members that have not confirmed it.
+ * 3. Rounds repeat until all have, or until there is a newer map. If this engine ends, its return or its exclusion makes one.
  */
 export class GroupDistribution {
-  private wanted: { version: number; members: readonly GroupMember[] } | undefined;
-  private running: Promise<void> | undefined;
-  private stopped = false;
+  private wanted: { readonly version: number; readonly members: readonly GroupMember[]; readonly untold: Set<number> } | undefined;
+  private readonly stopped = new AbortController();
+  private readonly complaints = new RateLimit(COMPLAINT_MS);
+  private readonly rounds = new Upkeep(() => this.round(), { retryMs: RETRY_MS, onFailure: (error) => log.error(errorMessage(error)) });
 
-  constructor(private readonly xs: Xstream) {}
+  constructor(private readonly xs: Xstream) {
+    setMaxListeners(0, this.stopped.signal);
+    this.rounds.start();
+  }
 
   /** False when the version is not newer than what this engine has. */
   async update(version: number, members: readonly GroupMember[]): Promise<boolean> {
     const applied = await this.xs.updateGroup(version, members);
     if (applied) {
-      this.wanted = { version, members };
-      this.running ??= this.distribute();
+      const others = members.map(({ rank }) => rank).filter((rank) => rank !== this.xs.engine.rank);
+      this.wanted = { version, members, untold: new Set(others) };
+      this.rounds.request();
     }
     return applied;
   }
 
   /** Resolves when no round is running. */
   async stop(): Promise<void> {
-    this.stopped = true;
-    await this.running;
+    this.stopped.abort();
+    await this.rounds.stop();
   }
 
-  private async distribute(): Promise<void> {
-    try {
-      for (let next = this.wanted; next && !this.stopped; next = this.wanted) {
-        this.wanted = undefined;
-        await this.round(next.version, next.members);
-      }
-    } finally {
-      this.running = undefined;
-    }
-  }
-
-  private async round(version: number, members: readonly GroupMember[]): Promise<void> {
-    const others = members.filter((member) => member.rank !== this.xs.engine.rank);
+  /** False when it has to be repeated. */
+  private async round(): Promise<boolean> {
+    const { wanted, xs } = this;
+    if (!wanted || wanted.version < xs.groupVersion()) return true;
+    const { version, untold } = wanted;
+    const input = { version, members: wanted.members.map(({ rank, uri, incarnation = 0n }) => ({ rank, uri, incarnation })) };
+    const options = { timeoutMs: MAP_UPDATE_TIMEOUT_MS, signal: this.stopped.signal };
     await Promise.all(
-      others.map(async ({ rank }) => {
+      [...untold].map(async (rank) => {
         try {
-          const input = {
-            version,
-            members: members.map(({ rank: each, uri, incarnation = 0n }) => ({ rank: each, uri, incarnation })),
-          };
-          await this.xs.cart.call({ rank, tag: TAG_SYSTEM }, MGMT_TGT_MAP_UPDATE, input, {
-            timeoutMs: MAP_UPDATE_TIMEOUT_MS,
-          });
+          await xs.cart.call({ rank, tag: TAG_SYSTEM }, MGMT_TGT_MAP_UPDATE, input, options);
+          untold.delete(rank);
         } catch (error) {
-          log.warn(`group map ${version} did not reach rank ${rank}: ${errorMessage(error)}`);
+          this.complaints.run(`${rank}`, () => log.warn(`group map ${version} has not reached rank ${rank} yet: ${errorMessage(error)}`));
         }
       }),
     );
+    return untold.size === 0 || this.wanted !== wanted;
   }
 }
