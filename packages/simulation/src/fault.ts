@@ -30,6 +30,8 @@ export interface FaultArgs {
   diskFull: { process: string; forMs: number };
   diskError: { process: string; op: DiskOp; count: number };
   diskCorrupt: { process: string };
+  /** What the scenario has defined under this name: see `Simulation.defineFault`. */
+  custom: { name: string; process: string; forMs: number };
 }
 
 export type FaultKind = keyof FaultArgs;
@@ -62,6 +64,7 @@ const FAULT_KINDS: Readonly<Record<FaultKind, true>> = {
   diskFull: true,
   diskError: true,
   diskCorrupt: true,
+  custom: true,
 };
 
 /** Whether a parsed value has the form of a fault. Its arguments are looked at when it strikes. */
@@ -96,6 +99,7 @@ export interface FaultTarget<M> {
   processNamed(name: string): SimProcess<M>;
   impose(condition: LinkCondition): () => void;
   after(delayMs: number, run: () => void): void;
+  strikeCustom(args: FaultArgs['custom']): void;
 }
 
 /** Makes a fault happen now, and end when it has lasted. Throws DER_INVAL for a process that does not exist. */
@@ -116,6 +120,8 @@ export function applyFault<M>(target: FaultTarget<M>, fault: Fault): void {
     case 'diskError':
     case 'diskCorrupt':
       return applyToDisk(target, fault);
+    case 'custom':
+      return target.strikeCustom(fault.args);
     case 'partition':
     case 'cut':
     case 'mute':

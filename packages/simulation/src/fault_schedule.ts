@@ -15,6 +15,10 @@ export interface FaultPlan {
   readonly count: number;
   /** How long a fault lasts at most; the least is 1 ms. Default a tenth of `untilMs`. */
   readonly forMsMax?: number;
+  /** How far a clock jumps at most, in either direction. Default 2 s. */
+  readonly jumpMsMax?: number;
+  /** The names among which faults of the kind `custom` are chosen. */
+  readonly customs?: readonly string[];
   /** Every other fault strikes soon after this comes for the first time, the second, ... up to `count`. */
   readonly moment?: Moment;
 }
@@ -80,14 +84,18 @@ function makeFault(at: number, kind: FaultKind, plan: FaultPlan, random: Random)
       return { at, kind, args: { rate, forMs } };
     case 'slow':
       return { at, kind, args: { process, factor: 2 + random.below(SLOW_FACTOR_MAX - 1), forMs } };
-    case 'clockJump':
-      return { at, kind, args: { process, byMs: random.below(2 * JUMP_MS_MAX) - JUMP_MS_MAX } };
+    case 'clockJump': {
+      const { jumpMsMax = JUMP_MS_MAX } = plan;
+      return { at, kind, args: { process, byMs: random.below(2 * jumpMsMax) - jumpMsMax } };
+    }
     case 'clockDrift':
       return { at, kind, args: { process, ppm: random.below(2 * DRIFT_PPM_MAX) - DRIFT_PPM_MAX, forMs } };
     case 'diskError':
       return { at, kind, args: { process, op: DISK_OPS[random.below(3)] ?? 'read', count: 1 + random.below(DISK_ERRORS_MAX) } };
     case 'diskCorrupt':
       return { at, kind, args: { process } };
+    case 'custom':
+      return { at, kind, args: { name: plan.customs?.[random.below(plan.customs.length)] ?? '', process, forMs } };
     default:
       return { at, kind, args: { process, forMs } };
   }

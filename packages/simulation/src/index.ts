@@ -8,6 +8,10 @@ export { type Fault, type FaultArgs, type FaultKind, type Moment } from './fault
 export { generateFaults, shrinkFaults, type FaultPlan, type ShrinkOptions } from './fault_schedule.js';
 export { mutate } from './mutate.js';
 export { LINK_DEFAULT, SimNetwork, type LinkCondition, type LinkShape, type SendOptions } from './network.js';
+export { SimHost, type HostOptions } from './node/host.js';
+export { SimInternet } from './node/net.js';
+export { SimProgram } from './node/program.js';
+export { type SimThread } from './node/thread.js';
 export { SimProcess, type Boot } from './process.js';
 export { runSeeds, SeedFailure, seedsTimeoutMs, type RunSeedsOptions, type Scenario, type SeedsReport } from './run_seeds.js';
 export { SimRpc, type SimRpcHandler, type SimRpcMessage } from './rpc.js';

@@ -128,6 +128,13 @@ export class SimNetwork<M> {
     }
   }
 
+  /** For protocols that retransmit: how long a packet takes that is sent now; undefined if it is lost. */
+  transitMs(from: SimProcess<M>, to: SimProcess<M>): number | undefined {
+    const shape = this.shapeOf(from.id, to.id);
+    const isLost = this.isCut(from.id, to.id) || this.isHit(this.chanceOf('loss', shape.loss, from.id, to.id));
+    return isLost ? undefined : this.latency(shape, from.id, to.id);
+  }
+
   private deliver(from: SimProcess<M>, to: SimProcess<M>, message: M, shape: LinkShape, latencyMs: number): void {
     const isLate = this.isHit(this.chanceOf('reorder', shape.reorder, from.id, to.id));
     const delayMs = isLate ? latencyMs + this.random.next() * REORDER_SPAN * shape.latencyMeanMs : this.inOrder(from.id, to.id, latencyMs);
@@ -162,7 +169,7 @@ export class SimNetwork<M> {
     return latencyMs;
   }
 
-  private isCut(from: number, to: number): boolean {
+  isCut(from: number, to: number): boolean {
     for (const condition of this.conditions) if (condition.isCut && condition.applies(from, to)) return true;
     return false;
   }

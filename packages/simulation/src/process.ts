@@ -35,6 +35,8 @@ export class SimProcess<M> implements EventOwner {
   stalledUntilMs = 0;
   /** Set by `boot`; messages that come without it are lost. */
   onMessage: ((from: SimProcess<M>, message: M) => void) | undefined;
+  /** Set by `boot`; told when the incarnation has ended. */
+  onEnd: ((isPowerLoss: boolean) => void) | undefined;
   /** Faults that keep it down. */
   private holds = 0;
 
@@ -72,12 +74,23 @@ export class SimProcess<M> implements EventOwner {
 
   /** Ends the process as SIGKILL with a power failure does. Nothing happens when it is down. */
   crash(): void {
+    this.end(true);
+  }
+
+  /** Ends the process, but not its host: the disk keeps what was written. It stays down until `release`. */
+  kill(): void {
+    this.holds++;
+    this.end(false);
+  }
+
+  private end(isPowerLoss: boolean): void {
     if (!this.isUp) return;
     this.isUp = false;
     this.onMessage = undefined;
     this.stalledUntilMs = 0;
-    this.disk.crash();
-    this.world.scheduler.trace.note(this.world.scheduler.nowMs, `crash ${this.name}`);
+    if (isPowerLoss) this.disk.crash();
+    this.world.scheduler.trace.note(this.world.scheduler.nowMs, `${isPowerLoss ? 'crash' : 'kill'} ${this.name}`);
+    this.onEnd?.(isPowerLoss);
   }
 
   /** Boots it again with what its disk kept. Nothing happens when it is up. */

@@ -3,7 +3,7 @@ import { parseUnsigned } from '@daos/gurt';
 import { seedsOf } from '@daos/gurt/testing';
 
 import { isFault, type Fault } from './fault.js';
-import { shrinkFaults } from './fault_schedule.js';
+import { shrinkFaults, type ShrinkOptions } from './fault_schedule.js';
 import { Simulation, type SimulationOptions } from './simulation.js';
 
 /** A system and what is done to it, for any seed. */
@@ -22,6 +22,8 @@ export interface RunSeedsOptions<M> {
   /** Number of seeds beside those that failed once; DAOS_SIM_SEEDS and DAOS_SEEDS override it. */
   readonly seeds: number;
   readonly firstSeed?: number;
+  /** Limits the runs that shrink a failing schedule, for a costly scenario. */
+  readonly shrink?: ShrinkOptions;
   /** Where the overrides come from; default the environment. */
   readonly env?: Readonly<Record<string, string | undefined>>;
 }
@@ -88,13 +90,15 @@ export async function runSeeds<M>(options: RunSeedsOptions<M>): Promise<SeedsRep
   const { scenario } = options;
   const env = options.env ?? process.env;
   const replayed = faultsOf(env);
+  const shrinks = replayed === undefined && options.shrink?.runsMax !== 0;
   const seeds = seedsToRun(options, env);
   const hashes = new Map<number, string>();
   let events = 0;
   for (const seed of seeds) {
     const faults = replayed ?? scenario.faults?.(seed) ?? [];
-    const outcome = await runOnce(scenario, seed, faults, false);
-    if (outcome.error) throw await explain(scenario, seed, faults, outcome.error, replayed === undefined);
+    const outcome = await runOnce(scenario, seed, faults, replayed !== undefined);
+    if (outcome.error && !shrinks) throw failureOf(scenario, seed, faults, outcome, outcome.error);
+    if (outcome.error) throw await explain(scenario, seed, faults, outcome.error, options.shrink);
     hashes.set(seed, outcome.hash);
     events += outcome.events;
   }
@@ -118,14 +122,16 @@ async function explain<M>(
   seed: number,
   faults: readonly Fault[],
   error: Error,
-  shrinks: boolean,
+  shrink: ShrinkOptions | undefined,
 ): Promise<SeedFailure> {
   const failsAlike = async (candidate: readonly Fault[]): Promise<boolean> =>
     (await runOnce(scenario, seed, candidate, false)).error?.name === error.name;
-  const least = shrinks ? await shrinkFaults(faults, failsAlike) : faults;
-  const outcome = await runOnce(scenario, seed, least, true);
-  const lines = outcome.lines.slice(-TRACE_LINES_SHOWN);
-  return new SeedFailure(scenario.name, seed, least, outcome.hash, outcome.error ?? error, lines);
+  const least = await shrinkFaults(faults, failsAlike, shrink);
+  return failureOf(scenario, seed, least, await runOnce(scenario, seed, least, true), error);
+}
+
+function failureOf<M>({ name }: Scenario<M>, seed: number, faults: readonly Fault[], outcome: Outcome, error: Error): SeedFailure {
+  return new SeedFailure(name, seed, faults, outcome.hash, outcome.error ?? error, outcome.lines.slice(-TRACE_LINES_SHOWN));
 }
 
 async function runOnce<M>(scenario: Scenario<M>, seed: number, faults: readonly Fault[], keepTrace: boolean): Promise<Outcome> {

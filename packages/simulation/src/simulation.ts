@@ -46,7 +46,8 @@ export class Simulation<M = unknown> {
   private readonly byName = new Map<string, SimProcess<M>>();
   /** Who plays a part at present. */
   private readonly roles = new Map<string, () => string>();
-  private readonly faults: readonly Fault[];
+  readonly faults: readonly Fault[];
+  private readonly customFaults = new Map<string, (process: SimProcess<M>, forMs: number) => void>();
   /** How often moments came that faults may wait for. */
   private readonly moments = new Map<string, number>();
   private readonly invariants: { readonly name: string; readonly check: () => string | undefined }[] = [];
@@ -85,9 +86,7 @@ export class Simulation<M = unknown> {
       scheduler: this.scheduler,
       network: this.network,
       randomOf: (purpose) => this.randomOf(purpose),
-      fail: (error) => {
-        this.failure ??= { error };
-      },
+      fail: (error) => this.fail(error),
       usePromises: () => {
         assert(!this.isSynchronous, `process "${name}" uses promises: run it with runAsync`);
         this.hasPromises = true;
@@ -102,6 +101,16 @@ export class Simulation<M = unknown> {
   /** Lets faults hit whoever plays a part when they strike, such as the leader. `find` gives the name of a process. */
   role(name: string, find: () => string): void {
     this.roles.set(name, find);
+  }
+
+  /** Defines what a fault of the kind `custom` with this name does. */
+  defineFault(name: string, strike: (process: SimProcess<M>, forMs: number) => void): void {
+    this.customFaults.set(name, strike);
+  }
+
+  /** Ends the run after the present event. */
+  fail(error: unknown): void {
+    this.failure ??= { error };
   }
 
   /** Says that something has come which faults may wait for, such as an election. */
@@ -131,6 +140,11 @@ export class Simulation<M = unknown> {
         processNamed: (name) => this.processNamed(name),
         impose: (condition) => this.network.impose(condition),
         after: (delayMs, run) => this.scheduler.schedule(delayMs, EventKind.FAULT, undefined, 0, run),
+        strikeCustom: ({ name, process, forMs }) => {
+          const strike = this.customFaults.get(name);
+          if (!strike) throw new DaosError('INVAL', `the scenario defines no fault "${name}"`);
+          strike(this.processNamed(process), forMs);
+        },
       },
       fault,
     );
@@ -158,10 +172,25 @@ export class Simulation<M = unknown> {
   }
 
   /** Runs all events up to a moment; after each, everything that its promises set off. */
-  async runAsync(untilMs: number): Promise<void> {
+  runAsync(untilMs: number): Promise<void> {
+    return this.runUntil(untilMs, () => false);
+  }
+
+  /** Runs events until `work` has settled. Throws an `InvariantError` that names `what` if it takes longer than `limitMs`. */
+  async complete<T>(what: string, limitMs: number, work: Promise<T>): Promise<T> {
+    const untilMs = this.nowMs + limitMs;
+    let isSettled = false;
+    const settled = (): void => void (isSettled = true);
+    work.then(settled, settled);
+    await this.runUntil(untilMs, () => isSettled);
+    if (!isSettled) throw new InvariantError(`${what} has not completed within ${limitMs} ms`);
+    return work;
+  }
+
+  private async runUntil(untilMs: number, isDone: () => boolean): Promise<void> {
     await breathe();
     this.checkAfterEvent();
-    for (let events = 1; this.scheduler.step(untilMs); events++) {
+    for (let events = 1; !isDone() && this.scheduler.step(untilMs); events++) {
       await (events % EVENTS_PER_TURN === 0 ? breathe() : settle());
       this.checkAfterEvent();
     }

@@ -23,6 +23,14 @@ export class Directory {
     return this.cached.get(name);
   }
 
+  /** A durable copy of all files as programs see them. */
+  copy(): Directory {
+    const copy = new Directory();
+    for (const [name, inode] of this.cached) copy.cached.set(name, inode.copy());
+    copy.durable = new Map(copy.cached);
+    return copy;
+  }
+
   /** Changes some names in one step. */
   change(change: NameChange): void {
     apply(this.cached, change);

@@ -21,7 +21,8 @@ const LATENCY_TAIL = 1;
 export class SimDisk {
   /** Total length of the files beyond which writes fail. */
   capacityBytes = Infinity;
-  private readonly directory = new Directory();
+  /** Assigning a copy that was made earlier restores an image of the disk. */
+  directory = new Directory();
   private readonly failures: { readonly op: DiskOp; readonly der: DerName; left: number }[] = [];
   private stalledUntilMs = 0;
   private fullHolds = 0;
@@ -78,6 +79,11 @@ export class SimDisk {
       () => undefined,
       () => this.directory.persist(mark),
     );
+  }
+
+  /** Resolves after the latency of one request, and never fails. */
+  idle(): Promise<void> {
+    return this.latency('write');
   }
 
   /** The next `count` operations of a kind fail. */
@@ -141,7 +147,7 @@ export class SimDisk {
 
   /** Throws NOSPACE when the files may not grow by `bytes`. */
   reserve(bytes: number): void {
-    if (bytes <= 0) return;
+    if (bytes <= 0 || (this.fullHolds === 0 && this.capacityBytes === Infinity)) return;
     let used = 0;
     for (const name of this.list()) used += this.inodeOf(name).length;
     if (this.fullHolds > 0 || used + bytes > this.capacityBytes) throw this.error('NOSPACE', `no space for ${bytes} bytes`);

@@ -1,5 +1,7 @@
 import type { Random } from '@daos/gurt';
 
+import { Content } from './content.js';
+
 /** Unit that a device writes as a whole. */
 export const SECTOR_BYTES = 512;
 
@@ -7,44 +9,31 @@ export const SECTOR_BYTES = 512;
 type Pending =
   { readonly kind: 'write'; readonly offset: number; readonly bytes: Uint8Array } | { readonly kind: 'truncate'; readonly length: number };
 
-/** Bytes that grow. */
-class Content {
-  private bytes = new Uint8Array(0);
-  length = 0;
-
-  write(offset: number, data: Uint8Array): void {
-    this.truncate(Math.max(this.length, offset + data.length));
-    this.bytes.set(data, offset);
-  }
-
-  /** Cuts, or extends with zeros. */
-  truncate(length: number): void {
-    if (length > this.bytes.length) {
-      const grown = new Uint8Array(Math.max(length, 2 * this.bytes.length, SECTOR_BYTES));
-      grown.set(this.bytes.subarray(0, this.length));
-      this.bytes = grown;
-    } else if (length < this.length) {
-      this.bytes.fill(0, length, this.length);
-    }
-    this.length = length;
-  }
-
-  read(offset: number, length: number): Uint8Array {
-    return this.bytes.slice(Math.min(offset, this.length), Math.min(offset + length, this.length));
-  }
-
-  copy(): Content {
-    const copy = new Content();
-    copy.write(0, this.bytes.subarray(0, this.length));
-    return copy;
-  }
-}
-
 /** The bytes of a file: what programs see, and what the medium holds. */
 export class Inode {
   private cached = new Content();
   private durable = new Content();
   private pending: Pending[] = [];
+  /** Content that is not modelled as bytes: an immutable value that is durable when it is set. */
+  attachment: unknown;
+
+  constructor(readonly isDirectory = false) {}
+
+  /** A durable copy of what programs see. */
+  copy(): Inode {
+    const copy = new Inode(this.isDirectory);
+    [copy.cached, copy.durable, copy.attachment] = [this.cached.copy(), this.cached.copy(), this.attachment];
+    return copy;
+  }
+
+  get storedBytes(): number {
+    return this.cached.storedBytes;
+  }
+
+  /** Returns the number of bytes before the end of the file. */
+  readInto(offset: number, into: Uint8Array): number {
+    return this.cached.readInto(offset, into);
+  }
 
   /** Length as programs see it. */
   get length(): number {
@@ -57,7 +46,7 @@ export class Inode {
 
   write(offset: number, bytes: Uint8Array): void {
     this.cached.write(offset, bytes);
-    this.pending.push({ kind: 'write', offset, bytes: bytes.slice() });
+    this.pending.push({ kind: 'write', offset, bytes: new Uint8Array(bytes) });
   }
 
   truncate(length: number): void {
@@ -68,6 +57,19 @@ export class Inode {
   /** Everything up to here; pass it to `persist`. */
   mark(): ReadonlySet<object> {
     return new Set(this.pending);
+  }
+
+  /** As `mark`, for the last change alone and the earlier ones that must not reach the medium after it. */
+  markLast(): ReadonlySet<object> {
+    const marked = new Set<Pending>();
+    let [from, to] = [Infinity, -Infinity];
+    for (const change of this.pending.toReversed()) {
+      const [start, end] = change.kind === 'write' ? [change.offset, change.offset + change.bytes.length] : [0, Infinity];
+      if (marked.size > 0 && (end <= from || start >= to)) continue;
+      marked.add(change);
+      [from, to] = [Math.min(from, start), Math.max(to, end)];
+    }
+    return marked;
   }
 
   /** The changes that were pending at `mark` reach the medium. */
