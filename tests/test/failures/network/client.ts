@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { daosInit } from '@daos/client';
 import { seededRandom } from '@daos/gurt';
 
-import type { Operation } from './history.js';
+import type { Operation } from '../../../src/history.js';
 
 const CLASSES = ['RP_2GX', 'RP_3GX', 'EC_2P1GX'];
 const ACCOUNTS = ['a', 'b', 'c', 'd', 'e', 'f'];

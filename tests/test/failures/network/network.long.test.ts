@@ -8,7 +8,7 @@ import { seedsOf } from '@daos/gurt/testing';
 
 import { isInstalled, mountObstacle } from '../../../src/mounts.js';
 import { CLIENTS, Cluster, FABRIC_PORT, SERVERS, exec } from './cluster.js';
-import { violations, type Operation } from './history.js';
+import { violations, type Operation } from '../../../src/history.js';
 
 /** Some faults end before the pool reacts, some before failure detection does, and with a larger maximum some long after both. */
 const SECONDS_MAX = Number(process.env['DAOS_TEST_FAULT_SECONDS'] ?? 25);

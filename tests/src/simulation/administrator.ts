@@ -1,0 +1,117 @@
+import { DaosError, PoolProp, isDaosError } from '@daos/common';
+import { MgmtMethod } from '@daos/drpc';
+import { PoolQueryBit } from '@daos/pool/rpc';
+import type { MessageType } from '@daos/proto';
+import { PoolCreateReq, PoolCreateResp, PoolDrainReq, PoolExcludeReq, PoolExtendReq } from '@daos/proto/mgmt/pool';
+import { PoolQueryReq, PoolQueryResp, PoolReintReq } from '@daos/proto/mgmt/pool';
+import { DaosResp } from '@daos/proto/mgmt/svc';
+import { InvariantError } from '@daos/simulation';
+
+import type { Cluster } from './cluster.js';
+import { POOL_UUID, USER } from './control_plane.js';
+
+const POLL_MS = 2000;
+const CALL_MS_MAX = 70_000;
+/** After the last fault. It covers a rebuild that was held back, and the reintegration of one rank after another. */
+const RECOVERY_MS_MAX = 400_000;
+const FIRST_NODE_ID = 2;
+
+/** What `dmg` does to the simulated pool. */
+export class Administrator {
+  /** Ranks that it has excluded or drained, or tried to. Only these does it reintegrate. */
+  private readonly removed = new Set<number>();
+
+  constructor(private readonly cluster: Cluster) {}
+
+  sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => this.cluster.simulation.after(ms, resolve));
+  }
+
+  async createPool(): Promise<void> {
+    const { control, settings, servers } = this.cluster;
+    while (control.readyRanks().length < servers.length) await this.sleep(100);
+    await this.sleep(1000);
+    const ranks = Array.from({ length: settings.ranks }, (_, rank) => rank);
+    const request = {
+      ...{ uuid: POOL_UUID, user: USER.user, userGroup: USER.group, ranks, faultDomains: faultDomainsOf(ranks) },
+      numSvcReps: settings.serviceReplicas,
+      properties: [
+        { number: PoolProp.LABEL, value: { $case: 'strval', value: 'tank' } },
+        { number: PoolProp.SVC_REDUN_FAC, value: { $case: 'numval', value: BigInt(settings.serviceReplicas >> 1) } },
+      ],
+    };
+    control.poolService = { ranks: (await this.call(MgmtMethod.POOL_CREATE, PoolCreateReq, request, PoolCreateResp)).svcReps, term: 0n };
+  }
+
+  /** The pool may refuse these changes, or be unavailable. */
+  async remove(rank: number, how: 'exclude' | 'drain'): Promise<void> {
+    this.removed.add(rank);
+    if (how === 'exclude') await this.attempt(MgmtMethod.POOL_EXCLUDE, PoolExcludeReq, { rank });
+    else await this.attempt(MgmtMethod.POOL_DRAIN, PoolDrainReq, { rank });
+  }
+
+  async reintegrate(rank: number): Promise<void> {
+    await this.attempt(MgmtMethod.POOL_REINT, PoolReintReq, { rank });
+  }
+
+  async extend(rank: number): Promise<void> {
+    await this.attempt(MgmtMethod.POOL_EXTEND, PoolExtendReq, { ranks: [rank], faultDomains: faultDomainsOf([rank]) });
+  }
+
+  query(): Promise<PoolQueryResp> {
+    const request = { queryMask: BigInt(PoolQueryBit.ALL), health: true, transactions: true };
+    return this.call(MgmtMethod.POOL_QUERY, PoolQueryReq, request, PoolQueryResp);
+  }
+
+  /** Resolves when all ranks are in the pool, and it has reported no problem twice: failure detection may still act on what has ended. */
+  async untilHealthy(): Promise<void> {
+    const { simulation } = this.cluster;
+    const deadlineMs = simulation.nowMs + RECOVERY_MS_MAX;
+    for (let healthy = 0; healthy < 2; await this.sleep(POLL_MS)) {
+      const problems = await this.problems().catch((error: unknown) => [String(error)]);
+      healthy = problems.length === 0 ? healthy + 1 : 0;
+      if (problems.length > 0) this.cluster.log(`health: ${problems.join('; ')}`);
+      if (simulation.nowMs > deadlineMs) throw new InvariantError(`health has not returned: ${problems.join('; ')}`);
+    }
+    this.removed.clear();
+  }
+
+  private async problems(): Promise<string[]> {
+    const { control, servers } = this.cluster;
+    const { health, disabledTargets, disabledRanks, rebuild, transactions } = await this.query();
+    for (const rank of this.removed) if (disabledRanks.match(/\d+/g)?.includes(`${rank}`)) await this.reintegrate(rank);
+    return [
+      ...(health?.problems.map(({ text }) => text).filter((text) => !text.startsWith('warning')) ?? []),
+      ...(control.readyRanks().length < servers.length ? ['an engine has not joined'] : []),
+      ...(disabledTargets > 0 ? [`ranks ${disabledRanks} are disabled`] : []),
+      ...(health?.isDegraded ? [`the pool is degraded (rebuild state ${rebuild?.state})`] : []),
+      ...(transactions?.count ? [`${transactions.count} transactions are in doubt`] : []),
+    ];
+  }
+
+  private async attempt<Req>(method: number, type: MessageType<Req>, fields: object): Promise<void> {
+    await this.call(method, type, fields, DaosResp).catch((error: unknown) => {
+      if (!isDaosError(error)) throw error;
+      this.cluster.log(`dmg: ${error.message}`);
+    });
+  }
+
+  private call<Req, Resp extends { status: number }>(
+    method: number,
+    type: MessageType<Req>,
+    fields: object,
+    response: MessageType<Resp>,
+  ): Promise<Resp> {
+    const { control, settings, simulation } = this.cluster;
+    const ranks = control.readyRanks();
+    const tierBytes = settings.bytesPerTarget.map((bytes) => BigInt(bytes * settings.targets));
+    const request = { id: POOL_UUID, svcRanks: control.poolService.ranks, tierBytes, ...fields };
+    const timeout = this.sleep(CALL_MS_MAX).then(() => Promise.reject(new DaosError('TIMEDOUT', `dRPC method ${method}`)));
+    return Promise.race([control.call(ranks[simulation.random.below(ranks.length)] ?? 0, method, [type, request], response), timeout]);
+  }
+}
+
+/** Each rank on a host of its own, as `poolMapBuild` takes it. */
+function faultDomainsOf(ranks: readonly number[]): number[] {
+  return [0, 2, 1, ranks.length, ...ranks.flatMap((rank) => [1, FIRST_NODE_ID + rank, 1]), ...ranks];
+}

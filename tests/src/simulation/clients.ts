@@ -1,0 +1,148 @@
+import type { Pool, daosInit } from '@daos/client';
+import type { dfsContCreate } from '@daos/dfs';
+import { InvariantError, type SimThread } from '@daos/simulation';
+
+import type { Cluster, Host } from './cluster.js';
+import { CLIENTS, VISITOR } from './faults.js';
+import { Files } from './workloads/files.js';
+import { Lists } from './workloads/lists.js';
+import { PrivateObjects } from './workloads/private_objects.js';
+import { pick, type Client, type Step, type Workload } from './workloads/workload.js';
+
+/** Operations cost most of the CPU time, so they are sparse except when a fault begins or ends. */
+const PAUSE_MS_MAX = 12_000;
+const BURST_PAUSE_MS_MAX = 20;
+const BURST_MS = 30;
+const PAUSE_STEP_MS = 500;
+const TIMEOUTS_MS = [1500, 6000, 60_000];
+const REDUNDANT = { rd_fac: '1', ec_cell_sz: '4KiB' };
+const CLASSES = ['RP_2GX', 'RP_3G1', 'EC_2P1G1'];
+/** The errors that a fault explains. Any other fails the seed. */
+const EXCUSED =
+  /did not succeed within|DER_(TIMEDOUT|UNREACH|HG|OOG|INPROGRESS|TX_RESTART|RF|NOTLEADER|NOTREPLICA|EP_OLD)\b|^DfsError: (EIO|ETIMEDOUT)/;
+
+/** The client hosts, and the load that they put on the system. */
+export class Clients {
+  readonly counts = { operations: 0, failed: 0 };
+  private readonly workloads: Workload[];
+  private readonly connected = new Map<string, { readonly client: Client; readonly pool: Pool; readonly steps: Step[] }>();
+  /** By client, the loops that run in its present incarnation. */
+  private readonly loops = new Map<string, Promise<unknown>>();
+  private readonly logged = new Set<string>();
+  /** When the load is dense. */
+  private readonly burstsMs: number[] = [];
+  private isRunning = true;
+
+  constructor(private readonly cluster: Cluster) {
+    const { simulation, settings } = cluster;
+    this.workloads = [
+      new Lists(simulation, 'objects', CLASSES),
+      new PrivateObjects('objects', CLASSES),
+      new Files(simulation, 'files', settings.durability),
+      ...(settings.isMixed ? [new Lists(simulation, 'plain', ['SX'])] : []),
+    ];
+  }
+
+  /** Creates the containers. The load then runs until `stop`. */
+  async start(): Promise<void> {
+    for (const name of [...CLIENTS, VISITOR]) {
+      await new Promise<void>((started) => {
+        this.cluster.simulation.process(name, (host) => {
+          this.connected.delete(name);
+          host.task(() => this.run(host, started));
+        });
+      });
+    }
+  }
+
+  /** Has all loops run around a moment in the future. */
+  burstAt(ms: number): void {
+    this.burstsMs.push(ms - BURST_MS / 2);
+  }
+
+  /** Resolves when every call has returned. */
+  async stop(): Promise<void> {
+    this.isRunning = false;
+    await Promise.all(this.loops.values());
+  }
+
+  /** For a healthy system: every operation succeeds, the history is right, and the replicas and parity of every object agree. */
+  async check(): Promise<void> {
+    const { client, pool } = this.first();
+    for (const one of this.connected.values()) for (const step of one.steps) await one.client.thread.run(step);
+    for (const workload of this.workloads) await client.thread.run(() => workload.finish(client));
+    await client.thread.sleep(1);
+    for (const label of ['objects', 'files']) {
+      const container = await pool.contOpen(label, { mode: 'rw' });
+      const tx = container.txOpenSnap(await container.createSnapshot());
+      for await (const oid of container.objects({ tx })) await container.objOpen(oid, { mode: 'ro' }).verify(tx);
+    }
+  }
+
+  private first(): { readonly client: Client; readonly pool: Pool } {
+    return [...this.connected.values()][0] as { client: Client; pool: Pool };
+  }
+
+  private async run(host: Host, started: () => void): Promise<void> {
+    const { name, random } = host;
+    const thread = this.cluster.launch(host).main;
+    const connect = async (): Promise<Step[]> => {
+      const daos = await thread.require<{ daosInit: typeof daosInit }>('@daos/client').daosInit({ agentDir: '/run' });
+      const pool = await daos.poolConnect('tank');
+      const options = () => (this.isRunning ? { timeoutMs: pick(random, TIMEOUTS_MS) } : {});
+      const client: Client = { name, thread, random, options, open: (label) => pool.contOpen(label, { mode: 'rw' }) };
+      if (name === CLIENTS[0]) await this.createContainers(client, pool);
+      const steps: Step[] = [];
+      for (const workload of this.workloads) steps.push(...(await workload.start(client)));
+      this.connected.set(name, { client, pool, steps });
+      return steps;
+    };
+    const repeat = async (step: Step, isDone = (): boolean => false): Promise<void> => {
+      for (; this.isRunning && !isDone(); await this.pause(thread)) await this.attempt(host, step);
+    };
+    const work = async (): Promise<void> => {
+      let steps: Step[] | undefined = host.incarnation === 1 ? await connect() : undefined;
+      await repeat(
+        async () => void (steps = await connect()),
+        () => steps !== undefined,
+      );
+      started();
+      await Promise.all((steps ?? []).map((step) => repeat(step)));
+    };
+    const working = thread.run(work);
+    this.loops.set(name, working);
+    await working;
+  }
+
+  /** In short steps, since a burst or the end may be announced meanwhile. */
+  private async pause(thread: SimThread): Promise<void> {
+    const { simulation } = this.cluster;
+    const { random } = thread.host.process;
+    const burstInMs = (): number => Math.min(...this.burstsMs.map((ms) => ms - simulation.nowMs).filter((ms) => ms > -BURST_MS));
+    const endMs = simulation.nowMs + PAUSE_MS_MAX * random.next() ** 2;
+    while (this.isRunning && simulation.nowMs < endMs && burstInMs() > 0) {
+      await thread.sleep(Math.min(endMs - simulation.nowMs, burstInMs(), PAUSE_STEP_MS));
+    }
+    await thread.sleep(BURST_PAUSE_MS_MAX * random.next());
+  }
+
+  private async attempt({ name }: Host, step: Step): Promise<void> {
+    this.counts.operations++;
+    try {
+      await step();
+    } catch (error) {
+      if (error instanceof InvariantError) throw error;
+      if (!EXCUSED.test(String(error))) throw new InvariantError(`no fault explains this error of ${name}: ${(error as Error).stack}`);
+      this.counts.failed++;
+      const line = `${name} ${String(error)}`;
+      if (!this.logged.has(line)) this.cluster.log(line);
+      this.logged.add(line);
+    }
+  }
+
+  private async createContainers({ thread }: Client, pool: Pool): Promise<void> {
+    await pool.contCreate({ label: 'objects', props: REDUNDANT });
+    await thread.require<{ dfsContCreate: typeof dfsContCreate }>('@daos/dfs').dfsContCreate(pool, { label: 'files', props: REDUNDANT });
+    if (this.cluster.settings.isMixed) await pool.contCreate({ label: 'plain', props: { rd_fac: '0' } });
+  }
+}

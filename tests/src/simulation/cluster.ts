@@ -1,0 +1,99 @@
+import type { RunningEngine, startEngine } from '@daos/engine';
+import { InvariantError, SimHost, SimInternet, type SimProcess, type SimProgram, type SimThread, type Simulation } from '@daos/simulation';
+
+import { ControlPlane } from './control_plane.js';
+import { DRPC_MODULE, nativeModule } from './program.js';
+import { serverNames, type Settings } from './settings.js';
+
+export const FABRIC_PORT = 31_416;
+const RESTART_MS = 1000;
+const STOP_MS_MAX = 120_000;
+const MODULES = Object.entries({ mgmt: 'mgmt', pool: 'pool', container: 'cont', dtx: 'dtx', object: 'obj', rebuild: 'rebuild' }).map(
+  ([name, module]) => ({ url: `@daos/${name}/ds`, exportName: `${module}Module` }),
+);
+/** An engine logs these for a bug of its own. */
+const BUG = /assertion failed|AssertionError|TypeError|RangeError|ReferenceError|has made no progress for \d+ ms/;
+
+/** The time, host and thread of a log line. All threads share the logger, which therefore names the wrong ones. */
+const LOG_ORIGIN = / [\d/]+ [\d:.]+ \S+ \S+\]/;
+
+export type Host = SimProcess<never>;
+
+/** The servers of a simulated system, each with one production engine that is restarted when it ends. */
+export class Cluster {
+  readonly control: ControlPlane;
+  readonly internet: SimInternet;
+  readonly servers: readonly Host[];
+  private readonly engines = new Map<Host, { readonly engine: RunningEngine; readonly thread: SimThread }>();
+
+  constructor(
+    readonly simulation: Simulation<never>,
+    private readonly program: SimProgram,
+    readonly settings: Settings,
+    private readonly onLog: (line: string) => void,
+  ) {
+    const names = serverNames(settings);
+    this.internet = new SimInternet(simulation);
+    this.control = new ControlPlane(simulation, names.length);
+    this.servers = names.map((name) => simulation.process(name, (host) => host.task(() => this.runEngine(host))));
+  }
+
+  /** Starts the Node.js process of a host that is booting. */
+  launch(host: Host): SimHost {
+    const { simulation } = this;
+    return new SimHost(host, {
+      program: this.program,
+      internet: this.internet,
+      env: this.settings.env,
+      print: (text) => {
+        this.log(`${host.name} ${text.replace(LOG_ORIGIN, '').trimEnd()}`);
+        if (BUG.test(text)) simulation.fail(new InvariantError(`${host.name} has logged: ${text}`));
+      },
+      module: (name, thread) => (name === DRPC_MODULE ? this.control.drpcModule(thread) : nativeModule(name, thread)),
+      onExit: () => simulation.after(RESTART_MS, () => host.release()),
+    });
+  }
+
+  log(text: string): void {
+    this.onLog(`${(this.simulation.nowMs / 1000).toFixed(3).padStart(8)} ${text}`);
+  }
+
+  /** As SIGTERM does; `ended` is called when the engine is down, and has to release the host. An engine that is starting is killed. */
+  stop(host: Host, ended: () => void): void {
+    const { incarnation } = host;
+    const running = this.control.readyRanks().includes(host.id) ? this.engines.get(host) : undefined;
+    let isOver = false;
+    const end = (): void => {
+      if (isOver) return;
+      isOver = true;
+      if (host.incarnation !== incarnation) return;
+      host.kill();
+      ended();
+    };
+    if (!running) return end();
+    this.simulation.after(STOP_MS_MAX, end);
+    this.engines.delete(host);
+    host.task(async () => {
+      await running.thread.run(() => running.engine.xs.leave());
+      await running.engine.stop();
+      host.clock.setTimer(0, end);
+    });
+  }
+
+  private async runEngine(host: Host): Promise<void> {
+    this.engines.delete(host);
+    const node = this.launch(host);
+    const thread = node.main;
+    const storage = { storageDir: '/daos/scm', dataDir: '/daos/data', socketDir: '/run' };
+    node.files.mkdir(storage.dataDir, { recursive: true });
+    const options = { modules: MODULES, targetCount: this.settings.targets, host: host.name, port: FABRIC_PORT, ...storage };
+    try {
+      const engine = await thread.run(() => thread.require<{ startEngine: typeof startEngine }>('@daos/engine').startEngine(options));
+      this.engines.set(host, { engine, thread });
+      await engine.ended;
+    } catch (error) {
+      node.options.print(`daos_engine: ${(error as Error).stack}`);
+      node.exitSoon();
+    }
+  }
+}

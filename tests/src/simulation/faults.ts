@@ -1,0 +1,108 @@
+import { seededRandom } from '@daos/gurt';
+import { generateFaults, type Fault } from '@daos/simulation';
+
+import type { Administrator } from './administrator.js';
+import { FABRIC_PORT, type Cluster, type Host } from './cluster.js';
+import { serverNames, settingsOf } from './settings.js';
+
+export const CLIENTS = ['client0', 'client1'];
+/** A client that can crash, so it relies on no state of its own. */
+export const VISITOR = 'visitor';
+/** The faults wait for this moment: once if they overlap, else one for each time that the pool is healthy. */
+export const HEALTHY = 'healthy';
+const FIRST_TARGET_TAG = 2;
+/** Peers witness a rank's progress once a second. */
+const IMAGE_AGE_MS_MIN = 3000;
+const OVERLAP_MS = 25_000;
+/** The failure model allows clocks to differ by a second. */
+const SKEW_MS_MAX = 900;
+
+const WEIGHTS = {
+  crash: 3,
+  outage: 0.5,
+  stall: 2,
+  partition: 3,
+  cut: 2,
+  mute: 1,
+  loss: 0.5,
+  slow: 0.5,
+  diskStall: 1,
+  clockJump: 1,
+  custom: 9,
+};
+const CUSTOMS = ['kill', 'stop', 'brokenLink', 'blockedPort', 'isolation', 'exclude', 'drain', 'extend'];
+
+/** The faults of a seed. `secondsMax` bounds how long each lasts; by default a few seeds get faults of minutes. */
+export function faultsOf(seed: number, secondsMax?: number): Fault[] {
+  const settings = settingsOf(seed);
+  const random = seededRandom(seed ^ 0xfa17);
+  const count = settings.overlaps ? 2 + random.below(5) : 2;
+  const plan = {
+    processes: serverNames(settings),
+    weights: WEIGHTS,
+    // An old image destroys a copy, which a container survives only while its other copies are complete.
+    customs: settings.overlaps || settings.isMixed ? CUSTOMS : [...CUSTOMS, 'oldImage', 'oldImage'],
+    fromMs: 500,
+    untilMs: settings.overlaps ? OVERLAP_MS : 2000,
+    count,
+    jumpMsMax: Math.floor(SKEW_MS_MAX / count),
+    forMsMax: 1000 * (secondsMax ?? (random.below(12) === 0 ? 200 : 35)),
+  };
+  const ofClients = { ...plan, processes: [...CLIENTS, VISITOR], weights: { stall: 1, mute: 1 }, count: random.below(2), forMsMax: 15_000 };
+  const ofVisitor = { ...ofClients, processes: [VISITOR], weights: { crash: 1 } };
+  const after = (times: number): Pick<Fault, 'after'> => ({ after: { moment: HEALTHY, count: times } });
+  return [
+    ...generateFaults(seed, plan).map((fault, i) => ({ ...fault, ...after(settings.overlaps ? 1 : i + 1) })),
+    ...[...generateFaults(seed + 1, ofClients), ...generateFaults(seed + 2, ofVisitor)].map((fault) => ({ ...fault, ...after(1) })),
+  ];
+}
+
+export function nameOf(fault: Fault): string {
+  return fault.kind === 'custom' ? fault.args.name : fault.kind;
+}
+
+/** When a fault is over, counted from its moment. */
+export function endOf(fault: Fault): number {
+  return fault.at + ('forMs' in fault.args ? fault.args.forMs : 0) + (nameOf(fault) === 'oldImage' ? IMAGE_AGE_MS_MIN : 0);
+}
+
+/** Defines the faults that the simulator does not know. */
+export function defineFaults(cluster: Cluster, admin: Administrator): void {
+  const { simulation, internet, servers, settings } = cluster;
+  const define = (name: string, strike: (host: Host, forMs: number) => (() => unknown) | undefined): void =>
+    simulation.defineFault(name, (host, forMs) => {
+      const end = strike(host, forMs);
+      if (end) simulation.after(forMs, end);
+    });
+  const cut = (one: readonly Host[], isOther: (id: number) => boolean): (() => void) => {
+    const isOne = (id: number): boolean => one.some((host) => host.id === id);
+    return simulation.network.impose({ isCut: true, applies: (from, to) => (isOne(from) && isOther(to)) || (isOne(to) && isOther(from)) });
+  };
+  define('kill', (host) => {
+    host.kill();
+    return () => host.release();
+  });
+  define('stop', (host, forMs) => void cluster.stop(host, () => simulation.after(forMs, () => host.release())));
+  define('brokenLink', (host) => cut([host], (id) => id === (host.id + 1) % servers.length));
+  define('blockedPort', (host) => internet.block(host, FABRIC_PORT + FIRST_TARGET_TAG));
+  define('isolation', (host) => {
+    const side = [host, simulation.processNamed(CLIENTS[0] ?? '')];
+    return cut(side, (id) => !side.some((one) => one.id === id));
+  });
+  for (const how of ['exclude', 'drain'] as const) {
+    define(how, ({ id: rank }) => {
+      const removed = admin.remove(rank, how);
+      return () => removed.then(() => admin.reintegrate(rank));
+    });
+  }
+  define('extend', () => void (settings.hasSpare && admin.extend(settings.ranks)));
+  define('oldImage', (host, forMs) => {
+    const image = host.disk.directory.copy();
+    simulation.after(IMAGE_AGE_MS_MIN + forMs, () => {
+      host.hold();
+      host.disk.directory = image;
+      host.release();
+    });
+    return undefined;
+  });
+}

@@ -1,0 +1,17 @@
+/** A replacement in the compiled production code. */
+export interface SourceChange {
+  /** Below `packages/`. */
+  readonly file: string;
+  readonly from: string;
+  readonly to: string;
+}
+
+/** Each undoes a guarantee, and the simulation has to notice. */
+export const PLANTED_BUGS: Readonly<Record<string, SourceChange>> = {
+  /** A target serves without a lease. */
+  lease: { file: 'pool/dist/src/ds/lease/target_lease.js', from: ' return NO_QUORUM;\n', to: ' return undefined;\n' },
+  /** A transaction is decided without a redundancy group that is away. */
+  decision: { file: 'dtx/dist/src/ds/resync/decider.js', from: 'needsAll && ', to: 'false && ' },
+  /** Storage that has gone back in time is trusted. */
+  rollback: { file: 'rdb/dist/src/history/storage_history.js', from: 'return witnessed > ', to: 'return false && witnessed > ' },
+};

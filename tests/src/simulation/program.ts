@@ -1,0 +1,92 @@
+import { readFile } from 'node:fs/promises';
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+import { assert } from '@daos/gurt';
+import { SimProgram, type SimThread } from '@daos/simulation';
+import { build, type Plugin } from 'esbuild';
+
+import type { SourceChange } from './planted_bugs.js';
+
+const PACKAGES = fileURLToPath(new URL('../../../../packages', import.meta.url));
+const BASE_URL = 'file:///daos/';
+const LIBRARIES = [
+  'common',
+  'client',
+  'dfs',
+  'dfs/vfs',
+  'engine',
+  'mgmt/ds',
+  'pool/ds',
+  'container/ds',
+  'dtx/ds',
+  'object/ds',
+  'rebuild/ds',
+];
+const THREAD_SCRIPTS = ['swim/swim_thread.js', 'xstream/target_worker.js'];
+/**
+ * Threads share the program's modules, so a thread's script becomes a function, and this state gets an instance per thread. What other
+ * modules keep does not change behavior: caches, scratch buffers and metrics.
+ */
+const FOR_THREADS: readonly SourceChange[] = [
+  ...THREAD_SCRIPTS.map((name) => ({ file: `engine/dist/src/${name}`, from: 'void main();', to: 'export { main };' })),
+  { file: 'vos/dist/src/shard/open_shards.js', from: 'new Map()', to: 'perThread(() => new Map())' },
+  { file: 'bio/dist/src/buffer_pool.js', from: 'new BufferPool()', to: 'perThread(() => new BufferPool())' },
+];
+/** Imported on demand, for logs and metrics in other formats. */
+const UNUSED = ['pino', 'prom-client', 'yaml'];
+/** The name under which a thread gets its dRPC sockets. */
+export const DRPC_MODULE = 'simulated-drpc';
+/** The addon's functions that only compute. */
+const KERNELS = ['crc32', 'crc32c', 'crc32cChunks', 'crc32cImplementation', 'digestUpdate', 'galoisMultiply'];
+
+const requireReal = createRequire(import.meta.url);
+
+/** Bundles the compiled engine and client libraries. */
+export async function buildProgram(bug?: SourceChange): Promise<SimProgram> {
+  const entries = [
+    ...LIBRARIES.map((name) => `'@daos/${name}': () => require('@daos/${name}')`),
+    ...THREAD_SCRIPTS.map((name) => `'${BASE_URL}${name}': () => require('./engine/dist/src/${name}').main()`),
+  ];
+  const { outputFiles } = await build({
+    stdin: { contents: `module.exports = { ${entries.join()} };`, resolveDir: PACKAGES },
+    absWorkingDir: PACKAGES,
+    ...{ bundle: true, write: false, format: 'cjs', platform: 'node', target: 'node20', logLevel: 'error' },
+    external: ['lmdb', '@node-rs/crc32', 'msgpackr-extract', ...UNUSED],
+    supported: { 'dynamic-import': false },
+    define: { ...SimProgram.REPLACEMENTS, 'import.meta.url': JSON.stringify(BASE_URL) },
+    plugins: [DRPC_SOCKETS, ...[...FOR_THREADS, ...(bug ? [bug] : [])].map(changing)],
+  });
+  return new SimProgram(outputFiles[0]?.text ?? '', 'simulated_daos.cjs');
+}
+
+/** The native modules of a thread: real checksums and erasure codes, simulated files. Undefined for any other name. */
+export function nativeModule(name: string, thread: SimThread): unknown {
+  if (name === '@node-rs/crc32') return requireReal(name);
+  if (name !== '@daos/native/addon') return undefined;
+  const addon = requireReal(name) as Record<string, unknown>;
+  return { ...Object.fromEntries(KERNELS.map((kernel) => [kernel, addon[kernel]])), ...thread.addonFileCalls() };
+}
+
+const DRPC_SOCKETS: Plugin = {
+  name: 'drpc-sockets',
+  setup(esbuild) {
+    esbuild.onResolve({ filter: /^\.\/(client|server)\.js$/ }, ({ importer }) =>
+      importer.includes('/drpc/') ? { path: DRPC_MODULE, external: true } : undefined,
+    );
+  },
+};
+
+function changing({ file, from, to }: SourceChange): Plugin {
+  return {
+    name: `change ${file}`,
+    setup(esbuild) {
+      esbuild.onLoad({ filter: new RegExp(`/${file}$`) }, async ({ path }) => {
+        const text = await readFile(path, 'utf8');
+        assert(text.split(from).length === 2, `"${from}" does not occur exactly once in ${file}`);
+        return { contents: text.replace(from, to) };
+      });
+    },
+  };
+}

@@ -1,0 +1,76 @@
+import type { Fault, Scenario, SimProgram, Simulation } from '@daos/simulation';
+
+import { Administrator } from './administrator.js';
+import { Clients } from './clients.js';
+import { Cluster } from './cluster.js';
+import { HEALTHY, defineFaults, endOf, faultsOf } from './faults.js';
+import { settingsOf } from './settings.js';
+
+const START_MS_MAX = 60_000;
+const CALM_MS = 3000;
+/** A few calls in a row, each with the default timeout. */
+const CALLS_MS_MAX = 200_000;
+
+export interface RunReport {
+  readonly virtualMs: number;
+  readonly faults: readonly Fault[];
+  readonly operations: number;
+  readonly failed: number;
+}
+
+export interface SystemOptions {
+  readonly faultSecondsMax?: number | undefined;
+  readonly onLog: (line: string) => void;
+  /** Called for each run that has passed. */
+  readonly onReport: (report: RunReport) => void;
+}
+
+/** Engines and clients under load and faults. Health has to return by itself, and then the history and the stored data are checked. */
+export function systemScenario(program: SimProgram, { faultSecondsMax, onLog, onReport }: SystemOptions): Scenario<never> {
+  return {
+    name: 'system',
+    faults: (seed) => faultsOf(seed, faultSecondsMax),
+    async run(simulation) {
+      const cluster = new Cluster(simulation, program, settingsOf(simulation.seed), onLog);
+      const clients = await failingOnRejections(simulation, () => run(cluster));
+      onReport({ virtualMs: simulation.nowMs, faults: simulation.faults, ...clients.counts });
+    },
+  };
+}
+
+async function run(cluster: Cluster): Promise<Clients> {
+  const { simulation, settings } = cluster;
+  const [admin, clients] = [new Administrator(cluster), new Clients(cluster)];
+  cluster.log(JSON.stringify(settings));
+  defineFaults(cluster, admin);
+  await simulation.complete('the creation of the pool', START_MS_MAX, admin.createPool());
+  await simulation.complete('the start of the clients', START_MS_MAX, clients.start());
+  await simulation.runAsync(simulation.nowMs + CALM_MS);
+  for (let count = 1; count <= Math.max(0, ...simulation.faults.map(({ after }) => after?.count ?? 0)); count++) {
+    const faults = simulation.faults.filter(({ after }) => after?.count === count);
+    for (const fault of faults) {
+      simulation.after(fault.at, () => cluster.log(`FAULT ${fault.kind} ${JSON.stringify(fault.args)}`));
+      for (const ms of [fault.at, endOf(fault)]) clients.burstAt(simulation.nowMs + ms);
+    }
+    simulation.reach(HEALTHY);
+    await simulation.runAsync(simulation.nowMs + Math.max(0, ...faults.map(endOf)) + 1);
+    cluster.log('the faults have ended');
+    await simulation.complete('the recovery', Infinity, admin.untilHealthy());
+  }
+  await simulation.complete('a call of a client', CALLS_MS_MAX, clients.stop());
+  await simulation.complete('the recovery', Infinity, admin.untilHealthy());
+  await simulation.complete('the final check', CALLS_MS_MAX, clients.check());
+  return clients;
+}
+
+/** A rejection that nothing handles would end a real process. */
+async function failingOnRejections<T>(simulation: Simulation<never>, work: () => Promise<T>): Promise<T> {
+  const fail = (cause: unknown): void => simulation.fail(new Error(`unhandled rejection: ${(cause as Error).stack}`, { cause }));
+  process.on('unhandledRejection', fail);
+  try {
+    return await work();
+  } finally {
+    await new Promise((resolve) => setImmediate(resolve));
+    process.off('unhandledRejection', fail);
+  }
+}

@@ -1,0 +1,52 @@
+import { seededRandom } from '@daos/gurt';
+
+const MIB = 1024 * 1024;
+
+/** What a seed chooses before its run begins. */
+export interface Settings {
+  /** Of the pool at its creation. One more engine may join it later. */
+  readonly ranks: number;
+  readonly hasSpare: boolean;
+  readonly targets: number;
+  readonly serviceReplicas: number;
+  readonly bytesPerTarget: readonly [metadata: number, data: number];
+  /** Whether the pool also has a container without redundancy. */
+  readonly isMixed: boolean;
+  /** Whether a fault can strike before the pool has recovered from the one before. */
+  readonly overlaps: boolean;
+  readonly durability: 'write' | 'close';
+  readonly env: Readonly<Record<string, string>>;
+}
+
+export function settingsOf(seed: number): Settings {
+  const random = seededRandom(seed ^ 0x5e77);
+  const pick = <T>(...choices: [T, ...T[]]): T => choices[random.below(choices.length)] as T;
+  const ranks = pick(3, 3, 4, 4, 5);
+  const [election, heartbeat] = pick([7000, 3000], [2000, 500]);
+  const env = {
+    ...{ D_LOG_MASK: 'INFO', D_BUSY_POLL: 0, DAOS_SCHED_UNIT_RUNTIME_MAX: 0, DAOS_THREAD_MEMORY: 64 },
+    ...{ RDB_ELECTION_TIMEOUT: election, RDB_REQUEST_TIMEOUT: heartbeat, RDB_LEASE_MAINTENANCE_GRACE: election },
+    RDB_COMPACT_THRESHOLD: pick(2, 256),
+    RDB_AE_MAX_ENTRIES: pick(1, 32),
+    RDB_USE_LEASES: pick(1, 1, 0),
+    SWIM_SUSPECT_TIMEOUT: pick(20_000, 5000),
+    CRT_EVENT_DELAY: pick(10, 2),
+    CRT_CREDIT_EP_CTX: pick(256, 256, 8),
+    DAOS_REINT_BACKOFF: pick(0, 1),
+  };
+  return {
+    ranks,
+    hasSpare: pick(false, false, true),
+    targets: pick(1, 1, 2),
+    serviceReplicas: ranks === 5 ? pick(3, 5) : 3,
+    bytesPerTarget: [pick(16, 32) * MIB, pick(16, 32) * MIB],
+    isMixed: pick(false, false, true),
+    overlaps: pick(false, true),
+    durability: pick('write', 'close'),
+    env: Object.fromEntries(Object.entries(env).map(([name, value]) => [name, String(value)])),
+  };
+}
+
+export function serverNames({ ranks, hasSpare }: Settings): string[] {
+  return Array.from({ length: ranks + Number(hasSpare) }, (_, rank) => `server${rank}`);
+}
