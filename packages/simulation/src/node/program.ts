@@ -76,7 +76,7 @@ function proxyOf(current: () => Exports): Exports {
     const value = current()[name];
     return typeof value === 'function' ? value.bind(current()) : value;
   };
-  return new Proxy({}, { get });
+  return new Proxy<Exports>({}, { get });
 }
 
 /** Forwards to the exports of the running thread. So does a function that is taken from it, whenever it is called. */
