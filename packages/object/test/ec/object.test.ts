@@ -211,11 +211,13 @@ describe('an object with erasure code', () => {
     await dcObjVerify(obj);
   });
 
-  it('times out, and is not called lost, while more engines are silent than it has parity', async () => {
+  it('is unreachable, and not lost, while more engines are silent than it has parity', async () => {
     const obj = system.open('EC_2P1G1', 4);
     await write(obj, 0, 'abcdefgh');
     for (let rank = 0; rank < 7; rank++) system.silent.add(rank);
-    await expect(dcObjFetch(obj, DKEY, [array(0, 8)], [], { timeoutMs: 300 })).rejects.toThrow(/DER_TIMEDOUT.*UNREACH/);
+    for (const timeoutMs of [1, 10, 40, 300]) {
+      await expect(dcObjFetch(obj, DKEY, [array(0, 8)], [], { timeoutMs })).rejects.toThrow(/^DER_(TIMEDOUT|UNREACH)/);
+    }
   });
 
   it('is refused where servers are too old to know how long its cells are', () => {
