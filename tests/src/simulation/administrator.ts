@@ -10,6 +10,7 @@ import { InvariantError } from '@daos/simulation';
 import type { Cluster } from './cluster.js';
 import { POOL_UUID, USER } from './control_plane.js';
 
+const PLAIN_IS_LOST = 'container plain is unclean: all failed ranks are back';
 const POLL_MS = 2000;
 const CALL_MS_MAX = 70_000;
 /** After the last fault. It covers a rebuild that was held back, and the reintegration of one rank after another. */
@@ -18,6 +19,8 @@ const FIRST_NODE_ID = 2;
 
 /** What `dmg` does to the simulated pool. */
 export class Administrator {
+  /** An exclusion by command, or a change of the pool during a failure, may leave the container without redundancy unhealthy. */
+  mayHaveLostPlainData = false;
   /** Ranks that it has excluded or drained, or tried to. Only these does it reintegrate. */
   private readonly removed = new Set<number>();
 
@@ -46,6 +49,7 @@ export class Administrator {
   /** The pool may refuse these changes, or be unavailable. */
   async remove(rank: number, how: 'exclude' | 'drain'): Promise<void> {
     this.removed.add(rank);
+    this.mayHaveLostPlainData ||= how === 'exclude' || this.cluster.settings.overlaps;
     if (how === 'exclude') await this.attempt(MgmtMethod.POOL_EXCLUDE, PoolExcludeReq, { rank });
     else await this.attempt(MgmtMethod.POOL_DRAIN, PoolDrainReq, { rank });
   }
@@ -55,6 +59,7 @@ export class Administrator {
   }
 
   async extend(rank: number): Promise<void> {
+    this.mayHaveLostPlainData ||= this.cluster.settings.overlaps;
     await this.attempt(MgmtMethod.POOL_EXTEND, PoolExtendReq, { ranks: [rank], faultDomains: faultDomainsOf([rank]) });
   }
 
@@ -80,8 +85,10 @@ export class Administrator {
     const { control, servers } = this.cluster;
     const { health, disabledTargets, disabledRanks, rebuild, transactions } = await this.query();
     for (const rank of this.removed) if (disabledRanks.match(/\d+/g)?.includes(`${rank}`)) await this.reintegrate(rank);
+    const isExpected = (text: string): boolean =>
+      text.startsWith('warning') || (this.mayHaveLostPlainData && text.startsWith(PLAIN_IS_LOST));
     return [
-      ...(health?.problems.map(({ text }) => text).filter((text) => !text.startsWith('warning')) ?? []),
+      ...(health?.problems.map(({ text }) => text).filter((text) => !isExpected(text)) ?? []),
       ...(control.readyRanks().length < servers.length ? ['an engine has not joined'] : []),
       ...(disabledTargets > 0 ? [`ranks ${disabledRanks} are disabled`] : []),
       ...(health?.isDegraded ? [`the pool is degraded (rebuild state ${rebuild?.state})`] : []),

@@ -67,10 +67,13 @@ export class Clients {
   }
 
   /** For a healthy system: every operation succeeds, the history is right, and the replicas and parity of every object agree. */
-  async check(): Promise<void> {
+  async check(mayHaveLostPlainData: boolean): Promise<void> {
     const { client, pool } = this.first();
-    for (const one of this.connected.values()) for (const step of one.steps) await one.client.thread.run(step);
-    for (const workload of this.workloads) await client.thread.run(() => workload.finish(client));
+    const unlessLost = (error: unknown): void => {
+      if (!mayHaveLostPlainData || !String(error).startsWith('DaosError: DER_RF')) throw error;
+    };
+    for (const one of this.connected.values()) for (const step of one.steps) await one.client.thread.run(step).catch(unlessLost);
+    for (const workload of this.workloads) await client.thread.run(() => workload.finish(client)).catch(unlessLost);
     await client.thread.sleep(1);
     for (const label of ['objects', 'files']) {
       const container = await pool.contOpen(label, { mode: 'rw' });

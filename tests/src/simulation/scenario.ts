@@ -59,7 +59,7 @@ async function run(cluster: Cluster): Promise<Clients> {
   }
   await simulation.complete('a call of a client', CALLS_MS_MAX, clients.stop());
   await simulation.complete('the recovery', Infinity, admin.untilHealthy());
-  await simulation.complete('the final check', CALLS_MS_MAX, clients.check());
+  await simulation.complete('the final check', CALLS_MS_MAX, clients.check(admin.mayHaveLostPlainData));
   return clients;
 }
 
