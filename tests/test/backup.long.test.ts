@@ -373,13 +373,18 @@ describe('with two systems', () => {
     expect(await using(small, 'rebuilt', dumpObjects)).toEqual(await using(large, 'raw', dumpObjects));
     expect(await done(small, 'container check tank rebuilt')).toContain('checked: 5\nskipped: 0\ninconsistent: 0\n');
   });
-
-  it('a restore refuses an erasure code that has more shards than there are ranks in service', async () => {
-    const file = join(large.temp.work, 'coded.daosarc');
-    await large.pool.contCreate({ label: 'coded', props: REDUNDANT });
-    await using(large, 'coded', async (container) => (await container.kv('coded', { class: 'EC_2P1G1' })).put('key', 'value'));
-    await done(large, `container backup tank coded --file ${file}`);
-    expect(await large.temp.dmg(['pool', 'exclude', '--force', '--ranks=2', 'tank'])).toMatchObject({ code: 0 });
-    expect(await refused(large, `container restore tank again --file ${file}`)).toContain('needs 3 fault domains, the pool has 2');
-  });
 });
+
+it('a restore refuses an erasure code that has more shards than there are targets in service', async () => {
+  const site = await startSite(3, 1);
+  try {
+    const file = join(site.temp.work, 'coded.daosarc');
+    await site.pool.contCreate({ label: 'coded', props: REDUNDANT });
+    await using(site, 'coded', async (container) => (await container.kv('coded', { class: 'EC_2P1G1' })).put('key', 'value'));
+    await done(site, `container backup tank coded --file ${file}`);
+    expect(await site.temp.dmg(['pool', 'exclude', '--force', '--ranks=2', 'tank'])).toMatchObject({ code: 0 });
+    expect(await refused(site, `container restore tank again --file ${file}`)).toContain('needs 3 targets, the pool has 2');
+  } finally {
+    await site.daos.close().finally(() => site.temp.remove());
+  }
+}, 300_000);

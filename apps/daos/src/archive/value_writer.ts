@@ -75,7 +75,7 @@ export class ValueWriter {
     return this.container.objOpen(oid).update(tx, dkey, [iod], { signal: this.scope.signal });
   }
 
-  /** Applies the rule for new objects: DER_INVAL for an erasure code with more shards than there are fault domains in service. */
+  /** Applies the rule for new objects: DER_INVAL for an erasure code with more shards than there are targets in service. */
   private checkFits(oid: ObjectId): void {
     const { name } = objectIdClass(oid);
     if (!name.startsWith('EC_') || this.fitting.has(name)) return;
