@@ -99,25 +99,27 @@ describe('an erasure-coded object in a pool without a spare engine', () => {
   }, 180_000);
   afterEach(() => engines.stop(), 180_000);
 
-  it.each([false, true])('is whole again on an engine that returns with what it had (replaced meanwhile: %s)', async (isReplaced) => {
-    const objects = Array.from({ length: OBJECTS }, (_, i) => ({ obj: codedObject(cont, i + 1), bytes: Buffer.alloc(6 * CELL_BYTES) }));
-    const random = seededRandom(1);
-    const change = async (): Promise<void> => {
-      for (const { obj, bytes } of objects) {
-        const at = random.below(bytes.length);
-        const part = random.bytes(1 + random.below(bytes.length - at));
-        bytes.set(part, at);
-        await dcObjUpdate(obj, DKEY, [array(at, part.length)], [part]);
-      }
-    };
-    const expectAll = async (): Promise<void> => {
-      for (const [i, { obj, bytes }] of objects.entries()) {
-        const [found] = await dcObjFetch(obj, DKEY, [array(0, bytes.length)], [Buffer.alloc(bytes.length)]);
-        expect([i, bytes.equals(found?.data ?? Buffer.alloc(0))]).toEqual([i, true]);
-      }
-    };
-    const { xs } = engines.engine(0);
-    await change();
+  it.each([false, true])(
+    'is whole again on an engine that returns with what it had (replaced meanwhile: %s)',
+    async (isReplaced) => {
+      const objects = Array.from({ length: OBJECTS }, (_, i) => ({ obj: codedObject(cont, i + 1), bytes: Buffer.alloc(6 * CELL_BYTES) }));
+      const random = seededRandom(1);
+      const change = async (): Promise<void> => {
+        for (const { obj, bytes } of objects) {
+          const at = random.below(bytes.length);
+          const part = random.bytes(1 + random.below(bytes.length - at));
+          bytes.set(part, at);
+          await dcObjUpdate(obj, DKEY, [array(at, part.length)], [part]);
+        }
+      };
+      const expectAll = async (): Promise<void> => {
+        for (const [i, { obj, bytes }] of objects.entries()) {
+          const [found] = await dcObjFetch(obj, DKEY, [array(0, bytes.length)], [Buffer.alloc(bytes.length)]);
+          expect([i, bytes.equals(found?.data ?? Buffer.alloc(0))]).toEqual([i, true]);
+        }
+      };
+      const { xs } = engines.engine(0);
+      await change();
       await engines.stopRank(2);
       const { mapVersion: without } = await dsPoolSvcExclude(xs, engines.svc, [{ rank: 2 }]);
       await pool.query({ bits: 0, timeoutMs: 10_000 });
@@ -141,5 +143,7 @@ describe('an erasure-coded object in a pool without a spare engine', () => {
       // The stop can leave a transaction of the background encoder in doubt, which only the exclusion decides.
       await dsPoolSvcExclude(xs, engines.svc, [{ rank: 1 }]);
       await expectAll();
-  }, 180_000);
+    },
+    180_000,
+  );
 });
