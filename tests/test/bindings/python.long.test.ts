@@ -99,7 +99,7 @@ describe('pydaos', () => {
     const entry = await lab.kvOpen(lab.namesOid).get('grid');
     expect(entry!.subarray(16).toString('latin1')).toBe('\x01\0\0\0\x01\0\0\0<f8,3'.padEnd(48, '\0'));
     await using home = await dfsConnect(daos, POOL, 'home');
-    expect(await home.dfs.readFile('/grid.parquet', 'latin1')).toMatch(/^PAR1.*PAR1$/s);
+    expect(await home.dfs.readFile('/grid.csv', 'utf8')).toBe('x,y,z\n0.0,1.0,2.0\n6.0,8.0,10.0\n');
   });
 
   it('finds what TypeScript stores under a name', async () => {
