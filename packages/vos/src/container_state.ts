@@ -14,6 +14,7 @@ import type { Garbage } from './garbage.js';
 import type { ContainerRow, ContainerRows } from './layout/container_rows.js';
 import { ObjectHead, type Head } from './layout/head.js';
 import type { Heads } from './layout/heads.js';
+import { Fills } from './migrate/fills.js';
 import { ObjectHolds } from './object_holds.js';
 import { NewerSearch } from './ops/newer_search.js';
 import type { Store } from './store.js';
@@ -38,6 +39,7 @@ export class Container {
   readonly committed: CommittedRows;
   readonly dtx: DtxTable;
   readonly holds = new ObjectHolds();
+  readonly fills = new Fills();
   readonly historyCost = new HistoryCost();
   readonly exclusion: Exclusion;
   readonly newer: NewerSearch;

@@ -18,7 +18,7 @@ export { DTX_REFRESH_MAX, DTX_WIDE, DtxHandle, type DtxMembership, type DtxParam
 export type { GcSlice } from './garbage.js';
 export { vosShardCopy, type VosCopied, type VosShardCopy } from './migrate/copy.js';
 export { vosShardDigests, type VosDkeyDigest, type VosShardDigests, type VosShardDigestsRequest } from './migrate/digests.js';
-export { vosShardExport, vosShardMaxWrite, type VosExported, type VosShardExport } from './migrate/export.js';
+export { vosShardExport, vosShardMaxWrite, vosShardSince, type VosExported, type VosShardExport } from './migrate/export.js';
 export { vosHistoryPart, vosHistoryRows, type VosHistoryRow, type VosMark, type VosVersion } from './migrate/history.js';
 export { vosShardImport, type VosImported } from './migrate/import.js';
 export { vosShardObjects, type VosShardObject } from './migrate/objects.js';

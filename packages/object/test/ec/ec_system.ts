@@ -197,7 +197,6 @@ export class EcSystem {
       flavours,
       epoch: this.targets.clockOf(0).get(),
       settled: 0n,
-      now: () => this.targets.clockOf(0).get(),
       read: (request) => (restored ? restored.read(request) : read(source?.shard ?? -1, request)),
       retry: untilDecided,
     });

@@ -3,7 +3,6 @@ import { DaosError, EPOCH_MAX, IodType, type Epoch, type EpochRange, type KeyFla
 import type { Container } from '../container_state.js';
 import { Intent } from '../dtx/view.js';
 import { CollapseMode, collapse } from '../ilog/collapse.js';
-import type { IncarnationLog, LogEntry } from '../ilog/incarnation_log.js';
 import { MINOR_MAX, PunchMark } from '../ilog/punch_mark.js';
 import { viewOf } from '../layout/bytes.js';
 import { AKEY_MAX_EPOCH_AT, AkeyHead, OBJECT_MAX_WRITE_AT, ObjectHead, type Head } from '../layout/head.js';
@@ -26,16 +25,21 @@ const NO_PUNCH = new PunchMark();
 interface Left {
   /** Transactions are writing there. */
   readonly isBusy: boolean;
-  /** Something newer than the range, of the incarnation above that the range ends in. */
-  readonly hasNewer: boolean;
+  /** The first update after the range, of the incarnation above that the range ends in. */
+  readonly first: Moment | undefined;
 }
 
-const NOTHING: Left = { isBusy: false, hasNewer: false };
+interface Moment {
+  readonly epoch: Epoch;
+  readonly minor: number;
+}
+
+const NOTHING: Left = { isBusy: false, first: undefined };
 
 /**
  * Removes all versions between two epochs, of one object or of all, as if they had never been: for rollback, and before
  * data is brought back to a target. Only what transactions are writing at that moment stays. Keys that were made in the
- * range and hold something newer begin right behind it.
+ * range and hold something newer begin with their first remaining update.
  */
 export class Discard {
   private readonly work: AggregationContext;
@@ -126,19 +130,21 @@ export class Discard {
     const left = head instanceof AkeyHead ? await this.values(path, head, next) : await this.children(path, head, next);
     let { isBusy } = left;
     const now = path.current();
-    if (!now) return { isBusy, hasNewer: false };
+    if (!now) return { isBusy, first: undefined };
     const { version } = now.log;
     const newest = now.log.entries().findLast(({ epoch }) => isIn(range, epoch));
     collapse(now.log, CollapseMode.DISCARD, range, NO_PUNCH, view);
-    if (left.hasNewer && newest && newest.updateMinor > newest.punchMinor) beginBehind(now.log, range.hi);
+    if (left.first && newest && newest.updateMinor > newest.punchMinor) {
+      const { epoch, minor } = left.first;
+      now.log.merge({ epoch, updateMinor: Math.min(minor, MINOR_MAX), punchMinor: 0, owner: 0 });
+    }
     if (now.log.version !== version) container.heads.modified(now);
     // what a transaction is writing right now stays
     if (now.log.entries().some(({ epoch }) => isIn(range, epoch))) isBusy = true;
     if (now instanceof ObjectHead && !isBusy && isIn(range, now.maxWrite)) this.lowerMaxWrite(now);
     if (now.log.count === 0 && !isBusy) removeIfEmpty(container, now);
-    const isNewer = ({ epoch, updateMinor, punchMinor }: LogEntry): boolean =>
-      epoch > range.hi && epoch < until && updateMinor > punchMinor;
-    return { isBusy, hasNewer: now.log.entries().some(isNewer) };
+    const first = now.log.entries().find(({ epoch, updateMinor, punchMinor }) => epoch > range.hi && updateMinor > punchMinor);
+    return { isBusy, first: first && first.epoch < until ? { epoch: first.epoch, minor: first.updateMinor } : undefined };
   }
 
   /** Everything of the object, and no transaction that could be writing to it. */
@@ -161,20 +167,20 @@ export class Discard {
     const space = head instanceof ObjectHead ? Space.DKEY : Space.AKEY;
     const rows = new ChildRows(container.store, space, path.no);
     let isBusy = false;
-    let hasNewer = false;
+    let first: Moment | undefined;
     for (let page = rows.page(); page; page = rows.page()) {
       for (const { key, value } of page) {
-        if (!path.current()) return { isBusy, hasNewer };
+        if (!path.current()) return { isBusy, first };
         if (space === Space.DKEY || this.mayHold(value)) {
           const child = container.heads.at(key);
           const left = child ? await this.level(new Path(container.heads, child, path), until) : NOTHING;
           isBusy ||= left.isBusy;
-          hasNewer ||= left.hasNewer;
+          first = earlier(first, left.first);
         }
         if (work.pacer.spend('scan')) await work.pacer.pause();
       }
     }
-    return { isBusy, hasNewer };
+    return { isBusy, first };
   }
 
   /** False when nothing of an akey is as new as the range. */
@@ -191,21 +197,24 @@ export class Discard {
     this.work.pacer.beginKey();
     const isBusy = await (kind === IodType.SINGLE ? discardSingle(this.work, path) : discardArray(this.work, path));
     const now = path.current();
-    return { isBusy, hasNewer: now instanceof AkeyHead && this.hasNewerValue(now, until) };
+    return { isBusy, first: now instanceof AkeyHead ? this.firstValue(now, until) : undefined };
   }
 
-  private hasNewerValue(head: AkeyHead, until: Epoch): boolean {
+  private firstValue(head: AkeyHead, until: Epoch): Moment | undefined {
     const { singles, extents } = this.container.store;
     const [lo, hi] = [this.work.range.hi + 1n, until - 1n];
-    if (lo > hi || head.maxEpoch < lo) return false;
-    if (head.kind === IodType.ARRAY) return extents.records(head, { epr: { lo, hi }, limit: 1 }).entries.length > 0;
-    for (const { epoch } of singles.versions(head, lo, hi)) return epoch >= lo;
-    return false;
+    if (lo > hi || head.maxEpoch < lo) return undefined;
+    const records =
+      head.kind === IodType.ARRAY
+        ? extents.records(head, { epr: { lo, hi }, limit: Infinity }).entries.map(({ record }) => record)
+        : singles.versions(head, lo, hi);
+    let first: Moment | undefined;
+    for (const record of records) first = earlier(first, record);
+    return first;
   }
 }
 
-/** The creation that newer things rely on is gone: there is one right behind the range now. */
-function beginBehind(log: IncarnationLog, hi: Epoch): void {
-  const epoch = hi + 1n;
-  log.write({ epoch, minor: MINOR_MAX, isPunch: false, owner: 0, lo: epoch });
+function earlier(a: Moment | undefined, b: Moment | undefined): Moment | undefined {
+  if (!a || !b) return a ?? b;
+  return a.epoch < b.epoch || (a.epoch === b.epoch && a.minor <= b.minor) ? a : b;
 }

@@ -1,9 +1,11 @@
-import type { Epoch, UnitOid } from '@daos/common';
+import { DaosError, type Epoch, type EpochRange, type UnitOid } from '@daos/common';
 
+import { stateOf } from '../container.js';
+import { dtxIdText } from '../dtx/dtx_id.js';
 import type { KeyFlavours, VosContainer } from '../types.js';
 import { vosShardMaxWrite, vosShardSince, type VosExported, type VosShardExport } from './export.js';
 import type { VosShardDigests, VosShardDigestsRequest } from './digests.js';
-import { vosShardImport } from './import.js';
+import { vosShardImport, type InTurn } from './import.js';
 import { renew } from './renew.js';
 
 /** An object that this shard is to have as another one has it. */
@@ -14,16 +16,16 @@ export interface VosShardCopy {
   readonly epoch: Epoch;
   /** Until then the other shard surely has everything: what is here of that time goes first. Older than `epoch`. */
   readonly settled: Epoch;
-  /** This target's clock. */
-  now(): Epoch;
+  /** @deprecated The copy needs no clock. */
+  now?(): Epoch;
   /** `vosShardExport` at the other shard. */
   read(request: VosShardExport): Promise<VosExported>;
   /** `vosShardDigests` at the other shard. Given when this one may have an earlier state of the object: what is the same there stays here. */
   digests?(request: VosShardDigestsRequest): Promise<VosShardDigests>;
   /** Called once for each part that `read` gave: it is written, or not wanted any more. */
   written?(part: VosExported): void;
-  /** Begins a piece of work, of a millisecond or so, when this target may do it; ends with it. Default: at once. */
-  inTurn?<T>(work: () => Promise<T>): Promise<T>;
+  /** Default: at once. */
+  readonly inTurn?: InTurn;
   /** Called for each failure: waits when it is worth trying again, else throws. */
   retry(error: unknown): Promise<void>;
 }
@@ -34,13 +36,31 @@ export interface VosCopied {
 }
 
 /**
- * Copies an object while clients go on modifying it here and there. Cut short, or done twice, it does no harm.
- *
- * Where older data is missing, some modifications leave something else than they should: a punch of the last akey punches the dkey, and
- * a wide hole lies only over what is there. So logs and holes of newer epochs are copied as well, in rounds, until a round changes no
- * key's existence: from then on, all modifications have the same effect on both shards.
+ * Copies an object while clients go on modifying it here and there. Cut short, or done twice, it does no harm. Each range of epochs is fixed
+ * before it is read, so the copy ends whatever clients do. See docs/migration.md.
  */
 export async function vosShardCopy(container: VosContainer, copy: VosShardCopy): Promise<VosCopied> {
+  const { oid, epoch } = copy;
+  const newestWrite = (): Epoch => {
+    const newest = vosShardMaxWrite(container, oid);
+    return newest > epoch ? newest : epoch;
+  };
+  return stateOf(container).fills.run(oid, newestWrite, async (fill, newest) => {
+    const early = newest > epoch ? { lo: epoch + 1n, hi: newest } : undefined;
+    if (early) await untilDecided(container, copy, early);
+    const copied = await copyOlder(container, copy);
+    if (early) await copyRange(container, copy, { epr: early, withoutData: true });
+    const deferred = fill.stopDeferring();
+    if (deferred) {
+      await untilDecided(container, copy, deferred);
+      await copyRange(container, copy, { epr: deferred, withoutData: true });
+    }
+    return copied;
+  });
+}
+
+/** Replaces what the shard has up to the copy's epoch with the source's state. */
+async function copyOlder(container: VosContainer, copy: VosShardCopy): Promise<VosCopied> {
   const { oid, flavours, epoch, settled, digests } = copy;
   const isHere = vosShardMaxWrite(container, oid) > 0n;
   const epr = { lo: 0n, hi: epoch };
@@ -58,25 +78,28 @@ export async function vosShardCopy(container: VosContainer, copy: VosShardCopy):
     if (isHere && hi > 0n && vosShardSince(container, oid) <= hi) await patiently(copy, () => container.discard({ lo: 0n, hi }, oid));
     await copyAll();
   }
-  let done = epoch;
-  while (vosShardMaxWrite(container, oid) > done) {
-    const hi = copy.now();
-    const { changes } = await copyRange(container, copy, { epr: { lo: done + 1n, hi }, withoutData: true });
-    if (changes === 0) break;
-    done = hi;
-  }
   return total;
+}
+
+/** A transaction that is prepared here may not have reached the source yet. One that has committed has. */
+function untilDecided(container: VosContainer, copy: VosShardCopy, { lo, hi }: EpochRange): Promise<void> {
+  return patiently(copy, async () => {
+    for (const { id, epoch, isCommittable } of stateOf(container).dtx.open()) {
+      if (lo <= epoch && epoch <= hi && !isCommittable)
+        throw new DaosError('INPROGRESS', `transaction ${dtxIdText(id)} is not decided yet`);
+    }
+  });
 }
 
 async function copyRange(
   container: VosContainer,
   copy: VosShardCopy,
   what: Pick<VosShardExport, 'epr' | 'dkeys' | 'withoutData'>,
-): Promise<VosCopied & { changes: number }> {
+): Promise<VosCopied> {
   const { oid, flavours } = copy;
   const read = (anchor?: Uint8Array): Promise<VosExported> =>
     patiently(copy, () => copy.read({ oid, flavours, ...what, ...(anchor && { anchor }) }));
-  const total = { records: 0, bytes: 0, changes: 0 };
+  const total = { records: 0, bytes: 0 };
   let reading: Promise<VosExported> | undefined = read();
   try {
     while (reading) {
@@ -85,11 +108,9 @@ async function copyRange(
       reading = part.next && read(part.next);
       reading?.catch(() => undefined);
       try {
-        const write = () => vosShardImport(container, oid, part);
-        const { records, bytes, changes } = await patiently(copy, () => (copy.inTurn ? copy.inTurn(write) : write()));
+        const { records, bytes } = await patiently(copy, () => vosShardImport(container, oid, part, copy.inTurn));
         total.records += records;
         total.bytes += bytes;
-        total.changes += changes;
       } finally {
         copy.written?.(part);
       }

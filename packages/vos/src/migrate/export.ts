@@ -57,8 +57,8 @@ const BYTES_MAX = 1024 * 1024;
 /** A part is read in one go: it ends after so many rows, or when that has taken so long. */
 const ROWS_MAX = 2048;
 const SLICE_MS = 2;
-/** The clock is asked once for so many rows. */
-const ROWS_PER_LOOK = 32;
+/** The clock is read once for so many rows. Smaller slices would cost the destination a flush for every few keys. */
+const ROWS_PER_LOOK = 128;
 /** Used again for each scan: all of a part is read in one turn. */
 const DKEY_RANGE = [new IndexKey(), new IndexKey()] as const;
 const AKEY_RANGE = [new IndexKey(), new IndexKey()] as const;

@@ -5,8 +5,6 @@ import { stateOf } from '../container.js';
 import type { Container } from '../container_state.js';
 import { DtxState, type ActiveDtx } from '../dtx/active_dtx.js';
 import { dtxIdText } from '../dtx/dtx_id.js';
-import type { IncarnationLog } from '../ilog/incarnation_log.js';
-import { isRedundant } from '../ilog/redundant_entry.js';
 import { EMPTY, ownCopy } from '../layout/bytes.js';
 import type { AkeyHead, DkeyHead, Head, ObjectHead } from '../layout/head.js';
 import { VosFlag } from '../ops/flags.js';
@@ -15,12 +13,13 @@ import { SPACE_PER_UPDATE_BYTES, SPACE_PER_VALUE_BYTES } from '../space.js';
 import type { KeyFlavours, VosContainer } from '../types.js';
 import { ValueRecord, type RecordState } from '../value/value_record.js';
 import {
-  partRows,
+  partSlices,
   type AkeyRow,
   type CopiedLog,
   type DkeyRow,
   type ObjectRow,
   type PartRow,
+  type PartSlice,
   type ValueRow,
   type VosShardPart,
 } from './part.js';
@@ -29,9 +28,12 @@ export interface VosImported {
   /** Values that were not there yet. */
   readonly records: number;
   readonly bytes: number;
-  /** Log entries that were missing and not redundant, or were wrong. Later modifications may have had another effect because of them. */
+  /** Log entries that were missing or wrong. */
   readonly changes: number;
 }
+
+/** Begins a piece of work, of a millisecond or so, when this target may do it; ends with it. */
+export type InTurn = <T>(work: () => Promise<T>) => Promise<T>;
 
 /**
  * Adds a part of an object to one of this shard, beside what is there: what it has already stays as it is, so a part may come again. Resolves
@@ -40,8 +42,22 @@ export interface VosImported {
  * DER_INPROGRESS when an undecided transaction is in the way, DER_UPDATE_AGAIN while the object is being discarded, DER_OVERLOAD_RETRY: try
  * again. DER_NOSPACE, DER_NVME_IO.
  */
-export async function vosShardImport(container: VosContainer, oid: UnitOid, part: VosShardPart): Promise<VosImported> {
-  return new Import(stateOf(container), oid, part).run();
+export async function vosShardImport(
+  container: VosContainer,
+  oid: UnitOid,
+  part: VosShardPart,
+  inTurn: InTurn = (work) => work(),
+): Promise<VosImported> {
+  const beside = part.data.values();
+  const total = { records: 0, bytes: 0, changes: 0 };
+  for (const slice of partSlices(part.rows)) {
+    const { records, bytes, changes } = await inTurn(async () => new Import(stateOf(container), oid, slice, beside).run());
+    total.records += records;
+    total.bytes += bytes;
+    total.changes += changes;
+  }
+  await stateOf(container).store.umem.durable();
+  return total;
 }
 
 /** A value with its bytes, and its place in the data file if it goes there. */
@@ -51,8 +67,8 @@ interface Arrival {
   readonly pieces: readonly PlacedPiece[] | undefined;
 }
 
+/** The import of one slice. */
 class Import {
-  private readonly rows: readonly PartRow[];
   private readonly arrivals = new Map<ValueRow, Arrival>();
   private readonly reserved = new Set<VeaReservation>();
   private flavours: KeyFlavours = { dkey: 'hashed', akey: 'hashed' };
@@ -70,10 +86,10 @@ class Import {
   constructor(
     private readonly container: Container,
     private readonly oid: UnitOid,
-    private readonly part: VosShardPart,
-  ) {
-    this.rows = partRows(part.rows);
-  }
+    private readonly slice: PartSlice,
+    /** The part's remaining values that stand beside its rows. */
+    private readonly beside: Iterator<Uint8Array, undefined>,
+  ) {}
 
   async run(): Promise<VosImported> {
     const { container, reserved } = this;
@@ -84,11 +100,11 @@ class Import {
         await Promise.all([...writes, data.flush()]);
         container.checkOpen();
         // small values are still to be written
-        data.checkDevice(this.part.rows.length);
+        data.checkDevice(this.slice.bytes);
       }
       umem.touch();
       try {
-        for (const row of this.rows) this.apply(row);
+        for (const row of this.slice.rows) this.apply(row);
       } finally {
         this.end();
       }
@@ -97,7 +113,6 @@ class Import {
       await Promise.allSettled(writes);
       data.cancel([...reserved]);
     }
-    await umem.durable();
     const { records, bytes, changes } = this;
     return { records, bytes, changes };
   }
@@ -105,9 +120,9 @@ class Import {
   /** Finds room for all values, and starts to write the larger ones for the data file. Small ones need no flush: the log has them, too. */
   private writeData(): Promise<void>[] {
     const { data, space } = this.container.store;
-    const values = this.rows.filter((row): row is ValueRow => row.kind === 'value');
-    const beside = this.part.data.values();
-    let indexBytes = SPACE_PER_UPDATE_BYTES + this.part.rows.length + SPACE_PER_VALUE_BYTES * this.rows.length;
+    const { slice, beside } = this;
+    const values = slice.rows.filter((row): row is ValueRow => row.kind === 'value');
+    let indexBytes = SPACE_PER_UPDATE_BYTES + slice.bytes + SPACE_PER_VALUE_BYTES * slice.rows.length;
     let fileBytes = 0;
     const large: [ValueRow, Uint8Array][] = [];
     for (const row of values) {
@@ -172,17 +187,17 @@ class Import {
     this.object = object;
     this.dkey = this.akey = undefined;
     this.newest = maxWrite;
-    this.merge(object, log, []);
+    this.merge(object, log);
   }
 
   private applyDkey({ key, log }: DkeyRow): void {
     const { heads } = this.container;
-    const { no, log: objectLog } = above(this.object);
+    const { no } = above(this.object);
     this.dkey = heads.findDkey(no, key, this.flavours.dkey);
     if (!this.dkey) heads.modified((this.dkey = heads.newDkey(no, key, this.flavours.dkey)));
     this.dkeyLog = log;
     this.akey = undefined;
-    this.merge(this.dkey, log, [objectLog]);
+    this.merge(this.dkey, log);
   }
 
   private applyAkey({ key, type, log }: AkeyRow): void {
@@ -195,19 +210,20 @@ class Import {
       akey.kind = type;
       heads.modified(akey);
     }
-    this.merge(akey, log, [above(this.object).log, dkey.log]);
+    this.merge(akey, log);
     this.correctDkey(dkey, log);
   }
 
   /**
-   * A punch of the last akey punches the dkey, too. Where older akeys were missing, a dkey went that has not gone in the other shard, which
-   * has made the same punch.
+   * A punch of the last akey also punches the dkey. Before the fill began, this shard decided that without the older akeys. So wherever an
+   * akey was punched, the dkey is punched exactly as on the source.
    */
   private correctDkey(dkey: DkeyHead, { entries }: CopiedLog): void {
     for (const { epoch, punchMinor } of entries) {
       if (punchMinor === 0) continue;
-      if (this.dkeyLog.entries.some((entry) => entry.epoch === epoch && entry.punchMinor > 0)) continue;
-      if (!dkey.log.dropPunch(epoch)) continue;
+      const theirs = this.dkeyLog.entries.find((entry) => entry.epoch === epoch);
+      if (dkey.log.at(epoch)?.punchMinor === theirs?.punchMinor || !dkey.log.dropPunch(epoch)) continue;
+      if (theirs) dkey.log.merge(theirs);
       this.changes++;
       this.container.heads.modified(dkey);
     }
@@ -248,7 +264,7 @@ class Import {
     return new ValueRecord(epoch, minor, size, lo, hi, isExtent, block, sums, inIndex, false, state);
   }
 
-  private merge(head: Head, { entries, isCorrupted }: CopiedLog, parents: readonly IncarnationLog[]): void {
+  private merge(head: Head, { entries, isCorrupted }: CopiedLog): void {
     const { log } = head;
     const { version } = log;
     for (const entry of entries) {
@@ -258,8 +274,7 @@ class Import {
         if (!this.isLeftOver(own.owner)) throw this.undecided(own.owner);
         log.abort(entry.epoch, own.owner);
       }
-      const matters = !isRedundant(entry, log, parents);
-      if (log.merge(entry) && matters) this.changes++;
+      if (log.merge(entry)) this.changes++;
     }
     if (isCorrupted && log.markCorrupted()) this.changes++;
     if (log.version !== version) this.container.heads.modified(head);

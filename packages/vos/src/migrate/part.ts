@@ -148,17 +148,36 @@ export class PartWriter {
   }
 }
 
-/** Reads what a `PartWriter` has written; keys and values are views of `rows`. DER_PROTO for anything else. */
-export function partRows(rows: Uint8Array): PartRow[] {
+/** Rows that were exported in one turn: an object row and what follows it. */
+export interface PartSlice {
+  readonly rows: PartRow[];
+  bytes: number;
+}
+
+/** Reads what one or several `PartWriter`s have written; keys and values are views of `rows`. DER_PROTO for anything else. */
+export function partSlices(rows: Uint8Array): PartSlice[] {
   const reader = new PartReader(rows);
-  const found: PartRow[] = [];
+  const slices: PartSlice[] = [];
+  let slice: PartSlice | undefined;
+  let count = 0;
   try {
-    while (!reader.isAtEnd) found.push(reader.row());
+    for (; !reader.isAtEnd; count++) {
+      const begin = reader.offset;
+      const row = reader.row();
+      if (!slice || row.kind === 'object') slices.push((slice = { rows: [], bytes: 0 }));
+      slice.rows.push(row);
+      slice.bytes += reader.offset - begin;
+    }
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;
-    throw new DaosError('PROTO', `a migrated shard part is truncated after ${found.length} rows`, { cause: error });
+    throw new DaosError('PROTO', `a migrated shard part is truncated after ${count} rows`, { cause: error });
   }
-  return found;
+  return slices;
+}
+
+/** The rows of all `partSlices`. */
+export function partRows(rows: Uint8Array): PartRow[] {
+  return partSlices(rows).flatMap((slice) => slice.rows);
 }
 
 /** As `partRows`, each with the bytes that stand for it. */

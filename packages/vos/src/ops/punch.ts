@@ -120,8 +120,11 @@ export class Punch {
     });
     if (request.flags & Cond.PUNCH) scope.reads(TsLevel.AKEY);
     for (const target of targets) this.check(request, 'akey', target, dkeyExists);
+    const fill = container.fills.of(request.oid);
+    const isDeferred = fill?.isDeferring === true && !isReplay;
     // a copy that has not heard yet that the dkey counts has to do what the others do
     const becomesEmpty =
+      !isDeferred &&
       mayExist(object.state) &&
       mayExist(dkey.state) &&
       dkey.head !== undefined &&
@@ -131,8 +134,9 @@ export class Punch {
       throw new DaosError('INPROGRESS', 'whether the dkey becomes empty depends on a transaction that is not decided yet');
     }
     if (becomesEmpty) scope.reads(TsLevel.DKEY);
-    scope.checkConflict(becomesEmpty ? TsLevel.DKEY : TsLevel.AKEY, this.writeBound(request));
+    scope.checkConflict(becomesEmpty || isDeferred ? TsLevel.DKEY : TsLevel.AKEY, this.writeBound(request));
     scope.apply(request.oid, key);
+    if (isDeferred) fill.defer(scope.epoch);
     const parent = this.touched(this.objectFor(request, object));
     const head = this.dkeyFor(request, parent, dkey, key);
     scope.wrote(parent.no, head.no);

@@ -1,4 +1,5 @@
-import { Cond, DaosError, IodType, isDaosError, type Iod, type ShardIod } from '@daos/common';
+import { Cond, DaosError, IodType, isDaosError, type Epoch, type Iod, type ShardIod } from '@daos/common';
+import { assert } from '@daos/gurt';
 
 import type { Container } from '../container_state.js';
 import type { DtxHandle } from '../dtx/handle.js';
@@ -8,6 +9,7 @@ import { EMPTY, ownCopy } from '../layout/bytes.js';
 import type { AkeyHead, DkeyHead, Head, ObjectHead } from '../layout/head.js';
 import { LogState } from '../ilog/log_state.js';
 import { MINOR_MAX, type PunchMark } from '../ilog/punch_mark.js';
+import type { Fill } from '../migrate/fills.js';
 import { SPACE_PER_VALUE_BYTES } from '../space.js';
 import { TsLevel, tsKeyHash } from '../ts/ts_level.js';
 import type { IodChecksums, VosUpdate } from '../types.js';
@@ -52,6 +54,7 @@ export class Update implements StagedMaker {
   private readonly atDkey = new LogState();
   private dkeyExists = false;
   private readonly akeys: AkeyFound[] = [];
+  private fill: Fill | undefined;
   private objectTs = 0;
   private dkeyTs = 0;
   /** It was staged: the row of its transaction is durable, or whoever waits for that is told. */
@@ -132,7 +135,7 @@ export class Update implements StagedMaker {
     const { container } = this;
     const { heads, singles } = container.store;
     const object = heads.findObject(container.no, oid);
-    if (!object?.log.isPlainAt(epoch) || container.holds.isDiscarding(object.no)) return false;
+    if (!object?.log.isPlainAt(epoch) || container.holds.isDiscarding(object.no) || container.fills.of(oid)) return false;
     const dkey = heads.findDkey(object.no, dkeyBytes, flavours.dkey);
     if (!dkey?.log.isPlainAt(epoch)) return false;
     const akey = heads.findAkey(dkey.no, iod.akey, flavours.akey);
@@ -271,6 +274,7 @@ export class Update implements StagedMaker {
     const { scope, container, atObject, atDkey } = this;
     const { heads } = container.store;
     const { flags, flavours, oid } = request;
+    this.fill = container.fills.of(oid);
     scope.checkFree(oid, request.dkey);
     scope.touch(TsLevel.CONTAINER, container, container.no);
     const object = (this.object = heads.findObject(container.no, oid));
@@ -286,8 +290,8 @@ export class Update implements StagedMaker {
     if (dkeyFlags & DKEY_CONDITIONS) scope.reads(TsLevel.DKEY);
     for (let i = 0; i < request.iods.length; i++) this.touchAkey(request, i);
     this.decide('dkey', dkeyFlags & Cond.DKEY_INSERT, dkeyFlags & DKEY_MUST_EXIST, this.dkeyExists, atDkey);
-    if (object && !this.objectExists) checkLog(object, scope);
-    if (dkey && !this.dkeyExists) checkLog(dkey, scope);
+    if (object) this.checkCreation(object, this.objectExists);
+    if (dkey) this.checkCreation(dkey, this.dkeyExists);
     for (let i = 0; i < request.iods.length; i++) this.checkIod(request, i);
     scope.checkConflict(TsLevel.AKEY);
     if (scope.handle?.isWide) scope.checkNewest(request);
@@ -314,7 +318,7 @@ export class Update implements StagedMaker {
     this.decide('akey', conditions & Cond.AKEY_INSERT, conditions & Cond.AKEY_UPDATE, found.exists, state);
     checkExtentsApart(iod);
     if (!head) return;
-    if (!found.exists) checkLog(head, scope);
+    this.checkCreation(head, found.exists);
     if (head.kind !== IodType.NONE && head.kind !== iod.type) {
       throw new DaosError('NO_PERM', `the akey holds ${head.kind === IodType.SINGLE ? 'a single value' : 'an array'}`);
     }
@@ -348,24 +352,25 @@ export class Update implements StagedMaker {
     const { heads } = container.store;
     const { epoch } = scope;
     const { flavours, oid } = request;
+    assert(this.fill === container.fills.of(oid), 'an update is checked and applied in one turn');
     scope.apply(oid, request.dkey);
     container.wrote(epoch);
     const object = this.object ?? this.made(heads.newObject(container.no, oid), this.objectTs);
     if (!this.object) container.objectMade(scope);
-    if (!this.objectExists) scope.log(object, false);
+    this.logCreation(object, this.objectExists);
     if (epoch > object.maxWrite) {
       object.maxWrite = epoch;
       heads.modified(object);
     }
     const dkey = this.dkey ?? this.made(heads.newDkey(object.no, request.dkey, flavours.dkey), this.dkeyTs);
-    if (!this.dkeyExists) scope.log(dkey, false);
+    this.logCreation(dkey, this.dkeyExists);
     if (!this.isPromised) scope.wrote(object.no, dkey.no);
     const nextPlace = places[Symbol.iterator]();
     for (let i = 0; i < request.iods.length; i++) {
       const iod = request.iods[i] as ShardIod;
       const { head, state, exists, tsPlace } = this.akeys[i] as AkeyFound;
       const akey = head ?? this.made(heads.newAkey(dkey.no, iod.akey, flavours.akey), tsPlace);
-      if (!exists) scope.log(akey, false);
+      this.logCreation(akey, exists);
       const sums = request.checksums?.[i];
       const value = request.values[i] ?? EMPTY;
       if (exists) countSuperseded(container, akey, iod, epoch);
@@ -373,7 +378,27 @@ export class Update implements StagedMaker {
       else this.applyArray(iod, akey, state.punch, value, sums, nextPlace);
       heads.modified(akey);
     }
+    assert(nextPlace.next().done, 'all space that was reserved for an update is used');
     scope.succeed();
+  }
+
+  /** The update logs a creation unless the log has one from this epoch on; undefined if it logs none. */
+  private creationFrom(exists: boolean): Epoch | undefined {
+    const { epoch } = this.scope;
+    return exists ? this.fill?.trustedFrom(epoch) : epoch;
+  }
+
+  /** Refuses an epoch at which the log cannot take an update. */
+  private checkCreation(head: Head, exists: boolean): void {
+    const lo = this.creationFrom(exists);
+    if (lo === undefined) return;
+    const { epoch, minor, identity } = this.scope;
+    head.log.decide({ epoch, minor, isPunch: false, owner: identity, lo });
+  }
+
+  private logCreation(head: Head, exists: boolean): void {
+    const lo = this.creationFrom(exists);
+    if (lo !== undefined) this.scope.log(head, false, lo);
   }
 
   private made<H extends Head>(head: H, tsPlace: number): H {
@@ -432,6 +457,7 @@ export class Update implements StagedMaker {
     const { epoch, minor, owner, view } = this.scope;
     const { extents } = this.container.store;
     if (hi - lo < EXTENT_RECORDS_MAX) return this.writeExtent(akey, ValueRecord.hole(epoch, minor, lo, hi, owner));
+    if (this.fill?.isDeferring) this.fill.defer(epoch);
     // too wide for one record: only what is there is covered
     for (const piece of extents.visible(akey, lo, hi, epoch, punch, view)) {
       if (!piece.record.isHole) this.writeExtent(akey, ValueRecord.hole(epoch, minor, piece.lo, piece.hi, owner));
@@ -456,9 +482,4 @@ function parse(head: Head | undefined, state: LogState, { epoch, bound, view }: 
   if (!head) return;
   checkNotCorrupt(head);
   head.log.parse(epoch, bound, view, state);
-}
-
-/** Refuses an epoch at which the log cannot take an update. */
-function checkLog(head: Head, { epoch, minor, identity }: WriteScope): void {
-  head.log.decide({ epoch, minor, isPunch: false, owner: identity, lo: epoch });
 }

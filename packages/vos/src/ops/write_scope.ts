@@ -155,10 +155,10 @@ export class WriteScope {
     if (this.handle) this.owner = this.target.dtx.ownerFor(this.handle, oid, dkey);
   }
 
-  /** Logs an update of what does not exist, or a punch, in a head. True when that changed the log. */
-  log(head: Head, isPunch: boolean): boolean {
+  /** Logs a punch, or a creation unless there is one from epoch `lo` on. True when that changed the log. */
+  log(head: Head, isPunch: boolean, lo = this.epoch): boolean {
     const { epoch, minor, owner } = this;
-    const action = head.log.write({ epoch, minor, isPunch, owner, lo: epoch });
+    const action = head.log.write({ epoch, minor, isPunch, owner, lo });
     if (action === LogAction.NONE) return false;
     if (owner !== 0 && action === LogAction.INSERT) this.record({ kind: 'log', place: head, epoch, minor, lo: 0n, hi: 0n });
     this.target.heads.modified(head);

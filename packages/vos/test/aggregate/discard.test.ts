@@ -57,7 +57,7 @@ describe('discard in the middle', () => {
     await rig.object.updateSingle(13n, DKEY, AKEY, 'newer');
     await rig.object.updateArray(13n, DKEY, ARRAY, 0, 'newer');
     await rig.discard(8n, 11n);
-    expect(await rig.see(11)).toBe('');
+    expect([await rig.see(11), await rig.see(12)]).toEqual(['', '']);
     expect(await rig.object.fetchSingle(13n, DKEY, AKEY)).toBe('newer');
     expect(await rig.object.fetchArray(13n, DKEY, ARRAY, 0, 5)).toBe('newer');
     expect(rig.container.listDkeys({ oid: unitOid(1), flavours: HASHED, epr: { lo: 0n, hi: 13n }, limit: 9 }).items).toHaveLength(1);

@@ -4,7 +4,7 @@ import { AggregateFlag, vosShardCopy, vosShardExport, vosShardImport } from '../
 import { A, TxObject, begin, idOf } from '../dtx/dtx_fixture.js';
 import { HASHED, TestPool, array, bytes } from '../fixture.js';
 
-const ROUNDS_MAX = 10;
+const WRITES_MAX = 10;
 
 let test: TestPool;
 let source: TxObject;
@@ -55,30 +55,48 @@ describe('a copy of an object that clients never stop writing', () => {
     },
   };
 
-  it.each(Object.entries(writers))('ends after one comparison when %s', async (_, write) => {
+  /** Copies while `write` runs before every read, and returns the ranges of epochs that were read. */
+  async function copyDuring(write: (epoch: Epoch) => Promise<void>, hasEarlyWrites: boolean): Promise<string[]> {
     await put(source, 1n, 'old');
     let newest = 1n;
-    let rounds = 0;
+    const next = () => write((newest += 2n) - 1n);
+    if (hasEarlyWrites) await next();
+    const ranges: string[] = [];
     await vosShardCopy(destination.container, {
       oid: source.oid,
       flavours: HASHED,
       epoch: 1n,
       settled: 0n,
-      now: () => {
-        rounds++;
-        return newest;
-      },
       read: async (request) => {
-        if (rounds < ROUNDS_MAX && !request.anchor) {
-          await write(newest + 1n);
-          newest += 2n;
-        }
+        if (!request.anchor && ranges.push(`${request.epr.lo}-${request.epr.hi}`) < WRITES_MAX) await next();
         return vosShardExport(source.container, request);
       },
       retry: (error) => Promise.reject(error as Error),
     });
-    expect(rounds).toBe(1);
-    expect(destination.dkeys(newest).sort()).toEqual(source.dkeys(newest).sort());
+    for (let epoch = 1n; epoch <= newest; epoch++) expect(destination.dkeys(epoch).sort()).toEqual(source.dkeys(epoch).sort());
+    return ranges;
+  }
+
+  it.each(Object.entries(writers))('takes one pass when %s', async (_, write) => {
+    expect(await copyDuring(write, false)).toEqual(['0-1']);
+  });
+
+  it.each(Object.entries(writers))('reads the logs of earlier writes once when %s', async (_, write) => {
+    expect(await copyDuring(write, true)).toEqual(['0-1', expect.stringMatching(/^2-[23]$/)]);
+  });
+
+  it.each([
+    ['the last akey of a dkey', (epoch: Epoch) => `key ${epoch}`, A],
+    ['an akey beside one that is not copied yet', () => 'old', bytes('other')],
+  ])('reads the deferred effects once when clients keep punching %s', async (_, keyAt, a) => {
+    const punch = async (epoch: Epoch) => {
+      const where = { oid: source.oid, flavours: HASHED, flags: 0, dkey: bytes(keyAt(epoch)) };
+      for (const { container } of [source, destination]) {
+        await container.update({ ...where, epoch, iods: [array(a, 1, [0, 1])], values: [bytes('x')] });
+        await container.punch({ ...where, epoch: epoch + 1n, akeys: [a] });
+      }
+    };
+    expect(await copyDuring(punch, true)).toEqual(['0-1', '2-3', '5-7']);
   });
 });
 

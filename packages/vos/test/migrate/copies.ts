@@ -125,7 +125,6 @@ export class Copies {
         flavours: HASHED,
         epoch,
         settled: this.aggregated,
-        now: () => this.epoch,
         read: async (request) => {
           await this.steps(random.below(3));
           const part = await vosShardExport(old.container, { ...request, bytesMax: 1 + random.below(PART_BYTES_MAX) });

@@ -89,7 +89,6 @@ describe('parts of an object', () => {
       flavours: HASHED,
       epoch: 9n,
       settled: 5n,
-      now: () => 20n,
       read: (request) => vosShardExport(source.container, request),
       retry: (error) => Promise.reject(error as Error),
     });

@@ -68,7 +68,6 @@ describe('a copy that was away for a while', () => {
       flavours: HASHED,
       epoch: 900n,
       settled: 0n,
-      now: () => 900n,
       read: (request) => vosShardExport(old.container, request),
       digests: (request) => vosShardDigests(old.container, request),
       retry: (error) => Promise.reject(error as Error),

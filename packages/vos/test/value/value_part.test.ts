@@ -76,7 +76,6 @@ describe('a part of a single value, which an erasure code has split', () => {
       flavours: HASHED,
       epoch: 9n,
       settled: 0n,
-      now: () => 9n,
       read: (request) => vosShardExport(container, { ...request, oid: WHERE.oid, flavours: HASHED }),
       retry: (error) => Promise.reject(error as Error),
     });

@@ -235,7 +235,7 @@ export class Model {
 
   /**
    * Removes all versions of a range of epochs, whoever wrote them, of one object or of all. What was made in it and has
-   * something newer begins right behind it.
+   * something newer begins with its first remaining update.
    */
   applyDiscard({ lo, hi }: EpochRange, id?: number): void {
     const isLeft = (epoch: Epoch): boolean => epoch < lo || epoch > hi;
@@ -246,7 +246,11 @@ export class Model {
       const next = epochs.find((epoch) => epoch > hi) ?? EPOCH_MAX;
       const isNeeded = last !== undefined && log.get(last)?.kind === 'U' && newer.some((epoch) => epoch < next);
       for (const epoch of epochs) if (!isLeft(epoch)) log.delete(epoch);
-      if (isNeeded) log.set(hi + 1n, { kind: 'U', tx: 0 });
+      if (isNeeded)
+        log.set(
+          newer.reduce((a, b) => (a < b ? a : b)),
+          { kind: 'U', tx: 0 },
+        );
     };
     const updates = (logs: Iterable<{ readonly log: Log }>): Epoch[] =>
       [...logs].flatMap(({ log }) => [...log].filter(([epoch, { kind }]) => epoch > hi && kind === 'U').map(([epoch]) => epoch));
