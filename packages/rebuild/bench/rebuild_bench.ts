@@ -1,5 +1,6 @@
 // Shards are copied after an exclusion, and beside that as many bytes from one process to another, which makes every 4 MiB durable:
 // node dist/bench/rebuild_bench.js BYTES OBJECTS
+// The keys of one object are copied while clients write: node dist/bench/rebuild_bench.js --keys KEYS
 import { spawn } from 'node:child_process';
 import { createReadStream } from 'node:fs';
 import { mkdtemp, open, rm, writeFile } from 'node:fs/promises';
@@ -15,6 +16,7 @@ import { dsPoolSvcExclude } from '@daos/pool/ds';
 
 import { RebuildOp } from '../src/rpc.js';
 import { Engines } from '../test/engines/engines.js';
+import { moveSmallRecords } from '../test/engines/small_records.js';
 
 const MIB = 2 ** 20;
 const FLUSH_BYTES = 4 * MIB;
@@ -76,7 +78,14 @@ async function plainCopy(bytes: number): Promise<number> {
 
 const [first = '', second = ''] = process.argv.slice(2);
 if (first === '--send') createReadStream(second, { highWaterMark: MIB }).pipe(process.stdout);
-else {
+else if (first === '--keys') {
+  const engines = new Engines();
+  await engines.start(3);
+  const { records, seconds } = await moveSmallRecords(engines, Number(second) || 10_000, WRITERS);
+  await engines.stop();
+  process.stdout.write(`${records} keys beside ${WRITERS} writers: ${(records / seconds).toFixed(0)} keys/s\n`);
+  process.exit(0);
+} else {
   const { objects, bytes, seconds } = await rebuild(Number(first) || MIB, Number(second) || 200);
   const copySeconds = await plainCopy(bytes);
   const rate = (time: number): string => `${(bytes / MIB / time).toFixed(1)} MiB/s`;

@@ -216,7 +216,7 @@ export const REBUILD_DIGESTS = defineRpc({
   reply: { object: f.nullable(f.bytes), dkeys: f.array(f.struct({ key: f.bytes, digest: f.bytes })), next: f.nullable(f.bytes) },
 });
 
-/** Which of some shards a target has nothing of. DER_STALE as of `REBUILD_READ`. */
+/** Which of some shards a target has nothing of, up to the run's epoch. DER_STALE as of `REBUILD_READ`. */
 export const REBUILD_MISSING = defineRpc({
   name: 'REBUILD_MISSING',
   module: MODULE,

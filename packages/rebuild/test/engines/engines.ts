@@ -198,6 +198,11 @@ export class Engines {
     return this.engine(rank).xs.onTarget(target, 'probe.containers', this.pool);
   }
 
+  /** The RPCs that a target has sent, and the records that it has flushed to the pool's log. */
+  costs(rank: number, target: number): Promise<{ rpcs: number; flushes: number }> {
+    return this.engine(rank).xs.onTarget(target, 'probe.costs', this.pool);
+  }
+
   async stop(): Promise<void> {
     await this.client.close();
     for (const rank of this.present()) await this.engine(rank).stop();

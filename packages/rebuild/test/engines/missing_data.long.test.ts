@@ -13,13 +13,23 @@ import {
 import { dcContCreate, dcContCreateSnapshot, dcContDestroySnapshot, dcContOpen, dcContSetProps, type DcCont } from '@daos/container/dc';
 import { ContOpenFlag, ContStatusFlag } from '@daos/container/rpc';
 import { until } from '@daos/gurt/testing';
-import { dcObjFetch, dcObjListAll, dcObjListDkeys, dcObjOpen, dcObjQueryKey, dcObjUpdate, type DcObject } from '@daos/object/dc';
+import {
+  dcObjFetch,
+  dcObjListAll,
+  dcObjListDkeys,
+  dcObjOpen,
+  dcObjPunch,
+  dcObjQueryKey,
+  dcObjUpdate,
+  type DcObject,
+} from '@daos/object/dc';
 import type { DcPool } from '@daos/pool/dc';
 import { POOL_SYSTEM, dsPoolSvcDrain, dsPoolSvcExclude, dsPoolSvcReint, dsPoolSvcSetProp } from '@daos/pool/ds';
 
 import { takingPart } from '../../src/ds/leader/map_facts.js';
-import { RebuildOp } from '../../src/rpc.js';
+import { REBUILD_DISCARD, RebuildOp } from '../../src/rpc.js';
 import { Engines } from './engines.js';
+import { moveSmallRecords } from './small_records.js';
 
 const { RW, FORCE } = ContOpenFlag;
 const LIMIT_MS = 240_000;
@@ -256,3 +266,35 @@ describe('a read at an epoch whose history may be gone', () => {
     LIMIT_MS,
   );
 });
+
+it(
+  'a returning replica forgets an object that was deleted while it was away, and is created again during its return',
+  async () => {
+    const cont = await newContainer(1n);
+    const obj = objectOn(cont, 'RP_2G1', 1);
+    const write = (dkey: string) => dcObjUpdate(obj, Buffer.from(dkey), [iodOf(1)], [Buffer.from('x')]);
+    await write('deleted');
+    await rebuild(await exclude(1));
+    await dcObjPunch(obj);
+    const shardsOn = (rank: number) => engines.objects(rank, 0, cont.uuid);
+    await until(async () => (await shardsOn(0)).length + (await shardsOn(2)).length === 0, 100);
+    await engines.call(1, REBUILD_DISCARD, { pool: engines.pool, targets: [0], spared: [], keepsReplicas: true });
+    const [kept] = await shardsOn(1);
+
+    await engines.run(RebuildOp.REBUILD, await reintegrate(1), [], { beforeStart: () => write('new') });
+    const found = await engines.content(1, 0, cont.uuid, kept!, [0xffff_ffff_ffff_fffen]);
+    expect(found.map((line) => Buffer.from(line.split(' ')[1]!, 'hex').toString())).toEqual(['new']);
+  },
+  LIMIT_MS,
+);
+
+it(
+  'small records move in batches',
+  async () => {
+    const { records, rpcs, flushes } = await moveSmallRecords(engines, 10_000, 0);
+    expect(records).toBe(10_000);
+    expect((1000 * rpcs) / records).toBeLessThan(3);
+    expect((1000 * flushes) / records).toBeLessThan(30);
+  },
+  LIMIT_MS,
+);

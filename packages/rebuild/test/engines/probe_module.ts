@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { EPOCH_MAX, IodType, isDaosError, type Epoch, type UnitOid } from '@daos/common';
 import { dsContShard } from '@daos/container/ds';
 import type { EngineModule } from '@daos/engine';
+import { telemetry } from '@daos/gurt';
 import { POOL_CHILDREN, dsPoolChildLookup, type PoolChildren } from '@daos/pool/ds';
 import { vosShardExport, vosShardImport, vosShardObjects, type VosContainer } from '@daos/vos';
 
@@ -62,6 +63,10 @@ export const probeModule: EngineModule = {
       place ??= await children.rewrite(pool, (found) => Promise.resolve(found));
       await children.resume({ pool, places: [place] });
     });
+    xs.operation('probe.costs', (pool: string) => ({
+      rpcs: telemetry.snapshot('net').find(({ path }) => path.includes('/CM_RPC_SENT/'))?.value,
+      flushes: telemetry.snapshot(`pool/${pool}/vos_wal/wal_sz`)[0]?.stats?.sampleSize,
+    }));
     xs.operation('probe.containers', (pool: string) => dsPoolChildLookup(xs, pool).vos.containerList());
     return {};
   },

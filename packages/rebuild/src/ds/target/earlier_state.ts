@@ -2,9 +2,9 @@ import { targetTag } from '@daos/cart';
 import { ComponentStatus, Retry, isDaosError, type UnitOid, type Uuid } from '@daos/common';
 import { dsContShard } from '@daos/container/ds';
 import type { ShardPlace } from '@daos/placement';
-import type { VosShardDigests, VosShardDigestsRequest } from '@daos/vos';
+import { vosShardMaxWrite, type VosShardDigests, type VosShardDigestsRequest } from '@daos/vos';
 
-import { REBUILD_DIGESTS, REBUILD_MISSING } from '../../rpc.js';
+import { REBUILD_DIGESTS, REBUILD_MISSING, type MissingShardMessage } from '../../rpc.js';
 import { isUnreplicated, sourcesOfOwn } from './placement_plan.js';
 import type { RunContext } from './run_context.js';
 import { scanObjects } from './scan.js';
@@ -42,8 +42,14 @@ interface Asked {
   readonly theirs: { oidHi: bigint; oidLo: bigint; shard: number; layoutVersion: number }[];
 }
 
-/** Deletes objects that this target still has, and its sources have not: they were deleted while it was away. */
-export async function forgetMissing(context: RunContext): Promise<void> {
+/** Has shards copied from their sources. */
+type Refill = (shards: readonly MissingShardMessage[]) => Promise<void>;
+
+/**
+ * Deletes the earlier state of objects that were deleted while this target was away. One that clients have written since the run's epoch
+ * is refilled instead, because its earlier state may have changed the effect of those writes.
+ */
+export async function forgetMissing(context: RunContext, refill: Refill): Promise<void> {
   const { placement, self, settings } = context;
   const asked = new Map<string, Asked>();
   await scanObjects(context, async (container, { oid: unit, since }, rules) => {
@@ -57,12 +63,12 @@ export async function forgetMissing(context: RunContext): Promise<void> {
     of.theirs.push({ oidHi: unit.oid.hi, oidLo: unit.oid.lo, shard: source.shard, layoutVersion: unit.layoutVersion });
     if (of.own.length < ASKED_MAX) return;
     asked.delete(key);
-    await forgetOf(context, of);
+    await forgetOf(context, of, refill);
   });
-  for (const of of asked.values()) await forgetOf(context, of);
+  for (const of of asked.values()) await forgetOf(context, of, refill);
 }
 
-async function forgetOf(context: RunContext, { container, source, own, theirs }: Asked): Promise<void> {
+async function forgetOf(context: RunContext, { container, source, own, theirs }: Asked, refill: Refill): Promise<void> {
   const { xs, settings } = context;
   const { pool, run, epoch } = settings;
   const retry = context.patience((error) => Retry.isSilent(error) || isDaosError(error, 'NONEXIST', 'STALE'));
@@ -73,11 +79,16 @@ async function forgetOf(context: RunContext, { container, source, own, theirs }:
     if (!(await context.placeRulesNow(container))) return;
     try {
       const { output } = await xs.cart.call(to, REBUILD_MISSING, { pool, run, container, shards: theirs }, { timeoutMs: TIMEOUT_MS });
-      const missing = own.filter((_, i) => output.isMissing[i]);
-      for (const unit of missing) {
-        await dsContShard(xs, pool, container, (vos) => vos.discard({ lo: 0n, hi: epoch }, unit, { signal: context.signal }));
+      const rewritten: MissingShardMessage[] = [];
+      for (const [i, unit] of own.entries()) {
+        const there = theirs[i];
+        if (!there || !output.isMissing[i]) continue;
+        await dsContShard(xs, pool, container, async (vos) => {
+          if (vosShardMaxWrite(vos, unit) <= epoch) await vos.discard({ lo: 0n, hi: epoch }, unit, { signal: context.signal });
+          else rewritten.push({ ...there, container, shard: unit.shard, sources: [source.targetId, there.shard] });
+        });
       }
-      return;
+      return await refill(rewritten);
     } catch (error) {
       if (!isDaosError(error)) throw error;
       await retry(error);

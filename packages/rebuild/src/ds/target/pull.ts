@@ -16,7 +16,7 @@ import { TierFullError, vosShardCopy, type VosContainer, type VosExported, type 
 
 import type { MissingShardMessage } from '../../rpc.js';
 import { ClientWatch } from './client_watch.js';
-import { digestsAt, mayHaveEarlierState } from './earlier_state.js';
+import { digestsAt, forgetMissing, mayHaveEarlierState } from './earlier_state.js';
 import { readList } from './list_calls.js';
 import { LostShards, SourceLost } from './lost_shard.js';
 import { isUnreplicated } from './placement_plan.js';
@@ -58,22 +58,22 @@ export class Pull {
     this.lost = new LostShards(context);
   }
 
-  /** Resolves when all shards are filled; throws the first failure when nothing goes on any more. */
-  async run(lists: SourceLists): Promise<void> {
+  /** Resolves when all shards are filled. Reports a failure at once, and throws the first when nothing goes on any more. */
+  async run(lists: SourceLists, report: (error: unknown) => void): Promise<void> {
+    const onFailure = (error: unknown): void => {
+      this.failure ??= error;
+      report(this.failure);
+    };
     const { context } = this;
-    try {
-      await lists.readAll({
-        read: (sourceId, from) => readList(context, sourceId, from),
-        take: async (shards) => {
-          await Promise.all(shards.map((shard) => this.turns.run(() => this.begin(shard))));
-          if (this.failure) throw this.failure;
-        },
-        signal: context.signal,
-      });
-    } finally {
-      await Promise.all(this.copying);
-      this.turns.end();
-    }
+    const take = async (shards: readonly MissingShardMessage[]): Promise<void> => {
+      await Promise.all(shards.map((shard) => this.turns.run(() => this.begin(shard))));
+      if (this.failure) throw this.failure;
+    };
+    const works = [lists.readAll({ read: (sourceId, from) => readList(context, sourceId, from), take, signal: context.signal })];
+    if (mayHaveEarlierState(context)) works.push(forgetMissing(context, take));
+    await Promise.all(works.map((work) => work.catch(onFailure)));
+    await Promise.all(this.copying);
+    this.turns.end();
     if (this.failure) throw this.failure;
   }
 
@@ -194,7 +194,7 @@ export class Pull {
 
   private async copy(vos: VosContainer, shard: MissingShardMessage, from: CopyOrigin): Promise<void> {
     const { context } = this;
-    const { xs, counts, settings } = context;
+    const { counts, settings } = context;
     const oid = { hi: shard.oidHi, lo: shard.oidLo };
     const retry = context.patience();
     const { records, bytes } = await vosShardCopy(vos, {
@@ -202,7 +202,6 @@ export class Pull {
       oid: { oid, shard: shard.shard, layoutVersion: shard.layoutVersion },
       flavours: flavoursOf(oid),
       epoch: settings.epoch,
-      now: () => xs.hlc.get(),
       inTurn: (work) => this.turns.run(work),
       retry: async (error) => {
         if (!(await this.overdraws(error))) await retry(error);

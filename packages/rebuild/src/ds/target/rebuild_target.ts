@@ -129,11 +129,11 @@ class RebuildTarget {
     throw new DaosError(order < 0 ? 'STALE' : 'NONEXIST', `target ${this.xs.target} is working on ${runText(run.settings.run)}`);
   }
 
-  /** DER_STALE unless this target works for the run; DER_UNREACH if its storage may be outdated. */
-  checkRun(pool: Uuid, wanted: RunId): void {
+  /** Returns the run's epoch. DER_STALE unless this target works for the run; DER_UNREACH if its storage may be outdated. */
+  checkRun(pool: Uuid, wanted: RunId): Epoch {
     dsPoolChildLookup(this.xs, pool).lease.checkCurrent();
     const run = this.runs.get(pool);
-    if (run && compareRuns(wanted, run.settings.run) === 0) return;
+    if (run && compareRuns(wanted, run.settings.run) === 0) return run.settings.epoch;
     throw new DaosError('STALE', `target ${this.xs.target} is not working on ${runText(wanted)}: the run must restart`);
   }
 

@@ -1,3 +1,5 @@
+import { assert } from '@daos/gurt';
+
 /** An answer with one value of 1 MiB, as files have them, fits. */
 const BUFFER_BYTES = 2 * 1024 * 1024;
 const IDLE_MAX = 8;
@@ -38,11 +40,13 @@ export class LentReply {
 
   /** One more refers to it; whoever lent it does from the beginning. */
   use(): void {
+    assert(this.users > 0, 'memory is not used after it was given back');
     this.users++;
   }
 
   /** One refers to it no more. */
   release(): void {
+    assert(this.users > 0, 'memory is given back once');
     if (--this.users > 0 || !this.buffer) return;
     this.memory.giveBack(this.buffer);
     this.buffer = undefined;

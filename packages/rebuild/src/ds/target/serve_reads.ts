@@ -1,9 +1,18 @@
-import { DaosError, isDaosError, objectTypeFlavours, type ObjectId, type Uuid } from '@daos/common';
+import { DaosError, isDaosError, objectTypeFlavours, type Epoch, type ObjectId, type Uuid } from '@daos/common';
 import { dsContShard } from '@daos/container/ds';
 import { dsDtx } from '@daos/dtx/ds';
 import { ReqType, type Xstream } from '@daos/engine';
 import { checkServer, dsPoolChildLookup } from '@daos/pool/ds';
-import { vosShardDigests, vosShardExport, vosShardMaxWrite, type KeyFlavours, type VosContainer, type VosLoan } from '@daos/vos';
+import {
+  vosShardDigests,
+  vosShardExport,
+  vosShardMaxWrite,
+  vosShardSince,
+  type KeyFlavours,
+  type VosContainer,
+  type VosExported,
+  type VosLoan,
+} from '@daos/vos';
 
 import { REBUILD_DIGESTS, REBUILD_MISSING, REBUILD_READ, type ReadPart, type WantedPart } from '../../rpc.js';
 import type { RunId } from '../run_id.js';
@@ -11,10 +20,12 @@ import { REPLY_BYTES_MAX } from './shard_reads.js';
 
 /** Parts are read for so long at a time; then whatever has arrived meanwhile gets its turn. */
 const SLICE_MS = 1;
+/** A reply continues large objects for at most so many additional slices. */
+const SLICES_MAX = 64;
 const UNDECIDED = new DaosError('INPROGRESS').status;
 
-/** Serves other targets that fill shards with what this one has. `checkRun` throws when it does not work for a run. */
-export function serveReads(xs: Xstream, checkRun: (pool: Uuid, run: RunId) => void): void {
+/** Serves other targets that fill shards with what this one has. `checkRun` returns a run's epoch, or throws if this target is not in it. */
+export function serveReads(xs: Xstream, checkRun: (pool: Uuid, run: RunId) => Epoch): void {
   xs.handle(
     REBUILD_READ,
     async (request) => {
@@ -29,18 +40,12 @@ export function serveReads(xs: Xstream, checkRun: (pool: Uuid, run: RunId) => vo
       };
       const turns = xs.sched.request({ type: ReqType.MIGRATE, pool });
       const reading = dsContShard(xs, pool, container, async (vos) => {
-        let bytes = 0;
-        let beginMs = performance.now();
+        const reader = new ReplyReader(vos, loans, () => turns.yield());
         for (const part of wanted) {
-          if (performance.now() - beginMs > SLICE_MS) {
-            await turns.yield();
-            beginMs = performance.now();
-          }
-          const read = await readPart(vos, part, loans);
+          const read = await reader.read(part);
           parts.push(read.part);
           data.push(...read.data);
-          for (const size of read.part.sizes) bytes += size;
-          if (bytes >= REPLY_BYTES_MAX) break;
+          if (reader.isFull) break;
         }
       });
       try {
@@ -73,38 +78,74 @@ export function serveReads(xs: Xstream, checkRun: (pool: Uuid, run: RunId) => vo
   xs.handle(REBUILD_MISSING, async (request) => {
     checkServer(REBUILD_MISSING.name, request);
     const { pool, run, container, shards } = request.input;
-    checkRun(pool, run);
+    const epoch = checkRun(pool, run);
     // nothing was ever written to it here
     if (!dsPoolChildLookup(xs, pool).vos.containerList().includes(container)) return { output: { isMissing: shards.map(() => true) } };
     const isMissing = await dsContShard(xs, pool, container, (vos) =>
       shards.map(({ oidHi, oidLo, shard, layoutVersion }) => {
-        return vosShardMaxWrite(vos, { oid: { hi: oidHi, lo: oidLo }, shard, layoutVersion }) === 0n;
+        const unit = { oid: { hi: oidHi, lo: oidLo }, shard, layoutVersion };
+        // the scan does not list an object that was created after the run's epoch
+        return vosShardMaxWrite(vos, unit) === 0n || vosShardSince(vos, unit) > epoch;
       }),
     );
     return { output: { isMissing } };
   });
 }
 
-async function readPart(vos: VosContainer, wanted: WantedPart, loans: VosLoan[]): Promise<{ part: ReadPart; data: Uint8Array[] }> {
-  const { oidHi, oidLo, shard, layoutVersion, lo, hi, withoutData, verifies, dkeys, anchor } = wanted;
-  const oid = { hi: oidHi, lo: oidLo };
-  const request = {
-    oid: { oid, shard, layoutVersion },
-    flavours: flavoursOf(oid),
-    epr: { lo, hi },
-    withoutData,
-    verifies,
-    loans,
-    ...(dkeys && { dkeys }),
-    ...(anchor && { anchor }),
-  };
-  try {
-    const { rows, data, next } = await vosShardExport(vos, request);
-    const all = [rows, ...data];
-    return { part: { status: 0, message: '', sizes: all.map(({ length }) => length), next }, data: all };
-  } catch (error) {
-    if (!isDaosError(error)) throw error;
-    return { part: { status: error.status, message: error.detail, sizes: [], next: undefined }, data: [] };
+/** Reads the parts of one reply, in slices between which other work gets its turn. */
+class ReplyReader {
+  private bytes = 0;
+  private slicesLeft = SLICES_MAX;
+  private turnBeganMs = performance.now();
+
+  constructor(
+    private readonly vos: VosContainer,
+    private readonly loans: VosLoan[],
+    private readonly nextTurn: () => Promise<unknown>,
+  ) {}
+
+  get isFull(): boolean {
+    return this.bytes >= REPLY_BYTES_MAX;
+  }
+
+  /** The first part of an object is one slice, which is all that most objects and all probes need. Later parts join many slices. */
+  async read(wanted: WantedPart): Promise<{ part: ReadPart; data: Uint8Array[] }> {
+    try {
+      const slices = [await this.slice(wanted, wanted.anchor)];
+      let next = slices[0]?.next;
+      for (; wanted.anchor && next && !this.isFull && this.slicesLeft > 0; this.slicesLeft--) {
+        const slice = await this.slice(wanted, next);
+        slices.push(slice);
+        next = slice.next;
+      }
+      const data = [Buffer.concat(slices.map(({ rows }) => rows)), ...slices.flatMap((slice) => slice.data)];
+      return { part: { status: 0, message: '', sizes: data.map(({ length }) => length), next }, data };
+    } catch (error) {
+      if (!isDaosError(error)) throw error;
+      return { part: { status: error.status, message: error.detail, sizes: [], next: undefined }, data: [] };
+    }
+  }
+
+  private async slice(wanted: WantedPart, anchor: Uint8Array | undefined): Promise<VosExported> {
+    if (performance.now() - this.turnBeganMs > SLICE_MS) {
+      await this.nextTurn();
+      this.turnBeganMs = performance.now();
+    }
+    const { oidHi, oidLo, shard, layoutVersion, lo, hi, withoutData, verifies, dkeys } = wanted;
+    const oid = { hi: oidHi, lo: oidLo };
+    const slice = await vosShardExport(this.vos, {
+      oid: { oid, shard, layoutVersion },
+      flavours: flavoursOf(oid),
+      epr: { lo, hi },
+      withoutData,
+      verifies,
+      loans: this.loans,
+      bytesMax: REPLY_BYTES_MAX - this.bytes,
+      ...(dkeys && { dkeys }),
+      ...(anchor && { anchor }),
+    });
+    this.bytes += slice.data.reduce((bytes, { length }) => bytes + length, slice.rows.length);
+    return slice;
   }
 }
 

@@ -1,6 +1,7 @@
 import { targetTag } from '@daos/cart';
 import { DaosError, type UnitOid, type Uuid } from '@daos/common';
 import type { TargetXstream } from '@daos/engine';
+import { assert } from '@daos/gurt';
 import type { ShardPlace } from '@daos/placement';
 import type { VosExported, VosShardExport } from '@daos/vos';
 
@@ -84,6 +85,7 @@ export class ShardReads {
 
   private release(bytes: number): void {
     this.heldBytes -= bytes;
+    assert(this.heldBytes >= 0, 'each part is released once');
     if (this.hasRoom) for (const [key, queue] of [...this.queues]) this.send(key, queue);
   }
 

@@ -9,7 +9,6 @@ import { POOL_CHILDREN } from '@daos/pool/ds';
 
 import { RebuildOp, type MissingShardMessage } from '../../rpc.js';
 import { runText } from '../run_id.js';
-import { forgetMissing, mayHaveEarlierState } from './earlier_state.js';
 import { announceList } from './list_calls.js';
 import { isBeyondRepair, missingShards, standInShards } from './placement_plan.js';
 import { Pull } from './pull.js';
@@ -89,8 +88,7 @@ export class TargetRun {
   }
 
   private async rebuild(): Promise<void> {
-    const works = [this.scan(), new Pull(this.context).run(this.sources)];
-    if (mayHaveEarlierState(this.context)) works.push(forgetMissing(this.context));
+    const works = [this.scan(), new Pull(this.context).run(this.sources, (error) => this.fail(error))];
     // the first failure is told at once; what the other one still does ends with the run
     for (const work of works) work.catch((error: unknown) => this.fail(error));
     await Promise.allSettled(works);
