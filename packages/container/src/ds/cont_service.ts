@@ -11,6 +11,7 @@ import {
   type Uuid,
 } from '@daos/common';
 import { getLogger } from '@daos/gurt';
+import { RwLock } from '@daos/rsvc';
 import {
   decodeU32,
   decodeU64,
@@ -87,6 +88,8 @@ export interface ContServiceHost {
 /** The containers of one pool: metadata in the pool's database, handles at every target. */
 export class ContService implements PoolServiceExtension {
   readonly leftovers: ContLeftovers;
+  /** Held for writing from the choice of a snapshot's epoch until it is recorded. Taken before the pool service's lock. */
+  readonly snapshotLock = new RwLock();
   private readonly recovery = new ContRecovery(this);
 
   constructor(

@@ -3,6 +3,7 @@ import { ContOpenFlag } from '@daos/container/rpc';
 
 import { contPropsStore } from '../../src/ds/cont_props.js';
 import { contHistory } from '../../src/ds/ops/history.js';
+import { contClose } from '../../src/ds/ops/open.js';
 import { contAggregate, contCreateSnapshot, contDestroySnapshot, contListSnapshots } from '../../src/ds/ops/snapshots.js';
 import type { HandleRef } from '../../src/ds/ops/open_handle.js';
 import { ALICE, ContFixture } from '../service_fixture.js';
@@ -33,6 +34,34 @@ describe('snapshots', () => {
     await expect(snap()).rejects.toMatchObject({ der: 'TIMEDOUT' });
     expect(await contListSnapshots(fixture.service, under)).toEqual([first]);
     expect(await info()).toMatchObject({ snapshotCount: 1, latestSnapshot: first });
+  });
+
+  /** Begins a snapshot whose targets wait for their writes until `settle` is called. */
+  async function beginSnapshot() {
+    let settle!: () => void;
+    let snapshot!: Promise<bigint>;
+    await new Promise<void>((asked) => {
+      fixture.targets.snapshotTaken = () => new Promise((resolve) => ((settle = resolve), asked()));
+      snapshot = snap();
+    });
+    return { snapshot, settle };
+  }
+
+  it('keep aggregation waiting while the targets end their writes, but no other query or change', async () => {
+    const { snapshot, settle } = await beginSnapshot();
+    const history = contHistory(fixture.service, under.container);
+    await fixture.open(alice, under.container, RO);
+    expect(await info()).toMatchObject({ snapshotCount: 0 });
+    settle();
+    expect((await history).snapshots).toEqual([await snapshot]);
+  });
+
+  it('are not recorded when the handle was closed while the targets ended their writes', async () => {
+    const { snapshot, settle } = await beginSnapshot();
+    await contClose(fixture.service, fixture.op(), under.container, under.handle);
+    settle();
+    await expect(snapshot).rejects.toMatchObject({ der: 'NO_HDL' });
+    expect((await contHistory(fixture.service, under.container)).snapshots).toEqual([]);
   });
 
   it('are listed in increasing epoch; the latest and their number follow creation and destruction', async () => {

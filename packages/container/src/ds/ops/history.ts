@@ -13,19 +13,21 @@ const TRANSFORMING = [ContProp.DEDUP, ContProp.COMPRESS, ContProp.ENCRYPT];
 
 /** What a target has to know before it aggregates a container. DER_NONEXIST when there is none, or it is being destroyed. */
 export function contHistory(service: ContService, container: Uuid): Promise<ContHistory> {
-  return service.pool.read((tx) => {
-    service.checkExists(tx, container);
-    if (service.isDestroying(tx, container)) throw new DaosError('NONEXIST', `container ${container} is being destroyed`);
-    const deleted = tx.lookup(contPath(container), ContKey.SNAP_DELETED);
-    return {
-      // changes of the service wait for this: no snapshot with an earlier epoch comes after it
-      now: service.pool.host.hlc.get(),
-      snapshots: snapshotsOf(tx, { container }),
-      snapshotDeleted: deleted ? decodeU64(deleted) : 0n,
-      checksumType: scrubbedType(tx, container),
-      isTransformed: TRANSFORMING.some((number) => contNumber(tx, container, number) !== 0n),
-    };
-  });
+  return service.snapshotLock.read(() => service.pool.read((tx) => historyIn(service, tx, container)));
+}
+
+function historyIn(service: ContService, tx: RdbTx, container: Uuid): ContHistory {
+  service.checkExists(tx, container);
+  if (service.isDestroying(tx, container)) throw new DaosError('NONEXIST', `container ${container} is being destroyed`);
+  const deleted = tx.lookup(contPath(container), ContKey.SNAP_DELETED);
+  return {
+    // no snapshot is under way, so none with an earlier epoch comes after this
+    now: service.pool.host.hlc.get(),
+    snapshots: snapshotsOf(tx, { container }),
+    snapshotDeleted: deleted ? decodeU64(deleted) : 0n,
+    checksumType: scrubbedType(tx, container),
+    isTransformed: TRANSFORMING.some((number) => contNumber(tx, container, number) !== 0n),
+  };
 }
 
 function scrubbedType(tx: RdbTx, container: Uuid): number {

@@ -9,22 +9,35 @@ import { change, checkWrites, openHandle, readData, type HandleRef } from './ope
 /**
  * Keeps the present state readable: chooses an epoch, has every target end what it writes below it, and records it. So
  * what is read at a snapshot never changes. A rank that does not answer fails it.
+ *
+ * The pool service is not locked while the targets wait: their writes may need a handle from it, or the exclusion of a failed rank.
  */
 export function contCreateSnapshot(service: ContService, op: OpId, ref: HandleRef): Promise<Epoch> {
+  const { pool } = service;
   const { container } = ref;
-  return service.pool.write(
-    op,
-    async (tx) => {
-      checkWrites(openHandle(service, tx, ref), 'create snapshots of', ref);
-      const epoch = service.pool.host.hlc.get();
-      await service.host.snapshotTaken(service.ranks(), service.pool.uuid, container, epoch);
-      tx.update(contSnapshotsPath(container), rdbIntegerKey(epoch), Buffer.of(1));
-      count(service, tx, ref, 1);
-      service.touch(tx, container);
-      return { result: epoch, data: encodeU64(epoch) };
-    },
-    (_tx, data) => Buffer.from(data).readBigUInt64LE(),
-  );
+  const check = (tx: RdbTx): void => checkWrites(openHandle(service, tx, ref), 'create snapshots of', ref);
+  return service.snapshotLock.write(async () => {
+    const chosen = await pool.read((tx) => {
+      if (pool.hasOutcome(tx, op)) return undefined;
+      check(tx);
+      return { epoch: pool.host.hlc.get(), term: pool.leaderTerm, ranks: service.ranks() };
+    });
+    if (chosen) await service.host.snapshotTaken(chosen.ranks, pool.uuid, container, chosen.epoch);
+    return pool.write(
+      op,
+      async (tx) => {
+        // another leader may have let the targets aggregate past the epoch
+        if (chosen?.term !== pool.leaderTerm) throw new DaosError('NOTLEADER', 'the leader changed while the snapshot was taken');
+        const { epoch } = chosen;
+        check(tx);
+        tx.update(contSnapshotsPath(container), rdbIntegerKey(epoch), Buffer.of(1));
+        count(service, tx, ref, 1);
+        service.touch(tx, container);
+        return { result: epoch, data: encodeU64(epoch) };
+      },
+      (_tx, data) => Buffer.from(data).readBigUInt64LE(),
+    );
+  });
 }
 
 /** Epochs, ascending. */

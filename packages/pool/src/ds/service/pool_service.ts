@@ -280,6 +280,11 @@ export class PoolService implements RsvcLeader {
     });
   }
 
+  /** True when `write` has recorded an outcome of the operation, and would not run it again. */
+  hasOutcome(tx: RdbTx, op: OpId): boolean {
+    return opLookup(tx, op) !== undefined;
+  }
+
   private async begin(): Promise<RdbTx> {
     const tx = await this.rdb().begin(this.term);
     if (this.unusable) throw this.unusable;
