@@ -153,6 +153,8 @@ export class DtxLeader {
     const { id, place, participants, isWide = false, modificationCount = 1, shard } = transaction;
     const others = othersOf(participants);
     const { epoch } = handle;
+    assert(this.underWay.has(id), 'operations on one transaction are serialized');
+    assert(handle.isComplete || modificationCount === 0 || others.length === 0, "the leader's part is in place before others prepare");
     return this.objections(transaction, others, durable, { epoch, isResent }).then((errors) => {
       const error = errors && gravest(errors);
       if (modificationCount === 0 || others.length === 0) {
@@ -160,7 +162,6 @@ export class DtxLeader {
         return epoch;
       }
       if (error !== undefined) return this.fail(transaction, epoch, error);
-      assert(handle.isComplete, 'a transaction counts when its part on the leader is made');
       const counts = (): Epoch => {
         this.committer.add(place, { id, others }, isWide || handle.mustCommitNow);
         return epoch;

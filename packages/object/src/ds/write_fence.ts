@@ -1,3 +1,5 @@
+import { assert } from '@daos/gurt';
+
 interface Phase {
   running: number;
   /** Set once nothing joins the phase any more. */
@@ -19,6 +21,7 @@ export class WriteFence {
   }
 
   end(phase: Phase): void {
+    assert(phase.running > 0, 'a modification ends once');
     phase.running--;
     if (phase.running === 0) phase.ended?.();
   }

@@ -56,6 +56,7 @@ export class Journal {
   /** Applies a change to the cache, and returns its batch. */
   apply(change: Change, isLeased: boolean): Batch {
     const batch = isLeased ? this.join(change) : new Batch(true);
+    assert(batch.state === 'open' && batch.isChecked !== isLeased, 'a change joins an open batch, and one without leases is alone');
     this.pending.add(batch);
     change.apply(batch);
     if (batch.bytes >= BATCH_BYTES_MAX || batch.weight >= BATCH_WEIGHT_MAX) this.seal(batch);
@@ -131,6 +132,7 @@ export class Journal {
     // The commits of one directory are ordered, because each may have to keep the mtime that the one before has left.
     const neighbors = [...batch.holders.keys()].flatMap(({ batches }) => batches);
     const earlier = [...batch.needs, ...neighbors.filter((other) => other !== batch && other.state === 'sealed' && !other.isChecked)];
+    assert(batch.isChecked || !earlier.some(({ isChecked }) => isChecked), 'a batch with leases never waits for one without');
     void this.send(batch, new Draft(batch), earlier);
   }
 
@@ -161,6 +163,7 @@ export class Journal {
     // Also a turn for the caller, who may be in the middle of an operation.
     await Promise.all(earlier.map(({ done }) => done));
     if (batch.state === 'ended') return;
+    for (const { error } of batch.needs) assert(!error, 'a batch is dropped with those that it builds on');
     try {
       for (const [node, { file }] of batch.nodes) if (file) await this.context.fence(node);
       this.succeeded(batch, draft, draft.isEmpty ? undefined : await this.attempt(batch, draft));
@@ -237,9 +240,10 @@ export class Journal {
 
   private end(batch: Batch): void {
     const { cache, streams } = this.context;
+    assert(this.pending.delete(batch), 'a batch ends once');
     batch.state = 'ended';
-    this.pending.delete(batch);
     if (batch.isLost) this.lostCount--;
+    assert(this.pending.size >= this.lostCount, 'only pending batches count as lost');
     batch.needs.clear();
     const floor = cache.tick();
     for (const dentry of batch.dentries.keys()) {

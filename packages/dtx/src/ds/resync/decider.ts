@@ -1,5 +1,5 @@
 import { isDaosError } from '@daos/common';
-import { getLogger } from '@daos/gurt';
+import { assert, getLogger } from '@daos/gurt';
 
 import { DTX_IDS_MAX } from '../../rpc.js';
 import type { DtxCalls } from '../calls.js';
@@ -87,6 +87,7 @@ export class DtxDecider {
       const ending: Promise<unknown>[] = [];
       for (const one of led) {
         const known = standings.get(one) ?? [];
+        assert(known.length === one.others.length + one.missed.length, 'every participant with a vote is asked once');
         const isPrepared = known.every((standing) => standing === DtxStanding.PREPARED);
         // One that was refilled may not know a transaction that a silent one has committed.
         const mayAbort = one.missed.length === 0 || !known.includes(DtxStanding.UNDECIDED);

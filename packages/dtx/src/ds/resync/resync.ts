@@ -30,6 +30,8 @@ class Watched {
   /** It has to be looked at again at once. */
   isUrgent = false;
   retryMs = RETRY_MS_MIN;
+  /** Why the last pass failed. A failure that lasts is logged once. */
+  failure: string | undefined;
   /** What the last pass has left undecided. */
   undecided: readonly OpenDtx[] = [];
   /** By `targetNo`: leaders of transactions that block reads here until their commit arrives. */
@@ -141,9 +143,12 @@ export class DtxResync {
       watched.oldest = left.reduce((oldest, { epoch }) => (epoch < oldest ? epoch : oldest), now);
       openCount = left.length;
       dueCount = (await this.due(place, left)).length;
+      watched.failure = undefined;
     } catch (error) {
       if (isDaosError(error, 'NONEXIST', 'NO_HDL')) openCount = 0;
-      else log.warn(`cannot resync the transactions of container ${place.container}: ${String(error)}`);
+      else if (watched.failure !== String(error))
+        log.warn(`cannot resync the transactions of container ${place.container}: ${String(error)}`);
+      watched.failure = String(error);
     }
     watched.isLooking = false;
     if (watched.isUrgent) this.schedule(watched, 0);

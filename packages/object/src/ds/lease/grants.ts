@@ -1,4 +1,5 @@
 import { hlcToMs, nsToHlc, type Epoch, type ObjectId, type Uuid } from '@daos/common';
+import { assert } from '@daos/gurt';
 
 import { DkeyMap } from '../../dkey_map.js';
 import { LEASE_MS_MAX } from '../../rpc.js';
@@ -118,6 +119,7 @@ export class LeaseGrants {
       });
       if (keys.isEmpty) this.containers.delete(container);
     }
+    assert(this.isEmpty === (this.count === 0), 'every lease is counted until it is forgotten');
   }
 }
 

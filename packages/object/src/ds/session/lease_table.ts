@@ -248,6 +248,7 @@ export class LeaseTable {
   }
 
   private grantOf(session: Session, { oid, dkey }: LeaseKey): Grant {
+    assert(!session.isExpired, 'an expired session gets no lease');
     const [number, name] = [objectIdToKey(oid), textOf(dkey)];
     let keys = this.objects.get(number);
     if (!keys) this.objects.set(number, (keys = new Map<string, Leased>()));
@@ -306,6 +307,7 @@ export class LeaseTable {
 
   private revoke(session: Session): void {
     for (const grant of session.grants) this.demote(grant, LeaseLevel.NONE);
+    assert(session.grants.size === 0, 'a session that has ended holds no lease');
     if (session.ownLo !== undefined && this.ranges.get(session.ownLo) === session) this.ranges.delete(session.ownLo);
     session.recalls.clear();
     session.claimed.clear();
@@ -331,6 +333,7 @@ export class LeaseTable {
     }
     for (const leased of this.unheld) {
       if (nowMs < Math.max(leased.contendedUntilMs, leased.returnedUntilMs)) continue;
+      assert(leased.grants.size === 0, 'a key is forgotten only when nobody holds it');
       this.unheld.delete(leased);
       const number = objectIdToKey(leased.key.oid);
       const keys = this.objects.get(number);
@@ -339,7 +342,10 @@ export class LeaseTable {
     this.waiters = [];
     this.sweeper = undefined;
     if (this.sessions.size > 0 || this.unheld.size > 0) this.sweepLater();
-    else this.onEmpty();
+    else {
+      assert(this.grantCount === 0 && this.objects.size === 0, 'no lease outlives the sessions');
+      this.onEmpty();
+    }
   }
 }
 
