@@ -139,11 +139,6 @@ export class Container {
     return this.store.timestamps.begin(id);
   }
 
-  /** True when no transaction is open, and none has read anything at this epoch or a later one: a write there can be in nobody's way. */
-  isQuietAt(epoch: Epoch): boolean {
-    return this.dtx.openCount === 0 && epoch > this.store.timestamps.newestRead;
-  }
-
   /** Something was written at this epoch. */
   wrote(epoch: Epoch): void {
     this.historyCost.wrote();

@@ -12,7 +12,7 @@ import { Patience } from './resync/patience.js';
 import type { DtxResync } from './resync/resync.js';
 import { takeBack } from './take_back.js';
 import type { DtxOrder, DtxTransaction } from './transaction.js';
-import type { DtxUnderWay, DtxWork } from './under_way.js';
+import type { DtxUnderWay } from './under_way.js';
 
 /** A modification whose epoch comes too late on a target is tried again so often, each time with a fresh one. */
 const TRIES_MAX = 3;
@@ -42,76 +42,7 @@ export class DtxLeader {
    * except after DER_INPROGRESS (another one is in its way), DER_TIMEDOUT (a participant does not answer) and DER_STALE (the pool map has
    * changed): send it again. DER_EP_OLD when it was sent before and nobody can tell any more what became of it.
    */
-  run(transaction: DtxTransaction): Promise<Epoch> {
-    const { participants, isResent, isWide, modificationCount = 1 } = transaction;
-    if (isResent || isWide || modificationCount !== 1) return this.runLed(transaction);
-    return participants.length === 1 ? this.runSolo(transaction) : this.runFresh(transaction);
-  }
-
-  /** One modification on this target alone: VOS commits it as it is made, and knows its id from the first moment on. */
-  private runSolo(transaction: DtxTransaction): Promise<Epoch> {
-    const { id, version, make } = transaction;
-    const epoch = this.host.now();
-    return make(new DtxHandle({ id, epoch, isSolo: true, version })).then(
-      () => epoch,
-      (error: unknown) => {
-        if (!isDaosError(error, 'INPROGRESS', 'TX_RESTART', 'ALREADY')) throw error;
-        return this.runLed(transaction);
-      },
-    );
-  }
-
-  /**
-   * One modification of a group, sent for the first time: nobody has anything of it yet. With as few promises as there can be; what does not
-   * go well at once goes the long way.
-   */
-  private runFresh(transaction: DtxTransaction): Promise<Epoch> {
-    const { id, place, participants, version, make } = transaction;
-    checkMapVersion(this.host, place, version);
-    this.resync.watch(place);
-    const work = this.underWay.begin(id);
-    const handle = new DtxHandle({ id, epoch: this.host.now(), version, membership: participantsEncode(participants) });
-    const durable = make(handle);
-    if (!handle.isComplete) {
-      // refused, or on its way to the device
-      return Promise.race([durable, handle.made()]).then(
-        () => this.goOn(transaction, work, { handle, durable }),
-        (error: unknown) => {
-          this.underWay.end(work);
-          // what is made and not durable is found later
-          if (handle.isComplete) throw error;
-          return this.runLed(transaction);
-        },
-      );
-    }
-    return this.goOn(transaction, work, { handle, durable });
-  }
-
-  private goOn(transaction: DtxTransaction, work: DtxWork, made: Made): Promise<Epoch> {
-    return this.haveOthers(transaction, made, false).then(
-      (epoch) => {
-        this.underWay.end(work);
-        return epoch;
-      },
-      (error: unknown) => {
-        const again = isDaosError(error, 'TX_RESTART') ? this.tryOften(transaction, 1) : Promise.reject(error as Error);
-        return this.unlessEarlier(transaction, again).finally(() => this.underWay.end(work));
-      },
-    );
-  }
-
-  /** The epoch of a try; that of an earlier sending when this one finds that it counts. */
-  private async unlessEarlier({ place, id }: DtxTransaction, trying: Promise<Epoch>): Promise<Epoch> {
-    try {
-      return await trying;
-    } catch (error) {
-      if (!isDaosError(error, 'ALREADY')) throw error;
-      // where this target took no part in it, its epoch is older than any that comes
-      return (await this.epochOf(place, id)) ?? this.host.now();
-    }
-  }
-
-  private async runLed(transaction: DtxTransaction): Promise<Epoch> {
+  async run(transaction: DtxTransaction): Promise<Epoch> {
     const { id, place, participants, isResent, modificationCount = 1 } = transaction;
     const mayBeKnown = isResent && modificationCount > 0;
     if (participants.length > 1) this.resync.watch(place);
@@ -126,12 +57,22 @@ export class DtxLeader {
     }
   }
 
-  /** `triesBefore`: so often it was tried already. */
-  private async tryOften(transaction: DtxTransaction, triesBefore = 0): Promise<Epoch> {
+  /** The epoch of a try; that of an earlier sending when this one finds that it counts. */
+  private async unlessEarlier({ place, id }: DtxTransaction, trying: Promise<Epoch>): Promise<Epoch> {
+    try {
+      return await trying;
+    } catch (error) {
+      if (!isDaosError(error, 'ALREADY')) throw error;
+      // where this target took no part in it, its epoch is older than any that comes
+      return (await this.epochOf(place, id)) ?? this.host.now();
+    }
+  }
+
+  private async tryOften(transaction: DtxTransaction): Promise<Epoch> {
     const { isResent, isWide } = transaction;
-    for (let tries = triesBefore + 1; ; tries++) {
+    for (let tries = 1; ; tries++) {
       try {
-        return await this.attempt(transaction, isResent || tries > 1);
+        return await this.haveOthers(transaction, await this.makeHere(transaction), isResent || tries > 1);
       } catch (error) {
         // what a wide one has read may have changed: its client reads again
         if (!isDaosError(error, 'TX_RESTART') || isWide) throw error;
@@ -144,11 +85,6 @@ export class DtxLeader {
    * The leader does its part first: its checks and conditions hold, and what it writes is in place, before the others hear of it. So when
    * all others have prepared it, it counts, also if the leader is excluded then. Its flush runs in parallel with theirs.
    */
-  private async attempt(transaction: DtxTransaction, isResent: boolean): Promise<Epoch> {
-    return this.haveOthers(transaction, await this.makeHere(transaction), isResent);
-  }
-
-  /** The others do their parts. When all have done it, the transaction counts. */
   private haveOthers(transaction: DtxTransaction, { handle, durable }: Made, isResent: boolean): Promise<Epoch> {
     const { id, place, participants, isWide = false, modificationCount = 1, shard } = transaction;
     const others = othersOf(participants);

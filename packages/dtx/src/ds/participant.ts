@@ -25,30 +25,7 @@ export class DtxParticipation {
    * `make` does; DER_INPROGRESS when another transaction is in its way that is not decided yet; DER_ALREADY when an earlier try counts;
    * DER_STALE when this target knows a newer pool map than the leader.
    */
-  prepare(task: DtxTask): Promise<void> {
-    const { id, place, participants, version, isResent, isWide, epoch, modificationCount = 1, make } = task;
-    if (isResent || isWide || modificationCount !== 1) return this.prepareLong(task);
-    checkMapVersion(this.host, place, version);
-    assert(participants.length > 1, 'a transaction that another target leads has two participants at least');
-    this.resync.watch(place);
-    const work = this.underWay.begin(id);
-    const membership = participantsEncode(participants);
-    const handle = new DtxHandle({ id, epoch, isLeader: false, membership, version });
-    return make(handle).then(
-      () => {
-        this.underWay.end(work);
-        this.prepared(task, handle);
-      },
-      (error: unknown) => {
-        this.underWay.end(work);
-        if (handle.isComplete) throw error;
-        return this.prepareLong(task);
-      },
-    );
-  }
-
-  /** Also for what was not made at once. */
-  private async prepareLong(task: DtxTask): Promise<void> {
+  async prepare(task: DtxTask): Promise<void> {
     const { id, place, participants, version, isResent, modificationCount = 1 } = task;
     checkMapVersion(this.host, place, version);
     assert(participants.length > 1, 'a transaction that another target leads has two participants at least');

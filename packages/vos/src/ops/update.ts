@@ -87,8 +87,7 @@ export class Update implements StagedMaker {
     if (handle && fileBytes === 0 && this.stage(request, handle)) return umem.durable();
     if (handle?.isWide) dtx.staged.makeWayToAll(true);
     else if (!dtx.staged.isEmpty) dtx.staged.makeWay(request.oid, request.dkey);
-    const isUnhindered = !handle || dtx.isUnhindered(handle);
-    if (isUnhindered && ((fileBytes === 0 && this.renew(request)) || (handle && !handle.isWide && this.runAlone(request, fileBytes)))) {
+    if (fileBytes === 0 && (!handle || dtx.isUnhindered(handle)) && this.renew(request)) {
       if (handle) dtx.committedAtOnce(handle);
       return umem.durable();
     }
@@ -148,27 +147,6 @@ export class Update implements StagedMaker {
       heads.modified(object);
     }
     heads.modified(akey);
-    return true;
-  }
-
-  /**
-   * An update in an unhindered transaction, made as if it was in none: nobody has anything open in the container, and what others have read
-   * is older. False, and nothing is done, when that is not so, or when it will be refused or has to wait: the long way says why.
-   */
-  private runAlone(request: VosUpdate, fileBytes: number): boolean {
-    const { epoch, flags } = request;
-    if ((flags & ~SPACE_FLAGS) !== 0 || fileBytes > ALONGSIDE_BYTES_MAX || !this.container.isQuietAt(epoch)) return false;
-    this.scope.begin(epoch, undefined);
-    let places: readonly Place[] | undefined;
-    try {
-      this.check(request);
-      if (this.object && epoch <= this.object.sync) return false;
-      places = fileBytes > 0 ? this.space.writeAlongside(request) : NO_PLACES;
-    } catch {
-      return false;
-    }
-    if (!places) return false;
-    this.apply(request, places);
     return true;
   }
 
