@@ -4,7 +4,7 @@
 export class RwLock {
   private readers = 0;
   private writing = false;
-  private readonly waiting: { readonly write: boolean; readonly enter: () => void }[] = [];
+  private readonly waiting: { readonly write: boolean; readonly isUrgent: boolean; readonly enter: () => void }[] = [];
 
   /** Runs `work` beside other readers. */
   async read<T>(work: () => T | Promise<T>): Promise<T> {
@@ -17,9 +17,9 @@ export class RwLock {
     }
   }
 
-  /** Runs `work` alone. */
-  async write<T>(work: () => T | Promise<T>): Promise<T> {
-    await this.enter(true);
+  /** Runs `work` alone. Urgent work goes before all waiters that are not urgent. */
+  async write<T>(work: () => T | Promise<T>, { isUrgent = false } = {}): Promise<T> {
+    await this.enter(true, isUrgent);
     try {
       return await work();
     } finally {
@@ -28,9 +28,10 @@ export class RwLock {
     }
   }
 
-  private enter(write: boolean): Promise<void> {
+  private enter(write: boolean, isUrgent = false): Promise<void> {
     return new Promise((resolve) => {
-      this.waiting.push({ write, enter: resolve });
+      const at = isUrgent ? this.waiting.findLastIndex((waiter) => waiter.isUrgent) + 1 : this.waiting.length;
+      this.waiting.splice(at, 0, { write, isUrgent, enter: resolve });
       this.admit();
     });
   }

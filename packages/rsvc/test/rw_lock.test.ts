@@ -34,3 +34,16 @@ describe('read-write lock', () => {
     expect(await lock.write(() => 1)).toBe(1);
   });
 });
+
+it('urgent writers go in their order before all other waiters, but after the holder', async () => {
+  const lock = new RwLock();
+  const order: string[] = [];
+  await Promise.all([
+    lock.write(() => order.push('holder')),
+    lock.write(() => order.push('writer')),
+    lock.read(() => order.push('reader')),
+    lock.write(() => order.push('urgent 1'), { isUrgent: true }),
+    lock.write(() => order.push('urgent 2'), { isUrgent: true }),
+  ]);
+  expect(order).toEqual(['holder', 'urgent 1', 'urgent 2', 'writer', 'reader']);
+});

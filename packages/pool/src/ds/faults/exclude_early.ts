@@ -24,12 +24,12 @@ export async function excludeUnless(
   objection: (tx: RdbTx) => string | undefined,
 ): Promise<string | undefined> {
   try {
-    let refusal = (await service.read(objection)) ?? (await exclusionObjection(service));
+    let refusal = (await service.readCommitted(objection)) ?? (await exclusionObjection(service));
     if (refusal !== undefined) return refusal;
     const op = { clientId: uuidGenerate(), clientTime: service.host.hlc.get() };
     const write = async (tx: RdbTx) =>
       (refusal = objection(tx)) === undefined ? changeTargets(service, tx, change) : { result: undefined };
-    await service.write<unknown>(op, write, () => undefined);
+    await service.write<unknown>(op, write, () => undefined, { isUrgent: true });
     return refusal;
   } catch (error) {
     if (isDaosError(error, 'RF', 'INVAL', 'BUSY')) return error.detail;

@@ -33,7 +33,8 @@ const log = getLogger('pool');
  * DER_NOTLEADER when another replica has to do it.
  */
 export async function poolChangeTargets(service: PoolService, op: OpId, change: TargetsChange): Promise<PoolMapChange> {
-  const write = (): Promise<PoolMapChange> => service.write(op, async (tx) => changeTargets(service, tx, change), mapChangeDecode);
+  const write = (): Promise<PoolMapChange> =>
+    service.write(op, async (tx) => changeTargets(service, tx, change), mapChangeDecode, { isUrgent: change.op === MapOp.EXCLUDE });
   if (change.op !== MapOp.REINT) return write();
   return service.reintegrationLock.write(async () => {
     await prepareReturning(service, change);

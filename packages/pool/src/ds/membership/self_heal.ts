@@ -2,7 +2,7 @@ import type { RankEvent } from '@daos/cart';
 import { ComponentStatus, MapOp, PoolProp, isDaosError, uuidGenerate } from '@daos/common';
 import { getLogger } from '@daos/gurt';
 
-import { poolGetProps } from '../ops/props.js';
+import { poolPropNumber } from '../service/pool_props.js';
 import type { PoolService } from '../service/pool_service.js';
 import { eventDelayMs } from './event_delay.js';
 import { poolChangeTargets } from './map_change.js';
@@ -91,8 +91,7 @@ export class SelfHeal {
 /** Why failed ranks are not to be excluded, if so. */
 export async function exclusionObjection(service: PoolService): Promise<string | undefined> {
   service.applySystemPolicy(await service.host.systemSelfHeal());
-  const [prop] = await poolGetProps(service, [PoolProp.SELF_HEAL]);
-  const selfHeal = Number(prop?.value);
+  const selfHeal = await service.readCommitted((tx) => poolPropNumber(tx, PoolProp.SELF_HEAL));
   if (!service.systemPolicy.excludes) return "the system's self_heal lacks pool_exclude";
   if ((selfHeal & PoolSelfHeal.EXCLUDE) === 0) return "the pool's self_heal lacks exclude";
   const isMoving = (selfHeal & (PoolSelfHeal.REBUILD | PoolSelfHeal.DELAY_REBUILD)) !== 0;

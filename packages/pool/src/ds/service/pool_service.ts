@@ -266,9 +266,15 @@ export class PoolService implements RsvcLeader {
 
   /**
    * Runs a changing operation alone and commits what it queued, with the record of its outcome. An operation that was
-   * done before is not done again: a failure is thrown again, a success goes to `replay`.
+   * done before is not done again: a failure is thrown again, a success goes to `replay`. An exclusion `isUrgent`: it goes before the operations
+   * that are queued, because each of them may wait for the failed rank until it times out.
    */
-  write<T>(op: OpId, work: (tx: RdbTx) => Promise<Written<T>>, replay: (tx: RdbTx, data: Uint8Array) => T | Promise<T>): Promise<T> {
+  write<T>(
+    op: OpId,
+    work: (tx: RdbTx) => Promise<Written<T>>,
+    replay: (tx: RdbTx, data: Uint8Array) => T | Promise<T>,
+    options?: { readonly isUrgent: boolean },
+  ): Promise<T> {
     return this.lock.write(async () => {
       const tx = await this.begin();
       const before = opLookup(tx, op);
@@ -277,7 +283,7 @@ export class PoolService implements RsvcLeader {
       const fault = OpFault.next();
       const run = () => this.runRecorded(tx, op, work, fault);
       return fault ? fault.loseReply(run, () => this.rdb().resign(this.term)) : run();
-    });
+    }, options);
   }
 
   /** True when `write` has recorded an outcome of the operation, and would not run it again. */
