@@ -30,6 +30,8 @@ export interface LeasePlace {
 
 /** How a session reaches its targets. */
 export interface SessionTransport {
+  /** By the pool map that the client has now. */
+  isExcluded?(target: number): boolean;
   readonly mapVersion: number;
   /** The clock that names this client's modifications. */
   now(): Epoch;
@@ -86,6 +88,8 @@ export class ObjectLease {
 export class LeaseSession {
   /** Counts the events that have cost leases without a recall. A commit that was planned before one must be planned again. */
   losses = 0;
+  /** Targets that have left the pool. One that returns still fences this client, until it has a new session there. */
+  private readonly departed = new Set<number>();
   private readonly links = new Map<number, SessionLink>();
   private readonly leases = new Map<bigint | string, ObjectLease>();
   private readonly owner: LinkOwner;
@@ -238,6 +242,11 @@ export class LeaseSession {
 
   /** After a target has fenced a modification: finds out which sessions have ended, and opens new ones in their place. */
   async verify(): Promise<void> {
+    for (const target of this.departed) {
+      if (this.isClosed || this.transport.isExcluded?.(target)) continue;
+      this.departed.delete(target);
+      this.linkTo(target);
+    }
     await Promise.all([...this.links.values()].map((link) => link.poll(0)));
     await Promise.all([...this.links.values()].filter(({ instance }) => instance === 0n).map((link) => link.renew()));
   }
@@ -315,6 +324,7 @@ export class LeaseSession {
       void link.close(false);
       this.links.delete(link.target);
     }
+    if (isDaosError(error, 'EXCLUDED')) this.departed.add(link.target);
     if (isFirst) this.lose([...this.leases.values()].filter(({ links }) => links.includes(link)));
   }
 

@@ -56,6 +56,12 @@ class CartTransport implements SessionTransport {
     return places;
   }
 
+  isExcluded(id: number): boolean {
+    const { rank, target } = placeOf(id);
+    const status = this.cont.pool.map.targetOf(rank, target)?.status ?? ComponentStatus.DOWNOUT;
+    return status === ComponentStatus.DOWN || status === ComponentStatus.DOWNOUT;
+  }
+
   poll(target: number, since: Epoch, request: SessionPoll): Promise<SessionPolled> {
     return this.call(target, OBJ_SESSION, since, request.waitMs, (head) => ({ head, ...request }));
   }
@@ -74,7 +80,7 @@ class CartTransport implements SessionTransport {
   ): Promise<Rep> {
     const { cont } = this;
     const { pool } = cont;
-    const [rank, target] = [Math.floor(id / TARGETS_PER_RANK_MAX), id % TARGETS_PER_RANK_MAX];
+    const { rank, target } = placeOf(id);
     const head = requestHead(cont, clientIdOf(cont), NO_OBJECT, this.mapVersion, { shard: 0, flags: 0, apiFlags: 0, dtiHlc });
     try {
       const { output } = await pool.system.cart.call({ rank, tag: targetTag(target) }, rpc, make(head), {
@@ -89,10 +95,12 @@ class CartTransport implements SessionTransport {
         const refreshed = pool.refreshMap({ timeoutMs: REPLY_TIMEOUT_MS }).catch(() => undefined);
         if (isDaosError(error, 'STALE')) await refreshed;
       }
-      const status = pool.map.targetOf(rank, target)?.status ?? ComponentStatus.DOWNOUT;
-      if (status === ComponentStatus.DOWN || status === ComponentStatus.DOWNOUT)
-        throw new DaosError('EXCLUDED', `target ${target} of rank ${rank} is excluded`, { cause: error });
+      if (this.isExcluded(id)) throw new DaosError('EXCLUDED', `target ${target} of rank ${rank} is excluded`, { cause: error });
       throw error;
     }
   }
+}
+
+function placeOf(id: number): { readonly rank: number; readonly target: number } {
+  return { rank: Math.floor(id / TARGETS_PER_RANK_MAX), target: id % TARGETS_PER_RANK_MAX };
 }
