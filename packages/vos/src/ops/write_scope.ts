@@ -105,9 +105,9 @@ export class WriteScope {
     if (handle?.id) this.set = this.target.timestampSet(handle.id);
   }
 
-  /** DER_INPROGRESS when another transaction holds what is to be modified. */
+  /** DER_INPROGRESS when another transaction holds what is to be modified. A staged update was checked when it was prepared. */
   checkFree(oid: UnitOid, dkey: Uint8Array | undefined): void {
-    if (this.handle) this.target.dtx.checkFree(this.handle, oid, dkey);
+    if (this.handle && !this.handle.wasStaged) this.target.dtx.checkFree(this.handle, oid, dkey);
   }
 
   /**

@@ -41,6 +41,20 @@ describe('a prepared update', () => {
     expect([await object.get(20n), dkeyCount(), object.container.query().objectCount]).toEqual(['', 1, 1]);
   });
 
+  it('survives a crash and a close beside a wide transaction, which holds the whole container after the crash', async () => {
+    const wide = begin(5n, { membership: { targetCount: 2, groupCount: 1, flags: DTX_WIDE, bytes: new Uint8Array(24) } });
+    await new TxObject(object.container, unitOid(2)).put(5n, 'wide', wide);
+    object.container.dtxMarkCommittable(idOf(wide));
+    const handle = begin(10n, { isLeader: false });
+    await object.put(10n, 'new', handle);
+    await crash();
+    const { uuid } = object.container;
+    object.container.close();
+    object = new TxObject(test.pool.containerOpen(uuid));
+    expect(await object.container.dtxCommit([idOf(wide), idOf(handle)])).toBe(2);
+    expect(await object.get(20n)).toBe('new');
+  });
+
   it('has readers wait who are not at its leader, also after a crash', async () => {
     const handle = begin(10n, { isLeader: false });
     await object.put(10n, 'new', handle);
