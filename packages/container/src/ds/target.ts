@@ -66,7 +66,7 @@ export class ContTarget {
   lookup(pool: Uuid, handle: Uuid): DsContHandle | Promise<DsContHandle> {
     const known = this.handles.get(handle);
     if (known && known.poolUuid === pool) return known;
-    if (known || this.revoked.has(handle) || this.isUnknown(handle)) throw noHandle(handle);
+    if (known || this.isUnknown(handle)) throw noHandle(handle);
     const running = this.fetching.get(handle);
     if (running) return running;
     const fetch = this.fetch(pool, handle).finally(() => this.fetching.delete(handle));
@@ -239,6 +239,8 @@ export class ContTarget {
 
   private async fetch(pool: Uuid, handle: Uuid): Promise<DsContHandle> {
     const { mapVersion } = dsPoolChildLookup(this.xs, pool);
+    // The service replies after any close that has reached this target. A failed open may have been repeated without it.
+    this.revoked.delete(handle);
     const grant = await this.xs.onSystem<HandleUuid, ContGrant>(ContTargetOp.FETCH, { pool, handle }).catch((error: unknown) => {
       if (isDaosError(error, 'NO_HDL')) this.unknown.set(handle, performance.now() + UNKNOWN_MS);
       throw error;
