@@ -84,10 +84,13 @@ export async function awaitingMembers<T>(
   const deadlineMs = performance.now() + timeoutMs;
   for (let retries = 1; ; retries++) {
     const lost = new Map<number, MemberLost>();
+    const { version } = obj.cont.pool.map;
     try {
       return await read(lost);
     } catch (error) {
       if (!(error instanceof MemberLost)) throw error;
+      // members that were out under different pool maps may never have been out together
+      if (obj.cont.pool.map.version !== version) continue;
       const losses = [...lost.values()];
       const passing = losses.find(({ isPassing }) => isPassing);
       if (!passing || losses.filter(({ isPassing }) => !isPassing).length > erasure.parityCells.length) throw error;
