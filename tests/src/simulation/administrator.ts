@@ -2,6 +2,7 @@ import { DaosError, PoolProp, isDaosError } from '@daos/common';
 import { MgmtMethod } from '@daos/drpc';
 import { PoolQueryBit } from '@daos/pool/rpc';
 import type { MessageType } from '@daos/proto';
+import { DevManageResp, DevReplaceReq, NvmeDevState, SmdDevReq, SmdDevResp } from '@daos/proto/ctl/smd';
 import { PoolCreateReq, PoolCreateResp, PoolDrainReq, PoolExcludeReq, PoolExtendReq } from '@daos/proto/mgmt/pool';
 import { PoolQueryReq, PoolQueryResp, PoolReintReq } from '@daos/proto/mgmt/pool';
 import { DaosResp } from '@daos/proto/mgmt/svc';
@@ -15,6 +16,7 @@ const POLL_MS = 2000;
 const CALL_MS_MAX = 70_000;
 /** After the last fault. It covers a rebuild that was held back, and the reintegration of one rank after another. */
 const RECOVERY_MS_MAX = 400_000;
+const RECLAIM_MS_MAX = 60_000;
 const FIRST_NODE_ID = 2;
 
 /** What `dmg` does to the simulated pool. */
@@ -23,6 +25,9 @@ export class Administrator {
   mayHaveLostPlainData = false;
   /** Ranks that it has excluded or drained, or tried to. Only these does it reintegrate. */
   private readonly removed = new Set<number>();
+  /** Ranks whose disks have stalled for so long that a device may be faulty. */
+  readonly stalled = new Set<number>();
+  private emptyBytesPerTarget = 0;
 
   constructor(private readonly cluster: Cluster) {}
 
@@ -44,6 +49,7 @@ export class Administrator {
       ],
     };
     control.poolService = { ranks: (await this.call(MgmtMethod.POOL_CREATE, PoolCreateReq, request, PoolCreateResp)).svcReps, term: 0n };
+    this.emptyBytesPerTarget = await this.dataBytesPerTarget();
   }
 
   /** The pool may refuse these changes, or be unavailable. */
@@ -61,6 +67,18 @@ export class Administrator {
   async extend(rank: number): Promise<void> {
     this.mayHaveLostPlainData ||= this.cluster.settings.overlaps;
     await this.attempt(MgmtMethod.POOL_EXTEND, PoolExtendReq, { ranks: [rank], faultDomains: faultDomainsOf([rank]) });
+  }
+
+  /** A device whose I/O has stalled for two minutes is faulty until an administrator returns it to service. */
+  private async returnDevice(rank: number): Promise<void> {
+    const { control } = this.cluster;
+    const { devices } = await control.call(rank, MgmtMethod.SMD_LIST_DEVS, [SmdDevReq, {}], SmdDevResp);
+    for (const { uuid, ctrlr } of devices) {
+      if (ctrlr?.devState !== NvmeDevState.EVICTED) continue;
+      this.removed.add(rank);
+      this.mayHaveLostPlainData = true;
+      await control.call(rank, MgmtMethod.DEV_REPLACE, [DevReplaceReq, { oldDevUuid: uuid, newDevUuid: uuid }], DevManageResp);
+    }
   }
 
   query(): Promise<PoolQueryResp> {
@@ -81,8 +99,24 @@ export class Administrator {
     this.removed.clear();
   }
 
+  /** With all containers destroyed, the data tier has to become as empty as that of the new pool. */
+  async untilEmpty(): Promise<void> {
+    const { simulation } = this.cluster;
+    const deadlineMs = simulation.nowMs + RECLAIM_MS_MAX;
+    for (let used; (used = await this.dataBytesPerTarget()) > this.emptyBytesPerTarget; await this.sleep(POLL_MS / 4)) {
+      if (simulation.nowMs > deadlineMs) throw new InvariantError(`${used - this.emptyBytesPerTarget} bytes per target have leaked`);
+    }
+  }
+
+  private async dataBytesPerTarget(): Promise<number> {
+    const { tierStats, activeTargets } = await this.query();
+    const { total = 0n, free = 0n } = tierStats[1] ?? {};
+    return Number(total - free) / activeTargets;
+  }
+
   private async problems(): Promise<string[]> {
     const { control, servers } = this.cluster;
+    for (const rank of this.stalled) await this.returnDevice(rank);
     const { health, disabledTargets, disabledRanks, rebuild, transactions } = await this.query();
     for (const rank of this.removed) if (disabledRanks.match(/\d+/g)?.includes(`${rank}`)) await this.reintegrate(rank);
     const isExpected = (text: string): boolean =>

@@ -1,11 +1,13 @@
-import type { Pool, daosInit } from '@daos/client';
+import type { KvObject, Pool, daosInit } from '@daos/client';
 import type { dfsContCreate } from '@daos/dfs';
 import { InvariantError, type SimThread } from '@daos/simulation';
 
 import type { Cluster, Host } from './cluster.js';
 import { CLIENTS, VISITOR } from './faults.js';
+import { Counter } from './workloads/counter.js';
 import { Files } from './workloads/files.js';
 import { Lists } from './workloads/lists.js';
+import { Pairs } from './workloads/pairs.js';
 import { PrivateObjects } from './workloads/private_objects.js';
 import { pick, type Client, type Step, type Workload } from './workloads/workload.js';
 
@@ -15,11 +17,14 @@ const BURST_PAUSE_MS_MAX = 20;
 const BURST_MS = 30;
 const PAUSE_STEP_MS = 500;
 const TIMEOUTS_MS = [1500, 6000, 60_000];
+const PROBE_KEYS = 16;
 const REDUNDANT = { rd_fac: '1', ec_cell_sz: '4KiB' };
 const CLASSES = ['RP_2GX', 'RP_3G1', 'EC_2P1G1'];
 /** The errors that a fault explains. Any other fails the seed. */
 const EXCUSED =
   /did not succeed within|DER_(TIMEDOUT|UNREACH|HG|OOG|INPROGRESS|TX_RESTART|RF|NOTLEADER|NOTREPLICA|EP_OLD)\b|^DfsError: (EIO|ETIMEDOUT)/;
+/** Without redundancy, a commit can lose every target that could tell its outcome. */
+const WRITERS_LOST = 'no target that the transaction writes to is in service; it may have been committed anyway';
 
 /** The client hosts, and the load that they put on the system. */
 export class Clients {
@@ -31,6 +36,8 @@ export class Clients {
   private readonly logged = new Set<string>();
   /** When the load is dense. */
   private readonly burstsMs: number[] = [];
+  /** The first client's object for `expectWrites`. */
+  private probe: KvObject | undefined;
   private isRunning = true;
 
   constructor(private readonly cluster: Cluster) {
@@ -39,7 +46,8 @@ export class Clients {
       new Lists(simulation, 'objects', CLASSES),
       new PrivateObjects('objects', CLASSES),
       new Files(simulation, 'files', settings.durability),
-      ...(settings.isMixed ? [new Lists(simulation, 'plain', ['SX'])] : []),
+      new Counter('objects'),
+      ...(settings.isMixed ? [new Lists(simulation, 'plain', ['SX']), new Pairs('plain', 'SX')] : []),
     ];
   }
 
@@ -58,6 +66,16 @@ export class Clients {
   /** Has all loops run around a moment in the future. */
   burstAt(ms: number): void {
     this.burstsMs.push(ms - BURST_MS / 2);
+  }
+
+  /** Fails the seed unless writes to all targets succeed in time. */
+  expectWrites(timeoutMs: number): void {
+    const { client } = this.first();
+    const write = (): Promise<unknown> =>
+      Promise.all(Array.from({ length: PROBE_KEYS }, (_, i) => this.probe?.put(`key ${i}`, 'value', { timeoutMs })));
+    client.thread.run(write).catch((error: unknown) => {
+      this.cluster.simulation.fail(new InvariantError(`writes have failed for as long as a fault lasted: ${String(error)}`));
+    });
   }
 
   /** Resolves when every call has returned. */
@@ -80,6 +98,13 @@ export class Clients {
       const tx = container.txOpenSnap(await container.createSnapshot());
       for await (const oid of container.objects({ tx })) await container.objOpen(oid, { mode: 'ro' }).verify(tx);
     }
+  }
+
+  destroyContainers(): Promise<void> {
+    const { client, pool } = this.first();
+    return client.thread.run(async () => {
+      for (const { uuid } of await pool.contList()) await pool.contDestroy(uuid, { force: true });
+    });
   }
 
   private first(): { readonly client: Client; readonly pool: Pool } {
@@ -135,7 +160,8 @@ export class Clients {
       await step();
     } catch (error) {
       if (error instanceof InvariantError) throw error;
-      if (!EXCUSED.test(String(error))) throw new InvariantError(`no fault explains this error of ${name}: ${(error as Error).stack}`);
+      const isExcused = EXCUSED.test(String(error)) || (this.cluster.settings.isMixed && String(error).endsWith(WRITERS_LOST));
+      if (!isExcused) throw new InvariantError(`no fault explains this error of ${name}: ${(error as Error).stack}`);
       this.counts.failed++;
       const line = `${name} ${String(error)}`;
       if (!this.logged.has(line)) this.cluster.log(line);
@@ -143,8 +169,9 @@ export class Clients {
     }
   }
 
-  private async createContainers({ thread }: Client, pool: Pool): Promise<void> {
+  private async createContainers({ thread, open }: Client, pool: Pool): Promise<void> {
     await pool.contCreate({ label: 'objects', props: REDUNDANT });
+    this.probe = await (await open('objects')).kvCreate({ class: 'RP_2GX' });
     await thread.require<{ dfsContCreate: typeof dfsContCreate }>('@daos/dfs').dfsContCreate(pool, { label: 'files', props: REDUNDANT });
     if (this.cluster.settings.isMixed) await pool.contCreate({ label: 'plain', props: { rd_fac: '0' } });
   }

@@ -3,7 +3,7 @@ import { generateFaults, type Fault } from '@daos/simulation';
 
 import type { Administrator } from './administrator.js';
 import { FABRIC_PORT, type Cluster, type Host } from './cluster.js';
-import { serverNames, settingsOf } from './settings.js';
+import { serverNames, settingsOf, type Settings } from './settings.js';
 
 export const CLIENTS = ['client0', 'client1'];
 /** A client that can crash, so it relies on no state of its own. */
@@ -30,6 +30,9 @@ const WEIGHTS = {
   clockJump: 1,
   custom: 9,
 };
+/** Faults that heartbeats survive. A pool has to work around one that lasts. */
+const GRAY = ['brokenLink', 'blockedPort', 'diskStall'];
+const GRAY_MS = 50_000;
 const CUSTOMS = ['kill', 'stop', 'brokenLink', 'blockedPort', 'isolation', 'exclude', 'drain', 'extend'];
 
 /** The faults of a seed. `secondsMax` bounds how long each lasts; by default a few seeds get faults of minutes. */
@@ -50,11 +53,23 @@ export function faultsOf(seed: number, secondsMax?: number): Fault[] {
   };
   const ofClients = { ...plan, processes: [...CLIENTS, VISITOR], weights: { stall: 1, mute: 1 }, count: random.below(2), forMsMax: 15_000 };
   const ofVisitor = { ...ofClients, processes: [VISITOR], weights: { crash: 1 } };
+  const lasting = (fault: Fault): Fault =>
+    secondsMax === undefined && isGray(fault, settings) ? ({ ...fault, args: { ...fault.args, forMs: GRAY_MS } } as Fault) : fault;
   const after = (times: number): Pick<Fault, 'after'> => ({ after: { moment: HEALTHY, count: times } });
   return [
-    ...generateFaults(seed, plan).map((fault, i) => ({ ...fault, ...after(settings.overlaps ? 1 : i + 1) })),
+    ...generateFaults(seed, plan).map((fault, i) => ({ ...lasting(fault), ...after(settings.overlaps ? 1 : i + 1) })),
     ...[...generateFaults(seed + 1, ofClients), ...generateFaults(seed + 2, ofVisitor)].map((fault) => ({ ...fault, ...after(1) })),
   ];
+}
+
+/** In a pool with a container without redundancy, or during another fault, an exclusion may be refused. */
+function isGray(fault: Fault, { overlaps, isMixed }: Settings): boolean {
+  return !overlaps && !isMixed && GRAY.includes(nameOf(fault));
+}
+
+/** Whether writes have to succeed before the fault ends. */
+export function mustBeMasked(fault: Fault, settings: Settings): boolean {
+  return isGray(fault, settings) && endOf(fault) - fault.at >= GRAY_MS;
 }
 
 export function nameOf(fault: Fault): string {

@@ -6,10 +6,12 @@ import { SeedFailure, runSeeds } from '@daos/simulation';
 import { nameOf } from './faults.js';
 import { PLANTED_BUGS } from './planted_bugs.js';
 import { buildProgram } from './program.js';
+import { RareBranches } from './rare_branches.js';
 import { systemScenario, type RunReport } from './scenario.js';
 
 const USAGE = `usage: node main.js [OPTION...] SEED|FIRST-LAST...
   --log              print the logs of all hosts
+  --branches         report the error branches that few seeds or none have reached
   --shrink RUNS      spend up to this many runs on removing faults from a failing schedule (default 0)
   --fault-seconds N  let each fault last up to N s
   --plant BUG        undo a guarantee, and stop at the first seed that notices: ${Object.keys(PLANTED_BUGS).join(', ')}`;
@@ -27,8 +29,9 @@ function numberOf(text: string): number {
 
 function parse() {
   const text = { type: 'string' } as const;
+  const flag = { type: 'boolean' } as const;
   try {
-    return parseArgs({ allowPositionals: true, options: { log: { type: 'boolean' }, shrink: text, 'fault-seconds': text, plant: text } });
+    return parseArgs({ allowPositionals: true, options: { log: flag, branches: flag, shrink: text, 'fault-seconds': text, plant: text } });
   } catch (error) {
     return refuse((error as Error).message);
   }
@@ -55,7 +58,9 @@ const bug = values.plant === undefined ? undefined : (PLANTED_BUGS[values.plant]
 const shrink = { runsMax: numberOf(values.shrink ?? '0') };
 const reports = new Map<number, RunReport>();
 let current = 0;
-const system = systemScenario(await buildProgram(bug), {
+const branches = values.branches ? await RareBranches.start() : undefined;
+const program = await buildProgram(bug);
+const system = systemScenario(program, {
   faultSecondsMax: values['fault-seconds'] === undefined ? undefined : numberOf(values['fault-seconds']),
   onLog: (line) => values.log && console.log(line),
   onReport: (report) => reports.set(current, report),
@@ -82,5 +87,7 @@ for (current of seedsOf(positionals)) {
     process.exitCode = 1;
     if (bug) break;
   }
+  await branches?.collect(program, current);
 }
+if (branches) console.log(branches.report());
 console.log(summaryOf([...reports.values()]));

@@ -12,6 +12,10 @@ export const PLANTED_BUGS: Readonly<Record<string, SourceChange>> = {
   lease: { file: 'pool/dist/src/ds/lease/target_lease.js', from: ' return NO_QUORUM;\n', to: ' return undefined;\n' },
   /** A transaction is decided without a redundancy group that is away. */
   decision: { file: 'dtx/dist/src/ds/resync/decider.js', from: 'needsAll && ', to: 'false && ' },
+  /** A write that has failed is not cancelled. */
+  cancellation: { file: 'object/dist/src/dc/retry.js', from: 'if (given.write) writeFailed(', to: 'if (false) writeFailed(' },
+  /** Reports of broken links are ignored. */
+  reports: { file: 'pool/dist/src/ds/faults/failure_watch.js', from: 'links: this.lastingLinks(reports, nowMs)', to: 'links: []' },
   /** Storage that has gone back in time is trusted. */
   rollback: { file: 'rdb/dist/src/history/storage_history.js', from: 'return witnessed > ', to: 'return false && witnessed > ' },
 };

@@ -3,11 +3,13 @@ import type { Fault, Scenario, SimProgram, Simulation } from '@daos/simulation';
 import { Administrator } from './administrator.js';
 import { Clients } from './clients.js';
 import { Cluster } from './cluster.js';
-import { HEALTHY, defineFaults, endOf, faultsOf } from './faults.js';
+import { HEALTHY, defineFaults, endOf, faultsOf, mustBeMasked } from './faults.js';
 import { settingsOf } from './settings.js';
 
 const START_MS_MAX = 60_000;
 const CALM_MS = 3000;
+/** An I/O that takes this long makes its device faulty. */
+const FAULTY_MS = 120_000;
 /** A few calls in a row, each with the default timeout. */
 const CALLS_MS_MAX = 200_000;
 
@@ -50,6 +52,8 @@ async function run(cluster: Cluster): Promise<Clients> {
     const faults = simulation.faults.filter(({ after }) => after?.count === count);
     for (const fault of faults) {
       simulation.after(fault.at, () => cluster.log(`FAULT ${fault.kind} ${JSON.stringify(fault.args)}`));
+      if (fault.kind === 'diskStall' && fault.args.forMs >= FAULTY_MS) admin.stalled.add(simulation.processNamed(fault.args.process).id);
+      if (mustBeMasked(fault, settings)) simulation.after(fault.at + 1, () => clients.expectWrites(endOf(fault) - fault.at - 2));
       for (const ms of [fault.at, endOf(fault)]) clients.burstAt(simulation.nowMs + ms);
     }
     simulation.reach(HEALTHY);
@@ -60,6 +64,8 @@ async function run(cluster: Cluster): Promise<Clients> {
   await simulation.complete('a call of a client', CALLS_MS_MAX, clients.stop());
   await simulation.complete('the recovery', Infinity, admin.untilHealthy());
   await simulation.complete('the final check', CALLS_MS_MAX, clients.check(admin.mayHaveLostPlainData));
+  await simulation.complete('the destruction of the containers', CALLS_MS_MAX, clients.destroyContainers());
+  await simulation.complete('the reclamation of space', Infinity, admin.untilEmpty());
   return clients;
 }
 

@@ -2,8 +2,9 @@ import { SEED_MS_MAX, simulate } from './simulate.js';
 
 // Each of these seeds has a fault that can expose the bug. The first one that does ends the run.
 it.each([
-  ['lease', [98, 152, 153, 158, 161, 1, 2, 7, 20, 53, 56, 93]],
-  ['decision', [82, 83, 126, 130, 135, 171, 173, 175, 1, 10, 12, 71]],
+  ['lease', [1, 98, 152, 153, 158, 161, 176, 209]],
+  ['decision', [10, 1, 12, 15, 28, 39, 54, 58]],
+  ['reports', [19, 20, 77, 87, 120]],
   ['rollback', [76, 101, 160, 180, 237, 270]],
 ])(
   'the planted bug "%s" is noticed',

@@ -32,13 +32,16 @@ export class SimProgram {
     'Buffer.allocUnsafeSlow': 'Buffer.alloc',
   };
 
+  /** As V8 has compiled it. */
+  readonly source: string;
   private running: SimThread | undefined;
   private readonly entries: Readonly<Record<string, (() => unknown) | undefined>>;
 
   constructor(
-    readonly source: string,
+    bundle: string,
     readonly filename: string,
   ) {
+    this.source = `'use strict'; ${bundle}`;
     const module = { exports: {} };
     const scope = {
       ...globalsOf(() => this.current),
@@ -46,7 +49,7 @@ export class SimProgram {
       require: (name: string) => this.require(name),
       perThread: (create: () => Exports) => proxyOf(() => this.current.once(create, create)),
     };
-    compileFunction(`'use strict'; ${source}`, Object.keys(scope), { filename })(...Object.values(scope));
+    compileFunction(this.source, Object.keys(scope), { filename })(...Object.values(scope));
     this.entries = module.exports;
   }
 

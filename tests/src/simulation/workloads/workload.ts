@@ -13,6 +13,9 @@ export interface Client {
   options(): OpOptions;
 }
 
+/** For a loop that has to keep trying during a fault. */
+export const BRIEF: OpOptions = { timeoutMs: 1500 };
+
 /** One operation. It throws the system's error, or an `InvariantError` for a wrong result. */
 export type Step = () => Promise<void>;
 
