@@ -72,7 +72,7 @@ export class Clients {
   expectWrites(timeoutMs: number): void {
     const { client } = this.first();
     const write = (): Promise<unknown> =>
-      Promise.all(Array.from({ length: PROBE_KEYS }, (_, i) => this.probe?.put(`key ${i}`, 'value', { timeoutMs })));
+      Promise.all(Array.from({ length: PROBE_KEYS }, async (_, i) => this.probe?.put(`key ${i}`, 'value', { timeoutMs })));
     client.thread.run(write).catch((error: unknown) => {
       this.cluster.simulation.fail(new InvariantError(`writes have failed for as long as a fault lasted: ${String(error)}`));
     });

@@ -30,7 +30,9 @@ export class Counter implements Workload {
   }
 
   /** Every read was checked when it returned. */
-  async finish(): Promise<void> {}
+  finish(): Promise<void> {
+    return Promise.resolve();
+  }
 }
 
 /** A wrong result counts before any other failure. */
