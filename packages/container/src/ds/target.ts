@@ -69,7 +69,9 @@ export class ContTarget {
     if (known || this.isUnknown(handle)) throw noHandle(handle);
     const running = this.fetching.get(handle);
     if (running) return running;
-    const fetch = this.fetch(pool, handle).finally(() => this.fetching.delete(handle));
+    const fetch = (this.revoked.has(handle) ? this.fetchRevoked(pool, handle) : this.fetch(pool, handle)).finally(() =>
+      this.fetching.delete(handle),
+    );
     this.fetching.set(handle, fetch);
     return fetch;
   }
@@ -239,13 +241,26 @@ export class ContTarget {
 
   private async fetch(pool: Uuid, handle: Uuid): Promise<DsContHandle> {
     const { mapVersion } = dsPoolChildLookup(this.xs, pool);
-    // The service replies after any close that has reached this target. A failed open may have been repeated without it.
-    this.revoked.delete(handle);
     const grant = await this.xs.onSystem<HandleUuid, ContGrant>(ContTargetOp.FETCH, { pool, handle }).catch((error: unknown) => {
       if (isDaosError(error, 'NO_HDL')) this.unknown.set(handle, performance.now() + UNKNOWN_MS);
       throw error;
     });
     return this.admit(grant, mapVersion);
+  }
+
+  /**
+   * An open that failed may have been repeated while this target was excluded. So a revocation stands unless the service, which replies
+   * after any close that has reached this target, still has the handle.
+   */
+  private async fetchRevoked(pool: Uuid, handle: Uuid): Promise<DsContHandle> {
+    this.revoked.delete(handle);
+    try {
+      return await this.fetch(pool, handle);
+    } catch (error) {
+      if (!isDaosError(error)) throw error;
+      if (!this.handles.has(handle)) this.revoked.set(handle, true);
+      throw noHandle(handle);
+    }
   }
 
   private isUnknown(handle: Uuid): boolean {
