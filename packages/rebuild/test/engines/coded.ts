@@ -32,11 +32,11 @@ export async function loseEngine(
 ): Promise<Awaited<ReturnType<Engines['run']>>> {
   await engines.stopRank(rank);
   const { mapVersion } = await dsPoolSvcExclude(engines.engine(0).xs, engines.svc, [{ rank }]);
-  await pool.query({ bits: 0, timeoutMs: 10_000 });
+  await pool.query({ bits: 0, timeoutMs: 60_000 });
   await check();
   const progress = await engines.run(RebuildOp.REBUILD, mapVersion);
   await engines.finish();
-  await pool.query({ bits: 0, timeoutMs: 10_000 });
+  await pool.query({ bits: 0, timeoutMs: 60_000 });
   await check();
   return progress;
 }

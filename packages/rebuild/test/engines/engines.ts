@@ -37,6 +37,8 @@ import type { ProbeShard } from './probe_module.js';
 
 const MIB = 1024 * 1024;
 export const TARGETS = 1;
+/** A real leader repeats a call that times out. This one does not, and all engines share its CPU. */
+const CALL_TIMEOUT_MS = 60_000;
 const STATUS_PAUSE_MS = 20;
 const { DOWN, DRAIN, UP } = ComponentStatus;
 const MODULES = [
@@ -69,7 +71,7 @@ export class Engines {
   readonly engines: RunningEngine[] = [];
   readonly client: CartContext = cartClient();
   readonly pool: Uuid = uuidGenerate();
-  svc: PoolSvcTarget = { poolUuid: this.pool, svcRanks: [0], timeoutMs: 20_000 };
+  svc: PoolSvcTarget = { poolUuid: this.pool, svcRanks: [0], timeoutMs: CALL_TIMEOUT_MS };
   private readonly dir = mkdtempSync(join(tmpdir(), 'daos-rebuild-'));
   private readonly absent = new Set<number>();
   scmMib = 64;
@@ -126,7 +128,7 @@ export class Engines {
       credential: async () => credentialEncode(credentialSign(USER, undefined)),
       findPool: async () => ({ uuid: this.pool, label: 'tank', serviceRanks: this.svc.svcRanks }),
     };
-    return dcPoolConnect(system, 'tank', { mode: 'rw', timeoutMs: 10_000 });
+    return dcPoolConnect(system, 'tank', { mode: 'rw', timeoutMs: CALL_TIMEOUT_MS });
   }
 
   /** A whole run on all engines but some, as a leader has it. `version`: of the pool's map. */
@@ -173,7 +175,7 @@ export class Engines {
 
   async call<Req, Rep>(rank: number, rpc: RpcDef<Req, Rep>, input: Req): Promise<Rep> {
     const { caller } = this.engine(0).xs.tls(POOL_SYSTEM);
-    return (await caller.call({ rank, tag: TAG_SYSTEM }, rpc, input, { timeoutMs: 10_000 })).output;
+    return (await caller.call({ rank, tag: TAG_SYSTEM }, rpc, input, { timeoutMs: CALL_TIMEOUT_MS })).output;
   }
 
   /** What a target has of a shard at some epochs, once the commits of its writes have arrived. */

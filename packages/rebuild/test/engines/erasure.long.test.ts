@@ -122,7 +122,7 @@ describe('an erasure-coded object in a pool without a spare engine', () => {
       await change();
       await engines.stopRank(2);
       const { mapVersion: without } = await dsPoolSvcExclude(xs, engines.svc, [{ rank: 2 }]);
-      await pool.query({ bits: 0, timeoutMs: 10_000 });
+      await pool.query({ bits: 0, timeoutMs: 60_000 });
       await change();
       if (isReplaced) {
         await engines.run(RebuildOp.REBUILD, without);
@@ -132,11 +132,11 @@ describe('an erasure-coded object in a pool without a spare engine', () => {
       const discard = { pool: engines.pool, targets: [0], spared: [], keepsReplicas: true };
       await engines.patiently(() => engines.call(2, REBUILD_DISCARD, discard));
       const { mapVersion } = await dsPoolSvcReint(xs, engines.svc, [{ rank: 2 }]);
-      await pool.query({ bits: 0, timeoutMs: 10_000 });
+      await pool.query({ bits: 0, timeoutMs: 60_000 });
       await change();
       await engines.run(RebuildOp.REBUILD, mapVersion, [], { beforeStart: change, beforeEnd: change });
       const version = await engines.finish();
-      await pool.query({ bits: 0, timeoutMs: 10_000 });
+      await pool.query({ bits: 0, timeoutMs: 60_000 });
       await expectAll();
       await engines.run(RebuildOp.RECLAIM, version);
       await engines.stopRank(1);

@@ -83,7 +83,7 @@ async function known(change: Promise<{ mapVersion: number } | number>): Promise<
   const result = await change;
   const version = typeof result === 'number' ? result : result.mapVersion;
   await until(async () => {
-    await pool.refreshMap({ timeoutMs: 10_000 });
+    await pool.refreshMap({ timeoutMs: 60_000 });
     return pool.map.version >= version;
   });
   return version;

@@ -147,7 +147,7 @@ describe('data that moves while clients write', () => {
 
   async function expectEverything(): Promise<void> {
     // of the service: an engine may not have heard of the latest map
-    await pool.query({ bits: 0, timeoutMs: 10_000 });
+    await pool.query({ bits: 0, timeoutMs: 60_000 });
     for (const writer of writers) expect(await writer.lost()).toEqual([]);
     const placement = new Placement(pool.map);
     for (const { oid, erasure } of objects) {

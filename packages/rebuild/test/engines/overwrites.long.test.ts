@@ -14,7 +14,7 @@ const OBJECTS = 8;
 const KEYS = 16;
 /** Slow enough for what is older than a second to go before the pool is full. */
 const PAUSE_MS = 50;
-const HOOK_MS = 180_000;
+const HOOK_MS = 600_000;
 
 const KEY = { akey: Buffer.from('a'), type: IodType.SINGLE, recxs: [] };
 

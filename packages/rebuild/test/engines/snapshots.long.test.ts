@@ -93,7 +93,7 @@ describe('objects that change from snapshot to snapshot, and lose a copy', () =>
       await engines.finish();
       // any engine is asked for the map, also one that has not heard of the latest
       pool.noteMapVersion(mapVersion);
-      await pool.refreshMap({ timeoutMs: 10_000 });
+      await pool.refreshMap({ timeoutMs: 60_000 });
       const both = (keys: Keys): Keys[] => [keys, keys];
       for (const [j, epoch] of [...snapshots, NEWEST].entries()) {
         expect(await keysAt(growing, epoch)).toEqual(both({ dkeys: j > 0 ? j + 1 : 0, akeys: j }));
