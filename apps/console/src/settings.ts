@@ -1,8 +1,7 @@
 import { X509Certificate, createPrivateKey, randomBytes } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 
-import { errorMessage } from '@daos/gurt';
+import { errorMessage, readLimited } from '@daos/gurt';
 
 /** The options of `dmg console`. */
 export interface ConsoleOptions {
@@ -25,6 +24,7 @@ export interface Settings {
   readonly hostNames: readonly string[];
 }
 
+const FILE_BYTES_MAX = 1024 * 1024;
 const PORT_MAX = 65_535;
 const TOKEN_BYTES = 24;
 /** Long enough that guessing is hopeless, and valid in an HTTP header. */
@@ -58,8 +58,8 @@ function isLoopback(host: string): boolean {
 async function loadTls(certFile: string | undefined, keyFile: string | undefined): Promise<Settings['tls']> {
   if (certFile === undefined && keyFile === undefined) return undefined;
   if (certFile === undefined || keyFile === undefined) throw new Error('--tls-cert and --tls-key must be given together');
-  const cert = await readOption('--tls-cert', certFile);
-  const key = await readOption('--tls-key', keyFile);
+  const cert = readOption('--tls-cert', certFile);
+  const key = readOption('--tls-key', keyFile);
   try {
     const certificate = new X509Certificate(cert);
     // OpenSSL accepts an empty key, or one of another algorithm, and then fails every handshake.
@@ -71,13 +71,17 @@ async function loadTls(certFile: string | undefined, keyFile: string | undefined
 }
 
 async function loadToken(file: string): Promise<string> {
-  const token = (await readOption('--token-file', file)).trim();
+  const token = readOption('--token-file', file).trim();
   if (TOKEN_PATTERN.test(token)) return token;
   throw new Error(`--token-file ${file}: expected one word of 16 to 1024 ASCII characters, such as the output of "openssl rand -hex 24"`);
 }
 
-async function readOption(option: string, file: string): Promise<string> {
-  return readFile(file, 'utf8').catch((cause: unknown) => {
+function readOption(option: string, file: string): string {
+  try {
+    const bytes = readLimited(file, FILE_BYTES_MAX);
+    if (!bytes) throw new Error(`it has more than ${FILE_BYTES_MAX} bytes`);
+    return bytes.toString();
+  } catch (cause) {
     throw new Error(`${option}: cannot read ${file}: ${errorMessage(cause)}`, { cause });
-  });
+  }
 }

@@ -1,11 +1,11 @@
-import { readFileSync } from 'node:fs';
-
 import { DaosError, aceParse } from '@daos/common';
-import { errorMessage } from '@daos/gurt';
+import { errorMessage, readLimited } from '@daos/gurt';
 
 import { ContextError } from './text/error_text.js';
 import { decodeTextFile, plainWord } from './text/text_file.js';
 
+/** An ACL has at most 64 KiB; this leaves room for comments and UTF-16. */
+const FILE_BYTES_MAX = 1024 * 1024;
 const SPECIAL_PRINCIPALS = ['OWNER@', 'GROUP@', 'EVERYONE@'];
 
 /**
@@ -29,12 +29,13 @@ export function readAclFile(path: string, doing = 'unable to create ACL structur
 }
 
 function readLines(path: string): string[] {
-  let bytes: Buffer;
+  let bytes: Buffer | undefined;
   try {
-    bytes = readFileSync(path);
+    bytes = readLimited(path, FILE_BYTES_MAX);
   } catch (error) {
     throw new Error(`opening ACL file: open ${path}: ${fileFailure(error)}`, { cause: error });
   }
+  if (!bytes) throw new Error(`ACL file '${path}' has more than ${FILE_BYTES_MAX} bytes; check that it is the right file`);
   try {
     return decodeTextFile(bytes).split('\n');
   } catch (error) {

@@ -1,5 +1,4 @@
-import { readFileSync, statSync } from 'node:fs';
-import { errorMessage } from '@daos/gurt';
+import { errorMessage, readLimited } from '@daos/gurt';
 import { LineCounter, isMap, isScalar, isSeq, parseDocument, visit, type Document, type Node } from 'yaml';
 
 import { plainKey, repairConfig, type RepairIssue } from './config_repair.js';
@@ -103,11 +102,9 @@ function problemsOfTyping(document: Document, lines: LineCounter): ConfigProblem
 
 function readConfigText(path: string): string {
   try {
-    const size = statSync(path).size;
-    if (size > CONFIG_BYTES_MAX) {
-      throw new ConfigError(path, 'unreadable', [{ line: 0, key: '', text: `file has ${size} bytes, more than ${CONFIG_BYTES_MAX}` }]);
-    }
-    return decodeTextFile(readFileSync(path));
+    const bytes = readLimited(path, CONFIG_BYTES_MAX);
+    if (!bytes) throw new ConfigError(path, 'unreadable', [wholeFile(`file has more than ${CONFIG_BYTES_MAX} bytes`)]);
+    return decodeTextFile(bytes);
   } catch (error) {
     if (error instanceof ConfigError) throw error;
     const { code, message } = error as NodeJS.ErrnoException;

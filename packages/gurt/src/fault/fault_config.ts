@@ -1,9 +1,8 @@
-import { readFileSync, statSync } from 'node:fs';
-
 import type { LineCounter, Node, Pair, YAMLMap } from 'yaml';
 
 import { GurtError, type GurtErrorName } from '../error.js';
 import lazyModules from '../lazy_modules.cjs';
+import { readLimited } from '../read_limited.js';
 import type { FaultAttributeOptions } from './fault_attribute.js';
 
 /** What a file of faults says. */
@@ -30,8 +29,8 @@ export function loadFaultConfig(path: string): FaultConfig {
 
 function readConfigText(path: string): string {
   try {
-    const { size } = statSync(path);
-    if (size <= CONFIG_BYTES_MAX) return readFileSync(path, 'utf8');
+    const bytes = readLimited(path, CONFIG_BYTES_MAX);
+    if (bytes) return bytes.toString();
   } catch (error) {
     throw new GurtError('INVAL', `cannot read fault configuration ${path}: ${(error as Error).message}`, { cause: error });
   }
