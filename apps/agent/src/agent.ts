@@ -1,3 +1,4 @@
+import type { KeyObject } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
@@ -5,7 +6,7 @@ import { dirname, isAbsolute, join, resolve } from 'node:path';
 import { DaosError, isDaosError, isUuid } from '@daos/common';
 import { Fault, poolEvict, type ControlClient, type ControlLog } from '@daos/control';
 import { DrpcModule, DrpcServer, MgmtMethod, SecAgentMethod, type DrpcHandler } from '@daos/drpc';
-import { errorMessage } from '@daos/gurt';
+import { Reloading, errorMessage } from '@daos/gurt';
 import type { PeerCredentials } from '@daos/native';
 import { encodeMessage, unaryMethod } from '@daos/proto';
 import { SystemCleanupReq, SystemCleanupResp } from '@daos/proto/mgmt/system';
@@ -57,7 +58,8 @@ export class Agent {
    */
   static start(config: AgentConfig, log: ControlLog, control: ControlClient): Agent {
     const { transport_config: transport } = config;
-    const key = transport.allow_insecure ? undefined : loadSigningKey(transport.key);
+    const loadKey = (): KeyObject => loadSigningKey(transport.key);
+    const key = transport.allow_insecure ? undefined : new Reloading([transport.key], loadKey, (text) => log.error(text));
     const cacheOptions = { disabled: isCacheDisabled(config), expirationMinutes: config.cache_expiration };
     const attachInfo = new AttachInfoCache(control, cacheOptions, (error) => log.debug(`cannot refresh the attach info: ${textOf(error)}`));
     const fabric = new FabricChooser(() => scanFabric(config));

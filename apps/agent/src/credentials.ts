@@ -1,10 +1,10 @@
 import { createPrivateKey, type KeyObject } from 'node:crypto';
-import { readFileSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { hostname } from 'node:os';
 
 import { DaosError } from '@daos/common';
 import { Fault } from '@daos/control';
-import { LruMap, keyModeMax } from '@daos/gurt';
+import { LruMap, Reloading, keyModeMax, readPem } from '@daos/gurt';
 import { userNames, type PeerCredentials, type UserNames } from '@daos/native';
 import { encodeMessage } from '@daos/proto';
 import { GetCredResp } from '@daos/proto/security/auth';
@@ -15,6 +15,7 @@ import type { AgentConfig, MappedUser } from './config.js';
 const CACHED_MAX = 1024;
 
 interface Cached {
+  readonly key: KeyObject | undefined;
   readonly response: Uint8Array;
   readonly untilMs: number;
 }
@@ -27,7 +28,7 @@ export class Credentials {
   constructor(
     private readonly config: AgentConfig['credential_config'],
     /** Undefined: insecure mode. */
-    private readonly key: KeyObject | undefined,
+    private readonly key: KeyObject | Reloading<KeyObject> | undefined,
     private readonly lookUp: (uid: number, gid: number) => Promise<UserNames> = userNames,
     private readonly nowMs: () => number = () => performance.now(),
   ) {}
@@ -36,10 +37,11 @@ export class Credentials {
   async respond(peer: PeerCredentials): Promise<Uint8Array> {
     const id = `${peer.uid}:${peer.gid}`;
     const cached = this.cache.get(id);
-    if (cached && cached.untilMs > this.nowMs()) return cached.response;
-    const response = encodeMessage(GetCredResp, { status: 0, cred: credentialSign(await this.identity(peer), this.key) });
+    const key = this.key instanceof Reloading ? this.key.current : this.key;
+    if (cached && cached.key === key && cached.untilMs > this.nowMs()) return cached.response;
+    const response = encodeMessage(GetCredResp, { status: 0, cred: credentialSign(await this.identity(peer), key) });
     const keepMs = this.config.cache_expiration;
-    if (keepMs > 0) this.cache.set(id, { response, untilMs: this.nowMs() + keepMs });
+    if (keepMs > 0) this.cache.set(id, { key, response, untilMs: this.nowMs() + keepMs });
     return response;
   }
 
@@ -87,7 +89,7 @@ export function loadSigningKey(path: string): KeyObject {
       const allowed = `0${modeMax.toString(8)}`;
       throw keyFault(902, `${path} has insecure permissions 0${mode.toString(8)} (at most ${allowed})`, `chmod ${allowed} ${path}`);
     }
-    pem = readFileSync(path);
+    pem = readPem(path);
   } catch (error) {
     if (error instanceof Fault) throw error;
     const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';

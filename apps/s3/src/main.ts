@@ -1,4 +1,4 @@
-import { open, readFile } from 'node:fs/promises';
+import { open } from 'node:fs/promises';
 import type { Writable } from 'node:stream';
 import { setTimeout } from 'node:timers/promises';
 import { createSecureContext } from 'node:tls';
@@ -6,7 +6,7 @@ import { createSecureContext } from 'node:tls';
 import { daosInit, type Daos, type Pool } from '@daos/client';
 import { isDaosError } from '@daos/common';
 import { MetricsEndpoint } from '@daos/control/metrics_endpoint';
-import { errorMessage, getLogger, steadyOutput } from '@daos/gurt';
+import { Reloading, errorMessage, getLogger, readPem, steadyOutput } from '@daos/gurt';
 import { Gateway, type GatewayOptions } from '@daos/s3';
 
 import { gatewayProgram, type Address, type GatewayFlags } from './program.js';
@@ -17,7 +17,7 @@ const log = getLogger('s3');
 const CLOSE_TIMEOUT_MS = 5000;
 
 async function run(flags: GatewayFlags): Promise<void> {
-  const tls = await readTls(flags);
+  const tls = loadTls(flags);
   const accessLog = flags.accessLog === undefined ? undefined : await openAccessLog(flags.accessLog);
   let onStop = (): void => process.exit(0);
   for (const signal of ['SIGTERM', 'SIGINT'] as const) process.on(signal, () => onStop());
@@ -46,16 +46,24 @@ function connect(daos: Daos, pool: string): Promise<Pool> {
   });
 }
 
-async function readTls({ tlsCert, tlsKey }: GatewayFlags): Promise<GatewayOptions['tls']> {
+function loadTls({ tlsCert, tlsKey }: GatewayFlags): GatewayOptions['tls'] {
   if (tlsCert === undefined && tlsKey === undefined) return undefined;
   if (tlsCert === undefined || tlsKey === undefined) throw new Error('TLS needs both --tls-cert and --tls-key');
+  return new Reloading(
+    [tlsCert, tlsKey],
+    () => readTls(tlsCert, tlsKey),
+    (text) => log.error(text),
+  );
+}
+
+function readTls(certFile: string, keyFile: string): { cert: Buffer; key: Buffer } {
   try {
-    const tls = { cert: await readFile(tlsCert), key: await readFile(tlsKey) };
+    const tls = { cert: readPem(certFile), key: readPem(keyFile) };
     if (tls.cert.length === 0 || tls.key.length === 0) throw new Error('a file is empty');
     createSecureContext(tls);
     return tls;
   } catch (error) {
-    throw new Error(`cannot use the certificate ${tlsCert} with the key ${tlsKey}: ${errorMessage(error)}`, { cause: error });
+    throw new Error(`cannot use the certificate ${certFile} with the key ${keyFile}: ${errorMessage(error)}`, { cause: error });
   }
 }
 

@@ -56,7 +56,9 @@ export class Agent {
     );
     const info = GetAttachInfoResp.decode(answer);
     if (info.status !== 0) {
-      throw DaosError.fromStatus(info.status, `the agent at ${this.path} could not get attach info for system "${system}"`);
+      const error = DaosError.fromStatus(info.status, `the agent at ${this.path} could not get attach info for system "${system}"`);
+      if (error.der !== 'BAD_CERT') throw error;
+      throw new DaosError('BAD_CERT', `${error.detail}: a certificate has expired or is not trusted; the agent's log says which`);
     }
     return {
       system: info.sys || system,

@@ -159,3 +159,4 @@ export {
   type PoolTier,
 } from './pool_info.js';
 export { formatPoolList, poolName, type PoolListStyle } from './pool_list.js';
+export { certificateExpiries, expiryMetrics, expiryWarnings, logExpiry, type CertificateExpiry } from './config/certificate_expiry.js';

@@ -78,7 +78,7 @@ export function isPoolHealthy({ rebuild, health }: PoolInfo): boolean {
   return rebuild?.degraded === false && (health?.problems ?? []).every(isWarning);
 }
 
-/** What a client has reported proves nothing about the servers. */
+/** A problem that leaves the pool healthy: a client's report, or a certificate that is going to expire. */
 export function isWarning({ text }: { readonly text: string }): boolean {
   return text.startsWith('warning: ');
 }

@@ -7,7 +7,7 @@ import { inspect } from 'node:util';
 
 import type { Pool } from '@daos/client';
 import { DaosError, Permission } from '@daos/common';
-import { RateLimit, errorMessage, getLogger, pollUntil } from '@daos/gurt';
+import { RateLimit, errorMessage, getLogger, pollUntil, type Reloading } from '@daos/gurt';
 
 import { Authenticator } from './access/authenticator.js';
 import { AccessKeys } from './access/keys.js';
@@ -39,7 +39,7 @@ export interface GatewayOptions {
   /** 0: any free one. */
   readonly port: number;
   /** In PEM. */
-  readonly tls?: { readonly cert: Buffer; readonly key: Buffer } | undefined;
+  readonly tls?: Reloading<{ readonly cert: Buffer; readonly key: Buffer }> | undefined;
   /** `BUCKET.DOMAIN` addresses a bucket. */
   readonly domains: readonly string[];
   readonly idleTimeoutMs: number;
@@ -167,7 +167,13 @@ function newServer({ tls, idleTimeoutMs }: GatewayOptions): Server {
     requestTimeout: 0,
     connectionsCheckingInterval: Math.min(idleTimeoutMs / 4, 5000),
   };
-  const server = tls ? createTlsServer({ ...settings, ...tls, handshakeTimeout: idleTimeoutMs }) : createServer(settings);
+  const secure = tls && createTlsServer({ ...settings, ...tls.current, handshakeTimeout: idleTimeoutMs });
+  if (secure)
+    secure.prependListener(
+      'connection',
+      tls.follow((pems) => secure.setSecureContext(pems)),
+    );
+  const server = secure ?? createServer(settings);
   server.maxConnections = CONNECTIONS_MAX;
   // Node.js would silently drop the headers beyond its default count.
   server.maxHeadersCount = 0;

@@ -12,6 +12,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { DaosError } from '@daos/common';
+import { pemCertificates } from '@daos/gurt';
 import { encodeMessage } from '@daos/proto';
 import { Flavor, Token, type Credential } from '@daos/proto/security/auth';
 
@@ -65,7 +66,7 @@ export async function verifyCredential(credential: Credential | undefined, trust
   const bytes = encodeMessage(Token, token);
   const proven = trust.insecure
     ? sameBytes(createHash(DIGEST).update(bytes).digest(), verifier.data)
-    : isSigned(bytes, verifier.data, await originKey(trust.clientCertDir, credential.origin));
+    : (await originKeys(trust.clientCertDir, credential.origin)).some((key) => isSigned(bytes, verifier.data, key));
   if (!proven) throw new DaosError('NO_PERM', "the credential's verifier does not match its identity token");
   return token;
 }
@@ -78,14 +79,16 @@ export async function verifyIdentity(credential: Credential | undefined, trust: 
   return authSysFromToken(await verifyCredential(credential, trust));
 }
 
-async function originKey(dir: string, origin: string): Promise<KeyObject> {
+/** During a rotation, the file has the old certificate and the new one. */
+async function originKeys(dir: string, origin: string): Promise<KeyObject[]> {
   if (!ORIGIN_RE.test(origin)) throw new DaosError('INVAL', 'the origin of the credential is not a certificate name');
   const path = join(dir, `${origin}.crt`);
   const pem = await readFile(path).catch((error: unknown) => {
     throw new DaosError('NO_CERT', `the certificate ${path} cannot be read`, { cause: error });
   });
   try {
-    return createPublicKey(pem);
+    const certificates = pemCertificates(pem);
+    return certificates.length > 0 ? certificates.map(({ publicKey }) => publicKey) : [createPublicKey(pem)];
   } catch (error) {
     throw new DaosError('BAD_CERT', `the certificate ${path} is not valid`, { cause: error });
   }

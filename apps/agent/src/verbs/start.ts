@@ -1,4 +1,4 @@
-import { DAOS_VERSION, configNotices, describeError, isFault } from '@daos/control';
+import { DAOS_VERSION, certificateExpiries, configNotices, describeError, isFault, logExpiry } from '@daos/control';
 import type { VerbContext, VerbResult } from '@daos/control/cli';
 import { steadyOutput } from '@daos/gurt';
 
@@ -27,6 +27,8 @@ export async function start(context: VerbContext): Promise<VerbResult> {
   const ready = `DAOS Agent v${DAOS_VERSION} (pid ${process.pid}) listening on ${agent.socketPath}`;
   log.info(ready);
   if (config.log_file !== '') context.io.printAlways(`${ready}\n`);
+  const { allow_insecure: isInsecure, cert, ca_cert: authority } = config.transport_config;
+  if (!isInsecure) logExpiry(() => certificateExpiries(cert, [authority]), log, context.signal);
   const stopWatching = watchSignals(agent, (text) => log.info(text));
   await aborted(context.signal);
   log.info('stopping');

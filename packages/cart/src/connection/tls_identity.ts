@@ -1,8 +1,9 @@
-import { readFileSync, statSync } from 'node:fs';
-import { connect, createServer, TLSSocket, type SecureContextOptions, type Server } from 'node:tls';
+import { statSync } from 'node:fs';
+import { connect, createSecureContext, createServer, TLSSocket, type SecureContextOptions, type Server } from 'node:tls';
 import type { Socket } from 'node:net';
 
 import { DaosError } from '@daos/common';
+import { Reloading, readPem } from '@daos/gurt';
 
 import type { Address } from './address.js';
 import { HELLO_TIMEOUT_MS } from '../limits.js';
@@ -29,28 +30,19 @@ export function tlsFilesOf(env: NodeJS.ProcessEnv): TlsFiles | undefined {
   throw new DaosError('INVAL', `connections with certificates need all of ${Object.values(VARIABLES).join(', ')}`);
 }
 
-/** What a context shows to its peers and expects of them: certificates of one authority, that of an engine saying "server". */
+/** What a context shows to its peers and expects of them: certificates of one authority, that of an engine saying "server". New connections use the files as they are then. */
 export class TlsIdentity {
-  private constructor(private readonly pems: SecureContextOptions) {}
+  private constructor(private readonly pems: Reloading<SecureContextOptions>) {}
 
   /** Throws DER_INVAL for a file that cannot be used, DER_NO_PERM for a key that others may read. */
   static load(files: TlsFiles): TlsIdentity {
-    const mode = read(files.key, (path) => statSync(path).mode & 0o777);
-    if ((mode & ~KEY_MODE_MAX) !== 0) {
-      throw new DaosError('NO_PERM', `${files.key} is readable by other users (mode 0${mode.toString(8)}); run: chmod 0400 ${files.key}`);
-    }
-    return new TlsIdentity({
-      ca: read(files.caCert, readFileSync),
-      cert: read(files.cert, readFileSync),
-      key: read(files.key, readFileSync),
-      minVersion: 'TLSv1.3',
-    });
+    return new TlsIdentity(new Reloading([files.caCert, files.cert, files.key], () => loadPems(files)));
   }
 
   /** Connects to an engine; the socket emits `secureConnect` when it has proven to be one. */
   connect(address: Address): TLSSocket {
     return connect({
-      ...this.pems,
+      ...this.pems.current,
       ...address,
       // engines are known by their certificate, wherever they run
       checkServerIdentity: (_host, { subject }) =>
@@ -60,8 +52,10 @@ export class TlsIdentity {
 
   /** A server of those that the authority knows. `refuse` is told of the others. */
   createServer(accept: (socket: Socket) => void, refuse: (error: Error, socket: Socket) => void): Server {
-    const options = { ...this.pems, requestCert: true, rejectUnauthorized: true, handshakeTimeout: HELLO_TIMEOUT_MS };
-    return createServer(options, accept).on('tlsClientError', refuse);
+    const options = { ...this.pems.current, requestCert: true, rejectUnauthorized: true, handshakeTimeout: HELLO_TIMEOUT_MS };
+    const server = createServer(options, accept).on('tlsClientError', refuse);
+    const reload = this.pems.follow((pems) => server.setSecureContext(pems));
+    return server.prependListener('connection', reload);
   }
 }
 
@@ -75,6 +69,17 @@ export function componentOf(socket: Socket): string | undefined {
 /** True when who is called so may speak for a rank. */
 export function isEngine(component: string | undefined): boolean {
   return component === undefined || component === SERVER;
+}
+
+function loadPems({ caCert, cert, key }: TlsFiles): SecureContextOptions {
+  const mode = read(key, (path) => statSync(path).mode & 0o777);
+  if ((mode & ~KEY_MODE_MAX) !== 0) {
+    throw new DaosError('NO_PERM', `${key} is readable by other users (mode 0${mode.toString(8)}); run: chmod 0400 ${key}`);
+  }
+  const pems = { ca: read(caCert, readPem), cert: read(cert, readPem), key: read(key, readPem), minVersion: 'TLSv1.3' } as const;
+  // rejects the key of another certificate
+  read(cert, () => createSecureContext(pems));
+  return pems;
 }
 
 function read<T>(path: string, use: (path: string) => T): T {

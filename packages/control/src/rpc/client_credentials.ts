@@ -1,6 +1,7 @@
-import { readFileSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { createSecureContext, type PeerCertificate, type SecureContext } from 'node:tls';
 
+import { readPem } from '@daos/gurt';
 import type { ChannelCredentials } from '@grpc/grpc-js';
 
 import { faultMissingCertificate, faultUnreadableCertificate } from '../client_faults.js';
@@ -24,9 +25,9 @@ export interface ClientTls {
 
 /** Reads the files of `config`. Throws fault 901 or 902, or an error that names a file with a bad mode. */
 export function loadClientTls(config: TransportConfig): ClientTls {
-  const ca = readPem(config.ca_cert, 'CA certificate', CERT_MODE_MAX);
-  const cert = readPem(config.cert, 'cert', CERT_MODE_MAX);
-  const key = readPem(config.key, 'key', KEY_MODE_MAX);
+  const ca = readChecked(config.ca_cert, 'CA certificate', CERT_MODE_MAX);
+  const cert = readChecked(config.cert, 'cert', CERT_MODE_MAX);
+  const key = readChecked(config.key, 'key', KEY_MODE_MAX);
   const secureContext = createSecureContext({ ca, cert, key, minVersion: 'TLSv1.2', maxVersion: 'TLSv1.2', ciphers: CIPHERS });
   return { secureContext, ca, cert };
 }
@@ -43,14 +44,14 @@ function checkServer(_host: string, certificate: PeerCertificate): Error | undef
   return new Error(`certificate is for "${String(name)}", not for "${SERVER_COMMON_NAME}"`);
 }
 
-function readPem(path: string, what: string, modeMax: number): Buffer {
+function readChecked(path: string, what: string, modeMax: number): Buffer {
   try {
     const mode = statSync(path).mode & 0o777;
     if ((mode & ~modeMax) !== 0) {
       const suggested = what === 'key' ? '0400' : '0664';
       throw new Error(`could not load ${what}: ${path} has insecure permissions 0${mode.toString(8)} (suggested: ${suggested})`);
     }
-    return readFileSync(path);
+    return readPem(path);
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code;
     if (code === 'ENOENT') throw faultMissingCertificate(path, error);

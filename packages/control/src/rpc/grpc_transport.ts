@@ -1,6 +1,7 @@
 import { isIPv4 } from 'node:net';
 
 import type { ChannelOptions, Client, ServiceError, connectivityState } from '@grpc/grpc-js';
+import { Reloading } from '@daos/gurt';
 import type { UnaryMethod } from '@daos/proto';
 
 import { ClientFault, faultConnectTimeout, faultInvalidCertificate } from '../client_faults.js';
@@ -38,6 +39,8 @@ interface Limits {
 
 interface Connection {
   readonly client: Client;
+  /** The channel uses these certificates whenever it reconnects. */
+  readonly tls: ClientTls | undefined;
   /** Runs from the first call that finds the connection not established. */
   connectTimer?: NodeJS.Timeout | undefined;
   hasTimedOut: boolean;
@@ -48,11 +51,11 @@ interface Connection {
 /**
  * gRPC to servers: one connection per address, made at the first call. A connection that could not be made is discarded, so that the next
  * call dials at once instead of failing until the library's backoff ends: callers have their own. A connection expires when a call on
- * it times out, because an address that has vanished does not reset its connections.
+ * it times out, because an address that has vanished does not reset its connections, and when the certificates have changed.
  */
 export class GrpcTransport implements RpcTransport {
   private readonly connections = new Map<string, Connection>();
-  private tls: ClientTls | undefined;
+  private tls: Reloading<ClientTls> | undefined;
 
   constructor(
     private readonly config: TransportConfig,
@@ -68,7 +71,7 @@ export class GrpcTransport implements RpcTransport {
       return await this.send(grpc, address, method, request, { deadline, signal });
     } catch (error) {
       if (!this.tls || !isFault(error, ClientFault.CLOSED) || error instanceof ReplyLostFault) throw error;
-      const problem = await findCertificateProblem(address, this.tls, Math.min(PROBE_MS_MAX, deadline - Date.now()), signal);
+      const problem = await findCertificateProblem(address, this.tls.current, Math.min(PROBE_MS_MAX, deadline - Date.now()), signal);
       signal?.throwIfAborted();
       throw problem === undefined ? error : faultInvalidCertificate(`connection to ${address}: ${problem}`, error);
     }
@@ -128,12 +131,14 @@ export class GrpcTransport implements RpcTransport {
   }
 
   private open(grpc: Grpc, address: string): Connection {
-    if (!this.config.allow_insecure) this.tls ??= loadClientTls(this.config);
-    const credentials = channelCredentials(grpc, this.tls);
+    const { config } = this;
+    if (!config.allow_insecure) this.tls ??= new Reloading([config.ca_cert, config.cert, config.key], () => loadClientTls(config));
+    const tls = this.tls?.current;
+    const credentials = channelCredentials(grpc, tls);
     // Without the scheme, a host named "unix" or "dns" would be taken for one.
     const client = new grpc.Client(`dns:///${address}`, credentials, this.channelOptions());
     const expiresMs = isIPv4(address.replace(/:\d+$/, '')) ? Infinity : performance.now() + NAMED_CONNECTION_MS_MAX;
-    const connection = { client, hasTimedOut: false, expiresMs };
+    const connection = { client, tls, hasTimedOut: false, expiresMs };
     this.connections.set(address, connection);
     return connection;
   }
@@ -162,7 +167,7 @@ export class GrpcTransport implements RpcTransport {
   /** Calls that wait for the connection would fail with it; `CONNECT_MS_MAX` limits their wait. */
   private discardIfExpired(grpc: Grpc, address: string): void {
     const connection = this.connections.get(address);
-    if (!connection || performance.now() < connection.expiresMs) return;
+    if (!connection || (performance.now() < connection.expiresMs && connection.tls === this.tls?.current)) return;
     if (stateOf(connection) !== grpc.connectivityState.CONNECTING) this.discard(address);
   }
 

@@ -1,9 +1,9 @@
 import { X509Certificate } from 'node:crypto';
 import { connect, type PeerCertificate } from 'node:tls';
 
-import { SERVER_COMMON_NAME, type ClientTls } from './client_credentials.js';
+import { pemCertificates } from '@daos/gurt';
 
-const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
+import { SERVER_COMMON_NAME, type ClientTls } from './client_credentials.js';
 
 /**
  * A server that rejects a client's certificate closes the connection during the handshake without an alert, exactly as one that crashes
@@ -19,7 +19,7 @@ export async function findCertificateProblem(
   if (timeoutMs <= 0 || signal?.aborted) return undefined;
   const theirs = await certificateOfRejectingServer(address, tls, timeoutMs, signal);
   if (!theirs) return undefined;
-  const authorities = (tls.ca.toString().match(PEM_CERTIFICATE) ?? []).map((pem) => new X509Certificate(pem));
+  const authorities = pemCertificates(tls.ca);
   return (
     problemOf("the server's", new X509Certificate(theirs), authorities) ??
     problemOf("this client's", new X509Certificate(tls.cert), authorities)
