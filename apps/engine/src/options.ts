@@ -1,6 +1,6 @@
 import { networkInterfaces } from 'node:os';
 
-import { DaosError, versionLine } from '@daos/common';
+import { DaosError, ENGINE_TARGETS_MAX, versionLine } from '@daos/common';
 import type { EngineOptions } from '@daos/engine';
 import { unsignedOption } from '@daos/gurt';
 import { Command, InvalidArgumentError } from 'commander';
@@ -9,7 +9,6 @@ import { bdevConfig } from './bdev_config.js';
 import { checkModeSpecifiers, moduleSpecifiers, MODULES_DEFAULT } from './module_names.js';
 
 const GROUP_LENGTH_MAX = 15;
-const TARGETS_MAX = 128;
 const TIERS_MAX = 4;
 
 interface Flags {
@@ -40,8 +39,12 @@ function program(): Command {
   return new Command('daos_engine')
     .description('data plane of one rank of a DAOS system; started by daos_server')
     .version(versionLine('daos_engine'), '--version', 'show the version')
-    .option('-t, --targets <n>', 'number of targets, one thread each (default: 1)', unsignedOption(InvalidArgumentError, 1, TARGETS_MAX))
-    .option('-c, --cores <n>', 'deprecated, same as --targets', unsignedOption(InvalidArgumentError, 1, TARGETS_MAX))
+    .option(
+      '-t, --targets <n>',
+      'number of targets, one thread each (default: 1)',
+      unsignedOption(InvalidArgumentError, 1, ENGINE_TARGETS_MAX),
+    )
+    .option('-c, --cores <n>', 'deprecated, same as --targets', unsignedOption(InvalidArgumentError, 1, ENGINE_TARGETS_MAX))
     .option('-x, --xshelpernr <n>', 'number of helper threads, at most two per target (default: 0)', any)
     .option('-f, --firstcore <n>', 'first core to use (no effect: threads are not bound to cores)', any)
     .option('-g, --group <name>', 'system name', groupName, 'daos_server')
@@ -109,7 +112,7 @@ export function engineOptions(argv: readonly string[], env: NodeJS.ProcessEnv): 
 
 function portOf(text: string | undefined): number {
   const port = Number(text || 31_416);
-  if (!Number.isInteger(port) || port < 0 || port > 65_535 - TARGETS_MAX) {
+  if (!Number.isInteger(port) || port < 0 || port > 65_535 - ENGINE_TARGETS_MAX) {
     throw new DaosError('INVAL', `D_PORT=${text} is not a port`);
   }
   return port;

@@ -98,6 +98,7 @@ export class Administrator implements Disposable {
       userGroup: owner.group,
       properties: [{ number: POOL_LABEL_PROPERTY, value: { $case: 'strval', value: label } }],
       ...(size ?? { tierBytes: await tierBytesOfShare(this.client, POOL_SHARE) }),
+      shareTiers: true,
     });
   }
 

@@ -208,7 +208,7 @@ export {
 } from './property/container_property.js';
 export { CONTAINER_LABEL_NOT_SET, POOL_LABEL_NOT_SET, isLabel } from './property/label.js';
 export { noEffectNotices, type NoEffect } from './property/no_effect.js';
-export { EC_CELL, OWNER_NOBODY, POOL_PROPERTIES, PoolProp } from './property/pool_property.js';
+export { EC_CELL, OWNER_NOBODY, POOL_PROPERTIES, PoolProp, TierSplit } from './property/pool_property.js';
 export { type Property, type PropertySettable, type PropertyValue } from './property/property.js';
 export { PROPERTIES_MAX, PropertyTable, propertiesMerge, type PropertyEntry } from './property/property_table.js';
 export { formatBinaryBytes, formatBytes, parseSize } from './property/size.js';
@@ -217,7 +217,8 @@ export { MapOp, poolMapUpdate, type MapUpdate } from './pool_map/pool_map_update
 export { ErasureCode, erasureSingleValue, type ErasureRecovery, type ErasureSingleValue } from './erasure/erasure_code.js';
 export { setGaloisKernel, type GaloisKernel } from './erasure/galois.js';
 export { LmdbEnv, lmdbIsGivenUp, type LmdbHandle } from './lmdb_env.js';
-export { lmdbCheckRoom, lmdbFileState, type LmdbFileState } from './lmdb_file.js';
+export { VERIFY_PAGES, lmdbCheckRoom, lmdbDistrustPages, lmdbFileState, type LmdbFileState } from './lmdb_file.js';
 export { diskError, isNoRoom, lmdbError, toldError, type DiskErrorOptions } from './disk_error.js';
 export type { Task, TaskBody, TaskCallback, TaskOptions } from './task/task.js';
 export { TaskScheduler, type SchedulerCallback } from './task/task_scheduler.js';
+export { ENGINE_TARGETS_MAX, isPoolDirectory } from './engine_storage.js';

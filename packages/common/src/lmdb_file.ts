@@ -2,7 +2,7 @@ import { closeSync, existsSync, openSync, readSync, statfsSync } from 'node:fs';
 import { dirname } from 'node:path';
 
 import { DaosError } from './error.js';
-import { lmdbLacksPages } from './lmdb_pages.js';
+import { lmdbDamagedPage, lmdbLacksPages } from './lmdb_pages.js';
 
 /** In the first page of every file of LMDB, little endian. */
 const MAGIC = 0xbeefc0de;
@@ -10,12 +10,25 @@ const MAGIC_AT = 24;
 /** Its lock file and the first pages, with room to spare. */
 const ROOM_BYTES = 64 * 1024;
 
+/** An environment variable. With `1`, a process starts as after `lmdbDistrustPages`. */
+export const VERIFY_PAGES = 'DAOS_VERIFY_PAGES';
+
+let isDistrusted = process.env[VERIFY_PAGES] === '1';
+
+/**
+ * From now on this thread verifies the structure of every LMDB file before it opens it. That reads the whole file, so it is for a thread
+ * that has seen an I/O error, or follows a crash. No other process may be writing to the file.
+ */
+export function lmdbDistrustPages(): void {
+  isDistrusted = true;
+}
+
 /** What is at a path where an LMDB file is expected. */
 export type LmdbFileState = 'missing' | 'empty' | 'lmdb' | 'other';
 
 /**
  * LMDB maps what it is given and trusts it: a file that is none of its own, or lacks pages, ends the process. Look before opening
- * one. DER_DF_INVAL for a file of LMDB that was cut short; else throws what the file system throws, but ENOENT.
+ * one. DER_DF_INVAL for a file of LMDB that was cut short, DER_CSUM after `lmdbDistrustPages`; else throws what the file system throws, but ENOENT.
  */
 export function lmdbFileState(path: string): LmdbFileState {
   let fd: number;
@@ -37,6 +50,8 @@ export function lmdbFileState(path: string): LmdbFileState {
           'from replicas',
       );
     }
+    const damaged = isDistrusted ? lmdbDamagedPage(fd) : undefined;
+    if (damaged !== undefined) throw new DaosError('CSUM', `${path}: page ${damaged} is corrupt`);
     return 'lmdb';
   } finally {
     closeSync(fd);

@@ -12,11 +12,15 @@ const ROOTS_AT = [88, 136];
 const LAST_PAGE_AT = 144;
 const TRANSACTION_AT = 152;
 const HEADER_BYTES = 160;
+const HEADER_PAGES = 2;
 
 /** Of a page of a tree: its kind, and twice the number of its nodes, whose places follow. */
 const KIND_AT = 18;
 const NODES_AT = 20;
+const NODES_START_AT = 22;
 const PLACES_AT = 24;
+/** The other bits matter only in memory. */
+const KIND_MASK = 0x6f;
 const BRANCH = 1;
 const LEAF = 2;
 
@@ -27,9 +31,11 @@ const KEY_AT = 8;
 /** The data names pages of their own: their first, and at 16 how many they are. */
 const APART = 1;
 const COUNT_AT = 16;
+const APART_BYTES = 24;
 /** The data describes another tree. */
 const TABLE = 2;
 const TABLE_ROOT_AT = 40;
+const TABLE_BYTES = 48;
 
 const PAGE_NUMBER_BYTES = 6;
 const NO_PAGE = 2 ** 48 - 1;
@@ -60,6 +66,47 @@ export function lmdbLacksPages(fd: number): boolean {
     walk.follow(page);
   }
   return walk.lacksPages;
+}
+
+/** Reads every page in use, and returns the first whose structure would mislead LMDB. Keys and values are not checked. */
+export function lmdbDamagedPage(fd: number): number | undefined {
+  const header = newestHeader(fd);
+  if (!header) return undefined;
+  const pageBytes = header.readUInt32LE(PAGE_BYTES_AT);
+  const isUsed = new Uint8Array(Math.floor(fstatSync(fd).size / pageBytes));
+  const claim = (no: number): boolean => no >= HEADER_PAGES && isUsed[no] === 0 && (isUsed[no] = 1) === 1;
+  const pending = ROOTS_AT.map((at) => pageNumber(header, at)).filter((no) => no !== NO_PAGE);
+  const page = Buffer.alloc(pageBytes);
+  for (let no = pending.pop(); no !== undefined; no = pending.pop()) {
+    if (!claim(no)) return no;
+    readSync(fd, page, 0, pageBytes, no * pageBytes);
+    if (!isSound(page, no, claim, (child) => pending.push(child))) return no;
+  }
+  return undefined;
+}
+
+/** `claim` gets the pages of long values, `follow` the pages of trees that this one names. */
+function isSound(page: Buffer, no: number, claim: (no: number) => boolean, follow: (no: number) => void): boolean {
+  const kind = page.readUInt16LE(KIND_AT) & KIND_MASK;
+  const placesEnd = PLACES_AT + page.readUInt16LE(NODES_AT);
+  const nodesStart = PLACES_AT + page.readUInt16LE(NODES_START_AT);
+  if (pageNumber(page, 0) !== no || (kind !== BRANCH && kind !== LEAF)) return false;
+  if (placesEnd === PLACES_AT || placesEnd > nodesStart || nodesStart > page.length) return false;
+  for (let at = PLACES_AT; at < placesEnd; at += 2) {
+    const node = PLACES_AT + page.readUInt16LE(at);
+    if (node < nodesStart || node + KEY_AT > page.length) return false;
+    const data = node + KEY_AT + page.readUInt16LE(node + KEY_BYTES_AT);
+    const flags = kind === LEAF ? page.readUInt16LE(node + FLAGS_AT) : 0;
+    const bytes = kind === LEAF ? page.readUInt32LE(node) : 0;
+    if (flags > TABLE || data + (flags === APART ? APART_BYTES : flags === TABLE ? TABLE_BYTES : bytes) > page.length) return false;
+    if (kind === BRANCH) follow(pageNumber(page, node));
+    if (flags === TABLE && pageNumber(page, data + TABLE_ROOT_AT) !== NO_PAGE) follow(pageNumber(page, data + TABLE_ROOT_AT));
+    if (flags !== APART) continue;
+    const count = pageNumber(page, data + COUNT_AT);
+    if (PLACES_AT + bytes > count * page.length) return false;
+    for (let i = 0; i < count; i++) if (!claim(pageNumber(page, data) + i)) return false;
+  }
+  return true;
 }
 
 /** Goes through the pages of trees, upper ones first. */

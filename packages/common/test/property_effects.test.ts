@@ -29,6 +29,7 @@ const POOL_TESTS: SettingsAudit['tests'] = {
   checkpoint_thresh: [REACHES_TARGETS, 'packages/vos: when the log passes its threshold'],
   reintegration: ['packages/pool: (reintegration:no_data_sync)', 'packages/pool: only with reintegration:incremental'],
   auto_reintegrate: 'packages/pool: with auto_reintegrate:off',
+  tier_split: ['packages/vos: small values fill the whole shard', 'tests: with tier_split:shared'],
   svc_ops_enabled: 'packages/pool: executes a resent operation again',
   svc_ops_entry_age: 'packages/pool: older than their age',
 };

@@ -46,7 +46,8 @@ export class FakeContainer implements Container {
   readonly uuid = uuidGenerate();
   readonly label = 'fake';
   readonly writable = true;
-  readonly poolSpace = () => Promise.resolve({ totalBytes: 2 ** 30, freeBytes: 2 ** 29, availableBytes: 2 ** 28 });
+  readonly poolSpace = () =>
+    Promise.resolve({ totalBytes: 2 ** 30, freeBytes: 2 ** 29, availableBytes: 2 ** 28, totalFiles: 2000, availableFiles: 1000 });
   fileMetrics: FileMetrics | undefined;
   private session: LeaseSession | undefined;
   /** Parts of each object, listed one after the other. */

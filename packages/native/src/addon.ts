@@ -25,6 +25,7 @@ interface Addon {
   allocate(fd: number, offset: number, length: number): Promise<number>;
   punchHole(fd: number, offset: number, length: number): Promise<number>;
   startWriteback(fd: number): Promise<number>;
+  dropCache(fd: number): number;
   size(fd: number): number;
   makeDirect(fd: number, sectorBytes: number): number;
   map(fd: number, length: number): ArrayBuffer;

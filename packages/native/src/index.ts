@@ -41,3 +41,4 @@ export {
 export { setSendBuffer, setUserTimeout } from './socket_buffer.js';
 export { Uring } from './files/uring.js';
 export { userNames } from './user.js';
+export { dropCachedFiles } from './files/page_cache.js';

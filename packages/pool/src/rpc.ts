@@ -306,3 +306,22 @@ export const POOL_TGT_QUERY_AVAILABLE = defineRpc({
   request: { pool: f.uuid },
   reply: { bytes: f.array(f.int) },
 });
+
+/** As POOL_QUERY_AVAILABLE, for the metadata tier: what bounds the number of keys and small files. */
+export const POOL_QUERY_INDEX_AVAILABLE = defineServiceRpc({
+  ...pool,
+  name: 'POOL_QUERY_INDEX_AVAILABLE',
+  index: 68,
+  callers: 'anyone',
+  request: {},
+  reply: { bytes: f.nullable(f.int) },
+});
+
+export const POOL_TGT_QUERY_INDEX_AVAILABLE = defineRpc({
+  ...pool,
+  name: 'POOL_TGT_QUERY_INDEX_AVAILABLE',
+  index: 69,
+  callers: 'servers',
+  request: { pool: f.uuid },
+  reply: { bytes: f.array(f.int) },
+});

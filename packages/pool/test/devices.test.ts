@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -128,7 +128,7 @@ describe('the device under the data files of an engine', () => {
     await engine.stop();
     renameSync(dataDir, `${dataDir}.away`);
     await expect(start()).rejects.toThrow('is missing');
-    rmSync(dataDir, { recursive: true });
+    expect(existsSync(dataDir)).toBe(false);
     renameSync(`${dataDir}.away`, dataDir);
     engine = await start();
     expect(await read(0, LARGE)).toBe(LARGE);

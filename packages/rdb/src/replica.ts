@@ -1,7 +1,8 @@
 import { existsSync } from 'node:fs';
 
 import { getLogger, type Clock, type Random } from '@daos/gurt';
-import { DaosError, isDaosError, type Uuid } from '@daos/common';
+import { DaosError, isDaosError, lmdbDistrustPages, type Uuid } from '@daos/common';
+import { dropCachedFiles } from '@daos/native';
 
 import { entryEncode, RdbOpcode } from './entry.js';
 import { RDB_SPACE_RESERVED, rdbCapacityFromEnv } from './limits.js';
@@ -132,6 +133,12 @@ export class RdbReplica implements RdbEndpoint {
 
   static exists(path: string): boolean {
     return existsSync(path);
+  }
+
+  /** After a closed replica has failed: its next open trusts neither the page cache nor the structure of its store. */
+  static async distrust(path: string): Promise<void> {
+    lmdbDistrustPages();
+    await dropCachedFiles(path);
   }
 
   /** Removes the file of a closed replica; none is success. */

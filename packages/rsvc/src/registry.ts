@@ -1,4 +1,4 @@
-import { getLogger } from '@daos/gurt';
+import { errorMessage, getLogger } from '@daos/gurt';
 import { DaosError, isDaosError, type Uuid } from '@daos/common';
 import { RdbReplica, type RdbParams, type RdbReplicaId, type RdbTransport } from '@daos/rdb';
 
@@ -38,6 +38,7 @@ export interface RsvcStartOptions {
   readonly callerTerm?: number | undefined;
 }
 
+const REOPEN_MS = 2000;
 const log = getLogger('rsvc');
 
 /** The services of one class on this rank. */
@@ -45,6 +46,8 @@ export class RsvcRegistry<L extends RsvcLeader> {
   private readonly services = new Map<Uuid, RsvcService<L>>();
   /** Services that start or stop now: one such change at a time each. */
   private readonly changing = new Map<Uuid, Promise<unknown>>();
+  /** Replicas that an I/O error has stopped, until they run again or are stopped on purpose. */
+  private readonly reopening = new Map<Uuid, NodeJS.Timeout>();
 
   constructor(private readonly kind: RsvcClass<L>) {}
 
@@ -87,7 +90,7 @@ export class RsvcRegistry<L extends RsvcLeader> {
   }
 
   async stopAll(): Promise<void> {
-    await Promise.all([...this.services.keys()].map((id) => this.stop(id)));
+    await Promise.all([...this.services.keys(), ...this.reopening.keys(), ...this.changing.keys()].map((id) => this.stop(id)));
   }
 
   /** Leaders on this rank that serve. */
@@ -124,6 +127,7 @@ export class RsvcRegistry<L extends RsvcLeader> {
     if (service && generation !== undefined && service.rdb.self.generation > generation) return;
     if (service && callerTerm !== undefined) service.rdb.ping(callerTerm);
     this.services.delete(id);
+    this.cancelReopen(id);
     await service?.stop();
     if (destroy && !(await this.isNewer(id, generation))) await RdbReplica.destroy(this.kind.locate(id));
   }
@@ -170,11 +174,40 @@ export class RsvcRegistry<L extends RsvcLeader> {
       this.kind.leader(id, () => service),
       (error) => {
         log.error(`${this.kind.name(id)} stops: ${error.message}`);
-        void this.stop(id).catch((failure: unknown) => log.error(`${this.kind.name(id)}: ${String(failure)}`));
+        void this.change(id, async () => {
+          if (this.services.get(id) !== service) return;
+          await this.end(id, {}).catch((failure: unknown) => log.error(`${this.kind.name(id)}: ${String(failure)}`));
+          if (isDaosError(error, 'IO', 'NVME_IO')) this.reopenLater(id);
+        });
       },
     );
+    this.cancelReopen(id);
     this.services.set(id, service);
     await service.start();
+  }
+
+  /** For the protocol this is a crash and a restart. `told`: the last failure that was logged. */
+  private reopenLater(id: Uuid, told = ''): void {
+    const reopen = async (): Promise<void> => {
+      if (this.reopening.get(id) !== timer) return;
+      const params = this.params(id, undefined);
+      try {
+        await RdbReplica.distrust(params.path);
+        await this.run(id, await RdbReplica.open(params));
+        log.info(`${this.kind.name(id)} was reopened after an I/O error`);
+      } catch (error) {
+        const why = errorMessage(error);
+        if (why !== told) log.error(`${this.kind.name(id)} cannot be reopened yet: ${why}`);
+        if (!this.services.has(id)) this.reopenLater(id, why);
+      }
+    };
+    const timer = setTimeout(() => void this.change(id, reopen), REOPEN_MS).unref();
+    this.reopening.set(id, timer);
+  }
+
+  private cancelReopen(id: Uuid): void {
+    clearTimeout(this.reopening.get(id));
+    this.reopening.delete(id);
   }
 
   private async change<T>(id: Uuid, work: () => Promise<T>): Promise<T> {

@@ -39,7 +39,7 @@ export {
   type VosIterStand,
 } from './iterate/types.js';
 export { VosFlag } from './ops/flags.js';
-export { vosPoolUpgradeLayout, vosPoolDestroy, vosPoolKill, vosPoolOpen, vosPoolRepair } from './shard/open_shards.js';
+export { vosPoolUpgradeLayout, vosPoolDestroy, vosPoolDistrust, vosPoolKill, vosPoolOpen, vosPoolRepair } from './shard/open_shards.js';
 export { vosPoolFinishReplace, vosPoolReplace } from './shard/replace.js';
 export { VosPoolFlag } from './shard/pool_flags.js';
 export { vosHoldsShard, vosPoolCreate, type DataOpener, type VosPoolOpenParams } from './shard/pool_files.js';

@@ -12,6 +12,7 @@ import type { Garbage } from './garbage.js';
 import { ContainerRows } from './layout/container_rows.js';
 import { VosFlag } from './ops/flags.js';
 import { storeClose, type Store } from './store.js';
+import { VosPoolFlag } from './shard/pool_flags.js';
 import { grownCapacity, overdrawnCapacity, type ShardCapacity } from './shard/sizes.js';
 import type { Superblock } from './shard/superblock.js';
 import type { VosTier } from './tier.js';
@@ -24,6 +25,7 @@ export interface ShardFiles {
   upgrade(version: number): Promise<void>;
   grow(next: (present: ShardCapacity) => ShardCapacity): Promise<void>;
   setCompat(compat: bigint): Promise<void>;
+  setFlag(flag: number, isSet: boolean): Promise<void>;
   readonly freeSpace: Vea | undefined;
   /** The shard is closed. */
   closed(): Promise<void>;
@@ -125,12 +127,14 @@ export class PoolHandle implements VosPool {
   }
 
   supersededEpoch(container: Uuid, tier: VosTier): Epoch {
-    return this.superseded.get(container.toLowerCase())?.epochOf(tier) ?? 0n;
+    const superseded = this.superseded.get(container.toLowerCase());
+    const epochs = this.tiersThatRelieve(tier).map((of) => superseded?.epochOf(of) ?? 0n);
+    return epochs.reduce((a, b) => (a > b ? a : b));
   }
 
   hastenRelease(tier: VosTier): boolean {
     this.checkOpen();
-    return this.garbage.isRunning || this.store.space.hastenRelease(tier);
+    return this.garbage.isRunning || this.tiersThatRelieve(tier).some((of) => this.store.space.hastenRelease(of));
   }
 
   setCheckpointPolicy(policy: CheckpointPolicy): void {
@@ -141,12 +145,13 @@ export class PoolHandle implements VosPool {
   query(): VosPoolInfo {
     const { space, data } = this.store;
     const { layoutVersion, formatVersion, compat, incompat } = this.files.superblock();
-    const { systemBytes: system, rebuildBytes: rebuild } = space;
+    const { systemBytes: system, rebuildBytes: rebuild, lentBytes: lent } = space;
     const { freeSpace } = this.files;
     return {
       uuid: this.uuid,
       scm: { totalBytes: space.totalBytes, freeBytes: space.freeBytes, systemBytes: system.index, rebuildBytes: rebuild.index },
-      nvme: { totalBytes: data.totalBytes, freeBytes: data.freeBytes, systemBytes: system.file, rebuildBytes: rebuild.file },
+      nvme: { totalBytes: data.totalBytes - lent, freeBytes: data.freeBytes - lent, systemBytes: system.file, rebuildBytes: rebuild.file },
+      ...(space.isShared && { sharedRoom: space.sharedRoom }),
       isDiskFull: this.store.umem.shortage !== undefined,
       vea: freeSpace && { attributes: freeSpace.attributes, statistics: freeSpace.statistics() },
       containerCount: this.superseded.size,
@@ -192,6 +197,13 @@ export class PoolHandle implements VosPool {
       case 'setSpaceSystem':
         return space.setSystemExtra(setting.scmBytes, setting.nvmeBytes);
     }
+  }
+
+  async shareTiers(isShared: boolean): Promise<void> {
+    this.checkOpen();
+    const { space } = this.store;
+    space.setShared(isShared);
+    await this.files.setFlag(VosPoolFlag.SHARED_TIERS, space.isShared);
   }
 
   async setCompat(compat: bigint): Promise<void> {
@@ -262,6 +274,11 @@ export class PoolHandle implements VosPool {
     } finally {
       await storeClose(this.store).finally(() => this.files.closed());
     }
+  }
+
+  /** Where freed space helps an update that has found `tier` full. */
+  private tiersThatRelieve(tier: VosTier): VosTier[] {
+    return tier === 'scm' && this.store.space.isShared ? ['scm', 'nvme'] : [tier];
   }
 
   /** What waits for the batch's end is written now: nobody asks the container then. */

@@ -1,9 +1,9 @@
 import { DaosError } from '@daos/common';
 
 import { VosFlag } from './ops/flags.js';
-import { shardSize, type ShardCapacity } from './shard/sizes.js';
+import { shardSize, type ShardCapacity, type TierBytes } from './shard/sizes.js';
 import { scmReserve } from './space_reserve.js';
-import { TierFullError, type VosTier } from './tier.js';
+import { FULL_REMEDY, TierFullError, type VosTier } from './tier.js';
 import type { Umem } from './umem/umem.js';
 import type { DataStore } from './value/data_store.js';
 
@@ -15,6 +15,8 @@ export const SPACE_PER_VALUE_BYTES = 256;
 const REBUILD_PERCENT_MAX = 99;
 /** These may use what is set aside. */
 const SYSTEM_FLAGS = VosFlag.CRIT | VosFlag.REMOVE;
+/** A tier with less than this share left for clients is short. */
+const SHORT_SHARE = 1 / 4;
 
 export interface IndexSpaceOptions {
   readonly isReadOnly?: boolean;
@@ -24,6 +26,9 @@ export interface IndexSpaceOptions {
 /**
  * Room in a shard: `totalBytes` of pages of the index, and the data file. Of both, clients may use all but the system's
  * share, and all but a rebuild's share unless they are one. Rebuilds and the system may also use the overdraft.
+ *
+ * With `isShared` the index may outgrow its size, and borrows the excess from the data file. Nothing is stored about the loan: it is what
+ * the index uses beyond its size, so it shrinks again with the index.
  */
 export class IndexSpace {
   private reserveBytes: number;
@@ -36,6 +41,7 @@ export class IndexSpace {
   /** The pages of removed rows count as used until a checkpoint. */
   private hasRemovedRows = false;
   private checkpoints = 0;
+  private isSharing = false;
 
   constructor(
     private readonly umem: Umem,
@@ -48,8 +54,44 @@ export class IndexSpace {
     this.reserveBytes = scmReserve(sizeBytes, isSmall);
   }
 
+  /** Includes `lentBytes`. */
   get totalBytes(): number {
-    return this.sizeBytes;
+    return this.sizeBytes + this.lentBytes;
+  }
+
+  get isShared(): boolean {
+    return this.isSharing;
+  }
+
+  /**
+   * What is reported as moved from the data file to the index: the loan, and the index's part of the free space, so that both tiers
+   * approach full together. A half-empty index gets none.
+   */
+  get lentBytes(): number {
+    if (!this.isSharing) return 0;
+    const used = this.umem.usedBytes();
+    const { index, file } = this.room;
+    const headroom = Math.min(used, (Math.max(0, index + file) * used) / (used + this.data.usedBytes + 1));
+    return Math.floor(Math.max(0, Math.min(headroom - index, file)));
+  }
+
+  /** What clients can still put into each tier of a shared shard. The two overlap. */
+  get sharedRoom(): TierBytes {
+    const { index, file } = this.room;
+    return { scm: Math.max(0, index + Math.max(0, file)), nvme: Math.max(0, file + Math.min(0, index)) };
+  }
+
+  /** An index that has a loan keeps sharing: without it, not even a punch would fit. */
+  setShared(isShared: boolean): void {
+    this.isSharing = (isShared && this.data.totalBytes > 0) || (this.isSharing && this.room.index < 0);
+  }
+
+  /** Decides where small values go, before an update is measured: to the data file, while only the index is short. */
+  steerValues(): void {
+    const { data } = this;
+    if (data.totalBytes === 0) return;
+    const { index, file } = this.room;
+    data.takesSmallValues = !this.isSharing && index < SHORT_SHARE * this.sizeBytes && file > SHORT_SHARE * data.totalBytes;
   }
 
   /** Applies the sizes of the superblock to both tiers. */
@@ -72,7 +114,7 @@ export class IndexSpace {
 
   /** What only rebuilds may use. */
   get rebuildBytes(): { readonly index: number; readonly file: number } {
-    return { index: this.rebuildShare(this.totalBytes), file: this.rebuildShare(this.data.totalBytes) };
+    return { index: this.rebuildShare(this.sizeBytes), file: this.rebuildShare(this.data.totalBytes) };
   }
 
   /** Sets the share of the space that only rebuilds may use. DER_INVAL above 99 percent. */
@@ -85,7 +127,7 @@ export class IndexSpace {
 
   /** Sets more aside for the system, beyond its share. DER_INVAL when there is not so much. */
   setSystemExtra(indexBytes: number, fileBytes: number): void {
-    const indexMax = this.totalBytes - this.reserveBytes;
+    const indexMax = this.sizeBytes - this.reserveBytes;
     const fileMax = this.data.totalBytes - this.data.reserveBytes;
     if (!(indexBytes >= 0 && indexBytes <= indexMax && fileBytes >= 0 && fileBytes <= fileMax)) {
       throw new DaosError(
@@ -106,16 +148,11 @@ export class IndexSpace {
     if (flags & SYSTEM_FLAGS) return this.checkIndex(indexBytes);
     if (this.umem.shortage) throw this.umem.shortage;
     const isRebuild = (flags & VosFlag.REBUILD) !== 0;
-    const index = this.systemBytes.index + (isRebuild ? 0 : this.rebuildShare(this.totalBytes));
-    if (this.umem.usedBytes() + indexBytes > this.totalBytes - index + (isRebuild ? this.overdraftBytes : 0)) {
-      throw new TierFullError('scm', `${this.freeBytes} of ${this.totalBytes} bytes of the index are free, ${index} are reserved`);
-    }
-    if (fileBytes === 0) return;
-    const { usedBytes, totalBytes } = this.data;
-    const file = this.systemBytes.file + (isRebuild ? 0 : this.rebuildShare(totalBytes));
-    if (usedBytes + fileBytes > totalBytes - file + (isRebuild ? this.data.overdraftBytes : 0)) {
-      throw new TierFullError('nvme', `${this.data.freeBytes} of ${totalBytes} bytes of the data file are free, ${file} are reserved`);
-    }
+    const { room, data } = this;
+    const index = room.index - indexBytes + (isRebuild ? this.rebuildBytes.index + this.overdraftBytes : 0);
+    const file = room.file - fileBytes + (isRebuild ? this.rebuildBytes.file + data.overdraftBytes : 0);
+    if (index < 0 && !(this.isSharing && index + file >= 0)) throw this.full('scm');
+    if (fileBytes > 0 && file < 0) throw this.full('nvme');
   }
 
   /** A punch may use the reserve. Throws DER_NOSPACE when that is used up, too; DER_NO_PERM when nothing may change. */
@@ -147,8 +184,30 @@ export class IndexSpace {
     if (this.isReadOnly) throw new DaosError('NO_PERM', 'the shard is open read-only');
   }
 
+  /** What clients may still use of the size of each tier; negative when it is exceeded. */
+  private get room(): { readonly index: number; readonly file: number } {
+    const { systemBytes: system, rebuildBytes: rebuild, data } = this;
+    return {
+      index: this.sizeBytes - system.index - rebuild.index - this.umem.usedBytes(),
+      file: data.totalBytes - system.file - rebuild.file - data.usedBytes,
+    };
+  }
+
+  private full(tier: VosTier): TierFullError {
+    const { systemBytes: system, rebuildBytes: rebuild, data } = this;
+    const [name, what, free, total, reserved] =
+      tier === 'scm'
+        ? ['metadata tier (SCM)', 'index', this.freeBytes, this.totalBytes, system.index + rebuild.index]
+        : ['data tier (NVMe)', 'data file', data.freeBytes, data.totalBytes, system.file + rebuild.file];
+    return new TierFullError(
+      tier,
+      `the ${name} is full: ${free} of ${total} bytes of the ${what} are free, ${reserved} are reserved; ${FULL_REMEDY}`,
+    );
+  }
+
   private checkIndex(bytes: number): void {
-    if (this.umem.usedBytes() + bytes > this.totalBytes + this.overdraftBytes)
+    const borrowable = this.isSharing ? this.data.freeBytes : 0;
+    if (this.umem.usedBytes() + bytes > this.sizeBytes + this.overdraftBytes + borrowable)
       throw new DaosError('NOSPACE', 'the index and its reserve are full');
   }
 

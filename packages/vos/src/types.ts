@@ -55,6 +55,8 @@ export interface VosPoolInfo {
   readonly uuid: Uuid;
   readonly scm: VosTierSpace;
   readonly nvme: VosTierSpace;
+  /** Present while the index may borrow from the data file: the bytes that clients can still put into each. The two overlap. */
+  readonly sharedRoom?: Readonly<Record<VosTier, number>>;
   /** The file system under the shard is full: updates are refused, whatever the tiers have free. */
   readonly isDiskFull?: boolean;
   readonly containerCount: number;
@@ -83,6 +85,8 @@ export interface VosPool {
   supersededEpoch(container: Uuid, tier: VosTier): Epoch;
   /** For a writer that found the tier full: true when the space of removed data is about to become available. Expedites that. */
   hastenRelease(tier: VosTier): boolean;
+  /** Lets the index borrow from the data file, or ends that unless it has a loan. In effect at once, and durable when it resolves. */
+  shareTiers(isShared: boolean): Promise<void>;
   /** When the index is brought up to the log, from now on. DER_INVAL. */
   setCheckpointPolicy(policy: CheckpointPolicy): void;
   query(): VosPoolInfo;

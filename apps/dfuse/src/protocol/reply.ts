@@ -137,18 +137,22 @@ export interface SpaceInfo {
   readonly freeBytes: number;
   /** What a write can use. */
   readonly availableBytes: number;
+  readonly totalFiles?: number;
+  readonly availableFiles?: number;
 }
 
-export function spaceReply({ totalBytes, freeBytes, availableBytes }: SpaceInfo, nameBytesMax: number): Buffer {
+export function spaceReply(
+  { totalBytes, freeBytes, availableBytes, totalFiles = 0, availableFiles = 0 }: SpaceInfo,
+  nameBytesMax: number,
+): Buffer {
   const blocks = (bytes: number): bigint => BigInt(Math.floor(bytes / BLOCK_BYTES));
   const free = blocks(freeBytes);
-  // inodes are not counted
   return new ReplyWriter(80)
     .u64(blocks(totalBytes))
     .u64(free)
     .u64(blocks(availableBytes))
-    .u64(0n)
-    .u64(0n)
+    .u64(BigInt(totalFiles))
+    .u64(BigInt(availableFiles))
     .u32(BLOCK_BYTES)
     .u32(nameBytesMax)
     .u32(BLOCK_BYTES).bytes;

@@ -59,7 +59,7 @@ interface CreateOptions {
 }
 
 /** What the size options ask for. `notice` tells the user how they were understood. */
-type SizePlan = Pick<PoolCreateParams, 'totalBytes' | 'tierRatio' | 'tierBytes' | 'memRatio' | 'rankCount'> & {
+type SizePlan = Pick<PoolCreateParams, 'totalBytes' | 'tierRatio' | 'tierBytes' | 'memRatio' | 'rankCount' | 'shareTiers'> & {
   readonly notice: string;
   readonly singleTier: boolean;
   readonly percent?: number;
@@ -151,7 +151,13 @@ function planSize(options: CreateOptions): SizePlan {
     return options.scmSize !== undefined ? planManual(options.scmSize, options.nvmeSize ?? 0n) : planMetadata(options);
   if ('percent' in size) {
     const notice = `Creating DAOS pool with ${size.percent}% of all storage`;
-    return { notice, singleTier: false, percent: size.percent, ...(options.memRatio === undefined ? {} : { memRatio: options.memRatio }) };
+    return {
+      notice,
+      singleTier: false,
+      percent: size.percent,
+      shareTiers: true,
+      ...(options.memRatio === undefined ? {} : { memRatio: options.memRatio }),
+    };
   }
   const tierRatio = options.tierRatio ?? TIER_RATIO_DEFAULT;
   const ranks = options.nranks ? ` with ${options.nranks} ranks` : '';
@@ -161,6 +167,7 @@ function planSize(options: CreateOptions): SizePlan {
     totalBytes: size.bytes,
     tierRatio,
     rankCount: options.nranks ?? 0,
+    ...(options.tierRatio && { shareTiers: false }),
     ...(options.memRatio === undefined ? {} : { memRatio: options.memRatio }),
   };
 }

@@ -13,7 +13,7 @@ import { dcContAllocOids, dcContClose, dcContLocal2Global, type DcCont } from '@
 import { getLogger } from '@daos/gurt';
 import { DcTx, dcObjListAll, dcTxRun, dcSessionOpen, type LeaseSession } from '@daos/object/dc';
 import { ObjFlag } from '@daos/object/rpc';
-import { dcPoolAvailable } from '@daos/pool/dc';
+import { dcPoolAvailable, dcPoolIndexAvailable } from '@daos/pool/dc';
 
 import { ARRAY_AKEY } from '../array/array_cells.js';
 import { ClientArray } from '../array/array.js';
@@ -36,6 +36,8 @@ const log = getLogger('cont');
 
 /** Object ids are asked for in ranges of so many. */
 const OID_RANGE = 64;
+/** What a file of 1,000 bytes takes of the metadata tier. */
+const SMALL_FILE_BYTES = 3072;
 const REDUNDANCY_HINTS =
   ClassHint.REDUNDANCY_DEFAULT | ClassHint.REDUNDANCY_NONE | ClassHint.REDUNDANCY_REPLICATION | ClassHint.REDUNDANCY_ERASURE;
 
@@ -64,13 +66,21 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
     return this.dc.writable;
   }
 
-  async poolSpace(options?: OpOptions): Promise<{ totalBytes: number; freeBytes: number; availableBytes: number }> {
+  async poolSpace(options?: OpOptions): ReturnType<Container['poolSpace']> {
     this.check();
     const { pool, redundancyFactor } = this.dc;
-    const [{ tiers }, available] = await Promise.all([pool.query(options), dcPoolAvailable(pool, options)]);
+    const [{ tiers }, available, index] = await Promise.all([
+      pool.query(options),
+      dcPoolAvailable(pool, options),
+      dcPoolIndexAvailable(pool, options),
+    ]);
     const sum = (field: 'totalBytes' | 'freeBytes'): number => tiers.reduce((bytes, tier) => bytes + Number(tier[field]), 0);
     const availableBytes = Math.floor((available ?? sum('freeBytes')) / (redundancyFactor + 1));
-    return { totalBytes: sum('totalBytes'), freeBytes: sum('freeBytes'), availableBytes };
+    const [metadata] = tiers;
+    const filesIn = (bytes: number): number => Math.floor(bytes / SMALL_FILE_BYTES / (redundancyFactor + 1));
+    const availableFiles = filesIn(index ?? Number(metadata?.freeBytes ?? 0));
+    const totalFiles = availableFiles + filesIn(metadata ? Number(metadata.totalBytes - metadata.freeBytes) : 0);
+    return { totalBytes: sum('totalBytes'), freeBytes: sum('freeBytes'), availableBytes, totalFiles, availableFiles };
   }
 
   async allocOids(count: number, options?: OpOptions): Promise<bigint> {

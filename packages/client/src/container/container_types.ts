@@ -149,9 +149,12 @@ export interface Container extends ContainerMetadata, AsyncDisposable {
   /**
    * Size and free space of the container's pool, summed over its tiers, and `availableBytes`: how much data can still be written to this
    * container. That excludes the targets' reserves, is limited by the fullest target, and assumes `rd_fac + 1` replicas (erasure-coded
-   * objects fit more). Servers of earlier releases do not report their reserves, so it includes them there.
+   * objects fit more). Servers of earlier releases do not report their reserves, so it includes them there. `availableFiles`
+   * estimates how many files of 1,000 bytes still fit, and `totalFiles` adds those that the metadata in use would amount to.
    */
-  poolSpace(options?: OpOptions): Promise<{ totalBytes: number; freeBytes: number; availableBytes: number }>;
+  poolSpace(
+    options?: OpOptions,
+  ): Promise<{ totalBytes: number; freeBytes: number; availableBytes: number; totalFiles: number; availableFiles: number }>;
   /** Reserves a range of object ids (`lo` values): the first of `count` consecutive ones. */
   allocOids(count: number, options?: OpOptions): Promise<bigint>;
   /** Encodes type, class and group count into the upper half of `hi`. `type`: DAOS_OT_* number. */

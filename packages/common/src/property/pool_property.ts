@@ -36,7 +36,12 @@ export const PoolProp = {
   SVC_OPS_ENTRY_AGE: 27,
   /** Not in DAOS. */
   AUTO_REINTEGRATE: 1001,
+  /** Not in DAOS. */
+  TIER_SPLIT: 1002,
 } as const;
+
+/** Values of the property `tier_split`. */
+export const TierSplit = { fixed: 0n, shared: 1n } as const;
 
 /** Name that stands for "nobody" as owner or group. */
 export const OWNER_NOBODY = 'NOBODY@';
@@ -211,6 +216,13 @@ export const POOL_PROPERTIES = new PropertyTable([
     description: 'Automatic reintegration',
     defaultValue: 1n,
     choices: { off: 0n, on: 1n },
+  }),
+  choiceProperty({
+    number: P.TIER_SPLIT,
+    name: 'tier_split',
+    description: 'Division of space between tiers',
+    defaultValue: TierSplit.fixed,
+    choices: TierSplit,
   }),
   numberProperty({
     number: P.SVC_OPS_ENABLED,

@@ -67,6 +67,8 @@ export interface PoolCreateParams {
   readonly tierBytes?: readonly bigint[];
   /** Memory file to metadata blob, 0-1; 0 when not given. */
   readonly memRatio?: number;
+  /** Sets `tier_split:shared`. Default: true for `totalBytes` with the ratio 6%. */
+  readonly shareTiers?: boolean;
 }
 
 /** Creates a pool. The UUID is chosen here and kept over retries, so that one request never makes two pools. */
@@ -90,6 +92,7 @@ export async function poolCreate(
     ranks: [...(params.ranks ?? [])],
     tierBytes: [...(params.tierBytes ?? [])],
     memRatio: params.memRatio ?? 0,
+    shareTiers: params.shareTiers,
   });
   const response = await client.callMs('PoolCreateReq', POOL_CREATE, message, {
     timeoutMs: POOL_CREATE_TIMEOUT_MS,

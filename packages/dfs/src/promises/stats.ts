@@ -85,13 +85,13 @@ export class FsStats extends TypedEntry {
   }
 }
 
-/** Node's `StatFs`: the space of the pool, which its containers share. Inodes are not counted. */
+/** Node's `StatFs`: the space of the pool, which its containers share. Inodes are estimated. */
 export async function statFs(dfs: Dfs, bigint: boolean): Promise<Record<string, number | bigint>> {
-  const { totalBytes, freeBytes, availableBytes } = await dfs.container.poolSpace();
+  const { totalBytes, freeBytes, availableBytes, totalFiles, availableFiles } = await dfs.container.poolSpace();
   const [blocks, free] = [Math.floor(totalBytes / BLOCK_BYTES), Math.floor(freeBytes / BLOCK_BYTES)];
   const bavail = Math.floor(availableBytes / BLOCK_BYTES);
   const sizes = { bsize: BLOCK_BYTES, frsize: BLOCK_BYTES };
-  return numbers({ type: FUSE_SUPER_MAGIC, ...sizes, blocks, bfree: free, bavail, files: 0, ffree: 0 }, bigint);
+  return numbers({ type: FUSE_SUPER_MAGIC, ...sizes, blocks, bfree: free, bavail, files: totalFiles, ffree: availableFiles }, bigint);
 }
 
 function numbers(fields: Record<string, number | bigint>, bigint: boolean): Record<string, number | bigint> {

@@ -1,8 +1,8 @@
 import { TAG_SYSTEM } from '@daos/cart';
-import { DaosError, isDaosError, isUuid, type Uuid } from '@daos/common';
+import { DaosError, PoolProp, TierSplit, isDaosError, isUuid, type Uuid } from '@daos/common';
 import { failPoint, type Xstream } from '@daos/engine';
 import { FailId, errorMessage, getLogger } from '@daos/gurt';
-import { dsPoolSvcCreate } from '@daos/pool/ds';
+import { dsPoolSvcCreate, dsPoolSvcSetProp } from '@daos/pool/ds';
 import type { PoolCreateReq, PoolCreateResp } from '@daos/proto/mgmt/pool';
 
 import { MGMT_TGT_CREATE, MGMT_TGT_DESTROY } from '../rpc.js';
@@ -38,6 +38,9 @@ export async function mgmtPoolCreate(xs: Xstream, request: PoolCreateReq): Promi
   try {
     await createTargets(xs, ranks, { poolUuid, ...perTarget });
     const service = await createService(xs, poolUuid, ranks, request);
+    if (request.shareTiers && !request.properties.some(({ number }) => number === PoolProp.TIER_SPLIT)) {
+      await shareTiers(xs, poolUuid, service.svcRanks);
+    }
     return {
       svcLdr: service.leaderRank,
       svcReps: service.svcRanks,
@@ -50,6 +53,18 @@ export async function mgmtPoolCreate(xs: Xstream, request: PoolCreateReq): Promi
       log.error(`cannot remove all shards of pool ${poolUuid}: ${errorMessage(cause)}`);
     });
     throw error;
+  }
+}
+
+/** A step of its own, because a pool service of an earlier release rejects the property. Its pool gets it from `dmg pool upgrade`. */
+async function shareTiers(xs: Xstream, poolUuid: Uuid, svcRanks: readonly number[]): Promise<void> {
+  try {
+    await dsPoolSvcSetProp(xs, { poolUuid, svcRanks, timeoutMs: SERVICE_CREATE_TIMEOUT_MS }, [
+      { number: PoolProp.TIER_SPLIT, value: TierSplit.shared },
+    ]);
+  } catch (error) {
+    if (!isDaosError(error, 'INVAL')) throw error;
+    log.warn(`pool ${poolUuid} has a fixed split between its tiers until "dmg pool upgrade": ${error.message}`);
   }
 }
 

@@ -1,6 +1,6 @@
 import { isDaosError } from '@daos/common';
 
-import { POOL_QUERY_AVAILABLE } from '../rpc.js';
+import { POOL_QUERY_AVAILABLE, POOL_QUERY_INDEX_AVAILABLE } from '../rpc.js';
 import type { DcPool } from './pool.js';
 import type { DcOptions } from './system.js';
 
@@ -8,9 +8,18 @@ import type { DcOptions } from './system.js';
  * Bytes that clients can still write to the pool, before redundancy and without the targets' reserves. Undefined when the servers cannot
  * report it, as those of earlier releases.
  */
-export async function dcPoolAvailable(pool: DcPool, options: DcOptions = {}): Promise<number | undefined> {
+export function dcPoolAvailable(pool: DcPool, options: DcOptions = {}): Promise<number | undefined> {
+  return available(pool, POOL_QUERY_AVAILABLE, options);
+}
+
+/** The same for the metadata tier, which holds keys and small values. */
+export function dcPoolIndexAvailable(pool: DcPool, options: DcOptions = {}): Promise<number | undefined> {
+  return available(pool, POOL_QUERY_INDEX_AVAILABLE, options);
+}
+
+async function available(pool: DcPool, rpc: typeof POOL_QUERY_AVAILABLE, options: DcOptions): Promise<number | undefined> {
   try {
-    return (await pool.call(POOL_QUERY_AVAILABLE, {}, options)).body.bytes;
+    return (await pool.call(rpc, {}, options)).body.bytes;
   } catch (error) {
     if (isDaosError(error, 'UNREG')) return undefined;
     throw error;

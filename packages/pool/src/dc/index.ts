@@ -1,4 +1,4 @@
-export { dcPoolAvailable } from './available.js';
+export { dcPoolAvailable, dcPoolIndexAvailable } from './available.js';
 export { dcPoolConnect, type DcPoolConnectOptions } from './connect.js';
 export { dcPoolGlobal2Local, dcPoolLocal2Global } from './global_handle.js';
 export { LeaderSearch, type TryOutcome } from './leader_search.js';

@@ -6,6 +6,7 @@ import { ENGINE_DEVICES, EngineDevices } from './devices/engine_devices.js';
 import { startTargetDevice } from './devices/target_device.js';
 import { leavePools } from './faults/leave.js';
 import { serveShardRebuild } from './integrity/shard_rebuild.js';
+import { ShardReopener } from './integrity/shard_reopen.js';
 import { startShardRepair } from './integrity/shard_repair.js';
 import { serveShardUpgrade, startShardUpgrade } from './integrity/shard_upgrade.js';
 import { serveOwnTargets } from './membership/own_targets.js';
@@ -27,11 +28,13 @@ export function poolModuleWith({ openData }: PoolModuleOptions = {}): EngineModu
       const children = startChildren(xs, openData);
       const device = startTargetDevice(xs, children);
       const repair = startShardRepair(xs, children);
+      const reopener = new ShardReopener(xs, children);
       startShardUpgrade(xs, children);
       return {
         storedEpoch: () => children.storedEpoch(),
         cleanup: () => {
           repair.stop();
+          reopener.stop();
           return children.stopAll();
         },
         fini: () => device.stop(),

@@ -122,6 +122,7 @@ class Import {
     const { data, space } = this.container.store;
     const { slice, beside } = this;
     const values = slice.rows.filter((row): row is ValueRow => row.kind === 'value');
+    space.steerValues();
     let indexBytes = SPACE_PER_UPDATE_BYTES + slice.bytes + SPACE_PER_VALUE_BYTES * slice.rows.length;
     let fileBytes = 0;
     const large: [ValueRow, Uint8Array][] = [];

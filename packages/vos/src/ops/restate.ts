@@ -8,10 +8,10 @@ import { EMPTY, ownCopy } from '../layout/bytes.js';
 import type { AkeyHead, ObjectHead } from '../layout/head.js';
 import type { VosUpdate } from '../types.js';
 import { MINOR_RESTATED } from '../value/extent/extent_ref.js';
-import { ValueRecord } from '../value/value_record.js';
+import { ValueRecord, type DataPiece } from '../value/value_record.js';
 import { checkIods, checkValues, checkWriteEpoch } from './arguments.js';
 import { VosFlag } from './flags.js';
-import type { Place } from './space/placement.js';
+import { ownedBy, type Place } from './space/placement.js';
 import { UpdateSpace } from './space/update_space.js';
 import { WriteScope } from './write_scope.js';
 
@@ -42,7 +42,7 @@ export async function restateArray(container: Container, request: VosRestate, ha
     extents.forEach((extent, i) => {
       const place = places[i];
       const pieces = place && space.publish(place);
-      const record = recordOf(extent, size, scope.owner, pieces?.[0]?.block);
+      const record = recordOf(extent, size, scope.owner, pieces);
       store.extents.write(head, record);
       const { epoch, minor, lo, hi } = record;
       scope.record({ kind: 'extent', place: head, epoch, minor, lo, hi });
@@ -91,8 +91,14 @@ function arrayOf(container: Container, { oid, flavours, dkey, akey, size, extent
   return { object, head };
 }
 
-function recordOf({ recx, epoch, value, checksums }: VosPastExtent, size: number, owner: number, block = -1): ValueRecord {
+function recordOf(
+  { recx, epoch, value, checksums }: VosPastExtent,
+  size: number,
+  owner: number,
+  pieces: readonly DataPiece[] | undefined,
+): ValueRecord {
+  const block = pieces?.[0]?.block ?? -1;
   const sums = checksums && { ...checksums, bytes: ownCopy(checksums.bytes) };
   const data = block < 0 ? ownCopy(value) : EMPTY;
-  return new ValueRecord(epoch, MINOR_RESTATED, size, recx.idx, recx.idx + recx.nr - 1n, true, block, sums, data).with({ owner });
+  return ownedBy(new ValueRecord(epoch, MINOR_RESTATED, size, recx.idx, recx.idx + recx.nr - 1n, true, block, sums, data), owner, pieces);
 }

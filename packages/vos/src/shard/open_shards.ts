@@ -1,6 +1,7 @@
 import { resolve } from 'node:path';
 
-import { DaosError, type Uuid } from '@daos/common';
+import { DaosError, lmdbDistrustPages, type Uuid } from '@daos/common';
+import { dropCachedFiles } from '@daos/native';
 import { assert, getLogger } from '@daos/gurt';
 
 import type { PoolHandle } from '../pool.js';
@@ -97,6 +98,13 @@ export async function vosPoolUpgradeLayout(dir: string, signal?: AbortSignal): P
 export async function vosPoolRepair(dir: string, signal?: AbortSignal): Promise<number> {
   checkClosed(dir);
   return repairIndex(pathsOf(dir, undefined), signal);
+}
+
+/** After an I/O error in a shard that is closed now: its next open trusts neither the page cache nor the structure of the index. DER_BUSY. */
+export async function vosPoolDistrust(dir: string, dataPath: string | undefined): Promise<void> {
+  checkClosed(dir);
+  lmdbDistrustPages();
+  for (const prefix of [`${dir}/`, ...(dataPath === undefined ? [] : [dataPath])]) await dropCachedFiles(prefix);
 }
 
 /** DER_BUSY while this thread has the shard open. */

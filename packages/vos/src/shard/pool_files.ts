@@ -182,6 +182,7 @@ export async function poolOpenFiles(
       upgrade: (version) => superblock.upgrade(version, store, vea),
       grow: (next) => superblock.grow(next, store),
       setCompat: (compat) => superblock.setCompat(compat),
+      setFlag: (flag, isSet) => superblock.setFlag(flag, isSet),
       closed: async () => {
         await superblock.settled();
         await unlock().finally(closed);
@@ -274,6 +275,7 @@ function storeOf(umem: LmdbUmem, heads: Heads, data: DataStore, superblock: Supe
   const timestamps = params.timestamps ?? new TargetTimestamps(now());
   const space = new IndexSpace(umem, data, scmBytes, spaceOptions(superblock, params));
   space.resize(superblock);
+  space.setShared((superblock.flags & VosPoolFlag.SHARED_TIERS) !== 0);
   return {
     umem,
     heads,

@@ -18,9 +18,11 @@ export const VosPoolFlag = {
   FOR_RECREATE: 256,
   /** Another part of the server asks for checkpoints. */
   EXTERNAL_CHKPT: 512,
+  /** The index may borrow from the data file. Not in DAOS. */
+  SHARED_TIERS: 0x1_0000,
 } as const;
 
 /** Those that a shard keeps. */
-export const PERSISTENT_FLAGS = VosPoolFlag.SMALL | VosPoolFlag.RDB | VosPoolFlag.SYSDB;
+export const PERSISTENT_FLAGS = VosPoolFlag.SMALL | VosPoolFlag.RDB | VosPoolFlag.SYSDB | VosPoolFlag.SHARED_TIERS;
 /** Those with which no second handle is possible. */
 export const EXCLUSIVE_FLAGS = VosPoolFlag.SMALL | VosPoolFlag.EXCL;

@@ -74,6 +74,15 @@ export class ShardSuperblock {
     await this.inTurn(() => this.rewrite({ compat }));
   }
 
+  /** Sets or clears one of the persistent flags. DER_NO_PERM. */
+  async setFlag(flag: number, isSet: boolean): Promise<void> {
+    this.checkWritable();
+    await this.inTurn(async () => {
+      const flags = isSet ? this.present.flags | flag : this.present.flags & ~flag;
+      if (flags !== this.present.flags) await this.rewrite({ flags });
+    });
+  }
+
   /** Resolves when no change is under way. */
   settled(): Promise<void> {
     return this.changing;

@@ -84,7 +84,7 @@ export class LmdbUmem implements Umem {
     });
     void room.renew();
     this.emit(event);
-    if (store instanceof CheckedStore) store.watch((error) => this.corrupted(error));
+    if (store instanceof CheckedStore) store.watch((error) => (error.der === 'CSUM' ? this.corrupted(error) : this.fail(error)));
   }
 
   static create(paths: LmdbUmemPaths, usableBytes: number, options: UmemOptions = {}): Promise<void> {

@@ -4,7 +4,7 @@ import { crc32c } from '@daos/native';
 import { VEA_BLOCK_BYTES, VeaIoStream, type Vea, type VeaHint, type VeaReservation, type VeaTx } from '@daos/vea';
 
 import { ownCopy } from '../layout/bytes.js';
-import { TierFullError } from '../tier.js';
+import { FULL_REMEDY, TierFullError } from '../tier.js';
 import type { VosLoan } from '../types.js';
 import { inAnyCompany } from '../umem/space/room.js';
 import type { Umem } from '../umem/umem.js';
@@ -14,6 +14,8 @@ import type { DataPiece, ValueRecord } from './value_record.js';
 
 /** Values of at least this size go to the data file. */
 export const FILE_BYTES_MIN = 4096;
+/** A smaller value would waste too much of a block to gain anything in the index. */
+const SMALL_BYTES_MIN = 512;
 /** Values up to this size go into the log, too: their update waits for one flush instead of two. */
 const LOGGED_BYTES_MAX = 16 * 1024;
 
@@ -38,6 +40,8 @@ export interface DataPart {
 export class DataStore {
   /** Number of the container of the pool's last update, if that had much for the data file; else 0. */
   lastLargeOf = 0;
+  /** Values below the threshold go to the file too, unless that says that none does. */
+  takesSmallValues = false;
   private fileBytesMin = FILE_BYTES_MIN;
   private published: VeaReservation[] = [];
   private freed: { block: number; blocks: number }[] = [];
@@ -120,7 +124,8 @@ export class DataStore {
   }
 
   takes(bytes: number): boolean {
-    return bytes >= this.fileBytesMin && this.vea !== undefined;
+    if (!this.vea) return false;
+    return bytes >= this.fileBytesMin || (this.takesSmallValues && bytes >= SMALL_BYTES_MIN && this.fileBytesMin < Infinity);
   }
 
   /** DER_NVME_IO when the device does not serve, DER_OVERLOAD_RETRY when too much waits for it. */
@@ -136,8 +141,14 @@ export class DataStore {
     } catch (error) {
       // a reservation can write rows, which a full file system refuses with the same code
       const isFull = isDaosError(error, 'NOSPACE') && !this.umem.shortage;
-      throw isFull ? new TierFullError('nvme', error.detail, { cause: error }) : error;
+      throw isFull ? new TierFullError('nvme', `the data tier (NVMe) is full: ${error.detail}; ${FULL_REMEDY}`, { cause: error }) : error;
     }
+  }
+
+  /** Whether so many bytes could be reserved, if need be block by block. */
+  hasRoomFor(bytes: number): boolean {
+    const { vea } = this.open();
+    return blocksFor(bytes) <= vea.freeBlocks - vea.unsettledBlocks;
   }
 
   cancel(reservations: readonly VeaReservation[]): void {

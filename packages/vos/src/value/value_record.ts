@@ -30,7 +30,7 @@ const CHECKSUM_HEAD_BYTES = 10;
 /** Owners that are no transaction; one that was aborted may leave values that were not removed yet. */
 export const OWNER_COMMITTED = 0;
 export const OWNER_ABORTED = 1;
-/** Pieces that a large single value may be stored in. */
+/** Pieces that a value or an extent may be stored in. */
 export const PIECES_MAX = 255;
 
 /** A run of blocks of the data file. */

@@ -75,6 +75,9 @@ describe.each([
   ['8 MiB', 8 * MIB],
   ['nearly half of the data file', 28 * MIB],
 ])('an array of records of %s', (_, recordSize) => {
+  // small ones stay in the index, also when it runs short
+  beforeEach(() => test.pool.ctl({ op: 'setDataThreshold', bytes: recordSize < 4 * KIB ? 0 : 4 * KIB }));
+
   it('takes them until there is no space, has it back when they are deleted, and takes as many again', async () => {
     const first = await fill(recordSize, 0);
     expect(first).toBeGreaterThan(0);

@@ -1,7 +1,8 @@
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
-import { isDaosError, lmdbFileState } from '@daos/common';
+import { isDaosError, lmdbDistrustPages, lmdbFileState } from '@daos/common';
+import { seededRandom } from '@daos/gurt';
 import * as lmdb from 'lmdb';
 
 import { openLmdb } from '../../src/umem/lmdb_store.js';
@@ -93,4 +94,31 @@ describe('a file of LMDB that was cut short', () => {
     await writeFile(path, (await readFile(path)).subarray(0, 10 * PAGE_BYTES));
     expect(() => openLmdb(path, 1024 * 1024)).toThrow(/^DER_DF_INVAL\(-\d+\): .*cut-file-.*file is truncated.*backup/);
   });
+});
+
+// last: distrust holds for the rest of the thread
+it.each([undefined, 'table'])('a file whose pages are corrupt is refused, or can be read to its end (table: %s)', async (table) => {
+  lmdbDistrustPages();
+  await make(table);
+  expect(lmdbFileState(path)).toBe('lmdb');
+  const intact = await readFile(path);
+  const random = seededRandom(1);
+  let refused = 0;
+  for (let round = 0; round < 60; round++) {
+    const copy = Buffer.from(intact);
+    for (let i = 0; i < 8; i++)
+      copy.set(random.bytes(16), PAGE_BYTES * (2 + random.below(copy.length / PAGE_BYTES - 2)) + 16 + random.below(32));
+    await writeFile(path, copy);
+    try {
+      lmdbFileState(path);
+    } catch (error) {
+      expect(String(error)).toMatch(/DER_CSUM.*page \d+ is corrupt/);
+      refused++;
+      continue;
+    }
+    const root = open();
+    expect(readAll(table === undefined ? root : root.openDB<Buffer, string>(table, { encoding: 'binary' }))).toBeGreaterThan(0);
+    await root.close();
+  }
+  expect([refused > 0, refused < 60]).toEqual([true, true]);
 });

@@ -22,7 +22,7 @@ import { isAvailable, type Member } from '../../system/member.js';
 import type { PoolRecord } from '../../system/pool_record.js';
 import type { SystemDb } from '../../system/system_db.js';
 import { isEngineAnswer } from '../engine_answer.js';
-import { checkRoom, largestPoolHint, requestedTierBytes, type TierBytes } from './size.js';
+import { checkRoom, hasDefaultSplit, largestPoolHint, requestedTierBytes, type TierBytes } from './size.js';
 import { withSystemScrubbing } from '../system_scrub.js';
 
 const CREATE_TIMEOUT_MS = 9 * 60_000;
@@ -68,6 +68,7 @@ export class PoolCreator {
       properties: withSystemScrubbing(request.properties, db.state.attributes),
       ranks,
       numRanks: 0,
+      shareTiers: tierBytes[1] > 0n && (request.shareTiers ?? hasDefaultSplit(request)),
       totalBytes: 0n,
       tierRatio: [],
       tierBytes: [...tierBytes],

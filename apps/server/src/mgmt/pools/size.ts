@@ -5,6 +5,7 @@ import type { PoolCreateReq, PoolResizeReq } from '@daos/proto/mgmt/pool';
 import { faultMemRatioWithoutRoles, faultNvmeTooSmall, faultScmTooSmall } from '../../faults.js';
 import type { RankUsage } from '../../system/capacity.js';
 
+const SCM_RATIO_DEFAULT = 0.06;
 const MB = 1e6;
 const GB = 1e9;
 const MIB = 1024n * 1024n;
@@ -39,6 +40,11 @@ export function requestedTierBytes(request: PoolCreateReq, ranks: RankShape): Ti
   if (scm < least[0]) throw faultScmTooSmall(SCM_BYTES_MIN_PER_TARGET, adviceOf(request, least, ranks, 'SCM'));
   if (nvme < least[1]) throw faultNvmeTooSmall(nvmeMinPerTarget, adviceOf(request, least, ranks, 'NVMe'));
   return [scm, nvme];
+}
+
+/** `dmg` sends its default ratio whether the administrator has given one or not. */
+export function hasDefaultSplit({ tierBytes, tierRatio }: PoolCreateReq): boolean {
+  return tierBytes.length === 0 && tierRatio[0] === SCM_RATIO_DEFAULT;
 }
 
 /** The least size that works, in what the user gave: the total, or the tier's size on each rank. */

@@ -244,6 +244,11 @@ Napi::Value StartWriteback(const Napi::CallbackInfo& info) {
   return job->Start();
 }
 
+// dropCache(fd): 0, or the number of the error
+Napi::Value DropCache(const Napi::CallbackInfo& info) {
+  return Napi::Number::New(info.Env(), posix_fadvise(info[0].As<Napi::Number>().Int32Value(), 0, 0, POSIX_FADV_DONTNEED));
+}
+
 // remainder(buffer: Uint8Array, alignment: number): its address modulo `alignment`
 Napi::Value Remainder(const Napi::CallbackInfo& info) {
   const Napi::Uint8Array data = info[0].As<Napi::Uint8Array>();
@@ -286,6 +291,7 @@ void InitFileIo(Napi::Env env, Napi::Object exports) {
   exports.Set("allocate", Napi::Function::New(env, Allocate));
   exports.Set("punchHole", Napi::Function::New(env, PunchHole));
   exports.Set("startWriteback", Napi::Function::New(env, StartWriteback));
+  exports.Set("dropCache", Napi::Function::New(env, DropCache));
   exports.Set("remainder", Napi::Function::New(env, Remainder));
   exports.Set("makeDirect", Napi::Function::New(env, MakeDirect));
   exports.Set("size", Napi::Function::New(env, Size));

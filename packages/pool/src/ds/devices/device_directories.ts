@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 
-import { deviceFolderFormat } from '@daos/bio';
-import { DaosError, isUuid, type Uuid } from '@daos/common';
+import { deviceFolderFormat, deviceFolderRead } from '@daos/bio';
+import { DaosError, isDaosError, isUuid, type Uuid } from '@daos/common';
 
 /** Which device is in which of an engine's data directories. A file system that is mounted in place of another is a new device. */
 export class DeviceDirectories {
@@ -14,6 +14,16 @@ export class DeviceDirectories {
     const device = await deviceFolderFormat(directory);
     this.devices.set(directory, device);
     return device;
+  }
+
+  async isLabelled(directory: string): Promise<boolean> {
+    try {
+      await deviceFolderRead(directory);
+      return true;
+    } catch (error) {
+      if (isDaosError(error, 'NONEXIST')) return false;
+      throw error;
+    }
   }
 
   /** Reads the labels again, except those of devices in service, and labels directories that have none. */

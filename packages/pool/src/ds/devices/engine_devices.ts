@@ -75,17 +75,20 @@ export class EngineDevices {
   /** Before pools are started. DER_NONEXIST when a device that targets are bound to is missing, unless it is faulty. */
   async open(): Promise<void> {
     const { storageDir, dataDir = storageDir, targetCount, autoFaulty: criteria } = this.xs.engine;
-    for (const folder of deviceFolders(dataDir, targetCount)) await this.directories.add(folder);
-    const present = this.directories.present();
     const smd = await SmdDb.open(join(storageDir, SMD_FILE));
     try {
+      const expected = smdDevList(smd).find(({ state, targets }) => state !== 'FAULTY' && targets.includes(0));
+      // a label would turn the mount point of a missing disk into a new device
+      if (expected && !(await this.directories.isLabelled(dataDir))) throw new DaosError('NONEXIST', missingText(expected.uuid, dataDir));
+      for (const folder of deviceFolders(dataDir, targetCount)) await this.directories.add(folder);
+      const present = this.directories.present();
       const faulty = smdDevList(smd).flatMap(({ uuid, state }) => (state === 'FAULTY' ? [uuid] : []));
       const devices = [...new Set([...present, ...faulty])].map((uuid) => ({ uuid, roles: ROLES }));
       smdAssign(smd, {
         devices,
         targets: targetCount,
         sysTarget: false,
-        unplugged: (missing) => log.error(`device ${missing} of this engine is not in ${dataDir}: ${MISSING_REMEDY}`),
+        unplugged: (missing) => log.error(missingText(missing, dataDir)),
       });
       this.smd = smd;
       this.set = new DeviceSet({ smd, ...(criteria && { criteria }), listener: (event) => this.onEvent(event) });
@@ -274,6 +277,10 @@ export const ENGINE_DEVICES = tlsKey<EngineDevices>('pool.devices');
  */
 export function dsDeviceReplace(xs: Xstream, replacement: DeviceReplacement): Promise<ReplacedTargets> {
   return xs.tls(ENGINE_DEVICES).replace(replacement);
+}
+
+function missingText(device: Uuid, dataDir: string): string {
+  return `device ${device} of this engine is missing from ${dataDir}: ${MISSING_REMEDY}`;
 }
 
 /** Folders that are the devices of an engine: each serves a limited number of targets. */

@@ -106,7 +106,16 @@ export class FailureWatch {
     const silences = this.silences.review(ranks);
     const reports = this.reportsOf(ranks);
     for (const [rank, { atMs }] of complaints) if (nowMs - atMs >= COMPLAINT_MS) complaints.delete(rank);
-    this.faults = findFaults({ name, leader, silences, reports, complaints, rebuildIdleMs: this.rebuildIdleMs(nowMs, holdMs > 0) });
+    const excludedReports = this.lastReportsBesides(new Set(ranks));
+    this.faults = findFaults({
+      name,
+      leader,
+      silences,
+      reports,
+      excludedReports,
+      complaints,
+      rebuildIdleMs: this.rebuildIdleMs(nowMs, holdMs > 0),
+    });
     this.tell(nowMs);
     const wasIdle = this.exclusions.length === 0;
     this.exclusions = planExclusions({ leader, delayMs, silences, reports, links: this.lastingLinks(reports, nowMs) });
@@ -120,6 +129,12 @@ export class FailureWatch {
       if (report) reports.set(rank, report);
     }
     return reports;
+  }
+
+  /** A rank whose disk has failed cannot store the map that excludes it, so its renewals do not count as recent. */
+  private lastReportsBesides(serving: ReadonlySet<number>): Map<number, RankReport> {
+    const others = [...this.watch.holders].filter(([rank]) => !serving.has(rank) && this.service.host.isMember(rank));
+    return new Map(others.map(([rank, { report }]) => [rank, report]));
   }
 
   private lastingLinks(reports: ReadonlyMap<number, RankReport>, nowMs: number): BrokenLink[] {

@@ -20,6 +20,8 @@ export class OwnFaults {
   private readonly targets: (TargetReport | undefined)[];
   /** Since when each question to a target or a disk has been open, by its subject. */
   private readonly pending = new Map<string, number>();
+  /** While a shard is failing: whether each disk has failed its last probe, by its subject. */
+  private readonly probed = new Map<string, boolean>();
   private lastError: { readonly name: string; readonly atMs: number } | undefined;
 
   constructor(
@@ -36,10 +38,13 @@ export class OwnFaults {
 
   /** Asks the targets, and the disks if something is slow. Does not wait for them. */
   poll(): void {
-    const { storageDir, dataDir } = this.system.xs.engine;
-    if (this.longestWaitMs() >= PROBE_AFTER_MS || this.overdue(PROBE_AFTER_MS).length > 0) {
-      for (const dir of dataDir === undefined ? [storageDir] : [storageDir, dataDir]) {
-        this.ask(`the disk of ${dir}`, () => probeDisk(join(dir, this.pool, 'probe')));
+    const isFailing = this.failingTarget >= 0;
+    if (!isFailing) this.probed.clear();
+    if (isFailing || this.longestWaitMs() >= PROBE_AFTER_MS || this.overdue(PROBE_AFTER_MS).length > 0) {
+      for (const dir of this.directories) {
+        const subject = `the disk of ${dir}`;
+        const note = (hasFailed: boolean) => (): void => void this.probed.set(subject, hasFailed);
+        this.ask(subject, () => probeDisk(join(dir, this.pool, 'probe')).then(note(false), note(true)));
       }
     }
     for (const target of this.targets.keys()) this.ask(`target ${target}`, () => this.pollTarget(target));
@@ -56,7 +61,7 @@ export class OwnFaults {
         .filter(({ rank }) => map?.rankDomain(rank))
         .slice(0, REPORT_ITEMS_MAX),
       // A disk explains a stalled thread, and sorts after it.
-      stalled: this.overdue(STALLED_MS).sort().at(-1),
+      stalled: this.overdue(STALLED_MS).sort().at(-1) ?? this.failingStorage(),
       slowWriteSeconds: waitMs >= SLOW_WRITE_MS ? Math.floor(waitMs / 1000) : 0,
       writeError: lastError && performance.now() - lastError.atMs < ERROR_SHOWN_MS ? lastError.name : undefined,
       doubtCount: targets.reduce((sum, report) => sum + (report?.doubtCount ?? 0), 0),
@@ -71,7 +76,24 @@ export class OwnFaults {
     if (report.writeError !== undefined) this.lastError = { name: report.writeError, atMs: performance.now() };
   }
 
-  /** An error is a response, too: the device's error counters deal with those. */
+  private get directories(): string[] {
+    const { storageDir, dataDir } = this.system.xs.engine;
+    return dataDir === undefined ? [storageDir] : [storageDir, dataDir];
+  }
+
+  /** -1: none. */
+  private get failingTarget(): number {
+    return this.targets.findIndex((report) => report?.isFailing);
+  }
+
+  /** The disk that fails its probes, or else the target's files, whose errors are then not the whole disk's. */
+  private failingStorage(): string | undefined {
+    const { failingTarget: target, system, pool } = this;
+    if (target < 0 || this.probed.size < this.directories.length) return undefined;
+    return [...this.probed].find(([, hasFailed]) => hasFailed)?.[0] ?? `the storage of ${system.storage.shard(pool, target).dir}`;
+  }
+
+  /** An error is a response, too: a disk counts as failing only when a shard does. */
   private ask(subject: string, question: () => Promise<void>): void {
     if (this.pending.has(subject)) return;
     this.pending.set(subject, performance.now());

@@ -29,6 +29,8 @@ export interface ProblemFacts {
   readonly leader: number;
   readonly silences: readonly Silence[];
   readonly reports: ReadonlyMap<number, RankReport>;
+  /** Of ranks that are out of the pool: a failed disk explains why they do not return. */
+  readonly excludedReports?: ReadonlyMap<number, RankReport>;
   readonly rebuildIdleMs: number;
   /** By rank: the host of a client that has lately given up a request to it. */
   readonly complaints: ReadonlyMap<number, { readonly host: string }>;
@@ -40,6 +42,9 @@ const REBUILD_STALLED_MS = 60_000;
 export function findFaults(facts: ProblemFacts): Fault[] {
   const { name, leader, silences, reports, rebuildIdleMs, complaints } = facts;
   const faults = [...reports].flatMap(([rank, report]) => faultsOfRank(rank, report, facts));
+  for (const [rank, report] of facts.excludedReports ?? []) {
+    faults.push(...faultsOfRank(rank, report, facts).filter(({ kind }) => kind === 'stalled_ranks'));
+  }
   for (const { rank, cause } of silences) if (cause === 'cutOff') faults.push(brokenLink(leader, rank, TAG_SYSTEM));
   if (rebuildIdleMs >= REBUILD_STALLED_MS) {
     const text = `the rebuild has made no progress for ${Math.floor(rebuildIdleMs / 1000)} s`;

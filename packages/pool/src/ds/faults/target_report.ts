@@ -12,6 +12,8 @@ export interface TargetReport {
   readonly doubts?: readonly Doubt[];
   /** The age of the oldest unfinished write, at least. */
   readonly writeWaitMs?: number;
+  /** Reopening the shard has not ended its I/O errors. */
+  readonly isFailing?: boolean;
   /** The name of the error with which the target's storage has failed a write. */
   readonly writeError?: string | undefined;
 }

@@ -28,7 +28,8 @@ export interface HealthFacts extends ToleranceFacts {
   readonly holdMs?: number;
   readonly rebuild: PoolRebuildStatus;
   /** Replicas of the management service, and the addresses of those that do not respond; undefined: unknown. */
-  readonly management: { readonly replicas: number; readonly down: readonly string[] } | undefined;
+  readonly management:
+    { readonly replicas: number; readonly down: readonly string[]; readonly certificateWarnings?: readonly string[] } | undefined;
 }
 
 /** Bounds the reply; the containers that tolerate the least come first. */
@@ -48,6 +49,7 @@ const PROBLEM_FINDERS = [
   uncleanContainers,
   idleServiceReplicas,
   shortfalls,
+  expiringCertificates,
 ];
 
 /** What a pool tolerates, and its problems in the order in which to solve them. */
@@ -71,6 +73,10 @@ function managementProblems({ management }: HealthFacts): PoolProblem[] {
     text: `the management service replica at ${address} does not respond; start its server on that host`,
     command: 'systemctl start daos_server',
   }));
+}
+
+function expiringCertificates({ management }: HealthFacts): PoolProblem[] {
+  return (management?.certificateWarnings ?? []).map((text) => ({ text: `warning: ${text}`, command: 'daos_server cert renew' }));
 }
 
 function silentRanks({ deadRanks, map, name }: HealthFacts): PoolProblem[] {

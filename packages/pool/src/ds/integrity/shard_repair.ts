@@ -1,9 +1,14 @@
+import { existsSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+
 import { DaosError, Retry, isDaosError, isTransient, retrying, type Uuid } from '@daos/common';
 import { RasId, RasSeverity, RasType, endIfBroken, raiseRas, type TargetXstream } from '@daos/engine';
-import { Backoff, errorMessage, getLogger } from '@daos/gurt';
+import { Backoff, errorMessage, getLogger, replaceFile } from '@daos/gurt';
 import { vosPoolRepair, vosPoolReplace, vosUnreplicatedVerify } from '@daos/vos';
 
 import { POOL_CHILDREN, type PoolChildren } from '../shard/child.js';
+import { PoolStorage } from '../shard/storage.js';
 import { ShardRebuildOp, type CorruptShard } from './shard_rebuild.js';
 
 /** For each step of a rebuild: the pool may have no leader, another rank may have to return first, and the copying takes time. */
@@ -17,15 +22,27 @@ const log = getLogger('pool');
  * 1. The index is restored from its checksums. That corrects one flipped bit per record, and needs no redundancy.
  * 2. Otherwise the pool excludes and reintegrates the target, unless the damage affects an object without redundancy. The
  *    reintegration sets the shard aside (`dsPoolReplaceShard`) and fills a new one.
+ *
+ * After a restart the corruption is found again. Two marker files tell that the target's exclusion is the repair's own.
  */
 export function startShardRepair(xs: TargetXstream, children: PoolChildren): { stop(): void } {
   const stopping = new AbortController();
-  children.onCorrupt((pool, damage) => {
-    repair(xs, pool, damage, stopping.signal).catch((error: unknown) => {
-      endIfBroken(error);
-      if (stopping.signal.aborted || isOver(error)) return;
-      report(xs, pool, `was not repaired: ${errorMessage(error)}; see "Corrupt metadata" in the administration guide`);
-    });
+  const running = new Set<Uuid>();
+  const run = (pool: Uuid, work: Promise<void>): void => {
+    running.add(pool);
+    work
+      .catch((error: unknown) => {
+        endIfBroken(error);
+        if (stopping.signal.aborted || isOver(error)) return;
+        report(xs, pool, `was not repaired: ${errorMessage(error)}; see "Corrupt metadata" in the administration guide`);
+      })
+      .finally(() => running.delete(pool));
+  };
+  children.onCorrupt((pool, damage) => run(pool, repair(xs, pool, damage, stopping.signal)));
+  children.onStart(({ uuid: pool }) => {
+    const { inShard, beside } = markersOf(xs, pool);
+    const isReplaced = existsSync(beside) && !existsSync(inShard);
+    if (isReplaced && !running.has(pool)) run(pool, reintegrate(xs, { pool, target: xs.target, losesNothing: true }, stopping.signal));
   });
   return { stop: () => stopping.abort() };
 }
@@ -56,19 +73,44 @@ async function repair(xs: TargetXstream, pool: Uuid, damage: DaosError, signal: 
     log.error(`pool ${pool}: the shard of target ${xs.target} has to be rebuilt from redundancy: ${error.message}`);
   }
   await rebuild(xs, pool, signal);
-  repaired(xs, pool, `it was rebuilt from the other targets; its old files (vos-${xs.target}*.corrupt-*) can be deleted`);
 }
 
 async function rebuild(xs: TargetXstream, pool: Uuid, signal: AbortSignal): Promise<void> {
   const shard: CorruptShard = { pool, target: xs.target, losesNothing: await canCarryOver(xs, pool) };
-  const step = (name: string, mayPass: (error: unknown) => boolean = isTransient): Promise<void> =>
-    retrying({ pauses: new Backoff(PAUSES), timeoutMs: STEP_TIMEOUT_MS, mayPass, signal }, () =>
-      xs.onSystem<CorruptShard, void>(name, shard),
-    );
-  await step(ShardRebuildOp.CHECK_IN_SERVICE, (error) => isDaosError(error, 'AGAIN'));
-  await step(ShardRebuildOp.EXCLUDE);
-  await step(ShardRebuildOp.REINTEGRATE, (error) => isTransient(error) || isDaosError(error, 'RF'));
-  await step(ShardRebuildOp.CHECK_IN_SERVICE);
+  const { inShard, beside } = markersOf(xs, pool);
+  if (!existsSync(inShard)) await step(xs, ShardRebuildOp.CHECK_IN_SERVICE, shard, signal, (error) => isDaosError(error, 'AGAIN'));
+  const markers = [inShard, beside];
+  for (const marker of markers) await replaceFile(marker, '');
+  await step(xs, ShardRebuildOp.EXCLUDE, shard, signal).catch(async (error: unknown) => {
+    // the pool has refused, so a later exclusion is somebody else's
+    if (isDaosError(error, 'RF', 'NO_PERM')) for (const marker of markers.reverse()) await rm(marker);
+    throw error;
+  });
+  await reintegrate(xs, shard, signal);
+}
+
+async function reintegrate(xs: TargetXstream, shard: CorruptShard, signal: AbortSignal): Promise<void> {
+  await step(xs, ShardRebuildOp.REINTEGRATE, shard, signal, (error) => isTransient(error) || isDaosError(error, 'RF'));
+  await rm(markersOf(xs, shard.pool).beside, { force: true });
+  await step(xs, ShardRebuildOp.CHECK_IN_SERVICE, shard, signal);
+  repaired(xs, shard.pool, `it was rebuilt from the other targets; its old files (vos-${xs.target}*.corrupt-*) can be deleted`);
+}
+
+function step(
+  xs: TargetXstream,
+  name: string,
+  shard: CorruptShard,
+  signal: AbortSignal,
+  mayPass: (error: unknown) => boolean = isTransient,
+): Promise<void> {
+  const rules = { pauses: new Backoff(PAUSES), timeoutMs: STEP_TIMEOUT_MS, mayPass, signal };
+  return retrying(rules, () => xs.onSystem<CorruptShard, void>(name, shard));
+}
+
+/** The one in the shard's directory goes when the shard is set aside; the other stays until the target is reintegrated. */
+function markersOf(xs: TargetXstream, pool: Uuid): { readonly inShard: string; readonly beside: string } {
+  const { dir } = new PoolStorage(xs.engine).shard(pool, xs.target);
+  return { inShard: join(dir, 'rebuilding'), beside: `${dir}.rebuilding` };
 }
 
 async function canCarryOver(xs: TargetXstream, pool: Uuid): Promise<boolean> {

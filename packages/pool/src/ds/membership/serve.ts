@@ -38,6 +38,7 @@ export function serveMembership(system: PoolSystem): void {
     POOL_UPGRADE,
     async ({ service, request }) => {
       await poolUpgrade(service, request);
+      await service.duties?.spreadProps();
       await upgradeShards(system, service);
       return { body: {} };
     },

@@ -1,9 +1,10 @@
 import { TAG_SYSTEM } from '@daos/cart';
-import { ComponentStatus, type PoolMap, type Uuid } from '@daos/common';
+import { ComponentStatus } from '@daos/common';
 import type { VosPoolInfo } from '@daos/vos';
 
-import { POOL_QUERY_AVAILABLE, POOL_TGT_QUERY_AVAILABLE } from '../../rpc.js';
+import { POOL_QUERY_AVAILABLE, POOL_QUERY_INDEX_AVAILABLE, POOL_TGT_QUERY_AVAILABLE, POOL_TGT_QUERY_INDEX_AVAILABLE } from '../../rpc.js';
 import { checkPoolHandle, checkServer, servePoolRpc } from '../serve.js';
+import type { PoolService } from '../service/pool_service.js';
 import { SPACE_TIMEOUT_MS } from '../service_host.js';
 import type { PoolSystem } from '../system.js';
 
@@ -13,27 +14,37 @@ const WRITTEN = ComponentStatus.UPIN | ComponentStatus.UP | ComponentStatus.DRAI
 
 /** Serves the queries for the space that clients can still use. */
 export function serveAvailable(system: PoolSystem): void {
-  servePoolRpc(system, POOL_QUERY_AVAILABLE, async (context) => {
-    await checkPoolHandle(context);
-    return { body: { bytes: await poolAvailable(system, context.service.uuid, context.service.map) } };
-  });
-  system.caller.handle(POOL_TGT_QUERY_AVAILABLE, async (request) => {
-    checkServer(POOL_TGT_QUERY_AVAILABLE.name, request);
-    return { output: { bytes: (await system.queryShards(request.input.pool)).map(shardAvailable) } };
-  });
+  const queries = [
+    [POOL_QUERY_AVAILABLE, POOL_TGT_QUERY_AVAILABLE, dataAvailable],
+    [POOL_QUERY_INDEX_AVAILABLE, POOL_TGT_QUERY_INDEX_AVAILABLE, indexAvailable],
+  ] as const;
+  for (const [ofPool, ofRank, ofShard] of queries) {
+    servePoolRpc(system, ofPool, async (context) => {
+      await checkPoolHandle(context);
+      return { body: { bytes: await poolAvailable(system, context.service, ofRank) } };
+    });
+    system.caller.handle(ofRank, async (request) => {
+      checkServer(ofRank.name, request);
+      return { output: { bytes: (await system.queryShards(request.input.pool)).map(ofShard) } };
+    });
+  }
 }
 
 /**
  * Placement spreads data evenly, so writes start to fail when the fullest target is full: its space counts for every target, as in Ceph's
  * MAX AVAIL. That also stands in for ranks that do not reply or run an earlier release.
  */
-async function poolAvailable(system: PoolSystem, pool: Uuid, map: PoolMap): Promise<number | undefined> {
+async function poolAvailable(
+  system: PoolSystem,
+  { uuid: pool, map }: PoolService,
+  rpc: typeof POOL_TGT_QUERY_AVAILABLE,
+): Promise<number | undefined> {
   const targets = map.targets.filter(({ status }) => (status & WRITTEN) !== 0);
   const ranks = [...new Set(targets.map(({ rank }) => rank))];
   const replies = await Promise.allSettled(
     ranks.map(async (rank) => {
       const to = { rank, tag: TAG_SYSTEM };
-      const { bytes } = (await system.caller.call(to, POOL_TGT_QUERY_AVAILABLE, { pool }, { timeoutMs: SPACE_TIMEOUT_MS })).output;
+      const { bytes } = (await system.caller.call(to, rpc, { pool }, { timeoutMs: SPACE_TIMEOUT_MS })).output;
       return targets.flatMap((target) => (target.rank === rank ? (bytes[target.index] ?? []) : []));
     }),
   );
@@ -42,9 +53,15 @@ async function poolAvailable(system: PoolSystem, pool: Uuid, map: PoolMap): Prom
 }
 
 /** Bulk data goes to the data file, if the shard has one, and never spills into the index. */
-function shardAvailable({ scm, nvme, isDiskFull }: VosPoolInfo): number {
-  if (isDiskFull || unreserved(scm) < INDEX_BYTES_MIN) return 0;
-  return unreserved(nvme.totalBytes > 0 ? nvme : scm);
+function dataAvailable(info: VosPoolInfo): number {
+  const { scm, nvme, sharedRoom } = info;
+  if (indexAvailable(info) === 0) return 0;
+  return sharedRoom?.nvme ?? unreserved(nvme.totalBytes > 0 ? nvme : scm);
+}
+
+function indexAvailable({ scm, sharedRoom, isDiskFull }: VosPoolInfo): number {
+  const bytes = sharedRoom?.scm ?? unreserved(scm);
+  return isDiskFull || bytes < INDEX_BYTES_MIN ? 0 : bytes;
 }
 
 function unreserved({ freeBytes, systemBytes, rebuildBytes }: VosPoolInfo['scm']): number {

@@ -3,7 +3,7 @@ import type { RdbTx } from '@daos/rdb';
 
 import { encodeU32, encodeUuid } from '../service/codec.js';
 import { PATH_ROOT, POOL_GLOBAL_VERSION, PoolKey } from '../service/layout.js';
-import { poolPropsComplete } from '../service/pool_props.js';
+import { poolPropsComplete, poolPropsShareTiers } from '../service/pool_props.js';
 import type { PoolService } from '../service/pool_service.js';
 import type { OpId } from '../service/svc_ops.js';
 import { evictAll } from './handles.js';
@@ -20,6 +20,7 @@ export function poolUpgrade(service: PoolService, op: OpId): Promise<void> {
     async (tx) => {
       const version = service.number(tx, PoolKey.GLOBAL_VERSION);
       if (version !== POOL_GLOBAL_VERSION) await upgrade(service, tx, version);
+      poolPropsShareTiers(tx);
       return { result: undefined };
     },
     () => undefined,

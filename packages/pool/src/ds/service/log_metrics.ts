@@ -33,7 +33,6 @@ export function logMetrics(pool: Uuid, target: number): UmemListener {
       case 'full':
       case 'corrupt':
       case 'failed':
-        // nothing to count; a failure is in the log, and the shard refuses its work
         break;
     }
   };

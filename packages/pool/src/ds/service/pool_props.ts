@@ -1,4 +1,13 @@
-import { ComponentType, DaosError, POOL_PROPERTIES, PoolProp, type PoolMap, type PropertyEntry, type PropertyValue } from '@daos/common';
+import {
+  ComponentType,
+  DaosError,
+  POOL_PROPERTIES,
+  PoolProp,
+  TierSplit,
+  type PoolMap,
+  type PropertyEntry,
+  type PropertyValue,
+} from '@daos/common';
 import { rdbStringKey, type RdbQueries, type RdbTx } from '@daos/rdb';
 
 import { decodeText, decodeU32, decodeU64, encodeText, encodeU32, encodeU64 } from './codec.js';
@@ -6,6 +15,8 @@ import { PATH_ROOT, PoolKey } from './layout.js';
 import { poolAcl } from '../ops/acl.js';
 
 type Width = 'u32' | 'u64' | 'text';
+
+const TIER_SPLIT_KEY = rdbStringKey('tier_split');
 
 /** Where a property is stored in the root KVS, and how. */
 const STORED: readonly (readonly [number: number, key: Uint8Array, width: Width])[] = [
@@ -33,6 +44,7 @@ const STORED: readonly (readonly [number: number, key: Uint8Array, width: Width]
   [PoolProp.CHECKPOINT_THRESH, rdbStringKey('checkpoint_thresh'), 'u32'],
   [PoolProp.REINT_MODE, rdbStringKey('reint_mode'), 'u32'],
   [PoolProp.AUTO_REINTEGRATE, rdbStringKey('auto_reintegrate'), 'u32'],
+  [PoolProp.TIER_SPLIT, TIER_SPLIT_KEY, 'u32'],
   [PoolProp.SVC_OPS_ENABLED, PoolKey.SVC_OPS_ENABLED, 'u32'],
   [PoolProp.SVC_OPS_ENTRY_AGE, PoolKey.SVC_OPS_AGE, 'u32'],
 ];
@@ -127,6 +139,11 @@ export function poolPropsComplete(tx: RdbTx, given: readonly PropertyEntry[]): v
     return stored && !tx.lookup(PATH_ROOT, stored[1]) && !given.some((prop) => prop.number === number);
   });
   for (const prop of [...missing, ...given]) store(tx, prop);
+}
+
+/** Queues `tier_split:shared` for a pool that was created before that property existed. */
+export function poolPropsShareTiers(tx: RdbTx): void {
+  if (!tx.lookup(PATH_ROOT, TIER_SPLIT_KEY)) store(tx, { number: PoolProp.TIER_SPLIT, value: TierSplit.shared });
 }
 
 function store(tx: RdbTx, { number, value }: PropertyEntry): void {

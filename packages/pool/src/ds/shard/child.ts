@@ -62,6 +62,8 @@ export interface PropsArgs {
 
 /** The pools of one target xstream. */
 export class PoolChildren {
+  /** The pools whose shard does not recover from I/O errors. */
+  readonly failing = new Set<Uuid>();
   private readonly shards = new Map<Uuid, TargetShard>();
   private readonly mapHooks: ((pool: Uuid) => void)[] = [];
   private readonly reportHooks: ((pool: Uuid) => TargetReport)[] = [];
@@ -74,13 +76,17 @@ export class PoolChildren {
     sched: XstreamScheduler,
     openData: DataOpener | undefined,
   ) {
-    const hooks = { start: [], stop: [], corrupt: [], keepsOutcomes: [] };
+    const hooks = { start: [], stop: [], corrupt: [], failed: [], keepsOutcomes: [] };
     this.host = { target, hlc, sched, openData, hooks, timestamps: new TargetTimestamps(hlc.get()), device: undefined };
   }
 
   /** DER_NONEXIST when the pool is not on this target; see `TargetShard.child`. */
   lookup(pool: Uuid): DsPoolChild {
     return this.shard(pool).child();
+  }
+
+  has(pool: Uuid): boolean {
+    return this.shards.has(pool);
   }
 
   /** Whether the index of the pool's shard is known to be corrupt. DER_NONEXIST. */
@@ -96,6 +102,16 @@ export class PoolChildren {
   /** Runs when the index of a shard is found to be corrupt, and not again until a `rewrite` has succeeded. */
   onCorrupt(hook: (pool: Uuid, damage: DaosError) => void): void {
     this.host.hooks.corrupt.push(hook);
+  }
+
+  /** Runs when an I/O error stops the modifications of a shard. */
+  onFailed(hook: (pool: Uuid, error: DaosError) => void): void {
+    this.host.hooks.failed.push(hook);
+  }
+
+  /** See `TargetShard.reopen`. DER_NONEXIST. */
+  async reopen(pool: Uuid): Promise<void> {
+    await this.shard(pool).reopen();
   }
 
   /** Runs when a pool's shard is open: what goes on in the background begins. */
@@ -125,7 +141,10 @@ export class PoolChildren {
   }
 
   report(pool: Uuid): TargetReport {
-    return Object.assign({}, ...this.reportHooks.map((hook) => hook(pool))) as TargetReport;
+    const own = this.failing.has(pool) ? { isFailing: true, writeError: 'NVME_IO' } : undefined;
+    // the hooks need an open shard
+    if (own && !this.shard(pool).isOpen) return own;
+    return Object.assign({}, ...this.reportHooks.map((hook) => hook(pool)), own) as TargetReport;
   }
 
   setLease({ pool, state }: LeaseArgs): void {

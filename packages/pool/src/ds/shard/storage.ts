@@ -3,7 +3,7 @@ import { mkdir, open, readdir, rename, rm, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { messageCodec, f, type MessageOf } from '@daos/cart';
-import { DaosError, isUuid, type Uuid } from '@daos/common';
+import { DaosError, isPoolDirectory, isUuid, type Uuid } from '@daos/common';
 import type { EngineInfo } from '@daos/engine';
 import { replaceFile, syncFolder } from '@daos/gurt';
 
@@ -72,7 +72,7 @@ export class PoolStorage {
     const { dataDir } = this.engine;
     if (dataDir === undefined) return;
     for (const name of await readdir(dataDir).catch(emptyIfMissing)) {
-      if (isUuid(name) && !this.exists(name)) await rm(join(dataDir, name), { recursive: true, force: true });
+      if (!this.exists(name) && (await isPoolDirectory(join(dataDir, name)))) await this.removeData(name);
     }
   }
 

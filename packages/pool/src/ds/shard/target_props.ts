@@ -1,4 +1,4 @@
-import { POOL_PROPERTIES, PoolProp, type PropertyEntry } from '@daos/common';
+import { POOL_PROPERTIES, PoolProp, TierSplit, type PropertyEntry } from '@daos/common';
 import type { CheckpointPolicy } from '@daos/vos';
 
 /** When history is aggregated: never; when the target is idle or short of space; all the time. */
@@ -18,6 +18,8 @@ export interface PoolTargetProps {
   readonly rebuildReservePercent: number;
   /** `data_thresh`: values of at least this size go to the data tier; 0: none does. */
   readonly dataThresholdBytes: number;
+  /** `tier_split`; undefined until a leader has sent it. */
+  readonly sharesTiers?: boolean | undefined;
   /** Targets may come back without what was written while they were away (`reintegration:no_data_sync`), so nothing is. */
   readonly isReadOnly: boolean;
 }
@@ -34,6 +36,7 @@ export const TARGET_PROP_NUMBERS: readonly number[] = [
   PoolProp.REINT_MODE,
   PoolProp.SPACE_RB,
   PoolProp.DATA_THRESH,
+  PoolProp.TIER_SPLIT,
 ];
 
 const RECLAIM_MODES: readonly ReclaimMode[] = ['disabled', 'lazy'];
@@ -48,7 +51,9 @@ export function poolTargetProps(entries: readonly PropertyEntry[]): PoolTargetPr
     const value = entries.find((entry) => entry.number === of)?.value ?? POOL_PROPERTIES.findNumber(of)?.defaultValue;
     return Number(value);
   };
+  const split = entries.find((entry) => entry.number === PoolProp.TIER_SPLIT);
   return {
+    sharesTiers: split && split.value === TierSplit.shared,
     reclaim: RECLAIM_MODES[number(PoolProp.RECLAIM)] ?? 'time',
     scrub: {
       mode: number(PoolProp.SCRUB_MODE),

@@ -1,8 +1,19 @@
+import { statSync } from 'node:fs';
+
 import type { BioDevice } from '@daos/bio';
 import { DaosError, hlcToUnixNs, isDaosError, type Hlc, type Uuid } from '@daos/common';
 import { ReqType, type SchedTierSpace, type XstreamScheduler } from '@daos/engine';
 import { getLogger } from '@daos/gurt';
-import { vosPoolFinishReplace, vosPoolOpen, type DataOpener, type TargetTimestamps, type VosPool, type VosPoolInfo } from '@daos/vos';
+import {
+  vosPoolDistrust,
+  vosPoolFinishReplace,
+  vosPoolOpen,
+  type DataOpener,
+  type TargetTimestamps,
+  type UmemEvent,
+  type VosPool,
+  type VosPoolInfo,
+} from '@daos/vos';
 
 import { TargetLease } from '../lease/target_lease.js';
 import { logMetrics, logWriteMetrics } from '../service/log_metrics.js';
@@ -39,6 +50,7 @@ export interface ShardHost {
     readonly start: ((child: DsPoolChild) => void)[];
     readonly stop: ((pool: Uuid) => void | Promise<void>)[];
     readonly corrupt: ((pool: Uuid, damage: DaosError) => void)[];
+    readonly failed: ((pool: Uuid, error: DaosError) => void)[];
     readonly keepsOutcomes: ((pool: Uuid, container: Uuid, mapVersion: number) => boolean)[];
   };
 }
@@ -64,6 +76,8 @@ export class TargetShard {
   /** What `query` reports during a rewrite. */
   private lastInfo: VosPoolInfo | undefined;
   private isDamaged = false;
+  /** An I/O error has stopped its modifications, and it has not been opened since. */
+  private hasFailed = false;
   /** Never rejects. */
   private busy: Promise<unknown> = Promise.resolve();
   private readonly stopping = new AbortController();
@@ -94,8 +108,8 @@ export class TargetShard {
   }
 
   setProps(props: PoolTargetProps): void {
-    if (this.open) applyProps(this.open.child.vos, props);
     this.props = props;
+    if (this.open && this.place) this.applyProps(this.open.child.vos, this.place);
   }
 
   /** Opens it. One that is too corrupt for that counts as started, so that it can be repaired and the rest of the pool works. */
@@ -116,7 +130,7 @@ export class TargetShard {
         `the device of target ${this.host.target} is faulty: replace it with "dmg storage replace nvme"`,
       );
       this.place = this.lastInfo = undefined;
-      this.isDamaged = false;
+      this.isDamaged = this.hasFailed = false;
     });
   }
 
@@ -147,6 +161,20 @@ export class TargetShard {
       } finally {
         if (!this.stopping.signal.aborted) await this.activate(place);
       }
+    });
+  }
+
+  /**
+   * After an I/O error: closes it, and recovers it from what its disks hold. Throws while that fails. A shard on a faulty device stays as
+   * it is: it serves what its index holds until the device is replaced.
+   */
+  reopen(): Promise<void> {
+    return this.inTurn(async () => {
+      const { place } = this;
+      const isFaulty = this.host.device?.state === 'FAULTY';
+      if (!this.hasFailed || !place || this.stopping.signal.aborted || this.isDamaged || (isFaulty && this.open)) return;
+      await this.deactivate().catch((error: unknown) => log.warn(`${this.name} was not closed cleanly: ${String(error)}`));
+      await this.activate(place);
     });
   }
 
@@ -181,17 +209,34 @@ export class TargetShard {
     let vos: VosPool;
     try {
       await vosPoolFinishReplace(place);
+      if (this.hasFailed) await vosPoolDistrust(place.dir, place.dataPath);
       vos = await this.openFiles(place);
     } catch (error) {
+      if (isDaosError(error, 'NVME_IO') && !this.hasFailed) {
+        // LMDB reports some corrupt pages so
+        this.hasFailed = true;
+        return this.activate(place);
+      }
       this.refusal = new DaosError('NVME_IO', `${this.name} cannot be opened: ${String(error)}`);
       if (!isDaosError(error, 'CSUM')) throw error;
       this.corrupted(error);
       return;
     }
-    applyProps(vos, this.props);
+    this.hasFailed = false;
+    this.applyProps(vos, place);
     const child = childOf(this, { uuid: pool, vos, device: host.device });
     this.open = { child, metrics: new ShardMetrics(pool, host.target, vos) };
     for (const hook of host.hooks.start) hook(child);
+  }
+
+  private applyProps(vos: VosPool, place: ShardPlace): void {
+    const { checkpoint, rebuildReservePercent, dataThresholdBytes, sharesTiers } = this.props;
+    vos.setCheckpointPolicy(checkpoint);
+    vos.ctl({ op: 'setSpaceRebuild', percent: rebuildReservePercent });
+    vos.ctl({ op: 'setDataThreshold', bytes: dataThresholdBytes });
+    if (sharesTiers === undefined) return;
+    const share = async (): Promise<void> => vos.shareTiers(sharesTiers && vos.query().nvme.totalBytes > 0 && isOneFileSystem(place));
+    share().catch((error: unknown) => log.warn(`${this.name} cannot store the property tier_split: ${String(error)}`));
   }
 
   /** Ends what goes on in it and closes it, whatever fails of that; throws the first error then. */
@@ -207,6 +252,14 @@ export class TargetShard {
       await open.child.vos.close();
     };
     await runAll([...host.hooks.stop.map((hook) => () => hook(pool)), close]);
+  }
+
+  private onEvent(event: UmemEvent): void {
+    if (event.type === 'corrupt') this.corrupted(event.error);
+    // Corruption fails the index too, and has its own event. Reopening does not make room.
+    if (event.type !== 'failed' || isDaosError(event.error.cause, 'CSUM') || event.error.der === 'NOSPACE') return;
+    this.hasFailed = true;
+    for (const hook of this.host.hooks.failed) hook(this.pool, event.error);
   }
 
   private corrupted(damage: DaosError): void {
@@ -236,7 +289,10 @@ export class TargetShard {
             : Number(hlcToUnixNs(this.lease.horizon) / 1_000_000_000n),
         timestamps,
         checkpoint: this.props.checkpoint,
-        onEvent: (event) => (event.type === 'corrupt' ? this.corrupted(event.error) : count(event)),
+        onEvent: (event) => {
+          count(event);
+          this.onEvent(event);
+        },
         onLogWrite: logWriteMetrics(pool, target),
         gcTurns: () => sched.request({ type: ReqType.GC, pool }),
         onGcSlice: gcMetrics(pool, target),
@@ -266,19 +322,21 @@ function childOf(shard: TargetShard, parts: Pick<DsPoolChild, 'uuid' | 'vos' | '
   };
 }
 
-function applyProps(vos: VosPool, props: PoolTargetProps): void {
-  vos.setCheckpointPolicy(props.checkpoint);
-  vos.ctl({ op: 'setSpaceRebuild', percent: props.rebuildReservePercent });
-  vos.ctl({ op: 'setDataThreshold', bytes: props.dataThresholdBytes });
+function isOneFileSystem({ dir, dataPath }: ShardPlace): boolean {
+  return dataPath === undefined || statSync(dir).dev === statSync(dataPath).dev;
 }
 
 /** The tiers of a shard as clients can fill them: without the rebuild reserve. */
-export function clientTiers({ scm, nvme }: VosPoolInfo): readonly SchedTierSpace[] {
-  return [scm, nvme].map(({ totalBytes, freeBytes, systemBytes, rebuildBytes }) => ({
+export function clientTiers({ scm, nvme, sharedRoom }: VosPoolInfo): readonly SchedTierSpace[] {
+  const tiers = [scm, nvme].map(({ totalBytes, freeBytes, systemBytes, rebuildBytes }) => ({
     totalBytes: totalBytes - rebuildBytes,
     freeBytes: Math.max(0, freeBytes - rebuildBytes),
     systemBytes,
   }));
+  if (!sharedRoom) return tiers;
+  // The index is full only when the data file is, so the two count as one.
+  const totalBytes = tiers.reduce((sum, tier) => sum + tier.totalBytes, 0);
+  return [{ totalBytes, freeBytes: sharedRoom.nvme + nvme.systemBytes, systemBytes: nvme.systemBytes }];
 }
 
 /** Runs one step after the other to the last, whatever fails, and throws the first error; others are logged. */

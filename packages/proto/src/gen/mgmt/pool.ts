@@ -36,6 +36,8 @@ export interface PoolCreateReq {
   ranks: number[];
   tierBytes: bigint[];
   memRatio: number;
+  /** Not in DAOS: the administrator has left the split between the tiers open. Default: true for a total size with the ratio 6%. */
+  shareTiers?: boolean | undefined;
 }
 
 export interface PoolCreateResp {
@@ -407,6 +409,7 @@ function createBasePoolCreateReq(): PoolCreateReq {
     ranks: [],
     tierBytes: [],
     memRatio: 0,
+    shareTiers: undefined,
   };
 }
 
@@ -475,6 +478,9 @@ export const PoolCreateReq: MessageFns<PoolCreateReq> = {
     }
     if (message.memRatio !== 0) {
       writer.uint32(117).float(message.memRatio);
+    }
+    if (message.shareTiers !== undefined) {
+      writer.uint32(800).bool(message.shareTiers);
     }
     return writer;
   },
@@ -644,6 +650,14 @@ export const PoolCreateReq: MessageFns<PoolCreateReq> = {
             message.memRatio = reader.float();
             continue;
           }
+          case 100: {
+            if (tag !== 800) {
+              break;
+            }
+
+            message.shareTiers = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -677,6 +691,7 @@ export const PoolCreateReq: MessageFns<PoolCreateReq> = {
     message.ranks = object.ranks?.map((e) => e) || [];
     message.tierBytes = object.tierBytes?.map((e) => BigInt(e)) || [];
     message.memRatio = object.memRatio ?? 0;
+    message.shareTiers = object.shareTiers ?? undefined;
     return message;
   },
 };

@@ -57,6 +57,8 @@ export interface ListPoolsResp_Pool {
 export interface MsHealthResp {
   replicas: number;
   down: string[];
+  /** Of the server that replies. */
+  certificateWarnings: string[];
 }
 
 function createBaseNotifyReadyReq(): NotifyReadyReq {
@@ -727,7 +729,7 @@ export const ListPoolsResp_Pool: MessageFns<ListPoolsResp_Pool> = {
 };
 
 function createBaseMsHealthResp(): MsHealthResp {
-  return { replicas: 0, down: [] };
+  return { replicas: 0, down: [], certificateWarnings: [] };
 }
 
 export const MsHealthResp: MessageFns<MsHealthResp> = {
@@ -737,6 +739,9 @@ export const MsHealthResp: MessageFns<MsHealthResp> = {
     }
     for (const v of message.down) {
       writer.uint32(18).string(v!);
+    }
+    for (const v of message.certificateWarnings) {
+      writer.uint32(26).string(v!);
     }
     return writer;
   },
@@ -770,6 +775,14 @@ export const MsHealthResp: MessageFns<MsHealthResp> = {
             message.down.push(reader.string());
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.certificateWarnings.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -789,6 +802,7 @@ export const MsHealthResp: MessageFns<MsHealthResp> = {
     const message = createBaseMsHealthResp();
     message.replicas = object.replicas ?? 0;
     message.down = object.down?.map((e) => e) || [];
+    message.certificateWarnings = object.certificateWarnings?.map((e) => e) || [];
     return message;
   },
 };

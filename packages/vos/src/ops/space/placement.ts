@@ -1,9 +1,10 @@
 import { DaosError, IodType, type Iod } from '@daos/common';
-import type { VeaReservation } from '@daos/vea';
+import { VEA_BLOCK_BYTES, type VeaReservation } from '@daos/vea';
 
 import { EMPTY } from '../../layout/bytes.js';
+import { TierFullError } from '../../tier.js';
 import type { VosUpdate } from '../../types.js';
-import type { DataPart, DataStore } from '../../value/data_store.js';
+import { blocksFor, type DataPart, type DataStore } from '../../value/data_store.js';
 import { PIECES_MAX, type DataPiece, type ValueRecord } from '../../value/value_record.js';
 
 /** A larger single value is stored in pieces of this size, which need not lie together. */
@@ -110,7 +111,10 @@ export class Placement {
   }
 }
 
-/** Sets space aside for a value; what is to be written there is added to `reserved` and `parts`. DER_NOSPACE, DER_REC2BIG. */
+/**
+ * Sets space aside for a value; what is to be written there is added to `reserved` and `parts`. Where free space is fragmented, the pieces
+ * get smaller until they fit. DER_NOSPACE, DER_REC2BIG.
+ */
 export function reserveValue(
   data: DataStore,
   bytes: Uint8Array,
@@ -118,12 +122,22 @@ export function reserveValue(
   reserved: VeaReservation[],
   parts: Uint8Array[],
 ): readonly PlacedPiece[] {
-  const pieceBytes = isSingle && bytes.length > GANG_PIECE_BYTES ? GANG_PIECE_BYTES : bytes.length;
+  let pieceBytes = isSingle && bytes.length > GANG_PIECE_BYTES ? GANG_PIECE_BYTES : bytes.length;
   if (bytes.length > pieceBytes * PIECES_MAX) throw new DaosError('REC2BIG', `single value of ${bytes.length} bytes is too large`);
   const pieces: PlacedPiece[] = [];
-  for (let at = 0; at < bytes.length; at += pieceBytes) {
+  for (let at = 0; at < bytes.length;) {
     const part = bytes.subarray(at, at + pieceBytes);
-    const reservation = data.reserve(part.length);
+    let reservation: VeaReservation;
+    try {
+      reservation = data.reserve(part.length);
+    } catch (error) {
+      pieceBytes = Math.ceil(blocksFor(part.length) / 2) * VEA_BLOCK_BYTES;
+      const left = bytes.length - at;
+      const canSplit = pieceBytes < part.length && left <= (PIECES_MAX - pieces.length) * pieceBytes && data.hasRoomFor(left);
+      if (error instanceof TierFullError && canSplit) continue;
+      throw error;
+    }
+    at += part.length;
     reserved.push(reservation);
     parts.push(part);
     pieces.push({ reservation, bytes: part.length });

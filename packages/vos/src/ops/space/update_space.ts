@@ -26,6 +26,7 @@ export class UpdateSpace {
    */
   check(request: UpdateValues): number {
     const { data, space } = this.store;
+    space.steerValues();
     let indexBytes = SPACE_PER_UPDATE_BYTES + request.dkey.length;
     let fileBytes = 0;
     for (let i = 0; i < request.iods.length; i++) {

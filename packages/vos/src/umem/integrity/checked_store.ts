@@ -1,7 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { DaosError, isDaosError } from '@daos/common';
-import { getLogger } from '@daos/gurt';
 
 import { EMPTY, compareBytes, viewOf } from '../../layout/bytes.js';
 import type { LmdbStore, StoreKey, StoreSpan } from '../lmdb_store.js';
@@ -69,7 +68,7 @@ export class CheckedStore implements LmdbStore {
     this.rows = this.newRows();
   }
 
-  /** Starts the first verification. `onDamage` is called once: now, or from within the read that finds a corruption. */
+  /** Starts the first verification. `onDamage` gets the first DER_CSUM, now or from within the read that finds it, and DER_NVME_IO if LMDB fails the verification. */
   watch(onDamage: (error: DaosError) => void): void {
     this.onDamage = onDamage;
     // Lookups during the replay of the log are no reason to delay the first requests.
@@ -208,7 +207,8 @@ export class CheckedStore implements LmdbStore {
       for await (const count of this.verify()) if (count >= SLICE_ROWS) await sleep(SLICE_PAUSE_MS, undefined, { ref: false });
     };
     run().catch((error: unknown) => {
-      if (!this.isClosed && !isDaosError(error, 'CSUM')) getLogger('vos').error(`cannot verify the index ${this.path}: ${String(error)}`);
+      if (this.isClosed || isDaosError(error, 'CSUM')) return;
+      this.onDamage?.(new DaosError('NVME_IO', `cannot read the index ${this.path}: ${String(error)}`, { cause: error }));
     });
   }
 
