@@ -79,10 +79,20 @@ const ELSEWHERE: readonly (readonly [RegExp, string])[] = [[/^tar -C \//, 'anoth
     const begin = printed('systemctl enable --now daos_server');
     const small =
       "sed -i 's/targets: 8/targets: 1/; s/scm_size: 32/scm_size: 1/; s/bdev_size: 512/bdev_size: 2/' /etc/daos/daos_server.yml";
+    // Neither disk could hold both tiers. One tier is a mount point below a directory of root, the other a link to one.
+    const disk = (name: string, size: string): string =>
+      `mkdir /mnt/${name} && mkfs.ext4 -q /${name}.img ${size} && mount -o loop /${name}.img /mnt/${name} && chown daos_server: /mnt/${name}`;
+    const twoDisks = [
+      disk('fast', '1400M'),
+      disk('large', '2600M'),
+      'ln -s large /mnt/data',
+      "sed -i 's,/var/lib/daos_server/scm,/mnt/fast,; s,/var/lib/daos_server/nvme,/mnt/data,' /etc/daos/daos_server.yml",
+    ];
     await Promise.all(
-      SERVERS.map((server) =>
-        ok(server, `${keep('daosCA.crt server.crt server.key clients', 'daos_server')} && ${configure} && ${small} && ${begin}`),
-      ),
+      SERVERS.map((server) => {
+        const steps = [keep('daosCA.crt server.crt server.key clients', 'daos_server'), configure, small];
+        return ok(server, [...steps, ...(server === 'storage1' ? twoDisks : []), begin].join(' && '));
+      }),
     );
     const files = await printedBlocks('docs/operations/deployment.md', 'yaml');
     for (const [name, key] of Object.entries({ 'daos_control.yml': 'hostlist:', 'daos_agent.yml': 'access_points:' })) {

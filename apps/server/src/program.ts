@@ -55,6 +55,8 @@ const start: CliVerb = {
   },
 };
 
+const CERT_DIR: CliOption = { flags: '--dir <path>', description: 'the directory that `cert generate` created (default: /etc/daos/certs)' };
+
 const cert: CliGroup = {
   name: 'cert',
   description: 'manage the certificates of a system',
@@ -64,6 +66,18 @@ const cert: CliGroup = {
       description: 'generate a certificate authority and certificates for servers, agents and administrators',
       options: [{ flags: '--dir <path>', description: 'output directory (default: /etc/daos/certs)' }],
       run: async (context) => (await import('./certificates.js')).runCertGenerate(context),
+    },
+    {
+      name: 'renew',
+      description: 'issue all certificates again under the same authority, valid for three years; nothing has to restart',
+      options: [CERT_DIR],
+      run: async (context) => (await import('./certificates.js')).runCertRenew(context),
+    },
+    {
+      name: 'rotate',
+      description: 'replace the authority and all keys in three steps; distribute the files after each',
+      options: [CERT_DIR, { flags: '--step <step>', description: 'trust, then switch, then retire', required: true }],
+      run: async (context) => (await import('./certificates.js')).runCertRotate(context),
     },
   ],
 };

@@ -2,7 +2,16 @@ import { mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 
-import { DAOS_VERSION, ControlClient, GrpcTransport, loadGrpc, versionedSystemName, type ControlLog } from '@daos/control';
+import {
+  DAOS_VERSION,
+  ControlClient,
+  GrpcTransport,
+  expiryMetrics,
+  loadGrpc,
+  logExpiry,
+  versionedSystemName,
+  type ControlLog,
+} from '@daos/control';
 import { MetricsEndpoint } from '@daos/control/metrics_endpoint';
 import { isDaosError } from '@daos/common';
 import { DrpcModule, DrpcServer, drpcCall } from '@daos/drpc';
@@ -13,6 +22,7 @@ import { StorageFormatReq } from '@daos/proto/ctl/storage';
 import { MgmtSvcService } from '@daos/proto/mgmt/mgmt';
 import { RaftTransportService } from '@daos/proto/raft/transport';
 import { FabricSecretReq, FabricSecretResp, JoinReq, JoinResp_State } from '@daos/proto/mgmt/svc';
+import { SystemQueryReq, SystemQueryResp, type SystemMember } from '@daos/proto/mgmt/system';
 import { ClusterEventReq, ClusterEventResp } from '@daos/proto/shared/event';
 import type { NotifyReadyReq } from '@daos/proto/srv/srv';
 
@@ -30,11 +40,12 @@ import { storageReports } from './events/storage_reports.js';
 import { LocalCallers } from './grpc/local_caller.js';
 import { ServerHosts } from './grpc/server_hosts.js';
 import { setCoreDumpFilter } from './harness/core_dump.js';
-import { loadServerCredentials } from './grpc/server_credentials.js';
+import { loadServerCredentials, serverCertificates } from './grpc/server_credentials.js';
 import { ctlHandlers, mgmtHandlers, raftHandlers } from './grpc/services.js';
 import { parseVersion } from './grpc/version_check.js';
 import { EngineClient } from './harness/engine_client.js';
 import { planResources } from './harness/engine_resources.js';
+import { ExclusionWatch } from './harness/exclusion_watch.js';
 import { Harness } from './harness/harness.js';
 import type { EngineInstance, FabricSecret, InstanceHooks, JoinOutcome } from './harness/instance.js';
 import type { Superblock } from './harness/superblock.js';
@@ -58,8 +69,10 @@ const SOCKET_PATH_BYTES_MAX = 107;
 const GRPC_CLOSE_GRACE_MS = 2_000;
 const EVENT_TIMEOUT_MS = 60_000;
 const SECRET_TIMEOUT_MS = 10_000;
+const QUERY_TIMEOUT_MS = 10_000;
 
 const FABRIC_SECRET = unaryMethod('/mgmt.MgmtSvc/FabricSecret', FabricSecretReq, FabricSecretResp);
+const SYSTEM_QUERY = unaryMethod('/mgmt.MgmtSvc/SystemQuery', SystemQueryReq, SystemQueryResp);
 const CLUSTER_EVENT = unaryMethod('/mgmt.MgmtSvc/ClusterEvent', ClusterEventReq, ClusterEventResp);
 
 export interface ServerOptions {
@@ -86,10 +99,11 @@ export class DaosServer {
   private readonly context: ServerContext;
   private readonly supervisor: Supervisor;
   private readonly storageWatch: StorageWatch;
+  private readonly exclusionWatch: ExclusionWatch;
+  private readonly stopping = new AbortController();
   private port: ControlPort | undefined;
   private drpc: DrpcServer | undefined;
   private telemetry: MetricsEndpoint | undefined;
-  private isStopping = false;
 
   private constructor(
     private readonly config: ServerConfig,
@@ -140,6 +154,7 @@ export class DaosServer {
       forward: (message, timeoutMs = EVENT_TIMEOUT_MS) => this.client.callMs('ClusterEventReq', CLUSTER_EVENT, message, { timeoutMs }),
     });
     this.storageWatch = new StorageWatch(() => this.harness.instances.map(watched), storageReports(this.events));
+    this.exclusionWatch = new ExclusionWatch(this.harness.instances, (ranks) => this.members(ranks), log);
     const hosts = new HostCaller(own.address, this.ranks(), this.transport);
     this.context = {
       config,
@@ -177,7 +192,7 @@ export class DaosServer {
     for (const notice of config.notices) log.notice(notice);
     setCoreDumpFilter(config.coreDumpFilter, log);
     const grpc = await loadGrpc();
-    const credentials = loadServerCredentials(grpc, config.transport);
+    const credentials = loadServerCredentials(grpc, config.transport, log, this.stopping.signal);
     const self = parseVersion(DAOS_VERSION);
     if (!self) throw new Error(`own version "${DAOS_VERSION}" is not a version`);
     const port = new ControlPort(grpc, {
@@ -203,15 +218,18 @@ export class DaosServer {
     for (const instance of this.harness.instances) this.supervisor.started(instance);
     this.harness.start();
     this.storageWatch.start();
+    this.exclusionWatch.start();
+    logExpiry(() => serverCertificates(config.transport), log, this.stopping.signal);
   }
 
   /** Ends engines in order, then the services. Safe to call more than once. */
   async stop(): Promise<void> {
-    if (this.isStopping) return;
-    this.isStopping = true;
+    if (this.stopping.signal.aborted) return;
+    this.stopping.abort();
     this.log.info(`DAOS Control Server (pid ${process.pid}) shutting down`);
     this.supervisor.stop();
     this.storageWatch.stop();
+    void this.exclusionWatch.stop();
     this.ms.yieldToOthers('daos_server is shutting down');
     // Administrators first: nobody may change the system while it goes down. Engines may still ask (dRPC).
     const closed = this.port?.close(GRPC_CLOSE_GRACE_MS);
@@ -224,6 +242,12 @@ export class DaosServer {
     await this.ms.close();
     this.transport.close();
     this.lock.release();
+  }
+
+  private async members(ranks: readonly number[]): Promise<SystemMember[]> {
+    const request = SystemQueryReq.fromPartial({ sys: versionedSystemName(this.config.systemName), ranks: ranks.join() });
+    const limits = { timeoutMs: QUERY_TIMEOUT_MS, signal: this.stopping.signal };
+    return (await this.client.callMs('SystemQueryReq', SYSTEM_QUERY, request, limits)).members;
   }
 
   private ranks() {
@@ -254,7 +278,11 @@ export class DaosServer {
   private async listenTelemetry(): Promise<void> {
     const { config, harness, log } = this;
     if (config.telemetryPort === 0) return;
-    const scraper = new EngineScraper({ instances: harness.instances, log });
+    const scraper = new EngineScraper({
+      instances: harness.instances,
+      log,
+      own: () => expiryMetrics(serverCertificates(config.transport)),
+    });
     try {
       const readiness = () => readinessProblems(this.context, this.client);
       this.telemetry = await MetricsEndpoint.listen(config.listenHost, config.telemetryPort, () => scraper.text(), readiness);

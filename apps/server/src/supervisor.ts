@@ -89,7 +89,7 @@ export class Supervisor {
     const fields = { rank: exit.rank, incarnation: BigInt(exit.incarnation) };
     const text = `DAOS engine ${instance.index} exited unexpectedly: ${exit.reason}`;
     events.publish(rasEvent(RasId.ENGINE_DIED, RasType.STATE_CHANGE, RasSeverity.ERROR, text, fields));
-    if (autoRestart) this.considerRestart(instance, exit.rank, exit.wasReady);
+    if (autoRestart) this.considerRestart(instance, exit.rank, exit.wasReady || exit.willVerify === true);
   }
 
   private get isOnlyReplica(): boolean {

@@ -13,6 +13,7 @@ export const USER = { machineName: 'client', user: 'alice@', group: 'team@', gro
 const NOTHING = new Uint8Array(0);
 const RETRY_MS = 500;
 const CALL_TIMEOUT_MS = 60_000;
+const EXCLUSION_WATCH_MS = 30_000;
 const REPLICAS_UPDATED = 10;
 const RANK_DEAD = 17;
 
@@ -42,6 +43,7 @@ export class ControlPlane {
     private readonly serverCount: number,
   ) {
     this.spreadGroup();
+    this.endExcluded();
   }
 
   /** What replaces the sockets of `@daos/drpc` in a thread. */
@@ -148,6 +150,15 @@ export class ControlPlane {
 
   private group(mapVersion: number): GroupUpdateReq {
     return { mapVersion, engines: [...this.members.values()] };
+  }
+
+  /** Each server ends its engine if the system has excluded it. */
+  private endExcluded(): void {
+    this.simulation.after(EXCLUSION_WATCH_MS, () => this.endExcluded());
+    for (const rank of this.readyRanks()) {
+      const host = this.running(rank)?.thread.host;
+      if (host && !this.members.has(rank) && this.hasQuorum(host.process)) host.exitSoon();
+    }
   }
 
   /** The leader hands each new group map to one engine, which distributes it. */

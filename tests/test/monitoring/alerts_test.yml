@@ -218,3 +218,16 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, pool: bad}
             exp_annotations: {summary: 'Clients give up requests. Run: dmg pool query bad'}
+
+  - name: a certificate that expires in 29 days, and one in 31
+    interval: 1m
+    input_series:
+      - {series: 'engine_certificate_expires_at{instance="a", file="server.crt"}', values: 2505600x5}
+      - {series: 'engine_certificate_expires_at{instance="a", file="daosCA.crt"}', values: 99999999x5}
+      - {series: 'engine_certificate_expires_at{instance="b", file="server.crt"}', values: 2678400x5}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: DaosCertificateExpiring
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations: {summary: 'A certificate of a expires within 30 days. Run: daos_server cert renew'}

@@ -1,12 +1,14 @@
 import { execFile } from 'node:child_process';
-import { readFileSync } from 'node:fs';
-import { appendFile, writeFile } from 'node:fs/promises';
+import { mkdtempSync, readFileSync } from 'node:fs';
+import { appendFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 
 import { metricsList } from '@daos/control';
 import { findFreePorts, pollUntil } from '@daos/gurt';
 import { until } from '@daos/gurt/testing';
+import { generateCertificates } from '@daos/security/certificates';
 import { parse } from 'yaml';
 
 import { TempSystem, WORKSPACE } from '../../src/index.js';
@@ -28,12 +30,14 @@ const dashboard = JSON.parse(readFileSync(join(SHIPPED, 'daos_dashboard.json'), 
 const panelQueries = dashboard.panels.flatMap(({ targets = [] }) => targets.map(({ expr }) => expr));
 
 describe('the alert rules and the dashboard', () => {
+  const certificates = mkdtempSync(join(tmpdir(), 'daos-certs-'));
   let temp: TempSystem;
 
   beforeAll(async () => {
-    temp = await TempSystem.start({ targets: 1 });
+    await generateCertificates(certificates, { keyBits: 2048 });
+    temp = await TempSystem.start({ targets: 1, certificates });
   });
-  afterAll(() => temp.remove());
+  afterAll(() => temp.remove().finally(() => rm(certificates, { recursive: true })));
 
   itWith('promtool')('fire in the cases of alerts_test.yml, which has one for each alert', async () => {
     expect((await run('promtool', ['test', 'rules', CASES])).stdout).toMatch(/SUCCESS/);
@@ -64,6 +68,7 @@ describe('the alert rules and the dashboard', () => {
       const exported = new Map((await metricsList({ host: '127.0.0.1', port })).map(({ name, metrics }) => [name, metrics[0]?.labels]));
       return named.filter((name) => {
         const labels = exported.get(name);
+        if (name.startsWith('engine_certificate_')) return labels?.['file'] === undefined;
         return labels?.['rank'] === undefined || name.startsWith('engine_pool_') !== 'pool' in labels;
       });
     };

@@ -3,6 +3,7 @@ import {
   faultDuplicateLogFile,
   faultDuplicateMount,
   faultHelperCounts,
+  faultInsufficient,
   faultOverlappingDevices,
   faultScmClassDiffers,
   faultTargetCounts,
@@ -15,6 +16,9 @@ export function checkEnginesTogether(engines: readonly EngineConfig[]): void {
   if (!first) return;
   for (const [index, engine] of engines.entries()) {
     for (const seen of engines.slice(0, index)) checkPair(engine, seen);
+    if (engines.some(({ data }) => data?.devices.includes(engine.scm.mount))) {
+      throw faultInsufficient(`${engine.scm.mount} is both scm_mount and in bdev_list: each tier needs a directory of its own`);
+    }
     if (engine.scm.storageClass !== first.scm.storageClass) throw faultScmClassDiffers(index);
     if (engine.targets !== first.targets) throw faultTargetCounts(index, engine.targets, first.targets);
     if (engine.helpers !== first.helpers) throw faultHelperCounts(index, engine.helpers, first.helpers);

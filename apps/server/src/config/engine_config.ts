@@ -1,5 +1,7 @@
 import { resolve } from 'node:path';
 
+import { ENGINE_TARGETS_MAX } from '@daos/common';
+
 import { faultInsufficient, faultMixedDevices, faultMultiTierNoRoles, faultNoScmTier, faultRamdiskTooSmall } from './config_faults.js';
 import { checkLogMask } from './log_mask.js';
 import type { EngineSection, ServerFile, StorageTier } from './schema.js';
@@ -62,6 +64,7 @@ export function completeEngine(file: ServerFile, section: EngineSection, index: 
   if (fabricPort < 0) throw bad('fabric_iface_port cannot be negative');
   if (section.targets < 0) throw bad('target count must not be negative');
   if (section.targets === 0) throw bad('target count must be nonzero');
+  if (section.targets > ENGINE_TARGETS_MAX) throw bad(`targets is ${section.targets}, but an engine has at most ${ENGINE_TARGETS_MAX}`);
   if (fabricPort + SYSTEM_TAGS + section.targets > 65_536) {
     throw bad(`fabric_iface_port ${fabricPort} leaves no ports for ${section.targets} targets`);
   }

@@ -54,7 +54,7 @@ async function formatInstance(
       };
     }
     // Before anything is given up: a system whose format is refused goes on.
-    await storage.checkFormattable();
+    await storage.checkFormattable(reformat || replace);
     await becomeFormattable(context, instance);
     const started = performance.now();
     context.log.info(`Instance ${instance.index}: starting format of SCM (${instance.config.scm.storageClass}:${storage.mount})`);

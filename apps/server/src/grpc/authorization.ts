@@ -54,7 +54,8 @@ const ALLOWED: Readonly<Record<string, readonly Component[] | undefined>> = {
   '/mgmt.MgmtSvc/ListPools': ADMIN_SERVER,
   '/mgmt.MgmtSvc/ListContainers': ADMIN,
   '/mgmt.MgmtSvc/ContSetOwner': ADMIN,
-  '/mgmt.MgmtSvc/SystemQuery': ADMIN,
+  // A server watches for the exclusion of its ranks.
+  '/mgmt.MgmtSvc/SystemQuery': ADMIN_SERVER,
   '/mgmt.MgmtSvc/SystemStop': ADMIN,
   '/mgmt.MgmtSvc/SystemStart': ADMIN,
   '/mgmt.MgmtSvc/SystemExclude': ADMIN,

@@ -1,9 +1,10 @@
-import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { readFileSync, statSync } from 'node:fs';
+import { createPrivateKey, type KeyObject, type X509Certificate } from 'node:crypto';
+import { statSync } from 'node:fs';
+import { join } from 'node:path';
 
-import type { ServerCredentials } from '@grpc/grpc-js';
-import { Fault } from '@daos/control';
-import { keyModeMax } from '@daos/gurt';
+import type { ServerCredentials, experimental } from '@grpc/grpc-js';
+import { Fault, certificateExpiries, type CertificateExpiry, type ControlLog } from '@daos/control';
+import { Reloading, keyModeMax, pemCertificates, readPem } from '@daos/gurt';
 
 import type { TransportSection } from '../config/schema.js';
 
@@ -11,25 +12,70 @@ type Grpc = typeof import('@grpc/grpc-js');
 
 const CERT_MODE_MAX = 0o664;
 const GUIDE = "generate certificates with 'daos_server cert generate' and set their paths in transport_config, or set allow_insecure: true";
+const RENEW = "renew the certificates with 'daos_server cert renew', and copy them to this host";
+const RELOAD_MS = 1000;
 
-/** Credentials of the control port: mutual TLS, or none when the configuration allows that. Faults 901-903. */
-export function loadServerCredentials(grpc: Grpc, transport: TransportSection): ServerCredentials {
+type Pems = experimental.CaCertificateUpdate & experimental.IdentityCertificateUpdate;
+
+/**
+ * Credentials of the control port: mutual TLS, or none when the configuration allows that. They follow their files until the signal
+ * aborts. Faults 901-903.
+ */
+export function loadServerCredentials(
+  grpc: Grpc,
+  transport: TransportSection,
+  log: Pick<ControlLog, 'error' | 'notice'>,
+  signal: AbortSignal,
+): ServerCredentials {
   if (transport.allow_insecure) return grpc.ServerCredentials.createInsecure();
-  const ca = readPem(transport.ca_cert, 'cert');
-  const cert = readPem(transport.cert, 'cert');
-  const key = readPem(transport.key, 'key');
-  checkCertificate(transport.ca_cert, ca);
-  checkCertificate(transport.cert, cert);
-  try {
-    createPrivateKey(key);
-  } catch (cause) {
-    throw invalid(transport.key, 'it is not a private key', cause);
-  }
+  const paths = [transport.ca_cert, transport.cert, transport.key];
+  const pems = new Reloading(
+    paths,
+    () => loadPems(transport),
+    (text) => log.error(text),
+  );
   requireFolder(transport.client_cert_dir);
-  return grpc.ServerCredentials.createSsl(ca, [{ private_key: key, cert_chain: cert }], true);
+  const listeners = new Set<(update: Pems) => void>();
+  const reload = pems.follow((update) => {
+    log.notice('the certificates were reloaded');
+    for (const listener of listeners) listener(update);
+  });
+  const timer = setInterval(reload, RELOAD_MS).unref();
+  signal.addEventListener('abort', () => clearInterval(timer), { once: true });
+  const add = (listener: (update: Pems) => void): void => {
+    listeners.add(listener);
+    // The library is not ready for an update before this call has returned.
+    process.nextTick(() => listener(pems.current));
+  };
+  const remove = (listener: (update: Pems) => void): void => void listeners.delete(listener);
+  const provider: experimental.CertificateProvider = {
+    addCaCertificateListener: add,
+    addIdentityCertificateListener: add,
+    removeCaCertificateListener: remove,
+    removeIdentityCertificateListener: remove,
+  };
+  return grpc.experimental.createCertificateProviderServerCredentials(provider, provider, true);
 }
 
-function readPem(path: string, what: 'cert' | 'key'): Buffer {
+/** When the certificates of this server expire, and its copies of those of agents and administrators. */
+export function serverCertificates(transport: TransportSection): CertificateExpiry[] {
+  if (transport.allow_insecure) return [];
+  const copies = ['agent.crt', 'admin.crt'].map((name) => join(transport.client_cert_dir, name));
+  return certificateExpiries(transport.cert, [transport.ca_cert, ...copies]);
+}
+
+function loadPems(transport: TransportSection): Pems {
+  const caCertificate = readChecked(transport.ca_cert, 'cert');
+  const certificate = readChecked(transport.cert, 'cert');
+  const privateKey = readChecked(transport.key, 'key');
+  checkValidity(transport.ca_cert, certificatesOf(transport.ca_cert, caCertificate));
+  const [own] = certificatesOf(transport.cert, certificate);
+  checkValidity(transport.cert, [own]);
+  if (!own.checkPrivateKey(keyOf(transport.key, privateKey))) throw invalid(transport.key, `it is not the key of ${transport.cert}`);
+  return { caCertificate, certificate, privateKey };
+}
+
+function readChecked(path: string, what: 'cert' | 'key'): Buffer {
   const stat = statSync(path, { throwIfNoEntry: false });
   if (!stat) {
     throw new Fault({
@@ -50,7 +96,7 @@ function readPem(path: string, what: 'cert' | 'key'): Buffer {
     });
   }
   try {
-    return readFileSync(path);
+    return readPem(path);
   } catch (cause) {
     throw new Fault(
       {
@@ -64,30 +110,35 @@ function readPem(path: string, what: 'cert' | 'key'): Buffer {
   }
 }
 
-function checkCertificate(path: string, pem: Buffer): void {
-  let certificate: X509Certificate;
+function certificatesOf(path: string, pem: Buffer): [X509Certificate, ...X509Certificate[]] {
   try {
-    certificate = new X509Certificate(pem);
+    const [first, ...rest] = pemCertificates(pem);
+    if (first) return [first, ...rest];
   } catch (cause) {
     throw invalid(path, 'it is not a certificate', cause);
   }
-  const now = Date.now();
-  if (now > Date.parse(certificate.validTo)) throw invalid(path, `it expired on ${certificate.validTo}`);
-  if (now < Date.parse(certificate.validFrom)) {
-    throw invalid(path, `it is not valid before ${certificate.validFrom}`);
+  throw invalid(path, 'it is not a certificate');
+}
+
+function keyOf(path: string, pem: Buffer): KeyObject {
+  try {
+    return createPrivateKey(pem);
+  } catch (cause) {
+    throw invalid(path, 'it is not a private key', cause);
   }
 }
 
-function invalid(path: string, why: string, cause?: unknown): Fault {
-  return new Fault(
-    {
-      domain: 'security',
-      code: 903,
-      description: `certificate file ${path} is not valid: ${why}`,
-      resolution: GUIDE,
-    },
-    { cause },
-  );
+/** One valid certificate is enough. */
+function checkValidity(path: string, certificates: readonly [X509Certificate, ...X509Certificate[]]): void {
+  const now = Date.now();
+  if (certificates.some(({ validFrom, validTo }) => Date.parse(validFrom) <= now && now <= Date.parse(validTo))) return;
+  const [{ validFrom, validTo }] = certificates;
+  if (now > Date.parse(validTo)) throw invalid(path, `it expired on ${validTo}`, undefined, RENEW);
+  throw invalid(path, `it is not valid before ${validFrom}`);
+}
+
+function invalid(path: string, why: string, cause?: unknown, resolution = GUIDE): Fault {
+  return new Fault({ domain: 'security', code: 903, description: `certificate file ${path} is not valid: ${why}`, resolution }, { cause });
 }
 
 function requireFolder(path: string): void {

@@ -1,4 +1,4 @@
-import { DaosError, uuidGenerate } from '@daos/common';
+import { DaosError, VERIFY_PAGES, uuidGenerate } from '@daos/common';
 import { isFault, type ControlLog } from '@daos/control';
 import { assert, errorMessage, syncFolder } from '@daos/gurt';
 import type { NotifyReadyReq } from '@daos/proto/srv/srv';
@@ -19,6 +19,9 @@ const NOTIFY_READY_TIMEOUT_MS = 120_000;
 const TAKE_OVER_TIMEOUT_MS = 10_000;
 /** After an upgrade, the leader is asked so often whether all engines can prove that they are some. */
 const SECRET_PAUSE_MS = 10_000;
+
+/** How LMDB ends a process that reads a corrupt page. */
+const CRASH_SIGNALS: readonly (string | null)[] = ['SIGSEGV', 'SIGBUS', 'SIGABRT'];
 
 /** What the management service made of an engine's request to join. */
 export interface JoinOutcome {
@@ -43,6 +46,8 @@ function needsSecret({ fabricSecret, isProofOptional }: FabricSecret): boolean {
 export interface InstanceExit {
   /** It had said that it was ready. */
   readonly wasReady: boolean;
+  /** It has crashed, and the next start verifies its files for the first time, so that one may succeed. */
+  readonly willVerify?: boolean;
   /** Its end was asked for. */
   readonly commanded: boolean;
   readonly reason: string;
@@ -93,6 +98,8 @@ export class EngineInstance {
   private superblockWrite: Promise<void> | undefined;
   private startAgain = false;
   private checkMode = false;
+  /** The last process has crashed. */
+  private verifiesPages = false;
   private stopping = new AbortController();
   private readonly stateWaiters = new Set<() => void>();
   /** Text of the last failure; empty while all is well. */
@@ -169,6 +176,12 @@ export class EngineInstance {
     }
   }
 
+  /** Kills the engine. Unlike after `stop`, that counts as a failure, so it is restarted. */
+  abort(reason: string): void {
+    this.options.log.error(`${reason}; terminating engine ${this.index}`);
+    this.process?.kill('SIGKILL');
+  }
+
   /** The engine said that its network is up. DER_INVAL when nobody waits for that. */
   notifyReady(notify: NotifyReadyReq): void {
     if (this.currentState !== 'Starting' || !this.process) {
@@ -242,12 +255,15 @@ export class EngineInstance {
       if (this.replaces) await this.storage.invalidate();
       this.replaces = false;
     }
-    this.finish(wasReady, signal.aborted, reason);
+    const hasCrashed = CRASH_SIGNALS.includes((await this.process?.exited)?.signal ?? null);
+    const willVerify = hasCrashed && !this.verifiesPages;
+    this.verifiesPages = hasCrashed || (this.verifiesPages && !wasReady);
+    this.finish({ wasReady, willVerify }, signal.aborted, reason);
   }
 
-  private finish(wasReady: boolean, commanded: boolean, reason: string): void {
+  private finish(facts: Pick<InstanceExit, 'wasReady' | 'willVerify'>, commanded: boolean, reason: string): void {
     const exit = {
-      wasReady,
+      ...facts,
       commanded,
       reason,
       rank: this.rank,
@@ -270,6 +286,8 @@ export class EngineInstance {
     await abortable(clearStaleEngine(this.storage.mount, log), signal);
     const need = this.storage.formatNeed();
     if (need !== 'none') {
+      const orphaned = await this.storage.orphanedData();
+      if (orphaned) log.error(`${orphaned.description}: ${orphaned.resolution}`);
       this.move('formatRequired');
       log.info(`${need} format required on instance ${this.index}`);
       hooks.formatRequired(this, need);
@@ -346,6 +364,7 @@ export class EngineInstance {
     signal.throwIfAborted();
     const { log } = this.options;
     const command = engineCommand(this.config, this.storage, this.options, this.checkMode);
+    if (this.verifiesPages) command.env[VERIFY_PAGES] = '1';
     log.info(`Starting I/O Engine instance ${this.index}: ${command.args.find((arg) => !arg.startsWith('-')) ?? command.program}`);
     this.process = await EngineProcess.start(command, this.index, this.storage.mount, log);
   }

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
-import { existsSync, readFileSync, readdirSync, statSync } from 'node:fs';
-import { lstat, mkdir, readdir, rm, statfs } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { readFileSync, readdirSync, realpathSync } from 'node:fs';
+import { statfs } from 'node:fs/promises';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
 
 import { isUuid } from '@daos/common';
@@ -10,16 +10,13 @@ import { replaceFile } from '@daos/gurt';
 
 import type { EngineConfig } from '../config/engine_config.js';
 import { faultNoHardware, faultStorageAlreadyFormatted } from '../faults.js';
-import { FORMER_NAME, hasFormerSuperblock, hasSuperblock, removeFormerSuperblock, setSuperblockAside } from './superblock.js';
+import { hasSuperblock, setSuperblockAside } from './superblock.js';
+import { DATA_TIER, METADATA_TIER, TierDirectory, freeBytesAt, notFormattable } from './tier_directory.js';
 
 const run = promisify(execFile);
-/** What a server or file system itself puts into an engine's folder; anything else is somebody's data. */
-const OWN_FILES = new Set(['superblock', 'superblock.new', 'superblock.tmp', 'daos_nvme.conf', 'control_raft', 'engine.pid', 'lost+found']);
 /** Space that stays for the superblock, the system database and logs of pool services. */
 const METADATA_RESERVE_BYTES_MAX = 64n * 1024n * 1024n;
 const METADATA_RESERVE_SHARE = 50n;
-/** Unit of `blocks` in what the kernel says of a file. */
-const BLOCK_BYTES = 512n;
 
 /** What keeps an engine from starting: nothing, no file system (`SCM`), or no superblock on it (`Metadata`). */
 export type FormatNeed = 'none' | 'SCM' | 'Metadata';
@@ -35,6 +32,9 @@ export interface TierCapacity {
 
 /** The storage of one engine on this host: is it formatted, format it, how large is it. */
 export class EngineStorage {
+  private readonly metadata: TierDirectory;
+  private readonly data: TierDirectory | undefined;
+
   /** `freeBytes`: what the file system of a path could still store. */
   constructor(
     private readonly config: EngineConfig,
@@ -42,6 +42,9 @@ export class EngineStorage {
   ) {
     if (config.scm.storageClass === 'dcpm') throw faultNoHardware('dcpm');
     if (config.data && config.data.storageClass !== 'file') throw faultNoHardware(config.data.storageClass);
+    const { mount, dataFolder } = this;
+    this.metadata = new TierDirectory(mount, METADATA_TIER, dataFolder);
+    this.data = dataFolder === undefined ? undefined : new TierDirectory(dataFolder, DATA_TIER, mount);
   }
 
   get mount(): string {
@@ -56,15 +59,25 @@ export class EngineStorage {
   }
 
   formatNeed(): FormatNeed {
-    if (!isFolder(this.mount)) return 'SCM';
+    if (!this.metadata.exists) return 'SCM';
     if (this.config.scm.storageClass === 'ram' && !isMountPoint(this.mount)) return 'SCM';
     return hasSuperblock(this.mount) ? 'none' : 'Metadata';
   }
 
-  /** Throws what a format has to be refused for: foreign files, or too little room when what is ours has gone. */
-  async checkFormattable(): Promise<void> {
-    if (existsSync(this.mount)) this.refuseForeignFiles();
+  /** Throws what a format has to be refused for. `discardsData`: the administrator knows that the storage was in use. */
+  async checkFormattable(discardsData = false): Promise<void> {
+    await this.metadata.checkFormattable();
+    await this.data?.checkFormattable();
+    const orphaned = discardsData ? undefined : await this.orphanedData();
+    if (orphaned) throw orphaned;
     await this.checkRoom();
+  }
+
+  /** The fault to report when the data tier is in use but the metadata tier is blank: most likely its disk is not mounted. */
+  async orphanedData(): Promise<Fault | undefined> {
+    if (!(await this.data?.isMarked()) || (await this.metadata.isMarked())) return undefined;
+    const remedy = 'mount its disk and restart daos_server; if it is lost, format with --replace, or with --force for a new system';
+    return notFormattable(this.mount, `it has no metadata, but ${this.dataFolder} holds an engine's data tier`, remedy);
   }
 
   /** Each pool has a folder with its UUID as its name. */
@@ -76,24 +89,13 @@ export class EngineStorage {
   async formatScm(reformat: boolean): Promise<void> {
     if (this.formatNeed() === 'none' && !reformat) throw faultStorageAlreadyFormatted(this.mount);
     await this.clear();
-    await mkdir(this.mount, { recursive: true, mode: 0o700 });
+    await this.metadata.create();
     if (this.config.scm.storageClass === 'ram') await this.mountTmpfs();
   }
 
   /** Makes the data tier and the file that tells the engine where it is. */
   async formatData(): Promise<void> {
-    const { data } = this.config;
-    if (!data || this.dataFolder === undefined) return;
-    if (existsSync(this.dataFolder) && !isFolder(this.dataFolder)) {
-      throw new Fault({
-        domain: 'storage',
-        code: 304,
-        description: `${this.dataFolder} is not a directory`,
-        resolution: 'bdev_list of class "file" must be a directory for data files; correct the configuration',
-      });
-    }
-    await rm(this.dataFolder, { recursive: true, force: true });
-    await mkdir(this.dataFolder, { recursive: true, mode: 0o700 });
+    await this.data?.create();
     await this.writeDataConfig();
   }
 
@@ -127,47 +129,34 @@ export class EngineStorage {
     return { ...(await folderCapacity(this.dataFolder, data.sizeBytes)), reserveBytes: 0n };
   }
 
-  /** A folder with other things in it was most likely named by mistake: formatting would delete them. */
-  private refuseForeignFiles(): void {
-    if (!isFolder(this.mount)) throw notEmpty(this.mount, 'it is a file');
-    if (hasSuperblock(this.mount) || hasFormerSuperblock(this.mount)) return;
-    const foreign = readdirSync(this.mount).find((name) => !OWN_FILES.has(name));
-    if (foreign !== undefined) throw notEmpty(this.mount, `it contains "${foreign}"`);
-    const { dataFolder } = this;
-    if (dataFolder !== undefined && isFolder(dataFolder) && readdirSync(dataFolder).length > 0) {
-      throw notEmpty(dataFolder, 'it is not empty');
-    }
-  }
-
+  /** Tiers on one file system have to fit together. */
   private async checkRoom(): Promise<void> {
-    if (this.config.scm.storageClass !== 'file') return;
-    const wanted = this.config.scm.sizeBytes + (this.config.data?.sizeBytes ?? 0n);
-    const free = await this.freeBytes(this.mount);
-    if (wanted <= free) return;
-    const own = [this.mount, ...(this.dataFolder === undefined ? [] : [this.dataFolder])];
-    const freed = (await Promise.all(own.map(usedBytes))).reduce((sum, bytes) => sum + bytes, 0n);
-    if (wanted > free + freed) {
+    const { scm, data, index } = this.config;
+    const tiers = [
+      ...(scm.storageClass === 'file' ? [{ directory: this.metadata, key: 'scm_size', bytes: scm.sizeBytes }] : []),
+      ...(this.data && data ? [{ directory: this.data, key: 'bdev_size', bytes: data.sizeBytes }] : []),
+    ];
+    for (const { directory } of tiers) {
+      const together = tiers.filter((other) => other.directory.device === directory.device);
+      const wanted = together.reduce((sum, { bytes }) => sum + bytes, 0n);
+      let available = await this.freeBytes(directory.nearest);
+      for (const other of together) if (wanted > available) available += await other.directory.ownBytes();
+      if (wanted <= available) continue;
       throw new Fault({
         domain: 'storage',
         code: 201,
-        description:
-          `engine ${this.config.index} is configured for ${formatBinaryBytes(wanted)}, but ${this.mount} has ` +
-          `only ${formatBinaryBytes(free + freed)} available`,
-        resolution: 'lower scm_size and bdev_size in the server config file, or use a larger disk, then restart daos_server',
+        description: `engine ${index} is configured for ${formatBinaryBytes(wanted)}, but ${directory.path} has only ${formatBinaryBytes(available)} available`,
+        resolution: `lower ${together.map(({ key }) => key).join(' and ')} in the server config file, or use a larger disk, then restart daos_server`,
       });
     }
   }
 
   private async clear(): Promise<void> {
-    if (!isFolder(this.mount)) return;
-    // The superblock goes first, its shadow last: storage that is half removed does not look formatted, but still ours.
+    // The superblock is renamed first, and removed last: storage that is half removed does not look formatted, but still ours.
     await setSuperblockAside(this.mount);
-    if (this.config.scm.storageClass === 'ram' && isMountPoint(this.mount)) await run('umount', [this.mount]);
-    for (const name of readdirSync(this.mount)) {
-      if (name !== FORMER_NAME) await rm(join(this.mount, name), { recursive: true, force: true });
-    }
-    if (this.dataFolder !== undefined) await rm(this.dataFolder, { recursive: true, force: true });
-    await removeFormerSuperblock(this.mount);
+    await this.data?.clear();
+    await this.metadata.clear();
+    if (this.config.scm.storageClass === 'ram' && this.metadata.exists && isMountPoint(this.mount)) await run('umount', [this.mount]);
   }
 
   private async mountTmpfs(): Promise<void> {
@@ -186,15 +175,6 @@ export class EngineStorage {
       );
     }
   }
-}
-
-function notEmpty(path: string, why: string): Fault {
-  return new Fault({
-    domain: 'storage',
-    code: 105,
-    description: `${path} cannot be formatted: ${why}`,
-    resolution: 'specify an empty or new directory in the server config file, or empty it first',
-  });
 }
 
 /** In the form of a block-device configuration, so that tools that read one find the tier. */
@@ -225,33 +205,10 @@ async function folderCapacity(folder: string, configuredBytes: bigint): Promise<
   };
 }
 
-async function freeBytesAt(path: string): Promise<bigint> {
-  let folder = path;
-  while (!existsSync(folder)) folder = dirname(folder);
-  const fs = await statfs(folder, { bigint: true });
-  return fs.bavail * fs.bsize;
-}
-
-/** What a folder's files take of the disk. An engine may be changing them. */
-async function usedBytes(folder: string): Promise<bigint> {
-  const names = await readdir(folder).catch(() => []);
-  let sum = 0n;
-  for (const name of names) {
-    const path = join(folder, name);
-    const found = await lstat(path, { bigint: true }).catch(() => undefined);
-    if (found) sum += found.blocks * BLOCK_BYTES + (found.isDirectory() ? await usedBytes(path) : 0n);
-  }
-  return sum;
-}
-
-function isFolder(path: string): boolean {
-  return statSync(path, { throwIfNoEntry: false })?.isDirectory() ?? false;
-}
-
 function isMountPoint(path: string): boolean {
   return readFileSync('/proc/self/mounts', 'utf8')
     .split('\n')
-    .some((line) => line.split(' ')[1] === path);
+    .some((line) => line.split(' ')[1] === realpathSync(path));
 }
 
 function firstLine(error: unknown): string {

@@ -1,5 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { rename, rm } from 'node:fs/promises';
+import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { DaosError, isUuid } from '@daos/common';
@@ -65,10 +65,6 @@ export async function setSuperblockAside(mount: string): Promise<void> {
 
 export function hasFormerSuperblock(mount: string): boolean {
   return existsSync(formerPath(mount));
-}
-
-export async function removeFormerSuperblock(mount: string): Promise<void> {
-  await rm(formerPath(mount), { force: true });
 }
 
 export const FORMER_NAME = 'superblock.old';

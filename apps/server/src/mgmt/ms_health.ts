@@ -1,9 +1,10 @@
-import { versionedSystemName } from '@daos/control';
+import { expiryWarnings, versionedSystemName } from '@daos/control';
 import { unaryMethod } from '@daos/proto';
 import { RaftHello } from '@daos/proto/raft/transport';
 import type { MsHealthResp } from '@daos/proto/srv/srv';
 
 import type { ServerContext } from '../context.js';
+import { serverCertificates } from '../grpc/server_credentials.js';
 
 const PROBE_TIMEOUT_MS = 3000;
 const HELLO = unaryMethod('/RaftTransport/Hello', RaftHello, RaftHello);
@@ -21,5 +22,6 @@ export async function msHealth({ ms, config, transport }: ServerContext): Promis
   const voters = ms.replicas.filter((address) => ms.voterAddresses.includes(address));
   const replicas = voters.length > 0 && voters.length === ms.voterAddresses.length ? voters : ms.replicas;
   const isUp = await Promise.all(replicas.map(hasDatabase));
-  return { replicas: replicas.length, down: replicas.filter((_, i) => !isUp[i]) };
+  const certificateWarnings = expiryWarnings(serverCertificates(config.transport)).map((text) => `on ${ms.ownAddress}, ${text}`);
+  return { replicas: replicas.length, down: replicas.filter((_, i) => !isUp[i]), certificateWarnings };
 }

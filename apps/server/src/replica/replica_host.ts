@@ -1,9 +1,10 @@
 import { mkdir } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { DaosError, isDaosError } from '@daos/common';
+import { DaosError, isDaosError, lmdbDistrustPages, pause } from '@daos/common';
 import type { ControlLog, Fault, RpcTransport } from '@daos/control';
 import { Upkeep, errorMessage } from '@daos/gurt';
+import { dropCachedFiles } from '@daos/native';
 import type { RaftHello, RaftPacket } from '@daos/proto/raft/transport';
 import { ACCEPT_ROLLBACK, type RaftParams } from '@daos/rdb';
 
@@ -18,6 +19,7 @@ import type { VoterView } from './voters.js';
 
 const FOUNDING_PAUSE_MS = 250;
 const GREETING_PAUSE_MS = 500;
+const REOPEN_PAUSE_MS = 2000;
 
 export interface ReplicaHostOptions {
   readonly ownAddress: string;
@@ -46,6 +48,7 @@ export interface ReplicaHostOptions {
  * 3. All others wait until a leader sends them its log.
  * 4. After a recovery elsewhere, this copy belongs to an earlier generation: it is given up, and the replica waits as in 3.
  * 5. A copy that has gone back in time takes no part. It is given up likewise, once the others have a leader.
+ * 6. A copy that an I/O error has stopped is opened again until that succeeds. For the protocol, that is a crash and a restart.
  */
 export class ReplicaHost {
   private readonly peers: ReplicaPeers;
@@ -287,6 +290,8 @@ export class ReplicaHost {
   /** The replica starts at once if its storage is known to be current. */
   private async load(identity: ReplicaIdentity): Promise<void> {
     const { log, onLead, onFollow, notLeader, raftParams } = this.options;
+    // Nothing restarts this process after a corrupt page has ended it, and the file is small.
+    lmdbDistrustPages();
     this.current = await SystemReplica.open({
       folder: this.folder,
       identity,
@@ -298,9 +303,31 @@ export class ReplicaHost {
       send: (replica, message) => {
         this.peers.send(replica, message);
       },
+      onFailed: (error) => {
+        if (isDaosError(error, 'IO', 'NVME_IO')) void this.reopen(identity);
+      },
       afterWrite: () => this.advanceMark(),
     });
     if (this.history?.state === 'current') this.current.start();
+  }
+
+  private async reopen(identity: ReplicaIdentity): Promise<void> {
+    const { current: failed, closing } = this;
+    const isDue = (): boolean => !closing.signal.aborted && this.current === failed;
+    let told = '';
+    while (isDue()) {
+      await pause(REOPEN_PAUSE_MS, closing.signal);
+      await this.inTurn(async () => {
+        if (!isDue()) return;
+        await failed?.close().catch(() => undefined);
+        await dropCachedFiles(`${this.folder}/`);
+        await this.load(identity);
+        this.options.log.notice('the system database was reopened after an I/O error');
+      }).catch((error: unknown) => {
+        if (errorMessage(error) !== told) this.complain(error);
+        told = errorMessage(error);
+      });
+    }
   }
 
   /** Followers send no packets to each other, so they witness each other's marks by greetings. */

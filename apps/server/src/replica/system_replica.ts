@@ -28,6 +28,8 @@ export interface SystemReplicaOptions {
   /** This replica leads, and its database holds all that was committed before. */
   readonly onLead: (replica: SystemReplica) => void;
   readonly onFollow: () => void;
+  /** See `failure`. */
+  readonly onFailed?: (error: Error) => void;
   readonly send: (replica: string, message: Uint8Array) => void;
   readonly afterWrite: () => Promise<void>;
 }
@@ -39,6 +41,7 @@ export class SystemReplica {
   private readonly led = new Deferred<undefined>();
   private wasCurrent = false;
   private stopReason: Error | undefined;
+  private closing: Promise<void> | undefined;
 
   private constructor(
     private readonly options: SystemReplicaOptions,
@@ -67,6 +70,7 @@ export class SystemReplica {
           this.stopReason = error;
           log.error(`the system database has stopped on this server: ${error.message}`);
           onFollow();
+          options.onFailed?.(error);
         },
       },
     });
@@ -138,7 +142,11 @@ export class SystemReplica {
     if (this.failure === undefined) this.node.resign(this.node.term);
   }
 
-  async close(): Promise<void> {
+  close(): Promise<void> {
+    return (this.closing ??= this.closeOnce());
+  }
+
+  private async closeOnce(): Promise<void> {
     await this.node.stop();
     await this.snapshots.settled();
     await this.file.close();

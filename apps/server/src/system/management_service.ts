@@ -164,7 +164,9 @@ export class ManagementService {
   private refuseWhenStopped(): void {
     const failure = this.host?.replica?.failure;
     if (!failure || this.otherReplicas.length > 0) return;
-    throw new Error(`the system database has stopped (${failure.message}): see the log of daos_server, and restart it`);
+    throw new Error(
+      `the system database has stopped (${failure.message}): repair its disk; if the error remains, see the log of daos_server, and restart it`,
+    );
   }
 
   /** The database if this server holds a copy that may be read. */

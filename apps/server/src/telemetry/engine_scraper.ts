@@ -13,6 +13,8 @@ export type ScrapedInstance = Pick<EngineInstance, 'index' | 'state' | 'rank' | 
 export interface EngineScraperOptions {
   readonly instances: readonly ScrapedInstance[];
   readonly log: Pick<ControlLog, 'error'>;
+  /** The server's own metrics. */
+  readonly own?: () => readonly MetricSource[];
   /** Per engine. Default 5 s. */
   readonly timeoutMs?: number;
 }
@@ -39,7 +41,7 @@ export class EngineScraper {
   private async scrape(): Promise<string> {
     const ready = this.options.instances.filter(({ state }) => state === 'Ready');
     const sources = await Promise.all(ready.map((instance) => this.sourceOf(instance)));
-    return prometheusText([...sources, buildSource()]);
+    return prometheusText([...sources, buildSource(), ...(this.options.own?.() ?? [])]);
   }
 
   private async sourceOf(instance: ScrapedInstance): Promise<MetricSource> {

@@ -168,3 +168,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Updates on rank {{ $labels.rank }} take {{ $value | humanizeDuration }} on average. Check its disks and its network.'
+
+  - name: daos-security
+    rules:
+      - alert: DaosCertificateExpiring
+        expr: min by (job, instance) (engine_certificate_expires_at) - time() < 30 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: 'A certificate of {{ $labels.instance }} expires within 30 days. Run: daos_server cert renew'
