@@ -32,7 +32,7 @@ const valueOf = (no: number) => Buffer.alloc([40, 3000, 20_000, 200_000][no % 4]
     mkdirSync(storage, { recursive: true });
     run('mkfs.ext4', '-q', '-J', 'size=16', join(work, 'image'), '24G');
     run('mount', '-o', 'loop,noinit_itable', join(work, 'image'), storage);
-    temp = await TempSystem.start({ dir: join(work, 'system'), engines: 3, targets: 1, size: 1_500_000_000n });
+    temp = await TempSystem.start({ dir: join(work, 'system'), engines: 3, targets: 1 });
     await dmg('pool set-prop tank checkpoint_freq:1');
     expect(await temp.daos(['container', 'destroy', 'tank', 'home'])).toMatchObject({ code: 0 });
     expect(await temp.daos(['container', 'create', 'tank', 'home', '--properties=rd_fac:1,rd_lvl:1'])).toMatchObject({ code: 0 });
@@ -41,7 +41,7 @@ const valueOf = (no: number) => Buffer.alloc([40, 3000, 20_000, 200_000][no % 4]
     expect(await write(12)).toBe(0);
   }, LIMIT_MS);
   afterAll(async () => {
-    await daos?.close();
+    await daos?.close().catch(() => undefined);
     await temp?.remove();
     run('umount', '--lazy', storage);
     rmSync(work, { recursive: true });
@@ -148,22 +148,26 @@ const valueOf = (no: number) => Buffer.alloc([40, 3000, 20_000, 200_000][no % 4]
   );
 
   it(
-    'rebuild a shard with corrupt LMDB pages, although its engine is killed during the repair',
+    'rebuild a shard and a service replica with corrupt LMDB pages, although an engine is killed during the repair',
     async () => {
       await daos.close();
-      await temp.system.stop();
-      const index = join(poolDir(2), 'vos-0', 'index.mdb');
-      const fd = openSync(index, 'r+');
-      // the offsets of the first nodes in every page
-      for (let at = 2 * PAGE_BYTES; at < statSync(index).size; at += PAGE_BYTES) writeSync(fd, Buffer.alloc(64, 0xfe), 0, 64, at + 24);
-      closeSync(fd);
-      await temp.system.start();
-      const isSetAside = () => within(poolDir(2), /^vos-0\.corrupt-\d+$/).length > 0;
+      await temp.system.stopServer(0);
+      for (const path of [join(poolDir(2), 'vos-0', 'index.mdb'), join(poolDir(1), 'rdb-pool')]) {
+        const fd = openSync(path, 'r+');
+        // the offsets of the first nodes in every page
+        for (let at = 2 * PAGE_BYTES; at < statSync(path).size; at += PAGE_BYTES) writeSync(fd, Buffer.alloc(64, 0xfe), 0, 64, at + 24);
+        closeSync(fd);
+      }
+      temp.system.startServer(0);
+      const isSetAside = () => readdirSync(poolDir(2)).some((name) => name.startsWith('vos-0.corrupt-'));
       await until(() => existsSync(join(poolDir(2), 'vos-0.rebuilding')) || isSetAside());
       const rank = Number(/\nrank: (\d+)/.exec(readFileSync(join(storage, 'engine2', 'scm', 'superblock'), 'utf8'))![1]);
-      await dmg(`system stop --force --ranks=${rank}`);
-      await dmg(`system start --ranks=${rank}`);
+      for (const verb of ['stop --force', 'start']) {
+        await until(async () => (await temp.dmg(`system ${verb} --ranks=${rank}`.split(' '))).code === 0, 500);
+      }
       await until(isSetAside, 200);
+      await until(async () => /pool service 1,/.test(await dmg('pool query tank').catch(String)), 500);
+      expect(readdirSync(poolDir(1)).filter((name) => /^corrupt-\d+\.rdb-pool$/.test(name))).toHaveLength(1);
       await connect();
       await expectIntact();
     },

@@ -22,6 +22,7 @@ import { closePoolMetrics, openSystemMetrics } from './shard/pool_metrics.js';
 import { PoolService, type PoolServiceExtensionFactory } from './service/pool_service.js';
 import { EngineServiceHost } from './service_host.js';
 import type { TargetSpace } from './shard/space.js';
+import { startReplica } from './replicas/start_replica.js';
 import { poolStartFailed, type PoolPart } from './service/start_failure.js';
 import { PoolStorage, type PoolMapRecord, type ShardPlace } from './shard/storage.js';
 import { TARGET_PROP_NUMBERS, poolTargetProps } from './shard/target_props.js';
@@ -166,7 +167,7 @@ export class PoolSystem {
       try {
         await this.startPool(pool);
         part = 'replica';
-        if (RdbReplica.exists(this.storage.rdbPath(pool))) await this.services.start(pool);
+        await startReplica(this, pool);
       } catch (error) {
         raiseRas(this.xs, poolStartFailed(pool, part, error));
       }

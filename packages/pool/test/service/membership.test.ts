@@ -1,5 +1,6 @@
-import { ComponentStatus, MapOp, PoolProp, type PoolMap } from '@daos/common';
+import { ComponentStatus, MapOp, PoolProp, TierSplit, type PoolMap } from '@daos/common';
 import { PoolQueryBit, type RankTargets } from '@daos/pool/rpc';
+import { rdbStringKey } from '@daos/rdb';
 
 import { encodeU32 } from '../../src/ds/service/codec.js';
 import { PATH_ROOT, PoolKey } from '../../src/ds/service/layout.js';
@@ -184,6 +185,18 @@ describe('members of a pool', () => {
     const props = await poolGetProps(service, [PoolProp.GLOBAL_VERSION, PoolProp.UPGRADE_STATUS]);
     expect(props.map(({ value }) => value)).toEqual([4n, 2n]);
     expect(await service.read((tx) => tx.lookup(PATH_ROOT, PoolKey.SRV_HANDLE))).toHaveLength(16);
+  });
+
+  it('lets an upgrade share the tiers of a pool that has no tier_split yet, and of no other', async () => {
+    await fixture.create();
+    const { service } = fixture;
+    const upgraded = async () => {
+      await poolUpgrade(service, fixture.op());
+      return (await poolGetProps(service, [PoolProp.TIER_SPLIT]))[0]?.value;
+    };
+    expect(await upgraded()).toBe(TierSplit.fixed);
+    await service.change(async (tx) => tx.delete(PATH_ROOT, rdbStringKey('tier_split')));
+    expect(await upgraded()).toBe(TierSplit.shared);
   });
 });
 
