@@ -1,6 +1,6 @@
 import { statSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { DAOS_VERSION, currentBuild, versionLine } from '@daos/control';
+import { DAOS_VERSION, currentBuild, versionLine } from '@daos/common';
 import type { VerbContext, VerbResult } from '@daos/control/cli';
 
 /** Version of DAOS's client interface that the library follows. */
