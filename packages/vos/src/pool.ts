@@ -172,8 +172,10 @@ export class PoolHandle implements VosPool {
     await this.files.grow((present) => grownCapacity(present, { scm: scmBytes, nvme: nvmeBytes }));
   }
 
-  async overdraw(tier: VosTier): Promise<boolean> {
+  async overdraw(full: VosTier): Promise<boolean> {
     this.checkOpen();
+    // An overdraft is limited by the size of its tier, which says nothing about an index that borrows.
+    const tier = this.store.space.isShared ? 'nvme' : full;
     const overdraft = (): number => this.files.superblock().overdraft?.[tier] ?? 0;
     const before = overdraft();
     // concurrent callers share one step

@@ -206,7 +206,7 @@ export class IndexSpace {
   }
 
   private checkIndex(bytes: number): void {
-    const borrowable = this.isSharing ? this.data.freeBytes : 0;
+    const borrowable = this.isSharing ? this.data.totalBytes + this.data.overdraftBytes - this.data.usedBytes : 0;
     if (this.umem.usedBytes() + bytes > this.sizeBytes + this.overdraftBytes + borrowable)
       throw new DaosError('NOSPACE', 'the index and its reserve are full');
   }

@@ -1,6 +1,6 @@
 import { seededRandom } from '@daos/gurt';
 
-import type { VosContainer } from '../../src/index.js';
+import { VosFlag, type VosContainer } from '../../src/index.js';
 import { MIB, NEWEST, TestObject, TestPool, array, bytes, unitOid } from '../fixture.js';
 
 const AKEY = bytes('a');
@@ -47,6 +47,16 @@ describe('with tier_split:shared', () => {
     await test.pool.settled();
     await test.reopen();
     expect(test.pool.query()).toMatchObject({ scm: { totalBytes: SIZES.scmBytes }, nvme: { totalBytes: SIZES.nvmeBytes } });
+  });
+
+  it('a rebuild overdraws a full index by more than its own size, and deleting stays possible', async () => {
+    await test.pool.shareTiers(true);
+    await fill(1000);
+    while (await test.pool.overdraw('scm'));
+    const object = new TestObject(container, unitOid(1_000_000));
+    for (let i = 0; i < 1000; i++) await object.updateSingle(1n, bytes(`${i}`), AKEY, Buffer.alloc(3500), VosFlag.REBUILD);
+    expect(usedOf('scm')).toBeGreaterThanOrEqual(10 * MIB);
+    await new TestObject(container).punch(3n);
   });
 });
 
