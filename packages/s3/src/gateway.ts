@@ -7,7 +7,7 @@ import { inspect } from 'node:util';
 
 import type { Pool } from '@daos/client';
 import { DaosError, Permission } from '@daos/common';
-import { RateLimit, errorMessage, getLogger, pollUntil, type Reloading } from '@daos/gurt';
+import { RateLimit, Reloading, errorMessage, getLogger, pollUntil } from '@daos/gurt';
 
 import { Authenticator } from './access/authenticator.js';
 import { AccessKeys } from './access/keys.js';
@@ -32,14 +32,19 @@ const REQUESTS_MAX = 512;
 const CLEANUP_MS = 3000;
 const POLL_MS = 20;
 
+interface Pems {
+  readonly cert: Buffer;
+  readonly key: Buffer;
+}
+
 export interface GatewayOptions {
   /** Connected with `reconnect`. It stays the caller's. */
   readonly pool: Pool;
   readonly host: string;
   /** 0: any free one. */
   readonly port: number;
-  /** In PEM. */
-  readonly tls?: Reloading<{ readonly cert: Buffer; readonly key: Buffer }> | undefined;
+  /** With `Reloading`, new connections follow the files. */
+  readonly tls?: Pems | Reloading<Pems> | undefined;
   /** `BUCKET.DOMAIN` addresses a bucket. */
   readonly domains: readonly string[];
   readonly idleTimeoutMs: number;
@@ -167,8 +172,9 @@ function newServer({ tls, idleTimeoutMs }: GatewayOptions): Server {
     requestTimeout: 0,
     connectionsCheckingInterval: Math.min(idleTimeoutMs / 4, 5000),
   };
-  const secure = tls && createTlsServer({ ...settings, ...tls.current, handshakeTimeout: idleTimeoutMs });
-  if (secure)
+  const secure =
+    tls && createTlsServer({ ...settings, ...(tls instanceof Reloading ? tls.current : tls), handshakeTimeout: idleTimeoutMs });
+  if (secure && tls instanceof Reloading)
     secure.prependListener(
       'connection',
       tls.follow((pems) => secure.setSecureContext(pems)),
