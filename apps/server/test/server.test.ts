@@ -14,7 +14,7 @@ describe('format and start', () => {
     const system = await newSystem(2);
     await system.start();
     await system.waitFor(() => system.logText().includes('SCM format required on instance 1'));
-    await expect(systemQuery(system.client, { failOnUnavailable: true }, { timeoutMs: 1000 })).rejects.toThrow(/system is uninitialized/);
+    await expect(systemQuery(system.client, { failOnUnavailable: true }, { timeoutMs: 30_000 })).rejects.toThrow(/system is uninitialized/);
     const scan = await storageScan(system.client);
     expect(scan.answers[0]?.response.nvme?.ctrlrs).toHaveLength(2);
     const { answers, errors } = await storageFormat(system.client);

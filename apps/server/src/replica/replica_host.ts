@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { DaosError, isDaosError, lmdbDistrustPages, pause } from '@daos/common';
 import type { ControlLog, Fault, RpcTransport } from '@daos/control';
-import { Upkeep, errorMessage } from '@daos/gurt';
+import { Upkeep, errorMessage, systemClock, type Clock } from '@daos/gurt';
 import { dropCachedFiles } from '@daos/native';
 import type { RaftHello, RaftPacket } from '@daos/proto/raft/transport';
 import { ACCEPT_ROLLBACK, type RaftParams } from '@daos/rdb';
@@ -33,6 +33,7 @@ export interface ReplicaHostOptions {
   readonly log: ControlLog;
   readonly transport: RpcTransport;
   readonly raftParams?: Partial<RaftParams>;
+  readonly raftClock?: Clock;
   readonly notLeader: () => Error;
   readonly onLead: (replica: SystemReplica) => void;
   readonly onFollow: () => void;
@@ -289,7 +290,7 @@ export class ReplicaHost {
 
   /** The replica starts at once if its storage is known to be current. */
   private async load(identity: ReplicaIdentity): Promise<void> {
-    const { log, onLead, onFollow, notLeader, raftParams } = this.options;
+    const { log, onLead, onFollow, notLeader, raftParams, raftClock = systemClock } = this.options;
     // Nothing restarts this process after a corrupt page has ended it, and the file is small.
     lmdbDistrustPages();
     this.current = await SystemReplica.open({
@@ -298,6 +299,7 @@ export class ReplicaHost {
       log,
       notLeader,
       params: { ...REPLICA_PARAMS, ...raftParams },
+      clock: raftClock,
       onLead,
       onFollow,
       send: (replica, message) => {

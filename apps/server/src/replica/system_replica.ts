@@ -1,6 +1,6 @@
 import { isDaosError } from '@daos/common';
 import type { ControlLog } from '@daos/control';
-import { errorMessage } from '@daos/gurt';
+import { errorMessage, type Clock } from '@daos/gurt';
 import { RaftNode, type RaftFile, type RaftMemberChange, type RaftParams } from '@daos/rdb';
 
 import { Deferred } from '../harness/deferred.js';
@@ -22,6 +22,7 @@ export interface SystemReplicaOptions {
   readonly folder: string;
   readonly identity: ReplicaIdentity;
   readonly params: Partial<RaftParams>;
+  readonly clock: Clock;
   readonly log: ControlLog;
   /** What tells a caller where the leader is, for a change that this replica cannot make. */
   readonly notLeader: () => Error;
@@ -49,12 +50,13 @@ export class SystemReplica {
     private readonly file: RaftFile<void>,
     private readonly snapshots: SnapshotFolder,
   ) {
-    const { log, identity, onFollow, onLead, params, send, afterWrite } = options;
+    const { log, identity, onFollow, onLead, params, clock, send, afterWrite } = options;
     this.db = db;
     this.node = new RaftNode({
       id: identity.replica,
       storage: file,
       params,
+      clock,
       send,
       afterWrite,
       events: {

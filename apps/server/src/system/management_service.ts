@@ -1,6 +1,6 @@
 import { NotLeaderError, NotReplicaError, Sentinel, type ControlLog, type RpcTransport } from '@daos/control';
 import { DaosError } from '@daos/common';
-import { errorMessage } from '@daos/gurt';
+import { errorMessage, type Clock } from '@daos/gurt';
 import type { RaftParams } from '@daos/rdb';
 import { JoinResp_State, type JoinReq } from '@daos/proto/mgmt/svc';
 import type { RaftHello, RaftPacket } from '@daos/proto/raft/transport';
@@ -35,6 +35,8 @@ export interface ManagementServiceOptions {
   readonly groupSender: GroupSender;
   /** Other times and sizes of the replicated log than the usual ones. */
   readonly raftParams?: Partial<RaftParams>;
+  /** The clock of elections and heartbeats; by default the system's. */
+  readonly raftClock?: Clock;
   /** This server leads from now on, and everything that is known is in its database. */
   readonly onStepUp: () => void;
 }

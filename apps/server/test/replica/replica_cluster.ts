@@ -4,6 +4,7 @@ import { join } from 'node:path';
 
 import { uuidGenerate } from '@daos/common';
 import { ControlLog, clientFaults, type RpcTransport } from '@daos/control';
+import { ManualClock } from '@daos/gurt/testing';
 import type { UnaryMethod } from '@daos/proto';
 import { JoinReq } from '@daos/proto/mgmt/svc';
 import type { RaftHello, RaftPacket } from '@daos/proto/raft/transport';
@@ -12,6 +13,7 @@ import { ManagementService } from '../../src/system/management_service.js';
 import { RANK_NONE } from '../../src/system/member.js';
 
 const FAST = { electionTimeoutMs: 300, heartbeatMs: 60, resendMs: 60, leaseGraceMs: 100 };
+const TICK_MS = 10;
 
 /** Management services of several servers in this process, on a network that tests can cut. */
 export class ReplicaCluster {
@@ -36,6 +38,10 @@ export class ReplicaCluster {
   /** The last mark that each server has sent, and that each has delivered to another one (`<from> <to>`). */
   private readonly marks = new Map<string, bigint>();
   private readonly dir = mkdtempSync(join(tmpdir(), 'daos-ms-'));
+  /** Counts ticks, so a stall of this process is no election timeout. */
+  private readonly clock = new ManualClock();
+  private readonly ticker = setInterval(() => this.clock.advance(this.tickMs), TICK_MS);
+  private tickMs = TICK_MS;
 
   private constructor(
     count: number,
@@ -77,6 +83,7 @@ export class ReplicaCluster {
         this.stepUps.push(address);
       },
       raftParams: FAST,
+      raftClock: this.clock,
     });
     this.services.set(address, service);
     return service;
@@ -143,8 +150,15 @@ export class ReplicaCluster {
     }
   }
 
+  /** No timer of the protocol fires during `work`, so a slow disk cannot end a leadership. */
+  async withClockStopped(work: () => Promise<void>): Promise<void> {
+    this.tickMs = 0;
+    await work().finally(() => (this.tickMs = TICK_MS));
+  }
+
   async remove(): Promise<void> {
     for (const address of [...this.services.keys()]) await this.stop(address);
+    clearInterval(this.ticker);
     await this.log.close();
     rmSync(this.dir, { recursive: true, force: true });
   }
