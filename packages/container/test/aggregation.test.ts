@@ -8,6 +8,7 @@ import { telemetry } from '@daos/gurt';
 import { until } from '@daos/gurt/testing';
 import type { ReclaimMode } from '@daos/pool/ds';
 import { DtxHandle, vosPoolCreate, vosPoolOpen, type VosContainer, type VosPool } from '@daos/vos';
+import { jest } from '@jest/globals';
 
 import type { StripeEncoding } from '../src/ds/aggregate/encoding.js';
 import {
@@ -151,6 +152,40 @@ describe('aggregation of a pool on one target', () => {
     await until(() => !aggregator.reclaimFor('scm'));
     aggregator.snapshotDeleted(uuid);
     expect(aggregator.reclaimFor('nvme')).toBe(true);
+  });
+
+  it('promises no space that an incomplete pass could not free, and does not back off while a writer waits', async () => {
+    let nowMs = performance.now();
+    const clock = jest.spyOn(performance, 'now').mockImplementation(() => nowMs);
+    const roundAfter = async (ms: number): Promise<void> => {
+      nowMs += ms;
+      now += 10n * GAP;
+      await aggregator.round();
+    };
+    try {
+      const open = new DtxHandle({ id: { uuid: uuidGenerate(), hlc: 5n }, epoch: 5n, modificationCount: 1 });
+      await container.update({ ...AT, dkey: Buffer.from('e'), epoch: 5n, iods: IODS, values: [Buffer.from('e')] }, open);
+      await write(10n, 'a');
+      await container.punch({ ...AT, epoch: 20n });
+      aggregator.snapshotDeleted(uuid);
+      for (const ms of [0, 1001, 2001, 4001]) await roundAfter(ms);
+      expect([questions.length, container.query().hae]).toEqual([4, 0n]);
+      await until(() => !vos.hastenRelease('nvme'));
+      expect(aggregator.reclaimFor('nvme')).toBe(false);
+
+      await write(now, 'b');
+      await container.punch({ ...AT, epoch: now + 1n });
+      await roundAfter(1001);
+      expect([questions.length, aggregator.reclaimFor('nvme')]).toEqual([4, true]);
+      await roundAfter(0);
+      expect(questions).toHaveLength(5);
+      await until(() => !vos.hastenRelease('nvme'));
+      expect(aggregator.reclaimFor('nvme')).toBe(false);
+      aggregator.snapshotDeleted(uuid);
+      expect(aggregator.reclaimFor('nvme')).toBe(true);
+    } finally {
+      clock.mockRestore();
+    }
   });
 
   it('merges what a deleted snapshot kept apart', async () => {

@@ -9,6 +9,7 @@ import type { StripeEncoding } from './encoding.js';
 import { GrowthWatch } from './growth_watch.js';
 import { AggregationHolds, type AggregationHold } from './holds.js';
 import { aggregationSteps } from './ranges.js';
+import { FAILURE_REST_MS, Rests } from './rests.js';
 import { stripeOf } from './stripe_of.js';
 
 /** What the container's service says before a container is aggregated. */
@@ -80,11 +81,6 @@ export const SLOWED_REST_MS = 4;
 const SPACE_LOOK_MS = 100;
 /** Space counts as short for this long after a writer was told to wait for it: longer than a client pauses between attempts. */
 const WANTED_MS = 5000;
-/** A container that cannot be aggregated is left alone for this long. */
-const FAILURE_REST_MS = 60_000;
-/** One with something left for later is tried again after this, then after twice as long, up to the last one. */
-const RETRY_REST_MS = 1000;
-const RETRY_REST_MS_MAX = 32_000;
 
 const TIERS: readonly VosTier[] = ['scm', 'nvme'];
 
@@ -96,11 +92,6 @@ interface Current {
   readonly lostSnapshot: boolean;
   readonly stopped: AbortController;
   readonly done: Promise<void>;
-}
-
-interface Rest {
-  readonly untilMs: number;
-  readonly restMs: number;
 }
 
 /**
@@ -122,8 +113,7 @@ export class PoolAggregator {
   private readonly transformed = new Set<Uuid>();
   /** Of erasure-coded arrays, by container. */
   private readonly cellRecords = new Map<Uuid, number>();
-  /** Containers that are left alone for a while. */
-  private readonly resting = new Map<Uuid, Rest>();
+  private readonly resting = new Rests();
   private readonly scanTime: Duration;
   private readonly holds = new AggregationHolds();
   /** Beside a hold: up to where values were aggregated, by container. */
@@ -160,6 +150,7 @@ export class PoolAggregator {
   /** A snapshot of the container was deleted. */
   snapshotDeleted(container: Uuid): void {
     this.notified.add(container);
+    this.resting.forgetPass(container);
     if (this.isDormant) this.host.turns.wakeup();
   }
 
@@ -176,15 +167,18 @@ export class PoolAggregator {
     const { vos } = this.host;
     // a hold on everything lasts only until a rebuild has chosen its epoch
     const isHeld = this.holds.epoch > 0n && !this.holds.isAll;
-    const nowMs = performance.now();
-    const canRun = (uuid: Uuid): boolean => {
-      const rest = this.resting.get(uuid);
-      return !this.transformed.has(uuid) && !(rest?.restMs === FAILURE_REST_MS && rest.untilMs > nowMs);
-    };
-    if (!isHeld && (this.current?.lostSnapshot || [...this.notified].some(canRun))) return true;
-    return vos
-      .containersChanged()
-      .some(({ uuid, hae }) => canRun(uuid) && vos.supersededEpoch(uuid, tier) > (isHeld ? this.valuesDone(uuid) : hae));
+    const canRun = (uuid: Uuid): boolean => !this.transformed.has(uuid) && !this.resting.hasFailed(uuid);
+    if (!isHeld && (this.current?.lostSnapshot || [...this.notified].some((uuid) => canRun(uuid) && this.awaitsFullScan(uuid))))
+      return true;
+    return vos.containersChanged().some(({ uuid, hae }) => {
+      const superseded = vos.supersededEpoch(uuid, tier);
+      return canRun(uuid) && superseded > (isHeld ? this.valuesDone(uuid) : hae) && superseded > this.resting.passedTo(uuid);
+    });
+  }
+
+  /** It has lost a snapshot, and no pass has looked at it since. */
+  private awaitsFullScan(container: Uuid): boolean {
+    return this.notified.has(container) && this.resting.passedTo(container) === 0n;
   }
 
   /** The container is about to be destroyed: lets go of it. */
@@ -269,9 +263,9 @@ export class PoolAggregator {
     // what a deleted snapshot kept apart is older than a hold
     const due = new Set(this.holds.epoch > 0n ? [] : [...this.notified, ...this.unencoded, ...(this.host.encoding?.()?.due() ?? [])]);
     for (const change of this.host.vos.containersChanged()) if (this.isDue(change, slowed.has(change.uuid))) due.add(change.uuid);
-    const nowMs = performance.now();
+    const isWanted = performance.now() < this.wantedUntilMs;
     for (const uuid of due) {
-      if (this.host.isDeparting(uuid) || this.transformed.has(uuid) || (this.resting.get(uuid)?.untilMs ?? 0) > nowMs) due.delete(uuid);
+      if (this.host.isDeparting(uuid) || this.transformed.has(uuid) || this.resting.isResting(uuid, isWanted)) due.delete(uuid);
     }
     return due;
   }
@@ -291,7 +285,7 @@ export class PoolAggregator {
 
   private async container(uuid: Uuid, isSlowed: boolean): Promise<void> {
     const stopped = new AbortController();
-    const lostSnapshot = this.notified.has(uuid);
+    const lostSnapshot = this.awaitsFullScan(uuid);
     const done = this.aggregate(uuid, AbortSignal.any([stopped.signal, this.stopped.signal]));
     this.current = { container: uuid, isSlowed, lostSnapshot, stopped, done };
     await done;
@@ -309,9 +303,11 @@ export class PoolAggregator {
         const upper = this.upperBound(history);
         const isEncoded = await this.encode(uuid, upper, signal);
         const isAggregated = await this.steps(uuid, history, upper, signal);
+        // a pass beside a hold leaves the keys, and none covers a snapshot that was deleted meanwhile
+        const passedTo = this.holds.epoch > 0n || this.notified.has(uuid) ? 0n : upper;
         if (!isAggregated && wasNotified) this.notified.add(uuid);
         if (!isAggregated || !isEncoded) {
-          this.retryLater(uuid);
+          this.resting.incomplete(uuid, passedTo);
           return;
         }
       }
@@ -424,19 +420,10 @@ export class PoolAggregator {
     return this.wasShort || now < this.wantedUntilMs;
   }
 
-  private retryLater(uuid: Uuid): void {
-    const { restMs = 0 } = this.resting.get(uuid) ?? {};
-    this.restFor(uuid, Math.min(Math.max(RETRY_REST_MS, 2 * restMs), RETRY_REST_MS_MAX));
-  }
-
-  private restFor(uuid: Uuid, restMs: number): void {
-    this.resting.set(uuid, { untilMs: performance.now() + restMs, restMs });
-  }
-
   /** What ends by itself is tried in the next round, everything else after a rest. */
   private failed(uuid: Uuid, error: unknown, signal: AbortSignal): void {
     if (signal.aborted || isDaosError(error, 'OP_CANCELED', 'NO_HDL', 'BUSY')) return;
-    this.restFor(uuid, FAILURE_REST_MS);
+    this.resting.failed(uuid);
     // its destruction is under way, on its own or until somebody repeats it
     if (isDaosError(error, 'NONEXIST')) return;
     if (isDaosError(error, 'CSUM', 'DATA_LOSS')) this.host.alarm?.(uuid, `aggregation: ${error.detail}`);
