@@ -1,4 +1,5 @@
 // @ts-check
+import { keepDebuggerClosed } from './no_debugger.mjs';
 import { sayNotBuilt } from './not_built.mjs';
 
 /**
@@ -8,5 +9,6 @@ import { sayNotBuilt } from './not_built.mjs';
  */
 export async function launch(binUrl) {
   if (process.env['DAOS_DEBUG_STACK'] === '1') process.setSourceMapsEnabled(true);
+  keepDebuggerClosed();
   await import(new URL('../dist/bundle/index.js', binUrl).href).catch(sayNotBuilt);
 }

@@ -3,7 +3,7 @@
 import { execFile } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { dirname, isAbsolute, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 
@@ -108,10 +108,20 @@ async function link({ name, version, headers, needs }, directory, work, cflags) 
     `-Wl,-soname,${soname},-rpath,$ORIGIN,-z,nodelete,--no-as-needed`,
     ...['-Xlinker', `--version-script=${join(SOURCES, 'lib/exports.map')}`],
     ...[`-L${directory}`, ...needs.map((needed) => `-l${needed}`), '-ldl'],
+    ...(name === 'daos' ? await uuidLibrary() : []),
   ]);
   if (!version) return;
   symlinkSync(file, join(directory, soname));
   symlinkSync(soname, join(directory, plain));
+}
+
+/**
+ * DAOS's libdaos needs libuuid, and programs such as mpifileutils rely on that to link. Empty where it is not installed.
+ * @returns {Promise<string[]>}
+ */
+async function uuidLibrary() {
+  const path = (await promisify(execFile)(process.env['CC'] ?? 'cc', ['-print-file-name=libuuid.so.1'])).stdout.trim();
+  return isAbsolute(path) ? [path] : [];
 }
 
 /**

@@ -113,7 +113,8 @@ describe('a release, installed in a fresh root folder', () => {
       expect(headers).not.toMatch(/^SYMBOL TABLE:\n(?!no symbols)/m);
       const needed = Math.max(...[...headers.matchAll(/ GLIBC_2\.(\d+)/g)].map(([, minor]) => Number(minor)));
       const { stdout: depends } = await run('dpkg-deb', ['-f', deb, 'Depends']);
-      expect(depends).toMatch(new RegExp(`^libc6 \\(>= 2\\.${needed}\\), libstdc\\+\\+6 \\(>= \\d+\\)(, daos-.*)?$`, 'm'));
+      const uuid = /NEEDED +libuuid\.so\.1/.test(headers) ? ', libuuid1' : '';
+      expect(depends).toMatch(new RegExp(`^libc6 \\(>= 2\\.${needed}\\), libstdc\\+\\+6 \\(>= \\d+\\)${uuid}(, daos-.*)?$`, 'm'));
     }
   });
 

@@ -19,6 +19,8 @@ const RECENT_COMMIT = '01ccceaa';
 const MINUTE_MS = 60_000;
 /** A client that has waited so long connects anew. */
 const PATIENCE_MS = 10_000;
+/** Between two writes of a client. At full speed, the writers take the CPU time that servers need to start. */
+const PAUSE_MS = 25;
 
 /** A built checkout of the old commit. Without one it is built from the history, which takes minutes. */
 const { DAOS_OLD_CHECKOUT: chosen } = process.env;
@@ -82,6 +84,7 @@ class Writers {
           const next = this.acknowledged[writer] ?? 0;
           await kv.put(`${next}`, `${writer}:${next}`, { timeoutMs: this.timeoutMs });
           this.acknowledged[writer] = next + 1;
+          await sleep(PAUSE_MS);
         }
       });
       await writing.catch((error: unknown) => {

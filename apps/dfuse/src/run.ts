@@ -105,9 +105,9 @@ async function serve(request: MountRequest, agentWaitMs: number): Promise<void> 
   try {
     await Promise.race([mount.ended, stopped]);
   } finally {
-    await mount.close();
     // a pipe that is being read would keep the process
     process.stdin.destroy();
+    await mount.close();
   }
 }
 

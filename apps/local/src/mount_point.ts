@@ -27,7 +27,7 @@ export async function prepareMountPoint(path: string, source: string): Promise<s
   const [command, ...args] = isRoot ? (['umount', '-c', '-l'] as const) : (['fusermount3', '-u', '-z'] as const);
   for (const mount of mountsAt(directory).reverse()) {
     const isStale = mount.type.startsWith('fuse') && (await isDisconnected(directory));
-    if (!isStale && mount.type !== DFUSE_TYPE) break;
+    if (!isStale && !mount.type.endsWith('.daos')) break;
     const isOwn = mount.type === DFUSE_TYPE && mount.source === source && mount.options.includes(`user_id=${process.getuid?.()}`);
     if (!isStale) throw new Error(`${directory} is in use: ${mount.source} is mounted there; unmount it, or choose another directory`);
     if (!isOwn)

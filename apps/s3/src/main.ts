@@ -26,7 +26,12 @@ async function run(flags: GatewayFlags): Promise<void> {
   const daos = await daosInit(flags.sysName === undefined ? {} : { system: flags.sysName });
   const pool = await connect(daos, flags.pool);
   const domains = [...(flags.domain ?? []), 'localhost'];
-  const gateway = await Gateway.start({ pool, ...flags.listen, tls, domains, idleTimeoutMs: flags.idleTimeout * 1000, accessLog });
+  const gateway = await Gateway.start({
+    ...{ pool, ...flags.listen, tls, domains, accessLog },
+    idleTimeoutMs: flags.idleTimeout * 1000,
+    allowsAnonymous: flags.allowAnonymous,
+    lifecycleDayMs: flags.lifecycleDay && flags.lifecycleDay * 1000,
+  });
   const metrics = flags.metrics && (await MetricsEndpoint.listen(flags.metrics.host, flags.metrics.port, () => gateway.metrics()));
   const metricsNote = flags.metrics && metrics ? `, metrics at ${urlOf('http', flags.metrics, metrics.port)}/metrics` : '';
   process.stdout.write(`Serving pool ${flags.pool} at ${urlOf(tls ? 'https' : 'http', flags.listen, gateway.port)}${metricsNote}\n`);

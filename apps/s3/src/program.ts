@@ -18,6 +18,8 @@ export interface GatewayFlags {
   readonly tlsCert?: string;
   readonly tlsKey?: string;
   readonly domain?: readonly string[];
+  readonly allowAnonymous?: boolean;
+  readonly lifecycleDay?: number;
   readonly metrics?: Address;
   readonly accessLog?: string;
   readonly idleTimeout: number;
@@ -38,6 +40,8 @@ export function gatewayProgram(): Command {
       ...names,
       parseDomain(name),
     ])
+    .option('--allow-anonymous', 'let bucket policies and the ACL public-read admit reads without a signature')
+    .option('--lifecycle-day <seconds>', 'for trying out lifecycle rules: the length of their day, in all buckets', seconds(1))
     .option('--metrics <host:port>', 'serve Prometheus metrics at /metrics of this address', parseAddress)
     .option('--access-log <file>', 'append one line of JSON per request; "-" is standard output')
     .option(

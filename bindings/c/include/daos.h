@@ -1,5 +1,6 @@
 /* All of libdaos. Its functions return 0 or a negative DER code. */
 #include <fcntl.h>
+#include <pthread.h>
 #include <sys/stat.h>
 #include <gurt/common.h>
 #include <daos_api.h>
@@ -12,5 +13,7 @@
 #include <daos_pool.h>
 #include <daos_prop.h>
 #include <daos_security.h>
+
+typedef void (*daos_waiting_cb_t)(void);
 
 /* @declarations */

@@ -1,6 +1,7 @@
 /* Objects: values and arrays of records below two levels of keys. Tables of object IDs. */
 #include <daos_event.h>
 #include <daos_obj_class.h>
+#include <daos_prop.h>
 
 /* @declarations */
 
@@ -40,6 +41,13 @@ static inline bool
 daos_otype_t_is_valid(enum daos_otype_t type)
 {
 	return type <= DAOS_OT_MAX;
+}
+
+/* Whether objects can be placed by this level of fault domains. */
+static inline bool
+daos_pa_domain_is_valid(uint32_t level)
+{
+	return level == DAOS_PROP_CO_REDUN_RANK || level == DAOS_PROP_CO_REDUN_NODE;
 }
 
 /* Defines daos_is_NAME for an object ID and daos_is_NAME_type for a type. */

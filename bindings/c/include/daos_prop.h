@@ -50,3 +50,10 @@ daos_label_is_valid(const char *label)
 		length++;
 	return label[length] == '\0' && length > 0 && length <= DAOS_PROP_LABEL_MAX_LEN && !daos_is_valid_uuid_string(label, UUID_SST_NONE);
 }
+
+/* A performance domain is named as a pool or a container is. */
+static inline bool
+daos_perf_domain_is_valid(const char *name)
+{
+	return daos_label_is_valid(name);
+}

@@ -96,7 +96,8 @@ TEST(paths_change_attributes_and_sizes)
 	EQUAL(dfs_sys_mknod(sys, "/d/f", 0600, 0, 0), EEXIST);
 	OK(dfs_sys_chmod(sys, "/d/f", 0400));
 	OK(dfs_sys_access(sys, "/d/f", R_OK, 0));
-	EQUAL(dfs_sys_access(sys, "/d/f", W_OK, 0), EACCES);
+	EQUAL(dfs_sys_access(sys, "/d/f", W_OK, 0), geteuid() == 0 ? 0 : EACCES);
+	EQUAL(dfs_sys_access(sys, "/d/f", X_OK, 0), EACCES);
 	OK(dfs_sys_setattr(sys, "/d/f", &st, DFS_SET_ATTR_SIZE | DFS_SET_ATTR_MTIME, 0));
 	OK(dfs_sys_chown(sys, "/d/f", -1, 34, 0));
 	OK(dfs_sys_utimens(sys, "/d/f", (struct timespec[]){{0, UTIME_NOW}, {0, UTIME_OMIT}}, 0));

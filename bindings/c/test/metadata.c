@@ -12,12 +12,14 @@ TEST(pool_reports_its_space_ranks_properties_and_containers)
 
 	OK(daos_pool_query(poh, &ranks, &info, props, NULL));
 	EQUAL(ranks->rl_nr, info.pi_nnodes);
+	EQUAL(props->dpp_nr, DAOS_PROP_PO_NUM);
 	HOLDS(info.pi_ntargets > 0 && info.pi_space.ps_space.s_total[DAOS_MEDIA_SCM] > 0);
 	OK(strcmp(daos_prop_entry_get(props, DAOS_PROP_PO_LABEL)->dpe_str, pool_label));
 	OK(daos_pool_query_target(poh, 0, ranks->rl_ranks[0], &target, NULL));
 	EQUAL(target.ta_state, DAOS_TS_UP_IN);
+	count = 1;
 	EQUAL(daos_pool_list_cont(poh, &count, &one, NULL), -DER_TRUNC);
-	HOLDS(count > 0);
+	HOLDS(count > 1);
 	d_rank_list_free(ranks);
 	daos_prop_free(props);
 }
@@ -46,6 +48,7 @@ TEST(container_keeps_its_properties_acl_and_attributes)
 
 	OK(daos_acl_from_strs(entries, 2, &acl));
 	OK(daos_cont_overwrite_acl(other, acl, NULL));
+	EQUAL(daos_cont_delete_acl(other, DAOS_ACL_USER, "alice", NULL), -DER_NONEXIST);
 	OK(daos_cont_delete_acl(other, DAOS_ACL_USER, "alice@", NULL));
 	OK(daos_cont_get_acl(other, &access, NULL));
 	OK(daos_acl_to_strs(daos_prop_entry_get(access, DAOS_PROP_CO_ACL)->dpe_val_ptr, &texts, &count));

@@ -1,6 +1,7 @@
 /* Forks, global handles, and the death of either side. */
 #include <signal.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 
 #include "check.h"
@@ -238,4 +239,136 @@ TEST(bridge_does_not_start_with_the_privileges_that_seteuid_gave_up)
 	stderr = saved;
 	OK(seteuid(getuid()));
 	HOLDS(rc == -DER_NO_PERM && strstr(message, "use setuid") != NULL);
+}
+
+static int
+mount_again(void)
+{
+	return daos_pool_connect(pool_label, NULL, DAOS_PC_RW, &poh, NULL, NULL) ||
+	       daos_cont_open(poh, container_label, DAOS_COO_RW, &coh, NULL, NULL) || dfs_mount(poh, coh, O_RDWR, &dfs);
+}
+
+TEST(bridge_ignores_the_signals_of_a_job)
+{
+	const int signals[] = {SIGHUP, SIGINT, SIGTERM, SIGUSR1, SIGUSR2, SIGXCPU};
+	pid_t     bridge    = restart_as_child();
+
+	/* An opened debugger would announce itself on the standard error. */
+	for (size_t i = 0; i < ARRAY_SIZE(signals); i++) {
+		OK(kill(bridge, signals[i]));
+		OK(daos_pool_query(poh, NULL, &(daos_pool_info_t){0}, NULL, NULL));
+	}
+}
+
+TEST(writes_of_a_killed_child_are_not_sent)
+{
+	pid_t        bridge = restart_as_child();
+	int          ready[2], stopped[2];
+	dfs_obj_t   *file;
+	daos_size_t  size;
+	daos_event_t ev;
+	pid_t        child;
+	char         byte;
+
+	OK(mount_again());
+	file = new_file("f");
+	OK(pipe(ready) | pipe(stopped));
+	child = fork();
+	if (child == 0) {
+		OK(dfs_get_size(dfs, file, &size));
+		HOLDS(write(ready[1], "", 1) == 1 && read(stopped[0], &byte, 1) == 1);
+		OK(daos_event_init(&ev, DAOS_HDL_INVAL, NULL));
+		OK(dfs_write(dfs, file, SGL("late", 4), 0, &ev));
+		raise(SIGKILL);
+	}
+	HOLDS(read(ready[0], &byte, 1) == 1 && kill(bridge, SIGSTOP) == 0 && waitpid(bridge, NULL, WUNTRACED) == bridge);
+	EQUAL(write(stopped[1], "", 1), 1);
+	EQUAL(status_of(child), SIGKILL);
+	OK(kill(bridge, SIGCONT));
+	new_file("meanwhile");
+	OK(dfs_get_size(dfs, file, &size));
+	EQUAL(size, 0);
+}
+
+static int waiting_periods;
+
+static void
+cancel_in_second_period(void)
+{
+	if (++waiting_periods == 2)
+		daos_cancel_all();
+}
+
+TEST(waiting_thread_can_cancel_its_call)
+{
+	pid_t       bridge = restart_as_child();
+	dfs_obj_t  *file;
+	struct stat attributes;
+
+	OK(mount_again());
+	file = new_file("f");
+	HOLDS(kill(bridge, SIGSTOP) == 0 && waitpid(bridge, NULL, WUNTRACED) == bridge);
+	daos_while_waiting(pthread_self(), cancel_in_second_period);
+	EQUAL(dfs_write(dfs, file, SGL("late", 4), 0, NULL), EHOSTUNREACH);
+	EQUAL(waiting_periods, 2);
+	daos_while_waiting(pthread_self(), NULL);
+	EQUAL(dfs_release(file), EHOSTUNREACH);
+
+	OK(kill(bridge, SIGCONT) | daos_fini());
+	OK(status_of(bridge));
+	OK(daos_init());
+	OK(daos_pool_connect(pool_label, NULL, DAOS_PC_RW, &poh, NULL, NULL));
+	OK(mount_again());
+	OK(dfs_stat(dfs, NULL, "f", &attributes));
+	EQUAL(attributes.st_size, 0);
+}
+
+static void
+close_all_from(int first)
+{
+	for (int fd = first; fd < 256; fd++)
+		close(fd);
+}
+
+TEST(daemon_closes_all_descriptors_and_connects_again)
+{
+	struct stat st;
+	int         own[8];
+	int         report = fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 256);
+
+	close_all_from(STDERR_FILENO + 1);
+	for (size_t i = 0; i < ARRAY_SIZE(own); i++)
+		own[i] = open(".", O_TMPFILE | O_RDWR, 0600);
+	EQUAL(dfs_sync(dfs), EINVAL);
+	OK(mount_again());
+	OK(daos_fini());
+	for (size_t i = 0; i < ARRAY_SIZE(own); i++)
+		HOLDS(fstat(own[i], &st) == 0 && S_ISREG(st.st_mode) && st.st_size == 0);
+
+	close_all_from(0);
+	if (daos_init() != 0 || mount_again() != 0)
+		_exit(2);
+	for (int fd = 0; fd <= STDERR_FILENO; fd++) {
+		if (fstat(fd, &st) == 0)
+			_exit(3);
+	}
+	dup2(report, STDERR_FILENO);
+}
+
+TEST(transfers_fit_a_small_file_size_limit)
+{
+	char       *data = pattern(3 << 20), *back = malloc(3 << 20);
+	dfs_obj_t  *file;
+	daos_size_t size;
+
+	OK(daos_fini());
+	OK(setrlimit(RLIMIT_FSIZE, &(struct rlimit){1 << 20, 1 << 20}));
+	OK(daos_init());
+	OK(mount_again());
+	file = new_file("f");
+	OK(dfs_write(dfs, file, SGL(data, 3 << 20), 0, NULL));
+	OK(dfs_read(dfs, file, SGL(back, 3 << 20), 0, &size, NULL));
+	HOLDS(size == 3 << 20 && memcmp(data, back, size) == 0);
+	free(data);
+	free(back);
 }

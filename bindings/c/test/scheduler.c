@@ -219,6 +219,7 @@ misuse_is_refused(void)
 	EQUAL(tse_task_register_deps(task, 1, NULL), -DER_INVAL);
 	EQUAL(tse_task_reinit(task), -DER_NO_PERM);
 	HOLDS(tse_task_buf_embedded(task, TSE_TASK_ARG_LEN + 1) == NULL && daos_task_get_args(task) == NULL);
+	HOLDS(tse_task2arg(task) == tse_task_buf_embedded(task, 1) && tse_task2arg(NULL) == NULL);
 	OK(tse_task_schedule(task, true));
 	EQUAL(tse_task_schedule(task, true), -DER_NO_PERM);
 	EQUAL(tse_task_reset(task, NULL, NULL), -DER_NO_PERM);

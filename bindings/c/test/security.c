@@ -53,6 +53,30 @@ TEST(acl_is_built_edited_and_printed)
 	free(printed);
 }
 
+TEST(dump_shows_the_fields_of_valid_and_invalid_entries)
+{
+	struct daos_ace *aces[] = {entry_of("A::OWNER@:rw"), daos_ace_create(DAOS_ACL_USER, "alice@")};
+	struct daos_acl *acl    = daos_acl_create(aces, ARRAY_SIZE(aces));
+	FILE            *output = stdout;
+	char            *printed;
+	size_t           size;
+
+	stdout = open_memstream(&printed, &size);
+	daos_acl_dump(acl);
+	daos_acl_dump(NULL);
+	daos_ace_dump(NULL, 2);
+	fclose(stdout);
+	stdout = output;
+	OK(strcmp(printed, "ACL: version 1, 72 bytes of entries\n"
+			   "\tACE: principal type 0, access types 0x1, flags 0, allow 0x3, audit 0, alarm 0\n"
+			   "\tACE of alice@: principal type 1, access types 0, flags 0, allow 0, audit 0, alarm 0\n"
+			   "ACL: NULL\n\t\tACE: NULL\n"));
+	daos_ace_free(aces[0]);
+	daos_ace_free(aces[1]);
+	daos_acl_free(acl);
+	free(printed);
+}
+
 TEST(principals_name_the_users_and_groups_of_this_host)
 {
 	enum daos_acl_principal_type type;

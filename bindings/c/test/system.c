@@ -115,3 +115,18 @@ TEST(property_lists_own_copies_of_their_values)
 	daos_prop_fini(&props);
 	HOLDS(props.dpp_nr == 0 && props.dpp_entries == NULL);
 }
+
+TEST(inline_functions_name_filters_and_check_domains_and_versions)
+{
+	daos_version_t version;
+
+	OK(strcmp(daos_pool_cont_filter_func_str(PCF_FUNC_LE), "<="));
+	OK(strcmp(daos_pool_cont_filter_func_str(PCF_FUNC_MAX), "UNKNOWN"));
+	OK(strcmp(daos_pool_cont_filter_key_str(PCF_KEY_NUM_HANDLES), "num_handles"));
+	OK(strcmp(daos_pool_cont_filter_key_str(PCF_KEY_MAX), "UNKNOWN"));
+	HOLDS(daos_pa_domain_is_valid(DAOS_PROP_CO_REDUN_RANK) && daos_pa_domain_is_valid(DAOS_PROP_CO_REDUN_NODE));
+	HOLDS(!daos_pa_domain_is_valid(0) && daos_perf_domain_is_valid("group") && !daos_perf_domain_is_valid("two words"));
+	daos_version_pack(&version);
+	HOLDS(version.major == DAOS_VERSION_MAJOR && version.minor == DAOS_VERSION_MINOR && version.patch == DAOS_VERSION_FIX);
+	EQUAL(daos_version_get_protocol(&version), DAOS_VERSION_PROTOCAL);
+}

@@ -143,6 +143,168 @@ array_keeps_its_sizes_and_cells(void)
 	EQUAL(RUN(ARRAY_OPEN, daos_array_open_t, .coh = coh, .oid = oid, .open_with_attr = true, .oh = &oh), -DER_INVAL);
 }
 
+/* Pools and containers have the same four tasks, with the handle as the first argument. */
+#define ATTRIBUTES_COME_AND_GO(OWNER, owner, handle)                                                                                 \
+	do {                                                                                                                         \
+		const char *names[] = {"of_task"};                                                                                   \
+		char        value[4], list[1024];                                                                                    \
+		size_t      size = sizeof(value), list_size = sizeof(list);                                                          \
+                                                                                                                                     \
+		OK(RUN(OWNER##_SET_ATTR, daos_##owner##_set_attr_t, handle, 1, names, (const void *[]){"ab"}, (size_t[]){3}));       \
+		OK(RUN(OWNER##_GET_ATTR, daos_##owner##_get_attr_t, handle, 1, names, (void *[]){value}, &size));                    \
+		OK(RUN(OWNER##_LIST_ATTR, daos_##owner##_list_attr_t, handle, list, &list_size));                                    \
+		HOLDS(size == 3 && strcmp(value, "ab") == 0 && memmem(list, list_size, "of_task", 8) != NULL);                       \
+		OK(RUN(OWNER##_DEL_ATTR, daos_##owner##_del_attr_t, handle, 1, names));                                              \
+		EQUAL(RUN(OWNER##_GET_ATTR, daos_##owner##_get_attr_t, handle, 1, names, (void *[]){value}, &size), -DER_NONEXIST);  \
+	} while (0)
+
+static void
+pool_is_connected_and_queried(void)
+{
+	daos_pool_info_t   connected = {0}, queried = {0};
+	daos_target_info_t target    = {0};
+	daos_size_t        count     = 0;
+	daos_handle_t      pool;
+
+	OK(RUN(POOL_CONNECT, daos_pool_connect_t, .pool = pool_label, .flags = DAOS_PC_RW, .poh = &pool, .info = &connected));
+	OK(RUN(POOL_QUERY, daos_pool_query_t, .poh = pool, .info = &queried));
+	HOLDS(queried.pi_ntargets > 0 && memcmp(connected.pi_uuid, queried.pi_uuid, sizeof(uuid_t)) == 0);
+	OK(RUN(POOL_QUERY_INFO, daos_pool_query_target_t, .poh = pool, .info = &target));
+	EQUAL(target.ta_state, DAOS_TS_UP_IN);
+	OK(RUN(POOL_LIST_CONT, daos_pool_list_cont_t, .poh = pool, .ncont = &count));
+	HOLDS(count > 0);
+	ATTRIBUTES_COME_AND_GO(POOL, pool, pool);
+	OK(RUN(POOL_DISCONNECT, daos_pool_disconnect_t, pool));
+	EQUAL(RUN(POOL_QUERY, daos_pool_query_t, .poh = pool, .info = &queried), -DER_NO_HDL);
+}
+
+static bool
+has_entry_of_guest(void)
+{
+	daos_prop_t     *prop = daos_prop_alloc(1);
+	struct daos_ace *entry;
+	int              rc;
+
+	prop->dpp_entries[0].dpe_type = DAOS_PROP_CO_ACL;
+	OK(RUN(CONT_QUERY, daos_cont_query_t, .coh = coh, .prop = prop));
+	rc = daos_acl_get_ace_for_principal(prop->dpp_entries[0].dpe_val_ptr, DAOS_ACL_USER, "guest@", &entry);
+	daos_prop_free(prop);
+	return rc == 0;
+}
+
+static void
+container_metadata_changes(void)
+{
+	struct daos_prop_entry label = {.dpe_type = DAOS_PROP_CO_LABEL, .dpe_str = "renamed_by_task"};
+	struct daos_ace       *entry;
+	struct daos_acl       *acl;
+	daos_handle_t          renamed;
+	uint64_t               first, second;
+
+	ATTRIBUTES_COME_AND_GO(CONT, cont, coh);
+	OK(RUN(CONT_SET_PROP, daos_cont_set_prop_t, coh, &(daos_prop_t){.dpp_nr = 1, .dpp_entries = &label}));
+	OK(daos_cont_open(poh, label.dpe_str, DAOS_COO_RO, &renamed, NULL, NULL));
+
+	OK(daos_ace_from_str("A::guest@:r", &entry));
+	acl = daos_acl_create(&entry, 1);
+	OK(RUN(CONT_UPDATE_ACL, daos_cont_update_acl_t, coh, acl));
+	HOLDS(has_entry_of_guest());
+	OK(RUN(CONT_DELETE_ACL, daos_cont_delete_acl_t, coh, DAOS_ACL_USER, "guest@"));
+	HOLDS(!has_entry_of_guest());
+	daos_acl_free(acl);
+	daos_ace_free(entry);
+
+	OK(RUN(CONT_ALLOC_OIDS, daos_cont_alloc_oids_t, coh, 10, &first));
+	OK(RUN(CONT_ALLOC_OIDS, daos_cont_alloc_oids_t, coh, 1, &second));
+	HOLDS(second >= first + 10);
+}
+
+static void
+snapshot_is_listed_and_indexed(void)
+{
+	daos_epoch_t  snapshot, listed[2];
+	daos_handle_t oit;
+	int           count = ARRAY_SIZE(listed);
+
+	OK(RUN(CONT_CREATE_SNAP, daos_cont_create_snap_t, coh, DAOS_SNAP_OPT_CR, &snapshot));
+	OK(RUN(CONT_LIST_SNAP, daos_cont_list_snap_t, coh, &count, listed, NULL, &(daos_anchor_t){0}));
+	HOLDS(count == 1 && listed[0] == snapshot);
+	OK(RUN(CONT_SNAP_OIT_CREATE, daos_cont_snap_oit_create_t, coh, snapshot));
+	OK(daos_oit_open(coh, snapshot, &oit, NULL));
+	OK(daos_oit_close(oit, NULL));
+	OK(RUN(CONT_AGGREGATE, daos_cont_aggregate_t, coh, snapshot));
+}
+
+static uint32_t
+count_dkeys(daos_handle_t oh, daos_anchor_t anchor)
+{
+	uint32_t count = 4;
+	char     keys[16];
+
+	OK(RUN(OBJ_LIST_DKEY, daos_obj_list_dkey_t, .oh = oh, .nr = &count, .kds = (daos_key_desc_t[4]){0}, .sgl = SGL(keys, sizeof(keys)),
+	       .dkey_anchor = &anchor));
+	return count;
+}
+
+static void
+object_is_listed_and_punched(void)
+{
+	daos_iod_t    iod    = {.iod_name = KEY("a"), .iod_type = DAOS_IOD_ARRAY, .iod_size = 2, .iod_nr = 1, .iod_recxs = &(daos_recx_t){5, 2}};
+	daos_obj_id_t oid    = {.lo = new_oid(DAOS_OT_MULTI_LEXICAL).lo};
+	daos_anchor_t anchor = DAOS_ANCHOR_INIT;
+	daos_recx_t   extents[2];
+	daos_size_t   size;
+	uint32_t      count = ARRAY_SIZE(extents);
+	daos_handle_t oh;
+
+	OK(daos_obj_generate_oid(coh, &oid, DAOS_OT_MULTI_LEXICAL, OC_S1, 0, 0));
+	OK(daos_obj_open(coh, oid, DAOS_OO_RW, &oh, NULL));
+	for (const char **dkey = (const char *[]){"x", "y", "z", NULL}; *dkey != NULL; dkey++)
+		OK(daos_obj_update(oh, DAOS_TX_NONE, 0, &KEY(*dkey), 1, &iod, SGL("abc", 4), NULL));
+	OK(RUN(OBJ_LIST_RECX, daos_obj_list_recx_t, .oh = oh, .dkey = &KEY("x"), .akey = &KEY("a"), .size = &size, .nr = &count, .recxs = extents,
+	       .eprs = (daos_epoch_range_t[2]){0}, .anchor = &(daos_anchor_t){0}, .incr_order = true));
+	HOLDS(count == 1 && size == 2 && extents[0].rx_idx == 5 && extents[0].rx_nr == 2);
+	EQUAL(count_dkeys(oh, anchor), 3);
+	OK(RUN(OBJ_KEY2ANCHOR, daos_obj_key2anchor_t, .oh = oh, .dkey = &KEY("y"), .anchor = &anchor));
+	EQUAL(count_dkeys(oh, anchor), 2);
+
+	OK(RUN(OBJ_PUNCH_AKEYS, daos_obj_punch_t, .oh = oh, .dkey = &KEY("x"), .akeys = &KEY("a"), .akey_nr = 1));
+	EQUAL(daos_obj_punch_akeys(oh, DAOS_TX_NONE, DAOS_COND_PUNCH, &KEY("x"), 1, &KEY("a"), NULL), -DER_NONEXIST);
+	OK(RUN(OBJ_PUNCH, daos_obj_punch_t, .oh = oh));
+	EQUAL(count_dkeys(oh, (daos_anchor_t){0}), 0);
+}
+
+static void
+restart_and_destruction_discard_data(void)
+{
+	daos_obj_id_t      oid = new_oid(DAOS_OT_ARRAY);
+	daos_array_iod_t   iod = {.arr_nr = 1, .arr_rgs = &(daos_range_t){.rg_len = 3}};
+	daos_array_stbuf_t attributes;
+	daos_handle_t      array, th, kv = new_kv();
+	daos_size_t        size = 0;
+	char               cells[3] = "";
+
+	OK(daos_array_create(coh, oid, DAOS_TX_NONE, 1, 16, &array, NULL));
+	OK(daos_array_write(array, DAOS_TX_NONE, &iod, SGL("abc", 3), NULL));
+	OK(RUN(ARRAY_PUNCH, daos_array_io_t, .oh = array, .iod = &(daos_array_iod_t){.arr_nr = 1, .arr_rgs = &(daos_range_t){.rg_idx = 1, .rg_len = 1}}));
+	OK(daos_array_read(array, DAOS_TX_NONE, &iod, SGL(cells, 3), NULL));
+	OK(RUN(ARRAY_STAT, daos_array_stat_t, .oh = array, .stbuf = &attributes));
+	HOLDS(memcmp(cells, "a\0c", 3) == 0 && attributes.st_size == 3);
+	OK(RUN(ARRAY_DESTROY, daos_array_destroy_t, .oh = array));
+	EQUAL(daos_array_open(coh, oid, DAOS_TX_NONE, DAOS_OO_RO, &size, &size, &array, NULL), -DER_NONEXIST);
+
+	OK(daos_tx_open(coh, &th, 0, NULL));
+	OK(daos_kv_get(kv, th, 0, "k", &size, NULL, NULL));
+	OK(daos_kv_put(kv, DAOS_TX_NONE, 0, "k", 1, "1", NULL));
+	OK(daos_kv_put(kv, th, 0, "k", 2, "22", NULL));
+	EQUAL(daos_tx_commit(th, NULL), -DER_TX_RESTART);
+	OK(RUN(TX_RESTART, daos_tx_restart_t, th));
+	OK(daos_kv_get(kv, th, 0, "k", &size, NULL, NULL));
+	EQUAL(size, 1);
+	OK(RUN(KV_DESTROY, daos_kv_destroy_t, .oh = kv));
+	EQUAL(daos_kv_get(kv, DAOS_TX_NONE, DAOS_COND_KEY_GET, "k", &size, NULL, NULL), -DER_NONEXIST);
+}
+
 static void
 task_outlives_its_operation(void)
 {
@@ -180,5 +342,10 @@ TEST(tasks_run_operations_and_report_their_results)
 	chain_passes_a_handle_on();
 	transaction_is_aborted_or_committed();
 	array_keeps_its_sizes_and_cells();
+	pool_is_connected_and_queried();
+	container_metadata_changes();
+	snapshot_is_listed_and_indexed();
+	object_is_listed_and_punched();
+	restart_and_destruction_discard_data();
 	task_outlives_its_operation();
 }

@@ -1,8 +1,9 @@
 import { DaosError, EPOCH_MAX, type Epoch } from '@daos/common';
 import type { DcTx } from '@daos/object/dc';
+import { ObjFlag } from '@daos/object/rpc';
 
 import { ClientTransaction } from './transaction.js';
-import type { OpOptions, Tx } from './types.js';
+import type { OpOptions, Tx, TxOptions } from './types.js';
 
 /** Reads of a container as it was at one epoch: a snapshot's, as a rule. */
 export class SnapshotTx implements Tx {
@@ -32,4 +33,9 @@ export function writeOptions<T extends OpOptions>(tx: Tx | undefined, options: T
     throw new DaosError('NO_PERM', `a snapshot (epoch ${tx.epoch}) is read-only`);
   }
   return readOptions(tx, options);
+}
+
+/** The flags of a modification that belongs to the container's `LeaseSession`. */
+export function sessionFlagsOf({ session, isGranted }: Pick<TxOptions, 'session' | 'isGranted'>): number {
+  return (session === 'leased' ? ObjFlag.LEASED : ObjFlag.IN_SESSION) | (isGranted ? ObjFlag.GRANTED : 0);
 }

@@ -101,6 +101,8 @@ export interface TxOptions {
    * target does not know it.
    */
   readonly session?: 'fenced' | 'leased';
+  /** With `session`: the commit may use the space that was granted to the session. */
+  readonly isGranted?: boolean;
 }
 
 /**
@@ -261,7 +263,7 @@ export interface ArrayObject extends AsyncDisposable {
   write(
     ranges: readonly Recx[] | Recx,
     data: Uint8Array,
-    options?: OpOptions & { tx?: Tx; inSession?: (epoch: Epoch) => void },
+    options?: OpOptions & Pick<TxOptions, 'session' | 'isGranted'> & { tx?: Tx; inSession?: (epoch: Epoch) => void },
   ): Promise<void>;
   /** What `stat` returns, from what `LeaseSession.acquire` has read. `isInFirstGroup`: only the group of the first chunk was ever written. */
   statOf(state: ObjectState): { size: bigint; maxEpoch: Epoch; isWhole: boolean; isInFirstGroup: boolean };

@@ -42,6 +42,7 @@ export {
 } from './object/object_id.js';
 export { UUID_NIL, isUuid, uuidFromBytes, uuidGenerate, uuidToBytes, type Uuid } from './uuid.js';
 export { Crc64 } from './crc64.js';
+export { GRANT_PER_INDEX_BYTE, GRANT_SMALL_BYTES, grantCost } from './object/grant_cost.js';
 export { dkeyHash, dkeyHashInto, dkeyToEcStart, dkeyToGroup } from './object/dkey.js';
 export {
   Hash64,

@@ -1,5 +1,5 @@
 import type { Container, ListPage } from '@daos/client';
-import { objectClassName, objectIdClass, type ObjectId } from '@daos/common';
+import { objectClassName, type ObjectId } from '@daos/common';
 
 import type { DfsDirectory, OpenOptions } from './handles/directory.js';
 import type { DirectoryEntry, DirectoryEntryPlus } from './handles/listed.js';
@@ -7,7 +7,6 @@ import { DfsError } from './error.js';
 import type { DfsFile, FileAccess } from './handles/file.js';
 import { checkMode, type FileSystem } from './file_system.js';
 import type { AttributeChange, DfsHandle } from './handles/handle.js';
-import { OTYPE_DIRECTORY, OTYPE_FILE } from './layout.js';
 import { FileLocks } from './locks/file_locks.js';
 import { contentBytes, isDot, isDotDot, pathText, type PathLike } from './name.js';
 import {
@@ -25,6 +24,7 @@ import { exchangeEntries, renameEntry } from './names/rename.js';
 import { PathEntries, spotOf, type PathSpot } from './path_entries.js';
 import { PathFiles, type PathOpenOptions } from './path_files.js';
 import { ENTRY, PathWalker, TARGET, type Leaf, type WalkOptions } from './path_walk.js';
+import { Access } from './rules/access.js';
 import type { DfsStat } from './stat.js';
 import type { DfsSymlink } from './handles/symlink.js';
 import type { SetXattrOptions } from './xattr.js';
@@ -83,12 +83,12 @@ export class Dfs {
 
   /** What new entries get: class names as they come out in this container, and the chunk size of files. */
   defaults(): DfsDefaults {
-    const { chunkSize, objectClass, directoryClass, fileClass } = this.fs.superblock;
+    const { chunkSize, objectClass } = this.fs.superblock;
     return {
       chunkSize,
       objectClass: objectClass === 0 ? undefined : objectClassName(objectClass),
-      directoryClass: this.resolvedClass(OTYPE_DIRECTORY, directoryClass),
-      fileClass: this.resolvedClass(OTYPE_FILE, fileClass),
+      directoryClass: this.resolvedClass(false),
+      fileClass: this.resolvedClass(true),
     };
   }
 
@@ -183,14 +183,10 @@ export class Dfs {
     await this.withFile(path, (file) => file.changeAttributes({ size }));
   }
 
-  /** ENOENT when it does not exist, EPERM for writing on a read-only mount, EACCES when permission bits forbid it. */
-  async access(path: PathLike, mask: AccessMask = {}): Promise<void> {
-    const stat = await this.stat(path);
-    if (mask.write) this.fs.requireWritable('access', pathText(path));
-    const mine = stat.uid === process.getuid?.() ? 6 : stat.gid === process.getgid?.() ? 3 : 0;
-    const bits = (stat.mode >> mine) & 7;
-    const wanted = (mask.read ? 4 : 0) | (mask.write ? 2 : 0) | (mask.execute ? 1 : 0);
-    if ((bits & wanted) !== wanted) throw new DfsError('EACCES', 'access', pathText(path));
+  /** ENOENT when it does not exist; otherwise as `DfsHandle.checkAccess`. */
+  access(path: PathLike, { read, write, execute }: AccessMask = {}): Promise<void> {
+    const wanted = (read ? Access.READ : 0) | (write ? Access.WRITE : 0) | (execute ? Access.SEARCH : 0);
+    return this.entries.read(path, 'access', TARGET, (handle, tx) => handle.checkAccess(wanted, tx));
   }
 
   /**
@@ -250,7 +246,8 @@ export class Dfs {
   /** Closes the mount's handles. The container stays open: it belongs to the caller. */
   async umount(): Promise<void> {
     this.unmounted = true;
-    await this.fs.openInodes.close();
+    await this.fs.orphans.close();
+    await this.fs.session.end();
     await this.fs.folders.close();
     await this.root.close();
     await this.shared.close();
@@ -273,9 +270,8 @@ export class Dfs {
     return await file.readRest(0);
   }
 
-  private resolvedClass(type: number, classId: number): string {
-    const create = classId === 0 ? {} : { class: objectClassName(classId) };
-    return objectIdClass(this.fs.container.generateOid({ hi: 0n, lo: 0n }, type, create)).name;
+  private resolvedClass(isFile: boolean): string {
+    return objectClassName(this.fs.classIdFor({ objectClass: 0 }, { isFile }));
   }
 
   private async mkdirRecursive(path: PathLike, options: MkdirOptions): Promise<void> {

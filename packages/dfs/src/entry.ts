@@ -1,5 +1,6 @@
 import type { DaosObject, FetchIod, FetchedValue, Lease, Transaction, Tx, UpdateIod } from '@daos/client';
 import { DaosError, type Epoch, type ObjectId } from '@daos/common';
+import { decodeByteText, encodeByteText } from '@daos/gurt';
 
 import {
   AKEY_INODE,
@@ -17,6 +18,8 @@ import {
   splitTime,
   type Inode,
 } from './layout.js';
+import { DEFAULT_ACL } from './rules/acl.js';
+import type { Parent } from './rules/new_entry.js';
 
 /** Entries of one folder: each is a dkey of the folder's object, named by the child. What is given a transaction is part of it. */
 
@@ -73,13 +76,10 @@ export function entryLease(folder: DaosObject, name: Buffer, oid: ObjectId): Lea
   return folder.lease(name, naming(oid));
 }
 
-/** What a new entry can inherit from its directory. */
-export type ModeAndGroup = Pick<Inode, 'mode' | 'gid'>;
-
-/** A lease on the entry's naming this object and having this mode and group. */
-export function entryGroupLease(folder: DaosObject, name: Buffer, oid: ObjectId, { mode, gid }: ModeAndGroup): Lease {
+/** A lease on the entry's naming this directory, and on the mode, group and default ACL that new entries inherit from it. */
+export function entryParentLease(folder: DaosObject, name: Buffer, oid: ObjectId, { inode: { mode, gid }, defaultAcl }: Parent): Lease {
   const fields = [...changedFields({ mode }), { offset: InodeOffset.OID, bytes: encodeOid(oid) }, ...changedFields({ gid })];
-  return folder.lease(name, [iodOfFields(fields)]);
+  return folder.lease(name, [iodOfFields(fields), { akey: xattrKey(DEFAULT_ACL), type: 'single', value: defaultAcl ?? null }]);
 }
 
 /** The fields that identify a directory, decide who may use it, and that its new entries inherit. */
@@ -92,22 +92,37 @@ function naming(oid: ObjectId | undefined): UpdateIod[] {
   return [{ akey: AKEY_INODE, type: 'array', recordSize: 1, recxs: OID_RECXS, value: oid ? encodeOid(oid) : null }];
 }
 
+/** Where the target writes the commit's epoch: at an offset of an extended attribute, or without one of the inode. */
+export interface EpochPlace {
+  readonly offset: number;
+  readonly xattr?: string;
+}
+
 /** Writes a whole entry where there is none in this transaction. */
-export function entryWrite(tx: Tx | undefined, folder: DaosObject, name: Buffer, entry: WholeEntry): Promise<void> {
-  return folder.update(tx, name, iodsOf(entry, entry.xattrs));
+export function entryWrite(tx: Tx | undefined, folder: DaosObject, name: Buffer, entry: WholeEntry, epoch?: EpochPlace): Promise<void> {
+  const iods = iodsOf(entry);
+  if (!epoch) return folder.update(tx, name, iods);
+  // The offset refers to the first value.
+  const akey = epoch.xattr === undefined ? AKEY_INODE : xattrKey(epoch.xattr);
+  iods.sort((a, b) => Number(akey.equals(b.akey as Buffer)) - Number(akey.equals(a.akey as Buffer)));
+  return folder.update(tx, name, iods, { epochAt: epoch.offset });
 }
 
 /** Writes an entry where there is none, while leases hold: see `DaosObject.insert`. */
-export function entryInsert(folder: DaosObject, name: Buffer, entry: FoundEntry, leases: readonly Lease[]): Promise<Epoch | undefined> {
-  return folder.insert(name, iodsOf(entry, []), leases);
+export function entryInsert(folder: DaosObject, name: Buffer, entry: WholeEntry, leases: readonly Lease[]): Promise<Epoch | undefined> {
+  return folder.insert(name, iodsOf(entry), leases);
 }
 
-export function iodsOf({ inode, target }: FoundEntry, xattrs: readonly StoredXattr[]): UpdateIod[] {
+function iodsOf({ inode, target, xattrs }: WholeEntry): UpdateIod[] {
   const value = encodeInode(inode);
   const iods: UpdateIod[] = [{ akey: AKEY_INODE, type: 'array', recordSize: 1, recxs: [{ idx: 0n, nr: BigInt(value.length) }], value }];
   if (target) iods.push({ akey: AKEY_SYMLINK, type: 'single', value: target });
-  for (const { akey, value } of xattrs) iods.push({ akey, type: 'single', value });
+  for (const [key, stored] of xattrs) iods.push({ akey: xattrKey(key), type: 'single', value: stored });
   return iods;
+}
+
+export function xattrKey(name: string): Buffer {
+  return Buffer.concat([XATTR_PREFIX, encodeByteText(name)]);
 }
 
 /** Removes an entry with its xattrs. */
@@ -130,24 +145,25 @@ export interface InodeChange {
   readonly linkCount?: number;
 }
 
-/** Writes changed fields of an entry's inode, and other values beside them. */
+/** As `objectHlc` of an inode or a change in a transaction: the epoch of its commit. */
+export const COMMIT_EPOCH = -1n;
+
+/** Writes changed fields of an entry's inode, and extended attributes. One without a value is removed. */
 export async function entryChange(
   tx: Tx | undefined,
   folder: DaosObject,
   name: Buffer,
   change: InodeChange,
-  others: readonly UpdateIod[] = [],
+  xattrs: Iterable<readonly [string, Uint8Array | undefined]> = [],
 ): Promise<void> {
   const fields = changedFields(change);
-  const iods = fields.length === 0 ? others : [iodOfFields(fields), ...others];
-  if (iods.length > 0) await folder.update(tx, name, iods);
-}
-
-/** The update of some fields, and where `objectHlc` is in its value. */
-export function iodOfChange(change: InodeChange): { readonly iod: UpdateIod; readonly hlcAt: number } {
-  const fields = changedFields(change);
-  const hlcAt = fields.reduce((bytes, field) => bytes + (field.offset < InodeOffset.HLC ? field.bytes.length : 0), 0);
-  return { iod: iodOfFields(fields), hlcAt };
+  const iods = fields.length === 0 ? [] : [iodOfFields(fields)];
+  for (const [key, value] of xattrs) {
+    if (value) iods.push({ akey: xattrKey(key), type: 'single', value });
+    else await folder.punchAkeys(tx, name, [xattrKey(key)]);
+  }
+  const epochAt = fields.reduce((bytes, field) => bytes + (field.offset < InodeOffset.HLC ? field.bytes.length : 0), 0);
+  if (iods.length > 0) await folder.update(tx, name, iods, change.objectHlc === COMMIT_EPOCH ? { epochAt } : {});
 }
 
 function iodOfFields(fields: readonly { offset: number; bytes: Buffer }[]): UpdateIod {
@@ -201,15 +217,13 @@ export interface FoundEntry {
   readonly sharedId?: ObjectId;
 }
 
-/** An extended attribute as it is stored: the akey has the prefix. */
-export interface StoredXattr {
-  readonly akey: Buffer;
-  readonly value: Buffer;
-}
+/** Extended attributes by name, in byte text. */
+export type Xattrs = ReadonlyMap<string, Buffer>;
+export const NO_XATTRS: Xattrs = new Map();
 
 /** All that an entry holds: what a rename carries along. */
 export interface WholeEntry extends FoundEntry {
-  readonly xattrs: readonly StoredXattr[];
+  readonly xattrs: Xattrs;
 }
 
 /** Everything below an entry, undefined when there is none. */
@@ -218,18 +232,24 @@ export async function entryFetchWhole(folder: DaosObject, name: Buffer, tx: Tx):
   return entry && { xattrs, ...entry };
 }
 
-/** All extended attributes of an entry. One round trip where there are none, else two. */
-export async function entryFetchXattrs(folder: DaosObject, name: Buffer, tx?: Tx): Promise<StoredXattr[]> {
-  const akeys: Buffer[] = [];
+export async function entryXattrNames(folder: DaosObject, name: Buffer, tx?: Tx): Promise<string[]> {
+  const names: string[] = [];
   for await (const akey of folder.akeys(name, tx)) {
-    const bytes = Buffer.from(akey);
-    if (bytes.subarray(0, XATTR_PREFIX.length).equals(XATTR_PREFIX)) akeys.push(bytes);
+    if (XATTR_PREFIX.equals(akey.subarray(0, XATTR_PREFIX.length))) names.push(decodeByteText(akey.subarray(XATTR_PREFIX.length)));
   }
-  if (akeys.length === 0) return [];
-  const values = await folder.fetch(
-    tx,
-    name,
-    akeys.map((akey) => ({ akey, type: 'single' as const })),
-  );
-  return akeys.map((akey, i) => ({ akey, value: Buffer.from(values[i]?.data ?? []) }));
+  return names;
+}
+
+/** All extended attributes of an entry. One round trip where there are none, else two. */
+export async function entryFetchXattrs(folder: DaosObject, name: Buffer, tx?: Tx): Promise<Xattrs> {
+  const names = await entryXattrNames(folder, name, tx);
+  const iods = names.map((key) => ({ akey: xattrKey(key), type: 'single' as const }));
+  const values = iods.length === 0 ? [] : await folder.fetch(tx, name, iods);
+  return new Map(names.map((key, i) => [key, Buffer.from(values[i]?.data ?? [])]));
+}
+
+/** Undefined for an attribute that is absent or empty. */
+export async function entryFetchXattr(folder: DaosObject, name: Buffer, xattr: string, tx?: Tx): Promise<Buffer | undefined> {
+  const [value] = await folder.fetch(tx, name, [{ akey: xattrKey(xattr), type: 'single' }]);
+  return value?.size ? Buffer.from(value.data) : undefined;
 }

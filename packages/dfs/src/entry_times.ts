@@ -5,7 +5,9 @@ import { isDaosError, objectIdToString, type ObjectId } from '@daos/common';
 import { forEachLimit } from '@daos/gurt';
 
 import { directoryEpochs } from './directory_times.js';
-import { ENTRY_IODS, entryChange, entryOf } from './entry.js';
+import { ENTRY_IODS, entryChange, entryOf, inodeOf } from './entry.js';
+import { annotationOfCopy } from './keyspace/annotation.js';
+import { FILE_IODS, Xattr } from './keyspace/entries.js';
 import { isDirectory, isFile, type Inode } from './layout.js';
 import { effectiveTimes } from './stat.js';
 
@@ -42,15 +44,20 @@ export function dfsReadTimes(superblock: ObjectId, walk: Walk): Promise<void> {
 
 /**
  * Makes stat show the times. Call it when all data has been copied, one call at a time and in the order of `dfsReadTimes`: it modifies the
- * directory, whose own entry is then tied to the new epoch.
+ * directory, whose own entry is then tied to the new epoch. So is the annotation of a key that described the original.
  */
 export async function dfsWriteTimes(container: Container, { directory, entries }: DirectoryTimes, signal: AbortSignal): Promise<void> {
   const object = container.objOpen(directory);
+  const names = entries.map(({ name }) => name);
+  const stored = await object.fetchMany(names, FILE_IODS, { signal });
   await container.runTx(
     (tx) =>
-      forEachLimit(entries, QUERIES_IN_FLIGHT, async ({ name, oid, mtimeNs, ctimeNs }) => {
+      forEachLimit(entries.entries(), QUERIES_IN_FLIGHT, async ([i, { name, oid, ...times }]) => {
         const objectHlc = await container.objOpen(oid).queryMaxEpoch(undefined, { signal });
-        await entryChange(tx, object, Buffer.from(name), { mtimeNs, ctimeNs, objectHlc });
+        const [record, old] = stored[i] ?? [];
+        const inode = old?.size ? inodeOf(record) : undefined;
+        const annotation = old && inode && annotationOfCopy(Buffer.from(old.data), inode, times, objectHlc);
+        await entryChange(tx, object, Buffer.from(name), { ...times, objectHlc }, annotation && [[Xattr.annotation, annotation]]);
       }),
     { signal },
   );

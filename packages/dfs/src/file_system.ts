@@ -1,11 +1,14 @@
-import type { ArrayObject, Container, DaosObject, FileMetrics, ObjectCreateOptions, Tx } from '@daos/client';
-import { DaosError, objectClassName, objectClassParse, type Epoch, type ObjectId } from '@daos/common';
+import type { ArrayObject, Container, DaosObject, FileMetrics, Tx } from '@daos/client';
+import { DaosError, objectClassParse, objectIdClassId, type Epoch, type ObjectId } from '@daos/common';
 
 import { DfsError } from './error.js';
 import { FolderCache } from './folder_cache.js';
 import { CHUNK_SIZE_MAX, EXTENSION_VERSION, OTYPE_DIRECTORY, OTYPE_FILE, SUPERBLOCK_DKEY, type Inode, type Superblock } from './layout.js';
 import { OidAllocator } from './oid_allocator.js';
 import { OpenInodes } from './open_inodes.js';
+import { classOf, type ObjectKind } from './rules/placement.js';
+import { Orphans } from './session/orphans.js';
+import { Session } from './session/session.js';
 
 /** Seconds are stored in 64 bits. */
 const TIME_NS_END = 2n ** 63n * 1_000_000_000n;
@@ -19,7 +22,10 @@ export class FileSystem {
   /** Absent when this process keeps no metrics. */
   readonly metrics: FileMetrics | undefined;
   readonly folders = new FolderCache();
-  readonly openInodes = new OpenInodes((oid) => this.freeObject(oid));
+  readonly openInodes = new OpenInodes();
+  /** It is stored when it first owns something. */
+  readonly session: Session;
+  readonly orphans: Orphans;
 
   constructor(
     readonly container: Container,
@@ -32,6 +38,8 @@ export class FileSystem {
   ) {
     this.metrics = container.fileMetrics;
     this.oids = new OidAllocator(() => container.allocOids(1));
+    this.session = new Session(container, shared);
+    this.orphans = new Orphans(this);
   }
 
   /** EPERM on a read-only mount. */
@@ -81,29 +89,20 @@ export class FileSystem {
     return this.container.arrayOpenWithAttr(inode.oid, { cellSize: 1, chunkSize: this.chunkSizeOf(inode), mode, at: this.snapshot });
   }
 
-  /** Object id of a new child folder or symlink. */
-  async newDirectoryOid(parent: Inode, className?: string): Promise<ObjectId> {
-    const classId = parent.objectClass || this.superblock.directoryClass;
-    return this.container.generateOid(await this.oids.next(), OTYPE_DIRECTORY, classOptions(classId, className));
+  /** The object ID of a new entry in a directory. */
+  async newOid(parent: Pick<Inode, 'objectClass'>, kind: ObjectKind): Promise<ObjectId> {
+    return this.oidFrom(await this.oids.next(), parent, kind);
   }
 
-  /** Object id of a new file. */
-  async newFileOid(parent: Inode, className?: string): Promise<ObjectId> {
-    const classId = parent.objectClass || this.superblock.fileClass;
-    return this.container.generateOid(await this.oids.next(), OTYPE_FILE, classOptions(classId, className));
-  }
-
-  /** Object ID of a class that the caller chooses. */
-  async newOid(type: number, create: ObjectCreateOptions): Promise<ObjectId> {
-    return this.container.generateOid(await this.oids.next(), type, create);
-  }
-
-  /** As `newFileOid` or `newDirectoryOid`, without waiting. A promise when the caller has to wait for it and ask again. */
-  takeOid(parent: Inode, isFile: boolean): ObjectId | Promise<void> {
+  /** As `newOid`, without waiting. A promise when the caller has to wait for it and ask again. */
+  takeOid(parent: Inode, kind: ObjectKind): ObjectId | Promise<void> {
     const user = this.oids.nextNow();
-    if (user instanceof Promise) return user;
-    const classId = parent.objectClass || (isFile ? this.superblock.fileClass : this.superblock.directoryClass);
-    return this.container.generateOid(user, isFile ? OTYPE_FILE : OTYPE_DIRECTORY, classOptions(classId));
+    return user instanceof Promise ? user : this.oidFrom(user, parent, kind);
+  }
+
+  /** The class ID that `newOid` would choose. */
+  classIdFor(parent: Pick<Inode, 'objectClass'>, kind: ObjectKind): number {
+    return objectIdClassId(this.oidFrom({ hi: 0n, lo: 0n }, parent, kind));
   }
 
   get isSnapshot(): boolean {
@@ -122,15 +121,9 @@ export class FileSystem {
     return inode.chunkSize || this.superblock.chunkSize;
   }
 
-  private async freeObject(oid: ObjectId): Promise<void> {
-    await using object = this.openDirectoryObject(oid);
-    await object.punch(undefined);
+  private oidFrom(user: ObjectId, parent: Pick<Inode, 'objectClass'>, kind: ObjectKind): ObjectId {
+    return this.container.generateOid(user, kind.isFile ? OTYPE_FILE : OTYPE_DIRECTORY, classOf(this.superblock, parent, kind));
   }
-}
-
-function classOptions(classId: number, className?: string): ObjectCreateOptions {
-  if (className) return { class: className };
-  return classId === 0 ? {} : { class: objectClassName(classId) };
 }
 
 /** Number of an object class by its name, as an inode keeps it. */
@@ -171,12 +164,4 @@ export function checkInodeFields(fields: InodeNumbers, syscall: string, path: st
 /** Now, in Unix nanoseconds. */
 export function nowNs(): bigint {
   return BigInt(Date.now()) * 1_000_000n;
-}
-
-export function effectiveUid(): number {
-  return process.geteuid?.() ?? 0;
-}
-
-export function effectiveGid(): number {
-  return process.getegid?.() ?? 0;
 }

@@ -30,7 +30,7 @@ export { LockWaiters } from './locks/waiters.js';
 export { dfsContCreate, dfsMount, type DfsContCreateOptions, type DfsFormat, type DfsMountOptions } from './mount.js';
 export type { PathLike } from './name.js';
 export type { CreatedEntry, EntryAttributes, EntryBatches, EntryBody, EntryUpdate, NewEntry } from './names/batch.js';
-export type { MkdirOptions, OwnerOptions, SpecialOptions } from './names/create.js';
+export type { MkdirOptions, ModeOptions, OwnerOptions, SpecialOptions } from './names/create.js';
 export type { PathOpenOptions } from './path_files.js';
 export { dfsPromises, type DfsPromises } from './promises/index.js';
 export { dfsFixChunkSize, dfsFixType, dfsRecreateSuperblock, dfsRelinkRoot } from './repair.js';

@@ -5,7 +5,7 @@ import { DfsDirectory } from './handles/directory.js';
 import { Dfs } from './dfs.js';
 import { entryFetch, entryWrite } from './entry.js';
 import { DfsError, dfsCall } from './error.js';
-import { FileSystem, classId, effectiveGid, effectiveUid, nowNs } from './file_system.js';
+import { FileSystem, classId, nowNs } from './file_system.js';
 import {
   CHUNK_SIZE_DEFAULT,
   CHUNK_SIZE_MAX,
@@ -23,6 +23,9 @@ import {
   type Inode,
   type Superblock,
 } from './layout.js';
+import { effectiveGid, effectiveUid } from './process_user.js';
+import { newEntry } from './rules/new_entry.js';
+import { hintOf } from './rules/placement.js';
 
 /** Each further try takes another exclusion at the wrong moment. */
 const CREATE_TRIES_MAX = 3;
@@ -153,7 +156,7 @@ function classOrNone(name: string | undefined): number {
 async function format(pool: Pool, uuid: Uuid, superblock: Superblock, owner?: Pick<Inode, 'uid' | 'gid'>): Promise<void> {
   const container = await pool.contOpen(uuid, { mode: 'rw' });
   try {
-    const rootOid = container.generateOid(ROOT_OID, OTYPE_DIRECTORY);
+    const rootOid = container.generateOid(ROOT_OID, OTYPE_DIRECTORY, { hints: hintOf(superblock.hints, false) });
     const superblockOid = container.generateOid(SUPERBLOCK_OID, OTYPE_DIRECTORY);
     await container.setProps({ roots: [superblockOid, rootOid].map((oid) => `${oid.hi}.${oid.lo}`).join(',') });
     const object = container.objOpen(superblockOid, { mode: 'rw' });
@@ -172,20 +175,9 @@ export async function writeSuperblock(object: DaosObject, superblock: Superblock
 }
 
 export async function insertRoot(superblockObject: DaosObject, oid: ObjectId, owner?: Pick<Inode, 'uid' | 'gid'>): Promise<void> {
-  const now = nowNs();
-  const inode = {
-    mode: ROOT_MODE,
-    oid,
-    mtimeNs: now,
-    ctimeNs: now,
-    chunkSize: 0,
-    objectClass: 0,
-    uid: owner?.uid ?? effectiveUid(),
-    gid: owner?.gid ?? effectiveGid(),
-    valueLength: 0,
-    objectHlc: 0n,
-  };
-  await entryWrite(undefined, superblockObject, ROOT_NAME, { inode, target: undefined, xattrs: [] });
+  const nowhere = { inode: { mode: 0, gid: 0, chunkSize: 0, objectClass: 0 }, defaultAcl: undefined };
+  const creation = { mode: ROOT_MODE, umask: 0, uid: owner?.uid ?? effectiveUid(), gid: owner?.gid ?? effectiveGid() };
+  await entryWrite(undefined, superblockObject, ROOT_NAME, newEntry(nowhere, creation, oid, nowNs(), false));
 }
 
 export async function readRoots(container: Container, label: string): Promise<{ superblock: ObjectId; root: ObjectId }> {

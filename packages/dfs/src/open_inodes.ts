@@ -38,16 +38,9 @@ export class OpenInode {
   }
 }
 
-/**
- * Inodes that are open with the semantics of a file descriptor, as far as the changes of this client go:
- * 1. `acquire` registers an inode. A rename then updates its place.
- * 2. Removing its last link removes the entry only; the object stays readable and writable.
- * 3. The last `release` frees that object. If the process dies before, the object is an orphan for `daos filesystem check`.
- */
+/** Where the inodes are that this client has open with the semantics of a file descriptor. Its own renames and removals update that. */
 export class OpenInodes {
   private readonly open = new Map<string, OpenInode>();
-
-  constructor(private readonly free: (oid: ObjectId) => Promise<void>) {}
 
   find(oid: ObjectId): OpenInode | undefined {
     return this.open.size === 0 ? undefined : this.open.get(objectIdToString(oid));
@@ -66,16 +59,12 @@ export class OpenInodes {
     if (open?.isLinked) open.place = place;
   }
 
-  async release(open: OpenInode): Promise<void> {
-    if (--open.users === 0) await this.evict(open);
+  unlinked(inode: Inode): void {
+    const open = this.find(inode.oid);
+    if (open) [open.place, open.inode] = [undefined, { ...inode, linkCount: 0 }];
   }
 
-  /** Frees the unlinked files that are still open. */
-  async close(): Promise<void> {
-    for (const open of this.open.values()) await this.evict(open);
-  }
-
-  private async evict({ inode, place }: OpenInode): Promise<void> {
-    if (this.open.delete(objectIdToString(inode.oid)) && !place) await this.free(inode.oid);
+  release(open: OpenInode): void {
+    if (--open.users === 0) this.open.delete(objectIdToString(open.inode.oid));
   }
 }

@@ -1,15 +1,16 @@
-import type { DaosObject, Tx, UpdateIod } from '@daos/client';
+import type { DaosObject, Tx } from '@daos/client';
 import { Cond, isDaosError, type ObjectId } from '@daos/common';
-import { decodeByteText, encodeByteText } from '@daos/gurt';
+import { encodeByteText } from '@daos/gurt';
 
-import { entryChange, entryFetchOid, entryFetchXattrs } from './entry.js';
+import { entryChange, entryFetch, entryFetchOid, entryFetchXattrs, entryXattrNames, xattrKey, type InodeChange } from './entry.js';
 import { DfsError, dfsCall } from './error.js';
 import { nowNs, type FileSystem } from './file_system.js';
 import type { EntryPlace } from './handles/handle.js';
-import { XATTR_NAME_BYTES_MAX, XATTR_PREFIX, XATTR_VALUE_BYTES_MAX } from './layout.js';
+import { XATTR_NAME_BYTES_MAX, XATTR_VALUE_BYTES_MAX } from './layout.js';
 import { changeNames } from './names/change.js';
 import type { Link } from './names/link.js';
 import { isSharedId, leadsTo, sharedName } from './names/shared_inodes.js';
+import { ACCESS_ACL, isAcl, modeWithAcl, xattrInEffect } from './rules/acl.js';
 
 export interface SetXattrOptions {
   /** EEXIST when the attribute is there. */
@@ -22,6 +23,11 @@ export interface SetXattrOptions {
 interface Holder {
   readonly folder: DaosObject;
   readonly name: Buffer;
+}
+
+interface XattrChange {
+  readonly fields?: InodeChange;
+  readonly xattrs: Iterable<readonly [string, Uint8Array | undefined]>;
 }
 
 /**
@@ -44,30 +50,28 @@ export class XattrStore {
   /** As `set`, of an entry that links lead to: `BrokenLinks` when they do not hold. */
   async setWhile(links: readonly Link[], name: string, value: Uint8Array, options: SetXattrOptions = {}): Promise<void> {
     const { path } = this.place;
-    const akey = this.akey('setxattr', name);
-    if (value.length > XATTR_VALUE_BYTES_MAX) {
-      throw new DfsError(
-        'EINVAL',
-        'setxattr',
-        path,
-        `an attribute value must be at most ${XATTR_VALUE_BYTES_MAX} bytes, got ${value.length}`,
-      );
-    }
+    checkXattr('setxattr', path, name, value);
     await this.change('setxattr', links, async (tx, holder) => {
       if (options.create || options.replace) {
-        const isThere = (await valueIn(holder, akey, tx)) !== undefined;
+        const isThere = (await valueIn(holder, name, tx)) !== undefined;
         if (isThere && options.create) throw new DfsError('EEXIST', 'setxattr', path, `attribute "${name}"`);
         if (!isThere && options.replace) throw new DfsError('ENODATA', 'setxattr', path, `no attribute "${name}"`);
       }
-      return [{ akey, type: 'single', value }];
+      const acl = name === ACCESS_ACL && Buffer.from(value);
+      const inode = acl && isAcl(acl) && (await entryFetch(holder.folder, holder.name, tx));
+      return { fields: inode ? { mode: modeWithAcl(inode.mode, acl) } : {}, xattrs: [[name, value]] };
     });
     this.fs.metrics?.count('SETXATTR');
   }
 
   /** ENODATA when the attribute is absent. */
   async get(name: string, tx?: Tx): Promise<Buffer> {
-    const akey = this.akey('getxattr', name);
-    const value = await this.read('getxattr', tx, (holder, at) => valueIn(holder, akey, at));
+    checkXattr('getxattr', this.place.path, name);
+    const value = await this.read('getxattr', tx, async (holder, at) => {
+      const stored = await valueIn(holder, name, at);
+      const inode = stored && name === ACCESS_ACL ? await entryFetch(holder.folder, holder.name, at) : undefined;
+      return (inode && xattrInEffect(name, stored, inode.mode)) ?? stored;
+    });
     if (!value) throw new DfsError('ENODATA', 'getxattr', this.place.path, `no attribute "${name}"`);
     this.fs.metrics?.count('GETXATTR');
     return value;
@@ -81,17 +85,16 @@ export class XattrStore {
   /** As `remove`, of an entry that links lead to: `BrokenLinks` when they do not hold. */
   async removeWhile(links: readonly Link[], name: string): Promise<void> {
     const { path } = this.place;
-    const akey = this.akey('removexattr', name);
+    checkXattr('removexattr', path, name);
     await this.change('removexattr', links, async (tx, holder) => {
-      if (!(await valueIn(holder, akey, tx))) throw new DfsError('ENODATA', 'removexattr', path, `no attribute "${name}"`);
-      await holder.folder.punchAkeys(tx, holder.name, [akey]);
-      return [];
+      if (!(await valueIn(holder, name, tx))) throw new DfsError('ENODATA', 'removexattr', path, `no attribute "${name}"`);
+      return { xattrs: [[name, undefined]] };
     });
     this.fs.metrics?.count('RMXATTR');
   }
 
   async list(tx?: Tx): Promise<string[]> {
-    const names = await this.read('listxattr', tx, namesIn);
+    const names = await this.read('listxattr', tx, ({ folder, name }, at) => entryXattrNames(folder, name, at));
     this.fs.metrics?.count('LSXATTR');
     return names;
   }
@@ -100,9 +103,7 @@ export class XattrStore {
   async copyFrom(source: XattrStore): Promise<void> {
     this.fs.requireWritable('setxattr', this.place.path);
     const xattrs = await source.read('getxattr', undefined, ({ folder, name }, tx) => entryFetchXattrs(folder, name, tx));
-    if (xattrs.length === 0) return;
-    const iods = xattrs.map(({ akey, value }) => ({ akey, type: 'single' as const, value }));
-    await this.change('setxattr', [], () => Promise.resolve(iods));
+    if (xattrs.size > 0) await this.change('setxattr', [], () => Promise.resolve({ xattrs }));
   }
 
   /** Reads the attributes, and meanwhile whether they are the right ones. */
@@ -115,7 +116,7 @@ export class XattrStore {
   }
 
   /** Writes what `make` returns, and the time of the change. */
-  private async change(syscall: string, links: readonly Link[], make: (tx: Tx, holder: Holder) => Promise<UpdateIod[]>): Promise<void> {
+  private async change(syscall: string, links: readonly Link[], make: (tx: Tx, holder: Holder) => Promise<XattrChange>): Promise<void> {
     const { path } = this.place;
     this.fs.requireWritable(syscall, path);
     await dfsCall(syscall, path, () =>
@@ -123,7 +124,8 @@ export class XattrStore {
         const { tx } = change;
         const holder = links.length === 0 ? await this.holder(syscall, tx) : this.place;
         if (holder === this.place) change.alters(this.place);
-        await entryChange(tx, holder.folder, holder.name, { ctimeNs: nowNs() }, await make(tx, holder));
+        const { fields, xattrs } = await make(tx, holder);
+        await entryChange(tx, holder.folder, holder.name, { ...fields, ctimeNs: nowNs() }, xattrs);
       }),
     );
   }
@@ -134,29 +136,23 @@ export class XattrStore {
     if (!id || (this.meant && !leadsTo(id, this.meant))) throw new DfsError('ENOENT', syscall, this.place.path);
     return isSharedId(id) ? { folder: this.fs.shared, name: sharedName(id) } : this.place;
   }
-
-  private akey(syscall: string, name: string): Buffer {
-    const bytes = encodeByteText(name);
-    if (bytes.length === 0 || bytes.length > XATTR_NAME_BYTES_MAX) {
-      throw new DfsError('EINVAL', syscall, this.place.path, `an attribute name must be 1 to ${XATTR_NAME_BYTES_MAX} bytes`);
-    }
-    return Buffer.concat([XATTR_PREFIX, bytes]);
-  }
 }
 
-async function namesIn({ folder, name }: Holder, tx: Tx): Promise<string[]> {
-  const names: string[] = [];
-  for await (const akey of folder.akeys(name, tx)) {
-    const bytes = Buffer.from(akey);
-    if (bytes.subarray(0, XATTR_PREFIX.length).equals(XATTR_PREFIX)) names.push(decodeByteText(bytes.subarray(XATTR_PREFIX.length)));
+/** EINVAL for a name or a value that cannot be stored. */
+export function checkXattr(syscall: string, path: string, name: string, value?: Uint8Array): void {
+  const { length } = encodeByteText(name);
+  if (length === 0 || length > XATTR_NAME_BYTES_MAX) {
+    throw new DfsError('EINVAL', syscall, path, `an attribute name must be 1 to ${XATTR_NAME_BYTES_MAX} bytes`);
   }
-  return names;
+  if (value && value.length > XATTR_VALUE_BYTES_MAX) {
+    throw new DfsError('EINVAL', syscall, path, `an attribute value must be at most ${XATTR_VALUE_BYTES_MAX} bytes, got ${value.length}`);
+  }
 }
 
 /** The stored value, which may be empty; undefined when there is none. */
-async function valueIn({ folder, name }: Holder, akey: Buffer, tx: Tx): Promise<Buffer | undefined> {
+async function valueIn({ folder, name }: Holder, xattr: string, tx: Tx): Promise<Buffer | undefined> {
   try {
-    const [value] = await folder.fetch(tx, name, [{ akey, type: 'single' }], { flags: Cond.AKEY_FETCH });
+    const [value] = await folder.fetch(tx, name, [{ akey: xattrKey(xattr), type: 'single' }], { flags: Cond.AKEY_FETCH });
     return Buffer.from(value?.data ?? []);
   } catch (error) {
     if (isDaosError(error, 'NONEXIST')) return undefined;

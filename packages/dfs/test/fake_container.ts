@@ -95,7 +95,7 @@ export class FakeContainer implements Container {
   }
 
   holds({ object, dkey, iods }: FakeLease): boolean {
-    return iods.every((iod) => this.fetchNow(object, dkey, iod)?.equals(Buffer.from(iod.value ?? [])));
+    return iods.every((iod) => (this.fetchNow(object, dkey, iod) ?? Buffer.alloc(0)).equals(Buffer.from(iod.value ?? [])));
   }
 
   private readonly fetchNow = (object: DaosObject, dkey: Key, iod: UpdateIod): Buffer | null =>
@@ -157,6 +157,7 @@ export class FakeContainer implements Container {
   arrayCreate = refuse;
   arrayOpen = refuse;
   query: () => Promise<ContainerInfo> = refuse;
+  counters = refuse;
   setAttrs = refuse;
   getAttrs = refuse;
   listAttrs = refuse;

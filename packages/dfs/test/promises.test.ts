@@ -158,7 +158,8 @@ describe('a container in the shape of fs.promises', () => {
     await first.close();
     expect([await second.readFile('utf8'), (await second.stat()).nlink, await tree()]).toEqual(['before after', 0, {}]);
     await second.close();
-    expect(mount.container.liveObjects()).toBe(unused + 1);
+    // The other file, and the table that records it.
+    expect(mount.container.liveObjects()).toBe(unused + 2);
     await mount.dfs.umount();
     expect(mount.container.liveObjects()).toBe(unused);
   });

@@ -2,10 +2,10 @@
 import type { DaosObject, Transaction } from '@daos/client';
 
 import { keepDirectoryTimes, modifiedEpochOf } from '../src/directory_times.js';
-import { IMPLICIT_MARK, closedMark, decodeAnnotation, encodeAnnotation, isClosed } from '../src/keyspace/annotation.js';
-import { Akey } from '../src/keyspace/entries.js';
+import { xattrKey } from '../src/entry.js';
+import { closedMark, decodeAnnotation, decodeImplicitMark, encodeAnnotation, implicitMark, isClosed } from '../src/keyspace/annotation.js';
+import { Xattr } from '../src/keyspace/entries.js';
 import { UploadRecords } from '../src/keyspace/upload_records.js';
-import { Orphans } from '../src/vfs/store/orphans.js';
 import { fakeMount } from './fake_mount.js';
 
 describe('version 1 of the record of directory times', () => {
@@ -29,7 +29,7 @@ describe('version 1 of the record of directory times', () => {
   });
 });
 
-describe('the record of an unlinked file whose session has ended', () => {
+describe.each(["in the superblock's object", 'in the table'])('the record %s of an unlinked file whose session has ended', (where) => {
   it.each([
     ['frees the file', 1, false, 0n],
     ['is ignored in a later version', 2, false, 4n],
@@ -39,12 +39,13 @@ describe('the record of an unlinked file whose session has ended', () => {
     await dfs.writeFile('/file', 'text');
     const { inode } = await dfs.open('/file');
     const akey = `0123456789abcdef/${inode.oid.hi}.${inode.oid.lo}`;
-    await dfs.fs.shared.update(undefined, 'orphans', [{ akey, type: 'single', value: Uint8Array.of(version) }]);
+    const record = { type: 'single', value: Uint8Array.of(version) } as const;
+    const table = dfs.container.objOpen({ hi: dfs.fs.shared.oid.hi | 0x0600_0000_0000_0000n, lo: 0n });
+    if (where === 'in the table') await table.update(undefined, akey, [{ akey: 'orphan', ...record }]);
+    else await dfs.fs.shared.update(undefined, 'orphans', [{ akey, ...record }]);
     if (isRelinked) await dfs.root.adopt('found', inode.oid);
-    const locks = dfs.fileLocks(() => undefined);
-    await new Orphans(dfs.fs, locks).reap();
+    await dfs.fs.orphans.reap();
     expect(await dfs.fs.openFileArray(inode, 'ro').getSize()).toBe(size);
-    await locks.close();
   });
 });
 
@@ -52,14 +53,16 @@ describe('version 1 of the records of a keyspace', () => {
   it('has annotations under the same names, which count only in a known version', () => {
     const sample = '01' + '0807060504030201' + '0500000000000000' + '0900000000000000' + '0700000000000000' + '6869';
     const version = { oid: { lo: 9n, hi: 7n }, size: 5, epoch: 0x0102030405060708n };
-    expect([Akey.annotation, Akey.mark].map(String)).toEqual(['x:user.daos.annotation', 'x:user.daos.mark']);
+    expect([Xattr.annotation, Xattr.mark].map(xattrKey).map(String)).toEqual(['x:user.daos.annotation', 'x:user.daos.mark']);
     expect(encodeAnnotation(version, Buffer.from('hi')).toString('hex')).toBe(sample);
     expect(decodeAnnotation(Buffer.from(sample, 'hex'))).toEqual({ ...version, payload: Buffer.from('hi') });
     expect(decodeAnnotation(Buffer.from(`02${sample.slice(2)}`, 'hex'))).toBeUndefined();
   });
 
   it('has marks', () => {
-    expect([IMPLICIT_MARK, closedMark(0x0102)].map((mark) => mark.toString('hex'))).toEqual(['0101', '01020201000000000000']);
+    const samples = ['0101', '01010500000006000000', '01020201000000000000'];
+    expect([implicitMark({ uid: 5, gid: 6 }), closedMark(0x0102)].map((mark) => mark.toString('hex'))).toEqual(samples.slice(1));
+    expect(samples.map((mark) => decodeImplicitMark(Buffer.from(mark, 'hex')))).toEqual([{}, { owner: { uid: 5, gid: 6 } }, undefined]);
     expect(['01020201000000000000', '01020000000000100000'].map((mark) => isClosed(Buffer.from(mark, 'hex')))).toEqual([false, true]);
   });
 

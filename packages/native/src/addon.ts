@@ -10,7 +10,8 @@ interface Addon {
   crc32cChunks(data: Uint8Array, firstBytes: number, chunkBytes: number, out: Uint32Array): number;
   readonly crc32cImplementation: string;
   digestUpdate(type: number, state: Int32Array, data: Uint8Array): void;
-  fuseMount(directory: string, source: string, type: string, flags: number, options: string): number;
+  fuseMount(directory: string, source: string, type: string, flags: number, options: string, cwd: string): number;
+  fuseLoopAttach(): { fd: number; path: string };
   fuseMountHelper(helper: string, directory: string, options: string): number | string;
   fuseOpenControl(name: string): number;
   fuseGuardStart(script: string, abortFd: number): { pid: number; pipe: number };

@@ -2,7 +2,10 @@ import { spawnSync } from 'node:child_process';
 import { realpathSync, write } from 'node:fs';
 import { constants } from 'node:os';
 
+import { getLogger } from '@daos/gurt';
+
 import { addon, type WatcherHandle } from './addon.js';
+import { mountOnLoopDevice } from './fuse_block.js';
 import { FuseConnection } from './fuse_connection.js';
 
 /** Asks the kernel for a mount in the name of a user who may not mount; part of FUSE's own programs. */
@@ -37,6 +40,8 @@ export interface FuseMountOptions {
   readonly noExec?: boolean;
   readonly sync?: boolean;
   readonly dirSync?: boolean;
+  /** umount(2) is to wait for the reply to DESTROY. That takes root and a loop device; without them it does not wait. */
+  readonly holdsUnmount?: boolean;
   /** Other users may use the mount, too. */
   readonly allowOther?: boolean;
   /** Largest request: data and what goes before it. */
@@ -59,7 +64,7 @@ export class FuseDevice {
   private readonly spare: Buffer[] = [];
   private readonly spareSmall: Buffer[] = [];
   private isOpen = true;
-  private readonly notifying = new Set<Promise<void>>();
+  private readonly notifying = new Set<Promise<unknown>>();
 
   private constructor(
     private readonly fd: number,
@@ -88,7 +93,16 @@ export class FuseDevice {
     if (uid === 0) {
       const flags = chosen.reduce((bits, { bit }) => bits | bit, MS_NOSUID | MS_NODEV | MS_NOATIME);
       const own = `rootmode=40000,user_id=0,group_id=${process.getgid?.() ?? 0},${common}`;
-      fd = addon().fuseMount(directory, source, `fuse.${subtype}`, flags, own);
+      const plain = (): number => addon().fuseMount(directory, source, `fuse.${subtype}`, flags, own, '');
+      try {
+        fd = options.holdsUnmount ? mountOnLoopDevice(canonical, source, subtype, flags, own) : plain();
+      } catch (error) {
+        if (!options.holdsUnmount) throw error;
+        fd = plain();
+        getLogger('dfuse').warn(
+          `umount will not wait for buffered changes (${(error as Error).message}): run "sync ${directory}" before it`,
+        );
+      }
     } else {
       const escaped = source.replace(/[\\,]/g, '\\$&');
       const list = `fsname=${escaped},subtype=${subtype},noatime,${common}${chosen.map(({ name }) => `,${name}`).join('')}`;
@@ -117,12 +131,14 @@ export class FuseDevice {
 
   /**
    * Tells the kernel something that it has not asked for. It may have to wait for a lock that it keeps while it waits for a reply of this
-   * process: so another thread writes. What the kernel knows nothing of (ENOENT) is no failure.
+   * process: so another thread writes. What the kernel knows nothing of (ENOENT) is no failure, and gives false.
    */
-  notify(message: Uint8Array): Promise<void> {
-    if (!this.isOpen) return Promise.resolve();
-    const done = new Promise<void>((resolve, reject) => {
-      write(this.fd, message, (error) => (error && error.code !== 'ENOENT' && this.isOpen ? reject(error) : resolve()));
+  notify(message: Uint8Array): Promise<boolean> {
+    if (!this.isOpen) return Promise.resolve(true);
+    const done = new Promise<boolean>((resolve, reject) => {
+      write(this.fd, message, (error) =>
+        error && error.code !== 'ENOENT' && this.isOpen ? reject(error) : resolve(!error || !this.isOpen),
+      );
     });
     const settled = done.catch(() => undefined).finally(() => this.notifying.delete(settled));
     this.notifying.add(settled);
@@ -150,14 +166,12 @@ export class FuseDevice {
   /** Takes the file system out of the tree, also when a program uses it: its next call there fails. */
   unmount(): void {
     if (!this.isOpen) return;
-    try {
-      const mountPoint = this.connection.mountPoint();
-      if (mountPoint === undefined) return;
-      if (process.getuid?.() === 0) addon().fuseUnmount(mountPoint);
-      else spawnSync(HELPER, ['-u', '-z', '--', mountPoint], { stdio: 'ignore' });
-    } finally {
-      this.close();
-    }
+    const mountPoint = this.connection.mountPoint();
+    // First, because the kernel may wait for this thread to answer DESTROY.
+    this.close();
+    if (mountPoint === undefined) return;
+    if (process.getuid?.() === 0) addon().fuseUnmount(mountPoint);
+    else spawnSync(HELPER, ['-u', '-z', '--', mountPoint], { stdio: 'ignore' });
   }
 
   /** Gives the device back: whoever waits for a reply gets ENOTCONN. */

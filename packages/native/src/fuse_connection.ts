@@ -56,8 +56,9 @@ export class FuseConnection {
 }
 
 function startGuard(device: string): { pid: number; pipe: number } {
-  // a connection is named by its device number, whose major is 0
-  const abort = openAbortFile(`${device.split(':')[1]}/abort`);
+  // a connection is named by its device number, as the kernel encodes it
+  const [major = 0, minor = 0] = device.split(':').map(Number);
+  const abort = openAbortFile(`${major * 2 ** 20 + minor}/abort`);
   try {
     return addon().fuseGuardStart(GUARD_SCRIPT, abort);
   } finally {

@@ -1,4 +1,4 @@
-/** A change of an access key, an ACL or a CORS configuration reaches every gateway within this time. */
+/** A change of an access key, an ACL or a bucket's configuration reaches every gateway within this time. */
 export const CONFIGURATION_TTL_MS = 1000;
 
 /** A value that is never older than `CONFIGURATION_TTL_MS`, counted from the start of its load. Failures are not kept. */

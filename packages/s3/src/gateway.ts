@@ -6,18 +6,27 @@ import type { Duplex, Writable } from 'node:stream';
 import { inspect } from 'node:util';
 
 import type { Pool } from '@daos/client';
-import { DaosError, Permission } from '@daos/common';
+import { DaosError } from '@daos/common';
 import { RateLimit, Reloading, errorMessage, getLogger, pollUntil } from '@daos/gurt';
 
-import { Authenticator } from './access/authenticator.js';
+import { mayUsePool } from './access/access.js';
+import { Authenticator, claimOf } from './access/authenticator.js';
+import { formClaim } from './access/form_policy.js';
+import { Grants } from './access/grants.js';
 import { AccessKeys } from './access/keys.js';
+import { Admission, slotsOf } from './admission.js';
+import { Form } from './body/form.js';
 import { Buckets } from './buckets/buckets.js';
+import { Expirer } from './buckets/expirer.js';
+import { DAY_MS } from './buckets/lifecycle.js';
 import { S3Error, toS3Error } from './errors.js';
 import { Exchange } from './http/exchange.js';
 import { XML_DECLARATION, formatXml } from './http/xml.js';
 import { Observer, asciiJson } from './observer.js';
+import type { Services } from './operations/call.js';
 import { addCorsHeaders, preflight } from './operations/cors.js';
-import { routeOf } from './routes.js';
+import { adoptForm } from './operations/post_object.js';
+import { checkHeaders, routeOf } from './routes.js';
 
 const log = getLogger('s3');
 
@@ -27,7 +36,6 @@ export const IDLE_TIMEOUT_MS_DEFAULT = 60_000;
 /** With the request line. */
 const HEADER_BYTES_MAX = 16 * 1024;
 const CONNECTIONS_MAX = 4096;
-const REQUESTS_MAX = 512;
 /** For the requests that were cut off at the end of a drain to free their data. */
 const CLEANUP_MS = 3000;
 const POLL_MS = 20;
@@ -50,12 +58,23 @@ export interface GatewayOptions {
   readonly idleTimeoutMs: number;
   /** Receives one line of JSON per request. */
   readonly accessLog?: Writable | undefined;
+  /** Policies and ACLs can let requests read without a signature. */
+  readonly allowsAnonymous?: boolean | undefined;
+  /** The length of a day in lifecycle rules, for trying them out. */
+  readonly lifecycleDayMs?: number | undefined;
+}
+
+/** What a request holds until its response has ended. */
+interface Holdings {
+  form?: Form;
+  admission?: (() => void) | undefined;
 }
 
 /** An S3 endpoint for the POSIX containers of a pool. All of its state is in the pool, so any number of gateways can serve one. */
 export class Gateway {
   private readonly authenticator: Authenticator;
-  private readonly buckets: Buckets;
+  private readonly services: Services;
+  private readonly admission = new Admission();
   private readonly observer: Observer;
   private readonly domains: readonly string[];
   private readonly failures = new RateLimit(10_000);
@@ -68,7 +87,10 @@ export class Gateway {
     options: GatewayOptions,
   ) {
     this.authenticator = new Authenticator(keys);
-    this.buckets = new Buckets(options.pool);
+    const grants = new Grants(keys, this.authenticator);
+    const buckets = new Buckets(options.pool, grants);
+    const expirer = new Expirer(buckets, options.lifecycleDayMs ?? DAY_MS);
+    this.services = { buckets, grants, expirer, allowsAnonymous: options.allowsAnonymous ?? false };
     this.observer = new Observer(options.accessLog);
     this.domains = options.domains.map((domain) => domain.toLowerCase()).sort((a, b) => b.length - a.length);
     server.on('request', (request: IncomingMessage, response: ServerResponse) => void this.serve(new Exchange(request, response, false)));
@@ -88,7 +110,7 @@ export class Gateway {
       throw new Error(`cannot listen on ${host}:${port}: ${errorMessage(error)}`, { cause: error });
     }
     server.on('error', (error) => log.error(`accepting a connection: ${error.message}`));
-    void gateway.buckets.sweep();
+    void gateway.services.buckets.sweep().then(() => gateway.services.expirer.visitAll());
     return gateway;
   }
 
@@ -113,7 +135,8 @@ export class Gateway {
 
   /** After `drain`. It waits for the system if that is down. */
   async close(): Promise<void> {
-    await this.buckets.close();
+    await this.services.expirer.close();
+    await this.services.buckets.close();
     await this.keys[Symbol.asyncDispose]();
   }
 
@@ -121,26 +144,28 @@ export class Gateway {
     const { request, response } = exchange;
     if (this.isDraining) response.shouldKeepAlive = false;
     if (request.url === HEALTH_PATH) return exchange.send(this.isDraining ? 503 : 200);
-    const client = request.socket.remoteAddress;
     const closed = new Promise((resolve) => response.once('close', resolve));
+    const holdings: Holdings = {};
     try {
-      if (++this.activeRequests > REQUESTS_MAX)
-        throw new S3Error('SlowDown', `The gateway serves at most ${REQUESTS_MAX} requests at a time.`);
-      await this.dispatch(exchange);
+      // Only pipelining gets here.
+      if (++this.activeRequests > CONNECTIONS_MAX) throw new S3Error('SlowDown', 'The gateway has too many requests.');
+      await this.dispatch(exchange, holdings);
     } catch (error) {
       const refusal = toS3Error(error);
       if (refusal.status >= 500 && !(error instanceof S3Error)) this.logFailure(exchange, error);
       exchange.fail(refusal);
     }
+    await holdings.form?.close();
     exchange.discardBody();
     // A pipelined response that has not got the socket yet gets no event when that closes.
     if (response.socket && !response.socket.destroyed) await closed;
+    holdings.admission?.();
     this.activeRequests--;
-    this.observer.record(exchange, client);
+    this.observer.record(exchange, exchange.client);
   }
 
-  private async dispatch(exchange: Exchange): Promise<void> {
-    const { buckets } = this;
+  private async dispatch(exchange: Exchange, holdings: Holdings): Promise<void> {
+    const { buckets, allowsAnonymous } = this.services;
     exchange.parse(this.domains);
     if (exchange.method === 'OPTIONS') {
       exchange.operation = 'Preflight';
@@ -150,11 +175,32 @@ export class Gateway {
     if (origin !== undefined) await addCorsHeaders(exchange, buckets, origin);
     const route = routeOf(exchange);
     exchange.operation = route.name;
-    const { keyId, identity, chain } = await this.authenticator.authenticate(exchange);
-    exchange.caller = { keyId, user: identity.user };
-    const policy = await buckets.policy.get();
-    if (!(policy.permissionsOf(identity) & (Permission.READ | Permission.GET_PROP))) throw policy.denial(identity, 'r');
-    await route.run({ exchange, identity, chain, buckets });
+    const admit = (holder: string): void => {
+      holdings.admission?.();
+      holdings.admission = undefined;
+      holdings.admission = this.admission.admit(holder, slotsOf(exchange));
+    };
+    const address = `@${exchange.client ?? ''}`;
+    if (route.name === 'PostObject') {
+      admit(address);
+      holdings.form = await Form.read(exchange.header('content-type') ?? '', exchange.body());
+    }
+    const { form } = holdings;
+    const caller = await this.authenticator.authenticate(form ? formClaim(form.fields) : claimOf(exchange));
+    const { keyId, identity, chain } = caller;
+    if (keyId === undefined || !identity) {
+      if (!allowsAnonymous || form) throw new S3Error('AccessDenied', 'The request is not signed, and anonymous access is not allowed.');
+    } else {
+      exchange.caller = { keyId, user: identity.user };
+      const policy = await buckets.policy.get();
+      if (!mayUsePool(policy, identity)) throw policy.denial(identity, 'r');
+    }
+    admit(identity?.user ?? address);
+    if (form) {
+      adoptForm(exchange, form);
+      checkHeaders(exchange);
+    }
+    await route.run({ ...this.services, exchange, caller, chain });
   }
 
   private logFailure({ id, operation, target }: Exchange, error: unknown): void {

@@ -3,6 +3,8 @@ import { hash } from 'node:crypto';
 
 import type { KeyInfo } from '@daos/dfs/keyspace';
 
+import type { Audience } from './access/access.js';
+import { isGrant, type Grant } from './access/grants.js';
 import { ALGORITHM_NAMES, type Checksum } from './body/checksums.js';
 import { S3Error } from './errors.js';
 import { isHeaderName, isHeaderValue, type Exchange } from './http/exchange.js';
@@ -16,11 +18,14 @@ export const CONTENT_HEADERS = ['cache-control', 'content-disposition', 'content
 
 export type Pairs = readonly (readonly [name: string, value: string])[];
 
-/** What the client has said about an object. It stays with the file when that is modified. */
+/** What the client has said about an object. Only the tags stay with the file when that is modified. */
 export interface Description {
   /** Content headers and user metadata, by lowercase name. */
   readonly headers: Pairs;
   readonly tags: Pairs;
+  /** Whom its ACL lets read it, and the grant of that for its key. */
+  readonly audience?: Audience | undefined;
+  readonly grant?: Grant | undefined;
 }
 
 export interface ObjectRecord extends Description {
@@ -41,23 +46,27 @@ export function encodeRecord(record: ObjectRecord): Buffer {
   return Buffer.from(JSON.stringify({ version: VERSION, ...record }));
 }
 
-/**
- * A file that was not written through S3, or was modified since, gets an ETag that changes with every write. It ends in `-1`, because
- * clients take 32 hexadecimal digits for an MD5.
- */
 export function recordOf(info: KeyInfo): ObjectRecord {
   const stored = decodeRecord(info.annotation);
-  if (stored && !info.isAnnotationStale) return stored;
-  const etag = `${hash('md5', `${info.oid.hi}.${info.oid.lo}.${info.epoch}`)}-1`;
-  return { etag, headers: stored?.headers ?? [], tags: stored?.tags ?? [] };
+  return stored && !info.isAnnotationStale ? stored : { ...bareRecordOf(info), tags: stored?.tags ?? [] };
+}
+
+/**
+ * For a file that was not written through S3, was modified since, or is not readable: an ETag that changes with every write, and tells
+ * nothing about the content. It ends in `-1`, because clients take 32 hexadecimal digits for an MD5.
+ */
+export function bareRecordOf({ oid, epoch }: KeyInfo): ObjectRecord {
+  return { etag: `${hash('md5', `${oid.hi}.${oid.lo}.${epoch}`)}-1`, headers: [], tags: [] };
 }
 
 /** The owner of a file can set its annotation through a mount, so one that is not valid counts as absent. */
 export function decodeRecord(bytes: Buffer | undefined): ObjectRecord | undefined {
   if (!bytes) return undefined;
   try {
-    const { version, etag, checksum, headers, tags, uploadId, parts, partChecksums } = JSON.parse(bytes.toString()) as StoredRecord;
-    const record = { etag, checksum, headers, tags, uploadId, parts, partChecksums };
+    const { version, etag, checksum, headers, tags, uploadId, parts, partChecksums, audience, grant } = JSON.parse(
+      bytes.toString(),
+    ) as StoredRecord;
+    const record = { etag, checksum, headers, tags, uploadId, parts, partChecksums, audience, grant };
     return version === VERSION && isValid(record) ? record : undefined;
   } catch {
     return undefined;
@@ -65,8 +74,9 @@ export function decodeRecord(bytes: Buffer | undefined): ObjectRecord | undefine
 }
 
 /** May also throw for a record that is not. */
-function isValid({ etag, checksum, headers, tags, parts = [], partChecksums = [] }: ObjectRecord): boolean {
+function isValid({ etag, checksum, headers, tags, parts = [], partChecksums = [], grant }: ObjectRecord): boolean {
   return (
+    (grant === undefined || isGrant(grant)) &&
     matches(/^[0-9a-f]{32}(-\d+)?$/, etag) &&
     headers.every(isPair) &&
     headers.every(([name, value]) => isStoredHeader(name) && isHeaderName(name) && isHeaderValue(value)) &&
@@ -136,7 +146,16 @@ export function quoted(etag: string): string {
   return `"${etag}"`;
 }
 
-/** In whole seconds, as HTTP dates are, and within the years that they can express. */
 export function lastModifiedOf({ mtimeNs }: KeyInfo): Date {
-  return new Date(Math.min(Math.max(Number(mtimeNs / 1_000_000_000n), 0), 253_402_300_799) * 1000);
+  return dateOf(mtimeNs);
+}
+
+/** Also of the name and the attributes. */
+export function lastChangedOf({ ctimeNs }: KeyInfo): Date {
+  return dateOf(ctimeNs);
+}
+
+/** In whole seconds, as HTTP dates are, and within the years that they can express. */
+function dateOf(timeNs: bigint): Date {
+  return new Date(Math.min(Math.max(Number(timeNs / 1_000_000_000n), 0), 253_402_300_799) * 1000);
 }

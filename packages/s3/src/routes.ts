@@ -1,9 +1,11 @@
 // The supported operations. A request with any other method, parameter or feature header gets 501 before it has any effect.
-import type { Need } from './buckets/bucket.js';
+import type { Action } from './access/actions.js';
 import { notImplemented } from './errors.js';
 import type { Exchange } from './http/exchange.js';
 import { CONTENT_HEADERS } from './object_record.js';
-import { createBucket, deleteBucket, getBucketLocation, getBucketVersioning, headBucket, listBuckets } from './operations/buckets.js';
+import * as acl from './operations/acl.js';
+import { authorized, inBucket } from './operations/authorized.js';
+import { createBucket, deleteBucket, headBucket, listBuckets } from './operations/buckets.js';
 import { checkVersion, type BucketCall, type Call } from './operations/call.js';
 import { completeMultipartUpload } from './operations/complete_upload.js';
 import { deleteBucketCors, getBucketCors, putBucketCors } from './operations/cors.js';
@@ -11,7 +13,9 @@ import { deleteObject, deleteObjects } from './operations/delete_objects.js';
 import { OVERRIDE_PREFIX, getObject, getObjectAttributes } from './operations/get_object.js';
 import { listObjectVersions, listObjects, listObjectsV2 } from './operations/list_objects.js';
 import * as multipart from './operations/multipart.js';
+import { postObject } from './operations/post_object.js';
 import { copyObject, putObject } from './operations/put_object.js';
+import * as settings from './operations/settings.js';
 import * as tagging from './operations/tagging.js';
 
 export interface Route {
@@ -29,73 +33,119 @@ function route(name: string, pattern: string, run: Route['run'], parameters: rea
   return { name, request, selectors, parameters, run };
 }
 
-function inBucket(need: Need, run: (call: BucketCall) => Promise<void>): Route['run'] {
+/** An operation that takes an action of a bucket policy. */
+function as(action: Action, run: (call: BucketCall) => Promise<void>): Route['run'] {
   return (call) => {
-    const { exchange, identity, chain, buckets } = call;
-    const { bucket: label, key } = exchange.target;
-    return buckets.use(
-      label,
-      async (bucket) => {
-        await bucket.authorize(identity, need);
-        await run({ exchange, identity, chain, buckets, bucket, key });
-      },
-      { canRepeat: () => exchange.isUntouched },
-    );
+    const { bucket, key } = call.exchange.target;
+    return inBucket(call, bucket, (open) => authorized(open, [action, ...impliedActions(call.exchange, action)], key, run));
   };
 }
 
+/** As in S3, a write takes the actions of what its headers do besides. Comparing an ETag is reading. */
+function impliedActions(exchange: Exchange, action: Action): Action[] {
+  if (action !== 'PutObject' && action !== 'DeleteObject') return [];
+  const actions: Action[] = [];
+  if (acl.isAudience(acl.cannedAclOf(exchange))) actions.push('PutObjectAcl');
+  if (exchange.header('x-amz-tagging')) actions.push('PutObjectTagging');
+  if (['if-match', 'if-none-match'].some((name) => (exchange.header(name) ?? '*') !== '*')) actions.push('GetObject');
+  return actions;
+}
+
+const { absent, unset } = settings;
+const noObjectLock = absent('InvalidRequest', 'object lock');
 const LIST = ['prefix', 'delimiter', 'encoding-type'];
 const GET = ['versionId', 'partNumber', ...CONTENT_HEADERS.map((name) => OVERRIDE_PREFIX + name)];
 
+/** Queries of features that cannot be enabled. */
+const UNCONFIGURED = [
+  [
+    'GetBucketEncryption',
+    'encryption',
+    'GetEncryptionConfiguration',
+    absent('ServerSideEncryptionConfigurationNotFoundError', 'encryption'),
+  ],
+  [
+    'GetObjectLockConfiguration',
+    'object-lock',
+    'GetBucketObjectLockConfiguration',
+    absent('ObjectLockConfigurationNotFoundError', 'object lock'),
+  ],
+  ['GetBucketWebsite', 'website', 'GetBucketWebsite', absent('NoSuchWebsiteConfiguration', 'website')],
+  ['GetBucketReplication', 'replication', 'GetReplicationConfiguration', absent('ReplicationConfigurationNotFoundError', 'replication')],
+  ['GetBucketOwnershipControls', 'ownershipControls', 'GetBucketOwnershipControls', absent('OwnershipControlsNotFoundError', 'ownership')],
+  ['GetBucketLogging', 'logging', 'GetBucketLogging', unset('BucketLoggingStatus')],
+  ['GetBucketNotificationConfiguration', 'notification', 'GetBucketNotification', unset('NotificationConfiguration')],
+  ['GetBucketAccelerateConfiguration', 'accelerate', 'GetAccelerateConfiguration', unset('AccelerateConfiguration')],
+  ['GetBucketRequestPayment', 'requestPayment', 'GetBucketRequestPayment', unset('RequestPaymentConfiguration', { Payer: 'BucketOwner' })],
+] as const;
+
 /** The first that matches applies. */
 export const ROUTES: readonly Route[] = [
-  route('ListParts', 'GET /bucket/key?uploadId', inBucket('read', multipart.listParts), ['max-parts', 'part-number-marker']),
-  route('GetObjectTagging', 'GET /bucket/key?tagging', inBucket('read', tagging.getObjectTagging), ['versionId']),
-  route('GetObjectAttributes', 'GET /bucket/key?attributes', inBucket('read', getObjectAttributes), ['versionId']),
-  route('GetObject', 'GET /bucket/key', inBucket('read', getObject), GET),
-  route('HeadObject', 'HEAD /bucket/key', inBucket('read', getObject), GET),
-  route('UploadPartCopy', 'PUT /bucket/key?uploadId?copy', inBucket('write', multipart.uploadPartCopy), ['partNumber']),
-  route('UploadPart', 'PUT /bucket/key?uploadId', inBucket('write', multipart.uploadPart), ['partNumber']),
-  route('PutObjectTagging', 'PUT /bucket/key?tagging', inBucket('write', tagging.putObjectTagging), ['versionId']),
-  route('CopyObject', 'PUT /bucket/key?copy', inBucket('write', copyObject)),
-  route('PutObject', 'PUT /bucket/key', inBucket('write', putObject)),
-  route('CreateMultipartUpload', 'POST /bucket/key?uploads', inBucket('write', multipart.createMultipartUpload)),
-  route('CompleteMultipartUpload', 'POST /bucket/key?uploadId', inBucket('write', completeMultipartUpload)),
-  route('AbortMultipartUpload', 'DELETE /bucket/key?uploadId', inBucket('write', multipart.abortMultipartUpload)),
-  route('DeleteObjectTagging', 'DELETE /bucket/key?tagging', inBucket('write', tagging.deleteObjectTagging), ['versionId']),
-  route('DeleteObject', 'DELETE /bucket/key', inBucket('write', deleteObject), ['versionId']),
-  route('ListObjectsV2', 'GET /bucket?list-type', inBucket('read', listObjectsV2), [
+  route('ListParts', 'GET /bucket/key?uploadId', as('ListMultipartUploadParts', multipart.listParts), ['max-parts', 'part-number-marker']),
+  route('GetObjectTagging', 'GET /bucket/key?tagging', as('GetObjectTagging', tagging.getObjectTagging), ['versionId']),
+  route('GetObjectAttributes', 'GET /bucket/key?attributes', as('GetObject', getObjectAttributes), ['versionId']),
+  route('GetObjectAcl', 'GET /bucket/key?acl', as('GetObjectAcl', acl.getObjectAcl), ['versionId']),
+  route('GetObjectRetention', 'GET /bucket/key?retention', as('GetObjectRetention', noObjectLock), ['versionId']),
+  route('GetObjectLegalHold', 'GET /bucket/key?legal-hold', as('GetObjectLegalHold', noObjectLock), ['versionId']),
+  route('GetObject', 'GET /bucket/key', as('GetObject', getObject), GET),
+  route('HeadObject', 'HEAD /bucket/key', as('GetObject', getObject), GET),
+  route('UploadPartCopy', 'PUT /bucket/key?uploadId?copy', as('PutObject', multipart.uploadPartCopy), ['partNumber']),
+  route('UploadPart', 'PUT /bucket/key?uploadId', as('PutObject', multipart.uploadPart), ['partNumber']),
+  route('PutObjectTagging', 'PUT /bucket/key?tagging', as('PutObjectTagging', tagging.putObjectTagging), ['versionId']),
+  route('PutObjectAcl', 'PUT /bucket/key?acl', as('PutObjectAcl', acl.putObjectAcl), ['versionId']),
+  route('CopyObject', 'PUT /bucket/key?copy', as('PutObject', copyObject)),
+  route('PutObject', 'PUT /bucket/key', as('PutObject', putObject)),
+  route('CreateMultipartUpload', 'POST /bucket/key?uploads', as('PutObject', multipart.createMultipartUpload)),
+  route('CompleteMultipartUpload', 'POST /bucket/key?uploadId', as('PutObject', completeMultipartUpload)),
+  route('AbortMultipartUpload', 'DELETE /bucket/key?uploadId', as('AbortMultipartUpload', multipart.abortMultipartUpload)),
+  route('DeleteObjectTagging', 'DELETE /bucket/key?tagging', as('DeleteObjectTagging', tagging.deleteObjectTagging), ['versionId']),
+  route('DeleteObject', 'DELETE /bucket/key', as('DeleteObject', deleteObject), ['versionId']),
+  route('ListObjectsV2', 'GET /bucket?list-type', as('ListBucket', listObjectsV2), [
     ...LIST,
     'max-keys',
     'continuation-token',
     'start-after',
     'fetch-owner',
   ]),
-  route('ListObjectVersions', 'GET /bucket?versions', inBucket('read', listObjectVersions), [
+  route('ListObjectVersions', 'GET /bucket?versions', as('ListBucket', listObjectVersions), [
     ...LIST,
     'max-keys',
     'key-marker',
     'version-id-marker',
   ]),
-  route('ListMultipartUploads', 'GET /bucket?uploads', inBucket('read', multipart.listMultipartUploads), [
+  route('ListMultipartUploads', 'GET /bucket?uploads', as('ListBucketMultipartUploads', multipart.listMultipartUploads), [
     ...LIST,
     'max-uploads',
     'key-marker',
     'upload-id-marker',
   ]),
-  route('GetBucketLocation', 'GET /bucket?location', inBucket('read', getBucketLocation)),
-  route('GetBucketVersioning', 'GET /bucket?versioning', inBucket('read', getBucketVersioning)),
-  route('GetBucketCors', 'GET /bucket?cors', inBucket('read', getBucketCors)),
-  route('GetBucketTagging', 'GET /bucket?tagging', inBucket('read', tagging.getBucketTagging)),
-  route('ListObjects', 'GET /bucket', inBucket('read', listObjects), [...LIST, 'max-keys', 'marker']),
-  route('HeadBucket', 'HEAD /bucket', inBucket('read', headBucket)),
-  route('PutBucketCors', 'PUT /bucket?cors', inBucket('configure', putBucketCors)),
-  route('PutBucketTagging', 'PUT /bucket?tagging', inBucket('configure', tagging.putBucketTagging)),
+  route('GetBucketLocation', 'GET /bucket?location', as('GetBucketLocation', unset('LocationConstraint', ''))),
+  route('GetBucketVersioning', 'GET /bucket?versioning', as('GetBucketVersioning', unset('VersioningConfiguration'))),
+  route('GetBucketCors', 'GET /bucket?cors', as('GetBucketCORS', getBucketCors)),
+  route('GetBucketTagging', 'GET /bucket?tagging', as('GetBucketTagging', tagging.getBucketTagging)),
+  route('GetBucketAcl', 'GET /bucket?acl', as('GetBucketAcl', acl.getBucketAcl)),
+  route('GetBucketPolicy', 'GET /bucket?policy', as('GetBucketPolicy', settings.getBucketPolicy)),
+  route('GetBucketPolicyStatus', 'GET /bucket?policyStatus', as('GetBucketPolicyStatus', settings.getBucketPolicyStatus)),
+  route('GetPublicAccessBlock', 'GET /bucket?publicAccessBlock', as('GetBucketPublicAccessBlock', settings.getPublicAccessBlock)),
+  route('GetBucketLifecycleConfiguration', 'GET /bucket?lifecycle', as('GetLifecycleConfiguration', settings.getBucketLifecycle)),
+  ...UNCONFIGURED.map(([name, selector, action, run]) => route(name, `GET /bucket?${selector}`, as(action, run))),
+  route('ListObjects', 'GET /bucket', as('ListBucket', listObjects), [...LIST, 'max-keys', 'marker']),
+  route('HeadBucket', 'HEAD /bucket', as('ListBucket', headBucket)),
+  route('PutBucketCors', 'PUT /bucket?cors', as('PutBucketCORS', putBucketCors)),
+  route('PutBucketTagging', 'PUT /bucket?tagging', as('PutBucketTagging', tagging.putBucketTagging)),
+  route('PutBucketAcl', 'PUT /bucket?acl', as('PutBucketAcl', acl.putBucketAcl)),
+  route('PutBucketPolicy', 'PUT /bucket?policy', as('PutBucketPolicy', settings.putBucketPolicy)),
+  route('PutPublicAccessBlock', 'PUT /bucket?publicAccessBlock', as('PutBucketPublicAccessBlock', settings.putPublicAccessBlock)),
+  route('PutBucketLifecycleConfiguration', 'PUT /bucket?lifecycle', as('PutLifecycleConfiguration', settings.putBucketLifecycle)),
   route('CreateBucket', 'PUT /bucket', createBucket),
-  route('DeleteObjects', 'POST /bucket?delete', inBucket('write', deleteObjects)),
-  route('DeleteBucketCors', 'DELETE /bucket?cors', inBucket('configure', deleteBucketCors)),
-  route('DeleteBucketTagging', 'DELETE /bucket?tagging', inBucket('configure', tagging.deleteBucketTagging)),
-  route('DeleteBucket', 'DELETE /bucket', inBucket('read', deleteBucket)),
+  route('DeleteObjects', 'POST /bucket?delete', (call) => inBucket(call, call.exchange.target.bucket, deleteObjects)),
+  route('PostObject', 'POST /bucket', as('PutObject', postObject)),
+  route('DeleteBucketPolicy', 'DELETE /bucket?policy', as('DeleteBucketPolicy', settings.deletion('s3.policy'))),
+  route('DeleteBucketLifecycle', 'DELETE /bucket?lifecycle', as('PutLifecycleConfiguration', settings.deletion('s3.lifecycle'))),
+  route('DeletePublicAccessBlock', 'DELETE /bucket?publicAccessBlock', as('PutBucketPublicAccessBlock', settings.deletePublicAccessBlock)),
+  route('DeleteBucketCors', 'DELETE /bucket?cors', as('PutBucketCORS', deleteBucketCors)),
+  route('DeleteBucketTagging', 'DELETE /bucket?tagging', as('PutBucketTagging', tagging.deleteBucketTagging)),
+  route('DeleteBucket', 'DELETE /bucket', as('DeleteBucket', deleteBucket)),
   route('ListBuckets', 'GET /', listBuckets, ['prefix', 'max-buckets', 'continuation-token']),
 ];
 
@@ -103,12 +153,12 @@ export const ROUTES: readonly Route[] = [
 const COMMON_PARAMETER = /^(x-.*|AWSAccessKeyId|Signature|Expires|content-type|content-md5)$/i;
 const UNSUPPORTED_HEADER =
   /^x-amz-((copy-source-)?server-side-encryption|object-lock-|grant-|website-redirect-|write-offset-|rename-|if-match-initiated-time|(source-)?expected-bucket-owner|mfa)/;
-/** Headers of unsupported features, with the values that ask for what the gateway does anyway. */
-const DEFAULT_VALUES = new Map([
-  ['x-amz-acl', ['private', 'bucket-owner-full-control']],
+/** Headers of which only some values are supported. */
+const SUPPORTED_VALUES = new Map([
+  ['x-amz-acl', acl.CANNED_ACLS],
   ['x-amz-storage-class', ['standard']],
   ['x-amz-bucket-object-lock-enabled', ['false']],
-  ['x-amz-object-ownership', ['bucketownerenforced']],
+  ['x-amz-object-ownership', ['bucketownerenforced', 'objectwriter']],
 ]);
 
 export function routeOf(exchange: Exchange): Route {
@@ -121,11 +171,15 @@ export function routeOf(exchange: Exchange): Route {
     const isKnown = found.parameters.includes(name) || (name !== 'copy' && found.selectors.includes(name)) || COMMON_PARAMETER.test(name);
     if (!isKnown) throw notImplemented(`${request}?${name}`);
   }
+  checkHeaders(exchange);
+  checkVersion(query.get('versionId'));
+  return found;
+}
+
+export function checkHeaders(exchange: Exchange): void {
   for (const name in exchange.headers) {
     const value = exchange.header(name) ?? '';
     if (UNSUPPORTED_HEADER.test(name)) throw notImplemented(`The header ${name}`);
-    if (value !== '' && DEFAULT_VALUES.get(name)?.includes(value.toLowerCase()) === false) throw notImplemented(`"${name}: ${value}"`);
+    if (value !== '' && SUPPORTED_VALUES.get(name)?.includes(value.toLowerCase()) === false) throw notImplemented(`"${name}: ${value}"`);
   }
-  checkVersion(query.get('versionId'));
-  return found;
 }

@@ -7,7 +7,6 @@ import { headerClaimV2, queryClaimV2 } from '../src/access/signature_v2.js';
 import { SignatureChain, headerClaimV4, queryClaimV4 } from '../src/access/signature_v4.js';
 import { AwsChunkedDecoder } from '../src/body/aws_chunked.js';
 import { ALGORITHM_NAMES, combineCrcs, createHasher, isCrc, type Algorithm } from '../src/body/checksums.js';
-import { S3Error } from '../src/errors.js';
 import { Exchange } from '../src/http/exchange.js';
 import { parseCopyRange, parseRange } from '../src/http/range.js';
 import { parseTarget, uriEncode } from '../src/http/target.js';
@@ -18,40 +17,10 @@ import { parsePartList } from '../src/operations/complete_upload.js';
 import { parseCors } from '../src/operations/cors.js';
 import { parseTags } from '../src/operations/tagging.js';
 import { signRequest } from '../src/testing/signer.js';
+import { PIECES, attempt, fuzzer, mutate, pick } from './fuzz.js';
 
-const SEEDS = seedsOf('parsers', 2);
-const ROUNDS = 200;
+const fuzz = fuzzer(seedsOf('parsers', 2));
 const KEY = { id: 'AKIAIOSFODNN7EXAMPLE', secret: 'wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY' };
-const PIECES = [...'<>&"\'/%+=?;:,-*0 \r\n\t\u0001é\u2028', '..', ']]>', '<!--', '&amp;', '%2F', '😀', '9999999999999999999999'];
-
-const pick = <T>(random: Random, items: readonly T[]): T => items[random.below(items.length)]!;
-
-function mutate(random: Random, input: Buffer | string): Buffer {
-  let bytes = Buffer.from(input);
-  for (let edits = 1 + random.below(3); edits > 0; edits--) {
-    const at = random.below(bytes.length + 1);
-    const inserted = pick(random, [Buffer.alloc(0), random.bytes(1), Buffer.from(pick(random, PIECES))]);
-    bytes = Buffer.concat([bytes.subarray(0, at), inserted, bytes.subarray(at + pick(random, [0, 1, random.below(30)]))]);
-  }
-  return bytes;
-}
-
-/** Undefined when the input is refused with an error for the client. Any other exception fails the test. */
-function attempt<T>(parse: () => T): T | undefined {
-  try {
-    return parse();
-  } catch (error) {
-    if (error instanceof S3Error) return undefined;
-    throw error;
-  }
-}
-
-function fuzz(name: string, check: (random: Random) => void): void {
-  it.each(SEEDS)(`${name}: DAOS_SEED=%d`, (seed) => {
-    const random = seededRandom(seed);
-    for (let round = 0; round < ROUNDS; round++) check(random);
-  });
-}
 
 function chainOf(timestamp: string, seed: string): SignatureChain {
   const scope = `${timestamp.slice(0, 8)}/us-east-1/s3/aws4_request`;
@@ -173,7 +142,11 @@ fuzz('a request whose path or signed header was changed is not authenticated', (
   const { headers } = signRequest({ method: 'GET', path, headers: { host: 'h', 'x-amz-meta-a': 'b' } }, KEY);
   const accepted = (url: string, sent: Record<string, string>) =>
     attempt(() => {
-      const exchange = new Exchange({ method: 'GET', url, headers: sent, headersDistinct: {} } as never, { on: () => {} } as never, false);
+      const exchange = new Exchange(
+        { method: 'GET', url, headers: sent, headersDistinct: {}, socket: {} } as never,
+        { on: () => {} } as never,
+        false,
+      );
       exchange.parse([]);
       for (const claim of [queryClaimV2, queryClaimV4]) expect(attempt(() => claim(exchange))).toBeUndefined();
       attempt(() => headerClaimV2(exchange, `AWS ${sent['authorization']}`).verify(KEY.secret));

@@ -1,5 +1,7 @@
 // Frozen samples of records that pools hold. They must stay readable: add new ones, and never edit these.
+import { Grants } from '../src/access/grants.js';
 import { decodeAccessKey } from '../src/access/keys.js';
+import { decodeSettings } from '../src/buckets/settings.js';
 import { decodeRecord, encodeRecord } from '../src/object_record.js';
 import { digestsOf, uploadNoteOf } from '../src/operations/multipart.js';
 
@@ -12,7 +14,39 @@ it('reads version 1 of an access key, and refuses a later one', () => {
     identity: { user: 'alice', uid: 1001, gid: 100, gids: [100, 27], groups: ['users', 'sudo'] },
     createdMs: 7,
   });
-  expect(() => decodeAccessKey('DAOS01', sample.replace(':1,', ':2,'))).toThrow(/has version 2/);
+  expect(() => decodeAccessKey('DAOS01', sample.replace(':1,', ':3,'))).toThrow(/has version 3/);
+});
+
+it('reads version 2 of an access key, which has limits', () => {
+  const sample =
+    '{"version":2,"secret":"5ec2e7","identity":{"user":"alice","uid":1001,"gid":100,"gids":[100],"groups":["users"]},"createdMs":7,' +
+    '"limits":{"scopes":["a","b/c"],"isReadOnly":true,"expiresMs":9}}';
+  expect(decodeAccessKey('DAOS01', sample).limits).toEqual({ scopes: ['a', 'b/c'], isReadOnly: true, expiresMs: 9 });
+});
+
+const GRANT =
+  '{"by":{"user":"alice","uid":1001,"gid":100,"gids":[100],"groups":["users"]},' +
+  '"seal":"dc01b02a2b4985aa4db90e69de3e93df827c2f09eba7d249e4eeac828a9674c4"}';
+
+it('reads version 1 of a sealed setting, and denies everything under a later policy', async () => {
+  const sample = `{"version":1,"bucket":"b","document":"public-read","grant":${GRANT}}`;
+  const grants = new Grants({ sealingSecret: async () => Buffer.from('secret') } as never, { current: async (by: unknown) => by } as never);
+  const stored = new Map([
+    ['s3.acl', Buffer.from(sample)],
+    ['s3.policy', Buffer.from(sample.replace(':1,', ':2,'))],
+  ]);
+  const { acl, policy } = await decodeSettings('UUID', stored, grants);
+  expect([acl?.value, acl?.grantor?.user, (await decodeSettings('other', stored, grants)).acl?.grantor]).toEqual([
+    'public-read',
+    'alice',
+    undefined,
+  ]);
+  expect(policy?.value.denies({ identity: undefined, action: 'GetObject', key: 'k', facts: () => undefined })).toBe(true);
+});
+
+it('reads the ACL in version 1 of an object record', () => {
+  const sample = `{"version":1,"etag":"0123456789abcdef0123456789abcdef","headers":[],"tags":[],"audience":"public-read","grant":${GRANT}}`;
+  expect(decodeRecord(Buffer.from(sample))).toMatchObject({ audience: 'public-read', grant: { by: { user: 'alice' } } });
 });
 
 it('reads and writes version 1 of an object record, and ignores a later one', () => {

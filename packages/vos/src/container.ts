@@ -78,6 +78,10 @@ export class ContainerHandle implements VosContainer {
     return this.isOpen ? this.state.updates.space.intake(request) : undefined;
   }
 
+  grantSpace(holder: string, wantedBytes: number, owedBytes: number): number {
+    return this.isOpen ? this.state.store.space.grant(holder, wantedBytes, owedBytes) : 0;
+  }
+
   readIsDurable(oid?: UnitOid, flavours?: KeyFlavours, dkey?: Uint8Array): Promise<void> | undefined {
     const { fresh, no, heads } = this.state;
     if (fresh.isEmpty) return undefined;

@@ -1,7 +1,8 @@
-import { DaosError } from '@daos/common';
+import { DaosError, GRANT_PER_INDEX_BYTE, GRANT_SMALL_BYTES } from '@daos/common';
 
 import { VosFlag } from './ops/flags.js';
 import { shardSize, type ShardCapacity, type TierBytes } from './shard/sizes.js';
+import { SpaceGrants } from './space_grants.js';
 import { scmReserve } from './space_reserve.js';
 import { FULL_REMEDY, TierFullError, type VosTier } from './tier.js';
 import type { Umem } from './umem/umem.js';
@@ -17,6 +18,7 @@ const REBUILD_PERCENT_MAX = 99;
 const SYSTEM_FLAGS = VosFlag.CRIT | VosFlag.REMOVE;
 /** A tier with less than this share left for clients is short. */
 const SHORT_SHARE = 1 / 4;
+const NO_ROOM = { index: 0, file: 0 };
 
 export interface IndexSpaceOptions {
   readonly isReadOnly?: boolean;
@@ -42,6 +44,7 @@ export class IndexSpace {
   private hasRemovedRows = false;
   private checkpoints = 0;
   private isSharing = false;
+  private readonly grants = new SpaceGrants();
 
   constructor(
     private readonly umem: Umem,
@@ -147,12 +150,20 @@ export class IndexSpace {
     this.checkPending(indexBytes, fileBytes);
     if (flags & SYSTEM_FLAGS) return this.checkIndex(indexBytes);
     if (this.umem.shortage) throw this.umem.shortage;
-    const isRebuild = (flags & VosFlag.REBUILD) !== 0;
-    const { room, data } = this;
-    const index = room.index - indexBytes + (isRebuild ? this.rebuildBytes.index + this.overdraftBytes : 0);
-    const file = room.file - fileBytes + (isRebuild ? this.rebuildBytes.file + data.overdraftBytes : 0);
+    const { room } = this;
+    const extra = this.extraRoom(flags);
+    const index = room.index - indexBytes + extra.index;
+    const file = room.file - fileBytes + extra.file;
     if (index < 0 && !(this.isSharing && index + file >= 0)) throw this.full('scm');
     if (fileBytes > 0 && file < 0) throw this.full('nvme');
+  }
+
+  /** See `VosObjects.grantSpace`. */
+  grant(holder: string, wantedBytes: number, owedBytes: number): number {
+    const { room, grantShares: share } = this;
+    const byIndex = this.isSharing ? (room.index + room.file) / (share.index + share.file) : room.index / share.index;
+    const freeBytes = this.umem.shortage || this.isReadOnly ? 0 : Math.min(byIndex, share.file > 0 ? room.file : Infinity);
+    return this.grants.renew(holder, wantedBytes, owedBytes, freeBytes, performance.now());
   }
 
   /** A punch may use the reserve. Throws DER_NOSPACE when that is used up, too; DER_NO_PERM when nothing may change. */
@@ -191,6 +202,25 @@ export class IndexSpace {
       index: this.sizeBytes - system.index - rebuild.index - this.umem.usedBytes(),
       file: data.totalBytes - system.file - rebuild.file - data.usedBytes,
     };
+  }
+
+  /** What a kind of update may use beyond `room`. A granted one gets half of the system's share, for the error of its estimate. */
+  private extraRoom(flags: number): { readonly index: number; readonly file: number } {
+    const { grants } = this;
+    if (flags & VosFlag.REBUILD) {
+      return { index: this.rebuildBytes.index + this.overdraftBytes, file: this.rebuildBytes.file + this.data.overdraftBytes };
+    }
+    if (flags & VosFlag.GRANTED) return { index: this.reserveBytes / 2, file: this.data.reserveBytes / 2 };
+    if (grants.bytes === 0) return NO_ROOM;
+    grants.expire(performance.now());
+    const share = this.grantShares;
+    return { index: -grants.bytes * share.index, file: -grants.bytes * share.file };
+  }
+
+  /** The bytes of each tier that one granted byte reserves. */
+  private get grantShares(): { readonly index: number; readonly file: number } {
+    const { data } = this;
+    return { index: 1 / GRANT_PER_INDEX_BYTE + (data.takes(GRANT_SMALL_BYTES) ? 0 : 1), file: data.totalBytes > 0 ? 1 : 0 };
   }
 
   private full(tier: VosTier): TierFullError {

@@ -312,6 +312,11 @@ export interface VosObjects {
   /** For an update whose buffers are still being filled. Undefined when an early start gains nothing, or the update may be rejected. */
   intake?(request: Pick<VosUpdate, 'dkey' | 'iods' | 'values' | 'checksums' | 'flags'>): VosIntake | undefined;
   /**
+   * Reserves space of the shard for a holder's updates with `VosFlag.GRANTED`, in place of its earlier grant, for 12 s. Returns how much:
+   * 0 in a shard that is nearly full. `grantCost` has the unit. `owedBytes`: what the holder has spent of the earlier grant and not yet stored.
+   */
+  grantSpace?(holder: string, wantedBytes: number, owedBytes: number): number;
+  /**
    * For whoever has read something in this turn, of an object or below one of its dkeys (without an object: of the container): resolves when
    * that is durable, so that no crash takes it back any more; undefined: it is. DER_INPROGRESS when it does not come to that.
    */

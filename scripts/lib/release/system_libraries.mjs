@@ -36,5 +36,6 @@ export function systemLibrariesOf(root) {
   const glibc = highest(/\0GLIBC_2\.(\d+)/g);
   const glibcxx = highest(/\0GLIBCXX_3\.4\.(\d+)/g);
   const [, gcc] = GCC_OF_GLIBCXX.find(([lowest]) => glibcxx >= lowest) ?? [];
-  return [...(glibc >= 0 ? [`libc6 (>= 2.${glibc})`] : []), ...(gcc === undefined ? [] : [`libstdc++6 (>= ${gcc})`])];
+  const uuid = binaries.some((text) => text.includes('\0libuuid.so.1\0')) ? ['libuuid1'] : [];
+  return [...(glibc >= 0 ? [`libc6 (>= 2.${glibc})`] : []), ...(gcc === undefined ? [] : [`libstdc++6 (>= ${gcc})`]), ...uuid];
 }

@@ -1,10 +1,12 @@
-import { execFile } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 
 import { daosInit } from '@daos/client';
 import { dfsConnect } from '@daos/dfs';
+import { until } from '@daos/gurt/testing';
 
 import { ARTIFACTS, CSdk, TempSystem, WORKSPACE } from '../../src/index.js';
 import { itWith } from '../../src/mounts.js';
@@ -100,5 +102,25 @@ describe('the C libraries', () => {
       .flatMap((name) => /Not supported.*?\n\n/s.exec(readFileSync(join(include, name), 'utf8'))?.[0].match(/\w+(?=\()/g) ?? []);
     expect(declared).toContain('daos_cont_rollback');
     expect([...MANUAL_UNSUPPORTED].sort()).toEqual(declared.sort());
+  });
+
+  it('retry nothing for a job whose forked processes have all died in a call', async () => {
+    await sdk.compile(join(temp.work, 'job'), [join(WORKSPACE, 'tests/src/killed_job.c')]);
+    const job = spawn(join(temp.work, 'job'), { env: { PATH: process.env['PATH'], DAOS_AGENT_DRPC_DIR: temp.system.agentDir } });
+    // The bridge shares the job's pipes, so they close when it has ended.
+    const [exited, closed] = [once(job, 'exit'), once(job, 'close')];
+    let printed = '';
+    job.stdout.on('data', (bytes: Buffer) => (printed += bytes.toString()));
+    await until(() => printed === 'rr', 50);
+    expect(await temp.dmg(['system', 'stop'])).toMatchObject({ code: 0 });
+    job.stdin.write('go');
+    expect(await exited).toEqual([null, 'SIGALRM']);
+    expect(await temp.dmg(['system', 'start'])).toMatchObject({ code: 0 });
+    await closed;
+    await using daos = await daosInit({ agentDir: temp.system.agentDir });
+    await using connection = await dfsConnect(daos, POOL, 'job');
+    const names: string[] = [];
+    for await (const { name } of connection.dfs.readdir('/')) names.push(name.toString());
+    expect(names).toEqual(['before']);
   });
 });

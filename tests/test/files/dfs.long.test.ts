@@ -428,7 +428,8 @@ describe('DFS', () => {
       await dfs.writeFile('/access', Buffer.from('x'), { mode: 0o600 });
       await dfs.access('/access', { read: true, write: true });
       await dfs.chmod('/access', 0);
-      expect(await errno(dfs.access('/access', { read: true }))).toBe('EACCES');
+      expect(await errno(dfs.access('/access', { read: true }))).toBe(process.geteuid!() === 0 ? 'none' : 'EACCES');
+      expect(await errno(dfs.access('/access', { execute: true }))).toBe('EACCES');
       expect(await errno(dfs.access('/access', {}))).toBe('none');
       expect(await errno(dfs.access('/no-such', {}))).toBe('ENOENT');
     });

@@ -53,6 +53,17 @@ tell(soon, locked, os.pread(fd, 99, 8192).decode())`;
     expect(await told(program)).toEqual(['soon', 'lock', 'lock and more']);
   });
 
+  itInPython('has the new end as soon as an append returns that the kernel has placed at the old end', async () => {
+    const program = `${CACHED}
+theirs = os.open(other + '/file', os.O_WRONLY | os.O_APPEND); fcntl.fcntl(fd, fcntl.F_SETFL, os.O_APPEND)
+model, wrong = b'', []
+for number in range(100):
+    os.write(theirs, b'theirs'); os.write(fd, b'own'); model += b'theirsown'
+    if os.pread(fd, 1024, 8192) != model: wrong.append(number)
+tell(wrong)`;
+    expect(await told(program)).toEqual([[]]);
+  });
+
   itInPython('shows what another mount has written before new attributes were set', async () => {
     const program = `${CACHED}
 theirs = os.open(other + '/file', os.O_WRONLY)
@@ -84,5 +95,26 @@ for step in range(300):
 os.fsync(only)
 tell(wrong, open(other + '/file', 'rb').read() == model)`;
     expect(await told(program)).toEqual([[], true]);
+  });
+});
+
+(missing ? describe.skip : describe)("the kernel's cache of a file that another mount changes", () => {
+  const { told } = withTwoMounts({ second: [] });
+
+  itInPython('never has old attributes, names or pages, whether the file is open or is opened by several programs at once', async () => {
+    const program = `
+import concurrent.futures
+def load(_):
+    with open('file') as file: return file.read(4)
+store('file'); held, wrong = os.open('file', os.O_RDONLY), []
+for number in range(1, 40):
+    text = f'{number:04}'
+    with open(other + '/file', 'r+') as file: file.write(text * number)
+    os.chmod(other + '/file', 0o600 + number); store(f'{other}/{number}')
+    with concurrent.futures.ThreadPoolExecutor(4) as pool: opened = set(pool.map(load, range(4)))
+    found = [opened, os.pread(held, 4, 0).decode(), os.stat('file').st_size, os.fstat(held).st_mode & 0o777]
+    if found + [os.path.exists(str(n)) for n in (number, number + 1)] != [{text}, text, 4 * number, 0o600 + number, True, False]: wrong.append(number)
+tell(wrong)`;
+    expect(await told(program)).toEqual([[]]);
   });
 });

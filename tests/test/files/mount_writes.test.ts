@@ -72,42 +72,56 @@ if (missing) it.skip(`writes to a mounted container: not here, ${missing}`, () =
     expect(await ended(second)).toBe(0);
   });
 
-  it.each([
-    ['by close', [], 0, 'close'],
-    ['by the write with O_DSYNC', [], fileConstants.O_DSYNC, 'write'],
-    ['by the write with --disable-wb-cache', ['--disable-wb-cache'], 0, 'write'],
-  ])('tell that a large write could not be stored: %s', async (_, options, flags, syscall) => {
-    const label = `doomed-${flags}-${options.length}`;
+  let doomedCount = 0;
+
+  /** Writes to a file whose container is destroyed. `error` is that of the write. */
+  async function doomedWrite(options: readonly string[] = [], flags = 0) {
+    const label = `doomed-${doomedCount++}`;
     await daos('container', 'create', 'tank', label, '--type', 'POSIX');
     const directory = join(temp.work, label);
     const child = await mount(temp, directory, ['tank', label, ...options]);
     const file = await open(join(directory, 'file'), fileConstants.O_WRONLY | fileConstants.O_CREAT | flags);
     await daos('container', 'destroy', 'tank', label, '--force');
-    const failed: (string | undefined)[] = [];
-    const note = (error: NodeJS.ErrnoException) => void failed.push(error.syscall);
-    await file.write(Buffer.alloc(200_000)).catch(note);
-    await file.close().catch(note);
-    expect(failed).toEqual([syscall]);
-    child.kill('SIGTERM');
-    await ended(child);
+    const error = await file.write(Buffer.alloc(200_000)).then(
+      () => undefined,
+      (failure: unknown) => failure,
+    );
+    const end = async (): Promise<void> => {
+      await file.close().catch(() => undefined);
+      child.kill('SIGTERM');
+      await ended(child);
+    };
+    return { file, error, [Symbol.asyncDispose]: end };
+  }
+
+  /** A mount buffers only under a lease and a grant. If it has tried to renew them since the destruction, the write itself fails. */
+  async function bufferedDoomedWrite(): ReturnType<typeof doomedWrite> {
+    for (;;) {
+      const doomed = await doomedWrite();
+      if (doomed.error === undefined) return doomed;
+      await doomed[Symbol.asyncDispose]();
+    }
+  }
+
+  it.each([
+    ['with O_DSYNC', [], fileConstants.O_DSYNC],
+    ['with --disable-wb-cache', ['--disable-wb-cache'], 0],
+  ])('that cannot be stored fail themselves %s', async (_, options, flags) => {
+    await using doomed = await doomedWrite(options, flags);
+    expect(doomed.error).toMatchObject({ syscall: 'write' });
+    await expect(doomed.file.close()).resolves.toBeUndefined();
+  });
+
+  it('that could not be stored fail the close', async () => {
+    await using doomed = await bufferedDoomedWrite();
+    await expect(doomed.file.close()).rejects.toMatchObject({ syscall: 'close' });
   });
 
   it('that could not be stored fail the next fsync, also when another process has closed the descriptor since', async () => {
-    await daos('container', 'create', 'tank', 'inherited', '--type', 'POSIX');
-    const directory = join(temp.work, 'inherited');
-    const child = await mount(temp, directory, ['tank', 'inherited']);
-    const file = await open(join(directory, 'file'), 'w');
-    try {
-      await daos('container', 'destroy', 'tank', 'inherited', '--force');
-      await file.write(Buffer.alloc(200_000));
-      // it closes what it has inherited, and does not look at the result
-      await once(spawn('true', { stdio: ['ignore', 'ignore', 'inherit', file.fd] }), 'exit');
-      await expect(file.sync()).rejects.toMatchObject({ syscall: 'fsync' });
-    } finally {
-      await file.close();
-      child.kill('SIGTERM');
-      await ended(child);
-    }
+    await using doomed = await bufferedDoomedWrite();
+    // it closes what it has inherited, and does not look at the result
+    await once(spawn('true', { stdio: ['ignore', 'ignore', 'inherit', doomed.file.fd] }), 'exit');
+    await expect(doomed.file.sync()).rejects.toMatchObject({ syscall: 'fsync' });
   });
 
   const isRoot = process.getuid?.() === 0;

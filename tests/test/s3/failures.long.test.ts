@@ -90,7 +90,7 @@ describe('with two gateways', () => {
     const body = { kind: 'file', content: Buffer.alloc(0) } as const;
     await root.batches.create(Array.from({ length: 300 }, (_, i) => ({ directory: root, name: `${i}`, body, attributes: {} })));
     let elsewhere = directory;
-    while (rankOf(elsewhere) === rankOf(directory)) elsewhere = fs.openDirectoryObject(await fs.newDirectoryOid(root.inode));
+    while (rankOf(elsewhere) === rankOf(directory)) elsewhere = fs.openDirectoryObject(await fs.newOid(root.inode, { isFile: false }));
     const iod = { akey: 'DFS_INODE', type: 'array', recordSize: 1 } as const;
     const [inode] = await directory.fetch(undefined, '0', [{ ...iod, recxs: [{ idx: 0n, nr: 256n }] }]);
     const entry = { ...iod, recxs: inode!.present, value: inode!.data.subarray(0, Number(inode!.present.at(-1)!.nr)) };

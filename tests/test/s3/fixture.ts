@@ -28,7 +28,7 @@ export function useGateways(): void {
   beforeAll(async () => {
     temp = await TempSystem.shared();
     local = await LocalGateway.start(temp.system, 0);
-    const options = ['--domain', 's3.test', '--access-log', join(temp.work, 'access.log')];
+    const options = ['--allow-anonymous', '--domain', 's3.test', '--access-log', join(temp.work, 'access.log')];
     [gateway, alice, bob] = await Promise.all([
       // Its clock is behind that of the servers.
       TestGateway.start(temp, local.key, options, '--import=data:text/javascript,const{now}=Date;Date.now=()=>now()-300'),

@@ -83,15 +83,14 @@ describe('through S3', () => {
     it('answers 501 to what it does not support, and changes nothing', async () => {
       await outcome('PUT k', { body: 'old' });
       const lines = [
-        'PUT k?acl',
         'PUT k?retention',
         'PUT k?new',
         'DELETE k?legal-hold',
         'POST k?restore',
         'PATCH k',
-        'DELETE ?policy',
+        'PUT ?encryption',
+        'PUT ?object-lock',
         'PUT ?versioning',
-        'POST ',
       ];
       for (const line of lines) expect([line, await outcome(line)]).toEqual([line, '501 NotImplemented']);
       for (const name of ['acl', 'server-side-encryption', 'object-lock-mode', 'storage-class', 'write-offset-bytes', 'checksum-sha512']) {

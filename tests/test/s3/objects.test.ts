@@ -34,14 +34,15 @@ describe('through S3', () => {
       expect([await names('/'), await leaked()]).toEqual([[], []]);
     });
 
-    it('get a new ETag and lose their checksum when they are written as files, but not with chmod', async () => {
+    it('get a new ETag and lose their checksum and metadata when they are written as files, but not with chmod', async () => {
       const head = () => s3.headObject({ Bucket, Key: 'f', ChecksumMode: 'ENABLED' });
-      await s3.putObject({ Bucket, Key: 'f', Body: 'one', ContentType: 'text/x' });
+      await s3.putObject({ Bucket, Key: 'f', Body: 'one', ContentType: 'text/x', ContentEncoding: 'gzip', Metadata: { md5: 'x' } });
       await dfs.chmod('/f', 0o600);
-      expect(await head()).toMatchObject({ ETag: `"${md5('one')}"`, ChecksumCRC32: expect.any(String) });
+      expect(await head()).toMatchObject({ ETag: `"${md5('one')}"`, ChecksumCRC32: expect.any(String), Metadata: { md5: 'x' } });
       await dfs.writeFile('/f', 'two');
       const second = await head();
-      expect([second.ETag, second.ChecksumCRC32, second.ContentType]).toEqual([expect.stringMatching(/-1"$/), undefined, 'text/x']);
+      expect([second.ETag, second.ChecksumCRC32, second.ContentEncoding]).toEqual([expect.stringMatching(/-1"$/), undefined, undefined]);
+      expect([second.ContentType, second.Metadata]).toEqual(['application/octet-stream', {}]);
       await s3.putObjectTagging({ Bucket, Key: 'f', Tagging: { TagSet: [{ Key: 'a', Value: 'b' }] } });
       expect((await s3.listObjects({ Bucket })).Contents![0]!.ETag).toBe(second.ETag);
       await dfs.writeFile('/f', 'six');
@@ -49,6 +50,28 @@ describe('through S3', () => {
       expect(String(await read('f'))).toBe('six');
       await s3.putObject({ Bucket, Key: 'f', Body: 'ten' });
       expect((await dfs.stat('/f')).mode & 0o777).toBe(0o600);
+    });
+
+    it('have a type by their extension, and count as modified when older content takes their place', async () => {
+      await dfs.writeFile('/page.HTML', 'new');
+      await dfs.setAttributes('/page.HTML', { mtimeNs: 10n ** 18n });
+      const { headers } = await gateway.send(`GET /${Bucket}/page.HTML`);
+      expect(headers['content-type']).toBe('text/html');
+      const since = async (date: string) =>
+        Promise.all(['if-modified-since', 'if-unmodified-since'].map((name) => outcome('GET page.HTML', { headers: { [name]: date } })));
+      expect(await since(headers['last-modified']!)).toEqual(['304', '200']);
+      expect(await since(new Date(Date.now() - 60_000).toUTCString())).toEqual(['200', '412 PreconditionFailed']);
+    });
+
+    it('keep their metadata in a clone of the container, unless it was stale', async () => {
+      for (const [Key, size] of Object.entries({ small: 3, large: MIB, stale: 3 })) {
+        await s3.putObject({ Bucket, Key, Body: DATA.subarray(0, size), Metadata: { a: 'b' } });
+      }
+      await dfs.writeFile('/stale', 'new');
+      expect(await temp.daos(['container', 'clone', '--src', `/tank/${Bucket}`, '--dst', '/tank/clone'])).toMatchObject({ code: 0 });
+      const heads = await Promise.all(['small', 'large', 'stale'].map((Key) => s3.headObject({ Bucket: 'clone', Key })));
+      expect(heads.map(({ Metadata }) => Metadata)).toEqual([{ a: 'b' }, { a: 'b' }, {}]);
+      expect(heads[1]!.ETag).toBe(`"${md5(DATA.subarray(0, MIB))}"`);
     });
 
     it.each(['CRC32', 'CRC32C', 'CRC64NVME', 'SHA1', 'SHA256'] as const)(
@@ -211,6 +234,28 @@ describe('through S3', () => {
       await expect(s3.putObject({ Bucket, Key: 'k', Body: 'x' })).rejects.toMatchObject({ name: 'NoSuchBucket' });
     });
 
+    it('leave a directory whose mode, owner or attributes were set', async () => {
+      const all = ['group', 'marked', 'mode', 'owner', 'plain', 'xattr'];
+      for (const key of ['marked/', ...all.map((name) => `${name}/k`)]) await outcome(`PUT ${key}`, { body: '' });
+      await Promise.all([dfs.chmod('/mode', 0o700), dfs.chmod('/marked', 0o700), dfs.setxattr('/xattr', 'user.a', Buffer.of(1))]);
+      await Promise.all([dfs.setAttributes('/owner', { uid: 7 }), dfs.setAttributes('/group', { gid: 7 })]);
+      for (const key of [...all.map((name) => `${name}/k`), 'marked/']) expect(await outcome(`DELETE ${key}`)).toBe('204');
+      expect([await names('/'), await keys()]).toEqual([all.filter((name) => name !== 'plain'), []]);
+    });
+
+    it('are all that a listing shows, and take the place of a tree without any', async () => {
+      for (const path of ['/empty/a/b', '/empty/c', '/deep/a/b', '/deep/c', '/links/a']) await dfs.mkdir(path, { recursive: true });
+      await Promise.all([dfs.writeFile('/deep/a/b/k', ''), dfs.symlink('x', '/links/a/link')]);
+      const prefixes = async (Prefix: string) => (await s3.listObjectsV2({ Bucket, Prefix, Delimiter: '/' })).CommonPrefixes;
+      expect([await prefixes(''), await prefixes('deep/')]).toEqual([[{ Prefix: 'deep/' }], [{ Prefix: 'deep/a/' }]]);
+      const outcomes = await Promise.all(['empty', 'deep', 'links'].map((key) => outcome(`PUT ${key}`, { body: DATA.subarray(0, MIB) })));
+      expect([outcomes, await keys(), await leaked()]).toEqual([
+        ['200', '409 KeyConflict', '409 KeyConflict'],
+        ['deep/a/b/k', 'empty'],
+        [],
+      ]);
+    });
+
     it.each(seedsOf('s3/listing', 2))('are listed as a sorted array would list them: DAOS_SEED=%d', async (seed) => {
       const random = seededRandom(seed);
       const word = (pieces: string[], max: number) =>
@@ -265,6 +310,36 @@ describe('through S3', () => {
       const second = await s3.listObjectsV2({ Bucket, ContinuationToken: first.NextContinuationToken });
       expect([first.KeyCount, second.IsTruncated]).toEqual([1000, false]);
       expect([...first.Contents!, ...second.Contents!].map(({ Key }) => Key)).toEqual([...all, 'part-99x'].sort());
+
+      const user = { uid: process.getuid!(), gid: process.getgid!(), gids: [] };
+      const keyspace = await Keyspace.mount(await pool.contOpen(Bucket, { mode: 'rw' }));
+      const listed = async () =>
+        (await keyspace.list(user, { prefix: 'new', delimiter: '', after: '', limit: 9 })).keys.map(({ key }) => key);
+      const put = (key: string) => keyspace.put(key, user, { size: 0, data: Readable.from([]), annotation: () => Buffer.of(1) });
+      const objects = Object.getPrototypeOf(dfs.root.object) as typeof dfs.root.object;
+      const { listDkeys } = objects;
+      let namesRead = 0;
+      objects.listDkeys = async function (...args) {
+        const page = await listDkeys.apply(this, args);
+        namesRead += page.items.length;
+        return page;
+      };
+      try {
+        // The gateway's lease is recalled by the first change, and is not granted again for a second.
+        await put('new');
+        await until(async () => {
+          await listed();
+          namesRead = 0;
+          await Promise.all([put('new-1'), put('new-2'), keyspace.remove('new', user)]);
+          expect(await listed()).toEqual(['new-1', 'new-2']);
+          return namesRead === 0;
+        }, 200);
+        await dfs.writeFile('/new-3', '');
+        expect(await listed()).toEqual(['new-1', 'new-2', 'new-3']);
+      } finally {
+        Object.assign(objects, { listDkeys });
+        await keyspace.close();
+      }
     });
   });
 

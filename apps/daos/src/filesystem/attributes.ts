@@ -71,7 +71,7 @@ export async function setAttributes(context: VerbContext): Promise<VerbResult> {
           await files.open(encodeByteText(place.path), {
             create: true,
             exclusive: true,
-            mode: 0o666 & ~currentUmask(),
+            umask: currentUmask(),
             access: 'w',
             ...chosen,
           })

@@ -114,7 +114,7 @@ async function readIn(context: VerbContext, files: Dfs, place: Place): Promise<n
   if (namesDirectory(place.text) || namesDirectory(path)) failPlace(place.text)(new DfsError('ENOTDIR', 'open', path));
   if (existing) refuseSameFile(0, files, place, existing);
   const advice = { ENOENT: 'the parent directory is missing; "daos filesystem mkdir -p" creates it' };
-  const options = { create: true, truncate: true, access: 'w', mode: 0o666 & ~currentUmask() } as const;
+  const options = { create: true, truncate: true, access: 'w', umask: currentUmask() } as const;
   const file = await files.open(encodeByteText(path), options).catch(failPlace(place.text, advice));
   let offset = 0;
   try {

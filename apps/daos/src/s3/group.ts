@@ -7,7 +7,7 @@ const ID = { parse: unsignedOption(Error, 0, 2 ** 32 - 2), typeName: 'int' };
 
 export const S3_GROUP: CliGroup = {
   name: 's3',
-  description: 'access keys of the S3 gateway',
+  description: 'access keys and unfinished uploads of the S3 gateway',
   commands: [
     {
       name: 'create-key',
@@ -17,6 +17,12 @@ export const S3_GROUP: CliGroup = {
         { flags: '--uid <uid>', description: 'user ID, for a user that this host does not know', ...ID },
         { flags: '--gid <gid>', description: 'with --uid: group ID (default: the user ID)', ...ID },
         { flags: '-g, --group <name>', description: "with --uid: group name (default: the user's name)" },
+        { flags: '--bucket <name[/prefix]>', description: 'limit the key to a bucket, or to a prefix in it; repeatable', repeatable: true },
+        { flags: '--read-only', description: 'limit the key to reading' },
+        {
+          flags: '--expires <time>',
+          description: 'end of the key: a duration such as 90m, 12h or 30d, or a time such as 2030-01-31T12:00Z',
+        },
       ],
       args: [POOL_ARGUMENT],
       run: async (context) => (await import('./keys.js')).runCreate(context),
@@ -32,6 +38,12 @@ export const S3_GROUP: CliGroup = {
       description: 'revoke an access key on all gateways',
       args: [POOL_ARGUMENT, { name: '<access key ID>', required: true }],
       run: async (context) => (await import('./keys.js')).runRevoke(context),
+    },
+    {
+      name: 'list-uploads',
+      description: 'list the unfinished multipart uploads and the space that they hold',
+      args: [POOL_ARGUMENT, { name: 'bucket' }],
+      run: async (context) => (await import('./uploads.js')).runListUploads(context),
     },
   ],
 };

@@ -1,19 +1,22 @@
 import { userInfo } from 'node:os';
 
 import type { Pool } from '@daos/client';
-import { isDaosError } from '@daos/common';
+import { isDaosError, isLabel } from '@daos/common';
 import { formatTable } from '@daos/control';
 import type { VerbContext, VerbResult } from '@daos/control/cli';
-import { AccessKeys, lookUpUser, type AccessKey, type Identity } from '@daos/s3/keys';
+import { AccessKeys, lookUpUser, type AccessKey, type Identity, type KeyLimits } from '@daos/s3/keys';
 
 import { failAs, withPool } from '../session.js';
 
+const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
+const SCOPES_MAX = 100;
+
 /** `daos s3 create-key`. Its output can be sourced by a shell. */
 export async function runCreate(context: VerbContext): Promise<VerbResult> {
-  const identity = await identityOf(context);
+  const [limits, identity] = [limitsOf(context), await identityOf(context)];
   const create = async (pool: Pool): Promise<AccessKey> => {
     await using keys = await AccessKeys.open(pool, { create: true });
-    return await keys.create(identity);
+    return await keys.create(identity, limits);
   };
   const key = await withPool(context, context.args[0], { mode: 'rw' }, (pool) =>
     create(pool).catch(failAs('failed to create an access key')),
@@ -25,13 +28,17 @@ export async function runCreate(context: VerbContext): Promise<VerbResult> {
 /** `daos s3 list-keys`. */
 export async function runList(context: VerbContext): Promise<VerbResult> {
   const found = ((await withKeys(context, 'failed to list the access keys', (keys) => keys.list())) ?? []).map(describe);
-  const rows = found.map(({ access_key_id: id, user, uid, created }) => ({
+  const rows = found.map(({ access_key_id: id, user, uid, created, buckets, read_only: isReadOnly, expires }) => ({
     'Access Key': id,
     User: user,
     UID: String(uid),
     Created: created,
+    Limits:
+      [...(buckets ?? []).map((scope) => JSON.stringify(scope)), isReadOnly && 'read-only', expires && `until ${expires}`]
+        .filter(Boolean)
+        .join(', ') || 'none',
   }));
-  context.io.print(rows.length === 0 ? 'No access keys.\n' : formatTable(['Access Key', 'User', 'UID', 'Created'], rows));
+  context.io.print(rows.length === 0 ? 'No access keys.\n' : formatTable(['Access Key', 'User', 'UID', 'Created', 'Limits'], rows));
   return { json: found };
 }
 
@@ -67,11 +74,36 @@ async function identityOf({ options }: VerbContext): Promise<Identity> {
   return { user, uid, gid: gid ?? uid, gids: [gid ?? uid], groups: [group ?? user] };
 }
 
-function describe({ id, identity: { user, uid }, createdMs }: AccessKey): {
+function limitsOf({ options }: VerbContext): KeyLimits {
+  const { bucket = [], readOnly, expires } = options as { bucket?: string[]; readOnly?: boolean; expires?: string };
+  const invalid = bucket.find((scope) => !isLabel(scope.split('/', 1).join('')) || scope.includes('*'));
+  if (invalid !== undefined) throw new Error(`--bucket "${invalid}": expected a bucket's name, or NAME/PREFIX without wildcards`);
+  if (bucket.length > SCOPES_MAX) throw new Error(`--bucket can be given at most ${SCOPES_MAX} times`);
+  return {
+    scopes: bucket.length > 0 ? bucket : undefined,
+    isReadOnly: readOnly === true || undefined,
+    expiresMs: expires === undefined ? undefined : expiryOf(expires),
+  };
+}
+
+function expiryOf(text: string): number {
+  const [, count, unit = ''] = /^(\d{1,6})([smhd])$/.exec(text) ?? [];
+  const isTime = /^\d{4}-\d\d-\d\d(T\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d))?$/.test(text);
+  const timeMs = isTime ? Date.parse(text) : Date.now() + Number(count) * (UNIT_MS[unit] ?? NaN);
+  if (timeMs > Date.now()) return timeMs;
+  throw new Error(`--expires "${text}": expected a duration such as 12h or 30d, or a future time with its zone, such as 2030-01-31T12:00Z`);
+}
+
+function describe({ id, identity: { user, uid }, createdMs, limits = {} }: AccessKey): {
   access_key_id: string;
   user: string;
   uid: number;
   created: string;
+  buckets: readonly string[] | undefined;
+  read_only: boolean | undefined;
+  expires: string | undefined;
 } {
-  return { access_key_id: id, user, uid, created: new Date(createdMs).toISOString() };
+  const { scopes: buckets, isReadOnly, expiresMs } = limits;
+  const expires = expiresMs === undefined ? undefined : new Date(expiresMs).toISOString();
+  return { access_key_id: id, user, uid, created: new Date(createdMs).toISOString(), buckets, read_only: isReadOnly, expires };
 }

@@ -10,14 +10,12 @@ import type { Answer, Handler } from '../protocol/session.js';
 import { isEmptyDirectory } from './directories.js';
 import { ErrnoError, NO_ATTRIBUTE } from './errno.js';
 import type { Mounted } from './mounted.js';
-import { isReservedXattr } from './own_xattrs.js';
+import { OWN_BYTES_MAX, isReservedXattr } from './own_xattrs.js';
 import type { Space } from './space.js';
 
 const SECOND_NS = 1_000_000_000n;
 /** Asked for at each write, and never stored. */
 const SECURITY_PREFIX = 'security.';
-/** Space for what the mount says of itself. */
-const OWN_BYTES_MAX = 4096;
 const XATTR_CREATE = 1;
 const XATTR_REPLACE = 2;
 const ACL_KILLS_SETGID = 1;
@@ -58,7 +56,7 @@ export class AttributeRequests {
     const { pool, container, snapshot } = source;
     if (name === MOUNT_OBJECT_XATTR)
       return fitting(encodeMountedObject({ container: container.uuid, oid: vfs.identify(id).oid, snapshot }), size);
-    if (isReservedXattr(name)) return this.getOwn(request.node, name, size);
+    if (isReservedXattr(name)) return this.getOwn(request, name, size);
     if (name === LINK_XATTR && id === ROOT_ID)
       return fitting(encodeContainerLink({ type: 'POSIX', pool: pool.uuid, container: container.uuid }), size);
     return then(this.isHidden(id, name) ? undefined : vfs.getXattr(id, name), (value) => {
@@ -100,9 +98,11 @@ export class AttributeRequests {
     return then(this.mounted.vfs.setXattr(this.changeable(request, name), name, undefined), () => undefined);
   }
 
-  private async getOwn(node: bigint, name: string, size: number): Promise<Answer> {
+  private async getOwn({ node, uid }: Request, name: string, size: number): Promise<Answer> {
     // A caller that only asks for the length is not to have anything done.
     if (size === 0) return fitting(Buffer.alloc(OWN_BYTES_MAX), size);
+    // The list has the paths of all users.
+    if (name.startsWith('user.dfuse.losses') && uid !== 0 && uid !== process.geteuid?.()) throw new ErrnoError('EACCES', name);
     const value = await this.mounted.source.surroundings.ownXattr(node, name);
     if (value === undefined) throw NO_ATTRIBUTE;
     return fitting(Buffer.from(value), size);

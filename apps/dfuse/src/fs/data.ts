@@ -88,13 +88,14 @@ export class DataRequests {
       appends: isOfProgram && mounted.appends(flags),
       isSync: isOfProgram && (flags & WRITES_THROUGH) !== 0,
       isInPages: !isOfProgram || !isDirect,
+      isWriteBack: !isOfProgram,
     };
     const writing = then(kind & DROPS_SET_ID ? this.dropSetId(request) : undefined, () => mounted.vfs.write(file, data, offset, mode));
     return then(writing, () => writtenReply(length));
   }
 
   /** The kernel clears set-ID bits by itself only for writes through its cache. */
-  private dropSetId({ node }: Request): Promise<void> | undefined {
+  private dropSetId({ node }: Request): Promise<unknown> | undefined {
     const { mounted } = this;
     const dropping = mounted.vfs.dropSetId(mounted.id(node));
     return dropping === false

@@ -39,7 +39,7 @@ export class Mount {
       source: shownSource(options),
       readOnly: !isWritable,
       allowOther: options.isMultiUser,
-      flags: options.flags,
+      flags: { ...options.flags, holdsUnmount: isWritable && options.durability === 'async' },
       requestPages: pages,
       writesBack: options.writesBack,
       locks: options.sharesLocks && isWritable,
@@ -63,7 +63,7 @@ export class Mount {
         forgetName: async (parent, name) => session()?.forgetName(parent, name),
         expireName: async (parent, name) => session()?.expireName(parent, name),
         prune: async (nodes) => session()?.prune(nodes),
-        forgetAttributes: async (node) => session()?.forgetAttributes(node),
+        forgetAttributes: async (node) => (await session()?.forgetAttributes(node)) ?? true,
         forgetContent: async (...range) => session()?.forgetContent(...range),
         features: () => session()?.features ?? NO_FEATURES,
         counts: () => session()?.counts() ?? {},
@@ -83,10 +83,11 @@ export class Mount {
     if (this.isClosed) return;
     this.isClosed = true;
     await this.session.unmount();
-    const isStored = await this.parts.close();
+    await this.parts.close();
     await this.accessLog?.close();
     await this.daos.close().catch((error: unknown) => log.warn(`unmounting: ${String(error)}`));
-    if (!isStored) throw new Error('buffered changes could not be stored at unmount; the log names the files');
+    const { count } = this.parts.losses;
+    if (count > 0) throw new Error(`${count} buffered ${count === 1 ? 'change was' : 'changes were'} discarded; the log names the files`);
   }
 }
 

@@ -8,6 +8,7 @@ import {
   type Durability,
   type Entry,
   type KernelCache,
+  type Loss,
   type NodeId,
   type Vfs,
   type VfsFile,
@@ -21,6 +22,7 @@ import type { Caching } from './caching.js';
 import { ErrnoError } from './errno.js';
 import { Handles } from './handles.js';
 import { LocalLocks, type Locks } from './locks/local_locks.js';
+import type { Losses } from './losses.js';
 import { inoOf, kernelNodeOf, partOf, vfsNodeOf } from './node_ids.js';
 import { O_ACCMODE, O_APPEND, O_RDONLY, O_WRONLY, WRITES_THROUGH } from './open_flags.js';
 import type { Notifier } from './own_xattrs.js';
@@ -36,6 +38,7 @@ export interface OpenFile {
 /** What a container asks of the mount around it. */
 export interface Surroundings {
   readonly notifier: Notifier;
+  readonly losses: Losses;
   /** The root of the container that a link leads to; `parent` and `name` are where the kernel sees it. */
   enter(link: ContainerLink, parent: bigint, name: Buffer): Promise<NodeEntry>;
   /** The kernel returns references to a node of any container. */
@@ -83,15 +86,16 @@ export class Mounted {
   readonly sharedLocks = new Set<bigint>();
   /** Directories that have just become links to containers. Their paths have to be looked up again. */
   readonly newLinks = new Set<NodeId>();
-  /** Stores what is buffered. Returns false if some of it was lost. */
-  readonly close: () => Promise<boolean>;
+  /** Stores what is buffered. */
+  readonly close: () => Promise<unknown>;
   /** The kernel's references to its nodes. */
   references = 0;
 
   constructor(readonly source: MountSource) {
     const { dfs, caching: times, usesLeases, durability, sharesLocks } = source;
     const onLocksShared = (oid: ObjectId): void => void this.sharedLocks.add(objectIdToKey(oid));
-    const mounted = vfsMount(dfs, { kernel: kernelCacheOf(source), times, usesLeases, durability, onLocksShared });
+    const onLoss = (loss: Loss): void => source.surroundings.losses.add(dfs.container.label ?? dfs.container.uuid, loss);
+    const mounted = vfsMount(dfs, { kernel: kernelCacheOf(source), times, usesLeases, durability, onLocksShared, onLoss });
     this.vfs = mounted.vfs;
     this.locks = (sharesLocks ? mounted.locks : undefined) ?? new LocalLocks();
     this.close = () => mounted.close();
@@ -159,8 +163,8 @@ export class Mounted {
 
 function kernelCacheOf({ number, surroundings: { notifier } }: MountSource): KernelCache {
   const nodeOf = (id: NodeId): bigint => kernelNodeOf(number, id);
-  const logged = (notifying: Promise<void>): Promise<void> =>
-    notifying.catch((error: unknown) => log.warn(`failed to invalidate the kernel's cache: ${errorMessage(error)}`));
+  const logged = <T>(notifying: Promise<T>): Promise<T | undefined> =>
+    notifying.catch((error: unknown) => void log.warn(`failed to invalidate the kernel's cache: ${errorMessage(error)}`));
   let canPrune = true;
   return {
     expireName: (parent, name) => logged(notifier.expireName(nodeOf(parent), name)),

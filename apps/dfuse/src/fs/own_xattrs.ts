@@ -2,6 +2,7 @@ import { MOUNT_USER_XATTR } from '@daos/dfs';
 import { ROOT_ID, type Reference } from '@daos/dfs/vfs';
 
 import type { KernelFeatures } from '../protocol/session.js';
+import type { Losses } from './losses.js';
 import { kernelNodeOf, partOf, vfsNodeOf } from './node_ids.js';
 import type { Volume } from './volume.js';
 
@@ -9,6 +10,9 @@ import type { Volume } from './volume.js';
 const RESERVED = 'user.dfuse';
 const QUERY = 'user.dfuse.query';
 const EVICT = 'user.dfuse.evict';
+const LOSSES = /^user\.dfuse\.losses\.(\d{1,9})$/;
+/** Space for what the mount says of itself. */
+export const OWN_BYTES_MAX = 32 * 1024;
 
 /** Where the kernel sees something: a name in a folder. */
 export interface Entrance {
@@ -21,7 +25,8 @@ export interface Notifier {
   forgetName(parent: bigint, name: Buffer): Promise<void>;
   expireName(parent: bigint, name: Buffer): Promise<void>;
   prune(nodes: readonly bigint[]): Promise<void>;
-  forgetAttributes(node: bigint): Promise<void>;
+  /** Resolves with false when the kernel does not know the node. */
+  forgetAttributes(node: bigint): Promise<boolean>;
   forgetContent(node: bigint, offset?: bigint, length?: number): Promise<void>;
   features(): KernelFeatures;
   /** Requests so far, by what they ask. */
@@ -29,6 +34,7 @@ export interface Notifier {
 }
 
 interface Holdings {
+  readonly losses: Losses;
   volumes(): readonly Volume[];
   pools(): number;
   entranceOf(root: bigint): Entrance | undefined;
@@ -39,8 +45,8 @@ export function isReservedXattr(name: string): boolean {
 }
 
 /**
- * What `daos filesystem query` and `evict` ask, as values of attributes: `user.dfuse.query` or `user.dfuse.query.INODE` and
- * `user.dfuse.evict`, which makes the kernel forget the file that it is asked of, or all that is in the root.
+ * What `daos filesystem query` and `evict` ask, as values of attributes: `user.dfuse.query` or `user.dfuse.query.INODE`,
+ * `user.dfuse.losses.INDEX` for the discarded changes from an index on, and `user.dfuse.evict`, which makes the kernel forget the file that it is asked of, or all that is in the root.
  */
 export class OwnXattrs {
   constructor(
@@ -56,6 +62,8 @@ export class OwnXattrs {
       return JSON.stringify({ ...this.usage(), inode });
     }
     if (name === QUERY) return JSON.stringify({ ...this.usage(), statistics: this.notifier.counts() });
+    const first = LOSSES.exec(name)?.[1];
+    if (first !== undefined) return JSON.stringify(this.holdings.losses.page(Number(first), OWN_BYTES_MAX - 2));
     const inode = new RegExp(`^${QUERY}\\.(\\d{1,20})$`).exec(name)?.[1];
     if (inode === undefined) return undefined;
     return JSON.stringify({ ...this.usage(), resident: this.findInode(BigInt(inode)), statistics: this.notifier.counts() });
@@ -69,6 +77,7 @@ export class OwnXattrs {
       open_files: sum(({ mounted }) => mounted.files.size),
       pools: this.holdings.pools(),
       containers: volumes.length,
+      ...(this.holdings.losses.count > 0 && { discarded_changes: this.holdings.losses.count }),
     };
   }
 

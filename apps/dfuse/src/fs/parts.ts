@@ -1,6 +1,7 @@
 import type { Daos, Pool } from '@daos/client';
 import { isDaosError, isUuid } from '@daos/common';
 import type { ContainerLink } from '@daos/dfs';
+import { ROOT_ID } from '@daos/dfs/vfs';
 import { getLogger } from '@daos/gurt';
 
 import { Opcode } from '../protocol/opcodes.js';
@@ -9,6 +10,7 @@ import type { Request } from '../protocol/request.js';
 import type { Answer, Handler } from '../protocol/session.js';
 import { ErrnoError, asErrno } from './errno.js';
 import { IndexPart } from './index_part.js';
+import { Losses } from './losses.js';
 import type { Surroundings } from './mounted.js';
 import { partOf, rootOf } from './node_ids.js';
 import { OwnXattrs, type Entrance, type Notifier } from './own_xattrs.js';
@@ -17,7 +19,7 @@ import { Volume, type Part, type VolumeOptions } from './volume.js';
 const log = getLogger('dfuse');
 
 /** Requests that are answered elsewhere, or that the kernel does without an answer to. */
-const NOT_ROUTED = new Set<number>([Opcode.INIT, Opcode.INTERRUPT, Opcode.DESTROY]);
+const NOT_ROUTED = new Set<number>([Opcode.INIT, Opcode.INTERRUPT]);
 
 /** A container that nobody refers to stays open for so long: the kernel lets go of what it looks up again at once. */
 const UNUSED_KEPT_MS = 5000;
@@ -30,6 +32,7 @@ export interface PartsOptions extends VolumeOptions {
 
 /** All that one mount shows: the container or list at its root, and the containers that are entered from there. */
 export class Parts implements Surroundings {
+  readonly losses = new Losses();
   private readonly parts = new Map<number, Part>();
   private readonly pools = new Map<string, Promise<Pool>>();
   /** Open containers, and those that are being opened, by pool and name. */
@@ -47,7 +50,8 @@ export class Parts implements Surroundings {
     readonly notifier: Notifier,
   ) {
     this.own = new OwnXattrs(notifier, {
-      volumes: () => [...this.parts.values()].filter((part) => part instanceof Volume),
+      losses: this.losses,
+      volumes: () => this.volumes,
       pools: () => [...this.pools.keys()].filter(isUuid).length,
       entranceOf: (node) => this.entrances.get(node),
     });
@@ -75,6 +79,8 @@ export class Parts implements Surroundings {
       ...routed.map((opcode): [number, Handler] => [opcode, route]),
       [Opcode.FORGET, (request) => this.forget(request.node, Number(request.u64()))],
       [Opcode.BATCH_FORGET, (request) => this.forgetAll(request)],
+      [Opcode.SYNCFS, () => this.sync()],
+      [Opcode.DESTROY, () => this.sync()],
     ]);
   }
 
@@ -96,12 +102,20 @@ export class Parts implements Surroundings {
     return this.own.get(node, name);
   }
 
-  /** Returns false if buffered changes were lost. */
-  async close(): Promise<boolean> {
-    const stored = await Promise.all([...this.parts.values()].map((part) => part.close()));
+  async close(): Promise<void> {
+    await Promise.all([...this.parts.values()].map((part) => part.close()));
     for (const pool of new Set(await Promise.all(this.pools.values())))
       await pool.close().catch((error: unknown) => log.warn(`unmounting: ${String(error)}`));
-    return !stored.includes(false);
+  }
+
+  private get volumes(): Volume[] {
+    return [...this.parts.values()].filter((part) => part instanceof Volume);
+  }
+
+  /** Resolves when the buffered changes of all containers have ended. */
+  private async sync(): Promise<undefined> {
+    const outcomes = await Promise.allSettled(this.volumes.map(({ mounted }) => mounted.vfs.syncDirectory(ROOT_ID)));
+    for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
   }
 
   private answer(request: Request): Answer | Promise<Answer> {

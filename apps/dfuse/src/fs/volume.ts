@@ -45,8 +45,7 @@ export interface Part {
   forget(node: bigint, lookups: number): void;
   /** Its root: another reference of the kernel. */
   enter(): Promise<NodeEntry>;
-  /** Returns false if buffered changes were lost. */
-  close(): Promise<boolean>;
+  close(): Promise<unknown>;
 }
 
 /** An open container. */
@@ -135,13 +134,12 @@ export class Volume implements Part {
     }
   }
 
-  async close(): Promise<boolean> {
-    const isStored = await this.mounted.close();
+  async close(): Promise<void> {
+    await this.mounted.close();
     const { dfs, container } = this.source;
     for (const close of [() => dfs.umount(), () => container.close()]) {
       await close().catch((error: unknown) => log.warn(`closing a container: ${String(error)}`));
     }
-    return isStored;
   }
 }
 

@@ -39,6 +39,7 @@ export const Opcode = {
   READDIRPLUS: 44,
   RENAME2: 45,
   LSEEK: 46,
+  SYNCFS: 50,
   TMPFILE: 51,
 } as const;
 

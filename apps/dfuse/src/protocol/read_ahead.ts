@@ -12,7 +12,8 @@ const READ_AHEAD_KIB = 8192;
  */
 export async function widenReadAhead(directory: string): Promise<void> {
   const device = deviceOf(directory, await readFile('/proc/self/mountinfo', 'utf8'));
-  if (device !== undefined) await writeFile(`/sys/class/bdi/${device}/read_ahead_kb`, String(READ_AHEAD_KIB));
+  if (device === undefined) return;
+  await writeFile(`/sys/class/bdi/${device}${device.startsWith('0:') ? '' : '-fuseblk'}/read_ahead_kb`, String(READ_AHEAD_KIB));
 }
 
 /** The number of the device that is mounted at a folder, in the kernel's table of mounts. */

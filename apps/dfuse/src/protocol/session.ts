@@ -43,7 +43,7 @@ export interface SessionOptions {
   readonly source: string;
   readonly readOnly: boolean;
   readonly allowOther: boolean;
-  readonly flags: Pick<FuseMountOptions, 'noExec' | 'sync' | 'dirSync'>;
+  readonly flags: Pick<FuseMountOptions, 'noExec' | 'sync' | 'dirSync' | 'holdsUnmount'>;
   /** Pages that a request may have. */
   readonly requestPages: number;
   /** The kernel collects small writes and tells of failures at fsync and close. */
@@ -117,21 +117,21 @@ export class Session {
     return told;
   }
 
-  /** Makes the kernel ask for attributes of a file again; then it drops the content, if that has changed. */
-  forgetAttributes(node: bigint): Promise<void> {
+  /** Makes the kernel ask for attributes of a file again; false when it does not know the file. */
+  forgetAttributes(node: bigint): Promise<boolean> {
     return this.notify(Notification.INVAL_INODE, new ReplyWriter(24).u64(node).u64(-1n).u64(0n).bytes);
   }
 
   /** Makes the kernel ask for attributes and content of a file again; without a length all from the offset on. */
-  forgetContent(node: bigint, offset = 0n, length = 0): Promise<void> {
-    return this.notify(Notification.INVAL_INODE, new ReplyWriter(24).u64(node).u64(offset).u64(BigInt(length)).bytes);
+  async forgetContent(node: bigint, offset = 0n, length = 0): Promise<void> {
+    await this.notify(Notification.INVAL_INODE, new ReplyWriter(24).u64(node).u64(offset).u64(BigInt(length)).bytes);
   }
 
   /** Makes the kernel forget what no program uses of these nodes. Rejects with EINVAL on kernels before FUSE 7.45. */
-  prune(nodes: readonly bigint[]): Promise<void> {
+  async prune(nodes: readonly bigint[]): Promise<void> {
     const body = new ReplyWriter(16 + 8 * nodes.length).u32(nodes.length).u32(0).u64(0n);
     for (const node of nodes) body.u64(node);
-    return this.notify(Notification.PRUNE, body.bytes);
+    await this.notify(Notification.PRUNE, body.bytes);
   }
 
   /** Requests so far, by what they ask. */
@@ -147,17 +147,17 @@ export class Session {
     await this.running.ended();
   }
 
-  private notifyOfName(parent: bigint, name: Buffer, flags: number): Promise<void> {
-    return this.notify(Notification.INVAL_ENTRY, new ReplyWriter(17 + name.length).u64(parent).u32(name.length).u32(flags).raw(name).bytes);
+  private async notifyOfName(parent: bigint, name: Buffer, flags: number): Promise<void> {
+    await this.notify(Notification.INVAL_ENTRY, new ReplyWriter(17 + name.length).u64(parent).u32(name.length).u32(flags).raw(name).bytes);
   }
 
   /** What the kernel does not know any more is no failure. */
-  private async notify(code: number, body: Buffer): Promise<void> {
+  private notify(code: number, body: Buffer): Promise<boolean> {
     const header = new ReplyWriter(16)
       .u32(16 + body.length)
       .u32(code)
       .u64(0n).bytes;
-    await this.device.notify(Buffer.concat([header, body]));
+    return this.device.notify(Buffer.concat([header, body]));
   }
 
   private receive(bytes: Buffer): void {

@@ -68,3 +68,34 @@ daos_acl_to_stream(FILE *stream, struct daos_acl *acl, bool verbose)
 	free_strings(texts, count);
 	return rc;
 }
+
+void
+daos_ace_dump(struct daos_ace *ace, uint32_t tabs)
+{
+	for (uint32_t i = 0; i < tabs; i++)
+		putchar('\t');
+	if (ace == NULL) {
+		puts("ACE: NULL");
+		return;
+	}
+	/* The name of an invalid entry may lack its terminator. */
+	if (ace->dae_principal_len > 0)
+		printf("ACE of %.*s", (int)ace->dae_principal_len, ace->dae_principal);
+	else
+		printf("ACE");
+	printf(": principal type %u, access types %#x, flags %#x, allow %#" PRIx64 ", audit %#" PRIx64 ", alarm %#" PRIx64 "\n",
+	       ace->dae_principal_type, ace->dae_access_types, ace->dae_access_flags, ace->dae_allow_perms, ace->dae_audit_perms,
+	       ace->dae_alarm_perms);
+}
+
+void
+daos_acl_dump(struct daos_acl *acl)
+{
+	if (acl == NULL) {
+		puts("ACL: NULL");
+		return;
+	}
+	printf("ACL: version %u, %u bytes of entries\n", acl->dal_ver, acl->dal_len);
+	for (struct daos_ace *ace = daos_acl_get_next_ace(acl, NULL); ace != NULL; ace = daos_acl_get_next_ace(acl, ace))
+		daos_ace_dump(ace, 1);
+}

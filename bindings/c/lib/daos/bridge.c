@@ -15,8 +15,9 @@ static const char *const LAUNCHERS[] = {"../lib/daos/bridge/daos_bridge", "../da
 static const char *const HIDDEN_VARIABLES[] = {"LD_PRELOAD=", "NODE_OPTIONS="};
 
 static char  launcher[PATH_MAX];
-static int   control = -1;
 static uid_t bridge_user;
+
+static struct descriptor control = {.fd = -1};
 
 /* At load time, because the library's path may be relative to a working directory that changes. */
 __attribute__((constructor)) static void
@@ -102,13 +103,12 @@ launch(int control_end)
 static int
 start(void)
 {
-	int ends[2];
-	int rc = socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) == 0 ? 0 : errno;
+	struct descriptor other_end;
+	int               rc = descriptor_pair(SOCK_SEQPACKET, &control, &other_end);
 
 	if (rc == 0) {
-		rc = launch(ends[1]);
-		close(ends[1]);
-		control     = ends[0];
+		rc = launch(other_end.fd);
+		descriptor_close(&other_end);
 		bridge_user = geteuid();
 	}
 	if (rc == 0)
@@ -121,7 +121,7 @@ start(void)
 bool
 bridge_is_of_other_user(void)
 {
-	return control >= 0 && bridge_user != geteuid();
+	return control.fd >= 0 && bridge_user != geteuid();
 }
 
 int
@@ -137,16 +137,18 @@ bridge_attach(int socket_fd, int memory_fd)
 	/* A child that has changed its user must not act with its parent's credentials. */
 	if (bridge_is_of_other_user())
 		bridge_detach();
+	*header = (struct cmsghdr){.cmsg_len = CMSG_LEN(sizeof(fds)), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
+	memcpy(CMSG_DATA(header), fds, sizeof(fds));
+	/* An inherited bridge may have ended with the parent. */
+	if (descriptor_get(&control) >= 0 && TEMP_FAILURE_RETRY(sendmsg(control.fd, &message, MSG_NOSIGNAL)) >= 0)
+		return 0;
+	bridge_detach();
 	/* The launcher's shell would switch to the real IDs, and what the environment selects must not run with other privileges. */
-	if (control < 0 && (getuid() != geteuid() || getgid() != getegid())) {
+	if (getuid() != geteuid() || getgid() != getegid()) {
 		D_ERROR("libdaos cannot start its bridge while the real and the effective user or group differ: use setuid, not seteuid\n");
 		return -DER_NO_PERM;
 	}
-	if (control < 0 && start() != 0)
-		return -DER_UNREACH;
-	*header = (struct cmsghdr){.cmsg_len = CMSG_LEN(sizeof(fds)), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
-	memcpy(CMSG_DATA(header), fds, sizeof(fds));
-	if (TEMP_FAILURE_RETRY(sendmsg(control, &message, MSG_NOSIGNAL)) >= 0)
+	if (start() == 0 && TEMP_FAILURE_RETRY(sendmsg(control.fd, &message, MSG_NOSIGNAL)) >= 0)
 		return 0;
 	bridge_detach();
 	return -DER_UNREACH;
@@ -156,7 +158,5 @@ bridge_attach(int socket_fd, int memory_fd)
 void
 bridge_detach(void)
 {
-	if (control >= 0)
-		close(control);
-	control = -1;
+	descriptor_close(&control);
 }

@@ -1,5 +1,6 @@
 /* This process's connection to the bridge: shared memory that holds the frames, and a socket that carries their offsets. */
 #include <sys/mman.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 
 #include "progress.h"
@@ -8,6 +9,7 @@
 /* Bounds the list that each submission and reply searches. */
 #define CALLS_MAX        1024
 #define REPLIES_PER_READ 256
+#define MEMORY_BYTES_MIN (64u << 10)
 
 /* A call that occupies a frame. */
 struct request {
@@ -22,8 +24,9 @@ struct request {
 };
 
 static struct {
-	int          socket;
-	int          memory_fd;
+	struct descriptor socket;
+	bool         is_open; /* as far as is known: the application may have closed the socket */
+	uint32_t     memory_bytes;
 	char        *memory; /* outlives the socket: other threads copy from it without the lock */
 	bool         has_replied;
 	bool         is_draining; /* daos_fini waits for the calls in flight, and then for the bridge */
@@ -32,56 +35,106 @@ static struct {
 	unsigned int request_count;
 	d_list_t     requests;
 	d_list_t     replied;
-} channel = {.socket = -1, .memory_fd = -1, .requests = D_LIST_HEAD_INIT(channel.requests), .replied = D_LIST_HEAD_INIT(channel.replied)};
+} channel = {.socket.fd = -1, .requests = D_LIST_HEAD_INIT(channel.requests), .replied = D_LIST_HEAD_INIT(channel.replied)};
 
 int
 channel_socket(void)
 {
-	return channel.socket;
+	return descriptor_get(&channel.socket);
 }
 
+/* The memory is a file, so `ulimit -f` applies to it. */
+static uint32_t
+allowed_memory_bytes(void)
+{
+	struct rlimit limit = {.rlim_cur = RLIM_INFINITY};
+
+	getrlimit(RLIMIT_FSIZE, &limit);
+	return MIN(limit.rlim_cur, DAOS_WIRE_MEMORY_BYTES);
+}
+
+uint64_t
+channel_memory_bytes(void)
+{
+	uint32_t bytes = __atomic_load_n(&channel.memory_bytes, __ATOMIC_RELAXED);
+
+	return bytes > 0 ? bytes : allowed_memory_bytes();
+}
+
+static void
+unmap_memory(void)
+{
+	if (channel.memory != NULL)
+		munmap(channel.memory, channel.memory_bytes);
+	channel.memory = NULL;
+	__atomic_store_n(&channel.memory_bytes, 0, __ATOMIC_RELAXED);
+}
+
+/* Returns the descriptor of the memory, or -1. */
 static int
 map_memory(void)
 {
-	int   fd     = memfd_create("daos_channel", MFD_CLOEXEC);
-	void *memory = MAP_FAILED;
+	uint32_t bytes  = allowed_memory_bytes();
+	void    *memory = MAP_FAILED;
+	int      fd;
 
-	if (fd >= 0 && ftruncate(fd, DAOS_WIRE_MEMORY_BYTES) == 0)
-		memory = mmap(NULL, DAOS_WIRE_MEMORY_BYTES, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+	if (bytes < MEMORY_BYTES_MIN) {
+		D_ERROR("libdaos needs a file size limit (ulimit -f) of at least %u bytes\n", MEMORY_BYTES_MIN);
+		return -1;
+	}
+	fd = memfd_create("daos_channel", MFD_CLOEXEC);
+	if (fd >= 0 && ftruncate(fd, bytes) == 0)
+		memory = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
 	if (memory == MAP_FAILED) {
 		D_ERROR("cannot create the memory that libdaos shares with its bridge: %m\n");
 		if (fd >= 0)
 			close(fd);
-		return -DER_NOMEM;
+		return -1;
 	}
-	channel.memory_fd = fd;
-	channel.memory    = memory;
-	return 0;
+	channel.memory = memory;
+	__atomic_store_n(&channel.memory_bytes, bytes, __ATOMIC_RELAXED);
+	return fd;
 }
 
+static bool
+is_idle(void *unused)
+{
+	return channel.request_count == 0;
+}
+
+/* Each channel has memory of its own: the bridge may still use that of the last. */
 static int
 ensure_open(void)
 {
-	int ends[2];
-	int rc;
+	struct descriptor other_end;
+	int               memory_fd;
+	int               rc;
 
+	channel_notice_loss();
 	if (channel.is_broken || channel.is_closing)
 		return -DER_UNREACH;
-	if (channel.socket >= 0)
+	if (channel.is_open)
 		return 0;
-	if (channel.memory == NULL && (rc = map_memory()) != 0)
-		return rc;
-	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0) {
-		D_ERROR("cannot create a socket to the bridge of libdaos: %m\n");
+	if (channel.memory != NULL && !is_idle(NULL))
+		return -DER_UNREACH;
+	unmap_memory();
+	memory_fd = map_memory();
+	if (memory_fd < 0)
+		return -DER_NOMEM;
+	rc = descriptor_pair(SOCK_STREAM, &channel.socket, &other_end);
+	if (rc != 0) {
+		D_ERROR("cannot create a socket to the bridge of libdaos: %s\n", strerror(rc));
+		close(memory_fd);
 		return -DER_NOMEM;
 	}
-	rc = bridge_attach(ends[1], channel.memory_fd);
-	close(ends[1]);
+	rc = bridge_attach(other_end.fd, memory_fd);
+	descriptor_close(&other_end);
+	close(memory_fd);
 	if (rc != 0) {
-		close(ends[0]);
+		descriptor_close(&channel.socket);
 		return rc;
 	}
-	channel.socket      = ends[0];
+	channel.is_open     = true;
 	channel.has_replied = false;
 	daos_wake_all();
 	return 0;
@@ -102,7 +155,7 @@ place(void *arg)
 			break;
 		offset = next->offset + next->size;
 	}
-	if (DAOS_WIRE_MEMORY_BYTES - offset < request->size)
+	if (channel.memory_bytes - offset < request->size)
 		return false;
 	request->offset = offset;
 	d_list_add_tail(&request->by_offset, &next->by_offset);
@@ -122,14 +175,14 @@ mark_replied(struct request *request, bool is_lost)
 static void
 send_request(struct request *request)
 {
-	if (channel.socket < 0) {
+	if (channel_socket() < 0) {
 		mark_replied(request, true);
 		daos_wake_all();
 		return;
 	}
 	request->is_sent = true;
-	if (TEMP_FAILURE_RETRY(send(channel.socket, &request->offset, sizeof(request->offset), MSG_NOSIGNAL)) < 0)
-		shutdown(channel.socket, SHUT_RDWR);
+	if (TEMP_FAILURE_RETRY(send(channel.socket.fd, &request->offset, sizeof(request->offset), MSG_NOSIGNAL)) < 0)
+		shutdown(channel.socket.fd, SHUT_RDWR);
 }
 
 void
@@ -141,7 +194,9 @@ daos_channel_submit(struct daos_call *call, struct daos_op *op)
 
 	daos_lock();
 	if (rc == 0)
-		rc = request == NULL ? -DER_NOMEM : size > DAOS_WIRE_MEMORY_BYTES ? -DER_OVERFLOW : ensure_open();
+		rc = request == NULL ? -DER_NOMEM : ensure_open();
+	if (rc == 0 && size > channel.memory_bytes)
+		rc = -DER_OVERFLOW;
 	if (rc != 0) {
 		daos_op_fail(op, rc);
 		daos_unlock();
@@ -167,12 +222,36 @@ lose_requests(void)
 {
 	struct request *request;
 
-	close(channel.socket);
-	channel.socket = -1;
+	descriptor_close(&channel.socket);
+	channel.is_open = false;
 	d_list_for_each_entry(request, &channel.requests, by_offset) {
 		if (request->is_sent)
 			mark_replied(request, true);
 	}
+}
+
+/* The bridge then closes this process's handles, so that calls with them fail. New ones can be opened. */
+bool
+channel_notice_loss(void)
+{
+	if (!channel.is_open || channel_socket() >= 0)
+		return false;
+	lose_requests();
+	daos_wake_all();
+	return true;
+}
+
+void
+daos_cancel_all(void)
+{
+	daos_lock();
+	/* A thread that polls the socket would keep it open. */
+	if (channel_socket() >= 0)
+		shutdown(channel.socket.fd, SHUT_RDWR);
+	channel.is_broken = true;
+	lose_requests();
+	daos_wake_all();
+	daos_unlock();
 }
 
 void
@@ -180,9 +259,12 @@ channel_receive(void)
 {
 	uint32_t        offsets[REPLIES_PER_READ];
 	struct request *request;
-	/* The bridge writes whole offsets, and a Unix socket splits a write only at multiples of their size. */
-	ssize_t         got = recv(channel.socket, offsets, sizeof(offsets), MSG_DONTWAIT);
+	ssize_t         got;
 
+	if (channel_notice_loss() || !channel.is_open)
+		return;
+	/* The bridge writes whole offsets, and a Unix socket splits a write only at multiples of their size. */
+	got = recv(channel.socket.fd, offsets, sizeof(offsets), MSG_DONTWAIT);
 	if (got < 0 && (errno == EAGAIN || errno == EINTR))
 		return;
 	if (got <= 0) {
@@ -233,15 +315,9 @@ channel_complete_one(void)
 }
 
 static bool
-is_idle(void *unused)
-{
-	return channel.request_count == 0;
-}
-
-static bool
 is_closed(void *unused)
 {
-	return channel.socket < 0;
+	return !channel.is_open;
 }
 
 static bool
@@ -262,8 +338,8 @@ channel_close(void)
 	channel.is_draining = true;
 	daos_wait_until(is_idle, NULL, DAOS_EQ_WAIT);
 	channel.is_closing = true;
-	if (channel.socket >= 0)
-		shutdown(channel.socket, SHUT_WR);
+	if (channel_socket() >= 0)
+		shutdown(channel.socket.fd, SHUT_WR);
 	daos_wait_until(is_closed, NULL, DAOS_EQ_WAIT);
 	bridge_detach();
 	channel.is_draining = false;
@@ -281,14 +357,9 @@ channel_reset_in_child(void)
 	D_INIT_LIST_HEAD(&channel.replied);
 	d_list_for_each_entry(request, &channel.requests, by_offset)
 		mark_replied(request, true);
-	if (channel.socket >= 0)
-		close(channel.socket);
-	if (channel.memory != NULL) {
-		munmap(channel.memory, DAOS_WIRE_MEMORY_BYTES);
-		close(channel.memory_fd);
-	}
-	channel.socket      = -1;
-	channel.memory      = NULL;
+	descriptor_close(&channel.socket);
+	unmap_memory();
+	channel.is_open     = false;
 	channel.is_draining = false;
 	channel.is_closing  = false;
 }

@@ -1,7 +1,8 @@
 /* Events: READY, then RUNNING from the launch of an operation, then COMPLETED until a poll or a test makes them READY again. */
 #include "event.h"
 
-#define EVENT_MAGIC 0x746e6576655f6164ULL
+#define EVENT_MAGIC     0x746e6576655f6164ULL
+#define FINALIZED_MAGIC 0x696e6966655f6164ULL
 
 _Static_assert(sizeof(struct event) <= sizeof(((daos_event_t *)0)->ev_private), "the private state must fit the public event");
 
@@ -32,10 +33,23 @@ has_child_in(struct event *event, daos_ev_status_t status)
 	return false;
 }
 
+/* DAOS launches an event also after daos_event_fini, on its former queue. A finalized event owns nothing, so it is as good as new. */
+static struct event *
+event_to_launch(daos_event_t *ev)
+{
+	struct event *event = ev ? (void *)&ev->ev_private : NULL;
+
+	if (event != NULL && event->magic == FINALIZED_MAGIC) {
+		event->magic  = EVENT_MAGIC;
+		event->status = DAOS_EVS_READY;
+	}
+	return event_of(ev);
+}
+
 int
 daos_event_launch(daos_event_t *ev)
 {
-	struct event *event = event_of(ev);
+	struct event *event = event_to_launch(ev);
 	struct queue *queue;
 
 	if (event == NULL)
@@ -164,7 +178,8 @@ finalize(struct event *event)
 		free(callback);
 	d_list_del_init(&event->in_queue);
 	d_list_del_init(&event->sibling);
-	event->magic = 0;
+	/* The parent of a child may be freed from now on. */
+	event->magic = event->parent == NULL ? FINALIZED_MAGIC : 0;
 }
 
 int

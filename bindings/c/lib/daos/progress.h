@@ -18,6 +18,19 @@ bool daos_wait_until(bool (*is_done)(void *arg), void *arg, int64_t timeout_us);
 /* With the lock held: makes all waiting threads evaluate their conditions again. */
 void daos_wake_all(void);
 
+/* A socket of the library. `fd` is -1 when there is none. */
+struct descriptor {
+	int   fd;
+	dev_t device;
+	ino_t inode;
+};
+
+/* descriptor.c. Creates two connected sockets, and returns 0 or an errno. */
+int  descriptor_pair(int type, struct descriptor *one, struct descriptor *other);
+/* -1 once the application has closed it. */
+int  descriptor_get(struct descriptor *descriptor);
+void descriptor_close(struct descriptor *descriptor);
+
 /* One API call, which consists of any number of calls to the bridge. */
 struct daos_op {
 	d_list_t      link; /* among those that have an event and are still being submitted */
@@ -40,10 +53,14 @@ void operations_reset_in_child(void);
 
 /* channel.c. Without the lock: sends a call as part of an operation, and frees its arguments. */
 void daos_channel_submit(struct daos_call *call, struct daos_op *op);
+/* Without the lock: the size of the memory for calls in flight. */
+uint64_t channel_memory_bytes(void);
 /* With the lock held: the socket, or -1; reading the replies that it has; completing one call whose reply was read. */
 int  channel_socket(void);
 void channel_receive(void);
 bool channel_complete_one(void);
+/* With the lock held: true if the application has closed the socket since the last call. The calls in flight then fail. */
+bool channel_notice_loss(void);
 /* With the lock held: waits until the bridge has closed this process's handles. The next call opens a new channel. */
 void channel_close(void);
 void channel_wait_for_close(void);

@@ -59,14 +59,19 @@ daos_transfer_run(const struct daos_transfer *transfer, daos_event_t *ev)
 	int64_t         cells     = cells_of(transfer);
 	int64_t         cell_size = cells > 0 ? bytes / cells : 1; /* the bridge checks it */
 	int64_t         first     = 0;
+	int64_t         piece     = MIN(PIECE_BYTES, channel_memory_bytes() / 2);
 	struct daos_op *op;
-	int             rc;
+	int             rc = daos_op_begin(transfer->is_posix, ev, &op);
 
-	if (bytes < 0 || cells < 0 || cell_size == 0 || cells * cell_size != bytes)
-		return transfer->is_posix ? EINVAL : -DER_INVAL;
-	rc = daos_op_begin(transfer->is_posix, ev, &op);
 	if (rc != 0)
 		return rc;
+	/* Whoever has given an event waits for it. */
+	if (bytes < 0 || cells < 0 || cell_size == 0 || cells * cell_size != bytes) {
+		daos_lock();
+		daos_op_fail(op, -DER_INVAL);
+		daos_unlock();
+		return daos_op_end(op);
+	}
 	if (transfer->cells_read != NULL)
 		*transfer->cells_read = 0;
 	if (transfer->cells_short != NULL)
@@ -74,7 +79,7 @@ daos_transfer_run(const struct daos_transfer *transfer, daos_event_t *ev)
 	if (transfer->mode & ARG_OUT)
 		transfer->sgl->sg_nr_out = transfer->sgl->sg_nr;
 	do {
-		int64_t count = MIN(cells - first, MAX(PIECE_BYTES / cell_size, 1));
+		int64_t count = MIN(cells - first, MAX(piece / cell_size, 1));
 
 		submit_piece(transfer, op, first, count, cell_size);
 		first += count;

@@ -1,39 +1,61 @@
-import { closeSync } from 'node:fs';
+import { closeSync, fstatSync, writeSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { filePunchHole, mapFile } from '@daos/native';
 
-import { WIRE } from '../api/types/wire.js';
 import { Frame } from '../wire/frame.js';
 import { Session, type Registry } from '../wire/session.js';
 import { dispatch } from './dispatch.js';
 
-const MEMORY_BYTES = WIRE.constants.DAOS_WIRE_MEMORY_BYTES;
 const OFFSET_BYTES = 4;
 const OFFSETS_PER_READ = 1024;
 /** If the system does not respond, the agent has the handles closed once the bridge has exited. */
 const CLOSE_TIMEOUT_MS = 15_000;
 
+/** Those that are open or have calls in flight. */
+const channels = new Set<Channel>();
+
 /** Serves one process until it ends or finalizes the library, and then closes its handles. lib/daos/channel.c is the other side. */
 export async function serveChannel(socketFd: number, memoryFd: number, registry: Registry): Promise<void> {
   const session = new Session(registry);
-  const channel = new Channel(socketFd, Buffer.from(mapFile(`/proc/self/fd/${memoryFd}`, MEMORY_BYTES)), session);
+  const { size } = fstatSync(memoryFd);
+  const channel = new Channel(socketFd, Buffer.from(mapFile(`/proc/self/fd/${memoryFd}`, size)), session);
+  channels.add(channel);
   await channel.drained;
+  channels.delete(channel);
   await Promise.race([session.end(), sleep(CLOSE_TIMEOUT_MS, undefined, { ref: false })]);
   // The mapping lasts until it is collected; its pages need not.
-  await filePunchHole(memoryFd, 0, MEMORY_BYTES);
+  await filePunchHole(memoryFd, 0, size);
   closeSync(memoryFd);
   channel.close();
+}
+
+/** Only the end of the bridge stops every kind of call. The agent then has the handles closed. */
+function exitIfAbandoned(): void {
+  const all = [...channels];
+  if (all.every(({ isEnded }) => isEnded) && all.some(({ inFlight }) => inFlight > 0)) process.exit(0);
+}
+
+const NO_BYTES = Buffer.alloc(0);
+
+/** The end of a socket is read only after the calls that its process has left in it. An empty write shows it before them. */
+function isPeerGone(fd: number): boolean {
+  try {
+    writeSync(fd, NO_BYTES);
+    return false;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EPIPE';
+  }
 }
 
 class Channel {
   /** No more calls arrive, and none is in flight. */
   readonly drained: Promise<void>;
+  isEnded = false;
+  inFlight = 0;
   private readonly socket: Socket;
   private onDrained = (): void => undefined;
-  private isEnded = false;
-  private inFlight = 0;
   private replies: number[] = [];
 
   constructor(
@@ -45,6 +67,7 @@ class Channel {
     // Each offset is sent on its own, and the buffer holds a whole number of them, so no read ends inside one.
     const buffer = Buffer.alloc(OFFSET_BYTES * OFFSETS_PER_READ);
     const callback = (length: number): boolean => {
+      if (isPeerGone(fd)) return true;
       for (let at = 0; at < length; at += OFFSET_BYTES) void this.serve(buffer.readUInt32LE(at));
       return true;
     };
@@ -77,6 +100,9 @@ class Channel {
 
   private readonly end = (): void => {
     this.isEnded = true;
+    // A retry could otherwise overwrite what the next run of the program has written.
+    exitIfAbandoned();
+    if (this.inFlight > 0) this.session.cancel();
     this.flush();
   };
 }

@@ -3,9 +3,11 @@ import { receiveDescriptors } from '@daos/native';
 import { WIRE } from '../api/types/wire.js';
 import { Registry } from '../wire/session.js';
 import { serveChannel } from './channel.js';
+import { ignoreJobSignals } from './signals.js';
 
 // The bridge: serves one application and the children that it forks, and exits after the last of them.
 
+ignoreJobSignals();
 process.title = 'daos_bridge';
 // The application may close the pipe or terminal that both write to.
 process.stderr.on('error', () => undefined);

@@ -1,4 +1,5 @@
 import { randomInt } from 'node:crypto';
+import { setMaxListeners } from 'node:events';
 
 import {
   daosInit,
@@ -98,7 +99,17 @@ export class Registry {
 
 /** The handles as one process sees them. It owns those that it has opened, and may use those that it inherited through `fork`. */
 export class Session {
-  constructor(readonly registry: Registry) {}
+  private readonly life = new AbortController();
+  /** For every call that modifies data. */
+  readonly signal: AbortSignal = this.life.signal;
+
+  constructor(readonly registry: Registry) {
+    setMaxListeners(0, this.signal);
+  }
+
+  cancel(): void {
+    this.life.abort();
+  }
 
   /** DER_NO_HDL unless the ID is that of an open handle of one of these kinds. */
   get<Kind extends HandleKind>(id: number, kinds: readonly Kind[]): HandleValues[Kind] {

@@ -31,7 +31,7 @@ import { seekData, seekHole } from './array_seek.js';
 import { countStored, statArray, statOfGroups, type ArrayStat } from './array_stored.js';
 import { chunkIos, endOf, mayHaveGrown, recordsBelow, recordsOf, zeroHoles, type ArrayShape, type ChunkIo } from './array_chunks.js';
 import { integerKey } from '../keys.js';
-import { readOptions, writeOptions } from '../tx.js';
+import { readOptions, sessionFlagsOf, writeOptions } from '../tx.js';
 import type { ArrayObject, ArrayReadOptions, OpOptions, Tx } from '../types.js';
 
 type ArrayOptions = OpOptions & { tx?: Tx };
@@ -158,8 +158,14 @@ export class ClientArray implements ArrayObject, ArrayShape {
   }
 
   /** Writes the ranges from the buffer, which they use up exactly. Atomic across chunks in a transaction only. */
-  async write(ranges: readonly Recx[] | Recx, data: Uint8Array, options: ArrayOptions & Pick<ObjOptions, 'inSession'> = {}): Promise<void> {
-    const change = options.inSession ? { inSession: options.inSession, ...changeOf(options) } : changeOf(options);
+  async write(
+    ranges: readonly Recx[] | Recx,
+    data: Uint8Array,
+    options: NonNullable<Parameters<ArrayObject['write']>[2]> = {},
+  ): Promise<void> {
+    const change = options.inSession
+      ? { inSession: options.inSession, sessionFlags: sessionFlagsOf(options), ...changeOf(options) }
+      : changeOf(options);
     const ios = chunkIos(this.checkedRanges(ranges, data.length), this);
     await forEachBounded(ios.length, (i) => {
       const io = ios[i] as ChunkIo;

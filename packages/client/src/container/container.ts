@@ -12,7 +12,6 @@ import {
 import { dcContAllocOids, dcContClose, dcContLocal2Global, type DcCont } from '@daos/container/dc';
 import { getLogger } from '@daos/gurt';
 import { DcTx, dcObjListAll, dcTxRun, dcSessionOpen, type LeaseSession } from '@daos/object/dc';
-import { ObjFlag } from '@daos/object/rpc';
 import { dcPoolAvailable, dcPoolIndexAvailable } from '@daos/pool/dc';
 
 import { ARRAY_AKEY } from '../array/array_cells.js';
@@ -29,7 +28,7 @@ import { ROOTS_NAME } from '../properties.js';
 import type { ClientMetrics } from '../telemetry/client_metrics.js';
 import type { FileMetrics } from '../telemetry/file_metrics.js';
 import { ClientTransaction } from '../transaction.js';
-import { SnapshotTx, readOptions } from '../tx.js';
+import { SnapshotTx, readOptions, sessionFlagsOf } from '../tx.js';
 import type { ArrayObject, DaosObject, KvObject, ObjectCreateOptions, OpOptions, Transaction, Tx, TxOptions } from '../types.js';
 
 const log = getLogger('cont');
@@ -273,7 +272,7 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
 }
 
 function txOptionsOf<T extends TxOptions>(options: T): T & { sessionFlags?: number } {
-  return options.session ? { ...options, sessionFlags: options.session === 'leased' ? ObjFlag.LEASED : ObjFlag.IN_SESSION } : options;
+  return options.session ? { ...options, sessionFlags: sessionFlagsOf(options) } : options;
 }
 
 function noTable(epoch: Epoch): DaosError {

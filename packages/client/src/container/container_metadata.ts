@@ -49,6 +49,11 @@ export abstract class ClientContainerMetadata implements ContainerMetadata {
     };
   }
 
+  async counters(options?: OpOptions): Promise<ContainerCounters> {
+    this.check();
+    return countersOf(await dcContQuery(this.dc, options));
+  }
+
   async getProps(names?: readonly string[], options?: OpOptions): Promise<PropValue[]> {
     this.check();
     const numbers = names?.map((name) => containerProperty(name).number);

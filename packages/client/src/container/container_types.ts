@@ -76,6 +76,8 @@ export interface ContainerMetadata {
   readonly uuid: Uuid;
   readonly label: string | undefined;
   query(options?: OpOptions): Promise<ContainerInfo>;
+  /** The part of `query` that needs no permission to read properties. */
+  counters(options?: OpOptions): Promise<ContainerCounters>;
   /** Properties by number (container properties start at 0x1000), as stored. */
   getProps(names?: readonly string[], options?: OpOptions): Promise<PropValue[]>;
   setProps(props: PropValues, options?: OpOptions): Promise<void>;

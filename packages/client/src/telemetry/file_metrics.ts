@@ -36,11 +36,13 @@ const SIZES = { buckets: 16, initialWidth: 256, multiplier: 2 };
 export class FileMetrics {
   readonly mountedAt: Timestamp;
   private readonly ops: Readonly<Record<FileOp, Counter>>;
+  private readonly discardedChanges: Counter;
   private readonly bytes: { readonly READ: StatsGauge; readonly WRITE: StatsGauge };
 
   constructor(cells: MetricCells) {
     this.mountedAt = cells.timestamp('mount_time', 'container mount time');
     this.ops = recordOf(FILE_OPS, (op) => cells.counter(`dfs/ops/${op}`, `Count of ${op} calls`, 'ops'));
+    this.discardedChanges = cells.counter('dfs/discarded_changes', 'Count of buffered changes that could not be stored', 'changes');
     this.bytes = {
       READ: cells.statsGauge('dfs/read_bytes', 'dfs read bytes', 'bytes', SIZES),
       WRITE: cells.statsGauge('dfs/write_bytes', 'dfs write bytes', 'bytes', SIZES),
@@ -49,6 +51,10 @@ export class FileMetrics {
 
   count(op: FileOp): void {
     this.ops[op].increment();
+  }
+
+  discarded(): void {
+    this.discardedChanges.increment();
   }
 
   /** Counts a read or write, too. */

@@ -29,7 +29,7 @@ export async function dfsCheck(container: Container, options: DfsCheckOptions = 
   const { leaked: action, verify, listLeaked, report = () => undefined, signal = new AbortController().signal } = options;
   await using files = await dfsMount(container, { mode: 'rw' });
   report('Iterating namespace and marking objects');
-  const named = new Set([files.root.oid, files.root.place.folder.oid].map(objectIdToString));
+  const named = new Set([files.root.oid, files.root.place.folder.oid, files.fs.orphans.tableOid].map(objectIdToString));
   const count = await markBelow(files.root, named, signal);
   report(`marked ${count + 1} files/directories`);
   named.add(objectIdToString(container.namesOid));

@@ -29,7 +29,6 @@ import { BrokenLinks, FolderLink, anyLinkIn, isHolding, type Link } from '../nam
 import { removeEntry, type RemoveOptions } from '../names/remove.js';
 import { exchangeEntries, renameEntry, type RenameOptions } from '../names/rename.js';
 import { findEntry, placeOf } from '../names/shared_inodes.js';
-import { dropOrphanRecords } from '../orphan_records.js';
 import { withInodes, type DirectoryEntry, type DirectoryEntryPlus } from './listed.js';
 import { DfsSpecial } from './special.js';
 import { statOfDirectory, type DfsStat } from '../stat.js';
@@ -80,7 +79,7 @@ export class DfsDirectory extends DfsHandle {
   ) {
     super(fs, place, opened);
     this.object = fs.openDirectoryObject(opened.oid);
-    this.ownLink = new FolderLink(place.folder, place.name, opened.oid, opened);
+    this.ownLink = new FolderLink(place.folder, place.name, opened.oid, { inode: opened, defaultAcl: undefined });
     this.proof = parent ? [this.ownLink] : [];
   }
 
@@ -185,7 +184,7 @@ export class DfsDirectory extends DfsHandle {
   /** Gives a name to an object that has lost its own: a file or folder, as its id says, that only its new owner may use. */
   async adopt(name: PathLike, oid: ObjectId, options: { readonly chunkSize?: number } = {}): Promise<void> {
     await this.change('relink', this.entryPlace(name, 'relink'), async (spot) => {
-      await dropOrphanRecords(this.fs, oid);
+      await this.fs.orphans.dropRecords(oid);
       return adoptObject(this.fs, spot, oid, options);
     });
   }
@@ -324,6 +323,7 @@ export class DfsDirectory extends DfsHandle {
       parent: isAsOpened ? opened : { ...opened, ...creation },
       links: links ?? this.proof,
       parentLink: this.parent ? (links ?? this.proof).findLast((link) => this.isOwn(link)) : this.ownLink,
+      openedLink: this.ownLink,
       ancestry: () => (links ? this.ancestry() : this.fs.folders.ancestry(this)),
       onChanged: this.onChanged,
     };

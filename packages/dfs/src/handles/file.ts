@@ -1,6 +1,6 @@
 import { isUint8Array } from 'node:util/types';
 
-import type { ArrayObject, Tx } from '@daos/client';
+import type { ArrayObject, OpOptions, Tx } from '@daos/client';
 import { isDaosError, type Epoch, type Recx } from '@daos/common';
 
 import { DfsError, dfsCall, isDfsError } from '../error.js';
@@ -85,10 +85,10 @@ export class DfsFile extends DfsHandle {
   }
 
   /** As `write`, to several ranges that use up `data` exactly. */
-  async writex(data: Uint8Array, ranges: readonly FileRange[]): Promise<void> {
+  async writex(data: Uint8Array, ranges: readonly FileRange[], options?: OpOptions): Promise<void> {
     this.requireWrite('write');
     this.requireBytes(data);
-    await dfsCall('write', this.path, () => this.array.write(this.ranges('write', ranges), data));
+    await dfsCall('write', this.path, () => this.array.write(this.ranges('write', ranges), data, options));
     this.fs.metrics?.transferred('WRITE', data.length);
   }
 
@@ -274,7 +274,8 @@ export class DfsFile extends DfsHandle {
   /** True when its entry is found, or this client keeps it open without one. */
   private async isKnownToExist(): Promise<boolean> {
     const open = this.fs.openInodes.find(this.oid);
-    if (open && ((await dfsCall('stat', this.path, () => open.locate(this.fs))) || !open.isLinked)) return true;
+    const isKept = async (): Promise<boolean> => (await open?.locate(this.fs)) !== undefined || this.fs.orphans.owns(this.oid);
+    if (open && (await dfsCall('stat', this.path, isKept))) return true;
     try {
       await this.stat();
       return true;

@@ -1,7 +1,7 @@
 import type { DaosObject, FileOp, Tx } from '@daos/client';
 import { objectIdEquals, type Epoch, type ObjectId } from '@daos/common';
 
-import { entryChange, type InodeChange } from '../entry.js';
+import { entryChange, entryFetchXattr, type InodeChange } from '../entry.js';
 import { DfsError, dfsCall } from '../error.js';
 import type { FileSystem } from '../file_system.js';
 import { checkedChunkSize, checkInodeFields, checkMode, classId, nowNs } from '../file_system.js';
@@ -9,6 +9,9 @@ import { S_IFMT, S_ISVTX, isDirectory, type Inode } from '../layout.js';
 import { changeNames } from '../names/change.js';
 import { BrokenLinks, unlessGone, type Link } from '../names/link.js';
 import { findEntry, placeOf } from '../names/shared_inodes.js';
+import { processUser } from '../process_user.js';
+import { Access, requireAccess } from '../rules/access.js';
+import { ACCESS_ACL } from '../rules/acl.js';
 import { timeOfEpoch, type DfsStat } from '../stat.js';
 import { XattrStore } from '../xattr.js';
 
@@ -99,6 +102,17 @@ export abstract class DfsHandle {
   /** Attributes from an inode that was read, or is being read: no round trip but the one for size and times of the data. */
   async statFrom(inode: Inode | Promise<Inode>, tx?: Tx): Promise<DfsStat> {
     return this.counted(tx ? this.statOf(inode, tx) : dfsCall('stat', this.path, () => this.statOf(inode)));
+  }
+
+  /** EACCES unless mode and ACL grant this process the `wanted` bits of access(2); EPERM for writing on a read-only mount. */
+  async checkAccess(wanted: number, tx?: Tx): Promise<void> {
+    if (wanted === 0) return;
+    if (!tx) return dfsCall('access', this.path, () => this.fs.read((own) => this.checkAccess(wanted, own)));
+    if (wanted & Access.WRITE) this.fs.requireWritable('access', this.path);
+    const found = await findEntry(this.fs, this.place.folder, this.place.name, tx);
+    if (!found || !objectIdEquals(found.inode.oid, this.oid)) throw this.gone('access');
+    const { folder, name } = placeOf(this.fs, this.place, found);
+    requireAccess(processUser(), { inode: found.inode, acl: await entryFetchXattr(folder, name, ACCESS_ACL, tx) }, wanted, this.path);
   }
 
   /** As `changeAttributes`; returns the attributes after the change. */

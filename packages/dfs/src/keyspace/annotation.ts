@@ -1,7 +1,8 @@
 // The two extended attributes that a keyspace stores. Numbers are little-endian. A value of another version counts as absent.
 import { objectIdEquals, type Epoch, type ObjectId } from '@daos/common';
 
-import { decodeOid, encodeOid, isDirectory } from '../layout.js';
+import { decodeOid, encodeOid, isDirectory, type Inode } from '../layout.js';
+import { Access, permits, type Permissions, type User } from '../rules/access.js';
 import { effectiveTimes } from '../stat.js';
 import type { Entry } from './entries.js';
 
@@ -21,10 +22,19 @@ export interface ContentVersion {
 export interface KeyInfo extends ContentVersion {
   readonly key: string;
   readonly mtimeNs: bigint;
+  /** Of the last change of content, name or attributes. Users cannot set it. */
+  readonly ctimeNs: bigint;
   readonly uid: number;
+  readonly file: Permissions;
+  /** The directories of the key, from the root down. */
+  readonly above: readonly Permissions[];
   readonly annotation: Buffer | undefined;
-  /** The file was written or copied since it was annotated, so checksums in the annotation do not apply. */
+  /** The file was written or copied since it was annotated, so the annotation describes other content. */
   readonly isAnnotationStale: boolean;
+}
+
+export function canRead(user: User, { file, above }: KeyInfo): boolean {
+  return permits(user, file, Access.READ) && above.every((directory) => permits(user, directory, Access.SEARCH));
 }
 
 export function encodeAnnotation({ oid, size, epoch }: ContentVersion, payload: Uint8Array): Buffer {
@@ -47,25 +57,61 @@ export function decodeAnnotation(bytes: Buffer | undefined): (ContentVersion & {
   };
 }
 
+/**
+ * The annotation of a file in a copy of its container, where its content has the epoch `epoch`. Undefined unless it described the original,
+ * whose times were `times`: they derive from the epoch of the last write.
+ */
+export function annotationOfCopy(
+  bytes: Buffer,
+  inode: Inode,
+  times: { mtimeNs: bigint; ctimeNs: bigint },
+  epoch: Epoch,
+): Buffer | undefined {
+  const stored = decodeAnnotation(bytes);
+  if (!stored || stored.epoch === 0n) return undefined;
+  const { mtimeNs, ctimeNs } = effectiveTimes(inode, stored.epoch);
+  return mtimeNs === times.mtimeNs && ctimeNs === times.ctimeNs ? encodeAnnotation({ ...stored, epoch }, stored.payload) : undefined;
+}
+
 export const NO_CONTENT = { size: 0n, maxEpoch: 0n } as const;
 
-export function infoOf(key: string, entry: Entry, { size, maxEpoch }: { size: bigint; maxEpoch: Epoch }): KeyInfo {
+/** Where an entry was found. */
+export type Location = Pick<KeyInfo, 'key' | 'above'>;
+
+export function infoOf({ key, above }: Location, entry: Entry, { size, maxEpoch }: { size: bigint; maxEpoch: Epoch }): KeyInfo {
   const { inode } = entry;
   const stored = decodeAnnotation(entry.annotation);
+  const { mtimeNs, ctimeNs } = effectiveTimes(inode, maxEpoch);
   return {
     key,
     oid: inode.oid,
     size: Number(size),
     epoch: maxEpoch,
-    mtimeNs: isDirectory(inode) ? inode.ctimeNs : effectiveTimes(inode, maxEpoch).mtimeNs,
+    mtimeNs: isDirectory(inode) ? ctimeNs : mtimeNs,
+    ctimeNs,
     uid: inode.uid,
+    file: entry,
+    above,
     annotation: stored?.payload,
     isAnnotationStale: stored !== undefined && (stored.epoch !== maxEpoch || !objectIdEquals(stored.oid, inode.oid)),
   };
 }
 
-/** Of a directory that was created only to hold keys, and is removed with the last of them. */
-export const IMPLICIT_MARK = Buffer.of(VERSION, MarkKind.IMPLICIT);
+type Owner = Pick<Inode, 'uid' | 'gid'>;
+
+/** Of a directory that was created only to hold keys, with the owner that it was given. */
+export function implicitMark({ uid, gid }: Owner): Buffer {
+  const mark = Buffer.concat([Buffer.of(VERSION, MarkKind.IMPLICIT), Buffer.alloc(8)]);
+  mark.writeUInt32LE(uid, 2);
+  mark.writeUInt32LE(gid, 6);
+  return mark;
+}
+
+/** Undefined unless the mark is that of an implicit directory. The marks of earlier releases name no owner. */
+export function decodeImplicitMark(mark: Buffer | undefined): { readonly owner?: Owner } | undefined {
+  if (mark?.[0] !== VERSION || mark[1] !== MarkKind.IMPLICIT) return undefined;
+  return mark.length === 10 ? { owner: { uid: mark.readUInt32LE(2), gid: mark.readUInt32LE(6) } } : {};
+}
 
 /** Of the root: the keyspace accepts no changes until this time. */
 export function closedMark(untilMs: number): Buffer {

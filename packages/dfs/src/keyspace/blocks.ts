@@ -1,25 +1,47 @@
-// Streaming transfers. Each has a few blocks in flight, and fewer when the process runs many transfers, which bounds its memory.
+// Streaming transfers. Each has a few blocks in flight. When the process runs many, they get fewer and smaller ones, which bounds its memory.
 import type { ArrayObject } from '@daos/client';
 
 export const BLOCK_BYTES = 1_048_576;
+const SMALL_BLOCK_BYTES = 65_536;
 const WINDOW_BLOCKS_MAX = 4;
-/** Shared among all transfers; each gets at least one. */
+/** Shared among the windows of all transfers; each gets at least one. */
 const BUDGET_BLOCKS = 48;
+/** Of full size. Transfers that stall keep theirs, and the others go on with small ones. */
+const LENT_BLOCKS_MAX = 80;
+const SPARE_SMALL_BLOCKS_MAX = 256;
 
 const spareBlocks: Buffer[] = [];
-let transfers = 0;
+const spareSmallBlocks: Buffer[] = [];
+let [transfers, lentBlocks] = [0, 0];
 
-function windowBlocks(): number {
-  return Math.max(1, Math.min(WINDOW_BLOCKS_MAX, Math.floor(BUDGET_BLOCKS / transfers)));
-}
+/** The blocks of one transfer. */
+class Loan {
+  private count = 0;
 
-function takeBlock(): Buffer {
-  return spareBlocks.pop() ?? Buffer.allocUnsafeSlow(BLOCK_BYTES);
-}
+  constructor() {
+    transfers++;
+  }
 
-/** Only after success: a failed RPC may still refer to its block. */
-function recycle(block: Buffer): void {
-  if (spareBlocks.length < BUDGET_BLOCKS) spareBlocks.push(block);
+  get windowBlocks(): number {
+    return Math.max(1, Math.min(WINDOW_BLOCKS_MAX, Math.floor(BUDGET_BLOCKS / transfers)));
+  }
+
+  take(): Buffer {
+    if (lentBlocks >= LENT_BLOCKS_MAX) return spareSmallBlocks.pop() ?? Buffer.allocUnsafeSlow(SMALL_BLOCK_BYTES);
+    [this.count, lentBlocks] = [this.count + 1, lentBlocks + 1];
+    return spareBlocks.pop() ?? Buffer.allocUnsafeSlow(BLOCK_BYTES);
+  }
+
+  /** Only after success: a failed RPC may still refer to its block. */
+  recycle(block: Buffer): void {
+    if (block.length < BLOCK_BYTES) return void (spareSmallBlocks.length < SPARE_SMALL_BLOCKS_MAX && spareSmallBlocks.push(block));
+    [this.count, lentBlocks] = [this.count - 1, lentBlocks - 1];
+    if (spareBlocks.length < BUDGET_BLOCKS) spareBlocks.push(block);
+  }
+
+  end(): void {
+    [transfers, lentBlocks] = [transfers - 1, lentBlocks - this.count];
+  }
 }
 
 /** A queued promise may fail before it is awaited. */
@@ -33,30 +55,30 @@ export async function writeBlocks(array: ArrayObject, offset: number, source: As
   const writes: Promise<void>[] = [];
   let [position, filled] = [offset, 0];
   let block: Buffer | undefined;
+  const loan = new Loan();
   const flush = (full: Buffer): void => {
     const write = array.write({ idx: BigInt(position), nr: BigInt(filled) }, full.subarray(0, filled));
-    writes.push(queued(write.then(() => recycle(full))));
+    writes.push(queued(write.then(() => loan.recycle(full))));
     [position, filled, block] = [position + filled, 0, undefined];
   };
-  transfers++;
   try {
     for await (const data of source) {
       for (let from = 0; from < data.length;) {
-        block ??= takeBlock();
-        const free = BLOCK_BYTES - (position % BLOCK_BYTES) - filled;
+        block ??= loan.take();
+        const free = block.length - (position % block.length) - filled;
         const length = Math.min(free, data.length - from);
         block.set(data.subarray(from, from + length), filled);
         [from, filled] = [from + length, filled + length];
         if (length === free) flush(block);
-        while (writes.length > windowBlocks()) await writes.shift();
+        while (writes.length > loan.windowBlocks) await writes.shift();
       }
     }
     if (block) flush(block);
     await Promise.all(writes);
     return position - offset;
   } finally {
-    transfers--;
     await Promise.allSettled(writes);
+    loan.end();
   }
 }
 
@@ -69,25 +91,25 @@ export async function* readBlocks(
   const reads: Promise<{ block: Buffer; data: Buffer }>[] = [];
   const end = offset + length;
   let position = offset;
+  const loan = new Loan();
   const readAhead = (): void => {
-    while (position < end && reads.length < windowBlocks()) {
-      const block = takeBlock();
-      const data = block.subarray(0, Math.min(BLOCK_BYTES - (position % BLOCK_BYTES), end - position));
+    while (position < end && reads.length < loan.windowBlocks) {
+      const block = loan.take();
+      const data = block.subarray(0, Math.min(block.length - (position % block.length), end - position));
       reads.push(queued(read(data, position).then(() => ({ block, data }))));
       position += data.length;
     }
   };
-  transfers++;
   try {
     readAhead();
     for (let next = reads.shift(); next; next = reads.shift()) {
       const { block, data } = await next;
       readAhead();
       yield data;
-      recycle(block);
+      loan.recycle(block);
     }
   } finally {
-    transfers--;
     await Promise.allSettled(reads);
+    loan.end();
   }
 }

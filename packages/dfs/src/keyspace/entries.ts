@@ -2,33 +2,29 @@ import type { DaosObject, FetchIod, FetchedValue, Tx, UpdateIod } from '@daos/cl
 import { DaosError } from '@daos/common';
 import { forEachLimit } from '@daos/gurt';
 
-import { INODE_IOD, inodeOf, iodOfAccess } from '../entry.js';
+import { INODE_IOD, inodeOf, iodOfAccess, xattrKey } from '../entry.js';
 import type { FileSystem } from '../file_system.js';
-import { XATTR_PREFIX, isDirectory, isFile, type Inode } from '../layout.js';
+import { isDirectory, isFile, type Inode } from '../layout.js';
 import { LINK_XATTR } from '../links/container_link.js';
 import { isReference, sharedName } from '../names/shared_inodes.js';
-import { ACCESS_ACL, DEFAULT_ACL } from '../vfs/xattr_names.js';
+import { ACCESS_ACL, DEFAULT_ACL } from '../rules/acl.js';
 
 const LINKS_IN_FLIGHT = 32;
 
-const akeyOf = (name: string): Buffer => Buffer.concat([XATTR_PREFIX, Buffer.from(name)]);
-
 /** The extended attributes that are read with an entry. */
-export const Akey = {
-  annotation: akeyOf('user.daos.annotation'),
-  acl: akeyOf(ACCESS_ACL),
-  link: akeyOf(LINK_XATTR),
-  mark: akeyOf('user.daos.mark'),
-  defaultAcl: akeyOf(DEFAULT_ACL),
+export const Xattr = {
+  annotation: 'user.daos.annotation',
+  acl: ACCESS_ACL,
+  link: LINK_XATTR,
+  mark: 'user.daos.mark',
+  defaultAcl: DEFAULT_ACL,
 } as const;
 
-const IODS: readonly FetchIod[] = [INODE_IOD, ...Object.values(Akey).map((akey) => ({ akey, type: 'single' as const }))];
+const IODS: readonly FetchIod[] = [INODE_IOD, ...Object.values(Xattr).map((name) => ({ akey: xattrKey(name), type: 'single' as const }))];
 /** The other attributes belong to directories. */
 export const FILE_IODS = IODS.slice(0, 3);
-/** All that a listing needs of a file. */
-const LISTED_IODS = IODS.slice(0, 2);
 
-export interface Entry extends Readonly<Record<keyof typeof Akey, Buffer | undefined>> {
+export interface Entry extends Readonly<Record<keyof typeof Xattr, Buffer | undefined>> {
   readonly inode: Inode;
   /** The record under the name: `inode`, or for a hard link the reference to it. */
   readonly named: Inode;
@@ -51,7 +47,7 @@ export async function fetchEntry(fs: FileSystem, directory: DaosObject, name: Bu
   return { ...shared, named: entry.inode };
 }
 
-/** A few RPCs per redundancy group. Each entry is read at a moment of its own, and a file without its ACL. */
+/** A few RPCs per redundancy group. Each entry is read at a moment of its own. */
 export async function fetchListed(fs: FileSystem, directory: DaosObject, names: readonly Buffer[]): Promise<(Entry | undefined)[]> {
   const entries: (Entry | undefined)[] = [];
   const fetch = async (wanted: readonly { i: number; name: Buffer }[], iods: readonly FetchIod[]): Promise<void> => {
@@ -63,7 +59,7 @@ export async function fetchListed(fs: FileSystem, directory: DaosObject, names: 
   };
   const all = names.map((name, i) => ({ i, name }));
   const having = (isKind: (inode: Inode) => boolean): typeof all => all.filter(({ i }) => entries[i] && isKind(entries[i].inode));
-  await fetch(all, LISTED_IODS);
+  await fetch(all, FILE_IODS);
   await fetch(having(isDirectory), IODS);
   await forEachLimit(having(isReference), LINKS_IN_FLIGHT, async ({ i, name }) => {
     entries[i] = await fs.read((tx) => fetchEntry(fs, directory, name, tx));
@@ -74,7 +70,7 @@ export async function fetchListed(fs: FileSystem, directory: DaosObject, names: 
 /** All that a path depends on in a directory's entry, for `Transaction.expect` and leases. */
 export function guardOf(entry: Entry): UpdateIod[] {
   const xattrs = (['link', 'mark', 'acl', 'defaultAcl'] as const).map((name): UpdateIod => ({
-    akey: Akey[name],
+    akey: xattrKey(Xattr[name]),
     type: 'single',
     value: entry[name] ?? null,
   }));

@@ -6,22 +6,19 @@ import { entryChange } from '../entry.js';
 import { DfsError } from '../error.js';
 import { nowNs, type FileSystem } from '../file_system.js';
 import type { Inode } from '../layout.js';
-import type { FileLocks } from '../locks/file_locks.js';
 import { dfsMount } from '../mount.js';
-import { orphanRecords } from '../orphan_records.js';
-import { Orphans } from '../vfs/store/orphans.js';
-import { decodeAnnotation, encodeAnnotation, type KeyInfo } from './annotation.js';
+import { Access, requireAccess, type User } from '../rules/access.js';
+import { decodeAnnotation, encodeAnnotation, type KeyInfo, type Location } from './annotation.js';
 import { BLOCK_BYTES, readBlocks } from './blocks.js';
-import { Akey, FILE_IODS, kindOf, type Entry } from './entries.js';
+import { FILE_IODS, Xattr, kindOf, type Entry } from './entries.js';
 import { parseKey, type KeyPath } from './key.js';
 import { ListingPage, type ListRequest, type ListResult } from './listing.js';
 import { NameIndex } from './name_index.js';
 import { Paths, type Walk } from './paths.js';
-import { Access, requireAccess, type User } from './permissions.js';
-import { Publisher, currentInfo, type Condition, type Publication } from './publish.js';
+import { Publisher, currentInfo, exposedMode, type Condition, type Exposure, type Publication } from './publish.js';
 import { VersionReader } from './reader.js';
 import { Remover } from './removal.js';
-import { UnnamedFiles, type Staged } from './unnamed.js';
+import { stage, type Staged } from './unnamed.js';
 import type { Part, Upload } from './upload_records.js';
 import { Uploads, type PartSource } from './uploads.js';
 
@@ -44,13 +41,22 @@ export interface PutRequest {
   /** Called when all data has been read. */
   readonly annotation: () => Uint8Array;
   readonly condition?: Condition | undefined;
+  readonly exposure?: Exposure | undefined;
+}
+
+export interface AnnotateOptions {
+  /** Also sets the modification time. */
+  readonly setsTime: boolean;
+  /** Changes the mode, which takes the owner of the file. */
+  readonly exposure?: Exposure | undefined;
 }
 
 export interface CompleteRequest {
   /** Returns the parts to join, in order, or throws. It may be called more than once. */
   readonly select: (parts: readonly Part[]) => Promise<readonly Part[]>;
-  /** Called after the last `select`. */
+  /** Called after the last `select`, as is `exposure`. */
   readonly annotation: () => Uint8Array;
+  readonly exposure?: () => Exposure | undefined;
   readonly condition?: Condition | undefined;
 }
 
@@ -60,10 +66,7 @@ export interface CompleteRequest {
  */
 export class Keyspace {
   private readonly fs: FileSystem;
-  private readonly locks: FileLocks;
-  private readonly orphans: Orphans;
   private readonly paths: Paths;
-  private readonly unnamed: UnnamedFiles;
   private readonly publisher: Publisher;
   private readonly remover: Remover;
   private readonly uploads: Uploads;
@@ -71,20 +74,23 @@ export class Keyspace {
 
   private constructor(private readonly dfs: Dfs) {
     const fs = (this.fs = dfs.fs);
-    this.locks = dfs.fileLocks();
-    this.orphans = new Orphans(fs, this.locks);
-    this.paths = new Paths(fs);
     this.index = new NameIndex(fs);
-    this.unnamed = new UnnamedFiles(fs, this.orphans);
-    this.publisher = new Publisher(fs, this.unnamed);
-    this.remover = new Remover(fs, this.paths, this.unnamed);
-    this.uploads = new Uploads(fs, this.unnamed);
-    this.orphans.start();
+    this.paths = new Paths(fs, this.index);
+    this.publisher = new Publisher(fs);
+    this.remover = new Remover(fs, this.paths);
+    this.uploads = new Uploads(fs);
+    fs.session.usesLease = true;
+    if (fs.writable) fs.orphans.start();
   }
 
-  /** The container must be open for writing, and stays the caller's. Throws what `dfsMount` throws. */
+  /** The container stays the caller's. Throws what `dfsMount` throws. */
   static async mount(container: Container): Promise<Keyspace> {
-    return new Keyspace(await dfsMount(container, { mode: 'rw' }));
+    return new Keyspace(await dfsMount(container));
+  }
+
+  /** As the container was opened. */
+  get isWritable(): boolean {
+    return this.fs.writable;
   }
 
   /** When the file system was created, unless the root's time was set since. */
@@ -92,17 +98,22 @@ export class Keyspace {
     return this.dfs.root.inode.mtimeNs;
   }
 
+  async rootUid(): Promise<number> {
+    return (await this.paths.read((walk) => walk.root())).entry.inode.uid;
+  }
+
   /** Undefined when the key does not exist. `isWhole`: the caller will read all of it, so a small file is read at once. */
   async open(key: string, user: User, { isWhole = false } = {}): Promise<OpenKey | undefined> {
     const { fs } = this;
     const path = parseKey(key);
     const found = await this.paths.read(async (walk) => {
-      const entry = await find(walk, path, user, Access.READ);
+      const { entry, location } = await find(walk, path, user);
       if (!entry) return undefined;
+      requireAccess(user, entry, Access.READ, key);
       const likelySize = isWhole && !path.isDirectory ? (decodeAnnotation(entry.annotation)?.size ?? 0) : 0;
       const content = likelySize > 0 && likelySize <= INLINE_BYTES_MAX ? Buffer.allocUnsafe(likelySize) : undefined;
       const [info] = await Promise.all([
-        currentInfo(fs, key, entry, walk.tx),
+        currentInfo(fs, location, entry, walk.tx),
         content && fs.openFileArray(entry.inode, 'ro').read({ idx: 0n, nr: BigInt(likelySize) }, content, { tx: walk.tx }),
       ]);
       return info && { info, inode: entry.inode, at: walk.tx.epoch, content: info.size === likelySize ? content : undefined };
@@ -111,13 +122,13 @@ export class Keyspace {
   }
 
   /** Stores a key atomically and durably. A key that ends in a slash is a directory, and has no data. */
-  async put(key: string, user: User, { size, data, annotation, condition }: PutRequest): Promise<void> {
-    const request = { path: parseKey(key), user, condition };
+  async put(key: string, user: User, { size, data, annotation, condition, exposure }: PutRequest): Promise<void> {
+    const request = { path: parseKey(key), user, condition, exposure };
     if (request.path.isDirectory && size !== 0)
       throw new DfsError('EINVAL', 'put', key, 'a key that ends in "/" is a directory: it has no data');
-    const stage = async (source: AsyncIterable<Uint8Array>): Promise<void> =>
-      this.unnamed.stage(await this.parentFor(request), source, (staged) => this.publish(request, staged, annotation()));
-    if (size === undefined || size > INLINE_BYTES_MAX) return stage(data);
+    const store = async (source: AsyncIterable<Uint8Array>): Promise<void> =>
+      stage(this.fs, await this.parentFor(request), source, (staged) => this.publish(request, staged, annotation()));
+    if (size === undefined || size > INLINE_BYTES_MAX) return store(data);
     const content = await collect(data, size);
     if (request.path.isDirectory) return this.paths.change((walk, change) => this.publisher.directory(walk, change, request, annotation()));
     const isStored = await this.paths.change(async (walk, change) => {
@@ -126,27 +137,34 @@ export class Keyspace {
       await this.publisher.file(walk, change, request, content, annotation());
       return true;
     });
-    if (!isStored) await stage(once(content));
+    if (!isStored) await store(once(content));
   }
 
-  /**
-   * Replaces the annotation of a key, and binds it to the present content. `setsTime` also sets the modification time. Returns the key as it
-   * was; undefined when it does not exist.
-   */
-  annotate(
-    key: string,
-    user: User,
-    { setsTime }: { setsTime: boolean },
-    update: (current: KeyInfo) => Uint8Array,
-  ): Promise<KeyInfo | undefined> {
+  /** Throws what `put` would throw because of the key, its permissions or the condition. */
+  async checkPut(key: string, user: User, request: Pick<PutRequest, 'condition' | 'exposure'>): Promise<void> {
+    await this.parentFor({ ...request, path: parseKey(key), user });
+  }
+
+  /** Replaces the annotation of a key, and binds it to the present content. Returns the key as it was; undefined when it does not exist. */
+  annotate(key: string, user: User, options: AnnotateOptions, update: (current: KeyInfo) => Uint8Array): Promise<KeyInfo | undefined> {
+    const { setsTime, exposure } = options;
     const path = parseKey(key);
     return this.paths.change(async (walk, { tx }) => {
-      const entry = await find(walk, path, user, Access.WRITE);
-      const info = await currentInfo(this.fs, key, entry, tx);
-      if (!entry || !info) return undefined;
+      const { entry, location } = await find(walk, path, user);
+      if (!entry) return undefined;
+      const { mode, uid } = entry.inode;
+      const isOwner = user.uid === 0 || user.uid === uid;
+      if (!exposure || !isOwner) requireAccess(user, entry, Access.WRITE, key);
+      if (!isOwner && exposedMode(mode, exposure) !== mode)
+        throw new DfsError('EACCES', 'chmod', key, `only uid ${uid} can change its mode`);
+      const info = await currentInfo(this.fs, location, entry, tx);
+      if (!info) return undefined;
       const value = encodeAnnotation(info, update(info));
-      const times = { ctimeNs: nowNs(), ...(setsTime && !path.isDirectory && { mtimeNs: nowNs(), objectHlc: info.epoch }) };
-      await entryChange(tx, entry.holder, entry.dkey, times, [{ akey: Akey.annotation, type: 'single', value }]);
+      const ofFile = {
+        ...(setsTime && { mtimeNs: nowNs(), objectHlc: info.epoch }),
+        ...(exposure && { mode: exposedMode(mode, exposure) }),
+      };
+      await entryChange(tx, entry.holder, entry.dkey, { ctimeNs: nowNs(), ...(!path.isDirectory && ofFile) }, [[Xattr.annotation, value]]);
       return info;
     });
   }
@@ -188,9 +206,11 @@ export class Keyspace {
     return this.uploads.putPart(upload, source, this.dfs.root.inode);
   }
 
-  async completeUpload(upload: Upload, user: User, { select, annotation, condition }: CompleteRequest): Promise<void> {
+  async completeUpload(upload: Upload, user: User, { select, annotation, condition, exposure }: CompleteRequest): Promise<void> {
     const request = { path: parseKey(upload.key), user, condition };
-    await this.uploads.complete(upload, await this.parentFor(request), select, (staged) => this.publish(request, staged, annotation()));
+    await this.uploads.complete(upload, await this.parentFor(request), select, (staged) =>
+      this.publish({ ...request, exposure: exposure?.() }, staged, annotation()),
+    );
   }
 
   abortUpload(upload: Upload): Promise<void> {
@@ -211,18 +231,17 @@ export class Keyspace {
 
   /** Frees ended uploads. True when there are unnamed files: those of dead clients are freed if this stays mounted for half a minute. */
   async sweep(): Promise<boolean> {
+    if (!this.isWritable) return false;
     await this.uploads.sweep();
-    return (await orphanRecords(this.fs).next()).done !== true;
+    return (await this.fs.orphans.list().next()).done !== true;
   }
 
   async close(): Promise<void> {
-    this.orphans.stop();
-    await this.locks.close();
     await this.dfs.umount();
   }
 
   private opened(info: KeyInfo, inode: Inode, at: Epoch, content: Buffer | undefined): OpenKey {
-    const close = info.size > BLOCK_BYTES ? this.unnamed.pin(info.oid) : () => Promise.resolve();
+    const close = info.size > BLOCK_BYTES ? this.fs.orphans.hold(info.oid) : () => Promise.resolve();
     const read: OpenKey['read'] = (offset, length) => {
       if (length === 0) return [];
       if (content) return [content.subarray(offset, offset + length)];
@@ -242,17 +261,15 @@ export class Keyspace {
   }
 
   private async managesUploads({ uid }: User): Promise<boolean> {
-    return uid === 0 || uid === (await this.paths.read((walk) => walk.root())).entry.inode.uid;
+    return uid === 0 || uid === (await this.rootUid());
   }
 }
 
-/** The entry of a key, to which the user must have the `wanted` access. */
-async function find(walk: Walk, path: KeyPath, user: User, wanted: number): Promise<Entry | undefined> {
-  const { directory, missing } = await walk.to(path.parents, user, path.key);
+async function find(walk: Walk, path: KeyPath, user: User): Promise<{ entry: Entry | undefined; location: Location }> {
+  const { directory, above, missing } = await walk.to(path.parents, user, path.key);
   const entry = missing.length === 0 ? await walk.entry(directory, path.name, path.isDirectory ? undefined : FILE_IODS) : undefined;
-  if (!entry || kindOf(entry) !== (path.isDirectory ? 'directory' : 'file')) return undefined;
-  requireAccess(user, entry, wanted, path.key);
-  return entry;
+  const isKey = entry && kindOf(entry) === (path.isDirectory ? 'directory' : 'file');
+  return { entry: isKey ? entry : undefined, location: { key: path.key, above } };
 }
 
 async function collect(data: AsyncIterable<Uint8Array>, size: number): Promise<Buffer> {

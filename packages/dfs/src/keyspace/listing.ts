@@ -2,14 +2,15 @@ import type { DaosObject } from '@daos/client';
 import { forEachLimit } from '@daos/gurt';
 
 import type { FileSystem } from '../file_system.js';
-import { NO_CONTENT, infoOf, type KeyInfo } from './annotation.js';
+import { Access, permits, requireAccess, type User } from '../rules/access.js';
+import { NO_CONTENT, infoOf, type KeyInfo, type Location } from './annotation.js';
 import { queued } from './blocks.js';
 import { fetchEntry, fetchListed, kindOf, type Entry } from './entries.js';
 import { KEY_BYTES_MAX, fromByteString, isName, toByteString, type ByteString } from './key.js';
 import { lowerBound, type NameIndex } from './name_index.js';
 import type { Paths } from './paths.js';
-import { Access, permits, requireAccess, type User } from './permissions.js';
 import { currentInfo } from './publish.js';
+import { holdsKey } from './trees.js';
 
 /** Sorts after every key that starts with what precedes it: UTF-8 has no such byte. */
 const END = '\xff';
@@ -19,6 +20,7 @@ const FIRST_BATCH_NAMES_MAX = 32;
 /** A page takes several batches, so that the servers work on one while the client decodes another. */
 const BATCH_NAMES_MAX = 256;
 const DIRECTORIES_AHEAD = 8;
+const PROBES_AHEAD = 32;
 const STATS_IN_FLIGHT = 32;
 
 export interface ListRequest {
@@ -31,6 +33,8 @@ export interface ListRequest {
   readonly limit: number;
   /** The same for all pages of one listing, and for no other. Later pages may then miss keys that were added after the first. */
   readonly listing?: string;
+  /** The subdirectories that these users can read are listed too. */
+  readonly others?: readonly User[];
 }
 
 export interface ListResult {
@@ -40,15 +44,21 @@ export interface ListResult {
   readonly next: string | undefined;
 }
 
+/** A directory, with its key and the entries from the root down to its own. */
+interface Place {
+  readonly object: DaosObject;
+  readonly key: ByteString;
+  readonly above: readonly Entry[];
+}
+
 interface Child {
   readonly key: ByteString;
   readonly entry: Entry;
-  readonly parent: DaosObject;
+  readonly parent: Pick<Place, 'object' | 'above'>;
   readonly name: Buffer;
 }
 
-interface Contents {
-  readonly object: DaosObject;
+interface Contents extends Place {
   readonly names: readonly ByteString[];
   /** Of all names, if they were read ahead. */
   readonly children?: readonly Child[];
@@ -65,6 +75,8 @@ export class ListingPage {
   private readonly sized: Promise<KeyInfo[]>[] = [];
   private readonly unsized: Child[] = [];
   private readonly ahead = new Map<Child, Promise<Contents | undefined>>();
+  /** Whether the directories that would be common prefixes hold a key. */
+  private readonly probes = new Map<Child, Promise<boolean>>();
 
   constructor(
     private readonly fs: FileSystem,
@@ -85,16 +97,17 @@ export class ListingPage {
     const key = prefix.slice(0, prefix.length - namePrefix.length);
     const start = await paths.read(async (walk) => {
       if (!names.every(isName)) return undefined;
-      const { directory, missing } = await walk.to(names, user, request.prefix);
+      const { directory, above, missing } = await walk.to(names, user, request.prefix);
       if (missing.length > 0) return undefined;
       requireAccess(user, directory.entry, Access.READ, request.prefix);
-      const { holder: parent, dkey: name } = directory.entry;
-      const entry = key !== '' && namePrefix === '' ? await fetchEntry(this.fs, parent, name, walk.tx) : undefined;
-      return { object: directory.object, own: entry?.annotation && { key, entry, parent, name } };
+      const { holder, dkey: name } = directory.entry;
+      const entry = key !== '' && namePrefix === '' ? await fetchEntry(this.fs, holder, name, walk.tx) : undefined;
+      const own = entry?.annotation && { key, entry, parent: { object: holder, above: above.slice(0, -1) }, name };
+      return { place: { object: directory.object, key, above }, own };
     });
     if (start && request.limit > 0) {
       if (start.own) this.add(start.own);
-      await this.visit(await this.contentsOf(start.object), key, namePrefix);
+      await this.visit(await this.contentsOf(start.place), namePrefix);
     }
     const page = this.found.slice(0, request.limit);
     const last = this.isFull ? page.at(-1) : undefined;
@@ -113,7 +126,7 @@ export class ListingPage {
    * The index is sorted by name, but a directory sorts as `name/`: after `name.txt`, and before `name0`. So a directory waits until the
    * names have passed its key. Each one that is added sorts before those that wait already.
    */
-  private async visit(contents: Contents, key: ByteString, namePrefix: ByteString): Promise<void> {
+  private async visit(contents: Contents, namePrefix: ByteString): Promise<void> {
     const waiting: Child[] = [];
     const enterUpTo = async (limit: ByteString): Promise<void> => {
       for (let next = waiting.at(-1); next && next.key < limit && !this.isFull; next = waiting.at(-1)) {
@@ -121,14 +134,17 @@ export class ListingPage {
         await this.enter(next);
       }
     };
-    for await (const children of contents.children ? [contents.children] : this.batches(contents, key, namePrefix)) {
+    for await (const children of contents.children ? [contents.children] : this.batches(contents, namePrefix)) {
       const directories = children.filter((child) => this.isDescendedInto(child));
-      let passed = 0;
+      const prefixes = children.filter(({ key }) => key.endsWith('/') && this.commonPrefixOf(key) !== undefined);
+      let [passed, probed] = [0, 0];
       for (const child of children) {
         const isDirectory = child.key.endsWith('/');
         if (waiting.length > 0) await enterUpTo(isDirectory ? child.key.slice(0, -1) : child.key);
         if (this.isFull) return;
         if (child === directories[passed]) this.readAhead(directories.slice(passed, passed++ + DIRECTORIES_AHEAD));
+        if (child === prefixes[probed])
+          for (const next of this.withinPage(prefixes.slice(probed, probed++ + PROBES_AHEAD))) void this.probe(next);
         if (isDirectory) waiting.push(child);
         else if (!this.rollUp(child.key)) this.add(child);
       }
@@ -137,7 +153,8 @@ export class ListingPage {
   }
 
   /** The children that can have keys after `after`, which advances meanwhile. The next batch is requested early if the page has room for it. */
-  private async *batches({ object, names }: Contents, key: ByteString, namePrefix: ByteString): AsyncGenerator<Child[]> {
+  private async *batches(contents: Contents, namePrefix: ByteString): AsyncGenerator<Child[]> {
+    const { key, names } = contents;
     const rest = (): ByteString => (this.after.startsWith(key) ? this.after.slice(key.length) : this.after < key ? '' : END);
     const end = lowerBound(names, namePrefix + END);
     const earlier = leadingNames(rest()).filter((name) => name.startsWith(namePrefix) && names[lowerBound(names, name)] === name);
@@ -149,7 +166,7 @@ export class ListingPage {
       const count = Math.min(countMax, Math.max(BATCH_NAMES_MIN, wanted + 1));
       const batch = [...earlier.splice(0), ...names.slice(at, Math.min(end, at + count))];
       [at, countMax] = [at + count, Math.min(4 * countMax, BATCH_NAMES_MAX)];
-      return batch.length === 0 ? undefined : { count, children: queued(this.childrenOf(object, key, batch)) };
+      return batch.length === 0 ? undefined : { count, children: queued(this.childrenOf(contents, batch)) };
     };
     for (let batch = request(0); batch;) {
       const next = request(batch.count);
@@ -159,49 +176,70 @@ export class ListingPage {
   }
 
   /** Leaves out names that are gone, or have no key. */
-  private async childrenOf(parent: DaosObject, key: ByteString, names: readonly ByteString[]): Promise<Child[]> {
+  private async childrenOf(parent: Place, names: readonly ByteString[]): Promise<Child[]> {
     const dkeys = names.map((name) => Buffer.from(name, 'latin1'));
-    const entries = await fetchListed(this.fs, parent, dkeys);
+    const entries = await fetchListed(this.fs, parent.object, dkeys);
     const children: Child[] = [];
     dkeys.forEach((name, i) => {
-      const [entry, path] = [entries[i], key + (names[i] ?? '')];
+      const [entry, path] = [entries[i], parent.key + (names[i] ?? '')];
       const kind = entry && kindOf(entry);
       if (entry && kind !== 'other') children.push({ key: kind === 'directory' ? `${path}/` : path, entry, parent, name });
     });
     return children;
   }
 
-  private async contentsOf(object: DaosObject): Promise<Contents> {
-    return { object, names: await this.index.namesOf(object, this.request.listing) };
+  private async contentsOf(place: Place): Promise<Contents> {
+    return { ...place, names: await this.index.namesOf(place.object, this.request.listing) };
+  }
+
+  private placeOf({ key, entry, parent }: Child): Place {
+    return { object: this.fs.openDirectoryObject(entry.inode.oid), key, above: [...parent.above, entry] };
   }
 
   /** Without this, a tree of small directories would take two round trips for each, one after another. */
   private readAhead(directories: readonly Child[]): void {
-    const read = async ({ key, entry }: Child): Promise<Contents | undefined> => {
-      const object = this.fs.openDirectoryObject(entry.inode.oid);
-      const names = await this.index.fewNamesOf(object);
-      if (!names || names.length > FIRST_BATCH_NAMES_MAX) return names && { object, names };
-      return { object, names, children: await this.childrenOf(object, key, names) };
+    const read = async (place: Place): Promise<Contents | undefined> => {
+      const names = await this.index.fewNamesOf(place.object);
+      if (!names || names.length > FIRST_BATCH_NAMES_MAX) return names && { ...place, names };
+      return { ...place, names, children: await this.childrenOf(place, names) };
     };
-    for (const child of directories.slice(0, this.request.limit + 1 - this.found.length)) {
-      if (!this.ahead.has(child)) this.ahead.set(child, queued(read(child)));
-    }
+    for (const child of this.withinPage(directories)) if (!this.ahead.has(child)) this.ahead.set(child, queued(read(this.placeOf(child))));
   }
 
-  private isDescendedInto({ key, entry }: Child): boolean {
+  private probe(child: Child): Promise<boolean> {
+    let probe = this.probes.get(child);
+    if (!probe) this.probes.set(child, (probe = queued(holdsKey(this.fs, child.entry))));
+    return probe;
+  }
+
+  private withinPage(children: readonly Child[]): Child[] {
+    return children.slice(0, this.request.limit + 1 - this.found.length);
+  }
+
+  private isDescendedInto({ key, entry, parent }: Child): boolean {
     if (!key.endsWith('/') || key.length > KEY_BYTES_MAX || key + END <= this.after) return false;
-    if (this.delimiter !== '' && key.includes(this.delimiter, this.prefix.length)) return false;
-    return permits(this.user, entry, Access.READ | Access.SEARCH);
+    const canList = (user: User): boolean =>
+      permits(user, entry, Access.READ | Access.SEARCH) && parent.above.every((directory) => permits(user, directory, Access.SEARCH));
+    return this.commonPrefixOf(key) === undefined && [this.user, ...(this.request.others ?? [])].some(canList);
   }
 
   private async enter(child: Child): Promise<void> {
     const { key, entry } = child;
     const early = this.ahead.get(child);
+    const isWanted = key.length <= KEY_BYTES_MAX && key + END > this.after;
+    const isPrefix = this.commonPrefixOf(key) !== undefined;
+    if (isWanted && isPrefix && (await this.probe(child))) this.rollUp(key);
     this.ahead.delete(child);
-    if (key.length > KEY_BYTES_MAX || key + END <= this.after || this.rollUp(key)) return;
+    this.probes.delete(child);
+    if (!isWanted || isPrefix) return;
     if (entry.annotation) this.add(child);
     if (this.isFull || !this.isDescendedInto(child)) return;
-    await this.visit((await early) ?? (await this.contentsOf(this.fs.openDirectoryObject(entry.inode.oid))), key, '');
+    await this.visit((await early) ?? (await this.contentsOf(this.placeOf(child))), '');
+  }
+
+  private commonPrefixOf(key: ByteString): ByteString | undefined {
+    const at = this.delimiter === '' ? -1 : key.indexOf(this.delimiter, this.prefix.length);
+    return at < 0 ? undefined : key.slice(0, at + this.delimiter.length);
   }
 
   private add(child: Child): void {
@@ -213,9 +251,8 @@ export class ListingPage {
 
   /** True when the key belongs to a common prefix. All other keys of that prefix are skipped from then on. */
   private rollUp(key: ByteString): boolean {
-    const at = this.delimiter === '' ? -1 : key.indexOf(this.delimiter, this.prefix.length);
-    if (at < 0) return false;
-    const common = key.slice(0, at + this.delimiter.length);
+    const common = this.commonPrefixOf(key);
+    if (common === undefined) return false;
     if (common > this.after) this.found.push(common);
     if (common + END > this.after) this.after = common + END;
     return true;
@@ -229,21 +266,25 @@ export class ListingPage {
     const doubted: [number, Child][] = [];
     let file = 0;
     const infos = children.map((child, i): KeyInfo | undefined => {
-      const { key, entry } = child;
-      if (kindOf(entry) === 'directory') return infoOf(fromByteString(key), entry, NO_CONTENT);
+      const { entry } = child;
+      if (kindOf(entry) === 'directory') return infoOf(locationOf(child), entry, NO_CONTENT);
       const state = states[file++];
-      const info = state && infoOf(fromByteString(key), entry, fs.openFileArray(entry.inode, 'ro').statOf(state));
+      const info = state && infoOf(locationOf(child), entry, fs.openFileArray(entry.inode, 'ro').statOf(state));
       if (!info || info.isAnnotationStale || (info.size === 0 && info.epoch !== 0n)) doubted.push([i, child]);
       return info;
     });
-    await forEachLimit(doubted, STATS_IN_FLIGHT, async ([i, { key, parent, name }]) => {
+    await forEachLimit(doubted, STATS_IN_FLIGHT, async ([i, child]) => {
       infos[i] = await fs.read(async (tx) => {
-        const entry = await fetchEntry(fs, parent, name, tx);
-        return entry && kindOf(entry) === 'file' ? currentInfo(fs, fromByteString(key), entry, tx) : undefined;
+        const entry = await fetchEntry(fs, child.parent.object, child.name, tx);
+        return entry && kindOf(entry) === 'file' ? currentInfo(fs, locationOf(child), entry, tx) : undefined;
       });
     });
     return infos.filter((info) => info !== undefined);
   }
+}
+
+function locationOf({ key, parent }: Child): Location {
+  return { key: fromByteString(key), above: parent.above };
 }
 
 /** The names that sort before `rest`, but as directories would contain it or sort after it. */

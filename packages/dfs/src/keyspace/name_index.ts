@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 
-import type { DaosObject } from '@daos/client';
+import { LeaseLevel, type DaosObject, type ObjectLease } from '@daos/client';
 import { objectIdToKey, type Epoch } from '@daos/common';
 import { LruMap, forEachLimit } from '@daos/gurt';
 
@@ -16,37 +16,85 @@ const DIRECTORIES_CACHED_MAX = 1024;
 /** The later pages of a listing do not read a directory of more names again because it has changed. */
 const REREAD_NAMES_MAX = 10_000;
 const LISTINGS_MAX = 64;
+/** More changes than this are merged at once, so that a directory that is not listed again holds no growing backlog. */
+const PENDING_CHANGES_MAX = 1024;
 
-interface Sorted {
-  readonly names: readonly ByteString[];
-  /** Of the directory's last change before the names were read. */
-  readonly epoch: Epoch;
-  /** Listings during which the names were known to be current. */
-  readonly listings: LruMap<string, true>;
+/** A change of a directory by this client, from before its commit until after it. */
+export interface NameChange {
+  readonly directory: bigint;
+  readonly name: ByteString;
+  readonly isAdded: boolean;
+  /** Of a removal: the name may have been created again since. */
+  isOvertaken: boolean;
 }
 
-/** The names of directories in byte order. The store lists them by hash, so those of large directories are kept until they change. */
+/** The names of a large directory. They may include some that are gone, which a listing skips. */
+class Sorted {
+  /** Of the directory's last change before the names were read. */
+  epoch: Epoch | undefined;
+  /** The tick of the lease session at which the names were last known to be complete. */
+  verifiedAt = 0;
+  /** Listings during which the names were known to be current. */
+  listings = new LruMap<string, true>(LISTINGS_MAX);
+  /** At most one, which bounds the memory of concurrent listings. */
+  reading: Promise<void> | undefined;
+  /** This client's changes that `names` lacks: whether each name exists. */
+  readonly pending = new Map<ByteString, boolean>();
+  names: readonly ByteString[] = [];
+
+  constructor(readonly lease: ObjectLease) {}
+
+  /** Listings in progress keep the array that they have. */
+  merged(): readonly ByteString[] {
+    if (this.pending.size === 0) return this.names;
+    const pieces: (readonly ByteString[])[] = [];
+    let from = 0;
+    for (const name of [...this.pending.keys()].sort()) {
+      const at = lowerBound(this.names, name);
+      pieces.push(this.names.slice(from, at), this.pending.get(name) ? [name] : []);
+      from = this.names[at] === name ? at + 1 : at;
+    }
+    let head: readonly ByteString[] = [];
+    for (let i = 0; i < pieces.length; i += PENDING_CHANGES_MAX) head = head.concat(...pieces.slice(i, i + PENDING_CHANGES_MAX));
+    this.names = head.concat(this.names.slice(from));
+    // A read in progress may lack the changes too.
+    if (!this.reading) this.pending.clear();
+    return this.names;
+  }
+}
+
+/**
+ * The names of directories in byte order. The store lists them by hash, so those of large directories are kept. Under a shared lease only
+ * this client changes a directory, and its changes are applied to the names. Without one, any change has them read again.
+ */
 export class NameIndex {
-  private readonly cache = new LruMap<bigint, Sorted>(DIRECTORIES_CACHED_MAX);
-  /** At most one per directory, which bounds the memory of concurrent listings. */
-  private readonly reads = new Map<bigint, Promise<Sorted>>();
+  private readonly cache = new LruMap<bigint, Sorted>(DIRECTORIES_CACHED_MAX + 1);
+  private readonly removals = new Set<NameChange>();
 
   constructor(private readonly fs: FileSystem) {}
 
   /** Leaves out names that are not UTF-8. `listing` identifies the pages that belong together. */
   async namesOf(directory: DaosObject, listing: string | undefined): Promise<readonly ByteString[]> {
-    const id = objectIdToKey(directory.oid);
-    const kept = this.cache.get(id);
-    if (kept && listing !== undefined && kept.names.length > REREAD_NAMES_MAX && kept.listings.has(listing)) return kept.names;
     const few = await this.fewNamesOf(directory);
     if (few) return few;
-    const epoch = await directory.queryMaxEpoch(undefined);
-    let sorted = this.cache.get(id);
-    // A read that is in progress may have started before the last change. The one after it has not.
-    if (sorted?.epoch !== epoch) sorted = await this.reads.get(id);
-    if (sorted?.epoch !== epoch) sorted = await (this.reads.get(id) ?? this.read(id, directory, epoch));
+    const sorted = this.sortedOf(directory);
+    const isContinued = listing !== undefined && sorted.names.length > REREAD_NAMES_MAX && sorted.listings.has(listing);
+    if (!isContinued && !(await this.isLeased(sorted))) await this.verify(directory, sorted);
     if (listing !== undefined) sorted.listings.set(listing, true);
-    return sorted.names;
+    return sorted.merged();
+  }
+
+  begin(directory: DaosObject, name: ByteString, isAdded: boolean): NameChange {
+    const change = { directory: objectIdToKey(directory.oid), name, isAdded, isOvertaken: false };
+    if (isAdded) this.note(change);
+    else this.removals.add(change);
+    return change;
+  }
+
+  /** An addition counts whatever its outcome, which may be unknown. */
+  end(change: NameChange, isCommitted: boolean): void {
+    this.removals.delete(change);
+    if (change.isAdded || (isCommitted && !change.isOvertaken)) this.note(change);
   }
 
   /** Undefined unless one round trip returns all names. */
@@ -62,25 +110,57 @@ export class NameIndex {
     return unfinished > 0 ? undefined : names.sort();
   }
 
-  private read(id: bigint, directory: DaosObject, epoch: Epoch): Promise<Sorted> {
-    const read = readNames(this.fs, directory)
-      .then((names) => {
-        const sorted: Sorted = { names, epoch, listings: new LruMap(LISTINGS_MAX) };
-        this.keep(id, sorted);
-        return sorted;
-      })
-      .finally(() => this.reads.delete(id));
-    this.reads.set(id, read);
-    return read;
+  private note({ directory, name, isAdded }: NameChange): void {
+    const sorted = this.cache.peek(directory);
+    if (!sorted) return;
+    if (isAdded) for (const removal of this.removals) removal.isOvertaken ||= removal.name === name;
+    sorted.pending.set(name, isAdded);
+    if (sorted.pending.size >= PENDING_CHANGES_MAX && !sorted.reading) sorted.merged();
   }
 
-  private keep(id: bigint, sorted: Sorted): void {
-    this.cache.set(id, sorted);
+  private async isLeased({ lease, verifiedAt }: Sorted): Promise<boolean> {
+    const leases = this.fs.container.leaseSession();
+    if (lease.heldSince < verifiedAt && !leases.holds(lease, LeaseLevel.SHARED)) await leases.renew(lease, LeaseLevel.SHARED);
+    return lease.heldSince < verifiedAt && leases.holds(lease, LeaseLevel.SHARED);
+  }
+
+  private async verify(directory: DaosObject, sorted: Sorted): Promise<void> {
+    const leases = this.fs.container.leaseSession();
+    if (leases.mayGet(sorted.lease, LeaseLevel.SHARED)) await leases.acquire([sorted.lease], LeaseLevel.SHARED);
+    const at = leases.tick();
+    const epoch = await directory.queryMaxEpoch(undefined);
+    // A read that is in progress may have started before the last change. The one after it has not.
+    if (sorted.epoch !== epoch) await sorted.reading;
+    if (sorted.epoch !== epoch) await (sorted.reading ??= this.read(directory, sorted, epoch).finally(() => (sorted.reading = undefined)));
+    sorted.verifiedAt = Math.max(sorted.verifiedAt, at);
+  }
+
+  private async read(directory: DaosObject, sorted: Sorted, epoch: Epoch): Promise<void> {
+    sorted.merged();
+    for (const removal of this.removals) removal.isOvertaken = true;
+    const names = await readNames(this.fs, directory);
+    [sorted.names, sorted.epoch, sorted.listings] = [names, epoch, new LruMap(LISTINGS_MAX)];
+    this.evictAllBut(sorted);
+  }
+
+  private sortedOf({ oid }: DaosObject): Sorted {
+    let sorted = this.cache.get(objectIdToKey(oid));
+    if (sorted) return sorted;
+    sorted = new Sorted(this.fs.container.leaseSession().lease(oid, undefined, { recalled: () => undefined }));
+    this.cache.set(objectIdToKey(oid), sorted);
+    this.evictAllBut(sorted);
+    return sorted;
+  }
+
+  /** As far as the limits require, starting with the directory that was listed least recently. */
+  private evictAllBut(kept: Sorted): void {
     let total = [...this.cache.values()].reduce((sum, { names }) => sum + names.length, 0);
-    for (const oldest of this.cache.keys()) {
-      if (total <= NAMES_CACHED_MAX || oldest === id) break;
-      total -= this.cache.peek(oldest)?.names.length ?? 0;
-      this.cache.delete(oldest);
+    for (const id of this.cache.keys()) {
+      const oldest = this.cache.peek(id);
+      if (!oldest || oldest === kept || (total <= NAMES_CACHED_MAX && this.cache.size <= DIRECTORIES_CACHED_MAX)) break;
+      total -= oldest.names.length;
+      this.fs.container.leaseSession().forget(oldest.lease);
+      this.cache.delete(id);
     }
   }
 }

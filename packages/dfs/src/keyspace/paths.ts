@@ -6,10 +6,11 @@ import { DfsError } from '../error.js';
 import type { FileSystem } from '../file_system.js';
 import { ROOT_NAME } from '../layout.js';
 import { changeNames, type Change } from '../names/change.js';
+import { Access, requireAccess, type User } from '../rules/access.js';
 import { isClosed } from './annotation.js';
 import { fetchEntry, guardOf, kindOf, type Entry } from './entries.js';
 import type { ByteString } from './key.js';
-import { Access, requireAccess, type User } from './permissions.js';
+import type { NameChange, NameIndex } from './name_index.js';
 
 const DIRECTORIES_CACHED_MAX = 4096;
 /** A lease covers 1 KiB of values, which a long ACL exceeds. */
@@ -44,6 +45,8 @@ function fingerprintOf(guard: readonly UpdateIod[]): Buffer {
 /** How far a path exists. */
 export interface Reached {
   readonly directory: Directory;
+  /** The directories from the root down to `directory`. */
+  readonly above: readonly Entry[];
   /** The components below `directory` that are not directories. */
   readonly missing: readonly ByteString[];
   /** The first of them exists as something else. */
@@ -53,9 +56,11 @@ export interface Reached {
 /** One attempt of an operation: its transaction, and the cached directories that it has assumed to be unchanged. */
 export class Walk {
   readonly assumed: Directory[] = [];
+  readonly changes: NameChange[] = [];
 
   constructor(
     private readonly fs: FileSystem,
+    private readonly index: NameIndex,
     private readonly cache: LruMap<ByteString, Directory>,
     readonly tx: Tx,
     readonly mayAssume: boolean,
@@ -65,16 +70,18 @@ export class Walk {
   async to(names: readonly ByteString[], user: User, key: string): Promise<Reached> {
     let directory = await this.root();
     let path = '';
+    const above: Entry[] = [];
     for (let depth = 0; ; depth++) {
+      above.push(directory.entry);
       requireAccess(user, directory.entry, Access.SEARCH, key);
       const name = names[depth];
-      if (name === undefined) return { directory, missing: [], isBlocked: false };
+      if (name === undefined) return { directory, above, missing: [], isBlocked: false };
       path += `${name}/`;
       const cached = this.assume(path, directory.object);
       const entry = cached ? cached.entry : await this.entry(directory, name);
       if (!entry || kindOf(entry) !== 'directory') {
         this.cache.delete(path);
-        return { directory, missing: names.slice(depth), isBlocked: entry !== undefined };
+        return { directory, above, missing: names.slice(depth), isBlocked: entry !== undefined };
       }
       directory = cached ?? this.remember(path, entry);
     }
@@ -90,6 +97,15 @@ export class Walk {
 
   entry(directory: Directory, name: ByteString, iods?: readonly FetchIod[]): Promise<Entry | undefined> {
     return fetchEntry(this.fs, directory.object, Buffer.from(name, 'latin1'), this.tx, iods);
+  }
+
+  /** Every change of a directory's names is announced by this or by `removes`. */
+  adds(directory: DaosObject, name: ByteString): void {
+    this.changes.push(this.index.begin(directory, name, true));
+  }
+
+  removes(directory: DaosObject, name: ByteString): void {
+    this.changes.push(this.index.begin(directory, name, false));
   }
 
   /** For a read-only transaction. Costs no RPC while the leases hold. */
@@ -124,28 +140,33 @@ export class Walk {
 export class Paths {
   private readonly cache = new LruMap<ByteString, Directory>(DIRECTORIES_CACHED_MAX);
 
-  constructor(private readonly fs: FileSystem) {}
+  constructor(
+    private readonly fs: FileSystem,
+    private readonly index: NameIndex,
+  ) {}
 
   read<T>(read: (walk: Walk) => Promise<T>): Promise<T> {
     return this.fs.read(async (tx) => {
-      const walk = new Walk(this.fs, this.cache, tx, true);
+      const walk = new Walk(this.fs, this.index, this.cache, tx, true);
       try {
         const result = await read(walk);
         if (await walk.wasRight()) return result;
       } catch (error) {
         if (error instanceof DaosError || (await walk.wasRight())) throw error;
       }
-      return read(new Walk(this.fs, this.cache, tx, false));
+      return read(new Walk(this.fs, this.index, this.cache, tx, false));
     });
   }
 
   /** EBUSY while the keyspace is closed. */
   async change<T>(make: (walk: Walk, change: Change) => Promise<T>): Promise<T> {
-    let last: Walk | undefined;
+    const walks: Walk[] = [];
+    let committed: Walk | undefined;
     const run = (mayAssume: boolean): Promise<T> =>
       changeNames(this.fs, [], async (change) => {
         const { tx } = change;
-        const walk = (last = new Walk(this.fs, this.cache, tx, mayAssume && change.mayGuess));
+        const walk = new Walk(this.fs, this.index, this.cache, tx, mayAssume && change.mayGuess);
+        walks.push(walk);
         if (isClosed((await walk.root()).entry.mark)) throw new DfsError('EBUSY', 'change', '/', 'the container is being destroyed');
         const result = await make(walk, change);
         for (const { lease, entry, guard } of walk.assumed) {
@@ -155,11 +176,15 @@ export class Paths {
         return result;
       });
     try {
-      return await run(true);
-    } catch (error) {
-      // No commit has checked the assumptions behind this refusal.
-      if (error instanceof DaosError || !last?.mayAssume) throw error;
-      return run(false);
+      const result = await run(true).catch((error: unknown) => {
+        // No commit has checked the assumptions behind this refusal.
+        if (error instanceof DaosError || !walks.at(-1)?.mayAssume) throw error;
+        return run(false);
+      });
+      committed = walks.at(-1);
+      return result;
+    } finally {
+      for (const walk of walks) for (const change of walk.changes) this.index.end(change, walk === committed);
     }
   }
 }

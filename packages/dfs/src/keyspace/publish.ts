@@ -1,79 +1,100 @@
-import type { DaosObject, Transaction, Tx, UpdateIod } from '@daos/client';
-import { ClassHint, objectIdClass, type ObjectId } from '@daos/common';
+import type { DaosObject, Transaction, Tx } from '@daos/client';
+import type { ObjectId } from '@daos/common';
 
-import { entryChange, entryExpect, entryRemove, iodsOf } from '../entry.js';
+import { entryChange, entryExpect, entryRemove, entryWrite, type WholeEntry } from '../entry.js';
 import { DfsError } from '../error.js';
 import { nowNs, type FileSystem } from '../file_system.js';
-import { OTYPE_FILE, S_IFDIR, S_IFREG, S_ISGID, S_ISUID, type Inode } from '../layout.js';
+import { S_IFDIR, S_IFREG, S_ISGID, S_ISUID } from '../layout.js';
 import type { Change } from '../names/change.js';
-import { newInode } from '../names/create.js';
-import { FIRST_CHUNK } from '../vfs/store/commit_writer.js';
-import { AnnotationOffset, IMPLICIT_MARK, NO_CONTENT, encodeAnnotation, infoOf, type KeyInfo } from './annotation.js';
-import { Akey, kindOf, type Entry } from './entries.js';
+import { dropNamed } from '../names/hard_link.js';
+import { Access, requireAccess, requireRemovable, type Permissions, type User } from '../rules/access.js';
+import { asParent, newEntry, type Creation, type Parent } from '../rules/new_entry.js';
+import { AnnotationOffset, NO_CONTENT, encodeAnnotation, implicitMark, infoOf, type KeyInfo, type Location } from './annotation.js';
+import { Xattr, kindOf, type Entry } from './entries.js';
 import type { ByteString, KeyPath } from './key.js';
 import type { Reached, Walk } from './paths.js';
-import { Access, inherit, requireAccess, requireRemovable, type Permissions, type User } from './permissions.js';
-import type { Staged, UnnamedFiles } from './unnamed.js';
+import { EMPTY_DIRECTORIES_MAX, emptyDirectoriesBelow, type Subdirectory } from './trees.js';
+import type { Staged } from './unnamed.js';
 
-/** Object IDs that are tried for a file near its entry. In a pool of more groups than that, too few would be. */
-const NEAR_TRIES_MAX = 8;
+const UMASK = 0o022;
 
 /** Throws unless the key may be changed. It is evaluated in the transaction of the change, perhaps more than once. */
 export type Condition = (current: KeyInfo | undefined) => void;
+
+/** Permission bits of group and others that a file must have, and must not have. */
+export interface Exposure {
+  readonly granted: number;
+  readonly denied: number;
+}
+
+/** Classes of users who cannot read a file get no access to its copy. The group bits of a file with an ACL are only its mask. */
+export function exposureOfCopy({ inode: { mode }, acl }: Permissions): Exposure {
+  return { granted: 0, denied: mode & 0o004 ? 0 : mode & 0o040 && !acl ? 0o007 : 0o077 };
+}
+
+export function exposedMode(mode: number, exposure: Exposure | undefined): number {
+  return exposure ? (mode & ~exposure.denied) | exposure.granted : mode;
+}
 
 export interface Publication {
   readonly path: KeyPath;
   readonly user: User;
   readonly condition?: Condition | undefined;
+  readonly exposure?: Exposure | undefined;
 }
 
 /** Where a key is to be stored, and what is there now. */
 export interface Target extends Reached {
+  /** It is replaced. */
   readonly existing: Entry | undefined;
+  /** Its owner and permissions pass to the new file. */
+  readonly model: Entry | undefined;
+  /** A tree without keys that has the name, and is removed. */
+  readonly tree: readonly Subdirectory[];
 }
 
 /** A directory that exists, or is created by this commit. */
-interface Parent extends Permissions {
-  readonly inode: Inode;
+interface Holder extends Parent {
   readonly object: DaosObject;
 }
 
 /** What the key of an entry names; undefined for a directory that was not stored as a key. */
-export async function currentInfo(fs: FileSystem, key: string, entry: Entry | undefined, tx: Tx): Promise<KeyInfo | undefined> {
+export async function currentInfo(fs: FileSystem, at: Location, entry: Entry | undefined, tx: Tx): Promise<KeyInfo | undefined> {
   if (!entry) return undefined;
-  if (kindOf(entry) === 'directory') return entry.annotation && infoOf(key, entry, NO_CONTENT);
-  return infoOf(key, entry, await fs.openFileArray(entry.inode, 'ro').stat({ tx }));
+  if (kindOf(entry) === 'directory') return entry.annotation && infoOf(at, entry, NO_CONTENT);
+  return infoOf(at, entry, await fs.openFileArray(entry.inode, 'ro').stat({ tx }));
+}
+
+/** The entry of a directory that a user's key creates. */
+export function newDirectory(fs: FileSystem, parent: Parent, owner: Pick<User, 'uid' | 'gid'>, oid: ObjectId): WholeEntry {
+  return entryFor(fs, parent, creationBy(owner, S_IFDIR | 0o777), oid);
 }
 
 /** Stores keys. The entry, its missing directories, its annotation and the removal of the previous file are one commit. */
 export class Publisher {
-  /** Whether files of the container's default class have few enough groups to look for a near one. */
-  private isPoolSmall: boolean | undefined;
-
-  constructor(
-    private readonly fs: FileSystem,
-    private readonly unnamed: UnnamedFiles,
-  ) {}
+  constructor(private readonly fs: FileSystem) {}
 
   /**
    * Checks that the user may store the key: as for `cp`, that takes write access to an existing file, or else to the directory.
    * With `isAssumedFree` the entry is not read. ENOTDIR or EEXIST when something of another type is in the way.
    */
-  async target(walk: Walk, { path, user, condition }: Publication, isAssumedFree = false): Promise<Target> {
+  async target(walk: Walk, { path, user, condition, exposure }: Publication, isAssumedFree = false): Promise<Target> {
     const { key } = path;
     const reached = await walk.to(path.parents, user, key);
-    const { directory, missing, isBlocked } = reached;
+    const { directory, above, missing, isBlocked } = reached;
     if (isBlocked) throw new DfsError('ENOTDIR', 'put', key, 'a component of the key exists, and is not a directory');
-    const existing = missing.length > 0 || isAssumedFree ? undefined : await walk.entry(directory, path.name);
-    if (existing && kindOf(existing) !== (path.isDirectory ? 'directory' : 'file')) {
-      const what = { file: 'a file', directory: 'a directory', other: 'a link or a special file' }[kindOf(existing)];
-      throw new DfsError('EEXIST', 'put', key, `${what} has this name`);
-    }
+    const found = missing.length > 0 || isAssumedFree ? undefined : await walk.entry(directory, path.name);
+    const isOtherKind = found !== undefined && kindOf(found) !== (path.isDirectory ? 'directory' : 'file');
+    const tree = isOtherKind ? await this.removableTree(walk, { entry: found, parent: directory.entry }, user, key) : [];
+    const existing = isOtherKind ? undefined : found;
     requireAccess(user, existing ?? directory.entry, Access.WRITE, key);
+    // Only its owner can change the mode of a file; another user can put a file of their own in its place.
+    const needsOwner = existing && !path.isDirectory && exposedMode(existing.inode.mode, exposure) !== existing.inode.mode;
+    const model = needsOwner && user.uid !== 0 && user.uid !== existing.inode.uid ? undefined : existing;
     // The other names keep the old content, so this amounts to removing a name.
-    if (existing && (existing.inode.linkCount ?? 1) > 1) requireRemovable(user, directory.entry, existing, key);
-    condition?.(await currentInfo(this.fs, key, existing, walk.tx));
-    return { ...reached, existing };
+    if (existing && (!model || (existing.inode.linkCount ?? 1) > 1)) requireRemovable(user, directory.entry, existing, key);
+    condition?.(await currentInfo(this.fs, { key, above }, existing, walk.tx));
+    return { ...reached, existing, model, tree };
   }
 
   /** `content` is staged, or is written by this commit. */
@@ -81,27 +102,28 @@ export class Publisher {
     const { tx } = change;
     const name = Buffer.from(request.path.name, 'latin1');
     const target = await this.target(walk, request, walk.mayAssume);
-    const { existing } = target;
-    const parent = await this.createParents(tx, target, request.user);
+    const { existing, model, tree } = target;
+    const parent = await this.createParents(walk, tx, target, request.user);
     if (walk.mayAssume && target.missing.length === 0) entryExpect(tx, parent.object, name, undefined);
-    if (existing) {
-      await entryRemove(tx, parent.object, name);
-      await this.unnamed.drop(change, existing);
-    }
-    const { inode: owner, acl } = existing ?? inherit(request.user, parent, S_IFREG);
+    if (existing ?? tree.length > 0) await entryRemove(tx, parent.object, name);
+    if (existing) await dropNamed(change, this.fs, [existing.named]);
+    for (const { entry } of tree) await change.unlink(entry.inode, 'any');
+    walk.adds(parent.object, request.path.name);
     const isStaged = 'handOver' in content;
-    const oid = isStaged ? content.oid : await this.smallFileOid(parent, name);
-    const { chunkSize } = isStaged ? content : parent.inode;
-    const inode = { ...newInode(this.fs, owner.mode & ~(S_ISUID | S_ISGID), owner), oid, chunkSize };
+    const oid = isStaged ? content.oid : await this.fs.newOid(parent.inode, { isFile: true, isSmall: true });
+    const made = entryFor(this.fs, parent, model ? replacing(model) : creationBy(request.user, S_IFREG | 0o666), oid);
+    const inode = {
+      ...made.inode,
+      mode: exposedMode(made.inode.mode, request.exposure),
+      ...(isStaged && { chunkSize: content.chunkSize }),
+    };
+    const entry = { inode, target: undefined, xattrs: new Map(made.xattrs) };
+    if (model?.acl) entry.xattrs.set(Xattr.acl, model.acl);
+    entry.xattrs.set(Xattr.annotation, encodeAnnotation(isStaged ? content : { oid, size: content.length, epoch: 0n }, annotation));
     const isWritten = !isStaged && content.length > 0;
     if (isStaged) await content.handOver(tx);
-    else if (isWritten) await change.openFile(inode).write({ idx: 0n, nr: BigInt(content.length) }, content, { tx });
-    const value = encodeAnnotation(isStaged ? content : { oid, size: content.length, epoch: 0n }, annotation);
-    const iods = entryIods(inode, [
-      [Akey.annotation, value],
-      [Akey.acl, acl],
-    ]);
-    await parent.object.update(tx, name, iods, isWritten ? { epochAt: AnnotationOffset.EPOCH } : {});
+    else if (isWritten) await change.openFile(entry.inode).write({ idx: 0n, nr: BigInt(content.length) }, content, { tx });
+    await entryWrite(tx, parent.object, name, entry, isWritten ? { xattr: Xattr.annotation, offset: AnnotationOffset.EPOCH } : undefined);
   }
 
   /** Creates a directory, or annotates an existing one, which then stays when it is emptied. */
@@ -109,54 +131,56 @@ export class Publisher {
     const target = await this.target(walk, request);
     const { existing } = target;
     if (!existing) {
-      await this.createDirectory(tx, await this.createParents(tx, target, request.user), request.path.name, request.user, annotation);
+      const parent = await this.createParents(walk, tx, target, request.user);
+      walk.adds(parent.object, request.path.name);
+      await this.createDirectory(tx, parent, request.path.name, request.user, annotation);
       return;
     }
     const value = encodeAnnotation({ oid: existing.inode.oid, size: 0, epoch: 0n }, annotation);
-    await entryChange(tx, existing.holder, existing.dkey, { ctimeNs: nowNs() }, [{ akey: Akey.annotation, type: 'single', value }]);
+    await entryChange(tx, existing.holder, existing.dkey, { ctimeNs: nowNs() }, [[Xattr.annotation, value]]);
   }
 
-  private async createParents(tx: Transaction, { directory, missing }: Reached, user: User): Promise<Parent> {
-    const { inode, acl, defaultAcl } = directory.entry;
-    let parent: Parent = { inode, acl, defaultAcl, object: directory.object };
+  /** EEXIST unless the entry is a directory with nothing but empty directories in it. */
+  private async removableTree(walk: Walk, top: Subdirectory, user: User, key: string): Promise<Subdirectory[]> {
+    const kind = kindOf(top.entry);
+    const below = kind === 'directory' && !top.entry.annotation ? await emptyDirectoriesBelow(this.fs, top.entry, walk.tx) : undefined;
+    if (!below) {
+      const directory = `a directory with keys, links or more than ${EMPTY_DIRECTORIES_MAX} subdirectories`;
+      throw new DfsError('EEXIST', 'put', key, `${{ file: 'a file', directory, other: 'a link or a special file' }[kind]} has this name`);
+    }
+    for (const { entry, parent } of [top, ...below]) {
+      requireAccess(user, parent, Access.SEARCH, key);
+      requireRemovable(user, parent, entry, key);
+    }
+    return [top, ...below];
+  }
+
+  private async createParents(walk: Walk, tx: Transaction, { directory, missing }: Reached, user: User): Promise<Holder> {
+    let parent: Holder = { inode: directory.entry.inode, defaultAcl: directory.entry.defaultAcl, object: directory.object };
+    if (missing[0] !== undefined) walk.adds(parent.object, missing[0]);
     for (const name of missing) parent = await this.createDirectory(tx, parent, name, user);
     return parent;
   }
 
-  private async createDirectory(tx: Transaction, parent: Parent, name: ByteString, user: User, annotation?: Uint8Array): Promise<Parent> {
-    const { inode: owner, acl, defaultAcl } = inherit(user, parent, S_IFDIR);
-    const { chunkSize, objectClass } = parent.inode;
-    const oid = await this.fs.newDirectoryOid(parent.inode);
-    const inode = { ...newInode(this.fs, owner.mode, owner), oid, chunkSize, objectClass };
-    const own: Xattr = annotation
-      ? [Akey.annotation, encodeAnnotation({ oid, size: 0, epoch: 0n }, annotation)]
-      : [Akey.mark, IMPLICIT_MARK];
-    await parent.object.update(tx, Buffer.from(name, 'latin1'), entryIods(inode, [own, [Akey.acl, acl], [Akey.defaultAcl, defaultAcl]]));
-    return { inode, acl, defaultAcl, object: this.fs.openDirectoryObject(oid) };
-  }
-
-  /**
-   * Unless a class was chosen, a small file gets one redundancy group, so that its size takes one RPC. If that group is on the targets of
-   * its entry, the commit has the fewest participants.
-   */
-  private async smallFileOid(parent: Parent, name: Buffer): Promise<ObjectId> {
-    const { fs } = this;
-    if (parent.inode.objectClass || fs.superblock.fileClass) return fs.newFileOid(parent.inode);
-    this.isPoolSmall ??= objectIdClass(await fs.newFileOid(parent.inode)).groupCount <= NEAR_TRIES_MAX;
-    const placement = fs.container.leaseSession();
-    const wanted = this.isPoolSmall ? placement.targetsOf(parent.inode.oid, name) : undefined;
-    for (let tries = 1; ; tries++) {
-      const oid = await fs.newOid(OTYPE_FILE, { hints: ClassHint.SHARDS_TINY });
-      if (!wanted || tries === NEAR_TRIES_MAX || placement.targetsOf(oid, FIRST_CHUNK).every((target) => wanted.includes(target)))
-        return oid;
-    }
+  private async createDirectory(tx: Transaction, parent: Holder, name: ByteString, user: User, annotation?: Uint8Array): Promise<Holder> {
+    const oid = await this.fs.newOid(parent.inode, { isFile: false });
+    const entry = newDirectory(this.fs, parent, user, oid);
+    const xattrs = new Map(entry.xattrs).set(Xattr.mark, implicitMark(entry.inode));
+    if (annotation) xattrs.set(Xattr.annotation, encodeAnnotation({ oid, size: 0, epoch: 0n }, annotation));
+    await entryWrite(tx, parent.object, Buffer.from(name, 'latin1'), { ...entry, xattrs });
+    return { ...asParent(entry), object: this.fs.openDirectoryObject(oid) };
   }
 }
 
-type Xattr = readonly [akey: Buffer, value: Buffer | undefined];
+function entryFor(fs: FileSystem, parent: Parent, creation: Creation, oid: ObjectId): WholeEntry {
+  return newEntry(parent, creation, oid, nowNs(), fs.superblock.extension !== undefined);
+}
 
-/** The attributes come first: `epochAt` refers to the first value. */
-function entryIods(inode: Inode, xattrs: readonly Xattr[]): UpdateIod[] {
-  const present = xattrs.flatMap(([akey, value]): UpdateIod[] => (value ? [{ akey, type: 'single', value }] : []));
-  return [...present, ...iodsOf({ inode, target: undefined }, [])];
+function creationBy({ uid, gid }: Pick<User, 'uid' | 'gid'>, mode: number): Creation {
+  return { mode, umask: UMASK, uid, gid };
+}
+
+/** As after a write to the file, owner and permissions stay, except for the set-ID bits. */
+function replacing({ inode: { mode, uid, gid } }: Entry): Creation {
+  return { mode: mode & ~(S_ISUID | S_ISGID), umask: 0, uid, gid, keepsGroup: true, ignoresDefaultAcl: true };
 }

@@ -1,46 +1,45 @@
-import type { DaosObject, Tx } from '@daos/client';
-
-import { entryRemove } from '../entry.js';
+import { entryChange, entryRemove, entryXattrNames } from '../entry.js';
 import { DfsError, isDfsError } from '../error.js';
 import type { FileSystem } from '../file_system.js';
 import { ROOT_NAME } from '../layout.js';
 import type { Change } from '../names/change.js';
-import { IMPLICIT_MARK, closedMark } from './annotation.js';
-import { Akey, fetchEntry, kindOf, type Entry } from './entries.js';
+import { dropNamed } from '../names/hard_link.js';
+import { requireRemovable, type User } from '../rules/access.js';
+import { closedMark, decodeImplicitMark, implicitMark } from './annotation.js';
+import { Xattr, kindOf, type Entry } from './entries.js';
 import type { ByteString } from './key.js';
-import type { Directory, Paths } from './paths.js';
-import { requireRemovable, type User } from './permissions.js';
-import { currentInfo, type Publication } from './publish.js';
-import type { UnnamedFiles } from './unnamed.js';
-
-/** A tree of more empty directories than one transaction should read counts as not empty. */
-const EMPTY_DIRECTORIES_MAX = 1024;
+import type { Directory, Paths, Walk } from './paths.js';
+import { currentInfo, newDirectory, type Publication } from './publish.js';
+import { emptyDirectoriesBelow, isEmpty } from './trees.js';
 
 /** Removes keys, and the implicit directories that they leave empty. */
 export class Remover {
   constructor(
     private readonly fs: FileSystem,
     private readonly paths: Paths,
-    private readonly unnamed: UnnamedFiles,
   ) {}
 
   /** A missing key is no error, and its condition is not evaluated. A directory that is not empty stays until it is. */
   async remove({ path, user, condition }: Publication): Promise<void> {
     const { key } = path;
     const parent = await this.paths.change(async (walk, change) => {
-      const { directory, missing } = await walk.to(path.parents, user, key);
+      const { directory, above, missing } = await walk.to(path.parents, user, key);
       if (missing.length > 0) return undefined;
       const entry = await walk.entry(directory, path.name);
       // An earlier attempt may have removed the key, and failed before it pruned.
       if (!entry || kindOf(entry) !== (path.isDirectory ? 'directory' : 'file')) return directory;
       requireRemovable(user, directory.entry, entry, key);
-      condition?.(await currentInfo(this.fs, key, entry, walk.tx));
+      condition?.(await currentInfo(this.fs, { key, above }, entry, walk.tx));
       if (!path.isDirectory) {
+        walk.removes(directory.object, path.name);
         await entryRemove(change.tx, directory.object, Buffer.from(path.name, 'latin1'));
-        await this.unnamed.drop(change, entry);
-      } else if (!(await removeIfEmpty(change, entry)) && entry.annotation) {
-        await entry.holder.punchAkeys(change.tx, entry.dkey, [Akey.annotation]);
-        await entry.holder.update(change.tx, entry.dkey, [{ akey: Akey.mark, type: 'single', value: IMPLICIT_MARK }]);
+        await dropNamed(change, this.fs, [entry.named]);
+      } else if (!(await this.removeIfDisposable(walk, change, directory, entry, user)) && entry.annotation) {
+        const xattrs = new Map([
+          [Xattr.annotation, undefined],
+          [Xattr.mark, entry.mark ?? implicitMark(user)],
+        ]);
+        await entryChange(change.tx, entry.holder, entry.dkey, {}, xattrs);
       }
       return directory;
     });
@@ -50,31 +49,23 @@ export class Remover {
   /** Refuses all changes for a time, in the transaction that finds no entry but unannotated directories. ENOTEMPTY otherwise. */
   async closeIfEmpty(forMs: number): Promise<void> {
     const { fs } = this;
-    await this.paths.change(async (walk, change) => {
-      const directories = [(await walk.root()).object];
-      for (const directory of directories) {
-        for await (const name of directory.dkeys(change.tx)) {
-          const entry = await fetchEntry(fs, directory, Buffer.from(name), change.tx);
-          if (!entry) continue;
-          if (kindOf(entry) !== 'directory' || entry.annotation || directories.length > EMPTY_DIRECTORIES_MAX) {
-            throw new DfsError('ENOTEMPTY', 'close', '/', 'the container holds files, links or directories');
-          }
-          directories.push(change.openFolder(entry.inode.oid));
-        }
+    await this.paths.change(async (walk, { tx }) => {
+      if (!(await emptyDirectoriesBelow(fs, (await walk.root()).entry, tx))) {
+        throw new DfsError('ENOTEMPTY', 'close', '/', 'the container holds files, links or directories');
       }
-      await fs.shared.update(change.tx, ROOT_NAME, [{ akey: Akey.mark, type: 'single', value: closedMark(Date.now() + forMs) }]);
+      await entryChange(tx, fs.shared, ROOT_NAME, {}, [[Xattr.mark, closedMark(Date.now() + forMs)]]);
     });
   }
 
   reopen(): Promise<void> {
-    return this.fs.shared.punchAkeys(undefined, ROOT_NAME, [Akey.mark]);
+    return entryChange(undefined, this.fs.shared, ROOT_NAME, {}, [[Xattr.mark, undefined]]);
   }
 
   /** Not part of the removal's transaction, which would then conflict with every other change in the directory. */
   private async prune(start: Directory | undefined, names: readonly ByteString[], user: User): Promise<void> {
     let candidate = start;
     for (let depth = names.length - 1; depth >= 0; depth--) {
-      if (!candidate?.entry.mark?.equals(IMPLICIT_MARK) || !(await isEmpty(candidate.object))) return;
+      if (!candidate || !decodeImplicitMark(candidate.entry.mark) || !(await isEmpty(candidate.object))) return;
       candidate = await this.removeImplicit(names.slice(0, depth), names[depth] ?? '', user).catch((error: unknown) => {
         if (isDfsError(error, 'EACCES', 'EBUSY')) return undefined;
         throw error;
@@ -87,26 +78,28 @@ export class Remover {
     return this.paths.change(async (walk, change) => {
       const { directory, missing } = await walk.to(parents, user, name);
       const entry = missing.length === 0 ? await walk.entry(directory, name) : undefined;
-      if (!entry || kindOf(entry) !== 'directory' || !entry.mark?.equals(IMPLICIT_MARK) || entry.annotation) return undefined;
+      if (!entry || kindOf(entry) !== 'directory' || !decodeImplicitMark(entry.mark) || entry.annotation) return undefined;
       requireRemovable(user, directory.entry, entry, name);
-      return (await removeIfEmpty(change, entry)) ? directory : undefined;
+      return (await this.removeIfDisposable(walk, change, directory, entry, user)) ? directory : undefined;
     });
   }
-}
 
-async function removeIfEmpty(change: Change, { inode, holder, dkey }: Entry): Promise<boolean> {
-  if (!(await isEmpty(change.openFolder(inode.oid), change.tx))) return false;
-  await entryRemove(change.tx, holder, dkey);
-  await change.dropObject(inode);
-  return true;
-}
-
-async function isEmpty(directory: DaosObject, tx?: Tx): Promise<boolean> {
-  let anchor: Uint8Array | undefined;
-  do {
-    const page = await directory.listDkeys(tx, { anchor, limit: 1 });
-    if (page.items.length > 0) return false;
-    anchor = page.next;
-  } while (anchor);
-  return true;
+  /** Only an empty directory that is still as a key would create it: anything that a user has set on it would be lost. */
+  private async removeIfDisposable(walk: Walk, change: Change, parent: Directory, entry: Entry, user: User): Promise<boolean> {
+    const { inode, holder, dkey } = entry;
+    const fresh = newDirectory(this.fs, parent.entry, decodeImplicitMark(entry.mark)?.owner ?? user, inode.oid);
+    const isInherited = (name: 'acl' | 'defaultAcl'): boolean =>
+      entry[name]?.toString('hex') === fresh.xattrs.get(Xattr[name])?.toString('hex');
+    const isAsCreated = (['mode', 'uid', 'gid', 'chunkSize', 'objectClass'] as const).every((field) => inode[field] === fresh.inode[field]);
+    if (!isAsCreated || !isInherited('acl') || !isInherited('defaultAcl')) return false;
+    const [xattrs, hasNoEntry] = await Promise.all([
+      entryXattrNames(holder, dkey, change.tx),
+      isEmpty(change.openFolder(inode.oid), change.tx),
+    ]);
+    if (!hasNoEntry || !xattrs.every((name) => Object.values<string>(Xattr).includes(name))) return false;
+    walk.removes(holder, dkey.toString('latin1'));
+    await entryRemove(change.tx, holder, dkey);
+    await change.unlink(inode, 'any');
+    return true;
+  }
 }

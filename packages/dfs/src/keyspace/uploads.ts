@@ -9,7 +9,7 @@ import { DfsError } from '../error.js';
 import type { FileSystem } from '../file_system.js';
 import type { Inode } from '../layout.js';
 import { readBlocks, writeBlocks } from './blocks.js';
-import type { Staged, UnnamedFiles } from './unnamed.js';
+import { stage, type Staged } from './unnamed.js';
 import { UploadRecords, type Part, type Upload } from './upload_records.js';
 
 const log = getLogger('dfs');
@@ -39,10 +39,7 @@ export interface PartSource {
 export class Uploads {
   private readonly records: UploadRecords;
 
-  constructor(
-    private readonly fs: FileSystem,
-    private readonly unnamed: UnnamedFiles,
-  ) {
+  constructor(private readonly fs: FileSystem) {
     this.records = new UploadRecords(fs);
   }
 
@@ -50,7 +47,8 @@ export class Uploads {
   async create(key: string, uid: number, note: string, parent: Inode): Promise<Upload> {
     const createdMs = Date.now();
     const id = createdMs.toString(16).padStart(12, '0') + randomBytes(14).toString('hex');
-    const upload = { id, key, uid, createdMs, note, file: objectIdToString(await this.fs.newFileOid(parent)), chunkSize: parent.chunkSize };
+    const file = objectIdToString(await this.fs.newOid(parent, { isFile: true }));
+    const upload = { id, key, uid, createdMs, note, file, chunkSize: parent.chunkSize };
     await this.records.putUpload(upload);
     return upload;
   }
@@ -76,7 +74,7 @@ export class Uploads {
     const part = (): Part => ({ number, size, createdMs: Date.now(), note: source.note() });
     const offset = await this.claim(upload, source);
     if (offset === undefined) {
-      return this.unnamed.stage(parent, data, (staged) =>
+      return stage(this.fs, parent, data, (staged) =>
         container.runTx(async (tx) => {
           await this.recordPart(tx, upload, { ...part(), aside: { file: objectIdToString(staged.oid), chunkSize: staged.chunkSize } });
           await staged.handOver(tx);
@@ -115,7 +113,7 @@ export class Uploads {
     const isExclusive = !before.isSealed && !hasClaims;
     const result = await (isExclusive && isInPlace(before, parts, chosen)
       ? this.joinInPlace(before, chosen, publish)
-      : this.unnamed.stage(parent, this.read(before, chosen), (staged) =>
+      : stage(this.fs, parent, this.read(before, chosen), (staged) =>
           publish({ ...staged, handOver: (tx) => this.end(tx, upload, false).then(() => staged.handOver(tx)) }),
         ));
     await this.free(upload.id).catch((error: unknown) => log.warn(`freeing the parts of upload ${upload.id}: ${errorMessage(error)}`));

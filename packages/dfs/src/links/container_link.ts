@@ -1,15 +1,14 @@
 import { isLabel, isUuid } from '@daos/common';
 
 import type { DfsDirectory } from '../handles/directory.js';
+import { entryFetchXattr } from '../entry.js';
 import { DfsError, dfsCall } from '../error.js';
-import { XATTR_PREFIX } from '../layout.js';
 
 /** The extended attribute by which a folder or file of any file system leads to a container. */
 export const LINK_XATTR = 'user.daos';
 
 /** Longest value that DAOS takes, its closing zero among it. */
 const LINK_BYTES_MAX = 170;
-const LINK_AKEY = Buffer.concat([XATTR_PREFIX, Buffer.from(LINK_XATTR)]);
 const LINK = /^DAOS\.([A-Za-z0-9_]+):\/\/([^/]+)\/([^/]+)\/?$/;
 
 /** What such an attribute says. */
@@ -52,8 +51,8 @@ export function isId(text: string | undefined): text is string {
  */
 export async function fetchContainerLink(folder: DfsDirectory, name: Buffer): Promise<ContainerLink | undefined> {
   const { path } = folder;
-  const [value] = await dfsCall('lookup', path, () => folder.object.fetch(undefined, name, [{ akey: LINK_AKEY, type: 'single' }]));
-  if (!value || value.size === 0) return undefined;
+  const value = await dfsCall('lookup', path, () => entryFetchXattr(folder.object, name, LINK_XATTR));
+  if (!value) return undefined;
   await using directory = await folder.lookup(name);
   if ('readdir' in directory && !(await isEmptyDirectory(directory))) {
     // A read-only mount cannot remove it, and a lookup must not fail for that.
@@ -61,7 +60,7 @@ export async function fetchContainerLink(folder: DfsDirectory, name: Buffer): Pr
     return undefined;
   }
   try {
-    return decodeContainerLink(value.data, path);
+    return decodeContainerLink(value, path);
   } catch {
     return undefined;
   }

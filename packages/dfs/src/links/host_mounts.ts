@@ -41,7 +41,7 @@ export function hostMounts(): HostMount[] {
     const [own = '', shared = ''] = line.split(' - ');
     const [, , device = '', , mountPoint = '', options = ''] = own.split(' ');
     const [type, , superOptions = ''] = shared.split(' ');
-    if (type !== 'fuse.daos') return [];
+    if (type !== 'fuse.daos' && type !== 'fuseblk.daos') return [];
     return {
       device: deviceNumber(device),
       mountPoint: mountPoint.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(Number.parseInt(octal, 8))),
@@ -59,8 +59,8 @@ function mountTable(): string[] {
   }
 }
 
-/** `major:minor` as `makedev` encodes it. The major number of a FUSE mount is always 0. */
+/** `major:minor` as `makedev` encodes it. The major number is 0, or that of loop devices. */
 function deviceNumber(text: string): bigint {
-  const minor = BigInt(text.slice(text.indexOf(':') + 1));
-  return (minor & 0xffn) | ((minor >> 8n) << 20n);
+  const [major = 0n, minor = 0n] = text.split(':').map(BigInt);
+  return (minor & 0xffn) | (major << 8n) | ((minor >> 8n) << 20n);
 }

@@ -3,9 +3,9 @@ import { isDaosError, objectIdToString, type ObjectId } from '@daos/common';
 import { getLogger, systemClock } from '@daos/gurt';
 
 import { DfsError, dfsCall } from '../error.js';
+import { Session, type LeaseClock } from '../session/session.js';
 import { conflictOf, withLock, withoutRange, type Lock } from './lock_list.js';
 import { decodeLocks, encodeLocks, type LockRecord } from './lock_record.js';
-import { LockSession, type LeaseClock } from './session.js';
 import { RecordWatches } from './record_watches.js';
 import { LockWaiters, type LockTry } from './waiters.js';
 
@@ -39,11 +39,10 @@ interface Kept {
 /**
  * Locks of files among all programs that use a container: one record per file beside the superblock, changed in transactions. They are
  * advisory. The only program that locks a file keeps its locks by itself, without a trip, until another one wants some. A program that dies
- * or pauses loses its locks after 20 s: call `confirm` before each write that relies on one.
+ * or pauses loses its locks with its `Session`: call `confirm` before each write that relies on one.
  */
 export class FileLocks {
-  /** The current one. It also owns the unlinked open files of a `Vfs`. */
-  session: LockSession;
+  readonly session: Session;
   /** Owners that have locks, by file. */
   private readonly owners = new Map<string, { readonly oid: ObjectId; readonly names: Set<string> }>();
   private readonly kept = new Map<string, Kept>();
@@ -55,16 +54,24 @@ export class FileLocks {
 
   /**
    * `lost` hears of files whose locks are gone because this program was silent for too long; `shared` of a file whose locks were asked for:
-   * others may have had some, and have written, since this program had any.
+   * others may have had some, and have written, since this program had any. A `given` session stays the caller's.
    */
   constructor(
     private readonly container: Container,
     private readonly object: DaosObject,
-    private readonly lost: (oids: readonly ObjectId[]) => void = () => undefined,
+    lost: (oids: readonly ObjectId[]) => void = () => undefined,
     private readonly shared: (oid: ObjectId) => void = () => undefined,
-    private readonly clock: LeaseClock = systemClock,
+    clock: LeaseClock = systemClock,
+    private readonly given?: Session,
   ) {
-    this.session = this.newSession();
+    this.session = given ?? new Session(container, object, clock);
+    this.session.usesLease = true;
+    this.session.onLost.add(() => {
+      const files = [...this.owners.values()].map(({ oid }) => oid);
+      this.owners.clear();
+      this.kept.clear();
+      lost(files);
+    });
     this.watches = RecordWatches.of(container, object.oid);
   }
 
@@ -128,7 +135,7 @@ export class FileLocks {
       });
     }
     this.owners.clear();
-    await this.session.end();
+    if (!this.given) await this.session.end();
   }
 
   /** `commit` is called just before the lock is taken, and may prevent that by throwing. */
@@ -153,21 +160,10 @@ export class FileLocks {
     this.waiters.changed(oid, this.kept.has(objectIdToString(oid)));
   }
 
-  private newSession(): LockSession {
-    return new LockSession(this.container, this.object, this.clock, () => {
-      const files = [...this.owners.values()].map(({ oid }) => oid);
-      this.owners.clear();
-      this.kept.clear();
-      this.session = this.newSession();
-      this.lost(files);
-    });
-  }
-
   /** Changes the locks of a file, wherever they are. Returns what was in the way, if that is alive. */
   private async change(oid: ObjectId, make: Change): Promise<Lock | undefined> {
     const key = objectIdToString(oid);
     for (let pauseMs = PAUSE_MS_MIN; ; pauseMs = Math.min(PAUSE_MS_MAX, pauseMs * 2)) {
-      // a lost session is replaced, and its successor needs a lease, too
       while (!this.session.hasLease) await dfsCall('lock', key, () => this.session.renew());
       const kept = this.kept.get(key);
       if (kept && !this.turns.has(key)) return changeKept(kept, make);

@@ -1,24 +1,24 @@
 import type { Epoch } from '@daos/common';
-import { encodeByteText, forEachLimit } from '@daos/gurt';
+import { forEachLimit } from '@daos/gurt';
 
-import { entryChange, entryExpect, entryWrite, type FoundEntry, type InodeChange, type StoredXattr } from '../entry.js';
+import { entryChange, entryExpect, entryWrite, type InodeChange, type Xattrs } from '../entry.js';
 import { DfsError, dfsCall } from '../error.js';
 import { checkInodeFields, nowNs, type FileSystem } from '../file_system.js';
 import type { DfsDirectory } from '../handles/directory.js';
 import type { EntryPlace } from '../handles/handle.js';
-import { S_IFMT, XATTR_NAME_BYTES_MAX, XATTR_PREFIX, XATTR_VALUE_BYTES_MAX, isDirectory, type Inode } from '../layout.js';
-import type { PathLike } from '../name.js';
+import { S_IFDIR, S_IFLNK, S_IFMT, S_IFREG, isDirectory, type Inode } from '../layout.js';
+import { toBytes, type PathLike } from '../name.js';
+import { checkXattr } from '../xattr.js';
 import { changeNames, type Change, type Spot } from './change.js';
-import { NameTaken, fitsCommit, newFile, newFolder, newSymlink, permissions, writeWhole, type OwnerOptions } from './create.js';
-import { Inheritance } from './inheritance.js';
+import { NameTaken, blueprintOf, fitsCommit, permissions, writeWhole, type Blueprint, type ModeOptions } from './create.js';
+import { linksOfCreate, parentAt, refreshParent } from './inheritance.js';
 import { unlessGone } from './link.js';
 import { findEntry } from './shared_inodes.js';
 
 const READS_IN_FLIGHT = 64;
+const TYPES = { file: S_IFREG, symlink: S_IFLNK, directory: S_IFDIR } as const;
 
-export interface EntryAttributes extends OwnerOptions {
-  /** Permission bits; a symlink has none. */
-  readonly mode?: number;
+export interface EntryAttributes extends ModeOptions {
   /** Unix nanoseconds. */
   readonly mtimeNs?: bigint;
   /** By name, as byte text. */
@@ -53,12 +53,11 @@ export interface EntryUpdate {
 }
 
 /** A new entry that has passed all checks which need no server. */
-interface Prepared extends FoundEntry {
+interface Prepared {
   readonly directory: DfsDirectory;
   readonly spot: Spot;
-  readonly inheritance: Inheritance;
+  readonly blueprint: Blueprint;
   readonly content: Uint8Array | undefined;
-  readonly xattrs: readonly StoredXattr[];
 }
 
 /**
@@ -82,10 +81,18 @@ export class EntryBatches {
     if (!first) return [];
     return this.call('create', first.directory.path, async () => {
       const batch = await this.prepare(entries);
-      const links = new Set(batch.flatMap(({ inheritance }) => inheritance.links));
+      // Taken together: a concurrent create may refresh a parent's attributes at any await.
+      const planned = () => batch.map((entry) => ({ ...entry, ...entry.blueprint(parentAt(entry.spot)) }));
+      const [links, assumed] = [new Set(batch.flatMap(({ spot }) => linksOfCreate(spot))), planned()];
       const { tx, written } = await changeNames(this.fs, [...links], async (change) => {
         await requireFree(change, batch);
-        return { tx: change.tx, written: await write(change, batch) };
+        const all = change.mayGuess ? assumed : planned();
+        for (const entry of all) {
+          await entryWrite(change.tx, entry.spot.folder, entry.spot.name, entry);
+          if (entry.content?.length) await writeWhole(change, entry.inode, entry.content);
+          change.alters(entry.spot);
+        }
+        return { tx: change.tx, written: all };
       });
       return written.map(({ directory, spot, inode, content, target }) => {
         this.fs.metrics?.count(isDirectory(inode) ? 'MKDIR' : target ? 'SYMLINK' : 'CREATE');
@@ -103,7 +110,7 @@ export class EntryBatches {
     const [first] = updates;
     if (!first) return;
     await this.call('setattr', first.entry.place.path, async () => {
-      const changes: { place: EntryPlace; fields: InodeChange; xattrs: StoredXattr[] }[] = [];
+      const changes: { place: EntryPlace; fields: InodeChange; xattrs: Xattrs }[] = [];
       await forEachLimit(updates, READS_IN_FLIGHT, async (update) => {
         const { place } = update.entry;
         changes.push({ place, fields: await changedFields(update), xattrs: storedXattrs(update.attributes, place.path) });
@@ -111,8 +118,7 @@ export class EntryBatches {
       const links = updates.map(({ entry: { place, inode } }) => ({ folder: place.folder, name: place.name, oid: inode.oid }));
       await changeNames(this.fs, links, async (change) => {
         for (const { place, fields, xattrs } of changes) {
-          const iods = xattrs.map(({ akey, value }) => ({ akey, type: 'single' as const, value }));
-          await entryChange(change.tx, place.folder, place.name, fields, iods);
+          await entryChange(change.tx, place.folder, place.name, fields, xattrs);
           change.alters(place);
         }
       });
@@ -133,22 +139,21 @@ export class EntryBatches {
       const key = `${directory.oid.hi}.${directory.oid.lo}/${spot.name.toString('latin1')}`;
       if (names.has(key)) throw new DfsError('EEXIST', 'create', spot.path, 'the name occurs twice in the batch');
       names.add(key);
-      const { inode: made, target } = await this.newEntry(spot, body, attributes);
-      const inode = { ...made, mtimeNs: attributes.mtimeNs ?? made.mtimeNs };
-      checkInodeFields(inode, 'create', spot.path);
+      checkInodeFields(attributes, 'create', spot.path);
       const content = body.kind === 'file' ? body.content : undefined;
-      if (content && !fitsCommit(this.fs, inode, content)) {
+      if (content && !fitsCommit(this.fs, spot.parent, content)) {
         throw new DfsError('EFBIG', 'create', spot.path, `${content.length} bytes are too many for a batch; use writeFile`);
       }
-      const inheritance = new Inheritance(spot, attributes.gid === undefined);
-      batch.push({ directory, spot, inheritance, inode, target, content, xattrs: storedXattrs(attributes, spot.path) });
+      const target = body.kind === 'symlink' ? toBytes(body.target) : undefined;
+      const plain = await blueprintOf(this.fs, spot, 'create', TYPES[body.kind], attributes, { target });
+      const xattrs = storedXattrs(attributes, spot.path);
+      const blueprint: Blueprint = (parent) => {
+        const { inode, xattrs: inherited } = plain(parent);
+        return { inode: { ...inode, mtimeNs: attributes.mtimeNs ?? inode.mtimeNs }, target, xattrs: new Map([...inherited, ...xattrs]) };
+      };
+      batch.push({ directory, spot, blueprint, content });
     }
     return batch;
-  }
-
-  private async newEntry(spot: Spot, body: EntryBody, attributes: EntryAttributes): Promise<FoundEntry> {
-    if (body.kind === 'symlink') return newSymlink(this.fs, spot, body.target, attributes);
-    return { inode: await (body.kind === 'file' ? newFile : newFolder)(this.fs, spot, attributes), target: undefined };
   }
 }
 
@@ -158,21 +163,10 @@ async function requireFree({ fs, tx, mayGuess }: Change, batch: readonly Prepare
     for (const { spot } of batch) entryExpect(tx, spot.folder, spot.name, undefined);
     return;
   }
-  await forEachLimit(batch, READS_IN_FLIGHT, async ({ spot, inheritance }) => {
-    const [found] = await Promise.all([findEntry(fs, spot.folder, spot.name, tx), inheritance.refresh(tx)]);
+  await forEachLimit(batch, READS_IN_FLIGHT, async ({ spot }) => {
+    const [found] = await Promise.all([findEntry(fs, spot.folder, spot.name, tx), refreshParent(spot, tx)]);
     if (found) throw new NameTaken('create', spot.path, found);
   });
-}
-
-/** Returns the entries with the inodes that are stored. */
-async function write(change: Change, batch: readonly Prepared[]): Promise<Prepared[]> {
-  const written = batch.map((entry) => ({ ...entry, inode: entry.inheritance.apply(entry.inode) }));
-  for (const { spot, inode, target, xattrs, content } of written) {
-    await entryWrite(change.tx, spot.folder, spot.name, { inode, target, xattrs });
-    if (content?.length) await writeWhole(change, inode, content);
-    change.alters(spot);
-  }
-  return written;
 }
 
 async function changedFields({ entry, attributes }: EntryUpdate): Promise<InodeChange> {
@@ -195,13 +189,7 @@ async function contentEpochOf({ directory, place, inode, contentEpoch }: Created
   return (await opened.statFrom(inode)).content.epoch ?? 0n;
 }
 
-function storedXattrs({ xattrs }: EntryAttributes, path: string): StoredXattr[] {
-  return [...(xattrs ?? [])].map(([name, value]) => {
-    const bytes = encodeByteText(name);
-    if (bytes.length === 0 || bytes.length > XATTR_NAME_BYTES_MAX || value.length > XATTR_VALUE_BYTES_MAX) {
-      const limits = `a name of 1 to ${XATTR_NAME_BYTES_MAX} bytes and a value of at most ${XATTR_VALUE_BYTES_MAX}`;
-      throw new DfsError('EINVAL', 'setxattr', path, `attribute "${name}" must have ${limits}`);
-    }
-    return { akey: Buffer.concat([XATTR_PREFIX, bytes]), value: Buffer.from(value) };
-  });
+function storedXattrs({ xattrs = new Map() }: EntryAttributes, path: string): Xattrs {
+  for (const [name, value] of xattrs) checkXattr('setxattr', path, name, value);
+  return new Map([...xattrs].map(([name, value]) => [name, Buffer.from(value)]));
 }

@@ -5,12 +5,26 @@ import { DfsError } from '../error.js';
 import type { FileSystem } from '../file_system.js';
 import type { EntryPlace } from '../handles/handle.js';
 import { isDirectory, isFile, type Inode } from '../layout.js';
-import type { OpenInode } from '../open_inodes.js';
 import { checkLinks, expectLinks, whileLinksHold, type FolderLink, type Link } from './link.js';
 
 /** A file up to this size is stored in the commit that names it, or that checks its name. */
 export const WHOLE_BYTES_MAX = 64 * 1024;
-const FIRST_CHUNK_LIKELY = { likelyDkey: integerKey(1n) };
+export const FIRST_CHUNK = integerKey(1n);
+
+/** Which redundancy groups of a file hold data: only that of the first chunk, likely only that, or any. */
+export type Spread = 'first' | 'likely' | 'any';
+
+/**
+ * Frees the object of an inode; only files and directories have one. Most files have one chunk, so most of their targets are spared the
+ * commit. What an open file writes there meanwhile has no name, as if it had written after the commit.
+ */
+export async function freeObject(fs: FileSystem, tx: Transaction, inode: Inode, spread: Spread): Promise<void> {
+  if (!isDirectory(inode) && !isFile(inode)) return;
+  const object = fs.openDirectoryObject(inode.oid);
+  // What `writeFile` stores in one commit with the name must go with the name.
+  if (spread === 'any' || isDirectory(inode) || fs.chunkSizeOf(inode) < WHOLE_BYTES_MAX) await object.punch(tx);
+  else await object.punch(tx, spread === 'first' ? { soleDkey: FIRST_CHUNK } : { likelyDkey: FIRST_CHUNK });
+}
 
 /** A name in a folder, where something is to change. */
 export interface Spot extends EntryPlace {
@@ -22,6 +36,8 @@ export interface Spot extends EntryPlace {
   readonly mustBeDirectory?: boolean;
   /** The directory's own entry; undefined when that is unknown because another client has renamed the open directory. */
   readonly parentLink?: FolderLink | undefined;
+  /** The directory's entry where it was opened. */
+  readonly openedLink: FolderLink;
   /** The folder's own link and those of all above it. */
   readonly ancestry: () => readonly Link[];
 }
@@ -29,10 +45,10 @@ export interface Spot extends EntryPlace {
 /** One try of a change: its transaction, and what it opens for as long. */
 export class Change {
   private readonly opened: (DaosObject | ArrayObject)[] = [];
-  private readonly deferred: (() => Promise<void>)[] = [];
+  private readonly releases: (() => Promise<void>)[] = [];
   private readonly guesses: Link[] = [];
   private readonly altered: EntryPlace[] = [];
-  private readonly unlinked: { readonly open: OpenInode; readonly inode: Inode }[] = [];
+  private readonly unlinked: Inode[] = [];
 
   constructor(
     readonly fs: FileSystem,
@@ -64,17 +80,18 @@ export class Change {
 
   committed(): void {
     for (const { onChanged } of this.altered) onChanged?.(this.tx.epoch);
-    for (const { open, inode } of this.unlinked) [open.place, open.inode] = [undefined, { ...inode, linkCount: 0 }];
+    for (const inode of this.unlinked) this.fs.openInodes.unlinked(inode);
   }
 
-  /** For an inode that loses its last link. True when it is open in this client, which frees its object at the last close. */
-  keepsOpen(inode: Inode): boolean {
-    const open = this.fs.openInodes.find(inode.oid);
-    if (!open) return false;
-    // The change is a user too, so that a close before its commit does not leak the object.
-    open.users++;
-    this.unlinked.push({ open, inode });
-    return isFile(inode);
+  /** For an inode that loses its last link. A file that this client holds open becomes an orphan; any other object is freed. */
+  async unlink(inode: Inode, spread: Spread): Promise<void> {
+    const { fs, tx } = this;
+    this.unlinked.push(inode);
+    if (!isFile(inode) || !fs.orphans.isHeld(inode.oid)) return freeObject(fs, tx, inode, spread);
+    // The change holds it too, because the last reader may finish before the commit.
+    this.releases.push(fs.orphans.hold(inode.oid, true));
+    await fs.orphans.join();
+    await fs.orphans.record(tx, inode.oid, true);
   }
 
   openFolder(oid: ObjectId): DaosObject {
@@ -89,31 +106,9 @@ export class Change {
     return array;
   }
 
-  /** Removes what an inode stands for, together with it. Only files and folders have an object. */
-  async dropObject(inode: Inode): Promise<void> {
-    if (isDirectory(inode) || isFile(inode)) await this.openFolder(inode.oid).punch(this.tx);
-  }
-
-  /**
-   * As `dropObject`, for what loses its last name. Most files have one chunk, so most of their targets are spared the commit. What an open
-   * file writes there meanwhile has no name, as if it had written after the commit.
-   */
-  async dropUnnamed(inode: Inode): Promise<void> {
-    // what `writeFile` stores in one commit with the name must go with the name
-    const isWholeInFirstChunk = isFile(inode) && this.fs.chunkSizeOf(inode) >= WHOLE_BYTES_MAX;
-    if (isWholeInFirstChunk) await this.openFolder(inode.oid).punch(this.tx, FIRST_CHUNK_LIKELY);
-    else await this.dropObject(inode);
-  }
-
-  /** Runs `action` when the change is over, whatever its outcome. */
-  defer(action: () => Promise<void>): void {
-    this.deferred.push(action);
-  }
-
   async close(): Promise<void> {
-    for (const action of this.deferred) await action();
+    for (const release of this.releases) await release();
     await Promise.all(this.opened.map((object) => object.close()));
-    for (const { open } of this.unlinked) await this.fs.openInodes.release(open);
   }
 }
 

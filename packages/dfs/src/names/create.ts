@@ -1,32 +1,20 @@
 import { isDaosError, objectClassParse, objectIdType, type ObjectId } from '@daos/common';
 
-import { entryExpect, entryInsert, entryRemove, entryWrite, type FoundEntry } from '../entry.js';
+import { entryExpect, entryInsert, entryRemove, entryWrite, type FoundEntry, type WholeEntry } from '../entry.js';
 import { DfsError, notRegularFile } from '../error.js';
 import { DfsFile } from '../handles/file.js';
-import { checkedChunkSize, checkInodeFields, checkMode, effectiveGid, effectiveUid, nowNs, type FileSystem } from '../file_system.js';
-import {
-  OTYPE_FILE,
-  S_IFBLK,
-  S_IFCHR,
-  S_IFDIR,
-  S_IFIFO,
-  S_IFLNK,
-  S_IFREG,
-  S_IFSOCK,
-  isDirectory,
-  isFile,
-  SYMLINK_TARGET_BYTES_MAX,
-  type Inode,
-} from '../layout.js';
+import { checkedChunkSize, checkInodeFields, checkMode, nowNs, type FileSystem } from '../file_system.js';
+import { OTYPE_FILE, S_IFBLK, S_IFCHR, S_IFDIR, S_IFIFO, S_IFLNK, S_IFREG, S_IFSOCK, isDirectory, isFile, type Inode } from '../layout.js';
 import { nameBytes, toBytes, type PathLike } from '../name.js';
-import { Inheritance } from './inheritance.js';
+import { effectiveGid, effectiveUid, processUser } from '../process_user.js';
+import { asParent, checkSymlinkTarget, newEntry, type Creation, type Parent } from '../rules/new_entry.js';
+import { linksOfCreate, parentAt, refreshParent } from './inheritance.js';
 import { leasesOf } from './link.js';
 import { findEntry, placeOf } from './shared_inodes.js';
-import { changeNameAt, changeNames, WHOLE_BYTES_MAX, type Change, type Spot } from './change.js';
+import { changeNameAt, changeNames, freeObject, WHOLE_BYTES_MAX, type Change, type Spot } from './change.js';
 
-const MODE_FILE_DEFAULT = 0o644;
-const MODE_DIRECTORY_DEFAULT = 0o755;
-const MODE_SYMLINK = S_IFLNK | 0o777;
+/** For a caller that gives neither a mode nor a umask. */
+const UMASK_DEFAULT = 0o022;
 
 /** A small file of more chunks is stored as a large one. */
 const WHOLE_CHUNKS_MAX = 16;
@@ -42,29 +30,35 @@ export interface OwnerOptions {
   readonly gid?: number;
 }
 
-export interface CreateOptions extends OwnerOptions {
-  /** Permission bits. */
+/** As in open(2), a default ACL of the directory limits the mode, and otherwise the umask does. */
+export interface ModeOptions extends OwnerOptions {
+  /** Permission bits; default 666 for a file and 777 for a directory. */
   readonly mode?: number;
-  /** Object class of a new file, e.g. `S1`. */
+  /** Default: none with a `mode`, otherwise 022. */
+  readonly umask?: number;
+  /** The entry inherits no ACL, as for an exact copy. */
+  readonly ignoresDefaultAcl?: boolean;
+}
+
+export interface MkdirOptions extends ModeOptions {
+  /** Object class of the new object, e.g. `S1`. The children of a directory do not inherit it. */
   readonly class?: string;
+}
+
+export interface CreateOptions extends MkdirOptions {
   /** Chunk size of a new file, bytes. */
   readonly chunkSize?: number;
 }
 
-export interface MkdirOptions extends OwnerOptions {
-  readonly mode?: number;
-  /** Object class of the folder's own object; its children do not inherit it. */
-  readonly class?: string;
-}
-
 /** What is neither file nor folder nor symlink. */
-export interface SpecialOptions extends OwnerOptions {
+export interface SpecialOptions extends ModeOptions {
   readonly type: 'fifo' | 'socket' | 'character' | 'block';
-  /** Permission bits. */
-  readonly mode?: number;
   /** Number of a device, as Linux encodes it in 32 bits. */
   readonly rdev?: number;
 }
+
+/** A new entry, given what its directory passes on. It may be called again after that was read anew. */
+export type Blueprint = (parent: Parent) => WholeEntry;
 
 const SPECIAL_TYPES = { fifo: S_IFIFO, socket: S_IFSOCK, character: S_IFCHR, block: S_IFBLK } as const;
 
@@ -79,15 +73,42 @@ export class NameTaken extends DfsError {
   }
 }
 
+/** Validates the options, and allocates the object ID unless `given` has one. */
+export async function blueprintOf(
+  fs: FileSystem,
+  spot: Spot,
+  syscall: string,
+  type: number,
+  options: CreateOptions,
+  given: Pick<Creation, 'rdev' | 'target'> & { readonly oid?: ObjectId } = {},
+): Promise<Blueprint> {
+  const { path } = spot;
+  const { uid = effectiveUid(), gid = effectiveGid(), mode = type === S_IFDIR ? 0o777 : 0o666, ignoresDefaultAcl } = options;
+  const { umask = options.mode === undefined ? UMASK_DEFAULT : 0 } = options;
+  const creation: Creation = {
+    mode: type | (type === S_IFLNK ? 0o777 : permissions(mode, syscall, path)),
+    umask: permissions(umask, syscall, path),
+    uid,
+    gid,
+    gids: effectiveUid() === 0 ? undefined : processUser().gids,
+    keepsGroup: options.gid !== undefined,
+    ignoresDefaultAcl,
+    rdev: given.rdev,
+    target: given.target,
+  };
+  checkInodeFields(creation, syscall, path);
+  if (type === S_IFLNK) checkSymlinkTarget(given.target, path);
+  const chunkSize = options.chunkSize === undefined || type !== S_IFREG ? undefined : checkedChunkSize(options.chunkSize, syscall, path);
+  const oid = given.oid ?? (await newOidAt(fs, spot, syscall, type, options.class));
+  return (parent) => {
+    const entry = newEntry(parent, creation, oid, nowNs(), fs.superblock.extension !== undefined);
+    return chunkSize === undefined ? entry : { ...entry, inode: { ...entry.inode, chunkSize } };
+  };
+}
+
 /** Creates an empty file. Like all that create, it throws `NameTaken` when the name is taken, whatever has it. */
 export async function createFile(fs: FileSystem, spot: Spot, options: CreateOptions): Promise<Inode> {
-  const { inode } = await createEntry(
-    fs,
-    spot,
-    'open',
-    { inode: await orTaken(fs, spot, 'open', newFile, options), target: undefined },
-    options,
-  );
+  const { inode } = await createEntry(fs, spot, 'open', await blueprintOf(fs, spot, 'open', S_IFREG, options));
   fs.metrics?.count('CREATE');
   return inode;
 }
@@ -99,45 +120,46 @@ export async function createFolders(
   below: readonly Buffer[],
   options: MkdirOptions,
 ): Promise<[Inode, ...Inode[]]> {
-  const top = await orTaken(fs, spot, 'mkdir', newFolder, options);
-  const nested: { name: Buffer; inode: Inode }[] = [];
-  for (const name of below) nested.push({ name: nameBytes(name, 'mkdir'), inode: await newFolder(fs, spot, options) });
-  let stored: Inode[] = [];
-  const store: Store = async (change, created, inheritance) => {
+  const next = (): Promise<Blueprint> => blueprintOf(fs, spot, 'mkdir', S_IFDIR, options);
+  const top = await next();
+  const nested: { name: Buffer; blueprint: Blueprint }[] = [];
+  for (const name of below) nested.push({ name: nameBytes(name, 'mkdir'), blueprint: await next() });
+  let stored: WholeEntry[] = [];
+  const store: Store = async (change, created) => {
     stored = [];
-    for (const { name, inode: own } of nested) {
+    for (const { name, blueprint } of nested) {
       const parent = stored.at(-1) ?? created;
-      const inode = inheritance.apply(own, parent);
-      await entryWrite(change.tx, change.openFolder(parent.oid), name, { inode, target: undefined, xattrs: [] });
-      stored.push(inode);
+      const entry = blueprint(asParent(parent));
+      await entryWrite(change.tx, change.openFolder(parent.inode.oid), name, entry);
+      stored.push(entry);
     }
   };
-  const { inode } = await createEntry(fs, spot, 'mkdir', { inode: top, target: undefined }, options, below.length > 0 ? store : undefined);
-  const folders: [Inode, ...Inode[]] = [inode, ...stored];
+  const { inode } = await createEntry(fs, spot, 'mkdir', top, below.length > 0 ? store : undefined);
+  const folders: [Inode, ...Inode[]] = [inode, ...stored.map((entry) => entry.inode)];
   for (const _ of folders) fs.metrics?.count('MKDIR');
   return folders;
 }
 
 /** EINVAL for an empty or too long target. */
 export async function createSymlink(fs: FileSystem, spot: Spot, target: PathLike, owner: OwnerOptions = {}): Promise<FoundEntry> {
-  const created = await createEntry(fs, spot, 'symlink', await newSymlink(fs, spot, target, owner), owner);
+  const created = await createEntry(
+    fs,
+    spot,
+    'symlink',
+    await blueprintOf(fs, spot, 'symlink', S_IFLNK, owner, { target: toBytes(target) }),
+  );
   fs.metrics?.count('SYMLINK');
   return created;
 }
 
 /** Creates a FIFO, socket or device file. ENOTSUP without the POSIX extension. */
 export async function createSpecial(fs: FileSystem, spot: Spot, options: SpecialOptions): Promise<FoundEntry> {
-  const { type, mode = MODE_FILE_DEFAULT, rdev = 0 } = options;
+  const { type, rdev } = options;
   fs.requireExtension('mknod', spot.path, 'special files');
   if (!Object.hasOwn(SPECIAL_TYPES, type)) {
     throw new DfsError('EINVAL', 'mknod', spot.path, `unknown type "${type}"; expected one of ${Object.keys(SPECIAL_TYPES).join(', ')}`);
   }
-  const inode = {
-    ...newInode(fs, SPECIAL_TYPES[type] | permissions(mode, 'mknod', spot.path), options),
-    oid: await fs.newDirectoryOid(spot.parent),
-    rdev: type === 'fifo' || type === 'socket' ? 0 : rdev,
-  };
-  const created = await createEntry(fs, spot, 'mknod', { inode, target: undefined }, options);
+  const created = await createEntry(fs, spot, 'mknod', await blueprintOf(fs, spot, 'mknod', SPECIAL_TYPES[type], options, { rdev }));
   fs.metrics?.count('CREATE');
   return created;
 }
@@ -155,10 +177,10 @@ export async function storeFile(
   let inode: Inode;
   let isWhole: boolean;
   try {
-    inode = await orTaken(fs, spot, 'writeFile', newFile, options);
-    isWhole = fitsCommit(fs, inode, content);
-    const store = isWhole && content.length > 0 ? (change: Change): Promise<void> => writeWhole(change, inode, content) : undefined;
-    await createEntry(fs, spot, 'writeFile', { inode, target: undefined }, options, store);
+    const blueprint = await blueprintOf(fs, spot, 'writeFile', S_IFREG, options);
+    isWhole = fitsCommit(fs, { chunkSize: options.chunkSize ?? spot.parent.chunkSize }, content);
+    const store: Store = (change, created) => writeWhole(change, created.inode, content);
+    ({ inode } = await createEntry(fs, spot, 'writeFile', blueprint, isWhole && content.length > 0 ? store : undefined));
   } catch (error) {
     if (options.exclusive || !(error instanceof NameTaken)) throw error;
     return overwrite(fs, spot, content, error.found);
@@ -170,40 +192,30 @@ export async function storeFile(
 
 /** Gives a name to a file's or folder's object that has none. NameTaken as all that create. */
 export async function adoptObject(fs: FileSystem, spot: Spot, oid: ObjectId, options: { readonly chunkSize?: number }): Promise<void> {
-  const type = objectIdType(oid) === OTYPE_FILE ? S_IFREG | 0o600 : S_IFDIR | 0o700;
-  const chunkSize = checkedChunkSize(options.chunkSize ?? 0, 'relink', spot.path);
-  await createEntry(fs, spot, 'relink', { inode: { ...newInode(fs, type, {}), oid, chunkSize }, target: undefined }, {});
+  const [type, mode] = objectIdType(oid) === OTYPE_FILE ? [S_IFREG, 0o600] : [S_IFDIR, 0o700];
+  const attributes = { mode, chunkSize: options.chunkSize ?? 0, ignoresDefaultAcl: true };
+  await createEntry(fs, spot, 'relink', await blueprintOf(fs, spot, 'relink', type, attributes, { oid }));
 }
 
 /** A pool with excluded ranks may have too few targets for a new object of the class. That is no error if the entry exists already. */
-async function orTaken(fs: FileSystem, spot: Spot, syscall: string, make: typeof newFile, options: CreateOptions): Promise<Inode> {
+async function newOidAt(fs: FileSystem, spot: Spot, syscall: string, type: number, className: string | undefined): Promise<ObjectId> {
   try {
-    return await make(fs, spot, options);
+    return await fs.newOid(spot.parent, { isFile: type === S_IFREG, className });
   } catch (error) {
-    const isUnfit = isDaosError(error, 'INVAL') && (!options.class || objectClassParse(options.class) !== undefined);
+    const isUnfit = isDaosError(error, 'INVAL') && (!className || objectClassParse(className) !== undefined);
     const found = isUnfit && !spot.mustBeDirectory && (await findEntry(fs, spot.folder, spot.name));
     throw found ? new NameTaken(syscall, spot.path, found) : error;
   }
 }
 
 /** Adds the content of a new object to the commit that creates its entry. */
-type Store = (change: Change, created: Inode, inheritance: Inheritance) => Promise<void>;
+type Store = (change: Change, created: WholeEntry) => Promise<void>;
 
 /** One round trip: the first try takes the name for free. Returns the entry as it was stored. */
-async function createEntry(
-  fs: FileSystem,
-  spot: Spot,
-  syscall: string,
-  entry: FoundEntry,
-  owner: OwnerOptions,
-  store?: Store,
-): Promise<FoundEntry> {
-  checkInodeFields(entry.inode, syscall, spot.path);
-  if (spot.mustBeDirectory && !isDirectory(entry.inode)) return refuseSlash(fs, spot, syscall, entry.inode);
-  const inheritance = new Inheritance(spot, owner.gid === undefined);
-  const inherited = (): FoundEntry => ({ inode: inheritance.apply(entry.inode), target: entry.target });
+async function createEntry(fs: FileSystem, spot: Spot, syscall: string, blueprint: Blueprint, store?: Store): Promise<FoundEntry> {
   // Taken together: a concurrent create may refresh the parent's attributes at any await.
-  const [links, assumed] = [inheritance.links, inherited()];
+  const [links, assumed] = [linksOfCreate(spot), blueprint(parentAt(spot))];
+  if (spot.mustBeDirectory && !isDirectory(assumed.inode)) return refuseSlash(fs, spot, syscall, assumed.inode);
   const leases = store ? undefined : leasesOf(links);
   let seemsFree = true;
   try {
@@ -222,9 +234,10 @@ async function createEntry(
       const found = await findEntry(fs, spot.folder, spot.name, change.tx);
       if (found) throw new NameTaken(syscall, spot.path, found);
     }
-    const created = change.mayGuess ? assumed : await inheritance.refresh(change.tx).then(inherited);
-    await entryWrite(change.tx, spot.folder, spot.name, { xattrs: [], ...created });
-    await store?.(change, created.inode, inheritance);
+    if (!change.mayGuess) await refreshParent(spot, change.tx);
+    const created = change.mayGuess ? assumed : blueprint(parentAt(spot));
+    await entryWrite(change.tx, spot.folder, spot.name, created);
+    await store?.(change, created);
     return created;
   });
 }
@@ -237,7 +250,7 @@ function refuseSlash(fs: FileSystem, spot: Spot, syscall: string, inode: Inode):
   });
 }
 
-export function fitsCommit(fs: FileSystem, inode: Inode, content: Uint8Array): boolean {
+export function fitsCommit(fs: FileSystem, inode: Pick<Inode, 'chunkSize'>, content: Uint8Array): boolean {
   return content.length <= Math.min(WHOLE_BYTES_MAX, WHOLE_CHUNKS_MAX * fs.chunkSizeOf(inode));
 }
 
@@ -256,7 +269,7 @@ async function fill(fs: FileSystem, spot: Spot, inode: Inode, content: Uint8Arra
       [...spot.links, file.link],
       async (change) => {
         await entryRemove(change.tx, spot.folder, spot.name);
-        await change.dropObject(inode);
+        await freeObject(fs, change.tx, inode, 'any');
       },
       { timeoutMs: TIDY_UP_MS },
     ).catch(() => undefined);
@@ -273,7 +286,7 @@ async function overwrite(fs: FileSystem, spot: Spot, content: Uint8Array, found:
   try {
     if (fitsCommit(fs, inode, content)) {
       await changeNames(fs, [...spot.links, file.link], async (change) => {
-        await change.dropObject(inode);
+        await freeObject(fs, change.tx, inode, 'any');
         // a punch alone would tell those who have it open that it was removed
         if (content.length === 0) await change.openFile(inode).punch({ idx: 0n, nr: 1n }, { tx: change.tx });
         else await writeWhole(change, inode, content);
@@ -286,49 +299,6 @@ async function overwrite(fs: FileSystem, spot: Spot, content: Uint8Array, found:
   } finally {
     await file.close();
   }
-}
-
-export async function newFile(fs: FileSystem, { parent, path }: Spot, options: CreateOptions): Promise<Inode> {
-  return {
-    ...newInode(fs, S_IFREG | permissions(options.mode ?? MODE_FILE_DEFAULT, 'open', path), options),
-    oid: await fs.newFileOid(parent, options.class),
-    chunkSize: checkedChunkSize(options.chunkSize ?? parent.chunkSize, 'open', path),
-  };
-}
-
-export async function newFolder(fs: FileSystem, { parent, path }: Spot, options: MkdirOptions): Promise<Inode> {
-  return {
-    ...newInode(fs, S_IFDIR | permissions(options.mode ?? MODE_DIRECTORY_DEFAULT, 'mkdir', path), options),
-    oid: await fs.newDirectoryOid(parent, options.class),
-    chunkSize: parent.chunkSize,
-    objectClass: parent.objectClass,
-  };
-}
-
-export async function newSymlink(fs: FileSystem, spot: Spot, target: PathLike, owner: OwnerOptions): Promise<FoundEntry> {
-  const bytes = toBytes(target);
-  if (bytes.length === 0 || bytes.length > SYMLINK_TARGET_BYTES_MAX || bytes.includes(0)) {
-    throw new DfsError('EINVAL', 'symlink', spot.path, `the target must have 1 to ${SYMLINK_TARGET_BYTES_MAX} bytes and no NUL`);
-  }
-  const inode = { ...newInode(fs, MODE_SYMLINK, owner), oid: await fs.newDirectoryOid(spot.parent), valueLength: bytes.length };
-  return { inode, target: bytes };
-}
-
-export function newInode({ superblock }: FileSystem, mode: number, { uid = effectiveUid(), gid = effectiveGid() }: OwnerOptions): Inode {
-  const now = nowNs();
-  return {
-    mode,
-    oid: { hi: 0n, lo: 0n },
-    mtimeNs: now,
-    ctimeNs: now,
-    chunkSize: 0,
-    objectClass: 0,
-    uid,
-    gid,
-    valueLength: 0,
-    objectHlc: 0n,
-    ...(superblock.extension && { atimeNs: now }),
-  };
 }
 
 export function permissions(mode: number, syscall: string, path: string): number {

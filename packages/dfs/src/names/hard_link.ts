@@ -4,11 +4,8 @@ import { entryChange, entryFetch, entryFetchWhole, entryRemove, entryWrite } fro
 import { DfsError } from '../error.js';
 import { nowNs, type FileSystem } from '../file_system.js';
 import { isDirectory, type Inode } from '../layout.js';
-import { isReference, leadsTo, referenceInode, sharedIdOf, sharedName } from './shared_inodes.js';
+import { LINKS_MAX, isReference, leadsTo, referenceTo, sharedIdOf, sharedName } from './shared_inodes.js';
 import { changeNames, type Change, type Spot } from './change.js';
-
-/** Names that one file can have. */
-const LINKS_MAX = 0xffff_ffff;
 
 /**
  * Gives a file another name, in one commit; both are equal from then on. With the second name the inode moves to where names share it, and
@@ -31,15 +28,14 @@ export async function linkEntry(fs: FileSystem, from: Spot, to: Spot, meant?: Ob
       const linkCount = (inode.linkCount ?? 1) + 1;
       if (linkCount > LINKS_MAX) throw new DfsError('EMLINK', 'link', from.path);
       await entryChange(tx, fs.shared, sharedName(id), { linkCount, ctimeNs: nowNs() });
-      await writeReference(change, to, id);
+      await entryWrite(tx, to.folder, to.name, referenceTo(id));
       return;
     }
     const id = sharedIdOf(found.inode.oid);
     await entryWrite(tx, fs.shared, sharedName(id), { ...found, inode: { ...found.inode, linkCount: 2, ctimeNs: nowNs() } });
     await entryRemove(tx, from.folder, from.name);
     change.alters(from);
-    await writeReference(change, from, id);
-    await writeReference(change, to, id);
+    for (const { folder, name } of [from, to]) await entryWrite(tx, folder, name, referenceTo(id));
   });
   fs.metrics?.count('CREATE');
 }
@@ -51,9 +47,7 @@ export async function linkEntry(fs: FileSystem, from: Spot, to: Spot, meant?: Ob
 export async function dropNamed(change: Change, fs: FileSystem, entries: readonly Inode[]): Promise<void> {
   const references = new Map<string, { readonly id: ObjectId; count: number }>();
   // several lie on most targets, which are not worth asking then
-  const drop = async (inode: Inode): Promise<void> => {
-    if (!change.keepsOpen(inode)) await (entries.length === 1 ? change.dropUnnamed(inode) : change.dropObject(inode));
-  };
+  const drop = (inode: Inode): Promise<void> => change.unlink(inode, entries.length === 1 ? 'likely' : 'any');
   for (const inode of entries) {
     if (!isReference(inode)) {
       await drop(inode);
@@ -80,8 +74,4 @@ export async function sharedInode(change: Change, id: ObjectId): Promise<Inode> 
   const inode = await entryFetch(change.fs.shared, sharedName(id), change.tx);
   if (!inode) throw new DfsError('EIO', 'link', '/', 'the inode of a hard link is missing');
   return inode;
-}
-
-async function writeReference({ tx }: Change, { folder, name }: Spot, oid: ObjectId): Promise<void> {
-  await entryWrite(tx, folder, name, { inode: referenceInode(oid), target: undefined, xattrs: [] });
 }

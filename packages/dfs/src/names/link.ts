@@ -1,8 +1,9 @@
 import type { DaosObject, Lease, Transaction, Tx } from '@daos/client';
 import { objectIdEquals, type ObjectId } from '@daos/common';
 
-import { entryExpect, entryFetchOid, entryGroupLease, entryLease, type ModeAndGroup } from '../entry.js';
+import { entryExpect, entryFetchOid, entryLease, entryParentLease } from '../entry.js';
 import { DfsError } from '../error.js';
+import type { Parent } from '../rules/new_entry.js';
 
 /**
  * A name that leads from a folder to an object. A folder is there as long as its link holds: nothing but its removal, replacement
@@ -25,24 +26,23 @@ export class FolderLink implements Link {
     readonly folder: DaosObject,
     readonly name: Buffer,
     readonly oid: ObjectId,
-    private seen: ModeAndGroup,
+    private seen: Parent,
   ) {}
 
-  /** The directory's mode and group as they were last read. */
-  get group(): ModeAndGroup {
+  /** What the directory passes on, as it was last read. Until then it is assumed to have no default ACL. */
+  get passesOn(): Parent {
     return this.seen;
   }
 
-  /** The same link; a commit that relies on it also fails unless the directory still has `group`. */
-  get withGroup(): Link {
+  /** The same link; a commit that relies on it also fails unless the directory still `passesOn` the same. */
+  get asParent(): Link {
     const { folder, name, oid } = this;
-    return (this.strict ??= { folder, name, oid, lease: entryGroupLease(folder, name, oid, this.seen) });
+    return (this.strict ??= { folder, name, oid, lease: entryParentLease(folder, name, oid, this.seen) });
   }
 
-  observe(current: ModeAndGroup): void {
-    if (current.mode === this.seen.mode && current.gid === this.seen.gid) return;
-    this.seen = current;
-    this.strict = undefined;
+  observe(current: Parent): void {
+    const shown = ({ inode, defaultAcl }: Parent): string => `${inode.mode} ${inode.gid} ${defaultAcl?.toString('hex')}`;
+    if (shown(current) !== shown(this.seen)) [this.seen, this.strict] = [current, undefined];
   }
 
   get lease(): Lease {

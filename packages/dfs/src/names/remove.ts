@@ -39,6 +39,7 @@ export interface RemoveOptions {
 
 /** Removes an entry with its object in one commit; returns what it was. ENOTEMPTY for a folder that holds something, unless `force`. */
 export async function removeEntry(fs: FileSystem, spot: Spot, options: RemoveOptions): Promise<Inode> {
+  if (options.shelter) await takeShelter(fs, spot, options.shelter);
   for (let rounds = 1; ; rounds++) {
     try {
       return await removeAtOnce(fs, spot, options);
@@ -56,30 +57,27 @@ export async function requireEmpty(change: Change, spot: Spot, inode: Inode): Pr
   for await (const _ of change.openFolder(inode.oid).dkeys(change.tx)) throw new DfsError('ENOTEMPTY', 'remove', spot.path);
 }
 
-async function removeAtOnce(fs: FileSystem, spot: Spot, { force, isFolder, lastSeen, shelter }: RemoveOptions): Promise<Inode> {
+async function removeAtOnce(fs: FileSystem, spot: Spot, { force, isFolder, lastSeen }: RemoveOptions): Promise<Inode> {
   const isRecursive = force === true;
   let removed: readonly Inode[] = [];
-  let isSheltered = false;
   const trees = new TreeReader();
   const inode = await changeNameAt(fs, spot, async (change) => {
-    const guess = change.mayGuess && !isFolder && !shelter && lastSeen && isFile(lastSeen) ? lastSeen : undefined;
+    const guess = change.mayGuess && !isFolder && lastSeen && isFile(lastSeen) ? lastSeen : undefined;
     if (guess) entryExpect(change.tx, spot.folder, spot.name, guess.oid);
     const found = guess ?? (await entryFetch(spot.folder, spot.name, change.tx));
     if (!found) throw new DfsError('ENOENT', 'remove', spot.path);
     if (spot.mustBeDirectory && !isDirectory(found)) throw new DfsError('ENOTDIR', 'remove', spot.path);
     if (isFolder !== undefined && isFolder !== isDirectory(found)) throw new DfsError(isFolder ? 'ENOTDIR' : 'EISDIR', 'remove', spot.path);
     if (isDirectory(found) && !isRecursive) await requireEmpty(change, spot, found);
-    isSheltered = shelter !== undefined && (await takeShelter(change, spot, found, shelter));
     await entryRemove(change.tx, spot.folder, spot.name);
     try {
       removed = isDirectory(found) && isRecursive ? await trees.read(change, found) : [found];
-      if (!isSheltered) await dropNamed(change, fs, removed);
+      await dropNamed(change, fs, removed);
     } catch (error) {
       throw isRecursive && isDaosError(error, 'OVERFLOW') ? new TooMuchAtOnce(found) : error;
     }
     return found;
   });
-  if (isSheltered) shelter?.onUsed();
   for (const _ of removed) fs.metrics?.count('UNLINK');
   return inode;
 }

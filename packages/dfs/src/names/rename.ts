@@ -22,9 +22,8 @@ export interface RenameOptions {
  * EINVAL for a folder below itself, EISDIR / ENOTDIR for a mixed replacement, ENOTEMPTY for a folder with entries.
  */
 export async function renameEntry(fs: FileSystem, from: Spot, to: Spot, { noReplace, shelter }: RenameOptions): Promise<Inode> {
-  let isSheltered = false;
+  if (shelter && !noReplace && !isSameName(from, to) && (await entryFetch(from.folder, from.name))) await takeShelter(fs, to, shelter);
   const renamed = await changeNames(fs, [...from.links, ...to.links], async (change) => {
-    isSheltered = false;
     const [moved, existing] = await Promise.all([
       entryFetchWhole(from.folder, from.name, change.tx),
       entryFetch(to.folder, to.name, change.tx),
@@ -41,14 +40,13 @@ export async function renameEntry(fs: FileSystem, from: Spot, to: Spot, { noRepl
         const isAncestor = from.ancestry().some(({ oid }) => objectIdEquals(oid, existing.oid));
         throw new DfsError('EISDIR', 'rename', to.path, '', { linuxCode: isAncestor ? 'ENOTEMPTY' : 'EISDIR' });
       }
-      isSheltered = await replace(change, to, existing, moved.inode, shelter);
+      await replace(change, to, existing, moved.inode);
     }
     await entryRemove(change.tx, from.folder, from.name);
     await entryWrite(change.tx, to.folder, to.name, await changedNow(change, moved));
     for (const spot of [from, to]) change.alters(spot);
     return moved.inode;
   });
-  if (isSheltered) shelter?.onUsed();
   fs.openInodes.moved(renamed.oid, to);
   fs.metrics?.count('RENAME');
   return renamed;
@@ -78,16 +76,13 @@ export async function exchangeEntries(fs: FileSystem, a: Spot, b: Spot): Promise
   return inodes;
 }
 
-/** True when what had the name goes to its shelter. */
-async function replace(change: Change, spot: Spot, existing: Inode, moved: Inode, shelter: Shelter | undefined): Promise<boolean> {
+async function replace(change: Change, spot: Spot, existing: Inode, moved: Inode): Promise<void> {
   // Two names have one object when a rename was interrupted that was not yet one commit.
   const isSameObject = objectIdEquals(existing.oid, moved.oid);
   if (!isDirectory(existing) && isDirectory(moved)) throw new DfsError('ENOTDIR', 'rename', spot.path);
   if (isDirectory(existing) && !isSameObject) await requireEmpty(change, spot, existing);
-  const isSheltered = !isSameObject && shelter !== undefined && (await takeShelter(change, spot, existing, shelter));
   await entryRemove(change.tx, spot.folder, spot.name);
-  if (!isSameObject && !isSheltered) await dropNamed(change, change.fs, [existing]);
-  return isSheltered;
+  if (!isSameObject) await dropNamed(change, change.fs, [existing]);
 }
 
 /** EINVAL when a folder would come to stand below itself: it could not be reached any more. Until the commit nobody makes it so. */

@@ -1,7 +1,7 @@
 import type { DaosObject, Tx } from '@daos/client';
 import { DaosError, objectIdEquals, type ObjectId } from '@daos/common';
 
-import { entryFetchWithTarget, type FoundEntry } from '../entry.js';
+import { NO_XATTRS, entryFetchWithTarget, type FoundEntry, type WholeEntry } from '../entry.js';
 import type { EntryPlace } from '../handles/handle.js';
 import { S_IFMT, S_IFSHARED, encodeOid, type Inode } from '../layout.js';
 
@@ -10,6 +10,8 @@ import { S_IFMT, S_IFSHARED, encodeOid, type Inode } from '../layout.js';
  * its names holds an id that leads there. So a name that goes takes nothing along, and what changes is seen under all names.
  */
 
+/** Hard links that one file can have. */
+export const LINKS_MAX = 0xffff_ffff;
 /** In place of the type of an object id: no object has it. */
 const SHARED_TYPE = 0xfen;
 const TYPE_SHIFT = 56n;
@@ -27,21 +29,11 @@ export function sharedName(id: ObjectId): Buffer {
   return Buffer.from(NAME_PREFIX + encodeOid(id).toString('hex'));
 }
 
-/** The record of an entry that leads to the shared inode with this ID. */
-export function referenceInode(id: ObjectId): Inode {
+/** An entry that leads to the shared inode with this ID. */
+export function referenceTo(oid: ObjectId): WholeEntry {
   const now = BigInt(Date.now()) * 1_000_000n;
-  return {
-    mode: S_IFSHARED,
-    oid: id,
-    mtimeNs: now,
-    ctimeNs: now,
-    chunkSize: 0,
-    objectClass: 0,
-    uid: 0,
-    gid: 0,
-    valueLength: 0,
-    objectHlc: 0n,
-  };
+  const inode = { mode: S_IFSHARED, oid, mtimeNs: now, ctimeNs: now, chunkSize: 0, objectClass: 0, uid: 0, gid: 0, valueLength: 0 };
+  return { inode: { ...inode, objectHlc: 0n }, target: undefined, xattrs: NO_XATTRS };
 }
 
 /** True for an entry that only leads to a shared inode. */

@@ -1,19 +1,13 @@
-import { constants } from 'node:fs';
-
 import type { Dfs } from '../dfs.js';
-import { effectiveUid } from '../file_system.js';
 import type { AttributeChange } from '../handles/handle.js';
 import { S_ISGID, S_ISUID, S_ISVTX, isDirectory, type Inode } from '../layout.js';
 import type { PathLike } from '../name.js';
-import { isMemberOf } from '../names/inheritance.js';
 import { ENTRY, TARGET } from '../path_walk.js';
 import { timeArgument } from './arguments.js';
-import { failure } from './errors.js';
 import { absolute } from './paths.js';
 import type { InodeStat } from './stats.js';
 
 const S_IXGRP = 0o010;
-const EXECUTE_BITS = 0o111;
 
 /** A change of attributes, which may depend on the current ones. */
 export type Edit = (current: Inode) => Pick<AttributeChange, 'mode' | 'uid' | 'gid' | 'atimeNs' | 'mtimeNs'>;
@@ -59,12 +53,6 @@ export async function inodeAt(dfs: Dfs, path: PathLike, follow: boolean): Promis
   return (await dfs.entries.find(absolute(path), 'stat', follow ? TARGET : ENTRY)).found.inode;
 }
 
-/** `access(2)`: root may do anything but execute a file that has no execute bit. */
-export async function checkAccess(dfs: Dfs, path: PathLike, wanted: number): Promise<void> {
-  const inode = await inodeAt(dfs, path, true);
-  if (wanted & constants.W_OK) dfs.fs.requireWritable('access', '');
-  const { mode, uid, gid } = inode;
-  const forRoot = constants.R_OK | constants.W_OK | (isDirectory(inode) || mode & EXECUTE_BITS ? constants.X_OK : 0);
-  const granted = effectiveUid() === 0 ? forRoot : mode >> (uid === effectiveUid() ? 6 : isMemberOf(gid) ? 3 : 0);
-  if ((granted & wanted) !== wanted) throw failure('EACCES');
+export function checkAccess(dfs: Dfs, path: PathLike, wanted: number): Promise<void> {
+  return dfs.entries.read(absolute(path), 'access', TARGET, (handle, tx) => handle.checkAccess(wanted, tx));
 }

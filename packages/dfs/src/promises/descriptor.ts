@@ -9,6 +9,7 @@ import { isDirectory, type Inode } from '../layout.js';
 import type { PathLike } from '../name.js';
 import type { OpenInode } from '../open_inodes.js';
 import { ENTRY, TARGET } from '../path_walk.js';
+import { processUmask } from '../process_user.js';
 import { prepareEdit, type Edit } from './attributes.js';
 import { failure } from './errors.js';
 import { absolute } from './paths.js';
@@ -36,6 +37,7 @@ export class Descriptor {
   /** The last call that uses `offset`. They run in order, so that concurrent writes do not overwrite each other. */
   private turn: Promise<unknown> = Promise.resolve();
   private readonly shared: OpenInode;
+  private readonly release: () => Promise<void>;
 
   private constructor(
     readonly dfs: Dfs,
@@ -43,9 +45,10 @@ export class Descriptor {
     private readonly flags: number,
   ) {
     this.shared = dfs.fs.openInodes.acquire(handle.place, handle.inode);
+    this.release = dfs.fs.orphans.hold(handle.oid);
   }
 
-  /** `open(2)`. `mode` is that of a new file, with the umask applied. */
+  /** `open(2)`. `mode` is that of a new file. */
   static async open(dfs: Dfs, path: PathLike, flags: number, mode = 0): Promise<Descriptor> {
     const has = (bits: number): boolean => (flags & bits) === bits;
     if (flags & ~SUPPORTED) throw failure('ENOTSUP', `the open flags 0o${((flags & ~SUPPORTED) >>> 0).toString(8)} are not supported`);
@@ -53,7 +56,8 @@ export class Descriptor {
     const writes = (flags & (O_ACCMODE | O_TRUNC)) !== 0;
     const options = { access: writes ? 'rw' : 'r', truncate: has(O_TRUNC), follow: !has(O_NOFOLLOW) } as const;
     if (has(O_CREAT)) {
-      return new Descriptor(dfs, await dfs.open(absolute(path), { ...options, create: true, exclusive: has(O_EXCL), mode }), flags);
+      const creation = { create: true, exclusive: has(O_EXCL), mode, umask: processUmask() };
+      return new Descriptor(dfs, await dfs.open(absolute(path), { ...options, ...creation }), flags);
     }
     const { folder, name, found } = await dfs.entries.find(absolute(path), 'open', options.follow ? TARGET : ENTRY);
     if (name && !isDirectory(found.inode)) {
@@ -126,7 +130,8 @@ export class Descriptor {
 
   async close(): Promise<void> {
     await this.handle.close();
-    await this.dfs.fs.openInodes.release(this.shared);
+    this.dfs.fs.openInodes.release(this.shared);
+    await this.release();
   }
 
   [Symbol.asyncDispose](): Promise<void> {

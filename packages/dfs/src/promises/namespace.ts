@@ -6,11 +6,11 @@ import { isDfsError } from '../error.js';
 import { SYMLINK_TARGET_BYTES_MAX, S_ISVTX, isDirectory } from '../layout.js';
 import { endsWithSlash, toBytes, type PathLike } from '../name.js';
 import { ENTRY } from '../path_walk.js';
+import { processUmask } from '../process_user.js';
 import { INT32_MAX, UINT32_MAX, booleanArgument, integerArgument, objectArgument } from './arguments.js';
 import { inodeAt } from './attributes.js';
 import { failure, ruleError, systemCall, unless } from './errors.js';
 import { absolute, basename, beforeLastSlash, dirname } from './paths.js';
-import { underUmask } from './umask.js';
 
 /** The calls that create and remove entries, where Node and Linux differ from `Dfs`. */
 
@@ -44,7 +44,7 @@ export function removeOptions(given: unknown): RemoveOptions {
 export function makeDirectory(dfs: Dfs, path: PathLike, mode: number): Promise<void> {
   return systemCall({ syscall: 'mkdir', path }, async () => {
     if (mode & S_ISVTX && dfs.writable) await dfs.fs.enableExtension();
-    await dfs.mkdir(absolute(path), { mode: underUmask(mode & 0o1777) });
+    await dfs.mkdir(absolute(path), { mode: mode & 0o1777, umask: processUmask() });
   });
 }
 

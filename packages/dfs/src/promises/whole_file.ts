@@ -2,13 +2,14 @@ import { constants } from 'node:fs';
 
 import type { Dfs } from '../dfs.js';
 import { isDfsError } from '../error.js';
+import type { OpenOptions } from '../handles/directory.js';
 import type { PathLike } from '../name.js';
+import { processUmask } from '../process_user.js';
 import { INT32_MAX, booleanArgument, dataArgument, modeArgument, type EncodedOptions, type Encoding } from './arguments.js';
 import { Descriptor } from './descriptor.js';
 import { checkAborted, codedError, invalidValue, systemCall, unless } from './errors.js';
 import { OVERWRITE, flagsArgument } from './open_flags.js';
 import { absolute } from './paths.js';
-import { underUmask } from './umask.js';
 
 /** `readFile`, `writeFile` and `appendFile`, by path and on a descriptor. */
 
@@ -21,7 +22,7 @@ export type Content = Uint8Array | Iterable<unknown> | AsyncIterable<unknown>;
 
 export function openPath(dfs: Dfs, path: PathLike, flags: number, givenMode?: unknown): Promise<Descriptor> {
   const mode = modeArgument(givenMode ?? MODE_DEFAULT);
-  return systemCall({ syscall: 'open', path }, () => Descriptor.open(dfs, path, flags, flags & constants.O_CREAT ? underUmask(mode) : 0));
+  return systemCall({ syscall: 'open', path }, () => Descriptor.open(dfs, path, flags, mode));
 }
 
 export function checkReadOptions(options: EncodedOptions): void {
@@ -67,7 +68,7 @@ export function contentArgument(data: unknown, { encoding, flush, signal }: Enco
 export async function writePath(dfs: Dfs, path: PathLike, content: Content, options: EncodedOptions, flag: 'w' | 'a'): Promise<void> {
   const flags = flagsArgument(options.flag ? options.flag : flag);
   if ((flags & ~constants.O_EXCL) === OVERWRITE && ArrayBuffer.isView(content) && content.length <= WRITE_BYTES_MAX) {
-    const creation = { exclusive: flags !== OVERWRITE, mode: underUmask(modeArgument(options.mode ?? MODE_DEFAULT)) };
+    const creation = { exclusive: flags !== OVERWRITE, mode: modeArgument(options.mode ?? MODE_DEFAULT), umask: processUmask() };
     if (await systemCall({ syscall: 'open', path }, () => storeAtOnce(dfs, path, content, creation))) return;
   }
   await using file = await openPath(dfs, path, flags, options.mode);
@@ -75,7 +76,7 @@ export async function writePath(dfs: Dfs, path: PathLike, content: Content, opti
 }
 
 /** One round trip for a small file. False, with nothing changed, when the path names a symlink or a directory. */
-async function storeAtOnce(dfs: Dfs, path: PathLike, bytes: Uint8Array, creation: { exclusive: boolean; mode: number }): Promise<boolean> {
+async function storeAtOnce(dfs: Dfs, path: PathLike, bytes: Uint8Array, creation: OpenOptions): Promise<boolean> {
   try {
     await dfs.writeFile(absolute(path), bytes, creation);
     return true;

@@ -3,6 +3,7 @@ import { LeaseLevel } from '@daos/client';
 import { DfsError, errorOfCall } from '../error.js';
 import { InodeCache } from './cache/inode_cache.js';
 import { KernelCoherence } from './cache/kernel_coherence.js';
+import { KernelPages } from './cache/kernel_pages.js';
 import { Loader } from './cache/loader.js';
 import { Node, type Holder } from './cache/node.js';
 import { Change } from './journal/change.js';
@@ -23,17 +24,15 @@ export class Context {
   readonly store: VfsStore;
   readonly cache: InodeCache;
   readonly loader: Loader;
-  readonly kernel: KernelCoherence;
-  readonly journal: Journal;
-  readonly streams: Streams;
+  readonly kernel = new KernelCoherence(this);
+  readonly pages = new KernelPages(this);
+  readonly journal = new Journal(this);
+  readonly streams = new Streams(this);
 
   constructor(readonly options: VfsOptions) {
     this.store = options.store;
     this.cache = new InodeCache(options, (subject, level, isLost) => this.recalled(subject, level, isLost));
     this.loader = new Loader(this.cache, this.store, options.isImmutable ?? false);
-    this.kernel = new KernelCoherence(options, this.cache);
-    this.journal = new Journal(this);
-    this.streams = new Streams(this);
   }
 
   /** Runs a function of the view until it lacks nothing. `startedAt`: what was read after this tick is recent enough. */
@@ -48,12 +47,12 @@ export class Context {
   }
 
   /**
-   * Makes a change. Under exclusive leases it goes into the cache and the journal, and is committed by the time that `change.isDurable`
-   * demands. Without them it is committed at once, on the condition that what it has read is unchanged, and planned again otherwise.
+   * Makes a change. Under exclusive leases and with granted space it goes into the cache and the journal, and is committed by the time
+   * that `change.isDurable` demands. Otherwise it is committed at once, on the condition that what it has read is unchanged, and planned again otherwise.
    */
   change<T>(syscall: string, plan: Plan<T>): Maybe<T> {
     const { journal } = this;
-    let hasFlushed = this.options.durability !== 'async';
+    let hasFlushed = false;
     return this.read(syscall, (view) => {
       const change = new Change(this, view);
       const finish = plan(view, change);
@@ -62,11 +61,9 @@ export class Context {
         return finish();
       }
       const isLeased = change.isLeased;
-      if (!isLeased && !hasFlushed) {
-        hasFlushed = true;
-        waitFor(journal.flushAll());
-      }
-      const wait = journal.obstacleTo(change, isLeased);
+      const preceding = isLeased || hasFlushed ? undefined : journal.preceding();
+      hasFlushed ||= !isLeased;
+      const wait = preceding ?? journal.obstacleTo(change, isLeased);
       if (wait) waitFor(wait);
       const batch = journal.apply(change, isLeased);
       if (isLeased && !change.isDurable) return finish();
@@ -78,6 +75,17 @@ export class Context {
   fence(node: Node): Promise<void> | undefined {
     if (node.isFenced) throw new DfsError('EIO', 'lock', node.path, "this client's session has expired; close the file and open it again");
     return this.options.confirmLocks?.(node.oid)?.then(() => this.fence(node));
+  }
+
+  /** Before buffered data is sent: finds out whether its locks or its lease were lost during a pause. */
+  async confirm(node: Node): Promise<void> {
+    const { leases } = this.cache;
+    await this.fence(node);
+    if (node.lease && !leases.holds(node.lease, LeaseLevel.EXCLUSIVE)) await leases.renew(node.lease, LeaseLevel.EXCLUSIVE);
+  }
+
+  pause(ms: number): Promise<void> {
+    return new Promise((resolve) => this.options.clock.setTimer(ms, resolve));
   }
 
   private async retry<T>(view: View, read: (view: View) => Maybe<T>, first: () => Promise<T>): Promise<T> {
@@ -104,8 +112,8 @@ export class Context {
     const node = subject instanceof Node ? subject : undefined;
     const waits = [
       this.journal.recalled(subject, isLost),
-      this.streams.settled(node, true),
-      level === LeaseLevel.NONE ? this.kernel.leaseEnded(subject) : undefined,
+      node && this.streams.recalled(node, isLost),
+      ...(level === LeaseLevel.NONE ? [this.kernel.leaseEnded(subject), node && this.pages.revoke(node)] : []),
     ].filter((wait) => wait !== undefined);
     return waits.length === 0 ? undefined : Promise.all(waits).then(() => undefined);
   }

@@ -2,15 +2,16 @@ import type { ObjectId } from '@daos/common';
 import { getLogger, systemClock } from '@daos/gurt';
 
 import type { Dfs } from '../dfs.js';
-import type { FileLocks } from '../locks/file_locks.js';
+import { FileLocks } from '../locks/file_locks.js';
 import { ContainerStore } from './store/container_store.js';
-import { Orphans } from './store/orphans.js';
 import type { VfsOptions } from './types.js';
 import { Vfs } from './vfs.js';
 
 const log = getLogger('dfs');
 
 export interface VfsMountOptions extends Pick<VfsOptions, 'kernel' | 'durability' | 'usesLeases' | 'times' | 'nodesMax'> {
+  /** By default losses are logged. */
+  readonly onLoss?: VfsOptions['onLoss'];
   /** Hears of a file whose locks other clients may have held since this one did. */
   readonly onLocksShared?: (oid: ObjectId) => void;
 }
@@ -20,7 +21,7 @@ export interface MountedVfs {
   readonly vfs: Vfs;
   /** Undefined when nothing can be written. */
   readonly locks: FileLocks | undefined;
-  /** Stores what is buffered and ends the session; the `Dfs` stays mounted. Returns false if buffered changes were lost. */
+  /** Stores what is buffered and releases the locks; the `Dfs` stays mounted. Returns false if buffered changes were lost. */
   close(): Promise<boolean>;
 }
 
@@ -28,23 +29,22 @@ export interface MountedVfs {
 export function vfsMount(dfs: Dfs, { onLocksShared, ...options }: VfsMountOptions): MountedVfs {
   const { fs } = dfs;
   if (fs.writable) fs.requireExtension('mount', '/', 'the inodes of a Vfs');
-  const locks = fs.writable ? dfs.fileLocks((oids) => vfs.sessionLost(oids), onLocksShared) : undefined;
-  const orphans = locks && new Orphans(fs, locks);
+  const lost = (oids: readonly ObjectId[]): void => vfs.sessionLost(oids);
+  const locks = fs.writable ? new FileLocks(fs.container, fs.shared, lost, onLocksShared, systemClock, fs.session) : undefined;
   const vfs: Vfs = new Vfs({
+    onLoss: ({ error }) => log.error(`a buffered change was discarded: ${error}`),
     ...options,
-    store: new ContainerStore(fs, dfs.root.inode, orphans),
+    store: new ContainerStore(fs, dfs.root.inode),
     clock: systemClock,
     isImmutable: fs.isSnapshot,
-    confirmLocks: (oid) => locks?.confirm(oid) ?? orphans?.confirm(oid),
-    onLoss: (message) => log.error(message),
+    confirmLocks: (oid) => locks?.confirm(oid) ?? fs.orphans.confirm(oid),
     metrics: fs.metrics,
   });
-  orphans?.start();
+  if (fs.writable) fs.orphans.start();
   return {
     vfs,
     locks,
     async close() {
-      orphans?.stop();
       const isStored = await vfs.close();
       await locks?.close().catch((error: unknown) => log.warn(`releasing file locks: ${String(error)}`));
       return isStored;

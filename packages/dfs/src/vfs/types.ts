@@ -6,6 +6,8 @@ import type { Clock } from '@daos/gurt';
 import type { DfsStat } from '../stat.js';
 import type { VfsStore } from './store/store.js';
 
+export type { Creation } from '../rules/new_entry.js';
+
 /** Calls that the cache can answer return their result directly: a promise would cost more than the call. */
 export type Maybe<T> = T | Promise<T>;
 
@@ -32,14 +34,15 @@ export interface CacheTimes {
   readonly absentMs: number;
   /** Pages may outlive the file's last close. */
   readonly keepsData: boolean;
-  /** Entries may be cached without a lease too, although nothing invalidates them then. */
+  /** Names and attributes may be cached without a lease too, although nothing invalidates them then. */
   readonly trustsNames: boolean;
 }
 
 /** The caller's cache. No call may wait for the caller's locks forever, and none may reject. */
 export interface KernelCache {
   expireName(parent: NodeId, name: Buffer): Promise<void>;
-  invalidateAttributes(node: NodeId): Promise<void>;
+  /** Resolves with false if the caller does not know the inode. */
+  invalidateAttributes(node: NodeId): Promise<unknown>;
   /** Also the attributes. Without a length, all pages from the offset on. */
   invalidatePages(node: NodeId, offset?: bigint, length?: number): Promise<void>;
   /** Asks for the references to these inodes back, unless they are in use. */
@@ -53,6 +56,13 @@ export interface Reference {
   readonly parent: NodeId;
   readonly name: Buffer;
   readonly isDirectory: boolean;
+}
+
+/** A change that could not be stored after its call had returned. */
+export interface Loss {
+  readonly path: string;
+  readonly call: string;
+  readonly error: string;
 }
 
 export interface VfsOptions {
@@ -69,8 +79,7 @@ export interface VfsOptions {
   readonly nodesMax?: number;
   /** Resolves when it is known whether this client still has its locks of a file; undefined when it is known now. */
   readonly confirmLocks?: (oid: ObjectId) => Promise<void> | undefined;
-  /** Hears of buffered changes that could not be stored. */
-  readonly onLoss: (message: string) => void;
+  readonly onLoss: (loss: Loss) => void;
   readonly metrics?: FileMetrics | undefined;
 }
 
@@ -95,18 +104,6 @@ export interface Absent {
   readonly nameMs: number;
 }
 
-/** The mode and owner of a new inode. A setgid directory overrides the group, and a default ACL the umask. */
-export interface Creation {
-  /** With the type bits. */
-  readonly mode: number;
-  readonly umask: number;
-  readonly uid: number;
-  readonly gid: number;
-  readonly rdev?: number;
-  /** Of a symbolic link. */
-  readonly target?: Buffer;
-}
-
 export interface OpenMode {
   readonly writes: boolean;
   /** The caller keeps pages of the file that it reads or writes through this handle. */
@@ -122,6 +119,8 @@ export interface WriteMode {
   readonly isSync: boolean;
   /** The caller has put the data into its pages too. */
   readonly isInPages: boolean;
+  /** It comes from the caller's pages, and no program waits for its result. */
+  readonly isWriteBack?: boolean;
 }
 
 export interface AttributeUpdate {

@@ -43,7 +43,7 @@ export class Vfs {
 
   lookup(parent: NodeId, name: Buffer): Maybe<Entry | Absent> {
     checkName(name, 'lookup');
-    return this.context.read('lookup', (view) => this.find(view, this.node(parent), name));
+    return this.context.read('lookup', (view) => this.find(view, this.node(parent), name)());
   }
 
   /** As `lookup` for many names, with one RPC per target. An entry that cannot be read is undefined. */
@@ -55,11 +55,9 @@ export class Vfs {
     const unlessDamaged = (error: unknown): undefined => {
       if (!isDfsError(error)) throw error;
     };
-    return Promise.all(
-      names
-        .map(async (name) => context.read('lookup', (view) => this.find(view, directory, name), startedAt))
-        .map((one) => one.catch(unlessDamaged)),
-    );
+    const finding = names.map(async (name) => context.read('lookup', (view) => this.find(view, directory, name), startedAt));
+    // All in one turn, because the kernel's timeouts start with the reply.
+    return (await Promise.all(finding.map((one) => one.catch(unlessDamaged)))).map((tell) => tell?.());
   }
 
   /** Returns references that lookups and creations have given. */
@@ -85,7 +83,9 @@ export class Vfs {
     const node = this.node(id);
     const { size, ...rest } = update;
     if (size !== undefined && !isFile(node.inode)) throw notRegularFile(node.inode, 'truncate', node.path);
-    const resizing = then(context.fence(node), () => (size === undefined ? undefined : this.data.truncate(node, size)));
+    const resizing = then(context.fence(node), () =>
+      size === undefined ? undefined : this.writing(node, () => this.data.truncate(node, size)),
+    );
     // A truncation sets mtime by itself, and an update without fields changes nothing.
     const isDone = Object.keys(rest).every((field) => size !== undefined && field === 'mtimeNs' && rest.mtimeNs === 'now');
     const changing = then(resizing, () =>
@@ -205,7 +205,7 @@ export class Vfs {
       // With its entry's lease, the times of buffered writes can be stored with them.
       if (mode.writes && options.durability === 'async') view.isExclusive(node.home.holder);
       const file = new VfsFile(node, mode);
-      const opened = { file, keepsPages: context.kernel.keepsPages(node) };
+      const opened = { file, keepsPages: context.pages.keeps(node) };
       if (!node.hasNewContent) return opened;
       // With the size that it remembers, the kernel would cut off what another client has written.
       node.hasNewContent = false;
@@ -225,7 +225,7 @@ export class Vfs {
   /** The data is copied or stored when this returns. Returns the offset at which it was written. */
   write(file: VfsFile, data: Uint8Array, offset: bigint, mode: WriteMode): Maybe<bigint> {
     this.options.metrics?.transferred('WRITE', data.length);
-    return then(this.context.fence(file.node), () => this.data.write(file, data, offset, mode));
+    return then(this.context.fence(file.node), () => this.writing(file.node, () => this.data.write(file, data, offset, mode)));
   }
 
   /** Clears setuid, and setgid if the group may execute, as a write by an unprivileged user must. Returns whether the mode has changed. */
@@ -245,7 +245,6 @@ export class Vfs {
     const { node } = file;
     const { store } = this.options;
     await this.context.fence(node);
-    if (this.options.durability === 'async') await this.context.journal.flushAll();
     await this.data.modify(node, 'fallocate', async () => {
       if (how.clears) await store.clear(node.inode, offset, length);
       if (!how.keepsSize) await store.grow(node.inode, offset + length);
@@ -257,11 +256,11 @@ export class Vfs {
     return dfsCall('lseek', node.path, async () => then(this.context.fence(node), () => this.data.seek(node, what, offset)));
   }
 
-  /** At `close`: stores what was buffered, unless the Vfs is asynchronous. A failure is thrown, and stays for the next `fsync`. */
+  /** At `close`: stores what was buffered, unless the Vfs is asynchronous. A failure is thrown, and stays for the next `write` or `fsync`. */
   flush(file: VfsFile): Maybe<void> {
     const { node } = file;
     return then(file.mode.writes ? this.publish(node.id) : undefined, () => {
-      if (node.failure && node.failure !== file.knownFailure && file.mode.writes) throw node.failure.error;
+      if (file.newFailure && file.mode.writes) throw file.newFailure.error;
     });
   }
 
@@ -276,10 +275,10 @@ export class Vfs {
   async fsync(file: VfsFile, isWanted: () => boolean = () => true): Promise<void> {
     const { node } = file;
     await this.context.fence(node);
-    await Promise.all([this.data.flush(node), this.options.durability === 'async' && this.context.journal.flushAll()]);
+    await Promise.all([this.data.flush(node), this.context.journal.preceding()]);
     const { failure } = node;
-    if (!failure || !isWanted() || (failure === file.knownFailure && failure.isReported)) return;
-    file.knownFailure = failure;
+    if (!failure || !isWanted() || failure === file.reportedFailure || (failure === file.earlierFailure && failure.isReported)) return;
+    file.reportedFailure = failure;
     failure.isReported = true;
     throw failure.error;
   }
@@ -314,7 +313,8 @@ export class Vfs {
     const node = this.node(id);
     // This also renews a lease that has lapsed, which brings its recall if there is one.
     if (this.options.usesLeases && node.lease) await context.read('lock', (view) => view.content(node));
-    if (node.hasUnleasedPages || node.hasNewContent || !context.kernel.isLeased(node)) await context.kernel.dropPages(node);
+    if (node.hasUnleasedPages || node.hasNewContent || !context.pages.isLeased(node)) await context.pages.drop(node);
+    else await node.dropping;
   }
 
   /** The session has died: other clients may have the locks of these files, and may have freed the orphans. */
@@ -324,11 +324,10 @@ export class Vfs {
     for (const node of nodes) if (node && node.openCount > 0) node.isFenced = true;
   }
 
-  /** Stores everything and frees the orphans. Returns false if buffered changes were lost that no `fsync` has reported. */
+  /** Stores everything and frees the orphans. Returns false if any buffered change was ever lost. */
   async close(): Promise<boolean> {
-    const { cache, journal, streams } = this.context;
-    const earlier = journal.failure;
-    if (this.isClosed) return true;
+    const { cache, journal, streams, pages } = this.context;
+    if (this.isClosed) return !journal.failure;
     this.isClosed = true;
     await streams.allSettled();
     for (const node of [...cache.nodes].filter(({ state }) => state === 'orphan')) {
@@ -338,14 +337,15 @@ export class Vfs {
     }
     await journal.flushAll();
     cache.close();
-    return journal.failure === earlier;
+    pages.close();
+    return !journal.failure;
   }
 
   private node(id: NodeId): Node {
     return this.context.cache.get(id);
   }
 
-  private find(view: View, parent: Node, name: Buffer): Entry | Absent {
+  private find(view: View, parent: Node, name: Buffer): () => Entry | Absent {
     const { kernel } = this.context;
     const holder = view.directory(parent);
     let node = parent.state === 'freed' ? undefined : view.entry(holder, name);
@@ -353,9 +353,19 @@ export class Vfs {
       view.content(node);
       node = view.entry(holder, name, view.emptySince(node));
     }
-    if (!node) return kernel.absent(holder, name);
+    if (!node) return () => kernel.absent(holder, name);
     view.attributes(node);
-    return kernel.entry(node, holder.entries.get(keyOf(name)));
+    // This reference keeps it in the cache until the kernel has its own.
+    const found = node;
+    found.lookups++;
+    return () => (found.lookups--, kernel.entry(found, holder.entries.get(keyOf(name))));
+  }
+
+  private writing<T>(node: Node, write: () => Maybe<T>): Maybe<T> {
+    const result = write();
+    if (!(result instanceof Promise)) return result;
+    node.writesInFlight++;
+    return result.finally(() => node.writesInFlight--);
   }
 
   private attributes(view: View, node: Node): Attributes {

@@ -1,11 +1,11 @@
-import { LeaseLevel, type ObjectLease } from '@daos/client';
+import { LeaseLevel, type ObjectLease, type SpaceNeeds } from '@daos/client';
 
+import type { Xattrs } from '../entry.js';
 import { DfsError } from '../error.js';
 import { isFile } from '../layout.js';
 import { keyOf } from './cache/inode_cache.js';
 import type { Holder, Node } from './cache/node.js';
 import type { Context } from './context.js';
-import type { Xattrs } from './store/store.js';
 import { ROOT_ID } from './types.js';
 
 /**
@@ -34,6 +34,7 @@ export class View {
   oldestUnleasedAt = Infinity;
   /** A guess or a commit of this operation has been wrong. */
   private isWary = false;
+  private spaceRequests = 0;
   private asked: Map<ObjectLease, LeaseLevel> | undefined;
 
   constructor(
@@ -74,6 +75,14 @@ export class View {
     if (!lease || this.context.journal.isReplaying || !this.holds(lease, owner, LeaseLevel.EXCLUSIVE)) return false;
     if (owner) this.content(owner, true);
     return true;
+  }
+
+  /** Whether the targets have granted this much space. Each operation asks them at most twice: the first reply may be to an earlier request. */
+  hasSpace(needs: SpaceNeeds): boolean {
+    const { space } = this.context.cache.leases;
+    if (space.cover(needs)) return true;
+    const renewing = this.spaceRequests++ < 2 ? space.renew(needs) : undefined;
+    return renewing ? waitFor(renewing) : false;
   }
 
   /** The entries of a directory. ENOTDIR for another kind of node. */

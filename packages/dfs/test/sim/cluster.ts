@@ -23,6 +23,8 @@ export interface Modification {
   readonly writes: readonly Key[];
   readonly reads: readonly Key[];
   readonly fence: 'leased' | 'fenced' | 'lost' | undefined;
+  /** It takes no space, or its client says that it has a grant. */
+  readonly space: 'none' | 'granted' | 'free';
   readonly apply: () => unknown;
 }
 
@@ -33,6 +35,8 @@ export class Target implements AdmissionHost {
   readonly table: LeaseTable;
   readonly writes = new Set<Promise<unknown>>();
   readonly startedMs: number;
+  /** When each client's grant of space ends. */
+  readonly grants = new Map<string, number>();
 
   constructor(
     readonly process: Process,
@@ -69,6 +73,8 @@ export class Cluster {
   readonly processes: Process[];
   /** Called after each modification. */
   readonly observers = new Set<() => void>();
+  /** Only what was granted earlier is left. */
+  isFull = false;
   mapVersion = 1;
   instances = 0n;
   commits = 0;
@@ -115,7 +121,7 @@ export class Cluster {
 
   /** Admits a modification on each participant in turn, and applies it once, whichever attempt gets through. */
   async modify(leader: Target, modification: Modification): Promise<unknown> {
-    const { caller, mapVersion, writes, reads, fence, apply } = modification;
+    const { caller, mapVersion, writes, reads, fence, space, apply } = modification;
     const id = `${caller.dtiClient} ${caller.dtiHlc}`;
     this.checkMap(mapVersion, caller);
     let end = (): void => undefined;
@@ -143,6 +149,9 @@ export class Cluster {
           () => {
             const isFenced = fence === 'lost' || (fence && target.table.isFenced(caller, fence === 'leased'));
             if (isFenced && !this.applied.has(id)) throw new DaosError('EP_RO');
+            const isGranted =
+              space === 'granted' && this.targets.some(({ grants }) => (grants.get(caller.handle) ?? 0) > this.simulation.nowMs);
+            if (this.isFull && space !== 'none' && !isGranted && !this.applied.has(id)) throw new DaosError('NOSPACE');
             target.writes.add(running);
             admitted.push(target);
           },

@@ -2,11 +2,12 @@
 import { DaosError, objectIdEquals, objectIdToString, type Epoch, type ObjectId } from '@daos/common';
 import { assert } from '@daos/gurt';
 
+import { COMMIT_EPOCH } from '../../src/entry.js';
 import { DfsError } from '../../src/error.js';
 import { ROOT_NAME, S_IFDIR, isDirectory, type Inode } from '../../src/layout.js';
 import { sharedName } from '../../src/names/shared_inodes.js';
 import { effectiveTimes } from '../../src/stat.js';
-import { COMMIT_EPOCH, Conflict, type Commit, type Content, type EntryName, type StoredEntry } from '../../src/vfs/store/store.js';
+import { Conflict, type Commit, type Content, type EntryName, type StoredEntry } from '../../src/vfs/store/store.js';
 
 export const SUPERBLOCK: ObjectId = { hi: 0n, lo: 0n };
 const NOTHING = { mtimeNs: 0n, ctimeNs: 0n, chunkSize: 0, objectClass: 0, uid: 0, gid: 0, valueLength: 0, objectHlc: 0n };
@@ -147,7 +148,7 @@ export class ModelContainer {
     return removedAt ? object.past : object.data;
   }
 
-  private check({ entries, patches, links, unchanged, freed, files, isLeased }: Commit): void {
+  private check({ entries, patches, links, unchanged, freed, untouched, isLeased }: Commit): void {
     for (const { directory, name, oid } of [...entries.map((entry) => ({ ...entry, oid: entry.before })), ...patches]) {
       const stored = this.object(directory).entries.get(name.toString());
       const held = stored && ('inode' in stored ? stored.inode.oid : stored.referenceTo);
@@ -164,9 +165,7 @@ export class ModelContainer {
       const removed = entries.filter(({ directory }) => objectIdEquals(directory, inode.oid)).map(({ name }) => name.toString());
       if ([...this.object(inode.oid).entries.keys()].some((name) => !removed.includes(name))) throw new DfsError('ENOTEMPTY', 'rmdir', '');
     }
-    for (const { inode, expectedEpoch } of files) {
-      if (expectedEpoch !== undefined && this.object(inode.oid).epoch > expectedEpoch) throw new Conflict('content');
-    }
+    for (const { inode, epoch } of untouched) if (this.object(inode.oid).epoch > epoch) throw new Conflict('content');
     // A leased directory may have been renamed by another client. That it is still in the tree is checked afterwards.
     for (const link of isLeased ? [] : links) {
       if (!objectIdEquals(this.entry(link)?.inode.oid ?? SUPERBLOCK, link.oid)) throw new Conflict(`directory ${link.name.toString()}`);

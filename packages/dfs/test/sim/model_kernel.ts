@@ -1,4 +1,4 @@
-// What Linux does in front of a FUSE file system: it caches names and pages, counts references, and applies invalidations a little later.
+// What Linux does in front of a FUSE file system: it caches names, attributes and pages, counts references, and applies invalidations late.
 import { assert } from '@daos/gurt';
 
 import { DfsError } from '../../src/error.js';
@@ -9,6 +9,7 @@ import {
   type Durability,
   type Entry,
   type KernelCache,
+  type Loss,
   type NodeId,
   type Reference,
   type VfsFile,
@@ -27,9 +28,12 @@ export interface Handle {
 
 export class ModelKernel implements KernelCache {
   readonly vfs: Vfs;
-  readonly losses: string[] = [];
+  readonly losses: Loss[] = [];
   private readonly dentries = new Map<string, { readonly node: NodeId | undefined; readonly untilMs: number }>();
   private readonly lookups = new Map<NodeId, number>();
+  private readonly sizes = new Map<NodeId, { readonly size: bigint; readonly untilMs: number }>();
+  /** By node, counts the events that make a reply with its attributes out of date. */
+  private readonly versions = new Map<NodeId, number>();
   /** A whole file is one page. */
   private readonly pages = new Map<NodeId, Buffer>();
   /** Locks: a request holds that of its directory or page, and an invalidation waits for it. */
@@ -51,7 +55,7 @@ export class ModelKernel implements KernelCache {
       usesLeases: true,
       times: TIMES,
       nodesMax,
-      onLoss: (message) => this.losses.push(message),
+      onLoss: (loss) => this.losses.push(loss),
     });
   }
 
@@ -60,12 +64,23 @@ export class ModelKernel implements KernelCache {
     this.dentries.delete(`${parent}/${name.toString()}`);
   }
 
-  invalidateAttributes(): Promise<void> {
-    return this.process.sleep(0.05);
+  async invalidateAttributes(node: NodeId): Promise<void> {
+    await this.delay();
+    this.forgetSize(node);
+  }
+
+  async size(node: NodeId): Promise<bigint> {
+    const { clock } = this.process;
+    const [cached, version] = [this.sizes.get(node), this.versions.get(node)];
+    if (cached && clock.monotonicMs() < cached.untilMs) return cached.size;
+    const { stat, attributesMs } = await this.vfs.getAttributes(node);
+    if (version === this.versions.get(node)) this.sizes.set(node, { size: stat.size, untilMs: clock.monotonicMs() + attributesMs });
+    return stat.size;
   }
 
   async invalidatePages(node: NodeId): Promise<void> {
     await this.unlocked(node);
+    this.forgetSize(node);
     this.pages.delete(node);
   }
 
@@ -77,6 +92,7 @@ export class ModelKernel implements KernelCache {
       this.vfs.forget(node, this.lookups.get(node) ?? 0);
       this.lookups.delete(node);
       this.pages.delete(node);
+      this.forgetSize(node);
     }
   }
 
@@ -91,9 +107,9 @@ export class ModelKernel implements KernelCache {
     }
   }
 
-  async lookup(used: Set<NodeId>, parent: NodeId, name: string, mayUseCache = true): Promise<NodeId | undefined> {
+  async lookup(used: Set<NodeId>, parent: NodeId, name: string): Promise<NodeId | undefined> {
     const cached = this.dentries.get(`${parent}/${name}`);
-    if (!mayUseCache || !cached || cached.untilMs <= this.process.clock.monotonicMs()) {
+    if (!cached || cached.untilMs <= this.process.clock.monotonicMs()) {
       return this.locked(parent, async () => this.told(used, parent, name, await this.vfs.lookup(parent, Buffer.from(name))));
     }
     if (cached.node) used.add(cached.node);
@@ -191,8 +207,19 @@ export class ModelKernel implements KernelCache {
     return done.finally(() => this.requests.delete(request));
   }
 
+  private forgetSize(node: NodeId): void {
+    this.sizes.delete(node);
+    this.versions.set(node, (this.versions.get(node) ?? 0) + 1);
+  }
+
+  /** Sometimes longer than another client takes to commit. */
+  private delay(): Promise<void> {
+    const { random } = this.process;
+    return this.process.sleep(random.below(4) === 0 ? 40 * random.next() : 0.05);
+  }
+
   private async unlocked(node: NodeId): Promise<void> {
-    await this.process.sleep(0.05);
+    await this.delay();
     await Promise.all([...this.requests].filter((request) => request.node === node).map(({ done }) => done));
   }
 }

@@ -6,25 +6,15 @@ import type { History, RegisterInput, RegisterOutput } from '@daos/simulation';
 import { isDfsError } from '../../src/error.js';
 import { S_IFDIR, S_IFREG, isDirectory, type Inode } from '../../src/layout.js';
 import { ROOT_ID, type NodeId } from '../../src/vfs/index.js';
-import { Conflict, type Commit, type EntryWrite } from '../../src/vfs/store/store.js';
+import { Conflict, NO_CHANGE, type Commit, type EntryWrite } from '../../src/vfs/store/store.js';
 import type { Cluster, Process } from './cluster.js';
 import { ROOT, describeInode, inodeOf } from './model_container.js';
 import { OWNER, type Handle, type ModelKernel } from './model_kernel.js';
 import type { SimStore } from './sim_store.js';
 
 export const RECORD_BYTES = 8;
+const PAUSED_AT_MS = 2000;
 const NAMES = ['a', 'b', 'c'];
-const NO_CHANGE: Commit = {
-  isLeased: false,
-  entries: [],
-  patches: [],
-  files: [],
-  freed: [],
-  orphans: [],
-  keptTimes: [],
-  links: [],
-  unchanged: [],
-};
 
 /** What all programs of a run share. */
 export interface World {
@@ -33,6 +23,8 @@ export interface World {
   readonly history: History<RegisterInput, RegisterOutput>;
   /** Records whose append to the root's file `log` was reported durable. */
   readonly appended: string[];
+  /** When the write of each record to `value` was called, when it returned, which may be before it is stored, and when it was closed. */
+  readonly writes: Map<string, { readonly calledMs: number; returnedMs: number; closedMs: number }>;
   readonly hasFaults: boolean;
   readonly untilMs: number;
   lastRecord: number;
@@ -53,14 +45,78 @@ export async function repeat({ cluster, untilMs }: World, process: Process, step
   for (;;) {
     await process.sleep(process.random.below(6) === 0 ? process.random.next() * 7000 : process.random.next() * 4);
     if (cluster.simulation.nowMs > untilMs) return;
-    await step().catch((error: unknown) => {
-      if (!isDfsError(error) && !isDaosError(error) && !(error instanceof Conflict)) throw error;
-    });
+    await unlessRefused(step());
   }
+}
+
+function unlessRefused(step: Promise<unknown>): Promise<unknown> {
+  return step.catch((error: unknown) => {
+    if (!isDfsError(error) && !isDaosError(error) && !(error instanceof Conflict)) throw error;
+  });
 }
 
 function newRecord(world: World): string {
   return String(++world.lastRecord).padStart(RECORD_BYTES, '.');
+}
+
+async function writing({ writes, cluster }: World, record: string, write: () => Promise<unknown>): Promise<void> {
+  const times = { calledMs: cluster.simulation.nowMs, returnedMs: Infinity, closedMs: Infinity };
+  writes.set(record, times);
+  await write();
+  times.returnedMs = cluster.simulation.nowMs;
+}
+
+function closed({ writes, cluster }: World, record: string): void {
+  writes.get(record)!.closedMs = cluster.simulation.nowMs;
+}
+
+async function checkSize({ appended }: World, kernel: ModelKernel, used: Set<NodeId>): Promise<void> {
+  const { length } = appended;
+  const size = await kernel.size(await kernel.find(used, ROOT_ID, 'log'));
+  assert(size >= length * RECORD_BYTES, 'stat shows what other clients have appended and closed');
+}
+
+/** Keeps the size of `log` in the kernel's cache, and asks for it soon after each append. */
+export async function pollingProgram(world: World, process: Process, kernel: ModelKernel): Promise<void> {
+  for (let [seen, dueMs] = [0, 0]; world.cluster.simulation.nowMs < world.untilMs; await process.sleep(10)) {
+    if (world.appended.length === seen && world.cluster.simulation.nowMs < dueMs) continue;
+    [seen, dueMs] = [world.appended.length, world.cluster.simulation.nowMs + 300];
+    await unlessRefused(kernel.program((used) => checkSize(world, kernel, used)));
+  }
+}
+
+/** Creates a private file and writes to `overtaken`, and is paused before that is stored. */
+export async function pausedProgram(world: World, process: Process, kernel: ModelKernel): Promise<void> {
+  const write = async (used: Set<NodeId>): Promise<void> => {
+    const handle = await kernel.open(await kernel.find(used, ROOT_ID, 'overtaken'), true);
+    await kernel.close(await kernel.create(used, await kernel.find(used, ROOT_ID, 'private'), 'file'));
+    const record = newRecord(world);
+    await writing(world, record, () => kernel.write(handle, record, 0));
+    world.cluster.simulation.reach('buffered');
+    await process.sleep(1);
+    await kernel.close(handle);
+  };
+  await process.sleep(PAUSED_AT_MS);
+  await unlessRefused(kernel.program(write));
+}
+
+export async function overtakingProgram(world: World, process: Process, store: SimStore, file: Inode): Promise<void> {
+  await process.sleep(PAUSED_AT_MS + 4000);
+  const record = newRecord(world);
+  await unlessRefused(writing(world, record, () => store.write(file, Buffer.from(record), 0n)));
+}
+
+/** Reads `value` through one descriptor. Only while its mount reaches the targets does that show each write at once. */
+export function watcherProgram(world: World, process: Process, kernel: ModelKernel): Promise<void> {
+  return kernel.program(async (used) => {
+    const handle = await kernel.open(await kernel.find(used, ROOT_ID, 'value'), false);
+    await repeat(world, process, async () => {
+      const calledMs = Math.max(-1, ...[...world.writes.values()].map((one) => (one.closedMs < Infinity ? one.calledMs : -1)));
+      const found = world.writes.get((await kernel.read(handle)).toString());
+      assert((found?.closedMs ?? -1) >= calledMs, 'an open file shows what other clients have written and closed');
+    });
+    await kernel.close(handle);
+  });
 }
 
 /** Operations whose results must be linearizable: on names, and on content from open to close. */
@@ -75,6 +131,11 @@ export function sharedStep(world: World, process: Process, kernel: ModelKernel):
   const withFile = async (used: Set<NodeId>, name: string, writes: boolean, use: (handle: Handle) => Promise<unknown>): Promise<void> => {
     const handle = await kernel.open(await kernel.find(used, ROOT_ID, name), writes);
     await use(handle).finally(() => kernel.close(handle, syncs && writes));
+  };
+  const read = async (used: Set<NodeId>, delayMs: number): Promise<void> => {
+    await process.sleep(delayMs);
+    const returned = history.call(client, { kind: 'read', key: 'value' });
+    await withFile(used, 'value', false, async (handle) => returned({ read: (await kernel.read(handle)).toString() || undefined }));
   };
   const swap = async (
     expected: string | undefined,
@@ -97,19 +158,21 @@ export function sharedStep(world: World, process: Process, kernel: ModelKernel):
     () => swap('file', undefined, 'ENOENT', () => kernel.changing(ROOT_ID, key, (name) => vfs.remove(ROOT_ID, name, false))),
     async (used) => {
       const returned = history.call(client, { kind: 'read', key });
-      // A kernel that its mount cannot reach in time keeps a name until its timeout.
-      returned({ read: (await kernel.lookup(used, ROOT_ID, key, !hasFaults)) ? 'file' : undefined });
+      returned({ read: (await kernel.lookup(used, ROOT_ID, key)) ? 'file' : undefined });
     },
     async (used) => {
       const returned = history.call(client, { kind: 'write', key: 'value', value: record });
-      await withFile(used, 'value', true, (handle) => kernel.write(handle, record, 0));
+      await withFile(used, 'value', true, async (handle) => {
+        await writing(world, record, () => kernel.write(handle, record, 0));
+      });
+      closed(world, record);
       returned(undefined);
     },
     (used) => withFile(used, 'log', true, (handle) => kernel.write(handle, record)).then(() => void world.appended.push(record)),
-    async (used) => {
-      const returned = history.call(client, { kind: 'read', key: 'value' });
-      await withFile(used, 'value', false, async (handle) => returned({ read: (await kernel.read(handle)).toString() || undefined }));
-    },
+    (used) => read(used, 0),
+    // Programs that open the file at about the same time.
+    (used) => Promise.all([0, 0.01, 2].map((delayMs) => unlessRefused(read(used, delayMs)))).then(() => undefined),
+    (used) => checkSize(world, kernel, used),
   ];
   return kernel.program(steps[random.below(steps.length)] as (typeof steps)[number]);
 }
@@ -200,7 +263,7 @@ export function prefixProgram(world: World, process: Process, kernel: ModelKerne
       if (hasFailed || kernel.losses.length > 0) return;
       hasFailed = true;
       const parent = await kernel.find(used, ROOT_ID, directoryName);
-      const [name, text] = [`f${++count}`, String(count)];
+      const [name, text] = [`f${++count}`, `${count} and more`];
       const handle = await calling(
         () => files.set(name, ''),
         () => kernel.create(used, parent, name),
@@ -215,6 +278,14 @@ export function prefixProgram(world: World, process: Process, kernel: ModelKerne
         () => files.set(final, text).delete(name),
         () => kernel.changing(parent, name, (from) => kernel.vfs.rename(parent, from, parent, Buffer.from(final))),
       );
+      const earlier = `g${(count + 2) % 3}`;
+      if (files.get(earlier)?.endsWith('more') && process.random.below(4) === 0) {
+        const node = await kernel.find(used, parent, earlier);
+        await calling(
+          () => files.set(earlier, (files.get(earlier) ?? '').slice(0, 5)),
+          () => kernel.truncate(node, 5),
+        );
+      }
       if (process.random.below(8) === 0) {
         await kernel.vfs.syncDirectory(parent);
         assert(kernel.losses.length > 0 || states[durable] === states.at(-1), 'fsync makes every call before it durable');
@@ -245,7 +316,8 @@ export async function plainStep(world: World, process: Process, store: SimStore)
     });
   } else if (kind === 2) {
     const returned = history.call(client, { kind: 'write', key: 'value', value: record });
-    await store.write((await find('value')) as Inode, Buffer.from(record), 0n);
+    await writing(world, record, async () => store.write((await find('value')) as Inode, Buffer.from(record), 0n));
+    closed(world, record);
     returned(undefined);
   } else if (kind === 3) {
     const [returned, into] = [history.call(client, { kind: 'read', key: 'value' }), Buffer.alloc(RECORD_BYTES)];

@@ -6,13 +6,14 @@ import { LeaseLevel, type SessionAcquire, type SessionPoll } from '@daos/object/
 import { SimRpc } from '@daos/simulation';
 
 import type { Inode } from '../../src/layout.js';
-import type { Commit, Content, EntryName, VfsStore } from '../../src/vfs/store/store.js';
-import { EAGER_XATTRS } from '../../src/vfs/xattr_names.js';
+import { EAGER_XATTRS, type Commit, type Content, type EntryName, type VfsStore } from '../../src/vfs/store/store.js';
 import type { Cluster, Key, Modification, Outcome, Process, Target, Work } from './cluster.js';
 import { ROOT, SUPERBLOCK } from './model_container.js';
 
 const OPERATION_MS = 60_000;
 const PAGE_NAMES = 3;
+/** A third of what a real target allows, which is still enough without faults. */
+const GRANT_KEPT_MS = 4000;
 
 export class SimStore implements VfsStore, SessionTransport {
   readonly leases: LeaseSession;
@@ -58,11 +59,19 @@ export class SimStore implements VfsStore, SessionTransport {
     return this.call(index, request.waitMs + 3000, ({ table }) => table.poll(this.caller(since), mapVersion, request));
   }
 
-  acquire(index: number, { instance, level, objects }: Omit<SessionAcquire, 'akey'>) {
+  acquire(index: number, { instance, level, objects }: Omit<SessionAcquire, 'akey'>, insists = false) {
     this.rpcs++;
     return this.call(index, 3000, async (target) => {
       const caller = this.caller(0n);
-      const levels = await acquire(target, target.table, caller, target.table.find(caller, instance), objects, level as LeaseLevel);
+      const levels = await acquire(
+        target,
+        target.table,
+        caller,
+        target.table.find(caller, instance),
+        objects,
+        level as LeaseLevel,
+        insists,
+      );
       return objects.map(({ oid }, i) => {
         const { size, epoch, modifiedEpoch } = this.container.content(oid);
         // A target cannot always tell.
@@ -72,6 +81,17 @@ export class SimStore implements VfsStore, SessionTransport {
         };
       });
     });
+  }
+
+  grant(index: number, wantedBytes: number) {
+    return this.call(index, 3000, ({ grants }) => {
+      if (!this.cluster.isFull) grants.set(this.handle, this.cluster.simulation.nowMs + GRANT_KEPT_MS);
+      return Promise.resolve(this.cluster.isFull ? 0 : wantedBytes);
+    });
+  }
+
+  targetsOf({ oid }: Inode): number[] {
+    return this.leases.targetsOf(oid);
   }
 
   chunkSizeOf(): number {
@@ -158,8 +178,10 @@ export class SimStore implements VfsStore, SessionTransport {
         extents: file.extents.map(({ offset, data }) => ({ offset, data: Buffer.from(data) })),
       })),
     };
+    const isAdding = commit.entries.some(({ after }) => after) || commit.files.some(({ extents }) => extents.length > 0);
+    const space = !isAdding ? 'none' : commit.isGranted ? 'granted' : 'free';
     return {
-      epoch: await this.put({ writes, reads, fence: commit.isLeased ? 'leased' : 'fenced' }, () => this.container.commit(sent)),
+      epoch: await this.put({ writes, reads, fence: commit.isLeased ? 'leased' : 'fenced', space }, () => this.container.commit(sent)),
       hasKeptTimes: true,
     };
   }
@@ -173,7 +195,7 @@ export class SimStore implements VfsStore, SessionTransport {
   }
 
   setSize({ oid }: Inode, size: bigint) {
-    return this.put({ writes: [{ oid }], reads: [], fence: undefined }, () =>
+    return this.put({ writes: [{ oid }], reads: [], fence: undefined, space: 'none' }, () =>
       this.container.object(oid).resize(Number(size), this.container.nextEpoch()),
     );
   }
@@ -187,7 +209,7 @@ export class SimStore implements VfsStore, SessionTransport {
   }
 
   private writeAt({ oid }: Inode, data: Buffer, at: bigint | undefined) {
-    return this.put({ writes: [{ oid }], reads: [], fence: 'fenced' }, () => {
+    return this.put({ writes: [{ oid }], reads: [], fence: 'fenced', space: 'free' }, () => {
       const object = this.container.object(oid);
       const offset = at ?? BigInt(object.data.length);
       object.write(Number(offset), data, this.container.nextEpoch());
@@ -210,14 +232,14 @@ export class SimStore implements VfsStore, SessionTransport {
     );
   }
 
-  private put<T>({ writes, reads, fence }: Pick<Modification, 'writes' | 'reads' | 'fence'>, apply: () => T): Promise<T> {
+  private put<T>({ writes, reads, fence, space }: Pick<Modification, 'writes' | 'reads' | 'fence' | 'space'>, apply: () => T): Promise<T> {
     const [caller, firstVersion] = [this.caller(this.now()), this.mapVersion];
     const fenceAt = (mapVersion: number) =>
       !this.hasSession ? undefined : fence === 'leased' && mapVersion !== firstVersion ? 'lost' : fence;
     return this.retrying(
       (writes[0] as Key).oid,
       (mapVersion) => (target) =>
-        this.cluster.modify(target, { caller, mapVersion, writes, reads, fence: fenceAt(mapVersion), apply }) as Promise<T>,
+        this.cluster.modify(target, { caller, mapVersion, writes, reads, fence: fenceAt(mapVersion), space, apply }) as Promise<T>,
     );
   }
 

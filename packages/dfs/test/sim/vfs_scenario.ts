@@ -1,4 +1,4 @@
-// Two or three mounts and a plain client on three targets, under crashes, pauses, partitions, lost messages and rebuilds.
+// Two or three mounts and a plain client on three targets, under crashes, pauses, partitions, lost messages, rebuilds and full pools.
 import { assert, seededRandom } from '@daos/gurt';
 import {
   History,
@@ -21,11 +21,15 @@ import {
   RECORD_BYTES,
   createEntry,
   describeMount,
+  overtakingProgram,
+  pausedProgram,
   plainStep,
+  pollingProgram,
   prefixProgram,
   repeat,
   sharedStep,
   treeProgram,
+  watcherProgram,
   type World,
 } from './programs.js';
 import { SimStore } from './sim_store.js';
@@ -37,9 +41,18 @@ const DURABILITIES: readonly Durability[] = ['close', 'close', 'async', 'async',
 
 const mountsOf = (seed: number): string[] => ['m0', 'm1', 'm2'].slice(0, 2 + (seed % 2));
 const hasFaults = (seed: number): boolean => seed % 5 !== 0;
+const hasPause = (seed: number): boolean => seed % 5 === 1;
 
 function faultsOf(seed: number): Fault[] {
   if (!hasFaults(seed)) return [];
+  if (hasPause(seed)) {
+    // The targets restart while a mount with a buffered write is paused, so they do not remember its session.
+    const after = { moment: 'buffered', count: 1 };
+    return [
+      { at: 0, after, kind: 'stall', args: { process: 'm0', forMs: 9000 } },
+      { at: 10, after, kind: 'outage', args: { processes: TARGETS, forMs: 50 } },
+    ];
+  }
   const weights = { crash: 3, stall: 3, partition: 2, cut: 2, mute: 1, loss: 2, duplicate: 1, reorder: 1, slow: 1 };
   const forMsMax = seededRandom(seed).below(2) ? FAULT_MS_MAX : 1500;
   // Every other fault strikes while a mount has buffered changes.
@@ -59,14 +72,22 @@ async function run(simulation: Simulation<Message>): Promise<void> {
   const cluster = new Cluster(simulation);
   const { container } = cluster;
   const history = new History<RegisterInput, RegisterOutput>(() => simulation.nowMs);
-  const world: World = { cluster, history, appended: [], hasFaults: hasFaults(seed), untilMs: WORK_MS, lastRecord: 0 };
+  const world: World = { cluster, history, appended: [], writes: new Map(), hasFaults: hasFaults(seed), untilMs: WORK_MS, lastRecord: 0 };
   let lastHi = 1n;
   const add = (name: string, mode: number): Inode => {
     const inode = inodeOf(mode | 0o755, { hi: ++lastHi, lo: 0n });
     container.commit(createEntry(ROOT, name, inode));
     return inode;
   };
-  const [log] = [add('log', S_IFREG), add('value', S_IFREG), add('tree', S_IFDIR)];
+  const [log, value, overtaken] = [add('log', S_IFREG), add('value', S_IFREG), add('overtaken', S_IFREG)];
+  for (const name of ['tree', 'private']) add(name, S_IFDIR);
+  for (const { oid } of [value, overtaken]) {
+    let stored = '';
+    cluster.observers.add(() => {
+      const [before, after] = [stored, (stored = container.data(oid).toString())].map((record) => world.writes.get(record));
+      assert(!before || !after || after.returnedMs >= before.calledMs, 'a write never overwrites one that was made after it had returned');
+    });
+  }
   const running = new Map<Process, number>();
   const start = (process: Process, programs: readonly (() => Promise<void>)[]): void => {
     running.set(process, programs.length);
@@ -75,7 +96,8 @@ async function run(simulation: Simulation<Message>): Promise<void> {
 
   const kernels = new Map<Process, ModelKernel>();
   for (const name of mountsOf(seed)) {
-    const durability = DURABILITIES[random.below(DURABILITIES.length)] as Durability;
+    const isPaused = name === 'm0' && hasPause(seed);
+    const durability = isPaused ? (seed % 2 ? 'async' : 'close') : (DURABILITIES[random.below(DURABILITIES.length)] as Durability);
     const ownDirectory = durability === 'async' && add(name, S_IFDIR);
     simulation.process(name, (self) => {
       // The agent closes the handles of a process that has died, unless its whole machine has.
@@ -86,20 +108,35 @@ async function run(simulation: Simulation<Message>): Promise<void> {
         simulation.reach('step');
         return sharedStep(world, self, kernel);
       };
-      start(self, [
+      const pausing = isPaused ? pausedProgram(world, self, kernel) : Promise.resolve();
+      const programs = [
         () => repeat(world, self, step),
         () => treeProgram(world, self, kernel),
+        ...(world.hasFaults ? [] : [() => watcherProgram(world, self, kernel)]),
+        ...(name === 'm1' && seed % 2 === 0 ? [() => pollingProgram(world, self, kernel)] : []),
         ownDirectory && self.incarnation === 1
           ? () => prefixProgram(world, self, kernel, ownDirectory, name)
           : () => treeProgram(world, self, kernel),
-      ]);
+      ];
+      start(
+        self,
+        programs.map((program) => () => pausing.then(program)),
+      );
     });
   }
   simulation.process('library', (self) => {
     const store = new SimStore(self, cluster, false);
-    start(self, [() => repeat(world, self, () => plainStep(world, self, store))]);
+    start(self, [
+      () => repeat(world, self, () => plainStep(world, self, store)),
+      ...(hasPause(seed) ? [() => overtakingProgram(world, self, store, overtaken)] : []),
+    ]);
   });
   if (world.hasFaults && random.below(2)) simulation.after(random.next() * WORK_MS, () => cluster.rebuild());
+  if (seed % 3 === 2) {
+    const fullAtMs = (random.next() * WORK_MS) / 2;
+    simulation.after(fullAtMs, () => (cluster.isFull = true));
+    simulation.after(fullAtMs + (world.hasFaults ? 6000 * random.next() : WORK_MS), () => (cluster.isFull = false));
+  }
 
   const settle = async (what: string): Promise<void> => {
     for (const endMs = simulation.nowMs + 300_000; [...running].some(([process, count]) => count > 0 || !process.isUp);) {
@@ -124,7 +161,10 @@ async function run(simulation: Simulation<Message>): Promise<void> {
   assert(new Set(records).size === records.length, 'no append is stored twice');
   for (const record of world.appended) assert(records.includes(record), `the durable append ${record} is in the log`);
   for (const [process, kernel] of kernels) {
-    assert(world.hasFaults || kernel.losses.length === 0, `nothing is lost without a fault: ${kernel.losses.join()}`);
+    const [first] = kernel.losses;
+    assert(world.hasFaults || !first, `nothing is lost without a fault: ${first?.error}`);
+    const isPrivate = first && /^\/(m\d|private)\//.test(first.path) && first.error.includes('conflicting');
+    assert(!isPrivate, 'a conflict discards nothing that precedes it');
     start(process, [
       async () => {
         const [shown, stored] = [await kernel.program((used) => describeMount(kernel, used)), container.describe()];

@@ -1,6 +1,9 @@
 // The kernel's end of a mount in user space: mounting, and the device over which requests and replies go. What they mean is in TypeScript.
 #include <fcntl.h>
+#include <linux/loop.h>
+#include <sched.h>
 #include <spawn.h>
+#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/mount.h>
 #include <sys/socket.h>
@@ -10,6 +13,7 @@
 
 #include <cerrno>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "addon.h"
@@ -26,20 +30,62 @@ std::string TextOf(const Napi::Value& value) { return value.As<Napi::String>().U
 
 void MakeNonBlocking(int fd) { fcntl(fd, F_SETFL, fcntl(fd, F_GETFL) | O_NONBLOCK); }
 
-// fuseMount(directory, source, type, flags, options): fd of the device. For the superuser.
+// mount(2) in another working directory, without changing that of the process. Returns the errno.
+int MountFrom(const std::string& cwd, const std::string& source, const std::string& directory, const std::string& type,
+              unsigned long flags, const std::string& data) {
+  int error = 0;
+  std::thread([&] {
+    if (!cwd.empty() && (unshare(CLONE_FS) != 0 || chdir(cwd.c_str()) != 0)) error = errno;
+    if (error == 0 && mount(source.c_str(), directory.c_str(), type.c_str(), flags, data.c_str()) != 0) error = errno;
+  }).join();
+  return error;
+}
+
+// fuseMount(directory, source, type, flags, options, cwd): fd of the device. For the superuser. `cwd`: where a relative source is; may be "".
 Napi::Value Mount(const Napi::CallbackInfo& info) {
   const Napi::Env env = info.Env();
   const int fd = open("/dev/fuse", O_RDWR | O_CLOEXEC);
   if (fd < 0) throw ErrnoError(env, errno, "open");
   const std::string data = "fd=" + std::to_string(fd) + "," + TextOf(info[4]);
   const unsigned long flags = info[3].As<Napi::Number>().Uint32Value();
-  if (mount(TextOf(info[1]).c_str(), TextOf(info[0]).c_str(), TextOf(info[2]).c_str(), flags, data.c_str()) != 0) {
-    const int error = errno;
+  const int error = MountFrom(TextOf(info[5]), TextOf(info[1]), TextOf(info[0]), TextOf(info[2]), flags, data);
+  if (error != 0) {
     close(fd);
     throw ErrnoError(env, error, "mount");
   }
   MakeNonBlocking(fd);
   return Napi::Number::New(env, fd);
+}
+
+// fuseLoopAttach(): { fd, path } of an empty loop device, which detaches itself when its last user closes it.
+Napi::Value LoopAttach(const Napi::CallbackInfo& info) {
+  const Napi::Env env = info.Env();
+  const int control = open("/dev/loop-control", O_RDWR | O_CLOEXEC);
+  if (control < 0) throw ErrnoError(env, errno, "open");
+  const int backing = memfd_create("daos", MFD_CLOEXEC);
+  int error = backing < 0 ? errno : EBUSY;
+  int fd = -1;
+  std::string path;
+  // EBUSY: another process has taken the free device first
+  for (int attempts = 0; error == EBUSY && attempts < 16; attempts++) {
+    path = "/dev/loop" + std::to_string(ioctl(control, LOOP_CTL_GET_FREE));
+    fd = open(path.c_str(), O_RDWR | O_CLOEXEC);
+    loop_info64 status{};
+    status.lo_flags = LO_FLAGS_AUTOCLEAR;
+    error = fd < 0 || ioctl(fd, LOOP_SET_FD, backing) != 0 ? errno : 0;
+    if (error == 0 && ioctl(fd, LOOP_SET_STATUS64, &status) != 0) {
+      error = errno;
+      ioctl(fd, LOOP_CLR_FD);
+    }
+    if (error != 0 && fd >= 0) close(fd);
+  }
+  close(control);
+  if (backing >= 0) close(backing);
+  if (error != 0) throw ErrnoError(env, error, "ioctl");
+  Napi::Object result = Napi::Object::New(env);
+  result.Set("fd", fd);
+  result.Set("path", path);
+  return result;
 }
 
 // The descriptor that the helper sends over its socket, or -1.
@@ -141,6 +187,7 @@ Napi::Value FuseSend(const Napi::CallbackInfo& info) {
 
 void InitFuse(Napi::Env env, Napi::Object exports) {
   exports.Set("fuseMount", Napi::Function::New(env, Mount));
+  exports.Set("fuseLoopAttach", Napi::Function::New(env, LoopAttach));
   exports.Set("fuseMountHelper", Napi::Function::New(env, MountHelper));
   exports.Set("fuseUnmount", Napi::Function::New(env, Unmount));
   exports.Set("fuseReceive", Napi::Function::New(env, FuseReceive));

@@ -32,6 +32,7 @@ export {
   type ObjectState,
   type SessionTransport,
 } from './session/lease_session.js';
+export type { SpaceNeeds } from './session/space_grants.js';
 export { dcSessionOpen } from './session/transport.js';
 export type { ObjFetched, ObjFetchOptions } from './shard_fetch.js';
 export { dcTxExpect, dcTxRely } from './tx/modify.js';

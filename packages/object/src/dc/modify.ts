@@ -31,14 +31,17 @@ export interface Modification<Req> {
  */
 export function callModifying<Req extends object>(modification: Modification<Req>, dkey?: Uint8Array): Promise<CallResult<ObjAnswer>> {
   const { obj, group, rpc, replicas } = modification;
+  const mapVersion = obj.cont.pool.map.version;
   if (!obj.isRedundant) {
-    const call = new ModifyingCall<Req>(modification, rpc);
+    const call = new ModifyingCall<Req>(modification, mapVersion, rpc);
     // one that moves is written where it is and where it goes; that may begin between two attempts
     const now = (): ModifyingCall<Req> =>
-      obj.isMoving(group) ? new ModifyingCall<Req>(modification, replicas.lead, new MovingRoute(() => obj.placesOf(group))) : call;
+      obj.isMoving(group)
+        ? new ModifyingCall<Req>(modification, mapVersion, replicas.lead, new MovingRoute(() => obj.placesOf(group)))
+        : call;
     return callRetrying(call, now);
   }
-  return callRetrying(new ModifyingCall<Req>(modification, replicas.lead, obj.leaderRoute(group, dkey))).then((result) => {
+  return callRetrying(new ModifyingCall<Req>(modification, mapVersion, replicas.lead, obj.leaderRoute(group, dkey))).then((result) => {
     obj.written();
     return result;
   });
@@ -56,6 +59,8 @@ class ModifyingCall<Req> implements ShardCall<Req, ObjAnswer> {
 
   constructor(
     private readonly modification: Modification<Req>,
+    /** Of the first attempt. Leases do not outlast it. */
+    private readonly mapVersion: number,
     readonly rpc: RpcDef<Req, ObjAnswer>,
     readonly route?: ModifyRoute,
   ) {
@@ -64,12 +69,17 @@ class ModifyingCall<Req> implements ShardCall<Req, ObjAnswer> {
     this.apiFlags = modification.apiFlags;
     this.data = modification.data;
     const { options, notAfter } = modification;
-    this.flags = (notAfter === undefined ? 0 : ObjFlag.NOT_AFTER) | (options.inSession ? ObjFlag.IN_SESSION : 0);
+    this.flags =
+      (notAfter === undefined ? 0 : ObjFlag.NOT_AFTER) | (options.inSession ? ObjFlag.IN_SESSION | (options.sessionFlags ?? 0) : 0);
     this.options = notAfter === undefined ? options : { signal: options.signal, timeoutMs: options.timeoutMs, epoch: notAfter };
   }
 
   make(head: ObjHead): Req {
+    const isLeaseLost = (this.flags & ObjFlag.LEASED) !== 0 && head.mapVersion !== this.mapVersion;
     // where nobody leads, the message has no field for them
-    return this.modification.make(head, this.route?.participants as readonly number[]);
+    return this.modification.make(
+      isLeaseLost ? { ...head, flags: head.flags | ObjFlag.LEASE_LOST } : head,
+      this.route?.participants as readonly number[],
+    );
   }
 }

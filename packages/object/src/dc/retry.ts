@@ -21,6 +21,8 @@ export interface ObjOptions {
   readonly tx?: DcTx | undefined;
   /** An update with this fails with DER_EP_RO where the client's lease session has expired. It is called with the update's epoch. */
   readonly inSession?: ((epoch: Epoch) => void) | undefined;
+  /** With `inSession`: `ObjFlag.LEASED` and `ObjFlag.GRANTED`. */
+  readonly sessionFlags?: number | undefined;
 }
 
 export const OPERATION_TIMEOUT_MS = 60_000;
@@ -253,6 +255,9 @@ async function retry<Req, Rep extends ObjAnswer>(retried: Retried<Req, Rep>, fir
             cause: error,
           },
         );
+      // A new ID would pass the fence of a session that has replaced the modification's.
+      if (call.flags & ObjFlag.LEASED)
+        throw new DaosError('EP_RO', `${where(call)}: it is older than its session can be`, { cause: error });
       if (renamed) throw new DaosError('IO', `${where(call)}: the id of the modification was refused twice`, { cause: error });
       renamed = true;
       dti = newDti(obj);

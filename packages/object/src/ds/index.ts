@@ -10,6 +10,7 @@ import {
   OBJ_REPLICATED_PUNCH_DKEYS,
   OBJ_REPLICATED_UPDATE,
   OBJ_CANCEL,
+  OBJ_CLIENT_ENDED,
   OBJ_CPD,
   OBJ_DEPOSIT,
   OBJ_DKEY_ENUMERATE,
@@ -17,6 +18,7 @@ import {
   OBJ_EC_QUERY,
   OBJ_FETCH,
   OBJ_FETCH_MANY,
+  OBJ_GRANT,
   OBJ_KEY2ANCHOR,
   OBJ_LEASE,
   OBJ_LIFE,
@@ -42,14 +44,14 @@ import { servePunch } from './punch.js';
 import { serveKeyToAnchor, serveLife, serveQuery, serveStripeQuery } from './query.js';
 import { startRepairs } from './repair/start_repairs.js';
 import { FETCH_CLASS, UPDATE_CLASS } from './request_class.js';
-import { serveAcquire, serveSession } from './session/serve_session.js';
+import { serveAcquire, serveClientEnded, serveGrant, serveSession } from './session/serve_session.js';
 import { ObjTarget, type HandleLookup } from './target.js';
 import { serveDeposit, serveTransaction } from './tx/transaction.js';
 import { serveUpdate } from './update.js';
 import { VERIFY_VALUE, verifyValue } from './verify_values.js';
 import { serveWrites } from './write_handlers.js';
 
-export { acquire, admit, type AdmissionHost } from './session/admission.js';
+export { acquire, admit, hasEnded, type AdmissionHost } from './session/admission.js';
 export { LeaseTable, type Caller } from './session/lease_table.js';
 export { RestoredShard, type LostShard } from './ec/restore/restored_shard.js';
 
@@ -126,6 +128,8 @@ export function serveObjects(xs: Xstream, lookup?: HandleLookup): ObjTarget {
   });
   target.serve(OBJ_LEASE, (request) => serveLease(target, request));
   target.serve(OBJ_SESSION, (request) => serveSession(target, request));
+  target.serve(OBJ_GRANT, (request) => serveGrant(target, request));
+  target.serve(OBJ_CLIENT_ENDED, (request) => serveClientEnded(target, request));
   target.serve(
     OBJ_ACQUIRE,
     metrics.keys('key_query', (request) => serveAcquire(target, request)),

@@ -1,8 +1,8 @@
 import type { RpcRequest } from '@daos/cart';
 import { DaosError, hlcToMs, type Epoch, type Uuid } from '@daos/common';
-import { TierFullError, type VosTier } from '@daos/vos';
+import { TierFullError, VosFlag, type VosTier } from '@daos/vos';
 
-import type { ObjHead } from '../rpc.js';
+import { ObjFlag, type ObjHead } from '../rpc.js';
 
 /** A client pauses for at most 3 s between attempts; this adds a margin. */
 const RETRY_WITHIN_MS = 4000;
@@ -52,6 +52,11 @@ export class SpaceWait {
     if (isOverdue(head, nowMs)) this.precedenceUntilMs.set(head.pool, nowMs + RETRY_WITHIN_MS);
     return new DaosError('UPDATE_AGAIN', `waiting for space to be reclaimed in pool ${head.pool}: ${error.detail}`, { cause: error });
   }
+}
+
+/** The flags that tell VOS which space a modification may use. */
+export function spaceFlagsOf({ flags }: ObjHead): number {
+  return flags & ObjFlag.GRANTED ? VosFlag.GRANTED : 0;
 }
 
 function canRetry(write: Write): boolean {

@@ -4,6 +4,7 @@ import { Cond, DaosError } from '@daos/common';
 import type { ObjAnswer, ObjUpdateIn, ObjValuesIn } from '../rpc.js';
 import { IncomingValues } from './incoming_values.js';
 import { checksumsOf, iodsOf, valuesOf } from './iods.js';
+import { spaceFlagsOf } from './space_wait.js';
 import { answerOf, type Admitted, type ObjPart, type ObjTarget } from './target.js';
 import { verifyValues, type ObjContent } from './verify_values.js';
 import { inAllShards, type ObjWrite, type WriteTask } from './write.js';
@@ -52,10 +53,8 @@ function store(
   data: Uint8Array,
 ): Promise<RpcReply<ObjAnswer>> {
   const { input } = write.request;
-  const {
-    head: { apiFlags: flags },
-    dkey,
-  } = input;
+  const { head, dkey } = input;
+  const flags = head.apiFlags | spaceFlagsOf(head);
   const {
     handle: { container },
     unit,
@@ -76,7 +75,7 @@ function store(
     modifies: [{ oid: unit.oid, dkey }],
     container,
     modificationCount: write.shards.length,
-    isConditional: flags !== 0 || iods.some((iod) => iod.flags !== 0),
+    isConditional: head.apiFlags !== 0 || iods.some((iod) => iod.flags !== 0),
     messageFor: () => ({ input: unconditional(input), data: data.length > 0 ? [data] : [] }),
   };
   return write.run(task, (epoch) => {

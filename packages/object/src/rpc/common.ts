@@ -28,6 +28,10 @@ export const ObjFlag = {
   LEASED: 1 << 23,
   /** Not in DAOS: the leases of a modification are gone. It fails with DER_EP_RO unless an earlier attempt was applied. */
   LEASE_LOST: 1 << 29,
+  /** Not in DAOS: a modification for which its client holds a space grant. */
+  GRANTED: 1 << 28,
+  /** Not in DAOS: a request for shared leases that only a waiting modification refuses, and not recent contention. */
+  INSISTS: 1 << 27,
   /** Only sizes and extents, no data. */
   EMPTY_SGL: 1 << 24,
   /** Not in DAOS: the client puts single values together that an erasure code has split. */

@@ -19,6 +19,8 @@ export const POLL_WAIT_MS_MAX = 3000;
 export const SESSION_EXPIRY_MS = 10_000;
 /** After a recall, the recalled level is not granted on that object for this long. */
 export const CONTENDED_MS = 1000;
+/** The largest grant of space, of one client on one target. */
+export const GRANT_BYTES_MAX = 32 << 20;
 /** Objects of one `OBJ_ACQUIRE`, recalls of one reply, and dkeys of one `OBJ_FETCH_MANY`. */
 export const BATCH_ITEMS_MAX = 1024;
 
@@ -82,6 +84,28 @@ export const OBJ_ACQUIRE = defineRpc({
   callers: 'anyone',
   request: { head, ...acquire },
   reply: { ...answer, objects: f.array(f.struct({ level: f.u32, state: f.nullable(f.struct(shardState)) })) },
+});
+
+/** Replaces the caller's grant of space on the target. Sizes are in the unit of `grantCost`. */
+export const OBJ_GRANT = defineRpc({
+  name: 'OBJ_GRANT',
+  module: MODULE,
+  version: REPLICATED_VERSION,
+  index: 143,
+  callers: 'anyone',
+  request: { head, wantedBytes: f.int, owedBytes: f.int },
+  reply: { ...answer, bytes: f.int },
+});
+
+/** Whether the container handles of all sessions of a client are closed. It can take `SESSION_VALID_MS`. */
+export const OBJ_CLIENT_ENDED = defineRpc({
+  name: 'OBJ_CLIENT_ENDED',
+  module: MODULE,
+  version: REPLICATED_VERSION,
+  index: 144,
+  callers: 'anyone',
+  request: { head, client: f.uuid },
+  reply: { ...answer, hasEnded: f.bool },
 });
 
 export type SessionPoll = MessageOf<typeof poll>;

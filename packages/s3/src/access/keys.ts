@@ -2,18 +2,22 @@ import { randomBytes } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 
 import type { Container, KvObject, Pool, PropValues } from '@daos/client';
-import { DaosError, isDaosError, principalIsValid } from '@daos/common';
+import { Cond, DaosError, isDaosError, principalIsValid } from '@daos/common';
 
 import { CONFIGURATION_TTL_MS } from '../expiring.js';
 import type { Identity } from './identity.js';
+import type { KeyLimits } from './key_limits.js';
 
 export { lookUpUser, type Identity } from './identity.js';
+export type { KeyLimits } from './key_limits.js';
 
 /** No bucket can be created under this name, because it has an underscore. */
 export const KEYS_CONTAINER = 's3_keys';
 const OWNER_ONLY = ['A::OWNER@:rwdtTaAo'];
 const REDUNDANCY_FACTOR_MAX = 2;
-const VERSION = 1;
+/** A key with limits has a version of its own, so that a gateway that would ignore them refuses it. */
+const Version = { UNLIMITED: 1, LIMITED: 2 } as const;
+const SEALING_SECRET = 'seal';
 const ID = /^DAOS[0-9A-F]{16}$/;
 
 export interface AccessKey {
@@ -22,6 +26,7 @@ export interface AccessKey {
   /** As it was when the key was created. */
   readonly identity: Identity;
   readonly createdMs: number;
+  readonly limits?: KeyLimits;
 }
 
 /** The access keys of a pool: one JSON record per key ID, in a container that only its owner can read. */
@@ -46,12 +51,13 @@ export class AccessKeys implements AsyncDisposable {
     return new AccessKeys(container, await container.kv('keys'));
   }
 
-  async create(identity: Identity): Promise<AccessKey> {
+  async create(identity: Identity, limits: KeyLimits = {}): Promise<AccessKey> {
     const invalid = [identity.user, ...identity.groups].find((name) => name.includes('@') || !principalIsValid(`${name}@`));
     if (invalid !== undefined) throw new DaosError('INVAL', `"${invalid}" is not a valid user or group name`);
     const id = `DAOS${randomBytes(8).toString('hex').toUpperCase()}`;
-    const record = { secret: randomBytes(20).toString('hex'), identity, createdMs: Date.now() };
-    await this.table.put(id, JSON.stringify({ version: VERSION, ...record }));
+    const isLimited = Object.values(limits).some((limit) => limit !== undefined);
+    const record = { secret: randomBytes(20).toString('hex'), identity, createdMs: Date.now(), ...(isLimited && { limits }) };
+    await this.table.put(id, JSON.stringify({ version: isLimited ? Version.LIMITED : Version.UNLIMITED, ...record }));
     return { id, ...record };
   }
 
@@ -74,6 +80,17 @@ export class AccessKeys implements AsyncDisposable {
     await setTimeout(CONFIGURATION_TTL_MS);
   }
 
+  /** For the seals of grants. The first gateway that needs it creates it. */
+  async sealingSecret(): Promise<Buffer> {
+    for (;;) {
+      const secret = await this.table.get(SEALING_SECRET);
+      if (secret) return secret;
+      await this.table.put(SEALING_SECRET, randomBytes(32), { flags: Cond.DKEY_INSERT }).catch((error: unknown) => {
+        if (!isDaosError(error, 'EXIST')) throw error;
+      });
+    }
+  }
+
   [Symbol.asyncDispose](): Promise<void> {
     return this.container.close();
   }
@@ -87,6 +104,7 @@ async function redundancyOf(pool: Pool): Promise<PropValues> {
 
 export function decodeAccessKey(id: string, text: string): AccessKey {
   const { version, ...record } = JSON.parse(text) as Omit<AccessKey, 'id'> & { version: unknown };
-  if (version !== VERSION) throw new DaosError('DF_INCOMPT', `access key ${id} has version ${String(version)}; upgrade this program`);
+  if (version !== Version.UNLIMITED && version !== Version.LIMITED)
+    throw new DaosError('DF_INCOMPT', `access key ${id} has version ${String(version)}; upgrade this program`);
   return { id, ...record };
 }

@@ -10,6 +10,8 @@ export const POLICY_PROPS = ['acl', 'owner', 'group', 'label'];
 export class Policy {
   readonly label: string;
   readonly ownership: Ownership;
+  /** Equal for equal ACLs and owners. */
+  readonly text: string;
   private readonly acl: Acl;
 
   /** `props` are the values of `POLICY_PROPS`. */
@@ -22,6 +24,7 @@ export class Policy {
     this.acl = Acl.parse(typeof entries === 'object' ? entries : []);
     this.ownership = { user: String(value('owner')), group: String(value('group')) };
     this.label = String(value('label'));
+    this.text = JSON.stringify([entries, this.ownership]);
   }
 
   /** `Permission` bits. */

@@ -9,6 +9,8 @@ import { checkSkew, expired, mismatch, type Claim } from './claim.js';
 const SUBRESOURCES = new Set([
   ...['acl', 'attributes', 'cors', 'delete', 'lifecycle', 'location', 'logging', 'notification', 'partNumber', 'policy', 'tagging'],
   ...['requestPayment', 'restore', 'torrent', 'uploadId', 'uploads', 'versionId', 'versioning', 'versions', 'website'],
+  ...['accelerate', 'encryption', 'legal-hold', 'object-lock', 'ownershipControls', 'policyStatus', 'publicAccessBlock'],
+  ...['replication', 'retention'],
 ]);
 
 export function headerClaimV2(exchange: Exchange, authorization: string): Claim<undefined> {
@@ -41,13 +43,23 @@ function claimOf(exchange: Exchange, keyId: string, signature: string, date: str
       .map(([name, value]) => (value === '' ? name : `${name}=${value}`));
     const query = subresources.length > 0 ? `?${subresources.join('&')}` : '';
     const head = `${method}\n${exchange.header('content-md5') ?? ''}\n${exchange.header('content-type') ?? ''}\n${date}\n${amzHeaders.join('')}`;
-    const isSigned = (path: string): boolean => {
-      const expected = createHmac('sha1', secret).update(head, 'latin1').update(path, 'latin1').update(query).digest();
-      const given = Buffer.from(signature, 'base64');
-      return given.length === expected.length && timingSafeEqual(given, expected);
-    };
+    const isSigned = (path: string): boolean =>
+      isSignature(secret, Buffer.concat([Buffer.from(head + path, 'latin1'), Buffer.from(query)]), signature);
     const path = target.isVirtualHost ? `/${target.bucket}${target.rawPath}` : target.rawPath;
     if (!isSigned(path) && !(target.key === '' && isSigned(`${path}/`))) throw mismatch();
   };
   return { keyId, verify };
+}
+
+/** A form signs its policy, in base64. */
+export function formClaimV2(keyId: string, policy: string, signature: string): Claim<undefined> {
+  const verify = (secret: string): undefined => {
+    if (!isSignature(secret, Buffer.from(policy), signature)) throw mismatch();
+  };
+  return { keyId, verify };
+}
+
+function isSignature(secret: string, signed: Buffer, signature: string): boolean {
+  const [expected, given] = [createHmac('sha1', secret).update(signed).digest(), Buffer.from(signature, 'base64')];
+  return given.length === expected.length && timingSafeEqual(given, expected);
 }

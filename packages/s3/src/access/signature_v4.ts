@@ -77,6 +77,17 @@ export function queryClaimV4(exchange: Exchange): Claim<SignatureChain> {
   return claimOf(exchange, { credential, signedHeaders, signature, timestamp, payloadHash }, 'AuthorizationQueryParametersError');
 }
 
+/** A form signs its policy, in base64. */
+export function formClaimV4(credential: string, policy: string, signature: string): Claim<undefined> {
+  const [, keyId, scope] = CREDENTIAL.exec(credential) ?? [];
+  if (keyId === undefined || scope === undefined)
+    throw new S3Error('InvalidArgument', 'Expected x-amz-credential=KEY/DATE/REGION/s3/aws4_request.');
+  const verify = (secret: string): undefined => {
+    if (!isSignature(signingKey(secret, scope), policy, signature)) throw mismatch();
+  };
+  return { keyId, verify };
+}
+
 function claimOf(exchange: Exchange, fields: Fields, malformed: S3ErrorCode): Claim<SignatureChain> {
   const { signedHeaders, signature, timestamp } = fields;
   const [, keyId, scope] = CREDENTIAL.exec(fields.credential ?? '') ?? [];

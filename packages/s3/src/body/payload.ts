@@ -46,13 +46,14 @@ export function missingLength(): S3Error {
 
 /** The XML of a request. The checksum header of a CompleteMultipartUpload is that of the object, and `isChecksummed` is false. */
 export async function readDocument(source: Source, { isChecksummed = true } = {}): Promise<Buffer> {
+  if (source.exchange.document) return source.exchange.document;
   const size = declaredSize(source.exchange);
   const tooLarge = (): S3Error => new S3Error('MaxMessageLengthExceeded', `An XML body can have at most ${XML_BYTES_MAX} bytes.`);
   if (size !== undefined && size > XML_BYTES_MAX) throw tooLarge();
   const checksum = isChecksummed ? checksumHeader(source.exchange) : undefined;
   const chunks: Buffer[] = [];
   for await (const chunk of payload(source, { size, bytesMax: XML_BYTES_MAX, tooLarge }, checksum).data) chunks.push(Buffer.from(chunk));
-  return Buffer.concat(chunks);
+  return (source.exchange.document = Buffer.concat(chunks));
 }
 
 interface Length {
@@ -128,7 +129,7 @@ async function* decode(
     throw new S3Error('XAmzContentSHA256Mismatch', 'The SHA-256 of the body differs from x-amz-content-sha256.');
 }
 
-function declaredSize(exchange: Exchange): number | undefined {
+export function declaredSize(exchange: Exchange): number | undefined {
   const isChunked = exchange.header('x-amz-content-sha256')?.startsWith('STREAMING-') === true;
   const name = isChunked ? 'x-amz-decoded-content-length' : 'content-length';
   const text = exchange.header(name);

@@ -2,60 +2,89 @@ import type { Container, Pool } from '@daos/client';
 import { Permission, isDaosError } from '@daos/common';
 import { Keyspace } from '@daos/dfs/keyspace';
 
+import type { Grants } from '../access/grants.js';
 import type { Identity } from '../access/identity.js';
 import { POLICY_PROPS, Policy } from '../access/policy.js';
+import { S3Error } from '../errors.js';
 import { Expiring } from '../expiring.js';
+import { SETTING_NAMES, decodeSettings, encodeEnvelope, subjectOf, type GrantedName, type PlainName, type Settings } from './settings.js';
 
 /** What an operation needs in the container's ACL. As on a mount, all access to files takes `r` and `t`. */
 const NEEDS = {
   read: { letters: 'rt', bits: Permission.READ | Permission.GET_PROP },
   write: { letters: 'rwt', bits: Permission.READ | Permission.GET_PROP | Permission.WRITE },
   configure: { letters: 'rwtT', bits: Permission.READ | Permission.GET_PROP | Permission.WRITE | Permission.SET_PROP },
+  // And `d`, which the pool's ACL can grant instead.
+  destroy: { letters: 'rt', bits: Permission.READ | Permission.GET_PROP },
 } as const;
 
 export type Need = keyof typeof NEEDS;
 
-/** Container attributes, each of which holds the XML document of its S3 operations. */
-export type Configuration = 's3.cors' | 's3.tagging';
+const DOCUMENT_BYTES_MAX = 64 * 1024;
+
+/** `policy` is the ACL of a container. */
+export function meetsNeed(policy: Policy, identity: Identity, need: Need): boolean {
+  const { bits } = NEEDS[need];
+  return (policy.permissionsOf(identity) & bits) === bits;
+}
+
+export function unmetNeed(policy: Policy, identity: Identity, need: Need): S3Error {
+  return policy.denial(identity, NEEDS[need].letters);
+}
 
 /** An open POSIX container. */
 export class Bucket {
   readonly policy = new Expiring(async () => new Policy('container', await this.container.getProps(POLICY_PROPS)));
   readonly cors = new Expiring(() => this.configuration('s3.cors'));
+  readonly settings = new Expiring(() => this.loadSettings());
+  private firstPolicy: Policy | undefined;
 
   private constructor(
     readonly container: Container,
     readonly keyspace: Keyspace,
+    private readonly grants: Grants,
   ) {}
 
-  static async open(pool: Pool, label: string): Promise<Bucket> {
-    const container = await pool.contOpen(label, { mode: 'rw' });
+  /** Read-only if the gateway may not write. */
+  static async open(pool: Pool, label: string, grants: Grants): Promise<Bucket> {
+    const container = await pool.contOpen(label, { mode: 'rw' }).catch((error: unknown) => {
+      if (!isDaosError(error, 'NO_PERM')) throw error;
+      return pool.contOpen(label, { mode: 'ro' });
+    });
     try {
-      return new Bucket(container, await Keyspace.mount(container));
+      return new Bucket(container, await Keyspace.mount(container), grants);
     } catch (error) {
       await container.close().catch(() => undefined);
       throw error;
     }
   }
 
+  /** False when the container has another label now, or is open read-only under an ACL that has changed. */
+  async isCurrent(label: string): Promise<boolean> {
+    const policy = await this.policy.get();
+    return policy.label === label && (this.keyspace.isWritable || policy.text === (this.firstPolicy ??= policy).text);
+  }
+
   async allows(identity: Identity, need: Need): Promise<boolean> {
-    const { bits } = NEEDS[need];
-    return ((await this.policy.get()).permissionsOf(identity) & bits) === bits;
+    return meetsNeed(await this.policy.get(), identity, need);
   }
 
-  async authorize(identity: Identity, need: Need): Promise<void> {
-    if (!(await this.allows(identity, need))) throw (await this.policy.get()).denial(identity, NEEDS[need].letters);
-  }
-
-  async configuration(name: Configuration): Promise<Buffer | undefined> {
+  async configuration(name: PlainName | GrantedName): Promise<Buffer | undefined> {
     const [value] = (await this.container.getAttrs([name]).catch(unlessMissing)) ?? [];
     return value && Buffer.from(value);
   }
 
   /** Undefined removes it. */
-  async configure(name: Configuration, document: string | undefined): Promise<void> {
-    await (document === undefined ? this.container.delAttrs([name]).catch(unlessMissing) : this.container.setAttrs({ [name]: document }));
-    this.cors.invalidate();
+  configure(name: PlainName, document: string | undefined): Promise<void> {
+    return this.store(name, checked(document));
+  }
+
+  /** The setting will act on behalf of `by`. Undefined removes it. */
+  async configureAs(by: Identity, name: GrantedName, document: string | undefined): Promise<void> {
+    if (document === undefined) return this.store(name, undefined);
+    const { label } = await this.policy.get();
+    const grant = await this.grants.issue(by, subjectOf(this.container.uuid, name, label, checked(document)));
+    await this.store(name, encodeEnvelope(label, document, grant));
   }
 
   async close(): Promise<void> {
@@ -65,6 +94,27 @@ export class Bucket {
       await this.container.close();
     }
   }
+
+  private async store(name: PlainName | GrantedName, value: string | undefined): Promise<void> {
+    await (value === undefined ? this.container.delAttrs([name]).catch(unlessMissing) : this.container.setAttrs({ [name]: value }));
+    this.cors.invalidate();
+    this.settings.invalidate();
+  }
+
+  private async loadSettings(): Promise<Settings> {
+    const names = await this.container.listAttrs();
+    const stored = new Map<string, Buffer>();
+    for (const name of SETTING_NAMES.filter((known) => names.includes(known))) {
+      const value = await this.configuration(name);
+      if (value) stored.set(name, value);
+    }
+    return decodeSettings(this.container.uuid, stored, this.grants);
+  }
+}
+
+function checked<T extends string | undefined>(document: T): T {
+  if (document === undefined || Buffer.byteLength(document) <= DOCUMENT_BYTES_MAX) return document;
+  throw new S3Error('MaxMessageLengthExceeded', `A configuration can have at most ${DOCUMENT_BYTES_MAX} bytes.`);
 }
 
 function unlessMissing(error: unknown): undefined {

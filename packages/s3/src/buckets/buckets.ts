@@ -5,6 +5,7 @@ import { DaosError, isDaosError, isLabel } from '@daos/common';
 import { isDfsError } from '@daos/dfs';
 import { errorMessage, getLogger } from '@daos/gurt';
 
+import type { Grants } from '../access/grants.js';
 import { KEYS_CONTAINER } from '../access/keys.js';
 import { POLICY_PROPS, Policy } from '../access/policy.js';
 import { S3Error } from '../errors.js';
@@ -45,7 +46,10 @@ export class Buckets {
   ];
   private isClosed = false;
 
-  constructor(readonly pool: Pool) {}
+  constructor(
+    readonly pool: Pool,
+    private readonly grants: Grants,
+  ) {}
 
   /** Of the containers that may be buckets, in order. */
   async labels(): Promise<string[]> {
@@ -59,7 +63,7 @@ export class Buckets {
     try {
       const bucket = await slot.bucket;
       try {
-        if ((await bucket.policy.get()).label !== label) throw new DaosError('NO_HDL', `container ${label} was renamed`);
+        if (!(await bucket.isCurrent(label))) throw new DaosError('NO_HDL', `the label or the ACL of container ${label} has changed`);
         return await work(bucket);
       } catch (error) {
         if (!isDaosError(error, 'NO_HDL', 'NONEXIST', 'CONT_NONEXIST', 'CONT_DESTROYING')) throw error;
@@ -102,7 +106,7 @@ export class Buckets {
   }
 
   private open(label: string): Slot {
-    const slot: Slot = { label, bucket: openBucket(this.pool, label), users: 0, usedMs: -Infinity };
+    const slot: Slot = { label, bucket: openBucket(this.pool, label, this.grants), users: 0, usedMs: -Infinity };
     this.slots.set(label, slot);
     slot.bucket.catch(() => this.evict(slot));
     return slot;
@@ -140,11 +144,11 @@ function noSuchBucket(label: string): S3Error {
   return new S3Error('NoSuchBucket', `The pool has no POSIX container with the label "${label}".`);
 }
 
-async function openBucket(pool: Pool, label: string): Promise<Bucket> {
+async function openBucket(pool: Pool, label: string, grants: Grants): Promise<Bucket> {
   if (!isBucketLabel(label)) throw noSuchBucket(label);
   for (let tries = 0; ; tries++) {
     try {
-      return await Bucket.open(pool, label);
+      return await Bucket.open(pool, label, grants);
     } catch (error) {
       if (isDaosError(error, 'NONEXIST', 'CONT_DESTROYING') || isDfsError(error, 'EINVAL')) throw noSuchBucket(label);
       const waitMs = MOUNT_WAITS_MS[tries];

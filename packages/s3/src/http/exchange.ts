@@ -16,12 +16,28 @@ const EMPTY_CRC32 = 'AAAAAA==';
 const ID_PREFIX = randomBytes(4).toString('hex').toUpperCase();
 let exchanges = 0;
 
+/** The upload that a form stands for. */
+export interface Upload {
+  readonly key: string;
+  readonly headers: IncomingHttpHeaders;
+  readonly fields: ReadonlyMap<string, string>;
+  readonly body: AsyncIterable<Buffer>;
+}
+
+const NO_FIELDS: Upload['fields'] = new Map();
+
 /** One request and its response. */
 export class Exchange {
   readonly id = ID_PREFIX + (exchanges++).toString(16).toUpperCase().padStart(8, '0');
   readonly method: string;
   readonly startedMs = performance.now();
+  /** The IP address. */
+  readonly client: string | undefined;
   target: Target = NO_TARGET;
+  /** Of a form. */
+  fields = NO_FIELDS;
+  /** The body, if it was read whole. */
+  document: Buffer | undefined;
   /** With the `x-amz-*` parameters of the query, where presigners move headers. */
   headers: IncomingHttpHeaders;
   /** Added to the response, whatever it is. */
@@ -32,6 +48,7 @@ export class Exchange {
   receivedBytes = 0;
   sentBytes = 0;
   private isBodyRead = false;
+  private unreadFile: AsyncIterable<Buffer> | undefined;
   private isPadded = false;
 
   constructor(
@@ -40,6 +57,7 @@ export class Exchange {
     private readonly expectsContinue: boolean,
   ) {
     this.method = request.method ?? '';
+    this.client = request.socket.remoteAddress;
     this.headers = request.headers;
     response.on('timeout', () => this.timeOut());
   }
@@ -48,9 +66,19 @@ export class Exchange {
     return this.target.query;
   }
 
-  /** Nothing has been consumed or sent, so the operation can start again. */
-  get isUntouched(): boolean {
-    return !this.isBodyRead && !this.response.headersSent;
+  /** The scheme and host by which the client has reached the gateway. */
+  get origin(): string {
+    return `${'encrypted' in this.request.socket ? 'https' : 'http'}://${this.request.headers.host ?? ''}`;
+  }
+
+  /** Nothing has been sent, or consumed for good, so the operation can start again. */
+  get isRepeatable(): boolean {
+    return (!this.isBodyRead || (this.document ?? this.unreadFile) !== undefined) && !this.response.headersSent;
+  }
+
+  /** From now on the request has the key, headers and body of a form's upload. */
+  adopt({ key, headers, fields, body }: Upload): void {
+    [this.target, this.headers, this.fields, this.unreadFile] = [{ ...this.target, key }, headers, fields, body];
   }
 
   parse(domains: readonly string[]): void {
@@ -79,6 +107,9 @@ export class Exchange {
 
   /** A client that expects `100 Continue` sends the body only when this is iterated. A chunk is valid until the next one is requested. */
   async *body(): AsyncGenerator<Buffer> {
+    const { unreadFile } = this;
+    this.unreadFile = undefined;
+    if (unreadFile) return yield* unreadFile;
     this.isBodyRead = true;
     if (this.expectsContinue) this.response.writeContinue();
     try {

@@ -11,6 +11,7 @@ const XML_DEPTH_MAX = 8;
 
 export const XML_DECLARATION = '<?xml version="1.0" encoding="UTF-8"?>\n';
 const NAMESPACE = 'http://s3.amazonaws.com/doc/2006-03-01/';
+const XSI_NAMESPACE = 'http://www.w3.org/2001/XMLSchema-instance';
 
 export class XmlElement {
   readonly children: XmlElement[] = [];
@@ -26,6 +27,18 @@ export class XmlElement {
     const [first, second] = this.all(name);
     if (second || first?.children.length) throw malformedXml(`${name} must occur once, and contain only text`);
     return first?.text;
+  }
+
+  /** An element that may occur once. */
+  child(name: string): XmlElement | undefined {
+    const [first, second] = this.all(name);
+    if (second) throw malformedXml(`${name} must occur once`);
+    return first;
+  }
+
+  /** The name of the first child that is none of these. */
+  otherThan(names: readonly string[]): string | undefined {
+    return this.children.find(({ name }) => !names.includes(name))?.name;
   }
 
   required(name: string): string {
@@ -68,7 +81,15 @@ export function parseXml(bytes: Buffer, rootName: string): XmlElement {
   return root;
 }
 
-type XmlValue = string | number | boolean | XmlFields | undefined;
+type XmlValue = string | number | boolean | XmlFields | Typed | undefined;
+
+/** The content of an element with the attribute `xsi:type`. */
+export class Typed {
+  constructor(
+    readonly type: string,
+    readonly fields: XmlFields,
+  ) {}
+}
 
 /** Child elements by name. An array repeats its element, and undefined omits it. */
 export interface XmlFields {
@@ -80,7 +101,7 @@ export function formatXml(name: string, content: XmlFields | string): string {
   return `<${name}${name === 'Error' ? '' : ` xmlns="${NAMESPACE}"`}>${contentOf(content)}</${name}>`;
 }
 
-function contentOf(value: NonNullable<XmlValue>): string {
+function contentOf(value: Exclude<XmlValue, Typed | undefined>): string {
   if (typeof value !== 'object') return typeof value === 'string' ? escapeText(value) : String(value);
   let text = '';
   for (const name in value) {
@@ -92,6 +113,7 @@ function contentOf(value: NonNullable<XmlValue>): string {
 }
 
 function elementOf(name: string, value: XmlValue): string {
+  if (value instanceof Typed) return `<${name} xmlns:xsi="${XSI_NAMESPACE}" xsi:type="${value.type}">${contentOf(value.fields)}</${name}>`;
   return value === undefined ? '' : `<${name}>${contentOf(value)}</${name}>`;
 }
 

@@ -4,10 +4,13 @@ import { Permission, PoolCapability, PoolConnectFlag, isDaosError, isLabel, pool
 import { dfsContCreate } from '@daos/dfs';
 import { forEachLimit } from '@daos/gurt';
 
+import { limitsAllow } from '../access/key_limits.js';
 import { readDocument } from '../body/payload.js';
 import { S3Error, notImplemented, toS3Error } from '../errors.js';
 import { parseXml } from '../http/xml.js';
-import { integerParameter, ownerXml, type BucketCall, type Call } from './call.js';
+import { cannedAclOf, checkPublic, isAudience, setBucketAcl } from './acl.js';
+import { authorized, inBucket } from './authorized.js';
+import { integerParameter, ownerXml, signerOf, type BucketCall, type Call } from './call.js';
 
 const OPENS_IN_FLIGHT = 8;
 const BUCKETS_MAX = 10_000;
@@ -16,10 +19,15 @@ const DESTROY_TIMEOUT_MS = 60_000;
 const CLOSED_MS = 2 * DESTROY_TIMEOUT_MS;
 
 /** Lists the buckets that the caller may read. */
-export async function listBuckets({ exchange, identity, buckets }: Call): Promise<void> {
+export async function listBuckets(call: Call): Promise<void> {
+  const { exchange, caller, buckets } = call;
+  const identity = signerOf(call);
   const [prefix, after = ''] = [exchange.query.get('prefix'), exchange.query.get('continuation-token')];
   const limit = integerParameter(exchange, 'max-buckets', 1, BUCKETS_MAX) ?? BUCKETS_MAX;
-  const labels = (await buckets.labels()).filter((label) => label > after && label.startsWith(prefix ?? ''));
+  const labels = (await buckets.labels()).filter(
+    (bucket) =>
+      bucket > after && bucket.startsWith(prefix ?? '') && limitsAllow(caller.limits, { bucket, prefix: undefined, isWrite: false }),
+  );
   const createdNs = new Map<string, bigint>();
   await forEachLimit(labels, OPENS_IN_FLIGHT, async (label) => {
     if (createdNs.size > limit) return;
@@ -48,15 +56,22 @@ export async function listBuckets({ exchange, identity, buckets }: Call): Promis
 /** As in us-east-1, it succeeds for a bucket that the caller can already write to: clients call it before they upload. */
 export async function createBucket(call: Call): Promise<void> {
   const { exchange } = call;
-  const label = exchange.target.bucket;
+  const [label, acl] = [exchange.target.bucket, cannedAclOf(exchange)];
+  requireLimits(call, undefined);
+  if (acl === 'public-read') checkPublic(call, 'The ACL public-read');
   const document = await readDocument(call);
   const setting =
     document.length === 0
       ? undefined
       : parseXml(document, 'CreateBucketConfiguration').children.find(({ name }) => name !== 'LocationConstraint');
   if (setting) throw notImplemented(`The bucket setting ${setting.name}`);
-  const isWritable = (await isWritableBucket(call)) ?? ((await createContainer(call)) || (await isWritableBucket(call)));
+  const wasWritable = await isWritableBucket(call);
+  const isCreated = wasWritable === undefined && (await createContainer(call));
+  const isWritable = isCreated || (wasWritable ?? (await isWritableBucket(call)));
   if (!isWritable) throw new S3Error('BucketAlreadyExists', `The pool already has a container with the label "${label}".`);
+  // A client that only makes sure of its bucket must not publish the names in it.
+  if (isAudience(acl) && !isCreated) throw new S3Error('BucketAlreadyOwnedByYou', 'The bucket exists; PutBucketAcl changes its ACL.');
+  if (isAudience(acl)) await inBucket(call, label, (open) => authorized(open, ['PutBucketAcl'], '', (actor) => setBucketAcl(actor, acl)));
   exchange.send(200, { location: `/${label}` });
 }
 
@@ -65,14 +80,6 @@ export async function headBucket({ exchange, bucket }: BucketCall): Promise<void
   bucket.policy.invalidate();
   await bucket.policy.get();
   exchange.send(200, { 'x-amz-bucket-region': 'us-east-1' });
-}
-
-export async function getBucketLocation({ exchange }: BucketCall): Promise<void> {
-  exchange.sendXml('LocationConstraint', '');
-}
-
-export async function getBucketVersioning({ exchange }: BucketCall): Promise<void> {
-  exchange.sendXml('VersioningConfiguration', {});
 }
 
 export async function deleteBucket({ exchange, identity, buckets, bucket }: BucketCall): Promise<void> {
@@ -91,14 +98,15 @@ export async function deleteBucket({ exchange, identity, buckets, bucket }: Buck
 }
 
 /** Undefined when there is no such bucket. */
-async function isWritableBucket({ exchange, identity, buckets }: Call): Promise<boolean | undefined> {
+async function isWritableBucket(call: Call): Promise<boolean | undefined> {
+  const { exchange, buckets } = call;
   try {
     const canRepeat = (): boolean => true;
     return await buckets.use(
       exchange.target.bucket,
       (bucket) => {
         bucket.policy.invalidate();
-        return bucket.allows(identity, 'write');
+        return bucket.allows(signerOf(call), 'write');
       },
       { canRepeat },
     );
@@ -110,8 +118,10 @@ async function isWritableBucket({ exchange, identity, buckets }: Call): Promise<
 }
 
 /** The container belongs to the caller, and its ACL also admits the gateway. False when the label is taken. */
-async function createContainer({ exchange, identity, buckets }: Call): Promise<boolean> {
-  const label = exchange.target.bucket;
+async function createContainer(call: Call): Promise<boolean> {
+  const { exchange, buckets } = call;
+  const [label, identity] = [exchange.target.bucket, signerOf(call)];
+  requireLimits(call, '');
   if (!/^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/.test(label) || /\.[.-]|-\./.test(label) || isIP(label) || !isLabel(label)) {
     const rule = 'A bucket name has 3 to 63 lowercase letters, digits, dots and hyphens, and is neither an IP address nor a UUID.';
     throw new S3Error('InvalidBucketName', rule);
@@ -135,6 +145,12 @@ async function createContainer({ exchange, identity, buckets }: Call): Promise<b
   }
   await pool.contDestroy(uuid, { force: true });
   return false;
+}
+
+function requireLimits(call: Call, prefix: string | undefined): void {
+  signerOf(call);
+  if (limitsAllow(call.caller.limits, { bucket: call.exchange.target.bucket, prefix, isWrite: true })) return;
+  throw new S3Error('AccessDenied', 'The limits of the access key do not allow creating this bucket.');
 }
 
 function dateOf(timeNs: bigint): Date {

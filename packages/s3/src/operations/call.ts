@@ -1,26 +1,51 @@
+import type { Access } from '../access/access.js';
+import type { Caller } from '../access/authenticator.js';
+import type { Grants } from '../access/grants.js';
 import type { Identity } from '../access/identity.js';
 import type { SignatureChain } from '../access/signature_v4.js';
 import { headerOf, typeOf, type Checksum } from '../body/checksums.js';
 import type { Bucket } from '../buckets/bucket.js';
 import type { Buckets } from '../buckets/buckets.js';
+import type { Expirer } from '../buckets/expirer.js';
 import { S3Error } from '../errors.js';
 import type { Exchange } from '../http/exchange.js';
 import type { XmlFields } from '../http/xml.js';
 
 export const PAGE_ITEMS_MAX = 1000;
 
-/** An authenticated request. */
-export interface Call {
-  readonly exchange: Exchange;
-  readonly identity: Identity;
-  readonly chain: SignatureChain | undefined;
+/** What all requests of a gateway share. */
+export interface Services {
   readonly buckets: Buckets;
+  readonly grants: Grants;
+  readonly expirer: Expirer;
+  readonly allowsAnonymous: boolean;
 }
 
-/** One that the ACL of its bucket allows. */
-export interface BucketCall extends Call {
+/** A request whose signature, if any, was verified. */
+export interface Call extends Services {
+  readonly exchange: Exchange;
+  readonly caller: Caller;
+  readonly chain: SignatureChain | undefined;
+}
+
+/** One whose bucket is open. */
+export interface OpenCall extends Call {
   readonly bucket: Bucket;
+  readonly access: Access;
+}
+
+/** One attempt of a request, as one of its actors. */
+export interface BucketCall extends OpenCall {
   readonly key: string;
+  readonly identity: Identity;
+  /** Another actor is tried if this one is refused before the body is consumed. */
+  readonly hasNextActor: boolean;
+}
+
+/** For the operations that nobody can delegate. */
+export function signerOf({ caller: { identity } }: Call): Identity {
+  if (!identity) throw new S3Error('AccessDenied', 'This request must be signed.');
+  return identity;
 }
 
 export function integerParameter({ query }: Exchange, name: string, min?: number, max?: number): number | undefined {

@@ -33,7 +33,7 @@ export async function completeMultipartUpload(call: BucketCall): Promise<void> {
     .catch((error: unknown) => completedEarlier(call, listed, error));
   const { etag, checksum } = await exchange.keepAlive(completing);
   const { bucket, rawPath } = exchange.target;
-  const Location = `${'encrypted' in exchange.request.socket ? 'https' : 'http'}://${exchange.header('host') ?? ''}${rawPath}`;
+  const Location = exchange.origin + rawPath;
   exchange.sendXml('CompleteMultipartUploadResult', { Location, Bucket: bucket, Key: key, ETag: quoted(etag), ...checksumXml(checksum) });
 }
 
@@ -56,8 +56,9 @@ export function parsePartList(document: Buffer): Listed[] {
 
 async function complete(call: BucketCall, upload: Upload, listed: readonly Listed[]): Promise<ObjectRecord> {
   const { exchange, bucket, identity } = call;
-  const { headers, tags } = uploadNoteOf(upload);
+  const { headers, tags, audience, grant, exposure } = uploadNoteOf(upload);
   let record: ObjectRecord | undefined;
+  let denied = 0;
   const select = async (stored: readonly Part[]): Promise<Part[]> => {
     const parts = choose(stored, listed);
     const [size, declared] = [parts.reduce((sum, part) => sum + part.size, 0), exchange.header('x-amz-mp-object-size')];
@@ -66,7 +67,8 @@ async function complete(call: BucketCall, upload: Upload, listed: readonly Liste
     const checksum = await checksumOf(call, upload, parts);
     const partChecksums =
       checksum && parts.length <= PART_CHECKSUMS_MAX ? parts.map((part) => digestsOf(part).checksum?.value ?? '') : undefined;
-    record = { etag: etagOf(listed), checksum, headers, tags, uploadId: upload.id, parts: runsOf(parts), partChecksums };
+    record = { etag: etagOf(listed), checksum, headers, tags, uploadId: upload.id, parts: runsOf(parts), partChecksums, audience, grant };
+    denied = parts.reduce((bits, part) => bits | (digestsOf(part).denied ?? 0), 0);
     return parts;
   };
   const selected = (): ObjectRecord => {
@@ -76,7 +78,8 @@ async function complete(call: BucketCall, upload: Upload, listed: readonly Liste
   await bucket.keyspace.completeUpload(upload, identity, {
     select,
     annotation: () => encodeRecord(selected()),
-    condition: writeCondition(exchange),
+    exposure: () => exposure ?? { granted: 0, denied },
+    condition: writeCondition(exchange, identity),
   });
   return selected();
 }

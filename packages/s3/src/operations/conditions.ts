@@ -1,8 +1,8 @@
-import type { Condition, KeyInfo } from '@daos/dfs/keyspace';
+import { canRead, type Condition, type KeyInfo, type User } from '@daos/dfs/keyspace';
 
 import { S3Error, noSuchKey } from '../errors.js';
 import type { Exchange } from '../http/exchange.js';
-import { lastModifiedOf, recordOf } from '../object_record.js';
+import { bareRecordOf, lastChangedOf, lastModifiedOf, recordOf } from '../object_record.js';
 
 /** `list` is the value of If-Match or If-None-Match. Quotes are optional, as in S3. */
 export function matchesEtag(list: string, etag: string): boolean {
@@ -18,31 +18,46 @@ export function isNotModified(exchange: Exchange, info: KeyInfo, etag: string, p
   const header = (name: string): string | undefined => exchange.header(`${prefix}if-${name}`);
   const [match, noneMatch, unmodifiedSince, modifiedSince] = ['match', 'none-match', 'unmodified-since', 'modified-since'].map(header);
   if ((match ?? noneMatch ?? unmodifiedSince ?? modifiedSince) === undefined) return false;
-  const modifiedMs = lastModifiedOf(info).getTime();
   if (match !== undefined && !matchesEtag(match, etag)) throw preconditionFailed('If-Match');
-  // A missing or invalid date is NaN, with which every comparison is false.
-  if (match === undefined && modifiedMs > Date.parse(unmodifiedSince ?? '')) throw preconditionFailed('If-Unmodified-Since');
-  return noneMatch === undefined ? modifiedMs <= Date.parse(modifiedSince ?? '') : matchesEtag(noneMatch, etag);
+  if (match === undefined && hasChangedSince(info, unmodifiedSince) === true) throw preconditionFailed('If-Unmodified-Since');
+  return noneMatch === undefined ? hasChangedSince(info, modifiedSince) === false : matchesEtag(noneMatch, etag);
 }
 
-export function writeCondition(exchange: Exchange): Condition | undefined {
+/** `cp -p` and `mv` bring content with an earlier modification time, so the change time counts too. Undefined for an invalid date. */
+function hasChangedSince(info: KeyInfo, date = ''): boolean | undefined {
+  const [sinceMs, modifiedMs] = [Date.parse(date), lastModifiedOf(info).getTime()];
+  if (Number.isNaN(sinceMs)) return undefined;
+  return modifiedMs > sinceMs || (modifiedMs < sinceMs && lastChangedOf(info).getTime() > sinceMs);
+}
+
+/** A condition must not confirm a guess of content that the user cannot read. */
+function etagFor(user: User, info: KeyInfo): string {
+  return (canRead(user, info) ? recordOf(info) : bareRecordOf(info)).etag;
+}
+
+export function writeCondition(exchange: Exchange, user: User): Condition | undefined {
   const [match, noneMatch] = [exchange.header('if-match'), exchange.header('if-none-match')];
   if (match === undefined && noneMatch === undefined) return undefined;
   return (current) => {
     if (!current && match !== undefined) throw noSuchKey();
     if (!current) return;
-    const { etag } = recordOf(current);
+    const etag = etagFor(user, current);
     if (match !== undefined && !matchesEtag(match, etag)) throw preconditionFailed('If-Match');
     if (noneMatch !== undefined && matchesEtag(noneMatch, etag)) throw preconditionFailed('If-None-Match');
   };
 }
 
 /** What an object must have to be deleted, as the request gives it. */
-export function deleteCondition(etag: string | undefined, size: string | undefined, modified: string | undefined): Condition | undefined {
+export function deleteCondition(
+  user: User,
+  etag: string | undefined,
+  size: string | undefined,
+  modified: string | undefined,
+): Condition | undefined {
   if ((etag ?? size ?? modified) === undefined) return undefined;
   return (current) => {
     if (!current) throw noSuchKey();
-    if (etag !== undefined && !matchesEtag(etag, recordOf(current).etag)) throw preconditionFailed('If-Match');
+    if (etag !== undefined && !matchesEtag(etag, etagFor(user, current))) throw preconditionFailed('If-Match');
     if (size !== undefined && size !== String(current.size)) throw preconditionFailed('on the size');
     if (modified !== undefined && Date.parse(modified) !== lastModifiedOf(current).getTime()) throw preconditionFailed('on the time');
   };

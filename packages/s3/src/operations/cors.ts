@@ -9,7 +9,6 @@ import { formatXml, malformedXml, parseXml } from '../http/xml.js';
 import type { BucketCall } from './call.js';
 
 const RULES_MAX = 100;
-const DOCUMENT_BYTES_MAX = 64 * 1024;
 const METHODS = ['GET', 'PUT', 'HEAD', 'POST', 'DELETE'];
 const VARY = 'Origin, Access-Control-Request-Headers, Access-Control-Request-Method';
 
@@ -27,9 +26,6 @@ export async function getBucketCors({ exchange, bucket }: BucketCall): Promise<v
 
 export async function putBucketCors(call: BucketCall): Promise<void> {
   const document = await readDocument(call);
-  if (document.length > DOCUMENT_BYTES_MAX) {
-    throw new S3Error('MaxMessageLengthExceeded', `A CORS configuration can have at most ${DOCUMENT_BYTES_MAX} bytes.`);
-  }
   await call.bucket.configure('s3.cors', formatXml('CORSConfiguration', { CORSRule: parseCors(document) }));
   call.exchange.send(200);
 }

@@ -1,12 +1,12 @@
 import { DaosError } from '@daos/common';
 import { isDfsError } from '@daos/dfs';
-import type { Condition } from '@daos/dfs/keyspace';
 import { forEachLimit } from '@daos/gurt';
 
 import { readDocument } from '../body/payload.js';
 import { toS3Error } from '../errors.js';
 import { malformedXml, parseXml, type XmlFields } from '../http/xml.js';
-import { checkVersion, type BucketCall } from './call.js';
+import { authorized } from './authorized.js';
+import { checkVersion, type BucketCall, type OpenCall } from './call.js';
 import { deleteCondition } from './conditions.js';
 
 const KEYS_MAX = 1000;
@@ -17,16 +17,17 @@ export async function deleteObject(call: BucketCall): Promise<void> {
   const [etag, size, modified] = ['if-match', 'x-amz-if-match-size', 'x-amz-if-match-last-modified-time'].map((name) =>
     exchange.header(name),
   );
-  await remove(call, call.key, deleteCondition(etag, size, modified));
+  await remove(call, [etag, size, modified]);
   exchange.send(204);
 }
 
-export async function deleteObjects(call: BucketCall): Promise<void> {
+export async function deleteObjects(call: OpenCall): Promise<void> {
   const { exchange } = call;
+  call.access.requireAny('DeleteObject');
   const request = parseXml(await readDocument(call), 'Delete');
   const isQuiet = request.optional('Quiet')?.trim() === 'true';
   const objects = request.all('Object').map((object) => {
-    const condition = deleteCondition(object.optional('ETag'), object.optional('Size'), object.optional('LastModifiedTime'));
+    const condition = ['ETag', 'Size', 'LastModifiedTime'].map((name) => object.optional(name));
     return { Key: object.required('Key'), VersionId: object.optional('VersionId'), condition };
   });
   if (objects.length === 0 || objects.length > KEYS_MAX) throw malformedXml(`it must name 1 to ${KEYS_MAX} objects`);
@@ -34,7 +35,8 @@ export async function deleteObjects(call: BucketCall): Promise<void> {
   const deleting = forEachLimit(objects.entries(), DELETES_IN_FLIGHT, async ([i, { Key, VersionId, condition }]) => {
     try {
       checkVersion(VersionId);
-      await remove(call, Key, condition);
+      const actions = condition[0] === undefined ? (['DeleteObject'] as const) : (['DeleteObject', 'GetObject'] as const);
+      await authorized(call, actions, Key, (actor) => remove(actor, condition));
     } catch (error) {
       // With the store unavailable, each further key would wait for its own timeout.
       if (error instanceof DaosError) throw error;
@@ -48,8 +50,8 @@ export async function deleteObjects(call: BucketCall): Promise<void> {
 }
 
 /** A key that is not a valid path does not exist, which is no error. */
-async function remove({ bucket, identity }: BucketCall, key: string, condition: Condition | undefined): Promise<void> {
-  await bucket.keyspace.remove(key, identity, condition).catch((error: unknown) => {
+async function remove({ bucket, key, identity }: BucketCall, [etag, size, modified]: readonly (string | undefined)[]): Promise<void> {
+  await bucket.keyspace.remove(key, identity, deleteCondition(identity, etag, size, modified)).catch((error: unknown) => {
     if (!isDfsError(error, 'EINVAL')) throw error;
   });
 }

@@ -1,14 +1,19 @@
 import type { OutgoingHttpHeaders } from 'node:http';
+import { posix } from 'node:path';
 
 import { isDfsError } from '@daos/dfs';
 import type { KeyInfo, OpenKey } from '@daos/dfs/keyspace';
+import mime from 'mime';
 
+import { PUBLIC } from '../access/access.js';
 import { typeOf } from '../body/checksums.js';
+import { expiryOf, type Expirable } from '../buckets/lifecycle.js';
 import { S3Error, noSuchKey, notImplemented } from '../errors.js';
 import { headerValue, type Exchange } from '../http/exchange.js';
 import { parseRange, type ByteRange } from '../http/range.js';
+import { uriEncode } from '../http/target.js';
 import type { XmlFields } from '../http/xml.js';
-import { PARTS_MAX, lastModifiedOf, partsOf, quoted, recordOf, type ObjectPart, type ObjectRecord } from '../object_record.js';
+import { PARTS_MAX, lastModifiedOf, partsOf, quoted, recordOf, type ObjectPart, type ObjectRecord, type Pairs } from '../object_record.js';
 import { PAGE_ITEMS_MAX, checksumHeaders, checksumXml, integerParameter, parseInteger, type BucketCall } from './call.js';
 import { isNotModified } from './conditions.js';
 
@@ -16,19 +21,31 @@ export const OVERRIDE_PREFIX = 'response-';
 
 /** Runs `use` with one version of a key. A key that is not a valid path does not exist. */
 export async function withObject<T>(
-  { bucket, key, identity }: Pick<BucketCall, 'bucket' | 'key' | 'identity'>,
+  { bucket, access, key, identity }: BucketCall,
   use: (object: OpenKey, record: ObjectRecord) => Promise<T> | T,
   isWhole = false,
 ): Promise<T> {
   const object = await bucket.keyspace.open(key, identity, { isWhole }).catch((error: unknown) => {
     if (!isDfsError(error, 'EINVAL')) throw error;
   });
-  if (!object) throw noSuchKey();
+  // As in S3, whoever may not list a bucket does not learn which keys are missing.
+  if (!object)
+    throw identity === PUBLIC && access.actors(['ListBucket'], '').length === 0 ? access.denial(['GetObject'], key) : noSuchKey();
   try {
-    return await use(object, recordOf(object.info));
+    const record = recordOf(object.info);
+    if (identity === PUBLIC && !(await access.isPublished(object.info, record))) throw access.denial(['GetObject'], key);
+    return await use(object, record);
   } finally {
     await object.close();
   }
+}
+
+export function expirationHeader({ access, expirer }: BucketCall, object: Expirable, tags: Pairs): OutgoingHttpHeaders {
+  const { lifecycle } = access.settings;
+  const expiry = lifecycle?.grantor && expiryOf(lifecycle.value, object, tags, expirer.dayMs);
+  return expiry
+    ? { 'x-amz-expiration': `expiry-date="${new Date(expiry.timeMs).toUTCString()}", rule-id="${uriEncode(expiry.rule.id)}"` }
+    : {};
 }
 
 /** GetObject and HeadObject. */
@@ -44,11 +61,15 @@ export function getObject(call: BucketCall): Promise<void> {
       return exchange.send(304, headers);
     }
     headers['accept-ranges'] = 'bytes';
-    headers['content-type'] = 'application/octet-stream';
+    headers['content-type'] = typeByExtension(info.key);
+    Object.assign(headers, expirationHeader(call, info, record.tags));
     for (const [name, value] of record.headers) headers[name] = value;
     // The route admits only those of content headers.
     for (const [name, value] of exchange.query) {
-      if (name.startsWith(OVERRIDE_PREFIX)) headers[name.slice(OVERRIDE_PREFIX.length)] = headerValue(name, value);
+      if (!name.startsWith(OVERRIDE_PREFIX)) continue;
+      // Anybody could otherwise have a public file served as HTML.
+      if (!call.caller.identity) throw new S3Error('InvalidRequest', `${name} needs a signed request.`);
+      headers[name.slice(OVERRIDE_PREFIX.length)] = headerValue(name, value);
     }
     if (record.tags.length > 0) headers['x-amz-tagging-count'] = record.tags.length;
     const part = requestedPart(exchange, info, record);
@@ -84,6 +105,10 @@ export function getObjectAttributes(call: BucketCall): Promise<void> {
     const chosen = Object.fromEntries(Object.entries(attributes).filter(([name]) => wanted.includes(name)));
     exchange.sendXml('GetObjectAttributesResponse', chosen, { 'last-modified': lastModifiedOf(info).toUTCString() });
   });
+}
+
+function typeByExtension(key: string): string {
+  return mime.getType(posix.extname(key)) ?? 'application/octet-stream';
 }
 
 /** Undefined for the whole object. */

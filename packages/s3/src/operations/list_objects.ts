@@ -7,7 +7,7 @@ import { S3Error } from '../errors.js';
 import type { Exchange } from '../http/exchange.js';
 import { uriEncode } from '../http/target.js';
 import type { XmlFields } from '../http/xml.js';
-import { lastModifiedOf, quoted, recordOf } from '../object_record.js';
+import { bareRecordOf, lastModifiedOf, quoted, recordOf, type ObjectRecord } from '../object_record.js';
 import { PAGE_ITEMS_MAX, integerParameter, ownerXml, type BucketCall } from './call.js';
 
 /** A continuation token: its version, the ID of the listing, and the last key. */
@@ -52,7 +52,7 @@ export async function listObjects(call: BucketCall): Promise<void> {
     Prefix: parameters.prefix,
     Marker: parameters.encode(marker),
     NextMarker: parameters.encode(page.next),
-    Contents: page.keys.map((info) => objectXml(call, parameters, info, true)),
+    Contents: await objectsXml(call, parameters, page, true),
     CommonPrefixes: parameters.prefixesXml(page.prefixes),
   });
 }
@@ -70,7 +70,7 @@ export async function listObjectsV2(call: BucketCall): Promise<void> {
     StartAfter: parameters.encode(startAfter),
     ContinuationToken: token,
     NextContinuationToken: page.next && `1${listing}${Buffer.from(page.next).toString('base64url')}`,
-    Contents: page.keys.map((info) => objectXml(call, parameters, info, query.get('fetch-owner') === 'true')),
+    Contents: await objectsXml(call, parameters, page, query.get('fetch-owner') === 'true'),
     CommonPrefixes: parameters.prefixesXml(page.prefixes),
   });
 }
@@ -86,19 +86,20 @@ export async function listObjectVersions(call: BucketCall): Promise<void> {
     VersionIdMarker: exchange.query.get('version-id-marker') ?? '',
     NextKeyMarker: parameters.encode(page.next),
     NextVersionIdMarker: page.next && 'null',
-    Version: page.keys.map((info) => ({ ...objectXml(call, parameters, info, true), VersionId: 'null', IsLatest: true })),
+    Version: (await objectsXml(call, parameters, page, true)).map((object) => ({ ...object, VersionId: 'null', IsLatest: true })),
     CommonPrefixes: parameters.prefixesXml(page.prefixes),
   });
 }
 
 async function list(
-  { exchange, bucket, identity }: BucketCall,
+  { exchange, bucket, access, identity }: BucketCall,
   after: string,
   listing?: string,
 ): Promise<{ page: ListResult; parameters: ListParameters; head: XmlFields }> {
   const parameters = new ListParameters(exchange, 'max-keys');
   const { prefix, delimiter, limit } = parameters;
-  const page = await bucket.keyspace.list(identity, { prefix, delimiter, after, limit, ...(listing && { listing }) });
+  const others = access.actors(['ListBucket'], '').filter((actor) => actor !== identity);
+  const page = await bucket.keyspace.list(identity, { prefix, delimiter, after, limit, others, ...(listing && { listing }) });
   return {
     page,
     parameters,
@@ -112,8 +113,18 @@ function parseToken(token: string): { listing: string; after: string } {
   return { listing, after: Buffer.from(key, 'base64url').toString() };
 }
 
-function objectXml({ identity }: BucketCall, parameters: ListParameters, info: KeyInfo, hasOwner: boolean): XmlFields {
-  const { etag, checksum } = recordOf(info);
+/** The digest of a short file reveals its content, so only those who may read a file see it. */
+async function objectsXml(call: BucketCall, parameters: ListParameters, { keys }: ListResult, hasOwner: boolean): Promise<XmlFields[]> {
+  const objects: XmlFields[] = [];
+  for (const info of keys) {
+    const record = recordOf(info);
+    const shown = (await call.access.mayRead(info, record)) ? record : bareRecordOf(info);
+    objects.push(objectXml(parameters, info, shown, hasOwner ? ownerXml(info.uid, call.identity) : undefined));
+  }
+  return objects;
+}
+
+function objectXml(parameters: ListParameters, info: KeyInfo, { etag, checksum }: ObjectRecord, Owner: XmlFields | undefined): XmlFields {
   return {
     Key: parameters.encode(info.key),
     LastModified: lastModifiedOf(info).toISOString(),
@@ -121,7 +132,7 @@ function objectXml({ identity }: BucketCall, parameters: ListParameters, info: K
     ChecksumAlgorithm: checksum?.algorithm,
     ChecksumType: checksum && typeOf(checksum),
     Size: info.size,
-    Owner: hasOwner ? ownerXml(info.uid, identity) : undefined,
+    Owner,
     StorageClass: 'STANDARD',
   };
 }

@@ -1,4 +1,4 @@
-import type { Part, Upload } from '@daos/dfs/keyspace';
+import { exposureOfCopy, type Part, type Upload } from '@daos/dfs/keyspace';
 
 import { headerOf, isCrc, parseAlgorithm, type Algorithm } from '../body/checksums.js';
 import { DigestedData, type Digests } from '../body/digests.js';
@@ -6,23 +6,28 @@ import { BODY_BYTES_MAX, missingLength, objectPayload } from '../body/payload.js
 import { S3Error } from '../errors.js';
 import { parseCopyRange } from '../http/range.js';
 import type { XmlFields } from '../http/xml.js';
-import { PARTS_MAX, quoted, type Description } from '../object_record.js';
+import { PARTS_MAX, quoted } from '../object_record.js';
 import { PAGE_ITEMS_MAX, checksumXml, integerParameter, ownerXml, type BucketCall } from './call.js';
 import { ListParameters } from './list_objects.js';
-import { descriptionOf, withCopySource } from './put_object.js';
+import { descriptionOf, withCopySource, type NewObject } from './put_object.js';
 
-/** The note of an upload's record, whose version covers it. That of a part is its `Digests`. */
-export interface UploadNote extends Description {
+/** The note of an upload's record, whose version covers it. */
+export interface UploadNote extends NewObject {
   readonly algorithm?: Algorithm | undefined;
   readonly checksumType?: string | undefined;
+}
+
+export interface PartNote extends Digests {
+  /** Of a copy: the permission bits that its source forbids the object to have. */
+  readonly denied?: number | undefined;
 }
 
 export function uploadNoteOf({ note }: Upload): UploadNote {
   return JSON.parse(note) as UploadNote;
 }
 
-export function digestsOf({ note }: Part): Digests {
-  return JSON.parse(note) as Digests;
+export function digestsOf({ note }: Part): PartNote {
+  return JSON.parse(note) as PartNote;
 }
 
 export function noSuchUpload(): S3Error {
@@ -35,7 +40,8 @@ export async function uploadOf({ exchange, bucket, key, identity }: BucketCall):
   return upload;
 }
 
-export async function createMultipartUpload({ exchange, bucket, key, identity }: BucketCall): Promise<void> {
+export async function createMultipartUpload(call: BucketCall): Promise<void> {
+  const { exchange, bucket, key, identity } = call;
   const named = exchange.header('x-amz-checksum-algorithm');
   const algorithm = named === undefined ? undefined : parseAlgorithm(named);
   const types = algorithm ? [...(algorithm === 'CRC64NVME' ? [] : ['COMPOSITE']), ...(isCrc(algorithm) ? ['FULL_OBJECT'] : [])] : [];
@@ -43,7 +49,7 @@ export async function createMultipartUpload({ exchange, bucket, key, identity }:
   if (checksumType !== undefined && !types.includes(checksumType)) {
     throw new S3Error('InvalidRequest', `The checksum type ${checksumType} cannot be used with ${algorithm ?? 'no algorithm'}.`);
   }
-  const note: UploadNote = { ...descriptionOf(exchange), algorithm, checksumType };
+  const note: UploadNote = { ...(await descriptionOf(call)), algorithm, checksumType };
   const { id } = await bucket.keyspace.createUpload(key, identity, JSON.stringify(note));
   const headers = algorithm && { 'x-amz-checksum-algorithm': algorithm, 'x-amz-checksum-type': checksumType };
   exchange.sendXml('InitiateMultipartUploadResult', { Bucket: exchange.target.bucket, Key: key, UploadId: id }, headers);
@@ -62,7 +68,8 @@ export async function uploadPartCopy(call: BucketCall): Promise<void> {
     const [header, { size }] = [exchange.header('x-amz-copy-source-range'), object.info];
     const { offset, length } = header === undefined ? { offset: 0, length: size } : parseCopyRange(header, size);
     if (length > BODY_BYTES_MAX) throw new S3Error('EntityTooLarge', 'A part can have at most 5 GiB.');
-    return storePart(call, upload, number, new DigestedData(length, object.read(offset, length), uploadNoteOf(upload).algorithm));
+    const content = new DigestedData(length, object.read(offset, length), uploadNoteOf(upload).algorithm);
+    return storePart(call, upload, number, content, exposureOfCopy(object.info.file).denied);
   });
   const { etag, checksum } = await exchange.keepAlive(copy);
   exchange.sendXml('CopyPartResult', {
@@ -151,9 +158,9 @@ function partNumberOf({ exchange }: BucketCall): number {
   return number;
 }
 
-async function storePart({ bucket }: BucketCall, upload: Upload, number: number, content: DigestedData): Promise<Digests> {
+async function storePart({ bucket }: BucketCall, upload: Upload, number: number, content: DigestedData, denied?: number): Promise<Digests> {
   const { size, data } = content;
   if (size === undefined) throw missingLength();
-  await bucket.keyspace.putPart(upload, { number, size, data, note: () => JSON.stringify(content.digests) });
+  await bucket.keyspace.putPart(upload, { number, size, data, note: () => JSON.stringify({ ...content.digests, denied }) });
   return content.digests;
 }

@@ -17,12 +17,16 @@ export function tagsOfHeader(exchange: Exchange): Pairs {
   return header === undefined ? [] : checkedTags([...parseQuery(Buffer.from(header, 'latin1').toString())], OBJECT_TAGS_MAX);
 }
 
+export function tagsOfDocument(document: Buffer): Pairs {
+  return parseTags(document, OBJECT_TAGS_MAX);
+}
+
 export function getObjectTagging(call: BucketCall): Promise<void> {
   return withObject(call, (_, { tags }) => call.exchange.sendXml('Tagging', tagsXml(tags)));
 }
 
 export async function putObjectTagging(call: BucketCall): Promise<void> {
-  await setTags(call, parseTags(await readDocument(call), OBJECT_TAGS_MAX));
+  await setTags(call, tagsOfDocument(await readDocument(call)));
   call.exchange.send(200);
 }
 

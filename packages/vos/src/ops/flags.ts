@@ -13,4 +13,6 @@ export const VosFlag = {
   /** Written by a rebuild: leaves the part of the space that is kept for it out of account. */
   REBUILD: 1 << 20,
   FETCH_CSUM: 1 << 21,
+  /** Not in DAOS: its client holds a grant for it, so it may use the space that grants reserve. */
+  GRANTED: 1 << 28,
 } as const;

@@ -29,7 +29,7 @@ const DKEY_CONDITIONS = Cond.DKEY_INSERT | Cond.DKEY_UPDATE;
 const AKEY_CONDITIONS = Cond.AKEY_INSERT | Cond.AKEY_UPDATE;
 
 /** Flags that only say which space an update may use. */
-const SPACE_FLAGS = VosFlag.CRIT | VosFlag.REBUILD;
+const SPACE_FLAGS = VosFlag.GRANTED | VosFlag.CRIT | VosFlag.REBUILD;
 
 const NO_PLACES: readonly Place[] = [];
 

@@ -7,25 +7,12 @@ export const DEFAULT_ACL_XATTR = 'system.posix_acl_default';
 /** Layout of an ACL attribute (linux/posix_acl_xattr.h): a version, then entries of tag, permissions and ID. */
 const ACL_HEADER_BYTES = 4;
 const ACL_ENTRY_BYTES = 8;
-const ACL_USER_OBJ = 0x01;
 const ACL_USER = 0x02;
 const ACL_GROUP_OBJ = 0x04;
 const ACL_GROUP = 0x08;
-const ACL_MASK = 0x10;
-const ACL_OTHER = 0x20;
 
 export function isAclXattr(name: string): boolean {
   return name === ACCESS_ACL_XATTR || name === DEFAULT_ACL_XATTR;
-}
-
-/** An access ACL as it is in effect in a container, where chmod changes only the mode: that holds the owner, mask and other permissions. */
-export function aclWithMode(acl: Uint8Array, mode: number): Buffer {
-  const entries = Buffer.from(acl);
-  const offsets = new Map<number, number>();
-  for (let at = ACL_HEADER_BYTES; at + ACL_ENTRY_BYTES <= entries.length; at += ACL_ENTRY_BYTES) offsets.set(entries.readUInt16LE(at), at);
-  const classes = [offsets.get(ACL_OTHER), offsets.get(ACL_MASK) ?? offsets.get(ACL_GROUP_OBJ), offsets.get(ACL_USER_OBJ)];
-  for (const [i, at] of classes.entries()) if (at !== undefined) entries.writeUInt16LE((mode >> (3 * i)) & 7, at + 2);
-  return entries;
 }
 
 /**

@@ -200,19 +200,12 @@ export class Copier {
         const source = await ofSource('Failed to open directory', from, node, () => from.openFolder(node));
         const enter = (created?: CreatedEntry): Promise<Finish> => this.enter({ step, existing, metadata, source }, created);
         if (existing) return enter();
-        const mode = creationMode(metadata.initialMode(existing), metadata.policy);
-        const isDeferred = batch.create(
-          to,
-          name,
-          { kind: 'directory' },
-          { mode },
-          {
-            onCommitted: (created) => push(step, () => enter(created)),
-            onFailed: async (error) => {
-              if (this.mayRepeat('Failed to create directory', step, error)) await push(step, enter);
-            },
+        const isDeferred = batch.create(to, name, { kind: 'directory' }, creationMode(metadata.initialMode(existing), metadata.policy), {
+          onCommitted: (created) => push(step, () => enter(created)),
+          onFailed: async (error) => {
+            if (this.mayRepeat('Failed to create directory', step, error)) await push(step, enter);
           },
-        );
+        });
         return isDeferred ? 'deferred' : enter();
       }),
     );

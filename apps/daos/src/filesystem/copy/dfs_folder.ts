@@ -10,6 +10,7 @@ import {
   type Dfs,
   type DfsHandle,
   type Inode,
+  type ModeOptions,
   type SpecialOptions,
   type XattrStore,
 } from '@daos/dfs';
@@ -18,7 +19,7 @@ import { encodeByteText } from '@daos/gurt';
 import { entryAt, followPath } from '../entries.js';
 import { currentUmask, PERMISSION_BITS, S_ISGID } from '../file_mode.js';
 import { objectIdentity, type Identity } from '../identity.js';
-import { ACCESS_ACL_XATTR, aclWithMode, isAclXattr } from './access.js';
+import { ACCESS_ACL_XATTR, isAclXattr } from './access.js';
 import {
   kindOf,
   pathOf,
@@ -121,7 +122,7 @@ export class DfsFolder implements TreeFolder {
   async storeFile(name: Buffer, data: Uint8Array, mode: number, policy: ModePolicy): Promise<void> {
     if (!hasHoles(data)) {
       try {
-        await this.folder.writeFile(name, data, { mode: creationMode(mode, policy), exclusive: true });
+        await this.folder.writeFile(name, data, { ...creationMode(mode, policy), exclusive: true });
         return;
       } catch (error) {
         if (!isDfsError(error, 'EEXIST')) throw error;
@@ -140,7 +141,7 @@ export class DfsFolder implements TreeFolder {
   }
 
   async createFile(name: Buffer, mode: number, policy: ModePolicy): Promise<TargetFile> {
-    const made = await this.folder.createFile(name, { access: 'w', mode: creationMode(mode, policy) });
+    const made = await this.folder.createFile(name, { access: 'w', ...creationMode(mode, policy) });
     if (made) return new SparseFile(made, HOLE_BYTES);
     const file = await this.folder.openFile(name, { access: 'w', truncate: true });
     // An existing file has its old mode, which may grant more than the source does.
@@ -150,7 +151,7 @@ export class DfsFolder implements TreeFolder {
 
   async makeFolder(name: Buffer, mode: number, policy: ModePolicy): Promise<TreeFolder> {
     try {
-      if (!name.equals(SELF)) return this.child(name, await this.folder.mkdir(name, { mode: creationMode(mode, policy) }));
+      if (!name.equals(SELF)) return this.child(name, await this.folder.mkdir(name, creationMode(mode, policy)));
     } catch (error) {
       if (!isDfsError(error, 'EEXIST')) throw error;
     }
@@ -167,7 +168,7 @@ export class DfsFolder implements TreeFolder {
   async makeSpecial(name: Buffer, source: TreeNode, mode: number, policy: ModePolicy): Promise<boolean> {
     const type = SPECIAL_TYPES[source.type];
     if (type === undefined) return false;
-    await this.folder.mknod(name, { type, mode: creationMode(mode, policy), rdev: source.rdev });
+    await this.folder.mknod(name, { type, ...creationMode(mode, policy), rdev: source.rdev });
     return true;
   }
 
@@ -215,12 +216,10 @@ export class DfsFolder implements TreeFolder {
     return this.folder.close();
   }
 
-  private async readSelected({ name, mode }: TreeNode, isWanted: (key: string) => boolean): Promise<Map<string, Uint8Array>> {
+  private async readSelected({ name }: TreeNode, isWanted: (key: string) => boolean): Promise<Map<string, Uint8Array>> {
     const store = this.xattrsOf(name);
     const keys = (await store.list()).filter(isWanted);
-    const xattrs = new Map<string, Uint8Array>(await Promise.all(keys.map(async (key) => [key, await store.get(key)] as const)));
-    const acl = xattrs.get(ACCESS_ACL_XATTR);
-    return acl ? xattrs.set(ACCESS_ACL_XATTR, aclWithMode(acl, mode)) : xattrs;
+    return new Map<string, Uint8Array>(await Promise.all(keys.map(async (key) => [key, await store.get(key)] as const)));
   }
 
   private async change(name: Buffer, change: AttributeChange): Promise<void> {
@@ -322,8 +321,8 @@ async function setExactMode(entry: DfsHandle, mode: number): Promise<void> {
   await entry.changeAttributes({ mode });
 }
 
-export function creationMode(mode: number, policy: ModePolicy): number {
-  return policy === 'umask' ? mode & ~currentUmask() : mode;
+export function creationMode(mode: number, policy: ModePolicy): ModeOptions {
+  return policy === 'umask' ? { mode, umask: currentUmask() } : { mode, ignoresDefaultAcl: true };
 }
 
 function isDfsNode(node: TreeNode): node is DfsNode {

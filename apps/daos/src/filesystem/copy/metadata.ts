@@ -77,14 +77,20 @@ export class Metadata {
   get ofNewLeaf(): EntryAttributes | undefined {
     const { preserved } = this.options;
     if (preserved === 'mode' && (this.plainMode & SET_ID_BITS) !== 0) return undefined;
-    return this.preservedAttributes(0) ?? { mode: creationMode(this.initialMode(undefined), this.policy), xattrs: this.copiedXattrs };
+    return this.preservedAttributes(0) ?? { ...creationMode(this.initialMode(undefined), this.policy), xattrs: this.copiedXattrs };
   }
 
   /** What `apply` would change on a new entry of `currentMode` in a container, which can store everything. Undefined unless all is preserved. */
   preservedAttributes(currentMode: number): EntryAttributes | undefined {
     const { source, mtimeNs } = this;
     if (mtimeNs === undefined) return undefined;
-    return { mode: this.keptBits(currentMode) | source.mode, uid: source.uid, gid: source.gid, mtimeNs, xattrs: this.copiedXattrs };
+    return {
+      ...creationMode(this.keptBits(currentMode) | source.mode, 'exact'),
+      uid: source.uid,
+      gid: source.gid,
+      mtimeNs,
+      xattrs: this.copiedXattrs,
+    };
   }
 
   /** Reports the attributes that are left out on purpose. `isEmpty`: the source is a directory without entries. */

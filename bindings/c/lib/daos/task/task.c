@@ -247,6 +247,12 @@ tse_task_buf_embedded(tse_task_t *task, int size)
 }
 
 void *
+tse_task2arg(tse_task_t *task)
+{
+	return tse_task_buf_embedded(task, 0);
+}
+
+void *
 tse_task_get_priv(tse_task_t *task)
 {
 	return task ? task_of(task)->priv : NULL;

@@ -63,8 +63,17 @@ export const DFS_SYS = {
   dfs_sys_utimens: remote('As utimensat(2). The access time is stored only with the POSIX extension.', { ...at, times, flags: int }),
   dfs_sys_stat: remote('As stat(2).', { ...at, flags: int, stbuf: stats() }),
   dfs_sys_mknod: remote('Creates an empty file or directory.', { ...at, mode, cid, chunk_size: chunkSize }),
-  dfs_sys_listxattr: remote('As dfs_listxattr, but a short buffer gives ERANGE.', { ...at, ...sizedBuffer('char *'), flags: int }),
-  dfs_sys_getxattr: remote('As dfs_getxattr.', { ...at, name: byteString, ...sizedBuffer('void *'), flags: int }),
+  dfs_sys_listxattr: remote('As dfs_listxattr, but a short or missing buffer gives ERANGE.', {
+    ...at,
+    ...sizedBuffer('char *'),
+    flags: int,
+  }),
+  dfs_sys_getxattr: remote('As dfs_getxattr, but a missing buffer gives ERANGE too.', {
+    ...at,
+    name: byteString,
+    ...sizedBuffer('void *'),
+    flags: int,
+  }),
   dfs_sys_setxattr: remote('As dfs_setxattr.', {
     ...at,
     name: byteString,

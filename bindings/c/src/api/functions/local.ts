@@ -24,6 +24,9 @@ export const LOCAL: Readonly<Record<string, Readonly<Record<string, string>>>> =
     'int daos_ace_from_str(const char *str, struct daos_ace **ace)': 'Parses text into a new entry.',
     'int daos_ace_to_str(struct daos_ace *ace, char *buf, size_t buf_len)': 'Formats an entry. DER_TRUNC if the text was cut.',
     'int daos_acl_to_stream(FILE *stream, struct daos_acl *acl, bool verbose)': 'Prints the entries as an ACL file has them.',
+    'void daos_acl_dump(struct daos_acl *acl)': 'Prints a list and its entries to standard output, for debugging.',
+    'void daos_ace_dump(struct daos_ace *ace, uint32_t tabs)':
+      'Prints the fields of an entry, valid or not, to standard output, indented by `tabs` tabs.',
     'bool daos_acl_principal_is_valid(const char *name)': 'Whether it has the form NAME@ or NAME@DOMAIN.',
     'int daos_acl_principal_from_str(const char *principal_str, enum daos_acl_principal_type *type, char **name)':
       'Parses u:NAME@ and g:NAME@ into a new string, and OWNER@, GROUP@ and EVERYONE@ into NULL.',
@@ -60,6 +63,10 @@ export const LOCAL: Readonly<Record<string, Readonly<Record<string, string>>>> =
     'int daos_fini(void)': 'The last call waits for the operations in flight and closes the handles that this process has opened.',
     'int daos_reinit(void)':
       'Harmless after fork, where nothing needs it. After setuid, closes all handles so that the next call connects as the new user.',
+    'void daos_while_waiting(pthread_t thread, daos_waiting_cb_t cb)':
+      'Not in DAOS. `thread` runs `cb` every 250 ms while it waits in a call, so that an interpreter can handle signals. A later call replaces both; `cb` may be NULL.',
+    'void daos_cancel_all(void)':
+      "Not in DAOS. Cancels this process's calls and drops its handles, as its death would. Calls fail with DER_UNREACH until daos_fini and daos_init.",
   },
   'daos_obj_class.h': {
     'int daos_oclass_name2id(const char *name)': 'The ID of a class such as "SX" or "EC_4P2GX"; OC_UNKNOWN if there is none.',

@@ -46,6 +46,7 @@ export const TASK_PROTOTYPES = {
     'void tse_task_decref(tse_task_t *task)': 'Drops a reference. The last one frees the task.',
     'void tse_disable_propagate(tse_task_t *task)': 'The task does not inherit the errors of its dependencies.',
     'void *tse_task_buf_embedded(tse_task_t *task, int size)': "The task's one buffer; NULL for more than TSE_TASK_ARG_LEN bytes.",
+    'void *tse_task2arg(tse_task_t *task)': "The task's buffer, where daos_task_create puts the arguments.",
     'void *tse_task_get_priv(tse_task_t *task)': "The caller's pointer.",
     'void *tse_task_set_priv(tse_task_t *task, void *priv)': "Replaces the caller's pointer, and returns the former one.",
     'tse_sched_t *tse_task2sched(tse_task_t *task)': 'The scheduler for which the task was created.',

@@ -5,7 +5,7 @@ import type { Arguments, Handlers } from '../../api/table.js';
 import { DAOS_ARRAY } from '../../api/types/daos_array.js';
 import { structBytes } from '../../wire/struct.js';
 import { modeOf } from './object.js';
-import { inTx } from './transaction.js';
+import { inTx, modifying } from './transaction.js';
 
 export const ARRAY_HANDLERS: Handlers<typeof ARRAY> = {
   async daos_array_create({ coh, oid, th, cell_size: cellSize, chunk_size: chunkSize, oh }) {
@@ -13,20 +13,20 @@ export const ARRAY_HANDLERS: Handlers<typeof ARRAY> = {
   },
 
   async daos_array_open({ coh, oid, th, mode, cell_size, chunk_size, oh }) {
-    const array = await coh.arrayOpen(oid, { mode: modeOf(mode), ...inTx(th) });
+    const array = await coh.arrayOpen(oid, { mode: modeOf(mode, coh), ...inTx(th) });
     cell_size.set(array.cellSize);
     chunk_size.set(array.chunkSize);
     oh.set(array);
   },
 
   daos_array_open_with_attr({ coh, oid, mode, cell_size: cellSize, chunk_size: chunkSize, oh }) {
-    oh.set(coh.arrayOpenWithAttr(oid, { cellSize, chunkSize, mode: modeOf(mode) }));
+    oh.set(coh.arrayOpenWithAttr(oid, { cellSize, chunkSize, mode: modeOf(mode, coh) }));
   },
 
   daos_array_local2global: ({ oh, glob }) => glob(oh.toGlobal()),
-  daos_array_global2local: ({ coh, glob, mode, oh }) => oh.set(coh.arrayFromGlobal(glob, mode === 0 ? {} : { mode: modeOf(mode) })),
+  daos_array_global2local: ({ coh, glob, mode, oh }) => oh.set(coh.arrayFromGlobal(glob, mode === 0 ? {} : { mode: modeOf(mode, coh) })),
   daos_array_close: ({ oh }, { session }) => session.close(oh),
-  daos_array_destroy: ({ oh, th }) => oh.destroy(inTx(th)),
+  daos_array_destroy: ({ oh, th }, frame) => oh.destroy(modifying(th, frame)),
 
   async daos_array_read(args) {
     const { oh, th, cells, data, cellsRead, cellsShort } = args;
@@ -38,10 +38,10 @@ export const ARRAY_HANDLERS: Handlers<typeof ARRAY> = {
     cellsShort.set(cells - count);
   },
 
-  daos_array_write: (args) => args.oh.write(rangesOf(args), args.data.bytes, inTx(args.th)),
-  daos_array_punch: ({ oh, th, iod }) => oh.punch(iod, inTx(th)),
+  daos_array_write: (args, frame) => args.oh.write(rangesOf(args), args.data.bytes, modifying(args.th, frame)),
+  daos_array_punch: ({ oh, th, iod }, frame) => oh.punch(iod, modifying(th, frame)),
   daos_array_get_size: async ({ oh, th, size }) => size.set(await oh.getSize(inTx(th))),
-  daos_array_set_size: ({ oh, th, size }) => oh.setSize(size, inTx(th)),
+  daos_array_set_size: ({ oh, th, size }, frame) => oh.setSize(size, modifying(th, frame)),
 
   async daos_array_stat({ oh, th, stbuf }) {
     const { size, maxEpoch } = await oh.stat(inTx(th));

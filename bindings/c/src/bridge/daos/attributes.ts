@@ -11,7 +11,9 @@ type Owner = Pick<Pool, 'listAttrs' | 'getAttrs' | 'setAttrs' | 'delAttrs'>;
 export const ATTRIBUTE_HANDLERS: Handlers<ReturnType<typeof attributeFunctions<Owner>>> = {
   async list({ handle, buffer, size }) {
     if (buffer.isNull && size.value > 0) throw new DaosError('INVAL', 'a size is given without a buffer');
-    writeNames(await handle.listAttrs(), buffer, size);
+    // Short names come first, so that a short buffer takes as many as it can. DAOS's tests rely on that.
+    const names = (await handle.listAttrs()).toSorted((a, b) => Buffer.byteLength(a) - Buffer.byteLength(b));
+    writeNames(names, buffer, size);
   },
 
   async get({ handle, names, buffers }) {

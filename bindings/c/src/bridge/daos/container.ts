@@ -11,6 +11,7 @@ import {
   aceVerbose,
   aclContainerPermissions,
   contOpenFlagsValid,
+  principalIsValid,
   uuidToBytes,
 } from '@daos/common';
 
@@ -31,7 +32,7 @@ export const CONTAINER_HANDLERS: Handlers<typeof CONTAINER> = {
 
   async daos_cont_open2({ poh, cont, flags, coh, info }) {
     const container = await poh.contOpen(cont, openOptionsOf(flags));
-    if (!info.isNull) info.write(countersBytes(await closedOnFailure(container, container.query())));
+    if (!info.isNull) info.write(countersBytes(await closedOnFailure(container, container.counters())));
     coh.set(container, poh);
   },
 
@@ -41,7 +42,7 @@ export const CONTAINER_HANDLERS: Handlers<typeof CONTAINER> = {
   daos_cont_global2local: async ({ poh, glob, coh }) => coh.set(await poh.contFromGlobal(glob), poh),
 
   async daos_cont_query({ coh, info, props: { types, result } }) {
-    if (!info.isNull) info.write(countersBytes(await coh.query()));
+    if (!info.isNull) info.write(countersBytes(await coh.counters()));
     if (!result.isNull) result.write(await queryProps(coh, types.length > 0 ? types : Object.values(ContProp)));
   },
 
@@ -53,6 +54,7 @@ export const CONTAINER_HANDLERS: Handlers<typeof CONTAINER> = {
 
   daos_cont_delete_acl({ coh, type, name = '' }) {
     const prefix = type === PrincipalType.USER ? 'u:' : type === PrincipalType.GROUP ? 'g:' : '';
+    if (prefix && name && !principalIsValid(name)) throw new DaosError('NONEXIST', `no entry can have the principal "${name}"`);
     return coh.deleteAcl(prefix + acePrincipalText({ principalType: type, principal: name }));
   },
 
@@ -148,7 +150,13 @@ function openOptionsOf(flags: number): ContainerOpenOptions {
 }
 
 async function queryProps(container: Container, types: readonly number[]): Promise<Buffer> {
-  return propBytes(entriesOf(types, await container.getProps(types.map(propertyName))));
+  const found = await container.getProps(types.map(propertyName));
+  return propBytes(
+    entriesOf(
+      types,
+      found.filter(({ name, value }) => name !== 'label' || value !== CONTAINER_LABEL_NOT_SET),
+    ),
+  );
 }
 
 function setOwner({ coh, user, group }: Arguments<typeof CONTAINER.daos_cont_set_owner.parameters>, noCheck: boolean): Promise<void> {

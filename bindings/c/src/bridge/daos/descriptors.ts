@@ -11,7 +11,9 @@ import { recxBytes } from '../../wire/values.js';
 export function updateIodOf(iod: Descriptor, flags: number): UpdateIod {
   const { akey, recxs, size, data } = iod;
   const bytes = bytesOf(iod, size.value);
-  if (bytes > data.capacity) throw new DaosError('REC2BIG', `the descriptor needs ${bytes} bytes, but its buffers have ${data.capacity}`);
+  // The client checks the length of an array's value, after its extents. That of a single value is all it knows of its size.
+  if (iod.type === IodType.SINGLE && bytes > data.capacity)
+    throw new DaosError('REC2BIG', `the descriptor needs ${bytes} bytes, but its buffers have ${data.capacity}`);
   const common = { akey, value: size.value === 0 ? null : data.bytes.subarray(0, bytes), flags: ownFlags(iod, flags) };
   if (iod.type === IodType.SINGLE) return { type: 'single', ...common };
   if (iod.type === IodType.ARRAY) return { type: 'array', recordSize: size.value, recxs, ...common };
@@ -30,12 +32,35 @@ export function fetchIodOf(iod: Descriptor, flags: number, isSizeOnly: boolean):
 export function returnFetched(iod: Descriptor, { size, data, present }: FetchedValue): boolean {
   iod.size.set(size);
   if (!iod.map.isNull) returnMap(iod, size, present);
-  const bytes = bytesOf(iod, size);
   if (iod.data.capacity === 0) return true;
-  if (bytes > iod.data.capacity) return false;
+  if (bytesOf(iod, size) > iod.data.capacity) return false;
+  const bytes = iod.type === IodType.ARRAY ? size * recordsUpToLast(iod.recxs, present) : size;
   if (data.buffer === iod.data.bytes.buffer) iod.data.commit(bytes);
   else iod.data.write(data.subarray(0, bytes));
   return true;
+}
+
+/** As in DAOS, the hole behind the last record that exists does not count as data. */
+function recordsUpToLast(wanted: readonly Recx[], present: readonly Recx[]): number {
+  let before = wanted.reduce((records, { nr }) => records + nr, 0n);
+  const sorted = present.toSorted((a, b) => Number(a.idx - b.idx));
+  for (const { idx, nr } of wanted.toReversed()) {
+    before -= nr;
+    const last = lastBelow(sorted, idx + nr);
+    const end = last ? last.idx + last.nr : 0n;
+    if (nr > 0n && end > idx) return Number(before + (end < idx + nr ? end - idx : nr));
+  }
+  return 0;
+}
+
+function lastBelow(sorted: readonly Recx[], end: bigint): Recx | undefined {
+  let [low, high] = [0, sorted.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((sorted[middle]?.idx ?? end) < end) low = middle + 1;
+    else high = middle;
+  }
+  return sorted[low - 1];
 }
 
 function returnMap({ type, map, mapRecxs }: Descriptor, size: number, present: readonly Recx[]): void {

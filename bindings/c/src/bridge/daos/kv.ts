@@ -4,13 +4,13 @@ import type { KV } from '../../api/functions/object.js';
 import type { Handlers } from '../../api/table.js';
 import { listKeys } from './listing.js';
 import { modeOf } from './object.js';
-import { inTx } from './transaction.js';
+import { inTx, modifying } from './transaction.js';
 
 export const KV_HANDLERS: Handlers<typeof KV> = {
-  daos_kv_open: ({ coh, oid, mode, oh }) => oh.set(coh.kvOpen(oid, { mode: modeOf(mode) })),
+  daos_kv_open: ({ coh, oid, mode, oh }) => oh.set(coh.kvOpen(oid, { mode: modeOf(mode, coh) })),
   daos_kv_close: ({ oh }, { session }) => session.close(oh),
-  daos_kv_destroy: ({ oh, th }) => oh.destroy(inTx(th)),
-  daos_kv_put: ({ oh, th, flags, key, value }) => oh.put(key, value.bytes, { flags, ...inTx(th) }),
+  daos_kv_destroy: ({ oh, th }, frame) => oh.destroy(modifying(th, frame)),
+  daos_kv_put: ({ oh, th, flags, key, value }, frame) => oh.put(key, value.bytes, { flags, ...modifying(th, frame) }),
 
   async daos_kv_get({ oh, th, flags, key, size, value }) {
     const found = value.capacity === 0 ? await oh.size(key, inTx(th)) : await oh.get(key, inTx(th));
@@ -21,14 +21,14 @@ export const KV_HANDLERS: Handlers<typeof KV> = {
     value.write(found);
   },
 
-  daos_kv_remove: ({ oh, th, flags, key }) => oh.remove(key, { flags, ...inTx(th) }),
+  daos_kv_remove: ({ oh, th, flags, key }, frame) => oh.remove(key, { flags, ...modifying(th, frame) }),
 
-  async daos_kv_put_many({ oh, th, keys, values }) {
+  async daos_kv_put_many({ oh, th, keys, values }, frame) {
     const entries = new Map(keys.map((key, i) => [key.toString('latin1'), [key, values[i] as Buffer] as const]));
     const stored = [...entries.values()].filter(([, value]) => value.length > 0);
     const removed = [...entries.values()].filter(([, value]) => value.length === 0).map(([key]) => key);
-    await oh.putMany(stored, inTx(th));
-    await oh.removeMany(removed, inTx(th));
+    await oh.putMany(stored, modifying(th, frame));
+    await oh.removeMany(removed, modifying(th, frame));
   },
 
   async daos_kv_get_many({ oh, th, keys, sizes, values }) {

@@ -1,4 +1,4 @@
-import type { FetchedValue } from '@daos/client';
+import type { Container, FetchedValue } from '@daos/client';
 import { Cond, DaosError, EPOCH_MAX, QueryFlag, isDaosError, type ObjectId } from '@daos/common';
 
 import type { OBJECT } from '../../api/functions/object.js';
@@ -11,9 +11,9 @@ import { listKeys, nextPage, setAnchorOfPart, splitAnchors } from './listing.js'
 
 const [OPEN_RO, OPEN_RW, OPEN_EXCLUSIVE] = [2, 4, 8];
 
-/** Of the DAOS_OO flags. */
-export function modeOf(flags: number): 'ro' | 'rw' {
-  if (flags & (OPEN_RW | OPEN_EXCLUSIVE)) return 'rw';
+/** Of the DAOS_OO flags. As in DAOS, a read-only container handle refuses the first write, not the open. */
+export function modeOf(flags: number, { writable }: Container): 'ro' | 'rw' {
+  if (flags & (OPEN_RW | OPEN_EXCLUSIVE)) return writable ? 'rw' : 'ro';
   if (flags & OPEN_RO || flags === 0) return 'ro';
   throw new DaosError('INVAL', `invalid object open mode ${flags}: specify DAOS_OO_RO or DAOS_OO_RW`);
 }
@@ -23,20 +23,20 @@ export const OBJECT_HANDLERS: Handlers<typeof OBJECT> = {
     oid.write(oidBytes(oidsOf(oid.bytes).map((user) => coh.generateOid(user, type, { class: cid, hints }))));
   },
 
-  daos_obj_open: ({ coh, oid, mode, oh }) => oh.set(coh.objOpen(oid, { mode: modeOf(mode) })),
+  daos_obj_open: ({ coh, oid, mode, oh }) => oh.set(coh.objOpen(oid, { mode: modeOf(mode, coh) })),
   daos_obj_close: ({ oh }, { session }) => session.close(oh),
 
-  async daos_obj_punch({ oh, th, flags }) {
+  async daos_obj_punch({ oh, th, flags }, { session: { signal } }) {
     if (flags & Cond.PUNCH && (await oh.dkeys(th)[Symbol.asyncIterator]().next()).done)
       throw new DaosError('NONEXIST', 'the object has no keys');
-    await oh.punch(th);
+    await oh.punch(th, { signal });
   },
 
-  async daos_obj_punch_dkeys({ oh, th, flags, dkeys }) {
-    for (const dkey of dkeys) await oh.punchDkey(th, dkey, { flags });
+  async daos_obj_punch_dkeys({ oh, th, flags, dkeys }, { session: { signal } }) {
+    for (const dkey of dkeys) await oh.punchDkey(th, dkey, { flags, signal });
   },
 
-  daos_obj_punch_akeys: ({ oh, th, flags, dkey, akeys }) => oh.punchAkeys(th, dkey, akeys, { flags }),
+  daos_obj_punch_akeys: ({ oh, th, flags, dkey, akeys }, { session: { signal } }) => oh.punchAkeys(th, dkey, akeys, { flags, signal }),
 
   async daos_obj_fetch({ oh, th, flags, dkey, iods }) {
     const fetch = (sizeOnly: boolean): Promise<FetchedValue[]> =>
@@ -47,19 +47,21 @@ export const OBJECT_HANDLERS: Handlers<typeof OBJECT> = {
         { flags, sizeOnly },
       );
     const found = await fetch(iods.every(({ data }) => data.capacity === 0)).catch(async (error: unknown) => {
-      if (isDaosError(error, 'REC2BIG')) (await fetch(true)).forEach(({ size }, i) => iods[i]?.size.set(size));
-      throw error;
+      if (!isDaosError(error, 'REC2BIG')) throw error;
+      // As in DAOS, a record size that is too small is corrected, and only the buffers must fit.
+      (await fetch(true)).forEach(({ size }, i) => iods[i]?.size.set(size));
+      return fetch(false);
     });
     const fits = iods.map((iod, i) => returnFetched(iod, found[i] as FetchedValue));
     if (fits.includes(false)) throw new DaosError('REC2BIG', 'a value does not fit its buffers');
   },
 
-  daos_obj_update: ({ oh, th, flags, dkey, iods }) =>
+  daos_obj_update: ({ oh, th, flags, dkey, iods }, { session: { signal } }) =>
     oh.update(
       th,
       dkey,
       iods.map((iod) => updateIodOf(iod, flags)),
-      { flags },
+      { flags, signal },
     ),
   daos_obj_list_dkey: (args) => listKeys(args, (options) => args.oh.listDkeys(args.th, options)),
   daos_obj_list_akey: (args) => listKeys(args, (options) => args.oh.listAkeys(args.th, args.dkey, options)),

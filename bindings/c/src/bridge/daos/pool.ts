@@ -12,6 +12,7 @@ import {
 import type { POOL } from '../../api/functions/pool.js';
 import type { Arguments, Handlers } from '../../api/table.js';
 import { DAOS_POOL } from '../../api/types/daos_pool.js';
+import { DAOS_PROP } from '../../api/types/daos_prop.js';
 import { DAOS_TYPES } from '../../api/types/daos_types.js';
 import type { Region } from '../../wire/frame.js';
 import { entriesOf, propBytes, propertyName } from '../../wire/properties.js';
@@ -21,6 +22,8 @@ import { ATTRIBUTE_HANDLERS } from './attributes.js';
 import { returnPermissions } from './permissions.js';
 
 const { structs } = DAOS_POOL;
+/** Without our own, which `daos_prop.h` has no names for. */
+const DAOS_PROPERTIES = Object.values(PoolProp).filter((type) => type <= DAOS_PROP.constants.DAOS_PROP_PO_NUM);
 const [ENGINES_ENABLED, ENGINES_DISABLED, ENGINES_DEAD] = [4n, 8n, 16n];
 const REBUILD_STATES = { busy: 0, idle: 1, done: 2 } as const;
 const TARGET_STATES: readonly PoolTargetInfo['state'][] = ['unknown', 'down_out', 'down', 'up', 'up_in', 'new', 'drain'];
@@ -46,7 +49,7 @@ export const POOL_HANDLERS: Handlers<typeof POOL> = {
     const found = await poh.query();
     const bits = info.isNull ? 0n : new StructView(structs.daos_pool_info_t, info.bytes).bigint('pi_bits');
     if (!props.result.isNull) {
-      const types = props.types.length > 0 ? props.types : Object.values(PoolProp);
+      const types = props.types.length > 0 ? props.types : DAOS_PROPERTIES;
       props.result.write(propBytes(entriesOf(types, await poh.getProps(props.types.map(propertyName)))));
     }
     ranks.write(rankBytes(ranksOf(found, bits) ?? []));
@@ -65,12 +68,13 @@ export const POOL_HANDLERS: Handlers<typeof POOL> = {
   async daos_pool_list_cont({ poh, ncont, cbuf }) {
     const found = await poh.contList();
     ncont.set(found.length);
-    cbuf.write(Buffer.concat(found.map(identityBytes)));
+    if (cbuf.capacity > 0) cbuf.write(Buffer.concat(found.map(identityBytes)));
   },
 
   async daos_pool_filter_cont({ poh, filter, ncont, cbuf }) {
     const found = await poh.contFilter(filterOf(filter));
     ncont.set(found.length);
+    if (cbuf.capacity === 0) return;
     const layout = structs['struct daos_pool_cont_info2'];
     cbuf.write(Buffer.concat(found.map((each) => structBytes(layout, { pci_id: identityBytes(each), pci_cinfo: countersBytes(each) }))));
   },

@@ -1,5 +1,3 @@
-import { constants } from 'node:fs';
-
 import { DfsSymlink, splitTime, type DfsHandle, type DfsStat } from '@daos/dfs';
 import { decodeByteText, encodeByteText } from '@daos/gurt';
 
@@ -7,7 +5,6 @@ import type { changedStat } from '../../api/functions/dfs_parameters.js';
 import { DAOS_FS } from '../../api/types/daos_fs.js';
 import { WIRE } from '../../api/types/wire.js';
 import type { Region } from '../../wire/frame.js';
-import type { Mount } from '../../wire/session.js';
 import { structBytes } from '../../wire/struct.js';
 import { stringBytes, wordBytes, type Cell } from '../../wire/values.js';
 import { writeNames } from '../daos/attributes.js';
@@ -20,7 +17,7 @@ const [XATTR_CREATE, XATTR_REPLACE] = [1, 2];
 /** `(uid_t)-1` */
 const KEEP_ID = 0xffff_ffff;
 
-interface SizedBuffer {
+export interface SizedBuffer {
   readonly buffer: Region;
   readonly size: Cell;
 }
@@ -57,14 +54,6 @@ export async function setAttributes(handle: DfsHandle, stbuf: ReturnType<typeof 
 
 export async function changeOwner(handle: DfsHandle, { uid, gid }: { uid: number; gid: number }): Promise<void> {
   await handle.changeAttributes({ ...(uid !== KEEP_ID && { uid }), ...(gid !== KEEP_ID && { gid }) });
-}
-
-export async function checkAccess({ dfs }: Mount, handle: DfsHandle, mask: number): Promise<void> {
-  if (mask === constants.F_OK) return;
-  if (mask & constants.W_OK) dfs.fs.requireWritable('access', handle.path);
-  const { mode, uid, gid } = await handle.stat();
-  const granted = mode >> (uid === process.getuid?.() ? 6 : gid === process.getgid?.() ? 3 : 0);
-  if ((granted & mask) !== mask) throw failure('EACCES', `mode 0${mode.toString(8)} does not permit it`);
 }
 
 export function returnTarget(handle: DfsHandle, { buffer, size }: SizedBuffer): void {

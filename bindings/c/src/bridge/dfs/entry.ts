@@ -12,7 +12,6 @@ import { oidBytes } from '../../wire/values.js';
 import { rangesOf } from '../daos/array.js';
 import {
   changeOwner,
-  checkAccess,
   getXattr,
   listXattrs,
   removeXattr,
@@ -22,7 +21,7 @@ import {
   setXattr,
   statBytes,
 } from './attributes.js';
-import { chosenClass, classNameOf } from './mount.js';
+import { classNameOf } from './mount.js';
 import {
   accessOf,
   asFile,
@@ -75,7 +74,7 @@ export const ENTRY_HANDLERS: Handlers<typeof DFS_ENTRY> = {
   dfs_stat: ({ dfs, parent, name, stbuf }) => withHandle(lookupName(dfs, parent, name, O_NOFOLLOW), (handle) => returnStat(handle, stbuf)),
   dfs_ostat: async ({ obj, stbuf }) => stbuf.write(statBytes(await obj.handle.stat())),
   dfs_osetattr: ({ obj, stbuf, flags }) => setAttributes(obj.handle, stbuf, flags),
-  dfs_access: ({ dfs, parent, name, mask }) => withHandle(lookupName(dfs, parent, name, 0), (handle) => checkAccess(dfs, handle, mask)),
+  dfs_access: ({ dfs, parent, name, mask }) => withHandle(lookupName(dfs, parent, name, 0), (handle) => handle.checkAccess(mask)),
   dfs_chmod: ({ dfs, parent, name, mode }) => withHandle(lookupName(dfs, parent, name, 0), (handle) => handle.changeAttributes({ mode })),
   dfs_chown: (args) =>
     withHandle(lookupName(args.dfs, args.parent, args.name, args.flags & O_NOFOLLOW), (handle) => changeOwner(handle, args)),
@@ -92,8 +91,8 @@ export const ENTRY_HANDLERS: Handlers<typeof DFS_ENTRY> = {
     const { superblock } = dfs.fs;
     const { chunkSize, objectClass } = handle instanceof DfsDirectory ? handle.creationDefaults : handle.inode;
     const ofNewEntries = {
-      doi_dir_oclass_id: objectClass || superblock.directoryClass || chosenClass(dfs.container, ObjectType.MULTI_HASHED),
-      doi_file_oclass_id: objectClass || superblock.fileClass || chosenClass(dfs.container, ObjectType.ARRAY_BYTE),
+      doi_dir_oclass_id: objectClass || superblock.directoryClass || dfs.fs.classIdFor({ objectClass }, { isFile: false }),
+      doi_file_oclass_id: objectClass || superblock.fileClass || dfs.fs.classIdFor({ objectClass }, { isFile: true }),
     };
     const own = {
       doi_oclass_id: objectIdClassId(handle.oid),
@@ -114,7 +113,7 @@ export const ENTRY_HANDLERS: Handlers<typeof DFS_ENTRY> = {
     cellsRead.set(length);
   },
 
-  dfs_writex: (args) => asFile(args.obj.handle).writex(args.data.bytes, fileRangesOf(args)),
+  dfs_writex: (args, { session: { signal } }) => asFile(args.obj.handle).writex(args.data.bytes, fileRangesOf(args), { signal }),
   dfs_get_size: async ({ obj, size }) => size.set(await asFile(obj.handle).size()),
 
   async dfs_get_size_by_oid({ dfs: { dfs }, oid, chunk_size, size }) {

@@ -54,7 +54,7 @@ export const MOUNT_HANDLERS: Handlers<typeof DFS_MOUNT> = {
 
   dfs_cont_create: (args) => create(args, createOptionsOf(args.attr)),
   dfs_cont_create_with_label: (args) => create(args, { ...createOptionsOf(args.attr), label: args.label }),
-  dfs_mount: async ({ poh, coh, flags, dfs }) => addMount(dfs, poh, await dfsMount(coh, { mode: mountModeOf(flags) })),
+  dfs_mount: async ({ poh, coh, flags, dfs }) => addMount(dfs, poh, await dfsMount(coh, modeOn(coh, mountModeOf(flags)))),
   dfs_mount_snap: async ({ poh, coh, dfs, ...snapshot }) => addMount(dfs, poh, await dfsMount(coh, snapshotOf(snapshot))),
   dfs_umount: ({ dfs }, { session }) => unmount(dfs, false, session),
 
@@ -77,8 +77,8 @@ export const MOUNT_HANDLERS: Handlers<typeof DFS_MOUNT> = {
       structBytes(ATTR, {
         da_chunk_size: chunkSize,
         da_oclass_id: objectClass,
-        da_dir_oclass_id: directoryClass || chosenClass(dfs.container, ObjectType.MULTI_HASHED),
-        da_file_oclass_id: fileClass || chosenClass(dfs.container, ObjectType.ARRAY_BYTE),
+        da_dir_oclass_id: directoryClass || dfs.fs.classIdFor({ objectClass: 0 }, { isFile: false }),
+        da_file_oclass_id: fileClass || dfs.fs.classIdFor({ objectClass: 0 }, { isFile: true }),
         da_mode: mode,
         da_hints: hints,
       }),
@@ -86,7 +86,8 @@ export const MOUNT_HANDLERS: Handlers<typeof DFS_MOUNT> = {
   },
 
   dfs_local2global: ({ dfs, glob }) => glob(dfsToGlobal(dfs.dfs)),
-  dfs_global2local: async ({ poh, coh, flags, glob, dfs }) => addMount(dfs, poh, await dfsFromGlobal(coh, glob, importModeOf(flags))),
+  dfs_global2local: async ({ poh, coh, flags, glob, dfs }) =>
+    addMount(dfs, poh, await dfsFromGlobal(coh, glob, flags === 0 ? {} : modeOn(coh, mountModeOf(flags)))),
   dfs_local2global_all: ({ dfs, glob }) => glob(new DfsConnection(dfs.pool, dfs.dfs).toGlobal()),
 
   async dfs_global2local_all({ flags, glob, dfs }, { session }) {
@@ -111,7 +112,7 @@ export const MOUNT_HANDLERS: Handlers<typeof DFS_MOUNT> = {
 };
 
 /** The class that an object of a type gets when none is named. */
-export function chosenClass(container: Container, type: number, hints = 0): number {
+function chosenClass(container: Container, type: number, hints: number): number {
   return objectIdClassId(container.generateOid(NIL, type, { hints }));
 }
 
@@ -184,6 +185,11 @@ function takeBack({ lent }: Mount, kind: keyof Mount['lent'], isOwn: boolean): v
 function mountModeOf(flags: number): 'ro' | 'rw' {
   if (flags & ~(O_RDWR | DFS_BALANCED)) throw new DaosError('INVAL', `invalid mount flags 0x${flags.toString(16)}`);
   return flags & O_RDWR ? 'rw' : 'ro';
+}
+
+/** As in DAOS, a read-only container handle refuses the first write, not the mount. */
+function modeOn({ writable }: Container, mode: 'ro' | 'rw'): { mode: 'ro' | 'rw' } {
+  return { mode: writable ? mode : 'ro' };
 }
 
 function importModeOf(flags: number): { mode?: 'ro' | 'rw' } {

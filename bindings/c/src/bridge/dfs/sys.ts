@@ -1,6 +1,6 @@
 import { constants } from 'node:fs';
 
-import { S_IFDIR, S_IFMT, S_IFREG, type DfsDirectory, type DfsHandle } from '@daos/dfs';
+import { S_IFDIR, S_IFLNK, S_IFMT, S_IFREG, isDfsError, type DfsDirectory, type DfsHandle } from '@daos/dfs';
 
 import type { DFS_SYS } from '../../api/functions/dfs_sys.js';
 import type { Arguments, Handlers } from '../../api/table.js';
@@ -10,7 +10,6 @@ import type { Mount } from '../../wire/session.js';
 import { oidBytes } from '../../wire/values.js';
 import {
   changeOwner,
-  checkAccess,
   getXattr,
   listXattrs,
   removeXattr,
@@ -18,10 +17,22 @@ import {
   returnTarget,
   setAttributes,
   setXattr,
+  type SizedBuffer,
 } from './attributes.js';
 import { ENTRY_HANDLERS } from './entry.js';
 import { MOUNT_HANDLERS } from './mount.js';
-import { asFile, creationOptions, entryOf, failure, lookupPath, openName, withHandle, withoutPrefix } from './open.js';
+import {
+  asDirectory,
+  asFile,
+  creationOptions,
+  entryOf,
+  failure,
+  lookupPath,
+  openName,
+  truncates,
+  withHandle,
+  withoutPrefix,
+} from './open.js';
 
 const { O_RDWR, O_CREAT, O_EXCL, O_NOFOLLOW } = constants;
 const { DFS_SYS_NO_CACHE, DFS_SYS_NO_LOCK } = DAOS_FS_SYS.constants;
@@ -43,22 +54,18 @@ export const SYS_HANDLERS: Handlers<typeof DFS_SYS> = {
   dfs_sys_set_prefix: MOUNT_HANDLERS.dfs_set_prefix,
   dfs_sys2base: ({ dfs, base }, { session }) => base.set(session.idOf(dfs)),
 
-  dfs_sys_access: (args) => at(args, (handle) => checkAccess(args.dfs, handle, args.mask)),
+  dfs_sys_access: (args) => at(args, (handle) => handle.checkAccess(args.mask)),
   dfs_sys_chmod: ({ dfs, path, mode }) => dfs.dfs.chmod(withoutPrefix(dfs, path), mode),
   dfs_sys_chown: (args) => at(args, (handle) => changeOwner(handle, args)),
   dfs_sys_utimens: (args) => at(args, (handle) => handle.changeAttributes(args.times)),
   dfs_sys_stat: (args) => at(args, (handle) => returnStat(handle, args.stbuf)),
-  dfs_sys_getxattr: (args) => at(args, (handle) => getXattr(handle, args)),
+  dfs_sys_getxattr: (args) => at(args, (handle) => getXattr(handle, args).then(() => requireRoom(args))),
+  dfs_sys_listxattr: (args) => at(args, (handle) => listXattrs(handle, args).then(() => requireRoom(args))),
   dfs_sys_setxattr: (args) => at(args, (handle) => setXattr(handle, args.name, args.value, args.xattr_flags)),
   dfs_sys_removexattr: (args) => at(args, (handle) => removeXattr(handle, args.name)),
   dfs_sys_readlink: (args) => at({ ...args, flags: O_NOFOLLOW }, (handle) => returnTarget(handle, args)),
   dfs_sys_setattr: (args) => at(args, (handle) => setAttributes(handle, args.stbuf, args.fields), O_RDWR),
   dfs_sys_punch: (args) => at({ ...args, flags: 0 }, (handle) => asFile(handle).punch(args.offset, args.length), O_RDWR),
-
-  dfs_sys_listxattr: (args) =>
-    at(args, async (handle) => {
-      if (!(await listXattrs(handle, args)) && args.buffer.capacity > 0) throw failure('ERANGE', 'the names do not fit the buffer');
-    }),
 
   dfs_sys_symlink: ({ dfs, target, path }) => dfs.dfs.symlink(target, withoutPrefix(dfs, path)),
   dfs_sys_open: async (args) => args.obj.set(entryOf(await open(args))),
@@ -67,9 +74,24 @@ export const SYS_HANDLERS: Handlers<typeof DFS_SYS> = {
   dfs_sys_remove: (args) => remove({ ...args, mode: 0 }),
   dfs_sys_remove_type: remove,
   dfs_sys_mkdir: ({ dfs, path, mode, cid }) => dfs.dfs.mkdir(withoutPrefix(dfs, path), creationOptions(mode, cid)),
-  dfs_sys_mkdir_p: ({ dfs, path, mode, cid }) =>
-    dfs.dfs.mkdir(withoutPrefix(dfs, path), { ...creationOptions(mode, cid), recursive: true }),
+  dfs_sys_mkdir_p: makeDirectories,
 };
+
+async function makeDirectories(args: Arguments<typeof DFS_SYS.dfs_sys_mkdir_p.parameters>): Promise<void> {
+  const { dfs, path, mode, cid } = args;
+  try {
+    await dfs.dfs.mkdir(withoutPrefix(dfs, path), { ...creationOptions(mode, cid), recursive: true });
+  } catch (error) {
+    // `split` fails with ENOTDIR too, unless the entry that is no directory is the last of the path.
+    if (isDfsError(error, 'ENOTDIR') && (await split(args))) throw failure('EEXIST', 'the entry exists and is not a directory');
+    throw error;
+  }
+}
+
+/** Unlike `dfs_*`, these calls fail also when they are only asked for the size, which they return all the same. */
+function requireRoom({ buffer, size }: SizedBuffer): void {
+  if (size.value > buffer.capacity) throw failure('ERANGE', `${size.value} bytes do not fit the buffer`);
+}
 
 function withSysFlags<Args>(
   handler: (args: Args, frame: Frame) => unknown,
@@ -96,7 +118,16 @@ async function split({ dfs, path }: Place): Promise<{ directory: DfsDirectory; n
 async function open(args: Omit<Arguments<typeof DFS_SYS.dfs_sys_open.parameters>, 'obj'>): Promise<DfsHandle> {
   const mode = args.mode & S_IFMT ? args.mode : args.mode | S_IFREG;
   const place = await split(args);
-  if (place) return openName(place.directory, place.name, { ...args, mode });
+  if (place) {
+    return openName(place.directory, place.name, { ...args, mode }).catch(async (error: unknown) => {
+      const mayBeLink = (mode & S_IFMT) !== S_IFLNK && isDfsError(error, 'EINVAL', 'ELOOP', 'ENOTDIR');
+      if (!mayBeLink || args.flags & (O_CREAT | O_NOFOLLOW) || !(await place.directory.find(place.name, 'open'))?.target) throw error;
+      const target = await lookupPath(args.dfs, args.path, args.flags);
+      if ((mode & S_IFMT) === S_IFDIR) return asDirectory(target);
+      if (truncates(args.flags)) await asFile(target).truncate(0);
+      return asFile(target);
+    });
+  }
   if (args.flags & O_CREAT && args.flags & O_EXCL) throw failure('EEXIST', 'the root exists');
   if ((mode & S_IFMT) !== S_IFDIR) throw failure('ENOTDIR', 'the root is a directory');
   return args.dfs.dfs.root.duplicate();

@@ -6,9 +6,8 @@ import { DfsError } from '../../error.js';
 import { ROOT_NAME, isDirectory, isFile, type Inode } from '../../layout.js';
 import { sharedName } from '../../names/shared_inodes.js';
 import { timeOfEpoch } from '../../stat.js';
-import type { Content, StoredEntry } from '../store/store.js';
+import { EAGER_XATTRS, type Content, type StoredEntry } from '../store/store.js';
 import { ROOT_ID, type NodeId, type Reference, type VfsOptions } from '../types.js';
-import { EAGER_XATTRS } from '../xattr_names.js';
 import { Dentry, Holder, NO_CONTENT, Node, type ContentRead } from './node.js';
 
 /** About 1.5 KB each. */
@@ -83,8 +82,13 @@ export class InodeCache {
 
   /** Whether a fact has been covered by a lease ever since it was read. */
   isLeased(at: number, lease: ObjectLease | undefined): boolean {
-    if (this.options.isImmutable) return at > 0;
-    return lease !== undefined && at > lease.heldSince && this.leases.holds(lease, LeaseLevel.SHARED);
+    return this.leasedForMs(at, lease) > 0;
+  }
+
+  /** For how much longer such a fact is certain to hold unless its lease is recalled; 0 when it is not leased. */
+  leasedForMs(at: number, lease: ObjectLease | undefined): number {
+    if (this.options.isImmutable) return at > 0 ? Infinity : 0;
+    return lease && at > lease.heldSince ? this.leases.heldForMs(lease, LeaseLevel.SHARED) : 0;
   }
 
   add(inode: Inode, home: Dentry): Node {

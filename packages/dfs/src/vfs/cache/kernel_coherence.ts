@@ -1,126 +1,107 @@
-import { LeaseLevel } from '@daos/client';
-
 import { LINK_XATTR } from '../../links/container_link.js';
-import { ROOT_ID, type Absent, type Attributes, type Entry, type VfsOptions } from '../types.js';
-import { keyOf, type InodeCache } from './inode_cache.js';
+import type { Context } from '../context.js';
+import type { Absent, Attributes, Entry } from '../types.js';
+import { keyOf } from './inode_cache.js';
 import { Node, type Dentry, type Holder } from './node.js';
 import { statOf } from './stat_of.js';
 
-/**
- * A recall waits this long for the kernel. It cannot wait for good: an invalidation needs locks that a call may hold while it waits for a
- * lease of the very client that is waiting for this one.
- */
-const INVALIDATION_WAIT_MS = 250;
-/** The kernel starts an entry's timeout when it gets the reply. */
-const REPLY_DELAY_MS = 1000;
+/** The kernel starts a timeout when it gets the reply, and rounds it up. */
+const REPLY_DELAY_MS = 100;
+/** The timeouts that leases allow have passed after this long. */
+const RECALL_WAIT_MS_MAX = 2000;
+/** After a recall, the next one is likely to follow soon. It then need not wait for the directory's lock. */
+const NAMES_CONTENDED_MS = 3000;
 
 /**
- * What the kernel has been given, and when it must let go of that.
- * - It may cache a name only under a lease, whose recall expires the name.
- * - Pages that were read under a lease stay until its recall. Others are dropped after the attribute timeout, and at the next open.
+ * The names and attributes that the kernel has been given. It may cache them only under a lease, and only for as long as the targets are
+ * certain to honor that, so they expire in time even if this process is paused.
  */
 export class KernelCoherence {
-  constructor(
-    private readonly options: VfsOptions,
-    private readonly cache: InodeCache,
-  ) {}
+  constructor(private readonly context: Context) {}
 
   attributes(node: Node): Attributes {
-    const { store, times } = this.options;
+    const { cache, options, store } = this.context;
+    const { home, lease, state } = node;
     node.hasNewContent = false;
+    const recordMs = state !== 'linked' ? Infinity : home.node === node ? cache.leasedForMs(home.at, home.holder.lease) : 0;
+    const leasedMs = Math.min(recordMs, lease ? cache.leasedForMs(node.contentAt, lease) : Infinity);
     // The mtime of a buffered write may still move to that of its commit.
-    const attributesMs = node.modifiedNs === undefined || node.directory ? times.attributesMs : 0;
-    const isRemoved = node.state !== 'linked' || node.absence?.isRemoved === true;
+    const attributesMs = this.tell(node, node.modifiedNs === undefined || node.directory ? options.times.attributesMs : 0, leasedMs);
+    const isRemoved = state !== 'linked' || node.absence?.isRemoved === true;
     return { node: node.id, oid: node.oid, stat: statOf(node, store.chunkSizeOf(node.inode)), isRemoved, attributesMs };
   }
 
   /** Gives the kernel a reference to a node. `dentry`: the name that it has for it. */
   entry(node: Node, dentry: Dentry | undefined): Entry {
-    const { times } = this.options;
+    const { times } = this.context.options;
     node.lookups++;
     node.isRecentlyUsed = true;
     const { oid, stat, isRemoved, attributesMs } = this.attributes(node);
-    const nameMs = dentry?.node === node ? this.tell(dentry, node.directory ? times.directoryNameMs : times.nameMs) : 0;
+    const nameMs = dentry?.node === node ? this.tellName(dentry, node.directory ? times.directoryNameMs : times.nameMs) : 0;
     return { node: node.id, oid, stat, isRemoved, attributesMs, nameMs, containerLink: node.directory && node.xattrs.get(LINK_XATTR) };
   }
 
   absent(holder: Holder, name: Buffer): Absent {
-    return { nameMs: this.tell(this.cache.dentry(holder, keyOf(name)), this.options.times.absentMs) };
+    const dentry = this.context.cache.dentry(holder, keyOf(name));
+    return { nameMs: dentry.node ? 0 : this.tellName(dentry, this.context.options.times.absentMs) };
   }
 
   /** The kernel moves its entries with their timeouts, also into a directory that is not leased. */
   renamed(...places: readonly { readonly parent: Node; readonly name: Buffer }[]): void {
-    const dentries = places.flatMap(({ parent, name }) => (parent.directory ? [this.cache.dentry(parent.directory, keyOf(name))] : []));
+    const { cache, options } = this.context;
+    const dentries = places.flatMap(({ parent, name }) => (parent.directory ? [cache.dentry(parent.directory, keyOf(name))] : []));
     const toldUntilMs = Math.max(...dentries.map((dentry) => dentry.toldUntilMs));
     for (const dentry of dentries) {
       dentry.toldUntilMs = toldUntilMs;
-      if (!this.options.times.trustsNames && !this.cache.isLeased(dentry.at, dentry.holder.lease)) void this.expire(dentry);
+      if (options.times.trustsNames || cache.isLeased(dentry.at, dentry.holder.lease)) continue;
+      for (const told of dentry.node ? [dentry, dentry.node] : [dentry]) void this.expire(told);
     }
   }
 
-  /** The kernel has got pages of a file. `isLeased`: a lease has covered them since before they were read. */
-  gotPages(node: Node, isLeased: boolean): void {
-    node.hasPages = true;
-    if (isLeased) return;
-    node.hasUnleasedPages = true;
-    const { clock, times, usesLeases } = this.options;
-    // Without leases, the kernel asks for the attributes before each read, and compares them itself.
-    if (node.isPageExpiryDue || !usesLeases) return;
-    node.isPageExpiryDue = true;
-    clock.setTimer(times.attributesMs, () => {
-      node.isPageExpiryDue = false;
-      if (node.hasUnleasedPages && node.openCount > 0) void this.dropPages(node);
-    });
-  }
-
-  /** Whether the kernel may keep its pages of a file that it opens. If not, it drops them. */
-  keepsPages(node: Node): boolean {
-    if (this.options.times.keepsData && !node.hasUnleasedPages && this.isLeased(node)) return true;
-    // A read through another handle may be about to add pages.
-    if (node.openCount <= 1) node.hasPages = node.hasUnleasedPages = false;
-    return false;
-  }
-
-  isLeased({ lease }: Node): boolean {
-    return this.options.isImmutable === true || (lease !== undefined && this.cache.leases.holds(lease, LeaseLevel.SHARED));
-  }
-
-  dropPages(node: Node): Promise<void> {
-    node.hasUnleasedPages = false;
-    return this.options.kernel.invalidatePages(node.id);
-  }
-
-  /** Invalidates what a lease has covered. */
+  /**
+   * Resolves when the names and attributes that a lease has covered are invalidated, or have timed out. The latter ends a deadlock: expiring
+   * a name takes its directory's lock, which a call may hold while it waits for a lease of the client that is waiting for this one.
+   */
   leaseEnded(subject: Node | Holder): Promise<void> | undefined {
-    const { kernel, clock } = this.options;
-    const waits: Promise<void>[] = [];
-    if (subject instanceof Node) {
-      const { id, lookups, openCount, hasPages, directory } = subject;
-      if (lookups === 0 && openCount === 0 && id !== ROOT_ID) return undefined;
-      // No program can read the pages of a closed file before the next open has dropped them.
-      subject.hasUnleasedPages ||= hasPages;
-      waits.push(hasPages && openCount > 0 ? this.dropPages(subject) : kernel.invalidateAttributes(id));
-      for (const dentry of directory?.entries.values() ?? []) waits.push(...this.expire(dentry));
-    } else for (const { node } of subject.entries.values()) if (node) waits.push(kernel.invalidateAttributes(node.id));
+    const { clock } = this.context.options;
+    const nowMs = clock.monotonicMs();
+    const holder = subject instanceof Node ? subject.directory : subject;
+    const covered: (Node | Dentry)[] = subject instanceof Node ? [subject] : [];
+    if (holder) holder.contendedUntilMs = nowMs + NAMES_CONTENDED_MS;
+    for (const dentry of holder?.entries.values() ?? []) covered.push(dentry, ...(dentry.node?.home === dentry ? [dentry.node] : []));
+    const told = covered.filter(({ toldUntilMs }) => toldUntilMs > nowMs);
+    if (told.length === 0) return undefined;
+    const untilMs = told.reduce((last, { toldUntilMs }) => Math.max(last, toldUntilMs), 0);
     return new Promise((resolve) => {
-      const timer = clock.setTimer(INVALIDATION_WAIT_MS, resolve);
-      void Promise.all(waits).then(() => resolve(timer.cancel()));
+      const timer = clock.setTimer(Math.min(untilMs - nowMs, RECALL_WAIT_MS_MAX), resolve);
+      void Promise.all(told.map((one) => this.expire(one))).then(() => resolve(timer.cancel()));
     });
   }
 
-  /** Makes the kernel look a name up again, if it may be relying on it. */
-  expire(dentry: Dentry): Promise<void>[] {
-    const { owner } = dentry.holder;
-    if (!owner || dentry.toldUntilMs <= this.options.clock.monotonicMs()) return [];
-    dentry.toldUntilMs = 0;
-    return [this.options.kernel.expireName(owner.id, dentry.name)];
+  /** Makes the kernel ask for a name or for attributes again, if it may be relying on them. */
+  async expire(told: Node | Dentry): Promise<void> {
+    const { clock, kernel } = this.context.options;
+    const { toldUntilMs } = told;
+    const isTold = (): boolean => toldUntilMs > clock.monotonicMs();
+    if (told instanceof Node) {
+      // The kernel does not know an inode until it has processed the reply that introduces it.
+      while (isTold() && (await kernel.invalidateAttributes(told.id)) === false && told.lookups > 0) await this.context.pause(1);
+    } else if (told.holder.owner && isTold()) await kernel.expireName(told.holder.owner.id, told.name);
+    if (told.toldUntilMs === toldUntilMs) told.toldUntilMs = 0;
   }
 
-  private tell(dentry: Dentry, validMs: number): number {
-    const { clock, times } = this.options;
-    const { lease } = dentry.holder;
-    if (validMs === 0 || !(times.trustsNames || this.cache.isLeased(dentry.at, lease))) return 0;
-    dentry.toldUntilMs = clock.monotonicMs() + validMs + REPLY_DELAY_MS;
+  private tellName(dentry: Dentry, wantedMs: number): number {
+    const { cache, options } = this.context;
+    const { lease, contendedUntilMs } = dentry.holder;
+    return this.tell(dentry, wantedMs, options.clock.monotonicMs() < contendedUntilMs ? 0 : cache.leasedForMs(dentry.at, lease));
+  }
+
+  /** Returns the kernel's timeout. */
+  private tell(told: Node | Dentry, wantedMs: number, leasedMs: number): number {
+    const { clock, times } = this.context.options;
+    const validMs = times.trustsNames ? wantedMs : Math.max(0, Math.floor(Math.min(wantedMs, leasedMs - REPLY_DELAY_MS)));
+    // It always grows, so that `expire` sees that it was told again.
+    if (validMs > 0) told.toldUntilMs = Math.max(told.toldUntilMs + 0.001, clock.monotonicMs() + validMs + REPLY_DELAY_MS);
     return validMs;
   }
 }

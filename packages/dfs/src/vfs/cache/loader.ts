@@ -23,9 +23,9 @@ export class Loader {
   ) {}
 
   /** Renews or requests the lease of a file or directory, or of a holder without one. It may be refused. */
-  async lease(lease: ObjectLease, owner: Node | undefined, level: LeaseLevel): Promise<void> {
+  async lease(lease: ObjectLease, owner: Node | undefined, level: LeaseLevel, insists = false): Promise<void> {
     const { leases } = this.cache;
-    await (leases.renew(lease, level) ?? (owner ? this.acquire([owner], level) : leases.acquire([lease], level)));
+    await (leases.renew(lease, level) ?? (owner ? this.acquire([owner], level, insists) : leases.acquire([lease], level)));
   }
 
   /** Reads the size and epochs of files and directories, in one RPC per target, and leases them at `level` if it can. */
@@ -121,11 +121,11 @@ export class Loader {
   }
 
   /** Returns the nodes whose state the targets have not reported. */
-  private async acquire(nodes: readonly Node[], level: LeaseLevel): Promise<Node[]> {
+  private async acquire(nodes: readonly Node[], level: LeaseLevel, insists = false): Promise<Node[]> {
     const { cache, store } = this;
     const reads = nodes.map((node) => cache.beginContentRead(node));
     const leases = nodes.map(({ lease }) => lease as ObjectLease);
-    const states = await cache.leases.acquire(leases, level);
+    const states = await cache.leases.acquire(leases, level, insists);
     reads.forEach((read, i) => {
       const state = states[i];
       const isLeased = state?.heldSince === (leases[i] as ObjectLease).heldSince && state.heldSince !== Infinity;

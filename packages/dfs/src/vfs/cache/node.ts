@@ -4,12 +4,12 @@
 import type { ObjectLease } from '@daos/client';
 import type { Epoch, ObjectId } from '@daos/common';
 
+import { NO_XATTRS } from '../../entry.js';
 import type { Inode } from '../../layout.js';
 import type { Batch } from '../journal/batch.js';
-import type { Content, Xattrs } from '../store/store.js';
+import type { Content } from '../store/store.js';
 import { ROOT_ID, type NodeId, type Reference } from '../types.js';
 
-export const NO_XATTRS: Xattrs = new Map();
 export const NO_CONTENT: Content = { size: 0n, epoch: 0n, modifiedEpoch: 0n, storedBytes: 0n, isInFirstGroup: true };
 
 /** A name in a directory, which may be known not to exist. Unless it is a hard link, it is also where its inode's attributes are stored. */
@@ -42,6 +42,8 @@ export class Holder {
   /** The `floor` of names that are not in `entries`. */
   floor = 0;
   evictedAt = 0;
+  /** Until then the kernel may not cache its names. */
+  contendedUntilMs = 0;
   /** Those that change its entries, oldest first. */
   batches: readonly Batch[] = [];
 
@@ -123,7 +125,12 @@ export class Node {
   /** The kernel may have pages of it, and some that no lease covers. */
   hasPages = false;
   hasUnleasedPages = false;
-  isPageExpiryDue = false;
+  /** The invalidations of its pages that are in progress. */
+  dropping: Promise<unknown> | undefined;
+  /** Until then the kernel may use its attributes without asking. */
+  toldUntilMs = 0;
+  /** Calls in progress that modify its content, for which the kernel may hold locks. */
+  writesInFlight = 0;
   /** Another client has changed the content since the attributes were last returned. */
   hasNewContent = false;
   reads: ActiveRead[] | undefined;

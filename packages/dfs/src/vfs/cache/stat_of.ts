@@ -1,6 +1,6 @@
+import { COMMIT_EPOCH } from '../../entry.js';
 import { isDirectory, isFile, S_IFLNK, S_IFMT } from '../../layout.js';
 import { DIRECTORY_SIZE, DfsStat, effectiveTimes } from '../../stat.js';
-import { COMMIT_EPOCH } from '../store/store.js';
 import type { Node } from './node.js';
 
 /** The times that `stat` shows, with this client's buffered changes. */

@@ -1,65 +1,32 @@
+import type { SpaceNeeds } from '@daos/client';
 import type { Timer } from '@daos/gurt';
 
-import type { InodeChange } from '../../entry.js';
-import type { Inode } from '../../layout.js';
-import type { Dentry, Holder, Node, NodeState } from '../cache/node.js';
-import type { Xattrs } from '../store/store.js';
+import type { Dentry, Holder, Node } from '../cache/node.js';
+import { Draft } from './draft.js';
 import { Extents } from './extents.js';
-
-/** A dentry as the batch has found it. */
-export interface DentryChange {
-  readonly node: Node | undefined;
-  readonly isReference: boolean;
-  /** It names something else, or nothing; otherwise only the attributes in it change. */
-  isReplaced: boolean;
-}
-
-export interface FileChange {
-  /** The size before the batch. */
-  readonly size: bigint;
-  extents: Extents;
-  isTruncated: boolean;
-  isAppendOnly: boolean;
-}
-
-/** A node's inode and place as they were before the batch first changed them, and which parts it has changed. */
-export interface RecordChange {
-  /** Undefined when the batch creates the node. */
-  readonly state: NodeState | undefined;
-  readonly inode: Inode;
-  readonly home: Dentry;
-  readonly xattrs: Xattrs;
-  readonly fields: Set<keyof InodeChange>;
-  readonly xattrNames: Set<string>;
-  readsXattrs: boolean;
-}
-
-/** The two parts of a node are under different leases, so another client can change one while the batch has the other. */
-export interface NodeChange {
-  record: RecordChange | undefined;
-  file: FileChange | undefined;
-  /** A call has returned without waiting for the commit. */
-  isAcknowledged: boolean;
-}
+import type { DentryChange, FileChange, Footprint, NodeChange, RecordChange, Step } from './step.js';
 
 /**
- * Changes that become one commit. They are applied to the cache at once. The batch records only what they touch and how that was before,
- * so that any number of changes of one entry cost one write, and a failure can be rolled back.
+ * Operations that become one commit. They are applied to the cache at once. The batch merges their footprints, so that any number of changes
+ * of one entry cost one write, and also keeps each as a step of its own, for the case that only some of them can be stored.
  *
  * 1. `open`: operations join it.
  * 2. `sealed`: its commit has been made from the cache, and is sent once the batches before it have ended.
- * 3. `ended`: it is durable, or `error` says why it was rolled back.
+ * 3. `ended`: it is durable, or `error` says why its remaining steps were rolled back.
  */
-export class Batch {
+export class Batch implements Footprint {
   state: 'open' | 'sealed' | 'ended' = 'open';
+  /** Those that are not stored yet, in order. */
+  readonly steps: { readonly step: Step; readonly draft: Draft }[] = [];
   readonly dentries = new Map<Dentry, DentryChange>();
   readonly nodes = new Map<Node, NodeChange>();
+  readonly anchored = new Set<Node>();
   /** The holders whose entries it changes, and whether it adds or removes any there. */
   readonly holders = new Map<Holder, boolean>();
-  /** Directories that must stay where they are until it has committed. */
-  readonly anchored = new Set<Node>();
   /** Batches whose changes it builds on: it fails with them. */
   readonly needs = new Set<Batch>();
+  /** What it has spent of the space grants. */
+  readonly debts: SpaceNeeds[] = [];
   /** A lease that it relies on was lost, so the store has to check its conditions. */
   isLost = false;
   bytes = 0;
@@ -71,51 +38,52 @@ export class Batch {
   readonly done: Promise<void>;
   end: () => void = () => undefined;
 
-  /** `isChecked`: one operation that has no exclusive leases. Nobody may see its changes before it has ended. */
+  /** `isChecked`: one operation that has no exclusive leases, or no space granted. Nobody may see its changes before it has ended. */
   constructor(readonly isChecked: boolean) {
     this.done = new Promise((resolve) => (this.end = resolve));
   }
 
-  /** Call it before the dentry, or the attributes in it, change. */
-  touchDentry(dentry: Dentry, isReplaced: boolean): void {
-    const { holder, node, isReference } = dentry;
-    const known = this.dentries.get(dentry);
-    if (known) known.isReplaced ||= isReplaced;
-    else {
-      this.dentries.set(dentry, { node, isReference, isReplaced });
-      this.weight++;
+  /** Call it right after the step has changed the cache. */
+  add(step: Step): void {
+    this.steps.push({ step, draft: new Draft(step) });
+    this.bytes += step.bytes;
+    this.weight += step.weight;
+    for (const node of step.anchored) this.anchored.add(node);
+    for (const [dentry, change] of step.dentries) this.addDentry(dentry, change);
+    for (const [node, { record, file }] of step.nodes) {
+      let own = this.nodes.get(node);
+      if (!own) {
+        this.nodes.set(node, (own = {}));
+        node.batches = [...node.batches, this];
+        this.weight++;
+      }
+      if (record) mergeRecord((own.record ??= { ...record, fields: new Set(), xattrNames: new Set() }), record);
+      if (file) this.weight += mergeFile((own.file ??= { ...file, extents: new Extents() }), file);
     }
+  }
+
+  private addDentry(dentry: Dentry, change: DentryChange): void {
+    const { holder } = dentry;
+    const known = this.dentries.get(dentry);
+    if (!known) this.weight++;
+    this.dentries.set(dentry, { ...(known ?? change), isReplaced: change.isReplaced || known?.isReplaced === true });
     dentry.batch = this;
     if (!this.holders.has(holder)) holder.batches = [...holder.batches, this];
-    this.holders.set(holder, isReplaced || this.holders.get(holder) === true);
+    this.holders.set(holder, change.isReplaced || this.holders.get(holder) === true);
   }
+}
 
-  touchNode(node: Node): NodeChange {
-    let change = this.nodes.get(node);
-    if (change) return change;
-    this.nodes.set(node, (change = { record: undefined, file: undefined, isAcknowledged: false }));
-    node.batches = [...node.batches, this];
-    this.weight++;
-    return change;
-  }
+function mergeRecord(into: RecordChange, { fields, xattrNames, readsXattrs }: RecordChange): void {
+  for (const field of fields) into.fields.add(field);
+  for (const name of xattrNames) into.xattrNames.add(name);
+  into.readsXattrs ||= readsXattrs;
+}
 
-  /** Call it before the node's inode, place or state changes. */
-  touchRecord(node: Node, isNew = false): RecordChange {
-    const { inode, home, xattrs } = node;
-    const state = isNew ? undefined : node.state;
-    return (this.touchNode(node).record ??= { state, inode, home, xattrs, fields: new Set(), xattrNames: new Set(), readsXattrs: false });
-  }
-
-  touchFile(node: Node): FileChange {
-    return (this.touchNode(node).file ??= { size: node.content.size, extents: new Extents(), isTruncated: false, isAppendOnly: true });
-  }
-
-  /** Changes fields of a node's inode. Without a link they live in the cache only. */
-  patch(node: Node, fields: InodeChange): RecordChange {
-    const change = this.touchRecord(node);
-    if (node.state === 'linked') this.touchDentry(node.home, false);
-    for (const field of Object.keys(fields)) change.fields.add(field as keyof InodeChange);
-    node.inode = { ...node.inode, ...fields };
-    return change;
-  }
+/** Returns by how many extents it has grown. */
+function mergeFile(into: FileChange, { extents, isTruncated, isAppendOnly }: FileChange): number {
+  if (isTruncated) [into.extents, into.isTruncated] = [new Extents(), true];
+  into.isAppendOnly &&= isAppendOnly;
+  const before = into.extents.count;
+  for (const { offset, data } of extents.list()) into.extents.write(offset, data);
+  return into.extents.count - before;
 }

@@ -1,24 +1,18 @@
 import type { ObjectLease } from '@daos/client';
+import { grantCost } from '@daos/common';
 
-import type { InodeChange } from '../../entry.js';
-import { isFile, type Inode } from '../../layout.js';
+import { COMMIT_EPOCH, type InodeChange, type WholeEntry } from '../../entry.js';
+import { isFile } from '../../layout.js';
 import { keyOf } from '../cache/inode_cache.js';
 import { NO_CONTENT, type Dentry, type Holder, type Node } from '../cache/node.js';
 import type { Context } from '../context.js';
-import { COMMIT_EPOCH, type Xattrs } from '../store/store.js';
 import { waitFor, type View } from '../view.js';
-import type { Batch } from './batch.js';
-import { Extents } from './extents.js';
+import { Step } from './step.js';
 
 /** Punching an object in all its groups takes as much of a transaction as so many other operations. */
 const WIDE_PUNCH_WEIGHT = 8;
-
-/** What a new inode is made of. */
-export interface NewNode {
-  readonly inode: Inode;
-  readonly target: Buffer | undefined;
-  readonly xattrs: Xattrs;
-}
+/** A name and its inode. */
+const ENTRY_BYTES = 512;
 
 /** What one attempt of an operation wants to change. Nothing happens until the journal applies it, so the attempt may still be abandoned. */
 export class Change {
@@ -30,8 +24,10 @@ export class Change {
   readonly predecessors: Holder[] = [];
   /** Directories that must stay where they are. */
   readonly anchored: Node[] = [];
+  /** The granted space that it takes, by target. */
+  readonly space = new Map<number, number>();
   private readonly leases: ObjectLease[] = [];
-  private readonly effects: ((batch: Batch) => void)[] = [];
+  private readonly effects: ((step: Step) => void)[] = [];
   private hasAllLeases = true;
   private timeNs: bigint | undefined;
 
@@ -62,6 +58,11 @@ export class Change {
     return this.hasAllLeases;
   }
 
+  /** As `claims`, for a write to a file, which also needs space. */
+  claimsRange(node: Node, offset: bigint, length: number): boolean {
+    return this.claims(node) && this.reserves(this.context.store.targetsOf(node.inode, offset, length), length);
+  }
+
   /** It depends on more than exclusive leases can cover. */
   needsCheck(): void {
     this.hasAllLeases = false;
@@ -72,65 +73,70 @@ export class Change {
     if (this.context.options.durability === 'close') this.isDurable = false;
   }
 
-  apply(batch: Batch): void {
-    for (const effect of this.effects) effect(batch);
-    for (const node of this.anchored) batch.anchored.add(node);
-    if (this.isDurable || batch.isChecked) return;
-    for (const node of this.nodes) batch.touchNode(node).isAcknowledged = true;
+  /** Changes the cache. */
+  apply(isLeased: boolean): Step {
+    const step = new Step(isLeased && !this.isDurable ? this.view.syscall : undefined);
+    for (const effect of this.effects) effect(step);
+    for (const node of this.anchored) step.anchored.add(node);
+    for (const node of this.nodes) step.touchNode(node);
+    return step;
   }
 
   /** Creates an inode under a name, or as an orphan without one. Returns how to get its node once the change is applied. */
-  create(holder: Holder, name: Buffer | undefined, { inode, target, xattrs }: NewNode): () => Node {
+  create(holder: Holder, name: Buffer | undefined, entry: WholeEntry): () => Node {
     const { cache, options } = this.context;
+    const { inode, target, xattrs } = entry;
     // An orphan's home is only a placeholder: no name contains a slash.
-    const dentry = name ? this.replaces(holder, name, true) : cache.dentry(holder, '/');
+    const dentry = name ? this.replaces(holder, name, entry) : cache.dentry(holder, '/');
     if (!name) this.joinSession();
     let node: Node;
-    this.effects.push((batch) => {
+    this.effects.push((step) => {
       node = cache.add(inode, dentry);
       this.nodes.push(node);
       if (node.lease && options.usesLeases) cache.leases.claimNew(node.lease);
       [node.target, node.xattrs, node.state] = [target, xattrs, name ? 'linked' : 'orphan'];
       node.contentAt = node.xattrsAt = cache.tick();
       if (node.directory) node.directory.completeAt = node.contentAt;
-      batch.touchRecord(node, true);
-      if (name) this.set(batch, dentry, node, false);
+      step.touchRecord(node, true);
+      if (name) this.set(step, dentry, node, false);
     });
     return () => node;
   }
 
   /** Makes a name lead to a node: as the home of its inode, or as a hard link. */
   put(holder: Holder, name: Buffer, node: Node, isReference: boolean): void {
-    const dentry = this.replaces(holder, name, true);
+    const dentry = this.replaces(holder, name, node);
     this.nodes.push(node);
     if (node.directory) this.predecessors.push(node.directory);
-    this.effects.push((batch) => {
-      batch.touchRecord(node);
+    this.effects.push((step) => {
+      step.touchRecord(node);
       if (!isReference) {
         [node.home, node.state] = [dentry, 'linked'];
         node.xattrsAt = this.context.cache.tick();
-        for (const value of node.xattrs.values()) batch.bytes += value.length;
+        for (const value of node.xattrs.values()) step.bytes += value.length;
       }
-      this.set(batch, dentry, node, isReference);
+      this.set(step, dentry, node, isReference);
     });
   }
 
   remove(holder: Holder, name: Buffer): void {
-    const dentry = this.replaces(holder, name, false);
-    this.effects.push((batch) => this.set(batch, dentry, undefined, false));
+    const dentry = this.replaces(holder, name, undefined);
+    this.effects.push((step) => this.set(step, dentry, undefined, false));
   }
 
   /** Changes attributes, and ctime with them. An extended attribute without a value is removed. */
   patch(node: Node, fields: InodeChange, xattrs: readonly (readonly [string, Buffer | undefined])[] = []): void {
     if (node.state === 'linked') {
       this.claims(node.home.holder);
+      for (const value of xattrs.length > 0 ? xattrs.map(([, bytes]) => bytes) : [undefined])
+        this.reservesIn(node.home.holder, value?.length ?? 0);
       this.dentries.push(node.home);
     }
     const setsMtime = fields.mtimeNs !== undefined && node.lease !== undefined;
     if (setsMtime) this.afterContent(node);
     this.nodes.push(node);
-    this.effects.push((batch) => {
-      const change = batch.patch(node, { ctimeNs: this.nowNs, ...fields, ...(setsMtime && { objectHlc: COMMIT_EPOCH }) });
+    this.effects.push((step) => {
+      const change = step.patch(node, { ctimeNs: this.nowNs, ...fields, ...(setsMtime && { objectHlc: COMMIT_EPOCH }) });
       if (setsMtime) node.modifiedNs = undefined;
       if (xattrs.length === 0) return;
       const changed = new Map(node.xattrs);
@@ -138,7 +144,7 @@ export class Change {
         if (value) changed.set(name, value);
         else changed.delete(name);
         change.xattrNames.add(name);
-        batch.bytes += value?.length ?? 0;
+        step.bytes += value?.length ?? 0;
       }
       node.xattrs = changed;
     });
@@ -146,7 +152,7 @@ export class Change {
 
   /** The change is right only if no other client has changed the node's extended attributes. */
   dependsOnXattrs(node: Node): void {
-    this.effects.push((batch) => (batch.touchRecord(node).readsXattrs = true));
+    this.effects.push((step) => (step.touchRecord(node).readsXattrs = true));
   }
 
   /** For a node that has lost its last link, or an orphan that is closed. An open file becomes an orphan. */
@@ -160,44 +166,41 @@ export class Change {
       this.afterContent(node, false);
     }
     this.nodes.push(node);
-    this.effects.push((batch) => {
-      batch.touchRecord(node);
+    this.effects.push((step) => {
+      step.touchRecord(node);
       node.inode = { ...node.inode, ctimeNs: this.nowNs };
       node.state = staysOpen ? 'orphan' : 'freed';
       if (staysOpen) return;
-      if (!node.content.isInFirstGroup) batch.weight += WIDE_PUNCH_WEIGHT;
+      if (!node.content.isInFirstGroup) step.weight += WIDE_PUNCH_WEIGHT;
     });
   }
 
-  /** Only under the file's exclusive lease, as is `empty`. */
+  /** Only after `claimsRange`. */
   write(node: Node, offset: bigint, data: Uint8Array, isAppend: boolean): void {
-    this.modifies(node, (batch) => {
-      const file = batch.touchFile(node);
-      const before = file.extents.count;
+    this.modifies(node, (step) => {
+      const file = step.touchFile(node);
       file.extents.write(offset, data);
-      file.isAppendOnly &&= isAppend;
-      batch.bytes += data.length;
-      batch.weight += file.extents.count - before;
+      file.isAppendOnly = isAppend;
+      step.bytes += data.length;
       this.context.cache.grown(node, offset + BigInt(data.length), data.length);
     });
   }
 
-  /** Truncates a file to 0 bytes. */
+  /** Truncates a file to 0 bytes. Only after `claims`. */
   empty(node: Node): void {
-    this.modifies(node, (batch) => {
-      Object.assign(batch.touchFile(node), { extents: new Extents(), isTruncated: true, isAppendOnly: false });
+    this.modifies(node, (step) => {
+      Object.assign(step.touchFile(node), { isTruncated: true, isAppendOnly: false });
       const { epoch, modifiedEpoch, isInFirstGroup } = node.content;
       node.content = { ...NO_CONTENT, epoch, modifiedEpoch, isInFirstGroup };
     });
   }
 
-  private modifies(node: Node, effect: (batch: Batch) => void): void {
+  private modifies(node: Node, effect: (step: Step) => void): void {
     this.claims(node);
     this.afterContent(node, false);
     this.nodes.push(node);
-    this.effects.push((batch) => {
-      if (node.lease && !node.hasBufferedContent) node.lease.wasFenced = false;
-      effect(batch);
+    this.effects.push((step) => {
+      effect(step);
       node.modifiedNs = this.nowNs;
     });
   }
@@ -210,19 +213,35 @@ export class Change {
     if (node.directory) this.predecessors.push(node.directory);
   }
 
-  private replaces(holder: Holder, name: Buffer, isAdded: boolean): Dentry {
+  private replaces(holder: Holder, name: Buffer, added: Pick<WholeEntry, 'target' | 'xattrs'> | undefined): Dentry {
     this.claims(holder);
+    if (added)
+      for (const { length } of [{ length: ENTRY_BYTES }, ...(added.target ? [added.target] : []), ...added.xattrs.values()])
+        this.reservesIn(holder, length);
     const dentry = this.context.cache.dentry(holder, keyOf(name));
     this.dentries.push(dentry);
-    if (isAdded && holder.owner) this.anchored.push(holder.owner);
+    if (added && holder.owner) this.anchored.push(holder.owner);
     return dentry;
   }
 
-  private set(batch: Batch, dentry: Dentry, node: Node | undefined, isReference: boolean): void {
+  /** Without space the change is committed at once and alone, so that its own call fails if it does not fit. */
+  private reserves(targets: readonly number[], valueBytes: number): boolean {
+    for (const target of targets) this.space.set(target, (this.space.get(target) ?? 0) + grantCost(valueBytes));
+    return (this.hasAllLeases &&= this.view.hasSpace(this.space));
+  }
+
+  private reservesIn({ lease }: Holder, valueBytes: number): void {
+    this.reserves(
+      lease.links.map(({ target }) => target),
+      valueBytes,
+    );
+  }
+
+  private set(step: Step, dentry: Dentry, node: Node | undefined, isReference: boolean): void {
     const { holder } = dentry;
     // Making another dentry may have evicted this one.
     holder.entries.set(dentry.key, dentry);
-    batch.touchDentry(dentry, true);
+    step.touchDentry(dentry, true);
     [dentry.node, dentry.isReference] = [node, isReference];
     if (holder.owner) holder.owner.modifiedNs = this.nowNs;
   }

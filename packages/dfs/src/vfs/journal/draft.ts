@@ -1,18 +1,19 @@
 import type { ObjectId } from '@daos/common';
 
-import type { InodeChange } from '../../entry.js';
+import { COMMIT_EPOCH, type InodeChange } from '../../entry.js';
 import type { Inode } from '../../layout.js';
 import { sharedIdOf } from '../../names/shared_inodes.js';
 import type { Dentry, Node } from '../cache/node.js';
-import { COMMIT_EPOCH, type Commit, type EntryName, type EntryPatch, type EntryWrite, type FileWrite } from '../store/store.js';
+import type { Commit, EntryName, EntryPatch, EntryWrite, FileWrite } from '../store/store.js';
 import { ROOT_ID } from '../types.js';
-import type { Batch, FileChange, RecordChange } from './batch.js';
+import type { Batch } from './batch.js';
+import type { FileChange, Footprint, RecordChange } from './step.js';
 
 type Mutable<T> = { -readonly [Key in keyof T]: T[Key] extends readonly (infer Item)[] ? Item[] : T[Key] };
 
 /**
- * A batch's commit, made from the difference between the cache and what the batch has found. It is taken when the batch is sealed, because
- * later batches go on changing the cache. Only epochs are filled in when it is sent: those of the batches before it are known by then.
+ * A commit, made from the difference between the cache and a footprint. It is taken at once, because later operations go on changing the
+ * cache. Only epochs are filled in when it is sent: those of the commits before it are known by then.
  */
 export class Draft {
   private readonly commit: Mutable<Pick<Commit, 'freed' | 'orphans' | 'links' | 'unchanged'>> = {
@@ -22,13 +23,15 @@ export class Draft {
     unchanged: [],
   };
   private readonly entries: (readonly [EntryWrite, Node | undefined])[] = [];
-  private readonly patches: (readonly [EntryPatch, Node])[] = [];
-  private readonly files: (readonly [Omit<FileWrite, 'expectedEpoch'>, Node])[] = [];
+  private readonly patches: (readonly [EntryPatch, Node, before: Inode])[] = [];
+  private readonly files: FileWrite[] = [];
+  /** Files whose content it overwrites or removes. */
+  private readonly overwritten: Node[] = [];
   /** The files and directories whose objects it modifies, and whether that counts for their mtime. */
   readonly modified = new Map<Node, boolean>();
 
-  constructor(private readonly batch: Batch) {
-    for (const [dentry, before] of batch.dentries) {
+  constructor(private readonly footprint: Footprint) {
+    for (const [dentry, before] of footprint.dentries) {
       if (!before.isReplaced || (!before.node && !dentry.node)) continue;
       const { node, isReference } = dentry;
       const after =
@@ -36,12 +39,12 @@ export class Draft {
       this.entries.push([{ ...nameOf(dentry), before: idOf(before), after }, node]);
       this.modifies(dentry, true);
     }
-    for (const [node, { record, file }] of batch.nodes) {
+    for (const [node, { record, file }] of footprint.nodes) {
       if (record) this.addRecord(node, record);
       if (file && node.state !== 'freed') this.addFile(node, file, record !== undefined && record.state === undefined);
     }
-    for (const node of batch.anchored) {
-      const change = batch.nodes.get(node)?.record;
+    for (const node of footprint.anchored) {
+      const change = footprint.nodes.get(node)?.record;
       if (node.id !== ROOT_ID && (!change || change.state)) this.commit.links.push({ ...nameOf(change?.home ?? node.home), oid: node.oid });
     }
   }
@@ -51,8 +54,8 @@ export class Draft {
     return entries.length + patches.length + files.length + commit.freed.length + commit.orphans.length === 0;
   }
 
-  toCommit(): Commit {
-    const { isChecked, isLost } = this.batch;
+  /** After a lost lease, the commit must not replace what another client has written since. */
+  toCommit({ isChecked, isLost }: Batch): Commit {
     const isLeased = !isChecked && !isLost;
     // A batch without leases may be changing the directory's names right now, and this one cannot wait for it.
     for (const node of isLeased ? this.modified.keys() : []) {
@@ -61,16 +64,21 @@ export class Draft {
     return {
       ...this.commit,
       isLeased,
+      isGranted: !isChecked,
       freed: isLeased ? this.commit.freed : this.commit.freed.map(({ inode }) => ({ inode, isInFirstGroup: false })),
       entries: this.entries.map(([entry, node]) => {
         const { after } = entry;
         return node && after && 'inode' in after ? { ...entry, after: { ...after, inode: this.withEpoch(after.inode, node) } } : entry;
       }),
       patches: this.patches.map(([patch, node]) => ({ ...patch, fields: this.withEpoch(patch.fields, node) })),
-      files: this.files.map(([file, node]) => ({
-        ...file,
-        expectedEpoch: node.lease?.wasFenced && file.appendedAt === undefined ? node.content.epoch : undefined,
-      })),
+      files: this.files,
+      unchanged: [
+        ...this.commit.unchanged,
+        ...(isLost ? this.patches : []).map(([{ directory, name }, , inode]) => ({ directory, name, inode, xattrs: undefined })),
+      ],
+      untouched: isLost
+        ? this.overwritten.filter((node) => !onlyAppends(node)).map(({ inode, content }) => ({ inode, epoch: content.epoch }))
+        : [],
       keptTimes: [...this.modified].flatMap(([{ oid, content }, counts]) =>
         counts ? [] : [{ directory: oid, modifiedEpoch: content.modifiedEpoch }],
       ),
@@ -83,10 +91,10 @@ export class Draft {
   }
 
   private addRecord(node: Node, before: RecordChange): void {
-    const { commit, batch } = this;
+    const { commit, footprint } = this;
     const { inode, state, oid } = node;
     if ((before.state === 'orphan') !== (state === 'orphan')) commit.orphans.push({ oid, isAdded: state === 'orphan' });
-    const isMoved = state === 'linked' && batch.dentries.get(node.home)?.isReplaced === true;
+    const isMoved = state === 'linked' && footprint.dentries.get(node.home)?.isReplaced === true;
     // The link count of a shared inode is read, changed and written back.
     const isCounted = before.inode.linkCount !== inode.linkCount || (state !== 'linked' && !before.home.holder.owner);
     const readsXattrs = isMoved || before.readsXattrs;
@@ -95,10 +103,11 @@ export class Draft {
     }
     if (state === 'freed') {
       if (before.state && before.state !== 'freed' && node.lease) commit.freed.push({ inode, isInFirstGroup: node.content.isInFirstGroup });
+      if (before.state === 'linked' && node.lease && !node.directory) this.overwritten.push(node);
     } else if (state === 'linked' && !isMoved && before.fields.size > 0) {
       const fields = Object.fromEntries([...before.fields].map((field) => [field, inode[field]]));
       const xattrs = new Map([...before.xattrNames].map((name) => [name, node.xattrs.get(name)]));
-      this.patches.push([{ ...nameOf(node.home), oid, fields, xattrs }, node]);
+      this.patches.push([{ ...nameOf(node.home), oid, fields, xattrs }, node, before.inode]);
       this.modifies(node.home, false);
     }
   }
@@ -107,13 +116,19 @@ export class Draft {
     const { inode } = node;
     const isTruncated = file.isTruncated && !isNew;
     if (!isTruncated && file.extents.count === 0) return;
-    this.files.push([{ inode, isTruncated, extents: file.extents.list(), appendedAt: file.isAppendOnly ? file.size : undefined }, node]);
+    this.files.push({ inode, isTruncated, extents: file.extents.list(), appendedAt: file.isAppendOnly ? file.size : undefined });
+    this.overwritten.push(node);
     this.modified.set(node, true);
   }
 
   private modifies({ holder: { owner } }: Dentry, counts: boolean): void {
     if (owner && owner.state !== 'freed') this.modified.set(owner, counts || this.modified.get(owner) === true);
   }
+}
+
+/** Appends go behind what others have written. That would hide it from the check of a later overwrite or removal. */
+function onlyAppends(node: Node): boolean {
+  return node.state !== 'freed' && node.batches.every((batch) => batch.nodes.get(node)?.file?.isAppendOnly !== false);
 }
 
 function nameOf({ holder, name }: Dentry): EntryName {

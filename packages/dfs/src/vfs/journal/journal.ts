@@ -2,14 +2,16 @@ import { LeaseLevel } from '@daos/client';
 import { Retry, isDaosError } from '@daos/common';
 import { assert } from '@daos/gurt';
 
+import { COMMIT_EPOCH } from '../../entry.js';
 import { DfsError, errorOfCall } from '../../error.js';
 import { Node, type Failure, type Holder } from '../cache/node.js';
 import { timesOf } from '../cache/stat_of.js';
 import type { Context } from '../context.js';
-import { COMMIT_EPOCH, Conflict, type Committed } from '../store/store.js';
+import { Conflict, type Committed } from '../store/store.js';
 import { Batch } from './batch.js';
 import type { Change } from './change.js';
 import { Draft } from './draft.js';
+import { Step } from './step.js';
 
 /** A batch is sealed after this long, which leaves half of the promised second for its commit. */
 const OPEN_MS = 500;
@@ -58,7 +60,11 @@ export class Journal {
     const batch = isLeased ? this.join(change) : new Batch(true);
     assert(batch.state === 'open' && batch.isChecked !== isLeased, 'a change joins an open batch, and one without leases is alone');
     this.pending.add(batch);
-    change.apply(batch);
+    batch.add(change.apply(isLeased));
+    if (isLeased) {
+      this.context.cache.leases.space.spend(change.space);
+      batch.debts.push(change.space);
+    }
     if (batch.bytes >= BATCH_BYTES_MAX || batch.weight >= BATCH_WEIGHT_MAX) this.seal(batch);
     else if (isLeased && !change.isDurable) batch.timer ??= this.context.options.clock.setTimer(OPEN_MS, () => this.seal(batch));
     return batch;
@@ -79,6 +85,12 @@ export class Journal {
     return this.settle([...this.pending]);
   }
 
+  /** Before a modification that bypasses the batches: resolves when those that precede it have ended. Undefined when there are none. */
+  preceding(node?: Node): Promise<unknown> | undefined {
+    if (this.context.options.durability === 'async') return this.pending.size > 0 ? this.flushAll() : undefined;
+    return node && node.batches.length > 0 ? this.flush(node) : undefined;
+  }
+
   /** Commits what was buffered under a lease. */
   recalled(subject: Node | Holder, isLost: boolean): Promise<unknown> | undefined {
     const all = subject instanceof Node ? [...subject.batches, ...(subject.directory?.batches ?? [])] : subject.batches;
@@ -87,18 +99,19 @@ export class Journal {
     return batches.length === 0 ? undefined : this.settle(batches);
   }
 
-  /** Records that changes of a node are lost after their calls have returned. */
-  lost(nodes: readonly Node[], cause: unknown): void {
-    const [first] = nodes;
-    if (!first) return;
+  /** Records that a change of a node is lost after its call has returned. */
+  lost(node: Node, call: string, cause: unknown): void {
+    const { path } = node;
     const error =
       cause instanceof Conflict
-        ? new DfsError('EIO', 'write', first.path, 'its lease was lost, and another client has changed it since', { cause })
-        : errorOfCall(cause, 'write', first.path);
-    for (const node of nodes) node.failure = { error, isReported: false };
-    this.failure = { error, isReported: false };
-    const others = nodes.length > 1 ? ` and of ${nodes.length - 1} more inodes` : '';
-    this.context.options.onLoss(`buffered changes of ${first.path}${others} were lost: ${String(error)}`);
+        ? new DfsError('EIO', call, path, 'a lease was lost, and another client has made a conflicting change since', { cause })
+        : errorOfCall(cause, call, path);
+    [node.failure, this.failure] = [
+      { error, isReported: false },
+      { error, isReported: false },
+    ];
+    this.context.options.metrics?.discarded();
+    this.context.options.onLoss({ path, call, error: String(error) });
   }
 
   private settle(batches: readonly Batch[]): Promise<unknown> {
@@ -133,7 +146,7 @@ export class Journal {
     const neighbors = [...batch.holders.keys()].flatMap(({ batches }) => batches);
     const earlier = [...batch.needs, ...neighbors.filter((other) => other !== batch && other.state === 'sealed' && !other.isChecked)];
     assert(batch.isChecked || !earlier.some(({ isChecked }) => isChecked), 'a batch with leases never waits for one without');
-    void this.send(batch, new Draft(batch), earlier);
+    void this.send(batch, (batch.steps.length === 1 && batch.steps[0]?.draft) || new Draft(batch), earlier);
   }
 
   /**
@@ -154,8 +167,10 @@ export class Journal {
         cache.leases.holds(lease, LeaseLevel.EXCLUSIVE) &&
         (!owner || cache.isLeased(owner.contentAt, lease));
       if (!batch.dentries.has(home) && !mayJoin()) continue;
-      batch.patch(node, { ...timesOf(node), objectHlc: COMMIT_EPOCH });
+      const step = new Step(undefined, true);
+      step.patch(node, { ...timesOf(node), objectHlc: COMMIT_EPOCH });
       node.modifiedNs = undefined;
+      batch.add(step);
     }
   }
 
@@ -165,18 +180,43 @@ export class Journal {
     if (batch.state === 'ended') return;
     for (const { error } of batch.needs) assert(!error, 'a batch is dropped with those that it builds on');
     try {
-      for (const [node, { file }] of batch.nodes) if (file) await this.context.fence(node);
-      this.succeeded(batch, draft, draft.isEmpty ? undefined : await this.attempt(batch, draft));
+      await this.store(batch, batch, draft).catch((error: unknown) => this.storeSteps(batch, error));
+      this.succeeded(batch);
     } catch (error) {
       this.fail(batch, error as Error);
     }
   }
 
-  private async attempt(batch: Batch, draft: Draft): Promise<Committed> {
+  /** After a refusal of the whole batch, commits its operations one by one, up to the one that is refused. */
+  private async storeSteps(batch: Batch, cause: unknown): Promise<void> {
+    const isRefusal = (error: unknown): boolean => error instanceof Conflict || error instanceof DfsError || isDaosError(error, 'NOSPACE');
+    if (batch.steps.length === 1 || !isRefusal(cause)) throw cause;
+    this.lose(batch);
+    for (const dentry of batch.dentries.keys()) dentry.at = 0;
+    for (const { step, draft } of [...batch.steps]) {
+      await this.store(batch, step, draft).catch((error: unknown) => {
+        if (!step.isOptional || !isRefusal(error)) throw error;
+      });
+      batch.steps.shift();
+    }
+  }
+
+  private async store(batch: Batch, { nodes }: Batch | Step, draft: Draft): Promise<void> {
+    const { cache } = this.context;
+    if (draft.isEmpty) return;
+    const committed = await this.attempt(batch, nodes, draft);
+    for (const [node, counts] of draft.modified) {
+      cache.stored(node, committed.epoch, counts || !committed.hasKeptTimes);
+      if (!node.directory) node.contentFloor = cache.tick();
+    }
+  }
+
+  private async attempt(batch: Batch, nodes: Batch['nodes'], draft: Draft): Promise<Committed> {
     const { store, cache } = this.context;
     for (let attempts = 1; ; attempts++) {
+      for (const [node, { file }] of nodes) if (file) await this.context.confirm(node);
       try {
-        return await store.commit(draft.toCommit());
+        return await store.commit(draft.toCommit(batch));
       } catch (error) {
         // The commit may still arrive. It must not be applied behind the back of the cache.
         if (Retry.isUpdateUndecided(error) || Retry.isUnreachable(error)) await cache.leases.reopen();
@@ -184,7 +224,6 @@ export class Journal {
       }
       this.lose(batch);
       await cache.leases.verify();
-      for (const [node, { file }] of batch.nodes) if (file) await this.context.fence(node);
     }
   }
 
@@ -194,13 +233,7 @@ export class Journal {
     this.lostCount++;
   }
 
-  private succeeded(batch: Batch, draft: Draft, committed: Committed | undefined): void {
-    const { cache } = this.context;
-    for (const [node, counts] of draft.modified) {
-      assert(committed, 'a commit that modifies an object is sent');
-      cache.stored(node, committed.epoch, counts || !committed.hasKeptTimes);
-      if (!node.directory) node.contentFloor = cache.tick();
-    }
+  private succeeded(batch: Batch): void {
     for (const node of batch.nodes.keys()) {
       const lastToPin = node.batches.findLast((one) => one.nodes.get(node)?.record?.fields.has('objectHlc'));
       if (lastToPin === batch) node.inode = { ...node.inode, objectHlc: node.content.epoch };
@@ -208,31 +241,33 @@ export class Journal {
     this.end(batch);
   }
 
-  /** Rolls back the batch, after those that need it. */
+  /** Reports the changes that are lost with a batch, in the order of their calls, and rolls them back. */
   private fail(batch: Batch, error: Error): void {
-    const { cache, kernel, options } = this.context;
-    for (const later of [...this.pending].reverse()) if (later.needs.has(batch) && later.state !== 'ended') this.fail(later, error);
+    const doomed = new Set([batch]);
+    for (const one of doomed) {
+      for (const later of this.pending) if (later.needs.has(one)) doomed.add(later);
+      for (const { step } of one.steps) {
+        if (step.acknowledged !== undefined) for (const node of step.nodes.keys()) this.lost(node, step.acknowledged, error);
+      }
+    }
+    this.drop(batch, error);
+  }
+
+  /** Rolls back the batch, after those that need it. */
+  private drop(batch: Batch, error: Error): void {
+    const { cache, kernel, pages } = this.context;
+    for (const later of [...this.pending].reverse()) if (later.needs.has(batch) && later.state !== 'ended') this.drop(later, error);
     batch.timer?.cancel();
     // Only an operation that waits for its own commit can plan again.
     batch.error = error instanceof Conflict && !batch.isChecked ? new DfsError('EIO', 'write', '', error.message, { cause: error }) : error;
-    const acknowledged = [...batch.nodes].flatMap(([node, { isAcknowledged }]) => (isAcknowledged ? [node] : []));
-    this.lost(acknowledged, error);
-    for (const [dentry, { node, isReference }] of batch.dentries) {
-      [dentry.node, dentry.isReference, dentry.at] = [node, isReference, 0];
-      [dentry.holder.completeAt, dentry.holder.evictedAt] = [0, cache.tick()];
+    for (const { step } of batch.steps.reverse()) rollBack(step);
+    for (const dentry of batch.dentries.keys()) {
+      [dentry.at, dentry.holder.completeAt, dentry.holder.evictedAt] = [0, 0, cache.tick()];
       if (!batch.isChecked) void kernel.expire(dentry);
     }
-    for (const [node, { record, file }] of batch.nodes) {
-      if (record)
-        [node.state, node.inode, node.home, node.xattrs, node.xattrsAt] = [
-          record.state ?? 'freed',
-          record.inode,
-          record.home,
-          record.xattrs,
-          0,
-        ];
+    for (const [node, { file }] of batch.nodes) {
       if (file) cache.invalidateContent(node);
-      if (!batch.isChecked && node.lookups > 0) void (file ? kernel.dropPages(node) : options.kernel.invalidateAttributes(node.id));
+      if (!batch.isChecked) void Promise.all([kernel.expire(node), file && node.lookups > 0 && pages.drop(node)]);
     }
     if (!(error instanceof Conflict)) for (const { owner } of batch.holders.keys()) if (owner) cache.invalidateContent(owner);
     this.end(batch);
@@ -245,6 +280,7 @@ export class Journal {
     if (batch.isLost) this.lostCount--;
     assert(this.pending.size >= this.lostCount, 'only pending batches count as lost');
     batch.needs.clear();
+    for (const debt of batch.debts) cache.leases.space.repay(debt);
     const floor = cache.tick();
     for (const dentry of batch.dentries.keys()) {
       dentry.floor = floor;
@@ -262,6 +298,14 @@ export class Journal {
       cache.release(node);
     }
     batch.end();
+  }
+}
+
+function rollBack({ dentries, nodes }: Step): void {
+  for (const [dentry, { node, isReference }] of dentries) [dentry.node, dentry.isReference] = [node, isReference];
+  for (const [node, { record }] of nodes) {
+    if (record)
+      Object.assign(node, { state: record.state ?? 'freed', inode: record.inode, home: record.home, xattrs: record.xattrs, xattrsAt: 0 });
   }
 }
 

@@ -1,10 +1,10 @@
-import { LeaseLevel } from '@daos/client';
-import { isDaosError, type Epoch } from '@daos/common';
+import { LeaseLevel, type SpaceNeeds } from '@daos/client';
+import { DaosError, isDaosError, type Epoch } from '@daos/common';
 import type { Timer } from '@daos/gurt';
 
 import type { Node } from '../cache/node.js';
 import type { Context } from '../context.js';
-import { Conflict } from '../store/store.js';
+import { NO_CHANGE } from '../store/store.js';
 
 /** Pieces end at multiples of this, as the chunks of most files do. */
 export const PIECE_BYTES = 1 << 20;
@@ -19,6 +19,11 @@ class Piece {
   length = 0;
   /** Undefined once it is sent. */
   timer: Timer | undefined;
+  /** What its writes have spent of the space grants. */
+  readonly debts: SpaceNeeds[] = [];
+  /** Of a leased piece that was sent: resolves when it is stored under the lease, or that has failed. */
+  tried: Promise<unknown> | undefined;
+  isLost = false;
   /** Never rejects. */
   readonly done: Promise<void>;
   end: () => void = () => undefined;
@@ -46,14 +51,14 @@ class Piece {
 
 /**
  * File data that bypasses the journal: each piece goes straight to the targets of its chunk, in parallel with others. Large writes are
- * acknowledged once they are copied, and need no lease, so that many clients can stream into one file.
+ * acknowledged once they are copied. They need granted space, but no lease, so that many clients can stream into one file.
  */
 export class Streams {
   private readonly pieces = new Set<Piece>();
   private bufferedCount = 0;
   private readonly spareBuffers: Buffer[] = [];
-  /** After an expired session: whether no other client has written the file meanwhile. */
-  private readonly reclaiming = new Map<Node, Promise<boolean>>();
+  /** The last piece that is stored again after a lost lease. They go one at a time, because each changes the epoch that the next checks. */
+  private replaying: Promise<unknown> = Promise.resolve();
 
   constructor(private readonly context: Context) {}
 
@@ -66,10 +71,9 @@ export class Streams {
     return this.where((piece) => piece.node === node && piece.buffer !== undefined && piece.endOffset === offset).length > 0;
   }
 
-  /** Resolves when the bytes are copied. */
-  async buffer(node: Node, data: Uint8Array, offset: bigint): Promise<void> {
+  /** Resolves when the bytes are copied. `debt`: the space that the caller has spent for them. */
+  async buffer(node: Node, data: Uint8Array, offset: bigint, debt: SpaceNeeds): Promise<void> {
     const { cache, options } = this.context;
-    if (node.lease && !this.has(node)) node.lease.wasFenced = false;
     // Pieces reach the store in any order.
     await this.overlapping(node, offset, offset + BigInt(data.length));
     for (let done = 0; done < data.length;) {
@@ -81,6 +85,12 @@ export class Streams {
       }
       if (!piece) {
         const isLeased = node.lease !== undefined && cache.leases.holds(node.lease, LeaseLevel.EXCLUSIVE);
+        // Its epoch would hide another client's write from the check of a piece that has lost its lease.
+        const doubted = this.store(this.where((one) => one.node === node && one.isLeased && (one.isLost || !isLeased)));
+        if (doubted) {
+          await doubted;
+          continue;
+        }
         const added = (piece = new Piece(node, at, this.spareBuffers.pop() ?? Buffer.allocUnsafeSlow(PIECE_BYTES), isLeased, cache.tick()));
         added.timer = options.clock.setTimer(GATHER_MS, () => this.send(added));
         this.pieces.add(added);
@@ -90,6 +100,7 @@ export class Streams {
       piece.buffer?.set(part, piece.length);
       piece.length += part.length;
       done += part.length;
+      if (done === data.length) piece.debts.push(debt);
       cache.grown(node, piece.endOffset, part.length);
       node.modifiedNs = cache.nowNs();
       if (piece.free === 0) this.send(piece);
@@ -107,7 +118,7 @@ export class Streams {
       await before;
       const write = async (): Promise<{ offset: bigint; epoch: Epoch }> =>
         offset === undefined ? store.append(node.inode, data) : { offset, epoch: await store.write(node.inode, data, offset) };
-      const written = await this.fenced(node, write, false);
+      const written = await this.fenced(node, write);
       cache.grown(node, written.offset + BigInt(data.length), data.length);
       cache.stored(node, written.epoch);
       return written.offset;
@@ -120,8 +131,15 @@ export class Streams {
   }
 
   /** Resolves when what was acknowledged for a file is stored or lost; undefined when that is so now. */
-  settled(node: Node | undefined, isLeasedOnly = false): Promise<unknown> | undefined {
-    return this.store(this.where((piece) => piece.node === node && piece.buffer !== undefined && (piece.isLeased || !isLeasedOnly)));
+  settled(node: Node | undefined): Promise<unknown> | undefined {
+    return this.store(this.where((piece) => piece.node === node && piece.buffer !== undefined));
+  }
+
+  /** Stores what was buffered under a file's lease. */
+  recalled(node: Node, isLost: boolean): Promise<unknown> | undefined {
+    const pieces = this.where((piece) => piece.node === node && piece.isLeased);
+    for (const piece of pieces) piece.isLost ||= isLost;
+    return this.store(pieces);
   }
 
   /** As `settled`, for a range, and also for writes that have not returned yet. */
@@ -143,22 +161,19 @@ export class Streams {
   }
 
   private send(piece: Piece): void {
-    const { node, buffer, offset, length, timer } = piece;
+    const { node, buffer, length, timer } = piece;
     if (!timer || !buffer) return;
     timer.cancel();
     piece.timer = undefined;
-    const { store, cache, journal, kernel } = this.context;
-    void this.fenced(node, () => store.write(node.inode, buffer.subarray(0, length), offset), true)
+    const { cache, journal, pages } = this.context;
+    void this.deliver(piece, buffer.subarray(0, length))
       .then(
-        (epoch) => {
-          cache.stored(node, epoch);
-          // After a failure the transport may still be reading the buffer.
-          this.spareBuffers.push(buffer);
-        },
+        // After a failure the transport may still be reading the buffer.
+        () => piece.isLost || this.spareBuffers.push(buffer),
         (error: unknown) => {
           cache.invalidateContent(node);
-          journal.lost([node], error);
-          void kernel.dropPages(node);
+          journal.lost(node, 'write', error);
+          void pages.drop(node);
         },
       )
       .then(() => {
@@ -167,13 +182,45 @@ export class Streams {
       });
   }
 
-  /** Repeats a write that a target has fenced, unless the file's locks are lost, or it `isAcknowledged` and would overwrite newer data. */
-  private async fenced<T>(node: Node, write: () => Promise<T>, isAcknowledged: boolean): Promise<T> {
+  private async deliver(piece: Piece, data: Uint8Array): Promise<void> {
+    const { store, cache } = this.context;
+    const { node, offset, isLeased } = piece;
+    const write = async (): Promise<void> => cache.stored(node, await store.write(node.inode, data, offset, { isLeased, isGranted: true }));
+    if (!isLeased) return this.fenced(node, write);
+    const trying = (async () => {
+      await this.context.confirm(node);
+      if (!cache.leases.hasLostSince(cache.leases.losses) && !piece.isLost) await write();
+      else throw new DaosError('EP_RO', 'the lease of a buffered write was lost');
+    })();
+    piece.tried = trying.catch(() => undefined);
+    try {
+      return await trying;
+    } catch (error) {
+      if (!isDaosError(error, 'EP_RO')) throw error;
+    }
+    piece.isLost = true;
+    await cache.leases.verify();
+    const others = this.where((other) => other.node === node && other.isLeased);
+    for (const other of others) this.send(other);
+    await Promise.all(others.map(async ({ tried }) => tried));
+    const replay = this.replaying.then(() => this.fenced(node, () => this.storeIfUntouched(piece, data)));
+    this.replaying = replay.catch(() => undefined);
+    return replay;
+  }
+
+  private async storeIfUntouched({ node, offset }: Piece, data: Uint8Array): Promise<void> {
+    const { store, cache } = this.context;
+    const { inode, content } = node;
+    const files = [{ inode, isTruncated: false, extents: [{ offset, data }], appendedAt: undefined }];
+    cache.stored(node, (await store.commit({ ...NO_CHANGE, isGranted: true, files, untouched: [{ inode, epoch: content.epoch }] })).epoch);
+  }
+
+  /** Repeats a write that a target has fenced, unless the file's locks are lost. */
+  private async fenced<T>(node: Node, write: () => Promise<T>): Promise<T> {
     const { context } = this;
     for (let attempts = 1; ; attempts++) {
       const confirming = context.fence(node);
       if (confirming) await confirming;
-      if (isAcknowledged && node.lease?.wasFenced && !(await this.isUntouched(node))) throw new Conflict('the file was modified');
       try {
         return await write();
       } catch (error) {
@@ -183,24 +230,14 @@ export class Streams {
     }
   }
 
-  /** Decided once for all pieces, because the first that is stored again changes the epoch. */
-  private isUntouched(node: Node): Promise<boolean> {
-    let result = this.reclaiming.get(node);
-    result ??= this.context.store.readContent(node.inode).then(({ epoch }) => epoch <= node.content.epoch);
-    this.reclaiming.set(node, result);
-    return result;
-  }
-
   private ended(piece: Piece): void {
     const { node } = piece;
     this.pieces.delete(piece);
     // Another client may have truncated the file between this write and the lease.
     const heldSince = node.lease?.heldSince ?? Infinity;
     if (heldSince > piece.begunAt && heldSince !== Infinity) this.context.cache.invalidateContent(node);
-    if (!this.has(node)) {
-      this.reclaiming.delete(node);
-      if (!node.hasBufferedContent) node.modifiedNs = undefined;
-    }
+    if (!this.has(node) && !node.hasBufferedContent) node.modifiedNs = undefined;
+    for (const debt of piece.debts) this.context.cache.leases.space.repay(debt);
     piece.end();
   }
 }

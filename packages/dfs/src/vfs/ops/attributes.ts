@@ -5,12 +5,12 @@ import type { InodeChange } from '../../entry.js';
 import { DfsError } from '../../error.js';
 import { checkInodeFields } from '../../file_system.js';
 import { S_IFMT, S_ISGID, XATTR_NAME_BYTES_MAX, XATTR_VALUE_BYTES_MAX } from '../../layout.js';
+import { ACCESS_ACL, DEFAULT_ACL, isAcl, isExtended, modeWithAcl, xattrInEffect } from '../../rules/acl.js';
 import type { Node } from '../cache/node.js';
 import type { Change } from '../journal/change.js';
+import { EAGER_XATTRS } from '../store/store.js';
 import type { AttributeUpdate } from '../types.js';
 import type { View } from '../view.js';
-import { ACCESS_ACL, DEFAULT_ACL, EAGER_XATTRS } from '../xattr_names.js';
-import { aclWithMode, isAcl, isExtended, modeWithAcl } from './acl.js';
 
 export interface XattrMode {
   /** EEXIST if it is there. */
@@ -41,9 +41,7 @@ export function getXattr(view: View, node: Node, name: string): Buffer | undefin
   const isEager = EAGER_XATTRS.includes(name);
   // The kernel reads ACLs to check permissions, also on its way to a file that has just been renamed.
   if (isEager) view.record(node);
-  const value = (isEager ? node.xattrs : allXattrs(view, node)).get(name);
-  if (!value || (name !== ACCESS_ACL && name !== DEFAULT_ACL)) return value;
-  return !isAcl(value) ? undefined : name === ACCESS_ACL ? aclWithMode(value, node.inode.mode) : value;
+  return xattrInEffect(name, (isEager ? node.xattrs : allXattrs(view, node)).get(name), node.inode.mode);
 }
 
 export function allXattrs(view: View, node: Node): Node['xattrs'] {

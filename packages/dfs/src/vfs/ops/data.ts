@@ -1,6 +1,6 @@
 // Operations on the content of open files.
 import { LeaseLevel } from '@daos/client';
-import { isDaosError } from '@daos/common';
+import { grantCost, isDaosError } from '@daos/common';
 
 import { DfsError, dfsCall } from '../../error.js';
 import type { ActiveRead, Failure, Node } from '../cache/node.js';
@@ -17,18 +17,25 @@ const READS_MAX = 3;
 
 /** An open file. */
 export class VfsFile {
-  /** The last failure that it has reported, or that came before it was opened. */
-  knownFailure: Failure | undefined;
+  /** The last failure that came before it was opened, which only an `fsync` reports, and only if none has. */
+  readonly earlierFailure: Failure | undefined;
+  reportedFailure: Failure | undefined;
 
   constructor(
     /** @internal */
     readonly node: Node,
     readonly mode: OpenMode,
   ) {
-    this.knownFailure = node.failure;
+    this.earlierFailure = node.failure;
     node.openCount++;
     if (mode.writes) node.writerCount++;
     if (mode.fillsPages) node.pageUserCount++;
+  }
+
+  /** A loss since it was opened that it has not reported. */
+  get newFailure(): Failure | undefined {
+    const { failure } = this.node;
+    return failure === this.earlierFailure || failure === this.reportedFailure ? undefined : failure;
   }
 }
 
@@ -59,7 +66,8 @@ export class Data {
     const { node } = file;
     const { durability } = context.options;
     const end = offset + BigInt(data.length);
-    if (node.failure && node.failure !== file.knownFailure) throw node.failure.error;
+    // Pages are written back without a caller that could hear of it.
+    if (file.newFailure && !mode.isWriteBack) throw (file.reportedFailure = file.newFailure).error;
     if (node.state === 'freed') throw this.gone(node, 'write');
     if (end > OFFSET_MAX) throw new DfsError('EFBIG', 'write', node.path);
     if (data.length === 0) return offset;
@@ -81,7 +89,7 @@ export class Data {
       this.requireLive(view, node);
       if (node.writerCount > 0) change.deferToClose();
       const known = change.claims(node) ? node.content.size : undefined;
-      const isBuffered = known !== undefined && (size === 0n || size > known);
+      const isBuffered = known !== undefined && (size === 0n || (size > known && change.claimsRange(node, size - 1n, 1)));
       if (isBuffered && size === 0n) change.empty(node);
       else if (isBuffered) change.write(node, size - 1n, Buffer.alloc(1), false);
       return () => isBuffered;
@@ -94,7 +102,7 @@ export class Data {
   /** Runs a modification of the object after everything buffered, and forgets what was known of its content. */
   modify(node: Node, syscall: string, run: () => Promise<void>): Promise<void> {
     return dfsCall(syscall, node.path, async () => {
-      await this.flush(node);
+      await Promise.all([this.flush(node), this.context.journal.preceding()]);
       try {
         await run();
       } finally {
@@ -129,9 +137,10 @@ export class Data {
 
   private async readOnce(node: Node, into: Buffer, { offset, end }: ActiveRead, fillsPages: boolean): Promise<number> {
     const { context } = this;
-    const { cache, store, streams, journal, kernel } = context;
+    const { cache, store, streams, journal, pages } = context;
     const { lease } = node;
-    if (lease) await context.read('read', (view) => view.holds(lease, node, LeaseLevel.SHARED));
+    if (fillsPages) await pages.lease(node);
+    else if (lease) await context.read('read', (view) => view.holds(lease, node, LeaseLevel.SHARED));
     if (streams.has(node)) await (streams.overlapping(node, offset, OFFSET_MAX) ?? streams.settled(node));
     if (node.batches.length > 0 && this.isBuffered(node, offset, end)) await journal.flush(node);
     const begunAt = cache.tick();
@@ -146,7 +155,7 @@ export class Data {
       if (absence?.isRemoved && !absence.past) throw this.gone(node, 'read');
       if (absence?.past) ({ length } = await store.read(node.inode, into, offset, absence.past.epoch));
     }
-    if (fillsPages) kernel.gotPages(node, cache.isLeased(begunAt, lease));
+    if (fillsPages) pages.read(node, cache.isLeased(begunAt, lease), offset, into.length);
     return length;
   }
 
@@ -158,13 +167,14 @@ export class Data {
     });
   }
 
-  /** Undefined when the file's exclusive lease is not to be had. */
+  /** Undefined when the file's exclusive lease, or space, is not to be had. */
   private buffer(node: Node, data: Uint8Array, offset: bigint, { appends }: WriteMode, isSync: boolean): Maybe<bigint | undefined> {
     const { context } = this;
     return context.change('write', (view, change) => {
       if (!change.claims(node)) return () => undefined;
       const at = appends ? node.content.size : offset;
       if (at + BigInt(data.length) > OFFSET_MAX) throw view.error('EFBIG', node);
+      if (!change.claimsRange(node, at, data.length)) return () => undefined;
       const writing = appends ? context.streams.overlapping(node, 0n, OFFSET_MAX) : undefined;
       if (writing) waitFor(writing);
       change.isDurable = isSync;
@@ -174,35 +184,37 @@ export class Data {
   }
 
   private writeDirectly(node: Node, data: Uint8Array, offset: bigint | undefined, isStream: boolean): Promise<bigint> {
-    const { journal, streams, options } = this.context;
+    const { context } = this;
+    const { journal, streams, store, cache } = context;
     const write = async (): Promise<bigint> => {
-      if (options.durability === 'async') await journal.flushAll();
-      else if (node.batches.length > 0) await journal.flush(node);
+      await journal.preceding(node);
       if (node.state === 'freed') throw node.failure?.error ?? this.gone(node, 'write');
       if (!isStream || offset === undefined) return streams.writeThrough(node, data, offset);
-      await streams.buffer(node, data, offset);
+      const debt = new Map(store.targetsOf(node.inode, offset, data.length).map((target) => [target, grantCost(data.length)]));
+      const isGranted = await context.read('write', (view) => {
+        // It is not required, but without it nothing would show that the write was overtaken during a pause.
+        view.isExclusive(node);
+        if (!view.hasSpace(debt)) return false;
+        cache.leases.space.spend(debt);
+        return true;
+      });
+      await (isGranted ? streams.buffer(node, data, offset, debt) : streams.writeThrough(node, data, offset));
       return offset;
     };
     return dfsCall('write', node.path, write);
   }
 
   /** Keeps the kernel's pages true after a write that it has made at `offset`, and that has landed `at`. */
-  private updatePages(
-    { node, mode: { fillsPages } }: VfsFile,
-    { isInPages }: WriteMode,
-    offset: bigint,
-    at: bigint,
-    length: number,
-  ): Maybe<bigint> {
-    const { kernel, options } = this.context;
-    if (isInPages) kernel.gotPages(node, at === offset && kernel.isLeased(node));
-    if (isInPages || !node.hasPages) return at;
+  private updatePages({ node, mode: { fillsPages } }: VfsFile, mode: WriteMode, offset: bigint, at: bigint, length: number): Maybe<bigint> {
+    const { pages } = this.context;
+    if (mode.isInPages) return then(pages.written(node, mode, offset, at, length), () => at);
+    if (!node.hasPages) return at;
     if (node.pageUserCount <= (fillsPages ? 1 : 0)) {
       node.hasUnleasedPages = true;
       return at;
     }
     // Another handle may have cached the old end since the kernel dropped these pages.
-    return options.kernel.invalidatePages(node.id, at, length).then(() => at);
+    return pages.dropRange(node, at, length).then(() => at);
   }
 
   private gone(node: Node, syscall: string, cause?: unknown): DfsError {

@@ -1,32 +1,16 @@
 // Operations on the namespace. Each is one attempt: see `View`.
 import { DfsError } from '../../error.js';
-import {
-  NAME_BYTES_MAX,
-  SYMLINK_TARGET_BYTES_MAX,
-  S_IFBLK,
-  S_IFCHR,
-  S_IFDIR,
-  S_IFLNK,
-  S_IFMT,
-  S_IFREG,
-  S_ISGID,
-  type Inode,
-} from '../../layout.js';
+import { NAME_BYTES_MAX, S_IFLNK, S_IFMT, S_IFREG } from '../../layout.js';
 import { nameBytes } from '../../name.js';
-import { sharedIdOf, sharedName } from '../../names/shared_inodes.js';
+import { LINKS_MAX, sharedIdOf, sharedName } from '../../names/shared_inodes.js';
+import { asParent, checkSymlinkTarget, newEntry, type Creation } from '../../rules/new_entry.js';
 import { keyOf } from '../cache/inode_cache.js';
-import { NO_XATTRS, type Holder, type Node } from '../cache/node.js';
+import type { Holder, Node } from '../cache/node.js';
 import type { Context } from '../context.js';
-import type { Change, NewNode } from '../journal/change.js';
-import { Conflict, type Xattrs } from '../store/store.js';
-import type { Creation } from '../types.js';
+import type { Change } from '../journal/change.js';
+import { Conflict } from '../store/store.js';
 import { waitFor, type View } from '../view.js';
-import { ACCESS_ACL, DEFAULT_ACL } from '../xattr_names.js';
-import { aclWithMode, isAcl, isExtended, modeWithAcl } from './acl.js';
 
-const LINKS_MAX = 0xffff_ffff;
-/** Files are placed near their entries until a directory has so many. A large one must not fill its target with first chunks. */
-const NEAR_ENTRIES_MAX = 128;
 /** Cached locations of different ages can form a cycle. */
 const DEPTH_MAX = 2048;
 
@@ -58,7 +42,11 @@ export class Names {
   create(parent: Node, name: Buffer | undefined, creation: Creation): () => Node {
     const holder = this.enter(parent);
     if (name && this.view.entry(holder, name)) throw this.view.error('EEXIST', parent, name);
-    return this.change.create(holder, name, this.newNode(parent, holder.entries.size <= NEAR_ENTRIES_MAX ? name : undefined, creation));
+    const type = creation.mode & S_IFMT;
+    if (type === S_IFLNK) checkSymlinkTarget(creation.target, parent.path);
+    const oid = this.context.store.newOid(parent.inode, type === S_IFREG, name, holder.entries.size);
+    if (oid instanceof Promise) waitFor(oid);
+    return this.change.create(holder, name, newEntry(asParent(parent), creation, oid, this.change.nowNs, true));
   }
 
   /** `unlink` or `rmdir`. */
@@ -190,47 +178,4 @@ export class Names {
       change.anchored.push(at);
     }
   }
-
-  private newNode(parent: Node, near: Buffer | undefined, { mode: wanted, umask, uid, gid, rdev = 0, target }: Creation): NewNode {
-    const type = wanted & S_IFMT;
-    if (type === S_IFLNK && (!target?.length || target.length > SYMLINK_TARGET_BYTES_MAX || target.includes(0))) {
-      throw this.view.error(
-        'EINVAL',
-        parent,
-        undefined,
-        `the target of a symbolic link must have 1 to ${SYMLINK_TARGET_BYTES_MAX} bytes and no NUL`,
-      );
-    }
-    const oid = this.context.store.newOid(parent.inode, type === S_IFREG, type === S_IFREG ? near : undefined);
-    if (oid instanceof Promise) waitFor(oid);
-    const { mode, xattrs } = type === S_IFLNK ? { mode: wanted, xattrs: NO_XATTRS } : inheritAcl(parent, wanted, umask);
-    const isSetgid = (parent.inode.mode & S_ISGID) !== 0;
-    const { nowNs } = this.change;
-    const inode: Inode = {
-      mode: isSetgid && type === S_IFDIR ? mode | S_ISGID : mode,
-      oid,
-      mtimeNs: nowNs,
-      ctimeNs: nowNs,
-      chunkSize: type === S_IFREG || type === S_IFDIR ? parent.inode.chunkSize : 0,
-      objectClass: type === S_IFDIR ? parent.inode.objectClass : 0,
-      uid,
-      gid: isSetgid ? parent.inode.gid : gid,
-      valueLength: target?.length ?? 0,
-      objectHlc: 0n,
-      atimeNs: nowNs,
-      rdev: type === S_IFCHR || type === S_IFBLK ? rdev : 0,
-    };
-    return { inode, target: target && Buffer.from(target), xattrs };
-  }
-}
-
-/** A default ACL takes the place of the umask; see acl(5). */
-function inheritAcl(parent: Node, wanted: number, umask: number): { readonly mode: number; readonly xattrs: Xattrs } {
-  const acl = parent.xattrs.get(DEFAULT_ACL);
-  if (!acl || !isAcl(acl)) return { mode: wanted & ~(umask & 0o777), xattrs: NO_XATTRS };
-  const mode = wanted & modeWithAcl(wanted, acl);
-  const xattrs = new Map<string, Buffer>();
-  if (isExtended(acl)) xattrs.set(ACCESS_ACL, aclWithMode(acl, mode));
-  if ((mode & S_IFMT) === S_IFDIR) xattrs.set(DEFAULT_ACL, acl);
-  return { mode, xattrs };
 }

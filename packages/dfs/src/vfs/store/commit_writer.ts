@@ -1,26 +1,17 @@
-import { integerKey, type Lease, type Transaction, type UpdateIod } from '@daos/client';
+import type { Lease, Transaction } from '@daos/client';
 import { DaosError, isDaosError, objectIdEquals, objectIdToKey, type ObjectId } from '@daos/common';
-import { LruMap, encodeByteText } from '@daos/gurt';
+import { LruMap } from '@daos/gurt';
 
 import { directoryEpochs, keepDirectoryTimes } from '../../directory_times.js';
-import { entryExpect, entryFetch, entryFetchOid, entryFetchXattrs, entryLease, iodOfChange, iodsOf } from '../../entry.js';
+import { COMMIT_EPOCH, entryChange, entryExpect, entryFetch, entryFetchOid, entryFetchXattrs } from '../../entry.js';
+import { entryLease, entryRemove, entryWrite } from '../../entry.js';
 import { DfsError } from '../../error.js';
-import { WHOLE_BYTES_MAX } from '../../names/change.js';
-import { InodeOffset, XATTR_PREFIX, isDirectory, type Inode } from '../../layout.js';
-import { referenceInode } from '../../names/shared_inodes.js';
+import { InodeOffset, isDirectory } from '../../layout.js';
+import { freeObject } from '../../names/change.js';
+import { referenceTo } from '../../names/shared_inodes.js';
 import type { ContainerStore } from './container_store.js';
-import {
-  COMMIT_EPOCH,
-  Conflict,
-  type Commit,
-  type Committed,
-  type EntryName,
-  type EntryPatch,
-  type EntryWrite,
-  type FileWrite,
-} from './store.js';
+import { Conflict, type Commit, type Committed, type EntryName, type EntryWrite, type FileWrite } from './store.js';
 
-export const FIRST_CHUNK = integerKey(1n);
 /** Keeping a directory's mtime conflicts with every other change there, so it is given up after so many attempts. */
 const KEPT_TIMES_ATTEMPTS_MAX = 2;
 const LINK_LEASES_MAX = 1024;
@@ -46,17 +37,18 @@ export class CommitWriter {
   }
 
   private async run(commit: Commit, keepsTimes: boolean): Promise<Committed> {
-    const { fs, leases, orphans } = this.store;
+    const { fs, leases } = this.store;
     const { losses } = leases;
     let [attempts, hasKeptTimes] = [0, keepsTimes];
     const body = async (tx: Transaction): Promise<Transaction> => {
       if (++attempts > KEPT_TIMES_ATTEMPTS_MAX && !commit.isLeased) hasKeptTimes = false;
       if (!commit.isLeased) await this.check(tx, commit, attempts === 1);
       for (const entry of commit.entries) await this.writeEntry(tx, entry);
-      for (const patch of commit.patches) await this.writePatch(tx, patch);
+      for (const { directory, name, fields, xattrs } of commit.patches)
+        await entryChange(tx, this.store.object(directory), name, fields, xattrs);
       for (const file of commit.files) await this.writeFile(tx, file, commit.isLeased);
-      for (const { inode, isInFirstGroup } of commit.freed) await this.free(tx, inode, isInFirstGroup);
-      for (const { oid, isAdded } of commit.orphans) await orphans?.record(tx, oid, isAdded);
+      for (const { inode, isInFirstGroup } of commit.freed) await freeObject(fs, tx, inode, isInFirstGroup ? 'first' : 'likely');
+      for (const { oid, isAdded } of commit.orphans) await fs.orphans.record(tx, oid, isAdded);
       for (const { directory, modifiedEpoch } of hasKeptTimes ? commit.keptTimes : []) {
         const object = this.store.object(directory);
         await keepDirectoryTimes(tx, object, commit.isLeased ? modifiedEpoch : (await directoryEpochs(object, tx)).modifiedEpoch);
@@ -66,8 +58,9 @@ export class CommitWriter {
         throw new DaosError('EP_RO', 'a session has ended while the commit was prepared');
       return tx;
     };
-    const { epoch } = await fs.container.runTx(body, { zeroCopy: true, session: commit.isLeased ? 'leased' : 'fenced' });
-    for (const { oid, isAdded } of commit.orphans) if (!isAdded) orphans?.forget(oid);
+    const { isLeased, isGranted } = commit;
+    const { epoch } = await fs.container.runTx(body, { zeroCopy: true, session: isLeased ? 'leased' : 'fenced', isGranted });
+    for (const { oid, isAdded } of commit.orphans) if (!isAdded) fs.orphans.forget(oid);
     return { epoch, hasKeptTimes };
   }
 
@@ -77,6 +70,9 @@ export class CommitWriter {
     const expected: Expected[] = [...commit.entries.map((entry) => ({ ...entry, oid: entry.before })), ...commit.patches];
     const reads = [
       ...commit.unchanged.map((entry) => this.checkUnchanged(tx, entry)),
+      ...commit.untouched.map(async ({ inode, epoch }) => {
+        if ((await store.array(inode).stat({ tx })).maxEpoch > epoch) throw new Conflict('the file was modified');
+      }),
       ...commit.freed.filter(({ inode }) => isDirectory(inode)).map(({ inode }) => this.checkEmpty(tx, inode.oid, commit.entries)),
     ];
     if (isFirst) {
@@ -96,13 +92,12 @@ export class CommitWriter {
     const object = this.store.object(directory);
     const [found, stored] = await Promise.all([entryFetch(object, name, tx), xattrs && entryFetchXattrs(object, name, tx)]);
     const fields = ['mode', 'uid', 'gid', 'mtimeNs', 'ctimeNs', 'chunkSize', 'objectClass'] as const;
-    const wanted = new Map([...(xattrs ?? [])].map(([key, value]) => [xattrKey(key).toString('latin1'), value]));
     const isSame =
       found !== undefined &&
       objectIdEquals(found.oid, inode.oid) &&
       fields.every((field) => found[field] === inode[field]) &&
       (found.linkCount ?? 1) === (inode.linkCount ?? 1) &&
-      (!stored || (stored.length === wanted.size && stored.every(({ akey, value }) => wanted.get(akey.toString('latin1'))?.equals(value))));
+      (!stored || (stored.size === xattrs?.size && [...stored].every(([key, value]) => xattrs.get(key)?.equals(value))));
     if (!isSame) throw new Conflict(`the attributes of ${name.toString()} have changed`);
   }
 
@@ -124,36 +119,15 @@ export class CommitWriter {
 
   private async writeEntry(tx: Transaction, { directory, name, before, after }: EntryWrite): Promise<void> {
     const object = this.store.object(directory);
-    if (before) await object.punchDkey(tx, name);
+    if (before) await entryRemove(tx, object, name);
     if (!after) return;
-    if ('referenceTo' in after) return object.update(tx, name, iodsOf({ inode: referenceInode(after.referenceTo), target: undefined }, []));
-    const xattrs = [...after.xattrs].map(([key, value]) => ({ akey: xattrKey(key), value }));
-    await object.update(
-      tx,
-      name,
-      iodsOf({ inode: after.inode, target: after.target }, xattrs),
-      after.inode.objectHlc === COMMIT_EPOCH ? { epochAt: InodeOffset.HLC } : {},
-    );
+    const entry = 'referenceTo' in after ? referenceTo(after.referenceTo) : after;
+    await entryWrite(tx, object, name, entry, entry.inode.objectHlc === COMMIT_EPOCH ? { offset: InodeOffset.HLC } : undefined);
   }
 
-  private async writePatch(tx: Transaction, { directory, name, fields, xattrs }: EntryPatch): Promise<void> {
-    const object = this.store.object(directory);
-    const removed = [...xattrs].flatMap(([key, value]) => (value ? [] : [xattrKey(key)]));
-    const written = [...xattrs].flatMap(([key, value]): UpdateIod[] => (value ? [{ akey: xattrKey(key), type: 'single', value }] : []));
-    if (removed.length > 0) await object.punchAkeys(tx, name, removed);
-    const { iod, hlcAt } = iodOfChange(fields);
-    await object.update(tx, name, [iod, ...written], fields.objectHlc === COMMIT_EPOCH ? { epochAt: hlcAt } : {});
-  }
-
-  private async writeFile(
-    tx: Transaction,
-    { inode, isTruncated, extents, appendedAt, expectedEpoch }: FileWrite,
-    isLeased: boolean,
-  ): Promise<void> {
+  private async writeFile(tx: Transaction, { inode, isTruncated, extents, appendedAt }: FileWrite, isLeased: boolean): Promise<void> {
     const array = this.store.array(inode);
-    const found = !isLeased && (appendedAt ?? expectedEpoch) !== undefined ? await array.stat({ tx }) : undefined;
-    if (found && expectedEpoch !== undefined && found.maxEpoch > expectedEpoch) throw new Conflict('the file was modified');
-    const shift = found && appendedAt !== undefined ? found.size - appendedAt : 0n;
+    const shift = !isLeased && appendedAt !== undefined ? (await array.getSize({ tx })) - appendedAt : 0n;
     if (isTruncated) {
       await array.destroy({ tx });
       // A punch without a write to the first chunk would tell other clients that the file was removed.
@@ -164,15 +138,4 @@ export class CommitWriter {
     const ranges = extents.map(({ offset, data }) => ({ idx: offset + shift, nr: BigInt(data.length) }));
     await array.write(ranges, extents.length === 1 ? only.data : Buffer.concat(extents.map(({ data }) => data)), { tx });
   }
-
-  /** Most files have one chunk, which spares most of their targets the commit. */
-  private free(tx: Transaction, inode: Inode, isInFirstGroup: boolean): Promise<void> {
-    const object = this.store.object(inode.oid);
-    if (isDirectory(inode) || this.store.chunkSizeOf(inode) < WHOLE_BYTES_MAX) return object.punch(tx);
-    return object.punch(tx, isInFirstGroup ? { soleDkey: FIRST_CHUNK } : { likelyDkey: FIRST_CHUNK });
-  }
-}
-
-export function xattrKey(name: string): Buffer {
-  return Buffer.concat([XATTR_PREFIX, encodeByteText(name)]);
 }

@@ -1,5 +1,6 @@
 import {
   PRIVATE_DKEY,
+  integerKey,
   type ArrayObject,
   type DaosObject,
   type FetchIod,
@@ -8,26 +9,25 @@ import {
   type ObjectState,
 } from '@daos/client';
 import { DaosError, isDaosError, objectIdClass, objectIdToKey, type Epoch, type ObjectId } from '@daos/common';
-import { LruMap, decodeByteText } from '@daos/gurt';
+import { LruMap } from '@daos/gurt';
 
 import { directoryEpochs, modifiedEpochOf } from '../../directory_times.js';
-import { ENTRY_IODS, entryFetchXattrs, entryOf } from '../../entry.js';
+import { ENTRY_IODS, NO_XATTRS, entryFetchXattrs, entryOf, xattrKey, type Xattrs } from '../../entry.js';
 import type { FileSystem } from '../../file_system.js';
-import { XATTR_PREFIX, isDirectory, type Inode } from '../../layout.js';
+import { isDirectory, type Inode } from '../../layout.js';
+import { FIRST_CHUNK } from '../../names/change.js';
 import { isReference, sharedName } from '../../names/shared_inodes.js';
-import { NO_CONTENT, NO_XATTRS } from '../cache/node.js';
-import { EAGER_XATTRS } from '../xattr_names.js';
-import { CommitWriter, FIRST_CHUNK, xattrKey } from './commit_writer.js';
-import type { Orphans } from './orphans.js';
-import type { Commit, Committed, Content, EntryName, ReadEntry, StoredEntry, VfsStore, Xattrs } from './store.js';
+import { NEAR_TRIES_MAX, isPlacedNear } from '../../rules/placement.js';
+import { NO_CONTENT } from '../cache/node.js';
+import { CommitWriter } from './commit_writer.js';
+import { EAGER_XATTRS, type Commit, type Committed, type Content, type EntryName, type ReadEntry } from './store.js';
+import type { StoredEntry, VfsStore } from './store.js';
 
 const PAGE_NAMES = 512;
 /** Open objects remember their layouts. */
 const OPEN_OBJECTS_MAX = 1024;
 /** Each read of a hard link but the first follows the removal of its last name. */
 const LINK_READS_MAX = 8;
-/** IDs that are tried for a file near its entry. In a pool of more groups than that, too few would be. */
-const NEAR_TRIES_MAX = 8;
 const IODS: readonly FetchIod[] = [...ENTRY_IODS, ...EAGER_XATTRS.map((name) => ({ akey: xattrKey(name), type: 'single' as const }))];
 
 /** The Vfs's store on a container with the DFS layout. */
@@ -41,8 +41,6 @@ export class ContainerStore implements VfsStore {
   constructor(
     readonly fs: FileSystem,
     readonly rootInode: Inode,
-    /** Undefined on a read-only mount. */
-    readonly orphans: Orphans | undefined,
   ) {
     this.leases = fs.container.leaseSession();
     this.superblockOid = fs.shared.oid;
@@ -61,15 +59,15 @@ export class ContainerStore implements VfsStore {
     return this.fs.chunkSizeOf(inode);
   }
 
-  newOid(parent: Inode, isFile: boolean, near?: Buffer): ObjectId | Promise<void> {
+  newOid(parent: Inode, isFile: boolean, name: Buffer | undefined, entryCount: number): ObjectId | Promise<void> {
     const { fs, leases } = this;
     fs.requireWritable('create', '');
-    let best = fs.takeOid(parent, isFile);
-    if (!near || best instanceof Promise || objectIdClass(best).groupCount > NEAR_TRIES_MAX) return best;
-    const wanted = leases.targetsOf(parent.oid, near);
+    let best = fs.takeOid(parent, { isFile });
+    if (!isFile || !name || best instanceof Promise || !isPlacedNear(entryCount, objectIdClass(best).groupCount)) return best;
+    const wanted = leases.targetsOf(parent.oid, name);
     const distanceOf = (oid: ObjectId): number => leases.targetsOf(oid, FIRST_CHUNK).filter((target) => !wanted.includes(target)).length;
     for (let tries = 1, least = distanceOf(best); least > 0 && tries < NEAR_TRIES_MAX; tries++) {
-      const oid = fs.takeOid(parent, isFile);
+      const oid = fs.takeOid(parent, { isFile });
       if (oid instanceof Promise) return oid;
       const distance = distanceOf(oid);
       if (distance < least) [best, least] = [oid, distance];
@@ -77,8 +75,14 @@ export class ContainerStore implements VfsStore {
     return best;
   }
 
+  targetsOf(inode: Inode, offset: bigint, length: number): number[] {
+    const chunkSize = BigInt(this.chunkSizeOf(inode));
+    const chunk = offset / chunkSize;
+    return this.leases.targetsOf(inode.oid, offset + BigInt(length) <= (chunk + 1n) * chunkSize ? integerKey(chunk + 1n) : undefined);
+  }
+
   joinSession(): Promise<void> | undefined {
-    return this.orphans?.join();
+    return this.fs.orphans.join();
   }
 
   async readEntries(directory: ObjectId, names: readonly Buffer[], reads = 1): Promise<ReadEntry[]> {
@@ -105,9 +109,8 @@ export class ContainerStore implements VfsStore {
     return { names: items.map((key) => Buffer.from(key)), next };
   }
 
-  async readXattrs({ directory, name }: EntryName): Promise<Xattrs> {
-    const stored = await entryFetchXattrs(this.object(directory), name);
-    return new Map(stored.map(({ akey, value }) => [decodeByteText(akey.subarray(XATTR_PREFIX.length)), value]));
+  readXattrs({ directory, name }: EntryName): Promise<Xattrs> {
+    return entryFetchXattrs(this.object(directory), name);
   }
 
   contentOf(inode: Inode, state: ObjectState): Content {
@@ -160,10 +163,11 @@ export class ContainerStore implements VfsStore {
     return this.writer.commit(commit);
   }
 
-  async write(inode: Inode, data: Uint8Array, offset: bigint): Promise<Epoch> {
+  async write(inode: Inode, data: Uint8Array, offset: bigint, how?: Pick<Commit, 'isLeased' | 'isGranted'>): Promise<Epoch> {
     let last = 0n;
     const inSession = (epoch: Epoch): void => void (last = epoch > last ? epoch : last);
-    await this.array(inode).write({ idx: offset, nr: BigInt(data.length) }, data, { inSession });
+    const options = { inSession, session: how?.isLeased ? 'leased' : 'fenced', isGranted: how?.isGranted ?? false } as const;
+    await this.array(inode).write({ idx: offset, nr: BigInt(data.length) }, data, options);
     return last;
   }
 

@@ -2,29 +2,21 @@
 import type { LeaseSession, ObjectState } from '@daos/client';
 import type { Epoch, ObjectId } from '@daos/common';
 
-import type { InodeChange } from '../../entry.js';
+import type { InodeChange, WholeEntry, Xattrs } from '../../entry.js';
 import type { Inode } from '../../layout.js';
+import { LINK_XATTR } from '../../links/container_link.js';
+import { ACCESS_ACL, DEFAULT_ACL } from '../../rules/acl.js';
 
-/** As `objectHlc` of an inode in a commit: the epoch of that commit. */
-export const COMMIT_EPOCH = -1n;
-
-/** Extended attributes by name, in byte text. */
-export type Xattrs = ReadonlyMap<string, Buffer>;
+/** Read with every entry, because lookups, permission checks and creates need them. */
+export const EAGER_XATTRS: readonly string[] = [LINK_XATTR, ACCESS_ACL, DEFAULT_ACL];
 
 export interface EntryName {
   readonly directory: ObjectId;
   readonly name: Buffer;
 }
 
-export interface StoredEntry {
-  readonly inode: Inode;
-  /** Of a symbolic link. */
-  readonly target: Buffer | undefined;
-  /** When read with the entry, only `EAGER_XATTRS`. */
-  readonly xattrs: Xattrs;
-  /** The entry is a hard link with this ID; the other fields are those of the shared inode. */
-  readonly sharedId?: ObjectId | undefined;
-}
+/** When it was read, `xattrs` has only `EAGER_XATTRS`. With `sharedId` it is a hard link, and the rest is that of the shared inode. */
+export type StoredEntry = WholeEntry;
 
 /** An entry that exists but cannot be decoded is an `Error`. */
 export type ReadEntry = StoredEntry | Error | undefined;
@@ -67,14 +59,14 @@ export interface FileWrite {
   readonly extents: readonly Extent[];
   /** The extents were appended at this size. Without leases they go to wherever the end is now. */
   readonly appendedAt: bigint | undefined;
-  /** Without leases: the file must not have been modified after this epoch. */
-  readonly expectedEpoch: Epoch | undefined;
 }
 
 /** One transaction. */
 export interface Commit {
-  /** Exclusive leases cover all of it. Otherwise the store checks `before`, `links`, `unchanged` and that freed directories are empty. */
+  /** Exclusive leases cover all of it. Otherwise the store checks its conditions, and that freed directories are empty. */
   readonly isLeased: boolean;
+  /** Space was granted for it. */
+  readonly isGranted: boolean;
   readonly entries: readonly EntryWrite[];
   readonly patches: readonly EntryPatch[];
   readonly files: readonly FileWrite[];
@@ -87,7 +79,14 @@ export interface Commit {
   readonly links: readonly (EntryName & { readonly oid: ObjectId })[];
   /** Entries that are copied or counted, and must be as they were read. `xattrs`: all of them, if they matter. */
   readonly unchanged: readonly (EntryName & { readonly inode: Inode; readonly xattrs: Xattrs | undefined })[];
+  /** Files that must not have been modified after an epoch. */
+  readonly untouched: readonly { readonly inode: Inode; readonly epoch: Epoch }[];
 }
+
+export const NO_CHANGE: Commit = {
+  ...{ isLeased: false, isGranted: false, entries: [], patches: [], files: [], freed: [], orphans: [], keptTimes: [] },
+  ...{ links: [], unchanged: [], untouched: [] },
+};
 
 export interface Committed {
   readonly epoch: Epoch;
@@ -109,10 +108,12 @@ export interface VfsStore {
   chunkSizeOf(inode: Inode): number;
 
   /**
-   * An ID for a new child of `parent`; a promise when the caller has to wait for it and ask again. With `near`, the store prefers
-   * an ID whose first chunk is on the targets of that entry, so that one target commits both.
+   * An ID for a new child of `parent`, which is known to have `entryCount` entries; a promise when the caller has to wait for it and ask
+   * again.
    */
-  newOid(parent: Inode, isFile: boolean, near?: Buffer): ObjectId | Promise<void>;
+  newOid(parent: Inode, isFile: boolean, name: Buffer | undefined, entryCount: number): ObjectId | Promise<void>;
+  /** The targets that store a range of a file. */
+  targetsOf(inode: Inode, offset: bigint, length: number): readonly number[];
   /** Undefined when this client's session is registered and alive, which it must be to own an orphan. */
   joinSession(): Promise<void> | undefined;
 
@@ -132,7 +133,7 @@ export interface VfsStore {
   seek(inode: Inode, what: 'data' | 'hole', offset: bigint): Promise<bigint | undefined>;
 
   commit(commit: Commit): Promise<Committed>;
-  write(inode: Inode, data: Uint8Array, offset: bigint): Promise<Epoch>;
+  write(inode: Inode, data: Uint8Array, offset: bigint, how?: Pick<Commit, 'isLeased' | 'isGranted'>): Promise<Epoch>;
   append(inode: Inode, data: Uint8Array): Promise<{ readonly offset: bigint; readonly epoch: Epoch }>;
   setSize(inode: Inode, size: bigint): Promise<void>;
   /** Never shrinks the file. */

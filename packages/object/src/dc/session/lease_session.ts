@@ -1,4 +1,4 @@
-import { isDaosError, objectIdToKey, type Epoch, type ObjectId } from '@daos/common';
+import { isDaosError, objectIdToKey, type Epoch, type ObjectId, type Uuid } from '@daos/common';
 import { assert, type Clock } from '@daos/gurt';
 
 import {
@@ -12,6 +12,7 @@ import {
   type ShardState,
 } from '../../rpc.js';
 import { SessionLink, type LinkOwner, type Recall } from './link.js';
+import { SpaceGrants } from './space_grants.js';
 
 /** Leases are renewed without a gap for this long after their last use, which outlasts what a kernel caches of them. */
 const ACTIVE_MS = 10_000;
@@ -33,12 +34,16 @@ export interface SessionTransport {
   /** By the pool map that the client has now. */
   isExcluded?(target: number): boolean;
   readonly mapVersion: number;
+  /** The ID by which targets know this client. */
+  readonly client?: Uuid;
   /** The clock that names this client's modifications. */
   now(): Epoch;
   /** Every shard that an access to the object, or to its dkey, can touch. */
   placesOf(oid: ObjectId, dkey: Uint8Array | undefined): readonly LeasePlace[];
   poll(target: number, since: Epoch, request: SessionPoll): Promise<SessionPolled>;
-  acquire(target: number, request: Omit<SessionAcquire, 'akey'>): Promise<readonly ShardAcquired[]>;
+  acquire(target: number, request: Omit<SessionAcquire, 'akey'>, insists?: boolean): Promise<readonly ShardAcquired[]>;
+  grant?(target: number, wantedBytes: number, owedBytes: number): Promise<number>;
+  hasEnded?(target: number, client: Uuid): Promise<boolean>;
 }
 
 /** Whoever caches under a lease. */
@@ -62,8 +67,6 @@ export class ObjectLease {
   level: LeaseLevel = LeaseLevel.NONE;
   /** The session's tick since which the lease has been at least shared. What was read after that is current. */
   heldSince = Infinity;
-  /** The session expired while it held this lease: another client may have taken the object over. Its holder resets this. */
-  wasFenced = false;
   /** @internal */
   links: readonly SessionLink[] = [];
   /** @internal The highest level that the requests in flight can still bring, by request. */
@@ -88,6 +91,7 @@ export class ObjectLease {
 export class LeaseSession {
   /** Counts the events that have cost leases without a recall. A commit that was planned before one must be planned again. */
   losses = 0;
+  readonly space: SpaceGrants;
   /** Targets that have left the pool. One that returns still fences this client, until it has a new session there. */
   private readonly departed = new Set<number>();
   private readonly links = new Map<number, SessionLink>();
@@ -105,6 +109,7 @@ export class LeaseSession {
     private readonly transport: SessionTransport,
   ) {
     this.mapVersion = transport.mapVersion;
+    this.space = new SpaceGrants(clock, async (...request) => (await transport.grant?.(...request)) ?? 0);
     const isActive = (): boolean => clock.monotonicMs() < this.usedMs + ACTIVE_MS;
     const ownLo = (): bigint | undefined => this.ownLo;
     this.owner = {
@@ -117,7 +122,7 @@ export class LeaseSession {
       },
       send: ({ target, since }, request) => transport.poll(target, since, request).finally(() => this.followMap()),
       recalled: (recall) => this.recalled(recall),
-      lost: (link, isExpired) => this.drop(link, isExpired),
+      lost: (link) => this.drop(link),
       silent: (link, error, isFirst) => this.silent(link, error, isFirst),
     };
   }
@@ -125,6 +130,27 @@ export class LeaseSession {
   /** False while the servers are known to be of a release without sessions. */
   get isSupported(): boolean {
     return this.clock.monotonicMs() >= this.unsupportedUntilMs;
+  }
+
+  /** False while requests for leases are likely to fail. */
+  get isHealthy(): boolean {
+    return this.isSupported && ![...this.links.values()].some(({ isFailing }) => isFailing);
+  }
+
+  /** By which other clients can ask `hasEnded` about this one. */
+  get client(): Uuid | undefined {
+    return this.transport.client;
+  }
+
+  /** True when a target of the dkey knows that another client's process has ended. False also when that is unknown. */
+  async hasEnded(client: Uuid, oid: ObjectId, dkey: Uint8Array): Promise<boolean> {
+    const asked = this.targetsOf(oid, dkey).map(async (target) => this.transport.hasEnded?.(target, client).catch(() => false));
+    return (await Promise.all(asked)).includes(true);
+  }
+
+  /** The level at which this session has leased a key. */
+  levelOf(oid: ObjectId, dkey: Uint8Array | undefined): LeaseLevel {
+    return this.leases.get(nameOf(oid, dkey))?.level ?? LeaseLevel.NONE;
   }
 
   /** Whether leases were lost since `losses` had this value. */
@@ -160,11 +186,17 @@ export class LeaseSession {
 
   /** Whether the lease can be trusted now. */
   holds(lease: ObjectLease, level: LeaseLevel): boolean {
+    return this.heldForMs(lease, level) > 0;
+  }
+
+  /** For how much longer the lease can be trusted unless it is renewed or recalled; 0 if not now. */
+  heldForMs(lease: ObjectLease, level: LeaseLevel): number {
     this.followMap();
-    if (lease.level < level) return false;
+    if (lease.level < level) return 0;
     const [nowMs, wallMs] = [(this.usedMs = this.clock.monotonicMs()), this.clock.wallMs()];
-    for (const link of lease.links) if (!link.isTrusted(nowMs, wallMs)) return false;
-    return true;
+    let leftMs = Infinity;
+    for (const link of lease.links) leftMs = Math.min(leftMs, link.trustedForMs(nowMs, wallMs));
+    return Math.max(0, leftMs);
   }
 
   /** False when asking for the level is known to be futile for now. */
@@ -193,9 +225,9 @@ export class LeaseSession {
 
   /**
    * Requests leases, with one RPC per target, and returns the state of each object where the targets could tell. With level `NONE` it only
-   * reads the states. It never rejects: a lease that could not be had stays as it was.
+   * reads the states. It never rejects: a lease that could not be had stays as it was. `insists`: see `ObjFlag.INSISTS`.
    */
-  async acquire(leases: readonly ObjectLease[], level: LeaseLevel): Promise<(ObjectState | undefined)[]> {
+  async acquire(leases: readonly ObjectLease[], level: LeaseLevel, insists = false): Promise<(ObjectState | undefined)[]> {
     this.followMap();
     if (!this.isSupported || this.isClosed) return leases.map(() => undefined);
     const { mapVersion } = this;
@@ -209,7 +241,7 @@ export class LeaseSession {
         items.push({ request, place });
       }
     }
-    await Promise.all([...byTarget].map(([target, items]) => this.acquireAt(target, items, level)));
+    await Promise.all([...byTarget].map(([target, items]) => this.acquireAt(target, items, level, insists)));
     this.followMap();
     return requests.map((request) => {
       const { lease, links } = request;
@@ -253,7 +285,7 @@ export class LeaseSession {
 
   /** Gives up all leases and opens new sessions, which fences the modifications whose outcome is unknown. */
   async reopen(): Promise<void> {
-    for (const link of [...this.links.values()]) this.drop(link, false);
+    for (const link of [...this.links.values()]) this.drop(link);
     await this.verify();
   }
 
@@ -265,15 +297,15 @@ export class LeaseSession {
     this.links.clear();
   }
 
-  private async acquireAt(target: number, items: readonly Item[], level: LeaseLevel): Promise<void> {
+  private async acquireAt(target: number, items: readonly Item[], level: LeaseLevel, insists: boolean): Promise<void> {
     const link = level === LeaseLevel.NONE ? undefined : this.linkTo(target);
-    if (link && (link.ownLo !== this.ownLo || !link.isTrusted(this.clock.monotonicMs(), this.clock.wallMs()))) await link.renew();
+    if (link && (link.ownLo !== this.ownLo || link.trustedForMs(this.clock.monotonicMs(), this.clock.wallMs()) <= 0)) await link.renew();
     for (let from = 0; from < items.length; from += BATCH_ITEMS_MAX) {
       const batch = items.slice(from, from + BATCH_ITEMS_MAX);
       const objects = batch.map(({ request: { lease }, place }) => ({ oid: lease.oid, dkey: lease.dkey, shard: place.shard }));
       const replies = this.links.get(target)?.isFailing
         ? []
-        : await this.transport.acquire(target, { instance: link?.instance ?? 0n, level, objects }).catch((error: unknown) => {
+        : await this.transport.acquire(target, { instance: link?.instance ?? 0n, level, objects }, insists).catch((error: unknown) => {
             if (isDaosError(error, 'UNREG')) this.unsupportedUntilMs = this.clock.monotonicMs() + UNSUPPORTED_MS;
             return [];
           });
@@ -308,11 +340,10 @@ export class LeaseSession {
   }
 
   /** Replaces a session. The new one also ends the fence that the target keeps for an expired one. */
-  private drop(link: SessionLink, isExpired: boolean): void {
+  private drop(link: SessionLink): void {
     void link.close(false);
     this.links.delete(link.target);
     const lost = [...this.leases.values()].filter((lease) => lease.links.includes(link));
-    for (const lease of lost) lease.wasFenced ||= isExpired;
     if (!this.isClosed) void this.linkTo(link.target).renew();
     this.lose(lost);
   }

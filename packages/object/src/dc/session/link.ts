@@ -21,7 +21,7 @@ export interface LinkOwner {
   /** Lowers the lease at once, and resolves when nothing depends on the recalled level any more. */
   recalled(recall: Recall): Promise<void> | undefined;
   /** The target does not know the session any more, or has expired it. */
-  lost(link: SessionLink, isExpired: boolean): void;
+  lost(link: SessionLink): void;
   /** A poll has failed. `isFirst`: the one before it had succeeded. */
   silent(link: SessionLink, error: unknown, isFirst: boolean): void;
 }
@@ -50,8 +50,9 @@ export class SessionLink {
     readonly since: bigint,
   ) {}
 
-  isTrusted(nowMs: number, wallMs: number): boolean {
-    return nowMs < this.trustedUntilMs && wallMs < this.trustedUntilWallMs;
+  /** For how much longer the target is certain to honor the leases; not positive when it may have stopped. */
+  trustedForMs(nowMs: number, wallMs: number): number {
+    return Math.min(this.trustedUntilMs - nowMs, this.trustedUntilWallMs - wallMs);
   }
 
   /** Polls now, unless the target is known not to respond. Never rejects. */
@@ -88,7 +89,7 @@ export class SessionLink {
     }
     if (this.isClosed as boolean) return;
     if (reply.status !== SessionStatus.OPEN || (this.instance !== 0n && reply.instance !== this.instance)) {
-      owner.lost(this, reply.status === SessionStatus.EXPIRED);
+      owner.lost(this);
       return;
     }
     this.instance = reply.instance;

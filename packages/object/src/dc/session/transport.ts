@@ -1,11 +1,15 @@
 import { targetTag, type RpcDef } from '@daos/cart';
-import { ComponentStatus, DaosError, Retry, isDaosError, type Epoch, type ObjectId } from '@daos/common';
+import { ComponentStatus, DaosError, Retry, isDaosError, type Epoch, type ObjectId, type Uuid } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
 import { systemClock } from '@daos/gurt';
 
 import {
   OBJ_ACQUIRE,
+  OBJ_CLIENT_ENDED,
+  OBJ_GRANT,
   OBJ_SESSION,
+  ObjFlag,
+  SESSION_VALID_MS,
   type ObjAnswer,
   type ObjHead,
   type SessionAcquire,
@@ -38,6 +42,10 @@ class CartTransport implements SessionTransport {
     return this.cont.pool.map.version;
   }
 
+  get client(): Uuid {
+    return clientIdOf(this.cont);
+  }
+
   now(): Epoch {
     return this.cont.pool.system.hlc.get();
   }
@@ -66,8 +74,17 @@ class CartTransport implements SessionTransport {
     return this.call(target, OBJ_SESSION, since, request.waitMs, (head) => ({ head, ...request }));
   }
 
-  async acquire(target: number, request: Omit<SessionAcquire, 'akey'>): Promise<readonly ShardAcquired[]> {
-    return (await this.call(target, OBJ_ACQUIRE, 0n, 0, (head) => ({ head, akey: this.akey, ...request }))).objects;
+  async acquire(target: number, request: Omit<SessionAcquire, 'akey'>, insists = false): Promise<readonly ShardAcquired[]> {
+    const make = (head: ObjHead) => ({ head: insists ? { ...head, flags: ObjFlag.INSISTS } : head, akey: this.akey, ...request });
+    return (await this.call(target, OBJ_ACQUIRE, 0n, 0, make)).objects;
+  }
+
+  async grant(target: number, wantedBytes: number, owedBytes: number): Promise<number> {
+    return (await this.call(target, OBJ_GRANT, 0n, 0, (head) => ({ head, wantedBytes, owedBytes }))).bytes;
+  }
+
+  async hasEnded(target: number, client: Uuid): Promise<boolean> {
+    return (await this.call(target, OBJ_CLIENT_ENDED, 0n, SESSION_VALID_MS, (head) => ({ head, client }))).hasEnded;
   }
 
   /** One attempt. After a failure, it repairs what the next one needs: the pool map, the addresses or the handle. */

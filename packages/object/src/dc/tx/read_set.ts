@@ -113,7 +113,7 @@ function addRecx(recxs: Recx[], { idx, nr }: Recx): void {
 /** What a read takes of a message at most. */
 export function readBytes({ obj, dkey, iods = [] }: TxRead): number {
   const groups = dkey ? 1 : obj.groupCount;
-  const bytes = 2 * (OPERATION_BYTES + (dkey?.length ?? 0) + groups * obj.objectClass.groupSize * PLACE_BYTES);
+  const bytes = 2 * (OPERATION_BYTES + (dkey?.length ?? 0) + groups * obj.layout.groupSize * PLACE_BYTES);
   return iods.reduce((sum, iod) => sum + iodBytes(iod), bytes);
 }
 

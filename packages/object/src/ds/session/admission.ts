@@ -1,8 +1,8 @@
 // How requests wait for recalls. Like the table, this does no I/O.
-import { DaosError } from '@daos/common';
+import { DaosError, type Uuid } from '@daos/common';
 import type { Clock } from '@daos/gurt';
 
-import { LeaseLevel } from '../../rpc.js';
+import { LeaseLevel, SESSION_VALID_MS } from '../../rpc.js';
 import type { Caller, LeaseKey, LeaseTable, Session } from './lease_table.js';
 
 /** A request waits on the target for this long. Then its client retries, so that a prepared transaction does not hold its locks. */
@@ -47,14 +47,29 @@ export async function acquire(
   session: Session | undefined,
   keys: readonly LeaseKey[],
   wanted: LeaseLevel,
+  insists = false,
 ): Promise<LeaseLevel[]> {
-  const levels = keys.map((key) => (session ? (Math.min(wanted, table.ceiling(key)) as LeaseLevel) : LeaseLevel.NONE));
+  const levels = keys.map((key) => (session ? (Math.min(wanted, table.ceiling(key, insists)) as LeaseLevel) : LeaseLevel.NONE));
   const accesses = keys.map((key, i) => ({ key, keep: levels[i] === LeaseLevel.EXCLUSIVE ? LeaseLevel.NONE : LeaseLevel.SHARED }));
   const granted = await admit(host, table, caller, accesses, () =>
     keys.map((key, i) => (session ? table.grant(session, key, levels[i] as LeaseLevel) : LeaseLevel.NONE)),
   );
   if (granted.some((level) => level !== LeaseLevel.NONE)) await host.writesSettled();
   return granted;
+}
+
+/**
+ * Whether a client has had sessions here, and all their handles are closed. A client that is alive learns of an eviction from its pending
+ * poll and reconnects, so the answer waits until it has stopped trusting the old session.
+ */
+export async function hasEnded(host: AdmissionHost, table: LeaseTable, client: Uuid): Promise<boolean> {
+  for (;;) {
+    const sessions = table.sessionsOf(client);
+    if (sessions.length === 0 || (await Promise.all(sessions.map((session) => host.isEvicted(session)))).includes(false)) return false;
+    const leftMs = Math.max(...sessions.map((session) => table.evict(session))) + SESSION_VALID_MS - host.clock.monotonicMs();
+    if (leftMs <= 0) return true;
+    await table.changed(leftMs);
+  }
 }
 
 function blockersOf(table: LeaseTable, caller: Caller, accesses: readonly Access[]): Set<Session> | undefined {
@@ -78,7 +93,7 @@ async function afterRecalls<T>(
     if (nowMs - startMs >= RECALL_WAIT_MS) throw new DaosError('AGAIN', 'another client has not yet returned its lease on the object');
     if (nowMs - checkedMs >= CHECK_MS) {
       checkedMs = nowMs;
-      for (const session of blockers) void host.isEvicted(session).then((isEvicted) => isEvicted && table.close(session));
+      for (const session of blockers) void host.isEvicted(session).then((isEvicted) => isEvicted && table.evict(session));
     }
     await table.changed(CHECK_MS);
   }

@@ -1,4 +1,4 @@
-import { objectIdToKey, type ObjectId } from '@daos/common';
+import { objectIdToKey, type ObjectId, type Uuid } from '@daos/common';
 import { assert, type Clock, type Timer } from '@daos/gurt';
 
 import {
@@ -19,6 +19,8 @@ export const GRANTS_MAX = 1 << 17;
 /** Objects of its own range that a session is known to have given up. Forgetting one costs a needless recall. */
 const CLAIMED_MAX = 1 << 16;
 const SWEEP_MS = 500;
+/** A request that waits for a recall calls `blockers` again well within this time. */
+const AWAITED_MS = 100;
 /** An expired session stays fenced for this long, which is far longer than a request can be in flight. */
 const EXPIRED_KEPT_MS = 3_600_000;
 
@@ -39,6 +41,8 @@ export class Session {
   lastRecall = 0;
   ownLo: bigint | undefined;
   isExpired = false;
+  /** When its container handle was found closed. */
+  evictedMs: number | undefined;
   /** When its last poll arrived, and the pool map version of that. */
   heardMs = 0;
   mapVersion = 0;
@@ -70,6 +74,8 @@ class Leased {
   /** The highest level that is granted until `contendedUntilMs`. */
   ceiling: LeaseLevel = LeaseLevel.EXCLUSIVE;
   contendedUntilMs = 0;
+  /** Until then, a request is waiting for its recall. */
+  awaitedUntilMs = 0;
   /** Until then, an exclusive lease counts as recently returned. */
   returnedUntilMs = 0;
 
@@ -139,11 +145,13 @@ export class LeaseTable {
     if (owner && !owner.is(caller)) this.claim(owner, key.oid);
     let blockers: Session[] | undefined;
     for (const leased of this.overlapping(key)) {
+      if (keep === LeaseLevel.NONE) leased.awaitedUntilMs = 0;
       for (const grant of leased.grants.values()) {
         if (grant.level <= keep || grant.session.is(caller)) continue;
         const nowMs = this.clock.monotonicMs();
         leased.ceiling = nowMs < leased.contendedUntilMs ? lower(leased.ceiling, keep) : keep;
         leased.contendedUntilMs = nowMs + CONTENDED_MS;
+        if (keep === LeaseLevel.NONE) leased.awaitedUntilMs = nowMs + AWAITED_MS;
         this.recall(grant, keep);
         if (this.isTrusted(grant)) (blockers ??= []).push(grant.session);
       }
@@ -151,13 +159,16 @@ export class LeaseTable {
     return blockers;
   }
 
-  /** The highest level that may be requested now. It keeps a holder from taking a lease back before the waiting access is through. */
-  ceiling(key: LeaseKey): LeaseLevel {
+  /**
+   * The highest level that may be requested now. It keeps a holder from taking a lease back before the waiting access is through, and
+   * then for `CONTENDED_MS`, except for a shared lease of a client that `insists`.
+   */
+  ceiling(key: LeaseKey, insists = false): LeaseLevel {
     const nowMs = this.clock.monotonicMs();
-    return this.overlapping(key).reduce<LeaseLevel>(
-      (level, { ceiling, contendedUntilMs }) => (nowMs < contendedUntilMs ? lower(level, ceiling) : level),
-      LeaseLevel.EXCLUSIVE,
-    );
+    return this.overlapping(key).reduce<LeaseLevel>((level, { ceiling, contendedUntilMs, awaitedUntilMs }) => {
+      if (nowMs >= contendedUntilMs) return level;
+      return lower(level, insists && nowMs >= awaitedUntilMs ? LeaseLevel.SHARED : ceiling);
+    }, LeaseLevel.EXCLUSIVE);
   }
 
   /** Grants a lease for which `blockers` has just returned none. Returns the level that the session may rely on. */
@@ -206,8 +217,22 @@ export class LeaseTable {
     });
   }
 
-  /** Ends a session because its client has closed it or has lost its handle. */
-  close(session: Session): void {
+  sessionsOf(client: Uuid): Session[] {
+    return [...this.sessions.values()].filter(({ caller }) => caller.dtiClient === client);
+  }
+
+  /** Expires a session whose container handle is closed. Returns when that was first noticed. */
+  evict(session: Session): number {
+    if (!session.isExpired) this.expire(session);
+    return (session.evictedMs ??= this.clock.monotonicMs());
+  }
+
+  private expire(session: Session): void {
+    session.isExpired = true;
+    this.revoke(session);
+  }
+
+  private close(session: Session): void {
     this.revoke(session);
     if (this.find(session.caller, session.instance)) this.sessions.delete(nameOf(session.caller));
   }
@@ -326,10 +351,7 @@ export class LeaseTable {
       if (lateMs > SWEEP_MS) session.heardMs = Math.min(nowMs, session.heardMs + lateMs);
       const silentMs = nowMs - session.heardMs;
       if (silentMs > EXPIRED_KEPT_MS) this.close(session);
-      else if (silentMs > SESSION_EXPIRY_MS && !session.isExpired) {
-        session.isExpired = true;
-        this.revoke(session);
-      }
+      else if (silentMs > SESSION_EXPIRY_MS && !session.isExpired) this.expire(session);
     }
     for (const leased of this.unheld) {
       if (nowMs < Math.max(leased.contendedUntilMs, leased.returnedUntilMs)) continue;

@@ -1,9 +1,11 @@
 import type { RpcReply, RpcRequest } from '@daos/cart';
-import { DaosError, IodType, QueryFlag, isDaosError } from '@daos/common';
+import { DaosError, IodType, QueryFlag, isDaosError, type Uuid } from '@daos/common';
 
 import {
   BATCH_ITEMS_MAX,
+  GRANT_BYTES_MAX,
   LeaseLevel,
+  ObjFlag,
   PRIVATE_AKEY,
   PRIVATE_BYTES_MAX,
   PRIVATE_DKEY,
@@ -16,7 +18,7 @@ import {
   type ShardState,
 } from '../../rpc.js';
 import { answerOf, objectOf, type Admitted, type ObjPart, type ObjTarget } from '../target.js';
-import { acquire } from './admission.js';
+import { acquire, hasEnded } from './admission.js';
 
 type Incoming<T> = RpcRequest<T & { readonly head: ObjHead }>;
 
@@ -46,7 +48,8 @@ export async function serveAcquire(
   const parts = objects.map((object) => objectOf(object, head));
   const sessions = target.sessions.find(head.container);
   const session = sessions?.table.find(head, input.instance);
-  const levels = sessions ? await acquire(sessions, sessions.table, head, session, objects, input.level as LeaseLevel) : [];
+  const insists = (head.flags & ObjFlag.INSISTS) !== 0;
+  const levels = sessions ? await acquire(sessions, sessions.table, head, session, objects, input.level as LeaseLevel, insists) : [];
   const { container, uncleanSince } = admitted.handle;
   // Whether an object of an unclean container may be read is decided per request.
   const states = await Promise.all(
@@ -55,6 +58,27 @@ export async function serveAcquire(
   await Promise.all(parts.map(async ({ unit, flavours }) => container.readIsDurable(unit, flavours)));
   const output = { objects: states.map((state, i) => ({ level: levels[i] ?? LeaseLevel.NONE, state })), ...answerOf(admitted, 0n) };
   return { output };
+}
+
+/** Serves OBJ_GRANT. */
+export async function serveGrant(
+  target: ObjTarget,
+  { input: { head, wantedBytes, owedBytes } }: Incoming<{ readonly wantedBytes: number; readonly owedBytes: number }>,
+): Promise<RpcReply<ObjAnswer & { readonly bytes: number }>> {
+  if (wantedBytes < 0 || owedBytes < 0) throw new DaosError('INVAL', 'a grant of space cannot be negative');
+  const admitted = await target.admitWrite(head);
+  const bytes = admitted.handle.container.grantSpace?.(head.handle + head.dtiClient, Math.min(wantedBytes, GRANT_BYTES_MAX), owedBytes);
+  return { output: { bytes: bytes ?? 0, ...answerOf(admitted, 0n) } };
+}
+
+/** Serves OBJ_CLIENT_ENDED. */
+export async function serveClientEnded(
+  target: ObjTarget,
+  { input: { head, client } }: Incoming<{ readonly client: Uuid }>,
+): Promise<RpcReply<ObjAnswer & { readonly hasEnded: boolean }>> {
+  const admitted = await target.admitChecks(head);
+  const sessions = target.sessions.find(head.container);
+  return { output: { hasEnded: sessions !== undefined && (await hasEnded(sessions, sessions.table, client)), ...answerOf(admitted, 0n) } };
 }
 
 async function stateOf(

@@ -5,6 +5,7 @@ import { TxOpKind, type ObjCpdIn, type ObjTxOp } from '../../rpc.js';
 import { expectValues } from './expect_values.js';
 import { readIodsOf } from '../iods.js';
 import { checkPunchKeys, type PunchKeys } from '../punch.js';
+import { spaceFlagsOf } from '../space_wait.js';
 import { checksummerFor, objectOf, type Admitted, type ObjPart, type ObjTarget } from '../target.js';
 import type { TxPart } from './tx_parts.js';
 import { contentOf } from '../update.js';
@@ -42,7 +43,7 @@ export function stepsOf(target: ObjTarget, admitted: Admitted, input: ObjCpdIn, 
 function valueSteps(
   target: ObjTarget,
   admitted: Admitted,
-  { checksumType, checksumChunk }: ObjCpdIn,
+  { head, checksumType, checksumChunk }: ObjCpdIn,
   { op: { kind, dkeyChecksum, iods: sent }, value }: TxPart,
   dkey: Uint8Array,
   objects: readonly ObjPart[],
@@ -51,14 +52,21 @@ function valueSteps(
   const iods = kind === TxOpKind.STAMPED_UPDATE ? sent.slice(0, -1) : sent;
   const content = contentOf({ checksumType, checksumChunk, dkey, dkeyChecksum, iods }, { handle: admitted.handle, unit, flavours }, value);
   const verified = verifyValues(target, admitted, content);
+  const flags = spaceFlagsOf(head);
   const steps = objects.map((object) => {
-    if (kind === TxOpKind.STAMPED_UPDATE) return stampedStep(target, admitted, object, dkey, content, sent.at(-1)?.size ?? -1);
-    return (kind === TxOpKind.UPDATE ? updateStep : expectStep)(target, object, dkey, content);
+    if (kind === TxOpKind.STAMPED_UPDATE) return stampedStep(target, admitted, object, dkey, content, sent.at(-1)?.size ?? -1, flags);
+    return (kind === TxOpKind.UPDATE ? updateStep : expectStep)(target, object, dkey, content, flags);
   });
   return verified ? verified.then(() => steps) : steps;
 }
 
-function updateStep({ metrics }: ObjTarget, { unit: oid, flavours }: ObjPart, dkey: Uint8Array, content: ObjContent): TxStep {
+function updateStep(
+  { metrics }: ObjTarget,
+  { unit: oid, flavours }: ObjPart,
+  dkey: Uint8Array,
+  content: ObjContent,
+  flags: number,
+): TxStep {
   const { iods, values, checksums } = content;
   const onFileIo = metrics.fileWritten;
   return {
@@ -66,8 +74,8 @@ function updateStep({ metrics }: ObjTarget, { unit: oid, flavours }: ObjPart, dk
       const { epoch } = dtx;
       // the same properties in the same order as in other updates: the runtime sees them to be alike
       const update = checksums
-        ? { oid, flavours, epoch, flags: 0, dkey, iods, values, onFileIo, checksums }
-        : { oid, flavours, epoch, flags: 0, dkey, iods, values, onFileIo };
+        ? { oid, flavours, epoch, flags, dkey, iods, values, onFileIo, checksums }
+        : { oid, flavours, epoch, flags, dkey, iods, values, onFileIo };
       return container.update(update, dtx);
     },
   };
@@ -81,6 +89,7 @@ function stampedStep(
   dkey: Uint8Array,
   content: ObjContent,
   offset: number,
+  flags: number,
 ): TxStep {
   const { iods, values, checksums } = content;
   const [iod, sent] = [iods[0] as Iod, values[0] as Uint8Array];
@@ -93,7 +102,7 @@ function stampedStep(
       value.writeBigUInt64LE(dtx.epoch, offset);
       const stamped = { iods, values: [value, ...values.slice(1)] };
       const sums = checksums && [checksummerFor(admitted)?.value(iod, value), ...checksums.slice(1)];
-      return updateStep(target, object, dkey, sums ? { ...stamped, checksums: sums } : stamped).run(container, dtx);
+      return updateStep(target, object, dkey, sums ? { ...stamped, checksums: sums } : stamped, flags).run(container, dtx);
     },
   };
 }

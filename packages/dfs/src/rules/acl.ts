@@ -1,6 +1,9 @@
 // POSIX ACLs in the format of Linux's extended attributes: a version, then entries of tag, permissions and ID.
 // The owner, mask and other permissions are those of the mode, so a `chmod` by any client takes effect without rewriting the ACL.
 
+export const ACCESS_ACL = 'system.posix_acl_access';
+export const DEFAULT_ACL = 'system.posix_acl_default';
+
 const VERSION = 2;
 const HEADER_BYTES = 4;
 const ENTRY_BYTES = 8;
@@ -28,6 +31,12 @@ export function aclWithMode(acl: Buffer, mode: number): Buffer {
   const copy = Buffer.from(acl);
   modeEntries(acl).forEach((at = 0, i) => copy.writeUInt16LE((mode >> (6 - 3 * i)) & 7, at + 2));
   return copy;
+}
+
+/** What `getxattr` returns for a stored value: an ACL that is invalid does not exist. */
+export function xattrInEffect(name: string, value: Buffer | undefined, mode: number): Buffer | undefined {
+  if (!value || (name !== ACCESS_ACL && name !== DEFAULT_ACL)) return value;
+  return !isAcl(value) ? undefined : name === ACCESS_ACL ? aclWithMode(value, mode) : value;
 }
 
 /** Whether the ACL grants the `rwx` bits in `wanted` to a user who does not own the file, by the algorithm of acl(5). */

@@ -1,0 +1,51 @@
+// The simulation has to notice when one of the mechanisms that it checks is taken out.
+import { runSeeds } from '@daos/simulation';
+
+import { KernelCoherence } from '../../src/vfs/cache/kernel_coherence.js';
+import { KernelPages } from '../../src/vfs/cache/kernel_pages.js';
+import { Draft } from '../../src/vfs/journal/draft.js';
+import { Journal } from '../../src/vfs/journal/journal.js';
+import { View } from '../../src/vfs/view.js';
+import { vfsScenario } from './vfs_scenario.js';
+
+type Method = (...args: unknown[]) => unknown;
+/** The class, its method, what that does instead, and the invariant that breaks. */
+type Plant = [{ prototype: object }, string, (original: Method, ...args: unknown[]) => unknown, RegExp];
+
+const PLANTS: Record<string, Plant> = {
+  'a recall does not wait for the pages': [KernelPages, 'revoke', (original, node) => void original(node), /lineariz|an open file shows/],
+  'a recall does not wait for names and attributes': [
+    KernelCoherence,
+    'leaseEnded',
+    (original, of) => void original(of),
+    /lineariz|stat shows/,
+  ],
+  'names and attributes are cached without a lease': [
+    KernelCoherence,
+    'tell',
+    (original, told, ms) => original(told, ms, 9999),
+    /lineariz|stat shows/,
+  ],
+  'changes are buffered without granted space': [View, 'hasSpace', () => true, /nothing is lost|stat shows/],
+  'a modification overtakes the journal': [Journal, 'preceding', () => undefined, /leave a prefix/],
+  'a conflict discards its whole batch': [Journal, 'storeSteps', (_, __, cause) => Promise.reject(cause as Error), /precedes it/],
+  'a write is stored unchecked after a lost lease': [
+    Draft,
+    'toCommit',
+    (original, batch) => ({ ...(original(batch) as object), untouched: [] }),
+    /never overwrites/,
+  ],
+};
+
+it.each(Object.entries(PLANTS))('fails when %s', async (_, [{ prototype }, name, planted, invariant]) => {
+  const methods = prototype as Record<string, Method>;
+  const original = methods[name] as Method;
+  methods[name] = function (this: unknown, ...args) {
+    return planted(original.bind(this), ...args);
+  };
+  try {
+    await expect(runSeeds({ scenario: vfsScenario, seeds: 300, shrink: { runsMax: 0 } })).rejects.toThrow(invariant);
+  } finally {
+    methods[name] = original;
+  }
+});

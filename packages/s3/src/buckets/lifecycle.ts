@@ -1,0 +1,141 @@
+// Lifecycle rules: when objects and unfinished uploads expire.
+import type { KeyInfo } from '@daos/dfs/keyspace';
+
+import { S3Error, notImplemented } from '../errors.js';
+import { malformedXml, parseXml, type XmlElement, type XmlFields } from '../http/xml.js';
+import type { Pairs } from '../object_record.js';
+
+export const DAY_MS = 86_400_000;
+const RULES_MAX = 1000;
+const ID_LENGTH_MAX = 255;
+const DAYS_MAX = 1_000_000;
+const PREDICATES = ['Prefix', 'Tag', 'ObjectSizeGreaterThan', 'ObjectSizeLessThan'];
+
+export interface LifecycleRule {
+  readonly id: string;
+  readonly isEnabled: boolean;
+  /** It has the older form, with a prefix in place of a filter. */
+  readonly hasBarePrefix: boolean;
+  readonly prefix: string;
+  readonly tags: Pairs;
+  readonly sizeAbove: number | undefined;
+  readonly sizeBelow: number | undefined;
+  /** When objects expire; at most one of the two. */
+  readonly days: number | undefined;
+  readonly dateMs: number | undefined;
+  readonly uploadDays: number | undefined;
+}
+
+export type Expirable = Pick<KeyInfo, 'key' | 'size' | 'ctimeNs'>;
+
+export interface Expiry {
+  readonly rule: LifecycleRule;
+  readonly timeMs: number;
+}
+
+/** The earliest. Age counts from the change time, because `cp -p` and `tar` give new files old modification times. */
+export function expiryOf(rules: readonly LifecycleRule[], info: Expirable, tags: Pairs, dayMs: number): Expiry | undefined {
+  const isTagged = ([key, value]: Pairs[number]): boolean => tags.some((tag) => tag[0] === key && tag[1] === value);
+  let earliest: Expiry | undefined;
+  for (const rule of rules) {
+    const { isEnabled, prefix, sizeAbove = -1, sizeBelow = Infinity, days, dateMs } = rule;
+    if (!isEnabled || !info.key.startsWith(prefix) || info.size <= sizeAbove || info.size >= sizeBelow || !rule.tags.every(isTagged))
+      continue;
+    const timeMs = days === undefined ? dateMs : midnightAfter(Number(info.ctimeNs / 1_000_000n), days, dayMs);
+    if (timeMs !== undefined && timeMs < (earliest?.timeMs ?? Infinity)) earliest = { rule, timeMs };
+  }
+  return earliest;
+}
+
+export function isUploadExpired(rules: readonly LifecycleRule[], key: string, createdMs: number, nowMs: number, dayMs: number): boolean {
+  return rules.some(
+    ({ isEnabled, prefix, uploadDays }) =>
+      isEnabled && uploadDays !== undefined && key.startsWith(prefix) && midnightAfter(createdMs, uploadDays, dayMs) <= nowMs,
+  );
+}
+
+/** As in S3, a time is rounded up to the next midnight UTC. */
+function midnightAfter(timeMs: number, days: number, dayMs: number): number {
+  return (Math.floor(timeMs / dayMs) + 1 + days) * dayMs;
+}
+
+export function parseLifecycle(document: Buffer): LifecycleRule[] {
+  const root = only(parseXml(document, 'LifecycleConfiguration'), ['Rule']);
+  if (root.children.length === 0 || root.children.length > RULES_MAX) throw malformedXml(`it must have 1 to ${RULES_MAX} rules`);
+  const rules = root.children.map(parseRule);
+  if (new Set(rules.map(({ id }) => id)).size < rules.length) throw new S3Error('InvalidArgument', 'Two rules have the same ID.');
+  return rules;
+}
+
+function parseRule(element: XmlElement, index: number): LifecycleRule {
+  only(element, ['ID', 'Status', 'Prefix', 'Filter', 'Expiration', 'AbortIncompleteMultipartUpload']);
+  const [id, status] = [element.optional('ID') || `rule-${index + 1}`, element.required('Status').trim()];
+  if (id.length > ID_LENGTH_MAX) throw new S3Error('InvalidArgument', `The ID of a rule can have at most ${ID_LENGTH_MAX} characters.`);
+  if (status !== 'Enabled' && status !== 'Disabled') throw malformedXml('Status must be Enabled or Disabled');
+  const [filter, barePrefix] = [element.child('Filter'), element.optional('Prefix')];
+  // A rule without either would expire everything by omission.
+  if ((filter === undefined) === (barePrefix === undefined)) throw malformedXml('a rule needs either a Filter or a Prefix');
+  if (filter && (filter.children.length > 1 || (filter.children.length === 0 && filter.text.trim() !== ''))) {
+    throw malformedXml('a Filter has one predicate, or several in an And');
+  }
+  const predicates = filter && only(filter.child('And') ?? filter, PREDICATES);
+  const [expiration, abort] = [element.child('Expiration'), element.child('AbortIncompleteMultipartUpload')];
+  if (expiration && only(expiration, ['Days', 'Date']).children.length !== 1) throw malformedXml('an Expiration has either Days or a Date');
+  if (abort) only(abort, ['DaysAfterInitiation']).required('DaysAfterInitiation');
+  const rule = {
+    id,
+    isEnabled: status === 'Enabled',
+    hasBarePrefix: !filter,
+    prefix: barePrefix ?? predicates?.optional('Prefix') ?? '',
+    tags: predicates?.all('Tag').map((tag) => [tag.required('Key'), tag.required('Value')] as const) ?? [],
+    sizeAbove: integerOf(predicates, 'ObjectSizeGreaterThan', 0, Number.MAX_SAFE_INTEGER),
+    sizeBelow: integerOf(predicates, 'ObjectSizeLessThan', 1, Number.MAX_SAFE_INTEGER),
+    days: integerOf(expiration, 'Days', 1, DAYS_MAX),
+    dateMs: midnightOf(expiration?.optional('Date')?.trim()),
+    uploadDays: integerOf(abort, 'DaysAfterInitiation', 1, DAYS_MAX),
+  };
+  if (!expiration && !abort) throw new S3Error('InvalidRequest', `Rule ${id} has no action.`);
+  if (abort && (rule.tags.length > 0 || (rule.sizeAbove ?? rule.sizeBelow) !== undefined)) {
+    throw new S3Error('InvalidRequest', `Rule ${id} cannot select unfinished uploads by tags or size.`);
+  }
+  return rule;
+}
+
+export function lifecycleXml(rules: readonly LifecycleRule[]): XmlFields {
+  const Rule = rules.map(({ id, isEnabled, hasBarePrefix, prefix, tags, sizeAbove, sizeBelow, days, dateMs, uploadDays }) => {
+    const others = tags.length + [sizeAbove, sizeBelow].filter((size) => size !== undefined).length;
+    const predicates = {
+      Prefix: prefix === '' && others > 0 ? undefined : prefix,
+      Tag: tags.map(([Key, Value]) => ({ Key, Value })),
+      ObjectSizeGreaterThan: sizeAbove,
+      ObjectSizeLessThan: sizeBelow,
+    };
+    return {
+      ID: id,
+      ...(hasBarePrefix ? { Prefix: prefix } : { Filter: others + Number(prefix !== '') > 1 ? { And: predicates } : predicates }),
+      Status: isEnabled ? 'Enabled' : 'Disabled',
+      Expiration: dateMs === undefined ? days && { Days: days } : { Date: new Date(dateMs).toISOString() },
+      AbortIncompleteMultipartUpload: uploadDays && { DaysAfterInitiation: uploadDays },
+    };
+  });
+  return { Rule };
+}
+
+function only(element: XmlElement, names: readonly string[]): XmlElement {
+  const other = element.otherThan(names);
+  if (other !== undefined) throw notImplemented(`${other} in ${element.name}`);
+  return element;
+}
+
+function integerOf(element: XmlElement | undefined, name: string, min: number, max: number): number | undefined {
+  const text = element?.optional(name)?.trim();
+  if (text === undefined) return undefined;
+  if (/^\d+$/.test(text) && Number(text) >= min && Number(text) <= max) return Number(text);
+  throw new S3Error('InvalidArgument', `${name} must be an integer from ${min} to ${max}.`);
+}
+
+function midnightOf(text: string | undefined): number | undefined {
+  if (text === undefined) return undefined;
+  if (/^\d{4}-\d\d-\d\d(T00:00:00(\.0+)?(Z|\+00:00))?$/.test(text) && !Number.isNaN(Date.parse(text))) return Date.parse(text);
+  throw new S3Error('InvalidArgument', 'Date must be a midnight UTC in ISO 8601, such as 2030-01-31T00:00:00Z.');
+}

@@ -1,0 +1,108 @@
+// The configuration of a bucket that decides access and expiry. Each document is a container attribute.
+import type { Audience } from '../access/access.js';
+import { BucketPolicy } from '../access/bucket_policy.js';
+import { isGrant, type Grant, type Grants, type Subject } from '../access/grants.js';
+import type { Identity } from '../access/identity.js';
+import { malformedXml, parseXml } from '../http/xml.js';
+import { parseLifecycle, type LifecycleRule } from './lifecycle.js';
+
+const VERSION = 1;
+const BLOCKS = ['BlockPublicAcls', 'IgnorePublicAcls', 'BlockPublicPolicy', 'RestrictPublicBuckets'] as const;
+const NO_BLOCK: PublicAccessBlock = {
+  BlockPublicAcls: false,
+  IgnorePublicAcls: false,
+  BlockPublicPolicy: false,
+  RestrictPublicBuckets: false,
+};
+const FULL_BLOCK: PublicAccessBlock = {
+  BlockPublicAcls: true,
+  IgnorePublicAcls: true,
+  BlockPublicPolicy: true,
+  RestrictPublicBuckets: true,
+};
+const DENY_ALL = BucketPolicy.parse('{"Statement":{"Effect":"Deny","Principal":"*","Action":"*","Resource":"*"}}', '');
+
+/** These act on behalf of the user who has set them, and are stored in an `Envelope`. */
+export type GrantedName = 's3.policy' | 's3.acl' | 's3.lifecycle';
+/** These hold the XML document of their S3 operations. */
+export type PlainName = 's3.cors' | 's3.tagging' | 's3.public_access_block';
+
+export type PublicAccessBlock = Readonly<Record<(typeof BLOCKS)[number], boolean>>;
+
+interface Envelope {
+  readonly version: unknown;
+  /** The label that the container had. */
+  readonly bucket: string;
+  readonly document: string;
+  readonly grant: Grant;
+}
+
+export interface Granted<T> {
+  readonly value: T;
+  readonly document: string;
+  /** Undefined when it was not set through a gateway in this container, as in a restored backup. It then allows and expires nothing. */
+  readonly grantor: Identity | undefined;
+}
+
+export interface Settings {
+  readonly policy: Granted<Pick<BucketPolicy, 'allows' | 'denies' | 'isPublic'>> | undefined;
+  readonly acl: Granted<Audience> | undefined;
+  readonly lifecycle: Granted<readonly LifecycleRule[]> | undefined;
+  readonly block: PublicAccessBlock;
+}
+
+export const SETTING_NAMES: readonly (GrantedName | PlainName)[] = ['s3.policy', 's3.acl', 's3.lifecycle', 's3.public_access_block'];
+
+export function subjectOf(container: string, name: GrantedName, bucket: string, document: string): Subject {
+  return [container, name, bucket, document];
+}
+
+export function encodeEnvelope(bucket: string, document: string, grant: Grant): string {
+  return JSON.stringify({ version: VERSION, bucket, document, grant } satisfies Envelope);
+}
+
+/** A document that is damaged, or of a later release, is taken in its most restrictive sense. */
+export async function decodeSettings(
+  container: string,
+  stored: ReadonlyMap<string, Buffer>,
+  grants: Pick<Grants, 'grantorOf'>,
+): Promise<Settings> {
+  const granted = async <T>(name: GrantedName, parse: (document: string, bucket: string) => T): Promise<Granted<T> | undefined> => {
+    const parsed = attempt(stored.get(name), (bytes) => {
+      const { version, bucket, document, grant } = JSON.parse(bytes.toString()) as Envelope;
+      return version === VERSION && isGrant(grant) ? { value: parse(document, bucket), bucket, document, grant } : undefined;
+    });
+    if (!parsed) return undefined;
+    const { value, bucket, document, grant } = parsed;
+    return { value, document, grantor: await grants.grantorOf(grant, subjectOf(container, name, bucket, document)) };
+  };
+  const [policy, block] = [stored.get('s3.policy'), stored.get('s3.public_access_block')];
+  const unreadable = policy && { value: DENY_ALL, document: policy.toString(), grantor: undefined };
+  return {
+    policy: (await granted('s3.policy', (document, bucket) => BucketPolicy.parse(document, bucket))) ?? unreadable,
+    acl: await granted('s3.acl', (document) => document as Audience),
+    lifecycle: await granted('s3.lifecycle', (document) => parseLifecycle(Buffer.from(document))),
+    block: block ? (attempt(block, parsePublicAccessBlock) ?? FULL_BLOCK) : NO_BLOCK,
+  };
+}
+
+export function parsePublicAccessBlock(document: Buffer): PublicAccessBlock {
+  const root = parseXml(document, 'PublicAccessBlockConfiguration');
+  const other = root.otherThan(BLOCKS);
+  if (other !== undefined) throw malformedXml(`${other} is not a setting of the public access block`);
+  const block = { ...NO_BLOCK };
+  for (const name of BLOCKS) {
+    const text = root.optional(name)?.trim().toLowerCase() ?? 'false';
+    if (text !== 'true' && text !== 'false') throw malformedXml(`${name} must be true or false`);
+    block[name] = text === 'true';
+  }
+  return block;
+}
+
+function attempt<T>(bytes: Buffer | undefined, parse: (bytes: Buffer) => T): T | undefined {
+  try {
+    return bytes && parse(bytes);
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,2 @@
+export { ROUTES } from '../routes.js';
+export * from './signer.js';
