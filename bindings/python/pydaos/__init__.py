@@ -5,14 +5,25 @@
 
 from typing import TYPE_CHECKING
 
-from ._native.errors import PyDError
+from ._native.errors import DaosErrorCode, PyDError
 from ._native.values import ObjClassID
 from ._objects.checker import check
 from ._objects.container import DCont, DObjNotFound, InvalidModeError
 from ._objects.dictionary import DDict
 from ._objects.transaction import Transaction
 
-__all__ = ["DCont", "DDict", "DObjNotFound", "InvalidModeError", "ObjClassID", "PyDError", "Transaction", "check"]
+__all__ = [
+    "DCont",
+    "DDict",
+    "DObjNotFound",
+    "DaosClient",
+    "DaosErrorCode",
+    "InvalidModeError",
+    "ObjClassID",
+    "PyDError",
+    "Transaction",
+    "check",
+]
 
 if TYPE_CHECKING:
     from ._objects.array import DArray as DArray
@@ -25,6 +36,16 @@ else:
         from ._objects.array import DArray
 
         return DArray
+
+
+class DaosClient:
+    """In DAOS, an instance keeps the library initialized. Here the import does that, for the life of the process."""
+
+    connected = True
+
+    @classmethod
+    def cleanup(cls) -> None:
+        """As `_cleanup`."""
 
 
 def _cleanup() -> None:

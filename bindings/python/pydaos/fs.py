@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import errno
 import io
+import os
 import posixpath
 import shutil
 import stat
@@ -13,8 +14,10 @@ from glob import has_magic
 from typing import Any, Callable, TypeVar
 
 from fsspec import AbstractFileSystem
+from fsspec.spec import AbstractBufferedFile
+from fsspec.utils import other_paths
 
-from ._files.entry import TRANSFER_BYTES
+from ._files.entry import TRANSFER_BYTES, Entry
 from ._files.mount import Creation, Mount
 from ._files.streams import open_stream
 from ._native import abi
@@ -119,6 +122,35 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has no
                 yield from self.walk(f"{path}/{name}", maxdepth and maxdepth - 1, topdown, on_error, **options)
             if not topdown:
                 yield level
+
+    def expand_path(self, path: Any, recursive: bool = False, maxdepth: int | None = None, **options: Any) -> list[str]:
+        """The entries that paths and patterns stand for. A name that exists is never taken for a pattern."""
+        paths = self._strip_protocol(list(path) if isinstance(path, (list, tuple, set)) else [path])
+        found = {each for each in paths if has_magic(each) and self._is_name(each)}
+        others = [each for each in paths if each not in found]
+        if recursive:
+            found.update(*[self.find(each, maxdepth=maxdepth, withdirs=True) for each in found])
+        try:
+            found.update(super().expand_path(others, recursive, maxdepth, **options))
+        except FileNotFoundError:
+            if not found:
+                raise
+        return sorted(found)
+
+    def glob(self, path: str, maxdepth: int | None = None, detail: bool = False, **options: Any) -> Any:
+        """The entries that match a pattern, or the one that has this very name."""
+        name = self._strip_protocol(path)
+        if has_magic(name) and self._is_name(name):
+            return {name: self.info(name)} if detail else [name]
+        return super().glob(path, maxdepth=maxdepth, detail=detail, **options)
+
+    def get(self, rpath: Any, lpath: Any, recursive: bool = False, *arguments: Any, **options: Any) -> None:
+        """Copy files or trees to the local file system."""
+        super().get(*self._paired(rpath, lpath, recursive, options.get("maxdepth"), os.path.isdir), recursive, *arguments, **options)
+
+    def copy(self, path1: Any, path2: Any, recursive: bool = False, maxdepth: int | None = None, *arguments: Any, **options: Any) -> None:
+        """Copy files or trees."""
+        super().copy(*self._paired(path1, path2, recursive, maxdepth, self.isdir), recursive, maxdepth, *arguments, **options)
 
     def modified(self, path: str) -> datetime:
         """The time of the last write."""
@@ -257,9 +289,13 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has no
             raise failures[0]
         return {name: result for name, result in found.items() if on_error == "return" or isinstance(result, bytes)}
 
-    def _open(self, path: str, mode: str = "rb", block_size: int | None = None, autocommit: bool = True, **_: Any) -> io.BufferedIOBase:
+    def _open(self, path: str, mode: str = "rb", block_size: int | None = None, autocommit: bool = True, **options: Any) -> io.IOBase:
         mount, inner = self._locate(path)
-        return open_stream(mount, inner, mode, self._creation, block_size, deferred=not autocommit)
+        if mode == "rb" and (cache_type := options.get("cache_type")):
+            return _CachedReader(self, path, mount.open(inner), block_size, cache_type, options.get("cache_options"))
+        file = open_stream(mount, inner, mode, self._creation, block_size, deferred=not autocommit)
+        vars(file).update(fs=self, path=path, blocksize=block_size or self.blocksize)
+        return file
 
     def _locate(self, path: str) -> tuple[Mount, str]:
         pool, _, rest = self._strip_protocol(path).partition("/")
@@ -267,6 +303,20 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has no
         if not cont:
             raise OSError(errno.EINVAL, "the path names no container, as daos://POOL/CONTAINER/PATH does", path)
         return _mounts.setdefault((pool, cont), Mount(pool, cont)), f"/{inner}"
+
+    def _is_name(self, path: str) -> bool:
+        return not has_magic("/".join(path.split("/")[:2])) and self.lexists(path)
+
+    def _paired(self, source: Any, target: Any, recursive: bool, maxdepth: int | None, is_directory: Callable[[str], bool]) -> Any:
+        """The inherited copies put what looks like a pattern below the target. For a name that exists, this lists sources and targets."""
+        name = self._strip_protocol(source)
+        if isinstance(name, list) or isinstance(target, list) or not (has_magic(name) and self._is_name(name)):
+            return source, target
+        sources, target = self.expand_path(name, recursive, maxdepth), os.fspath(target)
+        is_into = (target.endswith("/") or is_directory(target)) and not str(source).endswith("/")
+        has_directories = recursive and maxdepth is None
+        pairs = [pair for pair in zip(sources, other_paths(sources, target, is_into)) if has_directories or not self.isdir(pair[0])]
+        return [each for each, _ in pairs], [each for _, each in pairs]
 
     def _type(self, path: str) -> str | None:
         try:
@@ -294,7 +344,7 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has no
         expanded, target = self.expand_path(sources), self._strip_protocol(targets)
         if expanded == [target]:
             return []
-        is_several = isinstance(sources, list) or has_magic(str(sources))
+        is_several = isinstance(sources, list) or (has_magic(str(sources)) and expanded != [self._strip_protocol(sources)])
         if not (is_several or str(targets).endswith("/") or self.isdir(target)):
             return [(expanded[0], target)]
         # An entry moves with its directory.
@@ -303,6 +353,21 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has no
         if len({moved for _, moved in moves}) < len(moves):
             raise FileExistsError(errno.EEXIST, "several of the entries to move have the same name", f"daos://{target}")
         return moves
+
+
+class _CachedReader(AbstractBufferedFile):  # type: ignore[misc]  # fsspec has no types
+    """A file that is read through one of fsspec's caches. `blockcache::` asks for one, and then puts its own in its place."""
+
+    def __init__(self, fs: DaosFileSystem, path: str, entry: Entry, block_size: int | None, cache_type: str, cache_options: Any) -> None:
+        self._entry = entry
+        super().__init__(fs, path, "rb", block_size, cache_type=cache_type, cache_options=cache_options, size=entry.size())
+
+    def _fetch_range(self, start: int, end: int) -> bytes:
+        return bytes(self._entry.read(start, end - start))
+
+    def close(self) -> None:
+        super().close()
+        self._entry.close()
 
 
 def _in_pool(pool: str, function: Callable[[str], _Result]) -> _Result:

@@ -10,7 +10,9 @@ import threading
 import fsspec
 import pytest
 
+from pydaos._native import abi
 from pydaos._native.concurrency import IN_FLIGHT
+from pydaos._native.container import Container
 
 DATA = bytes(range(256))
 
@@ -179,3 +181,52 @@ def test_file_systems_and_readers_can_be_pickled(fs, path):
         file.seek(250)
         assert pickle.loads(pickle.dumps(file)).read() == DATA[250:]
     assert pickle.loads(pickle.dumps(fs)).cat_file(path) == DATA
+
+
+def test_a_name_that_exists_is_no_pattern(fs, directory):
+    fs.pipe({f"{directory}/{name}": name.encode() for name in ("run1", "run2", "run[1]", "run[2]", "d[1]/f", "d1/f")})
+    assert fs.cat(f"{directory}/run[1]") == b"run[1]"
+    fs.rm(f"{directory}/run[1]")
+    fs.mv(f"{directory}/run[2]", f"{directory}/moved")
+    fs.rm(f"{directory}/d[1]", recursive=True)
+    assert fs.find(directory) == [f"{directory}/{name}" for name in ("d1/f", "moved", "run1", "run2")]
+    fs.rm(f"{directory}/run[12]")
+    assert len(fs.find(directory)) == 2
+
+
+def test_a_name_that_looks_like_a_pattern_is_copied_like_any_other(fs, directory, tmp_path):
+    fs.pipe({f"{directory}/{name}": name.encode() for name in ("f1", "f[1]", "d[1]/f", "d1/f", "into/other")})
+    assert fs.glob(f"{directory}/f[1]") == [f"{directory}/f[1]"]
+    fs.copy(f"{directory}/f[1]", f"{directory}/copy")
+    fs.copy(f"{directory}/d[1]", f"{directory}/into", recursive=True)
+    assert [fs.cat_file(f"{directory}/{name}") for name in ("copy", "into/d[1]/f")] == [b"f[1]", b"d[1]/f"]
+    fs.get(f"{directory}/f[1]", tmp_path / "copy")
+    fs.get(f"{directory}/d[1]", tmp_path / "new", recursive=True)
+    assert [(tmp_path / name).read_bytes() for name in ("copy", "new/f")] == [b"f[1]", b"d[1]/f"]
+
+
+@pytest.mark.parametrize("wrapper", ["blockcache", "filecache", "simplecache"])
+def test_a_caching_wrapper_serves_the_second_read(fs, path, tmp_path, wrapper):
+    def read():
+        with fsspec.open(f"{wrapper}::daos://{path}", **{wrapper: {"cache_storage": str(tmp_path)}}) as file:
+            file.seek(10)
+            return file.read()
+
+    assert read() == DATA[10:]
+    with fsspec.open(f"{wrapper}::daos://{path}2", "wb", **{wrapper: {"cache_storage": str(tmp_path)}}) as file:
+        file.write(b"through")
+    fs.pipe_file(path, bytes(len(DATA)))
+    assert (read(), fs.cat_file(f"{path}2")) == (DATA[10:], b"through")
+
+
+def test_an_open_file_has_the_attributes_and_caches_of_fsspec(fs, path):
+    with fs.open(path, block_size=64) as file, fs.open(path, block_size=64, cache_type="blockcache") as cached:
+        assert [(each.fs, each.path, each.blocksize, each.read(3)) for each in (file, cached)] == [(fs, path, 64, DATA[:3])] * 2
+        assert cached.cache.name == "blockcache"
+
+
+def test_reconnects_after_an_eviction(fs):
+    fs.pipe_file("tank/evicted/file", b"kept")
+    evict = 1 << 5  # DAOS_COO_EVICT
+    Container("tank", "evicted", abi.DAOS_COO_RW | evict).close()
+    assert fs.cat_file("tank/evicted/file") == b"kept"

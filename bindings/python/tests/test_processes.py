@@ -51,18 +51,69 @@ forget()
     assert (result.stderr, fs.cat_file(f"{directory}/file"), pydaos.check("tank", "exited")) == ("", b"buffered", [])
 
 
-def test_a_killed_bridge_fails_one_call_and_is_replaced(python, name):
-    result = python(
-        f"""
-import fsspec, os, pathlib
+FIND_BRIDGE = """
+import fsspec, os, pathlib, signal, threading, time
 fs = fsspec.filesystem("daos")
 fs.exists("tank/home")
 for process in pathlib.Path("/proc").glob("[0-9]*"):
     try:
-        if int(process.name) != os.getpid() and b"BRIDGE_OF={name}" in (process / "environ").read_bytes():
-            os.kill(int(process.name), 9)
+        if int(process.name) != os.getpid() and b"BRIDGE_OF=" + os.environb[b"BRIDGE_OF"] in (process / "environ").read_bytes():
+            bridge = int(process.name)
     except OSError:
         pass
+"""
+
+
+@pytest.mark.parametrize(
+    "blocked",
+    [
+        "file.raw.write(b'late')",
+        "fs.cat_ranges([path] * 40, 0, 1)",
+        "with writer: writer.write(b'late')",
+    ],
+)
+def test_ctrl_c_cancels_a_blocked_call(python, directory, name, blocked):
+    result = python(
+        f"""{FIND_BRIDGE}
+import pydaos.torch
+signal.signal(signal.SIGINT, signal.default_int_handler)
+path = "{directory}/file"
+file, writer = fs.open(path, "wb"), pydaos.torch.Checkpoint("tank", "home", "/{name}", transfer_chunk_size=1).writer("model")
+os.kill(bridge, signal.SIGSTOP)
+try:
+    threading.Timer(1, os.kill, (os.getpid(), signal.SIGINT)).start()
+    {blocked}
+except KeyboardInterrupt:
+    print("interrupted")
+finally:
+    os.kill(bridge, signal.SIGCONT)
+print(fs.cat_file(path), fs.exists("{directory}/model"))
+""",
+        BRIDGE_OF=name,
+    )
+    assert (result.stdout, result.stderr) == ("interrupted\nb'' False\n", "")
+
+
+def test_a_handler_that_returns_runs_during_a_call_and_leaves_it_alone(python, directory, name):
+    result = python(
+        f"""{FIND_BRIDGE}
+signal.signal(signal.SIGALRM, lambda *_: (os.kill(bridge, signal.SIGCONT), fs.pipe_file("{directory}/saved", b"1")))
+with fs.open("{directory}/file", "wb") as file:
+    os.kill(bridge, signal.SIGSTOP)
+    signal.setitimer(signal.ITIMER_REAL, 0.1)
+    file.raw.write(b"2")
+    file.write(b"3")
+print(list(fs.cat("{directory}/*").values()))
+""",
+        BRIDGE_OF=name,
+    )
+    assert (result.stdout, result.stderr) == ("[b'23', b'1']\n", "")
+
+
+def test_a_killed_bridge_fails_one_call_and_is_replaced(python, name):
+    result = python(
+        f"""{FIND_BRIDGE}
+os.kill(bridge, signal.SIGKILL)
 try:
     fs.exists("tank/home")
 except OSError as error:

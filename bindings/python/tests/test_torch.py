@@ -2,6 +2,7 @@
 
 import io
 import os
+import threading
 
 import pytest
 
@@ -30,6 +31,14 @@ def test_a_scan_covers_all_parts_of_a_wide_directory():
     with dataset._mount.open_directory("/wide") as directory:
         assert directory.part_count() > 1
     assert sorted(map(int, dataset)) == list(range(20))
+
+
+@pytest.mark.parametrize("kind", [Dataset, IterableDataset])
+def test_a_scan_with_one_worker_starts_no_thread(monkeypatch, kind):
+    monkeypatch.setattr(threading, "Thread", None)
+    assert len(kind("tank", "home", "/wide", readdir_workers=1).objects) == 20
+    with pytest.raises(ValueError, match="readdir_workers"):
+        kind("tank", "home", "/wide", readdir_workers=0)
 
 
 def test_a_file_that_changed_after_the_scan_is_read_whole(fs, directory, root):
@@ -95,3 +104,9 @@ def test_open_flags_decide_whether_a_checkpoint_may_exist(directory, name):
     for late in (second.close, lambda: checkpoint.writer("model")):
         with pytest.raises(FileExistsError):
             late()
+
+
+def test_datasets_and_checkpoints_close_with_their_block(root):
+    with Dataset("tank", "home", root) as dataset, Checkpoint("tank", "home", root) as checkpoint:
+        assert dataset[0] == checkpoint.reader("a").read()
+    assert (dataset._mount._connection, checkpoint._mount._connection) == (None, None)

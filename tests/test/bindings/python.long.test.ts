@@ -3,7 +3,7 @@ import { readFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { daosInit, type Daos, type Pool } from '@daos/client';
-import { dfsConnect } from '@daos/dfs';
+import { dfsConnect, dfsContCreate } from '@daos/dfs';
 
 import { CSdk, TempSystem, WORKSPACE } from '../../src/index.js';
 import { itWith } from '../../src/mounts.js';
@@ -59,6 +59,7 @@ describe('pydaos', () => {
     await using home = await dfsConnect(daos, POOL, 'home');
     await home.dfs.mkdir('/wide', { class: 'SX' });
     for (let i = 0; i < 20; i++) await home.dfs.writeFile(`/wide/${i}`, String(i));
+    await dfsContCreate(pool, { label: 'evicted' });
     await home.dfs.mkdir('/links');
     await home.dfs.writeFile('/links/file', 'old');
     for (const [name, target] of Object.entries({ 'to-file': 'file', loop: '.', dangling: 'none' }))

@@ -35,10 +35,11 @@ class Creation(NamedTuple):
 class _Connection(NamedTuple):
     handle: Handle
     container_uuid: uuid.UUID
+    container: Handle
 
 
 class Mount:
-    """Connects at first use, and again in a forked child, in an unpickled copy, and after the bridge was lost.
+    """Connects at first use, and again in a forked child, in an unpickled copy, and after the bridge or the handle was lost.
 
     Unless it is `read_only`, it is writable if the container's ACL allows that.
     """
@@ -56,6 +57,10 @@ class Mount:
                     self._connection = self._mount()
                 connection = self._connection
         return connection
+
+    def disconnect(self) -> None:
+        """Let go of the connection, which closes with the last entry that is open in it."""
+        self._connection = None
 
     def url(self, path: str) -> str:
         """The name of a path for users."""
@@ -115,9 +120,16 @@ class Mount:
         return Mount, (self._pool, self._cont, self._read_only)
 
     def _call(self, function: Any, path: str, *arguments: object) -> Handle:
-        handle = self.connect().handle
-        check_errno(function(handle, c_string(path, "path"), *arguments), self.url(path))
-        return handle
+        connection = self.connect()
+        code = function(connection.handle, c_string(path, "path"), *arguments)
+        if code == errno.EINVAL and _is_lost(connection):
+            with process.lock:
+                if self._connection is connection:
+                    self.disconnect()
+            connection = self.connect()
+            code = function(connection.handle, c_string(path, "path"), *arguments)
+        check_errno(code, self.url(path))
+        return connection.handle
 
     def _lookup(self, path: str, flags: int, file_type: int) -> Entry:
         value, mode = c_uint64(), c_uint32()
@@ -149,7 +161,7 @@ class Mount:
             raise OSError(errno.ENOTDIR, f"the type of container {container.name} is not POSIX, so it holds no files")
         value, flags = c_uint64(), os.O_RDWR if container.is_writable else os.O_RDONLY
         check_errno(lib.dfs_mount(container.pool_handle, container.handle, flags, byref(value)), self.url("/"))
-        return _Connection(Handle(value, lib.dfs_umount, container.handle), container.uuid)
+        return _Connection(Handle(value, lib.dfs_umount, container.handle), container.uuid, container.handle)
 
     def _open_container(self) -> Container:
         if not self._read_only:
@@ -159,3 +171,8 @@ class Mount:
                 if error.rc != -abi.DER_NO_PERM:
                     raise
         return Container(self._pool, self._cont, abi.DAOS_COO_RO)
+
+
+def _is_lost(connection: _Connection) -> bool:
+    """Whether the handle was evicted, or its container destroyed. Calls for files report that as any invalid argument."""
+    return -lib.daos_cont_query(connection.container, byref(abi.daos_cont_info_t()), None, None) in (abi.DER_NO_HDL, abi.DER_NONEXIST)

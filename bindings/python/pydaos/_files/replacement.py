@@ -34,5 +34,8 @@ class Replacement:
     def discard(self) -> None:
         """Remove the file. The caller is reporting another failure, which this must not hide."""
         self.entry.close()
+        # Ctrl-C has ended the connection because the servers do not respond. A new one would block again.
+        if not self.entry.handle.is_current:
+            return
         with contextlib.suppress(OSError):
             self._mount.remove(self._temporary)

@@ -124,7 +124,7 @@ class Reader(_Sized, io.BufferedReader):
         self.seek(position)
 
     def __reduce_ex__(self, protocol: object) -> tuple[Any, ...]:
-        return Reader, (*self._arguments, self.tell())
+        return Reader, (*self._arguments, self.tell()), vars(self)
 
 
 class Writer(_Sized, io.BufferedWriter):

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import platform
-from ctypes import Structure, c_bool, c_char, c_char_p, c_int, c_int64, c_uint8, c_uint16, c_uint32, c_uint64, c_void_p
+from ctypes import CFUNCTYPE, Structure, c_bool, c_char, c_char_p, c_int, c_int64, c_uint8, c_uint16, c_uint32, c_uint64, c_ulong, c_void_p
 from typing import Any
 
 DER_NO_PERM = 1001
+DER_NO_HDL = 1002
 DER_INVAL = 1003
 DER_EXIST = 1004
 DER_NONEXIST = 1005
@@ -124,6 +125,7 @@ class struct_stat(Structure):
 _HANDLE = c_uint64
 _POINTER = c_void_p
 _TEXT = c_char_p
+daos_waiting_cb_t = CFUNCTYPE(None)
 
 # The parameters of each function. All return an int, except those of RESULTS.
 PARAMETERS: dict[str, tuple[Any, ...]] = {
@@ -132,6 +134,8 @@ PARAMETERS: dict[str, tuple[Any, ...]] = {
     "daos_der2errno": (c_int,),
     "daos_init": (),
     "daos_fini": (),
+    "daos_while_waiting": (c_ulong, daos_waiting_cb_t),
+    "daos_cancel_all": (),
     "daos_event_init": (_POINTER, _HANDLE, _POINTER),
     "daos_event_test": (_POINTER, c_int64, _POINTER),
     "daos_event_fini": (_POINTER,),
@@ -203,5 +207,7 @@ RESULTS: dict[str, Any] = {
     "daos_oclass_names_list": c_int64,
     "daos_prop_alloc": _POINTER,
     "daos_prop_free": None,
+    "daos_while_waiting": None,
+    "daos_cancel_all": None,
     "duns_destroy_attr": None,
 }

@@ -10,6 +10,7 @@ from typing import Callable, Protocol, TypeVar
 
 from . import abi
 from .errors import check
+from .interruption import cancel_if_interrupted
 from .library import lib
 
 IN_FLIGHT = 16
@@ -75,11 +76,11 @@ def _wait(address: int) -> int:
     return int(event.ev_error)
 
 
-def parallel_map(function: Callable[[_Item], _Result], items: Sequence[_Item]) -> list[_Result]:
-    """Apply a function to IN_FLIGHT items at a time, and raise its first failure. No thread outlives the call, so a later fork is safe."""
+def parallel_map(function: Callable[[_Item], _Result], items: Sequence[_Item], workers: int = IN_FLIGHT) -> list[_Result]:
+    """Apply a function to `workers` items at a time, and raise its first failure. No thread outlives the call, so a later fork is safe."""
     queue = deque(enumerate(items))
     results: dict[int, _Result] = {}
-    failures: list[BaseException] = []
+    failures: list[Exception] = []
 
     def work() -> None:
         while not failures:
@@ -89,10 +90,10 @@ def parallel_map(function: Callable[[_Item], _Result], items: Sequence[_Item]) -
                 return
             try:
                 results[index] = function(item)
-            except BaseException as failure:
+            except Exception as failure:
                 failures.append(failure)
 
-    threads = [threading.Thread(target=work, name="pydaos") for _ in range(min(IN_FLIGHT, len(items)) - 1)]
+    threads = [threading.Thread(target=work, name="pydaos") for _ in range(min(workers, len(items)) - 1)]
     try:
         for thread in threads:
             thread.start()
@@ -101,6 +102,7 @@ def parallel_map(function: Callable[[_Item], _Result], items: Sequence[_Item]) -
             thread.join()
     finally:
         queue.clear()
+        cancel_if_interrupted(lambda: any(thread.is_alive() for thread in threads))
     if failures:
         raise failures[0]
     return [results[index] for index in range(len(items))]

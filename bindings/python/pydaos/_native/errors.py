@@ -11,14 +11,26 @@ _NO_AGENT = "daos_agent cannot be reached; start it, or set DAOS_AGENT_DRPC_DIR 
 _NO_BRIDGE = "the bridge process was killed or could not start; it needs Node.js 20.17 or later, on the path or in DAOS_NODE"
 
 
+class DaosErrorCode:
+    """A negative DER code `err`, with its `name` and `message`."""
+
+    def __init__(self, err_num: int) -> None:
+        self.err = err_num
+        self.name: str = lib.d_errstr(err_num).decode()
+        self.message: str = lib.d_errdesc(err_num).decode()
+
+    def __str__(self) -> str:
+        return f"{self.name} ({self.message})"
+
+
 class PyDError(Exception):
-    """A DAOS operation failed. `rc` is the negative DER code, and `code` its name, such as "DER_EXIST"."""
+    """A DAOS operation failed. `rc` is the negative DER code, and `code` its name, such as "DER_EXIST". `error` has both, as in DAOS."""
 
     def __init__(self, message: str, rc: int) -> None:
         super().__init__(message, rc)
-        self.rc = rc
-        self.code: str = lib.d_errstr(rc).decode()
-        self.message = f"{message}: {self.code} ({lib.d_errdesc(rc).decode()})"
+        self.error = DaosErrorCode(rc)
+        self.rc, self.code = rc, self.error.name
+        self.message = f"{message}: {self.error}"
 
     def __str__(self) -> str:
         return self.message

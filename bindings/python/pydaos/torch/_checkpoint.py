@@ -12,7 +12,9 @@ from typing import TYPE_CHECKING, BinaryIO
 from .._files.entry import TRANSFER_BYTES
 from .._files.mount import Creation
 from .._files.replacement import Replacement
+from .._native.interruption import cancel_if_interrupted
 from .._native.values import object_class_id
+from ._connected import Connected
 from ._samples import connect
 
 if TYPE_CHECKING:
@@ -79,12 +81,15 @@ class WriteBuffer(io.BufferedIOBase):
                 is_committed = True
         finally:
             super().close()
-            self._workers.shutdown(cancel_futures=True)
+            for write in self._pending:
+                write.cancel()
+            cancel_if_interrupted(lambda: not all(write.done() for write in self._pending))
+            self._workers.shutdown()
             if not is_committed:
                 self._replacement.discard()
 
 
-class Checkpoint:
+class Checkpoint(Connected):
     """Reads and writes checkpoints below the directory `prefix`.
 
     `mode`, `class_name` and `file_chunk_size` are those of new files. Of `open_flags`, O_EXCL forbids replacing a checkpoint, and the lack
@@ -97,7 +102,7 @@ class Checkpoint:
         pool: str,
         cont: str,
         prefix: str = "/",
-        mode: int = 0o744,
+        mode: int = 0o644,
         open_flags: int = os.O_CREAT | os.O_RDWR,
         class_name: str = "OC_UNKNOWN",
         file_chunk_size: int = 0,

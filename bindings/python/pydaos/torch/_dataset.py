@@ -8,7 +8,8 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Callable
 
 from .._files.entry import PAGE_ENTRIES
-from .._native.concurrency import parallel_map
+from .._native.concurrency import IN_FLIGHT, parallel_map
+from ._connected import Connected
 from ._samples import Sample, connect, read, scan, share_of
 
 if not TYPE_CHECKING and importlib.util.find_spec("torch"):
@@ -31,8 +32,9 @@ def _unchanged(data: bytearray) -> bytearray:
     return data
 
 
-class _Files:
+class _Files(Connected):
     """`objects` lists the path and the size of each sample. `transform_fn` turns the bytearray of a file into a sample.
+    `readdir_workers` threads list the directories.
 
     `dir_cache_size` is accepted for programs that were written for DAOS. Setting it only warns: the client sizes its own directory cache.
     """
@@ -45,6 +47,7 @@ class _Files:
         transform_fn: Callable[[bytearray], Any] = _unchanged,
         readdir_batch_size: int = PAGE_ENTRIES,
         dir_cache_size: int | None = None,
+        readdir_workers: int = IN_FLIGHT,
     ) -> None:
         super().__init__()
         if dir_cache_size is not None:
@@ -54,9 +57,11 @@ class _Files:
             raise ValueError(f"the path {root!r} must begin with a slash, which is the root of the container")
         if readdir_batch_size < 1:
             raise ValueError(f"readdir_batch_size is {readdir_batch_size}, but must be at least 1")
+        if readdir_workers < 1:
+            raise ValueError(f"readdir_workers is {readdir_workers}, but must be at least 1")
         self._mount = connect(pool, cont, read_only=True)
         self._transform = transform_fn
-        self.objects: list[Sample] = scan(self._mount, root, readdir_batch_size)
+        self.objects: list[Sample] = scan(self._mount, root, readdir_batch_size, readdir_workers)
 
     def worker_init(self, worker_id: int | None) -> None:
         """Connect a worker of a DataLoader, as its `worker_init_fn`. Without this, a worker connects at its first read."""
@@ -93,10 +98,11 @@ class IterableDataset(_Files, _IterableBase):
         readdir_batch_size: int = PAGE_ENTRIES,
         batch_size: int = _BATCH_SAMPLES,
         dir_cache_size: int | None = None,
+        readdir_workers: int = IN_FLIGHT,
     ) -> None:
         if batch_size < 1:
             raise ValueError(f"batch_size is {batch_size}, but must be at least 1")
-        super().__init__(pool, cont, path, transform_fn, readdir_batch_size, dir_cache_size)
+        super().__init__(pool, cont, path, transform_fn, readdir_batch_size, dir_cache_size, readdir_workers)
         self._batch_size = batch_size
 
     @property

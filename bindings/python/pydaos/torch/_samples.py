@@ -23,7 +23,7 @@ def connect(pool: str | None, cont: str | None, read_only: bool) -> Mount:
     return mount
 
 
-def scan(mount: Mount, root: str, page_entries: int) -> list[Sample]:
+def scan(mount: Mount, root: str, page_entries: int, workers: int) -> list[Sample]:
     """The files below a directory, and the symbolic links to files. They are sorted, so all ranks of a job number them alike."""
 
     def split(path: str) -> list[tuple[str, int]]:
@@ -38,11 +38,11 @@ def scan(mount: Mount, root: str, page_entries: int) -> list[Sample]:
     samples: list[Sample] = []
     level = [root]
     while level:
-        parts = [part for each in parallel_map(split, level) for part in each]
-        entries = [entry for each in parallel_map(list_part, parts) for entry in each]
+        parts = [part for each in parallel_map(split, level, workers) for part in each]
+        entries = [entry for each in parallel_map(list_part, parts, workers) for entry in each]
         level = [path for path, attributes in entries if stat.S_ISDIR(attributes.st_mode)]
         links = [path for path, attributes in entries if stat.S_ISLNK(attributes.st_mode)]
-        entries += zip(links, parallel_map(mount.stat, links))
+        entries += zip(links, parallel_map(mount.stat, links, workers))
         samples += [(path, attributes.st_size) for path, attributes in entries if stat.S_ISREG(attributes.st_mode)]
     return sorted(samples)
 
