@@ -63,11 +63,14 @@ describe('the runbook, on three servers', () => {
     });
 
   it('finds a stopped rank, and starts it', async () => {
+    // The report must not change while it is read: the system keeps the rank, and the pool has finished its rebuild.
+    await dmg('system set-prop self_heal:pool_exclude;pool_rebuild');
     await dmg('system stop --ranks=1');
+    await reported(/disabled=1.*Rebuild done/s);
     expect(await runbook.follow('Find the problem')).toMatch(/Stopped.*degraded.*Next command: dmg system start --ranks=1\n/s);
-    await reported(/disabled=1/);
     await runbook.follow('A rank is down');
     await reported(/disabled=0.*Data redundancy: normal/s);
+    await dmg('system set-prop self_heal:exclude;pool_exclude;pool_rebuild');
     await expectData();
   });
 
