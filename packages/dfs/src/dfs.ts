@@ -1,29 +1,22 @@
 import type { Container, ListPage } from '@daos/client';
 import { objectClassName, type ObjectId } from '@daos/common';
 
-import type { DfsDirectory, OpenOptions } from './handles/directory.js';
+import type { DfsDirectory } from './handles/directory.js';
 import type { DirectoryEntry, DirectoryEntryPlus } from './handles/listed.js';
 import { DfsError } from './error.js';
 import type { DfsFile, FileAccess } from './handles/file.js';
-import { checkMode, type FileSystem } from './file_system.js';
+import { permissions, type FileSystem } from './file_system.js';
 import type { AttributeChange, DfsHandle } from './handles/handle.js';
 import { FileLocks } from './locks/file_locks.js';
 import { contentBytes, isDot, isDotDot, pathText, type PathLike } from './name.js';
-import {
-  NameTaken,
-  createFolders,
-  createSpecial,
-  createSymlink,
-  storeFile,
-  type MkdirOptions,
-  type SpecialOptions,
-} from './names/create.js';
+import { NameTaken, createFolders, createSpecial, createSymlink, storeFile } from './names/create.js';
+import type { MkdirOptions, OpenOptions, SpecialOptions } from './names/create.js';
 import { linkEntry } from './names/hard_link.js';
 import { removeEntry, type RemoveOptions } from './names/remove.js';
 import { exchangeEntries, renameEntry } from './names/rename.js';
 import { PathEntries, spotOf, type PathSpot } from './path_entries.js';
 import { PathFiles, type PathOpenOptions } from './path_files.js';
-import { ENTRY, PathWalker, TARGET, type Leaf, type WalkOptions } from './path_walk.js';
+import { ENTRY, PathWalker, TARGET, type WalkOptions } from './path_walk.js';
 import { Access } from './rules/access.js';
 import type { DfsStat } from './stat.js';
 import type { DfsSymlink } from './handles/symlink.js';
@@ -84,11 +77,12 @@ export class Dfs {
   /** What new entries get: class names as they come out in this container, and the chunk size of files. */
   defaults(): DfsDefaults {
     const { chunkSize, objectClass } = this.fs.superblock;
+    const resolved = (isFile: boolean): string => objectClassName(this.fs.classIdFor({ objectClass: 0 }, { isFile }));
     return {
       chunkSize,
       objectClass: objectClass === 0 ? undefined : objectClassName(objectClass),
-      directoryClass: this.resolvedClass(false),
-      fileClass: this.resolvedClass(true),
+      directoryClass: resolved(false),
+      fileClass: resolved(true),
     };
   }
 
@@ -111,7 +105,7 @@ export class Dfs {
     options?: BufferEncoding | { readonly encoding?: BufferEncoding | null | undefined } | null,
   ): Promise<Buffer | string> {
     const encoding = typeof options === 'string' ? options : options?.encoding;
-    const content = (await this.files.readSmall(path)) ?? (await this.readLarge(path));
+    const content = (await this.files.readSmall(path)) ?? (await (await this.open(path)).readRest(0));
     return encoding ? content.toString(encoding) : content;
   }
 
@@ -138,10 +132,7 @@ export class Dfs {
 
   /** EINVAL when the path names no symlink. */
   async readlink(path: PathLike): Promise<string> {
-    const { found } = await this.entries.find(path, 'readlink', ENTRY);
-    if (!found.target) throw new DfsError('EINVAL', 'readlink', pathText(path), 'not a symlink');
-    this.fs.metrics?.count('READLINK');
-    return found.target.toString();
+    return (await this.entries.readlink(path)).toString();
   }
 
   /** Opens whatever the path names. `follow` (default true): a symlink at the end is followed. Close the handle. */
@@ -161,11 +152,11 @@ export class Dfs {
   }
 
   async setAttributes(path: PathLike, change: AttributeChange): Promise<DfsStat> {
-    if (change.size !== undefined) return this.withFile(path, (file) => file.setAttributes(change));
+    if (change.size !== undefined) return (await this.toResize(path)).setAttributes(change);
     return this.entries.change(path, 'setattr', TARGET, (handle, links) => handle.setWhile(links, change));
   }
   async chmod(path: PathLike, mode: number): Promise<void> {
-    checkMode(mode, 'chmod', pathText(path));
+    permissions(mode, 'chmod', pathText(path));
     await this.changeAttributes(path, { mode });
   }
   /** `-1` keeps an id. `follow` false changes a symlink itself. */
@@ -180,7 +171,7 @@ export class Dfs {
   }
   async truncate(path: PathLike, size: bigint): Promise<void> {
     if (size === undefined) throw new DfsError('EINVAL', 'truncate', pathText(path), 'the size is missing');
-    await this.withFile(path, (file) => file.changeAttributes({ size }));
+    await (await this.toResize(path)).changeAttributes({ size });
   }
 
   /** ENOENT when it does not exist; otherwise as `DfsHandle.checkAccess`. */
@@ -260,23 +251,14 @@ export class Dfs {
 
   /** An open folder by path; symlinks are followed. Cached: do not close it. ENOTDIR when it is something else. */
   async directory(path: PathLike, syscall = 'opendir'): Promise<DfsDirectory> {
-    const folder = await this.walker.read(path, syscall, FOLDER, (leaf) => Promise.resolve(folderOf(leaf)));
+    const folder = await this.walker.read(path, syscall, FOLDER, (leaf) => Promise.resolve(leaf.opened ?? leaf.folder));
     if (syscall === 'opendir') this.fs.metrics?.count('OPENDIR');
     return folder;
   }
 
-  private async readLarge(path: PathLike): Promise<Buffer> {
-    await using file = await this.open(path);
-    return await file.readRest(0);
-  }
-
-  private resolvedClass(isFile: boolean): string {
-    return objectClassName(this.fs.classIdFor({ objectClass: 0 }, { isFile }));
-  }
-
   private async mkdirRecursive(path: PathLike, options: MkdirOptions): Promise<void> {
     this.fs.requireWritable('mkdir', pathText(path));
-    while (!(await this.walker.steadily(path, 'mkdir', () => this.makeMissing(path, options)))) continue;
+    while (!(await this.fs.steadily(path, 'mkdir', () => this.makeMissing(path, options)))) continue;
   }
 
   /** Makes folders from the first missing one on. False: the path goes on, or somebody else was faster. */
@@ -307,14 +289,9 @@ export class Dfs {
   }
 
   /** What concerns data goes by the file, whatever becomes of its name. */
-  private async withFile<T>(path: PathLike, use: (file: DfsHandle) => Promise<T>): Promise<T> {
+  private toResize(path: PathLike): Promise<DfsHandle> {
     this.fs.requireWritable('setattr', pathText(path));
-    const file = await this.lookup(path, { access: 'rw' });
-    try {
-      return await use(file);
-    } finally {
-      await file.close();
-    }
+    return this.lookup(path, { access: 'rw' });
   }
 
   private changeAttributes(path: PathLike, change: AttributeChange, end = TARGET): Promise<void> {
@@ -323,12 +300,8 @@ export class Dfs {
 
   private firstNames(path: PathLike): Promise<{ folder: DfsDirectory; names: ListPage<Uint8Array> }> {
     return this.walker.read(path, 'readdir', FOLDER, async (leaf, tx) => {
-      const folder = folderOf(leaf);
+      const folder = leaf.opened ?? leaf.folder;
       return { folder, names: await folder.firstNames(tx) };
     });
   }
-}
-
-function folderOf({ opened, folder }: Leaf): DfsDirectory {
-  return opened ?? folder;
 }

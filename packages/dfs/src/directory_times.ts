@@ -4,6 +4,8 @@
 import { PRIVATE_AKEY, PRIVATE_DKEY, type DaosObject, type Transaction, type Tx } from '@daos/client';
 import type { Epoch } from '@daos/common';
 
+import { littleEndian } from './layout.js';
+
 const VERSION = 1;
 /** One byte of version, then two little-endian epochs. */
 const Offset = { COMMIT_EPOCH: 1, MODIFIED_EPOCH: 9, END: 17 } as const;
@@ -25,8 +27,6 @@ export async function directoryEpochs(directory: DaosObject, tx: Tx | undefined)
 
 /** Makes the transaction leave the directory's mtime as it was at `modifiedEpoch`. */
 export function keepDirectoryTimes(tx: Transaction, directory: DaosObject, modifiedEpoch: Epoch): Promise<void> {
-  const value = Buffer.alloc(Offset.END);
-  value[0] = VERSION;
-  value.writeBigUInt64LE(modifiedEpoch, Offset.MODIFIED_EPOCH);
+  const value = Buffer.concat([Buffer.of(VERSION), littleEndian(0, 8), littleEndian(modifiedEpoch, 8)]);
   return directory.update(tx, PRIVATE_DKEY, [{ akey: PRIVATE_AKEY, type: 'single', value }], { epochAt: Offset.COMMIT_EPOCH });
 }

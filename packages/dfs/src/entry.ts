@@ -8,13 +8,13 @@ import {
   INODE_BYTES_MAX,
   OID_BYTES,
   InodeOffset,
-  S_IFLNK,
-  S_IFMT,
   XATTR_PREFIX,
   decodeInode,
   decodeOid,
   encodeInode,
   encodeOid,
+  isSymlink,
+  littleEndian,
   splitTime,
   type Inode,
 } from './layout.js';
@@ -59,7 +59,7 @@ export async function entryFetchWithTarget(folder: DaosObject, name: Buffer, tx?
 export function entryOf(value: FetchedValue | undefined, link: FetchedValue | undefined): FoundEntry | undefined {
   const inode = inodeOf(value);
   if (!inode) return undefined;
-  if ((inode.mode & S_IFMT) !== S_IFLNK) return { inode, target: undefined };
+  if (!isSymlink(inode)) return { inode, target: undefined };
   if (link === undefined || link.size === 0 || link.size !== inode.valueLength) {
     throw new DaosError('IO', 'the length of the stored symlink target does not match its inode');
   }
@@ -177,36 +177,28 @@ function iodOfFields(fields: readonly { offset: number; bytes: Buffer }[]): Upda
 }
 
 function changedFields(change: InodeChange): { offset: number; bytes: Buffer }[] {
-  const fields: { offset: number; bytes: Buffer }[] = [];
-  const add32 = (offset: number, value: number | undefined) => {
-    if (value === undefined) return;
-    const bytes = Buffer.alloc(4);
-    bytes.writeUInt32LE(value);
-    fields.push({ offset, bytes });
-  };
-  const add64 = (offset: number, value: bigint | undefined) => {
-    if (value === undefined) return;
-    const bytes = Buffer.alloc(8);
-    bytes.writeBigUInt64LE(BigInt.asUintN(64, value));
-    fields.push({ offset, bytes });
-  };
-  const mtime = change.mtimeNs === undefined ? undefined : splitTime(change.mtimeNs);
-  const ctime = change.ctimeNs === undefined ? undefined : splitTime(change.ctimeNs);
-  add32(InodeOffset.MODE, change.mode);
-  add64(InodeOffset.MTIME, mtime?.sec);
-  add64(InodeOffset.CTIME, ctime?.sec);
-  add64(InodeOffset.CHUNK, change.chunkSize === undefined ? undefined : BigInt(change.chunkSize));
-  add32(InodeOffset.CLASS, change.objectClass);
-  add64(InodeOffset.MTIME_NSEC, mtime?.nsec);
-  add64(InodeOffset.CTIME_NSEC, ctime?.nsec);
-  add32(InodeOffset.UID, change.uid);
-  add32(InodeOffset.GID, change.gid);
-  add64(InodeOffset.HLC, change.objectHlc);
-  const atime = change.atimeNs === undefined ? undefined : splitTime(change.atimeNs);
-  add64(InodeOffset.ATIME, atime?.sec);
-  add32(InodeOffset.ATIME_NSEC, atime && Number(atime.nsec));
-  add32(InodeOffset.LINKS, change.linkCount);
-  return fields;
+  const [mtime, ctime, atime] = [change.mtimeNs, change.ctimeNs, change.atimeNs].map((ns) => (ns === undefined ? ns : splitTime(ns)));
+  const fields = [
+    [InodeOffset.MODE, 4, change.mode],
+    [InodeOffset.MTIME, 8, mtime?.sec],
+    [InodeOffset.CTIME, 8, ctime?.sec],
+    [InodeOffset.CHUNK, 8, change.chunkSize],
+    [InodeOffset.CLASS, 4, change.objectClass],
+    [InodeOffset.MTIME_NSEC, 8, mtime?.nsec],
+    [InodeOffset.CTIME_NSEC, 8, ctime?.nsec],
+    [InodeOffset.UID, 4, change.uid],
+    [InodeOffset.GID, 4, change.gid],
+    [InodeOffset.HLC, 8, change.objectHlc],
+    [InodeOffset.ATIME, 8, atime?.sec],
+    [InodeOffset.ATIME_NSEC, 4, atime?.nsec],
+    [InodeOffset.LINKS, 4, change.linkCount],
+  ] as const;
+  return fields.flatMap(([offset, length, value]) => (value === undefined ? [] : { offset, bytes: littleEndian(value, length) }));
+}
+
+/** A change without the fields that are undefined. */
+export function givenFields(fields: { readonly [Name in keyof InodeChange]?: InodeChange[Name] | undefined }): InodeChange {
+  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
 }
 
 /** An entry as it is read on the way: the inode and, of a symlink, its target. */
@@ -230,6 +222,18 @@ export interface WholeEntry extends FoundEntry {
 export async function entryFetchWhole(folder: DaosObject, name: Buffer, tx: Tx): Promise<WholeEntry | undefined> {
   const [entry, xattrs] = await Promise.all([entryFetchWithTarget(folder, name, tx), entryFetchXattrs(folder, name, tx)]);
   return entry && { xattrs, ...entry };
+}
+
+/** The first name in a directory that is not among `ignored`, which are Latin-1. */
+export async function firstName(folder: DaosObject, tx: Tx | undefined, ignored?: ReadonlySet<string>): Promise<Buffer | undefined> {
+  let anchor: Uint8Array | undefined;
+  do {
+    const page = await folder.listDkeys(tx, ignored?.size ? { anchor } : { anchor, limit: 1 });
+    const found = page.items.map((key) => Buffer.from(key)).find((name) => !ignored?.has(name.toString('latin1')));
+    if (found) return found;
+    anchor = page.next;
+  } while (anchor);
+  return undefined;
 }
 
 export async function entryXattrNames(folder: DaosObject, name: Buffer, tx?: Tx): Promise<string[]> {

@@ -1,15 +1,16 @@
 // The times that stat shows derive from the epochs of objects (`effectiveTimes`), and a copy of an object has new epochs. A copy of a whole
 // container therefore reads the times of the original, and stores them in the copy's inodes as `utimens` would.
-import type { Container, DaosObject, FetchedValue, Tx } from '@daos/client';
+import type { Container, FetchedValue, Tx } from '@daos/client';
 import { isDaosError, objectIdToString, type ObjectId } from '@daos/common';
 import { forEachLimit } from '@daos/gurt';
 
 import { directoryEpochs } from './directory_times.js';
 import { ENTRY_IODS, entryChange, entryOf, inodeOf } from './entry.js';
+import { unlessDer } from './error.js';
 import { annotationOfCopy } from './keyspace/annotation.js';
 import { FILE_IODS, Xattr } from './keyspace/entries.js';
 import { isDirectory, isFile, type Inode } from './layout.js';
-import { effectiveTimes } from './stat.js';
+import { effectiveTimes, type Times } from './stat.js';
 
 const PAGE_ENTRIES = 512;
 const QUERIES_IN_FLIGHT = 32;
@@ -73,30 +74,20 @@ async function readDirectory(directory: ObjectId, walk: Walk, ancestors: Set<str
   do {
     signal.throwIfAborted();
     const page = await object.listDkeys(undefined, { anchor, limit: PAGE_ENTRIES, signal });
-    const { entries, subdirectories } = await readPage(object, page.items, walk);
+    const values = await object.fetchMany(page.items, ENTRY_IODS, { signal });
+    const entries: EntryTimes[] = [];
+    const subdirectories: ObjectId[] = [];
+    await forEachLimit(page.items.entries(), QUERIES_IN_FLIGHT, async ([i, name]) => {
+      const inode = intactInode(values[i] ?? []);
+      const times = inode && (await unlessDer('INVAL', derivedTimes(inode, walk)));
+      if (times) entries.push({ name, oid: inode.oid, ...times });
+      if (times && isDirectory(inode)) subdirectories.push(inode.oid);
+    });
     for (const oid of subdirectories) await readDirectory(oid, walk, ancestors);
     if (entries.length > 0) await emit({ directory, entries });
     anchor = page.next;
   } while (anchor);
   ancestors.delete(id);
-}
-
-async function readPage(
-  directory: DaosObject,
-  names: readonly Uint8Array[],
-  walk: Walk,
-): Promise<{ entries: EntryTimes[]; subdirectories: ObjectId[] }> {
-  const values = await directory.fetchMany(names, ENTRY_IODS, { signal: walk.signal });
-  const entries: EntryTimes[] = [];
-  const subdirectories: ObjectId[] = [];
-  await forEachLimit(names.entries(), QUERIES_IN_FLIGHT, async ([i, name]) => {
-    const inode = intactInode(values[i] ?? []);
-    const times = inode && (await derivedTimes(inode, walk));
-    if (!times) return;
-    entries.push({ name, oid: inode.oid, ...times });
-    if (isDirectory(inode)) subdirectories.push(inode.oid);
-  });
-  return { entries, subdirectories };
 }
 
 function intactInode([inode, link]: readonly FetchedValue[]): Inode | undefined {
@@ -108,20 +99,12 @@ function intactInode([inode, link]: readonly FetchedValue[]): Inode | undefined 
   }
 }
 
-/** Undefined when the inode's own times apply: its object was never written, or its ID is invalid. */
-async function derivedTimes(
-  inode: Inode,
-  { container, snapshot, signal }: Walk,
-): Promise<{ mtimeNs: bigint; ctimeNs: bigint } | undefined> {
+/** Undefined when the inode's own times apply: its object was never written. DER_INVAL when its ID is invalid. */
+async function derivedTimes(inode: Inode, { container, snapshot, signal }: Walk): Promise<Times | undefined> {
   if (!isFile(inode) && !isDirectory(inode)) return undefined;
-  try {
-    const object = container.objOpen(inode.oid, { mode: 'ro' });
-    const { epoch, modifiedEpoch } = isDirectory(inode)
-      ? await directoryEpochs(object, snapshot)
-      : { epoch: await object.queryMaxEpoch(snapshot, { signal }), modifiedEpoch: undefined };
-    return epoch === 0n ? undefined : effectiveTimes(inode, epoch, modifiedEpoch);
-  } catch (error) {
-    if (isDaosError(error, 'INVAL')) return undefined;
-    throw error;
-  }
+  const object = container.objOpen(inode.oid, { mode: 'ro' });
+  const { epoch, modifiedEpoch } = isDirectory(inode)
+    ? await directoryEpochs(object, snapshot)
+    : { epoch: await object.queryMaxEpoch(snapshot, { signal }), modifiedEpoch: undefined };
+  return epoch === 0n ? undefined : effectiveTimes(inode, epoch, modifiedEpoch);
 }

@@ -1,44 +1,11 @@
-import { DaosError, type DerName } from '@daos/common';
+import { constants } from 'node:os';
+
+import { DaosError, isDaosError, type DerName } from '@daos/common';
 
 import { S_IFDIR, S_IFLNK, S_IFMT, type Inode } from './layout.js';
 
-/** POSIX error numbers (Linux) that DFS can answer with. */
-export const ERRNO = {
-  EPERM: 1,
-  ENOENT: 2,
-  EIO: 5,
-  E2BIG: 7,
-  EBADF: 9,
-  EAGAIN: 11,
-  ENOMEM: 12,
-  EACCES: 13,
-  EBUSY: 16,
-  EEXIST: 17,
-  EXDEV: 18,
-  ENOTDIR: 20,
-  EISDIR: 21,
-  EINVAL: 22,
-  EFBIG: 27,
-  ENOSPC: 28,
-  EROFS: 30,
-  EMLINK: 31,
-  ERANGE: 34,
-  EDEADLK: 35,
-  ENAMETOOLONG: 36,
-  ENOLCK: 37,
-  ENOTEMPTY: 39,
-  ELOOP: 40,
-  ENODATA: 61,
-  EPROTO: 71,
-  EOVERFLOW: 75,
-  ERESTART: 85,
-  ENOTSUP: 95,
-  ETIMEDOUT: 110,
-  EHOSTUNREACH: 113,
-  EALREADY: 114,
-  ESTALE: 116,
-  ECANCELED: 125,
-} as const;
+/** The error numbers of Linux. */
+export const ERRNO = { ...constants.errno, ERESTART: 85 } as const;
 
 export type ErrnoName = keyof typeof ERRNO;
 
@@ -127,4 +94,16 @@ export async function dfsCall<T>(syscall: string, path: string, run: () => Promi
 /** True when `error` is a `DfsError` with one of the codes. */
 export function isDfsError(error: unknown, ...codes: ErrnoName[]): error is DfsError {
   return error instanceof DfsError && (codes.length === 0 || codes.includes(error.code));
+}
+
+/** The result of a call, or undefined when it fails with one of the codes, as Linux would report them. */
+export function unless<T>(codes: readonly ErrnoName[], call: Promise<T>): Promise<T | undefined> {
+  return call.catch((error: unknown) =>
+    isDfsError(error) && codes.includes(error.linuxCode) ? undefined : Promise.reject(error as Error),
+  );
+}
+
+/** The result of a request, or undefined when it fails with this DAOS error. */
+export function unlessDer<T>(der: DerName, request: Promise<T>): Promise<T | undefined> {
+  return request.catch((error: unknown) => (isDaosError(error, der) ? undefined : Promise.reject(error as Error)));
 }

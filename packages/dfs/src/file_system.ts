@@ -1,15 +1,20 @@
-import type { ArrayObject, Container, DaosObject, FileMetrics, Tx } from '@daos/client';
+import type { ArrayObject, Container, DaosObject, FileMetrics, Transaction, Tx } from '@daos/client';
 import { DaosError, objectClassParse, objectIdClassId, type Epoch, type ObjectId } from '@daos/common';
 
-import { DfsError } from './error.js';
+import { DfsError, errorOfCall, unlessDer } from './error.js';
 import { FolderCache } from './folder_cache.js';
-import { CHUNK_SIZE_MAX, EXTENSION_VERSION, OTYPE_DIRECTORY, OTYPE_FILE, SUPERBLOCK_DKEY, type Inode, type Superblock } from './layout.js';
+import { CHUNK_SIZE_MAX, EXTENSION_VERSION, OTYPE_DIRECTORY, OTYPE_FILE, SUPERBLOCK_DKEY, littleEndian } from './layout.js';
+import type { Inode, Superblock } from './layout.js';
+import { pathText, type PathLike } from './name.js';
+import { BrokenLinks } from './names/link.js';
 import { OidAllocator } from './oid_allocator.js';
 import { OpenInodes } from './open_inodes.js';
 import { classOf, type ObjectKind } from './rules/placement.js';
 import { Orphans } from './session/orphans.js';
 import { Session } from './session/session.js';
 
+/** Each attempt but the first follows a rename or removal of a directory by another client. */
+const ATTEMPTS_MAX = 64;
 /** Seconds are stored in 64 bits. */
 const TIME_NS_END = 2n ** 63n * 1_000_000_000n;
 
@@ -50,37 +55,45 @@ export class FileSystem {
   /** ENOTSUP in a container that only holds what DAOS's layout has. */
   requireExtension(syscall: string, path: string, what: string): void {
     if (this.superblock.extension) return;
-    throw new DfsError(
-      'ENOTSUP',
-      syscall,
-      path,
-      `${what} need the POSIX extension of the container: mount it with the option "posix", or once with dfuse`,
-    );
+    const remedy = 'mount it with the option "posix", or once with dfuse';
+    throw new DfsError('ENOTSUP', syscall, path, `${what} need the POSIX extension of the container: ${remedy}`);
   }
 
   /** Enables the POSIX extension of the container, permanently. */
   async enableExtension(): Promise<void> {
     if (this.superblock.extension) return;
-    const version = Buffer.alloc(2);
-    version.writeUInt16LE(EXTENSION_VERSION);
-    await this.shared.update(undefined, SUPERBLOCK_DKEY, [{ akey: Buffer.from('DFS_EXTENSION'), type: 'single', value: version }]);
+    const value = littleEndian(EXTENSION_VERSION, 2);
+    await this.shared.update(undefined, SUPERBLOCK_DKEY, [{ akey: 'DFS_EXTENSION', type: 'single', value }]);
     this.superblock = { ...this.superblock, extension: EXTENSION_VERSION };
   }
 
-  /** Runs reads that belong together: all see the container as of one moment. `use` may run more than once. */
-  read<T>(use: (tx: Tx) => Promise<T>): Promise<T> {
-    if (this.snapshot) return use(this.snapshot);
-    return this.container.runTx(
-      async (tx) => {
-        const read = await use(tx);
-        // Nothing is to be committed.
-        await tx.abort();
-        return read;
-      },
-      { readOnly: true },
-    );
+  /** Runs reads that belong together: all see the container as of one moment, by default now. `use` may run more than once. */
+  read<T>(use: (tx: Tx) => Promise<T>, at?: Epoch): Promise<T> {
+    if (this.snapshot && at === undefined) return use(this.snapshot);
+    const body = async (tx: Transaction): Promise<T> => {
+      const read = await use(tx);
+      // Nothing is to be committed.
+      await tx.abort();
+      return read;
+    };
+    return this.container.runTx(body, at === undefined ? { readOnly: true } : { readOnly: true, at });
   }
 
+  /** Runs a call that relies on links, and again when one of them does not hold any more. */
+  async steadily<T>(path: PathLike, syscall: string, attempt: (isRetry: boolean) => Promise<T>): Promise<T> {
+    for (let attempts = 1; ; attempts++) {
+      try {
+        return await attempt(attempts > 1);
+      } catch (error) {
+        if (!(error instanceof BrokenLinks)) throw errorOfCall(error, syscall, pathText(path));
+        const detail = 'directories in the path were renamed: open the directory again, or retry the call';
+        if (attempts === ATTEMPTS_MAX) throw new DfsError('ESTALE', syscall, pathText(path), detail, { cause: error });
+        this.folders.forget(error.links);
+      }
+    }
+  }
+
+  /** Objects and arrays hold no resources, so those that are opened for one call need not be closed. */
   openDirectoryObject(oid: ObjectId): DaosObject {
     return this.container.objOpen(oid, { mode: this.writable ? 'rw' : 'ro', at: this.snapshot });
   }
@@ -113,7 +126,7 @@ export class FileSystem {
   async beforeRemoval<T>(array: ArrayObject, removal: Epoch, read: (tx: Tx) => Promise<T>): Promise<T> {
     // what was written since belongs to the file, too, and the past does not show it
     if ((await array.stat()).maxEpoch !== removal) throw new DaosError('EP_OLD', 'the file was written after its removal');
-    return this.container.runTx(read, { readOnly: true, at: removal - 1n });
+    return this.read(read, removal - 1n);
   }
 
   /** Chunk size of a file: its own, else the container's default. */
@@ -124,6 +137,15 @@ export class FileSystem {
   private oidFrom(user: ObjectId, parent: Pick<Inode, 'objectClass'>, kind: ObjectKind): ObjectId {
     return this.container.generateOid(user, kind.isFile ? OTYPE_FILE : OTYPE_DIRECTORY, classOf(this.superblock, parent, kind));
   }
+}
+
+/**
+ * The epochs at which an object was last punched, and first written since; 0 where that has not happened or was aggregated, and with servers
+ * of the first release. A removal punches a file's object. An overwrite does too, but writes in the same commit.
+ */
+export async function objectLife(asking?: ReturnType<ArrayObject['life']>): Promise<{ born: Epoch; punched: Epoch; isPunched: boolean }> {
+  const { born = 0n, punched = 0n } = (asking && (await unlessDer('UNREG', asking))) ?? {};
+  return { born, punched, isPunched: punched !== 0n && punched !== born };
 }
 
 /** Number of an object class by its name, as an inode keeps it. */
@@ -139,9 +161,9 @@ export function checkedChunkSize(bytes: number, syscall: string, path: string): 
   throw new DfsError('EINVAL', syscall, path, `invalid chunk size ${bytes}; expected an integer from 0 to ${CHUNK_SIZE_MAX}`);
 }
 
-/** EINVAL unless `mode` is a number that can hold type and permission bits. Bit operations would turn anything else into mode 0. */
-export function checkMode(mode: number, syscall: string, path: string): void {
-  if (Number.isInteger(mode) && mode >= 0 && mode < 2 ** 32) return;
+/** The permission bits of a mode. EINVAL unless it is a number that can hold them: bit operations would turn anything else into mode 0. */
+export function permissions(mode: number, syscall: string, path: string): number {
+  if (Number.isInteger(mode) && mode >= 0 && mode < 2 ** 32) return mode & 0o7777;
   throw new DfsError('EINVAL', syscall, path, `invalid mode ${String(mode)}; expected an integer such as 0o644`);
 }
 

@@ -24,7 +24,7 @@ export class FolderCache {
   private readonly byName = new LruMap<string, DfsDirectory>(FOLDERS_CACHED_MAX);
   private readonly byOid = new LruMap<string, DfsDirectory>(FOLDERS_CACHED_MAX);
   /** So that a folder in use is found by one look, however deep it is. */
-  private readonly ways = new LruMap<string, Way>(FOLDERS_CACHED_MAX);
+  readonly ways = new LruMap<string, Way>(FOLDERS_CACHED_MAX);
 
   get(parent: DfsDirectory, name: Buffer): DfsDirectory | undefined {
     const found = this.byName.get(keyOf(parent.oid, name));
@@ -38,14 +38,6 @@ export class FolderCache {
   set(folder: DfsDirectory): void {
     if (folder.parent) this.byName.set(keyOf(folder.parent.oid, folder.place.name), folder);
     this.byOid.set(objectIdToString(folder.oid), folder);
-  }
-
-  wayTo(path: string): Way | undefined {
-    return this.ways.get(path);
-  }
-
-  setWay(path: string, way: Way): void {
-    this.ways.set(path, way);
   }
 
   /** Where a folder was last seen, whatever its name was when it was opened. */

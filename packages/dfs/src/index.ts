@@ -2,7 +2,7 @@ export { dfsCheck, type DfsCheckOptions, type DfsCheckResult } from './check/che
 export { DfsConnection, dfsConnect, dfsConnectionFromGlobal, type DfsConnectOptions } from './sharing/connection.js';
 export { dfsFromGlobal, dfsHandleFromGlobal, dfsHandleToGlobal, dfsToGlobal } from './sharing/global_handle.js';
 export { Dfs, type AccessMask, type DfsDefaults } from './dfs.js';
-export { DfsDirectory, type OpenOptions } from './handles/directory.js';
+export { DfsDirectory } from './handles/directory.js';
 export type { DirectoryEntry, DirectoryEntryPlus } from './handles/listed.js';
 export { dfsReadTimes, dfsWriteTimes, type DirectoryTimes, type EntryTimes } from './entry_times.js';
 export { DfsError, ERRNO, errnoOfDer, isDfsError, type ErrnoName } from './error.js';
@@ -30,7 +30,7 @@ export { LockWaiters } from './locks/waiters.js';
 export { dfsContCreate, dfsMount, type DfsContCreateOptions, type DfsFormat, type DfsMountOptions } from './mount.js';
 export type { PathLike } from './name.js';
 export type { CreatedEntry, EntryAttributes, EntryBatches, EntryBody, EntryUpdate, NewEntry } from './names/batch.js';
-export type { MkdirOptions, ModeOptions, OwnerOptions, SpecialOptions } from './names/create.js';
+export type { MkdirOptions, ModeOptions, OpenOptions, OwnerOptions, SpecialOptions } from './names/create.js';
 export type { PathOpenOptions } from './path_files.js';
 export { dfsPromises, type DfsPromises } from './promises/index.js';
 export { dfsFixChunkSize, dfsFixType, dfsRecreateSuperblock, dfsRelinkRoot } from './repair.js';

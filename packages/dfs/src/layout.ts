@@ -46,6 +46,7 @@ export const S_IFBLK = 0o060000;
 export const S_IFSOCK = 0o140000;
 /** Of an entry that leads to an inode which several names share. No type of Linux: DAOS's own tools leave such an entry alone. */
 export const S_IFSHARED = 0o070000;
+export const SPECIAL_TYPES = { fifo: S_IFIFO, socket: S_IFSOCK, character: S_IFCHR, block: S_IFBLK } as const;
 export const S_ISUID = 0o004000;
 export const S_ISGID = 0o002000;
 export const S_ISVTX = 0o001000;
@@ -63,56 +64,42 @@ export interface Superblock {
   readonly extension?: number | undefined;
 }
 
-function u16(value: number): Buffer {
-  const bytes = Buffer.alloc(2);
-  bytes.writeUInt16LE(value);
-  return bytes;
-}
-function u32(value: number): Buffer {
-  const bytes = Buffer.alloc(4);
-  bytes.writeUInt32LE(value);
-  return bytes;
-}
-function u64(value: bigint): Buffer {
+/** An integer of up to 8 bytes; a negative one in two's complement. */
+export function littleEndian(value: number | bigint, length: number): Buffer {
   const bytes = Buffer.alloc(8);
-  bytes.writeBigUInt64LE(value);
-  return bytes;
+  bytes.writeBigUInt64LE(BigInt.asUintN(64, BigInt(value)));
+  return bytes.subarray(0, length);
 }
 
-const SUPERBLOCK_AKEYS = [
-  'DFS_MAGIC',
-  'DFS_SB_VERSION',
-  'DFS_LAYOUT_VERSION',
-  'DFS_CHUNK_SIZE',
-  'DFS_OBJ_CLASS',
-  'DFS_DIR_OBJ_CLASS',
-  'DFS_FILE_OBJ_CLASS',
-  'DFS_MODE',
-  'DFS_HINTS',
-  'DFS_EXTENSION',
-] as const;
-export const SUPERBLOCK_AKEY_LIST: readonly string[] = SUPERBLOCK_AKEYS;
+/** The akeys of the superblock, in order, with the length of each number. */
+const SUPERBLOCK_BYTES = {
+  DFS_MAGIC: 8,
+  DFS_SB_VERSION: 2,
+  DFS_LAYOUT_VERSION: 2,
+  DFS_CHUNK_SIZE: 8,
+  DFS_OBJ_CLASS: 4,
+  DFS_DIR_OBJ_CLASS: 4,
+  DFS_FILE_OBJ_CLASS: 4,
+  DFS_MODE: 4,
+  DFS_HINTS: 0,
+  DFS_EXTENSION: 2,
+};
+export const SUPERBLOCK_AKEY_LIST: readonly string[] = Object.keys(SUPERBLOCK_BYTES);
 
-/** Single values of the superblock's akeys; `DFS_HINTS` only when there are hints. */
+/** Single values of the superblock's akeys; `DFS_HINTS` and `DFS_EXTENSION` only when they are set. */
 export function encodeSuperblock(superblock: Superblock): { akey: string; value: Buffer }[] {
-  const values: { akey: (typeof SUPERBLOCK_AKEYS)[number]; value: Buffer }[] = [
-    { akey: 'DFS_MAGIC', value: u64(SUPERBLOCK_MAGIC) },
-    { akey: 'DFS_SB_VERSION', value: u16(SUPERBLOCK_VERSION) },
-    { akey: 'DFS_LAYOUT_VERSION', value: u16(LAYOUT_VERSION) },
-    { akey: 'DFS_CHUNK_SIZE', value: u64(BigInt(superblock.chunkSize)) },
-    { akey: 'DFS_OBJ_CLASS', value: u32(superblock.objectClass) },
-    { akey: 'DFS_DIR_OBJ_CLASS', value: u32(superblock.directoryClass) },
-    { akey: 'DFS_FILE_OBJ_CLASS', value: u32(superblock.fileClass) },
-    { akey: 'DFS_MODE', value: u32(superblock.mode) },
-  ];
-  if (superblock.hints) values.push({ akey: 'DFS_HINTS', value: Buffer.from(`${superblock.hints}\0`) });
-  if (superblock.extension) values.push({ akey: 'DFS_EXTENSION', value: u16(superblock.extension) });
-  return values;
+  const { chunkSize, objectClass, directoryClass, fileClass, mode, hints, extension } = superblock;
+  const always = [SUPERBLOCK_MAGIC, SUPERBLOCK_VERSION, LAYOUT_VERSION, chunkSize, objectClass, directoryClass, fileClass, mode];
+  const values = [...always, hints || undefined, extension];
+  return Object.entries(SUPERBLOCK_BYTES).flatMap(([akey, length], i) => {
+    const value = values[i];
+    return value === undefined ? [] : { akey, value: typeof value === 'string' ? Buffer.from(`${value}\0`) : littleEndian(value, length) };
+  });
 }
 
 /** True when the values, in the order of `SUPERBLOCK_AKEY_LIST`, are of no superblock at all: missing, or written over. */
 export function isSuperblockLost([magic, version, layout]: readonly Uint8Array[]): boolean {
-  return !magic || !u64(SUPERBLOCK_MAGIC).equals(magic) || version?.length !== 2 || layout?.length !== 2;
+  return !magic || !littleEndian(SUPERBLOCK_MAGIC, 8).equals(magic) || version?.length !== 2 || layout?.length !== 2;
 }
 
 /**
@@ -172,6 +159,10 @@ export function isDirectory({ mode }: Pick<Inode, 'mode'>): boolean {
 
 export function isFile({ mode }: Pick<Inode, 'mode'>): boolean {
   return (mode & S_IFMT) === S_IFREG;
+}
+
+export function isSymlink({ mode }: Pick<Inode, 'mode'>): boolean {
+  return (mode & S_IFMT) === S_IFLNK;
 }
 
 export const INODE_BYTES = 88;

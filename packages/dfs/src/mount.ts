@@ -109,7 +109,8 @@ export async function dfsMount(container: Container, options: DfsMountOptions = 
     }
     const at = snapshot === undefined ? undefined : container.txOpenSnap(snapshot);
     const superblockObject = container.objOpen(roots.superblock, { mode: writable ? 'rw' : 'ro', at });
-    const superblock = await readSuperblock(superblockObject);
+    const isUnwritten = (error: unknown): boolean => isDaosError(error, 'NONEXIST');
+    const superblock = await whileFormatted(MOUNT_RETRIES, isUnwritten, () => fetchSuperblock(superblockObject).then(decodeSuperblock));
     const inode = await entryFetch(superblockObject, ROOT_NAME);
     if (!inode)
       throw new DfsError('ENOENT', 'dfs_mount', label, 'the root directory has no entry: "daos filesystem fix-root" recreates it');
@@ -138,6 +139,7 @@ export function newSuperblock(options: DfsFormat, path: string): Superblock {
   ) {
     throw new DfsError('EINVAL', 'dfs_cont_create', path, `invalid hints "${hints}"; expected e.g. "file:single,dir:max"`);
   }
+  const classOrNone = (name: string | undefined): number => (name === undefined ? 0 : classId(name));
   const common = classOrNone(options.objectClass);
   return {
     chunkSize,
@@ -149,23 +151,14 @@ export function newSuperblock(options: DfsFormat, path: string): Superblock {
   };
 }
 
-function classOrNone(name: string | undefined): number {
-  return name === undefined ? 0 : classId(name);
-}
-
 async function format(pool: Pool, uuid: Uuid, superblock: Superblock, owner?: Pick<Inode, 'uid' | 'gid'>): Promise<void> {
-  const container = await pool.contOpen(uuid, { mode: 'rw' });
-  try {
-    const rootOid = container.generateOid(ROOT_OID, OTYPE_DIRECTORY, { hints: hintOf(superblock.hints, false) });
-    const superblockOid = container.generateOid(SUPERBLOCK_OID, OTYPE_DIRECTORY);
-    await container.setProps({ roots: [superblockOid, rootOid].map((oid) => `${oid.hi}.${oid.lo}`).join(',') });
-    const object = container.objOpen(superblockOid, { mode: 'rw' });
-    await writeSuperblock(object, superblock);
-    await insertRoot(object, rootOid, owner);
-    await object.close();
-  } finally {
-    await container.close();
-  }
+  await using container = await pool.contOpen(uuid, { mode: 'rw' });
+  const rootOid = container.generateOid(ROOT_OID, OTYPE_DIRECTORY, { hints: hintOf(superblock.hints, false) });
+  const superblockOid = container.generateOid(SUPERBLOCK_OID, OTYPE_DIRECTORY);
+  await container.setProps({ roots: [superblockOid, rootOid].map((oid) => `${oid.hi}.${oid.lo}`).join(',') });
+  const object = container.objOpen(superblockOid, { mode: 'rw' });
+  await writeSuperblock(object, superblock);
+  await insertRoot(object, rootOid, owner);
 }
 
 /** DER_EXIST when there is one. */
@@ -201,18 +194,14 @@ export async function readRoots(container: Container, label: string): Promise<{ 
   return { superblock, root };
 }
 
-async function readSuperblock(object: DaosObject): Promise<Superblock> {
-  for (let attempt = 0; ; attempt++) {
-    const values = await object.fetch(
-      undefined,
-      SUPERBLOCK_DKEY,
-      SUPERBLOCK_AKEY_LIST.map((akey) => ({ akey, type: 'single' as const })),
-    );
-    try {
-      return decodeSuperblock(values.map((value) => value.data));
-    } catch (error) {
-      if (!isDaosError(error, 'NONEXIST') || attempt >= MOUNT_RETRIES) throw error;
-    }
-    await new Promise((resolve) => setTimeout(resolve, Math.min(1000, 2 ** attempt)));
-  }
+/** The values in the order of `SUPERBLOCK_AKEY_LIST`. */
+export async function fetchSuperblock(object: DaosObject): Promise<Uint8Array[]> {
+  const iods = SUPERBLOCK_AKEY_LIST.map((akey) => ({ akey, type: 'single' as const }));
+  return (await object.fetch(undefined, SUPERBLOCK_DKEY, iods)).map(({ data }) => data);
+}
+
+/** Waits for another client that is still formatting the container, with pauses that double from 1 ms. */
+export function whileFormatted<T>(waitsMax: number, mayPass: (error: unknown) => boolean, attempt: () => Promise<T>): Promise<T> {
+  let waits = 0;
+  return retrying({ pauses: { nextMs: () => 2 ** waits++ }, triesMax: waitsMax + 1, mayPass }, attempt);
 }

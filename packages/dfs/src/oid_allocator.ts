@@ -13,15 +13,13 @@ const WORD = 2 ** 32;
 export class OidAllocator {
   private lo: bigint | undefined;
   private hi: number;
-  private readonly hiFirst: number;
   private allocating: Promise<void> | undefined;
 
   constructor(
     private readonly allocLow: () => Promise<bigint>,
-    start = randomInt(2, WORD - 1),
+    private readonly hiFirst = randomInt(2, WORD - 1),
   ) {
-    this.hiFirst = start;
-    this.hi = start;
+    this.hi = hiFirst;
   }
 
   /** User part of a new object id. */
@@ -32,26 +30,14 @@ export class OidAllocator {
 
   /** As `next`, without waiting. A promise when the caller has to wait for it and ask again. */
   nextNow(): ObjectId | Promise<void> {
-    if (this.lo === undefined) return this.allocate();
-    const id = this.take(this.lo);
-    return id.lo === 0n && id.hi <= 1n ? this.nextNow() : id;
-  }
-
-  private take(lo: bigint): ObjectId {
-    const id = { hi: BigInt(this.hi), lo };
-    this.hi = (this.hi + STEP) % WORD;
+    const { lo, hi } = this;
+    if (lo === undefined) return (this.allocating ??= this.allocate().finally(() => (this.allocating = undefined)));
+    this.hi = (hi + STEP) % WORD;
     if (this.hi === this.hiFirst) this.lo = undefined;
-    return id;
+    return lo === 0n && hi <= 1 ? this.nextNow() : { hi: BigInt(hi), lo };
   }
 
   private async allocate(): Promise<void> {
-    this.allocating ??= this.allocLow()
-      .then((lo) => {
-        this.lo = lo;
-      })
-      .finally(() => {
-        this.allocating = undefined;
-      });
-    await this.allocating;
+    this.lo = await this.allocLow();
   }
 }

@@ -8,16 +8,13 @@ import { findEntry, placeOf, sharedIdOf, sharedName } from './names/shared_inode
 /** What all users of one open file or directory share. */
 export class OpenInode {
   users = 0;
-  /** Where its entry was last seen; undefined once this client has removed its last link. */
-  place: EntryPlace | undefined;
 
   constructor(
-    place: EntryPlace,
+    /** Where its entry was last seen; undefined once this client has removed its last link. */
+    public place: EntryPlace | undefined,
     /** As last read. Without a link this is the only copy. */
     public inode: Inode,
-  ) {
-    this.place = place;
-  }
+  ) {}
 
   /** Refreshes `inode` and returns where it is stored; undefined when it has no link, or another client has renamed it. */
   async locate(fs: { readonly shared: DaosObject }): Promise<EntryPlace | undefined> {

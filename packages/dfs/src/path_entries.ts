@@ -9,7 +9,7 @@ import type { DfsHandle } from './handles/handle.js';
 import { pathText, type PathLike } from './name.js';
 import type { Spot } from './names/change.js';
 import { checkLinks, type Link } from './names/link.js';
-import type { Leaf, PathWalker, WalkOptions } from './path_walk.js';
+import { ENTRY, type Leaf, type PathWalker, type WalkOptions } from './path_walk.js';
 
 /** A name in a folder that a path leads to. */
 export interface PathSpot {
@@ -36,6 +36,14 @@ export class PathEntries {
     return this.walker.read(path, syscall, end, (leaf, tx) => foundIn(leaf, syscall, path, tx));
   }
 
+  /** EINVAL when the path names no symlink. */
+  async readlink(path: PathLike): Promise<Buffer> {
+    const { target } = (await this.find(path, 'readlink', ENTRY)).found;
+    if (!target) throw new DfsError('EINVAL', 'readlink', pathText(path), 'not a symlink');
+    this.fs.metrics?.count('READLINK');
+    return target;
+  }
+
   /** Reads what a path leads to, as of one moment. */
   read<T>(
     path: PathLike,
@@ -45,12 +53,7 @@ export class PathEntries {
   ): Promise<T> {
     return this.walker.read(path, syscall, end, async (leaf, tx) => {
       const found = await foundIn(leaf, syscall, path, tx);
-      const handle = handleOf(found, syscall, 'r');
-      try {
-        return await use(handle, tx, found.found);
-      } finally {
-        await handle.close();
-      }
+      return use(handleOf(found, syscall, 'r'), tx, found.found);
     });
   }
 
@@ -63,7 +66,7 @@ export class PathEntries {
   ): Promise<T> {
     const [first = '/'] = paths;
     this.fs.requireWritable(syscall, pathText(first));
-    return this.walker.steadily(first, syscall, async () => {
+    return this.fs.steadily(first, syscall, async () => {
       const leaves: readonly Leaf[] = await this.walker.walk(paths, syscall, { end: 'name' });
       let places: PathSpot[];
       try {
@@ -88,14 +91,10 @@ export class PathEntries {
     make: (handle: DfsHandle, links: readonly Link[]) => Promise<T>,
   ): Promise<T> {
     this.fs.requireWritable(syscall, pathText(path));
-    return this.walker.steadily(path, syscall, async () => {
+    return this.fs.steadily(path, syscall, async () => {
       const [leaf] = await this.walker.walk([path], syscall, end);
-      const handle = leaf.name ? handleOf(await foundIn(leaf, syscall, path), syscall, 'rw') : leaf.folder.duplicate();
-      try {
-        return await make(handle, leaf.links.length > 0 ? leaf.links : [handle.link]);
-      } finally {
-        await handle.close();
-      }
+      const handle = leaf.name ? handleOf(await foundIn(leaf, syscall, path), syscall, 'rw') : leaf.folder;
+      return make(handle, leaf.links.length > 0 ? leaf.links : [handle.link]);
     });
   }
 }
@@ -107,15 +106,10 @@ export function spotOf({ folder, links, mustBeDirectory }: Leaf, name: Buffer, s
 
 async function foundIn({ folder, name, found }: Leaf, syscall: string, path: PathLike, tx?: Tx): Promise<Found> {
   const entry = name ? found : await entryFetchWithTarget(folder.place.folder, folder.place.name, tx);
-  return { folder, name, found: existing(entry, syscall, path) };
+  if (!entry) throw new DfsError('ENOENT', syscall, pathText(path));
+  return { folder, name, found: entry };
 }
 
-/** The root's handle is another one of the same folder. */
 function handleOf({ folder, name, found }: Found, syscall: string, access: FileAccess): DfsHandle {
-  return name ? folder.anyHandleOf(folder.entryPlace(name, syscall), found, access) : folder.duplicate();
-}
-
-function existing(found: FoundEntry | undefined, syscall: string, path: PathLike): FoundEntry {
-  if (!found) throw new DfsError('ENOENT', syscall, pathText(path));
-  return found;
+  return name ? folder.anyHandleOf(folder.entryPlace(name, syscall), found, access) : folder;
 }

@@ -1,11 +1,8 @@
-import type { FoundEntry } from './entry.js';
 import { DfsError, notRegularFile } from './error.js';
 import type { FileSystem } from './file_system.js';
-import type { OpenOptions } from './handles/directory.js';
-import { DfsFile, checkedAccess } from './handles/file.js';
+import { DfsFile } from './handles/file.js';
 import { pathText, type PathLike } from './name.js';
-import type { Spot } from './names/change.js';
-import { NameTaken, createFile } from './names/create.js';
+import { createFile, type OpenOptions } from './names/create.js';
 import { spotOf, type PathEntries } from './path_entries.js';
 import { ENTRY, TARGET, type PathWalker } from './path_walk.js';
 
@@ -42,26 +39,15 @@ export class PathFiles {
 
   private openOrCreate(path: PathLike, options: PathOpenOptions): Promise<DfsFile> {
     return this.entries.changeNames('open', options.exclusive ? 'EEXIST' : 'EISDIR', [path], async ([{ folder, spot }]) => {
-      const made = await this.createAt(spot, options);
+      const made = await createFile(this.fs, spot, options);
       if (made instanceof DfsFile) return made;
       if (!made.target || options.follow === false) return folder.openFound(spot.name, made, options);
       // A symlink has the name: its target is opened, or created.
       const behind = await this.walker.read(path, 'open', { end: 'target', missing: 'end' }, (end) => Promise.resolve(end));
       const name = required(behind.name, path);
-      const found = behind.found ?? (await this.createAt(spotOf(behind, name, 'open').spot, options));
+      const found = behind.found ?? (await createFile(this.fs, spotOf(behind, name, 'open').spot, options));
       return found instanceof DfsFile ? found : behind.folder.openFound(name, found, options);
     });
-  }
-
-  /** Creates a file; returns the existing entry when the name is taken, unless `exclusive`. */
-  private async createAt(spot: Spot, options: OpenOptions): Promise<DfsFile | FoundEntry> {
-    const access = checkedAccess(options.access, spot.path);
-    try {
-      return new DfsFile(this.fs, spot, await createFile(this.fs, spot, options), access);
-    } catch (error) {
-      if (options.exclusive || !(error instanceof NameTaken)) throw error;
-      return error.found;
-    }
   }
 }
 

@@ -2,10 +2,10 @@ import type { Tx } from '@daos/client';
 
 import type { DfsDirectory } from './handles/directory.js';
 import type { FoundEntry } from './entry.js';
-import { DfsError, errorOfCall } from './error.js';
+import { DfsError } from './error.js';
 import type { FileSystem } from './file_system.js';
 import type { Way } from './folder_cache.js';
-import { PATH_BYTES_MAX, SYMLINK_DEPTH_MAX, S_IFLNK, S_IFMT, isDirectory } from './layout.js';
+import { PATH_BYTES_MAX, SYMLINK_DEPTH_MAX, isDirectory, isSymlink } from './layout.js';
 import { endsWithSlash, isDot, isDotDot, pathComponents, pathText, splitComponents, toBytes, type PathLike } from './name.js';
 import { BrokenLinks, checkLinks, unleased, whileLinksHold, type Link } from './names/link.js';
 import { findEntry, heldId } from './names/shared_inodes.js';
@@ -14,8 +14,6 @@ const SLASH = 0x2f;
 /** No character of a text takes more bytes. */
 const CHARACTER_BYTES_MAX = 3;
 const NOTHING: readonly never[] = [];
-/** Each walk but the first follows a renaming or removal of a folder on the way by somebody else. */
-const WALKS_MAX = 64;
 
 export interface WalkOptions {
   /** What is wanted of the last name: itself, the entry that has it, that or what it leads to as a symlink, or the folder there. */
@@ -78,22 +76,7 @@ export class PathWalker {
 
   /** Reads what a path leads to, all as of one moment. */
   read<T>(path: PathLike, syscall: string, options: WalkOptions, use: (leaf: Leaf, tx: Tx) => Promise<T>): Promise<T> {
-    return this.steadily(path, syscall, () => this.fs.read((tx) => this.readIn(tx, path, syscall, options, use)));
-  }
-
-  /** Runs a change that walks and relies on the links that it found; again when one of them does not hold any more. */
-  async steadily<T>(path: PathLike, syscall: string, change: () => Promise<T>): Promise<T> {
-    for (let walks = 1; ; walks++) {
-      try {
-        return await change();
-      } catch (error) {
-        if (!(error instanceof BrokenLinks)) throw errorOfCall(error, syscall, pathText(path));
-        if (walks === WALKS_MAX) {
-          throw new DfsError('ESTALE', syscall, pathText(path), 'directories in the path keep changing; retry the call', { cause: error });
-        }
-        this.fs.folders.forget(error.links);
-      }
-    }
+    return this.fs.steadily(path, syscall, () => this.fs.read((tx) => this.readIn(tx, path, syscall, options, use)));
   }
 
   /**
@@ -156,7 +139,7 @@ export class PathWalker {
         continue;
       }
       const isLast = rest.length === 0;
-      if (isLast && own > 0 && walk.folderText !== undefined) this.fs.folders.setWay(walk.folderText, { folder, links: [...links] });
+      if (isLast && own > 0 && walk.folderText !== undefined) this.fs.folders.ways.set(walk.folderText, { folder, links: [...links] });
       if (isLast && (end === 'name' || (mustBeDirectory && missing === 'end'))) return { folder, name, mustBeDirectory, rest, links };
       const step = await this.enter(walk, folder, name, isLast, mustBeDirectory);
       if (!step) {
@@ -187,7 +170,7 @@ export class PathWalker {
     const slash = typeof path === 'string' && path.length <= PATH_BYTES_MAX / CHARACTER_BYTES_MAX ? path.lastIndexOf('/') : -1;
     const last = text.slice(slash + 1);
     const folderText = slash < 0 || last === '' || last === '.' || last === '..' ? undefined : text.slice(0, slash);
-    const way = folderText === undefined ? undefined : this.wayTo(folderText);
+    const way = folderText === undefined ? undefined : folderText === '' ? this.start : this.fs.folders.ways.get(folderText);
     if (!way) {
       const components = pathComponents(path, syscall);
       return { end, missing, syscall, path: text, from: this.root, components, folderText, tx, links: [], guesses: [] };
@@ -195,10 +178,6 @@ export class PathWalker {
     const components = [Buffer.from(last)];
     const links = [...way.links];
     return { end, missing, syscall, path: text, from: way.folder, components, folderText: undefined, tx, links, guesses: [...links] };
-  }
-
-  private wayTo(folderText: string): Way | undefined {
-    return folderText === '' ? this.start : this.fs.folders.wayTo(folderText);
   }
 
   /** Goes to what one component names. */
@@ -221,8 +200,7 @@ export class PathWalker {
       return { folder: opened };
     }
     walk.links.push({ folder: folder.object, name, oid: heldId(found) });
-    if ((inode.mode & S_IFMT) === S_IFLNK && (wantsFolder || mustBeDirectory || walk.end === 'target'))
-      return { target: toBytes(target ?? '') };
+    if (isSymlink(inode) && (wantsFolder || mustBeDirectory || walk.end === 'target')) return { target: toBytes(target ?? '') };
     if (!wantsFolder && (!mustBeDirectory || isDirectory(inode))) return { found };
     const code = isLast || walk.missing === 'any' ? 'ENOTDIR' : 'ENOENT';
     throw new DfsError(code, walk.syscall, walk.path, `${place.path} is not a directory`, { linuxCode: 'ENOTDIR' });

@@ -2,35 +2,19 @@ import type { Container, DaosObject } from '@daos/client';
 import { objectIdType, type ObjectId } from '@daos/common';
 
 import type { DfsDirectory } from './handles/directory.js';
+import type { EntryPlace } from './handles/handle.js';
 import { entryChange, entryFetch } from './entry.js';
 import { DfsError, dfsCall } from './error.js';
 import { checkedChunkSize, nowNs } from './file_system.js';
-import {
-  AKEY_SYMLINK,
-  OTYPE_FILE,
-  ROOT_NAME,
-  SUPERBLOCK_AKEY_LIST,
-  SUPERBLOCK_DKEY,
-  S_IFBLK,
-  S_IFCHR,
-  S_IFDIR,
-  S_IFIFO,
-  S_IFLNK,
-  S_IFMT,
-  S_IFREG,
-  S_IFSOCK,
-  decodeSuperblock,
-  isSuperblockLost,
-  type Inode,
-} from './layout.js';
-import { insertRoot, newSuperblock, readRoots, writeSuperblock, type DfsFormat } from './mount.js';
+import { AKEY_SYMLINK, OTYPE_FILE, ROOT_NAME, SPECIAL_TYPES, SUPERBLOCK_DKEY, S_IFDIR, S_IFLNK, S_IFMT, S_IFREG } from './layout.js';
+import { decodeSuperblock, isFile, isSuperblockLost, type Inode } from './layout.js';
+import { fetchSuperblock, insertRoot, newSuperblock, readRoots, writeSuperblock, type DfsFormat } from './mount.js';
 import type { PathLike } from './name.js';
 import { isReference } from './names/shared_inodes.js';
 
 /** Mends what no mount can: what a container has lost that says where its files are, and entries that say what is not so. */
 
 const PERMISSIONS = 0o700;
-const SPECIAL_TYPES: readonly number[] = [S_IFIFO, S_IFCHR, S_IFBLK, S_IFSOCK];
 
 /**
  * Writes the superblock of a container anew, and the root's entry if that is missing, too. `format` has to be what the container was made with:
@@ -40,12 +24,7 @@ export async function dfsRecreateSuperblock(container: Container, format: DfsFor
   const label = container.label ?? container.uuid;
   const superblock = newSuperblock(format, label);
   await withRoots(container, 'fix-sb', async (object, root) => {
-    const values = await object.fetch(
-      undefined,
-      SUPERBLOCK_DKEY,
-      SUPERBLOCK_AKEY_LIST.map((akey) => ({ akey, type: 'single' as const })),
-    );
-    const stored = values.map(({ data }) => data);
+    const stored = await fetchSuperblock(object);
     if (!isSuperblockLost(stored)) {
       // of a newer library, say: that is none to be written over, either
       decodeSuperblock(stored);
@@ -70,12 +49,7 @@ async function withRoots<T>(container: Container, syscall: string, use: (object:
   const label = container.label ?? container.uuid;
   return dfsCall(syscall, label, async () => {
     const { superblock, root } = await readRoots(container, label);
-    const object = container.objOpen(superblock, { mode: 'rw' });
-    try {
-      return await use(object, root);
-    } finally {
-      await object.close();
-    }
+    return use(container.objOpen(superblock, { mode: 'rw' }), root);
   });
 }
 
@@ -84,15 +58,10 @@ async function withRoots<T>(container: Container, syscall: string, use: (object:
  * use the container.
  */
 export async function dfsFixType(folder: DfsDirectory, name: PathLike): Promise<string> {
-  return repair(folder, name, async (object, bytes, { oid, mode, atimeNs }) => {
+  return repair(folder, name, async ({ folder: object, name: bytes, path }, { oid, mode, atimeNs }) => {
     // only the POSIX extension has special files, and keeps access times
-    if (atimeNs !== undefined && SPECIAL_TYPES.includes(mode & S_IFMT)) {
-      throw new DfsError(
-        'ENOTSUP',
-        'fix-entry',
-        folder.entryPlace(name, 'fix-entry').path,
-        'the type of a special file cannot be derived from its object',
-      );
+    if (atimeNs !== undefined && Object.values<number>(SPECIAL_TYPES).includes(mode & S_IFMT)) {
+      throw new DfsError('ENOTSUP', 'fix-entry', path, 'the type of a special file cannot be derived from its object');
     }
     const [link] = await object.fetch(undefined, bytes, [{ akey: AKEY_SYMLINK, type: 'single' }]);
     const isLink = link !== undefined && link.size > 0;
@@ -104,24 +73,19 @@ export async function dfsFixType(folder: DfsDirectory, name: PathLike): Promise<
 
 /** Writes another chunk size into a file's entry; its data stay where they are. For files whose entry says a wrong one. */
 export async function dfsFixChunkSize(folder: DfsDirectory, name: PathLike, chunkSize: number): Promise<void> {
-  await repair(folder, name, async (object, bytes, { oid, mode }) => {
-    const { path } = folder.entryPlace(name, 'fix-entry');
-    if (objectIdType(oid) !== OTYPE_FILE || (mode & S_IFMT) !== S_IFREG)
-      throw new DfsError('EINVAL', 'fix-entry', path, 'not a regular file');
+  await repair(folder, name, async ({ folder: object, name: bytes, path }, inode) => {
+    if (objectIdType(inode.oid) !== OTYPE_FILE || !isFile(inode)) throw new DfsError('EINVAL', 'fix-entry', path, 'not a regular file');
     await entryChange(undefined, object, bytes, { chunkSize: checkedChunkSize(chunkSize, 'fix-entry', path), ctimeNs: nowNs() });
   });
 }
 
-async function repair<T>(
-  folder: DfsDirectory,
-  name: PathLike,
-  change: (object: DaosObject, name: Buffer, inode: Inode) => Promise<T>,
-): Promise<T> {
-  const { folder: object, name: bytes, path } = folder.entryPlace(name, 'fix-entry');
+async function repair<T>(folder: DfsDirectory, name: PathLike, change: (place: EntryPlace, inode: Inode) => Promise<T>): Promise<T> {
+  const place = folder.entryPlace(name, 'fix-entry');
+  const { path } = place;
   return dfsCall('fix-entry', path, async () => {
-    const inode = await entryFetch(object, bytes);
+    const inode = await entryFetch(place.folder, place.name);
     if (!inode) throw new DfsError('ENOENT', 'fix-entry', path);
     if (isReference(inode)) throw new DfsError('ENOTSUP', 'fix-entry', path, 'the file has or had hard links');
-    return change(object, bytes, inode);
+    return change(place, inode);
   });
 }

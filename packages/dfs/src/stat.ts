@@ -1,11 +1,26 @@
 import { hlcToUnixNs } from '@daos/common';
 
 import type { InodeChange } from './entry.js';
-import { S_IFDIR, S_IFLNK, S_IFMT, S_IFREG, type Inode } from './layout.js';
+import {
+  S_IFBLK,
+  S_IFCHR,
+  S_IFDIR,
+  S_IFIFO,
+  S_IFLNK,
+  S_IFMT,
+  S_IFREG,
+  S_IFSOCK,
+  isDirectory,
+  isFile,
+  isSymlink,
+  type Inode,
+} from './layout.js';
 
 const LOGICAL_MASK = 0x3ffffn;
 /** Size that a folder reports. */
-export const DIRECTORY_SIZE = 104n;
+const DIRECTORY_SIZE = 104n;
+
+export type Times = Pick<Inode, 'mtimeNs' | 'ctimeNs'>;
 
 /** What the object of a file or folder says of its content. */
 export interface ContentState {
@@ -15,7 +30,38 @@ export interface ContentState {
   readonly storedBytes?: bigint;
 }
 
-export class DfsStat {
+/** The type predicates, named as in Node's `Stats` and `Dirent`. */
+export class TypedEntry {
+  readonly #type: number;
+
+  constructor(mode: number) {
+    this.#type = mode & S_IFMT;
+  }
+
+  isFile(): boolean {
+    return this.#type === S_IFREG;
+  }
+  isDirectory(): boolean {
+    return this.#type === S_IFDIR;
+  }
+  isSymbolicLink(): boolean {
+    return this.#type === S_IFLNK;
+  }
+  isBlockDevice(): boolean {
+    return this.#type === S_IFBLK;
+  }
+  isCharacterDevice(): boolean {
+    return this.#type === S_IFCHR;
+  }
+  isFIFO(): boolean {
+    return this.#type === S_IFIFO;
+  }
+  isSocket(): boolean {
+    return this.#type === S_IFSOCK;
+  }
+}
+
+export class DfsStat extends TypedEntry {
   constructor(
     readonly mode: number,
     readonly size: bigint,
@@ -29,7 +75,9 @@ export class DfsStat {
     /** What the POSIX extension stores. */
     private readonly extended: Pick<Inode, 'atimeNs' | 'rdev' | 'linkCount'> = {},
     readonly content: ContentState = {},
-  ) {}
+  ) {
+    super(mode);
+  }
 
   withStored(storedBytes: bigint): DfsStat {
     const { mode, size, blockSize, uid, gid, mtimeNs, ctimeNs, extended, content } = this;
@@ -76,15 +124,6 @@ export class DfsStat {
   get blocks(): bigint {
     return this.isFile() ? ((this.content.storedBytes ?? this.size) + 511n) / 512n : 0n;
   }
-  isFile(): boolean {
-    return (this.mode & S_IFMT) === S_IFREG;
-  }
-  isDirectory(): boolean {
-    return (this.mode & S_IFMT) === S_IFDIR;
-  }
-  isSymbolicLink(): boolean {
-    return (this.mode & S_IFMT) === S_IFLNK;
-  }
 }
 
 /** Unix time of an epoch's physical part. */
@@ -97,7 +136,7 @@ export function timeOfEpoch(epoch: bigint): bigint {
  * `objectHlc` in the inode is the object's highest epoch at that time, and the stored times are shown. `modifiedEpoch` is earlier than
  * `maxEpoch` in a directory where only attributes of entries have changed since.
  */
-export function effectiveTimes(inode: Inode, maxEpoch: bigint, modifiedEpoch = maxEpoch): { mtimeNs: bigint; ctimeNs: bigint } {
+export function effectiveTimes(inode: Inode, maxEpoch: bigint, modifiedEpoch = maxEpoch): Times {
   const stored = { mtimeNs: inode.mtimeNs, ctimeNs: inode.ctimeNs };
   if (modifiedEpoch === 0n) return stored;
   const changed = timeOfEpoch(modifiedEpoch);
@@ -106,20 +145,8 @@ export function effectiveTimes(inode: Inode, maxEpoch: bigint, modifiedEpoch = m
   return { mtimeNs: changed, ctimeNs: inode.ctimeNs > changed ? inode.ctimeNs : changed };
 }
 
-export function statOfFile(inode: Inode, size: bigint, maxEpoch: bigint, chunkSize: number): DfsStat {
-  const { mtimeNs, ctimeNs } = effectiveTimes(inode, maxEpoch);
-  return new DfsStat(inode.mode, size, chunkSize, inode.uid, inode.gid, mtimeNs, ctimeNs, inode, { epoch: maxEpoch });
-}
-
-export function statOfDirectory(inode: Inode, maxEpoch: bigint, modifiedEpoch = maxEpoch): DfsStat {
-  const { mtimeNs, ctimeNs } = effectiveTimes(inode, maxEpoch, modifiedEpoch);
-  return new DfsStat(inode.mode, DIRECTORY_SIZE, 0, inode.uid, inode.gid, mtimeNs, ctimeNs, inode, { epoch: maxEpoch });
-}
-
-export function statOfSymlink(inode: Inode): DfsStat {
-  return new DfsStat(inode.mode, BigInt(inode.valueLength), 0, inode.uid, inode.gid, inode.mtimeNs, inode.ctimeNs, inode);
-}
-
-export function statOfSpecial(inode: Inode): DfsStat {
-  return new DfsStat(inode.mode, 0n, 0, inode.uid, inode.gid, inode.mtimeNs, inode.ctimeNs, inode);
+/** What `stat` shows of an inode. `size` and `chunkSize` count only for a regular file. */
+export function statOfInode(inode: Inode, { mtimeNs, ctimeNs }: Times, content: ContentState = {}, size = 0n, chunkSize = 0): DfsStat {
+  const shown = isFile(inode) ? size : isDirectory(inode) ? DIRECTORY_SIZE : isSymlink(inode) ? BigInt(inode.valueLength) : 0n;
+  return new DfsStat(inode.mode, shown, isFile(inode) ? chunkSize : 0, inode.uid, inode.gid, mtimeNs, ctimeNs, inode, content);
 }

@@ -1,9 +1,9 @@
-import type { DaosObject, Tx } from '@daos/client';
-import { Cond, isDaosError, type ObjectId } from '@daos/common';
+import type { Tx } from '@daos/client';
+import { Cond, type ObjectId } from '@daos/common';
 import { encodeByteText } from '@daos/gurt';
 
 import { entryChange, entryFetch, entryFetchOid, entryFetchXattrs, entryXattrNames, xattrKey, type InodeChange } from './entry.js';
-import { DfsError, dfsCall } from './error.js';
+import { DfsError, dfsCall, unlessDer } from './error.js';
 import { nowNs, type FileSystem } from './file_system.js';
 import type { EntryPlace } from './handles/handle.js';
 import { XATTR_NAME_BYTES_MAX, XATTR_VALUE_BYTES_MAX } from './layout.js';
@@ -20,10 +20,7 @@ export interface SetXattrOptions {
 }
 
 /** The dkey that holds attributes. */
-interface Holder {
-  readonly folder: DaosObject;
-  readonly name: Buffer;
-}
+type Holder = Pick<EntryPlace, 'folder' | 'name'>;
 
 interface XattrChange {
   readonly fields?: InodeChange;
@@ -140,22 +137,23 @@ export class XattrStore {
 
 /** EINVAL for a name or a value that cannot be stored. */
 export function checkXattr(syscall: string, path: string, name: string, value?: Uint8Array): void {
+  const fault = xattrFault(name, value);
+  if (fault) throw new DfsError('EINVAL', syscall, path, fault.detail);
+}
+
+export function xattrFault(name: string, value?: Uint8Array): { linuxCode: 'ERANGE' | 'E2BIG'; detail: string } | undefined {
   const { length } = encodeByteText(name);
-  if (length === 0 || length > XATTR_NAME_BYTES_MAX) {
-    throw new DfsError('EINVAL', syscall, path, `an attribute name must be 1 to ${XATTR_NAME_BYTES_MAX} bytes`);
-  }
-  if (value && value.length > XATTR_VALUE_BYTES_MAX) {
-    throw new DfsError('EINVAL', syscall, path, `an attribute value must be at most ${XATTR_VALUE_BYTES_MAX} bytes, got ${value.length}`);
-  }
+  if (length === 0 || length > XATTR_NAME_BYTES_MAX)
+    return { linuxCode: 'ERANGE', detail: `an attribute name must be 1 to ${XATTR_NAME_BYTES_MAX} bytes` };
+  if (!value || value.length <= XATTR_VALUE_BYTES_MAX) return undefined;
+  return { linuxCode: 'E2BIG', detail: `an attribute value must be at most ${XATTR_VALUE_BYTES_MAX} bytes, got ${value.length}` };
 }
 
 /** The stored value, which may be empty; undefined when there is none. */
 async function valueIn({ folder, name }: Holder, xattr: string, tx: Tx): Promise<Buffer | undefined> {
-  try {
-    const [value] = await folder.fetch(tx, name, [{ akey: xattrKey(xattr), type: 'single' }], { flags: Cond.AKEY_FETCH });
-    return Buffer.from(value?.data ?? []);
-  } catch (error) {
-    if (isDaosError(error, 'NONEXIST')) return undefined;
-    throw error;
-  }
+  const values = await unlessDer(
+    'NONEXIST',
+    folder.fetch(tx, name, [{ akey: xattrKey(xattr), type: 'single' }], { flags: Cond.AKEY_FETCH }),
+  );
+  return values && Buffer.from(values[0]?.data ?? []);
 }

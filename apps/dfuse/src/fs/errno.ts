@@ -1,25 +1,21 @@
-import { constants } from 'node:os';
-
 import { isDaosError } from '@daos/common';
-import { ERRNO, errnoOfDer, isDfsError } from '@daos/dfs';
+import { ERRNO, errnoOfDer, isDfsError, type ErrnoName } from '@daos/dfs';
 import { RateLimit, getLogger } from '@daos/gurt';
 
 const log = getLogger('dfuse');
 const disconnections = new RateLimit(60_000);
-
-type Code = keyof typeof constants.errno | keyof typeof ERRNO;
 
 /** An answer to the kernel that is no failure of ours. */
 export class ErrnoError extends Error {
   readonly errno: number;
 
   constructor(
-    readonly code: Code,
+    readonly code: ErrnoName,
     what: string,
     options?: ErrorOptions,
   ) {
     super(`${code}: ${what}`, options);
-    this.errno = code in ERRNO ? ERRNO[code as keyof typeof ERRNO] : constants.errno[code as keyof typeof constants.errno];
+    this.errno = ERRNO[code];
   }
 }
 
@@ -37,7 +33,7 @@ export function errnoOf(error: unknown): number | undefined {
   const cause = isDfsError(error) ? error.cause : error;
   if (isDaosError(cause, 'NO_HDL')) {
     disconnections.run('', () => log.error(`the mount is disconnected: ${cause.detail}`));
-    return constants.errno.ENOTCONN;
+    return ERRNO.ENOTCONN;
   }
   const { errno } = (isDaosError(error) ? asErrno(error) : error) as { errno?: unknown };
   return typeof errno === 'number' ? Math.abs(errno) : undefined;

@@ -34,7 +34,8 @@ export async function dfsCheck(container: Container, options: DfsCheckOptions = 
   report(`marked ${count + 1} files/directories`);
   named.add(objectIdToString(container.namesOid));
   for await (const { oid } of container.names({ signal })) named.add(objectIdToString(oid));
-  for await (const oid of new UploadRecords(files.fs).objects()) named.add(objectIdToString(oid));
+  const records = new UploadRecords(files.fs);
+  for (const upload of await records.uploads()) for (const oid of await records.objectsOf(upload)) named.add(objectIdToString(oid));
   report('Checking unmarked OIDs');
   const leaked: string[] = [];
   const inconsistent: string[] = [];
@@ -46,7 +47,7 @@ export async function dfsCheck(container: Container, options: DfsCheckOptions = 
       leaked.push(id);
       if (listLeaked) report(`leaked OID ${id}`);
     }
-    if (isLeaked && action === 'remove') await removeObject(container, oid);
+    if (isLeaked && action === 'remove') await container.objOpen(oid, { mode: 'rw' }).punch(undefined);
     else if (verify) {
       const difference = await differenceIn(container, oid, signal);
       verified++;
@@ -63,19 +64,11 @@ export async function dfsCheck(container: Container, options: DfsCheckOptions = 
 
 /** What is wrong with the replicas of an object; undefined when they are the same. */
 async function differenceIn(container: Container, oid: ObjectId, signal: AbortSignal): Promise<string | undefined> {
-  const object = container.objOpen(oid, { mode: 'ro' });
   try {
-    await object.verify(undefined, { signal });
+    await container.objOpen(oid, { mode: 'ro' }).verify(undefined, { signal });
     return undefined;
   } catch (error) {
     if (isDaosError(error, 'MISMATCH', 'CSUM')) return error.detail;
     throw error;
-  } finally {
-    await object.close();
   }
-}
-
-async function removeObject(container: Container, oid: ObjectId): Promise<void> {
-  await using object = container.objOpen(oid, { mode: 'rw' });
-  await object.punch(undefined);
 }

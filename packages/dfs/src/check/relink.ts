@@ -1,4 +1,4 @@
-import type { Container, DaosObject } from '@daos/client';
+import type { Container } from '@daos/client';
 import { QueryFlag, objectIdParse, objectIdToString, objectIdType, type ObjectId } from '@daos/common';
 
 import type { Dfs } from '../dfs.js';
@@ -19,8 +19,8 @@ export async function relink(files: Dfs, leaked: readonly string[], name: string
   for (const oid of leaked.map(objectIdParse)) {
     if (isFile(oid) || held.has(objectIdToString(oid))) continue;
     const { root } = files;
-    const folder = root.child(root.entryPlace(nameOf(oid), 'opendir'), { ...root.inode, oid });
-    await markBelow(folder, held, signal).finally(() => folder.close());
+    const folder = root.child(root.entryPlace(objectIdToString(oid), 'opendir'), { ...root.inode, oid });
+    await markBelow(folder, held, signal);
   }
   const path = `${LOST_AND_FOUND}/${name}`;
   await files.mkdir(path, { recursive: true, mode: 0o700 });
@@ -28,7 +28,11 @@ export async function relink(files: Dfs, leaked: readonly string[], name: string
   const linked = leaked.filter((id) => !held.has(id));
   for (const oid of linked.map(objectIdParse)) {
     signal.throwIfAborted();
-    await place.adopt(nameOf(oid), oid, isFile(oid) ? { chunkSize: await chunkSizeOf(files.container, oid, files.chunkSize) } : {});
+    await place.adopt(
+      objectIdToString(oid),
+      oid,
+      isFile(oid) ? { chunkSize: await chunkSizeOf(files.container, oid, files.chunkSize) } : {},
+    );
   }
   return `linked ${linked.length} in ${path}`;
 }
@@ -37,21 +41,13 @@ function isFile(oid: ObjectId): boolean {
   return objectIdType(oid) === OTYPE_FILE;
 }
 
-function nameOf({ hi, lo }: ObjectId): string {
-  return `${hi}.${lo}`;
-}
-
 /** Only the lost inode knew it. At least what a chunk holds, and what files have that choose none. */
 async function chunkSizeOf(container: Container, oid: ObjectId, least: number): Promise<number> {
-  const object: DaosObject = container.objOpen(oid, { mode: 'ro' });
-  try {
-    let found = least;
-    for await (const dkey of object.dkeys()) {
-      const { recx } = await object.queryKey(undefined, QueryFlag.MAX | QueryFlag.RECX, { dkey, akey: DATA_AKEY });
-      if (recx) found = Math.max(found, Number(recx.idx + recx.nr));
-    }
-    return found;
-  } finally {
-    await object.close();
+  const object = container.objOpen(oid, { mode: 'ro' });
+  let found = least;
+  for await (const dkey of object.dkeys()) {
+    const { recx } = await object.queryKey(undefined, QueryFlag.MAX | QueryFlag.RECX, { dkey, akey: DATA_AKEY });
+    if (recx) found = Math.max(found, Number(recx.idx + recx.nr));
   }
+  return found;
 }

@@ -7,46 +7,24 @@ import { DfsError, dfsCall, notRegularFile } from '../error.js';
 import { DfsFile, checkedAccess, type FileAccess } from './file.js';
 import type { FileSystem } from '../file_system.js';
 import { DfsHandle, type EntryPlace } from './handle.js';
-import { S_IFDIR, S_IFLNK, S_IFMT, S_IFREG, isDirectory, isFile, type Inode } from '../layout.js';
+import { isDirectory, isFile, isSymlink, type Inode } from '../layout.js';
 import { contentBytes, nameBytes, pathText, type PathLike } from '../name.js';
 import { EntryBatches } from '../names/batch.js';
 import type { Spot } from '../names/change.js';
-import {
-  NameTaken,
-  adoptObject,
-  createFile,
-  createFolders,
-  createSpecial,
-  createSymlink,
-  storeFile,
-  type CreateOptions,
-  type MkdirOptions,
-  type OwnerOptions,
-  type SpecialOptions,
-} from '../names/create.js';
+import { adoptObject, createFile, createFolders, createSpecial, createSymlink, storeFile } from '../names/create.js';
+import type { MkdirOptions, OpenOptions, OwnerOptions, SpecialOptions } from '../names/create.js';
 import { linkEntry } from '../names/hard_link.js';
-import { BrokenLinks, FolderLink, anyLinkIn, isHolding, type Link } from '../names/link.js';
+import { FolderLink, anyLinkIn, brokenOf, type Link } from '../names/link.js';
 import { removeEntry, type RemoveOptions } from '../names/remove.js';
 import { exchangeEntries, renameEntry, type RenameOptions } from '../names/rename.js';
 import { findEntry, placeOf } from '../names/shared_inodes.js';
 import { withInodes, type DirectoryEntry, type DirectoryEntryPlus } from './listed.js';
 import { DfsSpecial } from './special.js';
-import { statOfDirectory, type DfsStat } from '../stat.js';
+import { effectiveTimes, statOfInode, type DfsStat } from '../stat.js';
 import { DfsSymlink } from './symlink.js';
 import { XattrStore } from '../xattr.js';
 
 const READDIR_PAGE = 512;
-/** Each try but the first follows a renaming of the folder by somebody else. */
-const TRIES_MAX = 32;
-
-export interface OpenOptions extends CreateOptions {
-  /** Default `r`. */
-  readonly access?: FileAccess;
-  readonly create?: boolean;
-  /** With `create`: EEXIST when the name is taken. */
-  readonly exclusive?: boolean;
-  readonly truncate?: boolean;
-}
 
 interface Creation {
   chunkSize: number;
@@ -63,7 +41,6 @@ export class DfsDirectory extends DfsHandle {
   private proof: readonly Link[];
   private readonly ownLink: FolderLink;
   private ownChange: Epoch = 0n;
-  private isClosed = false;
   private readonly onChanged = (epoch: Epoch): void => {
     if (epoch > this.ownChange) this.ownChange = epoch;
   };
@@ -99,13 +76,8 @@ export class DfsDirectory extends DfsHandle {
 
   /** Opens or creates a regular file. A create is one round trip; opening an existing file too. */
   async openFile(name: PathLike, options: OpenOptions = {}): Promise<DfsFile> {
-    if (options.create) {
-      const made = await this.createOrFind(name, options);
-      return made instanceof DfsFile ? made : this.openFound(name, made, options);
-    }
-    const found = await this.find(name, 'open');
-    if (!found) throw new DfsError('ENOENT', 'open', this.entryPlace(name, 'open').path);
-    return this.openFound(name, found, options);
+    const found = await (options.create ? this.createOrFind(name, options) : this.existing(name, 'open'));
+    return found instanceof DfsFile ? found : this.openFound(name, found, options);
   }
 
   /** Creates a file in one round trip; undefined when the name is taken, EEXIST then with `exclusive`. */
@@ -114,17 +86,14 @@ export class DfsDirectory extends DfsHandle {
     return made instanceof DfsFile ? made : undefined;
   }
 
-  /** The file, or what had its name at that moment. */
-  private async createOrFind(name: PathLike, options: OpenOptions): Promise<DfsFile | FoundEntry> {
-    const entry = this.entryPlace(name, 'open');
-    const access = checkedAccess(options.access, entry.path);
-    try {
-      const inode = await this.change('open', entry, (spot) => createFile(this.fs, spot, options));
-      return new DfsFile(this.fs, entry, inode, access);
-    } catch (error) {
-      if (error instanceof NameTaken && !options.exclusive) return error.found;
-      throw error;
-    }
+  private createOrFind(name: PathLike, options: OpenOptions): Promise<DfsFile | FoundEntry> {
+    return this.change('open', this.entryPlace(name, 'open'), (spot) => createFile(this.fs, spot, options));
+  }
+
+  private async existing(name: PathLike, syscall: string): Promise<FoundEntry> {
+    const found = await this.find(name, syscall);
+    if (!found) throw new DfsError('ENOENT', syscall, this.entryPlace(name, syscall).path);
+    return found;
   }
 
   /** Opens a regular file whose entry was just read. EINVAL when it is something else. */
@@ -191,9 +160,7 @@ export class DfsDirectory extends DfsHandle {
 
   /** Opens whatever the name names; does not follow a symlink. */
   async lookup(name: PathLike, access: FileAccess = 'r'): Promise<DfsDirectory | DfsFile | DfsSymlink> {
-    const found = await this.find(name, 'lookup');
-    if (!found) throw new DfsError('ENOENT', 'lookup', this.entryPlace(name, 'lookup').path);
-    return this.handleOf(this.entryPlace(name, 'lookup'), found, access);
+    return this.handleOf(this.entryPlace(name, 'lookup'), await this.existing(name, 'lookup'), access);
   }
 
   /** A second handle of this folder, to be closed on its own. */
@@ -324,18 +291,13 @@ export class DfsDirectory extends DfsHandle {
       links: links ?? this.proof,
       parentLink: this.parent ? (links ?? this.proof).findLast((link) => this.isOwn(link)) : this.ownLink,
       openedLink: this.ownLink,
-      ancestry: () => (links ? this.ancestry() : this.fs.folders.ancestry(this)),
+      ancestry: () => (links ? this.lineage().map(({ link }) => link) : this.fs.folders.ancestry(this)),
       onChanged: this.onChanged,
     };
   }
 
   private isOwn(link: Link): link is FolderLink {
     return link instanceof FolderLink && objectIdEquals(link.oid, this.oid);
-  }
-
-  /** The folder's link and those of all above it. */
-  private ancestry(): Link[] {
-    return this.lineage().map(({ link }) => link);
   }
 
   /** Remembers a folder that got a place in this one, and returns it. */
@@ -353,39 +315,28 @@ export class DfsDirectory extends DfsHandle {
 
   /** Handle of an entry that was just read, of whatever type. */
   anyHandleOf(entry: EntryPlace, found: FoundEntry, access: FileAccess): DfsDirectory | DfsFile | DfsSymlink | DfsSpecial {
-    const { inode } = found;
-    const isCommon = [S_IFDIR, S_IFREG, S_IFLNK].includes(inode.mode & S_IFMT);
-    return isCommon ? this.handleOf(entry, found, access) : new DfsSpecial(this.fs, placeOf(this.fs, entry, found), inode);
+    const { inode, target } = found;
+    const place = placeOf(this.fs, entry, found);
+    if (isDirectory(inode)) return this.child(place, inode);
+    if (isFile(inode)) return new DfsFile(this.fs, place, inode, access);
+    return isSymlink(inode) ? new DfsSymlink(this.fs, place, inode, target ?? Buffer.alloc(0)) : new DfsSpecial(this.fs, place, inode);
   }
 
   /** The same for files, folders and symlinks. EINVAL for others. */
   handleOf(at: EntryPlace, found: FoundEntry, access: FileAccess): DfsDirectory | DfsFile | DfsSymlink {
-    const { inode, target } = found;
-    const entry = placeOf(this.fs, at, found);
-    switch (inode.mode & S_IFMT) {
-      case S_IFDIR:
-        return this.child(entry, inode);
-      case S_IFREG:
-        return new DfsFile(this.fs, entry, inode, access);
-      case S_IFLNK:
-        return new DfsSymlink(this.fs, entry, inode, target ?? Buffer.alloc(0));
-      default:
-        throw new DfsError('EINVAL', 'lookup', entry.path, `mode 0${inode.mode.toString(8)} is not that of a file, directory or symlink`);
-    }
+    const handle = this.anyHandleOf(at, found, access);
+    if (handle instanceof DfsDirectory || handle instanceof DfsFile || handle instanceof DfsSymlink) return handle;
+    throw new DfsError('EINVAL', 'lookup', at.path, `mode 0${found.inode.mode.toString(8)} is not that of a file, directory or symlink`);
   }
 
   /** Attributes of a folder that was just made through this handle: nothing is asked. */
   get initialStat(): DfsStat {
-    return statOfDirectory(this.inode, 0n);
+    return statOfInode(this.inode, this.inode, { epoch: 0n });
   }
 
-  protected async statOf(inode: Inode | Promise<Inode>, tx?: Tx): Promise<DfsStat> {
+  protected override async statOf(inode: Inode | Promise<Inode>, tx?: Tx): Promise<DfsStat> {
     const [own, { epoch, modifiedEpoch }] = await Promise.all([inode, directoryEpochs(this.object, tx)]);
-    return statOfDirectory(own, epoch, modifiedEpoch);
-  }
-
-  protected async resize(): Promise<void> {
-    throw new DfsError('EIO', 'setattr', this.path, 'only a regular file can be truncated');
+    return statOfInode(own, effectiveTimes(own, epoch, modifiedEpoch), { epoch });
   }
 
   protected override changed({ chunkSize, objectClass }: InodeChange): void {
@@ -396,9 +347,9 @@ export class DfsDirectory extends DfsHandle {
   }
 
   /** The object stays open, which costs nothing: what was opened in the folder goes on using it, and so do links that lead from it. */
-  protected async closeObject(): Promise<void> {
+  override async close(): Promise<void> {
     if (this.isClosed) throw new DaosError('NO_HDL', `the directory ${this.path} is closed`);
-    this.isClosed = true;
+    await super.close();
   }
 
   private requireOpen(syscall: string): void {
@@ -415,19 +366,9 @@ export class DfsDirectory extends DfsHandle {
   /** Changes a name of this folder, and perhaps one of another, as often as it takes to find the folders where they are. */
   private async change<T>(syscall: string, entry: EntryPlace, make: (spot: Spot) => Promise<T>, other: DfsDirectory = this): Promise<T> {
     this.fs.requireWritable(syscall, entry.path);
-    return dfsCall(syscall, entry.path, async () => {
-      for (let tries = 1; ; tries++) {
-        try {
-          return await make(this.spot(entry));
-        } catch (error) {
-          if (!(error instanceof BrokenLinks)) throw error;
-          if (tries === TRIES_MAX) {
-            throw new DfsError('ESTALE', syscall, entry.path, 'a parent directory was renamed: open the directory again', { cause: error });
-          }
-          this.fs.folders.forget(error.links);
-        }
-        for (const folder of new Set<DfsDirectory>([this, other])) await folder.locate(syscall);
-      }
+    return this.fs.steadily(entry.path, syscall, async (isRetry) => {
+      if (isRetry) for (const folder of new Set<DfsDirectory>([this, other])) await folder.locate(syscall);
+      return make(this.spot(entry));
     });
   }
 
@@ -436,7 +377,7 @@ export class DfsDirectory extends DfsHandle {
     if (!this.parent) return;
     const latest = this.fs.folders.latest(this.oid);
     for (const link of [this.link, ...(latest ? [latest.link] : [])]) {
-      if (!(await isHolding(link))) continue;
+      if ((await brokenOf(undefined, [link])).length > 0) continue;
       this.proof = [link];
       return;
     }

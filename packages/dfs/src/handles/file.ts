@@ -3,11 +3,11 @@ import { isUint8Array } from 'node:util/types';
 import type { ArrayObject, OpOptions, Tx } from '@daos/client';
 import { isDaosError, type Epoch, type Recx } from '@daos/common';
 
-import { DfsError, dfsCall, isDfsError } from '../error.js';
-import type { FileSystem } from '../file_system.js';
+import { DfsError, dfsCall, unless } from '../error.js';
+import { objectLife, type FileSystem } from '../file_system.js';
 import { DfsHandle, type EntryPlace } from './handle.js';
 import type { Inode } from '../layout.js';
-import { statOfFile, type DfsStat } from '../stat.js';
+import { effectiveTimes, statOfInode, type DfsStat } from '../stat.js';
 
 /** Offsets and lengths are bytes. */
 export type Offset = number | bigint;
@@ -86,8 +86,7 @@ export class DfsFile extends DfsHandle {
 
   /** As `write`, to several ranges that use up `data` exactly. */
   async writex(data: Uint8Array, ranges: readonly FileRange[], options?: OpOptions): Promise<void> {
-    this.requireWrite('write');
-    this.requireBytes(data);
+    this.requireWriteOf(data);
     await dfsCall('write', this.path, () => this.array.write(this.ranges('write', ranges), data, options));
     this.fs.metrics?.transferred('WRITE', data.length);
   }
@@ -123,15 +122,18 @@ export class DfsFile extends DfsHandle {
     const length = await this.read(content, offset, () => (found.hasHoles = true));
     if (length > 0 && length === content.length && !found.hasHoles) return content;
     const removal = await this.removal();
-    if (removal !== undefined) return this.restBefore(removal, offset);
+    if (removal !== undefined) {
+      const before = Buffer.alloc(Math.max(0, Number((await this.statBefore(removal)).size) - offset));
+      return this.readBefore(removal, before, offset).then(() => before);
+    }
     if (length === 0 || length < content.length) await this.checkEnd(offset + content.length);
     return content.subarray(0, length);
   }
 
   /** @deprecated A `Vfs` follows open files by itself. What has become of a file whose entry is gone, as far as its object tells. */
   async fate(seen: Sighting): Promise<Fate> {
-    const { born, punched } = await dfsCall('stat', this.path, () => objectLife(this.array));
-    if (punched !== 0n && punched !== born) return { kind: 'removed', epoch: punched };
+    const { born, punched, isPunched } = await dfsCall('stat', this.path, () => objectLife(this.array.life()));
+    if (isPunched) return { kind: 'removed', epoch: punched };
     if (seen.epoch !== 0n && (born === 0n || (born > seen.epoch && born !== punched))) return { kind: 'unknown' };
     return { kind: 'renamed', seen: { ms: performance.now(), epoch: born > seen.epoch ? born : seen.epoch } };
   }
@@ -147,13 +149,12 @@ export class DfsFile extends DfsHandle {
   /** Attributes as it was opened, with the size that it had until it was removed at an epoch. That counts as its last write. */
   async statBefore(removal: Epoch): Promise<DfsStat> {
     const size = await this.before(removal, 'stat', (tx) => this.array.getSize({ tx }));
-    return statOfFile(this.inode, size, removal, this.chunkSize);
+    return statOfInode(this.inode, effectiveTimes(this.inode, removal), { epoch: removal }, size, this.chunkSize);
   }
 
   /** Writes all bytes at `offset`. EPERM for a read-only handle, ENOSPC when the pool is full. */
   async write(data: Uint8Array, offset: Offset): Promise<void> {
-    this.requireWrite('write');
-    this.requireBytes(data);
+    this.requireWriteOf(data);
     const range = this.range('write', offset, BigInt(data.length));
     if (data.length > 0) await dfsCall('write', this.path, () => this.array.write(range, data));
     this.fs.metrics?.transferred('WRITE', data.length);
@@ -164,8 +165,7 @@ export class DfsFile extends DfsHandle {
    * own.
    */
   async append(data: Uint8Array): Promise<bigint> {
-    this.requireWrite('write');
-    this.requireBytes(data);
+    this.requireWriteOf(data);
     const offset = await dfsCall('write', this.path, () =>
       this.fs.container.runTx(async (tx) => {
         const idx = await this.array.getSize({ tx });
@@ -245,30 +245,31 @@ export class DfsFile extends DfsHandle {
 
   /** Attributes of a file that was just made through this handle: nothing is asked. */
   get initialStat(): DfsStat {
-    return statOfFile(this.inode, 0n, 0n, this.chunkSize).withStored(0n);
+    return statOfInode(this.inode, this.inode, { epoch: 0n, storedBytes: 0n }, 0n, this.chunkSize);
   }
 
-  protected async statOf(inode: Inode | Promise<Inode>, tx?: Tx): Promise<DfsStat> {
+  protected override async statOf(inode: Inode | Promise<Inode>, tx?: Tx): Promise<DfsStat> {
     const [own, { size, maxEpoch, isWhole }] = await Promise.all([inode, this.array.stat(tx ? { tx } : {})]);
-    const stat = statOfFile(own, size, maxEpoch, this.chunkSize);
+    const stat = statOfInode(own, effectiveTimes(own, maxEpoch), { epoch: maxEpoch }, size, this.chunkSize);
     return isWhole ? stat.withStored(size) : stat;
   }
 
-  protected async resize(size: Offset): Promise<void> {
+  protected override async resize(size: Offset): Promise<void> {
     this.requireWrite('truncate');
     const { idx } = this.range('truncate', size, 0n);
     await dfsCall('truncate', this.path, () => this.array.setSize(idx));
   }
 
-  protected async closeObject(): Promise<void> {
+  override async close(): Promise<void> {
+    await super.close();
     await this.array.close();
   }
 
   /** Epoch at which it was removed, if that is known. */
   private async removal(): Promise<Epoch | undefined> {
-    const { born, punched } = await dfsCall('stat', this.path, () => objectLife(this.array));
+    const { punched, isPunched } = await dfsCall('stat', this.path, () => objectLife(this.array.life()));
     // earlier releases have emptied files by a punch alone
-    return punched !== 0n && punched !== born && !(await this.isKnownToExist()) ? punched : undefined;
+    return isPunched && !(await this.isKnownToExist()) ? punched : undefined;
   }
 
   /** True when its entry is found, or this client keeps it open without one. */
@@ -276,19 +277,7 @@ export class DfsFile extends DfsHandle {
     const open = this.fs.openInodes.find(this.oid);
     const isKept = async (): Promise<boolean> => (await open?.locate(this.fs)) !== undefined || this.fs.orphans.owns(this.oid);
     if (open && (await dfsCall('stat', this.path, isKept))) return true;
-    try {
-      await this.stat();
-      return true;
-    } catch (error) {
-      if (isDfsError(error, 'ENOENT')) return false;
-      throw error;
-    }
-  }
-
-  private async restBefore(removal: Epoch, offset: number): Promise<Buffer> {
-    const content = Buffer.alloc(Math.max(0, Number((await this.statBefore(removal)).size) - offset));
-    await this.readBefore(removal, content, offset);
-    return content;
+    return (await unless(['ENOENT'], this.stat())) !== undefined;
   }
 
   private before<T>(removal: Epoch, syscall: string, read: (tx: Tx) => Promise<T>): Promise<T> {
@@ -308,7 +297,8 @@ export class DfsFile extends DfsHandle {
     if (this.access === 'r') throw new DfsError('EPERM', syscall, this.path, 'opened for reading only');
   }
 
-  private requireBytes(data: Uint8Array): void {
+  private requireWriteOf(data: Uint8Array): void {
+    this.requireWrite('write');
     if (!isUint8Array(data)) throw new DfsError('EINVAL', 'write', this.path, 'the data must be a Uint8Array');
   }
 
@@ -326,15 +316,5 @@ export class DfsFile extends DfsHandle {
     const idx = this.checkedOffset(syscall, offset);
     if (idx + length > OFFSET_MAX) throw new DfsError('EFBIG', syscall, this.path, 'the range exceeds the maximum file size');
     return { idx, nr: length };
-  }
-}
-
-/** A removal punches a file's object. An overwrite does too, but writes in the same commit. Servers of the first release cannot tell. */
-async function objectLife(array: ArrayObject): Promise<{ born: Epoch; punched: Epoch }> {
-  try {
-    return await array.life();
-  } catch (error) {
-    if (isDaosError(error, 'UNREG')) return { born: 0n, punched: 0n };
-    throw error;
   }
 }

@@ -1,18 +1,17 @@
 import type { DaosObject, FileOp, Tx } from '@daos/client';
 import { objectIdEquals, type Epoch, type ObjectId } from '@daos/common';
 
-import { entryChange, entryFetchXattr, type InodeChange } from '../entry.js';
+import { entryChange, entryFetchXattr, givenFields, type FoundEntry, type InodeChange } from '../entry.js';
 import { DfsError, dfsCall } from '../error.js';
-import type { FileSystem } from '../file_system.js';
-import { checkedChunkSize, checkInodeFields, checkMode, classId, nowNs } from '../file_system.js';
-import { S_IFMT, S_ISVTX, isDirectory, type Inode } from '../layout.js';
+import { checkedChunkSize, checkInodeFields, classId, nowNs, permissions, type FileSystem } from '../file_system.js';
+import { S_IFMT, S_ISVTX, isDirectory, isSymlink, type Inode } from '../layout.js';
 import { changeNames } from '../names/change.js';
 import { BrokenLinks, unlessGone, type Link } from '../names/link.js';
 import { findEntry, placeOf } from '../names/shared_inodes.js';
 import { processUser } from '../process_user.js';
 import { Access, requireAccess } from '../rules/access.js';
 import { ACCESS_ACL } from '../rules/acl.js';
-import { timeOfEpoch, type DfsStat } from '../stat.js';
+import { statOfInode, timeOfEpoch, type DfsStat } from '../stat.js';
 import { XattrStore } from '../xattr.js';
 
 /** Where an entry stands: the object of its folder and its name there. */
@@ -53,7 +52,7 @@ export interface SetAttributesOptions {
  * or removal by somebody else its attributes answer ENOENT.
  */
 export abstract class DfsHandle {
-  private closed = false;
+  protected isClosed = false;
 
   constructor(
     protected readonly fs: FileSystem,
@@ -85,32 +84,36 @@ export abstract class DfsHandle {
   }
 
   /** An inode that is still being read may come later: what else there is to ask is asked meanwhile. */
-  protected abstract statOf(inode: Inode | Promise<Inode>, tx?: Tx): Promise<DfsStat>;
-  protected abstract resize(size: bigint): Promise<void>;
+  protected async statOf(inode: Inode | Promise<Inode>, _tx?: Tx): Promise<DfsStat> {
+    return statOfInode(await inode, await inode);
+  }
+  protected async resize(_size: bigint): Promise<void> {
+    const code = isDirectory(this.opened) || isSymlink(this.opened) ? 'EIO' : 'EINVAL';
+    throw new DfsError(code, 'setattr', this.path, 'only a regular file can be truncated');
+  }
   /** Called after a change was stored. */
   protected changed(_fields: InodeChange): void {
     // only folders keep what they hand on
   }
-  /** Rejects when it was closed before. */
-  protected abstract closeObject(): Promise<void>;
 
-  /** Attributes now. ENOENT when the name is gone or names another object. */
-  async stat(): Promise<DfsStat> {
-    return this.counted(dfsCall('stat', this.path, () => this.readStat('stat')));
+  /** Attributes now, all as of one moment. ENOENT when the name is gone or names another object. */
+  stat(): Promise<DfsStat> {
+    return unlessGone('stat', this.path, () => this.fs.read(async (tx) => this.statFrom((await this.ownEntry(tx)).inode, tx)));
   }
 
   /** Attributes from an inode that was read, or is being read: no round trip but the one for size and times of the data. */
   async statFrom(inode: Inode | Promise<Inode>, tx?: Tx): Promise<DfsStat> {
-    return this.counted(tx ? this.statOf(inode, tx) : dfsCall('stat', this.path, () => this.statOf(inode)));
+    const stat = await (tx ? this.statOf(inode, tx) : dfsCall('stat', this.path, () => this.statOf(inode)));
+    this.fs.metrics?.count('STAT');
+    return stat;
   }
 
   /** EACCES unless mode and ACL grant this process the `wanted` bits of access(2); EPERM for writing on a read-only mount. */
   async checkAccess(wanted: number, tx?: Tx): Promise<void> {
     if (wanted === 0) return;
-    if (!tx) return dfsCall('access', this.path, () => this.fs.read((own) => this.checkAccess(wanted, own)));
+    if (!tx) return unlessGone('access', this.path, () => this.fs.read((own) => this.checkAccess(wanted, own)));
     if (wanted & Access.WRITE) this.fs.requireWritable('access', this.path);
-    const found = await findEntry(this.fs, this.place.folder, this.place.name, tx);
-    if (!found || !objectIdEquals(found.inode.oid, this.oid)) throw this.gone('access');
+    const found = await this.ownEntry(tx);
     const { folder, name } = placeOf(this.fs, this.place, found);
     requireAccess(processUser(), { inode: found.inode, acl: await entryFetchXattr(folder, name, ACCESS_ACL, tx) }, wanted, this.path);
   }
@@ -124,7 +127,8 @@ export abstract class DfsHandle {
   async setWhile(links: readonly Link[], change: AttributeChange, { lastSeen }: SetAttributesOptions = {}): Promise<DfsStat> {
     const fields = await this.prepare(change);
     const isKnown = lastSeen !== undefined && !needsLook(change);
-    return this.store(links, change, fields, (tx) => (isKnown ? Promise.resolve(lastSeen) : this.statOf(this.ownInode(tx))));
+    const look = (tx: Tx): Promise<DfsStat> => this.statOf(this.ownEntry(tx).then(({ inode }) => inode));
+    return this.store(links, change, fields, isKnown ? () => Promise.resolve(lastSeen) : look);
   }
 
   /**
@@ -150,21 +154,11 @@ export abstract class DfsHandle {
   }
 
   async close(): Promise<void> {
-    this.closed = true;
-    await this.closeObject();
+    this.isClosed = true;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    if (!this.closed) await this.close();
-  }
-
-  /** The inode and what goes with it as of one moment: of a file that is replaced meanwhile, all of the old one or of the new. */
-  private readStat(syscall: string): Promise<DfsStat> {
-    return this.fs.read(async (tx) => {
-      const found = await findEntry(this.fs, this.place.folder, this.place.name, tx);
-      if (!found || !objectIdEquals(found.inode.oid, this.oid)) throw this.gone(syscall);
-      return this.statOf(found.inode, tx);
-    });
+    if (!this.isClosed) await this.close();
   }
 
   /** Runs a change, and again when the file got its second name since it was opened: then its inode stands elsewhere. */
@@ -173,8 +167,8 @@ export abstract class DfsHandle {
       return await change();
     } catch (error) {
       if (!(error instanceof BrokenLinks)) throw error;
-      const found = await findEntry(this.fs, this.place.folder, this.place.name);
-      if (!found?.sharedId || !objectIdEquals(found.inode.oid, this.oid)) throw error;
+      const found = await this.ownEntry();
+      if (!found.sharedId) throw error;
       this.stands = placeOf(this.fs, this.place, found);
       return change();
     }
@@ -188,21 +182,14 @@ export abstract class DfsHandle {
     const mode = this.checkedMode(change.mode);
     const creation = this.checkedCreation(change);
     if (size !== undefined) await dfsCall('setattr', this.path, () => this.resize(size));
-    return {
-      ...(mode === undefined ? {} : { mode }),
-      ...creation,
-      ...(uid === undefined ? {} : { uid }),
-      ...(gid === undefined ? {} : { gid }),
-      ...(mtimeNs === undefined ? {} : { mtimeNs }),
-      ...(atimeNs === undefined || !this.fs.superblock.extension ? {} : { atimeNs }),
-    };
+    return givenFields({ mode, ...creation, uid, gid, mtimeNs, atimeNs: this.fs.superblock.extension ? atimeNs : undefined });
   }
 
   /** `BrokenLinks` when the name is gone or names another object. */
-  private async ownInode(tx: Tx): Promise<Inode> {
+  private async ownEntry(tx?: Tx): Promise<FoundEntry> {
     const found = await findEntry(this.fs, this.place.folder, this.place.name, tx);
     if (!found || !objectIdEquals(found.inode.oid, this.oid)) throw new BrokenLinks([this.link]);
-    return found.inode;
+    return found;
   }
 
   /** Stores fields in one commit. Returns the attributes that `look` has found before it, with the fields. An mtime needs a look at the data. */
@@ -234,16 +221,6 @@ export abstract class DfsHandle {
     return stat;
   }
 
-  private gone(syscall: string): DfsError {
-    return new DfsError('ENOENT', syscall, this.path, 'the entry was removed, renamed or replaced');
-  }
-
-  private async counted(stat: Promise<DfsStat>): Promise<DfsStat> {
-    const result = await stat;
-    this.fs.metrics?.count('STAT');
-    return result;
-  }
-
   /** What a folder hands on to new entries. A file lies where its class and chunk size put it when it was made. */
   private checkedCreation({ chunkSize, class: name }: AttributeChange): Pick<InodeChange, 'chunkSize' | 'objectClass'> {
     if (chunkSize === undefined && name === undefined) return {};
@@ -258,11 +235,11 @@ export abstract class DfsHandle {
 
   private checkedMode(mode: number | undefined): number | undefined {
     if (mode === undefined) return undefined;
-    checkMode(mode, 'chmod', this.path);
+    const bits = permissions(mode, 'chmod', this.path);
     const type = mode & S_IFMT;
     if (type !== 0 && type !== (this.opened.mode & S_IFMT)) throw new DfsError('EINVAL', 'chmod', this.path, 'the file type cannot change');
     if (mode & S_ISVTX) this.fs.requireExtension('chmod', this.path, 'sticky bits');
-    return (mode & ~S_IFMT) | (this.opened.mode & S_IFMT);
+    return bits | (this.opened.mode & S_IFMT);
   }
 }
 

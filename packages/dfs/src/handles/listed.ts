@@ -35,8 +35,8 @@ export async function* withInodes(
   }
 }
 
-async function* inBatches(entries: AsyncIterable<DirectoryEntry>, size: number): AsyncGenerator<DirectoryEntry[]> {
-  const batch: DirectoryEntry[] = [];
+export async function* inBatches<T>(entries: AsyncIterable<T>, size: number): AsyncGenerator<T[]> {
+  const batch: T[] = [];
   for await (const entry of entries) if (batch.push(entry) === size) yield batch.splice(0);
   yield batch;
 }

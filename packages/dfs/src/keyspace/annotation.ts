@@ -1,9 +1,9 @@
 // The two extended attributes that a keyspace stores. Numbers are little-endian. A value of another version counts as absent.
 import { objectIdEquals, type Epoch, type ObjectId } from '@daos/common';
 
-import { decodeOid, encodeOid, isDirectory, type Inode } from '../layout.js';
+import { decodeOid, encodeOid, isDirectory, littleEndian, type Inode } from '../layout.js';
 import { Access, permits, type Permissions, type User } from '../rules/access.js';
-import { effectiveTimes } from '../stat.js';
+import { effectiveTimes, type Times } from '../stat.js';
 import type { Entry } from './entries.js';
 
 const VERSION = 1;
@@ -38,13 +38,7 @@ export function canRead(user: User, { file, above }: KeyInfo): boolean {
 }
 
 export function encodeAnnotation({ oid, size, epoch }: ContentVersion, payload: Uint8Array): Buffer {
-  const bytes = Buffer.allocUnsafe(AnnotationOffset.PAYLOAD + payload.length);
-  bytes[0] = VERSION;
-  bytes.writeBigUInt64LE(epoch, AnnotationOffset.EPOCH);
-  bytes.writeBigUInt64LE(BigInt(size), AnnotationOffset.SIZE);
-  bytes.set(encodeOid(oid), AnnotationOffset.OID);
-  bytes.set(payload, AnnotationOffset.PAYLOAD);
-  return bytes;
+  return Buffer.concat([Buffer.of(VERSION), littleEndian(epoch, 8), littleEndian(size, 8), encodeOid(oid), payload]);
 }
 
 export function decodeAnnotation(bytes: Buffer | undefined): (ContentVersion & { readonly payload: Buffer }) | undefined {
@@ -61,12 +55,7 @@ export function decodeAnnotation(bytes: Buffer | undefined): (ContentVersion & {
  * The annotation of a file in a copy of its container, where its content has the epoch `epoch`. Undefined unless it described the original,
  * whose times were `times`: they derive from the epoch of the last write.
  */
-export function annotationOfCopy(
-  bytes: Buffer,
-  inode: Inode,
-  times: { mtimeNs: bigint; ctimeNs: bigint },
-  epoch: Epoch,
-): Buffer | undefined {
+export function annotationOfCopy(bytes: Buffer, inode: Inode, times: Times, epoch: Epoch): Buffer | undefined {
   const stored = decodeAnnotation(bytes);
   if (!stored || stored.epoch === 0n) return undefined;
   const { mtimeNs, ctimeNs } = effectiveTimes(inode, stored.epoch);
@@ -101,10 +90,7 @@ type Owner = Pick<Inode, 'uid' | 'gid'>;
 
 /** Of a directory that was created only to hold keys, with the owner that it was given. */
 export function implicitMark({ uid, gid }: Owner): Buffer {
-  const mark = Buffer.concat([Buffer.of(VERSION, MarkKind.IMPLICIT), Buffer.alloc(8)]);
-  mark.writeUInt32LE(uid, 2);
-  mark.writeUInt32LE(gid, 6);
-  return mark;
+  return Buffer.concat([Buffer.of(VERSION, MarkKind.IMPLICIT), littleEndian(uid, 4), littleEndian(gid, 4)]);
 }
 
 /** Undefined unless the mark is that of an implicit directory. The marks of earlier releases name no owner. */
@@ -115,9 +101,7 @@ export function decodeImplicitMark(mark: Buffer | undefined): { readonly owner?:
 
 /** Of the root: the keyspace accepts no changes until this time. */
 export function closedMark(untilMs: number): Buffer {
-  const mark = Buffer.concat([Buffer.of(VERSION, MarkKind.CLOSED), Buffer.alloc(8)]);
-  mark.writeBigUInt64LE(BigInt(untilMs), 2);
-  return mark;
+  return Buffer.concat([Buffer.of(VERSION, MarkKind.CLOSED), littleEndian(untilMs, 8)]);
 }
 
 export function isClosed(mark: Buffer | undefined): boolean {

@@ -10,6 +10,8 @@ const BUDGET_BLOCKS = 48;
 const LENT_BLOCKS_MAX = 80;
 const SPARE_SMALL_BLOCKS_MAX = 256;
 
+export type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+
 const spareBlocks: Buffer[] = [];
 const spareSmallBlocks: Buffer[] = [];
 let [transfers, lentBlocks] = [0, 0];
@@ -51,7 +53,7 @@ export function queued<T>(promise: Promise<T>): Promise<T> {
 }
 
 /** Writes a stream at an offset, and returns its length. No write is in flight when it returns or throws. */
-export async function writeBlocks(array: ArrayObject, offset: number, source: AsyncIterable<Uint8Array>): Promise<number> {
+export async function writeBlocks(array: ArrayObject, offset: number, source: Chunks): Promise<number> {
   const writes: Promise<void>[] = [];
   let [position, filled] = [offset, 0];
   let block: Buffer | undefined;

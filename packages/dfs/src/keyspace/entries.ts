@@ -49,22 +49,19 @@ export async function fetchEntry(fs: FileSystem, directory: DaosObject, name: Bu
 
 /** A few RPCs per redundancy group. Each entry is read at a moment of its own. */
 export async function fetchListed(fs: FileSystem, directory: DaosObject, names: readonly Buffer[]): Promise<(Entry | undefined)[]> {
-  const entries: (Entry | undefined)[] = [];
-  const fetch = async (wanted: readonly { i: number; name: Buffer }[], iods: readonly FetchIod[]): Promise<void> => {
-    const values = await directory.fetchMany(
-      wanted.map(({ name }) => name),
-      iods,
-    );
-    wanted.forEach(({ i, name }, j) => (entries[i] = decodeEntry(directory, name, values[j] ?? [])));
+  const fetch = async (wanted: readonly Buffer[], iods: readonly FetchIod[]): Promise<void> => {
+    const values = await directory.fetchMany(wanted, iods);
+    wanted.forEach((name, i) => entries.set(name, decodeEntry(directory, name, values[i] ?? [])));
   };
-  const all = names.map((name, i) => ({ i, name }));
-  const having = (isKind: (inode: Inode) => boolean): typeof all => all.filter(({ i }) => entries[i] && isKind(entries[i].inode));
-  await fetch(all, FILE_IODS);
+  const entries = new Map<Buffer, Entry | undefined>();
+  const having = (isKind: (inode: Inode) => boolean): Buffer[] =>
+    [...entries].flatMap(([name, entry]) => (entry && isKind(entry.inode) ? [name] : []));
+  await fetch(names, FILE_IODS);
   await fetch(having(isDirectory), IODS);
-  await forEachLimit(having(isReference), LINKS_IN_FLIGHT, async ({ i, name }) => {
-    entries[i] = await fs.read((tx) => fetchEntry(fs, directory, name, tx));
+  await forEachLimit(having(isReference), LINKS_IN_FLIGHT, async (name) => {
+    entries.set(name, await fs.read((tx) => fetchEntry(fs, directory, name, tx)));
   });
-  return entries;
+  return names.map((name) => entries.get(name));
 }
 
 /** All that a path depends on in a directory's entry, for `Transaction.expect` and leases. */

@@ -9,7 +9,7 @@ import type { Inode } from '../layout.js';
 import { dfsMount } from '../mount.js';
 import { Access, requireAccess, type User } from '../rules/access.js';
 import { decodeAnnotation, encodeAnnotation, type KeyInfo, type Location } from './annotation.js';
-import { BLOCK_BYTES, readBlocks } from './blocks.js';
+import { BLOCK_BYTES, readBlocks, type Chunks } from './blocks.js';
 import { FILE_IODS, Xattr, kindOf, type Entry } from './entries.js';
 import { parseKey, type KeyPath } from './key.js';
 import { ListingPage, type ListRequest, type ListResult } from './listing.js';
@@ -126,7 +126,7 @@ export class Keyspace {
     const request = { path: parseKey(key), user, condition, exposure };
     if (request.path.isDirectory && size !== 0)
       throw new DfsError('EINVAL', 'put', key, 'a key that ends in "/" is a directory: it has no data');
-    const store = async (source: AsyncIterable<Uint8Array>): Promise<void> =>
+    const store = async (source: Chunks): Promise<void> =>
       stage(this.fs, await this.parentFor(request), source, (staged) => this.publish(request, staged, annotation()));
     if (size === undefined || size > INLINE_BYTES_MAX) return store(data);
     const content = await collect(data, size);
@@ -137,7 +137,7 @@ export class Keyspace {
       await this.publisher.file(walk, change, request, content, annotation());
       return true;
     });
-    if (!isStored) await store(once(content));
+    if (!isStored) await store([content]);
   }
 
   /** Throws what `put` would throw because of the key, its permissions or the condition. */
@@ -280,8 +280,4 @@ async function collect(data: AsyncIterable<Uint8Array>, size: number): Promise<B
     length += chunk.length;
   }
   return content.subarray(0, length);
-}
-
-async function* once(content: Buffer): AsyncGenerator<Buffer> {
-  yield content;
 }

@@ -6,6 +6,7 @@ import { DfsError } from '../error.js';
 import { nowNs, type FileSystem } from '../file_system.js';
 import { S_IFDIR, S_IFREG, S_ISGID, S_ISUID } from '../layout.js';
 import type { Change } from '../names/change.js';
+import { writeWhole } from '../names/create.js';
 import { dropNamed } from '../names/hard_link.js';
 import { Access, requireAccess, requireRemovable, type Permissions, type User } from '../rules/access.js';
 import { asParent, newEntry, type Creation, type Parent } from '../rules/new_entry.js';
@@ -106,7 +107,7 @@ export class Publisher {
     const parent = await this.createParents(walk, tx, target, request.user);
     if (walk.mayAssume && target.missing.length === 0) entryExpect(tx, parent.object, name, undefined);
     if (existing ?? tree.length > 0) await entryRemove(tx, parent.object, name);
-    if (existing) await dropNamed(change, this.fs, [existing.named]);
+    if (existing) await dropNamed(change, [existing.named]);
     for (const { entry } of tree) await change.unlink(entry.inode, 'any');
     walk.adds(parent.object, request.path.name);
     const isStaged = 'handOver' in content;
@@ -122,7 +123,7 @@ export class Publisher {
     entry.xattrs.set(Xattr.annotation, encodeAnnotation(isStaged ? content : { oid, size: content.length, epoch: 0n }, annotation));
     const isWritten = !isStaged && content.length > 0;
     if (isStaged) await content.handOver(tx);
-    else if (isWritten) await change.openFile(entry.inode).write({ idx: 0n, nr: BigInt(content.length) }, content, { tx });
+    else if (isWritten) await writeWhole(change, entry.inode, content);
     await entryWrite(tx, parent.object, name, entry, isWritten ? { xattr: Xattr.annotation, offset: AnnotationOffset.EPOCH } : undefined);
   }
 

@@ -1,7 +1,7 @@
 import type { ArrayObject } from '@daos/client';
-import { isDaosError, type Epoch } from '@daos/common';
+import type { Epoch } from '@daos/common';
 
-import { DfsError } from '../error.js';
+import { DfsError, unlessDer } from '../error.js';
 import type { FileSystem } from '../file_system.js';
 import type { KeyInfo } from './annotation.js';
 
@@ -27,19 +27,8 @@ export class VersionReader {
   async read(into: Buffer, offset: number): Promise<void> {
     if (performance.now() - this.checkedMs > ADVANCE_AFTER_MS) await (this.advancing ??= this.advance());
     const range = { idx: BigInt(offset), nr: BigInt(into.length) };
-    try {
-      const { bytesRead } = await this.fs.container.runTx(
-        async (tx) => {
-          const read = await this.array.read(range, into, { tx });
-          await tx.abort();
-          return read;
-        },
-        { readOnly: true, at: this.at },
-      );
-      if (bytesRead === into.length) return;
-    } catch (error) {
-      if (!isDaosError(error, 'EP_OLD')) throw error;
-    }
+    const reading = this.fs.read((tx) => this.array.read(range, into, { tx }), this.at);
+    if ((await unlessDer('EP_OLD', reading))?.bytesRead === into.length) return;
     throw new DfsError('ESTALE', 'read', this.info.key, 'the file was modified or removed while it was being read');
   }
 

@@ -1,5 +1,5 @@
-import { entryChange, entryRemove, entryXattrNames } from '../entry.js';
-import { DfsError, isDfsError } from '../error.js';
+import { entryChange, entryRemove, entryXattrNames, firstName } from '../entry.js';
+import { DfsError, unless } from '../error.js';
 import type { FileSystem } from '../file_system.js';
 import { ROOT_NAME } from '../layout.js';
 import type { Change } from '../names/change.js';
@@ -10,7 +10,7 @@ import { Xattr, kindOf, type Entry } from './entries.js';
 import type { ByteString } from './key.js';
 import type { Directory, Paths, Walk } from './paths.js';
 import { currentInfo, newDirectory, type Publication } from './publish.js';
-import { emptyDirectoriesBelow, isEmpty } from './trees.js';
+import { emptyDirectoriesBelow } from './trees.js';
 
 /** Removes keys, and the implicit directories that they leave empty. */
 export class Remover {
@@ -33,7 +33,7 @@ export class Remover {
       if (!path.isDirectory) {
         walk.removes(directory.object, path.name);
         await entryRemove(change.tx, directory.object, Buffer.from(path.name, 'latin1'));
-        await dropNamed(change, this.fs, [entry.named]);
+        await dropNamed(change, [entry.named]);
       } else if (!(await this.removeIfDisposable(walk, change, directory, entry, user)) && entry.annotation) {
         const xattrs = new Map([
           [Xattr.annotation, undefined],
@@ -65,11 +65,8 @@ export class Remover {
   private async prune(start: Directory | undefined, names: readonly ByteString[], user: User): Promise<void> {
     let candidate = start;
     for (let depth = names.length - 1; depth >= 0; depth--) {
-      if (!candidate || !decodeImplicitMark(candidate.entry.mark) || !(await isEmpty(candidate.object))) return;
-      candidate = await this.removeImplicit(names.slice(0, depth), names[depth] ?? '', user).catch((error: unknown) => {
-        if (isDfsError(error, 'EACCES', 'EBUSY')) return undefined;
-        throw error;
-      });
+      if (!candidate || !decodeImplicitMark(candidate.entry.mark) || (await firstName(candidate.object, undefined))) return;
+      candidate = await unless(['EACCES', 'EBUSY'], this.removeImplicit(names.slice(0, depth), names[depth] ?? '', user));
     }
   }
 
@@ -92,11 +89,11 @@ export class Remover {
       entry[name]?.toString('hex') === fresh.xattrs.get(Xattr[name])?.toString('hex');
     const isAsCreated = (['mode', 'uid', 'gid', 'chunkSize', 'objectClass'] as const).every((field) => inode[field] === fresh.inode[field]);
     if (!isAsCreated || !isInherited('acl') || !isInherited('defaultAcl')) return false;
-    const [xattrs, hasNoEntry] = await Promise.all([
+    const [xattrs, child] = await Promise.all([
       entryXattrNames(holder, dkey, change.tx),
-      isEmpty(change.openFolder(inode.oid), change.tx),
+      firstName(this.fs.openDirectoryObject(inode.oid), change.tx),
     ]);
-    if (!hasNoEntry || !xattrs.every((name) => Object.values<string>(Xattr).includes(name))) return false;
+    if (child || !xattrs.every((name) => Object.values<string>(Xattr).includes(name))) return false;
     walk.removes(holder, dkey.toString('latin1'));
     await entryRemove(change.tx, holder, dkey);
     await change.unlink(inode, 'any');

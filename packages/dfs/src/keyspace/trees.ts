@@ -1,7 +1,7 @@
 // A directory tree without keys does not exist for a keyspace: it is not listed, and a key can take its name.
 import { isUtf8 } from 'node:buffer';
 
-import type { DaosObject, Tx } from '@daos/client';
+import type { Tx } from '@daos/client';
 
 import type { FileSystem } from '../file_system.js';
 import { fetchEntry, fetchListed, kindOf, type Entry } from './entries.js';
@@ -45,14 +45,4 @@ export async function emptyDirectoriesBelow(fs: FileSystem, top: Entry, tx: Tx):
     }
   }
   return found;
-}
-
-export async function isEmpty(directory: DaosObject, tx?: Tx): Promise<boolean> {
-  let anchor: Uint8Array | undefined;
-  do {
-    const page = await directory.listDkeys(tx, { anchor, limit: 1 });
-    if (page.items.length > 0) return false;
-    anchor = page.next;
-  } while (anchor);
-  return true;
 }

@@ -4,7 +4,7 @@ import { DaosError } from '@daos/common';
 import type { FileSystem } from '../file_system.js';
 import type { Inode } from '../layout.js';
 import type { ContentVersion } from './annotation.js';
-import { writeBlocks } from './blocks.js';
+import { writeBlocks, type Chunks } from './blocks.js';
 
 /** Data that is completely stored, and has no name yet. */
 export interface Staged extends ContentVersion, Pick<Inode, 'chunkSize'> {
@@ -13,12 +13,7 @@ export interface Staged extends ContentVersion, Pick<Inode, 'chunkSize'> {
 }
 
 /** Stores a stream in a new orphan and passes it to `use`. The file is freed unless a commit in `use` has taken it over. */
-export async function stage<T>(
-  fs: FileSystem,
-  parent: Inode,
-  source: AsyncIterable<Uint8Array>,
-  use: (staged: Staged) => Promise<T>,
-): Promise<T> {
+export async function stage<T>(fs: FileSystem, parent: Inode, source: Chunks, use: (staged: Staged) => Promise<T>): Promise<T> {
   const { orphans } = fs;
   const file = { oid: await fs.newOid(parent, { isFile: true }), chunkSize: parent.chunkSize };
   const { oid } = file;

@@ -87,11 +87,6 @@ export class UploadRecords {
     return files.filter((text) => text !== undefined).map(objectIdParse);
   }
 
-  /** All objects that belong to uploads. */
-  async *objects(): AsyncGenerator<ObjectId> {
-    for (const upload of await this.uploads()) yield* await this.objectsOf(upload);
-  }
-
   private put(dkey: string, akey: string, record: object, tx: Tx | undefined): Promise<void> {
     return this.fs.shared.update(tx, dkey, [{ akey, type: 'single', value: JSON.stringify({ version: VERSION, ...record }) }]);
   }

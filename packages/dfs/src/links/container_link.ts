@@ -53,7 +53,7 @@ export async function fetchContainerLink(folder: DfsDirectory, name: Buffer): Pr
   const { path } = folder;
   const value = await dfsCall('lookup', path, () => entryFetchXattr(folder.object, name, LINK_XATTR));
   if (!value) return undefined;
-  await using directory = await folder.lookup(name);
+  const directory = await folder.lookup(name);
   if ('readdir' in directory && !(await isEmptyDirectory(directory))) {
     // A read-only mount cannot remove it, and a lookup must not fail for that.
     await directory.xattrs.remove(LINK_XATTR).catch(() => undefined);

@@ -9,7 +9,7 @@ import { fileXattr, setFileXattr, userNames } from '@daos/native';
 import { DfsError, dfsCall } from '../error.js';
 import { dfsContCreate, type DfsContCreateOptions } from '../mount.js';
 import { encodeContainerLink, LINK_XATTR } from './container_link.js';
-import { asDfsError } from './host_path.js';
+import { onHost } from './host_path.js';
 import { dunsResolvePath } from './resolve.js';
 
 /** Asked of a folder in a mount: who runs the program that serves it, as `{"uid":...}`. */
@@ -60,24 +60,15 @@ export async function dunsDestroyPath(pool: Pool, path: string): Promise<void> {
 
 /** Removes the folder or file that is a link, not the container. ENOTEMPTY when other files stand in it. */
 export function dunsRemoveLink(path: string): void {
-  try {
-    const bytes = encodeByteText(path);
-    if (statSync(bytes).isDirectory()) rmdirSync(bytes);
-    else unlinkSync(bytes);
-  } catch (error) {
-    throw asDfsError(error, path);
-  }
+  const bytes = encodeByteText(path);
+  onHost(path, () => (statSync(bytes).isDirectory() ? rmdirSync(bytes) : unlinkSync(bytes)));
 }
 
 /** Makes the folder or file for a link, and takes it back when `work` fails. */
 async function withLink<T>(syscall: string, path: string, type: string, work: () => Promise<T>): Promise<T> {
   if (!TYPES.has(type)) throw new DfsError('EINVAL', syscall, path, `cannot link a path to a container of type ${type}`);
-  try {
-    if (type === 'POSIX') mkdirSync(encodeByteText(path), { mode: 0o775 });
-    else writeFileSync(encodeByteText(path), '', { flag: 'wx', mode: 0o644 });
-  } catch (error) {
-    throw asDfsError(error, path);
-  }
+  const bytes = encodeByteText(path);
+  onHost(path, () => (type === 'POSIX' ? mkdirSync(bytes, { mode: 0o775 }) : writeFileSync(bytes, '', { flag: 'wx', mode: 0o644 })));
   try {
     return await work();
   } catch (error) {
@@ -88,11 +79,7 @@ async function withLink<T>(syscall: string, path: string, type: string, work: ()
 
 async function setLink(pool: Pool, uuid: Uuid, path: string, type: string): Promise<void> {
   await admitMount(pool, uuid, path);
-  try {
-    setFileXattr(encodeByteText(path), LINK_XATTR, encodeContainerLink({ type, pool: pool.uuid, container: uuid }));
-  } catch (error) {
-    throw asDfsError(error, path);
-  }
+  onHost(path, () => setFileXattr(encodeByteText(path), LINK_XATTR, encodeContainerLink({ type, pool: pool.uuid, container: uuid })));
 }
 
 /** A link in a mount is entered by who runs the mount: that user gets access. */

@@ -1,5 +1,4 @@
 import { lstatSync, opendirSync, readlinkSync, realpathSync } from 'node:fs';
-import { constants } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 
 import type { Epoch } from '@daos/common';
@@ -13,7 +12,7 @@ import { hostMounts, mountedObject, type HostMount } from './host_mounts.js';
 const SYSCALL = 'duns_resolve_path';
 /** As in Linux. */
 const SYMLINKS_MAX = 40;
-const { ENOENT, ENOLINK, ELOOP, ESTALE } = constants.errno;
+const { ENOENT, ENOLINK, ELOOP, ESTALE } = ERRNO;
 /** By number, because Node.js has no name for ENOLINK. dfuse reports ENOLINK and ELOOP for a link that it cannot enter. */
 const UNREACHABLE = new Set([-ENOENT, -ENOLINK, -ELOOP, -ESTALE]);
 
@@ -57,15 +56,12 @@ interface Walked {
  */
 export function resolveHostPath(path: string, options: HostPathOptions): HostPlace {
   if (path === '') throw new DfsError('ENOENT', SYSCALL, path, 'the path is empty');
-  try {
+  return onHost(path, () => {
     const walked = walk(path, options.follow);
     const place = placeOf(walked, options);
-    if (place) return place;
-    if (walked.isMissing) throw new DfsError('ENOENT', SYSCALL, path);
-    throw noLink(path);
-  } catch (error) {
-    throw asDfsError(error, path);
-  }
+    if (!place) throw walked.isMissing ? new DfsError('ENOENT', SYSCALL, path) : noLink(path);
+    return place;
+  });
 }
 
 /** The absolute path without symlinks, as far as it exists. Unlike `realpath` it also follows a dangling symlink. */
@@ -84,12 +80,16 @@ export function noLink(path: string): DfsError {
   return new DfsError('ENODATA', SYSCALL, path, 'the path is not in a mount or below a link to a container');
 }
 
-/** Converts a failure of this host's file system. */
-export function asDfsError(error: unknown, path: string): unknown {
-  if (error instanceof DfsError) return error;
-  const { code, message } = error as NodeJS.ErrnoException;
-  if (code === 'EOPNOTSUPP') return new DfsError('ENOTSUP', SYSCALL, path, 'the file system does not support extended attributes');
-  return code !== undefined && code in ERRNO ? new DfsError(code as ErrnoName, SYSCALL, path, message, { cause: error }) : error;
+/** Runs calls of this host's file system, and converts their failure. */
+export function onHost<T>(path: string, run: () => T): T {
+  try {
+    return run();
+  } catch (error) {
+    const { code = '', message } = error as NodeJS.ErrnoException;
+    if (error instanceof DfsError || !(code in ERRNO)) throw error;
+    if (code === 'EOPNOTSUPP') throw new DfsError('ENOTSUP', SYSCALL, path, 'the file system does not support extended attributes');
+    throw new DfsError(code as ErrnoName, SYSCALL, path, message, { cause: error });
+  }
 }
 
 /** Follows the kernel's rules: `..` applies to the directory that a symlink has led to, never to the text before it. */

@@ -2,7 +2,7 @@ import { isUuid, type Epoch } from '@daos/common';
 
 import { DfsError } from '../error.js';
 import { isId } from './container_link.js';
-import { asDfsError, linkAt, noLink, resolveHostPath } from './host_path.js';
+import { linkAt, noLink, onHost, resolveHostPath } from './host_path.js';
 
 const SCHEME = 'daos://';
 
@@ -55,11 +55,7 @@ function named(text: string, path: string, isValid: (id: string) => boolean): Du
 }
 
 function linkedExactly(path: string): DunsPath {
-  try {
-    const link = linkAt(path.replace(/(?<=[^/])\/+$/, ''));
-    if (!link) throw noLink(path);
-    return { ...link, path: '/' };
-  } catch (error) {
-    throw asDfsError(error, path);
-  }
+  const link = onHost(path, () => linkAt(path.replace(/(?<=[^/])\/+$/, '')));
+  if (!link) throw noLink(path);
+  return { ...link, path: '/' };
 }

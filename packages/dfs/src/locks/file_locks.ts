@@ -1,4 +1,4 @@
-import type { Container, DaosObject } from '@daos/client';
+import type { Container, DaosObject, Tx } from '@daos/client';
 import { isDaosError, objectIdToString, type ObjectId } from '@daos/common';
 import { getLogger, systemClock } from '@daos/gurt';
 
@@ -252,8 +252,7 @@ export class FileLocks {
     let isModified = false;
     await dfsCall('lock', objectIdToString(oid), () =>
       this.container.runTx(async (tx) => {
-        const [value] = await this.object.fetch(tx, dkey, [{ akey: AKEY_LOCKS, type: 'single' }]);
-        const record = decodeLocks(value?.data ?? new Uint8Array(0));
+        const record = await this.read(oid, tx);
         const made = make(record);
         isModified = made !== record;
         if (made === record) await tx.abort();
@@ -264,8 +263,8 @@ export class FileLocks {
     if (isModified as boolean) this.watches.modified(dkey);
   }
 
-  private async read(oid: ObjectId): Promise<LockRecord> {
-    const [value] = await this.object.fetch(undefined, dkeyOf(oid), [{ akey: AKEY_LOCKS, type: 'single' }]);
+  private async read(oid: ObjectId, tx?: Tx): Promise<LockRecord> {
+    const [value] = await this.object.fetch(tx, dkeyOf(oid), [{ akey: AKEY_LOCKS, type: 'single' }]);
     return decodeLocks(value?.data ?? new Uint8Array(0));
   }
 

@@ -10,14 +10,12 @@ export interface LockRecord {
   readonly isRecalled?: boolean | undefined;
 }
 
-export const NO_LOCKS: LockRecord = { locks: [] };
-
 export function encodeLocks(record: LockRecord): Buffer {
   return Buffer.from(JSON.stringify(record, (_, value: unknown) => (typeof value === 'bigint' ? value.toString() : value)));
 }
 
 export function decodeLocks(bytes: Uint8Array): LockRecord {
-  if (bytes.length === 0) return NO_LOCKS;
+  if (bytes.length === 0) return { locks: [] };
   type Stored = Omit<LockRecord, 'locks'> & { readonly locks: readonly (Omit<Lock, 'start' | 'end'> & { start: string; end: string })[] };
   const stored = JSON.parse(Buffer.from(bytes).toString()) as Stored;
   return { ...stored, locks: stored.locks.map((lock) => ({ ...lock, start: BigInt(lock.start), end: BigInt(lock.end) })) };

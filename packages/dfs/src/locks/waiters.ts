@@ -18,17 +18,14 @@ type Holder = Pick<Lock, 'session' | 'owner'>;
  */
 export type LockTry = (commit: () => void) => Promise<Holder | undefined>;
 
-class Waiter {
+interface Waiter {
+  readonly file: string;
+  readonly owner: string;
   /** The owner in this session that is known to be in its way. */
-  behind: string | undefined;
+  behind?: string | undefined;
   /** The locks of its file have changed since its last try began. */
-  isOutdated = false;
-  wake: (() => void) | undefined;
-
-  constructor(
-    readonly file: string,
-    readonly owner: string,
-  ) {}
+  isOutdated?: boolean;
+  wake?: () => void;
 }
 
 /** Those who wait for locks in one session. */
@@ -46,7 +43,7 @@ export class LockWaiters {
     /** Resolves when another session may have changed the locks; by default after the given time. */
     changed: (pauseMs: number) => Promise<void> = (pauseMs) => pause(pauseMs * (0.5 + Math.random() / 2)),
   ): Promise<boolean> {
-    const waiter = new Waiter(objectIdToString(oid), owner);
+    const waiter: Waiter = { file: objectIdToString(oid), owner };
     this.waiters.add(waiter);
     try {
       for (let pauseMs = PAUSE_MS_MIN; ; pauseMs = Math.min(PAUSE_MS_MAX, pauseMs * 2)) {

@@ -1,19 +1,18 @@
 import type { Epoch } from '@daos/common';
 import { forEachLimit } from '@daos/gurt';
 
-import { entryChange, entryExpect, entryWrite, type InodeChange, type Xattrs } from '../entry.js';
-import { DfsError, dfsCall } from '../error.js';
-import { checkInodeFields, nowNs, type FileSystem } from '../file_system.js';
+import { entryChange, entryWrite, givenFields, type InodeChange, type Xattrs } from '../entry.js';
+import { DfsError } from '../error.js';
+import { checkInodeFields, nowNs, permissions, type FileSystem } from '../file_system.js';
 import type { DfsDirectory } from '../handles/directory.js';
 import type { EntryPlace } from '../handles/handle.js';
 import { S_IFDIR, S_IFLNK, S_IFMT, S_IFREG, isDirectory, type Inode } from '../layout.js';
 import { toBytes, type PathLike } from '../name.js';
 import { checkXattr } from '../xattr.js';
-import { changeNames, type Change, type Spot } from './change.js';
-import { NameTaken, blueprintOf, fitsCommit, permissions, writeWhole, type Blueprint, type ModeOptions } from './create.js';
-import { linksOfCreate, parentAt, refreshParent } from './inheritance.js';
+import { changeNames, type Spot } from './change.js';
+import { blueprintOf, fitsCommit, requireFree, writeWhole, type Blueprint, type ModeOptions } from './create.js';
+import { linksOfCreate, parentAt } from './inheritance.js';
 import { unlessGone } from './link.js';
-import { findEntry } from './shared_inodes.js';
 
 const READS_IN_FLIGHT = 64;
 const TYPES = { file: S_IFREG, symlink: S_IFLNK, directory: S_IFDIR } as const;
@@ -85,7 +84,7 @@ export class EntryBatches {
       const planned = () => batch.map((entry) => ({ ...entry, ...entry.blueprint(parentAt(entry.spot)) }));
       const [links, assumed] = [new Set(batch.flatMap(({ spot }) => linksOfCreate(spot))), planned()];
       const { tx, written } = await changeNames(this.fs, [...links], async (change) => {
-        await requireFree(change, batch);
+        await forEachLimit(batch, READS_IN_FLIGHT, ({ spot }) => requireFree(change, spot, 'create'));
         const all = change.mayGuess ? assumed : planned();
         for (const entry of all) {
           await entryWrite(change.tx, entry.spot.folder, entry.spot.name, entry);
@@ -128,7 +127,7 @@ export class EntryBatches {
 
   private call<T>(syscall: string, path: string, run: () => Promise<T>): Promise<T> {
     this.fs.requireWritable(syscall, path);
-    return unlessGone(syscall, path, () => dfsCall(syscall, path, run));
+    return unlessGone(syscall, path, run);
   }
 
   private async prepare(entries: readonly NewEntry[]): Promise<Prepared[]> {
@@ -157,36 +156,18 @@ export class EntryBatches {
   }
 }
 
-/** The first attempt assumes that the names are free and the directories unchanged, and the commit verifies it. A retry reads both. */
-async function requireFree({ fs, tx, mayGuess }: Change, batch: readonly Prepared[]): Promise<void> {
-  if (mayGuess) {
-    for (const { spot } of batch) entryExpect(tx, spot.folder, spot.name, undefined);
-    return;
-  }
-  await forEachLimit(batch, READS_IN_FLIGHT, async ({ spot }) => {
-    const [found] = await Promise.all([findEntry(fs, spot.folder, spot.name, tx), refreshParent(spot, tx)]);
-    if (found) throw new NameTaken('create', spot.path, found);
-  });
-}
-
 async function changedFields({ entry, attributes }: EntryUpdate): Promise<InodeChange> {
   const { mode, uid, gid, mtimeNs } = attributes;
   const { path } = entry.place;
   checkInodeFields(attributes, 'setattr', path);
-  return {
-    ctimeNs: nowNs(),
-    ...(mode !== undefined && { mode: (entry.inode.mode & S_IFMT) | permissions(mode, 'setattr', path) }),
-    ...(uid !== undefined && { uid }),
-    ...(gid !== undefined && { gid }),
-    ...(mtimeNs !== undefined && { mtimeNs, objectHlc: await contentEpochOf(entry) }),
-  };
+  const typed = mode === undefined ? mode : (entry.inode.mode & S_IFMT) | permissions(mode, 'setattr', path);
+  const objectHlc = mtimeNs === undefined ? undefined : await contentEpochOf(entry);
+  return givenFields({ ctimeNs: nowNs(), mode: typed, uid, gid, mtimeNs, objectHlc });
 }
 
 /** A directory has been filled since it was created. A file that has been written since then shows the time of that write. */
 async function contentEpochOf({ directory, place, inode, contentEpoch }: CreatedEntry): Promise<Epoch> {
-  if (!isDirectory(inode)) return contentEpoch;
-  await using opened = directory.child(place, inode);
-  return (await opened.statFrom(inode)).content.epoch ?? 0n;
+  return isDirectory(inode) ? ((await directory.child(place, inode).statFrom(inode)).content.epoch ?? 0n) : contentEpoch;
 }
 
 function storedXattrs({ xattrs = new Map() }: EntryAttributes, path: string): Xattrs {

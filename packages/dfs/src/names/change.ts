@@ -1,5 +1,4 @@
-import { integerKey, type ArrayObject, type DaosObject, type OpOptions, type Transaction } from '@daos/client';
-import type { ObjectId } from '@daos/common';
+import { integerKey, type OpOptions, type Transaction } from '@daos/client';
 
 import { DfsError } from '../error.js';
 import type { FileSystem } from '../file_system.js';
@@ -42,9 +41,8 @@ export interface Spot extends EntryPlace {
   readonly ancestry: () => readonly Link[];
 }
 
-/** One try of a change: its transaction, and what it opens for as long. */
+/** One attempt of a change, in its transaction. */
 export class Change {
-  private readonly opened: (DaosObject | ArrayObject)[] = [];
   private readonly releases: (() => Promise<void>)[] = [];
   private readonly guesses: Link[] = [];
   private readonly altered: EntryPlace[] = [];
@@ -63,14 +61,17 @@ export class Change {
     else await checkLinks(this.tx, links);
   }
 
-  /** Lets the commit fail unless all guesses were right. */
-  expectGuesses(): void {
-    expectLinks(this.tx, this.guesses);
-  }
-
-  /** Finds out now. */
-  checkGuesses(): Promise<void> {
-    return checkLinks(this.tx, this.guesses);
+  /** Runs the attempt that guesses: its commit checks the guesses, or else a read does before a refusal counts. */
+  async guessing<T>(links: readonly Link[], make: Make<T>): Promise<T> {
+    this.guesses.push(...links);
+    try {
+      const made = await make(this);
+      expectLinks(this.tx, this.guesses);
+      return made;
+    } catch (error) {
+      if (error instanceof DfsError) await checkLinks(this.tx, this.guesses);
+      throw error;
+    }
   }
 
   /** Says that it writes to the entry of a place, which hears of the commit. */
@@ -94,21 +95,8 @@ export class Change {
     await fs.orphans.record(tx, inode.oid, true);
   }
 
-  openFolder(oid: ObjectId): DaosObject {
-    const object = this.fs.openDirectoryObject(oid);
-    this.opened.push(object);
-    return object;
-  }
-
-  openFile(inode: Inode): ArrayObject {
-    const array = this.fs.openFileArray(inode, 'rw');
-    this.opened.push(array);
-    return array;
-  }
-
   async close(): Promise<void> {
     for (const release of this.releases) await release();
-    await Promise.all(this.opened.map((object) => object.close()));
   }
 }
 
@@ -124,7 +112,7 @@ export async function changeNames<T>(fs: FileSystem, links: readonly Link[], mak
   const attempt = (tx: Transaction): Promise<T> => {
     const change = new Change(fs, tx, tries.length === 0);
     tries.push(change);
-    return change.mayGuess ? takenForGranted(change, links, make) : whileLinksHold(tx, links, () => make(change));
+    return change.mayGuess ? change.guessing(links, make) : whileLinksHold(tx, links, () => make(change));
   };
   try {
     // all that is written stays as it is until the call is over
@@ -142,16 +130,4 @@ export function changeNameAt<T>(fs: FileSystem, spot: Spot, make: Make<T>): Prom
     change.alters(spot);
     return make(change);
   });
-}
-
-async function takenForGranted<T>(change: Change, links: readonly Link[], make: Make<T>): Promise<T> {
-  await change.relyOn(links);
-  try {
-    const made = await make(change);
-    change.expectGuesses();
-    return made;
-  } catch (error) {
-    if (error instanceof DfsError) await change.checkGuesses();
-    throw error;
-  }
 }

@@ -2,9 +2,9 @@ import { isDaosError, objectClassParse, objectIdType, type ObjectId } from '@dao
 
 import { entryExpect, entryInsert, entryRemove, entryWrite, type FoundEntry, type WholeEntry } from '../entry.js';
 import { DfsError, notRegularFile } from '../error.js';
-import { DfsFile } from '../handles/file.js';
-import { checkedChunkSize, checkInodeFields, checkMode, nowNs, type FileSystem } from '../file_system.js';
-import { OTYPE_FILE, S_IFBLK, S_IFCHR, S_IFDIR, S_IFIFO, S_IFLNK, S_IFREG, S_IFSOCK, isDirectory, isFile, type Inode } from '../layout.js';
+import { DfsFile, checkedAccess, type FileAccess } from '../handles/file.js';
+import { checkedChunkSize, checkInodeFields, nowNs, permissions, type FileSystem } from '../file_system.js';
+import { OTYPE_FILE, SPECIAL_TYPES, S_IFDIR, S_IFLNK, S_IFREG, isDirectory, isFile, type Inode } from '../layout.js';
 import { nameBytes, toBytes, type PathLike } from '../name.js';
 import { effectiveGid, effectiveUid, processUser } from '../process_user.js';
 import { asParent, checkSymlinkTarget, newEntry, type Creation, type Parent } from '../rules/new_entry.js';
@@ -50,6 +50,15 @@ export interface CreateOptions extends MkdirOptions {
   readonly chunkSize?: number;
 }
 
+export interface OpenOptions extends CreateOptions {
+  /** Default `r`. */
+  readonly access?: FileAccess;
+  readonly create?: boolean;
+  /** With `create`: EEXIST when the name is taken. */
+  readonly exclusive?: boolean;
+  readonly truncate?: boolean;
+}
+
 /** What is neither file nor folder nor symlink. */
 export interface SpecialOptions extends ModeOptions {
   readonly type: 'fifo' | 'socket' | 'character' | 'block';
@@ -59,8 +68,6 @@ export interface SpecialOptions extends ModeOptions {
 
 /** A new entry, given what its directory passes on. It may be called again after that was read anew. */
 export type Blueprint = (parent: Parent) => WholeEntry;
-
-const SPECIAL_TYPES = { fifo: S_IFIFO, socket: S_IFSOCK, character: S_IFCHR, block: S_IFBLK } as const;
 
 /** EEXIST, with what has the name. */
 export class NameTaken extends DfsError {
@@ -106,11 +113,17 @@ export async function blueprintOf(
   };
 }
 
-/** Creates an empty file. Like all that create, it throws `NameTaken` when the name is taken, whatever has it. */
-export async function createFile(fs: FileSystem, spot: Spot, options: CreateOptions): Promise<Inode> {
-  const { inode } = await createEntry(fs, spot, 'open', await blueprintOf(fs, spot, 'open', S_IFREG, options));
-  fs.metrics?.count('CREATE');
-  return inode;
+/** Creates and opens an empty file. When the name is taken it returns what has it, or with `exclusive` throws `NameTaken`, as all that create. */
+export async function createFile(fs: FileSystem, spot: Spot, options: OpenOptions): Promise<DfsFile | FoundEntry> {
+  const access = checkedAccess(options.access, spot.path);
+  try {
+    const { inode } = await createEntry(fs, spot, 'open', await blueprintOf(fs, spot, 'open', S_IFREG, options));
+    fs.metrics?.count('CREATE');
+    return new DfsFile(fs, spot, inode, access);
+  } catch (error) {
+    if (options.exclusive || !(error instanceof NameTaken)) throw error;
+    return error.found;
+  }
 }
 
 /** Creates a folder and, with `below`, one in the other, all at once. Returns them from the top. */
@@ -130,7 +143,7 @@ export async function createFolders(
     for (const { name, blueprint } of nested) {
       const parent = stored.at(-1) ?? created;
       const entry = blueprint(asParent(parent));
-      await entryWrite(change.tx, change.openFolder(parent.inode.oid), name, entry);
+      await entryWrite(change.tx, fs.openDirectoryObject(parent.inode.oid), name, entry);
       stored.push(entry);
     }
   };
@@ -142,12 +155,8 @@ export async function createFolders(
 
 /** EINVAL for an empty or too long target. */
 export async function createSymlink(fs: FileSystem, spot: Spot, target: PathLike, owner: OwnerOptions = {}): Promise<FoundEntry> {
-  const created = await createEntry(
-    fs,
-    spot,
-    'symlink',
-    await blueprintOf(fs, spot, 'symlink', S_IFLNK, owner, { target: toBytes(target) }),
-  );
+  const blueprint = await blueprintOf(fs, spot, 'symlink', S_IFLNK, owner, { target: toBytes(target) });
+  const created = await createEntry(fs, spot, 'symlink', blueprint);
   fs.metrics?.count('SYMLINK');
   return created;
 }
@@ -168,12 +177,7 @@ export async function createSpecial(fs: FileSystem, spot: Spot, options: Special
  * Stores a file with its content. A small one is seen whole or not at all, also in place of an existing file's content; a large one
  * is created first and then filled. An existing file keeps its identity; `NameTaken` with `exclusive`.
  */
-export async function storeFile(
-  fs: FileSystem,
-  spot: Spot,
-  content: Uint8Array,
-  options: CreateOptions & { exclusive?: boolean },
-): Promise<void> {
+export async function storeFile(fs: FileSystem, spot: Spot, content: Uint8Array, options: OpenOptions): Promise<void> {
   let inode: Inode;
   let isWhole: boolean;
   try {
@@ -229,17 +233,20 @@ async function createEntry(fs: FileSystem, spot: Spot, syscall: string, blueprin
     seemsFree = false;
   }
   return changeNameAt(fs, { ...spot, links }, async (change) => {
-    if (change.mayGuess && seemsFree) entryExpect(change.tx, spot.folder, spot.name, undefined);
-    else {
-      const found = await findEntry(fs, spot.folder, spot.name, change.tx);
-      if (found) throw new NameTaken(syscall, spot.path, found);
-    }
-    if (!change.mayGuess) await refreshParent(spot, change.tx);
+    await requireFree(change, spot, syscall, seemsFree);
     const created = change.mayGuess ? assumed : blueprint(parentAt(spot));
     await entryWrite(change.tx, spot.folder, spot.name, created);
     await store?.(change, created);
     return created;
   });
+}
+
+/** The first attempt assumes that the name is free and its directory unchanged, and the commit verifies it. A retry reads both. */
+export async function requireFree({ fs, tx, mayGuess }: Change, spot: Spot, syscall: string, seemsFree = true): Promise<void> {
+  if (mayGuess && seemsFree) return entryExpect(tx, spot.folder, spot.name, undefined);
+  const found = await findEntry(fs, spot.folder, spot.name, tx);
+  if (found) throw new NameTaken(syscall, spot.path, found);
+  if (!mayGuess) await refreshParent(spot, tx);
 }
 
 /** Only a directory can be created at a path that ends in a slash. The errors are those of Linux. */
@@ -254,54 +261,35 @@ export function fitsCommit(fs: FileSystem, inode: Pick<Inode, 'chunkSize'>, cont
   return content.length <= Math.min(WHOLE_BYTES_MAX, WHOLE_CHUNKS_MAX * fs.chunkSizeOf(inode));
 }
 
-export async function writeWhole(change: Change, inode: Inode, content: Uint8Array): Promise<void> {
-  await change.openFile(inode).write({ idx: 0n, nr: BigInt(content.length) }, content, { tx: change.tx });
+export async function writeWhole({ fs, tx }: Change, inode: Inode, content: Uint8Array): Promise<void> {
+  const array = fs.openFileArray(inode, 'rw');
+  // Without a write, a punch of the object would tell those who have the file open that it was removed.
+  await (content.length === 0
+    ? array.punch({ idx: 0n, nr: 1n }, { tx })
+    : array.write({ idx: 0n, nr: BigInt(content.length) }, content, { tx }));
 }
 
 /** Writes a large file that was just created. When that fails, the file goes again if that can be done soon. */
 async function fill(fs: FileSystem, spot: Spot, inode: Inode, content: Uint8Array): Promise<void> {
   const file = new DfsFile(fs, spot, inode, 'w');
-  try {
-    await file.write(content, 0);
-  } catch (error) {
-    await changeNames(
-      fs,
-      [...spot.links, file.link],
-      async (change) => {
-        await entryRemove(change.tx, spot.folder, spot.name);
-        await freeObject(fs, change.tx, inode, 'any');
-      },
-      { timeoutMs: TIDY_UP_MS },
-    ).catch(() => undefined);
+  const remove = async ({ tx }: Change): Promise<void> => {
+    await entryRemove(tx, spot.folder, spot.name);
+    await freeObject(fs, tx, inode, 'any');
+  };
+  await file.write(content, 0).catch(async (error: unknown) => {
+    await changeNames(fs, [...spot.links, file.link], remove, { timeoutMs: TIDY_UP_MS }).catch(() => undefined);
     throw error;
-  } finally {
-    await file.close();
-  }
+  });
 }
 
 async function overwrite(fs: FileSystem, spot: Spot, content: Uint8Array, found: FoundEntry): Promise<void> {
   const { inode } = found;
   if (!isFile(inode)) throw notRegularFile(inode, 'writeFile', spot.path);
   const file = new DfsFile(fs, placeOf(fs, spot, found), inode, 'w');
-  try {
-    if (fitsCommit(fs, inode, content)) {
-      await changeNames(fs, [...spot.links, file.link], async (change) => {
-        await freeObject(fs, change.tx, inode, 'any');
-        // a punch alone would tell those who have it open that it was removed
-        if (content.length === 0) await change.openFile(inode).punch({ idx: 0n, nr: 1n }, { tx: change.tx });
-        else await writeWhole(change, inode, content);
-      });
-      fs.metrics?.transferred('WRITE', content.length);
-    } else {
-      await file.truncate(0);
-      await file.write(content, 0);
-    }
-  } finally {
-    await file.close();
-  }
-}
-
-export function permissions(mode: number, syscall: string, path: string): number {
-  checkMode(mode, syscall, path);
-  return mode & 0o7777;
+  if (!fitsCommit(fs, inode, content)) return file.truncate(0).then(() => file.write(content, 0));
+  await changeNames(fs, [...spot.links, file.link], async (change) => {
+    await freeObject(fs, change.tx, inode, 'any');
+    await writeWhole(change, inode, content);
+  });
+  fs.metrics?.transferred('WRITE', content.length);
 }

@@ -2,8 +2,9 @@ import type { DaosObject } from '@daos/client';
 import { isDaosError } from '@daos/common';
 import { forEachLimit } from '@daos/gurt';
 
-import { entryFetch, entryRemove } from '../entry.js';
+import { entryFetch, entryRemove, firstName } from '../entry.js';
 import type { FileSystem } from '../file_system.js';
+import { inBatches } from '../handles/listed.js';
 import { isDirectory, type Inode } from '../layout.js';
 import { changeNames, type Change, type Spot } from './change.js';
 import { dropNamed } from './hard_link.js';
@@ -30,7 +31,7 @@ interface Removal {
   readonly inode: Inode;
   /** The links of the directories above it. An entry that was moved out of the tree with one of them must stay. */
   readonly above: readonly Link[];
-  /** The object of a directory; open until the batch is over. */
+  /** The object of a directory. */
   readonly object: DaosObject | undefined;
 }
 
@@ -48,17 +49,12 @@ class NotEmpty extends Error {
  */
 export async function emptyDirectory(fs: FileSystem, spot: Spot, inode: Inode): Promise<void> {
   const remover = new BatchRemover(fs, [...spot.links, { folder: spot.folder, name: spot.name, oid: inode.oid }]);
-  try {
-    await remover.addChildren(await remover.list(inode), []);
-    await remover.flush();
-  } finally {
-    await remover.close();
-  }
+  await remover.addChildren(await remover.list(inode), []);
+  await remover.flush();
 }
 
 class BatchRemover {
-  private batch: Removal[] = [];
-  private readonly opened = new Set<DaosObject>();
+  private readonly batch: Removal[] = [];
 
   constructor(
     private readonly fs: FileSystem,
@@ -68,7 +64,6 @@ class BatchRemover {
 
   async list(directory: Inode): Promise<Listing> {
     const folder = this.fs.openDirectoryObject(directory.oid);
-    this.opened.add(folder);
     const pages = pagesOf(folder);
     return { folder, pages, first: await pages.next() };
   }
@@ -77,15 +72,8 @@ class BatchRemover {
     for (let page = first; !page.done; page = await pages.next()) await this.addPage(folder, page.value, above);
   }
 
-  async flush(): Promise<void> {
-    const { batch } = this;
-    this.batch = [];
-    await this.remove(batch);
-    for (const { object } of batch) if (object && this.opened.delete(object)) await object.close();
-  }
-
-  async close(): Promise<void> {
-    for (const object of this.opened) await object.close();
+  flush(): Promise<void> {
+    return this.remove(this.batch.splice(0));
   }
 
   private async addPage(folder: DaosObject, page: Page, above: readonly Link[]): Promise<void> {
@@ -128,17 +116,15 @@ class BatchRemover {
     await changeNames(this.fs, [...links], async (change) => {
       await requireEmptied(change, batch);
       for (const { link } of batch) await entryRemove(change.tx, link.folder, link.name);
-      await dropNamed(change, this.fs, inodes);
+      await dropNamed(change, inodes);
     });
     for (const _ of batch) this.fs.metrics?.count('UNLINK');
   }
 }
 
 async function* pagesOf(folder: DaosObject): AsyncGenerator<Page> {
-  const names: Buffer[] = [];
-  const read = (): Promise<Page> => Promise.all(names.splice(0).map(async (name) => ({ name, inode: await entryFetch(folder, name) })));
-  for await (const key of folder.dkeys()) if (names.push(Buffer.from(key)) === PAGE_ENTRIES) yield await read();
-  yield await read();
+  const read = async (name: Buffer): Promise<Page[number]> => ({ name, inode: await entryFetch(folder, name) });
+  for await (const keys of inBatches(folder.dkeys(), PAGE_ENTRIES)) yield await Promise.all(keys.map((key) => read(Buffer.from(key))));
 }
 
 /** Throws `NotEmpty` unless the batch removes all that its directories hold. The transaction conflicts with later additions. */
@@ -147,12 +133,7 @@ async function requireEmptied({ tx }: Change, batch: readonly Removal[]): Promis
   for (const { link } of batch) removed.set(link.folder, (removed.get(link.folder) ?? new Set<string>()).add(link.name.toString('latin1')));
   const notEmpty: Link[] = [];
   await forEachLimit(batch, PAGE_ENTRIES, async ({ link, object }) => {
-    if (!object) return;
-    for await (const key of object.dkeys(tx)) {
-      if (removed.get(object)?.has(Buffer.from(key).toString('latin1'))) continue;
-      notEmpty.push(link);
-      return;
-    }
+    if (object && (await firstName(object, tx, removed.get(object)))) notEmpty.push(link);
   });
   if (notEmpty.length > 0) throw new NotEmpty(notEmpty);
 }

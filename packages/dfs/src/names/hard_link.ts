@@ -1,4 +1,4 @@
-import { objectIdEquals, type ObjectId } from '@daos/common';
+import { objectIdEquals, objectIdToKey, type ObjectId } from '@daos/common';
 
 import { entryChange, entryFetch, entryFetchWhole, entryRemove, entryWrite } from '../entry.js';
 import { DfsError } from '../error.js';
@@ -44,19 +44,15 @@ export async function linkEntry(fs: FileSystem, from: Spot, to: Spot, meant?: Ob
  * Takes along what removed entries named: objects, and inodes that have no name left. They are given all at once, as two of them may be names
  * of one file.
  */
-export async function dropNamed(change: Change, fs: FileSystem, entries: readonly Inode[]): Promise<void> {
-  const references = new Map<string, { readonly id: ObjectId; count: number }>();
+export async function dropNamed(change: Change, entries: readonly Inode[]): Promise<void> {
+  const { fs } = change;
+  const references = new Map<bigint, { readonly id: ObjectId; readonly count: number }>();
   // several lie on most targets, which are not worth asking then
   const drop = (inode: Inode): Promise<void> => change.unlink(inode, entries.length === 1 ? 'likely' : 'any');
   for (const inode of entries) {
-    if (!isReference(inode)) {
-      await drop(inode);
-      continue;
-    }
-    const key = sharedName(inode.oid).toString();
-    const known = references.get(key);
-    if (known) known.count++;
-    else references.set(key, { id: inode.oid, count: 1 });
+    const key = isReference(inode) ? objectIdToKey(inode.oid) : undefined;
+    if (key === undefined) await drop(inode);
+    else references.set(key, { id: inode.oid, count: (references.get(key)?.count ?? 0) + 1 });
   }
   for (const { id, count } of references.values()) {
     const inode = await sharedInode(change, id);
@@ -70,7 +66,7 @@ export async function dropNamed(change: Change, fs: FileSystem, entries: readonl
   }
 }
 
-export async function sharedInode(change: Change, id: ObjectId): Promise<Inode> {
+async function sharedInode(change: Change, id: ObjectId): Promise<Inode> {
   const inode = await entryFetch(change.fs.shared, sharedName(id), change.tx);
   if (!inode) throw new DfsError('EIO', 'link', '/', 'the inode of a hard link is missing');
   return inode;

@@ -2,7 +2,7 @@ import type { DaosObject, Lease, Transaction, Tx } from '@daos/client';
 import { objectIdEquals, type ObjectId } from '@daos/common';
 
 import { entryExpect, entryFetchOid, entryLease, entryParentLease } from '../entry.js';
-import { DfsError } from '../error.js';
+import { DfsError, errorOfCall } from '../error.js';
 import type { Parent } from '../rules/new_entry.js';
 
 /**
@@ -69,12 +69,8 @@ export function expectLinks(tx: Transaction, links: readonly Link[]): void {
 
 /** The leases of links; undefined when one has none. */
 export function leasesOf(links: readonly Link[]): Lease[] | undefined {
-  const leases: Lease[] = [];
-  for (const { lease } of links) {
-    if (!lease) return undefined;
-    leases.push(lease);
-  }
-  return leases;
+  const leases = links.map(({ lease }) => lease);
+  return leases.every((lease) => lease !== undefined) ? leases : undefined;
 }
 
 /** Those that a transaction has to read to know that they hold. */
@@ -82,25 +78,16 @@ export function unleased(tx: Tx, links: readonly Link[]): readonly Link[] {
   return links.filter(({ lease }) => lease?.covers(tx) !== true);
 }
 
-/** Reads the links, all at once. Throws `BrokenLinks` with those that do not hold. */
-export async function checkLinks(tx: Tx | undefined, links: readonly Link[]): Promise<void> {
-  if (links.length === 0) return;
+/** Reads the links, all at once, and returns those that do not hold. */
+export async function brokenOf(tx: Tx | undefined, links: readonly Link[]): Promise<Link[]> {
   const oids = await Promise.all(links.map(({ folder, name }) => entryFetchOid(folder, name, tx)));
-  const broken = links.filter(({ oid }, i) => {
-    const found = oids[i];
-    return !found || !objectIdEquals(found, oid);
-  });
-  if (broken.length > 0) throw new BrokenLinks(broken);
+  return links.filter(({ oid }, i) => !oids[i] || !objectIdEquals(oids[i], oid));
 }
 
-export async function isHolding(link: Link): Promise<boolean> {
-  try {
-    await checkLinks(undefined, [link]);
-    return true;
-  } catch (error) {
-    if (error instanceof BrokenLinks) return false;
-    throw error;
-  }
+/** Throws `BrokenLinks` unless all hold. */
+export async function checkLinks(tx: Tx | undefined, links: readonly Link[]): Promise<void> {
+  const broken = links.length === 0 ? links : await brokenOf(tx, links);
+  if (broken.length > 0) throw new BrokenLinks(broken);
 }
 
 /**
@@ -124,12 +111,12 @@ export async function whileLinksHold<T>(tx: Tx, links: readonly Link[], make: ()
   return made.value;
 }
 
-/** Runs a change of something that is known by a name: ENOENT when that leads elsewhere by now. */
+/** As `dfsCall`, for something that is known by a name: ENOENT when that leads elsewhere by now. */
 export async function unlessGone<T>(syscall: string, path: string, change: () => Promise<T>): Promise<T> {
   try {
     return await change();
   } catch (error) {
-    if (!(error instanceof BrokenLinks)) throw error;
+    if (!(error instanceof BrokenLinks)) throw errorOfCall(error, syscall, path);
     throw new DfsError('ENOENT', syscall, path, 'the entry was removed, renamed or replaced', { cause: error });
   }
 }

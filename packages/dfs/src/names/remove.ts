@@ -2,7 +2,7 @@ import type { DaosObject } from '@daos/client';
 import { isDaosError, objectIdToString } from '@daos/common';
 import { forEachLimit } from '@daos/gurt';
 
-import { entryExpect, entryFetch, entryRemove } from '../entry.js';
+import { entryExpect, entryFetch, entryRemove, firstName } from '../entry.js';
 import { DfsError } from '../error.js';
 import type { FileSystem } from '../file_system.js';
 import { isDirectory, isFile, type Inode } from '../layout.js';
@@ -53,8 +53,8 @@ export async function removeEntry(fs: FileSystem, spot: Spot, options: RemoveOpt
 }
 
 /** Throws ENOTEMPTY when a folder has entries; until the commit nobody adds one. */
-export async function requireEmpty(change: Change, spot: Spot, inode: Inode): Promise<void> {
-  for await (const _ of change.openFolder(inode.oid).dkeys(change.tx)) throw new DfsError('ENOTEMPTY', 'remove', spot.path);
+export async function requireEmpty({ fs, tx }: Change, spot: Spot, inode: Inode): Promise<void> {
+  if (await firstName(fs.openDirectoryObject(inode.oid), tx)) throw new DfsError('ENOTEMPTY', 'remove', spot.path);
 }
 
 async function removeAtOnce(fs: FileSystem, spot: Spot, { force, isFolder, lastSeen }: RemoveOptions): Promise<Inode> {
@@ -72,7 +72,7 @@ async function removeAtOnce(fs: FileSystem, spot: Spot, { force, isFolder, lastS
     await entryRemove(change.tx, spot.folder, spot.name);
     try {
       removed = isDirectory(found) && isRecursive ? await trees.read(change, found) : [found];
-      await dropNamed(change, fs, removed);
+      await dropNamed(change, removed);
     } catch (error) {
       throw isRecursive && isDaosError(error, 'OVERFLOW') ? new TooMuchAtOnce(found) : error;
     }
@@ -97,7 +97,7 @@ class TreeReader {
     const found = [top];
     for (const folder of found) {
       if (!isDirectory(folder)) continue;
-      const object = change.openFolder(folder.oid);
+      const object = change.fs.openDirectoryObject(folder.oid);
       const names: Buffer[] = [];
       for await (const key of object.dkeys(change.tx)) {
         names.push(Buffer.from(key));

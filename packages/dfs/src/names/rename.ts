@@ -82,7 +82,7 @@ async function replace(change: Change, spot: Spot, existing: Inode, moved: Inode
   if (!isDirectory(existing) && isDirectory(moved)) throw new DfsError('ENOTDIR', 'rename', spot.path);
   if (isDirectory(existing) && !isSameObject) await requireEmpty(change, spot, existing);
   await entryRemove(change.tx, spot.folder, spot.name);
-  if (!isSameObject) await dropNamed(change, change.fs, [existing]);
+  if (!isSameObject) await dropNamed(change, [existing]);
 }
 
 /** EINVAL when a folder would come to stand below itself: it could not be reached any more. Until the commit nobody makes it so. */

@@ -76,12 +76,6 @@ export function maskArgument(value: unknown): number {
   return integerArgument(typeof value === 'number' ? Math.trunc(value) : (value ?? 0), 'mode', 0, 7);
 }
 
-/** The ids that a chown changes: -1, also as an unsigned number, keeps one. */
-export function ownerArguments(uid: unknown, gid: unknown): { uid?: number; gid?: number } {
-  const [user, group] = [integerArgument(uid, 'uid', -1, UINT32_MAX) >>> 0, integerArgument(gid, 'gid', -1, UINT32_MAX) >>> 0];
-  return { ...(user !== UINT32_MAX && { uid: user }), ...(group !== UINT32_MAX && { gid: group }) };
-}
-
 /** The length of a truncate. Node takes a negative one for 0. */
 export function lengthArgument(value: unknown = 0): number {
   return Math.max(0, integerArgument(value, 'len'));

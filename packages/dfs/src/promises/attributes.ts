@@ -1,36 +1,35 @@
 import type { Dfs } from '../dfs.js';
 import type { AttributeChange } from '../handles/handle.js';
-import { S_ISGID, S_ISUID, S_ISVTX, isDirectory, type Inode } from '../layout.js';
+import { S_ISVTX, isDirectory, type Inode } from '../layout.js';
 import type { PathLike } from '../name.js';
 import { ENTRY, TARGET } from '../path_walk.js';
-import { timeArgument } from './arguments.js';
+import { withoutSetId } from '../rules/access.js';
+import { UINT32_MAX, integerArgument, timeArgument } from './arguments.js';
 import { absolute } from './paths.js';
 import type { InodeStat } from './stats.js';
 
-const S_IXGRP = 0o010;
-
-/** A change of attributes, which may depend on the current ones. */
-export type Edit = (current: Inode) => Pick<AttributeChange, 'mode' | 'uid' | 'gid' | 'atimeNs' | 'mtimeNs'>;
-
-export function fixedEdit(change: ReturnType<Edit>): Edit {
-  return () => change;
-}
+type Fields = Pick<AttributeChange, 'mode' | 'uid' | 'gid' | 'atimeNs' | 'mtimeNs'>;
+/** A change of attributes. */
+export type Edit = Fields & { readonly isChown?: true };
 
 export function timesEdit(atime: unknown, mtime: unknown): Edit {
-  return fixedEdit({ atimeNs: timeArgument(atime, 'atime'), mtimeNs: timeArgument(mtime, 'mtime') });
+  return { atimeNs: timeArgument(atime, 'atime'), mtimeNs: timeArgument(mtime, 'mtime') };
 }
 
-/** A chown. As in Linux, a file loses setuid and setgid, so that it cannot run as its new owner. */
-export function ownerEdit(owner: { uid?: number; gid?: number }): Edit {
-  return (inode) => {
-    const cleared = isDirectory(inode) ? 0 : inode.mode & (inode.mode & S_IXGRP ? S_ISUID | S_ISGID : S_ISUID);
-    return cleared === 0 ? owner : { ...owner, mode: inode.mode & ~cleared };
-  };
+/** -1, also as an unsigned number, keeps an ID. */
+export function ownerEdit(uid: unknown, gid: unknown): Edit {
+  const [user, group] = [integerArgument(uid, 'uid', -1, UINT32_MAX) >>> 0, integerArgument(gid, 'gid', -1, UINT32_MAX) >>> 0];
+  return { isChown: true, ...(user !== UINT32_MAX && { uid: user }), ...(group !== UINT32_MAX && { gid: group }) };
+}
+
+/** As in Linux, a chown also clears setuid and setgid, so that a file cannot run as its new owner. */
+export function fieldsOf({ isChown, ...fields }: Edit, { mode }: Inode): Fields {
+  return isChown && !isDirectory({ mode }) && withoutSetId(mode) !== mode ? { ...fields, mode: withoutSetId(mode) } : fields;
 }
 
 /** Evaluates an edit, and enables the POSIX extension if only that can store it. */
-export async function prepareEdit(dfs: Dfs, edit: Edit, current: Inode): Promise<ReturnType<Edit>> {
-  const change = edit(current);
+export async function prepareEdit(dfs: Dfs, edit: Edit, current: Inode): Promise<Fields> {
+  const change = fieldsOf(edit, current);
   if (change.atimeNs !== undefined || (change.mode ?? 0) & S_ISVTX) await dfs.fs.enableExtension();
   return change;
 }

@@ -1,13 +1,13 @@
 import { objectIdEquals, type ObjectId } from '@daos/common';
 
 import type { Dfs } from '../dfs.js';
-import type { ErrnoName } from '../error.js';
+import { unless, type ErrnoName } from '../error.js';
 import { S_IFIFO, S_IFMT, S_IFSOCK, isDirectory } from '../layout.js';
 import { pathText, type PathLike } from '../name.js';
 import { booleanArgument, integerArgument, objectArgument } from './arguments.js';
-import { editPath, fixedEdit, inodeAt, statPath, type Edit } from './attributes.js';
+import { editPath, inodeAt, statPath, type Edit } from './attributes.js';
 import { checkCopyFlags, copyFile } from './copy_file.js';
-import { codedError, failure, invalidType, ruleError, systemCall, unless } from './errors.js';
+import { codedError, failure, invalidType, ruleError, systemCall } from './errors.js';
 import { namesIn } from './listing.js';
 import { makeDirectories, makeDirectory, makeSymlink, readSymlink, unlink } from './namespace.js';
 import { dirname, isAbsolute, isWithin, join, realPath, resolve } from './paths.js';
@@ -112,7 +112,7 @@ export class TreeCopy {
       if (pair) await this.copy(pair);
     }
     this.ancestors.length -= 2;
-    if (!existing) await this.edit('chmod', to, fixedEdit({ mode: source.stat.mode & 0o7777 }));
+    if (!existing) await this.edit('chmod', to, { mode: source.stat.mode & 0o7777 });
     await this.preserveTimes(source, to);
   }
 
@@ -157,7 +157,7 @@ export class TreeCopy {
   }
 
   private async preserveTimes({ stat: { atimeNs, mtimeNs } }: InodeStat, to: PathLike): Promise<void> {
-    if (this.options.preserveTimestamps) await this.edit('utime', to, fixedEdit({ atimeNs, mtimeNs }));
+    if (this.options.preserveTimestamps) await this.edit('utime', to, { atimeNs, mtimeNs });
   }
 
   private edit(syscall: string, path: PathLike, edit: Edit): Promise<void> {

@@ -5,7 +5,6 @@ import { objectIdEquals } from '@daos/common';
 import type { Dfs } from '../dfs.js';
 import { isDirectory } from '../layout.js';
 import type { PathLike } from '../name.js';
-import { fixedEdit } from './attributes.js';
 import { Descriptor } from './descriptor.js';
 import { failure, systemCall } from './errors.js';
 
@@ -28,7 +27,7 @@ export function copyFile(dfs: Dfs, from: PathLike, to: PathLike, flags: number):
     if (objectIdEquals(target.inode.oid, source.inode.oid)) return;
     // In this order, neither the old content nor the new one is ever stored under the other's mode.
     await target.truncate(0);
-    if (target.inode.mode !== source.inode.mode) await target.edit(fixedEdit({ mode }));
+    if (target.inode.mode !== source.inode.mode) await target.edit({ mode });
     const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
     for (let count; (count = await source.read(chunk, undefined)) > 0;) await target.write(chunk.subarray(0, count), undefined);
   });

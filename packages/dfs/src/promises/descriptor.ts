@@ -1,5 +1,7 @@
 import { constants } from 'node:fs';
 
+import { Semaphore } from '@daos/gurt';
+
 import type { Dfs } from '../dfs.js';
 import { isDfsError } from '../error.js';
 import { nowNs } from '../file_system.js';
@@ -10,7 +12,7 @@ import type { PathLike } from '../name.js';
 import type { OpenInode } from '../open_inodes.js';
 import { ENTRY, TARGET } from '../path_walk.js';
 import { processUmask } from '../process_user.js';
-import { prepareEdit, type Edit } from './attributes.js';
+import { fieldsOf, prepareEdit, type Edit } from './attributes.js';
 import { failure } from './errors.js';
 import { absolute } from './paths.js';
 import type { InodeStat } from './stats.js';
@@ -34,8 +36,8 @@ export type Position = number | bigint | undefined;
 /** An open file or directory with the semantics of a Linux file descriptor. Its errors become Node's in `systemCall`. */
 export class Descriptor {
   private offset = 0;
-  /** The last call that uses `offset`. They run in order, so that concurrent writes do not overwrite each other. */
-  private turn: Promise<unknown> = Promise.resolve();
+  /** Calls that use `offset` run in order, so that concurrent writes do not overwrite each other. */
+  private readonly turn = new Semaphore(1);
   private readonly shared: OpenInode;
   private readonly release: () => Promise<void>;
 
@@ -75,7 +77,7 @@ export class Descriptor {
   async read(into: Uint8Array, position: Position): Promise<number> {
     const file = this.readable();
     if (position !== undefined) return file.readOn(into, position);
-    return this.inTurn(async () => {
+    return this.turn.run(async () => {
       const count = await file.readOn(into, this.offset);
       this.offset += count;
       return count;
@@ -85,7 +87,7 @@ export class Descriptor {
   /** Everything from the offset on. */
   async readRest(): Promise<Buffer> {
     const file = this.readable();
-    return this.inTurn(async () => {
+    return this.turn.run(async () => {
       const content = await file.readRest(this.offset);
       this.offset += content.length;
       return content;
@@ -97,7 +99,7 @@ export class Descriptor {
     const file = this.writable('EBADF');
     if (bytes.length === 0) return;
     if (position !== undefined) await this.writeAt(file, bytes, position);
-    else await this.inTurn(async () => (this.offset = await this.writeAt(file, bytes, this.offset)));
+    else await this.turn.run(async () => (this.offset = await this.writeAt(file, bytes, this.offset)));
   }
 
   async truncate(size: number): Promise<void> {
@@ -118,7 +120,7 @@ export class Descriptor {
       if (!this.shared.isLinked) return this.editUnlinked(edit);
       if (!place) break;
       const { inode } = this.shared;
-      await using entry = this.dfs.root.anyHandleOf(place, { inode, target: undefined }, 'r');
+      const entry = this.dfs.root.anyHandleOf(place, { inode, target: undefined }, 'r');
       try {
         return await entry.changeAttributes(await prepareEdit(this.dfs, edit, inode));
       } catch (error) {
@@ -141,7 +143,7 @@ export class Descriptor {
   private async editUnlinked(edit: Edit): Promise<void> {
     const { content } = await this.handle.statFrom(this.shared.inode);
     const { inode } = this.shared;
-    const change = edit(inode);
+    const change = fieldsOf(edit, inode);
     const mode = change.mode === undefined ? inode.mode : (inode.mode & ~0o7777) | change.mode;
     const objectHlc = change.mtimeNs === undefined ? inode.objectHlc : (content.epoch ?? 0n);
     this.shared.inode = { ...inode, ...change, mode, objectHlc, ctimeNs: nowNs() };
@@ -159,12 +161,6 @@ export class Descriptor {
       end = Number(await file.append(part)) + part.length;
     }
     return end;
-  }
-
-  private inTurn<T>(call: () => Promise<T>): Promise<T> {
-    const result = this.turn.then(call);
-    this.turn = result.catch(() => undefined);
-    return result;
   }
 
   private readable(): DfsFile {

@@ -43,16 +43,6 @@ export function failure(code: ErrnoName, detail?: string): DfsError {
   return new DfsError(code, '', '', detail);
 }
 
-/** The result of a call, or undefined when it fails with one of the codes. */
-export async function unless<T>(codes: readonly ErrnoName[], call: Promise<T>): Promise<T | undefined> {
-  try {
-    return await call;
-  } catch (error) {
-    if (isDfsError(error) && codes.includes(error.linuxCode)) return undefined;
-    throw error;
-  }
-}
-
 /** An error of `cp` or `rm` that Node raises itself: `code` is an `ERR_FS_*` name and `errno` is positive. */
 export function ruleError(code: string, errnoName: ErrnoName, syscall: string, at: PathLike, message: string): Error {
   const fields = { errno: ERRNO[errnoName], syscall, path: pathText(at) };

@@ -4,8 +4,8 @@ import type { CreateReadStreamOptions, CreateWriteStreamOptions } from 'node:fs/
 import { createInterface, type Interface } from 'node:readline';
 import type { ReadableStream } from 'node:stream/web';
 
-import { INT32_MAX, booleanArgument, encodedOptions, lengthArgument, modeArgument, objectArgument, ownerArguments } from './arguments.js';
-import { fixedEdit, ownerEdit, timesEdit } from './attributes.js';
+import { INT32_MAX, booleanArgument, encodedOptions, lengthArgument, modeArgument, objectArgument } from './arguments.js';
+import { ownerEdit, timesEdit } from './attributes.js';
 import type { Descriptor } from './descriptor.js';
 import { codedError, systemCall } from './errors.js';
 import { FsStats } from './stats.js';
@@ -127,11 +127,11 @@ export class FsFileHandle extends EventEmitter {
   }
 
   chmod(mode: number | string): Promise<void> {
-    return this.#syscall('fchmod', (file) => file.edit(fixedEdit({ mode: modeArgument(mode) })));
+    return this.#syscall('fchmod', (file) => file.edit({ mode: modeArgument(mode) }));
   }
 
   chown(uid: number, gid: number): Promise<void> {
-    return this.#syscall('fchown', (file) => file.edit(ownerEdit(ownerArguments(uid, gid))));
+    return this.#syscall('fchown', (file) => file.edit(ownerEdit(uid, gid)));
   }
 
   utimes(atime: Time, mtime: Time): Promise<void> {

@@ -2,6 +2,7 @@ import { constants } from 'node:fs';
 import type * as NodeFsPromises from 'node:fs/promises';
 
 import type { Dfs } from '../dfs.js';
+import { unless } from '../error.js';
 import { isDirectory } from '../layout.js';
 import { pathText, type PathLike } from '../name.js';
 import {
@@ -13,14 +14,13 @@ import {
   lengthArgument,
   maskArgument,
   modeArgument,
-  ownerArguments,
   pathArgument,
   type Options,
 } from './arguments.js';
-import { checkAccess, editPath, fixedEdit, inodeAt, ownerEdit, statPath, timesEdit, type Edit } from './attributes.js';
+import { checkAccess, editPath, inodeAt, ownerEdit, statPath, timesEdit, type Edit } from './attributes.js';
 import { TreeCopy, copyOptions } from './copy.js';
 import { copyFile } from './copy_file.js';
-import { codedError, invalidValue, systemCall, unless } from './errors.js';
+import { codedError, invalidValue, systemCall } from './errors.js';
 import { FsFileHandle } from './file_handle.js';
 import { FsDir, openListing, readDirectory } from './listing.js';
 import * as namespace from './namespace.js';
@@ -168,16 +168,14 @@ class PromisesOfDfs {
   readonly cp = async (from: unknown, to: unknown, options?: unknown): Promise<void> =>
     new TreeCopy(this.#dfs, copyOptions(options)).run(pathArgument(from, 'src'), pathArgument(to, 'dest'));
 
-  readonly chmod = (path: unknown, mode: unknown): Promise<void> =>
-    this.#edit('chmod', path, true, () => fixedEdit({ mode: modeArgument(mode) }));
+  readonly chmod = (path: unknown, mode: unknown): Promise<void> => this.#edit('chmod', path, true, () => ({ mode: modeArgument(mode) }));
 
   readonly lchmod = (): Promise<never> => Promise.reject(codedError('ERR_METHOD_NOT_IMPLEMENTED', 'A symlink has no mode to change'));
 
-  readonly chown = (path: unknown, uid: unknown, gid: unknown): Promise<void> =>
-    this.#edit('chown', path, true, () => ownerEdit(ownerArguments(uid, gid)));
+  readonly chown = (path: unknown, uid: unknown, gid: unknown): Promise<void> => this.#edit('chown', path, true, () => ownerEdit(uid, gid));
 
   readonly lchown = (path: unknown, uid: unknown, gid: unknown): Promise<void> =>
-    this.#edit('lchown', path, false, () => ownerEdit(ownerArguments(uid, gid)));
+    this.#edit('lchown', path, false, () => ownerEdit(uid, gid));
 
   readonly utimes = (path: unknown, atime: unknown, mtime: unknown): Promise<void> =>
     this.#edit('utime', path, true, () => timesEdit(atime, mtime));

@@ -1,12 +1,13 @@
 import { objectIdEquals, type ObjectId } from '@daos/common';
 
 import type { Dfs } from '../dfs.js';
+import { unless } from '../error.js';
 import { withInodes, type DirectoryEntryPlus } from '../handles/listed.js';
-import { S_IFLNK, S_IFMT, isDirectory } from '../layout.js';
+import { isDirectory, isSymlink } from '../layout.js';
 import type { PathLike } from '../name.js';
 import { encoded, type EncodedOptions, type Encoding } from './arguments.js';
 import { inodeAt } from './attributes.js';
-import { codedError, invalidType, systemCall, unless } from './errors.js';
+import { codedError, invalidType, systemCall } from './errors.js';
 import { absolute, join } from './paths.js';
 import { FsDirent } from './stats.js';
 
@@ -52,8 +53,7 @@ async function pathsBelow(dfs: Dfs, top: PathLike): Promise<PathLike[]> {
     const subdirectories: Buffer[] = [];
     for await (const { rawName, inode } of entries) {
       paths.push(join(prefix, rawName));
-      const isSymlink = (inode.mode & S_IFMT) === S_IFLNK;
-      const target = isSymlink
+      const target = isSymlink(inode)
         ? await unless(['ENOENT', 'ENOTDIR', 'ELOOP', 'ENAMETOOLONG'], inodeAt(dfs, join(path, rawName), true))
         : inode;
       if (target && isDirectory(target)) subdirectories.push(rawName);

@@ -1,15 +1,15 @@
 import { randomInt } from 'node:crypto';
-import { setTimeout as sleep } from 'node:timers/promises';
+
+import { retrying } from '@daos/common';
 
 import type { Dfs } from '../dfs.js';
-import { isDfsError } from '../error.js';
+import { isDfsError, unless } from '../error.js';
 import { SYMLINK_TARGET_BYTES_MAX, S_ISVTX, isDirectory } from '../layout.js';
 import { endsWithSlash, toBytes, type PathLike } from '../name.js';
-import { ENTRY } from '../path_walk.js';
 import { processUmask } from '../process_user.js';
 import { INT32_MAX, UINT32_MAX, booleanArgument, integerArgument, objectArgument } from './arguments.js';
 import { inodeAt } from './attributes.js';
-import { failure, ruleError, systemCall, unless } from './errors.js';
+import { failure, ruleError, systemCall } from './errors.js';
 import { absolute, basename, beforeLastSlash, dirname } from './paths.js';
 
 /** The calls that create and remove entries, where Node and Linux differ from `Dfs`. */
@@ -75,17 +75,12 @@ export function makeDirectories(dfs: Dfs, path: PathLike, mode: number): Promise
 
 export function makeTempDirectory(dfs: Dfs, prefix: PathLike): Promise<PathLike> {
   const withSuffix = (suffix: string): Buffer => Buffer.concat([toBytes(prefix), Buffer.from(suffix)]);
-  return systemCall({ syscall: 'mkdtemp', path: withSuffix('X'.repeat(TEMP_SUFFIX_LENGTH)) }, async () => {
-    for (let attempts = 1; ; attempts++) {
-      const path = withSuffix(Array.from({ length: TEMP_SUFFIX_LENGTH }, () => TEMP_ALPHABET[randomInt(TEMP_ALPHABET.length)]).join(''));
-      try {
-        await makeDirectory(dfs, path, 0o700);
-        return path;
-      } catch (error) {
-        if (!isDfsError(error, 'EEXIST') || attempts === TEMP_ATTEMPTS_MAX) throw error;
-      }
-    }
-  });
+  const rules = { pauses: { nextMs: () => 0 }, triesMax: TEMP_ATTEMPTS_MAX, mayPass: (error: unknown) => isDfsError(error, 'EEXIST') };
+  const attempt = (): Promise<PathLike> => {
+    const path = withSuffix(Array.from({ length: TEMP_SUFFIX_LENGTH }, () => TEMP_ALPHABET[randomInt(TEMP_ALPHABET.length)]).join(''));
+    return makeDirectory(dfs, path, 0o700).then(() => path);
+  };
+  return systemCall({ syscall: 'mkdtemp', path: withSuffix('X'.repeat(TEMP_SUFFIX_LENGTH)) }, () => retrying(rules, attempt));
 }
 
 export function makeSymlink(dfs: Dfs, target: PathLike, path: PathLike): Promise<void> {
@@ -97,12 +92,7 @@ export function makeSymlink(dfs: Dfs, target: PathLike, path: PathLike): Promise
 }
 
 export function readSymlink(dfs: Dfs, path: PathLike): Promise<Buffer> {
-  return systemCall({ syscall: 'readlink', path }, async () => {
-    const { target } = (await dfs.entries.find(absolute(path), 'readlink', ENTRY)).found;
-    if (!target) throw failure('EINVAL');
-    dfs.fs.metrics?.count('READLINK');
-    return target;
-  });
+  return systemCall({ syscall: 'readlink', path }, () => dfs.entries.readlink(absolute(path)));
 }
 
 /** The first hard link enables the POSIX extension of the container. */
@@ -149,18 +139,9 @@ export async function remove(dfs: Dfs, path: PathLike, options: RemoveOptions): 
   if (!inode) return;
   if (!isDirectory(inode)) return unless(['ENOENT'], unlink(dfs, path));
   if (!options.recursive) throw ruleError('ERR_FS_EISDIR', 'EISDIR', 'rm', path, 'removing a directory needs the option "recursive"');
-  await removeTree(dfs, path, options);
-}
-
-/** As in Node, a path that is gone or names a symlink (`link/`) by now is left alone without an error. */
-async function removeTree(dfs: Dfs, path: PathLike, { maxRetries, retryDelayMs }: RemoveOptions): Promise<void> {
-  for (let retries = 0; ; retries++) {
-    try {
-      await unless(['ENOENT', 'ENOTDIR'], removeDirectory(dfs, path, true));
-      return;
-    } catch (error) {
-      if (retries === maxRetries || !isDfsError(error, 'ENOTEMPTY', 'EBUSY')) throw error;
-    }
-    await sleep((retries + 1) * retryDelayMs);
-  }
+  let retries = 0;
+  const pauses = { nextMs: () => ++retries * options.retryDelayMs };
+  const rules = { pauses, triesMax: options.maxRetries + 1, mayPass: (error: unknown) => isDfsError(error, 'ENOTEMPTY', 'EBUSY') };
+  // As in Node, a path that is gone or names a symlink (`link/`) by now is left alone without an error.
+  await retrying(rules, () => unless(['ENOENT', 'ENOTDIR'], removeDirectory(dfs, path, true)));
 }

@@ -2,7 +2,6 @@ import { isUtf8 } from 'node:buffer';
 import posix from 'node:path/posix';
 
 import type { Dfs } from '../dfs.js';
-import type { DfsDirectory } from '../handles/directory.js';
 import { toBytes, type PathLike } from '../name.js';
 import { TARGET } from '../path_walk.js';
 import { failure } from './errors.js';
@@ -54,9 +53,7 @@ export function isWithin(ancestor: PathLike, path: PathLike): boolean {
 /** The path without symlinks, `.` and `..`, as of one moment. */
 export async function realPath(dfs: Dfs, path: PathLike): Promise<PathLike> {
   const { folder, name } = await dfs.entries.find(absolute(path), 'realpath', TARGET);
-  const names = name ? [name] : [];
-  for (let at: DfsDirectory = folder; at.parent; at = at.parent) names.unshift(at.place.name);
-  return join('/', ...names);
+  return join('/', ...folder.lineage().map(({ place }) => place.name), name ?? '');
 }
 
 /** One character per byte, so that `node:path` preserves names that are not UTF-8. */

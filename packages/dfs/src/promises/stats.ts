@@ -1,8 +1,8 @@
 import type { ObjectId } from '@daos/common';
 
 import type { Dfs } from '../dfs.js';
-import { S_IFBLK, S_IFCHR, S_IFDIR, S_IFIFO, S_IFLNK, S_IFMT, S_IFREG, S_IFSOCK, splitTime } from '../layout.js';
-import type { DfsStat } from '../stat.js';
+import { splitTime } from '../layout.js';
+import { TypedEntry, type DfsStat } from '../stat.js';
 
 const NS_PER_MS = 1_000_000;
 const BLOCK_BYTES = 4096;
@@ -13,37 +13,6 @@ const FUSE_SUPER_MAGIC = 0x65735546;
 export interface InodeStat {
   readonly oid: ObjectId;
   readonly stat: DfsStat;
-}
-
-/** The type predicates of Node's `Stats` and `Dirent`. */
-class TypedEntry {
-  readonly #type: number;
-
-  constructor(mode: number) {
-    this.#type = mode & S_IFMT;
-  }
-
-  isFile(): boolean {
-    return this.#type === S_IFREG;
-  }
-  isDirectory(): boolean {
-    return this.#type === S_IFDIR;
-  }
-  isSymbolicLink(): boolean {
-    return this.#type === S_IFLNK;
-  }
-  isBlockDevice(): boolean {
-    return this.#type === S_IFBLK;
-  }
-  isCharacterDevice(): boolean {
-    return this.#type === S_IFCHR;
-  }
-  isFIFO(): boolean {
-    return this.#type === S_IFIFO;
-  }
-  isSocket(): boolean {
-    return this.#type === S_IFSOCK;
-  }
 }
 
 /** A directory entry with its type. */

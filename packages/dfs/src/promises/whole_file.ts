@@ -1,13 +1,13 @@
 import { constants } from 'node:fs';
 
 import type { Dfs } from '../dfs.js';
-import { isDfsError } from '../error.js';
-import type { OpenOptions } from '../handles/directory.js';
+import { isDfsError, unless } from '../error.js';
 import type { PathLike } from '../name.js';
+import type { OpenOptions } from '../names/create.js';
 import { processUmask } from '../process_user.js';
 import { INT32_MAX, booleanArgument, dataArgument, modeArgument, type EncodedOptions, type Encoding } from './arguments.js';
 import { Descriptor } from './descriptor.js';
-import { checkAborted, codedError, invalidValue, systemCall, unless } from './errors.js';
+import { checkAborted, codedError, invalidValue, systemCall } from './errors.js';
 import { OVERWRITE, flagsArgument } from './open_flags.js';
 import { absolute } from './paths.js';
 

@@ -1,6 +1,6 @@
 // Who may do what with an entry. These are the rules of Linux, whose kernel applies them itself on a mount.
 import { DfsError } from '../error.js';
-import { S_ISVTX, isDirectory, type Inode } from '../layout.js';
+import { S_ISGID, S_ISUID, S_ISVTX, isDirectory, type Inode } from '../layout.js';
 import { aclGrants, isAcl } from './acl.js';
 
 /** On whose behalf an operation runs. */
@@ -40,4 +40,9 @@ export function requireRemovable(user: User, directory: Permissions, entry: Perm
   requireAccess(user, directory, Access.WRITE, path);
   if ((directory.inode.mode & S_ISVTX) === 0 || [0, directory.inode.uid, entry.inode.uid].includes(user.uid)) return;
   throw new DfsError('EACCES', 'access', path, `the directory is sticky, and the entry belongs to uid ${entry.inode.uid}`);
+}
+
+/** The mode that a file keeps after a write or a chown: it loses setuid, and setgid if its group may execute it. */
+export function withoutSetId(mode: number): number {
+  return mode & ~(mode & 0o010 ? S_ISUID | S_ISGID : S_ISUID);
 }

@@ -4,6 +4,8 @@ import { LeaseLevel, SESSION_VALID_MS, type Container, type DaosObject, type Obj
 import { Cond, DaosError, isDaosError, type Uuid } from '@daos/common';
 import { getLogger, systemClock, type Clock } from '@daos/gurt';
 
+import { littleEndian } from '../layout.js';
+
 const log = getLogger('dfs');
 
 const IODS = ['beat', 'client'].map((akey) => ({ akey, type: 'single' as const }));
@@ -134,9 +136,7 @@ export class Session {
       await leases.acquire([own.lease], LeaseLevel.EXCLUSIVE);
     }
     const [at, monotonicMs, wallMs] = [leases.tick(), clock.monotonicMs(), clock.wallMs()];
-    const beat = Buffer.alloc(8);
-    beat.writeBigUInt64LE(own.count + 1n);
-    const values = { beat, client: (this.usesLease && leases.client) || '' };
+    const values = { beat: littleEndian(own.count + 1n, 8), client: (this.usesLease && leases.client) || '' };
     const iods = Object.entries(values).flatMap(([akey, value]) => (value.length > 0 ? [{ akey, type: 'single' as const, value }] : []));
     await object.update(undefined, own.dkey, iods, { flags: own.count > 0n ? Cond.DKEY_UPDATE : 0 });
     [own.count, own.writtenAt, own.isUnread] = [own.count + 1n, at, own.lease?.level === LeaseLevel.EXCLUSIVE];

@@ -1,11 +1,10 @@
 import { decodeGlobalHandle, f, messageCodec } from '@daos/cart';
 import type { Container, Daos, Pool } from '@daos/client';
-import { isDaosError } from '@daos/common';
 
 import type { Dfs } from '../dfs.js';
-import { dfsCall, isDfsError } from '../error.js';
+import { dfsCall, isDfsError, unless, unlessDer } from '../error.js';
 import { dfsFromGlobal, dfsToGlobal } from './global_handle.js';
-import { dfsContCreate, dfsMount, type DfsContCreateOptions, type DfsMountOptions } from '../mount.js';
+import { dfsContCreate, dfsMount, whileFormatted, type DfsContCreateOptions, type DfsMountOptions } from '../mount.js';
 
 const MAGIC = 0xda05_df53;
 /** How often a mount waits for another client that is still formatting the container: 4 s in all. */
@@ -52,7 +51,8 @@ export function dfsConnect(daos: Daos, poolName: string, label: string, options:
   return dfsCall('dfs_connect', label, async () =>
     connection(await daos.poolConnect(poolName, { mode: create ? 'rw' : mode }), async (pool) => {
       if (!create) return dfsMount(await pool.contOpen(label, { mode }), options);
-      return mountOnceFormatted(await openOrCreate(pool, { ...create, label }, mode), options);
+      const container = await openOrCreate(pool, { ...create, label }, mode);
+      return whileFormatted(FORMAT_WAITS_MAX, isUnformatted, () => dfsMount(container, options));
     }),
   );
 }
@@ -81,25 +81,13 @@ async function connection(pool: Pool, mount: (pool: Pool) => Promise<Dfs>): Prom
 }
 
 async function openOrCreate(pool: Pool, create: DfsContCreateOptions & { label: string }, mode: 'ro' | 'rw'): Promise<Container> {
-  try {
-    return await pool.contOpen(create.label, { mode });
-  } catch (error) {
-    if (!isDaosError(error, 'NONEXIST')) throw error;
-  }
-  await dfsContCreate(pool, create).catch((error: unknown) => {
-    if (!isDfsError(error, 'EEXIST')) throw error;
-  });
+  const existing = await unlessDer('NONEXIST', pool.contOpen(create.label, { mode }));
+  if (existing) return existing;
+  await unless(['EEXIST'], dfsContCreate(pool, create));
   return pool.contOpen(create.label, { mode });
 }
 
 /** Until its creator has finished, a container lacks its root objects (EIO), then its superblock or root directory (ENOENT). */
-async function mountOnceFormatted(container: Container, options: DfsMountOptions): Promise<Dfs> {
-  for (let waits = 0; ; waits++) {
-    try {
-      return await dfsMount(container, options);
-    } catch (error) {
-      if (!isDfsError(error, 'EIO', 'ENOENT') || waits === FORMAT_WAITS_MAX) throw error;
-    }
-    await new Promise((resolve) => setTimeout(resolve, 2 ** waits));
-  }
+function isUnformatted(error: unknown): boolean {
+  return isDfsError(error, 'EIO', 'ENOENT');
 }

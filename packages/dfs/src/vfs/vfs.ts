@@ -2,10 +2,11 @@ import type { FileOp } from '@daos/client';
 import type { ObjectId } from '@daos/common';
 
 import { DfsError, dfsCall, isDfsError, notRegularFile } from '../error.js';
-import { S_IFDIR, S_IFLNK, S_IFMT, S_ISGID, S_ISUID, isFile } from '../layout.js';
+import { S_IFDIR, S_IFLNK, S_IFMT, isFile } from '../layout.js';
+import { withoutSetId } from '../rules/access.js';
 import { keyOf } from './cache/inode_cache.js';
 import type { Node } from './cache/node.js';
-import { Context } from './context.js';
+import { Context, type Plan } from './context.js';
 import { allXattrs, getXattr, setAttributes, setXattr, type XattrMode } from './ops/attributes.js';
 import { Data, VfsFile } from './ops/data.js';
 import { listDirectory, prefetch } from './ops/listing.js';
@@ -13,8 +14,6 @@ import { Names, checkName, type RenameMode } from './ops/names.js';
 import { then, type Absent, type AttributeUpdate, type Attributes, type Creation, type Entry, type Listed } from './types.js';
 import type { Maybe, NodeId, OpenMode, Reference, VfsOptions, WriteMode } from './types.js';
 import type { View } from './view.js';
-
-const S_IXGRP = 0o10;
 
 /**
  * A POSIX file system by inode number, over one cache that leases keep coherent with all other clients. It checks no permissions: the
@@ -71,10 +70,7 @@ export class Vfs {
 
   getAttributes(id: NodeId): Maybe<Attributes> {
     const node = this.node(id);
-    return this.counted(
-      'STAT',
-      this.context.read('stat', (view) => this.attributes(view, node)),
-    );
+    return this.query('STAT', 'stat', (view) => this.attributes(view, node));
   }
 
   /** The size is set first, so that an mtime given with it holds. */
@@ -110,44 +106,40 @@ export class Vfs {
   create(parent: NodeId, name: Buffer, creation: Creation): Maybe<Entry> {
     checkName(name, 'create');
     const type = creation.mode & S_IFMT;
-    const creating = this.context.change('create', (view, change) => {
+    return this.change(type === S_IFDIR ? 'MKDIR' : type === S_IFLNK ? 'SYMLINK' : 'CREATE', 'create', (view, change) => {
       const created = new Names(this.context, view, change).create(this.node(parent), name, creation);
       return () => this.context.kernel.entry(created(), created().home);
     });
-    return this.counted(type === S_IFDIR ? 'MKDIR' : type === S_IFLNK ? 'SYMLINK' : 'CREATE', creating);
   }
 
   /** Creates and opens a regular file. Without a name it has no link until `link` gives it one. EEXIST. */
   createFile(parent: NodeId, name: Buffer | undefined, creation: Creation, mode: OpenMode): Maybe<{ entry: Entry; file: VfsFile }> {
     if (name) checkName(name, 'open');
-    const creating = this.context.change('open', (view, change) => {
+    return this.change('CREATE', 'open', (view, change) => {
       const created = new Names(this.context, view, change).create(this.node(parent), name, creation);
       if (mode.isSync) change.isDurable = true;
       else change.deferToClose();
       return () => ({ file: new VfsFile(created(), mode), entry: this.context.kernel.entry(created(), created().home) });
     });
-    return this.counted('CREATE', creating);
   }
 
   link(id: NodeId, parent: NodeId, name: Buffer): Maybe<Entry> {
     checkName(name, 'link');
     const [node, directory] = [this.node(id), this.node(parent)];
-    const linking = this.context.change('link', (view, change) => {
+    return this.change('CREATE', 'link', (view, change) => {
       new Names(this.context, view, change).link(node, { parent: directory, name });
       view.attributes(node);
       return () => this.context.kernel.entry(node, directory.directory?.entries.get(keyOf(name)));
     });
-    return this.counted('CREATE', linking);
   }
 
   /** `unlink`, or with `isDirectory` `rmdir`. */
   remove(parent: NodeId, name: Buffer, isDirectory: boolean): Maybe<void> {
     checkName(name, 'remove');
-    const removing = this.context.change(isDirectory ? 'rmdir' : 'unlink', (view, change) => {
+    return this.change('UNLINK', isDirectory ? 'rmdir' : 'unlink', (view, change) => {
       new Names(this.context, view, change).remove({ parent: this.node(parent), name }, isDirectory);
       return () => undefined;
     });
-    return this.counted('UNLINK', removing);
   }
 
   rename(parent: NodeId, name: Buffer, newParent: NodeId, newName: Buffer, mode: RenameMode = {}): Maybe<void> {
@@ -155,11 +147,10 @@ export class Vfs {
     const { context } = this;
     const from = { parent: this.node(parent), name };
     const to = { parent: this.node(newParent), name: newName };
-    const renaming = context.change('rename', (view, change) => {
+    return this.change('RENAME', 'rename', (view, change) => {
       new Names(context, view, change).rename(from, to, mode);
       return () => context.kernel.renamed(from, to);
     });
-    return this.counted('RENAME', renaming);
   }
 
   /** The entries of a directory, without `.` and `..`, in pages. */
@@ -170,26 +161,19 @@ export class Vfs {
 
   /** Undefined when there is no such attribute. Names are byte text. */
   getXattr(id: NodeId, name: string): Maybe<Buffer | undefined> {
-    return this.counted(
-      'GETXATTR',
-      this.context.read('getxattr', (view) => getXattr(view, this.node(id), name)),
-    );
+    return this.query('GETXATTR', 'getxattr', (view) => getXattr(view, this.node(id), name));
   }
 
   listXattrs(id: NodeId): Maybe<string[]> {
-    return this.counted(
-      'LSXATTR',
-      this.context.read('listxattr', (view) => [...allXattrs(view, this.node(id)).keys()]),
-    );
+    return this.query('LSXATTR', 'listxattr', (view) => [...allXattrs(view, this.node(id)).keys()]);
   }
 
   /** Without a value it removes the attribute. */
   setXattr(id: NodeId, name: string, value: Buffer | undefined, mode: XattrMode = {}): Maybe<void> {
-    const setting = this.context.change(value ? 'setxattr' : 'removexattr', (view, change) => {
+    return this.change(value ? 'SETXATTR' : 'RMXATTR', value ? 'setxattr' : 'removexattr', (view, change) => {
       setXattr(view, change, this.node(id), name, value, mode);
       return () => undefined;
     });
-    return this.counted(value ? 'SETXATTR' : 'RMXATTR', setting);
   }
 
   /** Opens a regular file. Reads see all that other clients have closed before. `keepsPages`: the caller's pages of it are still true. */
@@ -197,7 +181,7 @@ export class Vfs {
     const { context, options } = this;
     const node = this.node(id);
     if (!isFile(node.inode)) throw notRegularFile(node.inode, 'open', node.path);
-    const opening = context.read('open', (view) => {
+    return this.query('OPEN', 'open', (view) => {
       view.decided(node);
       if (node.state === 'freed') throw view.error('ESTALE', node, undefined, 'the file was removed');
       if (options.times.keepsData || options.times.attributesMs > 0) view.content(node);
@@ -211,7 +195,6 @@ export class Vfs {
       node.hasNewContent = false;
       return options.kernel.invalidateAttributes(id).then(() => opened);
     });
-    return this.counted('OPEN', opening);
   }
 
   /** Returns the number of bytes read. */
@@ -228,11 +211,10 @@ export class Vfs {
     return then(this.context.fence(file.node), () => this.writing(file.node, () => this.data.write(file, data, offset, mode)));
   }
 
-  /** Clears setuid, and setgid if the group may execute, as a write by an unprivileged user must. Returns whether the mode has changed. */
+  /** Clears the set-ID bits as a write by an unprivileged user must. Returns whether the mode has changed. */
   dropSetId(id: NodeId): Maybe<boolean> {
     const { mode } = this.node(id).inode;
-    const kept = mode & ~(mode & S_IXGRP ? S_ISUID | S_ISGID : S_ISUID);
-    return kept !== mode && then(this.setAttributes(id, { mode: kept }), () => true);
+    return withoutSetId(mode) !== mode && then(this.setAttributes(id, { mode: withoutSetId(mode) }), () => true);
   }
 
   /** Extends the file to the end of the range unless it `keepsSize`, and with `clears` makes the range a hole. It reserves no space. */
@@ -246,8 +228,8 @@ export class Vfs {
     const { store } = this.options;
     await this.context.fence(node);
     await this.data.modify(node, 'fallocate', async () => {
-      if (how.clears) await store.clear(node.inode, offset, length);
-      if (!how.keepsSize) await store.grow(node.inode, offset + length);
+      if (how.clears) await store.array(node.inode).clear({ idx: offset, nr: length });
+      if (!how.keepsSize) await store.array(node.inode).grow(offset + length);
     });
   }
 
@@ -380,6 +362,14 @@ export class Vfs {
       if (node.state === 'orphan' && node.openCount === 0) change.free(node);
       return () => undefined;
     });
+  }
+
+  private query<T>(op: FileOp, syscall: string, read: (view: View) => Maybe<T>): Maybe<T> {
+    return this.counted(op, this.context.read(syscall, read));
+  }
+
+  private change<T>(op: FileOp, syscall: string, plan: Plan<T>): Maybe<T> {
+    return this.counted(op, this.context.change(syscall, plan));
   }
 
   private counted<T>(op: FileOp, result: Maybe<T>): Maybe<T> {

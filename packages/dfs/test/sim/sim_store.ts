@@ -138,8 +138,9 @@ export class SimStore implements VfsStore, SessionTransport {
     return this.get({ oid }, () => this.container.content(oid));
   }
 
-  countStored(_: Inode, size: bigint) {
-    return Promise.resolve(size);
+  array() {
+    const refuse = () => Promise.reject(new DaosError('NOSYS'));
+    return { countStored: (size: bigint) => Promise.resolve(size), seek: () => Promise.resolve(undefined), grow: refuse, clear: refuse };
   }
 
   life({ oid }: Inode) {
@@ -155,10 +156,6 @@ export class SimStore implements VfsStore, SessionTransport {
 
   sizeBefore({ oid }: Inode, removedAt: Epoch) {
     return this.get({ oid }, () => BigInt(this.container.data(oid, removedAt).length));
-  }
-
-  seek(): Promise<undefined> {
-    return Promise.resolve(undefined);
   }
 
   async commit(commit: Commit) {
@@ -198,14 +195,6 @@ export class SimStore implements VfsStore, SessionTransport {
     return this.put({ writes: [{ oid }], reads: [], fence: undefined, space: 'none' }, () =>
       this.container.object(oid).resize(Number(size), this.container.nextEpoch()),
     );
-  }
-
-  grow(): Promise<void> {
-    return Promise.reject(new DaosError('NOSYS'));
-  }
-
-  clear(): Promise<void> {
-    return Promise.reject(new DaosError('NOSYS'));
   }
 
   private writeAt({ oid }: Inode, data: Buffer, at: bigint | undefined) {

@@ -1,13 +1,15 @@
 import type { LeaseLevel, ObjectLease } from '@daos/client';
-import { isDaosError, objectIdEquals, objectIdToKey, type ObjectId } from '@daos/common';
+import { objectIdEquals, objectIdToKey, type ObjectId } from '@daos/common';
 import { forEachLimit } from '@daos/gurt';
 
+import { unlessDer } from '../../error.js';
+import { objectLife } from '../../file_system.js';
 import { isDirectory } from '../../layout.js';
 import { sharedIdOf, sharedName } from '../../names/shared_inodes.js';
 import type { Content, ReadEntry, VfsStore } from '../store/store.js';
 import type { Listed } from '../types.js';
 import { keyOf, type InodeCache } from './inode_cache.js';
-import type { Absence, Holder, Node } from './node.js';
+import type { Holder, Node } from './node.js';
 
 /** Entries that are read in search of an inode which another client has renamed. */
 export const SEARCHED_ENTRIES_MAX = 100_000;
@@ -71,7 +73,7 @@ export class Loader {
   async storedBytes(node: Node): Promise<void> {
     const { size } = node.content;
     // The last byte is always stored. None is if the file was removed meanwhile, which must not look like one hole.
-    const storedBytes = (await this.store.countStored(node.inode, size)) || size;
+    const storedBytes = (await this.store.array(node.inode).countStored(size)) || size;
     node.content = { ...node.content, storedBytes };
   }
 
@@ -107,16 +109,15 @@ export class Loader {
       if (!isAway()) return;
     }
     const { epoch } = node.content;
-    const { born, punched } = node.lease ? await this.store.life(node.inode) : { born: 0n, punched: 0n };
-    // An overwrite punches the object too, but writes to it in the same commit.
-    const isPunched = punched !== 0n && punched !== born;
+    const { born, punched, isPunched } = await objectLife(node.lease && this.store.life(node.inode));
     const isSearched = isPunched || searches || absence?.isSearched === true;
     const search = isPunched || !searches || absence?.isSearched ? 'skipped' : await this.search(node);
     if (search === 'found' || !isAway()) return;
     // Aggregation removes a punch together with what it has hidden.
     const hasLostContent = !node.directory && node.linkedEpoch !== 0n && (born === 0n || (born > node.linkedEpoch && born !== punched));
     const isRemoved = isPunched || hasLostContent || (absence?.isRemoved ?? false);
-    const past = isPunched && !node.directory ? await this.pastOf(node, punched) : undefined;
+    const size = isPunched && !node.directory ? await unlessDer('EP_OLD', this.store.sizeBefore(node.inode, punched)) : undefined;
+    const past = size === undefined ? undefined : { epoch: punched, size };
     if (isAway()) node.absence = { isRemoved, past, isSearched, epoch };
   }
 
@@ -138,15 +139,6 @@ export class Loader {
   private complete(holder: Holder, at: number): void {
     for (const { key } of holder.entries.values()) this.cache.install(holder, key, undefined, at);
     holder.completeAt = at;
-  }
-
-  private async pastOf({ inode }: Node, epoch: bigint): Promise<Absence['past']> {
-    try {
-      return { epoch, size: await this.store.sizeBefore(inode, epoch) };
-    } catch (error) {
-      if (isDaosError(error, 'EP_OLD')) return undefined;
-      throw error;
-    }
   }
 
   private async search(node: Node): Promise<'found' | 'missing'> {

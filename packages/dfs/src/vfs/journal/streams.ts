@@ -1,6 +1,6 @@
 import { LeaseLevel, type SpaceNeeds } from '@daos/client';
 import { DaosError, isDaosError, type Epoch } from '@daos/common';
-import type { Timer } from '@daos/gurt';
+import { Semaphore, type Timer } from '@daos/gurt';
 
 import type { Node } from '../cache/node.js';
 import type { Context } from '../context.js';
@@ -57,8 +57,8 @@ export class Streams {
   private readonly pieces = new Set<Piece>();
   private bufferedCount = 0;
   private readonly spareBuffers: Buffer[] = [];
-  /** The last piece that is stored again after a lost lease. They go one at a time, because each changes the epoch that the next checks. */
-  private replaying: Promise<unknown> = Promise.resolve();
+  /** Pieces that are stored again after a lost lease go one at a time, because each changes the epoch that the next checks. */
+  private readonly replaying = new Semaphore(1);
 
   constructor(private readonly context: Context) {}
 
@@ -203,9 +203,7 @@ export class Streams {
     const others = this.where((other) => other.node === node && other.isLeased);
     for (const other of others) this.send(other);
     await Promise.all(others.map(async ({ tried }) => tried));
-    const replay = this.replaying.then(() => this.fenced(node, () => this.storeIfUntouched(piece, data)));
-    this.replaying = replay.catch(() => undefined);
-    return replay;
+    return this.replaying.run(() => this.fenced(node, () => this.storeIfUntouched(piece, data)));
   }
 
   private async storeIfUntouched({ node, offset }: Piece, data: Uint8Array): Promise<void> {

@@ -1,11 +1,9 @@
 // Operations on attributes, extended attributes and ACLs.
-import { encodeByteText } from '@daos/gurt';
-
-import type { InodeChange } from '../../entry.js';
-import { DfsError } from '../../error.js';
+import { givenFields } from '../../entry.js';
 import { checkInodeFields } from '../../file_system.js';
-import { S_IFMT, S_ISGID, XATTR_NAME_BYTES_MAX, XATTR_VALUE_BYTES_MAX } from '../../layout.js';
+import { S_IFMT, S_ISGID } from '../../layout.js';
 import { ACCESS_ACL, DEFAULT_ACL, isAcl, isExtended, modeWithAcl, xattrInEffect } from '../../rules/acl.js';
+import { xattrFault } from '../../xattr.js';
 import type { Node } from '../cache/node.js';
 import type { Change } from '../journal/change.js';
 import { EAGER_XATTRS } from '../store/store.js';
@@ -24,14 +22,9 @@ export interface XattrMode {
 /** Everything of an update but its size. */
 export function setAttributes(view: View, change: Change, node: Node, { mode, uid, gid, atimeNs, mtimeNs }: AttributeUpdate): void {
   prepare(view, change, node);
-  const timeOf = (time: bigint | 'now'): bigint => (time === 'now' ? change.nowNs : time);
-  const fields: InodeChange = {
-    ...(mode !== undefined && { mode: (node.inode.mode & S_IFMT) | (mode & 0o7777) }),
-    ...(uid !== undefined && { uid }),
-    ...(gid !== undefined && { gid }),
-    ...(atimeNs !== undefined && { atimeNs: timeOf(atimeNs) }),
-    ...(mtimeNs !== undefined && { mtimeNs: timeOf(mtimeNs) }),
-  };
+  const timeOf = (time: bigint | 'now' | undefined): bigint | undefined => (time === 'now' ? change.nowNs : time);
+  const typed = mode === undefined ? mode : (node.inode.mode & S_IFMT) | (mode & 0o7777);
+  const fields = givenFields({ mode: typed, uid, gid, atimeNs: timeOf(atimeNs), mtimeNs: timeOf(mtimeNs) });
   checkInodeFields(fields, view.syscall, '');
   view.attributes(node);
   change.patch(node, fields);
@@ -51,10 +44,8 @@ export function allXattrs(view: View, node: Node): Node['xattrs'] {
 
 /** Without a value it removes the attribute. */
 export function setXattr(view: View, change: Change, node: Node, name: string, value: Buffer | undefined, mode: XattrMode): void {
-  const nameLength = encodeByteText(name).length;
-  if (nameLength === 0 || nameLength > XATTR_NAME_BYTES_MAX)
-    throw view.error('ERANGE', node, undefined, 'invalid length of an attribute name');
-  if ((value?.length ?? 0) > XATTR_VALUE_BYTES_MAX) throw view.error('E2BIG', node, undefined, `attribute "${name}" exceeds 64 KiB`);
+  const fault = xattrFault(name, value);
+  if (fault) throw view.error(fault.linuxCode, node, undefined, fault.detail);
   prepare(view, change, node);
   if (name === ACCESS_ACL || name === DEFAULT_ACL) {
     setAcl(view, change, node, name, value, mode);
@@ -70,7 +61,7 @@ export function setXattr(view: View, change: Change, node: Node, name: string, v
 }
 
 function setAcl(view: View, change: Change, node: Node, name: string, acl: Buffer | undefined, { dropsSetgid }: XattrMode): void {
-  if (acl && !isAcl(acl)) throw new DfsError('EINVAL', view.syscall, node.path, 'invalid POSIX ACL');
+  if (acl && !isAcl(acl)) throw view.error('EINVAL', node, undefined, 'invalid POSIX ACL');
   if (acl && name === DEFAULT_ACL && !node.directory) throw view.error('EACCES', node, undefined, 'only a directory has a default ACL');
   if (!acl && !node.xattrs.has(name)) return;
   const isAccess = acl !== undefined && name === ACCESS_ACL;

@@ -121,7 +121,7 @@ export class Data {
     const { context } = this;
     await this.flush(node);
     // The kernel asks without sending the pages of mappings, which must not pass for holes.
-    const found = node.writerCount > 0 ? undefined : await context.store.seek(node.inode, what, offset);
+    const found = node.writerCount > 0 ? undefined : await context.store.array(node.inode).seek(what, offset);
     await context.read('lseek', (view) => view.attributes(node));
     if (node.writerCount === 0 && !node.absence?.isRemoved) return found;
     const size = node.absence?.past?.size ?? node.content.size;

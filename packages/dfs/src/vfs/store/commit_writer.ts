@@ -4,7 +4,7 @@ import { LruMap } from '@daos/gurt';
 
 import { directoryEpochs, keepDirectoryTimes } from '../../directory_times.js';
 import { COMMIT_EPOCH, entryChange, entryExpect, entryFetch, entryFetchOid, entryFetchXattrs } from '../../entry.js';
-import { entryLease, entryRemove, entryWrite } from '../../entry.js';
+import { entryLease, entryRemove, entryWrite, firstName } from '../../entry.js';
 import { DfsError } from '../../error.js';
 import { InodeOffset, isDirectory } from '../../layout.js';
 import { freeObject } from '../../names/change.js';
@@ -104,10 +104,8 @@ export class CommitWriter {
   /** Entries that the same commit removes do not count. */
   private async checkEmpty(tx: Transaction, oid: ObjectId, entries: readonly EntryWrite[]): Promise<void> {
     const removed = new Set(entries.filter(({ directory }) => objectIdEquals(directory, oid)).map(({ name }) => name.toString('latin1')));
-    for await (const key of this.store.object(oid).dkeys(tx)) {
-      const name = Buffer.from(key);
-      if (!removed.has(name.toString('latin1'))) throw new DfsError('ENOTEMPTY', 'rmdir', '', `it contains ${name.toString()}`);
-    }
+    const name = await firstName(this.store.object(oid), tx, removed);
+    if (name) throw new DfsError('ENOTEMPTY', 'rmdir', '', `it contains ${name.toString()}`);
   }
 
   private leaseOf({ directory, name, oid }: Commit['links'][number]): Lease {

@@ -36,7 +36,7 @@ export class ContainerStore implements VfsStore {
   readonly superblockOid: ObjectId;
   private readonly objects = new LruMap<bigint, DaosObject>(OPEN_OBJECTS_MAX);
   private readonly arrays = new LruMap<bigint, ArrayObject>(OPEN_OBJECTS_MAX);
-  private readonly writer: CommitWriter;
+  private readonly writer = new CommitWriter(this);
 
   constructor(
     readonly fs: FileSystem,
@@ -44,7 +44,6 @@ export class ContainerStore implements VfsStore {
   ) {
     this.leases = fs.container.leaseSession();
     this.superblockOid = fs.shared.oid;
-    this.writer = new CommitWriter(this);
   }
 
   object(oid: ObjectId): DaosObject {
@@ -126,18 +125,8 @@ export class ContainerStore implements VfsStore {
     return { ...NO_CONTENT, ...(await directoryEpochs(this.object(inode.oid), undefined)), isInFirstGroup: false };
   }
 
-  countStored(inode: Inode, size: bigint): Promise<bigint> {
-    return this.array(inode).countStored(size);
-  }
-
-  async life(inode: Inode): Promise<{ born: Epoch; punched: Epoch }> {
-    try {
-      return await (isDirectory(inode) ? this.object(inode.oid).life(PRIVATE_DKEY) : this.array(inode).life());
-    } catch (error) {
-      // Servers of the first release cannot tell.
-      if (isDaosError(error, 'UNREG')) return { born: 0n, punched: 0n };
-      throw error;
-    }
+  life(inode: Inode): Promise<{ born: Epoch; punched: Epoch }> {
+    return isDirectory(inode) ? this.object(inode.oid).life(PRIVATE_DKEY) : this.array(inode).life();
   }
 
   async read(inode: Inode, into: Uint8Array, offset: bigint, removedAt?: Epoch): Promise<{ length: number; hasHoles: boolean }> {
@@ -153,10 +142,6 @@ export class ContainerStore implements VfsStore {
   sizeBefore(inode: Inode, removedAt: Epoch): Promise<bigint> {
     const array = this.array(inode);
     return this.fs.beforeRemoval(array, removedAt, (tx) => array.getSize({ tx }));
-  }
-
-  seek(inode: Inode, what: 'data' | 'hole', offset: bigint): Promise<bigint | undefined> {
-    return this.array(inode).seek(what, offset);
   }
 
   commit(commit: Commit): Promise<Committed> {
@@ -193,14 +178,6 @@ export class ContainerStore implements VfsStore {
     });
   }
 
-  grow(inode: Inode, size: bigint): Promise<void> {
-    return this.array(inode).grow(size);
-  }
-
-  clear(inode: Inode, offset: bigint, length: bigint): Promise<void> {
-    return this.array(inode).clear({ idx: offset, nr: length });
-  }
-
   private async fetchEntries(directory: ObjectId, names: readonly Buffer[]): Promise<ReadEntry[]> {
     const object = this.object(directory);
     const [only] = names;
@@ -224,7 +201,6 @@ function fileContent({ size, maxEpoch, isWhole, isInFirstGroup }: ReturnType<Arr
   return { size, epoch: maxEpoch, modifiedEpoch: maxEpoch, storedBytes: isWhole ? size : undefined, isInFirstGroup };
 }
 
-/** Closing an object frees nothing, so those that drop out are left to the garbage collector. */
 function opened<T extends object>(known: LruMap<bigint, T>, oid: ObjectId, open: () => T): T {
   const key = objectIdToKey(oid);
   let object = known.get(key);

@@ -1,5 +1,5 @@
 // What the Vfs needs of a container. `ContainerStore` implements it, and the simulation has a model of it.
-import type { LeaseSession, ObjectState } from '@daos/client';
+import type { ArrayObject, LeaseSession, ObjectState } from '@daos/client';
 import type { Epoch, ObjectId } from '@daos/common';
 
 import type { InodeChange, WholeEntry, Xattrs } from '../../entry.js';
@@ -106,6 +106,7 @@ export interface VfsStore {
   readonly superblockOid: ObjectId;
   readonly rootInode: Inode;
   chunkSizeOf(inode: Inode): number;
+  array(inode: Inode): Pick<ArrayObject, 'countStored' | 'seek' | 'grow' | 'clear'>;
 
   /**
    * An ID for a new child of `parent`, which is known to have `entryCount` entries; a promise when the caller has to wait for it and ask
@@ -123,21 +124,15 @@ export interface VfsStore {
   /** Decodes what `leases.acquire` has returned. */
   contentOf(inode: Inode, state: ObjectState): Content;
   readContent(inode: Inode): Promise<Content>;
-  countStored(inode: Inode, size: bigint): Promise<bigint>;
-  /** The epochs at which the object was last punched, and first written since; 0 where that has not happened or was aggregated. */
-  life(inode: Inode): Promise<{ readonly born: Epoch; readonly punched: Epoch }>;
+  /** See `objectLife`. */
+  life(inode: Inode): ReturnType<ArrayObject['life']>;
 
   /** With `removedAt`: of the file as it was before that epoch. DER_EP_OLD when that is gone, or the file was written since. */
   read(inode: Inode, into: Uint8Array, offset: bigint, removedAt?: Epoch): Promise<{ readonly length: number; readonly hasHoles: boolean }>;
   sizeBefore(inode: Inode, removedAt: Epoch): Promise<bigint>;
-  seek(inode: Inode, what: 'data' | 'hole', offset: bigint): Promise<bigint | undefined>;
 
   commit(commit: Commit): Promise<Committed>;
   write(inode: Inode, data: Uint8Array, offset: bigint, how?: Pick<Commit, 'isLeased' | 'isGranted'>): Promise<Epoch>;
   append(inode: Inode, data: Uint8Array): Promise<{ readonly offset: bigint; readonly epoch: Epoch }>;
   setSize(inode: Inode, size: bigint): Promise<void>;
-  /** Never shrinks the file. */
-  grow(inode: Inode, size: bigint): Promise<void>;
-  /** Makes a range a hole, and keeps the size. */
-  clear(inode: Inode, offset: bigint, length: bigint): Promise<void>;
 }
