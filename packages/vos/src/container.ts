@@ -7,6 +7,7 @@ import type { OpenContainer } from './open_container.js';
 import type { DtxId } from './dtx/dtx_id.js';
 import type { DtxTable } from './dtx/dtx_table.js';
 import { DtxHandle, type DtxMembership } from './dtx/handle.js';
+import { applyStagedUpdates } from './dtx/staged_updates.js';
 import { NO_DKEY } from './fresh_writes.js';
 import { markCorruption } from './ops/mark.js';
 import { arrayRemove } from './ops/remove.js';
@@ -68,7 +69,7 @@ export class ContainerHandle implements VosContainer {
 
   update(request: VosUpdate, handle?: DtxHandle): Promise<void> {
     try {
-      return this.asItIs().updates.run(request, handle);
+      return this.open().updates.run(request, handle);
     } catch (error) {
       return this.refused(error, handle);
     }
@@ -93,11 +94,7 @@ export class ContainerHandle implements VosContainer {
   }
 
   fetch(request: VosFetch, handle?: DtxHandle): VosFetchedIod[] | Promise<VosFetchedIod[]> {
-    const state = this.asItIs();
-    const { staged } = state.dtx;
-    if (handle) staged.makeWayToAll(true);
-    else if (!staged.isEmpty) staged.makeWayToRead(request.oid, request.dkey);
-    return state.fetches.run(request, handle);
+    return this.open().fetches.run(request, handle);
   }
 
   punch(request: VosPunch, handle?: DtxHandle): Promise<void> {
@@ -129,22 +126,22 @@ export class ContainerHandle implements VosContainer {
   }
 
   listObjects(epr: EpochRange, limit: number, anchor?: Uint8Array, handle?: DtxHandle): VosPage<UnitOid> {
-    return this.open(handle).lists.objects(epr, limit, anchor, handle);
+    return this.open().lists.objects(epr, limit, anchor, handle);
   }
 
   listDkeys(params: VosListParams, handle?: DtxHandle): VosPage<Uint8Array> {
-    return this.open(handle).lists.dkeys(params, handle);
+    return this.open().lists.dkeys(params, handle);
   }
 
   listAkeys(params: VosListParams & { readonly dkey: Uint8Array }, handle?: DtxHandle): VosPage<Uint8Array> {
-    return this.open(handle).lists.akeys(params, handle);
+    return this.open().lists.akeys(params, handle);
   }
 
   listRecxs(
     params: VosListParams & { readonly dkey: Uint8Array; readonly akey: Uint8Array; readonly descending?: boolean },
     handle?: DtxHandle,
   ): VosPage<VosRecxEntry> {
-    return this.open(handle).lists.recxs(params, handle);
+    return this.open().lists.recxs(params, handle);
   }
 
   keyToAnchor(params: { oid: UnitOid; flavours: KeyFlavours; dkey: Uint8Array; akey?: Uint8Array }): Uint8Array {
@@ -152,7 +149,7 @@ export class ContainerHandle implements VosContainer {
   }
 
   queryKey(request: VosQuery, handle?: DtxHandle): VosQueryResult {
-    return this.open(handle).queries.run(request, handle);
+    return this.open().queries.run(request, handle);
   }
 
   objectLife(oid: UnitOid, epoch: Epoch): VosObjectLife {
@@ -161,15 +158,14 @@ export class ContainerHandle implements VosContainer {
 
   dtxCheckRead(read: VosDtxRead, handle: DtxHandle): Promise<void> {
     try {
-      return this.open(handle).readChecks.run(read, handle);
+      return this.open().readChecks.run(read, handle);
     } catch (error) {
       return this.refused(error, handle);
     }
   }
 
   async dtxCommit(ids: readonly DtxId[], keepsEntry = false, hasTime = false): Promise<number> {
-    const { dtx, store } = this.asItIs();
-    store.space.checkWritable();
+    const { dtx, store } = this.openToWrite();
     const count = dtx.commit(ids, keepsEntry);
     // a caller that has time may be asking again for a commit that is not durable yet
     if (hasTime) await (store.umem.durableLater?.() ?? store.umem.durable());
@@ -178,8 +174,7 @@ export class ContainerHandle implements VosContainer {
   }
 
   async dtxAbort(id: DtxId, epoch?: Epoch, version?: number): Promise<void> {
-    const { dtx, store } = this.asItIs();
-    store.space.checkWritable();
+    const { dtx, store } = this.openToWrite();
     dtx.abort(id, epoch, version);
     await store.umem.durable();
   }
@@ -189,7 +184,7 @@ export class ContainerHandle implements VosContainer {
   }
 
   dtxMarkCommittable(id: DtxId): void {
-    this.asItIs().dtx.markCommittable(id);
+    this.open().dtx.markCommittable(id);
   }
 
   async dtxSetFlags(id: DtxId, flags: number): Promise<void> {
@@ -262,9 +257,7 @@ export class ContainerHandle implements VosContainer {
   }
 
   async aggregate(epr: EpochRange, options: AggregateOptions = {}): Promise<boolean> {
-    const state = this.asItIs();
-    state.store.space.checkWritable();
-    state.dtx.staged.makeWayUpTo(epr.hi);
+    const state = this.openToWrite();
     state.aggregates(epr.hi);
     return state.runSliced(() => new Aggregation(state, epr, options).run());
   }
@@ -290,13 +283,13 @@ export class ContainerHandle implements VosContainer {
   }
 
   /** @internal What the handle works on, with all that is prepared in its place. DER_NO_HDL when it is closed. */
-  open(reader?: DtxHandle): OpenContainer {
+  open(): OpenContainer {
     const state = this.asItIs();
-    if (!state.dtx.staged.isEmpty) state.dtx.staged.makeWayToAll(reader !== undefined);
+    if (state.dtx.staged.size > 0) applyStagedUpdates(state.dtx, (update, handle) => state.updates.applyStaged(update, handle));
     return state;
   }
 
-  /** @internal For those who know of staged updates. */
+  /** @internal As `open`, for calls that touch no value. */
   asItIs(): OpenContainer {
     if (!this.isOpen) throw new DaosError('NO_HDL', `container ${this.uuid} is closed`);
     return this.state;

@@ -14,9 +14,4 @@ export class OpenContainer extends Container {
   readonly lists = new List(this);
   readonly queries = new Query(this);
   readonly readChecks = new CheckRead(this);
-
-  constructor(...args: ConstructorParameters<typeof Container>) {
-    super(...args);
-    this.dtx.staged.maker = this.updates;
-  }
 }

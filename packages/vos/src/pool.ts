@@ -286,13 +286,7 @@ export class PoolHandle implements VosPool {
   /** What waits for the batch's end is written now: nobody asks the container then. */
   private writeLast(container: OpenContainer): void {
     try {
-      try {
-        // releases that do not know staged updates find them made, as parts of their transactions
-        container.dtx.staged.makeWayToAll(false);
-      } finally {
-        // the row of an update that could not be made has been removed, and is written again here
-        container.writeBack();
-      }
+      container.writeBack();
     } catch (error) {
       if (!isDaosError(error)) throw error;
       // an index that has failed: it has told those who wait, and there is nothing that a close could do about it

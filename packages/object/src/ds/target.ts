@@ -192,6 +192,7 @@ export class ObjTarget {
     const epoch = isOpen ? this.xs.hlc.get() : head.epoch;
     const { dtiClient: uuid, dtiHlc: hlc } = head;
     const { flavours, unit } = objectOf(head, head);
+    if (past !== undefined) return { handle, flavours, unit, epoch, dtx: new DtxHandle({ epoch, isOfPast: true, modificationCount: 0 }) };
     if (hlc === 0n) return { handle, flavours, unit, epoch };
     const isOfPast = (head.flags & ObjFlag.OF_PAST) !== 0;
     // another target has chosen the epoch: by this one's clock, something that was written here before the transaction began may be newer
@@ -291,7 +292,7 @@ export interface Admitted extends ObjPart {
 
 export interface AdmittedRead extends Admitted {
   readonly epoch: Epoch;
-  /** The transaction that reads. */
+  /** Of a read that waits for undecided transactions: one in a transaction, or of the past. */
   readonly dtx?: DtxHandle;
 }
 

@@ -9,7 +9,7 @@ import { dtxUuidBytes } from './dtx_id.js';
  * Row of an open transaction, big endian: magic u32 | format u8 | state u8 | flags u16 | uuid (16) | hlc u64 | epoch
  * u64 | oid hi u64, lo u64, shard u32, layout u16 | dkey hash u64 | owner u32 | pool map version u32 | membership:
  * flags u32, targets u32, groups u32, length u32, bytes | records u32, each: kind u8 | key length u16 | key | epoch
- * u64 | minor u16 | extents: lo u64, hi u64. Format 2 has a staged update behind that (`staged_blob.ts`).
+ * u64 | minor u16 | extents: lo u64, hi u64. Format 2 has a staged update behind that (`staged_updates.ts`).
  */
 const MAGIC = 0x14130a2b;
 const FORMAT = 1;

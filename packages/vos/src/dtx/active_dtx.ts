@@ -45,23 +45,13 @@ export interface DtxRecord {
   readonly hi: bigint;
 }
 
-/** Where a staged update is found. */
-export interface StagedPlace {
-  readonly dtx: ActiveDtx;
-  /** Hash of the dkey that it is below. */
-  readonly key: number;
-  next: StagedPlace | undefined;
-}
-
 /** A transaction that is neither committed nor aborted on this target. */
 export class ActiveDtx {
   state: DtxState = DtxState.INITED;
   flags: number;
   records: DtxRecord[] = [];
-  /** The update that it stands for, encoded, while that is not made: see `StagedUpdates`. */
+  /** See `staged_updates.ts`. */
   staged: Uint8Array | undefined;
-  /** Its place among the staged updates. */
-  stagedAt: StagedPlace | undefined;
   /** Its row in the index has to be written. */
   isDirty = false;
   /** It has a row in the index. */

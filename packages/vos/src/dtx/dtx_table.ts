@@ -1,8 +1,7 @@
-import { DaosError, isDaosError, MURMUR_SEED_DKEY, murmur64BigInt, type Epoch, type EpochRange, type UnitOid } from '@daos/common';
+import { DaosError, MURMUR_SEED_DKEY, murmur64BigInt, type Epoch, type EpochRange, type UnitOid } from '@daos/common';
 import { IntChains, IntMap, intKeyOf } from '@daos/gurt';
 
 import type { Store } from '../store.js';
-import type { VosUpdate } from '../types.js';
 import { ActiveDtx, DtxFlag, DtxState, type DtxRecord } from './active_dtx.js';
 import type { ActiveRows } from './active_rows.js';
 import type { CommittedRows } from './committed_rows.js';
@@ -10,8 +9,6 @@ import { dtxIdEquals, dtxIdText, type DtxId } from './dtx_id.js';
 import { DtxHolds } from './dtx_holds.js';
 import { DTX_REFRESH_MAX, type DtxHandle, type DtxPart } from './handle.js';
 import { OwnerNumbers } from './owner_numbers.js';
-import { stagedEncode } from './staged_blob.js';
-import { StagedUpdates } from './staged_updates.js';
 import { DtxView, type Intent, type OpenTransactions } from './view.js';
 import { WrittenRecords } from './written_records.js';
 import type { DtxStatus } from '../contract/requests.js';
@@ -31,13 +28,8 @@ export class DtxTable implements OpenTransactions {
   /** What wide transactions hold. */
   private readonly holds = new DtxHolds();
   private readonly written: WrittenRecords;
-  readonly staged = new StagedUpdates({
-    find: (id) => this.find(id),
-    checkWritable: () => this.store.umem.checkWritable(),
-    changed: (dtx) => this.rows.changed(dtx),
-    drop: (dtx) => this.drop(dtx),
-    add: (dtx) => this.add(dtx),
-  });
+  /** Those that still stand for a staged update of an earlier release. */
+  readonly staged = new Set<ActiveDtx>();
 
   constructor(
     private readonly store: Store,
@@ -141,39 +133,17 @@ export class DtxTable implements OpenTransactions {
     throw new DaosError('INPROGRESS', `the modification conflicts with active transaction ${dtxIdText(other.id)}`);
   }
 
-  /** True for a transaction whose only modification needs no look at others: it can be made in any way, and then `committedAtOnce`. */
-  isUnhindered(handle: DtxHandle): boolean {
-    const { id, epoch, isSolo, modificationCount, opSeq } = handle;
-    if (!id || !isSolo || modificationCount !== 1 || opSeq !== 0 || epoch <= this.modBound()) return false;
-    return this.holds.isEmpty && this.starting.size === 0 && (this.ids.isEmpty || !this.find(id)) && !this.committed.has(id);
-  }
-
-  /** The only modification of an unhindered transaction is made. */
-  committedAtOnce(handle: DtxHandle): void {
-    handle.opSeq++;
-    this.finish(handle);
-  }
-
-  /** True when nobody is in the way of a transaction whose only modification is an update: that may be prepared without being made. */
-  isStageable({ id, epoch, isSolo, modificationCount, opSeq, coCommit, isWide }: DtxHandle): boolean {
-    if (!id || isSolo || isWide || modificationCount !== 1 || opSeq !== 0 || coCommit.length > 0) return false;
-    if (epoch <= this.modBound() || this.owners.size >= ACTIVE_MAX || !this.holds.isEmpty || this.starting.size > 0) return false;
-    return !this.find(id) && !this.committed.has(id);
-  }
-
-  /** Prepares the transaction with an update that is not made yet. */
-  stage(handle: DtxHandle, update: VosUpdate): void {
-    const { epoch, version, membership, isLeader } = handle;
-    this.store.umem.touch();
-    const dtx = new ActiveDtx(handle.id as DtxId, this.numbers.takeForStaged(), epoch, update.oid, 0n, version, membership, isLeader);
-    dtx.state = DtxState.PREPARED;
-    dtx.staged = stagedEncode(update);
-    this.add(dtx);
-    this.staged.add(dtx, update.dkey);
-    this.rows.changed(dtx);
-    handle.owner = dtx.owner;
-    handle.opSeq = 1;
-    handle.madeCount = 1;
+  /** Replaces the entry of a staged update with the one that `apply` opens. If that throws, the entry stays. */
+  unstage(dtx: ActiveDtx, apply: () => void): void {
+    this.drop(dtx);
+    try {
+      apply();
+    } catch (error) {
+      this.add(dtx);
+      this.rows.changed(dtx);
+      throw error;
+    }
+    this.staged.delete(dtx);
   }
 
   /** A modification has to wait for the device: until it is made or fails, nobody else can use the id, or modify what it has met. */
@@ -190,9 +160,7 @@ export class DtxTable implements OpenTransactions {
    */
   checkOpen(handle: DtxHandle, owner = handle.owner): void {
     if (owner === 0 && !handle.hasFailed) return;
-    const found = this.owners.get(owner);
-    // the number of a staged one is soon another one's
-    const dtx = found && (!handle.id || dtxIdEquals(found.id, handle.id)) ? found : undefined;
+    const dtx = this.owners.get(owner);
     if (dtx && !dtx.has(DtxFlag.PARTIAL_COMMITTED)) return;
     const what = `transaction ${handle.id ? dtxIdText(handle.id) : owner}`;
     if (!dtx && !(handle.id && this.committed.has(handle.id))) throw new DaosError('AGAIN', `${what} was aborted or rolled back`);
@@ -345,12 +313,6 @@ export class DtxTable implements OpenTransactions {
     if (dtx.state !== DtxState.PREPARED) return;
     dtx.state = DtxState.COMMITTABLE;
     this.holds.release(dtx.owner);
-    try {
-      this.staged.make(dtx);
-    } catch (error) {
-      // it counts all the same: whoever looks at it tries again
-      if (!isDaosError(error)) throw error;
-    }
   }
 
   /** Marks an entry corrupted or orphaned: exactly one (DER_INVAL). DER_NONEXIST, DER_NO_PERM when it is decided. */
@@ -404,7 +366,6 @@ export class DtxTable implements OpenTransactions {
   }
 
   private decide(dtx: ActiveDtx, keepsEntry: boolean): void {
-    this.staged.make(dtx);
     for (const record of dtx.records) this.written.settle(dtx, record);
     this.committed.add(dtx.id, dtx.epoch);
     if (keepsEntry) {
@@ -430,7 +391,6 @@ export class DtxTable implements OpenTransactions {
 
   private drop(dtx: ActiveDtx): void {
     this.rows.remove(dtx);
-    if (this.staged.forget(dtx)) this.numbers.giveBackStaged(dtx.owner);
     this.owners.delete(dtx.owner);
     this.holds.release(dtx.owner);
     this.ids.remove(intKeyOf(dtx.id.hlc), dtx);

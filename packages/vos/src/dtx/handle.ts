@@ -96,7 +96,7 @@ export class DtxHandle {
   mustCommitNow = false;
   /** It was committed before: the operation is a repetition. */
   wasCommitted = false;
-  /** Its only modification was prepared before it was made: see `StagedUpdates`. */
+  /** Its only modification was prepared, and checked, by an earlier release: see `staged_updates.ts`. */
   wasStaged = false;
   /** Local number while it is open here; 0: none yet, or committed at once. */
   owner = 0;

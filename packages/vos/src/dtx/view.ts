@@ -103,7 +103,8 @@ export class DtxView implements LogViewer {
     if (handle?.ignoresUncommitted) return isTransaction ? this.wait(dtx) : Availability.HIDDEN;
     if (intent === Intent.MIGRATION || handle?.isMigration) return Availability.HIDDEN;
     if (!this.isWriter) {
-      if (isTransaction) return this.wait(dtx);
+      // What a read of the past shows must not change when the transaction commits.
+      if (isTransaction || handle?.isOfPast) return this.wait(dtx);
       if (!dtx.isPrepared || (dtx.isLeader && !dtx.isUncertain)) return Availability.HIDDEN;
       return this.wait(dtx);
     }

@@ -1,7 +1,6 @@
 import { IodType, type Epoch } from '@daos/common';
 
-import type { IodChecksums } from '../types.js';
-import { ValueRecord, isSoleSingle, singleBytes, singleEncode } from '../value/value_record.js';
+import { ValueRecord, isSoleSingle } from '../value/value_record.js';
 import { Slab } from '../umem/slab.js';
 import { EMPTY, copyBytes, getU48, ownCopy, setU48, viewOf } from './bytes.js';
 import { IncarnationLog } from '../ilog/incarnation_log.js';
@@ -94,7 +93,6 @@ export const AKEY_LOG_AT = KeyRecord.FIXED_BYTES + 24;
 export const AKEY_VALUES_AT = 14;
 /** Where the highest epoch of a stored akey's values stands. */
 export const AKEY_MAX_EPOCH_AT = 20;
-const EPOCH_BYTES = 8;
 
 /** Stored as: no u48 | key bytes u16 | log entries u32 | log | key. */
 export class DkeyHead extends Head {
@@ -173,7 +171,6 @@ export class AkeyHead extends Head {
   private valueAt = 0;
   /** The version of the log that it has. */
   private rowVersion = 0;
-  private packedEpoch: Epoch = 0n;
   private isPacked = false;
 
   static decode(parent: number, key: Uint8Array, hash: number, indexKey: Uint8Array, bytes: Uint8Array, source: SegmentSource): AkeyHead {
@@ -192,7 +189,7 @@ export class AkeyHead extends Head {
     let at = AKEY_LOG_AT + IncarnationLog.bytesFor(logCount) + KeyRecord.keyBytes(view);
     const count = view.getUint16(AKEY_VALUES_AT);
     if (count === 1 && isSoleSingle(bytes, at)) {
-      head.adopt(bytes, view, at);
+      head.adopt(bytes, at);
       return head;
     }
     const values: ValueRecord[] = [];
@@ -216,37 +213,19 @@ export class AkeyHead extends Head {
   }
 
   /** Takes the head as it was stored. No record is made of its value until somebody asks. */
-  private adopt(row: Uint8Array, view: DataView, valueAt: number): void {
+  private adopt(row: Uint8Array, valueAt: number): void {
     this.isPacked = true;
     this.row = row;
     this.valueAt = valueAt;
     this.rowVersion = this.log.version;
-    this.packedEpoch = view.getBigUint64(valueAt);
     this.records = undefined;
   }
 
   /** A single value as the only one: committed, sound, and with its data. */
   keep(record: ValueRecord): void {
-    this.packedEpoch = record.epoch;
     this.records = undefined;
     const view = this.layRow(record.encodedBytes);
     record.encode(this.row, view, this.valueAt);
-  }
-
-  /** A newer single value in the place of the only one. */
-  renew(epoch: Epoch, minor: number, value: Uint8Array, checksums: IodChecksums | undefined): void {
-    const bytes = singleBytes(value.length, checksums);
-    this.packedEpoch = epoch;
-    this.maxEpoch = epoch;
-    // whoever asked for the record reads from the row
-    const isOwn = this.isPacked && this.records === undefined;
-    this.records = undefined;
-    if (isOwn && this.rowVersion === this.log.version && this.row.length === this.valueAt + bytes) this.row[FLAGS_AT] = this.flags;
-    else this.layRow(bytes);
-    const { row, valueAt } = this;
-    singleEncode(row, valueAt, epoch, minor, value, checksums);
-    // a record begins with its epoch, which is the highest now
-    for (let i = 0; i < EPOCH_BYTES; i++) row[AKEY_MAX_EPOCH_AT + i] = row[valueAt + i] as number;
   }
 
   /** Makes a row with all but the value. */
@@ -263,22 +242,6 @@ export class AkeyHead extends Head {
   override get storedRow(): Uint8Array | undefined {
     const isCurrent = this.isPacked && this.rowVersion === this.log.version && this.row[FLAGS_AT] === this.flags;
     return isCurrent ? this.row : undefined;
-  }
-
-  /** Epoch of the newest version of a single value, when that stands here with all there is to know of it. */
-  get embeddedEpoch(): Epoch | undefined {
-    if (this.isPacked) return this.packedEpoch;
-    const newest = this.kind === IodType.SINGLE ? this.values[0] : undefined;
-    return newest?.isApart === false ? newest.epoch : undefined;
-  }
-
-  /** That version as it is stored, from byte `embeddedAt` on; lent until the next change. */
-  lendEmbedded(): Uint8Array {
-    return this.isPacked ? this.row : (this.values[0] as ValueRecord).lendBytes();
-  }
-
-  get embeddedAt(): number {
-    return this.isPacked ? this.valueAt : 0;
   }
 
   static logOf(bytes: Uint8Array, source: SegmentSource): IncarnationLog {

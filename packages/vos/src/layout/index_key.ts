@@ -54,13 +54,6 @@ export class IndexKey {
     return this;
   }
 
-  /** As `u64Descending` of the value that stands at byte `at`. */
-  u64DescendingOf(bytes: Uint8Array, at: number): this {
-    for (let i = 0; i < 8; i++) this.bytes[this.length + i] = ~(bytes[at + i] as number);
-    this.length += 8;
-    return this;
-  }
-
   raw(bytes: Uint8Array): this {
     const at = this.length;
     const count = bytes.length;

@@ -1,4 +1,4 @@
-import { DaosError, EPOCH_MAX, IodType, type Epoch, type Iod, type Recx, type ShardIod } from '@daos/common';
+import { DaosError, EPOCH_MAX, IodType, type Epoch, type Iod, type Recx } from '@daos/common';
 
 import { bytesEqual } from '../layout/bytes.js';
 import { checkKey } from '../layout/sort_key.js';
@@ -92,9 +92,4 @@ export function checkExtentsApart(iod: Iod): void {
       throw new DaosError('VOS_PARTIAL_UPDATE', 'extents of one update overlap');
     }
   }
-}
-
-/** A single value, neither punched nor conditional. */
-export function isWholeValue({ type, size, wholeSize, flags = 0 }: ShardIod): boolean {
-  return type === IodType.SINGLE && size > 0 && wholeSize === undefined && flags === 0;
 }

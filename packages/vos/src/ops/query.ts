@@ -36,7 +36,7 @@ export class Query {
     checkReadEpoch(epoch);
     const { heads } = this.container.store;
     const object = heads.findObject(this.container.no, request.oid);
-    const maxWrite = this.container.dtx.staged.newestWrite(request.oid, object?.maxWrite ?? 0n);
+    const maxWrite = object?.maxWrite ?? 0n;
     if (flags === 0) return { maxWrite };
     checkFlags(request);
     const { scope } = this;

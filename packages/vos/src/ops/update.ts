@@ -1,23 +1,20 @@
-import { Cond, DaosError, IodType, isDaosError, type Epoch, type Iod, type ShardIod } from '@daos/common';
+import { Cond, DaosError, IodType, type Epoch, type Iod, type ShardIod } from '@daos/common';
 import { assert } from '@daos/gurt';
 
 import type { Container } from '../container_state.js';
 import type { DtxHandle } from '../dtx/handle.js';
-import type { StagedMaker } from '../dtx/staged_updates.js';
 import { Intent } from '../dtx/view.js';
 import { EMPTY, ownCopy } from '../layout/bytes.js';
 import type { AkeyHead, DkeyHead, Head, ObjectHead } from '../layout/head.js';
 import { LogState } from '../ilog/log_state.js';
-import { MINOR_MAX, type PunchMark } from '../ilog/punch_mark.js';
+import type { PunchMark } from '../ilog/punch_mark.js';
 import type { Fill } from '../migrate/fills.js';
-import { SPACE_PER_VALUE_BYTES } from '../space.js';
 import { TsLevel, tsKeyHash } from '../ts/ts_level.js';
 import type { IodChecksums, VosUpdate } from '../types.js';
 import { chunkCount, recordsPerChunk } from '../value/chunks.js';
 import { EXTENT_RECORDS_MAX } from '../value/extents.js';
 import { ValueRecord, type DataPiece } from '../value/value_record.js';
-import { checkDistinctAkeys, checkExtentsApart, checkIods, checkValues, checkWriteEpoch, isWholeValue } from './arguments.js';
-import { VosFlag } from './flags.js';
+import { checkDistinctAkeys, checkExtentsApart, checkIods, checkValues, checkWriteEpoch } from './arguments.js';
 import { checkNotCorrupt } from './check_corrupt.js';
 import { countSuperseded } from '../superseded/count_superseded.js';
 import { ownedBy, type Place, type Placement } from './space/placement.js';
@@ -27,9 +24,6 @@ import { WriteScope } from './write_scope.js';
 const DKEY_MUST_EXIST = Cond.DKEY_UPDATE | Cond.AKEY_UPDATE;
 const DKEY_CONDITIONS = Cond.DKEY_INSERT | Cond.DKEY_UPDATE;
 const AKEY_CONDITIONS = Cond.AKEY_INSERT | Cond.AKEY_UPDATE;
-
-/** Flags that only say which space an update may use. */
-const SPACE_FLAGS = VosFlag.GRANTED | VosFlag.CRIT | VosFlag.REBUILD;
 
 const NO_PLACES: readonly Place[] = [];
 
@@ -46,7 +40,7 @@ interface AkeyFound {
  * One update: all checks first, then all writes, so that a refused one leaves no trace. Some updates wait for the data file in between,
  * and are then checked again: see `runWithFile`.
  */
-export class Update implements StagedMaker {
+export class Update {
   private object: ObjectHead | undefined;
   private readonly atObject = new LogState();
   private objectExists = false;
@@ -57,8 +51,6 @@ export class Update implements StagedMaker {
   private fill: Fill | undefined;
   private objectTs = 0;
   private dkeyTs = 0;
-  /** It was staged: the row of its transaction is durable, or whoever waits for that is told. */
-  private isPromised = false;
   private readonly scope: WriteScope;
   readonly space: UpdateSpace;
 
@@ -79,18 +71,7 @@ export class Update implements StagedMaker {
     const fileBytes = this.space.check(request);
     if (fileBytes > 0 && handle && !handle.isReal)
       throw new DaosError('NOTSUPPORTED', 'a local transaction cannot write values to the data file');
-    const {
-      dtx,
-      store: { umem },
-    } = this.container;
     const isStreamed = this.space.isStreamed(this.container.no, fileBytes, (handle?.madeCount ?? 0) > 0);
-    if (handle && fileBytes === 0 && this.stage(request, handle)) return umem.durable();
-    if (handle?.isWide) dtx.staged.makeWayToAll(true);
-    else if (!dtx.staged.isEmpty) dtx.staged.makeWay(request.oid, request.dkey);
-    if (fileBytes === 0 && (!handle || dtx.isUnhindered(handle)) && this.renew(request)) {
-      if (handle) dtx.committedAtOnce(handle);
-      return umem.durable();
-    }
     // of several modifications the caller need only wait for the last, unless it looks after `borrowed`
     if (isStreamed && (!handle || handle.modificationCount === 1 || handle.borrowed)) return this.runStreamed(request, handle, fileBytes);
     return this.runChecked(request, handle, fileBytes);
@@ -123,90 +104,14 @@ export class Update implements StagedMaker {
     }
   }
 
-  /**
-   * The most frequent update by a short way: a newer version of a single value, in no transaction or one that is unhindered, where all on the
-   * path was created once and nothing ever punched, so that no check could refuse it: what was read is older. False, and nothing is done, when it is another.
-   */
-  private renew({ oid, dkey: dkeyBytes, flags, flavours, epoch, iods, values, checksums }: VosUpdate): boolean {
-    const iod = iods[0] as ShardIod;
-    if (iods.length > 1 || iod.type !== IodType.SINGLE || iod.size === 0 || iod.wholeSize !== undefined || (flags & ~SPACE_FLAGS) !== 0)
-      return false;
-    const { container } = this;
-    const { heads, singles } = container.store;
-    const object = heads.findObject(container.no, oid);
-    if (!object?.log.isPlainAt(epoch) || container.holds.isDiscarding(object.no) || container.fills.of(oid)) return false;
-    const dkey = heads.findDkey(object.no, dkeyBytes, flavours.dkey);
-    if (!dkey?.log.isPlainAt(epoch)) return false;
-    const akey = heads.findAkey(dkey.no, iod.akey, flavours.akey);
-    if (!akey?.log.isPlainAt(epoch) || !singles.renew(akey, epoch, MINOR_MAX, values[0] as Uint8Array, checksums?.[0])) return false;
-    container.wrote(epoch);
-    container.superseded.overwritten('scm', SPACE_PER_VALUE_BYTES + iod.size, epoch);
-    if (!this.isPromised) container.fresh.wrote(object.no, dkey.no);
-    if (epoch > object.maxWrite) {
-      object.maxWrite = epoch;
-      heads.modified(object);
-    }
-    heads.modified(akey);
-    return true;
-  }
-
-  /**
-   * Prepares an update without making it: single values without conditions, where what there is on the path was created once and nothing punched, so
-   * that nobody can refuse it later. False, and nothing is done, when it is another. See `StagedUpdates`.
-   */
-  private stage(request: VosUpdate, handle: DtxHandle): boolean {
-    const { container } = this;
-    const { dtx, store } = container;
-    const { epoch, oid, flavours, iods } = request;
-    if (!dtx.isStageable(handle) || epoch !== handle.epoch || (request.flags & ~SPACE_FLAGS) !== 0) return false;
-    if (epoch <= store.timestamps.newestRead || !iods.every(isWholeValue)) return false;
-    const object = store.heads.findObject(container.no, oid);
-    if (object) {
-      if (!object.log.isPlainAt(epoch) || epoch <= object.sync || container.holds.isDiscarding(object.no)) return false;
-      const dkey = store.heads.findDkey(object.no, request.dkey, flavours.dkey);
-      if (dkey && !dkey.log.isPlainAt(epoch)) return false;
-      for (let i = 0; dkey && i < iods.length; i++) {
-        const akey = store.heads.findAkey(dkey.no, (iods[i] as Iod).akey, flavours.akey);
-        if (akey && (akey.kind !== IodType.SINGLE || !akey.log.isPlainAt(epoch))) return false;
-      }
-    }
-    dtx.stage(handle, request);
-    // as for any update that makes its object
-    if (!object) handle.mustCommitNow = true;
-    return true;
-  }
-
-  makeCommitted(request: VosUpdate): void {
-    this.isPromised = true;
-    try {
-      if (this.space.fileBytesOf(request) > 0 || !this.renew(request)) this.makeStaged(request, undefined);
-    } finally {
-      this.isPromised = false;
-    }
-  }
-
-  makePrepared(request: VosUpdate, handle: DtxHandle): void {
-    this.makeStaged(request, handle);
-  }
-
-  private makeStaged(request: VosUpdate, handle: DtxHandle | undefined): void {
+  /** Applies what an earlier release has prepared without applying it: see `staged_updates.ts`. Its values go into the index. */
+  applyStaged(request: VosUpdate, handle: DtxHandle): void {
     this.scope.begin(request.epoch, handle);
     try {
       this.check(request);
-      this.apply(request, this.placesOfStaged(request));
+      this.apply(request, NO_PLACES);
     } catch (error) {
       throw this.scope.fail(error);
-    }
-  }
-
-  /** What finds no room in the data file goes into the index: it was promised. */
-  private placesOfStaged(request: VosUpdate): readonly Place[] {
-    if (this.space.fileBytesOf(request) === 0) return NO_PLACES;
-    try {
-      return this.space.writeAlongside(request) ?? NO_PLACES;
-    } catch (error) {
-      if (!isDaosError(error, 'NOSPACE')) throw error;
-      return NO_PLACES;
     }
   }
 
@@ -230,7 +135,6 @@ export class Update implements StagedMaker {
       if (!isAlongside) await placement.writeDurably(request);
       // other updates went on meanwhile
       container.checkOpen();
-      container.dtx.staged.makeWay(request.oid, request.dkey);
       own.scope.resume();
       own.check(request);
       if (isAlongside) {
@@ -342,7 +246,7 @@ export class Update implements StagedMaker {
     }
     const dkey = this.dkey ?? this.made(heads.newDkey(object.no, request.dkey, flavours.dkey), this.dkeyTs);
     this.logCreation(dkey, this.dkeyExists);
-    if (!this.isPromised) scope.wrote(object.no, dkey.no);
+    scope.wrote(object.no, dkey.no);
     const nextPlace = places[Symbol.iterator]();
     for (let i = 0; i < request.iods.length; i++) {
       const iod = request.iods[i] as ShardIod;

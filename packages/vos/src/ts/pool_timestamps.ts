@@ -32,10 +32,6 @@ export class TargetTimestamps {
   begin(uuid: Uint8Array, hlc: Epoch, tag: number): TimestampSet {
     return (this.table ??= new TimestampTable({ start: this.start, capacities: this.capacities })).begin(uuid, hlc, tag);
   }
-
-  get newestRead(): Epoch {
-    return this.table?.newestRead ?? this.start;
-  }
 }
 
 /** Timestamps of one pool. */
@@ -48,10 +44,5 @@ export class PoolTimestamps {
   /** The set of an operation of a transaction. Call `end` when done. */
   begin({ uuid, hlc }: DtxId): TimestampSet {
     return this.target.begin(dtxUuidBytes(uuid), hlc, this.tag);
-  }
-
-  /** Highest epoch at which a transaction may have read anything on this target. */
-  get newestRead(): Epoch {
-    return this.target.newestRead;
   }
 }

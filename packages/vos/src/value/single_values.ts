@@ -4,10 +4,9 @@ import type { AkeyHead } from '../layout/head.js';
 import type { PunchMark } from '../ilog/punch_mark.js';
 import { IndexKey } from '../layout/index_key.js';
 import { SINGLE_CLASS, Space } from '../layout/spaces.js';
-import type { IodChecksums } from '../types.js';
 import type { Umem } from '../umem/umem.js';
 import type { DataStore } from './data_store.js';
-import { ValueRecord, singleBytes } from './value_record.js';
+import { ValueRecord } from './value_record.js';
 import type { ValueViewer } from './visibility.js';
 
 /** Records up to this size live in the akey's head; larger ones have a place of their own. */
@@ -73,22 +72,6 @@ export class SingleValues {
     if (!isLarge && record.isPlain) head.keep(record);
     else head.values = [isLarge ? record.asApart() : record];
     return head.isSpilled;
-  }
-
-  /**
-   * As `write` for the most frequent case: a committed version, small and newer than all, in the place of one that is
-   * embedded, too. False, and nothing is done, when it is another case.
-   */
-  renew(head: AkeyHead, epoch: Epoch, minor: number, value: Uint8Array, checksums: IodChecksums | undefined): boolean {
-    const before = head.embeddedEpoch;
-    if (before === undefined || epoch <= head.maxEpoch || singleBytes(value.length, checksums) > EMBEDDED_BYTES_MAX) return false;
-    const at = head.embeddedAt;
-    const stored = head.lendEmbedded();
-    // a record begins with its epoch
-    this.umem.put(this.key.space(Space.VALUE).u48(head.no).u8(SINGLE_CLASS).u64DescendingOf(stored, at), stored, at);
-    head.isSpilled = true;
-    head.renew(epoch, minor, value, checksums);
-    return true;
   }
 
   /** True when a version with an epoch from `lo` on is seen. */

@@ -1,7 +1,7 @@
 import type { Epoch } from '@daos/common';
 import { assert } from '@daos/gurt';
 
-import { EMPTY, copyBytes, getU48, setU48, viewOf } from '../layout/bytes.js';
+import { EMPTY, getU48, setU48, viewOf } from '../layout/bytes.js';
 import type { IodChecksums } from '../types.js';
 
 /** Bits of a record's flags. */
@@ -289,39 +289,6 @@ export class ValueRecord {
 /** True when a stored record is a committed, sound and whole single value of at least one byte, and its data stands in it. */
 export function isSoleSingle(bytes: Uint8Array, start: number): boolean {
   return ((bytes[start + 10] as number) & ~CHECKSUMS) === 0 && ((bytes[start + 11] as number) & PART) === 0;
-}
-
-/** Bytes of a committed single value in the index. */
-export function singleBytes(valueBytes: number, checksums: IodChecksums | undefined): number {
-  return FIXED_BYTES + valueBytes + (checksums ? CHECKSUM_HEAD_BYTES + checksums.bytes.length : 0);
-}
-
-/** Writes a committed single value, at least one byte long, as its record would be encoded; fills `into` from `start` on. */
-export function singleEncode(
-  into: Uint8Array,
-  start: number,
-  epoch: Epoch,
-  minor: number,
-  value: Uint8Array,
-  checksums: IodChecksums | undefined,
-): void {
-  const { length } = value;
-  let headBytes = FIXED_BYTES;
-  lentView.setBigUint64(0, epoch);
-  lentView.setUint16(8, minor);
-  lent[10] = checksums ? CHECKSUMS : 0;
-  lent[11] = checksums ? checksums.type : 0;
-  lentView.setUint32(12, length);
-  if (checksums) {
-    lentView.setUint16(FIXED_BYTES, checksums.length);
-    lentView.setUint32(FIXED_BYTES + 2, checksums.chunkBytes);
-    lentView.setUint32(FIXED_BYTES + 6, checksums.bytes.length);
-    headBytes += CHECKSUM_HEAD_BYTES;
-  }
-  for (let i = 0; i < headBytes; i++) into[start + i] = lent[i] as number;
-  if (checksums) into.set(checksums.bytes, start + headBytes);
-  const at = into.length - length;
-  copyBytes(value, 0, length, into, at);
 }
 
 function encodePieces(pieces: readonly DataPiece[], into: Uint8Array, view: DataView, start: number): number {

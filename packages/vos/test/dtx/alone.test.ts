@@ -7,7 +7,6 @@ import { vosPoolCreate, vosPoolOpen, type DtxHandle, type VosContainer, type Vos
 import { MIB, bytes, testRoot } from '../fixture.js';
 import { TxObject, begin, idOf } from './dtx_fixture.js';
 
-/** Modifications of one target alone go a short way, unless something may be in their way. */
 const uuid = uuidGenerate();
 const containerUuid = uuidGenerate();
 const alone = (epoch: bigint): DtxHandle => begin(epoch, { isSolo: true });

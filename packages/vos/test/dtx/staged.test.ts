@@ -1,10 +1,9 @@
 import { activeDecode, activeEncode } from '../../src/dtx/active_blob.js';
-import { stagedDecode } from '../../src/dtx/staged_blob.js';
-import { DTX_WIDE, vosDtxActive } from '../../src/index.js';
+import { stagedDecode } from '../../src/dtx/staged_updates.js';
+import { DTX_WIDE, DtxHandle, vosDtxActive } from '../../src/index.js';
 import { TestPool, bytes, unitOid } from '../fixture.js';
 import { A, TxObject, begin, idOf } from './dtx_fixture.js';
 
-/** Updates that are prepared before they are made: nobody can tell, but from what the index holds meanwhile. */
 let test: TestPool;
 let object: TxObject;
 
@@ -32,6 +31,16 @@ describe('a prepared update', () => {
     expect([await object.get(20n), await object.get(9n)]).toEqual(['new', '']);
     expect(await object.container.dtxCommit([idOf(handle)])).toBe(1);
     expect([await object.get(20n), object.container.query().dtxActive]).toEqual(['new', 0]);
+  });
+
+  it('has a reader of the past wait, also at its leader', async () => {
+    const handle = begin(10n);
+    await object.put(10n, 'new', handle);
+    const read = (epoch: bigint): Promise<string> => object.get(epoch, new DtxHandle({ epoch, isOfPast: true, modificationCount: 0 }));
+    await expect(read(20n)).rejects.toThrow('DER_INPROGRESS');
+    expect(await read(9n)).toBe('');
+    await object.container.dtxCommit([idOf(handle)]);
+    expect(await read(20n)).toBe('new');
   });
 
   it('leaves no key behind when it is taken back', async () => {
@@ -120,44 +129,6 @@ describe('a prepared update', () => {
     await object.container.dtxAbort(idOf(third), 30n);
     await object.container.dtxCommit([idOf(first)]);
     expect([await object.get(15n), await object.get(25n), await object.get(35n)]).toEqual(['first', 'second', 'second']);
-  });
-
-  it('is none that had to be made at once where the first ones were decided in another order than that of their epochs', async () => {
-    const [first, second, third] = [begin(10n), begin(20n), begin(30n)];
-    await object.put(10n, 'first', first);
-    await object.put(20n, 'second', second);
-    await object.container.dtxCommit([idOf(second)]);
-    await object.container.dtxCommit([idOf(first)]);
-    await object.put(30n, 'third', third);
-    expect([...vosDtxActive(object.container)].map(({ staged }) => staged !== undefined)).toEqual([true]);
-    expect([await object.get(15n), await object.get(25n)]).toEqual(['first', 'second']);
-    await object.container.dtxCommit([idOf(third)]);
-    expect(await object.get(35n)).toBe('third');
-  });
-
-  it('is left as it is by those who only ask about transactions', async () => {
-    const handle = begin(10n);
-    await object.put(10n, 'new', handle);
-    const { container } = object;
-    while (!container.dtxReindexCommitted());
-    while (await container.dtxAggregate());
-    container.stableEpoch(1n);
-    container.setModBound(9n);
-    expect([container.query().dtxActive, container.dtxCheck(idOf(handle)).state]).toEqual([1, 'prepared']);
-    await object.get(20n);
-    expect([...vosDtxActive(container)].map(({ staged }) => staged !== undefined)).toEqual([true]);
-  });
-
-  it('is stored as part of its transaction when the container is closed, as releases know it that stage none', async () => {
-    const handle = begin(10n);
-    await object.put(10n, 'new', handle);
-    const { uuid } = object.container;
-    object.container.close();
-    object = new TxObject(test.pool.containerOpen(uuid));
-    expect([...vosDtxActive(object.container)].map(({ isPrepared, staged }) => [isPrepared, staged])).toEqual([[true, undefined]]);
-    await crash();
-    await object.container.dtxCommit([idOf(handle)]);
-    expect(await object.get(20n)).toBe('new');
   });
 
   it('has a say in what others may write', async () => {

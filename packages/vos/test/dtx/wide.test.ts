@@ -201,7 +201,6 @@ describe('a wide transaction', () => {
 
   it('is refused where something as new or newer would hide what it writes, or outlast its punch', async () => {
     await object.put(10n, 'old', begin(10n, { isSolo: true }));
-    // by the short way of updates, which leaves no timestamps
     await object.put(30n, 'newer', begin(30n, { isSolo: true }));
     for (const epoch of [20n, 30n]) await expect(object.put(epoch, 'late', wide(epoch))).rejects.toThrow('DER_TX_RESTART');
     for (const level of ['akey', 'dkey', 'object'] as const)

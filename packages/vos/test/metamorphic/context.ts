@@ -75,7 +75,7 @@ export class Context {
   wantsCrash = false;
   readonly trace: string[] = [];
   /** Aggregations that came to an end, those that a crash cut short, discards, and updates that were prepared and not made. */
-  readonly met = { aggregations: 0, aggregationsCut: 0, discards: 0, staged: 0 };
+  readonly met = { aggregations: 0, aggregationsCut: 0, discards: 0 };
   /** Where updates outside of transactions went, for punches that collide with them. */
   readonly updates: { readonly id: number; readonly dkey: Uint8Array; readonly epoch: Epoch }[] = [];
   private nextTx = 1;

@@ -28,7 +28,6 @@ const MET = [
   'aggregations',
   'aggregationsCut',
   'discards',
-  'staged',
 ] as const;
 
 const children = new Set<ChildProcess>();

@@ -28,7 +28,6 @@ export interface Coverage {
   aggregations: number;
   aggregationsCut: number;
   discards: number;
-  staged: number;
 }
 
 export function newCoverage(): Coverage {
@@ -47,7 +46,6 @@ export function newCoverage(): Coverage {
     aggregations: 0,
     aggregationsCut: 0,
     discards: 0,
-    staged: 0,
   };
 }
 
@@ -132,11 +130,10 @@ class CrashProgram implements World {
     }
     if (random.below(3) === 0) await this.reopen();
     else await this.crash();
-    const { aggregations, aggregationsCut, discards, staged } = program.context.met;
+    const { aggregations, aggregationsCut, discards } = program.context.met;
     coverage.aggregations += aggregations;
     coverage.aggregationsCut += aggregationsCut;
     coverage.discards += discards;
-    coverage.staged += staged;
   }
 
   get trace(): string {

@@ -1,6 +1,6 @@
 import { DaosError, type Epoch } from '@daos/common';
 
-import { DtxHandle, DTX_WIDE, vosDtxActive, type DtxId, type DtxMembership, type VosContainer } from '../../src/index.js';
+import { DtxHandle, DTX_WIDE, type DtxMembership } from '../../src/index.js';
 import { turn } from '../umem/faulty_disk.js';
 import type { Context, OpenTransaction } from './context.js';
 import { Mismatch, type Change } from './history.js';
@@ -10,9 +10,6 @@ import type { InTransaction, Writes } from './writes.js';
 
 const OPEN_MAX = 4;
 const WIDE: DtxMembership = { targetCount: 0, groupCount: 0, flags: DTX_WIDE, bytes: new Uint8Array(0) };
-
-/** Whether transactions are committed; `forgotten`: aborted before anything was made. */
-type Outcome = boolean | 'forgotten';
 
 /** Transactions of one or several modifications, and what becomes of them. */
 export class Transactions {
@@ -64,7 +61,6 @@ export class Transactions {
     const isCommitted = random.below(3) > 0;
     const chosen = shuffled(random, context.open).slice(0, isCommitted ? 1 + random.below(2) : 1);
     const [first] = chosen as [OpenTransaction];
-    const isUntouched = isStaged(container, first.id);
     const done = isCommitted
       ? container.dtxCommit(chosen.map(({ id }) => id)).then((count) => {
           if (count === chosen.length) return;
@@ -74,8 +70,8 @@ export class Transactions {
         })
       : container.dtxAbort(first.id, first.epoch);
     const numbers = chosen.map(({ tx }) => tx);
-    const text = `${isCommitted ? 'commit' : isUntouched ? 'forget' : 'abort'} ${numbers.join()}`;
-    const isDone = await this.end(text, numbers, first.epoch, isCommitted ? true : isUntouched ? 'forgotten' : false, done);
+    const text = `${isCommitted ? 'commit' : 'abort'} ${numbers.join()}`;
+    const isDone = await this.end(text, numbers, first.epoch, isCommitted, done);
     if (isDone) context.open = context.open.filter((other) => !chosen.includes(other));
   }
 
@@ -93,7 +89,6 @@ export class Transactions {
     const isMade = await this.modify({ tx, handle, end: isSolo ? 'commit' : 'prepare', isPlain }, count);
     if (!isMade || isSolo || context.wantsCrash) return;
     context.open.push(entry);
-    if (isStaged(context.container, id)) context.met.staged++;
   }
 
   /** False: one was refused, and nothing is left. */
@@ -142,29 +137,20 @@ export class Transactions {
     context.history.accepted(this.decision(`taken back ${tx}`, [tx], handle.epoch, false), () => new Set());
   }
 
-  private async end(text: string, txs: readonly number[], epoch: Epoch, outcome: Outcome, done: Promise<unknown>): Promise<boolean> {
+  private async end(text: string, txs: readonly number[], epoch: Epoch, isCommitted: boolean, done: Promise<unknown>): Promise<boolean> {
     const { context } = this;
     context.note(text);
-    return context.issue(done, this.decision(text, txs, epoch, outcome), () => new Set());
+    return context.issue(done, this.decision(text, txs, epoch, isCommitted), () => new Set());
   }
 
-  private decision(text: string, txs: readonly number[], epoch: Epoch, outcome: Outcome): Change {
+  private decision(text: string, txs: readonly number[], epoch: Epoch, isCommitted: boolean): Change {
     return {
       text,
       tx: 0,
       epoch,
       apply: (model) => {
-        for (const tx of txs) {
-          if (outcome === 'forgotten') model.forget(tx);
-          else model.decide(tx, outcome);
-        }
+        for (const tx of txs) model.decide(tx, isCommitted);
       },
     };
   }
-}
-
-/** Whether the transaction is prepared with an update that is not made. */
-function isStaged(container: VosContainer, { uuid }: DtxId): boolean {
-  for (const { id, staged } of vosDtxActive(container)) if (id.uuid === uuid) return staged !== undefined;
-  return false;
 }

@@ -78,30 +78,12 @@ export class UpdateSpace {
     }
   }
 
-  /** Bytes of an update of single values that go to the data file. */
-  fileBytesOf({ values }: VosUpdate): number {
-    let bytes = 0;
-    for (const { length } of values) if (this.store.data.takes(length)) bytes += length;
-    return bytes;
-  }
-
   /** Reserves blocks for values that `check` has let pass, or takes those of their intake. DER_NOSPACE, DER_REC2BIG. */
   place(request: VosUpdate): Placement {
     const { data, umem } = this.store;
     // nothing may stay reserved when the index rejects the modification
     umem.checkWritable();
     return Intake.of(request, data)?.take() ?? new Placement(data, request);
-  }
-
-  /** As `Placement.writeAlongside`. Undefined, and nothing is written, when the file may have to grow first. Throws as `place`. */
-  writeAlongside(request: VosUpdate): Place[] | undefined {
-    const placement = this.place(request);
-    if (!placement.hasBlocks) {
-      placement.cancel();
-      return undefined;
-    }
-    placement.writeAlongside(request);
-    return placement.places;
   }
 
   /**

@@ -133,7 +133,6 @@ export class Model {
       const akey = makeAkey(dkey, iod.akey);
       if (!dkeyExists || !existsForWriter(this.see(akey.log, epoch, atDkey))) akey.log.set(epoch, { kind: 'U', tx });
       akey.kind = iod.type;
-      akey.writers.add(tx);
       const value = request.values[i] ?? new Uint8Array(0);
       if (iod.type === IodType.SINGLE) akey.singles.set(epoch, { data: iod.size === 0 ? new Uint8Array(0) : value, tx });
       else applyExtents(akey, iod, value, epoch, tx);
@@ -181,17 +180,6 @@ export class Model {
     const isEmpty = ![...dkey.akeys.values()].some((akey) => !named.has(hex(akey.key)) && this.see(akey.log, epoch, atDkey).create !== 0n);
     const dkeyExists = existsForWriter(atObject) && existsForWriter(atDkey);
     if (dkeyExists && isEmpty && dkey.log.get(epoch)?.kind !== 'U') set(dkey.log);
-  }
-
-  /** A transaction was aborted whose update was not made: not even the kinds of its keys are known any more. */
-  forget(tx: number): void {
-    for (const { openWrites, dkeys } of this.objects.values()) {
-      openWrites.delete(tx);
-      for (const { akeys } of dkeys.values()) {
-        for (const akey of akeys.values()) if (akey.writers.delete(tx) && akey.writers.size === 0) akey.kind = IodType.NONE;
-      }
-    }
-    this.decide(tx, false);
   }
 
   /** A transaction is committed, or leaves no trace. */

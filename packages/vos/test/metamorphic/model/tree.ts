@@ -16,8 +16,6 @@ export interface ModelAkey {
   key: Uint8Array;
   log: Log;
   kind: IodType;
-  /** Transactions that have written to it, 0 for none. */
-  writers: Set<number>;
   recordSize: number;
   singles: Map<Epoch, { data: Uint8Array; tx: number }>;
   records: ModelRecord[];
@@ -65,7 +63,6 @@ export function makeAkey(dkey: ModelDkey, key: Uint8Array): ModelAkey {
       key,
       log: new Map(),
       kind: IodType.NONE,
-      writers: new Set(),
       recordSize: 0,
       singles: new Map(),
       records: [],
