@@ -148,6 +148,11 @@ export class CartContext implements RpcCaller {
     return this.closed;
   }
 
+  /** See `FrameStamper.now`. */
+  now(): bigint {
+    return this.stamper.now();
+  }
+
   /** Ranks and URIs of the primary group. */
   groupMembers(): readonly GroupMember[] {
     return this.group.list();

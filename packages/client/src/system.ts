@@ -44,6 +44,10 @@ export class ClientSystem implements DcSystem {
     return new ClientSystem(info.system, agent, info, await threadMetrics(agent, info.system, environmentOf(info)));
   }
 
+  serverTime(): bigint {
+    return this.cart.now();
+  }
+
   ranks(): readonly number[] {
     return this.cart.groupMembers().map(({ rank }) => rank);
   }

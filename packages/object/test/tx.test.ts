@@ -267,6 +267,33 @@ describe('the life of a transaction', () => {
     expect(await get(obj, 'd', other)).toBe('v');
   });
 
+  it('does not let a resend under a newer pool map pass the check of what it has read under the old one', async () => {
+    const system: ScriptedCont = new ScriptedCont((asked, count) => {
+      if (asked.name !== 'OBJ_CPD' || count > 1) return found(asked);
+      system.changeMap(2);
+      return error('TIMEDOUT');
+    });
+    const [obj, tx] = [system.open(), new DcTx(system.cont)];
+    await get(obj, 'd', tx);
+    await put(obj, 'd', 'v', tx);
+    await tx.commit();
+    expect(system.of('OBJ_CPD').map(({ head, input }) => [head.mapVersion, input.readEpoch])).toEqual([
+      [1, 100n],
+      [2, 1n],
+    ]);
+  });
+
+  it("goes by the servers' clock after a first read that has found nothing, although its host's is behind", async () => {
+    const system = new ScriptedCont((asked, count) => (count === 1 ? error('NONEXIST') : found(asked)));
+    const minute = 60_000n * 16_000_000n;
+    const serverTime = system.cont.pool.system.hlc.get() + 10n * minute;
+    Object.assign(system.cont.pool.system, { serverTime: () => serverTime });
+    await get(system.open(), 'd', new DcTx(system.cont));
+    const { head } = system.of('OBJ_FETCH')[1] as Asked;
+    expect(head.epoch).toBe(serverTime);
+    expect([head.dtiHlc <= serverTime, head.dtiHlc > serverTime - minute]).toEqual([true, true]);
+  });
+
   it('is over when a target refuses its modifications', async () => {
     const system = new ScriptedCont(() => error('NOSPACE'));
     const tx = new DcTx(system.cont);

@@ -22,6 +22,8 @@ export interface DcSystem {
   readonly name: string;
   readonly cart: RpcCaller;
   readonly hlc: Hlc;
+  /** The latest timestamp that has come from a server. Absent where `hlc` follows the servers' clocks. */
+  serverTime?(): bigint;
   /** Absent when nobody wants to know. */
   readonly meter?: RequestMeter | undefined;
   /** Ranks of the system's engines. */

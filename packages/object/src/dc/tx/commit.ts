@@ -23,6 +23,18 @@ const NO_OBJECT = { hi: 0n, lo: 0n };
  */
 const DECIDED = ['TX_RESTART', 'NOSPACE', 'EP_RO'] as const;
 
+/**
+ * The read epoch for reads under an earlier pool map. Only the targets that served them know of them, and an excluded one may have aborted
+ * what the others have committed since. The leader replies DER_TX_RESTART, unless an earlier try has committed.
+ */
+const UNVERIFIABLE = 1n;
+
+/** As of when a transaction has read. */
+export interface ReadPoint {
+  readonly epoch: Epoch;
+  readonly mapVersion: number | undefined;
+}
+
 /** Sends a transaction to its leader, again and again under the same id, until that says what became of it. */
 export class TxCommit implements ReplicaRoute {
   private readonly operations: readonly TxOperation[];
@@ -44,7 +56,7 @@ export class TxCommit implements ReplicaRoute {
 
   constructor(
     private readonly cont: DcCont,
-    private readonly readEpoch: Epoch,
+    private readonly reads: ReadPoint,
     given: readonly TxOperation[],
     private readonly reliance: Reliance,
     private readonly sessionFlags = 0,
@@ -131,7 +143,7 @@ export class TxCommit implements ReplicaRoute {
     return {
       head: flags === head.flags ? head : { ...head, flags },
       participants: participantsOf(plan),
-      readEpoch: this.readEpoch,
+      readEpoch: head.mapVersion === this.reads.mapVersion ? this.reads.epoch : UNVERIFIABLE,
       checksumType: checksummer?.type ?? 0,
       checksumChunk: checksummer?.chunkBytes ?? 0,
       ops: placedOperations(plan, this.encoded),

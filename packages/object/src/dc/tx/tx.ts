@@ -21,6 +21,8 @@ import { TxRecord } from './record.js';
  */
 export type TxState = 'open' | 'committing' | 'committed' | 'aborted' | 'failed' | 'restarting';
 
+const TICKS_PER_US = 16_000n;
+
 export interface TxOptions {
   readonly readOnly?: boolean | undefined;
   /** Values are taken at the commit, not when they are written. */
@@ -44,8 +46,10 @@ export interface TxLimits {
  */
 export class DcTx {
   private current: TxState = 'open';
-  /** The clock when it began. It names the reads, and stays when the transaction begins anew: what was written later need not be seen. */
-  private readonly began: bigint;
+  /** It stays when the transaction begins anew: what was written later need not be seen. */
+  private readonly beganMs = performance.now();
+  /** That moment names the reads. Targets compare it with the servers' clock, by which it is known once a read has been answered. */
+  private began: bigint;
   /** As of when it reads; 0 until the target of the first read has chosen. */
   private readEpoch: Epoch;
   private commitEpoch: Epoch = 0n;
@@ -231,7 +235,8 @@ export class DcTx {
         const mayRely = modifications.length > 0 && !modifications.some((operation) => lease.isChangedBy(operation));
         if (!mayRely || !reliance.add(lease)) this.record.add(lease.expectation);
       }
-      return new TxCommit(this.cont, this.readEpoch, this.record.operations, reliance, this.options.sessionFlags);
+      const reads = { epoch: this.readEpoch, mapVersion: this.mapVersion };
+      return new TxCommit(this.cont, reads, this.record.operations, reliance, this.options.sessionFlags);
     } catch (error) {
       reliance.end();
       throw error;
@@ -294,15 +299,22 @@ export class DcTx {
   private async sendFirst<Req, Rep extends ObjAnswer>(call: ShardCall<Req, Rep>): Promise<CallResult<Rep>> {
     try {
       const result = await this.sendAt(call, 0n);
-      this.readEpoch = result.output.epoch;
+      this.readAt(result.output.epoch);
       if (this.readEpoch > (chosenEpochs.get(this.cont) ?? 0n)) chosenEpochs.set(this.cont, this.readEpoch);
       return result;
     } catch (error) {
       if (!isDaosError(error, 'NONEXIST')) throw error;
       // a refusal does not say as of when it is true, but its sender's clock came with it
-      this.readEpoch = this.cont.pool.system.hlc.get();
+      const { system } = this.cont.pool;
+      this.readAt(system.serverTime?.() ?? system.hlc.get());
       return this.sendAt(call, this.readEpoch);
     }
+  }
+
+  /** `epoch` is a server's present time. This host's clock may be far from it. */
+  private readAt(epoch: Epoch): void {
+    this.readEpoch = epoch;
+    if (this.cont.pool.system.serverTime) this.began = epoch - BigInt(Math.floor(1000 * (this.triedFromMs - this.beganMs))) * TICKS_PER_US;
   }
 
   private sendAt<Req, Rep extends ObjAnswer>(call: ShardCall<Req, Rep>, epoch: Epoch): Promise<CallResult<Rep>> {
