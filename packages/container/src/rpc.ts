@@ -308,7 +308,7 @@ export const CONT_REPORT_LOSS = defineServiceRpc({
   request: { container: f.uuid },
   reply: {},
 });
-/** Server to server: under this pool map, an object of the container tolerates only so many failures. */
+/** Server to server: after the rebuild for this pool map, an object of the container tolerates only so many failures. */
 export const CONT_REPORT_TOLERANCE = defineServiceRpc({
   ...cont,
   name: 'CONT_REPORT_TOLERANCE',

@@ -55,6 +55,33 @@ describe('redundancy of containers', () => {
     expect(fixture.targets.unclean.get(under.container)).toBeUndefined();
   });
 
+  it('is at risk after fewer from the end of a rebuild that crowds an object into fewer fault domains, until one spreads it', async () => {
+    const [spread, crowded] = [await make(1n), await make(1n)];
+    const { poolService, service } = fixture;
+    const changed = (op: MapOp, rank: number) => {
+      const ids = poolService.map.targets.filter((target) => target.rank === rank).map(({ id }) => id);
+      return poolMapUpdate(poolService.map, op, ids, {}).map;
+    };
+    const finish = async (rank: number): Promise<void> => {
+      const next = changed(MapOp.FINISH_REBUILD, rank);
+      await poolService.change(async (tx) => service.rebuildFinished(tx, next));
+      fixture.replaceMap(next);
+    };
+    const atRiskWithout = (rank: number) => poolService.read((tx) => service.containersAtRisk(tx, changed(MapOp.EXCLUDE, rank)));
+    const tolerances = () =>
+      poolService.read((tx) => [spread, crowded].map((id) => service.containerStates(tx).find(({ uuid }) => uuid === id)?.tolerance));
+    await exclude(3);
+    await service.toleranceReported(crowded, { mapVersion: poolService.map.version, failures: 0 });
+    expect(await tolerances()).toEqual([1, 1]);
+    await finish(3);
+    expect([await tolerances(), await atRiskWithout(1)]).toEqual([[1, 0], [crowded]]);
+    fixture.replaceMap(changed(MapOp.REINT, 3));
+    await finish(3);
+    expect(await atRiskWithout(3)).toEqual([]);
+    await exclude(3);
+    expect(await tolerances()).toEqual([1, 1]);
+  });
+
   it('is unclean after more: open handles are refused, opens give DER_RF unless forced, and the status says so', async () => {
     const { under } = await fixture.open(alice, await make(1n), RW);
     await exclude(1, 2);

@@ -45,7 +45,7 @@ import { ContLeftovers } from './leftovers.js';
 import { mdTimesDecode, mdTimesEncode, selectHandles, type MdTimes, type StoredHandle } from './records.js';
 import { ContRecovery, contRecoveryBegin, contRecoveryEnd, contRecoveryState } from './recovery.js';
 import { contHealth, contHealthyVersion, contIsMarkedUnclean, contIsUnclean, contMarkUnclean, type ContHealth } from './redundancy.js';
-import { contTolerance, contToleranceReport, type ReportedTolerance } from './tolerance.js';
+import { ToleranceReports, contExceedsTolerance, contTolerance, type ReportedTolerance } from './tolerance.js';
 
 const log = getLogger('cont');
 /** Handles that one transaction removes. */
@@ -91,6 +91,7 @@ export class ContService implements PoolServiceExtension {
   /** Held for writing from the choice of a snapshot's epoch until it is recorded. Taken before the pool service's lock. */
   readonly snapshotLock = new RwLock();
   private readonly recovery = new ContRecovery(this);
+  private readonly tolerances = new ToleranceReports();
 
   constructor(
     readonly pool: PoolService,
@@ -181,8 +182,12 @@ export class ContService implements PoolServiceExtension {
   toleranceReported(container: Uuid, report: ReportedTolerance): Promise<void> {
     return this.pool.change(async (tx) => {
       this.checkExists(tx, container);
-      contToleranceReport(tx, this.pool.map, container, report);
+      this.tolerances.add(tx, this.pool.map, container, report);
     });
+  }
+
+  rebuildFinished(tx: RdbTx, next: PoolMap): void {
+    this.tolerances.finish(tx, this.pool.map, next, this.living(tx));
   }
 
   containerStates(tx: RdbTx): ContainerState[] {
@@ -201,21 +206,18 @@ export class ContService implements PoolServiceExtension {
 
   /** Containers that are unclean and not marked so. */
   private lost(tx: RdbTx): Uuid[] {
-    return this.uncleanBy(tx, this.pool.map);
+    return this.uncleanContainers(tx).filter((uuid) => !contIsMarkedUnclean(tx, uuid));
   }
 
   /** Those without copies are promised nothing: what a lost rank holds of them comes back with it, or not at all. */
   containersAtRisk(tx: RdbTx, map: PoolMap, redundancyMin = 1): Uuid[] {
-    return this.uncleanBy(tx, map).filter((uuid) => contNumber(tx, uuid, ContProp.REDUN_FAC) >= redundancyMin);
+    return this.living(tx)
+      .filter((uuid) => !contIsMarkedUnclean(tx, uuid) && contNumber(tx, uuid, ContProp.REDUN_FAC) >= redundancyMin)
+      .filter((uuid) => contIsUnclean(tx, map, uuid) || contExceedsTolerance(tx, this.pool.map, map, uuid));
   }
 
   uncleanContainers(tx: RdbTx): Uuid[] {
     return this.living(tx).filter((uuid) => contIsUnclean(tx, this.pool.map, uuid));
-  }
-
-  /** Containers that a map makes unclean. */
-  private uncleanBy(tx: RdbTx, map: PoolMap): Uuid[] {
-    return this.living(tx).filter((uuid) => !contIsMarkedUnclean(tx, uuid) && contIsUnclean(tx, map, uuid));
   }
 
   living(tx: RdbTx): Uuid[] {

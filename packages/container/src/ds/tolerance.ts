@@ -13,11 +13,12 @@ export interface ReportedTolerance {
   readonly failures: number;
 }
 
+const MOVING = ComponentStatus.UP | ComponentStatus.DOWN | ComponentStatus.DRAIN;
 const codec = messageCodec({ mapVersion: f.u32, failures: f.u32 });
 
 /**
  * The fault domains that a container may lose: its redundancy factor, or fewer if a rebuild had to put several shards of an object
- * into one domain. Such a report holds until targets enter service, which spreads the shards again.
+ * into one domain. The end of each rebuild replaces that number; an earlier release left it in place when targets entered service.
  */
 export function contTolerance(tx: RdbTx, map: PoolMap, container: Uuid): number {
   const factor = Number(contNumber(tx, container, ContProp.REDUN_FAC));
@@ -28,9 +29,44 @@ export function contTolerance(tx: RdbTx, map: PoolMap, container: Uuid): number 
   return hasGrown ? factor : Math.min(factor, failures);
 }
 
-/** Keeps the lowest report for the present map. */
-export function contToleranceReport(tx: RdbTx, map: PoolMap, container: Uuid, report: ReportedTolerance): void {
-  if (report.mapVersion !== map.version || report.failures >= contTolerance(tx, map, container)) return;
+/** Whether more fault domains have failed in the map `next` than the container's weakest object tolerates under `map`. */
+export function contExceedsTolerance(tx: RdbTx, map: PoolMap, next: PoolMap, container: Uuid): boolean {
+  const tolerance = contTolerance(tx, map, container);
+  const level = map.faultLevel(Number(contNumber(tx, container, ContProp.REDUN_LVL)));
+  return tolerance < contNumber(tx, container, ContProp.REDUN_FAC) && next.failedDomainCount(level) > tolerance;
+}
+
+/**
+ * The sources of a rebuild report what their objects will tolerate when it has finished. That is stored together with the map that ends
+ * the rebuild, so no exclusion is judged without it. Until then it is kept in memory, since a new leader repeats the rebuild.
+ */
+export class ToleranceReports {
+  private mapVersion = 0;
+  private readonly lowest = new Map<Uuid, number>();
+
+  /** Engines of earlier releases report after the rebuild. */
+  add(tx: RdbTx, map: PoolMap, container: Uuid, { mapVersion, failures }: ReportedTolerance): void {
+    if (mapVersion !== map.version) return;
+    if (map.targetsByStatus(MOVING).length === 0) {
+      if (failures < contTolerance(tx, map, container)) store(tx, container, { mapVersion, failures });
+      return;
+    }
+    if (mapVersion !== this.mapVersion) this.lowest.clear();
+    this.mapVersion = mapVersion;
+    this.lowest.set(container, Math.min(failures, this.lowest.get(container) ?? Infinity));
+  }
+
+  /** The rebuild for `map` ends with the map `next`. */
+  finish(tx: RdbTx, map: PoolMap, next: PoolMap, containers: readonly Uuid[]): void {
+    for (const container of containers) {
+      const failures = map.version === this.mapVersion ? this.lowest.get(container) : undefined;
+      if (failures !== undefined) store(tx, container, { mapVersion: next.version, failures });
+      else if (tx.lookup(contPath(container), ContKey.TOLERANCE)) tx.delete(contPath(container), ContKey.TOLERANCE);
+    }
+  }
+}
+
+function store(tx: RdbTx, container: Uuid, report: ReportedTolerance): void {
   tx.update(contPath(container), ContKey.TOLERANCE, codec.encode(report));
 }
 

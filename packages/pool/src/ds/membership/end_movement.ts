@@ -1,4 +1,4 @@
-import { DaosError, poolMapUpdate, uuidGenerate, type MapOp } from '@daos/common';
+import { DaosError, MapOp, poolMapUpdate, uuidGenerate } from '@daos/common';
 import type { RdbTx } from '@daos/rdb';
 
 import type { PoolService } from '../service/pool_service.js';
@@ -29,6 +29,7 @@ export async function poolEndMovement(
         throw new DaosError('STALE', `pool ${service.uuid} is at map version ${map.version}, but data was moved for version ${version}`);
       const changed = poolMapUpdate(map, op, targets, { excludeRank: true }).map;
       note(tx);
+      if (op === MapOp.FINISH_REBUILD) service.rebuildFinished(tx, changed);
       return { result: undefined, committed: service.replaceMap(tx, changed, op, undefined) };
     },
     () => undefined,

@@ -68,6 +68,8 @@ export interface PoolServiceExtension {
   readonly rebuild?: PoolRebuild;
   /** Containers with replicas that another map would cost data all the same. */
   containersAtRisk?(tx: RdbTx, map: PoolMap, redundancyMin?: number): Uuid[];
+  /** `tx` stores the map `next`, which says that all data has moved. */
+  rebuildFinished?(tx: RdbTx, next: PoolMap): void;
   /** Containers that have lost data, which may come back. */
   uncleanContainers?(tx: RdbTx): Uuid[];
   containerStates?(tx: RdbTx): ContainerState[];
@@ -163,6 +165,10 @@ export class PoolService implements RsvcLeader {
 
   containersAtRisk(tx: RdbTx, map: PoolMap, redundancyMin = 1): Uuid[] {
     return this.extensions.flatMap((extension) => extension.containersAtRisk?.(tx, map, redundancyMin) ?? []);
+  }
+
+  rebuildFinished(tx: RdbTx, next: PoolMap): void {
+    for (const extension of this.extensions) extension.rebuildFinished?.(tx, next);
   }
 
   uncleanContainers(tx: RdbTx): Uuid[] {

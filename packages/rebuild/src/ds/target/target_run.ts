@@ -1,5 +1,4 @@
-import { DaosError, Retry, isDaosError, ComponentStatus, type Uuid } from '@daos/common';
-import { dsContReportLoss } from '@daos/container/ds';
+import { DaosError, isDaosError, ComponentStatus } from '@daos/common';
 import type { TargetXstream } from '@daos/engine';
 import { endIfBroken } from '@daos/engine';
 import { getLogger } from '@daos/gurt';
@@ -9,8 +8,9 @@ import { POOL_CHILDREN } from '@daos/pool/ds';
 
 import { RebuildOp, type MissingShardMessage } from '../../rpc.js';
 import { runText } from '../run_id.js';
+import { Findings } from './findings.js';
 import { announceList } from './list_calls.js';
-import { isBeyondRepair, missingShards, standInShards } from './placement_plan.js';
+import { missingShards, standInShards } from './placement_plan.js';
 import { Pull } from './pull.js';
 import { reclaim } from './reclaim.js';
 import { RunContext, type RunCounts, type RunSettings } from './run_context.js';
@@ -101,34 +101,22 @@ export class TargetRun {
     const status = settings.map.targetOf(self.rank, self.target)?.status ?? 0;
     if ((status & (UPIN | DRAIN)) !== 0) {
       const settled = poolPlacement(withoutReturning(settings.map));
-      const damaged = new Set<Uuid>();
+      const findings = new Findings(context);
       await scanObjects(context, async (container, { oid: unit, since }, rules) => {
+        findings.checkSpread(container, unit, rules);
         // made since, and where it belongs
         if (since > settings.epoch) return;
-        if (isBeyondRepair(placement, unit, self, rules)) damaged.add(container);
+        findings.checkRepairable(container, unit, rules);
         for (const missing of [...missingShards(placement, unit, self, rules), ...standInShards(placement, settled, unit, self, rules)]) {
           counts.found++;
           await lists.add({ ...missing, container, unit });
         }
       });
-      for (const container of damaged) await this.reportLoss(container);
+      await findings.report();
     }
     context.checkRunning();
     this.isScanned = true;
     lists.end();
-  }
-
-  /** Once the run has finished, the empty shards of a lost object are in service: its container must be unclean by then. */
-  private async reportLoss(container: Uuid): Promise<void> {
-    const retry = this.context.patience(Retry.isLeaderless);
-    for (;;) {
-      try {
-        return await dsContReportLoss(this.xs, this.settings.pool, container);
-      } catch (error) {
-        if (isDaosError(error, 'NONEXIST')) return;
-        await retry(error);
-      }
-    }
   }
 
   private fail(error: unknown): void {
