@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events';
 
-import { DaosError, PoolMap, type Uuid } from '@daos/common';
+import { DaosError, PoolMap, isDaosError, pause, type Uuid } from '@daos/common';
 import { IvClassId, raiseRas, tlsKey, type IvWireClass, type Xstream } from '@daos/engine';
 import { getLogger } from '@daos/gurt';
 import { RdbReplica, RdbRouter, type StorageState } from '@daos/rdb';
@@ -23,7 +23,7 @@ import { PoolService, type PoolServiceExtensionFactory } from './service/pool_se
 import { EngineServiceHost } from './service_host.js';
 import type { TargetSpace } from './shard/space.js';
 import { startReplica } from './replicas/start_replica.js';
-import { poolStartFailed, type PoolPart } from './service/start_failure.js';
+import { isIoError, poolStartFailed } from './service/start_failure.js';
 import { PoolStorage, type PoolMapRecord, type ShardPlace } from './shard/storage.js';
 import { TARGET_PROP_NUMBERS, poolTargetProps } from './shard/target_props.js';
 
@@ -41,6 +41,7 @@ export interface DsPool {
 /** A class of incast variables, as one pool has it. */
 export type PoolIvClassFactory = (pool: Uuid) => IvWireClass;
 
+const START_RETRY_MS = 2000;
 const log = getLogger('pool');
 
 /** All pools of this engine, their storage, and the services whose replicas are here. Lives in the system xstream. */
@@ -159,17 +160,34 @@ export class PoolSystem {
     return search;
   }
 
-  /** Starts every pool found in the storage; the administrator hears of one that cannot be started, and it is left alone. */
+  /** Starts every pool found in the storage. The administrator hears of one that cannot be started; after an I/O error it is retried. */
   async setup(): Promise<void> {
     await this.storage.clean();
     for (const pool of await this.storage.list()) {
-      let part: PoolPart = 'shards';
       try {
-        await this.startPool(pool);
-        part = 'replica';
-        await startReplica(this, pool);
+        await this.startStored(pool);
       } catch (error) {
-        raiseRas(this.xs, poolStartFailed(pool, part, error));
+        raiseRas(this.xs, poolStartFailed(pool, this.pools.has(pool) ? 'replica' : 'shards', error));
+        if (!isIoError(error)) continue;
+        await this.xs.onTargets(ChildOp.POSTPONE, pool);
+        void this.startLater(pool);
+      }
+    }
+  }
+
+  private async startStored(pool: Uuid): Promise<void> {
+    await this.startPool(pool);
+    await startReplica(this, pool);
+  }
+
+  private async startLater(pool: Uuid): Promise<void> {
+    const { signal } = this.stopping;
+    for (await pause(START_RETRY_MS, signal); !signal.aborted && this.storage.exists(pool); await pause(START_RETRY_MS, signal)) {
+      try {
+        await this.alone(pool, () => this.startStored(pool));
+        return log.info(`pool ${pool} has started after I/O errors`);
+      } catch (error) {
+        if (!isIoError(error) && !isDaosError(error, 'AGAIN')) return log.error(`cannot start pool ${pool}: ${String(error)}`);
       }
     }
   }

@@ -40,6 +40,8 @@ export class FailureWatch {
   private readonly refusals = new Map<number, string>();
   private readonly complaints = new Map<number, { readonly host: string; readonly atMs: number }>();
   private readonly told = new Map<string, { readonly text: string; seenMs: number }>();
+  /** When the ranks in service entered it, as far as this leader has seen that. */
+  private enteredMs: ReadonlyMap<number, number> | undefined;
   private progress = { signature: '', atMs: 0 };
   private timer: Timer | undefined;
   private isStopped = false;
@@ -103,6 +105,8 @@ export class FailureWatch {
     const nowMs = this.watch.clock.monotonicMs();
     const leader = service.host.rank;
     const ranks = [...new Set(service.map.targetsByStatus(UP | UPIN | DRAIN).map(({ rank }) => rank))];
+    const { enteredMs } = this;
+    this.enteredMs = new Map(ranks.map((rank) => [rank, enteredMs ? (enteredMs.get(rank) ?? nowMs) : -Infinity]));
     const silences = this.silences.review(ranks);
     const reports = this.reportsOf(ranks);
     for (const [rank, { atMs }] of complaints) if (nowMs - atMs >= COMPLAINT_MS) complaints.delete(rank);
@@ -138,8 +142,9 @@ export class FailureWatch {
   }
 
   private lastingLinks(reports: ReadonlyMap<number, RankReport>, nowMs: number): BrokenLink[] {
-    const isSteady = (rank: number): boolean =>
-      reports.has(rank) && nowMs - (this.watch.holders.get(rank)?.steadySinceMs ?? nowMs) >= STEADY_MS;
+    const backSinceMs = (rank: number): number =>
+      Math.max(this.watch.holders.get(rank)?.steadySinceMs ?? nowMs, this.enteredMs?.get(rank) ?? nowMs);
+    const isSteady = (rank: number): boolean => reports.has(rank) && nowMs - backSinceMs(rank) >= STEADY_MS;
     return [...reports].flatMap(([from, { unreachable }]) =>
       unreachable
         .filter(({ rank, seconds }) => 1000 * seconds >= this.delayMs - NOTICE_MS && isSteady(from) && isSteady(rank))

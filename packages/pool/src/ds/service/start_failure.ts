@@ -16,6 +16,11 @@ export function poolStartFailed(pool: Uuid, part: PoolPart, error: unknown): Ras
   };
 }
 
+/** The text is examined because a system error loses its code on the way from a target's thread. */
+export function isIoError(error: unknown): boolean {
+  return isDaosError(error, 'NVME_IO') || /\bEIO\b/.test(String(error));
+}
+
 function eventId(part: PoolPart, error: unknown): number {
   if (part === 'replica' && isDaosError(error, 'DF_INCOMPT', 'ID_MISMATCH')) return RasId.RDB_FORMAT_INCOMPATIBLE;
   if (part === 'shards' && isDaosError(error, 'DF_INCOMPT')) return RasId.POOL_FORMAT_INCOMPATIBLE;

@@ -17,6 +17,7 @@ export const ChildOp = {
   CREATE: 'pool.shardCreate',
   GROW: 'pool.shardGrow',
   START: 'pool.childStart',
+  POSTPONE: 'pool.childPostpone',
   STOP: 'pool.childStop',
   SUSPEND: 'pool.childSuspend',
   RESUME: 'pool.childResume',
@@ -65,6 +66,7 @@ export class PoolChildren {
   /** The pools whose shard does not recover from I/O errors. */
   readonly failing = new Set<Uuid>();
   private readonly shards = new Map<Uuid, TargetShard>();
+  private readonly postponed = new Set<Uuid>();
   private readonly mapHooks: ((pool: Uuid) => void)[] = [];
   private readonly reportHooks: ((pool: Uuid) => TargetReport)[] = [];
   private readonly host: ShardHost;
@@ -176,8 +178,14 @@ export class PoolChildren {
     }
   }
 
+  /** The pool will be started later. Until then requests get DER_UNREACH, since DER_NONEXIST would say that its data is gone. */
+  postpone(pool: Uuid): void {
+    this.postponed.add(pool);
+  }
+
   /** Ends what goes on in a pool's shard and closes it, whatever fails of that; throws the first error then. */
   async stop(pool: Uuid): Promise<void> {
+    this.postponed.delete(pool);
     const shard = this.shards.get(pool);
     await shard?.stop().finally(() => {
       if (this.shards.get(pool) === shard) this.shards.delete(pool);
@@ -244,8 +252,9 @@ export class PoolChildren {
 
   private shard(pool: Uuid): TargetShard {
     const shard = this.shards.get(pool);
-    if (!shard) throw new DaosError('NONEXIST', `pool ${pool} is not on this target`);
-    return shard;
+    if (shard) return shard;
+    if (this.postponed.has(pool)) throw new DaosError('UNREACH', `pool ${pool} has not started on this target, because of I/O errors`);
+    throw new DaosError('NONEXIST', `pool ${pool} is not on this target`);
   }
 
   private add(pool: Uuid): TargetShard {
@@ -274,6 +283,7 @@ export function startChildren(xs: TargetXstream, openData?: DataOpener): PoolChi
   xs.operation(ChildOp.CREATE, (args: ShardCreateArgs) => children.create(args));
   xs.operation(ChildOp.GROW, (args: ShardGrowArgs) => children.lookup(args.pool).vos.grow(args));
   xs.operation(ChildOp.START, (args: ChildStartArgs) => children.start(args));
+  xs.operation(ChildOp.POSTPONE, (pool: Uuid) => children.postpone(pool));
   xs.operation(ChildOp.STOP, (pool: Uuid) => children.stop(pool));
   xs.operation(ChildOp.SUSPEND, (pool: Uuid) => children.suspend(pool));
   xs.operation(ChildOp.RESUME, (args: ChildResumeArgs) => children.resume(args));
