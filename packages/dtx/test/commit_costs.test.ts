@@ -3,7 +3,7 @@ import { ManualClock } from '@daos/gurt/testing';
 import type { DtxHandle } from '@daos/vos';
 
 import { Dtx, type DtxHost, type DtxOrder, type DtxParticipant } from '../src/ds/index.js';
-import { SimShard } from './sim/shard.js';
+import { SimShard } from './memory_shard.js';
 
 const PLACE = { pool: 'pool', container: 'container' };
 const PARTICIPANTS: readonly DtxParticipant[] = [0, 1, 2].map((rank) => ({ rank, target: 0, shard: rank }));

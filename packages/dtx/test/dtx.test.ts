@@ -4,7 +4,7 @@ import { until } from '@daos/gurt/testing';
 
 import { Dtx, DtxStanding, type DtxHost, type DtxTransaction, type DtxParticipant } from '../src/ds/index.js';
 import { participantsDecode, participantsEncode } from '../src/ds/participants.js';
-import { SimShard } from './sim/shard.js';
+import { SimShard } from './memory_shard.js';
 
 const PLACE = { pool: 'pool', container: 'container' };
 const PARTICIPANTS: readonly DtxParticipant[] = [0, 1, 2].map((rank) => ({ rank, target: 0, shard: rank }));
@@ -105,6 +105,18 @@ describe('a modification of several copies', () => {
 
   it('names the copy that does not answer', async () => {
     await expect(leader.write(1n, {}, (rank) => (rank === 2 ? 'UNREACH' : undefined))).rejects.toThrow(/DER_TIMEDOUT.*rank 2 target 0/);
+  });
+
+  it('holds a snapshot back while it is in doubt, unless that is older', async () => {
+    leader.deaf.add(2);
+    await expect(leader.write(1n, {}, (rank) => (rank === 2 ? 'UNREACH' : undefined))).rejects.toThrow('DER_TIMEDOUT');
+    leader.standing = DtxStanding.PREPARED;
+    const { epoch } = leader.shard.dtxOpen()[0]!;
+    await leader.dtx.decidedUpTo(PLACE, epoch - 1n);
+    const seenAtSnapshot = leader.dtx.decidedUpTo(PLACE, epoch).then(() => leader.shard.read('key'));
+    await new Promise((resolve) => setTimeout(resolve, 50));
+    leader.deaf.clear();
+    expect(await seenAtSnapshot).toBe('value 1');
   });
 
   it('is judged by the leader alone when it has conditions: nobody else hears of one that fails', async () => {

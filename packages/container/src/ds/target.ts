@@ -49,7 +49,7 @@ export class ContTarget {
   private readonly fetching = new Map<Uuid, Promise<DsContHandle>>();
   private readonly revoked = new LruMap<Uuid, true>(REVOKED_MAX);
   private readonly unknown = new LruMap<Uuid, number>(UNKNOWN_MAX);
-  private settleWrites: () => Promise<void> = () => Promise.resolve();
+  private settleWrites: SettleWrites = () => Promise.resolve();
   private readonly openHooks: ((pool: Uuid, container: Uuid) => void)[] = [];
   private readonly closeHooks: (() => void)[] = [];
   /** What goes on in shards without a handle, by pool and container. */
@@ -164,14 +164,14 @@ export class ContTarget {
   }
 
   /** See `dsContOnSnapshot`. */
-  onSnapshot(settleWrites: () => Promise<void>): void {
+  onSnapshot(settleWrites: SettleWrites): void {
     this.settleWrites = settleWrites;
   }
 
   /** Resolves when this target writes nothing at or below the epoch any more. */
-  async snapshotTaken({ epoch }: ContSnapshotTaken): Promise<void> {
-    this.xs.hlc.receive(epoch);
-    await this.settleWrites();
+  async snapshotTaken(snapshot: ContSnapshotTaken): Promise<void> {
+    this.xs.hlc.receive(snapshot.epoch);
+    await this.settleWrites(snapshot);
   }
 
   /** See `dsContHoldStill`. */
@@ -320,11 +320,13 @@ export function dsContHandleLookup(xs: TargetXstream, poolUuid: Uuid, handle: Uu
   return xs.tls(CONT_TARGET).lookup(poolUuid, handle);
 }
 
+type SettleWrites = (snapshot?: ContSnapshotTaken) => Promise<void>;
+
 /**
  * Has a target say when its writes have settled: `settle` resolves when all modifications that have an epoch now are
- * durable or refused. Asked before a snapshot is recorded.
+ * durable or refused, and those that `snapshot` may contain are decided. Asked before a snapshot is recorded.
  */
-export function dsContOnSnapshot(xs: TargetXstream, settle: () => Promise<void>): void {
+export function dsContOnSnapshot(xs: TargetXstream, settle: SettleWrites): void {
   xs.tls(CONT_TARGET).onSnapshot(settle);
 }
 

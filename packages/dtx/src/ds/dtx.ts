@@ -1,11 +1,11 @@
-import { DaosError, isDaosError, type Epoch, type Uuid } from '@daos/common';
+import { DaosError, isDaosError, pause, type Epoch, type Uuid } from '@daos/common';
 import { getLogger } from '@daos/gurt';
 import { dtxIdText, type DtxId } from '@daos/vos';
 
 import { DtxCalls } from './calls.js';
 import { DtxCommitter } from './committer.js';
 import { DtxDecider } from './resync/decider.js';
-import { DtxStanding, type DtxHost, type DtxPlace, type DtxTry } from './host.js';
+import { DtxStanding, type DtxHost, type DtxPlace, type DtxShard, type DtxTry } from './host.js';
 import { dtxStanding } from './known.js';
 import { DtxLeader } from './leader.js';
 import { checkMapVersion, mapVersionComes } from './map_version.js';
@@ -15,6 +15,8 @@ import { abortHere } from './take_back.js';
 import type { DtxTask, DtxTransaction } from './transaction.js';
 import { DtxUnderWay } from './under_way.js';
 
+const DECIDE_MS_MAX = 12_000;
+const DECIDE_PAUSE_MS = 20;
 const log = getLogger('dtx');
 
 /** The transactions that one target leads and takes part in. */
@@ -91,6 +93,23 @@ export class Dtx {
   requestCommits(place: DtxPlace): void {
     // This is only a hint: the commits come anyway.
     for (const leader of this.resync.takeBlockingLeaders(place)) this.calls.check(leader, place, []).catch(() => undefined);
+  }
+
+  /** Resolves when the transactions up to an epoch are decided here, so that a snapshot at it is final. DER_TIMEDOUT. */
+  async decidedUpTo(place: DtxPlace, upTo: Epoch): Promise<void> {
+    const { host } = this;
+    const undecided = (shard: DtxShard): DtxId[] =>
+      shard.dtxOpen().flatMap(({ id, epoch, isCommitted }) => (epoch <= upTo && !isCommitted ? [id] : []));
+    const endMs = host.clock.monotonicMs() + DECIDE_MS_MAX;
+    try {
+      for (let ids; (ids = await host.withShard(place, undecided))[0];) {
+        if (host.clock.monotonicMs() >= endMs) throw new DaosError('TIMEDOUT', `transaction ${dtxIdText(ids[0])} is in doubt`);
+        if (!(await this.resync.settle(place, ids))) await pause(DECIDE_PAUSE_MS, undefined, host.clock);
+      }
+    } catch (error) {
+      // Without the container, or with a shard that is closed, the other participants hold the snapshot back.
+      if (!isDaosError(error, 'NONEXIST', 'AGAIN', 'NVME_IO', 'UNREACH', 'NO_HDL', 'SHUTDOWN')) throw error;
+    }
   }
 
   /** A container was opened: what a restart has left undecided there is decided now. */

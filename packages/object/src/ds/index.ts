@@ -155,7 +155,11 @@ export const objModule: EngineModule = {
       sessions.awaitEarlierSessions();
       startEncoding(target);
       startRepairs(target);
-      dsContOnSnapshot(xs, () => sessions.olderMapsOver().then(() => writes.settled()));
+      dsContOnSnapshot(xs, async (snapshot) => {
+        await sessions.olderMapsOver();
+        await writes.settled();
+        if (snapshot) await target.dtx.decidedUpTo({ pool: snapshot.pool, container: snapshot.container }, snapshot.epoch);
+      });
       dsContOnShardClose(xs, () => target.closings.began());
       const children = xs.tls(POOL_CHILDREN);
       children.onReport((pool) => target.trouble.report(pool, writes));

@@ -1,11 +1,11 @@
 import { DaosError, type Epoch } from '@daos/common';
 import { dtxIdEquals, dtxIdText, type DtxHandle, type DtxId, type DtxStatus } from '@daos/vos';
 
-import type { DtxShard, OpenDtx } from '../../src/ds/index.js';
-import { participantsDecode, type DtxParticipant } from '../../src/ds/participants.js';
+import type { DtxShard, OpenDtx } from '../src/ds/index.js';
+import { participantsDecode, type DtxParticipant } from '../src/ds/participants.js';
 
 /** Values that begin so stand for punches: later writes depend on whether they count. */
-export const PUNCH = '-';
+const PUNCH = '-';
 /** As `participantsEncode` marks them. */
 const WIDE = 1 << 8;
 
@@ -56,31 +56,11 @@ export class SimShard implements DtxShard {
   private versions = new Map<string, Version[]>();
   /** Highest epoch at which a transaction has read a key, by its name. */
   private reads = new Map<string, Map<string, Epoch>>();
-  /** Modifications at or below this epoch come too late: what was read before a restart is not known. */
-  private bound = 0n;
 
   constructor(private readonly sleep: () => Promise<void>) {}
 
-  /** After a crash: what was durable is there again. */
-  recover(now: Epoch): void {
-    this.changes.length = this.durable;
-    this.bound = now;
-    this.open = new Map();
-    this.committed = new Map();
-    this.versions = new Map();
-    this.reads = new Map();
-    for (const change of this.changes) this.apply(change);
-    for (const entry of this.open.values()) entry.isReindexed = true;
-  }
-
   get openCount(): number {
     return this.open.size;
-  }
-
-  /** The versions of all keys, oldest first. */
-  contents(): ReadonlyMap<string, readonly string[]> {
-    const written = [...this.versions].filter(([, versions]) => versions.length > 0);
-    return new Map(written.map(([key, versions]) => [key, versions.map(({ value }) => value)]));
   }
 
   /** DER_INPROGRESS when a transaction is in the way that is not decided yet. */
@@ -89,20 +69,6 @@ export class SimShard implements DtxShard {
       if (!owner || owner.isCommitted) return value;
       if (owner.isPrepared && (!owner.isLeader || owner.isReindexed)) throw undecided(owner);
     }
-    return undefined;
-  }
-
-  /** A read of a transaction, at its epoch. `bound`: this target's clock; writes up to it may be older than the read. */
-  readAt(handle: DtxHandle, key: string): string | undefined {
-    const { epoch, bound } = handle;
-    for (const { epoch: written, value, owner } of this.versions.get(key)?.toReversed() ?? []) {
-      if (written > bound) continue;
-      if (owner && !owner.isCommitted) throw waits(handle, owner);
-      if (written > epoch) throw new DaosError('TX_RESTART', `epoch ${written} may be older than ${epoch}`);
-      this.noteRead(handle, key);
-      return value;
-    }
-    this.noteRead(handle, key);
     return undefined;
   }
 
@@ -226,7 +192,6 @@ export class SimShard implements DtxShard {
   private enter(handle: DtxHandle): Entry | undefined {
     const { epoch, isLeader, isSolo, membership, modificationCount, madeCount } = handle;
     const name = nameOf(handle);
-    if (epoch <= this.bound) throw new DaosError('TX_RESTART', `epoch ${epoch} is from before the restart`);
     const known = this.open.get(name);
     if (madeCount > 0 || handle.hasFailed) {
       if (known?.epoch === epoch && !handle.hasFailed) return known;
