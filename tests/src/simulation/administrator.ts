@@ -4,7 +4,8 @@ import { PoolQueryBit } from '@daos/pool/rpc';
 import type { MessageType } from '@daos/proto';
 import { DevManageResp, DevReplaceReq, NvmeDevState, SmdDevReq, SmdDevResp } from '@daos/proto/ctl/smd';
 import { PoolCreateReq, PoolCreateResp, PoolDrainReq, PoolExcludeReq, PoolExtendReq } from '@daos/proto/mgmt/pool';
-import { PoolQueryReq, PoolQueryResp, PoolReintReq } from '@daos/proto/mgmt/pool';
+import { PoolQueryReq, PoolQueryResp, PoolRebuildStartReq, PoolRebuildStopReq, PoolReintReq } from '@daos/proto/mgmt/pool';
+import { PoolRebuildStatus_State } from '@daos/proto/mgmt/pool';
 import { DaosResp } from '@daos/proto/mgmt/svc';
 import { InvariantError } from '@daos/simulation';
 
@@ -25,9 +26,10 @@ export class Administrator {
   mayHaveLostPlainData = false;
   /** Ranks that it has excluded or drained, or tried to. Only these does it reintegrate. */
   private readonly removed = new Set<number>();
-  /** Ranks whose disks have stalled for so long that a device may be faulty. */
-  readonly stalled = new Set<number>();
+  /** Ranks whose devices may have become faulty. */
+  readonly suspectDisks = new Set<number>();
   private emptyBytesPerTarget = 0;
+  private rebuildCommand: 'stop' | 'start' | undefined;
 
   constructor(private readonly cluster: Cluster) {}
 
@@ -69,7 +71,7 @@ export class Administrator {
     await this.attempt(MgmtMethod.POOL_EXTEND, PoolExtendReq, { ranks: [rank], faultDomains: faultDomainsOf([rank]) });
   }
 
-  /** A device whose I/O has stalled for two minutes is faulty until an administrator returns it to service. */
+  /** A faulty device stays so until an administrator returns it to service. */
   private async returnDevice(rank: number): Promise<void> {
     const { control } = this.cluster;
     const { devices } = await control.call(rank, MgmtMethod.SMD_LIST_DEVS, [SmdDevReq, {}], SmdDevResp);
@@ -90,6 +92,7 @@ export class Administrator {
   async untilHealthy(): Promise<void> {
     const { simulation } = this.cluster;
     const deadlineMs = simulation.nowMs + RECOVERY_MS_MAX;
+    if (this.cluster.settings.stopsRebuilds) this.rebuildCommand = 'stop';
     for (let healthy = 0; healthy < 2; await this.sleep(POLL_MS)) {
       const problems = await this.problems().catch((error: unknown) => [String(error)]);
       healthy = problems.length === 0 ? healthy + 1 : 0;
@@ -116,8 +119,9 @@ export class Administrator {
 
   private async problems(): Promise<string[]> {
     const { control, servers } = this.cluster;
-    for (const rank of this.stalled) await this.returnDevice(rank);
+    for (const rank of this.suspectDisks) await this.returnDevice(rank);
     const { health, disabledTargets, disabledRanks, rebuild, transactions } = await this.query();
+    await this.interruptRebuild(rebuild?.state === PoolRebuildStatus_State.BUSY);
     for (const rank of this.removed) if (disabledRanks.match(/\d+/g)?.includes(`${rank}`)) await this.reintegrate(rank);
     const isExpected = (text: string): boolean =>
       text.startsWith('warning') || (this.mayHaveLostPlainData && text.startsWith(PLAIN_IS_LOST));
@@ -128,6 +132,16 @@ export class Administrator {
       ...(health?.isDegraded ? [`the pool is degraded (rebuild state ${rebuild?.state})`] : []),
       ...(transactions?.count ? [`${transactions.count} transactions are in doubt`] : []),
     ];
+  }
+
+  private async interruptRebuild(isBusy: boolean): Promise<void> {
+    if (this.rebuildCommand === 'start') {
+      await this.call(MgmtMethod.POOL_REBUILD_START, PoolRebuildStartReq, {}, DaosResp);
+      this.rebuildCommand = undefined;
+    } else if (this.rebuildCommand === 'stop' && isBusy) {
+      this.rebuildCommand = 'start';
+      await this.attempt(MgmtMethod.POOL_REBUILD_STOP, PoolRebuildStopReq, {});
+    }
   }
 
   private async attempt<Req>(method: number, type: MessageType<Req>, fields: object): Promise<void> {

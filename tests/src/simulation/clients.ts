@@ -1,28 +1,39 @@
-import type { KvObject, Pool, daosInit } from '@daos/client';
+import type { KvObject, OpOptions, daosInit } from '@daos/client';
 import type { dfsContCreate } from '@daos/dfs';
 import { InvariantError, type SimThread } from '@daos/simulation';
 
 import type { Cluster, Host } from './cluster.js';
 import { CLIENTS, VISITOR } from './faults.js';
+import type { Settings, Theme } from './settings.js';
+import { Attributes } from './workloads/attributes.js';
 import { Counter } from './workloads/counter.js';
 import { Files } from './workloads/files.js';
+import { Filler } from './workloads/filler.js';
 import { Lists } from './workloads/lists.js';
+import { Locks } from './workloads/locks.js';
 import { Pairs } from './workloads/pairs.js';
 import { PrivateObjects } from './workloads/private_objects.js';
 import { pick, type Client, type Step, type Workload } from './workloads/workload.js';
 
-/** Operations cost most of the CPU time, so they are sparse except when a fault begins or ends. */
+/** Operations cost most of the CPU time, so they are sparse except when a fault begins or ends, and ever sparser while it lasts. */
 const PAUSE_MS_MAX = 12_000;
 const BURST_PAUSE_MS_MAX = 20;
 const BURST_MS = 30;
 const PAUSE_STEP_MS = 500;
 const TIMEOUTS_MS = [1500, 6000, 60_000];
+const ABORTED_SHARE = 0.2;
+const ABORT_AFTER_MS = [1, 1, 30, 500];
 const PROBE_KEYS = 16;
 const REDUNDANT = { rd_fac: '1', ec_cell_sz: '4KiB' };
 const CLASSES = ['RP_2GX', 'RP_3G1', 'EC_2P1G1'];
 /** The errors that a fault explains. Any other fails the seed. */
 const EXCUSED =
-  /did not succeed within|DER_(TIMEDOUT|UNREACH|HG|OOG|INPROGRESS|TX_RESTART|RF|NOTLEADER|NOTREPLICA|EP_OLD)\b|^DfsError: (EIO|ETIMEDOUT)/;
+  /did not succeed within|DER_(TIMEDOUT|UNREACH|HG|OOG|INPROGRESS|TX_RESTART|RF|NOTLEADER|NOTREPLICA|EP_OLD|CANCELED)\b|^DfsError: (EIO|ETIMEDOUT)/;
+const EXCUSED_BY_THEME: Partial<Record<Theme, RegExp>> = {
+  ioErrors: /DER_NVME_IO\b/,
+  deadDisk: /DER_NVME_IO\b/,
+  fullPool: /DER_NOSPACE\b|^DfsError: ENOSPC/,
+};
 /** Without redundancy, a commit can lose every target that could tell its outcome. */
 const WRITERS_LOST = 'no target that the transaction writes to is in service; it may have been committed anyway';
 
@@ -30,7 +41,7 @@ const WRITERS_LOST = 'no target that the transaction writes to is in service; it
 export class Clients {
   readonly counts = { operations: 0, failed: 0 };
   private readonly workloads: Workload[];
-  private readonly connected = new Map<string, { readonly client: Client; readonly pool: Pool; readonly steps: Step[] }>();
+  private readonly connected = new Map<string, { readonly client: Client; readonly steps: Step[] }>();
   /** By client, the loops that run in its present incarnation. */
   private readonly loops = new Map<string, Promise<unknown>>();
   private readonly logged = new Set<string>();
@@ -38,16 +49,21 @@ export class Clients {
   private readonly burstsMs: number[] = [];
   /** The first client's object for `expectWrites`. */
   private probe: KvObject | undefined;
+  private readonly filler = new Filler('filler');
   private isRunning = true;
 
   constructor(private readonly cluster: Cluster) {
     const { simulation, settings } = cluster;
+    const files = new Files(simulation, 'files', settings.durability);
     this.workloads = [
       new Lists(simulation, 'objects', CLASSES),
       new PrivateObjects('objects', CLASSES),
-      new Files(simulation, 'files', settings.durability),
+      files,
       new Counter('objects'),
+      new Attributes(simulation),
       ...(settings.isMixed ? [new Lists(simulation, 'plain', ['SX']), new Pairs('plain', 'SX')] : []),
+      ...(settings.locks ? [new Locks(simulation, files.locksOf)] : []),
+      ...(settings.theme === 'fullPool' ? [this.filler] : []),
     ];
   }
 
@@ -70,12 +86,21 @@ export class Clients {
 
   /** Fails the seed unless writes to all targets succeed in time. */
   expectWrites(timeoutMs: number): void {
-    const { client } = this.first();
+    const client = this.first();
     const write = (): Promise<unknown> =>
       Promise.all(Array.from({ length: PROBE_KEYS }, async (_, i) => this.probe?.put(`key ${i}`, 'value', { timeoutMs })));
     client.thread.run(write).catch((error: unknown) => {
       this.cluster.simulation.fail(new InvariantError(`writes have failed for as long as a fault lasted: ${String(error)}`));
     });
+  }
+
+  fillPool(forMs: number): void {
+    const { simulation } = this.cluster;
+    const [host, endMs] = [simulation.processNamed(CLIENTS[1] ?? ''), simulation.nowMs + forMs];
+    const attempt = (step: Step): Promise<boolean> => this.attempt(host, step);
+    const filling = this.filler.fill(() => simulation.nowMs >= endMs, attempt);
+    this.loops.set('filler', filling);
+    host.task(() => filling);
   }
 
   /** Resolves when every call has returned. */
@@ -86,7 +111,7 @@ export class Clients {
 
   /** For a healthy system: every operation succeeds, the history is right, and the replicas and parity of every object agree. */
   async check(mayHaveLostPlainData: boolean): Promise<void> {
-    const { client, pool } = this.first();
+    const client = this.first();
     const unlessLost = (error: unknown): void => {
       if (!mayHaveLostPlainData || !String(error).startsWith('DaosError: DER_RF')) throw error;
     };
@@ -94,21 +119,21 @@ export class Clients {
     for (const workload of this.workloads) await client.thread.run(() => workload.finish(client)).catch(unlessLost);
     await client.thread.sleep(1);
     for (const label of ['objects', 'files']) {
-      const container = await pool.contOpen(label, { mode: 'rw' });
+      const container = await client.open(label);
       const tx = container.txOpenSnap(await container.createSnapshot());
       for await (const oid of container.objects({ tx })) await container.objOpen(oid, { mode: 'ro' }).verify(tx);
     }
   }
 
   destroyContainers(): Promise<void> {
-    const { client, pool } = this.first();
-    return client.thread.run(async () => {
+    const { thread, pool } = this.first();
+    return thread.run(async () => {
       for (const { uuid } of await pool.contList()) await pool.contDestroy(uuid, { force: true });
     });
   }
 
-  private first(): { readonly client: Client; readonly pool: Pool } {
-    return [...this.connected.values()][0] as { client: Client; pool: Pool };
+  private first(): Client {
+    return this.connected.get(CLIENTS[0] ?? '')?.client as Client;
   }
 
   private async run(host: Host, started: () => void): Promise<void> {
@@ -117,12 +142,12 @@ export class Clients {
     const connect = async (): Promise<Step[]> => {
       const daos = await thread.require<{ daosInit: typeof daosInit }>('@daos/client').daosInit({ agentDir: '/run' });
       const pool = await daos.poolConnect('tank');
-      const options = () => (this.isRunning ? { timeoutMs: pick(random, TIMEOUTS_MS) } : {});
-      const client: Client = { name, thread, random, options, open: (label) => pool.contOpen(label, { mode: 'rw' }) };
-      if (name === CLIENTS[0]) await this.createContainers(client, pool);
+      const options = (): OpOptions => (this.isRunning ? impatiently(thread) : {});
+      const client: Client = { name, thread, random, pool, options, open: (label) => pool.contOpen(label, { mode: 'rw' }) };
+      if (name === CLIENTS[0]) await this.createContainers(client);
       const steps: Step[] = [];
       for (const workload of this.workloads) steps.push(...(await workload.start(client)));
-      this.connected.set(name, { client, pool, steps });
+      this.connected.set(name, { client, steps });
       return steps;
     };
     const repeat = async (step: Step, isDone = (): boolean => false): Promise<void> => {
@@ -147,32 +172,50 @@ export class Clients {
     const { simulation } = this.cluster;
     const { random } = thread.host.process;
     const burstInMs = (): number => Math.min(...this.burstsMs.map((ms) => ms - simulation.nowMs).filter((ms) => ms > -BURST_MS));
-    const endMs = simulation.nowMs + PAUSE_MS_MAX * random.next() ** 2;
+    const calmMs = simulation.nowMs - Math.max(0, ...this.burstsMs.filter((ms) => ms < simulation.nowMs));
+    const endMs = simulation.nowMs + Math.max(PAUSE_MS_MAX, calmMs / 2) * random.next() ** 2;
     while (this.isRunning && simulation.nowMs < endMs && burstInMs() > 0) {
       await thread.sleep(Math.min(endMs - simulation.nowMs, burstInMs(), PAUSE_STEP_MS));
     }
     await thread.sleep(BURST_PAUSE_MS_MAX * random.next());
   }
 
-  private async attempt({ name }: Host, step: Step): Promise<void> {
+  private async attempt({ name }: Host, step: Step): Promise<boolean> {
     this.counts.operations++;
     try {
       await step();
+      return true;
     } catch (error) {
       if (error instanceof InvariantError) throw error;
-      const isExcused = EXCUSED.test(String(error)) || (this.cluster.settings.isMixed && String(error).endsWith(WRITERS_LOST));
-      if (!isExcused) throw new InvariantError(`no fault explains this error of ${name}: ${(error as Error).stack}`);
+      if (!isExplained(String(error), this.cluster.settings))
+        throw new InvariantError(`no fault explains this error of ${name}: ${(error as Error).stack}`);
       this.counts.failed++;
       const line = `${name} ${String(error)}`;
       if (!this.logged.has(line)) this.cluster.log(line);
       this.logged.add(line);
+      return false;
     }
   }
 
-  private async createContainers({ thread, open }: Client, pool: Pool): Promise<void> {
+  private async createContainers({ thread, pool, open }: Client): Promise<void> {
     await pool.contCreate({ label: 'objects', props: REDUNDANT });
     this.probe = await (await open('objects')).kvCreate({ class: 'RP_2GX' });
     await thread.require<{ dfsContCreate: typeof dfsContCreate }>('@daos/dfs').dfsContCreate(pool, { label: 'files', props: REDUNDANT });
+    if (this.cluster.settings.theme === 'fullPool') await pool.contCreate({ label: 'filler', props: REDUNDANT });
     if (this.cluster.settings.isMixed) await pool.contCreate({ label: 'plain', props: { rd_fac: '0' } });
   }
+}
+
+function isExplained(error: string, { isMixed, theme }: Settings): boolean {
+  return EXCUSED.test(error) || (isMixed && error.endsWith(WRITERS_LOST)) || (theme && EXCUSED_BY_THEME[theme]?.test(error)) === true;
+}
+
+/** A timeout, and for some calls a signal that aborts them while they are under way. */
+function impatiently({ host, timers }: SimThread): OpOptions {
+  const { random } = host.process;
+  const timeoutMs = pick(random, TIMEOUTS_MS);
+  if (random.next() >= ABORTED_SHARE) return { timeoutMs };
+  const controller = new AbortController();
+  timers.setTimeout(() => controller.abort(), pick(random, ABORT_AFTER_MS));
+  return { timeoutMs, signal: controller.signal };
 }

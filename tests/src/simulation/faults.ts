@@ -13,6 +13,8 @@ export const HEALTHY = 'healthy';
 const FIRST_TARGET_TAG = 2;
 /** Peers witness a rank's progress once a second. */
 const IMAGE_AGE_MS_MIN = 3000;
+/** An I/O that takes this long makes its device faulty. */
+const FAULTY_MS = 120_000;
 const OVERLAP_MS = 25_000;
 /** The failure model allows clocks to differ by a second. */
 const SKEW_MS_MAX = 900;
@@ -31,9 +33,13 @@ const WEIGHTS = {
   custom: 9,
 };
 /** Faults that heartbeats survive. A pool has to work around one that lasts. */
-const GRAY = ['brokenLink', 'blockedPort', 'diskStall'];
+const GRAY = ['brokenLink', 'blockedPort', 'diskStall', 'deadDisk'];
 const GRAY_MS = 50_000;
 const CUSTOMS = ['kill', 'stop', 'brokenLink', 'blockedPort', 'isolation', 'exclude', 'drain', 'extend'];
+/** The share of a disk's requests that fails with `ioErrors`. */
+const IO_ERROR_RATE = 0.03;
+/** The themes that stretch a fault, to between this and twice as long. */
+const LONG_MS = { minutes: 450_000, hours: 3_600_000 };
 
 /** The faults of a seed. `secondsMax` bounds how long each lasts; by default a few seeds get faults of minutes. */
 export function faultsOf(seed: number, secondsMax?: number): Fault[] {
@@ -53,12 +59,25 @@ export function faultsOf(seed: number, secondsMax?: number): Fault[] {
   };
   const ofClients = { ...plan, processes: [...CLIENTS, VISITOR], weights: { stall: 1, mute: 1 }, count: random.below(2), forMsMax: 15_000 };
   const ofVisitor = { ...ofClients, processes: [VISITOR], weights: { crash: 1 } };
+  const ofClocks = { ...ofClients, weights: { clockJump: 1 }, count: seed % 2, jumpMsMax: SKEW_MS_MAX / 2, untilMs: plan.fromMs };
   const lasting = (fault: Fault): Fault =>
     secondsMax === undefined && isGray(fault, settings) ? ({ ...fault, args: { ...fault.args, forMs: GRAY_MS } } as Fault) : fault;
+  const themed = (fault: Fault): Fault => {
+    const { theme } = settings;
+    const [process = '', share] = [plan.processes[random.below(settings.ranks)], random.next()];
+    if (theme === undefined) return lasting(fault);
+    if (theme !== 'minutes' && theme !== 'hours')
+      return lasting({ at: fault.at, kind: 'custom', args: { name: theme, process, forMs: Math.ceil(share * plan.forMsMax) } });
+    const forMs = secondsMax === undefined ? Math.ceil(LONG_MS[theme] * (1 + share)) : plan.forMsMax;
+    return { ...fault, args: { ...fault.args, forMs } } as Fault;
+  };
   const after = (times: number): Pick<Fault, 'after'> => ({ after: { moment: HEALTHY, count: times } });
+  const ofServers = generateFaults(seed, plan).map((fault, i) => (i === 0 ? themed(fault) : lasting(fault)));
   return [
-    ...generateFaults(seed, plan).map((fault, i) => ({ ...lasting(fault), ...after(settings.overlaps ? 1 : i + 1) })),
-    ...[...generateFaults(seed + 1, ofClients), ...generateFaults(seed + 2, ofVisitor)].map((fault) => ({ ...fault, ...after(1) })),
+    ...ofServers.map((fault, i) => ({ ...fault, ...after(settings.overlaps ? 1 : i + 1) })),
+    ...[...generateFaults(seed + 1, ofClients), ...generateFaults(seed + 2, ofVisitor), ...generateFaults(seed + 3, ofClocks)].map(
+      (fault) => ({ ...fault, ...after(1) }),
+    ),
   ];
 }
 
@@ -72,6 +91,13 @@ export function mustBeMasked(fault: Fault, settings: Settings): boolean {
   return isGray(fault, settings) && endOf(fault) - fault.at >= GRAY_MS;
 }
 
+/** The host whose device a fault may make faulty: by errors, or by an I/O that takes two minutes. */
+export function hostAtRiskOf(fault: Fault): string | undefined {
+  const name = nameOf(fault);
+  const isRisk = name === 'ioErrors' || name === 'deadDisk' || (name === 'diskStall' && endOf(fault) - fault.at >= FAULTY_MS);
+  return isRisk && 'process' in fault.args ? fault.args.process : undefined;
+}
+
 export function nameOf(fault: Fault): string {
   return fault.kind === 'custom' ? fault.args.name : fault.kind;
 }
@@ -82,7 +108,7 @@ export function endOf(fault: Fault): number {
 }
 
 /** Defines the faults that the simulator does not know. */
-export function defineFaults(cluster: Cluster, admin: Administrator): void {
+export function defineFaults(cluster: Cluster, admin: Administrator, fillPool: (forMs: number) => void): void {
   const { simulation, internet, servers, settings } = cluster;
   const define = (name: string, strike: (host: Host, forMs: number) => (() => unknown) | undefined): void =>
     simulation.defineFault(name, (host, forMs) => {
@@ -100,6 +126,9 @@ export function defineFaults(cluster: Cluster, admin: Administrator): void {
   define('stop', (host, forMs) => void cluster.stop(host, () => simulation.after(forMs, () => host.release())));
   define('brokenLink', (host) => cut([host], (id) => id === (host.id + 1) % servers.length));
   define('blockedPort', (host) => internet.block(host, FABRIC_PORT + FIRST_TARGET_TAG));
+  define('ioErrors', (host) => host.disk.impair(IO_ERROR_RATE));
+  define('deadDisk', (host) => host.disk.impair(1));
+  define('fullPool', (_, forMs) => void fillPool(forMs));
   define('isolation', (host) => {
     const side = [host, simulation.processNamed(CLIENTS[0] ?? '')];
     return cut(side, (id) => !side.some((one) => one.id === id));

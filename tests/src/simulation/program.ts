@@ -32,6 +32,18 @@ const FOR_THREADS: readonly SourceChange[] = [
   ...THREAD_SCRIPTS.map((name) => ({ file: `engine/dist/src/${name}`, from: 'void main();', to: 'export { main };' })),
   { file: 'vos/dist/src/shard/open_shards.js', from: 'new Map()', to: 'perThread(() => new Map())' },
   { file: 'bio/dist/src/buffer_pool.js', from: 'new BufferPool()', to: 'perThread(() => new BufferPool())' },
+  // They would keep the engines of all earlier seeds in memory.
+  { file: 'gurt/dist/src/telemetry/telemetry.js', from: '/* @__PURE__ */ new Set()', to: 'perThread(() => new Set())' },
+  { file: 'cart/dist/src/net_metrics.js', from: '/* @__PURE__ */ new Map()', to: 'perThread(() => new Map())' },
+];
+/** Limits that no setting changes. A small timestamp table evicts entries all the time, and a coarser timer saves a quarter of all events. */
+const LIMITS: readonly SourceChange[] = [
+  {
+    file: 'vos/dist/src/ts/timestamp_table.js',
+    from: 'capacities = TS_CAPACITIES',
+    to: 'entries = Number(process.env.TIMESTAMPS), capacities = TS_CAPACITIES.map((level) => ({ positive: entries, negative: Math.min(level.negative, entries), absent: level.absent && entries }))',
+  },
+  { file: 'cart/dist/src/call/deadline_timer.js', from: 'TICK_MS = 20', to: 'TICK_MS = 100' },
 ];
 /** Imported on demand, for logs and metrics in other formats. */
 const UNUSED = ['pino', 'prom-client', 'yaml'];
@@ -55,7 +67,7 @@ export async function buildProgram(bug?: SourceChange): Promise<SimProgram> {
     external: ['lmdb', '@node-rs/crc32', 'msgpackr-extract', ...UNUSED],
     supported: { 'dynamic-import': false },
     define: { ...SimProgram.REPLACEMENTS, 'import.meta.url': JSON.stringify(BASE_URL) },
-    plugins: [DRPC_SOCKETS, ...[...FOR_THREADS, ...(bug ? [bug] : [])].map(changing)],
+    plugins: [DRPC_SOCKETS, ...[...FOR_THREADS, ...LIMITS, ...(bug ? [bug] : [])].map(changing)],
   });
   return new SimProgram(outputFiles[0]?.text ?? '', 'simulated_daos.cjs');
 }

@@ -3,13 +3,11 @@ import type { Fault, Scenario, SimProgram, Simulation } from '@daos/simulation';
 import { Administrator } from './administrator.js';
 import { Clients } from './clients.js';
 import { Cluster } from './cluster.js';
-import { HEALTHY, defineFaults, endOf, faultsOf, mustBeMasked } from './faults.js';
+import { HEALTHY, defineFaults, endOf, faultsOf, hostAtRiskOf, mustBeMasked } from './faults.js';
 import { settingsOf } from './settings.js';
 
 const START_MS_MAX = 60_000;
 const CALM_MS = 3000;
-/** An I/O that takes this long makes its device faulty. */
-const FAULTY_MS = 120_000;
 /** A few calls in a row, each with the default timeout. */
 const CALLS_MS_MAX = 200_000;
 
@@ -44,7 +42,7 @@ async function run(cluster: Cluster): Promise<Clients> {
   const { simulation, settings } = cluster;
   const [admin, clients] = [new Administrator(cluster), new Clients(cluster)];
   cluster.log(JSON.stringify(settings));
-  defineFaults(cluster, admin);
+  defineFaults(cluster, admin, (forMs) => clients.fillPool(forMs));
   await simulation.complete('the creation of the pool', START_MS_MAX, admin.createPool());
   await simulation.complete('the start of the clients', START_MS_MAX, clients.start());
   await simulation.runAsync(simulation.nowMs + CALM_MS);
@@ -52,7 +50,8 @@ async function run(cluster: Cluster): Promise<Clients> {
     const faults = simulation.faults.filter(({ after }) => after?.count === count);
     for (const fault of faults) {
       simulation.after(fault.at, () => cluster.log(`FAULT ${fault.kind} ${JSON.stringify(fault.args)}`));
-      if (fault.kind === 'diskStall' && fault.args.forMs >= FAULTY_MS) admin.stalled.add(simulation.processNamed(fault.args.process).id);
+      const atRisk = hostAtRiskOf(fault);
+      if (atRisk) admin.suspectDisks.add(simulation.processNamed(atRisk).id);
       if (mustBeMasked(fault, settings)) simulation.after(fault.at + 1, () => clients.expectWrites(endOf(fault) - fault.at - 2));
       for (const ms of [fault.at, endOf(fault)]) clients.burstAt(simulation.nowMs + ms);
     }

@@ -1,6 +1,12 @@
 import { seededRandom } from '@daos/gurt';
 
 const MIB = 1024 * 1024;
+/** The share of the seeds that has each. An hour of virtual time costs as much as 20 seeds. */
+const THEMES = { ioErrors: 0.12, deadDisk: 0.08, fullPool: 0.12, minutes: 0.01, hours: 0.002 };
+/** Quick to fill. */
+const SMALL_DATA_BYTES = 4 * MIB;
+
+export type Theme = keyof typeof THEMES;
 
 /** What a seed chooses before its run begins. */
 export interface Settings {
@@ -15,12 +21,19 @@ export interface Settings {
   /** Whether a fault can strike before the pool has recovered from the one before. */
   readonly overlaps: boolean;
   readonly durability: 'write' | 'close';
+  /** What the first fault of the servers is replaced with, or how long it lasts. */
+  readonly theme: Theme | undefined;
+  /** Whether the mounts compete for a file lock. */
+  readonly locks: boolean;
+  /** Whether the administrator stops the first rebuild that is seen during a recovery, and starts it again. */
+  readonly stopsRebuilds: boolean;
   readonly env: Readonly<Record<string, string>>;
 }
 
 export function settingsOf(seed: number): Settings {
   const random = seededRandom(seed ^ 0x5e77);
   const pick = <T>(...choices: [T, ...T[]]): T => choices[random.below(choices.length)] as T;
+  const { theme, timestamps, ...extras } = extrasOf(seed);
   const ranks = pick(3, 3, 4, 4, 5);
   const [election, heartbeat] = pick([7000, 3000], [2000, 500]);
   const env = {
@@ -33,17 +46,30 @@ export function settingsOf(seed: number): Settings {
     CRT_EVENT_DELAY: pick(10, 2),
     CRT_CREDIT_EP_CTX: pick(256, 256, 8),
     DAOS_REINT_BACKOFF: pick(0, 1),
+    TIMESTAMPS: timestamps,
   };
+  const dataBytes = (bytes: number): number => (theme === 'fullPool' ? SMALL_DATA_BYTES : bytes);
   return {
-    ranks,
+    ...{ ranks, theme, ...extras },
     hasSpare: pick(false, false, true),
     targets: pick(1, 1, 2),
     serviceReplicas: ranks === 5 ? pick(3, 5) : 3,
-    bytesPerTarget: [pick(16, 32) * MIB, pick(16, 32) * MIB],
+    bytesPerTarget: [pick(16, 32) * MIB, dataBytes(pick(16, 32) * MIB)],
     isMixed: pick(false, false, true),
     overlaps: pick(false, true),
     durability: pick('write', 'close'),
     env: Object.fromEntries(Object.entries(env).map(([name, value]) => [name, String(value)])),
+  };
+}
+
+function extrasOf(seed: number): Pick<Settings, 'theme' | 'locks' | 'stopsRebuilds'> & { readonly timestamps: number } {
+  const random = seededRandom(seed ^ 0x7ec1);
+  let point = random.next();
+  return {
+    theme: (Object.keys(THEMES) as Theme[]).find((theme) => (point -= THEMES[theme]) < 0),
+    locks: random.below(4) === 0,
+    stopsRebuilds: random.below(8) === 0,
+    timestamps: random.below(3) === 0 ? 16 : 1024,
   };
 }
 

@@ -26,6 +26,7 @@ export class SimDisk {
   private readonly failures: { readonly op: DiskOp; readonly der: DerName; left: number }[] = [];
   private stalledUntilMs = 0;
   private fullHolds = 0;
+  private readonly defects = new Set<{ readonly rate: number }>();
 
   constructor(
     readonly name: string,
@@ -91,6 +92,13 @@ export class SimDisk {
     this.failures.push({ op, der, left: count });
   }
 
+  /** This share of all operations fails until the returned function is called. Such a write may have been made all the same. */
+  impair(rate: number): () => void {
+    const defect = { rate };
+    this.defects.add(defect);
+    return () => void this.defects.delete(defect);
+  }
+
   /** Operations take until `ms` from now at least. */
   stall(ms: number): void {
     this.stalledUntilMs = Math.max(this.stalledUntilMs, this.scheduler.nowMs + ms);
@@ -127,11 +135,12 @@ export class SimDisk {
    */
   async perform<T>(op: DiskOp, begin: () => T, end?: () => void, onFail?: () => void): Promise<T> {
     this.usePromises();
-    const failure = this.takeFailure(op);
+    const isDefective = [...this.defects].some(({ rate }) => this.random.next() < rate);
+    const failure = isDefective ? 'IO' : this.takeFailure(op);
     let result: { readonly value: T } | undefined;
     let error: unknown;
     try {
-      if (!failure) result = { value: begin() };
+      if (!failure || (isDefective && op !== 'read' && this.random.below(2) === 0)) result = { value: begin() };
     } catch (caught) {
       error = caught;
     }

@@ -74,7 +74,7 @@ export class Inode {
 
   /** The changes that were pending at `mark` reach the medium. */
   persist(mark: ReadonlySet<object>): void {
-    for (const change of this.pending) if (mark.has(change)) this.apply(change);
+    for (const change of this.pending) if (mark.has(change)) apply(this.durable, change);
     this.pending = this.pending.filter((change) => !mark.has(change));
   }
 
@@ -83,11 +83,17 @@ export class Inode {
     this.pending = this.pending.filter((change) => !mark.has(change) || random.next() < 0.5);
   }
 
+  /** Evicts the clean pages: programs no longer see what a failed fsync has dropped. */
+  dropCache(): void {
+    this.cached = this.durable.copy();
+    for (const change of this.pending) apply(this.cached, change);
+  }
+
   /** Power fails: each pending change is kept, lost, or (a write) torn between sectors. */
   crash(random: Random): void {
     for (const change of this.pending) {
       const fate = random.below(3);
-      if (fate === 0) this.apply(change);
+      if (fate === 0) apply(this.durable, change);
       if (fate === 1 && change.kind === 'write') this.tear(change.offset, change.bytes, random);
     }
     this.pending = [];
@@ -102,11 +108,6 @@ export class Inode {
     }
   }
 
-  private apply(change: Pending): void {
-    if (change.kind === 'write') this.durable.write(change.offset, change.bytes);
-    else this.durable.truncate(change.length);
-  }
-
   private tear(offset: number, bytes: Uint8Array, random: Random): void {
     const end = offset + bytes.length;
     for (let from = offset; from < end;) {
@@ -115,4 +116,9 @@ export class Inode {
       from = to;
     }
   }
+}
+
+function apply(content: Content, change: Pending): void {
+  if (change.kind === 'write') content.write(change.offset, change.bytes);
+  else content.truncate(change.length);
 }

@@ -124,7 +124,8 @@ export class SimFileSystem {
       mark = inode.markLast();
       return bytes.length;
     };
-    return this.request('fsync', write, () => inode.persist(mark));
+    const lose = (): void => this.disk.loseSome(inode, mark);
+    return this.request('fsync', write, () => inode.persist(mark), lose);
   }
 
   sync(fd: number): Promise<void> {

@@ -130,7 +130,11 @@ export function addonFileCalls(files: SimFileSystem): object {
   const punch = (fd: number, offset: number, length: number): number =>
     files.write(fd, new Uint8Array(Math.max(0, Math.min(length, files.inodeOf(fd).length - offset))), offset);
   return {
-    ...{ allocate: done, startWriteback: done, makeDirect: () => 0, writeInPlace: () => true, remainder: () => 0, dropCache: () => 0 },
+    ...{ allocate: done, startWriteback: done, makeDirect: () => 0, writeInPlace: () => true, remainder: () => 0 },
+    dropCache: (fd: number) => {
+      files.inodeOf(fd).dropCache();
+      return 0;
+    },
     ...{ lockTake: (path: string) => files.existing(path), lockRelease: () => undefined },
     size: (fd: number) => files.inodeOf(fd).length,
     read: (fd: number, offset: number, into: Uint8Array) => files.request('read', () => files.read(fd, into, offset)),

@@ -1,5 +1,15 @@
 import type { dfsMount } from '@daos/dfs';
-import { ROOT_ID, type CacheTimes, type Durability, type KernelCache, type Vfs, type VfsFile, type vfsMount } from '@daos/dfs/vfs';
+import {
+  ROOT_ID,
+  type CacheTimes,
+  type Durability,
+  type KernelCache,
+  type MountedVfs,
+  type Vfs,
+  type VfsFile,
+  type vfsMount,
+} from '@daos/dfs/vfs';
+import { assert } from '@daos/gurt';
 import { InvariantError, type Simulation } from '@daos/simulation';
 
 import { violations, type Operation } from '../../history.js';
@@ -15,6 +25,7 @@ const NO_TIMES: CacheTimes = { attributesMs: 0, nameMs: 0, directoryNameMs: 0, a
 /** Mounts without a kernel. Each client overwrites a file that all read, and renames another, which therefore has exactly one name. */
 export class Files implements Workload {
   private readonly history: Operation[] = [];
+  private readonly mounts = new WeakMap<Client, MountedVfs>();
   private counter = 0;
 
   constructor(
@@ -27,12 +38,20 @@ export class Files implements Workload {
     const { name, thread, random } = client;
     const dfs = await thread.require<{ dfsMount: typeof dfsMount }>('@daos/dfs').dfsMount(await client.open(this.label), { posix: true });
     const options = { kernel: NO_KERNEL, times: NO_TIMES, usesLeases: true, durability: this.durability };
-    const { vfs } = thread.require<{ vfsMount: typeof vfsMount }>('@daos/dfs/vfs').vfsMount(dfs, options);
+    const mount = thread.require<{ vfsMount: typeof vfsMount }>('@daos/dfs/vfs').vfsMount(dfs, options);
+    this.mounts.set(client, mount);
+    const { vfs } = mount;
     const read = (): Promise<void> => this.read(vfs, name, pick(random, CLIENTS));
     if (!CLIENTS.includes(name)) return [read];
     for (const file of [name, `moved ${name} 0`]) await vfs.create(ROOT_ID, Buffer.from(file), FILE);
     return [read, () => (random.below(3) > 0 ? this.overwrite(vfs, name) : this.rename(vfs, name))];
   }
+
+  readonly locksOf = (client: Client): NonNullable<MountedVfs['locks']> => {
+    const locks = this.mounts.get(client)?.locks;
+    assert(locks, 'the client has a writable mount');
+    return locks;
+  };
 
   async finish(): Promise<void> {
     const [violation] = violations(this.history);

@@ -66,6 +66,8 @@ export class PrivateObjects implements Workload {
   private kvStep({ name, thread, random, options }: Client, kv: KvObject, className: string): Step {
     const model = new Candidates(`the ${className} key-value store of ${name}`);
     const get = async (key: string): Promise<void> => model.check(key, stampOf(await kv.get(key, options())));
+    const put = (key: string, value = ++this.counter): Promise<void> =>
+      model.write([key], value, () => kv.put(key, stamp(value, pick(random, VALUE_BYTES)), options()));
     const list = async (): Promise<void> => {
       const listed: string[] = [];
       for await (const key of kv.keys(options())) listed.push(key.toString());
@@ -73,8 +75,9 @@ export class PrivateObjects implements Workload {
     };
     this.checks.push(() => thread.run(list), ...KEYS.map((key) => () => thread.run(() => get(key))));
     return () => {
-      const [key, value, choice] = [pick(random, KEYS), ++this.counter, random.below(10)];
-      if (choice < 5) return model.write([key], value, () => kv.put(key, stamp(value, pick(random, VALUE_BYTES)), options()));
+      const [key, choice] = [pick(random, KEYS), random.below(10)];
+      // A write that follows a failed one at once has the best chance to be overtaken by it.
+      if (choice < 5) return put(key).catch((error: unknown) => put(key).then(() => Promise.reject(error as Error)));
       if (choice < 7) return model.write([key], 0, () => kv.remove(key, options()));
       return choice < 9 ? get(key) : list();
     };

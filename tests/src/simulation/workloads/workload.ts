@@ -1,4 +1,4 @@
-import type { Container, OpOptions } from '@daos/client';
+import type { Container, OpOptions, Pool } from '@daos/client';
 import type { Random } from '@daos/gurt';
 import type { SimThread } from '@daos/simulation';
 
@@ -7,6 +7,7 @@ export interface Client {
   readonly name: string;
   readonly thread: SimThread;
   readonly random: Random;
+  readonly pool: Pool;
   /** Opens a handle of its own. */
   open(label: string): Promise<Container>;
   /** Options for a call: often a timeout that is shorter than a fault, so that writes fail and later ones follow. */
