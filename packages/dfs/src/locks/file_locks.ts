@@ -22,9 +22,12 @@ const KEPT_MAX = 64;
 const KEPT_IDLE_MS = 2000;
 /** For so long the locks of a file that others wanted are not kept again. */
 const SHARED_MS = 10_000;
+const RETRY_MS = 1000;
 
 /** A lock as its owner describes it. */
 export type LockRequest = Omit<Lock, 'session'>;
+
+type Freed = Omit<LockRequest, 'isExclusive' | 'pid'>;
 
 /** The new locks of a file; a lock that is in the way; or the same locks, when nothing is to change. */
 type Change = (locks: readonly Lock[]) => readonly Lock[] | Lock;
@@ -34,6 +37,8 @@ interface Kept {
   readonly oid: ObjectId;
   locks: readonly Lock[];
   usedMs: number;
+  /** They may have been stored although that has failed, so they must not change here any more. */
+  isLeaving?: true;
 }
 
 /**
@@ -46,6 +51,8 @@ export class FileLocks {
   /** Owners that have locks, by file. */
   private readonly owners = new Map<string, { readonly oid: ObjectId; readonly names: Set<string> }>();
   private readonly kept = new Map<string, Kept>();
+  /** By file, what a failed call may have left locked. The next change of the file's locks frees it first. */
+  private readonly abandoned = new Map<string, readonly Freed[]>();
   private readonly sharedUntil = new Map<string, number>();
   /** What this program does with the record of a file, one after the other. */
   private readonly turns = new Map<string, Promise<unknown>>();
@@ -70,6 +77,7 @@ export class FileLocks {
       const files = [...this.owners.values()].map(({ oid }) => oid);
       this.owners.clear();
       this.kept.clear();
+      this.abandoned.clear();
       lost(files);
     });
     this.watches = RecordWatches.of(container, object.oid);
@@ -97,7 +105,7 @@ export class FileLocks {
   }
 
   /** Frees a range. Nothing is asked of the system when the owner has no lock of the file. */
-  async unlock(oid: ObjectId, freed: Omit<LockRequest, 'isExclusive' | 'pid'>): Promise<void> {
+  async unlock(oid: ObjectId, freed: Freed): Promise<void> {
     if (!this.owners.get(objectIdToString(oid))?.names.has(ownerName(freed))) return;
     let isLast = false;
     await this.change(oid, (locks) => {
@@ -105,7 +113,7 @@ export class FileLocks {
       const left = withoutRange(locks, { ...freed, session: id });
       isLast = !left.some(({ session, owner, kind }) => session === id && owner === freed.owner && kind === freed.kind);
       return left;
-    });
+    }).catch((error: unknown) => this.abandon(oid, freed, error));
     if (isLast) this.forget(oid, freed);
     this.freed(oid);
   }
@@ -123,6 +131,7 @@ export class FileLocks {
   /** Gives all locks back. */
   async close(): Promise<void> {
     const { id } = this.session;
+    this.abandoned.clear();
     const files = new Map([...this.owners, ...this.kept].map(([key, { oid }]) => [key, oid]));
     for (const kept of this.kept.values()) kept.locks = [];
     for (const [key, oid] of files) {
@@ -140,6 +149,7 @@ export class FileLocks {
 
   /** `commit` is called just before the lock is taken, and may prevent that by throwing. */
   private async acquire(oid: ObjectId, request: LockRequest, commit: () => void): Promise<Lock | undefined> {
+    let mayBeStored = false;
     const conflict = await this.change(oid, (locks) => {
       const wanted = { ...request, session: this.session.id };
       const found = conflictOf(locks, wanted);
@@ -147,7 +157,12 @@ export class FileLocks {
       if (locks.length >= LOCKS_MAX)
         throw new DfsError('ENOLCK', 'lock', objectIdToString(oid), `a file can have at most ${LOCKS_MAX} locks`);
       commit();
+      mayBeStored = true;
       return withLock(locks, wanted);
+    }).catch((error: unknown) => {
+      // An owner with other locks of the file frees this one with them.
+      if (!mayBeStored || this.owners.get(objectIdToString(oid))?.names.has(ownerName(request))) throw error;
+      return this.abandon(oid, request, error);
     });
     if (conflict) return conflict;
     this.remember(oid, request);
@@ -160,13 +175,38 @@ export class FileLocks {
     this.waiters.changed(oid, this.kept.has(objectIdToString(oid)));
   }
 
-  /** Changes the locks of a file, wherever they are. Returns what was in the way, if that is alive. */
+  /** A call has failed, and its process may never call again. The range is freed when the servers can be reached. Throws `error`. */
+  private abandon(oid: ObjectId, freed: Freed, error: unknown): never {
+    const key = objectIdToString(oid);
+    const before = this.abandoned.get(key);
+    this.abandoned.set(key, [...(before ?? []), freed]);
+    const retry = (): void => {
+      if (!this.abandoned.has(key)) return;
+      this.change(oid, (locks) => locks).then(() => this.freed(oid), later);
+    };
+    const later = (): void => void setTimeout(retry, RETRY_MS).unref();
+    if (!before) later();
+    throw error;
+  }
+
+  /** Changes the locks of a file. Returns what was in the way, if that is alive. */
   private async change(oid: ObjectId, make: Change): Promise<Lock | undefined> {
+    const key = objectIdToString(oid);
+    const abandoned = this.abandoned.get(key);
+    if (!abandoned) return this.changeAnywhere(oid, make);
+    const free = (locks: readonly Lock[], freed: Freed): Lock[] => withoutRange(locks, { ...freed, session: this.session.id });
+    // Each run of `make` sees what is abandoned then: an overlapping call may have freed it, and locked the range again.
+    await this.changeAnywhere(oid, (locks) => (this.abandoned.get(key) ?? []).reduce(free, locks));
+    if (this.abandoned.get(key) === abandoned) this.abandoned.delete(key);
+    return this.change(oid, make);
+  }
+
+  private async changeAnywhere(oid: ObjectId, make: Change): Promise<Lock | undefined> {
     const key = objectIdToString(oid);
     for (let pauseMs = PAUSE_MS_MIN; ; pauseMs = Math.min(PAUSE_MS_MAX, pauseMs * 2)) {
       while (!this.session.hasLease) await dfsCall('lock', key, () => this.session.renew());
       const kept = this.kept.get(key);
-      if (kept && !this.turns.has(key)) return changeKept(kept, make);
+      if (kept && !kept.isLeaving && !this.turns.has(key)) return changeKept(kept, make);
       const { id } = this.session;
       const readAt = this.watches.now();
       const result = await this.inTurn(key, () => this.changeStored(key, oid, make));
@@ -184,7 +224,8 @@ export class FileLocks {
   /** The same in the stored record: what is in the way, the session that keeps the locks, or `done`. */
   private async changeStored(key: string, oid: ObjectId, make: Change): Promise<'done' | Lock | { readonly session: string }> {
     const already = this.kept.get(key);
-    if (already) return changeKept(already, make) ?? 'done';
+    if (already?.isLeaving) await this.storeKept(key, already);
+    else if (already) return changeKept(already, make) ?? 'done';
     const { id } = this.session;
     const mayKeep = this.kept.size < KEPT_MAX && performance.now() >= (this.sharedUntil.get(key) ?? 0);
     let result: 'done' | Lock | { readonly session: string } = 'done';
@@ -228,7 +269,7 @@ export class FileLocks {
         const isIdle = kept.locks.length === 0 && performance.now() - kept.usedMs > KEPT_IDLE_MS;
         const isRecalled = !isIdle && (await this.read(kept.oid)).isRecalled === true;
         if (isRecalled) this.sharedUntil.set(key, performance.now() + SHARED_MS);
-        if (isIdle || isRecalled) await this.inTurn(key, () => this.storeKept(key, kept));
+        if (isIdle || isRecalled || kept.isLeaving) await this.inTurn(key, () => this.storeKept(key, kept));
       } catch (error) {
         if (!isKept() || isDaosError(error, 'NO_HDL')) return;
         log.warn(`file locks: ${String(error)}`);
@@ -241,6 +282,7 @@ export class FileLocks {
   private async storeKept(key: string, kept: Kept): Promise<void> {
     if (this.kept.get(key) !== kept) return;
     const { id } = this.session;
+    kept.isLeaving = true;
     // during a pause of this client, others may have taken the record over
     await this.store(kept.oid, (record) => (record.keeper === id ? { locks: kept.locks } : record));
     this.kept.delete(key);
