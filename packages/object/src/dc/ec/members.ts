@@ -1,4 +1,4 @@
-import { DaosError, Retry } from '@daos/common';
+import { DaosError, Retry, isDaosError } from '@daos/common';
 import type { ShardPlace } from '@daos/placement';
 
 import { addressOf, isHung, isReadable, watchRead, type ReplicaRoute, type ReplicaSource } from '../replicas.js';
@@ -93,7 +93,10 @@ export async function awaitingMembers<T>(
       if (obj.cont.pool.map.version !== version) continue;
       const losses = [...lost.values()];
       const passing = losses.find(({ isPassing }) => isPassing);
-      if (!passing || losses.filter(({ isPassing }) => !isPassing).length > erasure.parityCells.length) throw error;
+      if (!passing || losses.filter(({ isPassing }) => !isPassing).length > erasure.parityCells.length) {
+        // a disk that fails now may be repaired
+        throw losses.map(({ cause }) => cause).find((cause) => isDaosError(cause, 'NVME_IO')) ?? error;
+      }
       const cause = passing.cause ?? new DaosError('TIMEDOUT');
       const pauseMs = delayMs(false, cause, retries);
       if (performance.now() + pauseMs >= deadlineMs) throw new DaosError('TIMEDOUT', passing.detail, { cause: error });
