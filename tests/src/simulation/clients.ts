@@ -11,6 +11,7 @@ import { Files } from './workloads/files.js';
 import { Filler } from './workloads/filler.js';
 import { Lists } from './workloads/lists.js';
 import { Locks } from './workloads/locks.js';
+import { Overtaking } from './workloads/overtaking.js';
 import { Pairs } from './workloads/pairs.js';
 import { PrivateObjects } from './workloads/private_objects.js';
 import { pick, type Client, type Step, type Workload } from './workloads/workload.js';
@@ -61,6 +62,7 @@ export class Clients {
       files,
       new Counter('objects'),
       new Attributes(simulation),
+      new Overtaking('objects'),
       ...(settings.isMixed ? [new Lists(simulation, 'plain', ['SX']), new Pairs('plain', 'SX')] : []),
       ...(settings.locks ? [new Locks(simulation, files.locksOf)] : []),
       ...(settings.theme === 'fullPool' ? [this.filler] : []),

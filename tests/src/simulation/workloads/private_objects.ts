@@ -76,8 +76,7 @@ export class PrivateObjects implements Workload {
     this.checks.push(() => thread.run(list), ...KEYS.map((key) => () => thread.run(() => get(key))));
     return () => {
       const [key, choice] = [pick(random, KEYS), random.below(10)];
-      // A write that follows a failed one at once has the best chance to be overtaken by it.
-      if (choice < 5) return put(key).catch((error: unknown) => put(key).then(() => Promise.reject(error as Error)));
+      if (choice < 5) return put(key);
       if (choice < 7) return model.write([key], 0, () => kv.remove(key, options()));
       return choice < 9 ? get(key) : list();
     };
