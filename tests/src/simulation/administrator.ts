@@ -29,6 +29,7 @@ export class Administrator {
   /** Ranks whose devices may have become faulty. */
   readonly suspectDisks = new Set<number>();
   private emptyBytesPerTarget = 0;
+  private pendingCommands = 0;
   private rebuildCommand: 'stop' | 'start' | undefined;
 
   constructor(private readonly cluster: Cluster) {}
@@ -120,6 +121,7 @@ export class Administrator {
   private async problems(): Promise<string[]> {
     const { control, servers } = this.cluster;
     for (const rank of this.suspectDisks) await this.returnDevice(rank);
+    const hadCommands = this.pendingCommands > 0;
     const { health, disabledTargets, disabledRanks, rebuild, transactions } = await this.query();
     await this.interruptRebuild(rebuild?.state === PoolRebuildStatus_State.BUSY);
     for (const rank of this.removed) if (disabledRanks.match(/\d+/g)?.includes(`${rank}`)) await this.reintegrate(rank);
@@ -128,6 +130,7 @@ export class Administrator {
     return [
       ...(health?.problems.map(({ text }) => text).filter((text) => !isExpected(text)) ?? []),
       ...(control.readyRanks().length < servers.length ? ['an engine has not joined'] : []),
+      ...(hadCommands || this.pendingCommands > 0 ? ['a command has not returned'] : []),
       ...(disabledTargets > 0 ? [`ranks ${disabledRanks} are disabled`] : []),
       ...(health?.isDegraded ? [`the pool is degraded (rebuild state ${rebuild?.state})`] : []),
       ...(transactions?.count ? [`${transactions.count} transactions are in doubt`] : []),
@@ -145,10 +148,12 @@ export class Administrator {
   }
 
   private async attempt<Req>(method: number, type: MessageType<Req>, fields: object): Promise<void> {
+    this.pendingCommands++;
     await this.call(method, type, fields, DaosResp).catch((error: unknown) => {
       if (!isDaosError(error)) throw error;
       this.cluster.log(`dmg: ${error.message}`);
     });
+    this.pendingCommands--;
   }
 
   private call<Req, Resp extends { status: number }>(

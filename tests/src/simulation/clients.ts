@@ -4,7 +4,7 @@ import { InvariantError, type SimThread } from '@daos/simulation';
 
 import type { Cluster, Host } from './cluster.js';
 import { CLIENTS, VISITOR } from './faults.js';
-import type { Settings, Theme } from './settings.js';
+import type { Settings, Theme, WorkloadName } from './settings.js';
 import { Attributes } from './workloads/attributes.js';
 import { Counter } from './workloads/counter.js';
 import { Files } from './workloads/files.js';
@@ -56,17 +56,17 @@ export class Clients {
   constructor(private readonly cluster: Cluster) {
     const { simulation, settings } = cluster;
     const files = new Files(simulation, 'files', settings.durability);
-    this.workloads = [
-      new Lists(simulation, 'objects', CLASSES),
-      new PrivateObjects('objects', CLASSES),
-      files,
-      new Counter('objects'),
-      new Attributes(simulation),
-      new Overtaking('objects'),
-      ...(settings.isMixed ? [new Lists(simulation, 'plain', ['SX']), new Pairs('plain', 'SX')] : []),
-      ...(settings.locks ? [new Locks(simulation, files.locksOf)] : []),
-      ...(settings.theme === 'fullPool' ? [this.filler] : []),
-    ];
+    const choices: Record<WorkloadName, Workload[]> = {
+      lists: [new Lists(simulation, 'objects', CLASSES)],
+      privateObjects: [new PrivateObjects('objects', CLASSES)],
+      files: settings.locks ? [files, new Locks(simulation, files.locksOf)] : [files],
+      counter: [new Counter('objects')],
+      attributes: [new Attributes(simulation)],
+      overtaking: [new Overtaking('objects')],
+      plainLists: settings.isMixed ? [new Lists(simulation, 'plain', ['SX'])] : [],
+      pairs: settings.isMixed ? [new Pairs('plain', 'SX')] : [],
+    };
+    this.workloads = [...settings.workloads.flatMap((name) => choices[name]), ...(settings.theme === 'fullPool' ? [this.filler] : [])];
   }
 
   /** Creates the containers. The load then runs until `stop`. */

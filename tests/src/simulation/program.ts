@@ -40,8 +40,8 @@ const FOR_THREADS: readonly SourceChange[] = [
 const LIMITS: readonly SourceChange[] = [
   {
     file: 'vos/dist/src/ts/timestamp_table.js',
-    from: 'capacities = TS_CAPACITIES',
-    to: 'entries = Number(process.env.TIMESTAMPS), capacities = TS_CAPACITIES.map((level) => ({ positive: entries, negative: Math.min(level.negative, entries), absent: level.absent && entries }))',
+    from: 'this.levels = capacities',
+    to: 'const entries = Number(process.env.TIMESTAMPS); this.levels = capacities.map((level) => ({ positive: entries, negative: Math.min(level.negative, entries), absent: level.absent && entries }))',
   },
   { file: 'cart/dist/src/call/deadline_timer.js', from: 'TICK_MS = 20', to: 'TICK_MS = 100' },
 ];

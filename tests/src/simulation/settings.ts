@@ -6,7 +6,10 @@ const THEMES = { ioErrors: 0.12, deadDisk: 0.08, fullPool: 0.12, minutes: 0.01, 
 /** Quick to fill. */
 const SMALL_DATA_BYTES = 4 * MIB;
 
+const WORKLOADS = ['lists', 'privateObjects', 'files', 'counter', 'attributes', 'overtaking', 'plainLists', 'pairs'] as const;
+
 export type Theme = keyof typeof THEMES;
+export type WorkloadName = (typeof WORKLOADS)[number];
 
 /** What a seed chooses before its run begins. */
 export interface Settings {
@@ -23,7 +26,9 @@ export interface Settings {
   readonly durability: 'write' | 'close';
   /** What the first fault of the servers is replaced with, or how long it lasts. */
   readonly theme: Theme | undefined;
-  /** Whether the mounts compete for a file lock. */
+  /** All in one seed of four, and otherwise about half: steady traffic can hide a fault, as it spreads pool maps and resolves transactions. */
+  readonly workloads: readonly WorkloadName[];
+  /** Whether the mounts, if there are any, compete for a file lock. */
   readonly locks: boolean;
   /** Whether the administrator stops the first rebuild that is seen during a recovery, and starts it again. */
   readonly stopsRebuilds: boolean;
@@ -62,7 +67,7 @@ export function settingsOf(seed: number): Settings {
   };
 }
 
-function extrasOf(seed: number): Pick<Settings, 'theme' | 'locks' | 'stopsRebuilds'> & { readonly timestamps: number } {
+function extrasOf(seed: number): Pick<Settings, 'theme' | 'locks' | 'stopsRebuilds' | 'workloads'> & { readonly timestamps: number } {
   const random = seededRandom(seed ^ 0x7ec1);
   let point = random.next();
   return {
@@ -70,6 +75,7 @@ function extrasOf(seed: number): Pick<Settings, 'theme' | 'locks' | 'stopsRebuil
     locks: random.below(4) === 0,
     stopsRebuilds: random.below(8) === 0,
     timestamps: random.below(3) === 0 ? 16 : 1024,
+    workloads: random.below(4) === 0 ? WORKLOADS : WORKLOADS.filter(() => random.below(2) === 0),
   };
 }
 

@@ -9,6 +9,7 @@ const RETRANSMIT_MS = 200;
 const SYN_RETRANSMIT_MS = 1000;
 const UNACKNOWLEDGED_MS_MAX = 15_000;
 const EPHEMERAL_PORT = 40_000;
+const SLAB_BYTES = 65_536;
 
 /** Bytes, or what ends the stream. */
 type Segment = Uint8Array | 'FIN' | 'ECONNRESET' | 'ECONNREFUSED' | 'ETIMEDOUT';
@@ -17,8 +18,18 @@ type Segment = Uint8Array | 'FIN' | 'ECONNRESET' | 'ECONNREFUSED' | 'ETIMEDOUT';
 export class SimInternet {
   private readonly stacks = new Map<string, TcpStack>();
   private readonly blocked = new Set<{ readonly host: SimProcess<never>; readonly port: number }>();
+  private slab = new Uint8Array(0);
+  private slabUsed = 0;
 
   constructor(readonly simulation: Simulation<never>) {}
+
+  /** Segments share allocations. Those of `Buffer`'s pool would have offsets that depend on earlier runs. */
+  copy(bytes: Uint8Array): Uint8Array {
+    if (this.slabUsed + bytes.length > this.slab.length)
+      [this.slab, this.slabUsed] = [new Uint8Array(Math.max(SLAB_BYTES, bytes.length)), 0];
+    this.slab.set(bytes, this.slabUsed);
+    return this.slab.subarray(this.slabUsed, (this.slabUsed += bytes.length));
+  }
 
   attach(process: SimProcess<never>): TcpStack {
     const stack = new TcpStack(this, process);
@@ -134,7 +145,7 @@ class SimSocket extends EventEmitter {
   }
 
   write(bytes: Uint8Array, done?: () => void): boolean {
-    if (!this.isClosed && bytes.length > 0) this.send(new Uint8Array(bytes));
+    if (!this.isClosed && bytes.length > 0) this.send(this.stack.internet.copy(bytes));
     if (done) queueMicrotask(done);
     return true;
   }
