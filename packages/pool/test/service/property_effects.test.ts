@@ -48,7 +48,7 @@ describe('pool service: effects of properties', () => {
     await change(MapOp.EXCLUDE);
     const stopped = new Error('discard was requested');
     const discard = (_targets: unknown, options: object) => Promise.reject(Object.assign(stopped, options));
-    Object.defineProperty(fixture.service, 'rebuild', { value: { discard } });
+    Object.defineProperty(fixture.service, 'rebuild', { value: { discard, status: { errorStatus: 0 } } });
     await expect(change(MapOp.REINT)).rejects.toMatchObject({ message: stopped.message, keepsReplicas });
   });
 });

@@ -145,6 +145,13 @@ describe('a pool whose ranks die', () => {
       expect(status(3)).toBe(UP);
     });
 
+    it('empties them first when the last rebuild has failed for lack of space', async () => {
+      Object.assign(fixture.service.rebuild!, { status: { ...POOL_REBUILD_NONE, errorStatus: new DaosError('NOSPACE').status } });
+      comeBack();
+      await until(() => status(3) === UP);
+      expect(discards).toEqual([{ targets: [{ rank: 3, targets: [0, 1] }], keepsReplicas: false }]);
+    });
+
     it('leaves them out with auto_reintegrate:off', async () => {
       const set = (value: bigint) => poolSetProps(fixture.service, fixture.op(), [{ number: PoolProp.AUTO_REINTEGRATE, value }]);
       await set(0n);

@@ -9,6 +9,7 @@ import { namedTargets, type TargetsChange } from './map_plan.js';
 import { absentTargets } from './return_plan.js';
 
 const { UPIN, DRAIN, DOWN, DOWNOUT } = ComponentStatus;
+const NO_SPACE = new DaosError('NOSPACE').status;
 const VERIFY_RETRY = { pauses: { nextMs: () => 100 }, timeoutMs: 5000 };
 
 /**
@@ -44,7 +45,10 @@ export async function prepareReturning(service: PoolService, change: TargetsChan
     throw new DaosError('NO_PERM', `rank ${outdated} has gone back in time; set reintegration:data_sync to rebuild its data`);
   }
   if (mode === REINT_NO_DATA_SYNC) return;
-  await rebuild.discard(ranks, { keepsReplicas: outdated.length === 0 && (change.source === 'detection' || mode === REINT_INCREMENTAL) });
+  const isIncremental = change.source === 'detection' || mode === REINT_INCREMENTAL;
+  // Stale replicas are deleted only as they are replaced, so a target that left the pool full may have no room for the first copy.
+  const hadNoRoom = rebuild.status.errorStatus === NO_SPACE;
+  await rebuild.discard(ranks, { keepsReplicas: isIncremental && outdated.length === 0 && !hadNoRoom });
   const isOut = ({ status }: PoolTarget): boolean => (status & (DOWN | DOWNOUT)) !== 0;
   const emptied = outdated.filter((rank) =>
     map.targets.every((target) => target.rank !== rank || (isOut(target) && returning.includes(target))),
