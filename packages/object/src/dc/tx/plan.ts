@@ -40,7 +40,8 @@ interface Place {
 /**
  * Places the operations of a transaction. `before` are the targets that may have prepared an earlier try, its leader first: the first of them
  * in service leads, as it knows what became of that. Without an earlier try it is the replica that leads other modifications of the same dkey, or
- * the target with most to do. Throws DER_IO when nobody can make a modification, or say whether it was made.
+ * the target with most to do. Throws DER_IO when nobody can make a modification, and DER_EP_OLD when only targets that have
+ * replaced those of the earlier try can: a rebuild copies data, but not the IDs of the transactions that wrote them.
  */
 export function planTx(operations: readonly TxOperation[], before: readonly TxTarget[]): TxPlan {
   return (before.length === 0 ? planOnOne(operations) : undefined) ?? planOnMany(operations, before);
@@ -74,6 +75,7 @@ function planOnMany(operations: readonly TxOperation[], before: readonly TxTarge
   // in a pool with few targets left those that are in service may also be filled with what others had
   const candidates = able.length > 0 ? able : writers.filter(({ knows }) => knows);
   const leader = before.length > 0 ? successorOf(before, candidates) : (usualLeader(operations, candidates) ?? busiestOf(candidates));
+  if (!leader && candidates.length > 0) throw new DaosError('EP_OLD', 'all targets that were sent the transaction have left the pool');
   if (!leader) throw new DaosError('IO', 'no target that the transaction writes to is in service');
   const targets = [leader, ...writers.filter((part) => part !== leader), ...all.filter((part) => !part.writes && part !== leader)];
   const indices = new Map(targets.map((part, index) => [part, index]));

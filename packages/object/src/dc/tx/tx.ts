@@ -46,9 +46,9 @@ export interface TxLimits {
  */
 export class DcTx {
   private current: TxState = 'open';
-  /** It stays when the transaction begins anew: what was written later need not be seen. */
+  /** When the transaction first began. A restart keeps it, because later writes need not be visible to it. */
   private readonly beganMs = performance.now();
-  /** That moment names the reads. Targets compare it with the servers' clock, by which it is known once a read has been answered. */
+  /** The same moment as a timestamp, and the ID of the reads. The first reply converts it from the host's clock to the servers'. */
   private began: bigint;
   /** As of when it reads; 0 until the target of the first read has chosen. */
   private readEpoch: Epoch;
