@@ -1,5 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
+import { DaosError } from '@daos/common';
 import { seededRandom } from '@daos/gurt';
 import { seedsOf } from '@daos/gurt/testing';
 
@@ -109,6 +110,34 @@ describe('locks of several programs', () => {
     await expect(first.tryLock(oid, whole('x'))).rejects.toThrow();
     container.callsLeft = Infinity;
     expect(await first.tryLock(oid, whole('x'))).toBeUndefined();
+  });
+
+  describe('after a commit whose reply is lost', () => {
+    const byte = (owner: string, at: bigint): LockRequest => ({ ...whole(owner), kind: 'range', start: at, end: at });
+    function loseNextReply(): void {
+      const { runTx } = container;
+      container.runTx = async (...args) => {
+        container.runTx = runTx;
+        await container.runTx(...args);
+        throw new DaosError('TIMEDOUT', 'the reply is lost');
+      };
+    }
+
+    it('are freed without another call of their owner', async () => {
+      await first.find(oid, whole('x'));
+      loseNextReply();
+      await expect(first.tryLock(oid, whole('x'))).rejects.toThrow(/the reply is lost/);
+      expect(await second.lock(oid, whole('y'))).toBe(true);
+    });
+
+    it('still hold where they were granted before', async () => {
+      await second.tryLock(oid, byte('a', 1n));
+      await first.tryLock(oid, byte('b', 2n));
+      await second.unlock(oid, byte('a', 1n));
+      loseNextReply();
+      await expect(first.tryLock(oid, byte('c', 3n))).rejects.toThrow(/the reply is lost/);
+      expect(await second.tryLock(oid, byte('d', 2n))).toMatchObject({ owner: 'b' });
+    });
   });
 
   it('refuse the last of three owners who would wait in a circle over two files, and let the others go on', async () => {

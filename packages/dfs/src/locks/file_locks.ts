@@ -109,9 +109,8 @@ export class FileLocks {
     if (!this.owners.get(objectIdToString(oid))?.names.has(ownerName(freed))) return;
     let isLast = false;
     await this.change(oid, (locks) => {
-      const { id } = this.session;
-      const left = withoutRange(locks, { ...freed, session: id });
-      isLast = !left.some(({ session, owner, kind }) => session === id && owner === freed.owner && kind === freed.kind);
+      const left = withoutRange(locks, { ...freed, session: this.session.id });
+      isLast = !this.holdsAny(left, freed);
       return left;
     }).catch((error: unknown) => this.abandon(oid, freed, error));
     if (isLast) this.forget(oid, freed);
@@ -171,6 +170,10 @@ export class FileLocks {
     return undefined;
   }
 
+  private holdsAny(locks: readonly Lock[], by: Freed): boolean {
+    return locks.some(({ session, owner, kind }) => session === this.session.id && owner === by.owner && kind === by.kind);
+  }
+
   private freed(oid: ObjectId): void {
     this.waiters.changed(oid, this.kept.has(objectIdToString(oid)));
   }
@@ -185,7 +188,9 @@ export class FileLocks {
       this.change(oid, (locks) => locks).then(() => this.freed(oid), later);
     };
     const later = (): void => void setTimeout(retry, RETRY_MS).unref();
-    if (!before) later();
+    if (before) throw error;
+    log.warn(`a lock call on file ${key} has failed; its range is freed when the servers reply: ${String(error)}`);
+    later();
     throw error;
   }
 
@@ -196,8 +201,12 @@ export class FileLocks {
     if (!abandoned) return this.changeAnywhere(oid, make);
     const free = (locks: readonly Lock[], freed: Freed): Lock[] => withoutRange(locks, { ...freed, session: this.session.id });
     // Each run of `make` sees what is abandoned then: an overlapping call may have freed it, and locked the range again.
-    await this.changeAnywhere(oid, (locks) => (this.abandoned.get(key) ?? []).reduce(free, locks));
-    if (this.abandoned.get(key) === abandoned) this.abandoned.delete(key);
+    let left: readonly Lock[] = [];
+    await this.changeAnywhere(oid, (locks) => (left = (this.abandoned.get(key) ?? []).reduce(free, locks)));
+    if (this.abandoned.get(key) === abandoned) {
+      this.abandoned.delete(key);
+      for (const freed of abandoned) if (!this.holdsAny(left, freed)) this.forget(oid, freed);
+    }
     return this.change(oid, make);
   }
 
@@ -242,7 +251,10 @@ export class FileLocks {
         result = made as Lock;
         return record;
       }
-      if (!mayKeep || locks.some(({ session }) => session !== id)) return made === locks ? record : { locks: made as readonly Lock[] };
+      // Only with a first lock: if the reply to this commit is lost, no stored lock is gone, and `abandon` clears the keeper.
+      if (!mayKeep || locks.length > 0 || made.length === 0) {
+        return made === locks && keeper === undefined ? record : { locks: made as readonly Lock[] };
+      }
       keeps = made as readonly Lock[];
       return { locks: [], keeper: id };
     });
