@@ -101,6 +101,7 @@ export {
   ComponentFlag,
   ComponentStatus,
   ComponentType,
+  STATUS_MOVING,
   componentStatusName,
   componentStatusParse,
   type PoolComponent,

@@ -28,6 +28,9 @@ export const ComponentStatus = {
   DRAIN: 32,
 } as const;
 
+/** The statuses of targets to or from which a rebuild has data to move. */
+export const STATUS_MOVING = ComponentStatus.UP | ComponentStatus.DOWN | ComponentStatus.DRAIN;
+
 export const ComponentFlag = {
   /** DOWNOUT came from DOWN, not from DRAIN. */
   DOWN2OUT: 1,

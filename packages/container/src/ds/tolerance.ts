@@ -1,5 +1,5 @@
 import { f, messageCodec } from '@daos/cart';
-import { ComponentStatus, ContProp, type PoolMap, type Uuid } from '@daos/common';
+import { ComponentStatus, ContProp, STATUS_MOVING, type PoolMap, type Uuid } from '@daos/common';
 import type { TargetXstream } from '@daos/engine';
 import type { RdbTx } from '@daos/rdb';
 
@@ -13,7 +13,6 @@ export interface ReportedTolerance {
   readonly failures: number;
 }
 
-const MOVING = ComponentStatus.UP | ComponentStatus.DOWN | ComponentStatus.DRAIN;
 const codec = messageCodec({ mapVersion: f.u32, failures: f.u32 });
 
 /**
@@ -47,7 +46,7 @@ export class ToleranceReports {
   /** Engines of earlier releases report after the rebuild. */
   add(tx: RdbTx, map: PoolMap, container: Uuid, { mapVersion, failures }: ReportedTolerance): void {
     if (mapVersion !== map.version) return;
-    if (map.targetsByStatus(MOVING).length === 0) {
+    if (map.targetsByStatus(STATUS_MOVING).length === 0) {
       if (failures < contTolerance(tx, map, container)) store(tx, container, { mapVersion, failures });
       return;
     }

@@ -1,12 +1,12 @@
-import { ComponentStatus, type PoolMap } from '@daos/common';
+import { ComponentStatus, STATUS_MOVING, type PoolMap } from '@daos/common';
 
 import { RebuildOp } from '../../rpc.js';
 
-const { UP, UPIN, DOWN, DRAIN } = ComponentStatus;
+const { UP, UPIN, DRAIN } = ComponentStatus;
 
 /** Ids of the targets whose data, or whose new data, a rebuild at this map moves; in the order of their changes. */
 export function movingTargets(map: PoolMap): number[] {
-  return map.targetsByStatus(UP | DOWN | DRAIN).map(({ id }) => id);
+  return map.targetsByStatus(STATUS_MOVING).map(({ id }) => id);
 }
 
 /** Targets whose change can be taken back when it fails: what is DOWN stays so. */

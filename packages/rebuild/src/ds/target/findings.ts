@@ -1,11 +1,9 @@
-import { ComponentStatus, MapOp, Retry, isDaosError, objectIdClass, poolMapUpdate, type UnitOid, type Uuid } from '@daos/common';
+import { MapOp, Retry, STATUS_MOVING, isDaosError, objectIdClass, poolMapUpdate, type UnitOid, type Uuid } from '@daos/common';
 import { dsContReportLoss, dsContReportTolerance } from '@daos/container/ds';
 import { poolPlacement, type Placement } from '@daos/placement';
 
 import { groupTolerance, isBeyondRepair, isUnreplicated, type PlaceRules } from './placement_plan.js';
 import type { RunContext } from './run_context.js';
-
-const { UP, DOWN, DRAIN } = ComponentStatus;
 
 /**
  * What a source's scan finds out about the state after the rebuild. The container service has to know it before the run finishes: from then
@@ -20,7 +18,7 @@ export class Findings {
 
   constructor(private readonly context: RunContext) {
     const { map } = context.settings;
-    const moving = map.targetsByStatus(UP | DOWN | DRAIN).map(({ id }) => id);
+    const moving = map.targetsByStatus(STATUS_MOVING).map(({ id }) => id);
     const finished = poolMapUpdate(map, MapOp.FINISH_REBUILD, moving, { excludeRank: true }).map;
     this.shrunk = finished.activeTargetCount() < finished.targets.length ? poolPlacement(finished) : undefined;
   }
