@@ -1,3 +1,4 @@
+import type { Transaction } from '@daos/client';
 import { InvariantError } from '@daos/simulation';
 
 import { CLIENTS } from '../faults.js';
@@ -26,10 +27,19 @@ export class Overtaking implements Workload {
       const found = await kv.get('key', { ...BRIEF, encoding: 'utf8' });
       if (found !== last) throw new InvariantError(`write ${found} has taken effect after the acknowledged write ${last}`);
     };
+    const prepare = async (tx: Transaction): Promise<void> => {
+      try {
+        await kv.get('key', { ...BRIEF, tx });
+        await kv.put(`other ${this.count}`, 'value', { tx });
+      } catch (error) {
+        if (tx.state !== 'failed') throw error;
+        await tx.restart();
+        await prepare(tx);
+      }
+    };
     const step = async (): Promise<void> => {
       const tx = await container.txOpen();
-      await kv.get('key', { ...BRIEF, tx });
-      await kv.put(`other ${this.count}`, 'value', { tx });
+      await prepare(tx);
       const [, overwritten] = await Promise.allSettled([tx.commit(BRIEF), thread.run(overwrite)]);
       if (overwritten.status === 'rejected') throw overwritten.reason;
     };
