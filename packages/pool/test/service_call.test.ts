@@ -107,6 +107,17 @@ describe('call of a replicated service', () => {
     expect(asked).toBe(1);
   });
 
+  it('asks for the ranks again when only a removed replica is left, which knows no leader', async () => {
+    const cart = new FakeCart((rank, { body }) => (rank === 7 ? done(body.n, 7) : status('NOTLEADER')));
+    let asked = 0;
+    const findRanks = async () => {
+      if (++asked === 1) throw new DaosError('UNREACH');
+      return [7];
+    };
+    const answer = await dcRsvcCall(peer(cart, [2], findRanks), ECHO, UUID_NIL, { n: 5 });
+    expect([answer.body, asked]).toEqual([{ n: 5 }, 2]);
+  }, 20_000);
+
   it('gives up at its deadline with the last error', async () => {
     const cart = new FakeCart(() => new DaosError('UNREACH', 'rank 1 is down'));
     let nowMs = 0;

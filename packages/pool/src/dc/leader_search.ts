@@ -12,6 +12,8 @@ export interface TryOutcome {
 
 const NOTLEADER = -DaosError.codeOf('NOTLEADER');
 const NOTREPLICA = -DaosError.codeOf('NOTREPLICA');
+/** So many rounds without a leader take longer than an election. */
+const ROUNDS_UNTIL_DOUBT = 3;
 
 /**
  * Where a replicated service's leader is, as a client of it learns: from hints in replies, else by asking one rank
@@ -21,6 +23,8 @@ export class LeaderSearch {
   private ranks: number[];
   private known: { index: number; term: number; aliveness: number } | undefined;
   private next: number;
+  /** Tries since a leader has last replied, or the ranks were last doubted. */
+  private misses = 0;
 
   constructor(
     ranks: readonly number[],
@@ -42,6 +46,22 @@ export class LeaderSearch {
     this.next = this.ranks.length === 0 ? -1 : this.random.below(this.ranks.length);
   }
 
+  /** Includes ranks that are said to hold replicas. */
+  add(ranks: readonly number[]): void {
+    if (this.ranks.length === 0) return this.reset(ranks);
+    for (const rank of ranks) if (!this.ranks.includes(rank)) this.ranks.push(rank);
+  }
+
+  /**
+   * True once in every few rounds without a leader. The known ranks may be all that is left of an old configuration: a replica that was
+   * removed while it was unreachable replies DER_NOTLEADER forever, and knows no leader.
+   */
+  takeDoubt(): boolean {
+    if (this.misses < ROUNDS_UNTIL_DOUBT * this.ranks.length) return false;
+    this.misses = 0;
+    return true;
+  }
+
   /** Rank to ask next: the leader when one is known and alive. DER_NOTREPLICA when no rank is left. */
   choose(): number {
     if (this.ranks.length === 0) throw new DaosError('NOTREPLICA', 'no rank is known to hold a replica of the service');
@@ -59,6 +79,7 @@ export class LeaderSearch {
   /** Takes in what rank `asked` gave. `proceed`: the reply is the service's answer; `rechoose`: ask another rank. */
   complete(asked: number, outcome: TryOutcome): 'proceed' | 'rechoose' {
     const { transport, status, hint } = outcome;
+    this.misses++;
     if (transport) {
       if (transport.der === 'OOG') {
         this.delete(asked);
@@ -76,6 +97,7 @@ export class LeaderSearch {
       this.delete(asked);
       return 'rechoose';
     }
+    this.misses = 0;
     if (hint) this.adopt(asked, hint, true);
     return 'proceed';
   }

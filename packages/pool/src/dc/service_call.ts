@@ -23,7 +23,7 @@ export interface ServicePeer {
   readonly hlc: Hlc;
   readonly pool: Uuid;
   readonly search: LeaderSearch;
-  /** Asks the management service for the ranks of the replicas when all known ones are used up. */
+  /** Asks the management service for the ranks of the replicas when all known ones are used up, or none knows a leader. */
   readonly findRanks?: (() => Promise<readonly number[]>) | undefined;
   /** A rank was not at its known address: the engine may have restarted on another port. */
   readonly onMisaddressed?: (() => void) | undefined;
@@ -133,11 +133,19 @@ class ServiceCall<Req, Rep> {
 
   /** When all known ranks are used up, the management service names others for the next try. */
   private async choose(): Promise<number> {
+    const { search, findRanks } = this.peer;
     try {
-      return this.peer.search.choose();
+      const rank = search.choose();
+      // In the background, and a failure is ignored: the pool's service may be back before the management service is.
+      if (findRanks && search.takeDoubt())
+        findRanks().then(
+          (ranks) => search.add(ranks),
+          () => undefined,
+        );
+      return rank;
     } catch (error) {
-      if (!isDaosError(error, 'NOTREPLICA') || !this.peer.findRanks) throw error;
-      this.peer.search.reset(await this.peer.findRanks());
+      if (!isDaosError(error, 'NOTREPLICA') || !findRanks) throw error;
+      search.reset(await findRanks());
       this.isRankChanged = true;
       throw error;
     }

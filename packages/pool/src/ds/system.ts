@@ -149,7 +149,7 @@ export class PoolSystem {
     const svcRanks = this.serviceRanks(pool);
     let search = this.searches.get(pool);
     if (!search) this.searches.set(pool, (search = new LeaderSearch(svcRanks)));
-    else if (search.candidates.length === 0) search.reset(svcRanks);
+    else search.add(svcRanks);
     return { cart: this.caller, hlc: this.xs.hlc, pool, search: this.withLeader(pool, search) };
   }
 
