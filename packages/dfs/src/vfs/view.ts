@@ -103,7 +103,7 @@ export class View {
     const at = dentry?.node && cache.isEvicted(dentry.node) ? 0 : (dentry?.at ?? holder.completeAt);
     const mayGuess = this.mayGuess && !this.isWary && at > 0 && !cache.isLeased(at, holder.lease);
     if (mayGuess) [this.hasGuessed, this.oldestUnleasedAt] = [true, 0];
-    else if (!this.isCurrent(at, holder.lease, holder.owner, after)) waitFor(loader.entry(holder, name));
+    else if (!this.isCurrent(at, holder.lease, holder.owner, after)) waitFor(loader.lookUp(holder, name));
     return dentry?.node;
   }
 

@@ -1,5 +1,5 @@
-import type { LeaseLevel, ObjectLease } from '@daos/client';
-import { objectIdEquals, objectIdToKey, type ObjectId } from '@daos/common';
+import { LeaseLevel, type ObjectLease } from '@daos/client';
+import { isDaosError, objectIdEquals, objectIdToKey, type ObjectId } from '@daos/common';
 import { forEachLimit } from '@daos/gurt';
 
 import { unlessDer } from '../../error.js';
@@ -14,6 +14,9 @@ import type { Holder, Node } from './node.js';
 /** Entries that are read in search of an inode which another client has renamed. */
 export const SEARCHED_ENTRIES_MAX = 100_000;
 const READS_IN_FLIGHT = 32;
+/** After so many lookups of missing names a directory is listed, as far as they have paid for. */
+const LISTING_MISSES = [8, 32, 128, 512];
+const NAMES_PER_MISS = 32;
 
 /** Reads facts from the store into the cache. */
 export class Loader {
@@ -57,6 +60,20 @@ export class Loader {
   async entry(holder: Holder, name: Buffer): Promise<void> {
     const [found] = await this.entries(holder, [name]);
     if (found instanceof Error) throw found;
+  }
+
+  /** As `entry`. A directory in which this client alone keeps creating names is listed, so that it need not ask for each. */
+  async lookUp(holder: Holder, name: Buffer): Promise<void> {
+    await this.entry(holder, name);
+    if (!holder.owner || holder.entries.get(keyOf(name))?.node || !this.cache.leases.holds(holder.lease, LeaseLevel.EXCLUSIVE)) return;
+    if (!LISTING_MISSES.includes(++holder.misses)) return;
+    let left = holder.misses * NAMES_PER_MISS;
+    try {
+      for await (const page of this.list(holder)) if ((left -= page.length) < 0) break;
+    } catch (error) {
+      // The lookup has its answer.
+      if (!isDaosError(error)) throw error;
+    }
   }
 
   async xattrs(node: Node): Promise<void> {
@@ -138,7 +155,7 @@ export class Loader {
   /** What the listing that began at `at` has not seen does not exist, unless this client has created it since. */
   private complete(holder: Holder, at: number): void {
     for (const { key } of holder.entries.values()) this.cache.install(holder, key, undefined, at);
-    holder.completeAt = at;
+    [holder.completeAt, holder.misses] = [at, 0];
   }
 
   private async search(node: Node): Promise<'found' | 'missing'> {

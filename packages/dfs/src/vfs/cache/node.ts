@@ -42,6 +42,8 @@ export class Holder {
   /** The `floor` of names that are not in `entries`. */
   floor = 0;
   evictedAt = 0;
+  /** Fetches of missing names under an exclusive lease, since it was last complete. */
+  misses = 0;
   /** Until then the kernel may not cache its names. */
   contendedUntilMs = 0;
   /** Those that change its entries, oldest first. */

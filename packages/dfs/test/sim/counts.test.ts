@@ -1,0 +1,40 @@
+import { Simulation } from '@daos/simulation';
+
+import { S_IFREG } from '../../src/layout.js';
+import { ROOT_ID } from '../../src/vfs/index.js';
+import { Cluster, type Message } from './cluster.js';
+import { ROOT, inodeOf } from './model_container.js';
+import { ModelKernel } from './model_kernel.js';
+import { createEntry } from './programs.js';
+import { SimStore } from './sim_store.js';
+
+const FILE = { mode: S_IFREG | 0o644, umask: 0, uid: 0, gid: 0 };
+
+it.each([
+  [5, 8],
+  [300, 32],
+])('200 creates in a directory of %d entries that was never listed fetch %d of their names', async (entries, fetches) => {
+  const simulation = new Simulation<Message>({ seed: 1, copyMessage: (message) => message });
+  const cluster = new Cluster(simulation);
+  for (let i = 0; i < entries; i++)
+    cluster.container.commit(createEntry(ROOT, `old ${i}`, inodeOf(FILE.mode, { hi: BigInt(2 + i), lo: 0n })));
+  const fetched: string[] = [];
+  const created = new Promise<void>((resolve, reject) => {
+    simulation.process('mount', (self) => {
+      const store = new SimStore(self, cluster);
+      const readEntries = store.readEntries.bind(store);
+      store.readEntries = (directory, names) => {
+        if (names.length === 1) fetched.push(String(names[0]));
+        return readEntries(directory, names);
+      };
+      const { vfs } = new ModelKernel(self, store, 'async', 1000);
+      const create = async () => {
+        for (let i = 0; i < 200; i++) await vfs.create(ROOT_ID, Buffer.from(`new ${i}`), FILE);
+        await expect(async () => vfs.create(ROOT_ID, Buffer.from(`old ${entries - 1}`), FILE)).rejects.toThrow(/EEXIST/);
+      };
+      self.task(() => create().then(resolve, reject));
+    });
+  });
+  await simulation.complete('the creates', 60_000, created);
+  expect(fetched.filter((name) => name.startsWith('new'))).toHaveLength(fetches);
+});
