@@ -106,6 +106,7 @@ export class DtxCommitter {
         await commitKnown();
       }),
     ]);
+    for (const count of left.values()) assert(count > 0, 'the leader keeps only the entries that a participant may still ask for');
     const missed = [...left.keys()];
     await this.commitHere(place, missed, true);
     return missed;

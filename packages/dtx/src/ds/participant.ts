@@ -28,6 +28,7 @@ export class DtxParticipation {
   async prepare(task: DtxTask): Promise<void> {
     const { id, place, participants, version, isResent, modificationCount = 1 } = task;
     checkMapVersion(this.host, place, version);
+    assert(version === this.host.mapVersion(place), 'a target prepares only under the pool map that it has');
     assert(participants.length > 1, 'a transaction that another target leads has two participants at least');
     if (modificationCount === 0) return this.make(task);
     this.resync.watch(place);
@@ -49,6 +50,7 @@ export class DtxParticipation {
       checkMapVersion(this.host, place, version);
       const handle = new DtxHandle({ id, epoch, isLeader: false, membership, version, modificationCount });
       try {
+        assert(modificationCount === 0 || this.underWay.has(id), 'operations on one transaction are serialized');
         await make(handle);
         return this.prepared(task, handle);
       } catch (error) {

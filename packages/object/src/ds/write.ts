@@ -1,6 +1,7 @@
 import { targetTag, type RpcDef, type RpcRequest } from '@daos/cart';
 import { DaosError, EPOCH_MAX, isDaosError, type Epoch, type UnitOid } from '@daos/common';
 import type { DtxOrder, DtxParticipant, DtxPlace } from '@daos/dtx/ds';
+import { assert } from '@daos/gurt';
 import type { DtxHandle, DtxId, VosObjects } from '@daos/vos';
 
 import { ObjFlag, type ObjAnswer, type ObjHead } from '../rpc.js';
@@ -110,7 +111,7 @@ export class LeaderWrite<Req extends WriteIn> implements ObjWrite<Req> {
     } = this;
     const { writes } = target;
     const { messageFor, make, modifies } = task;
-    let tries = 0;
+    let triedAt: Epoch = 0n;
     // each update passes here: no spreads, and no more promises than needed
     const led = target.dtx.lead({
       id: idOf(head),
@@ -122,7 +123,9 @@ export class LeaderWrite<Req extends WriteIn> implements ObjWrite<Req> {
       isWide: task.isWide ?? false,
       modificationCount: task.modificationCount ?? 1,
       make: (dtx) => {
-        if (tries++ > 0) target.metrics.restarted(head.pool);
+        assert(dtx.epoch > triedAt, 'the leader gives each try a later epoch');
+        if (triedAt > 0n) target.metrics.restarted(head.pool);
+        triedAt = dtx.epoch;
         if ((head.flags & ObjFlag.NOT_AFTER) !== 0 && dtx.epoch > head.epoch) return Promise.reject(tooLate(head));
         return (
           target.cancellations.refusal(this.request) ??
@@ -140,6 +143,7 @@ export class LeaderWrite<Req extends WriteIn> implements ObjWrite<Req> {
     return led.then(
       (epoch) => {
         writes.end(phase);
+        assert(triedAt > 0n || (head.flags & ObjFlag.RESEND) !== 0, 'only a resend is acknowledged without being executed');
         return answer(epoch);
       },
       (error: unknown) => {

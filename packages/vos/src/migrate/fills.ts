@@ -32,6 +32,7 @@ export class Fill {
 
   /** The older state has been copied. Returns the epochs of the deferred effects. */
   stopDeferring(): EpochRange | undefined {
+    assert(this.isDeferring, 'the older state is copied in one pass');
     this.hasOlderState = true;
     return this.deferred;
   }

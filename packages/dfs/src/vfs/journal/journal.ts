@@ -179,12 +179,19 @@ export class Journal {
     await Promise.all(earlier.map(({ done }) => done));
     if (batch.state === 'ended') return;
     for (const { error } of batch.needs) assert(!error, 'a batch is dropped with those that it builds on');
+    assert(this.context.options.durability !== 'async' || this.isOldest(batch), 'in async mode the store has a prefix of the batches');
     try {
       await this.store(batch, batch, draft).catch((error: unknown) => this.storeSteps(batch, error));
       this.succeeded(batch);
     } catch (error) {
       this.fail(batch, error as Error);
     }
+  }
+
+  /** Among the batches with leases. */
+  private isOldest(batch: Batch): boolean {
+    for (const other of this.pending) if (!other.isChecked) return batch.isChecked || other === batch;
+    return true;
   }
 
   /** After a refusal of the whole batch, commits its operations one by one, up to the one that is refused. */
@@ -203,6 +210,7 @@ export class Journal {
 
   private async store(batch: Batch, { nodes }: Batch | Step, draft: Draft): Promise<void> {
     const { cache } = this.context;
+    assert(batch.state === 'sealed', 'no change joins a batch that is being committed');
     if (draft.isEmpty) return;
     const committed = await this.attempt(batch, nodes, draft);
     for (const [node, counts] of draft.modified) {
@@ -279,6 +287,7 @@ export class Journal {
     batch.state = 'ended';
     if (batch.isLost) this.lostCount--;
     assert(this.pending.size >= this.lostCount, 'only pending batches count as lost');
+    assert(batch.error || [...batch.needs].every(({ state }) => state === 'ended'), 'a batch is committed after those that it builds on');
     batch.needs.clear();
     for (const debt of batch.debts) cache.leases.space.repay(debt);
     const floor = cache.tick();

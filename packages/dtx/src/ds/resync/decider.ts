@@ -88,6 +88,7 @@ export class DtxDecider {
       for (const one of led) {
         const known = standings.get(one) ?? [];
         assert(known.length === one.others.length + one.missed.length, 'every participant with a vote is asked once');
+        assert(this.underWay.has(one.id), 'operations on one transaction are serialized');
         const isPrepared = known.every((standing) => standing === DtxStanding.PREPARED);
         // One that was refilled may not know a transaction that a silent one has committed.
         const mayAbort = one.missed.length === 0 || !known.includes(DtxStanding.UNDECIDED);

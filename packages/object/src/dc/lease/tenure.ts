@@ -1,5 +1,5 @@
 import type { Epoch } from '@daos/common';
-import type { Clock } from '@daos/gurt';
+import { assert, type Clock } from '@daos/gurt';
 
 import { LEASE_MS_MAX } from '../../rpc.js';
 
@@ -72,6 +72,7 @@ export class Tenure {
 
   /** Unless the modification `isDecided`, it may still be made: what was granted so far has to run out by itself. */
   release(isDecided: boolean): void {
+    assert(this.takers > 0, 'a lease is released once by each modification that has taken it');
     this.takers--;
     if (!isDecided) this.holder = undefined;
   }
@@ -132,6 +133,7 @@ export class Tenure {
     // the message may come late, and must not end a later lease
     this.holder = undefined;
     await this.grantors.giveBack(holder);
+    assert(this.takers === 0 && !this.talking, 'a lease is neither relied on nor renewed while it is given back');
     this.heldUntilMs = 0;
   }
 }

@@ -1,4 +1,5 @@
 import { ComponentStatus, type Epoch, type PoolMap, type PoolTarget } from '@daos/common';
+import { assert } from '@daos/gurt';
 
 import type { LeaseGrant, LeaseRenewal, RankReport } from '../../lease_rpc.js';
 import { GRANT_MS, RECENT_MS, RENEW_MS } from './terms.js';
@@ -47,6 +48,7 @@ export class LeaseGrantor {
     this.follow(view);
     this.writable = Math.max(this.writable, renewal.writable);
     const isGranted = view.isCurrent && replicas.length > 0 && renewal.mapVersion >= map.version;
+    assert(!isGranted || renewal.mapVersion >= this.settled, 'no lease is granted for a map that is older than a settled one');
     const known = this.holders.get(rank);
     this.holders.set(rank, {
       mapVersion: Math.max(known?.mapVersion ?? 0, renewal.mapVersion),

@@ -1,5 +1,5 @@
 import { isDaosError, pause, type Epoch } from '@daos/common';
-import type { Clock, Timer } from '@daos/gurt';
+import { assert, type Clock, type Timer } from '@daos/gurt';
 import type { StorageHistory } from '@daos/rdb';
 
 import type { LeaseGrant, LeaseRenewal } from '../../lease_rpc.js';
@@ -122,6 +122,8 @@ export class LeaseHolder {
   private update(changes: Partial<LeaseState>): void {
     const before = this.state;
     const state = { ...before, ...changes, storage: this.host.history.state };
+    assert(state.untilMs >= before.untilMs && state.writable >= before.writable, 'a late reply takes nothing back');
+    assert(state.untilMs === before.untilMs || (state.storage === 'current' && this.isRunMarked), 'only verified storage gets a lease');
     this.state = state;
     const isChanged = state.untilMs !== before.untilMs || state.writable !== before.writable || state.storage !== before.storage;
     if (isChanged && !this.stopped.signal.aborted) this.host.publish(state);

@@ -252,8 +252,10 @@ export class RebuildLeader {
       await this.save({ isUnclean: true });
       return this.agenda.request(0);
     }
+    assert(!this.record.isUnclean, 'the partial copies of an earlier run are deleted before copying starts');
     if (this.failedVersion !== version) tell({ kind: 'started', version });
     await conductRun({ ...this.params(current), onReady: () => this.save({ isUnclean: true }) });
+    assert(this.record.isUnclean, 'the obligation to delete partial copies is stored before any is made');
     await this.changeMap(current, { op: MapOp.FINISH_REBUILD, version, targets });
     this.retryMs = RETRY_MS;
     this.lastError = undefined;

@@ -10,7 +10,7 @@ import {
 } from '@daos/common';
 import { dsContShard } from '@daos/container/ds';
 import { ReqType } from '@daos/engine';
-import { Semaphore, getLogger } from '@daos/gurt';
+import { Semaphore, assert, getLogger } from '@daos/gurt';
 import type { ShardPlace } from '@daos/placement';
 import { TierFullError, vosShardCopy, type VosContainer, type VosExported, type VosShardCopy, type VosShardExport } from '@daos/vos';
 
@@ -75,6 +75,7 @@ export class Pull {
     await Promise.all(this.copying);
     this.turns.end();
     if (this.failure) throw this.failure;
+    assert(this.copying.size === 0, 'a destination is done only when every shard is filled');
   }
 
   /** Resolves when there is room to begin, not when the shard is filled. */
