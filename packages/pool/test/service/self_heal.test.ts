@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+
 import type { RankEvent } from '@daos/cart';
 import { ComponentStatus, DaosError, MapOp, PoolProp } from '@daos/common';
 import { until } from '@daos/gurt/testing';
@@ -96,6 +98,20 @@ describe('a pool whose ranks die', () => {
     await until(() => fixture.pushed.length === 4);
     fixture.service.duties?.onRankEvent({ ...dead(3), type: 'ALIVE' });
     await until(() => fixture.pushed.length === 8);
+  });
+
+  it('tells the others of an exclusion while the excluded rank has not replied to the map before', async () => {
+    await create();
+    const versions: number[] = [];
+    fixture.service.host.pushMap = async (_pool, rank, { mapVersion }, signal) => {
+      if (rank === 3) await once(signal, 'abort');
+      if (rank === 1) versions.push(mapVersion);
+    };
+    fixture.service.duties?.announceMap();
+    await until(() => versions.length > 0);
+    fixture.service.duties?.onRankEvent(dead(3));
+    await until(() => status(3) === DOWN && versions.includes(fixture.service.map.version));
+    expect(versions.at(-1)).toBeGreaterThan(versions[0]!);
   });
 
   describe('and return', () => {

@@ -24,6 +24,8 @@ export class LeaderDuties {
   private readonly sender: MapSender;
   private readonly distributor = new MapDistributor(() => this.distributeMap());
   private readonly stopped = new AbortController();
+  /** Ends the wait for the ranks that have not stored the previous map. */
+  private supersede: (() => void) | undefined;
 
   constructor(
     private readonly service: PoolService,
@@ -85,6 +87,7 @@ export class LeaderDuties {
 
   /** The pool has other members, or they have other states. */
   mapChanged(): void {
+    this.supersede?.();
     this.announceMap();
     this.selfHeal.resume();
     this.reintegration.request();
@@ -111,7 +114,9 @@ export class LeaderDuties {
 
   private async distributeMap(): Promise<number> {
     const { map } = this.service;
-    const told = await this.sender.send(map, this.mapRecord(), this.stopped.signal);
+    // The next map may exclude the rank that this one waits for, and writes stall until the others have it.
+    const superseded = new Promise<[]>((resolve) => (this.supersede = () => resolve([])));
+    const told = await Promise.race([this.sender.send(map, this.mapRecord(), this.stopped.signal), superseded]);
     // with every map: a rank that returns or joins has missed the properties, and needs the map to receive them
     await this.spreadProps();
     for (const result of told) if (result.status === 'rejected') throw result.reason;
