@@ -269,6 +269,16 @@ describe('a target on which the container was never opened', () => {
   });
 });
 
+describe('a target with a newer pool map than the one who asks', () => {
+  it('does not vote against a transaction, because it may have been emptied since it prepared that', async () => {
+    const leader = new Leader();
+    const committed = { id: { uuid: 'client', hlc: 1n }, epoch: await leader.write(1n) };
+    const unknown = { id: { uuid: 'client', hlc: 2n }, epoch: 10n };
+    expect(await leader.dtx.check(PLACE, [committed, unknown], 2)).toEqual([DtxStanding.COMMITTED, DtxStanding.UNDECIDED]);
+    await leader.dtx.close();
+  });
+});
+
 describe('a transaction that has waited for another one', () => {
   it('is refused when the pool map has changed meanwhile: a server may be gone that had shown it what it relies on', async () => {
     const leader = new Leader();

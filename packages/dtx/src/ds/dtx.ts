@@ -5,7 +5,7 @@ import { dtxIdText, type DtxId } from '@daos/vos';
 import { DtxCalls } from './calls.js';
 import { DtxCommitter } from './committer.js';
 import { DtxDecider } from './resync/decider.js';
-import { DtxStanding, type DtxHost, type DtxPlace, type DtxShard, type DtxTry } from './host.js';
+import { DtxStanding, isAbsent, type DtxHost, type DtxPlace, type DtxShard, type DtxTry } from './host.js';
 import { dtxStanding } from './known.js';
 import { DtxLeader } from './leader.js';
 import { checkMapVersion, mapVersionComes } from './map_version.js';
@@ -86,7 +86,9 @@ export class Dtx {
     const standings = await this.standingsOf(place, tries);
     // somebody waits for it, and it may be for this target to decide it
     if (standings.includes(DtxStanding.PREPARED)) this.resync.hurry(place);
-    return standings;
+    if (version >= this.host.mapVersion(place)) return standings;
+    // Since the sender's map, this target may have been excluded and emptied: then it has prepared what it does not know.
+    return standings.map((standing) => (isAbsent(standing) ? DtxStanding.UNDECIDED : standing));
   }
 
   /** A read has met an undecided transaction: asks the leaders that may be holding back its commit to send their batches. */
