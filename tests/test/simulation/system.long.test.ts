@@ -2,7 +2,7 @@ import { seedsOf } from '@daos/gurt/testing';
 
 import { SEED_MS_MAX, simulate } from './simulate.js';
 
-const SEEDS = seedsOf('simulation/system', 3).map(String);
+const SEEDS = seedsOf('simulation/system', 40).map(String);
 
 it(
   'the guarantees hold under the faults of each seed, and a seed replays exactly after others have run',
