@@ -102,6 +102,8 @@ function serveAggregation(system: PoolSystem, of: FindContService): void {
   // targets of one engine often ask at the same time
   const asking = new Map<string, Promise<ContHistory>>();
   xs.operation(ContTargetOp.HISTORY, ({ pool, container }: ContUuids): Promise<ContHistory> => {
+    // The targets of a pool start first. To them, DER_NONEXIST would say that the container is being destroyed.
+    if (system.storageState(pool) === undefined) throw new DaosError('BUSY', `pool ${pool} is starting or stopping on this rank`);
     const key = `${pool}/${container}`;
     let answer = asking.get(key);
     if (!answer) {

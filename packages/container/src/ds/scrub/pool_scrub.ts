@@ -139,7 +139,7 @@ export class PoolScrub {
       this.checksumTypes.set(uuid, checksumType);
       return true;
     } catch (error) {
-      if (this.stopped.signal.aborted || isDaosError(error, 'NONEXIST')) return false;
+      if (this.stopped.signal.aborted || isDaosError(error, 'NONEXIST', 'BUSY')) return false;
       throw error;
     }
   }
