@@ -1,4 +1,4 @@
-import { Cond, DaosError, IodType, poolMapBuild, type DerName, type Iod } from '@daos/common';
+import { Cond, DaosError, IodType, type DerName, type Iod } from '@daos/common';
 
 import {
   DcTx,
@@ -341,21 +341,6 @@ describe('the life of a transaction', () => {
     await put(unheard.open(), 'd', 'v', other);
     await expect(other.commit()).rejects.toThrow(/DER_EP_OLD.*can no longer be determined/);
     expect(unheard.asked).toHaveLength(2);
-  });
-
-  it('is not sent again when all targets that could know its outcome have been replaced', async () => {
-    const system: ScriptedCont = new ScriptedCont(
-      ({ input }) => {
-        const gone = [input.participants[0], input.participants[3]];
-        system.map = poolMapBuild({ ranks: system.map.ranks().filter((rank) => !gone.includes(rank)), targetsPerRank: 2, version: 2 });
-        return error('TIMEDOUT');
-      },
-      { ranks: 4 },
-    );
-    const tx = new DcTx(system.cont);
-    await put(system.open('RP_2G1'), 'd', 'v', tx);
-    await expect(tx.commit()).rejects.toThrow(/DER_EP_OLD.*have left the pool; its outcome can no longer be determined/);
-    expect(system.asked).toHaveLength(1);
   });
 
   it('takes only as much as one message carries', async () => {

@@ -6,7 +6,7 @@ import { DtxCalls } from './calls.js';
 import { DtxCommitter } from './committer.js';
 import { DtxDecider } from './resync/decider.js';
 import { DtxStanding, isAbsent, type DtxHost, type DtxPlace, type DtxShard, type DtxTry } from './host.js';
-import { dtxStanding } from './known.js';
+import { dtxKnown, dtxStanding, type DtxKnown } from './known.js';
 import { DtxLeader } from './leader.js';
 import { checkMapVersion, mapVersionComes } from './map_version.js';
 import { DtxParticipation } from './participant.js';
@@ -89,6 +89,12 @@ export class Dtx {
     if (version >= this.host.mapVersion(place)) return standings;
     // Since the sender's map, this target may have been excluded and emptied: then it has prepared what it does not know.
     return standings.map((standing) => (isAbsent(standing) ? DtxStanding.UNDECIDED : standing));
+  }
+
+  /** What this target durably knows of a transaction, for its client. */
+  async outcome(place: DtxPlace, id: DtxId): Promise<DtxKnown> {
+    const [standing = DtxStanding.UNDECIDED] = await this.check(place, [{ id, epoch: 0n }], this.host.mapVersion(place));
+    return standing === DtxStanding.COMMITTED ? this.host.withShard(place, (shard) => dtxKnown(shard, id)) : { standing, epoch: 0n };
   }
 
   /** A read has met an undecided transaction: asks the leaders that may be holding back its commit to send their batches. */

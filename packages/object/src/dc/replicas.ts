@@ -7,6 +7,8 @@ import type { ShardAddress } from './retry.js';
 
 /** Says which replica each attempt of an operation goes to. */
 export interface ReplicaRoute {
+  /** The targets that the last attempt modifies, as triples (rank, target, shard). */
+  readonly participants?: readonly number[];
   address(): ShardAddress;
   /** After a failure: whether the next attempt goes to another replica, at once. */
   turnsFrom(error: unknown): boolean;

@@ -9,6 +9,7 @@ import { failedWritesOver, writeFailed, type UnansweredAttempt } from './failed_
 import type { HeadParts } from './head.js';
 import { reportFailure } from './report_failure.js';
 import type { DcTx } from './tx/tx.js';
+import { UndecidedAttempts } from './undecided_attempts.js';
 
 /** Options of every object operation. */
 export interface ObjOptions {
@@ -36,6 +37,7 @@ const RANKS_WAIT_MS = 1000;
 const CSUM_RETRIES_MAX = 10;
 /** An operation with a shorter deadline may miss it in a healthy system. */
 const REPORTED_TIMEOUT_MS_MIN = 10_000;
+const NO_DATA = Buffer.alloc(0);
 const STARVING_AFTER = 10;
 const DELAY_MS_MAX = 3000;
 /** An engine that restarts is used this soon after it is back. A refused connection costs it nothing. */
@@ -56,6 +58,14 @@ export interface ShardTarget {
   head(parts: HeadParts): ObjHead;
 }
 
+/** The transaction that a request belongs to. */
+export interface CallingTx {
+  readonly id: bigint;
+  readonly hasRead: boolean;
+  /** Of its commit, which may be called again. */
+  readonly undecided?: UndecidedAttempts;
+}
+
 /** One request to one group of an object. `make` completes the request for a head. */
 export interface ShardCall<Req, Rep> {
   readonly obj: ShardTarget;
@@ -67,7 +77,7 @@ export interface ShardCall<Req, Rep> {
   readonly flags: number;
   readonly apiFlags: number;
   /** Of a transaction, which names the request. When it has read something, DER_TX_RESTART is for its user; a refused id always is. */
-  readonly tx?: { readonly id: bigint; readonly hasRead: boolean } | undefined;
+  readonly tx?: CallingTx | undefined;
   /** What has to precede an attempt, if anything. It is finished before `make` is called and `data` is read. */
   readonly precede?: (head: ObjHead, leftMs: number) => Promise<void> | undefined;
   readonly make: (head: ObjHead) => Req;
@@ -107,7 +117,7 @@ export function callRetrying<Req, Rep extends ObjAnswer>(
     const address = addressOf(call);
     const { flags, apiFlags } = call;
     const head = obj.head({ shard: address.shard, flags, apiFlags, dtiHlc: dti, epoch: options.epoch });
-    first = { endpoint: address.endpoint, head, deadlineMs: 0 };
+    first = { endpoint: address.endpoint, route: call.route, head, deadlineMs: 0 };
     return attempt(call, first, timeoutMs, timeoutMs).then((result) => {
       try {
         return accepted(call, result);
@@ -122,6 +132,7 @@ export function callRetrying<Req, Rep extends ObjAnswer>(
 
 /** An attempt. Its deadline is 0 until it is sent. */
 interface Sent extends UnansweredAttempt {
+  readonly route: ReplicaRoute | undefined;
   deadlineMs: number;
 }
 
@@ -236,18 +247,18 @@ async function retry<Req, Rep extends ObjAnswer>(retried: Retried<Req, Rep>, fir
   let { dti, handle } = retried;
   let resend = call.write ? ObjFlag.RESEND : 0;
   let renamed = false;
-  let mayBeMade = false;
+  const undecided = given.tx?.undecided ?? new UndecidedAttempts();
   let damaged = 0;
   for (let retries = 1; ; retries++) {
     const turns = call.options.signal?.aborted !== true && call.route?.turnsFrom(error) === true;
     if (isDaosError(error, 'CSUM')) damaged++;
-    if (Retry.isUpdateUndecided(error)) mayBeMade = true;
     const { last } = retried;
+    if (last?.deadlineMs && Retry.isUpdateUndecided(error)) undecided.add(last.head.mapVersion, last.endpoint, last.route?.participants);
     if (last?.deadlineMs && isDaosError(error, 'HG', 'TIMEDOUT', 'NOREPLY', 'CANCELED')) retried.unanswered.push(last);
     if (!turns) checkFinal(call, error, damaged);
     if (isIdRefused(error)) {
       // made again under another id it could undo what others have written since
-      if (mayBeMade)
+      if (!undecided.isEmpty)
         throw new DaosError(
           'EP_OLD',
           `${where(call)}: the outcome can no longer be determined; check whether it was applied before retrying`,
@@ -282,9 +293,16 @@ async function retry<Req, Rep extends ObjAnswer>(retried: Retried<Req, Rep>, fir
         options: { epoch },
       } = call;
       const head = obj.head({ shard: address.shard, flags, apiFlags, dtiHlc: dti, enqueueId, epoch });
-      const leftMs = deadline - performance.now();
-      if (leftMs <= 0) throw gaveUp(call, error, retries, totalMs);
-      retried.last = { endpoint: address.endpoint, head, deadlineMs: 0 };
+      if (performance.now() >= deadline) throw gaveUp(call, error, retries, totalMs);
+      if (!undecided.isEmpty) {
+        retried.last = undefined;
+        const appliedAt = await undecided.appliedAt(obj.cont.pool, address.endpoint, head, deadline, call.options.signal);
+        // the reply to every modification is an `ObjAnswer`
+        if (appliedAt !== undefined)
+          return { output: { mapVersion: head.mapVersion, epoch: appliedAt, enqueueId: 0 } as Rep, data: NO_DATA };
+      }
+      const leftMs = Math.max(1, deadline - performance.now());
+      retried.last = { endpoint: address.endpoint, route: call.route, head, deadlineMs: 0 };
       return accepted(call, await attempt(call, retried.last, leftMs, totalMs));
     } catch (next) {
       error = next;

@@ -23,6 +23,7 @@ import {
   OBJ_LEASE,
   OBJ_LIFE,
   OBJ_OID_LIST,
+  OBJ_OUTCOME,
   OBJ_PUNCH,
   OBJ_PUNCH_AKEYS,
   OBJ_PUNCH_DKEYS,
@@ -36,6 +37,7 @@ import { startEncoding } from './ec/encode/start_encoding.js';
 import { servePicture } from './ec/picture.js';
 import { provideMaps } from './ec/pool_rules.js';
 import { serveAkeys, serveDkeys, serveOids, serveRecxs } from './enumerate.js';
+import { serveOutcome } from './faults/outcome.js';
 import { serveFetch } from './fetch/fetch.js';
 import { serveFetchMany } from './fetch/fetch_many.js';
 import { serveLease } from './lease/serve_lease.js';
@@ -126,6 +128,7 @@ export function serveObjects(xs: Xstream, lookup?: HandleLookup): ObjTarget {
     await target.cancel(head);
     return { output: {} };
   });
+  target.serve(OBJ_OUTCOME, (request) => serveOutcome(target, request));
   target.serve(OBJ_LEASE, (request) => serveLease(target, request));
   target.serve(OBJ_SESSION, (request) => serveSession(target, request));
   target.serve(OBJ_GRANT, (request) => serveGrant(target, request));

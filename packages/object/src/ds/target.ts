@@ -143,9 +143,14 @@ export class ObjTarget {
     return found instanceof Promise ? found.then((handle) => this.writable(handle, head)) : this.writable(found, head);
   }
 
-  /** Serves OBJ_CANCEL. It needs no lease, since it only prevents something. */
+  /** The handle of a request that accesses no data, and so needs no lease. DER_NO_HDL. */
+  handleOf({ pool, handle }: ObjHead): DsContHandle | Promise<DsContHandle> {
+    return this.lookup(this.xs, pool, handle);
+  }
+
+  /** Serves OBJ_CANCEL. */
   async cancel(head: ObjHead): Promise<void> {
-    await this.lookup(this.xs, head.pool, head.handle);
+    await this.handleOf(head);
     this.cancellations.add(head);
   }
 

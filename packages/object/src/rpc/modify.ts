@@ -178,3 +178,35 @@ export const OBJ_CANCEL = defineRpc({
   request: { head },
   reply: {},
 });
+
+/** What a target knows of a modification. */
+export const Outcome = {
+  /** It was never here, or was aborted. */
+  ABSENT: 0,
+  UNDECIDED: 1,
+  APPLIED: 2,
+  /** It is older than what the target remembers. */
+  FORGOTTEN: 3,
+} as const;
+
+const outcome = {
+  outcome: f.u32,
+  /** Of a modification that was applied. */
+  epoch: f.u64,
+  /** The pool map that the target had before it looked. */
+  mapVersion: f.u32,
+  /** When the target opened its shard of the pool. */
+  openedAt: f.u64,
+};
+export type ObjOutcome = MessageOf<typeof outcome>;
+
+/** Not in DAOS. Queries the modification that the head names, also on a target that has left the pool. */
+export const OBJ_OUTCOME = defineRpc({
+  name: 'OBJ_OUTCOME',
+  module: MODULE,
+  version: REPLICATED_VERSION,
+  index: 145,
+  callers: 'anyone',
+  request: { head },
+  reply: outcome,
+});

@@ -1,5 +1,5 @@
 import type { CallOptions, CallResult, Endpoint, RpcDef } from '@daos/cart';
-import { DaosError, Hlc, ObjectType, objectClassByName, objectIdEncode, poolMapBuild, uuidGenerate, type PoolMap } from '@daos/common';
+import { DaosError, Hlc, ObjectType, PoolMap, objectClassByName, objectIdEncode, poolMapBuild, uuidGenerate } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
 
 import { dcObjOpen, type DcObject } from '../../src/dc/index.js';
@@ -75,7 +75,7 @@ export class ScriptedCont {
 
   /** The pool has another map now. */
   changeMap(version: number): void {
-    this.map = poolMapBuild({ ranks: this.map.ranks(), targetsPerRank: 2, version });
+    this.map = PoolMap.fromComponents(this.map.components(), version);
   }
 
   private readonly call = async <Req, Rep>(

@@ -6,14 +6,23 @@ import { OBJ_CPD, ObjFlag, type ObjAnswer, type ObjCpdIn, type ObjHead } from '.
 import type { ReplicaRoute } from '../replicas.js';
 import { watchLeader } from '../hedge/liveness.js';
 import { clientIdOf, requestHead } from '../head.js';
-import { callRetrying, isIdRefused, type ObjOptions, type ShardAddress, type ShardCall, type ShardTarget } from '../retry.js';
+import {
+  callRetrying,
+  isIdRefused,
+  type CallingTx,
+  type ObjOptions,
+  type ShardAddress,
+  type ShardCall,
+  type ShardTarget,
+} from '../retry.js';
 import type { Reliance } from '../lease/reliance.js';
 import { Scratch } from '../ec/scratch.js';
 import { spreadOperations } from '../ec/spread.js';
+import { UndecidedAttempts } from '../undecided_attempts.js';
 import { checksummerFor } from '../wire_iod.js';
 import { depositValues, isWorthDepositing } from './deposit.js';
 import { encodeOperations, isReading, type EncodedOperation, type TxOperation } from './operation.js';
-import { participantsOf, placedData, placedOperations, planTx, type TxPlan, type TxTarget } from './plan.js';
+import { participantsOf, placedData, placedOperations, planTx, type TxPlan } from './plan.js';
 
 /** A head names an object; a transaction is of many. */
 const NO_OBJECT = { hi: 0n, lo: 0n };
@@ -45,8 +54,7 @@ export class TxCommit implements ReplicaRoute {
   private readonly hasRead: boolean;
   private readonly to: ShardTarget;
   private plan: TxPlan | undefined;
-  /** Who may have prepared an undecided try, the leader first. */
-  private before: readonly TxTarget[] = [];
+  private readonly undecided = new UndecidedAttempts();
   private isUndecided = false;
   /** Each try deposits its values: they are erasure-coded and large enough, and no deposit has failed. */
   private isDirect: boolean;
@@ -92,7 +100,8 @@ export class TxCommit implements ReplicaRoute {
     for (let isRenamed = false; ; isRenamed = true) {
       const flags = this.sessionFlags | (this.isUndecided ? ObjFlag.RESEND : 0) | (options.epoch === undefined ? 0 : ObjFlag.NOT_AFTER);
       try {
-        const { output } = await callRetrying(new CommitCall(this, this.to, options, flags, { id: this.id, hasRead: this.hasRead }));
+        const tx = { id: this.id, hasRead: this.hasRead, undecided: this.undecided };
+        const { output } = await callRetrying(new CommitCall(this, this.to, options, flags, tx));
         for (const operation of this.operations) if (!isReading(operation)) operation.obj.written();
         this.scratch?.release();
         reliance.end();
@@ -108,8 +117,13 @@ export class TxCommit implements ReplicaRoute {
     }
   }
 
+  get participants(): readonly number[] {
+    const plan = this.plan as TxPlan;
+    return participantsOf(plan).slice(0, 3 * plan.writers);
+  }
+
   address(): ShardAddress {
-    this.plan = planTx(this.operations, this.before);
+    this.plan = planTx(this.operations);
     const { rank, target } = this.plan.leader;
     return { shard: 0, endpoint: { rank, tag: targetTag(target) } };
   }
@@ -158,10 +172,9 @@ export class TxCommit implements ReplicaRoute {
   private judge(error: unknown): void {
     if (Retry.isUpdateUndecided(error)) {
       this.isUndecided = true;
-      if (this.plan) this.before = this.plan.targets.slice(0, Math.max(1, this.plan.writers));
     } else if (isDaosError(error, ...DECIDED)) {
       this.isUndecided = false;
-      this.before = [];
+      this.undecided.clear();
     }
   }
 
@@ -187,7 +200,7 @@ class CommitCall implements ShardCall<ObjCpdIn, ObjAnswer> {
     readonly obj: ShardTarget,
     readonly options: ObjOptions,
     readonly flags: number,
-    readonly tx: { readonly id: bigint; readonly hasRead: boolean },
+    readonly tx: CallingTx,
   ) {}
 
   /** Known when the request is made. */

@@ -28,7 +28,7 @@ interface Part extends TxTarget {
   writes: boolean;
   /** It has all that it writes. */
   canLead: boolean;
-  /** It has something that it writes, so it has taken part in an earlier try, too, and knows whether that has happened. */
+  /** It has some of what it writes. */
   knows: boolean;
 }
 
@@ -38,13 +38,11 @@ interface Place {
 }
 
 /**
- * Places the operations of a transaction. `before` are the targets that may have prepared an earlier try, its leader first: the first of them
- * in service leads, as it knows what became of that. Without an earlier try it is the replica that leads other modifications of the same dkey, or
- * the target with most to do. Throws DER_IO when nobody can make a modification, and DER_EP_OLD when only targets that have
- * replaced those of the earlier try can: a rebuild copies data, but not the IDs of the transactions that wrote them.
+ * Places the operations of a transaction. Its leader is the replica that leads other modifications of the same dkey, or else the target
+ * with most to do. Throws DER_IO when no target can make a modification.
  */
-export function planTx(operations: readonly TxOperation[], before: readonly TxTarget[]): TxPlan {
-  return (before.length === 0 ? planOnOne(operations) : undefined) ?? planOnMany(operations, before);
+export function planTx(operations: readonly TxOperation[]): TxPlan {
+  return planOnOne(operations) ?? planOnMany(operations);
 }
 
 /** The common case: all lies on one target, and nowhere else. */
@@ -66,7 +64,7 @@ function planOnOne(operations: readonly TxOperation[]): TxPlan | undefined {
   return leader && { leader, writers, targets: [leader], places };
 }
 
-function planOnMany(operations: readonly TxOperation[], before: readonly TxTarget[]): TxPlan {
+function planOnMany(operations: readonly TxOperation[]): TxPlan {
   const parts = new Map<string, Part>();
   const placed = operations.map((operation) => placesOf(operation, parts));
   const all = [...parts.values()];
@@ -74,8 +72,7 @@ function planOnMany(operations: readonly TxOperation[], before: readonly TxTarge
   const able = (writers.length > 0 ? writers : all).filter(({ canLead }) => canLead);
   // in a pool with few targets left those that are in service may also be filled with what others had
   const candidates = able.length > 0 ? able : writers.filter(({ knows }) => knows);
-  const leader = before.length > 0 ? successorOf(before, candidates) : (usualLeader(operations, candidates) ?? busiestOf(candidates));
-  if (!leader && candidates.length > 0) throw new DaosError('EP_OLD', 'all targets that were sent the transaction have left the pool');
+  const leader = usualLeader(operations, candidates) ?? busiestOf(candidates);
   if (!leader) throw new DaosError('IO', 'no target that the transaction writes to is in service');
   const targets = [leader, ...writers.filter((part) => part !== leader), ...all.filter((part) => !part.writes && part !== leader)];
   const indices = new Map(targets.map((part, index) => [part, index]));
@@ -143,14 +140,6 @@ function partOf({ rank, target }: ShardPlace, parts: Map<string, Part>): Part {
   let part = parts.get(key);
   if (!part) parts.set(key, (part = { rank, target, operations: 0, writes: false, canLead: true, knows: false }));
   return part;
-}
-
-function successorOf(before: readonly TxTarget[], candidates: readonly Part[]): Part | undefined {
-  for (const { rank, target } of before) {
-    const same = candidates.find((part) => part.rank === rank && part.target === target);
-    if (same) return same;
-  }
-  return undefined;
 }
 
 /** When all is written below one dkey: who leads plain modifications of it. */

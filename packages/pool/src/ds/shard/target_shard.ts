@@ -1,7 +1,7 @@
 import { statSync } from 'node:fs';
 
 import type { BioDevice } from '@daos/bio';
-import { DaosError, hlcToUnixNs, isDaosError, type Hlc, type Uuid } from '@daos/common';
+import { DaosError, hlcToUnixNs, isDaosError, type Epoch, type Hlc, type Uuid } from '@daos/common';
 import { ReqType, type SchedTierSpace, type XstreamScheduler } from '@daos/engine';
 import { getLogger } from '@daos/gurt';
 import {
@@ -28,6 +28,8 @@ const log = getLogger('pool');
 export interface DsPoolChild {
   readonly uuid: Uuid;
   readonly vos: VosPool;
+  /** Before this, the target may have had other files for the pool. */
+  readonly openedAt: Epoch;
   /** Version of the pool map that this target knows; 0 before it got one. */
   readonly mapVersion: number;
   /** Never cached by callers: they may change at any time. Defaults until the leader has sent them. */
@@ -224,7 +226,7 @@ export class TargetShard {
     }
     this.hasFailed = false;
     this.applyProps(vos, place);
-    const child = childOf(this, { uuid: pool, vos, device: host.device });
+    const child = childOf(this, { uuid: pool, vos, device: host.device, openedAt: host.hlc.get() });
     this.open = { child, metrics: new ShardMetrics(pool, host.target, vos) };
     for (const hook of host.hooks.start) hook(child);
   }
@@ -309,7 +311,7 @@ export class TargetShard {
   }
 }
 
-function childOf(shard: TargetShard, parts: Pick<DsPoolChild, 'uuid' | 'vos' | 'device'>): DsPoolChild {
+function childOf(shard: TargetShard, parts: Pick<DsPoolChild, 'uuid' | 'vos' | 'device' | 'openedAt'>): DsPoolChild {
   return {
     ...parts,
     lease: shard.lease,

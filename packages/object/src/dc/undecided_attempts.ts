@@ -1,0 +1,86 @@
+import { targetTag, type Endpoint } from '@daos/cart';
+import { ComponentStatus, DaosError, isDaosError, type Epoch, type PoolMap } from '@daos/common';
+import type { DcCont } from '@daos/container/dc';
+
+import { OBJ_OUTCOME, Outcome, type ObjHead, type ObjOutcome } from '../rpc.js';
+
+type Pool = DcCont['pool'];
+
+/** The reply needs one flush at most. */
+const QUERY_TIMEOUT_MS = 5000;
+
+/**
+ * The attempts of one modification that may have been applied. A leader recognizes a resend only if it was a witness of the earlier
+ * attempt: it took part, and has been in service ever since. A rebuild copies data, but not the IDs of the modifications. So before a
+ * resend goes to any other leader, the client queries the targets of the earlier attempt.
+ */
+export class UndecidedAttempts {
+  /** By pool map version, the targets that the attempts modify. */
+  private readonly writers = new Map<number, readonly Endpoint[]>();
+
+  get isEmpty(): boolean {
+    return this.writers.size === 0;
+  }
+
+  /** `participants`: triples (rank, target, shard), unless the leader is the only one. */
+  add(mapVersion: number, leader: Endpoint, participants: readonly number[] | undefined): void {
+    this.writers.set(mapVersion, participants ? endpointsOf(participants) : [leader]);
+  }
+
+  clear(): void {
+    this.writers.clear();
+  }
+
+  /**
+   * Returns the epoch at which an attempt was applied, or undefined if the request with this head may be sent to the leader.
+   * DER_TIMEDOUT while that is not known yet, and DER_EP_OLD if no target can tell.
+   */
+  async appliedAt(pool: Pool, leader: Endpoint, head: ObjHead, deadlineMs: number, signal?: AbortSignal): Promise<Epoch | undefined> {
+    const { map } = pool;
+    for (const [version, writers] of this.writers) {
+      const witnesses = writers.filter((writer) => hasServedSince(map, writer, version));
+      const isLedByWitness = witnesses.some(({ rank, tag }) => rank === leader.rank && tag === leader.tag);
+      if (version === head.mapVersion || writers.length === 0 || isLedByWitness) continue;
+      const options = { timeoutMs: Math.max(1, Math.ceil(Math.min(QUERY_TIMEOUT_MS, deadlineMs - performance.now()))), signal };
+      const asked = witnesses.length > 0 ? witnesses : writers;
+      const results = await Promise.allSettled(asked.map((to) => pool.system.cart.call(to, OBJ_OUTCOME, { head }, options)));
+      const replies = results.map((result) => (result.status === 'fulfilled' ? result.value.output : undefined));
+      const errors = results.flatMap((result): unknown[] => (result.status === 'rejected' ? [result.reason] : []));
+      const applied = replies.find((reply) => reply?.outcome === Outcome.APPLIED);
+      if (applied) return applied.epoch;
+      if (witnesses.length > 0) checkWitnesses(replies, errors, map.version);
+      else checkFormerTargets(replies, head);
+      this.writers.delete(version);
+    }
+    return undefined;
+  }
+}
+
+function endpointsOf(triples: readonly number[]): Endpoint[] {
+  return Array.from({ length: triples.length / 3 }, (_, i) => ({
+    rank: triples[3 * i] as number,
+    tag: targetTag(triples[3 * i + 1] as number),
+  }));
+}
+
+function hasServedSince(map: PoolMap, { rank, tag }: Endpoint, version: number): boolean {
+  const target = map.targetOf(rank, tag - targetTag(0));
+  return target !== undefined && (target.status & (ComponentStatus.UPIN | ComponentStatus.DRAIN)) !== 0 && target.inOutVersion <= version;
+}
+
+/** Nothing commits without the vote of a witness, and one that has the client's pool map refuses the attempts of older maps. */
+function checkWitnesses(replies: readonly (ObjOutcome | undefined)[], errors: readonly unknown[], mapVersion: number): void {
+  if (replies.every((reply) => reply?.outcome === Outcome.ABSENT && reply.mapVersion === mapVersion)) return;
+  // DER_UNREG comes from an earlier release
+  if (replies.some((reply) => reply?.outcome === Outcome.FORGOTTEN) || errors.some((error) => isDaosError(error, 'UNREG'))) {
+    throw new DaosError('EP_OLD', 'the targets of an earlier attempt cannot report its outcome');
+  }
+  const lostHandle = errors.find((error) => isDaosError(error, 'NO_HDL'));
+  throw lostHandle ?? new DaosError('TIMEDOUT', 'the targets of an earlier attempt have not reported its outcome', { cause: errors[0] });
+}
+
+/** Any target that has left the pool may have been outvoted, and a shard that was opened later may be a replacement. */
+function checkFormerTargets(replies: readonly (ObjOutcome | undefined)[], { dtiHlc }: ObjHead): void {
+  if (replies.every((reply) => reply?.outcome === Outcome.ABSENT && reply.openedAt < dtiHlc)) return;
+  throw new DaosError('EP_OLD', 'all targets of an earlier attempt have left the pool');
+}
