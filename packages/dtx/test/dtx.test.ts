@@ -11,7 +11,8 @@ const PARTICIPANTS: readonly DtxParticipant[] = [0, 1, 2].map((rank) => ({ rank,
 
 /** The leader, rank 0, with what it tells the others. */
 class Leader {
-  readonly shard = new SimShard(() => Promise.resolve());
+  canFlush = true;
+  readonly shard = new SimShard(() => (this.canFlush ? Promise.resolve() : Promise.reject(new DaosError('NVME_IO', 'as the test wants'))));
   readonly told: string[] = [];
   mapVersion = 3;
   hasContainer = true;
@@ -67,7 +68,6 @@ class Leader {
       participants: PARTICIPANTS,
       version: 3,
       isResent: false,
-      isConditional: false,
       make: (handle) => this.shard.write(handle, 'key', `value ${hlc}`),
       send: async ({ rank }) => {
         this.told.push(`prepare ${rank}`);
@@ -119,9 +119,22 @@ describe('a modification of several copies', () => {
     expect(await seenAtSnapshot).toBe('value 1');
   });
 
+  it("is not committed while the leader's own part is not durable", async () => {
+    leader.canFlush = false;
+    leader.deaf.add(1).add(2);
+    await expect(leader.write(1n)).rejects.toThrow('DER_INPROGRESS');
+    leader.standing = DtxStanding.PREPARED;
+    leader.deaf.clear();
+    await leader.write(1n, { isResent: true }).catch(() => undefined);
+    expect(leader.told.filter((what) => what.startsWith('commit'))).toEqual([]);
+    leader.canFlush = true;
+    await leader.write(1n, { isResent: true });
+    expect(leader.shard.read('key')).toBe('value 1');
+  });
+
   it('is judged by the leader alone when it has conditions: nobody else hears of one that fails', async () => {
     const make = (): Promise<void> => Promise.reject(new DaosError('EXIST', 'the key is there'));
-    await expect(leader.write(1n, { isConditional: true, make })).rejects.toMatchObject({ der: 'EXIST' });
+    await expect(leader.write(1n, { make })).rejects.toMatchObject({ der: 'EXIST' });
     expect(leader.told.filter((what) => what.startsWith('prepare'))).toEqual([]);
   });
 

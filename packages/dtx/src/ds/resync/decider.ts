@@ -82,14 +82,14 @@ export class DtxDecider {
     const works = found.map(({ id }) => this.underWay.begin(id));
     try {
       const led = await this.stillOpen(place, found);
-      const standings = await this.standingsOf(place, led);
+      const [standings, isDurable] = await Promise.all([this.standingsOf(place, led), this.flushes(place)]);
       const counting: Led[] = [];
       const ending: Promise<unknown>[] = [];
       for (const one of led) {
         const known = standings.get(one) ?? [];
         assert(known.length === one.others.length + one.missed.length, 'every participant with a vote is asked once');
         assert(this.underWay.has(one.id), 'operations on one transaction are serialized');
-        const isPrepared = known.every((standing) => standing === DtxStanding.PREPARED);
+        const isPrepared = isDurable && known.every((standing) => standing === DtxStanding.PREPARED);
         // One that was refilled may not know a transaction that a silent one has committed.
         const mayAbort = one.missed.length === 0 || !known.includes(DtxStanding.UNDECIDED);
         if (one.dtx.isCommitted || isPrepared || known.includes(DtxStanding.COMMITTED)) counting.push(one);
@@ -109,6 +109,17 @@ export class DtxDecider {
         return known.epoch === epoch && (known.standing === DtxStanding.PREPARED || dtx.isCommitted);
       }),
     );
+  }
+
+  /** This target's vote, like any other, needs its part to be durable, and the flush of the prepare may have failed. */
+  private async flushes(place: DtxPlace): Promise<boolean> {
+    try {
+      await this.host.withShard(place, (shard) => shard.flush());
+      return true;
+    } catch (error) {
+      log.debug(`cannot flush container ${place.container} to decide its transactions: ${String(error)}`);
+      return false;
+    }
   }
 
   /** They count from here on: readers at the acting leader see them before the others do. */
