@@ -61,7 +61,6 @@ const lead =
       participants: [here],
       version: 1,
       isResent: false,
-      isConditional: false,
       make: (handle) => make(i, handle),
       send: () => Promise.reject(new Error('nobody else takes part')),
     });

@@ -35,7 +35,7 @@ class Group {
     let isAcknowledged = false;
     const send = ({ rank }: DtxParticipant, order: DtxOrder) => this.to(rank, 'prepare').prepare({ ...partOf(rank), ...order });
     const led = this.target(0)
-      .lead({ ...partOf(0), isResent: false, isConditional: false, send })
+      .lead({ ...partOf(0), isResent: false, send })
       .finally(() => (isAcknowledged = true));
     const rounds = [];
     for (await settle(); !isAcknowledged; await settle()) rounds.push(this.endFlushes());

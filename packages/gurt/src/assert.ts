@@ -11,6 +11,9 @@ export function assert(condition: unknown, message: string): asserts condition {
   if (!condition) throw new AssertionError(message);
 }
 
+/** Guards the asserts that cost too much for production. The tests and the simulation set `DAOS_COSTLY_ASSERTS=1`. */
+export const COSTLY_ASSERTS: boolean = process.env['DAOS_COSTLY_ASSERTS'] === '1';
+
 /** Closes a switch over a union: the compiler rejects it when a case is missing. */
 export function assertNever(value: never, message = 'unexpected value'): never {
   throw new AssertionError(`${message}: ${String(value)}`);

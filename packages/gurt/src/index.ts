@@ -1,4 +1,4 @@
-export { AssertionError, assert, assertNever, unreachable } from './assert.js';
+export { AssertionError, COSTLY_ASSERTS, assert, assertNever, unreachable } from './assert.js';
 export { Backoff, type BackoffOptions } from './backoff.js';
 export { BinaryHeap } from './binary_heap.js';
 export { decodeByteText, encodeByteText, printableByteText } from './text/byte_text.js';

@@ -45,7 +45,6 @@ describe('write fence', () => {
           make,
           container,
           modifies: [],
-          isConditional: false,
           messageFor: ({ shard }) => {
             throw new Error(`nobody else has shard ${shard}`);
           },

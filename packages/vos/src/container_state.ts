@@ -225,6 +225,7 @@ export class Container {
   /** Called when a batch ends, after the heads were written. */
   writeBack(): void {
     this.fresh.batchEnds();
+    this.dtx.batchEnds();
     this.active.writeBack();
     this.committed.writeBack();
     if (!this.isDirty) return;

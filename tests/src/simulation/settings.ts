@@ -42,7 +42,7 @@ export function settingsOf(seed: number): Settings {
   const ranks = pick(3, 3, 4, 4, 5);
   const [election, heartbeat] = pick([7000, 3000], [2000, 500]);
   const env = {
-    ...{ D_LOG_MASK: 'INFO', D_BUSY_POLL: 0, DAOS_SCHED_UNIT_RUNTIME_MAX: 0, DAOS_THREAD_MEMORY: 64 },
+    ...{ D_LOG_MASK: 'INFO', D_BUSY_POLL: 0, DAOS_SCHED_UNIT_RUNTIME_MAX: 0, DAOS_THREAD_MEMORY: 64, DAOS_COSTLY_ASSERTS: 1 },
     ...{ RDB_ELECTION_TIMEOUT: election, RDB_REQUEST_TIMEOUT: heartbeat, RDB_LEASE_MAINTENANCE_GRACE: election },
     RDB_COMPACT_THRESHOLD: pick(2, 256),
     RDB_AE_MAX_ENTRIES: pick(1, 32),

@@ -1,6 +1,6 @@
 import { DaosError } from '@daos/common';
 import { assert } from '@daos/gurt';
-import { DtxHandle, dtxIdEquals, dtxIdText } from '@daos/vos';
+import { DtxHandle, dtxIdText } from '@daos/vos';
 
 import { DtxStanding, type DtxHost, type DtxShard } from './host.js';
 import { dtxKnown } from './known.js';
@@ -80,7 +80,6 @@ export class DtxParticipation {
     if (!open || known > epoch || !open.participants.some((participant) => targetNo(participant) === leaderNo)) {
       throw new DaosError('INPROGRESS', `transaction ${dtxIdText(id)} is open at epoch ${known}, not ${epoch}`);
     }
-    assert(dtxIdEquals(open.id, id) && open.epoch === known, 'an open transaction is found by its id');
     await abortHere(shard, open);
     return false;
   }

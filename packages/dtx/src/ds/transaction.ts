@@ -36,8 +36,6 @@ interface DtxShared {
 /** A transaction that this target leads. With no other participant it is solo. */
 export interface DtxTransaction extends DtxShared {
   readonly isResent: boolean;
-  /** Whether it can be made depends on what is there: that is judged by the leader alone, before the others hear of it. */
-  readonly isConditional: boolean;
   /** The container on this target, for as long as it is open under the handle that the request came with. */
   readonly shard?: Pick<VosObjects, 'dtxMarkCommittable'> | undefined;
   /** Has another participant do its part. */

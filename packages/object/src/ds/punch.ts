@@ -31,7 +31,6 @@ export async function servePunch(target: ObjTarget, write: ObjWrite<PunchKeys & 
     modifies: [{ oid: unit.oid, dkey }],
     container,
     modificationCount: write.shards.length,
-    isConditional: flags !== 0,
     messageFor: () => ({ input, data: [] }),
   };
   return write.run(task, (epoch) => ({ output: answerOf(admitted, epoch) }));

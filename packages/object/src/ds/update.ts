@@ -75,7 +75,6 @@ function store(
     modifies: [{ oid: unit.oid, dkey }],
     container,
     modificationCount: write.shards.length,
-    isConditional: head.apiFlags !== 0 || iods.some((iod) => iod.flags !== 0),
     messageFor: () => ({ input: unconditional(input), data: data.length > 0 ? [data] : [] }),
   };
   return write.run(task, (epoch) => {

@@ -1,10 +1,10 @@
 import { targetTag, type RpcDef, type RpcRequest } from '@daos/cart';
 import { DaosError, EPOCH_MAX, isDaosError, type Epoch, type UnitOid } from '@daos/common';
 import type { DtxOrder, DtxParticipant, DtxPlace } from '@daos/dtx/ds';
-import { assert } from '@daos/gurt';
+import { COSTLY_ASSERTS, assert } from '@daos/gurt';
 import type { DtxHandle, DtxId, VosObjects } from '@daos/vos';
 
-import { ObjFlag, type ObjAnswer, type ObjHead } from '../rpc.js';
+import { ObjFlag, type ObjAnswer, type ObjHead, type ObjIod } from '../rpc.js';
 import type { ModifiedPart } from './lease/grants.js';
 import { makeInOrder, type Make } from './make_in_order.js';
 import { unnamed } from './participant_lists.js';
@@ -31,8 +31,6 @@ export interface WriteTask<Req> {
   readonly modifies: readonly ModifiedPart[];
   /** What it has read on this target. */
   readonly reads?: readonly ModifiedPart[];
-  /** Whether it can be made depends on what is here. */
-  readonly isConditional: boolean;
   /** The open container. */
   readonly container: Pick<VosObjects, 'dtxMarkCommittable' | 'readIsDurable'>;
   /** What another participant has to do. */
@@ -119,7 +117,6 @@ export class LeaderWrite<Req extends WriteIn> implements ObjWrite<Req> {
       participants: this.participants,
       version: head.mapVersion,
       isResent: (head.flags & ObjFlag.RESEND) !== 0,
-      isConditional: task.isConditional,
       isWide: task.isWide ?? false,
       modificationCount: task.modificationCount ?? 1,
       make: (dtx) => {
@@ -164,8 +161,13 @@ export class LeaderWrite<Req extends WriteIn> implements ObjWrite<Req> {
     if (!rpc) return Promise.reject(new DaosError('PROTO', 'a modification of one target has another participant'));
     const timeoutMs = Math.min(SEND_TIMEOUT_MS, request.timeLeftMs());
     const ordered = Object.assign({}, input, { head: orderedHead(input.head, to, order) });
+    if (COSTLY_ASSERTS) assert(!hasConditions(ordered), 'only the leader evaluates conditions');
     return target.xs.cart.call({ rank: to.rank, tag: targetTag(to.target) }, rpc, ordered, { timeoutMs, data });
   }
+}
+
+function hasConditions({ head, iods = [] }: WriteIn & { readonly iods?: readonly ObjIod[] }): boolean {
+  return head.apiFlags !== 0 || iods.some(({ flags }) => flags !== 0);
 }
 
 function tooLate({ epoch }: ObjHead): DaosError {

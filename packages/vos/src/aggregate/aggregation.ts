@@ -1,5 +1,5 @@
 import { DaosError, EPOCH_MAX, IodType, isDaosError, type Epoch, type EpochRange } from '@daos/common';
-import { assert } from '@daos/gurt';
+import { COSTLY_ASSERTS, assert } from '@daos/gurt';
 
 import type { Container } from '../container_state.js';
 import { Intent } from '../dtx/view.js';
@@ -140,6 +140,11 @@ export class Aggregation {
     this.heldNo = head.no;
     this.stripe = this.options.stripeOf?.(unitOidDecode(head.key).oid);
     try {
+      if (COSTLY_ASSERTS && !this.isValuesOnly)
+        assert(
+          !this.container.fills.of(unitOidDecode(head.key)),
+          'aggregation keeps the keys and punches of an object that is being copied',
+        );
       const path = new Path(this.container.store.heads, head, undefined);
       if (path.current() && (await this.level(path))) this.work.outcome.isBusy = true;
     } catch (error) {

@@ -1,5 +1,5 @@
 import { DaosError, MURMUR_SEED_DKEY, murmur64BigInt, type Epoch, type EpochRange, type UnitOid } from '@daos/common';
-import { IntChains, IntMap, intKeyOf } from '@daos/gurt';
+import { COSTLY_ASSERTS, IntChains, IntMap, assert, intKeyOf } from '@daos/gurt';
 
 import type { Store } from '../store.js';
 import { ActiveDtx, DtxFlag, DtxState, type DtxRecord } from './active_dtx.js';
@@ -28,6 +28,8 @@ export class DtxTable implements OpenTransactions {
   /** What wide transactions hold. */
   private readonly holds = new DtxHolds();
   private readonly written: WrittenRecords;
+  /** Only with `COSTLY_ASSERTS`: those that were prepared, and are not durable yet. */
+  private readonly unflushed = new Set<ActiveDtx>();
   /** Those that still stand for a staged update of an earlier release. */
   readonly staged = new Set<ActiveDtx>();
 
@@ -181,6 +183,7 @@ export class DtxTable implements OpenTransactions {
   }
 
   private hold(owner: number, { oid, dkey }: DtxPart): void {
+    assert(this.owners.get(owner)?.isCommittable === false, 'only an undecided transaction holds locks');
     this.holds.hold(owner, nameOfObject(oid), dkey && nameOfKey(dkey));
   }
 
@@ -218,6 +221,17 @@ export class DtxTable implements OpenTransactions {
     dtx.state = DtxState.PREPARED;
     this.rows.changed(dtx);
     if (handle.isSolo) this.decide(dtx, false);
+    else if (COSTLY_ASSERTS) this.unflushed.add(dtx);
+  }
+
+  /** Called when a batch ends. */
+  batchEnds(): void {
+    if (this.unflushed.size === 0) return;
+    const leaving = [...this.unflushed];
+    this.store.umem.durable().then(
+      () => leaving.forEach((dtx) => this.unflushed.delete(dtx)),
+      () => undefined,
+    );
   }
 
   /** Commits or, after an error, takes back what a handle without an id has written. */
@@ -311,6 +325,7 @@ export class DtxTable implements OpenTransactions {
     const dtx = this.find(id);
     if (!dtx) throw new DaosError('NONEXIST', `transaction ${dtxIdText(id)} is not open`);
     if (dtx.state !== DtxState.PREPARED) return;
+    if (COSTLY_ASSERTS) assert(!this.unflushed.has(dtx), 'a transaction is committable only when its part here is durable');
     dtx.state = DtxState.COMMITTABLE;
     this.holds.release(dtx.owner);
   }
@@ -366,6 +381,8 @@ export class DtxTable implements OpenTransactions {
   }
 
   private decide(dtx: ActiveDtx, keepsEntry: boolean): void {
+    assert(dtx.isPrepared, 'only a prepared transaction commits');
+    if (COSTLY_ASSERTS) assert(!this.committed.has(dtx.id), 'at most one try of a transaction commits');
     for (const record of dtx.records) this.written.settle(dtx, record);
     this.committed.add(dtx.id, dtx.epoch);
     if (keepsEntry) {
@@ -378,6 +395,7 @@ export class DtxTable implements OpenTransactions {
 
   /** What an index that takes no more modifications throws: there the transaction stays whole until the restart. */
   private undo(dtx: ActiveDtx): void {
+    assert(!dtx.has(DtxFlag.PARTIAL_COMMITTED), 'a committed transaction is never rolled back');
     this.store.umem.touch();
     for (const record of dtx.records.toReversed()) this.written.takeBack(dtx, record);
     dtx.state = DtxState.ABORTED;
@@ -385,6 +403,7 @@ export class DtxTable implements OpenTransactions {
   }
 
   private add(dtx: ActiveDtx): void {
+    if (COSTLY_ASSERTS) assert(!this.find(dtx.id), 'one try of a transaction is open at a time');
     this.owners.set(dtx.owner, dtx);
     if (dtx.id.uuid !== '') this.ids.add(intKeyOf(dtx.id.hlc), dtx);
   }
@@ -394,6 +413,7 @@ export class DtxTable implements OpenTransactions {
     this.owners.delete(dtx.owner);
     this.holds.release(dtx.owner);
     this.ids.remove(intKeyOf(dtx.id.hlc), dtx);
+    assert(this.owners.size > 0 || this.holds.isEmpty, 'no lock outlives the transactions');
   }
 }
 

@@ -1,4 +1,5 @@
 import { DaosError, type Epoch, type EpochRange, type UnitOid } from '@daos/common';
+import { COSTLY_ASSERTS, assert } from '@daos/gurt';
 
 import { stateOf } from '../container.js';
 import { dtxIdText } from '../dtx/dtx_id.js';
@@ -104,6 +105,8 @@ async function copyRange(
   try {
     while (reading) {
       const part: VosExported = await reading;
+      if (COSTLY_ASSERTS)
+        assert(stateOf(container).fills.of(oid), 'modifications do not rely on the state of an object that is being copied');
       // the next part is read while this one is written
       reading = part.next && read(part.next);
       reading?.catch(() => undefined);

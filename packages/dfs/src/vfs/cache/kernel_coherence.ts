@@ -1,3 +1,6 @@
+import { LeaseLevel } from '@daos/client';
+import { assert } from '@daos/gurt';
+
 import { LINK_XATTR } from '../../links/container_link.js';
 import type { Context } from '../context.js';
 import type { Absent, Attributes, Entry } from '../types.js';
@@ -93,7 +96,10 @@ export class KernelCoherence {
   private tellName(dentry: Dentry, wantedMs: number): number {
     const { cache, options } = this.context;
     const { lease, contendedUntilMs } = dentry.holder;
-    return this.tell(dentry, wantedMs, options.clock.monotonicMs() < contendedUntilMs ? 0 : cache.leasedForMs(dentry.at, lease));
+    const validMs = this.tell(dentry, wantedMs, options.clock.monotonicMs() < contendedUntilMs ? 0 : cache.leasedForMs(dentry.at, lease));
+    const needsLease = validMs > 0 && !options.times.trustsNames && !options.isImmutable;
+    assert(!needsLease || lease.level > LeaseLevel.NONE, 'the kernel caches a name only under a lease');
+    return validMs;
   }
 
   /** Returns the kernel's timeout. */

@@ -1,6 +1,6 @@
 import { LeaseLevel } from '@daos/client';
 import { Retry, isDaosError } from '@daos/common';
-import { assert } from '@daos/gurt';
+import { COSTLY_ASSERTS, assert } from '@daos/gurt';
 
 import { COMMIT_EPOCH } from '../../entry.js';
 import { DfsError, errorOfCall } from '../../error.js';
@@ -59,6 +59,11 @@ export class Journal {
   apply(change: Change, isLeased: boolean): Batch {
     const batch = isLeased ? this.join(change) : new Batch(true);
     assert(batch.state === 'open' && batch.isChecked !== isLeased, 'a change joins an open batch, and one without leases is alone');
+    if (COSTLY_ASSERTS)
+      assert(
+        batchesOf(change).every(({ isChecked }) => isLeased && !isChecked),
+        'only changes with leases build on buffered ones',
+      );
     this.pending.add(batch);
     batch.add(change.apply(isLeased));
     if (isLeased) {
@@ -96,6 +101,11 @@ export class Journal {
     const all = subject instanceof Node ? [...subject.batches, ...(subject.directory?.batches ?? [])] : subject.batches;
     const batches = all.filter(({ isChecked }) => !isChecked);
     if (isLost) for (const batch of batches) this.lose(batch);
+    if (COSTLY_ASSERTS)
+      assert(
+        this.bufferedFor(subject).every((batch) => batches.includes(batch)),
+        'a recall commits all changes under its lease',
+      );
     return batches.length === 0 ? undefined : this.settle(batches);
   }
 
@@ -112,6 +122,13 @@ export class Journal {
     ];
     this.context.options.metrics?.discarded();
     this.context.options.onLoss({ path, call, error: String(error) });
+  }
+
+  private bufferedFor(subject: Node | Holder): Batch[] {
+    const holder = subject instanceof Node ? subject.directory : subject;
+    const touches = ({ nodes, dentries }: Batch): boolean =>
+      (subject instanceof Node && nodes.has(subject)) || [...dentries.keys()].some((dentry) => dentry.holder === holder);
+    return [...this.pending].filter((batch) => !batch.isChecked && touches(batch));
   }
 
   private settle(batches: readonly Batch[]): Promise<unknown> {

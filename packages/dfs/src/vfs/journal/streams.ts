@@ -1,6 +1,6 @@
 import { LeaseLevel, type SpaceNeeds } from '@daos/client';
 import { DaosError, isDaosError, type Epoch } from '@daos/common';
-import { Semaphore, type Timer } from '@daos/gurt';
+import { COSTLY_ASSERTS, Semaphore, assert, type Timer } from '@daos/gurt';
 
 import type { Node } from '../cache/node.js';
 import type { Context } from '../context.js';
@@ -95,6 +95,8 @@ export class Streams {
         added.timer = options.clock.setTimer(GATHER_MS, () => this.send(added));
         this.pieces.add(added);
         this.bufferedCount++;
+        if (COSTLY_ASSERTS)
+          assert(this.where(({ buffer }) => buffer !== undefined).length <= PIECES_MAX, 'at most 8 MiB bypass the journal');
       }
       const part = data.subarray(done, done + piece.free);
       piece.buffer?.set(part, piece.length);

@@ -314,6 +314,7 @@ export class LeaseSession {
   }
 
   private granted(lease: ObjectLease, level: LeaseLevel, links: readonly SessionLink[]): void {
+    assert(links.length > 0 && !links.some(({ isClosed }) => isClosed), 'a lease is held in open sessions only');
     if (lease.level === LeaseLevel.NONE) lease.heldSince = this.tick();
     lease.level = level;
     lease.links = [...new Set(links)];

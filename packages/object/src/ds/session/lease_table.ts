@@ -1,5 +1,5 @@
 import { objectIdToKey, type ObjectId, type Uuid } from '@daos/common';
-import { assert, type Clock, type Timer } from '@daos/gurt';
+import { COSTLY_ASSERTS, assert, type Clock, type Timer } from '@daos/gurt';
 
 import {
   BATCH_ITEMS_MAX,
@@ -361,6 +361,7 @@ export class LeaseTable {
       const keys = this.objects.get(number);
       if (keys?.delete(leased.name) && keys.size === 0) this.objects.delete(number);
     }
+    if (COSTLY_ASSERTS) this.checkGrants();
     this.waiters = [];
     this.sweeper = undefined;
     if (this.sessions.size > 0 || this.unheld.size > 0) this.sweepLater();
@@ -368,6 +369,20 @@ export class LeaseTable {
       assert(this.grantCount === 0 && this.objects.size === 0, 'no lease outlives the sessions');
       this.onEmpty();
     }
+  }
+
+  private checkGrants(): void {
+    let count = 0;
+    for (const session of this.sessions.values()) {
+      assert(!session.isExpired || session.grants.size === 0, 'an expired session holds no lease');
+      const recalled = new Set([...session.recalls.values()].map(({ grant }) => grant));
+      for (const grant of session.grants) {
+        assert(this.overlapping(grant.leased.key).includes(grant.leased), 'every access finds the leases on its key');
+        assert(grant.limit === LeaseLevel.EXCLUSIVE || recalled.has(grant), 'a lease is limited only while its recall is pending');
+      }
+      count += session.grants.size;
+    }
+    assert(count === this.grantCount, 'every lease belongs to a session');
   }
 }
 

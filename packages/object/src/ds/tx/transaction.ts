@@ -88,7 +88,6 @@ async function serveOperations(
     modifies,
     reads,
     container,
-    isConditional: checks.length > 0,
     isWide: !isOrdered,
     bytes: data.length,
     modificationCount: onlyReads ? 0 : steps.length,

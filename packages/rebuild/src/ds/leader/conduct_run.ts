@@ -1,5 +1,5 @@
 import { DaosError, isDaosError, isTransient, pause, type Epoch, type RetryClock } from '@daos/common';
-import { getLogger } from '@daos/gurt';
+import { assert, getLogger } from '@daos/gurt';
 
 import { RebuildOp } from '../../rpc.js';
 import { RunTally } from './run_tally.js';
@@ -50,6 +50,7 @@ export async function conductRun({ onReady, onProgress, ...params }: RunParams):
         void keepAlive(member);
       }),
     );
+    assert(tally.isDone, 'a run ends only when every engine has completed it');
   });
 }
 

@@ -17,6 +17,11 @@ export class RunTally {
     return this.total.scanned === this.engineCount;
   }
 
+  /** Every engine has finished its part. It takes time in proportion to the engines. */
+  get isDone(): boolean {
+    return this.latest.size === this.engineCount && [...this.latest.values()].every(({ isDone }) => isDone);
+  }
+
   report(rank: number, status: EngineStatus): void {
     const previous = this.latest.get(rank);
     if (previous) this.add(previous, -1);

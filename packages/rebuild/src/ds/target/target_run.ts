@@ -1,7 +1,7 @@
 import { DaosError, isDaosError, ComponentStatus } from '@daos/common';
 import type { TargetXstream } from '@daos/engine';
 import { endIfBroken } from '@daos/engine';
-import { getLogger } from '@daos/gurt';
+import { COSTLY_ASSERTS, assert, getLogger } from '@daos/gurt';
 import { poolPlacement } from '@daos/placement';
 import { withoutReturning } from '@daos/pool/ds';
 import { POOL_CHILDREN } from '@daos/pool/ds';
@@ -108,6 +108,7 @@ export class TargetRun {
         if (since > settings.epoch) return;
         findings.checkRepairable(container, unit, rules);
         for (const missing of [...missingShards(placement, unit, self, rules), ...standInShards(placement, settled, unit, self, rules)]) {
+          if (COSTLY_ASSERTS) assert(!missing.sources.some(({ rebuilding }) => rebuilding), 'a shard that is being filled is no source');
           counts.found++;
           await lists.add({ ...missing, container, unit });
         }

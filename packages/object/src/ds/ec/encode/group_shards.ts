@@ -106,7 +106,6 @@ export class GroupShards {
       participants,
       version,
       isResent: false,
-      isConditional: false,
       modificationCount: shardsOf(own).length,
       make: (dtx) => restateCells(container, array, size, own, dtx),
       send: (to, what) => this.send(to, what, version, participants, size, cellsOf(to)),
