@@ -8,7 +8,8 @@ import { LocalSystem } from '@daos/local-app';
 import Table from 'cli-table3';
 import { Command } from 'commander';
 
-import { CWorker, compileWorker, type CpuRound, type Workload } from './c/worker.js';
+import { compileWithSdk } from './c/compile.js';
+import { CWorker, type CpuRound, type Workload } from './c/worker.js';
 import { ROUND_MS } from './measure/in_turns.js';
 
 const [KIB, MIB] = [2 ** 10, 2 ** 20];
@@ -36,7 +37,7 @@ export async function main(argv: readonly string[]): Promise<void> {
   const work = await mkdtemp(join(tmpdir(), 'daos-c-'));
   const system = new LocalSystem({ dir: join(work, 'system') });
   try {
-    const program = await compileWorker(work, sdk);
+    const program = await compileWithSdk('c/worker.c', work, sdk);
     await system.start();
     process.stdout.write(await compare(program, system.agentDir));
   } finally {

@@ -24,13 +24,13 @@ export class LocalGateway {
   ) {}
 
   /** Port 0 is any free one. The key of an earlier start is kept unless it was revoked. */
-  static async start(system: LocalSystem, port: number): Promise<LocalGateway> {
+  static async start(system: LocalSystem, port: number, addedEnv: NodeJS.ProcessEnv = {}): Promise<LocalGateway> {
     const { dir, logDir } = system.folder;
     const [envFile, logFile] = [join(dir, 's3.env'), join(logDir, 'daos_s3.out')];
     const key = await accessKeyOf(system, envFile);
     rmSync(logFile, { force: true });
     const command = system.program('s3', 'daos_s3', '--pool', POOL_LABEL, '--listen', `127.0.0.1:${port}`, '--drain-timeout', '5');
-    const process = ManagedProcess.start('daos_s3', command, { cwd: dir, logFile, env: { DAOS_AGENT_DRPC_DIR: system.agentDir } });
+    const process = ManagedProcess.start('daos_s3', command, { cwd: dir, logFile, env: { ...addedEnv, DAOS_AGENT_DRPC_DIR: system.agentDir } });
     const servedUrl = (): string | undefined => /^Serving .* at (http:\S+)$/m.exec(process.logTail(100))?.[1];
     await pollUntil(() => servedUrl() !== undefined || !process.isRunning, { everyMs: POLL_MS, timeoutMs: READY_TIMEOUT_MS });
     const url = servedUrl();

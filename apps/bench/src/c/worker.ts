@@ -1,16 +1,10 @@
-import { execFile, spawn, type ChildProcessByStdio } from 'node:child_process';
+import { spawn, type ChildProcessByStdio } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
-import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 
 import type { Round } from '../measure/in_turns.js';
-
-const WORKSPACE = fileURLToPath(new URL('../../../../..', import.meta.url));
-const run = promisify(execFile);
 
 export interface Workload {
   readonly isWrite: boolean;
@@ -22,15 +16,6 @@ export interface Workload {
 export interface CpuRound extends Round {
   /** Of the client's processes, without the engine. */
   readonly cpuSeconds: number;
-}
-
-/** Compiles worker.c in a directory, with an SDK or else one that is built there, and returns the program. */
-export async function compileWorker(directory: string, givenSdk: string | undefined): Promise<string> {
-  const [program, sdk] = [join(directory, 'worker'), givenSdk ?? join(directory, 'sdk')];
-  if (givenSdk === undefined) await run(process.execPath, [join(WORKSPACE, 'scripts/sdk.mjs'), '--built', '--to', sdk]);
-  const libraries = [`-L${sdk}/lib64`, `-Wl,-rpath,${sdk}/lib64`, '-ldfs', '-ldaos', '-lgurt'];
-  await run('cc', ['-O2', `-I${sdk}/include`, join(WORKSPACE, 'apps/bench/src/c/worker.c'), '-o', program, ...libraries]);
-  return program;
 }
 
 /** A running worker.c, with its bridge. */

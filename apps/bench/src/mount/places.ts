@@ -41,7 +41,7 @@ export function dfusePlace(flags: readonly string[], parent: string, rdFac: numb
         await system.start();
         try {
           await createContainer(system, rdFac);
-          await whileMounted(system, join(root, 'mount'), flags, work);
+          await whileMounted(system, { directory: join(root, 'mount'), container: CONTAINER, flags }, work);
         } finally {
           await system.stop();
         }
@@ -68,15 +68,22 @@ async function createContainer(system: LocalSystem, rdFac: number): Promise<void
   }
 }
 
-async function whileMounted(
+interface MountSettings {
+  /** The mount point, which is created. */
+  readonly directory: string;
+  readonly container: string;
+  readonly flags?: readonly string[];
+  readonly env?: NodeJS.ProcessEnv;
+}
+
+export async function whileMounted(
   system: LocalSystem,
-  directory: string,
-  flags: readonly string[],
+  { directory, container, flags = [], env: added }: MountSettings,
   work: (workspace: Workspace) => Promise<void>,
 ): Promise<void> {
   await mkdir(directory);
-  const [program, ...args] = system.program('dfuse', 'dfuse', '--foreground', ...flags, directory, POOL_LABEL, CONTAINER);
-  const env = { ...process.env, DAOS_AGENT_DRPC_DIR: system.agentDir, DAOS_PARENT_WATCH: '1' };
+  const [program, ...args] = system.program('dfuse', 'dfuse', '--foreground', ...flags, directory, POOL_LABEL, container);
+  const env = { ...process.env, ...added, DAOS_AGENT_DRPC_DIR: system.agentDir, DAOS_PARENT_WATCH: '1' };
   // Detached: Ctrl-C must stop the running job before it stops the mount.
   const dfuse = spawn(program, args, { env, stdio: ['pipe', 'pipe', 'inherit'], detached: true });
   const exited = new Promise<number | string | null>((resolve) => dfuse.once('exit', (code, signal) => resolve(code ?? signal)));

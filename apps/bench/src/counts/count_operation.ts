@@ -1,0 +1,133 @@
+import { join } from 'node:path';
+
+import { LocalSystem } from '@daos/local-app';
+
+import { sumOf } from '../measure/host_counters.js';
+import { inTemporaryDirectory } from '../mount/places.js';
+import type { Operation, Run } from './operations.js';
+import { Probes, type Stop, type Tally } from './probes.js';
+
+/** An operation that moves more has fewer calls, so that the pool does not fill. */
+const LARGE_BYTES = 1 << 18;
+const LARGE_SHARE = 0.1;
+/** Cold, warm, system calls, promises, functions. */
+const COUNTED_PHASES = 5;
+
+export interface CountSettings {
+  readonly dir: string;
+  /** Calls of each phase that is measured. */
+  readonly calls: number;
+  /** Calls between the cold and the warm phase. */
+  readonly warmUp: number;
+  readonly copiesLibrary: string;
+  readonly filesProgram: string;
+  readonly hasStrace: boolean;
+  readonly signal: AbortSignal;
+}
+
+/** What the client, or all engines together, do for one operation. Null where it was not counted. */
+export interface SideCounts {
+  readonly functions: number;
+  readonly promises: number;
+  readonly heap_bytes: number;
+  readonly system_calls: number | null;
+  readonly payload_copies: number | null;
+  /** In the whole cold phase and warm-up, and in the whole warm phase. */
+  readonly deoptimizations: readonly [number, number];
+  /** Calls per operation by function and by system call, and the number of deoptimizations by function. */
+  readonly details: Readonly<Record<'functions' | 'system_calls' | 'deoptimizations', Tally>>;
+}
+
+export interface CountRecord {
+  readonly operation: string;
+  readonly cold_ops_per_s: number;
+  readonly warm_ops_per_s: number;
+  readonly client: SideCounts;
+  readonly engines: SideCounts;
+}
+
+/** Counts on a new system, so that the first calls meet code that V8 has not compiled yet. */
+export function countOperation(operation: Operation, settings: CountSettings): Promise<CountRecord> {
+  const share = operation.payloadBytes > LARGE_BYTES ? LARGE_SHARE : 1;
+  const [calls, warmUp] = [Math.ceil(settings.calls * share), Math.ceil(settings.warmUp * share)];
+  return inTemporaryDirectory(settings.dir, async (directory) => {
+    const [client, engines] = ['client', 'engines'].map((role) => new Probes(join(directory, role), settings.copiesLibrary)) as [Probes, Probes];
+    const withSystem = async (engineEnv: Probes['env'], work: (system: LocalSystem) => Promise<void> | undefined): Promise<void> => {
+      const system = new LocalSystem({ dir: join(directory, 'system'), engines: operation.engines, targets: 1, engineEnv });
+      await system.start();
+      try {
+        await work(system);
+      } finally {
+        await system.stop();
+      }
+    };
+    const { prepare, use } = operation;
+    const { filesProgram } = settings;
+    if (prepare) await withSystem({}, (system) => prepare({ system, directory, filesProgram }, warmUp + COUNTED_PHASES * calls));
+    let record: CountRecord | undefined;
+    await withSystem(engines.env, (system) =>
+      use({ system, directory, filesProgram }, client, async (run) => {
+        record = await countPhases(operation, [client, engines], run, { ...settings, calls, warmUp });
+      }),
+    );
+    return record as CountRecord;
+  });
+}
+
+async function countPhases(
+  { name, payloadBytes }: Operation,
+  sides: readonly Probes[],
+  run: Run,
+  { calls, warmUp, hasStrace, signal }: CountSettings,
+): Promise<CountRecord> {
+  let rate = 0;
+  const phase = async (start?: (side: Probes) => Promise<Stop<Tally>>): Promise<Tally[]> => {
+    signal.throwIfAborted();
+    const stops = start ? await Promise.all(sides.map(start)) : [];
+    const startMs = performance.now();
+    await run(calls);
+    rate = Math.round((1000 * calls) / (performance.now() - startMs));
+    return (await Promise.all(stops.map((stop) => stop()))).map((tally) => scaled(tally, 1 / calls));
+  };
+  await phase();
+  const coldRate = rate;
+  await run(warmUp);
+  const before = sides.map((side) => ({ copied: side.copiedBytes(), deoptimized: side.deoptimizations().length }));
+  const heap = await phase((side) => side.count('heapBytes'));
+  const warmRate = rate;
+  const after = sides.map((side) => ({ copied: side.copiedBytes(), deoptimizations: side.deoptimizations() }));
+  const systemCalls = hasStrace ? await phase((side) => side.countSystemCalls()) : [];
+  const functions = await phase((side) => side.count('calls'));
+  const promises = await phase((side) => side.count('promises'));
+  const [client, engines] = after.map(({ copied, deoptimizations }, i): SideCounts => {
+    const early = before[i] ?? { copied: 0, deoptimized: 0 };
+    return {
+      functions: totalOf(functions[i]),
+      promises: totalOf(promises[i]),
+      heap_bytes: totalOf(heap[i]),
+      system_calls: hasStrace ? totalOf(systemCalls[i]) : null,
+      payload_copies: payloadBytes > 0 ? rounded((copied - early.copied) / calls / payloadBytes) : null,
+      deoptimizations: [early.deoptimized, deoptimizations.length - early.deoptimized],
+      details: { functions: functions[i] ?? {}, system_calls: systemCalls[i] ?? {}, deoptimizations: tallyOf(deoptimizations) },
+    };
+  }) as [SideCounts, SideCounts];
+  return { operation: name, cold_ops_per_s: coldRate, warm_ops_per_s: warmRate, client, engines };
+}
+
+function scaled(tally: Tally, factor: number): Tally {
+  return Object.fromEntries(Object.entries(tally).map(([name, count]) => [name, count * factor]));
+}
+
+function totalOf(tally: Tally = {}): number {
+  return rounded(sumOf(Object.values(tally), (count) => count));
+}
+
+function tallyOf(names: readonly string[]): Tally {
+  const tally: Tally = {};
+  for (const name of names) tally[name] = (tally[name] ?? 0) + 1;
+  return tally;
+}
+
+function rounded(value: number): number {
+  return Math.round(value * 100) / 100;
+}
