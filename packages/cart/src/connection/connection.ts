@@ -124,11 +124,15 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
     socket.on('close', () => this.close(undefined));
   }
 
-  /** A frame was written: it leaves with a part of many, at the end of this turn of the event loop, or when a chunk is handled and nothing else is due. */
+  /** A frame was written: it leaves at once if calls come one at a time, else with a part of many or at the end of this turn or chunk. */
   touch(): void {
     if (this.closed) return;
     if (this.writer.isWorthSending || this.isPartDue()) this.sendWritten();
     if (this.scheduled || this.isTaking) return;
+    if (this.crowd.isAlone) {
+      if (!this.writer.isEmpty) this.sendWritten();
+      return;
+    }
     this.scheduled = true;
     this.common.flusher.schedule(this);
   }
@@ -167,7 +171,7 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
       if (lenders.length > 0) socket.write(NOTHING, () => callAll(lenders));
       return;
     }
-    callAll(lenders);
+    if (lenders.length > 0) callAll(lenders);
     this.writer.recycle();
     expectMessage();
   }

@@ -1,5 +1,6 @@
 /** Below this a second send costs more than it hides. */
 const CROWD_MIN = 16;
+const ALONE_BELOW = 1.5;
 /** A larger crowd counts at once, a smaller one after some hundreds of frames. */
 const FORGET = 1 / 256;
 
@@ -8,7 +9,13 @@ const FORGET = 1 / 256;
  * after the other, and each would be idle most of the time. Smaller parts cost more flushes of the log than they save.
  */
 export class Crowd {
-  private size = 0;
+  /** A new connection has yet to show that its calls come one at a time. */
+  private size = 2;
+
+  /** No second frame is worth waiting for. */
+  get isAlone(): boolean {
+    return this.size < ALONE_BELOW;
+  }
 
   /** Asked for each frame that is written: whether those that are `unsent` shall leave now. */
   isHalf(unsent: number, underWay: number): boolean {

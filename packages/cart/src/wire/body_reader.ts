@@ -1,6 +1,7 @@
-import { DaosError } from '@daos/common';
+import { DaosError, type ObjectId } from '@daos/common';
 
 import { STRING_BYTES_MAX } from '../limits.js';
+import { OID_BYTES } from './body_writer.js';
 
 const TWO_32 = 0x1_0000_0000;
 const SHORT_STRING_LENGTH = 24;
@@ -13,7 +14,8 @@ const EMPTY_VIEW = new DataView(EMPTY.buffer);
  */
 export class BodyReader {
   private buf: Uint8Array = EMPTY;
-  private view: DataView = EMPTY_VIEW;
+  /** Of the whole buffer. */
+  view: DataView = EMPTY_VIEW;
   private pos = 0;
   private end = 0;
   private isShared = false;
@@ -47,7 +49,7 @@ export class BodyReader {
 
   /** Element count of the array that comes next; never more than the bytes that are left. */
   arrayLength(): number {
-    const tag = this.byte();
+    const tag = this.pos < this.end ? (this.buf[this.pos++] as number) : truncated();
     let count: number;
     if ((tag & 0xf0) === 0x90) count = tag & 0x0f;
     else if (tag === 0xdc) count = this.u16Raw();
@@ -65,14 +67,14 @@ export class BodyReader {
   }
 
   bool(): boolean {
-    const tag = this.byte();
+    const tag = this.pos < this.end ? (this.buf[this.pos++] as number) : truncated();
     if (tag === 0xc3) return true;
     if (tag === 0xc2) return false;
     throw malformed('not a boolean');
   }
 
   u32(): number {
-    const tag = this.byte();
+    const tag = this.pos < this.end ? (this.buf[this.pos++] as number) : truncated();
     if (tag < 0x80) return tag;
     if (tag === 0xcc) return this.byte();
     if (tag === 0xcd) return this.u16Raw();
@@ -81,7 +83,7 @@ export class BodyReader {
   }
 
   int(): number {
-    const tag = this.byte();
+    const tag = this.pos < this.end ? (this.buf[this.pos++] as number) : truncated();
     if (tag < 0x80) return tag;
     if (tag >= 0xe0) return tag - 0x100;
     switch (tag) {
@@ -108,7 +110,7 @@ export class BodyReader {
 
   u64(): bigint {
     if (this.pos < this.end && this.buf[this.pos] === 0xcf) {
-      this.need(9);
+      if (this.end - this.pos < 9) truncated();
       const value = this.view.getBigUint64(this.pos + 1);
       this.pos += 9;
       return value;
@@ -132,7 +134,7 @@ export class BodyReader {
     return this.isShared ? copyOf(this.buf, at, length) : this.buf.subarray(at, at + length);
   }
 
-  /** Throws DER_PROTO unless a byte string of `length` bytes comes next; returns where it starts in `viewOf()`. */
+  /** Throws DER_PROTO unless a byte string of `length` bytes comes next; returns where it starts in `view`. */
   fixedBytes(length: number): number {
     const actual = this.binLength();
     if (actual !== length) throw malformed(`${actual} bytes where ${length} were expected`);
@@ -141,8 +143,14 @@ export class BodyReader {
     return at;
   }
 
+  /** @deprecated Use `view`. */
   viewOf(): DataView {
     return this.view;
+  }
+
+  oid(): ObjectId {
+    const at = this.fixedBytes(OID_BYTES);
+    return { hi: this.view.getBigUint64(at), lo: this.view.getBigUint64(at + 8) };
   }
 
   str(): string {
@@ -157,31 +165,24 @@ export class BodyReader {
   }
 
   private binLength(): number {
-    const tag = this.byte();
+    const tag = this.pos < this.end ? (this.buf[this.pos++] as number) : truncated();
     let length: number;
-    if (tag === 0xc4) length = this.byte();
+    if (tag === 0xc4) length = this.pos < this.end ? (this.buf[this.pos++] as number) : truncated();
     else if (tag === 0xc5) length = this.u16Raw();
     else if (tag === 0xc6) length = this.u32Raw();
     else throw malformed('not a byte string');
-    return this.checkLength(length);
+    return length > STRING_BYTES_MAX || length > this.end - this.pos ? tooLong() : length;
   }
 
   private strLength(): number {
-    const tag = this.byte();
+    const tag = this.pos < this.end ? (this.buf[this.pos++] as number) : truncated();
     let length: number;
     if ((tag & 0xe0) === 0xa0) length = tag & 0x1f;
     else if (tag === 0xd9) length = this.byte();
     else if (tag === 0xda) length = this.u16Raw();
     else if (tag === 0xdb) length = this.u32Raw();
     else throw malformed('not a text string');
-    return this.checkLength(length);
-  }
-
-  private checkLength(length: number): number {
-    if (length > STRING_BYTES_MAX || length > this.end - this.pos) {
-      throw malformed('string longer than the message');
-    }
-    return length;
+    return length > STRING_BYTES_MAX || length > this.end - this.pos ? tooLong() : length;
   }
 
   private safe(high: number): number {
@@ -191,27 +192,30 @@ export class BodyReader {
   }
 
   private byte(): number {
-    if (this.pos >= this.end) throw malformed('truncated message');
-    return this.buf[this.pos++] as number;
+    return this.pos < this.end ? (this.buf[this.pos++] as number) : truncated();
   }
 
   private u16Raw(): number {
-    this.need(2);
+    if (this.end - this.pos < 2) truncated();
     const value = this.view.getUint16(this.pos);
     this.pos += 2;
     return value;
   }
 
   private u32Raw(): number {
-    this.need(4);
+    if (this.end - this.pos < 4) truncated();
     const value = this.view.getUint32(this.pos);
     this.pos += 4;
     return value;
   }
+}
 
-  private need(bytes: number): void {
-    if (bytes > this.end - this.pos) throw malformed('truncated message');
-  }
+function tooLong(): never {
+  throw malformed('string longer than the message');
+}
+
+function truncated(): never {
+  throw malformed('truncated message');
 }
 
 /** Keys are short: for them a loop costs less than a call into native code. */

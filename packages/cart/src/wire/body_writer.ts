@@ -1,9 +1,10 @@
-import { DaosError } from '@daos/common';
+import { DaosError, type ObjectId } from '@daos/common';
 
 const SLAB_BYTES = 256 * 1024;
 /** Slabs that no writer of this thread needs now. */
 const SLABS_KEPT = 16;
 const TWO_32 = 0x1_0000_0000;
+export const OID_BYTES = 16;
 
 interface Slab {
   readonly buf: Buffer;
@@ -76,7 +77,7 @@ export class BodyWriter {
 
   /** Gives the slab back. Only when nobody looks at anything taken before. */
   recycle(): void {
-    if (!this.isEmpty || this.pos !== this.start) return;
+    if (this.taken !== this.pos || this.finished.length > 0) return;
     if (this.buf.length === SLAB_BYTES && slabs.length < SLABS_KEPT) slabs.push(this.slab);
     this.use(NO_SLAB);
     this.pos = 0;
@@ -97,31 +98,31 @@ export class BodyWriter {
   }
 
   arrayHeader(count: number): void {
-    this.ensure(5);
+    if (this.pos + 5 > this.buf.length) this.nextSlab(5);
     if (count < 16) this.buf[this.pos++] = 0x90 | count;
     else this.lengthHeader(0xdc, count);
   }
 
   nil(): void {
-    this.ensure(1);
+    if (this.pos + 1 > this.buf.length) this.nextSlab(1);
     this.buf[this.pos++] = 0xc0;
   }
 
   bool(value: boolean): void {
-    this.ensure(1);
+    if (this.pos + 1 > this.buf.length) this.nextSlab(1);
     this.buf[this.pos++] = value ? 0xc3 : 0xc2;
   }
 
   u32(value: number): void {
     if (!(value >= 0 && value < TWO_32) || value !== Math.floor(value)) throw invalid(`${value} is not a u32`);
-    this.ensure(5);
+    if (this.pos + 5 > this.buf.length) this.nextSlab(5);
     if (value < 0x80) this.buf[this.pos++] = value;
     else this.uintWide(value);
   }
 
   int(value: number): void {
     if (!Number.isSafeInteger(value)) throw invalid(`${value} is not a safe integer`);
-    this.ensure(9);
+    if (this.pos + 9 > this.buf.length) this.nextSlab(9);
     if (value >= 0) {
       if (value < 0x80) this.buf[this.pos++] = value;
       else if (value < TWO_32) this.uintWide(value);
@@ -135,7 +136,7 @@ export class BodyWriter {
 
   u64(value: bigint): void {
     if (value < 0n || value > 0xffff_ffff_ffff_ffffn) throw invalid(`${value} is not a u64`);
-    this.ensure(9);
+    if (this.pos + 9 > this.buf.length) this.nextSlab(9);
     this.buf[this.pos] = 0xcf;
     this.view.setBigUint64(this.pos + 1, value);
     this.pos += 9;
@@ -144,15 +145,21 @@ export class BodyWriter {
   bytes(value: Uint8Array): void {
     if (!(value instanceof Uint8Array)) throw invalid(`${String(value)} is not a byte string`);
     const length = value.length;
-    this.ensure(length + 5);
     this.binHeader(length);
     this.buf.set(value, this.pos);
     this.pos += length;
   }
 
+  oid({ hi, lo }: ObjectId): void {
+    this.binHeader(OID_BYTES);
+    this.view.setBigUint64(this.pos, hi);
+    this.view.setBigUint64(this.pos + 8, lo);
+    this.pos += OID_BYTES;
+  }
+
   /** Header of a byte string whose bytes the caller writes next. */
   binHeader(length: number): void {
-    this.ensure(length + 5);
+    if (this.pos + length + 5 > this.buf.length) this.nextSlab(length + 5);
     if (length < 0x100) {
       this.buf[this.pos] = 0xc4;
       this.buf[this.pos + 1] = length;
@@ -165,7 +172,7 @@ export class BodyWriter {
   str(value: string): void {
     if (typeof value !== 'string') throw invalid(`${String(value)} is not text`);
     const length = Buffer.byteLength(value);
-    this.ensure(length + 5);
+    if (this.pos + length + 5 > this.buf.length) this.nextSlab(length + 5);
     if (length < 32) {
       this.buf[this.pos++] = 0xa0 | length;
     } else if (length < 0x100) {
@@ -227,11 +234,11 @@ export class BodyWriter {
 
   private nextSlab(bytes: number): void {
     this.seal();
-    const partial = this.buf.subarray(this.start, this.pos);
-    const size = Math.max(this.slabBytes, 2 * (partial.length + bytes));
+    const { buf, start, pos } = this;
+    const size = Math.max(this.slabBytes, 2 * (pos - start + bytes));
     this.use((size === SLAB_BYTES ? slabs.pop() : undefined) ?? slabOf(size));
-    this.buf.set(partial, 0);
-    this.pos = partial.length;
+    if (pos > start) buf.copy(this.buf, 0, start, pos);
+    this.pos = pos - start;
     this.start = 0;
     this.taken = 0;
   }

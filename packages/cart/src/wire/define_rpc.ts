@@ -2,6 +2,7 @@ import { assert } from '@daos/gurt';
 
 import { BodyReader } from './body_reader.js';
 import { BodyWriter } from './body_writer.js';
+import { compileStruct } from './compile_struct.js';
 import { checkFieldNames, struct, structType, type Field, type MessageOf } from './field.js';
 import { msgpackrField } from './msgpackr_field.js';
 import { RpcFeature, type MessageCodec, type OneWayRpc, type RpcCallers, type RpcDef } from '../types.js';
@@ -94,7 +95,7 @@ function featureBits(spec: RpcFeatureSpec | undefined): number {
 }
 
 function bodyCodec<M extends Fields>(module: number, fields: M): MessageCodec<MessageOf<M>> {
-  return OBJECT_IO_MODULES.includes(module) ? lazyCodec(fields, struct) : messageCodec(fields);
+  return OBJECT_IO_MODULES.includes(module) ? lazyCodec(fields, compileStruct) : messageCodec(fields);
 }
 
 /** Codec of a message with the given fields; also for values that are stored rather than sent. */
@@ -112,11 +113,13 @@ export function msgpackrStruct<M extends Fields>(fields: M): Field<MessageOf<M>>
 function lazyCodec<M extends Fields>(fields: M, build: (fields: M) => Field<MessageOf<M>>): MessageCodec<MessageOf<M>> {
   checkFieldNames(fields);
   let built: Field<MessageOf<M>> | undefined;
-  const codec = codecOf<MessageOf<M>>({
-    write: (out, value) => (built ??= build(fields)).write(out, value),
-    read: (reader) => (built ??= build(fields)).read(reader),
-  });
-  return { ...codec, fields };
+  const write = (out: BodyWriter, value: MessageOf<M>): void => (built ??= build(fields)).write(out, value);
+  const read = (reader: BodyReader): MessageOf<M> => {
+    const value = (built ??= build(fields)).read(reader);
+    reader.finish();
+    return value;
+  };
+  return { ...codecOf({ write, read }), write, read, fields };
 }
 
 /** Codec of a message that one field describes. */

@@ -2,6 +2,7 @@ import type { ObjectId, Uuid } from '@daos/common';
 
 import type { BodyReader } from './body_reader.js';
 import type { BodyWriter } from './body_writer.js';
+import { compileStruct } from './compile_struct.js';
 import { readUuid, writeUuid } from './uuid_codec.js';
 
 /** The declared type of a field, as data. */
@@ -59,26 +60,15 @@ function nullable<T>(inner: Field<T>): Field<T | undefined> {
   };
 }
 
-/**
- * Compiles a map of fields to an encoder and a decoder of a msgpack array in declared order. The code is generated,
- * so that each message type has call sites and an object shape of its own; through a loop over the fields it would
- * run about four times slower.
- */
+/** Compiles a map of fields to an encoder and a decoder of a msgpack array in declared order. */
 export function struct<M extends Readonly<Record<string, unknown>>>(fields: M): Field<MessageOf<M>> {
   checkFieldNames(fields);
-  const names = Object.keys(fields);
-  const codecs = names.map((name) => fields[name]);
-  const bind = names.map((_, i) => `const f${i} = codecs[${i}];`).join('\n');
-  const writes = names.map((name, i) => `f${i}.write(out, value.${name});`).join('\n');
-  const reads = names.map((name, i) => `${name}: f${i}.read(reader),`).join('\n');
-  const source = `'use strict';
-${bind}
-return {
-  type,
-  write(out, value) { out.arrayHeader(${names.length}); ${writes} },
-  read(reader) { reader.expectArray(${names.length}); return { ${reads} }; },
-};`;
-  return new Function('codecs', 'type', source)(codecs, structType(fields)) as Field<MessageOf<M>>;
+  let compiled: Field<MessageOf<M>> | undefined;
+  return {
+    type: structType(fields),
+    write: (out, value) => (compiled ??= compileStruct(fields)).write(out, value),
+    read: (reader) => (compiled ??= compileStruct(fields)).read(reader),
+  };
 }
 
 /** The `type` of `struct(fields)`, without compiling it. */
@@ -98,8 +88,6 @@ export function checkFieldNames(fields: object): void {
   }
 }
 
-export const OID_BYTES = 16;
-
 /** Types of message fields. */
 export const f = {
   bool: { type: { kind: 'bool' }, write: (out, value) => out.bool(value), read: (reader) => reader.bool() } as Field<boolean>,
@@ -114,20 +102,7 @@ export const f = {
   bytes: { type: { kind: 'bytes' }, write: (out, value) => out.bytes(value), read: (reader) => reader.bytes() } as Field<Uint8Array>,
   /** Text in the program, 16 bytes on the wire. */
   uuid: { type: { kind: 'uuid' }, write: writeUuid, read: readUuid } as Field<Uuid>,
-  oid: {
-    type: { kind: 'oid' },
-    write(out, value) {
-      out.binHeader(OID_BYTES);
-      out.view.setBigUint64(out.pos, value.hi);
-      out.view.setBigUint64(out.pos + 8, value.lo);
-      out.pos += OID_BYTES;
-    },
-    read(reader) {
-      const at = reader.fixedBytes(OID_BYTES);
-      const view = reader.viewOf();
-      return { hi: view.getBigUint64(at), lo: view.getBigUint64(at + 8) };
-    },
-  } as Field<ObjectId>,
+  oid: { type: { kind: 'oid' }, write: (out, value) => out.oid(value), read: (reader) => reader.oid() } as Field<ObjectId>,
   array,
   struct,
   /** The value or undefined, which travels as nil. */

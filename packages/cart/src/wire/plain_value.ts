@@ -1,8 +1,8 @@
 import { uuidFromBytes, uuidToBytes, type ObjectId, type Uuid } from '@daos/common';
 
 import { malformed } from './body_reader.js';
-import { invalid } from './body_writer.js';
-import { OID_BYTES, type FieldType } from './field.js';
+import { OID_BYTES, invalid } from './body_writer.js';
+import type { FieldType } from './field.js';
 import { UUID_BYTES } from './uuid_codec.js';
 
 /** A value as msgpackr takes and returns it: structs are arrays in declared order, UUIDs and object ids are 16 bytes. */

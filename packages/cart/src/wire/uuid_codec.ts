@@ -55,7 +55,7 @@ const textByWords: Remembered[] = Array.from({ length: REMEMBERED_MAX }, () => (
 
 export function readUuid(reader: BodyReader): Uuid {
   const at = reader.fixedBytes(UUID_BYTES);
-  const view = reader.viewOf();
+  const { view } = reader;
   const a = view.getInt32(at);
   const b = view.getInt32(at + 4);
   const c = view.getInt32(at + 8);
