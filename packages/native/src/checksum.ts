@@ -1,5 +1,7 @@
 import { addon } from './addon.js';
 
+let nativeCrc32c: ((data: Uint8Array, seed: number) => number) | undefined;
+
 /** What computes the same as `zlib.crc32`, faster; undefined on a processor that cannot. */
 export function fastCrc32(): ((data: Uint8Array, seed: number) => number) | undefined {
   return addon().crc32;
@@ -7,7 +9,7 @@ export function fastCrc32(): ((data: Uint8Array, seed: number) => number) | unde
 
 /** CRC-32C (Castagnoli) of the bytes; `seed` continues an earlier result. */
 export function crc32c(data: Uint8Array, seed = 0): number {
-  return addon().crc32c(data, seed);
+  return (nativeCrc32c ??= addon().crc32c)(data, seed);
 }
 
 /**

@@ -47,7 +47,7 @@ export function setCrc32Implementation(raw: (data: Uint8Array, register: number)
 }
 
 function crc32Update(register: number, data: Uint8Array, from: number, to: number): number {
-  return crc32Raw(part(data, from, to), register) >>> 0;
+  return crc32Raw(from === 0 && to === data.length ? data : data.subarray(from, to), register) >>> 0;
 }
 
 const adlerWords = new Int32Array(1);
@@ -177,15 +177,23 @@ function algorithm(type: number, length: number, start: () => ChecksumState): Ch
   };
 }
 
+/** A one-shot digest needs no state where that is one number. */
+function registerAlgorithm(type: number, length: number, add: RegisterUpdate): ChecksumAlgorithm {
+  return {
+    ...algorithm(type, length, () => new RegisterState(add, length)),
+    digest: (data, out, at, from = 0, to = data.length) => writeLittleEndian(out, at, add(0, data, from, to), length),
+  };
+}
+
 const ALGORITHMS: readonly (ChecksumAlgorithm | undefined)[] = [
   undefined,
-  algorithm(ChecksumType.CRC16, 2, () => new RegisterState(crc16Update, 2)),
-  algorithm(ChecksumType.CRC32, 4, () => new RegisterState(crc32Update, 4)),
+  registerAlgorithm(ChecksumType.CRC16, 2, crc16Update),
+  registerAlgorithm(ChecksumType.CRC32, 4, crc32Update),
   algorithm(ChecksumType.CRC64, 8, () => new Crc64State()),
   algorithm(ChecksumType.SHA1, 20, () => new MultiHashState(MultiHash.sha1())),
   algorithm(ChecksumType.SHA256, 32, () => new MultiHashState(MultiHash.sha256())),
   algorithm(ChecksumType.SHA512, 64, () => new Sha512State()),
-  algorithm(ChecksumType.ADLER32, 4, () => new RegisterState(adlerUpdate, 4)),
+  registerAlgorithm(ChecksumType.ADLER32, 4, adlerUpdate),
 ];
 
 /** Algorithm of a type number; undefined for `off` and unknown numbers. */

@@ -51,33 +51,20 @@ export class DtxLeader {
     const work = this.underWay.begin(id);
     try {
       const earlier = mayBeKnown ? await this.epochOf(place, id) : undefined;
-      return earlier ?? (await this.unlessEarlier(transaction, this.tryOften(transaction)));
+      if (earlier !== undefined) return earlier;
+      for (let tries = 1; ; tries++) {
+        try {
+          return await this.haveOthers(transaction, await this.makeHere(transaction), isResent || tries > 1);
+        } catch (error) {
+          // An earlier attempt has committed. If this target took no part in it, its epoch is older than any that comes.
+          if (isDaosError(error, 'ALREADY')) return (await this.epochOf(place, id)) ?? this.host.now();
+          // what a wide one has read may have changed: its client reads again
+          if (!isDaosError(error, 'TX_RESTART') || transaction.isWide) throw error;
+          if (tries === TRIES_MAX) throw new DaosError('INPROGRESS', error.detail, { cause: error });
+        }
+      }
     } finally {
       this.underWay.end(work);
-    }
-  }
-
-  /** The epoch of a try; that of an earlier sending when this one finds that it counts. */
-  private async unlessEarlier({ place, id }: DtxTransaction, trying: Promise<Epoch>): Promise<Epoch> {
-    try {
-      return await trying;
-    } catch (error) {
-      if (!isDaosError(error, 'ALREADY')) throw error;
-      // where this target took no part in it, its epoch is older than any that comes
-      return (await this.epochOf(place, id)) ?? this.host.now();
-    }
-  }
-
-  private async tryOften(transaction: DtxTransaction): Promise<Epoch> {
-    const { isResent, isWide } = transaction;
-    for (let tries = 1; ; tries++) {
-      try {
-        return await this.haveOthers(transaction, await this.makeHere(transaction), isResent || tries > 1);
-      } catch (error) {
-        // what a wide one has read may have changed: its client reads again
-        if (!isDaosError(error, 'TX_RESTART') || isWide) throw error;
-        if (tries === TRIES_MAX) throw new DaosError('INPROGRESS', error.detail, { cause: error });
-      }
     }
   }
 

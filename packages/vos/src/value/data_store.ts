@@ -329,7 +329,7 @@ export class DataStore {
     const { file } = this.open();
     const writes = runs.map(({ offset, buffers }) => file.write(offset, buffers));
     if (flush) writes.push(file.flush());
-    return allEnded(writes);
+    return writes.length === 1 ? (writes[0] as Promise<void>) : allEnded(writes);
   }
 
   private counted(bytes: number, written: Promise<void>): Promise<void> {
