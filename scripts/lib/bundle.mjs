@@ -81,6 +81,37 @@ export async function bundleProgram(outdir, entryPoints, { portable = false } = 
 }
 
 /**
+ * Replaces `outdir` with a portable bundle, `index.cjs`. It is a script whose value is a function of `require` and its own URL,
+ * because Node.js 20 has no code cache for modules.
+ * @param {string} outdir
+ * @param {string} entryPoint a compiled module without top-level await
+ * @returns {Promise<void>}
+ */
+export async function bundleScript(outdir, entryPoint) {
+  rmSync(outdir, { recursive: true, force: true });
+  const { metafile } = await build({
+    metafile: true,
+    entryPoints: [entryPoint],
+    outfile: join(outdir, 'index.cjs'),
+    bundle: true,
+    format: 'cjs',
+    platform: 'node',
+    target: 'node20',
+    external: NATIVE_PACKAGES,
+    plugins: [PORTABLE_ADDON],
+    define: { 'import.meta.url': '__url' },
+    banner: { js: "(function (require, __url) { 'use strict';" },
+    footer: { js: '})' },
+    minifySyntax: true,
+    minifyWhitespace: true,
+    legalComments: 'linked',
+    logLevel: 'warning',
+    logOverride: { 'ignored-bare-import': 'silent' },
+  });
+  writeNotices(outdir, [...Object.keys(metafile.inputs), ADDON_SOURCE]);
+}
+
+/**
  * Bundles those exports of a package that have the condition `bundled-<directory>`, which the tests of other packages enable.
  * @param {string} directory
  * @returns {Promise<void>}

@@ -7,7 +7,7 @@ import { dirname, isAbsolute, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 
-import { bundleProgram } from './bundle.mjs';
+import { bundleScript } from './bundle.mjs';
 import { ROOT, fail } from './workspace.mjs';
 
 const SOURCES = join(ROOT, 'bindings/c');
@@ -144,14 +144,15 @@ function writePkgConfig({ name, version = API_VERSION, needs }, prefix, libdir) 
 
 /** @type {(directory: string) => Promise<void>} */
 async function addBridge(directory) {
-  await bundleProgram(directory, { index: join(SOURCES, 'dist/src/bridge/main.js') }, { portable: true });
+  await bundleScript(directory, join(SOURCES, 'dist/src/bridge/main.js'));
   cpSync(join(SOURCES, 'lib/daos_bridge'), join(directory, 'daos_bridge'));
-  cpSync(join(ROOT, 'packaging/start.mjs'), join(directory, 'start.mjs'));
+  cpSync(join(SOURCES, 'lib/start.cjs'), join(directory, 'start.cjs'));
   cpSync(
     join(ROOT, 'packages/native/build/Release/daos_native.node'),
     join(directory, 'native', `${process.platform}-${process.arch}.node`),
   );
-  write(join(directory, 'package.json'), '{ "type": "module" }\n');
   // Applications run with a PATH of their own, under mpiexec for example.
   symlinkSync(process.execPath, join(directory, 'node'));
+  const env = { ...process.env, DAOS_NODE: process.execPath, NODE_OPTIONS: '' };
+  await promisify(execFile)(join(directory, 'daos_bridge'), ['--write-cache'], { env });
 }

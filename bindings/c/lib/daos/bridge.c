@@ -11,8 +11,8 @@
 
 /* From the directory of this library: lib64 in the SDK, lib/TRIPLET in the Debian package. */
 static const char *const LAUNCHERS[] = {"../lib/daos/bridge/daos_bridge", "../daos/bridge/daos_bridge"};
-/* What the application was given is not meant for Node.js. */
-static const char *const HIDDEN_VARIABLES[] = {"LD_PRELOAD=", "NODE_OPTIONS="};
+/* What the application was given is not meant for Node.js. CaRT trusts only its own CA, and parsing others triples Node's start time. */
+static const char *const HIDDEN_VARIABLES[] = {"LD_PRELOAD=", "NODE_OPTIONS=", "NODE_EXTRA_CA_CERTS="};
 
 static char  launcher[PATH_MAX];
 static uid_t bridge_user;

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { filePunchHole, mapFile } from '@daos/native';
 
-import { Frame } from '../wire/frame.js';
+import { Frame, SharedMemory } from '../wire/frame.js';
 import { Session, type Registry } from '../wire/session.js';
 import { dispatch } from './dispatch.js';
 
@@ -20,7 +20,7 @@ const channels = new Set<Channel>();
 export async function serveChannel(socketFd: number, memoryFd: number, registry: Registry): Promise<void> {
   const session = new Session(registry);
   const { size } = fstatSync(memoryFd);
-  const channel = new Channel(socketFd, Buffer.from(mapFile(`/proc/self/fd/${memoryFd}`, size)), session);
+  const channel = new Channel(socketFd, new SharedMemory(mapFile(`/proc/self/fd/${memoryFd}`, size)), session);
   channels.add(channel);
   await channel.drained;
   channels.delete(channel);
@@ -60,7 +60,7 @@ class Channel {
 
   constructor(
     fd: number,
-    private readonly memory: Buffer,
+    private readonly memory: SharedMemory,
     private readonly session: Session,
   ) {
     this.drained = new Promise((resolve) => (this.onDrained = resolve));

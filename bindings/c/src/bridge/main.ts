@@ -15,10 +15,10 @@ process.stderr.on('error', () => undefined);
 const registry = new Registry();
 const channels = new Set<Promise<void>>();
 
-await receiveDescriptors(WIRE.constants.DAOS_WIRE_CONTROL_FD, ([socketFd, memoryFd]) => {
+void receiveDescriptors(WIRE.constants.DAOS_WIRE_CONTROL_FD, ([socketFd, memoryFd]) => {
   if (socketFd === undefined || memoryFd === undefined) return;
   const served = serveChannel(socketFd, memoryFd, registry).finally(() => channels.delete(served));
   channels.add(served);
-});
-await Promise.all(channels);
-process.exit(0);
+})
+  .then(() => Promise.all(channels))
+  .then(() => process.exit(0));

@@ -8,12 +8,24 @@ const SLOT = WIRE.structs['struct daos_wire_slot'];
 const [OPCODE_AT, STATUS_AT] = [HEADER.fields.opcode[1], HEADER.fields.status[1]];
 const [CAPACITY_AT, WRITTEN_AT] = [SLOT.fields.capacity[1], SLOT.fields.written[1]];
 
+/** The memory that a process shares with the bridge. */
+export class SharedMemory {
+  readonly bytes: Buffer;
+  /** Its accessors are intrinsics, whereas those of `Buffer` are functions that check their arguments. */
+  readonly words: DataView;
+
+  constructor(mapping: ArrayBufferLike) {
+    this.bytes = Buffer.from(mapping);
+    this.words = new DataView(mapping);
+  }
+}
+
 /** One call in the shared memory, as lib/daos/frame.c lays it out. Its slots are read in order. */
 export class Frame {
   private next: number;
 
   constructor(
-    private readonly memory: Buffer,
+    private readonly memory: SharedMemory,
     private readonly offset: number,
     readonly session: Session,
   ) {
@@ -21,21 +33,21 @@ export class Frame {
   }
 
   get opcode(): number {
-    return this.memory.readUInt32LE(this.offset + OPCODE_AT);
+    return this.memory.words.getUint32(this.offset + OPCODE_AT, true);
   }
 
   setStatus(status: number): void {
-    this.memory.writeInt32LE(status, this.offset + STATUS_AT);
+    this.memory.words.setInt32(this.offset + STATUS_AT, status, true);
   }
 
   bigint(): bigint {
-    return this.memory.readBigUInt64LE(this.take());
+    return this.memory.words.getBigUint64(this.take(), true);
   }
 
   /** Exact up to 2^53; a signed C value keeps its sign. */
   number(): number {
     const slot = this.take();
-    return this.memory.readInt32LE(slot + 4) * 2 ** 32 + this.memory.readUInt32LE(slot);
+    return this.memory.words.getInt32(slot + 4, true) * 2 ** 32 + this.memory.words.getUint32(slot, true);
   }
 
   region(): Region {
@@ -58,12 +70,12 @@ export class Region {
   readonly bytes: Buffer;
 
   constructor(
-    private readonly memory: Buffer,
+    private readonly memory: SharedMemory,
     private readonly slot: number,
   ) {
-    const offset = memory.readUInt32LE(slot);
+    const offset = memory.words.getUint32(slot, true);
     this.isNull = offset === 0;
-    this.bytes = memory.subarray(offset, offset + memory.readUInt32LE(slot + CAPACITY_AT));
+    this.bytes = memory.bytes.subarray(offset, offset + memory.words.getUint32(slot + CAPACITY_AT, true));
   }
 
   get capacity(): number {
@@ -76,7 +88,7 @@ export class Region {
 
   /** Returns the first `length` bytes to the caller, who otherwise gets none. */
   commit(length = this.capacity): void {
-    this.memory.writeUInt32LE(length, this.slot + WRITTEN_AT);
+    this.memory.words.setUint32(this.slot + WRITTEN_AT, length, true);
   }
 
   /** Returns these bytes, unless the caller gave NULL. DER_TRUNC if they do not fit. */
