@@ -34,8 +34,8 @@ export interface SideCounts {
   readonly payload_copies: number | null;
   /** In the whole cold phase and warm-up, and in the whole warm phase. */
   readonly deoptimizations: readonly [number, number];
-  /** Calls per operation by function and by system call, and the number of deoptimizations by function. */
-  readonly details: Readonly<Record<'functions' | 'system_calls' | 'deoptimizations', Tally>>;
+  /** The same by function, or by system call. */
+  readonly details: Readonly<Record<'functions' | 'promises' | 'system_calls' | 'deoptimizations', Tally>>;
 }
 
 export interface CountRecord {
@@ -51,7 +51,10 @@ export function countOperation(operation: Operation, settings: CountSettings): P
   const share = operation.payloadBytes > LARGE_BYTES ? LARGE_SHARE : 1;
   const [calls, warmUp] = [Math.ceil(settings.calls * share), Math.ceil(settings.warmUp * share)];
   return inTemporaryDirectory(settings.dir, async (directory) => {
-    const [client, engines] = ['client', 'engines'].map((role) => new Probes(join(directory, role), settings.copiesLibrary)) as [Probes, Probes];
+    const [client, engines] = ['client', 'engines'].map((role) => new Probes(join(directory, role), settings.copiesLibrary)) as [
+      Probes,
+      Probes,
+    ];
     const withSystem = async (engineEnv: Probes['env'], work: (system: LocalSystem) => Promise<void> | undefined): Promise<void> => {
       const system = new LocalSystem({ dir: join(directory, 'system'), engines: operation.engines, targets: 1, engineEnv });
       await system.start();
@@ -108,7 +111,12 @@ async function countPhases(
       system_calls: hasStrace ? totalOf(systemCalls[i]) : null,
       payload_copies: payloadBytes > 0 ? rounded((copied - early.copied) / calls / payloadBytes) : null,
       deoptimizations: [early.deoptimized, deoptimizations.length - early.deoptimized],
-      details: { functions: functions[i] ?? {}, system_calls: systemCalls[i] ?? {}, deoptimizations: tallyOf(deoptimizations) },
+      details: {
+        functions: functions[i] ?? {},
+        promises: promises[i] ?? {},
+        system_calls: systemCalls[i] ?? {},
+        deoptimizations: tallyOf(deoptimizations),
+      },
     };
   }) as [SideCounts, SideCounts];
   return { operation: name, cold_ops_per_s: coldRate, warm_ops_per_s: warmRate, client, engines };

@@ -35,11 +35,18 @@ function countCalls(): () => Tally {
 }
 
 function countPromises(): () => Tally {
-  let total = 0;
-  const stop = v8.promiseHooks.onInit(() => void total++) as () => void;
+  const tally: Tally = {};
+  const count = (): void => {
+    const trace = { stack: '' };
+    Error.captureStackTrace(trace, count);
+    const creator = trace.stack.split('\n').find((line) => line.includes('/') && !line.includes('node:internal/promise_hooks')) ?? '';
+    const name = creator.trim().replace(/^at |\S*\/|\)$/g, '');
+    if (!OWN_SCRIPTS.test(creator)) tally[name] = (tally[name] ?? 0) + 1;
+  };
+  const stop = v8.promiseHooks.onInit(count) as () => void;
   return () => {
     stop();
-    return { total };
+    return tally;
   };
 }
 
