@@ -31,7 +31,7 @@ export const PORTABLE_ADDON = {
 };
 
 /**
- * The main module of an app. The engine also loads its thread scripts and its modules by URL.
+ * The main module of an app. The engine and the gateway also load their thread scripts by URL, and the engine its modules.
  * @param {string} app directory below `apps`
  * @returns {EntryPoints}
  */
@@ -39,6 +39,7 @@ export function entryPointsOf(app) {
   const compiled = join(ROOT, 'apps', app, 'dist/src');
   /** @type {EntryPoints} */
   const entryPoints = { index: join(compiled, 'main.js') };
+  if (app === 's3') entryPoints['digest_thread'] = join(ROOT, 'packages/s3/dist/src/body/digest_thread.js');
   if (app !== 'engine') return entryPoints;
   for (const thread of ENGINE_THREADS) entryPoints[thread] = join(ROOT, 'packages/engine/dist/src', `${thread}.js`);
   for (const file of readdirSync(join(compiled, 'modules'))) {

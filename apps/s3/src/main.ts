@@ -1,3 +1,4 @@
+import cluster from 'node:cluster';
 import { open } from 'node:fs/promises';
 import type { Writable } from 'node:stream';
 import { setTimeout } from 'node:timers/promises';
@@ -10,6 +11,7 @@ import { Reloading, errorMessage, getLogger, readPem, steadyOutput } from '@daos
 import { Gateway, type GatewayOptions } from '@daos/s3';
 
 import { gatewayProgram, type Address, type GatewayFlags } from './program.js';
+import { report, startWorkers, type Service } from './workers.js';
 
 const log = getLogger('s3');
 
@@ -17,12 +19,31 @@ const log = getLogger('s3');
 const CLOSE_TIMEOUT_MS = 5000;
 
 async function run(flags: GatewayFlags): Promise<void> {
-  const tls = loadTls(flags);
-  const accessLog = flags.accessLog === undefined ? undefined : await openAccessLog(flags.accessLog);
+  const hasWorkers = flags.workers > 1 && cluster.isPrimary;
   let onStop = (): void => process.exit(0);
   for (const signal of ['SIGTERM', 'SIGINT'] as const) process.on(signal, () => onStop());
   if (process.env['DAOS_PARENT_WATCH'] === '1') for (const event of ['end', 'error']) process.stdin.on(event, () => onStop()).resume();
 
+  const service = await (hasWorkers ? startWorkers(flags.workers) : startGateway(flags));
+  try {
+    const stopped = new Promise<void>((resolve) => (onStop = resolve));
+    await (cluster.isPrimary ? announce(flags, service) : report({ port: service.port }));
+    await Promise.race([stopped, service.failed]);
+  } finally {
+    await service.stop();
+  }
+}
+
+async function announce(flags: GatewayFlags, service: Service): Promise<void> {
+  const metrics = flags.metrics && (await MetricsEndpoint.listen(flags.metrics.host, flags.metrics.port, () => service.metrics()));
+  const metricsNote = flags.metrics && metrics ? `, metrics at ${urlOf('http', flags.metrics, metrics.port)}/metrics` : '';
+  const url = urlOf(flags.tlsCert === undefined ? 'http' : 'https', flags.listen, service.port);
+  process.stdout.write(`Serving pool ${flags.pool} at ${url}${metricsNote}\n`);
+}
+
+async function startGateway(flags: GatewayFlags): Promise<Service> {
+  const tls = loadTls(flags);
+  const accessLog = flags.accessLog === undefined ? undefined : await openAccessLog(flags.accessLog);
   const daos = await daosInit(flags.sysName === undefined ? {} : { system: flags.sysName });
   const pool = await connect(daos, flags.pool);
   const domains = [...(flags.domain ?? []), 'localhost'];
@@ -32,15 +53,17 @@ async function run(flags: GatewayFlags): Promise<void> {
     allowsAnonymous: flags.allowAnonymous,
     lifecycleDayMs: flags.lifecycleDay && flags.lifecycleDay * 1000,
   });
-  const metrics = flags.metrics && (await MetricsEndpoint.listen(flags.metrics.host, flags.metrics.port, () => gateway.metrics()));
-  const metricsNote = flags.metrics && metrics ? `, metrics at ${urlOf('http', flags.metrics, metrics.port)}/metrics` : '';
-  process.stdout.write(`Serving pool ${flags.pool} at ${urlOf(tls ? 'https' : 'http', flags.listen, gateway.port)}${metricsNote}\n`);
-
-  await new Promise<void>((resolve) => (onStop = resolve));
-  await gateway.drain(flags.drainTimeout * 1000);
-  const closing = gateway.close().then(() => daos.close());
-  await Promise.race([closing.catch((error: unknown) => log.warn(`disconnecting: ${errorMessage(error)}`)), setTimeout(CLOSE_TIMEOUT_MS)]);
-  if (accessLog) await Promise.race([new Promise((resolve) => accessLog.write('', resolve)), setTimeout(1000)]);
+  if (cluster.isWorker) process.on('message', () => void gateway.metricValues().then((metrics) => report({ metrics })));
+  const stop = async (): Promise<void> => {
+    await gateway.drain(flags.drainTimeout * 1000);
+    const closing = gateway.close().then(() => daos.close());
+    await Promise.race([
+      closing.catch((error: unknown) => log.warn(`disconnecting: ${errorMessage(error)}`)),
+      setTimeout(CLOSE_TIMEOUT_MS),
+    ]);
+    if (accessLog) await Promise.race([new Promise((resolve) => accessLog.write('', resolve)), setTimeout(1000)]);
+  };
+  return { port: gateway.port, metrics: () => gateway.metrics(), failed: new Promise(() => undefined), stop };
 }
 
 /** A gateway that may not create containers can still serve existing ones. */
@@ -88,6 +111,7 @@ steadyOutput();
 run(gatewayProgram().parse().opts<GatewayFlags>()).then(
   () => process.exit(0),
   (error: unknown) => {
-    process.stderr.write(`ERROR: daos_s3: ${errorMessage(error)}\n`, () => process.exit(1));
+    if (cluster.isWorker) void report({ error: errorMessage(error) }).then(() => process.exit(1));
+    else process.stderr.write(`ERROR: daos_s3: ${errorMessage(error)}\n`, () => process.exit(1));
   },
 );

@@ -6,6 +6,7 @@ import { Command, InvalidArgumentError } from 'commander';
 /** Below the 30 s after which Kubernetes kills a pod. */
 const DRAIN_SECONDS_DEFAULT = 20;
 const SECONDS_MAX = 86_400;
+const WORKERS_MAX = 256;
 
 export interface Address {
   readonly host: string;
@@ -22,6 +23,7 @@ export interface GatewayFlags {
   readonly lifecycleDay?: number;
   readonly metrics?: Address;
   readonly accessLog?: string;
+  readonly workers: number;
   readonly idleTimeout: number;
   readonly drainTimeout: number;
   readonly sysName?: string;
@@ -42,6 +44,12 @@ export function gatewayProgram(): Command {
     ])
     .option('--allow-anonymous', 'let bucket policies and the ACL public-read admit reads without a signature')
     .option('--lifecycle-day <seconds>', 'for trying out lifecycle rules: the length of their day, in all buckets', seconds(1))
+    .option(
+      '--workers <count>',
+      'processes that share the address; each uses about one CPU core',
+      unsignedOption(InvalidArgumentError, 1, WORKERS_MAX),
+      1,
+    )
     .option('--metrics <host:port>', 'serve Prometheus metrics at /metrics of this address', parseAddress)
     .option('--access-log <file>', 'append one line of JSON per request; "-" is standard output')
     .option(

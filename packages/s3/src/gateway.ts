@@ -22,7 +22,7 @@ import { DAY_MS } from './buckets/lifecycle.js';
 import { S3Error, toS3Error } from './errors.js';
 import { Exchange } from './http/exchange.js';
 import { XML_DECLARATION, formatXml } from './http/xml.js';
-import { Observer, asciiJson } from './observer.js';
+import { Observer, asciiJson, type MetricValues } from './observer.js';
 import type { Services } from './operations/call.js';
 import { addCorsHeaders, preflight } from './operations/cors.js';
 import { adoptForm } from './operations/post_object.js';
@@ -120,6 +120,11 @@ export class Gateway {
 
   metrics(): Promise<string> {
     return this.observer.metrics(this.activeRequests);
+  }
+
+  /** For `sumOfMetrics`. */
+  metricValues(): Promise<MetricValues> {
+    return this.observer.metricValues(this.activeRequests);
   }
 
   /** Stops listening, and lets the requests in progress finish for at most `drainMs`. Those that do not have no effect. */

@@ -1,12 +1,20 @@
 import type { Writable } from 'node:stream';
 
-import { Counter, Gauge, Histogram, Registry } from 'prom-client';
+import { AggregatorRegistry, Counter, Gauge, Histogram, Registry } from 'prom-client';
 
 import type { Exchange } from './http/exchange.js';
 
 /** A log that cannot be written loses lines rather than hold up requests. */
 const LOG_BUFFER_BYTES_MAX = 8 * 1024 * 1024;
 const DURATION_BUCKETS = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1, 2.5, 10, 60];
+
+/** The metrics of one gateway, as JSON. */
+export type MetricValues = object;
+
+/** The metrics of several gateways, in Prometheus's text format. */
+export function sumOfMetrics(all: readonly MetricValues[]): Promise<string> {
+  return AggregatorRegistry.aggregate([...all]).metrics();
+}
 
 /** The metrics and the access log. */
 export class Observer {
@@ -49,6 +57,12 @@ export class Observer {
   metrics(activeRequests: number): Promise<string> {
     this.active.set(activeRequests);
     return this.registry.metrics();
+  }
+
+  /** For `sumOfMetrics`. */
+  metricValues(activeRequests: number): Promise<MetricValues> {
+    this.active.set(activeRequests);
+    return this.registry.getMetricsAsJSON();
   }
 
   private counter(name: string, help: string, labelNames: string[] = []): Counter {

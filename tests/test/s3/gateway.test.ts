@@ -116,6 +116,30 @@ describe('through S3', () => {
       expect(await keys()).toEqual([]);
     });
 
+    it('serves with several workers, adds up their metrics, and drains them all at SIGTERM', async () => {
+      const shared = await TestGateway.start(temp, local.key, ['--workers', '2']);
+      const names = ['a', 'b', 'c', 'd'];
+      for (const name of names) expect(await shared.outcome(`PUT /${Bucket}/${name}`, { body: name })).toBe('200');
+      const puts = async () =>
+        /^s3_requests_total\{operation="PutObject",status="200"\} (\d+)/m.exec(await (await fetch(shared.metricsUrl)).text())?.[1];
+      await until(async () => (await puts()) === '4');
+      const headers = { 'content-length': '2', expect: '100-continue' };
+      const uploads = ['e', 'f'].map((name) => shared.begin(`PUT /${Bucket}/${name}`, { headers }).outgoing);
+      await Promise.all(uploads.map((outgoing) => once(outgoing, 'continue')));
+      const exit = shared.stop();
+      const responses = await Promise.all(uploads.map((outgoing) => responseOf(outgoing.end('xy'))));
+      expect([responses.map(({ status }) => status), await exit, await keys()]).toEqual([[200, 200], 0, [...names, 'e', 'f']]);
+    });
+
+    it('exits with 1 when a worker is killed', async () => {
+      const { child } = await TestGateway.start(temp, local.key, ['--workers', '2']);
+      const workers = (await readFile(`/proc/${child.pid}/task/${child.pid}/children`, 'utf8')).trim().split(' ').map(Number);
+      expect(workers).toHaveLength(2);
+      process.kill(workers[0]!, 'SIGKILL');
+      expect(await once(child, 'exit')).toEqual([1, null]);
+      expect(() => process.kill(workers[1]!, 0)).toThrow('ESRCH');
+    });
+
     it('times out idle requests, and at SIGTERM finishes the others and exits with 0', async () => {
       const impatient = await TestGateway.start(temp, local.key, ['--idle-timeout', '1']);
       const stalled = impatient.begin(`PUT /${Bucket}/stalled`, { headers: { 'content-length': '2' } }).outgoing;

@@ -16,6 +16,7 @@ const ALGORITHMS = {
 } as const;
 
 export type Algorithm = keyof typeof ALGORITHMS;
+export type HashName = Algorithm | 'MD5';
 export const ALGORITHM_NAMES = Object.keys(ALGORITHMS) as readonly Algorithm[];
 
 export interface Checksum {
@@ -53,8 +54,8 @@ export function checkChecksum(computed: Checksum, given: string): void {
 
 let crc64: Promise<IHasher> | undefined;
 
-export async function createHasher(algorithm: Algorithm): Promise<Hasher> {
-  if (algorithm === 'SHA1' || algorithm === 'SHA256') return createHash(algorithm);
+export async function createHasher(algorithm: HashName): Promise<Hasher> {
+  if (algorithm === 'MD5' || algorithm === 'SHA1' || algorithm === 'SHA256') return createHash(algorithm);
   if (algorithm === 'CRC64NVME') {
     // A WebAssembly instance is too large to create per request, so all share one and keep only its state.
     const shared = await (crc64 ??= createCRC64(ALGORITHMS.CRC64NVME.polynomial.toString(16)));

@@ -1,13 +1,22 @@
-import { createHash } from 'node:crypto';
-
 import { assert } from '@daos/gurt';
 
-import { createHasher, type Algorithm, type Checksum } from './checksums.js';
+import type { Algorithm, Checksum, HashName } from './checksums.js';
+import { DigestPool } from './digest_pool.js';
+
+/** For all gateways of the process. */
+let pool: DigestPool | undefined;
 
 export interface Digests {
   /** The MD5, in hexadecimal. */
   readonly etag: string;
   readonly checksum: Checksum | undefined;
+}
+
+/** What the sender of the data has claimed about it. */
+export interface Claims {
+  readonly hasSha256: boolean;
+  /** Runs before the data ends, so its exception keeps the data from being published. `sha256` is in hexadecimal. */
+  verify(digests: Digests, sha256: string | undefined): void;
 }
 
 /** Data on its way to the store, and its digests once it has passed. */
@@ -16,15 +25,14 @@ export class DigestedData {
   readonly data: AsyncGenerator<Buffer>;
   private result: Digests | undefined;
 
-  /** `verify` runs before `data` ends, so its exception keeps the data from being published. */
   constructor(
     /** Undefined: it is not known in advance. */
     readonly size: number | undefined,
     source: AsyncIterable<Buffer> | Iterable<Buffer>,
     algorithm: Algorithm | undefined,
-    verify?: (digests: Digests) => void,
+    claims?: Claims,
   ) {
-    this.data = this.pass(source, algorithm, verify);
+    this.data = this.pass(source, algorithm, claims);
   }
 
   get digests(): Digests {
@@ -35,16 +43,21 @@ export class DigestedData {
   private async *pass(
     source: AsyncIterable<Buffer> | Iterable<Buffer>,
     algorithm: Algorithm | undefined,
-    verify: ((digests: Digests) => void) | undefined,
+    claims: Claims | undefined,
   ): AsyncGenerator<Buffer> {
-    const md5 = createHash('md5');
-    const hasher = algorithm && (await createHasher(algorithm));
-    for await (const chunk of source) {
-      md5.update(chunk);
-      hasher?.update(chunk);
-      yield chunk;
+    const names = [...new Set<HashName>(['MD5', ...(algorithm ? [algorithm] : []), ...(claims?.hasSha256 ? (['SHA256'] as const) : [])])];
+    const digester = await (pool ??= new DigestPool()).begin(names, this.size);
+    let values: Buffer[];
+    try {
+      for await (const chunk of source) {
+        await digester.update(chunk);
+        yield chunk;
+      }
+    } finally {
+      values = await digester.end();
     }
-    this.result = { etag: md5.digest('hex'), checksum: algorithm && hasher && { algorithm, value: hasher.digest().toString('base64') } };
-    verify?.(this.result);
+    const textOf = (name: HashName, encoding: BufferEncoding): string => values[names.indexOf(name)]?.toString(encoding) ?? '';
+    this.result = { etag: textOf('MD5', 'hex'), checksum: algorithm && { algorithm, value: textOf(algorithm, 'base64') } };
+    claims?.verify(this.result, claims.hasSha256 ? textOf('SHA256', 'hex') : undefined);
   }
 }

@@ -1,13 +1,11 @@
 // The body of a request: decoded, and checked against its length, signatures and checksums before its last byte is consumed.
-import { createHash } from 'node:crypto';
-
 import { UNSIGNED_PAYLOAD, type SignatureChain } from '../access/signature_v4.js';
 import { S3Error, notImplemented } from '../errors.js';
 import type { Exchange } from '../http/exchange.js';
 import { XML_BYTES_MAX } from '../http/xml.js';
 import { AwsChunkedDecoder } from './aws_chunked.js';
 import { checkChecksum, headerOf, parseAlgorithm, type Algorithm, type Checksum } from './checksums.js';
-import { DigestedData } from './digests.js';
+import { DigestedData, type Claims } from './digests.js';
 
 /** Of one PUT, part or copy. */
 export const BODY_BYTES_MAX = 5 * 1024 ** 3;
@@ -73,8 +71,11 @@ function payload({ exchange, chain }: Source, length: Length, header: Checksum |
   const wanted = exchange.header('x-amz-sdk-checksum-algorithm') ?? exchange.header('x-amz-checksum-algorithm');
   const algorithm = sent ?? required ?? (wanted === undefined ? undefined : parseAlgorithm(wanted));
   const trailers = new Map<string, string>();
-  const data = decode(exchange, framingOf(exchange, chain), length, trailers);
-  return new DigestedData(length.size, data, algorithm, ({ etag, checksum }) => {
+  const framing = framingOf(exchange, chain);
+  const verify: Claims['verify'] = ({ etag, checksum }, sha256) => {
+    if (sha256 !== framing.sha256) {
+      throw new S3Error('XAmzContentSHA256Mismatch', 'The SHA-256 of the body differs from x-amz-content-sha256.');
+    }
     if (md5 !== undefined && Buffer.from(md5, 'base64').toString('hex') !== etag) {
       throw new S3Error('BadDigest', 'The MD5 of the data differs from Content-MD5.');
     }
@@ -83,7 +84,9 @@ function payload({ exchange, chain }: Source, length: Length, header: Checksum |
       throw new S3Error('MalformedTrailerError', 'The trailers of the body differ from x-amz-trailer.');
     }
     if (checksum && given !== undefined) checkChecksum(checksum, given);
-  });
+  };
+  const data = decode(exchange, framing, length, trailers);
+  return new DigestedData(length.size, data, algorithm, { hasSha256: framing.sha256 !== undefined, verify });
 }
 
 interface Framing {
@@ -106,17 +109,10 @@ function framingOf(exchange: Exchange, chain: SignatureChain | undefined): Frami
   throw new S3Error('InvalidArgument', 'x-amz-content-sha256 must be a SHA-256 in hexadecimal, UNSIGNED-PAYLOAD or a STREAMING value.');
 }
 
-async function* decode(
-  exchange: Exchange,
-  { decoder, sha256 }: Framing,
-  length: Length,
-  trailers: Map<string, string>,
-): AsyncGenerator<Buffer> {
-  const hash = sha256 === undefined ? undefined : createHash('sha256');
+async function* decode(exchange: Exchange, { decoder }: Framing, length: Length, trailers: Map<string, string>): AsyncGenerator<Buffer> {
   const wrongLength = (): S3Error => new S3Error('IncompleteBody', `The body does not have the declared ${length.size} bytes.`);
   let bytes = 0;
   for await (const received of exchange.body()) {
-    hash?.update(received);
     for (const chunk of decoder?.push(received) ?? [received]) {
       if ((bytes += chunk.length) > length.bytesMax) throw length.tooLarge();
       if (bytes > (length.size ?? bytes)) throw wrongLength();
@@ -125,8 +121,6 @@ async function* decode(
   }
   for (const [name, value] of decoder?.end() ?? []) trailers.set(name, value);
   if (bytes < (length.size ?? bytes)) throw wrongLength();
-  if (hash?.digest('hex') !== sha256)
-    throw new S3Error('XAmzContentSHA256Mismatch', 'The SHA-256 of the body differs from x-amz-content-sha256.');
 }
 
 export function declaredSize(exchange: Exchange): number | undefined {
