@@ -84,6 +84,6 @@ function mergeFile(into: FileChange, { extents, isTruncated, isAppendOnly }: Fil
   if (isTruncated) [into.extents, into.isTruncated] = [new Extents(), true];
   into.isAppendOnly &&= isAppendOnly;
   const before = into.extents.count;
-  for (const { offset, data } of extents.list()) into.extents.write(offset, data);
+  into.extents.add(extents);
   return into.extents.count - before;
 }

@@ -1,5 +1,5 @@
 import type { Lease, Transaction } from '@daos/client';
-import { DaosError, isDaosError, objectIdEquals, objectIdToKey, type ObjectId } from '@daos/common';
+import { DaosError, isDaosError, objectIdEquals, objectIdToKey, type ObjectId, type Recx } from '@daos/common';
 import { LruMap } from '@daos/gurt';
 
 import { directoryEpochs, keepDirectoryTimes } from '../../directory_times.js';
@@ -9,8 +9,9 @@ import { DfsError } from '../../error.js';
 import { InodeOffset, isDirectory } from '../../layout.js';
 import { freeObject } from '../../names/change.js';
 import { referenceTo } from '../../names/shared_inodes.js';
+import { SHARED_BYTES_MIN } from '../journal/extents.js';
 import type { ContainerStore } from './container_store.js';
-import { Conflict, type Commit, type Committed, type EntryName, type EntryWrite, type FileWrite } from './store.js';
+import { Conflict, type Commit, type Committed, type EntryName, type EntryWrite, type Extent, type FileWrite } from './store.js';
 
 /** Keeping a directory's mtime conflicts with every other change there, so it is given up after so many attempts. */
 const KEPT_TIMES_ATTEMPTS_MAX = 2;
@@ -131,9 +132,12 @@ export class CommitWriter {
       // A punch without a write to the first chunk would tell other clients that the file was removed.
       if ((extents[0]?.offset ?? Infinity) >= array.chunkSize) await array.punch({ idx: 0n, nr: 1n }, { tx });
     }
-    const [only] = extents;
-    if (!only) return;
-    const ranges = extents.map(({ offset, data }) => ({ idx: offset + shift, nr: BigInt(data.length) }));
-    await array.write(ranges, extents.length === 1 ? only.data : Buffer.concat(extents.map(({ data }) => data)), { tx });
+    const rangeOf = ({ offset, data }: Extent): Recx => ({ idx: offset + shift, nr: BigInt(data.length) });
+    // Small extents share an update, which takes them in one buffer. Large ones are not copied.
+    const small = extents.length > 1 ? extents.filter(({ data }) => data.length < SHARED_BYTES_MIN) : [];
+    if (small.length > 0) await array.write(small.map(rangeOf), Buffer.concat(small.map(({ data }) => data)), { tx });
+    for (const extent of extents) {
+      if (extents.length === 1 || extent.data.length >= SHARED_BYTES_MIN) await array.write([rangeOf(extent)], extent.data, { tx });
+    }
   }
 }
