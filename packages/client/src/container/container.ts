@@ -61,6 +61,10 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
     return this.metrics?.files(this.dc.pool.uuid, this.dc.uuid);
   }
 
+  get checksumChunkBytes(): number {
+    return this.dc.checksum?.chunkBytes ?? 0;
+  }
+
   get writable(): boolean {
     return this.dc.writable;
   }

@@ -145,6 +145,8 @@ export interface NamedOptions extends OpOptions, ObjectCreateOptions {
 
 /** An open container (daos_cont_*): its metadata, and what opens its objects. */
 export interface Container extends ContainerMetadata, AsyncDisposable {
+  /** The bytes of an array that one checksum covers; 0 without checksums. */
+  readonly checksumChunkBytes?: number;
   readonly writable: boolean;
   /** Counts what is done in the file system here; undefined unless this process keeps metrics. Makes them when first read. */
   readonly fileMetrics?: FileMetrics | undefined;

@@ -1,6 +1,7 @@
 import { LeaseLevel } from '@daos/client';
 
 import { DfsError, errorOfCall } from '../error.js';
+import { ChunkCache } from './cache/chunk_cache.js';
 import { InodeCache } from './cache/inode_cache.js';
 import { KernelCoherence } from './cache/kernel_coherence.js';
 import { KernelPages } from './cache/kernel_pages.js';
@@ -24,6 +25,7 @@ export class Context {
   readonly store: VfsStore;
   readonly cache: InodeCache;
   readonly loader: Loader;
+  readonly chunks: ChunkCache;
   readonly kernel = new KernelCoherence(this);
   readonly pages = new KernelPages(this);
   readonly journal = new Journal(this);
@@ -33,6 +35,7 @@ export class Context {
     this.store = options.store;
     this.cache = new InodeCache(options, (subject, level, isLost) => this.recalled(subject, level, isLost));
     this.loader = new Loader(this.cache, this.store, options.isImmutable ?? false);
+    this.chunks = new ChunkCache(this);
   }
 
   /** Runs a function of the view until it lacks nothing. `startedAt`: what was read after this tick is recent enough. */

@@ -38,3 +38,41 @@ it.each([
   await simulation.complete('the creates', 60_000, created);
   expect(fetched.filter((name) => name.startsWith('new'))).toHaveLength(fetches);
 });
+
+it('small reads fetch each checksum chunk once, and again after a write', async () => {
+  const simulation = new Simulation<Message>({ seed: 1, copyMessage: (message) => message });
+  const cluster = new Cluster(simulation);
+  const fetches: number[] = [];
+  const texts: string[] = [];
+  const done = new Promise<void>((resolve, reject) => {
+    simulation.process('mount', (self) => {
+      const store = new SimStore(self, cluster);
+      const read = store.read.bind(store);
+      store.read = (inode, into, ...rest) => {
+        fetches.push(into.length);
+        return read(inode, into, ...rest);
+      };
+      const { vfs } = new ModelKernel(self, store, 'async', 1000);
+      const work = async () => {
+        const { file } = await vfs.createFile(ROOT_ID, Buffer.from('file'), FILE, { writes: true, fillsPages: true, isSync: false });
+        const write = (text: string, offset: bigint) =>
+          vfs.write(file, Buffer.from(text), offset, { appends: false, isSync: false, isInPages: true });
+        const readAt = async (...offsets: bigint[]) => {
+          for (const offset of offsets) {
+            const into = Buffer.alloc(4);
+            texts.push(into.toString('latin1', 0, await vfs.read(file, into, offset)));
+          }
+        };
+        await write('0123456789'.repeat(10), 0n);
+        await vfs.fsync(file);
+        await readAt(11n, 0n, 60n, 98n, 70n);
+        await write('new', 1n);
+        await readAt(0n, 11n);
+      };
+      self.task(() => work().then(resolve, reject));
+    });
+  });
+  await simulation.complete('the reads', 60_000, done);
+  expect(texts).toEqual(['1234', '0123', '0123', '89', '0123', '0new', '1234']);
+  expect(fetches).toEqual([64, 36, 64]);
+});

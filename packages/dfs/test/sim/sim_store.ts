@@ -94,6 +94,9 @@ export class SimStore implements VfsStore, SessionTransport {
     return this.leases.targetsOf(oid);
   }
 
+  /** As small as the simulation's files, so that their reads share chunks. */
+  readonly checksumChunkBytes = 64;
+
   chunkSizeOf(): number {
     return 1 << 20;
   }

@@ -193,6 +193,7 @@ export class InodeCache {
   stored(node: Node, epoch: Epoch, counts = true): void {
     const ns = timeOfEpoch(epoch);
     if (ns > this.lastNs) this.lastNs = ns;
+    node.dataFloor = this.tick();
     const added = { ...NO_CONTENT, epoch, modifiedEpoch: counts ? epoch : 0n };
     node.content = merged(added, node.content);
     for (const read of node.contentReads ?? []) read.added = merged(added, read.added ?? NO_CONTENT);
@@ -200,7 +201,8 @@ export class InodeCache {
 
   /** After a change of the object whose result is unknown. */
   invalidateContent(node: Node): void {
-    [node.contentAt, node.contentFloor] = [0, this.tick()];
+    node.contentAt = 0;
+    node.contentFloor = node.dataFloor = this.tick();
   }
 
   /** Evicts a node at once if it is gone for good and nothing refers to it. */

@@ -105,6 +105,8 @@ export class Node {
   content = NO_CONTENT;
   contentAt = 0;
   contentFloor = 0;
+  /** Data whose read began before this tick may lack a change by this client. */
+  dataFloor = 0;
   /** The reads of the content that are in flight. */
   contentReads: ContentRead[] | undefined;
   /** When the read of the content returned. */

@@ -146,7 +146,9 @@ export class Data {
     const begunAt = cache.tick();
     const size = cache.isLeased(node.contentAt, lease) ? node.content.size : undefined;
     const wanted = size === undefined || end <= size ? into : into.subarray(0, Math.max(0, Number(size - offset)));
-    const found = wanted.length === 0 ? { length: 0, hasHoles: false } : await store.read(node.inode, wanted, offset);
+    const reading = (): ReturnType<typeof store.read> =>
+      fillsPages && size !== undefined ? context.chunks.read(node, wanted, offset, size) : store.read(node.inode, wanted, offset);
+    const found = wanted.length === 0 ? { length: 0, hasHoles: false } : await reading();
     let { length } = found;
     if (found.hasHoles || length < into.length) {
       // All of a removed file reads as a hole.

@@ -54,6 +54,10 @@ export class ContainerStore implements VfsStore {
     return opened(this.arrays, inode.oid, () => this.fs.openFileArray(inode, this.fs.writable ? 'rw' : 'ro'));
   }
 
+  get checksumChunkBytes(): number {
+    return this.fs.container.checksumChunkBytes ?? 0;
+  }
+
   chunkSizeOf(inode: Inode): number {
     return this.fs.chunkSizeOf(inode);
   }

@@ -105,6 +105,8 @@ export interface VfsStore {
   /** The object that holds the root's entry and the shared inodes. */
   readonly superblockOid: ObjectId;
   readonly rootInode: Inode;
+  /** A target reads and verifies this many aligned bytes for any part of them; 0 without checksums. */
+  readonly checksumChunkBytes?: number;
   chunkSizeOf(inode: Inode): number;
   array(inode: Inode): Pick<ArrayObject, 'countStored' | 'seek' | 'grow' | 'clear'>;
 

@@ -1,0 +1,66 @@
+import { LruMap } from '@daos/gurt';
+
+import type { Context } from '../context.js';
+import type { Node } from './node.js';
+
+const KEPT_BYTES_MAX = 16 << 20;
+const CHUNKS_MAX = 4096;
+/** A larger chunk would delay a small read by more than a second read costs. */
+const CHUNK_BYTES_MAX = 64 << 10;
+
+interface Chunk {
+  readonly buffer: Buffer;
+  readonly length: number;
+  /** The tick at which its read began. */
+  readonly at: number;
+}
+
+interface Found {
+  readonly length: number;
+  readonly hasHoles: boolean;
+}
+
+/**
+ * The checksum chunks of recent small reads. A target has to read and verify a whole chunk for any part of it, so a read that lies within
+ * one fetches all of it, and later reads of that chunk need no RPC. A chunk is valid under the file's lease, until this client stores a change.
+ */
+export class ChunkCache {
+  private readonly chunkBytes: number;
+  private readonly chunks: LruMap<string, Chunk>;
+  /** The buffer of the chunk that was evicted last. */
+  private spare: Buffer | undefined;
+
+  constructor(private readonly context: Pick<Context, 'cache' | 'store'>) {
+    const bytes = context.store.checksumChunkBytes ?? 0;
+    this.chunkBytes = bytes <= CHUNK_BYTES_MAX ? bytes : 0;
+    this.chunks = new LruMap(Math.min(CHUNKS_MAX, Math.floor(KEPT_BYTES_MAX / this.chunkBytes)), (_, { buffer }) => (this.spare = buffer));
+  }
+
+  /** Reads a range that lies within the file, whose size is known under its lease. Buffered changes of the range must have been stored. */
+  async read(node: Node, into: Buffer, offset: bigint, size: bigint): Promise<Found> {
+    const { chunkBytes, context } = this;
+    const skip = chunkBytes > 0 ? Number(offset % BigInt(chunkBytes)) : 0;
+    if (skip + into.length > chunkBytes || into.length === chunkBytes) return context.store.read(node.inode, into, offset);
+    const start = offset - BigInt(skip);
+    const key = `${node.id} ${start}`;
+    const kept = this.chunks.get(key);
+    if (kept && this.isValid(node, kept.at) && skip + into.length <= kept.length) {
+      return { length: kept.buffer.copy(into, 0, skip, skip + into.length), hasHoles: false };
+    }
+    const buffer = this.spare ?? Buffer.allocUnsafeSlow(chunkBytes);
+    this.spare = undefined;
+    const at = context.cache.tick();
+    const { length, hasHoles } = await context.store.read(
+      node.inode,
+      buffer.subarray(0, Math.min(chunkBytes, Number(size - start))),
+      start,
+    );
+    if (!hasHoles && this.isValid(node, at)) this.chunks.set(key, { buffer, length, at });
+    else this.spare = buffer;
+    return { length: length > skip ? buffer.copy(into, 0, skip, Math.min(length, skip + into.length)) : 0, hasHoles };
+  }
+
+  private isValid(node: Node, at: number): boolean {
+    return at > node.dataFloor && this.context.cache.isLeased(at, node.lease);
+  }
+}
