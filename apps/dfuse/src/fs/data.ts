@@ -7,7 +7,7 @@ import type { Answer, Handler } from '../protocol/session.js';
 import { ErrnoError } from './errno.js';
 import type { LockRequests } from './locks/requests.js';
 import type { Mounted } from './mounted.js';
-import { O_ACCMODE, O_RDONLY, O_TRUNC, O_WRONLY, WRITES_THROUGH } from './open_flags.js';
+import { O_ACCMODE, O_DIRECT, O_RDONLY, O_TRUNC, O_WRONLY, WRITES_THROUGH } from './open_flags.js';
 import type { Space } from './space.js';
 
 const RELEASES_FLOCK = 2;
@@ -162,6 +162,7 @@ export function openModeOf(mounted: Mounted, flags: number, isNew: boolean): Ope
     writes: isNew || access !== O_RDONLY || (flags & O_TRUNC) !== 0,
     // A file that bypasses the page cache can be mapped all the same.
     fillsPages: access !== O_WRONLY || (mounted.openFlags(flags) & OpenFlag.DIRECT_IO) === 0,
+    isDirect: (flags & O_DIRECT) !== 0,
     isSync: (flags & WRITES_THROUGH) !== 0 || (isNew && mounted.source.syncsDirectories),
   };
 }

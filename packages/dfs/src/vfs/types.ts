@@ -108,6 +108,8 @@ export interface OpenMode {
   readonly writes: boolean;
   /** The caller keeps pages of the file that it reads or writes through this handle. */
   readonly fillsPages: boolean;
+  /** O_DIRECT: every read fetches its range, and no more. */
+  readonly isDirect?: boolean;
   /** The file's creation is durable when the call returns. */
   readonly isSync: boolean;
 }

@@ -1,6 +1,6 @@
 import { LeaseLevel, type ObjectLease } from '@daos/client';
 import { isDaosError, objectIdEquals, objectIdToKey, type ObjectId } from '@daos/common';
-import { forEachLimit } from '@daos/gurt';
+import { forEachLimit, getLogger } from '@daos/gurt';
 
 import { unlessDer } from '../../error.js';
 import { objectLife } from '../../file_system.js';
@@ -73,6 +73,7 @@ export class Loader {
     } catch (error) {
       // The lookup has its answer.
       if (!isDaosError(error)) throw error;
+      getLogger('dfs').debug(`cannot list a directory after ${holder.misses} missing names: ${error.message}`);
     }
   }
 

@@ -50,7 +50,7 @@ export class Data {
     try {
       for (let reads = 1; ; reads++) {
         read.isOvertaken = false;
-        const length = await this.readOnce(node, into, read, mode.fillsPages);
+        const length = await this.readOnce(node, into, read, mode);
         if (!(read.isOvertaken as boolean) || reads === READS_MAX) return length;
       }
     } catch (error) {
@@ -135,7 +135,7 @@ export class Data {
     if (node.state === 'freed' || node.absence?.isRemoved || node.openCount === 0) throw this.gone(node, view.syscall);
   }
 
-  private async readOnce(node: Node, into: Buffer, { offset, end }: ActiveRead, fillsPages: boolean): Promise<number> {
+  private async readOnce(node: Node, into: Buffer, { offset, end }: ActiveRead, { fillsPages, isDirect }: OpenMode): Promise<number> {
     const { context } = this;
     const { cache, store, streams, journal, pages } = context;
     const { lease } = node;
@@ -147,7 +147,9 @@ export class Data {
     const size = cache.isLeased(node.contentAt, lease) ? node.content.size : undefined;
     const wanted = size === undefined || end <= size ? into : into.subarray(0, Math.max(0, Number(size - offset)));
     const reading = (): ReturnType<typeof store.read> =>
-      fillsPages && size !== undefined ? context.chunks.read(node, wanted, offset, size) : store.read(node.inode, wanted, offset);
+      fillsPages && !isDirect && size !== undefined
+        ? context.chunks.read(node, wanted, offset, size)
+        : store.read(node.inode, wanted, offset);
     const found = wanted.length === 0 ? { length: 0, hasHoles: false } : await reading();
     let { length } = found;
     if (found.hasHoles || length < into.length) {
