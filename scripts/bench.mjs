@@ -1,7 +1,8 @@
-// npm run bench: the cost table. Arguments go to cost_perf; `npm run bench -- --help` lists them.
+// npm run bench: the counts, then the cost table. With arguments it runs only cost_perf; `npm run bench -- --help` lists them.
 import { checkNode, ensureBuilt, ensureInstalled } from './lib/workspace.mjs';
 
 checkNode();
 await ensureInstalled();
 await ensureBuilt();
-await import('../apps/bench/bin/cost_perf.mjs');
+if (process.argv.length === 2) await import('../apps/bench/bin/count_perf.mjs');
+if (!process.exitCode) await import('../apps/bench/bin/cost_perf.mjs');

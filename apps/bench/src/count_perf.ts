@@ -29,7 +29,7 @@ export function countProgram(): Command {
     .description('Counts what the client and the engines do for one operation, on temporary systems.')
     .addOption(new Option('--operations <names...>', 'operations to count').choices(names).default(names))
     .option('--calls <n>', 'calls of each measured phase', wholeNumber, 1000)
-    .option('--warm-up <n>', 'calls between the cold and the warm phase', wholeNumber, 20_000)
+    .option('--warm-up <n>', 'calls between the cold and the warm phase', wholeNumber, 10_000)
     .option('--dir <dir>', "directory for the systems' storage", (path) => resolve(path), tmpdir())
     .option('--sdk <dir>', 'the result of `npm run sdk`; without it, an SDK is built first', (path) => resolve(path))
     .option('--json', 'print one JSON object per operation, with the calls of each function');
@@ -60,14 +60,25 @@ export function countOperations(options: CountOptions, signal: AbortSignal, repo
     const filesProgram = selected.some(({ needs }) => needs === 'sdk') ? await compileWithSdk('counts/files.c', dir, options.sdk) : '';
     const settings = { ...options, dir, copiesLibrary, filesProgram, hasStrace: isInstalled('strace'), signal };
     for (const operation of selected) {
-      if (operation.needs === 'fuse' && !existsSync('/dev/fuse')) process.stderr.write(`skipping ${operation.name}, which needs /dev/fuse\n`);
+      if (operation.needs === 'fuse' && !existsSync('/dev/fuse'))
+        process.stderr.write(`skipping ${operation.name}, which needs /dev/fuse\n`);
       else report(await countOperation(operation, settings));
     }
   });
 }
 
 function countTable(records: readonly CountRecord[]): string {
-  const figures = ['Cold,\nper s', 'Warm,\nper s', 'Side', 'Functions', 'Promises', 'Heap\nbytes', 'System\ncalls', 'Payload\ncopies', 'Deoptimizations\nearly, warm'];
+  const figures = [
+    'Cold,\nper s',
+    'Warm,\nper s',
+    'Side',
+    'Functions',
+    'Promises',
+    'Heap\nbytes',
+    'System\ncalls',
+    'Payload\ncopies',
+    'Deoptimizations\nearly, warm',
+  ];
   const table = new Table({
     head: ['Operation', ...figures],
     colAligns: ['left', ...figures.map(() => 'right' as const)],

@@ -60,6 +60,7 @@ describe('a cost record', () => {
       log_flushes: null,
       round_trips: null,
     });
+    expect(recordOf('daos', { start: { seconds: 5, operations: 0 }, before, after }).cold_ops_per_s).toBe(100);
     expect(() => recordOf('rados', { before, after: before })).toThrow('rados completed no 64 B put in the measured time');
   });
 
@@ -77,8 +78,8 @@ describe('a cost record', () => {
     it('shares a line with its peer, and replaces an earlier record of its row', () => {
       const lines = costMarkdown(parse({ ...daos, ops_per_s: 1 }, rados, daos, { ...daos, class: 'RP_3' })).split('\n');
       expect(lines.slice(2)).toEqual([
-        '| 64 B put | RP_2 | 500 | 200 | 2.5 |  |  | 250 (250) | 4 (6) | 2 |  | 0 (0) |',
-        '|  | RP_3 | 500 |  |  |  |  | 250 | 4 | 2 |  | 0 |',
+        '| 64 B put | RP_2 | 500 | 200 | 2.5 |  |  | 250 (250) | 4 (6) | 2 |  | 0 (0) |  |',
+        '|  | RP_3 | 500 |  |  |  |  | 250 | 4 | 2 |  | 0 |  |',
       ]);
     });
 

@@ -13,6 +13,8 @@ export interface CostRecord {
   readonly in_flight: number;
   readonly operations: number;
   readonly ops_per_s: number;
+  /** During the warm-up. */
+  readonly cold_ops_per_s: number | null;
   readonly client_cpu_us: number | null;
   readonly server_cpu_us: number | null;
   readonly messages: number | null;
@@ -28,7 +30,7 @@ export function costRecord(
   redundancy: Redundancy,
   workload: Workload,
   { engines, inFlight }: Pick<PeerOptions, 'engines' | 'inFlight'>,
-  { before, after, roundTrips }: Measurement,
+  { start, before, after, roundTrips }: Measurement,
 ): CostRecord {
   const operations = after.operations - before.operations;
   if (!(operations > 0)) throw new Error(`${peer} completed no ${workload.title} in the measured time; raise --seconds`);
@@ -44,6 +46,7 @@ export function costRecord(
     in_flight: inFlight,
     operations,
     ops_per_s: rounded(operations / (after.seconds - before.seconds)),
+    cold_ops_per_s: start ? rounded((before.operations - start.operations) / (before.seconds - start.seconds)) : null,
     client_cpu_us: perOperation('clientCpuSeconds', 1e6),
     server_cpu_us: perOperation('serverCpuSeconds', 1e6),
     messages: perOperation('messages'),

@@ -43,6 +43,7 @@ const COLUMNS: readonly Column[] = [
   { title: 'Written KiB', of: (record) => kibOf(record.written_bytes), isDetail: true },
   { title: 'Disk flushes', of: (record) => record.disk_flushes },
   { title: 'Disk KiB', of: (record) => kibOf(record.disk_bytes) },
+  { title: 'Cold, per second', of: (record) => record.cold_ops_per_s },
 ];
 
 /** For the terminal: every figure, and one line per peer. */

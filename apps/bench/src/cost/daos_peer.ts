@@ -57,12 +57,13 @@ export class DaosPeer implements Peer {
     const pids = this.system.enginePids();
     const kernel = (): Counters => ({ ...kernelCounters(process.pid, pids, dir), operations: calls * (workload.batch ?? 1) });
 
+    const start = kernel();
     await measure(inFlight, inFlight, next, { secondsMin: warmUp });
     // Reading the metrics costs CPU time, so it happens outside the kernel's counters.
     const before = { ...(await this.metrics()), ...kernel() };
     await measure(inFlight, inFlight, next, { secondsMin: seconds });
     const after = { ...kernel(), ...(await this.metrics()) };
-    return { before, after, roundTrips: await this.traceRoundTrips(next) };
+    return { start, before, after, roundTrips: await this.traceRoundTrips(next) };
   }
 
   /** Destroying the container ends its aggregation, and frees its space for the next class. */

@@ -30,6 +30,8 @@ export interface Counters {
 }
 
 export interface Measurement {
+  /** When the warm-up began. */
+  readonly start?: Pick<Counters, 'seconds' | 'operations'>;
   readonly before: Counters;
   readonly after: Counters;
   readonly roundTrips?: number | undefined;

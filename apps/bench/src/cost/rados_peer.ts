@@ -42,10 +42,11 @@ export class RadosPeer implements Peer {
     const client = this.cluster.spawn('rados', ...(isRead ? [...bench, 'rand', '--no-verify'] : write));
     try {
       await this.untilSteady(client);
+      const start = await this.sample(client.pid);
       await sleep(warmUp * 1000, undefined, { signal });
       const before = await this.sample(client.pid);
       await sleep(seconds * 1000, undefined, { signal });
-      return { before, after: await this.sample(client.pid) };
+      return { start, before, after: await this.sample(client.pid) };
     } finally {
       await this.cluster.kill(client);
     }

@@ -10,8 +10,11 @@ import { Probes, type Stop, type Tally } from './probes.js';
 /** An operation that moves more has fewer calls, so that the pool does not fill. */
 const LARGE_BYTES = 1 << 18;
 const LARGE_SHARE = 0.1;
-/** Cold, warm, system calls, promises, functions. */
-const COUNTED_PHASES = 5;
+/** Cold, warm, heap, system calls. */
+const PHASES = 4;
+/** Functions and promises are counted this often, in shorter phases. The least count of each is free of checkpoints and timers. */
+const REPEATS = 3;
+const REPEAT_CALLS_MAX = 100;
 
 export interface CountSettings {
   readonly dir: string;
@@ -66,7 +69,10 @@ export function countOperation(operation: Operation, settings: CountSettings): P
     };
     const { prepare, use } = operation;
     const { filesProgram } = settings;
-    if (prepare) await withSystem({}, (system) => prepare({ system, directory, filesProgram }, warmUp + COUNTED_PHASES * calls));
+    if (prepare)
+      await withSystem({}, (system) =>
+        prepare({ system, directory, filesProgram }, warmUp + PHASES * calls + 2 * REPEATS * REPEAT_CALLS_MAX),
+      );
     let record: CountRecord | undefined;
     await withSystem(engines.env, (system) =>
       use({ system, directory, filesProgram }, client, async (run) => {
@@ -84,24 +90,31 @@ async function countPhases(
   { calls, warmUp, hasStrace, signal }: CountSettings,
 ): Promise<CountRecord> {
   let rate = 0;
-  const phase = async (start?: (side: Probes) => Promise<Stop<Tally>>): Promise<Tally[]> => {
+  const phase = async (start?: (side: Probes) => Promise<Stop<Tally>>, count = calls): Promise<Tally[]> => {
     signal.throwIfAborted();
     const stops = start ? await Promise.all(sides.map(start)) : [];
     const startMs = performance.now();
-    await run(calls);
-    rate = Math.round((1000 * calls) / (performance.now() - startMs));
-    return (await Promise.all(stops.map((stop) => stop()))).map((tally) => scaled(tally, 1 / calls));
+    await run(count);
+    rate = Math.round((1000 * count) / (performance.now() - startMs));
+    return (await Promise.all(stops.map((stop) => stop()))).map((tally) => scaled(tally, 1 / count));
+  };
+  const leastOf = async (counter: 'calls' | 'promises'): Promise<Tally[]> => {
+    const repeats: Tally[][] = [];
+    while (repeats.length < REPEATS) repeats.push(await phase((side) => side.count(counter), Math.min(calls, REPEAT_CALLS_MAX)));
+    return sides.map((_, i) => least(repeats.map((tallies) => tallies[i] ?? {})));
   };
   await phase();
   const coldRate = rate;
   await run(warmUp);
   const before = sides.map((side) => ({ copied: side.copiedBytes(), deoptimized: side.deoptimizations().length }));
-  const heap = await phase((side) => side.count('heapBytes'));
+  await phase();
   const warmRate = rate;
   const after = sides.map((side) => ({ copied: side.copiedBytes(), deoptimizations: side.deoptimizations() }));
+  // Only now, because a probe's socket deoptimizes the code that serves all sockets.
+  const heap = await phase((side) => side.count('heapBytes'));
   const systemCalls = hasStrace ? await phase((side) => side.countSystemCalls()) : [];
-  const functions = await phase((side) => side.count('calls'));
-  const promises = await phase((side) => side.count('promises'));
+  const functions = await leastOf('calls');
+  const promises = await leastOf('promises');
   const [client, engines] = after.map(({ copied, deoptimizations }, i): SideCounts => {
     const early = before[i] ?? { copied: 0, deoptimized: 0 };
     return {
@@ -124,6 +137,11 @@ async function countPhases(
 
 function scaled(tally: Tally, factor: number): Tally {
   return Object.fromEntries(Object.entries(tally).map(([name, count]) => [name, count * factor]));
+}
+
+function least([first = {}, ...others]: readonly Tally[]): Tally {
+  const counts = Object.entries(first).map(([name, count]) => [name, Math.min(count, ...others.map((other) => other[name] ?? 0))] as const);
+  return Object.fromEntries(counts.filter(([, count]) => count > 0));
 }
 
 function totalOf(tally: Tally = {}): number {

@@ -54,7 +54,15 @@ export const OPERATIONS: readonly Operation[] = [
   fileOperation('stat', 0, createFiles),
   fileOperation('remove', 0, createFiles),
   { ...fileOperation('write', 47_008, createContainer), title: 'libdfs write of 47,008 B' },
-  { name: 'fuse-read', title: '4 KiB FUSE read', engines: 1, payloadBytes: 4 * KIB, needs: 'fuse', prepare: createContainer, use: useMount },
+  {
+    name: 'fuse-read',
+    title: '4 KiB FUSE read',
+    engines: 1,
+    payloadBytes: 4 * KIB,
+    needs: 'fuse',
+    prepare: createContainer,
+    use: useMount,
+  },
   { name: 's3-get', title: '4 KiB S3 GET', engines: 1, payloadBytes: 4 * KIB, use: useGateway },
 ];
 
@@ -88,7 +96,10 @@ async function useProgram(
   env: NodeJS.ProcessEnv,
   work: (run: Run) => Promise<void>,
 ): Promise<void> {
-  const child = spawn(program, args, { env: { ...process.env, ...env, DAOS_AGENT_DRPC_DIR: agentDir }, stdio: ['pipe', 'pipe', 'inherit'] });
+  const child = spawn(program, args, {
+    env: { ...process.env, ...env, DAOS_AGENT_DRPC_DIR: agentDir },
+    stdio: ['pipe', 'pipe', 'inherit'],
+  });
   const exited = once(child, 'exit');
   const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
   // The end of its output reports its failure.
@@ -106,7 +117,7 @@ async function useProgram(
   }
 }
 
-/** With O_DIRECT, each read is a request to dfuse. */
+/** With O_DIRECT, each read is a request to dfuse, and a fetch. */
 function useMount({ system, directory }: Setting, client: Probes, work: (run: Run) => Promise<void>): Promise<void> {
   return whileMounted(system, { directory: join(directory, 'mount'), container: CONTAINER, env: client.env }, async (mount) => {
     const file = await open(join(mount.directory, 'data'), constants.O_RDONLY | constants.O_DIRECT);
