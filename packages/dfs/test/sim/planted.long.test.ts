@@ -3,6 +3,7 @@ import { runSeeds } from '@daos/simulation';
 
 import { KernelCoherence } from '../../src/vfs/cache/kernel_coherence.js';
 import { KernelPages } from '../../src/vfs/cache/kernel_pages.js';
+import { Node } from '../../src/vfs/cache/node.js';
 import { Draft } from '../../src/vfs/journal/draft.js';
 import { Journal } from '../../src/vfs/journal/journal.js';
 import { View } from '../../src/vfs/view.js';
@@ -20,10 +21,16 @@ const PLANTS: Record<string, Plant> = {
     (original, of) => void original(of),
     /lineariz|stat shows/,
   ],
-  'names and attributes are cached without a lease': [
+  'names are cached without a lease': [
     KernelCoherence,
     'tell',
-    (original, told, ms) => original(told, ms, 9999),
+    (original, told, ms, leasedMs) => original(told, ms, told instanceof Node ? leasedMs : 9999),
+    /caches a name only under a lease/,
+  ],
+  'attributes are cached without a lease': [
+    KernelCoherence,
+    'tell',
+    (original, told, ms, leasedMs) => original(told, ms, told instanceof Node ? 9999 : leasedMs),
     /lineariz|stat shows/,
   ],
   'changes are buffered without granted space': [View, 'hasSpace', () => true, /nothing is lost|stat shows/],

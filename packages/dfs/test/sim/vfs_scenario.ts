@@ -95,6 +95,9 @@ async function run(simulation: Simulation<Message>): Promise<void> {
   };
 
   const kernels = new Map<Process, ModelKernel>();
+  if (!world.hasFaults) {
+    simulation.invariant('nothing is lost without a fault', () => [...kernels.values()].flatMap(({ losses }) => losses)[0]?.error);
+  }
   for (const name of mountsOf(seed)) {
     const isPaused = name === 'm0' && hasPause(seed);
     const durability = isPaused ? (seed % 2 ? 'async' : 'close') : (DURABILITIES[random.below(DURABILITIES.length)] as Durability);
@@ -162,7 +165,6 @@ async function run(simulation: Simulation<Message>): Promise<void> {
   for (const record of world.appended) assert(records.includes(record), `the durable append ${record} is in the log`);
   for (const [process, kernel] of kernels) {
     const [first] = kernel.losses;
-    assert(world.hasFaults || !first, `nothing is lost without a fault: ${first?.error}`);
     const isPrivate = first && /^\/(m\d|private)\//.test(first.path) && first.error.includes('conflicting');
     assert(!isPrivate, 'a conflict discards nothing that precedes it');
     start(process, [
