@@ -146,11 +146,13 @@ function writePkgConfig({ name, version = API_VERSION, needs }, prefix, libdir) 
 async function addBridge(directory) {
   await bundleScript(directory, join(SOURCES, 'dist/src/bridge/main.js'));
   cpSync(join(SOURCES, 'lib/daos_bridge'), join(directory, 'daos_bridge'));
-  cpSync(join(SOURCES, 'lib/start.cjs'), join(directory, 'start.cjs'));
+  cpSync(join(ROOT, 'packaging/start.mjs'), join(directory, 'start.mjs'));
+  cpSync(join(SOURCES, 'dist/src/bridge/load.js'), join(directory, 'index.js'));
   cpSync(
     join(ROOT, 'packages/native/build/Release/daos_native.node'),
     join(directory, 'native', `${process.platform}-${process.arch}.node`),
   );
+  write(join(directory, 'package.json'), '{ "type": "module" }\n');
   // Applications run with a PATH of their own, under mpiexec for example.
   symlinkSync(process.execPath, join(directory, 'node'));
   const env = { ...process.env, DAOS_NODE: process.execPath, NODE_OPTIONS: '' };

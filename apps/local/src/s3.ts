@@ -30,7 +30,11 @@ export class LocalGateway {
     const key = await accessKeyOf(system, envFile);
     rmSync(logFile, { force: true });
     const command = system.program('s3', 'daos_s3', '--pool', POOL_LABEL, '--listen', `127.0.0.1:${port}`, '--drain-timeout', '5');
-    const process = ManagedProcess.start('daos_s3', command, { cwd: dir, logFile, env: { ...addedEnv, DAOS_AGENT_DRPC_DIR: system.agentDir } });
+    const process = ManagedProcess.start('daos_s3', command, {
+      cwd: dir,
+      logFile,
+      env: { ...addedEnv, DAOS_AGENT_DRPC_DIR: system.agentDir },
+    });
     const servedUrl = (): string | undefined => /^Serving .* at (http:\S+)$/m.exec(process.logTail(100))?.[1];
     await pollUntil(() => servedUrl() !== undefined || !process.isRunning, { everyMs: POLL_MS, timeoutMs: READY_TIMEOUT_MS });
     const url = servedUrl();

@@ -56,7 +56,8 @@ function countHeapBytes(): () => Tally {
   const before = v8.getHeapStatistics().used_heap_size;
   return () => {
     let total = v8.getHeapStatistics().used_heap_size - before;
-    for (const { beforeGC, afterGC } of profiler.stop().statistics) total += beforeGC.heapStatistics.usedHeapSize - afterGC.heapStatistics.usedHeapSize;
+    for (const { beforeGC, afterGC } of profiler.stop().statistics)
+      total += beforeGC.heapStatistics.usedHeapSize - afterGC.heapStatistics.usedHeapSize;
     return { total };
   };
 }

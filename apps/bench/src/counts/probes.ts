@@ -61,7 +61,9 @@ export class Probes {
   /** Needs strace. */
   async countSystemCalls(): Promise<Stop<Tally>> {
     const pids = this.pids();
-    const strace = spawn('strace', ['-f', '-c', '-U', 'calls,name', ...pids.flatMap((pid) => ['-p', pid])], { stdio: ['ignore', 'ignore', 'pipe'] });
+    const strace = spawn('strace', ['-f', '-c', '-U', 'calls,name', ...pids.flatMap((pid) => ['-p', pid])], {
+      stdio: ['ignore', 'ignore', 'pipe'],
+    });
     const lines: AsyncIterator<string, undefined> = createInterface(strace.stderr)[Symbol.asyncIterator]();
     for (let attached = 0; attached < pids.length; attached++) {
       const { value } = await lines.next();
@@ -86,7 +88,9 @@ export class Probes {
   /** The function and the reason of each since the start. */
   deoptimizations(): string[] {
     const logs = this.pids().map((pid) => join(this.directory, `${pid}.deopts`));
-    const lines = logs.filter((log) => existsSync(log)).flatMap((log) => [...readFileSync(log, 'utf8').matchAll(/^\[bailout .*reason: (.*)\): begin.*?<JSFunction (\S*)/gm)]);
+    const lines = logs
+      .filter((log) => existsSync(log))
+      .flatMap((log) => [...readFileSync(log, 'utf8').matchAll(/^\[bailout .*reason: (.*)\): begin.*?<JSFunction (\S*)/gm)]);
     return lines.map(([, reason, name]) => `${name}: ${reason}`);
   }
 
