@@ -18,4 +18,6 @@ async function run({ block, entries }: DigestBatch): Promise<void> {
 }
 
 let running = Promise.resolve();
-parentPort?.on('message', (batch: DigestBatch) => (running = running.then(() => run(batch))));
+parentPort?.on('message', (batch: DigestBatch) => {
+  running = running.then(() => run(batch));
+});
