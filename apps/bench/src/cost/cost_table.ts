@@ -64,7 +64,7 @@ export function costTable(records: readonly CostRecord[]): string {
   return table.toString();
 }
 
-/** For the manual: one line per workload and class, with the costs of RADOS in parentheses. */
+/** For the README: one line per workload and class, with the costs of RADOS in parentheses. */
 export function costMarkdown(records: readonly CostRecord[]): string {
   const columns = COLUMNS.filter(({ isDetail }) => !isDetail);
   const figures = ['DAOS, per second', 'RADOS', 'Ratio', 'Raw disk', ...columns.map(({ title }) => title)];
