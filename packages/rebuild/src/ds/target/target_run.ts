@@ -107,8 +107,11 @@ export class TargetRun {
         // made since, and where it belongs
         if (since > settings.epoch) return;
         findings.checkRepairable(container, unit, rules);
-        for (const missing of [...missingShards(placement, unit, self, rules), ...standInShards(placement, settled, unit, self, rules)]) {
-          if (COSTLY_ASSERTS) assert(!missing.sources.some(({ rebuilding }) => rebuilding), 'a shard that is being filled is no source');
+        const shards = missingShards(placement, unit, self, rules);
+        // A stand-in is marked as being filled, but is the only copy of what clients wrote there.
+        if (COSTLY_ASSERTS)
+          assert(!shards.some(({ sources }) => sources.some(({ rebuilding }) => rebuilding)), 'a shard that is being filled is no source');
+        for (const missing of [...shards, ...standInShards(placement, settled, unit, self, rules)]) {
           counts.found++;
           await lists.add({ ...missing, container, unit });
         }
