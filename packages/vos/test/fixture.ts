@@ -47,6 +47,7 @@ export const BUSY_TUNING: UmemTuning = {
   sliceEntries: 5,
   batchBytesMax: 300,
   logBytesMax: 16_384,
+  levelRowsMin: 4,
 };
 
 /** A data file whose blocks cannot be preallocated: each value for it is durable before the index changes. */

@@ -2,7 +2,7 @@
  * Key spaces of the index (the first byte of every key) and what follows it. `no` are numbers given to containers,
  * objects, dkeys and akeys when they are first written; they are never reused, so lower levels need no long prefix.
  *
- *   META        · which                                   → counters, log position, last scrub
+ *   META        · which                                   → counters, log position, last scrub, sizes of the levels
  *   CONTAINER   · uuid                                    → container no
  *   DYING       · container no                            → (empty) being removed in the background
  *   DEAD        · type, no                                → (empty) object, dkey or akey removed in the background
@@ -22,6 +22,7 @@
  *   TIME        · akey no, epoch descending, minor descending, lo, nr → (empty) the extents in VALUE by age
  *   LONG_KEY    · no                                      → sort key that does not fit into a listing anchor
  *   LOG_SEGMENT · no, ordinal                             → older entries of a long incarnation log
+ *   DKEY_LEVEL + level (1 to 16) · as DKEY                → recent dkeys; only `LeveledStore` sees this form
  *   LOGGED_DATA · byte offset                             → bytes of the data file; in the log only, never in the index
  */
 export const Space = {
@@ -41,11 +42,12 @@ export const Space = {
   TIME: 0x54,
   LONG_KEY: 0x58,
   LOG_SEGMENT: 0x59,
+  DKEY_LEVEL: 0xc0,
   LOGGED_DATA: 0xe0,
 } as const;
 
 /** Second byte of META keys. */
-export const Meta = { LOG: 0, COUNTERS: 1, SCRUBBED: 2 } as const;
+export const Meta = { LOG: 0, COUNTERS: 1, SCRUBBED: 2, LEVELS: 3 } as const;
 
 /** Second byte of VEA keys. */
 export const VeaRow = { DESCRIPTOR: 0, CHUNK: 1, WORDS: 2, HINT: 3 } as const;

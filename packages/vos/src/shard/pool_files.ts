@@ -245,7 +245,8 @@ async function openStore(
   let umem: LmdbUmem | undefined;
   try {
     const hasChecksums = superblock.layoutVersion >= LayoutVersion.CHECKSUMS;
-    umem = await LmdbUmem.open(paths, scmBytes, { ...umemOptions(params), hasChecksums, dataFile: file, ...umemTuning });
+    const hasLevels = superblock.layoutVersion >= LayoutVersion.DKEY_LEVELS;
+    umem = await LmdbUmem.open(paths, scmBytes, { ...umemOptions(params), hasChecksums, hasLevels, dataFile: file, ...umemTuning });
     const vea = file && loadAllocator(umem, file, nvmeBytes);
     const heads = new Heads(umem, superblock.layoutVersion >= LayoutVersion.LOG_SEGMENTS ? segmentEntries : Infinity, headSlots);
     return { store: storeOf(umem, heads, new DataStore(umem, file, vea, device), superblock, params), vea };

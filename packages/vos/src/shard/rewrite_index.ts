@@ -21,7 +21,7 @@ export interface IndexPaths {
 }
 
 /**
- * Brings a closed shard from layout 2 or 3 to the current one. The new superblock commits the change; `finishIndexRewrite` puts the copy in place, now
+ * Brings a closed shard from layout 2 or later to the current one. The new superblock commits the change; `finishIndexRewrite` puts the copy in place, now
  * or after a crash. DER_BUSY, DER_NOSPACE, DER_CANCELED.
  */
 export function upgradeLayout(paths: IndexPaths, signal?: AbortSignal): Promise<void> {

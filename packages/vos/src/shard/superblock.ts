@@ -24,8 +24,10 @@ export const LayoutVersion = {
   CHECKSUMS: 3,
   /** Long incarnation logs have segments. */
   LOG_SEGMENTS: 4,
+  /** A large index keeps recent dkeys in levels. */
+  DKEY_LEVELS: 5,
 } as const;
-export const LAYOUT_VERSION = LayoutVersion.LOG_SEGMENTS;
+export const LAYOUT_VERSION = LayoutVersion.DKEY_LEVELS;
 export const LAYOUT_VERSION_MIN = LayoutVersion.FIRST;
 const BYTES = 4096;
 const PATH_AT = 44;

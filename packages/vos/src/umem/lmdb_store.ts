@@ -28,6 +28,14 @@ export interface StoreSpan extends Uint8Array {
   end: number;
 }
 
+/** The two forms of range that `StoreSeek` uses. */
+export interface RangeBounds {
+  readonly start: StoreKey;
+  readonly end: StoreKey;
+  readonly reverse?: boolean;
+  readonly limit?: number;
+}
+
 /** The part of lmdb's database that is used here, with our keys. */
 export interface LmdbStore {
   /** A shared buffer with its length set: gone with the next call. */

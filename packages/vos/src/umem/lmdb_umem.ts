@@ -9,7 +9,7 @@ import type { Batch } from './log/batch.js';
 import { Checkpointer } from './checkpoint/checkpointer.js';
 import { BatchPacing } from './log/batch_pacing.js';
 import { Layers } from './layers.js';
-import { CheckedStore } from './integrity/checked_store.js';
+import type { CheckedStore } from './integrity/checked_store.js';
 import type { LmdbStore } from './lmdb_store.js';
 import { LogWriter, asDaosError } from './log/log_writer.js';
 import type { Room } from './space/room.js';
@@ -39,6 +39,7 @@ const UNAWAITED_MS = 20;
  */
 export class LmdbUmem implements Umem {
   private readonly store: LmdbStore;
+  private readonly checked: CheckedStore | undefined;
   private readonly room: Room;
   private readonly layers: Layers;
   private readonly log: LogWriter;
@@ -58,12 +59,13 @@ export class LmdbUmem implements Umem {
   private isClosed = false;
 
   private constructor(
-    { store, wals, position, room, compactor, event, unapplied }: UmemFiles,
+    { store, checked, wals, position, room, compactor, event, unapplied }: UmemFiles,
     private readonly path: string,
     usableBytes: number,
     private readonly options: UmemOptions,
   ) {
     this.store = store;
+    this.checked = checked;
     this.room = room;
     this.tuning = { ...UMEM_TUNING, ...options };
     this.isDurable = options.durability !== 'none';
@@ -84,7 +86,7 @@ export class LmdbUmem implements Umem {
     });
     void room.renew();
     this.emit(event);
-    if (store instanceof CheckedStore) store.watch((error) => (error.der === 'CSUM' ? this.corrupted(error) : this.fail(error)));
+    checked?.watch((error) => (error.der === 'CSUM' ? this.corrupted(error) : this.fail(error)));
   }
 
   static create(paths: LmdbUmemPaths, usableBytes: number, options: UmemOptions = {}): Promise<void> {
@@ -233,7 +235,7 @@ export class LmdbUmem implements Umem {
   }
 
   verify(): AsyncIterable<number> | undefined {
-    return this.store instanceof CheckedStore ? this.store.verify() : undefined;
+    return this.checked?.verify();
   }
 
   async settled(): Promise<void> {

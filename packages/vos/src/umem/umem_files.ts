@@ -3,6 +3,7 @@ import { GrowthReserve } from '@daos/native';
 
 import { CheckedStore } from './integrity/checked_store.js';
 import { LastingStore } from './lasting_store.js';
+import { LeveledStore } from './levels/leveled_store.js';
 import { openLmdb, type LmdbStore } from './lmdb_store.js';
 import { NODE_LOG_FILES, type LogFile } from './log/log_files.js';
 import { positionReplace } from './log/log_position.js';
@@ -25,6 +26,8 @@ export interface LmdbUmemPaths {
 /** The open files of an index, after recovery. */
 export interface UmemFiles extends Recovered {
   readonly store: LmdbStore;
+  /** The layer of `store` that verifies checksums, if its rows have them. */
+  readonly checked: CheckedStore | undefined;
   readonly wals: readonly [Wal, Wal];
   readonly room: Room;
   /** Undefined for an index that is not a plain LMDB file. */
@@ -50,8 +53,8 @@ export async function umemFilesOpen<T>(
   options: UmemOptions,
   adopt: (files: UmemFiles) => T,
 ): Promise<T> {
-  const { logFiles = NODE_LOG_FILES, logBytesMax = UMEM_TUNING.logBytesMax } = options;
-  const { store, unchecked } = storeOf(paths.index, usableBytes, options);
+  const { logFiles = NODE_LOG_FILES, logBytesMax = UMEM_TUNING.logBytesMax, levelRowsMin = UMEM_TUNING.levelRowsMin } = options;
+  const { store: flat, unchecked } = storeOf(paths.index, usableBytes, options);
   const opened: LogFile[] = [];
   const openLog = async (path: string): Promise<LogFile> => {
     const file = await logFiles.open(path);
@@ -60,16 +63,17 @@ export async function umemFilesOpen<T>(
   };
   try {
     const files = [await openLog(paths.logs[0]), await openLog(paths.logs[1])] as const;
+    const store = options.hasLevels ? new LeveledStore(flat, levelRowsMin) : flat;
     const recovered = await recover(store, files, options.dataFile);
     const room = new Room(paths.index, reserveOf(paths.index, usableBytes, options));
     const wals = [await Wal.open(files[0], logBytesMax, room), await Wal.open(files[1], logBytesMax, room)] as const;
     const compactor =
       unchecked instanceof LastingStore ? new Compactor(paths.index, usableBytes, unchecked, room, options.compaction) : undefined;
-    return adopt({ ...recovered, store, wals, room, compactor });
+    return adopt({ ...recovered, store, checked: flat instanceof CheckedStore ? flat : undefined, wals, room, compactor });
   } catch (error) {
     const failure = umemError(error, paths.index);
     for (const file of opened) await file.close();
-    await store.close();
+    await flat.close();
     throw failure;
   }
 }

@@ -24,6 +24,8 @@ export interface UmemTuning {
   /** Log files that have grown are compared with the load this often. Default 20 s. */
   readonly logShrinkMs?: number;
   readonly compaction?: CompactionTuning;
+  /** The index gets another level when the smallest would still have this many rows: half of the dkeys of a full checkpoint. */
+  readonly levelRowsMin: number;
 }
 
 export const UMEM_TUNING: UmemTuning = {
@@ -31,6 +33,7 @@ export const UMEM_TUNING: UmemTuning = {
   sliceEntries: 1024,
   batchBytesMax: 1024 * 1024,
   logBytesMax: 64 * 1024 * 1024,
+  levelRowsMin: 32_768,
 };
 
 export interface UmemOptions extends Partial<UmemTuning> {
@@ -46,6 +49,8 @@ export interface UmemOptions extends Partial<UmemTuning> {
   readonly dataFile?: UmemDataFile | undefined;
   /** The rows in LMDB carry checksums. This is a property of the file: it must be the same at every open. */
   readonly hasChecksums?: boolean;
+  /** Dkeys may be stored in levels. Once set, it must be set at every open. */
+  readonly hasLevels?: boolean;
   readonly onEvent?: UmemListener;
   readonly onLogWrite?: LogWriteListener;
   readonly logFiles?: LogFiles;

@@ -90,6 +90,7 @@ export class FaultyShard {
       // of few places: heads fall out of the caches as they do when there are millions
       headSlots: { objectBits: 1 + random.below(3), dkeyBits: 1 + random.below(4), akeyBits: 1 + random.below(5) },
       segmentEntries: 1,
+      levelRowsMin: 1,
     };
   }
 

@@ -196,7 +196,7 @@ describe('checksums of the index (layout 3)', () => {
     await expectShard(dir, 2);
     await vosPoolUpgradeLayout(dir);
     await vosPoolUpgradeLayout(dir);
-    await expectShard(dir, 4);
+    await expectShard(dir, 5);
   });
 
   it('are added or not when a crash interrupts the upgrade, depending on the superblock', async () => {
@@ -208,14 +208,14 @@ describe('checksums of the index (layout 3)', () => {
     for (const copy of [uncommitted, committed]) await cp(join(dir, 'index.mdb'), join(copy, 'index.mdb.upgraded'));
     await cp(join(dir, 'superblock'), join(committed, 'superblock'));
     await expectShard(uncommitted, 2);
-    await expectShard(committed, 4);
+    await expectShard(committed, 5);
   });
 
   it('are read from a stored shard, also after its upgrade', async () => {
     const dir = await unpack('layout-3');
     await expectShard(dir, 3);
     await vosPoolUpgradeLayout(dir);
-    await expectShard(dir, 4);
+    await expectShard(dir, 5);
   });
 });
 
@@ -227,10 +227,31 @@ describe('a stored shard with segments of incarnation logs (layout 4)', () => {
   });
 });
 
+describe('a stored shard with dkeys in two levels and in its log (layout 5)', () => {
+  it('has all 600 of them, also after the levels have been merged into the base', async () => {
+    const dir = await unpack('layout-5');
+    const names = Array.from({ length: 600 }, (_, n) => `dkey ${n}`);
+    for (let epoch = 1000n; epoch < 1004n; epoch++) {
+      const pool = await poolOpen({ dir, uuid: POOL });
+      const container = pool.containerOpen(CONTAINER);
+      const where = { oid: unitOid(1), flavours: HASHED, epoch, flags: 0 };
+      for (const name of names) {
+        const [found] = await container.fetch({ ...where, dkey: bytes(name), iods: [single(bytes('a'), 0)] });
+        expect(Buffer.from(found?.pieces[0]?.data ?? []).toString()).toBe(`value of ${name}`);
+      }
+      const { items: keys } = container.listDkeys({ ...where, epr: { lo: 0n, hi: epoch }, limit: 1000 });
+      expect(keys.map((key) => Buffer.from(key).toString()).sort()).toEqual(names.toSorted());
+      await container.update({ ...where, oid: unitOid(2), dkey: bytes('d'), iods: [single(bytes('a'), 1)], values: [bytes('x')] });
+      container.close();
+      await pool.close();
+    }
+  });
+});
+
 describe('a stored shard with updates that were prepared and not made (format 2 of open transactions)', () => {
-  it.each([2, 4])('has them in layout %d, and they are committed or taken back', async (layout) => {
+  it.each([2, 5])('has them in layout %d, and they are committed or taken back', async (layout) => {
     const dir = await unpack('staged');
-    if (layout === 4) await vosPoolUpgradeLayout(dir);
+    if (layout === 5) await vosPoolUpgradeLayout(dir);
     const pool = await poolOpen({ dir, uuid: POOL });
     const object = new TxObject(pool.containerOpen(CONTAINER));
     const idOf = (n: number) => ({ uuid: `aaaaaaaa-bbbb-4ccc-8ddd-00000000000${n}`, hlc: BigInt(n * 10) });

@@ -71,10 +71,16 @@ export class MemoryStore implements LmdbStore {
     return { [Symbol.iterator]: () => this.iterate(options as RangeOptions) };
   }
 
-  getStats(): { treeBranchPageCount: number; treeLeafPageCount: number; overflowPages: number; pageSize: number } {
+  getStats(): ReturnType<LmdbStore['getStats']> {
     let bytes = 0;
     for (const { key, value } of this.rows) bytes += key.length + value.length;
-    return { treeBranchPageCount: 1, treeLeafPageCount: Math.ceil(bytes / PAGE_BYTES), overflowPages: 0, pageSize: PAGE_BYTES };
+    return {
+      treeBranchPageCount: 1,
+      treeLeafPageCount: Math.ceil(bytes / PAGE_BYTES),
+      overflowPages: 0,
+      pageSize: PAGE_BYTES,
+      entryCount: this.rows.length,
+    };
   }
 
   batch(action: () => void): Promise<boolean> {

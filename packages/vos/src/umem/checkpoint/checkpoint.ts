@@ -1,8 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { lmdbError, type DaosError } from '@daos/common';
+import { isDaosError, lmdbError, type DaosError } from '@daos/common';
 
 import { IndexKey } from '../../layout/index_key.js';
+import type { LeveledStore } from '../levels/leveled_store.js';
 import type { LmdbStore } from '../lmdb_store.js';
 import { positionEncode, positionKey, type LogPosition } from '../log/log_position.js';
 import type { Overlay } from '../overlay.js';
@@ -41,13 +42,33 @@ export async function writeCheckpoint(
       try {
         return await write();
       } catch (error) {
-        await onFailure(lmdbError(await reasonOf(error), `the index ${path}`, path), times);
+        await onFailure(await failureOf(error, path), times);
         entriesMax = Math.max(SLICE_ENTRIES_MIN, Math.floor(entriesMax / SLICE_SHRINKS));
       }
     }
   };
   for (let at = 0; at < entries.length;) at = await insist(() => writeSlice(store, frozen, entries, at, entriesMax));
   await insist(() => store.batch(() => store.put(positionKey(), positionEncode(position))));
+}
+
+/**
+ * Merges the levels after a checkpoint of `entries` entries. A level may lose twice as many rows as it can have gained, so it catches up.
+ * A full disk only postpones this to a later checkpoint.
+ */
+export async function mergeLevels(
+  store: LeveledStore,
+  entries: number,
+  { path, sliceEntries, onFailure }: CheckpointOptions,
+): Promise<void> {
+  for (let times = 1; ; times++) {
+    try {
+      return await store.merge(2 * entries, sliceEntries);
+    } catch (error) {
+      const failure = await failureOf(error, path);
+      if (isDaosError(failure, 'NOSPACE')) return;
+      await onFailure(failure, times);
+    }
+  }
 }
 
 /** Writes the entries from `from` on to LMDB, as many as a slice takes, in a durable transaction; the result is where the next one begins. */
@@ -65,6 +86,10 @@ async function writeSlice(store: LmdbStore, frozen: Overlay, entries: Int32Array
     }
   });
   return at;
+}
+
+async function failureOf(error: unknown, path: string): Promise<DaosError> {
+  return lmdbError(await reasonOf(error), `the index ${path}`, path);
 }
 
 /** The reason is a promise of its own: rejected without anybody who looks at it, it would end the process. */

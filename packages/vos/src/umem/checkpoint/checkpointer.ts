@@ -1,6 +1,7 @@
 import type { DaosError } from '@daos/common';
 
 import type { Layers } from '../layers.js';
+import { LeveledStore } from '../levels/leveled_store.js';
 import { usedBytesOf, type LmdbStore } from '../lmdb_store.js';
 import type { LogPosition } from '../log/log_position.js';
 import type { LogWriter } from '../log/log_writer.js';
@@ -8,7 +9,7 @@ import type { Overlay } from '../overlay.js';
 import type { Compactor } from '../space/compactor.js';
 import { inAnyCompany, type Room } from '../space/room.js';
 import { UMEM_TUNING, type UmemOptions } from '../umem_options.js';
-import { writeCheckpoint } from './checkpoint.js';
+import { mergeLevels, writeCheckpoint, type CheckpointOptions } from './checkpoint.js';
 import { CHECKPOINT_POLICY, type CheckpointPolicy } from './checkpoint_policy.js';
 import { CheckpointSchedule } from './checkpoint_schedule.js';
 
@@ -117,7 +118,9 @@ export class Checkpointer {
     if (durability === 'none') await log.sync();
     // what the log held of the data file is given up with it
     if (hasLoggedData && dataFile) await room.insist(() => inAnyCompany(() => dataFile.flush()));
-    await writeCheckpoint(store, frozen, position, { path, sliceEntries, onFailure: (error, times) => this.hooks.onRefused(error, times) });
+    const writing: CheckpointOptions = { path, sliceEntries, onFailure: (error, times) => this.hooks.onRefused(error, times) };
+    await writeCheckpoint(store, frozen, position, writing);
+    if (store instanceof LeveledStore && !room.shortage) await mergeLevels(store, entries, writing);
     layers.thaw();
     this.storeBytes = usedBytesOf(store);
     this.shrinkLater();

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { DaosError, isDaosError } from '@daos/common';
 
 import { EMPTY, compareBytes, viewOf } from '../../layout/bytes.js';
-import type { LmdbStore, StoreKey, StoreSpan } from '../lmdb_store.js';
+import type { LmdbStore, RangeBounds, StoreKey, StoreSpan } from '../lmdb_store.js';
 import type { UmemEntry } from '../umem.js';
 import { CheckedRows, compareKey } from './checked_rows.js';
 import { KeyFilter } from './key_filter.js';
@@ -24,14 +24,6 @@ const SLICE_ROWS_MAX = 32_768;
 /** The filter is rebuilt when it has this many times more keys than the index, since it does not forget removed keys. */
 const FILTER_STALE_FACTOR = 8;
 const FILTER_STALE_KEYS_MIN = 65_536;
-
-/** The two forms of range that `StoreSeek` uses. */
-interface RangeBounds {
-  readonly start: StoreKey;
-  readonly end: StoreKey;
-  readonly reverse?: boolean;
-  readonly limit?: number;
-}
 
 /**
  * A store whose rows carry checksums, which its callers do not see. A read returns what was written or fails with DER_CSUM.

@@ -1,0 +1,113 @@
+import { seededRandom } from '@daos/gurt';
+import { seedsOf } from '@daos/gurt/testing';
+
+import { IndexKey } from '../../src/layout/index_key.js';
+import { Space } from '../../src/layout/spaces.js';
+import { CheckedStore } from '../../src/umem/integrity/checked_store.js';
+import { LeveledStore } from '../../src/umem/levels/leveled_store.js';
+import type { LmdbStore } from '../../src/umem/lmdb_store.js';
+import { StoreSeek } from '../../src/umem/store_seek.js';
+import type { UmemEntry } from '../../src/umem/umem.js';
+import { MemoryStore } from './memory_store.js';
+
+const dkey = (n: number): IndexKey => new IndexKey().space(Space.DKEY).u32(n);
+const akey = (n: number): IndexKey => new IndexKey().space(Space.AKEY).u32(n);
+const hex = (bytes: Uint8Array | undefined) => bytes && Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('hex');
+const shown = (rows: Iterable<UmemEntry>): string[] => Array.from(rows, ({ key, value }) => `${hex(key)}=${hex(value)}`);
+const allDkeys = (store: LmdbStore): string[] =>
+  shown(new StoreSeek(store).range(new IndexKey().space(Space.DKEY), new IndexKey().space(Space.DKEY + 1), false, Infinity));
+
+/** The levels above the base that have rows. */
+function levelsOf(store: LmdbStore): number[] {
+  const rows = store.getRange({ start: new IndexKey().space(Space.DKEY_LEVEL), end: undefined });
+  return [...new Set(Array.from(rows, ({ key }) => (key[0] ?? 0) - Space.DKEY_LEVEL))];
+}
+
+/** Adds the keys from `first` on in random order, each with an akey, as one checkpoint. */
+async function addKeys(store: LeveledStore, first: number, count: number): Promise<void> {
+  await store.batch(() => {
+    for (let n = first; n < first + count; n++) {
+      store.put(dkey(Math.imul(n, 0x9e37_79b1) >>> 0), Uint8Array.of(n));
+      store.put(akey(n), Uint8Array.of(n));
+    }
+  });
+  await store.merge(4 * count, 8);
+}
+
+describe('an index with levels', () => {
+  it.each(seedsOf('leveled store', 8))('reads as one without, while it grows, shrinks and is reopened (seed %d)', async (seed) => {
+    const random = seededRandom(seed);
+    const [plain, below] = [new MemoryStore(), new MemoryStore()];
+    const open = () => new LeveledStore(new CheckedStore(below, 'memory'), 1);
+    let store = open();
+    let depthMax = 0;
+    for (let round = 0; round < 90; round++) {
+      const removals = round < 30 ? 0 : round < 50 ? 5 : 10;
+      const numbers = round < 80 ? Array.from({ length: 30 }, () => random.below(600)) : Array.from({ length: 600 }, (_, n) => n);
+      const changes = [...new Set(numbers)].map((n) => ({ n, isRemoval: random.below(10) < removals }));
+      const isReplay = random.below(4) === 0;
+      for (const each of [plain, store]) {
+        const apply = (): void => {
+          for (const { n, isRemoval } of changes) {
+            const value = Uint8Array.of(round, n);
+            if (isReplay && isRemoval) each.removeSync(dkey(n));
+            else if (isReplay) each.putSync(dkey(n), value);
+            else if (isRemoval) each.remove(dkey(n));
+            else each.put(dkey(n), value);
+          }
+        };
+        if (isReplay) each.transactionSync(apply);
+        else await each.batch(apply);
+      }
+      await store.merge(random.below(60), 1 + random.below(4));
+      if (random.below(5) === 0) store = open();
+      depthMax = Math.max(depthMax, ...levelsOf(below));
+
+      expect(allDkeys(store)).toEqual(allDkeys(plain));
+      const [from, to] = [random.below(600), random.below(600)].sort((a, b) => a - b).map(dkey) as [IndexKey, IndexKey];
+      const [isReverse, limit] = [random.below(2) === 0, 1 + random.below(40)];
+      const read = (each: LmdbStore) => {
+        const seek = new StoreSeek(each);
+        const values = changes.map(({ n }) => hex(each.getBinaryFast(dkey(n))));
+        return [shown(seek.range(from, to, isReverse, limit)), hex(seek.findLast(from, to)?.key), values];
+      };
+      expect(read(store)).toEqual(read(plain));
+    }
+    expect([depthMax, levelsOf(below)]).toEqual([2, []]);
+  });
+
+  it('modifies about as many pages per new key with 16,384 keys as with 2,048, unlike one without levels', async () => {
+    const [CHECKPOINT_KEYS, PAGE_ROWS] = [64, 32];
+    const pagesPerKey = async (keys: number, levelRowsMin: number): Promise<number> => {
+      const below = new MemoryStore();
+      const store = new LeveledStore(below, levelRowsMin);
+      for (let n = 0; n < keys; n += CHECKPOINT_KEYS) await addKeys(store, n, CHECKPOINT_KEYS);
+      let pages = 0;
+      const rowsNow = () => Array.from(below.getRange({ start: undefined, end: undefined }), ({ key }) => hex(key));
+      for (let n = keys; n < keys + 8 * CHECKPOINT_KEYS; n += CHECKPOINT_KEYS) {
+        const before = new Set(rowsNow());
+        await addKeys(store, n, CHECKPOINT_KEYS);
+        pages += new Set(rowsNow().flatMap((key, at) => (before.has(key) ? [] : [Math.floor(at / PAGE_ROWS)]))).size;
+      }
+      return pages / (8 * CHECKPOINT_KEYS);
+    };
+    const [small, large] = [await pagesPerKey(2048, 32), await pagesPerKey(16_384, 32)];
+    expect(large - small).toBeLessThan(0.2);
+    expect(large).toBeLessThan(0.45);
+    expect(await pagesPerKey(16_384, Infinity)).toBeGreaterThan(0.9);
+  });
+
+  it('updates and removes both copies of a row whose move was interrupted', async () => {
+    const below = new MemoryStore();
+    const store = new LeveledStore(below, 1);
+    await addKeys(store, 1, 16);
+    const others = allDkeys(store);
+    const inLevel = new IndexKey().space(Space.DKEY_LEVEL + 1).u32(0);
+    below.transactionSync(() => [dkey(0), inLevel].map((key) => below.putSync(key, Uint8Array.of(1))));
+    await store.batch(() => store.put(dkey(0), Uint8Array.of(2)));
+    expect([dkey(0), inLevel].map((key) => hex(below.getBinaryFast(key)))).toEqual(['02', '02']);
+    expect(allDkeys(store)).toEqual(['5000000000=02', ...others]);
+    await store.batch(() => store.remove(dkey(0)));
+    expect(allDkeys(store)).toEqual(others);
+  });
+});
