@@ -63,13 +63,14 @@ export async function umemFilesOpen<T>(
   };
   try {
     const files = [await openLog(paths.logs[0]), await openLog(paths.logs[1])] as const;
-    const store = options.hasLevels ? new LeveledStore(flat, levelRowsMin) : flat;
+    const checked = flat instanceof CheckedStore ? flat : undefined;
+    const store = checked && options.hasLevels ? new LeveledStore(checked, levelRowsMin) : flat;
     const recovered = await recover(store, files, options.dataFile);
     const room = new Room(paths.index, reserveOf(paths.index, usableBytes, options));
     const wals = [await Wal.open(files[0], logBytesMax, room), await Wal.open(files[1], logBytesMax, room)] as const;
     const compactor =
       unchecked instanceof LastingStore ? new Compactor(paths.index, usableBytes, unchecked, room, options.compaction) : undefined;
-    return adopt({ ...recovered, store, checked: flat instanceof CheckedStore ? flat : undefined, wals, room, compactor });
+    return adopt({ ...recovered, store, checked, wals, room, compactor });
   } catch (error) {
     const failure = umemError(error, paths.index);
     for (const file of opened) await file.close();

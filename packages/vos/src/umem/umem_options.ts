@@ -49,7 +49,7 @@ export interface UmemOptions extends Partial<UmemTuning> {
   readonly dataFile?: UmemDataFile | undefined;
   /** The rows in LMDB carry checksums. This is a property of the file: it must be the same at every open. */
   readonly hasChecksums?: boolean;
-  /** Dkeys may be stored in levels. Once set, it must be set at every open. */
+  /** With `hasChecksums`: dkeys may be stored in levels. Once set, it must be set at every open. */
   readonly hasLevels?: boolean;
   readonly onEvent?: UmemListener;
   readonly onLogWrite?: LogWriteListener;

@@ -80,7 +80,7 @@ describe('an index with levels', () => {
     const [CHECKPOINT_KEYS, PAGE_ROWS] = [64, 32];
     const pagesPerKey = async (keys: number, levelRowsMin: number): Promise<number> => {
       const below = new MemoryStore();
-      const store = new LeveledStore(below, levelRowsMin);
+      const store = new LeveledStore(new CheckedStore(below, 'memory'), levelRowsMin);
       for (let n = 0; n < keys; n += CHECKPOINT_KEYS) await addKeys(store, n, CHECKPOINT_KEYS);
       let pages = 0;
       const rowsNow = () => Array.from(below.getRange({ start: undefined, end: undefined }), ({ key }) => hex(key));
@@ -99,13 +99,14 @@ describe('an index with levels', () => {
 
   it('updates and removes both copies of a row whose move was interrupted', async () => {
     const below = new MemoryStore();
-    const store = new LeveledStore(below, 1);
+    const store = new LeveledStore(new CheckedStore(below, 'memory'), 1);
     await addKeys(store, 1, 16);
     const others = allDkeys(store);
     const inLevel = new IndexKey().space(Space.DKEY_LEVEL + 1).u32(0);
-    below.transactionSync(() => [dkey(0), inLevel].map((key) => below.putSync(key, Uint8Array.of(1))));
+    const flat = new CheckedStore(below, 'memory');
+    flat.transactionSync(() => [dkey(0), inLevel].map((key) => flat.putSync(key, Uint8Array.of(1))));
     await store.batch(() => store.put(dkey(0), Uint8Array.of(2)));
-    expect([dkey(0), inLevel].map((key) => hex(below.getBinaryFast(key)))).toEqual(['02', '02']);
+    expect([dkey(0), inLevel].map((key) => hex(flat.getBinaryFast(key)))).toEqual(['02', '02']);
     expect(allDkeys(store)).toEqual(['5000000000=02', ...others]);
     await store.batch(() => store.remove(dkey(0)));
     expect(allDkeys(store)).toEqual(others);

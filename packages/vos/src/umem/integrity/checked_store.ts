@@ -41,8 +41,8 @@ export class CheckedStore implements LmdbStore {
   private filter: KeyFilter | undefined;
   /** The filters of verifications that are under way. */
   private readonly building: KeyFilter[] = [];
-  /** Within one transaction: writes from `from` to before `to` (undefined: the end) land between rows that were verified. */
-  private verifiedGap: { readonly from: Uint8Array; readonly to: Uint8Array | undefined } | undefined;
+  /** Within one transaction, by key space: writes from `from` to before `to` (undefined: the end) land between rows that were verified. */
+  private readonly verifiedGaps = new Map<number | undefined, { readonly from: Uint8Array; readonly to: Uint8Array | undefined }>();
   /** Rows by which the next slices are longer. */
   private owedRows = 0;
   private writing: Promise<unknown> | undefined;
@@ -86,6 +86,11 @@ export class CheckedStore implements LmdbStore {
     return stored;
   }
 
+  /** For a key that is about to be modified. Without a filter, this costs a fraction of a lookup that misses. */
+  holds(key: StoreKey): boolean {
+    return this.filter ? this.getBinaryFast(key) !== undefined : this.verifyPosition(key);
+  }
+
   getRange(options: object): Iterable<UmemEntry> {
     const bounds = options as RangeBounds;
     return { [Symbol.iterator]: () => this.rows.scan(bounds.start, bounds.end, bounds.reverse === true, bounds.limit ?? Infinity) };
@@ -115,7 +120,7 @@ export class CheckedStore implements LmdbStore {
   /** One batch at a time, in which no key is both put and removed. DER_CSUM once the store is known to be corrupt. */
   async batch(action: () => void): Promise<boolean> {
     if (this.damage) throw this.damage;
-    this.verifiedGap = undefined;
+    this.verifiedGaps.clear();
     this.commits++;
     this.sealed.clear();
     let failure: { readonly error: unknown } | undefined;
@@ -136,7 +141,7 @@ export class CheckedStore implements LmdbStore {
   }
 
   transactionSync(action: () => unknown): unknown {
-    this.verifiedGap = undefined;
+    this.verifiedGaps.clear();
     this.commits++;
     try {
       return this.store.transactionSync(action);
@@ -222,12 +227,13 @@ export class CheckedStore implements LmdbStore {
     return this.sealed.add(keySum, value, start, end);
   }
 
-  /** Writes come in key order, so a run of new keys needs one verification. */
-  private verifyPosition(key: StoreKey): void {
-    const gap = this.verifiedGap;
-    if (gap && compareKey(gap.from, key) <= 0 && (!gap.to || compareKey(gap.to, key) > 0)) return;
-    if (this.store.getBinaryFast(key) !== undefined) return;
-    this.verifiedGap = { to: this.verifyAbsent(key, 1), from: key.bytes.slice(0, key.length) };
+  /** Whether the key is stored. Writes come in key order, so a run of new keys needs one verification. */
+  private verifyPosition(key: StoreKey): boolean {
+    if (this.store.getBinaryFast(key) !== undefined) return true;
+    const gap = this.verifiedGaps.get(key.bytes[0]);
+    if (gap && compareKey(gap.from, key) <= 0 && (!gap.to || compareKey(gap.to, key) > 0)) return false;
+    this.verifiedGaps.set(key.bytes[0], { to: this.verifyAbsent(key, 1), from: key.bytes.slice(0, key.length) });
+    return false;
   }
 
   private verifyAbsent(key: StoreKey, marginRows: number): Uint8Array | undefined {

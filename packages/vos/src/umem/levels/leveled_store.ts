@@ -3,6 +3,7 @@ import { assert } from '@daos/gurt';
 import { copyBytes } from '../../layout/bytes.js';
 import { IndexKey } from '../../layout/index_key.js';
 import { Meta, Space } from '../../layout/spaces.js';
+import type { CheckedStore } from '../integrity/checked_store.js';
 import type { LmdbStore, RangeBounds, StoreKey, StoreSpan } from '../lmdb_store.js';
 import { mergeEntries } from '../merge.js';
 import type { UmemEntry } from '../umem.js';
@@ -35,7 +36,7 @@ export class LeveledStore implements LmdbStore {
 
   /** `levelRowsMin`: the size of the smallest level that is worth having. DER_DF_INVAL, DER_CSUM. */
   constructor(
-    private readonly store: LmdbStore,
+    private readonly store: CheckedStore,
     private readonly levelRowsMin: number,
   ) {
     const row = store.getBinaryFast(SIZES_KEY);
@@ -195,7 +196,7 @@ export class LeveledStore implements LmdbStore {
     let isStored = false;
     for (let level = 0; level <= this.sizes.depth; level++) {
       const placed = this.keyIn(level, key);
-      if (!this.store.getBinaryFast(placed)) continue;
+      if (!this.store.holds(placed)) continue;
       isStored = true;
       modify(placed);
       this.count(level, rows);
