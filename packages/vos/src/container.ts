@@ -39,6 +39,8 @@ import type {
   VosRestate,
   VosUpdate,
 } from './types.js';
+import { countUsage } from './usage/count_usage.js';
+import type { VosUsage } from './usage/usage.js';
 
 /** An open container. Several handles of one container work on the same data. */
 export class ContainerHandle implements VosContainer {
@@ -265,7 +267,16 @@ export class ContainerHandle implements VosContainer {
   async discard(epr: EpochRange, oid?: UnitOid, options: SliceOptions = {}): Promise<void> {
     const state = this.openToWrite();
     const discard = new Discard(state, epr, options);
-    await state.runSliced(() => (oid ? discard.runFor(oid) : discard.run()));
+    await state.runSliced(() => (oid ? discard.runFor(oid) : discard.run())).finally(() => state.usage.invalidate());
+  }
+
+  get usage(): VosUsage {
+    return this.state.usage;
+  }
+
+  async countUsage(options: SliceOptions = {}): Promise<number> {
+    const state = this.open();
+    return state.runSliced(() => countUsage(state, options));
   }
 
   async objectDelete(oid: UnitOid): Promise<boolean> {

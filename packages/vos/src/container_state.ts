@@ -19,6 +19,7 @@ import { ObjectHolds } from './object_holds.js';
 import { NewerSearch } from './ops/newer_search.js';
 import type { Store } from './store.js';
 import type { TimestampSet } from './ts/timestamp_set.js';
+import { Usage } from './usage/usage.js';
 
 /** Who modifies an object, and when. */
 interface Writer {
@@ -67,6 +68,7 @@ export class Container {
     private readonly garbage: Garbage,
     lastWrite: Epoch = 0n,
     readonly superseded = new Superseded(),
+    readonly usage = new Usage(false),
   ) {
     this.lastWrite = lastWrite;
     this.no = row.no;
@@ -80,7 +82,7 @@ export class Container {
     });
     this.modBound = store.now();
     this.aggregatedTo = this.modBound;
-    this.dtx = new DtxTable(store, this.active, this.committed, () => this.modBound);
+    this.dtx = new DtxTable(store, this.active, this.committed, () => this.modBound, usage);
     this.newer = new NewerSearch(this);
     this.fresh = new FreshWrites(store.umem);
     this.dtx.reindex();
@@ -106,6 +108,7 @@ export class Container {
 
   /** Older versions have come in than those that aggregation was through with: it has to look at them, too. */
   cameIn(oldest: Epoch): void {
+    this.usage.invalidate();
     for (const arrivals of this.arrivals) if (oldest < arrivals.oldest) arrivals.oldest = oldest;
     if (oldest > this.row.hae) return;
     this.aggregates(this.row.hae);

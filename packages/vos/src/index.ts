@@ -44,6 +44,8 @@ export { vosPoolFinishReplace, vosPoolReplace } from './shard/replace.js';
 export { VosPoolFlag } from './shard/pool_flags.js';
 export { vosHoldsShard, vosPoolCreate, type DataOpener, type VosPoolOpenParams } from './shard/pool_files.js';
 export { DF_VERSION, LAYOUT_VERSION, LayoutVersion, PoolCompat } from './shard/superblock.js';
+export { SpaceGrants } from './space_grants.js';
+export type { VosUsage } from './usage/usage.js';
 export { TierFullError, type VosTier } from './tier.js';
 export { TargetTimestamps } from './ts/pool_timestamps.js';
 export { vosPoolHasLostData, vosPoolReset } from './shard/lost_data.js';

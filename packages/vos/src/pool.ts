@@ -18,6 +18,7 @@ import type { Superblock } from './shard/superblock.js';
 import type { VosTier } from './tier.js';
 import type { VosContainer, VosPool, VosPoolCreateParams, VosPoolCtl, VosPoolInfo } from './types.js';
 import type { CheckpointPolicy } from './umem/checkpoint/checkpoint_policy.js';
+import { Usage, type VosUsage } from './usage/usage.js';
 
 /** What of a shard is outside of its index. */
 export interface ShardFiles {
@@ -38,6 +39,7 @@ export class PoolHandle implements VosPool {
   private readonly changes = new ContainerChanges();
   /** Has every container, open or not. The scheduler polls `query`, which therefore counts these and never reads the index. */
   private readonly superseded = new Map<Uuid, Superseded>();
+  private readonly usages = new Map<Uuid, Usage>();
   private readonly rows: ContainerRows;
   private isClosed = false;
 
@@ -57,6 +59,7 @@ export class PoolHandle implements VosPool {
     for (const of of this.rows.list()) {
       this.changes.put({ uuid: of, hae: this.rows.get(of)?.hae ?? 0n, lastWrite });
       this.superseded.set(of, new Superseded(lastWrite));
+      this.usages.set(of, new Usage(false));
     }
     if (!isReadOnly) garbage.start();
   }
@@ -69,6 +72,7 @@ export class PoolHandle implements VosPool {
       this.store.space.checkUpdate(64, 0, VosFlag.REBUILD);
       this.rows.put(uuid, { no: this.store.heads.takeNo(), hae: 0n, objectCount: 0, globalStable: 0n, dtxNewestForgotten: 0n });
       this.superseded.set(uuid.toLowerCase(), new Superseded());
+      this.usages.set(uuid.toLowerCase(), new Usage(true));
       return this.store.umem.durable();
     } catch (error) {
       return Promise.reject(error as Error);
@@ -84,7 +88,8 @@ export class PoolHandle implements VosPool {
       if (!row) throw new DaosError('NONEXIST', `container ${uuid} is not in pool ${this.uuid}`);
       const superseded = this.superseded.get(known) ?? new Superseded();
       this.superseded.set(known, superseded);
-      container = new OpenContainer(this.store, known, this.rows, row, this.garbage, this.changes.take(known), superseded);
+      const usage = this.usages.get(known);
+      container = new OpenContainer(this.store, known, this.rows, row, this.garbage, this.changes.take(known), superseded, usage);
       this.containers.set(known, container);
     }
     const state = container;
@@ -110,6 +115,7 @@ export class PoolHandle implements VosPool {
     this.rows.remove(uuid);
     this.changes.forget(uuid.toLowerCase());
     this.superseded.delete(uuid.toLowerCase());
+    this.usages.delete(uuid.toLowerCase());
     this.garbage.condemn(row.no);
     await this.store.umem.durable();
     this.garbage.start();
@@ -130,6 +136,10 @@ export class PoolHandle implements VosPool {
     const superseded = this.superseded.get(container.toLowerCase());
     const epochs = this.tiersThatRelieve(tier).map((of) => superseded?.epochOf(of) ?? 0n);
     return epochs.reduce((a, b) => (a > b ? a : b));
+  }
+
+  containerUsage(container: Uuid): VosUsage | undefined {
+    return this.usages.get(container.toLowerCase());
   }
 
   hastenRelease(tier: VosTier): boolean {

@@ -11,6 +11,7 @@ import type { DtxId } from './dtx/dtx_id.js';
 import type { DtxHandle, DtxMembership } from './dtx/handle.js';
 import type { VosTier } from './tier.js';
 import type { CheckpointPolicy } from './umem/checkpoint/checkpoint_policy.js';
+import type { VosUsage } from './usage/usage.js';
 
 export type { AggregateOptions, AggregateStatistics, CheckpointPolicy, GcStatistics, SliceOptions, VosContainerChange };
 export type { EcStripe, IodChecksums, KeyFlavours };
@@ -83,6 +84,8 @@ export interface VosPool {
   containersChanged(): VosContainerChange[];
   /** Aggregating a container up to this epoch is expected to free a significant amount of space in the tier; 0: nothing is known to. */
   supersededEpoch(container: Uuid, tier: VosTier): Epoch;
+  /** As `VosContainer.usage`; undefined for a container that is not here. */
+  containerUsage(container: Uuid): VosUsage | undefined;
   /** For a writer that found the tier full: true when the space of removed data is about to become available. Expedites that. */
   hastenRelease(tier: VosTier): boolean;
   /** Lets the index borrow from the data file, or ends that unless it has a loan. In effect at once, and durable when it resolves. */
@@ -356,6 +359,10 @@ export interface VosObjects {
 /** A container's objects, and what is done with the container as a whole. */
 export interface VosContainer extends VosObjects {
   query(): VosContainerInfo;
+  /** Stays current while the shard is open, also after this handle is closed. */
+  readonly usage: VosUsage;
+  /** Scans the container's index to make `usage` exact. Returns the bytes that it has found. DER_OP_CANCELED. */
+  countUsage(options?: SliceOptions): Promise<number>;
   /** Reads at this epoch and above are not affected by aggregation. At least the time at which the container was opened. */
   unchangedFrom(): Epoch;
   /** Raises `unchangedFrom`: the container holds copies from shards that may have been aggregated up to this epoch. */

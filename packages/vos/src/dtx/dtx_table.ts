@@ -2,6 +2,7 @@ import { DaosError, MURMUR_SEED_DKEY, murmur64BigInt, type Epoch, type EpochRang
 import { COSTLY_ASSERTS, IntChains, IntMap, assert, intKeyOf } from '@daos/gurt';
 
 import type { Store } from '../store.js';
+import type { Usage } from '../usage/usage.js';
 import { ActiveDtx, DtxFlag, DtxState, type DtxRecord } from './active_dtx.js';
 import type { ActiveRows } from './active_rows.js';
 import type { CommittedRows } from './committed_rows.js';
@@ -39,6 +40,7 @@ export class DtxTable implements OpenTransactions {
     readonly committed: CommittedRows,
     /** Modifications in transactions at or below this epoch come too late. */
     private readonly modBound: () => Epoch,
+    private readonly usage: Usage,
   ) {
     this.written = new WrittenRecords(store);
   }
@@ -398,6 +400,7 @@ export class DtxTable implements OpenTransactions {
     assert(!dtx.has(DtxFlag.PARTIAL_COMMITTED), 'a committed transaction is never rolled back');
     this.store.umem.touch();
     for (const record of dtx.records.toReversed()) this.written.takeBack(dtx, record);
+    if (dtx.records.length > 0) this.usage.invalidate();
     dtx.state = DtxState.ABORTED;
     this.drop(dtx);
   }

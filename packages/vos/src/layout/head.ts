@@ -51,6 +51,8 @@ export class ObjectHead extends Head {
   maxWrite: Epoch = 0n;
   /** Transactions at or below it are all decided. */
   sync: Epoch = 0n;
+  /** Caches `usageShareOf`; 0 until an update needs it. Not stored. */
+  usageShare = 0;
 
   static decode(parent: number, key: Uint8Array, hash: number, indexKey: Uint8Array, bytes: Uint8Array, source: SegmentSource): ObjectHead {
     const view = viewOf(bytes);

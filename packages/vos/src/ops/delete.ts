@@ -10,6 +10,7 @@ export async function deleteObject(container: Container, oid: UnitOid): Promise<
   if (!object) return false;
   container.holds.checkFree(object.no);
   container.detach(object);
+  container.usage.hid();
   await container.store.umem.durable();
   return true;
 }
@@ -26,6 +27,7 @@ export async function deleteKey(container: Container, { oid, flavours, dkey, ake
   const key = parent && akey ? heads.findAkey(parent.no, akey, flavours.akey) : parent;
   if (!key) return false;
   container.detach(key);
+  container.usage.hid();
   await container.store.umem.durable();
   return true;
 }

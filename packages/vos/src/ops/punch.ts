@@ -252,7 +252,9 @@ export class Punch {
   }
 
   private countPunched({ state }: Target): void {
-    if (mayExist(state)) this.container.superseded.punched(this.scope.epoch);
+    if (!mayExist(state)) return;
+    this.container.superseded.punched(this.scope.epoch);
+    this.container.usage.hid();
   }
 
   private touched(object: ObjectHead): ObjectHead {

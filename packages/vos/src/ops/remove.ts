@@ -27,5 +27,6 @@ export function arrayRemove(container: Container, { oid, flavours, epr, dkey, ak
   umem.touch();
   const removals = extents.removeAll(head, recx.idx, hi, epr);
   if (removals.length > 0) heads.modified(head);
+  container.usage.invalidate();
   return umem.durable();
 }

@@ -11,6 +11,7 @@ import type { PunchMark } from '../ilog/punch_mark.js';
 import type { Fill } from '../migrate/fills.js';
 import { TsLevel, tsKeyHash } from '../ts/ts_level.js';
 import type { IodChecksums, VosUpdate } from '../types.js';
+import { USAGE_PER_KEY_BYTES, usageShareOf } from '../usage/usage.js';
 import { chunkCount, recordsPerChunk } from '../value/chunks.js';
 import { EXTENT_RECORDS_MAX } from '../value/extents.js';
 import { ValueRecord, type DataPiece } from '../value/value_record.js';
@@ -248,6 +249,7 @@ export class Update {
     this.logCreation(dkey, this.dkeyExists);
     scope.wrote(object.no, dkey.no);
     const nextPlace = places[Symbol.iterator]();
+    let usedBytes = this.dkeyExists ? 0 : USAGE_PER_KEY_BYTES + request.dkey.length;
     for (let i = 0; i < request.iods.length; i++) {
       const iod = request.iods[i] as ShardIod;
       const { head, state, exists, tsPlace } = this.akeys[i] as AkeyFound;
@@ -255,11 +257,14 @@ export class Update {
       this.logCreation(akey, exists);
       const sums = request.checksums?.[i];
       const value = request.values[i] ?? EMPTY;
+      usedBytes += value.length;
       if (exists) countSuperseded(container, akey, iod, epoch);
+      else usedBytes += USAGE_PER_KEY_BYTES + iod.akey.length;
       if (iod.type === IodType.SINGLE) this.applySingle(iod, akey, value, sums, nextPlace);
       else this.applyArray(iod, akey, state.punch, value, sums, nextPlace);
       heads.modified(akey);
     }
+    container.usage.wrote(usedBytes * (object.usageShare ||= usageShareOf(oid.oid)));
     assert(nextPlace.next().done, 'all space that was reserved for an update is used');
     scope.succeed();
   }
