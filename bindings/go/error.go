@@ -22,6 +22,7 @@ const (
 	ErrNoHandle    Error = -C.DER_NO_HDL       // the handle was evicted
 	ErrNoSpace     Error = -C.DER_NOSPACE      // a target is full
 	ErrOverflow    Error = -C.DER_OVERFLOW     // a value or a transaction has more than 64 MiB
+	ErrQuota       Error = -C.DER_QUOTA_LIMIT  // the container has reached its quota
 	ErrTimedOut    Error = -C.DER_TIMEDOUT     // the servers did not reply in time
 	ErrTxRestart   Error = -C.DER_TX_RESTART   // the transaction conflicts with another
 	ErrTxUncertain Error = -C.DER_TX_UNCERTAIN // the transaction may or may not have committed

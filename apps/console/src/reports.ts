@@ -85,6 +85,15 @@ export interface SpaceReport {
 export interface PoolSpace {
   readonly uuid: string;
   readonly ranks: readonly RankSpace[];
+  /** Those closest to their quota come first, then the largest; a long list is truncated. Empty when the pool cannot tell. */
+  readonly containers: readonly ContainerSpace[];
+}
+
+export interface ContainerSpace {
+  readonly name: string;
+  readonly usedBytes: number;
+  /** 0: none. */
+  readonly quotaBytes: number;
 }
 
 export interface RankSpace {

@@ -1,13 +1,14 @@
-import { poolQueryTargets, targetStateName, type ControlClient } from '@daos/control';
+import { poolContainerUsage, poolQueryTargets, targetStateName, type ControlClient } from '@daos/control';
 import { Semaphore } from '@daos/gurt';
 import type { PoolQueryTargetInfo, StorageTargetUsage } from '@daos/proto/mgmt/pool';
 
-import type { HealthReport, RankSpace, SpaceReport, TargetSpace, Usage } from './reports.js';
+import type { ContainerSpace, HealthReport, RankSpace, SpaceReport, TargetSpace, Usage } from './reports.js';
 
 const RANK_TIMEOUT_MS = 3_000;
 const QUERIES_IN_FLIGHT_MAX = 16;
+const CONTAINERS_MAX = 100;
 
-/** `dmg pool query-targets` for every joined rank of every pool that responds. */
+/** `dmg pool query-targets` for every joined rank of every pool that responds, and the use of its containers. */
 export async function querySpace(client: ControlClient, { pools, ranks }: HealthReport, signal: AbortSignal): Promise<SpaceReport> {
   const joined = new Set(ranks.filter(({ state }) => state === 'Joined').map(({ rank }) => rank));
   const slots = new Semaphore(QUERIES_IN_FLIGHT_MAX);
@@ -19,11 +20,20 @@ export async function querySpace(client: ControlClient, { pools, ranks }: Health
       () => ({ rank }),
     );
   };
-  const spaces = pools.map(async ({ uuid, details }) => ({
-    uuid,
-    ranks: await Promise.all((details?.ranks ?? []).map((rank) => rankSpace(uuid, rank))),
-  }));
+  const spaces = pools.map(async ({ uuid, details }) => {
+    const containers = details?.containerCount ? slots.run(() => queryContainers(client, uuid, signal)) : [];
+    return { uuid, ranks: await Promise.all((details?.ranks ?? []).map((rank) => rankSpace(uuid, rank))), containers: await containers };
+  });
   return { pools: await Promise.all(spaces) };
+}
+
+async function queryContainers(client: ControlClient, pool: string, signal: AbortSignal): Promise<ContainerSpace[]> {
+  const listed = await poolContainerUsage(client, pool, { signal, timeoutMs: RANK_TIMEOUT_MS }).catch(() => undefined);
+  const containers = (listed?.containers ?? []).flatMap(({ uuid, label, usedBytes, quotaBytes }) =>
+    usedBytes === undefined ? [] : [{ name: label || uuid, usedBytes: Number(usedBytes), quotaBytes: Number(quotaBytes) }],
+  );
+  const share = ({ usedBytes, quotaBytes }: ContainerSpace): number => (quotaBytes === 0 ? 0 : usedBytes / quotaBytes);
+  return containers.sort((a, b) => share(b) - share(a) || b.usedBytes - a.usedBytes).slice(0, CONTAINERS_MAX);
 }
 
 function targetOf({ state, space: [metadata, data] }: PoolQueryTargetInfo): TargetSpace {

@@ -1,7 +1,7 @@
 import { useState, type ReactNode } from 'react';
 
-import type { PoolDetails, PoolReport, PoolSpace, RankSpace, SpaceReport, TargetSpace } from '../src/reports';
-import { formatCount, plural } from './format';
+import type { ContainerSpace, PoolDetails, PoolReport, PoolSpace, RankSpace, SpaceReport, TargetSpace } from '../src/reports';
+import { formatBytes, formatCount, plural } from './format';
 import { rebuildSummary } from './rebuild';
 import { TIERS, UsageBar, isInService, targetsInService, totalOf, usageText } from './usage';
 import { Badge, Failures, STATUS, Section } from './widgets';
@@ -64,6 +64,7 @@ function Pool({ pool: { uuid, name, status, tolerance, details }, space, startsO
           </dl>
           {space && space.ranks.length > 0 && <Targets ranks={space.ranks} />}
           <Containers {...details} />
+          {space && space.containers.length > 0 && <ContainerUse containers={space.containers} total={details.containerCount} />}
         </>
       )}
     </details>
@@ -138,6 +139,38 @@ function Containers({ containers, containerCount }: PoolDetails): ReactNode {
           </table>
         </div>
       )}
+    </>
+  );
+}
+
+function ContainerUse({ containers, total }: { readonly containers: readonly ContainerSpace[]; readonly total: number }): ReactNode {
+  return (
+    <>
+      <h4>
+        Space per container <span className="muted">{containers.length < total ? `the ${formatCount(containers.length)} fullest` : ''}</span>
+      </h4>
+      <div className="scroll" tabIndex={0} role="group" aria-label="Space per container">
+        <table>
+          <thead>
+            <tr>
+              <th>Name</th>
+              <th className="number">Used</th>
+              <th className="number">Quota</th>
+              <th>Share of quota</th>
+            </tr>
+          </thead>
+          <tbody>
+            {containers.map(({ name, usedBytes, quotaBytes }) => (
+              <tr key={name}>
+                <td>{name}</td>
+                <td className="number">{formatBytes(usedBytes)}</td>
+                <td className="number">{quotaBytes === 0 ? 'none' : formatBytes(quotaBytes)}</td>
+                <td>{quotaBytes > 0 && <UsageBar usage={{ usedBytes: Math.min(usedBytes, quotaBytes), totalBytes: quotaBytes }} subject={name} />}</td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      </div>
     </>
   );
 }

@@ -19,6 +19,15 @@ function expectFailure({ code, out, err }: Ran, message: string): void {
 describe('daos container snapshots', () => {
   const epoch = `0x${OPEN_TIME.toString(16)}`;
 
+  it('are shown and destroyed by their names', async () => {
+    const system = withSnapshots();
+    await daos(system, 'container', 'create-snap', 'dp', 'f1', '--snap', 'monday');
+    expect((await daos(system, 'container', 'list-snap', 'dp', 'f1')).out).toContain(`${epoch} monday\n`);
+    expect((await daos(system, '-j', 'container', 'list-snap', 'dp', 'f1')).out).toContain('"name": "monday"');
+    await daos(system, 'container', 'destroy-snap', 'dp', 'f1', '--snap', 'monday');
+    expect(system.containers[0]?.snapshots).toEqual([]);
+  });
+
   it('are created, listed and destroyed', async () => {
     const system = withSnapshots();
     expect((await daos(system, 'container', 'create-snap', 'dp', 'f1')).out).toBe(
@@ -34,7 +43,6 @@ describe('daos container snapshots', () => {
   });
 
   it.each([
-    [['create-snap', 'dp', 'f1', '--snap', 's1'], 'failed to create snapshot of container f1: DER_NOSYS(-1010): Function not implemented'],
     [['create-snap', 'dp', 'nosuch'], 'failed to open container "nosuch": DER_NONEXIST(-1005): The specified entity does not exist'],
     [['destroy-snap', 'dp', 'f1', '--snap', 's1'], 'snapshot "s1" not found'],
     [

@@ -21,6 +21,9 @@ export interface FakeContainer {
   busy?: boolean;
   readonly props?: readonly PropValue[];
   readonly snapshots?: Epoch[];
+  snapshotName?: string | undefined;
+  /** Without it, the servers are of a release that cannot tell. */
+  readonly usage?: Awaited<ReturnType<Container['usage']>>;
   acl?: ContainerAcl;
   /** How it was opened last. */
   opened?: ContainerOpenOptions;
@@ -164,11 +167,15 @@ function metadataMethods(stored: FakeContainer): Partial<Container> {
     stored.acl = { ...acl(), entries: make(Acl.parse(acl().entries)).format() };
   };
   return {
-    createSnapshot: async () => {
+    createSnapshot: async ({ name } = {}) => {
+      stored.snapshotName = name;
       snapshots.push(OPEN_TIME);
       return OPEN_TIME;
     },
     listSnapshots: async () => snapshots,
+    snapshots: async () => snapshots.map((epoch) => ({ epoch, name: stored.snapshotName })),
+    findSnapshot: (name) => (name === stored.snapshotName ? Promise.resolve(OPEN_TIME) : Promise.reject(missing('snapshot'))),
+    usage: () => (stored.usage ? Promise.resolve(stored.usage) : Promise.reject(new DaosError('NOTSUPPORTED'))),
     destroySnapshot: async (range) => {
       const { lo, hi } = typeof range === 'bigint' ? { lo: range, hi: range } : range;
       if (lo !== hi) throw new DaosError('INVAL');

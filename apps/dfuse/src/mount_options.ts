@@ -1,7 +1,7 @@
 /** The options of `-o`, as mount(8) and fstab pass them. Each one is applied, refused, or reported as having no effect. */
 
 /** Options of the form NAME=VALUE. */
-const VALUES = ['pool', 'container', 'path', 'sys_name', 'snap_epoch', 'access_log'] as const;
+const VALUES = ['pool', 'container', 'path', 'sys_name', 'snap', 'snap_epoch', 'access_log'] as const;
 
 /** Options without a value: the switch that each sets, and to what. As in mount(8), the last one wins. */
 const SWITCHES = {
@@ -22,6 +22,7 @@ const SWITCHES = {
   disable_caching: ['disableCaching', true],
   enable_wb_cache: ['enableWbCache', true],
   disable_wb_cache: ['disableWbCache', true],
+  disable_links: ['disableLinks', true],
   enable_local_flock: ['enableLocalFlock', true],
 } as const;
 
@@ -51,9 +52,9 @@ export interface ListedOptions {
 
 /** For `--help`. */
 export const MOUNT_OPTIONS_HELP = `Mount options (-o):
-  pool=POOL, container=CONTAINER, path=PATH, sys_name=NAME, snap_epoch=EPOCH,
-  multi_user, enable_caching, disable_caching, enable_wb_cache,
-  disable_wb_cache, enable_local_flock, access_log=FILE
+  pool=POOL, container=CONTAINER, path=PATH, sys_name=NAME, snap=NAME,
+  snap_epoch=EPOCH, multi_user, enable_caching, disable_caching, enable_wb_cache,
+  disable_wb_cache, enable_local_flock, disable_links, access_log=FILE
                  as the dfuse options of the same names ("-" may replace "_")
   allow_other    the same as multi_user
   ro, rw         mount read-only or read-write

@@ -50,7 +50,7 @@ export function dfuseProgram(output: OutputConfiguration): Command {
     .option('-M, --multi-user', 'allow access by other users, who own the files that they create')
     .option('-r, --read-only', 'mount read-only')
     .option('-N, --snap-epoch <epoch>', 'mount a snapshot read-only; daos container list-snap lists the epochs')
-    .option('-s, --snap <name>', 'not supported: snapshots have no names')
+    .option('-s, --snap <name>', 'mount the snapshot of this name read-only')
     .option('--dump-handles <file>', 'not supported')
     .option('--read-handles <file>', 'not supported')
     .option('--async', 'make changes durable at fsync and unmount instead of at close, as a local disk does')
@@ -59,6 +59,7 @@ export function dfuseProgram(output: OutputConfiguration): Command {
     .option('--enable-wb-cache', "use the kernel's write-back cache; only if no other client modifies the files")
     .option('--disable-wb-cache', 'make every change durable before it returns')
     .option('--enable-local-flock', 'keep file locks local to this mount; they then need no RPC')
+    .option('--disable-links', 'show links to other containers as empty directories')
     .option('--access-log <file>', 'append a line for each call, with its result and latency')
     .option('-t, --thread-count <n>', 'no effect; accepted for compatibility with DAOS')
     .option('-e, --eq-count <n>', 'no effect; accepted for compatibility with DAOS')
@@ -84,11 +85,11 @@ export function mountRequest(args: readonly (string | undefined)[], flags: Dfuse
   const directory = one('mountpoint', args[0], flags.mountpoint);
   if (directory === undefined) throw new Error('no mount point given: dfuse DIRECTORY POOL CONTAINER');
   const { pool, container, snapshot: linkedSnapshot } = sourceOf(args, flags, listed);
-  if (flags.snap !== undefined)
-    throw new Error(`snapshot ${JSON.stringify(flags.snap)} not found: snapshots have no names, use --snap-epoch`);
-  // an empty epoch must not mount the live container
-  const snapshot =
-    epochOf(one('snapshot epoch', flags.snapEpoch, ...(listed.values.snap_epoch ?? [])) ?? flags.snapEpoch) ?? linkedSnapshot;
+  // an empty epoch or name must not mount the live container
+  const epoch = epochOf(one('snapshot epoch', flags.snapEpoch, ...(listed.values.snap_epoch ?? [])) ?? flags.snapEpoch);
+  const name = one('snapshot name', flags.snap, ...(listed.values.snap ?? [])) ?? flags.snap;
+  if (epoch !== undefined && name !== undefined) throw new Error('--snap cannot be combined with --snap-epoch');
+  const snapshot = epoch ?? name ?? linkedSnapshot;
   if (snapshot !== undefined && container === undefined)
     throw new Error('a snapshot needs a container: dfuse DIRECTORY POOL CONTAINER -N EPOCH');
 
@@ -116,6 +117,7 @@ export function mountRequest(args: readonly (string | undefined)[], flags: Dfuse
     flags: { noExec: has('noExec'), sync: has('sync'), dirSync: has('dirSync') },
     caches: !has('disableCaching'),
     sharesLocks: !has('enableLocalFlock'),
+    followsLinks: !has('disableLinks'),
     writesBack: has('enableWbCache') && !writesThrough,
     durability: writesThrough ? 'write' : isAsync ? 'async' : 'close',
     accessLog: accessLog === undefined ? undefined : resolve(accessLog),

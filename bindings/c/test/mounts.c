@@ -49,12 +49,13 @@ TEST(snapshot_is_mounted_without_later_files)
 	dfs_t       *mounts[3];
 
 	new_file("early");
-	OK(daos_cont_create_snap(coh, &epoch, NULL, NULL));
+	OK(daos_cont_create_snap(coh, &epoch, (char[]){"before late"}, NULL));
 	new_file("late");
 	OK(dfs_init());
 	EQUAL(dfs_mount_snap(poh, coh, O_RDWR, epoch, NULL, &mounts[0]), EINVAL);
 	OK(dfs_mount_snap(poh, coh, O_RDONLY, epoch, NULL, &mounts[0]));
-	OK(dfs_connect_snap(pool_label, NULL, container_label, O_RDONLY, epoch, NULL, &mounts[1]));
+	EQUAL(dfs_mount_snap(poh, coh, O_RDONLY, 0, "other", &mounts[1]), ENOENT);
+	OK(dfs_connect_snap(pool_label, NULL, container_label, O_RDONLY, 0, "before late", &mounts[1]));
 	OK(dfs_connect(pool_label, NULL, container_label, O_RDONLY, NULL, &mounts[2]));
 	for (size_t i = 0; i < ARRAY_SIZE(mounts); i++) {
 		HOLDS(has_file(mounts[i], "early") && has_file(mounts[i], "late") == (i == 2));

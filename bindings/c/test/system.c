@@ -36,7 +36,7 @@ TEST(pool_keeps_attributes_and_filters_its_containers)
 	struct daos_pool_cont_info2  found[2];
 	daos_epoch_t                 epochs[3], listed[2];
 	daos_size_t                  count = ARRAY_SIZE(found);
-	char                         text[8], name[] = "stale";
+	char                         text[8], name[DAOS_SNAPSHOT_MAX_LEN] = "stale", second[DAOS_SNAPSHOT_MAX_LEN], monday[] = "monday";
 	size_t                       size = sizeof(text);
 	int                          nr   = ARRAY_SIZE(listed);
 	struct timespec              exact;
@@ -51,10 +51,10 @@ TEST(pool_keeps_attributes_and_filters_its_containers)
 	EQUAL(daos_pool_get_attr(poh, 1, names, NULL, &size, NULL), -DER_NONEXIST);
 
 	for (size_t i = 0; i < ARRAY_SIZE(epochs); i++)
-		OK(daos_cont_create_snap(coh, &epochs[i], NULL, NULL));
-	EQUAL(daos_cont_create_snap(coh, listed, name, NULL), -DER_NOSYS);
-	OK(daos_cont_list_snap(coh, &nr, listed, (char *[]){name, NULL}, NULL, NULL));
-	HOLDS(nr == 3 && listed[1] == epochs[1] && name[0] == '\0');
+		OK(daos_cont_create_snap(coh, &epochs[i], i == 1 ? monday : NULL, NULL));
+	EQUAL(daos_cont_create_snap(coh, listed, monday, NULL), -DER_EXIST);
+	OK(daos_cont_list_snap(coh, &nr, listed, (char *[]){name, second}, NULL, NULL));
+	HOLDS(nr == 3 && listed[1] == epochs[1] && name[0] == '\0' && strcmp(second, monday) == 0);
 	HOLDS(daos_hlc2timestamp(epochs[0], &seconds) == 0 && daos_hlc2timespec(epochs[0], &exact) == 0 && exact.tv_sec == seconds);
 	HOLDS(labs(time(NULL) - seconds) < 3600);
 	OK(daos_pool_cont_filter_init(&filter, PCF_COMBINE_LOGICAL_AND));

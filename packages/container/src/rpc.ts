@@ -10,6 +10,8 @@ export {
   type ContChecksum,
   type ContFilter,
   type ContInfo,
+  type ContSnapshot,
+  type ContUsage,
 } from './types.js';
 
 const cont = { module: 3, version: 9 };
@@ -151,6 +153,24 @@ export const CONT_SNAP_CREATE = defineServiceRpc({
   callers: 'anyone',
   request: opened,
   reply: { epoch: f.u64 },
+});
+/** Not in DAOS: as CONT_SNAP_CREATE, with a name. */
+export const CONT_SNAP_CREATE_NAMED = defineServiceRpc({
+  ...cont,
+  name: 'CONT_SNAP_CREATE_NAMED',
+  index: 91,
+  callers: 'anyone',
+  request: { ...opened, name: f.str },
+  reply: { epoch: f.u64 },
+});
+/** Not in DAOS: as CONT_SNAP_LIST, with the names. */
+export const CONT_SNAP_LIST_NAMED = defineServiceRpc({
+  ...cont,
+  name: 'CONT_SNAP_LIST_NAMED',
+  index: 92,
+  callers: 'anyone',
+  request: opened,
+  reply: { snapshots: f.array(f.struct({ epoch: f.u64, name: f.nullable(f.str) })) },
 });
 export const CONT_SNAP_DESTROY = defineServiceRpc({
   ...cont,
@@ -343,4 +363,42 @@ export const CONT_HDL_FETCH = defineServiceRpc({
   callers: 'servers',
   request: { contHandle: f.uuid },
   reply: grantFields,
+});
+
+const usageFields = { usedBytes: f.int, quotaBytes: f.int, isComplete: f.bool };
+/** Not in DAOS. With `needsQuota`, the targets are not asked about a container that has none, and its use is reported as 0. */
+export const CONT_USAGE_QUERY = defineServiceRpc({
+  ...cont,
+  name: 'CONT_USAGE_QUERY',
+  index: 93,
+  callers: 'anyone',
+  request: { ...opened, needsQuota: f.bool },
+  reply: usageFields,
+});
+/** Server to server: the use of all containers of the pool, for the administrator. */
+export const CONT_USAGE_LIST = defineServiceRpc({
+  ...cont,
+  name: 'CONT_USAGE_LIST',
+  index: 94,
+  callers: 'servers',
+  request: {},
+  reply: { containers: f.array(f.struct({ uuid: f.uuid, label: f.nullable(f.str), ...usageFields })) },
+});
+/** Server to server: a target renews its allowance. `verdict`: `QuotaVerdict`. */
+export const CONT_QUOTA_FETCH = defineServiceRpc({
+  ...cont,
+  name: 'CONT_QUOTA_FETCH',
+  index: 95,
+  callers: 'servers',
+  request: { container: f.uuid },
+  reply: { verdict: f.u32, usedBytes: f.int, quotaBytes: f.int, targetCount: f.u32 },
+});
+/** Server to server: tells all targets of a rank the quotas of containers, and returns for each its use on the listed `targets`. */
+export const CONT_TGT_USAGE = defineRpc({
+  ...cont,
+  name: 'CONT_TGT_USAGE',
+  index: 96,
+  callers: 'servers',
+  request: { pool: f.uuid, targets: f.array(f.u32), effort: f.u32, containers: f.array(f.struct({ uuid: f.uuid, quotaBytes: f.int })) },
+  reply: { usages: f.array(f.struct({ isCounted: f.bool, lowBytes: f.int, highBytes: f.int })) },
 });

@@ -42,3 +42,29 @@ export const ContStatusFlag = {
   /** Not in DAOS: sets the container healthy although excluded targets hold its data, which is lost by that. */
   ACCEPT_LOSS: 1,
 } as const;
+
+export interface ContSnapshot {
+  readonly epoch: Epoch;
+  readonly name: string | undefined;
+}
+
+/** With its terminator, a name fits into DAOS_SNAPSHOT_MAX_LEN. */
+export const SNAPSHOT_NAME_BYTES_MAX = 127;
+
+export interface ContUsage {
+  /** Of the current keys and values, without redundancy. An upper bound while the container is being modified. */
+  readonly usedBytes: number;
+  /** 0: the container has no quota. */
+  readonly quotaBytes: number;
+  /** False while a target that has restarted is still counting: `usedBytes` is then too low. */
+  readonly isComplete: boolean;
+}
+
+/** How much work targets invest in an exact figure; see `UsageCounter`. */
+export const UsageEffort = { ESTIMATE: 0, BACKGROUND: 1, FRESH: 2, EXACT: 3 } as const;
+
+/** The reply to a target that asks whether it may go on writing. */
+export const QuotaVerdict = { OPEN: 0, FULL: 1, UNDECIDED: 2 } as const;
+
+/** Among the capabilities that targets get with a handle: the container has a quota. Earlier releases ignore the bit. */
+export const GRANT_HAS_QUOTA = 1 << 30;

@@ -17,6 +17,7 @@ function ranksOf(members: Set<number>, call: (rank: number) => void = () => unde
     call: async ({ rank }: { rank: number }) => {
       asked.push(rank);
       call(rank);
+      return { output: {} };
     },
   };
   const xs = { engine: { rank: 0 }, group: { has: (rank: number) => members.has(rank) } };

@@ -88,6 +88,9 @@ export class FakeTargets implements ContServiceHost {
     return ranks.filter((rank) => this.away.has(rank));
   }
 
+  usage: ContServiceHost['usage'] = async (_targets, { containers }) =>
+    containers.map(() => ({ isCounted: true, lowBytes: 0, highBytes: 0 }));
+
   private fail(): void {
     const { failure } = this;
     this.failure = undefined;

@@ -89,6 +89,7 @@ export {
   poolGetProp,
   poolList,
   poolQuery,
+  poolContainerUsage,
   poolQueryTargets,
   poolSetProp,
   targetStateName,

@@ -26,6 +26,7 @@ const ERRNO_BY_DER: Partial<Record<DerName, ErrnoName>> = {
   EXIST: 'EEXIST',
   UNREACH: 'EHOSTUNREACH',
   NOSPACE: 'ENOSPC',
+  QUOTA_LIMIT: 'EDQUOT',
   ALREADY: 'EALREADY',
   NOMEM: 'ENOMEM',
   DOS: 'ENOMEM',

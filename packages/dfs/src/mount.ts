@@ -50,6 +50,7 @@ export interface DfsFormat {
 
 export interface DfsContCreateOptions extends DfsFormat {
   readonly label?: string;
+  readonly uuid?: Uuid;
   readonly props?: PropValues;
   readonly attrs?: Readonly<Record<string, Uint8Array>>;
   /** Owner of the root directory; by default the effective user and group of this process. */
@@ -64,6 +65,7 @@ export async function dfsContCreate(pool: Pool, options: DfsContCreateOptions = 
     const uuid = await pool.contCreate({
       type: 'POSIX',
       ...(options.label === undefined ? {} : { label: options.label }),
+      ...(options.uuid === undefined ? {} : { uuid: options.uuid }),
       ...(options.props === undefined ? {} : { props: options.props }),
       ...(options.attrs === undefined ? {} : { attrs: options.attrs }),
     });
@@ -88,8 +90,8 @@ export interface DfsMountOptions {
    * DAOS's layout go on, and see neither files with several names nor special ones.
    */
   readonly posix?: boolean;
-  /** Epoch of a snapshot: the files as they were then, to be read only. ENOENT when the container has none of that epoch. */
-  readonly snapshot?: Epoch;
+  /** Epoch or name of a snapshot: the files as they were then, to be read only. ENOENT when the container has no such snapshot. */
+  readonly snapshot?: Epoch | string;
 }
 
 /**
@@ -104,10 +106,11 @@ export async function dfsMount(container: Container, options: DfsMountOptions = 
   if (options.mode === 'rw' && !container.writable) throw new DfsError('EPERM', 'dfs_mount', label, 'the container is open read-only');
   return dfsCall('dfs_mount', label, async () => {
     const roots = await readRoots(container, label);
-    if (snapshot !== undefined && !(await container.listSnapshots()).includes(snapshot)) {
+    if (typeof snapshot === 'bigint' && !(await container.listSnapshots()).includes(snapshot)) {
       throw new DfsError('ENOENT', 'dfs_mount', label, `no snapshot 0x${snapshot.toString(16)}`);
     }
-    const at = snapshot === undefined ? undefined : container.txOpenSnap(snapshot);
+    const epoch = typeof snapshot === 'string' ? await container.findSnapshot(snapshot) : snapshot;
+    const at = epoch === undefined ? undefined : container.txOpenSnap(epoch);
     const superblockObject = container.objOpen(roots.superblock, { mode: writable ? 'rw' : 'ro', at });
     const isUnwritten = (error: unknown): boolean => isDaosError(error, 'NONEXIST');
     const superblock = await whileFormatted(MOUNT_RETRIES, isUnwritten, () => fetchSuperblock(superblockObject).then(decodeSuperblock));

@@ -174,6 +174,10 @@ export class FakeContainer implements Container {
   clearStatus = refuse;
   createSnapshot = refuse;
   listSnapshots = refuse;
+  snapshots = refuse;
+  findSnapshot = refuse;
+  usage = refuse;
+  space = () => this.poolSpace();
   destroySnapshot = refuse;
   rollback = refuse;
   aggregate = refuse;

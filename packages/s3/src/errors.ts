@@ -15,6 +15,7 @@ const STATUS = {
   EntityTooSmall: 400,
   IncompleteBody: 400,
   InsufficientStorage: 507,
+  QuotaExceeded: 403,
   InternalError: 500,
   InvalidAccessKeyId: 403,
   InvalidArgument: 400,
@@ -106,6 +107,7 @@ export function toS3Error(error: unknown): S3Error {
   if (error instanceof DfsError) return new S3Error(CODE_OF_ERRNO[error.code] ?? 'InternalError', `${error.path}: ${error.detail}.`);
   if (!(error instanceof DaosError)) return new S3Error('InternalError', 'The gateway has failed; see its log.');
   if (error.der === 'NOSPACE') return new S3Error('InsufficientStorage', 'The pool is full: delete objects, or extend it.');
+  if (error.der === 'QUOTA_LIMIT') return new S3Error('QuotaExceeded', 'The bucket has reached its quota: delete objects, or raise it.');
   if (error.der === 'NO_PERM') return new S3Error('AccessDenied', `The gateway has no access: ${error.message}`);
   const isPermanent = ['IO', 'CSUM', 'DATA_LOSS', 'RF', 'INVAL', 'DF_INCOMPT'].includes(error.der);
   return new S3Error(isPermanent ? 'InternalError' : 'ServiceUnavailable', error.message);

@@ -9,10 +9,12 @@ import type { ArchiveRecord, ContainerRecord, EndRecord, RecordSink } from './re
 import { ValueWriter } from './value_writer.js';
 
 const OWNER_ONLY_ACL: readonly string[] = ['A::OWNER@:rwdtTaAo'];
-/** Set last: they make the container usable, and may take away the caller's access. */
-const FINAL_PROPERTIES = ['root_oids', 'acl', 'owner', 'group'];
+/** Set last: they make the container usable, and may take away the caller's access. The original may have exceeded its quota. */
+const FINAL_PROPERTIES = ['root_oids', 'acl', 'owner', 'group', 'quota'];
 
 export interface ImportOptions {
+  /** Default: a random one. Needs a label. */
+  readonly uuid?: Uuid;
   /** The label of the new container, given that of the original. */
   readonly label: (original: string | undefined) => string | undefined;
   /** Replace those of the original. */
@@ -52,6 +54,11 @@ export async function importContainer(
     await importer.discard();
     throw error;
   }
+}
+
+/** The label of a container until it is complete. */
+export function incompleteLabel(uuid: Uuid): string {
+  return `incomplete.${uuid}`;
 }
 
 interface Draft {
@@ -102,7 +109,8 @@ class Importer {
     const { pool, uuid } = this;
     if (uuid === undefined) return;
     await this.draft?.values.settled();
-    await pool.contDestroy(uuid, { force: true }).catch((error: unknown) => {
+    // the container with a given UUID may be one that another process has completed
+    await pool.contDestroy(this.options.uuid === undefined ? uuid : incompleteLabel(uuid), { force: true }).catch((error: unknown) => {
       if (isDaosError(error, 'NONEXIST')) return;
       const remedy = `daos container destroy --force ${pool.label ?? pool.uuid} ${uuid}`;
       this.options.notice(`the incomplete container could not be destroyed: ${describeError(error)}; run: ${remedy}`);
@@ -122,12 +130,12 @@ class Importer {
       );
     }
     const props = { ...record.props, ...options.props };
-    const uuid = (this.uuid = uuidGenerate());
+    const uuid = (this.uuid = options.uuid ?? uuidGenerate());
     // Not abortable: the container could otherwise appear after `discard`.
     await pool.contCreate({
       uuid,
       // A label cannot be removed again.
-      ...(label !== undefined && { label: `incomplete.${uuid}` }),
+      ...(label !== undefined && { label: incompleteLabel(uuid) }),
       props: { ...initialProps(props), acl: OWNER_ONLY_ACL },
     });
     const container = await pool.contOpen(uuid, { mode: 'ex', signal: scope.signal });

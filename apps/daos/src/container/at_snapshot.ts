@@ -1,14 +1,14 @@
 import type { Container, Pool } from '@daos/client';
 import { DaosError, isDaosError, type Epoch } from '@daos/common';
 import { ContextError, describeError, rootCause } from '@daos/control';
-import type { VerbContext } from '@daos/control/cli';
+import { UsageError, type VerbContext } from '@daos/control/cli';
 
 import { interruptOnHangup } from '../hangup.js';
 import { snapshotOf } from '../place.js';
 import { withContainer, type ContainerTarget } from '../session.js';
 
 /**
- * Runs `work` on a snapshot of a container: the one that `--epc` or a mounted snapshot selects, or else a temporary one, which is destroyed
+ * Runs `work` on a snapshot of a container: the one that `--epc`, `--snap` or a mounted snapshot selects, or else a temporary one, which is destroyed
  * afterwards, however `work` ends.
  */
 export async function atSnapshot<T>(
@@ -16,7 +16,12 @@ export async function atSnapshot<T>(
   target: ContainerTarget,
   work: (container: Container, epoch: Epoch) => Promise<T>,
 ): Promise<T> {
-  const given = (context.options.epc as Epoch | undefined) ?? (target.place && snapshotOf(target.place));
+  const { epc, snap } = context.options as { epc?: Epoch; snap?: string };
+  if (snap !== undefined) {
+    if (epc !== undefined) throw new UsageError('--snap cannot be combined with --epc');
+    return withContainer(context, target, 'ro', async (container) => work(container, await snapshotNamed(container, snap, context.signal)));
+  }
+  const given = epc ?? (target.place && snapshotOf(target.place));
   if (given !== undefined) {
     return withContainer(context, target, 'ro', async (container) => {
       if ((await container.listSnapshots({ signal: context.signal })).includes(given)) return work(container, given);
@@ -31,6 +36,13 @@ export async function atSnapshot<T>(
   }).catch((error: unknown) => {
     if (state.isOpen || !isDaosError(rootCause(error), 'NO_PERM')) throw error;
     throw new ContextError('taking a snapshot needs write access (--epc reads an existing one)', error);
+  });
+}
+
+/** The epoch of the snapshot that `--snap` names. */
+export function snapshotNamed(container: Container, name: string, signal: AbortSignal): Promise<Epoch> {
+  return container.findSnapshot(name, { signal }).catch((error: unknown) => {
+    throw isDaosError(error, 'NONEXIST') ? new Error(`snapshot ${JSON.stringify(name)} not found`) : error;
   });
 }
 

@@ -1,9 +1,10 @@
-import type { Container, ContainerInfo } from '@daos/client';
-import { contStatusUnpack, hlcToUnixNs, type Epoch } from '@daos/common';
+import type { Container, ContainerInfo, ContainerUsage } from '@daos/client';
+import { contStatusUnpack, hlcToUnixNs, isDaosError, type Epoch } from '@daos/common';
 import { formatBinaryBytes, formatEntity, type EntityAttribute } from '@daos/control';
 
 /** Names of a query's rows are padded to this width. */
 const NAME_WIDTH = 28;
+const USAGE_TIMEOUT_MS = 5000;
 
 /** Defaults for files of a POSIX container. */
 export interface PosixInfo {
@@ -18,6 +19,7 @@ export interface ShownContainer {
   readonly poolUuid: string;
   readonly health: string;
   readonly posix: PosixInfo | undefined;
+  readonly usage?: ContainerUsage | undefined;
 }
 
 /** Everything that `container query` shows. */
@@ -28,6 +30,14 @@ export async function readContainer(container: Container, poolUuid: string, sign
   const health = typeof status === 'bigint' && !contStatusUnpack(status).healthy ? 'UNCLEAN' : 'HEALTHY';
   const posix = info.layoutType === 'POSIX' ? await readPosix(container) : undefined;
   return { info, poolUuid, health, posix };
+}
+
+/** Undefined when the servers cannot tell. The rest of a query must not wait for a rank that has just failed. */
+export async function readUsage(container: Container, signal: AbortSignal): Promise<ContainerUsage | undefined> {
+  return container.usage({ signal, timeoutMs: USAGE_TIMEOUT_MS }).catch((error: unknown) => {
+    if (!isDaosError(error) || signal.aborted) throw error;
+    return undefined;
+  });
 }
 
 async function readPosix(container: Container): Promise<PosixInfo> {
@@ -42,7 +52,7 @@ async function readPosix(container: Container): Promise<PosixInfo> {
 }
 
 /** Text of a container query. */
-export function formatContainer({ info, poolUuid, posix }: ShownContainer): string {
+export function formatContainer({ info, poolUuid, posix, usage }: ShownContainer): string {
   const rows: EntityAttribute[] = [['Container UUID', info.uuid]];
   if (info.label !== undefined) rows.push(['Container Label', info.label]);
   rows.push(
@@ -65,11 +75,17 @@ export function formatContainer({ info, poolUuid, posix }: ShownContainer): stri
       ['Chunk Size', formatBinaryBytes(posix.chunkSize)],
     );
   }
+  if (usage) {
+    rows.push(
+      ['Used', `${formatBinaryBytes(usage.usedBytes)}${usage.isComplete ? '' : ' so far; targets are still counting'}`],
+      ['Quota', usage.quotaBytes === 0 ? 'none' : formatBinaryBytes(usage.quotaBytes)],
+    );
+  }
   return formatEntity('', rows, NAME_WIDTH);
 }
 
 /** JSON of a container, keys in DAOS's order. */
-export function containerJson({ info, poolUuid, health, posix }: ShownContainer): Record<string, unknown> {
+export function containerJson({ info, poolUuid, health, posix, usage }: ShownContainer): Record<string, unknown> {
   return {
     pool_uuid: poolUuid,
     container_uuid: info.uuid,
@@ -90,6 +106,7 @@ export function containerJson({ info, poolUuid, health, posix }: ShownContainer)
       : {}),
     open_time: timeText(info.openTime),
     close_modify_time: timeText(info.closeModifyTime),
+    ...(usage && { used_bytes: usage.usedBytes, used_is_complete: usage.isComplete, quota_bytes: usage.quotaBytes }),
   };
 }
 

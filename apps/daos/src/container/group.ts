@@ -8,7 +8,7 @@ const ATTR: CliOption = { flags: '-a, --attr <name>', description: 'one attribut
 const PROPERTIES: CliOption = { flags: '--properties <list>', description: 'properties (deprecated)', hidden: true };
 
 const EPOCH: CliOption = { flags: '-e, --epc <epoch>', description: 'epoch of a snapshot', parse: epoch, typeName: 'main.EpochFlag' };
-const SNAPSHOT: CliOption = { flags: '-s, --snap <name>', description: 'snapshot name (not supported)' };
+const SNAPSHOT: CliOption = { flags: '-s, --snap <name>', description: 'name of the snapshot' };
 const ACL_FILE: CliOption = { flags: '-f, --acl-file <file>', description: 'file with ACL entries' };
 
 const POSIX_OPTIONS: readonly CliOption[] = [

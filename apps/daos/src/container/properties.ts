@@ -1,5 +1,5 @@
 import type { Container, PropValue } from '@daos/client';
-import { CONTAINER_PROPERTIES, DaosError, noEffectNotices, type Property } from '@daos/common';
+import { CONTAINER_PROPERTIES, ContProp, DaosError, noEffectNotices, type Property } from '@daos/common';
 import { ContextError, formatTable, parseKeys } from '@daos/control';
 import { UsageError, type VerbContext, type VerbResult } from '@daos/control/cli';
 
@@ -20,7 +20,9 @@ export async function runGet(context: VerbContext): Promise<VerbResult> {
     const values = shown
       .sort((a, b) => SHOWN_PROPERTIES.indexOf(a) - SHOWN_PROPERTIES.indexOf(b))
       .flatMap((property) => {
-        const prop = byName.get(property.name);
+        // a quota is listed only when it is set, or asked for
+        const isUnset = property.number === ContProp.QUOTA && typeof list === 'string';
+        const prop = byName.get(property.name) ?? (isUnset ? { value: 0n } : undefined);
         return prop ? [{ property, ...shownValue(property, prop.value) }] : [];
       });
     const rows = values.map(({ property, text }) => ({ Name: `${property.description} (${property.name})`, Value: text }));

@@ -1,19 +1,21 @@
-import { DaosError, hlcToUnixNs, type Epoch } from '@daos/common';
+import type { Snapshot } from '@daos/client';
+import { hlcToUnixNs, type Epoch } from '@daos/common';
 import { formatTable } from '@daos/control';
 import type { VerbContext, VerbResult } from '@daos/control/cli';
 
 import { containerTarget, failAs, withContainer } from '../session.js';
+import { snapshotNamed } from './at_snapshot.js';
 import type { EpochRange } from './flags.js';
 
-/** `daos container create-snap`. Snapshots have no names, in DAOS neither. */
+/** `daos container create-snap`. */
 export async function runCreate(context: VerbContext): Promise<VerbResult> {
   const target = containerTarget(context);
   return withContainer(context, target, 'rw', async (container) => {
     const failed = failAs(`failed to create snapshot of container ${target.name}`);
-    if (context.options.snap !== undefined) failed(new DaosError('NOSYS', 'snapshots have no names'));
-    const epoch = await container.createSnapshot({ signal: context.signal }).catch(failed);
+    const name = context.options.snap as string | undefined;
+    const epoch = await container.createSnapshot({ name, signal: context.signal }).catch(failed);
     context.io.print(`snapshot/epoch ${hex(epoch)} has been created (timestamp: ${timestamp(epoch)})\n`);
-    return { json: snapshotJson(epoch) };
+    return { json: snapshotJson({ epoch, name }) };
   });
 }
 
@@ -21,12 +23,12 @@ export async function runCreate(context: VerbContext): Promise<VerbResult> {
 export async function runList(context: VerbContext): Promise<VerbResult> {
   const target = containerTarget(context);
   return withContainer(context, target, 'ro', async (container) => {
-    const epochs = await container
-      .listSnapshots({ signal: context.signal })
+    const snapshots = await container
+      .snapshots({ signal: context.signal })
       .catch(failAs(`failed to list snapshots of container ${target.name}`));
-    const rows = epochs.map((epoch) => ({ Timestamp: timestamp(epoch), Epoch: hex(epoch), Name: '' }));
+    const rows = snapshots.map(({ epoch, name = '' }) => ({ Timestamp: timestamp(epoch), Epoch: hex(epoch), Name: name }));
     context.io.print(rows.length === 0 ? 'No snapshots.\n' : formatTable(['Timestamp', 'Epoch', 'Name'], rows));
-    return { json: epochs.map(snapshotJson) };
+    return { json: snapshots.map(snapshotJson) };
   });
 }
 
@@ -34,10 +36,10 @@ export async function runList(context: VerbContext): Promise<VerbResult> {
 export async function runDestroy(context: VerbContext): Promise<VerbResult> {
   const target = containerTarget(context);
   const { snap, epc, epcrange } = context.options as { snap?: string; epc?: Epoch; epcrange?: EpochRange };
-  const range = epcrange ?? (epc === undefined ? undefined : { lo: epc, hi: epc });
-  if (!range && snap === undefined) throw new Error('must specify one of snapshot name or epoch or epoch range');
+  if ((epcrange ?? epc ?? snap) === undefined) throw new Error('must specify one of snapshot name or epoch or epoch range');
   await withContainer(context, target, 'rw', async (container) => {
-    if (!range) throw noSuchName(snap);
+    const lo = epcrange?.lo ?? epc ?? (await snapshotNamed(container, String(snap), context.signal));
+    const range = epcrange ?? { lo, hi: lo };
     await container
       .destroySnapshot(range, { signal: context.signal })
       .catch(failAs(`failed to destroy snapshots of container ${target.name}`));
@@ -52,18 +54,14 @@ export async function runRollback(context: VerbContext): Promise<VerbResult> {
   const { snap, epc } = context.options as { snap?: string; epc?: Epoch };
   if (epc === undefined && snap === undefined) throw new Error('must specify one of snapshot name or epoch');
   await withContainer(context, target, 'rw', async (container) => {
-    if (epc === undefined) throw noSuchName(snap);
-    await container.rollback(epc).catch(failAs(`failed to roll back container ${target.name}`));
+    const epoch = epc ?? (await snapshotNamed(container, String(snap), context.signal));
+    await container.rollback(epoch).catch(failAs(`failed to roll back container ${target.name}`));
   });
   return undefined;
 }
 
-function noSuchName(name: string | undefined): Error {
-  return new Error(`snapshot ${JSON.stringify(name)} not found`);
-}
-
-function snapshotJson(epoch: Epoch): Record<string, unknown> {
-  return { epoch, timestamp: timestamp(epoch) };
+function snapshotJson({ epoch, name }: Snapshot): Record<string, unknown> {
+  return { ...(name !== undefined && { name }), epoch, timestamp: timestamp(epoch) };
 }
 
 function hex(epoch: Epoch): string {

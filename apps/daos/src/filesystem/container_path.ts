@@ -55,6 +55,7 @@ const ERRNO_TEXT: Partial<Record<ErrnoName, string>> = {
   ENOTSUP: 'Operation not supported',
   ENOTDIR: 'Not a directory',
   ENOSPC: 'No space left on device',
+  EDQUOT: 'Disk quota exceeded',
   EIO: 'Input/output error',
 };
 

@@ -13,6 +13,7 @@ const REASONS: Partial<Record<ErrnoName, string>> = {
   EPERM: 'operation not permitted; see "daos container get-acl"',
   EACCES: 'permission denied',
   ENOSPC: 'no space left in the pool',
+  EDQUOT: 'the container has reached its quota; see "daos container query"',
   ELOOP: 'too many levels of symbolic links',
   ETIMEDOUT: 'the system is not responding; see "dmg system query"',
   EHOSTUNREACH: 'the system is not responding; see "dmg system query"',

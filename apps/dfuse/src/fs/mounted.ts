@@ -74,6 +74,7 @@ export interface MountSource extends MountPlace {
   /** A write from any place in a program's memory is one request. */
   readonly takesAnyTransfer: boolean;
   readonly sharesLocks: boolean;
+  readonly followsLinks: boolean;
 }
 
 /** A mounted container: its Vfs, and the translation between that and the kernel's numbers. */

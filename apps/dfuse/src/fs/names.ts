@@ -51,7 +51,8 @@ export class NameRequests {
     return then(mounted.vfs.lookup(mounted.id(request.node), name), (found): Reply => {
       if (found.node === undefined) return absentReply(found.nameMs);
       mounted.newLinks.delete(found.node);
-      return found.containerLink ? this.follow(request, name, found, found.containerLink) : mounted.entryReply(request, found);
+      const link = mounted.source.followsLinks ? found.containerLink : undefined;
+      return link ? this.follow(request, name, found, link) : mounted.entryReply(request, found);
     });
   }
 

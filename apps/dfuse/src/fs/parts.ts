@@ -166,7 +166,7 @@ export class Parts implements Surroundings {
     });
   }
 
-  private container(pool: string, name: string, snapshot?: bigint): Promise<Volume> {
+  private container(pool: string, name: string, snapshot?: bigint | string): Promise<Volume> {
     const key = `${pool}/${name}`;
     return remembered(this.containers, key, async () => {
       const place = { pool: await this.pool(pool), surroundings: this, numberOf: (uuid: string) => this.numberOf(uuid) };

@@ -29,8 +29,10 @@ export interface VolumeOptions {
   readonly takesAnyTransfer: boolean;
   /** Locks hold among all mounts of the container. */
   readonly sharesLocks: boolean;
-  /** Epoch of a snapshot to show in place of the present. */
-  readonly snapshot?: bigint | undefined;
+  /** A link to another container leads into it. */
+  readonly followsLinks: boolean;
+  /** Epoch or name of a snapshot to show in place of the present. */
+  readonly snapshot?: bigint | string | undefined;
 }
 
 /** A part of the mount, which answers requests about its own nodes. */
@@ -72,7 +74,8 @@ export class Volume implements Part {
   static async open(place: MountPlace, name: string, options: VolumeOptions): Promise<Volume> {
     const container = await openContainer(place.pool, name, options);
     try {
-      const { snapshot, isMultiUser, writesBack, takesAnyTransfer, sharesLocks } = options;
+      const { isMultiUser, writesBack, takesAnyTransfer, sharesLocks, followsLinks } = options;
+      const snapshot = typeof options.snapshot === 'string' ? await container.findSnapshot(options.snapshot) : options.snapshot;
       const dfs = await dfsMount(container, snapshot === undefined ? { posix: true } : { snapshot });
       const caching = options.caches ? await cachingFor(container) : CACHING_OFF;
       if (options.durability === 'async' && !caching.keepsData)
@@ -92,6 +95,7 @@ export class Volume implements Part {
         durability: caching.keepsData ? options.durability : 'write',
         takesAnyTransfer,
         sharesLocks,
+        followsLinks,
       });
     } catch (error) {
       await container.close().catch(() => undefined);

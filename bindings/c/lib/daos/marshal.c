@@ -104,13 +104,33 @@ daos_deliver_ranks(void *destination, const void *data, size_t size)
 	return 0;
 }
 
-void
-daos_clear_names(char **names, const int *count)
+/* `data` holds terminated strings, no more than the caller has buffers for. */
+static int
+deliver_snapshot_names(void *destination, const void *data, size_t size)
 {
-	for (int i = 0; names != NULL && count != NULL && i < *count; i++) {
+	char      **names = destination;
+	const char *texts = data;
+
+	for (size_t at = 0; at < size; names++) {
+		size_t length = strnlen(texts + at, size - at);
+
+		if (*names != NULL)
+			snprintf(*names, DAOS_SNAPSHOT_MAX_LEN, "%.*s", (int)length, texts + at);
+		at += length + 1;
+	}
+	return 0;
+}
+
+void
+daos_call_snapshot_names(struct daos_call *call, char **names, const int *count)
+{
+	size_t buffers = names != NULL && count != NULL && *count > 0 ? (size_t)*count : 0;
+
+	for (size_t i = 0; i < buffers; i++) {
 		if (names[i] != NULL)
 			names[i][0] = '\0';
 	}
+	daos_call_result(call, names, buffers * DAOS_SNAPSHOT_MAX_LEN, deliver_snapshot_names, ARG_OPTIONAL);
 }
 
 int

@@ -3,13 +3,14 @@ import {
   DaosError,
   ObjectType,
   generateOid,
+  isDaosError,
   objectClassList,
   objectClassParse,
   objectIdToString,
   type Epoch,
   type ObjectId,
 } from '@daos/common';
-import { dcContAllocOids, dcContClose, dcContLocal2Global, type DcCont } from '@daos/container/dc';
+import { dcContAllocOids, dcContClose, dcContLocal2Global, dcContUsage, type DcCont } from '@daos/container/dc';
 import { getLogger } from '@daos/gurt';
 import { DcTx, dcObjListAll, dcTxRun, dcSessionOpen, type LeaseSession } from '@daos/object/dc';
 import { dcPoolAvailable, dcPoolIndexAvailable } from '@daos/pool/dc';
@@ -84,6 +85,16 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
     const availableFiles = filesIn(index ?? Number(metadata?.freeBytes ?? 0));
     const totalFiles = availableFiles + filesIn(metadata ? Number(metadata.totalBytes - metadata.freeBytes) : 0);
     return { totalBytes: sum('totalBytes'), freeBytes: sum('freeBytes'), availableBytes, totalFiles, availableFiles };
+  }
+
+  async space(options?: OpOptions): ReturnType<Container['space']> {
+    const limited = dcContUsage(this.dc, true, options).catch((error: unknown) => {
+      if (!isDaosError(error, 'NOTSUPPORTED')) throw error;
+    });
+    const [pool, usage] = await Promise.all([this.poolSpace(options), limited]);
+    if (!usage?.quotaBytes) return pool;
+    const freeBytes = Math.max(0, usage.quotaBytes - usage.usedBytes);
+    return { ...pool, totalBytes: usage.quotaBytes, freeBytes, availableBytes: Math.min(freeBytes, pool.availableBytes) };
   }
 
   async allocOids(count: number, options?: OpOptions): Promise<bigint> {

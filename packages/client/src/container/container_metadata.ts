@@ -8,16 +8,27 @@ import {
   dcContGetAttrs,
   dcContGetProps,
   dcContListAttrs,
+  dcContListNamedSnapshots,
   dcContListSnapshots,
   dcContQuery,
   dcContSetAttrs,
   dcContSetProps,
   dcContUpdateAcl,
+  dcContUsage,
   type DcCont,
 } from '@daos/container/dc';
 import { ContStatusFlag, type ContInfo } from '@daos/container/rpc';
 
-import type { ContainerAcl, ContainerCounters, ContainerInfo, ContainerMetadata, PropValue, PropValues } from './container_types.js';
+import type {
+  ContainerAcl,
+  ContainerCounters,
+  ContainerInfo,
+  ContainerMetadata,
+  ContainerUsage,
+  PropValue,
+  PropValues,
+  Snapshot,
+} from './container_types.js';
 import { attrBytes } from '../keys.js';
 import { ownerProps } from '../owner.js';
 import { containerProperty, propEntries, propValues, warnOfNoEffect } from '../properties.js';
@@ -52,6 +63,11 @@ export abstract class ClientContainerMetadata implements ContainerMetadata {
   async counters(options?: OpOptions): Promise<ContainerCounters> {
     this.check();
     return countersOf(await dcContQuery(this.dc, options));
+  }
+
+  async usage(options?: OpOptions): Promise<ContainerUsage> {
+    this.check();
+    return dcContUsage(this.dc, false, options);
   }
 
   async getProps(names?: readonly string[], options?: OpOptions): Promise<PropValue[]> {
@@ -124,9 +140,20 @@ export abstract class ClientContainerMetadata implements ContainerMetadata {
     await dcContDelAttrs(this.dc, names, options);
   }
 
-  async createSnapshot(options?: OpOptions): Promise<Epoch> {
+  async createSnapshot(options?: Parameters<ContainerMetadata['createSnapshot']>[0]): Promise<Epoch> {
     this.check();
     return dcContCreateSnapshot(this.dc, options);
+  }
+
+  async snapshots(options?: OpOptions): Promise<Snapshot[]> {
+    this.check();
+    return dcContListNamedSnapshots(this.dc, options);
+  }
+
+  async findSnapshot(name: string, options?: OpOptions): Promise<Epoch> {
+    const found = (await this.snapshots(options)).find((snapshot) => snapshot.name === name);
+    if (!found) throw new DaosError('NONEXIST', `container ${this.label ?? this.uuid} has no snapshot ${JSON.stringify(name)}`);
+    return found.epoch;
   }
 
   async listSnapshots(options?: OpOptions): Promise<Epoch[]> {

@@ -33,6 +33,20 @@ export interface ContainerInfo extends ContainerCounters {
   readonly redundancyFactor: number;
 }
 
+export interface ContainerUsage {
+  /** Of the current keys and values. Replicas, parity, snapshots and overwritten versions do not count. */
+  readonly usedBytes: number;
+  /** The property `quota`; 0 for none. */
+  readonly quotaBytes: number;
+  /** False while a target that has restarted is still counting: `usedBytes` is then too low. */
+  readonly isComplete: boolean;
+}
+
+export interface Snapshot {
+  readonly epoch: Epoch;
+  readonly name: string | undefined;
+}
+
 /** A property as libdaos has it: `name` as the CLI prints it (`label`, `rd_fac`, `cksum`, ...). */
 export interface PropValue {
   readonly name: string;
@@ -78,6 +92,8 @@ export interface ContainerMetadata {
   query(options?: OpOptions): Promise<ContainerInfo>;
   /** The part of `query` that needs no permission to read properties. */
   counters(options?: OpOptions): Promise<ContainerCounters>;
+  /** Asks every engine of the pool. An upper bound while the container is being modified. DER_NOTSUPPORTED with earlier servers. */
+  usage(options?: OpOptions): Promise<ContainerUsage>;
   /** Properties by number (container properties start at 0x1000), as stored. */
   getProps(names?: readonly string[], options?: OpOptions): Promise<PropValue[]>;
   setProps(props: PropValues, options?: OpOptions): Promise<void>;
@@ -100,8 +116,15 @@ export interface ContainerMetadata {
    * while it is excluded, unless `force` gives up the data that it holds.
    */
   clearStatus(options?: OpOptions & { readonly force?: boolean }): Promise<void>;
-  /** Keeps the present state readable at the epoch that it returns. DER_NO_PERM without write access. */
-  createSnapshot(options?: OpOptions): Promise<Epoch>;
+  /**
+   * Keeps the present state readable at the epoch that it returns. A name has 1 to 127 bytes and no control characters (DER_INVAL), and is
+   * unique in the container (DER_EXIST). DER_NO_PERM without write access.
+   */
+  createSnapshot(options?: OpOptions & { readonly name?: string | undefined }): Promise<Epoch>;
+  /** Epochs and names, ascending by epoch. */
+  snapshots(options?: OpOptions): Promise<Snapshot[]>;
+  /** The epoch of a named snapshot. DER_NONEXIST. */
+  findSnapshot(name: string, options?: OpOptions): Promise<Epoch>;
   /** Epochs, ascending. */
   listSnapshots(options?: OpOptions): Promise<Epoch[]>;
   /** DER_NONEXIST when there is no snapshot at this epoch; DER_INVAL for a range of more than one. */
@@ -159,6 +182,8 @@ export interface Container extends ContainerMetadata, AsyncDisposable {
   poolSpace(
     options?: OpOptions,
   ): Promise<{ totalBytes: number; freeBytes: number; availableBytes: number; totalFiles: number; availableFiles: number }>;
+  /** What `statfs` reports: as `poolSpace`, but with a quota the size is the quota, and no more is free than that leaves. */
+  space(options?: OpOptions): ReturnType<Container['poolSpace']>;
   /** Reserves a range of object ids (`lo` values): the first of `count` consecutive ones. */
   allocOids(count: number, options?: OpOptions): Promise<bigint>;
   /** Encodes type, class and group count into the upper half of `hi`. `type`: DAOS_OT_* number. */

@@ -43,6 +43,8 @@ export const ContProp = {
   SCRUBBER_DISABLED: 0x1018,
   OBJ_VERSION: 0x1019,
   PERF_DOMAIN: 0x101a,
+  /** Not in DAOS. A query of all properties returns it only when it is set. */
+  QUOTA: 0x1400,
 } as const;
 
 /** Container layouts, numbered as `layout_type` holds them. */
@@ -90,6 +92,8 @@ export function contStatusUnpack(value: bigint): ContStatus {
 }
 
 const C = ContProp;
+/** A smaller number is most likely a size whose unit was forgotten. */
+const QUOTA_BYTES_MIN = 1n << 20n;
 const WITHOUT_CHECKSUMS: PropertyNoEffect = { reason: 'cksum is off', when: (value, given) => value !== 0n && given.get(C.CSUM) === 0n };
 
 function statusProperty(): Property {
@@ -314,5 +318,14 @@ export const CONTAINER_PROPERTIES = new PropertyTable([
     hidden: { inherit: 0n },
     shown: { root: 'root (255)', group: 'group (200)' },
     noEffect: NO_PERF_DOMAINS,
+  }),
+  sizeProperty({
+    number: C.QUOTA,
+    name: 'quota',
+    description: 'Quota',
+    defaultValue: 0n,
+    min: QUOTA_BYTES_MIN,
+    max: BigInt(Number.MAX_SAFE_INTEGER),
+    zeroAllowed: true,
   }),
 ]);

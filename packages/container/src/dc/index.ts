@@ -9,8 +9,10 @@ export {
   dcContDeleteAcl,
   dcContDestroySnapshot,
   dcContGetProps,
+  dcContListNamedSnapshots,
   dcContListSnapshots,
   dcContQuery,
   dcContSetProps,
   dcContUpdateAcl,
+  dcContUsage,
 } from './metadata.js';

@@ -1,4 +1,4 @@
-import { DaosError, type Epoch } from '@daos/common';
+import { DaosError, isDaosError, type Epoch } from '@daos/common';
 import type { DcOptions } from '@daos/pool/dc';
 import { propsFromWire, propsToWire, type PropEntry } from '@daos/pool/rpc';
 
@@ -10,10 +10,13 @@ import {
   CONT_PROP_SET,
   CONT_QUERY,
   CONT_SNAP_CREATE,
+  CONT_SNAP_CREATE_NAMED,
   CONT_SNAP_DESTROY,
   CONT_SNAP_LIST,
+  CONT_SNAP_LIST_NAMED,
+  CONT_USAGE_QUERY,
 } from '../rpc.js';
-import type { ContInfo } from '../types.js';
+import type { ContInfo, ContSnapshot, ContUsage } from '../types.js';
 import type { DcCont } from './container.js';
 import { contCall } from './reconnect.js';
 
@@ -49,9 +52,35 @@ export async function dcContAllocOids(cont: DcCont, count: number, options: DcOp
   return (await contCall(cont, CONT_OID_ALLOC, { count: BigInt(count) }, options)).first;
 }
 
-/** Keeps the present state readable; returns its epoch. DER_NO_PERM without write access. */
-export async function dcContCreateSnapshot(cont: DcCont, options: DcOptions = {}): Promise<Epoch> {
-  return (await contCall(cont, CONT_SNAP_CREATE, {}, options)).epoch;
+/** Keeps the present state readable; returns its epoch. DER_NO_PERM without write access, DER_EXIST or DER_INVAL for the name. */
+export async function dcContCreateSnapshot(
+  cont: DcCont,
+  { name, ...options }: DcOptions & { readonly name?: string | undefined } = {},
+): Promise<Epoch> {
+  if (name === undefined) return (await contCall(cont, CONT_SNAP_CREATE, {}, options)).epoch;
+  return (await contCall(cont, CONT_SNAP_CREATE_NAMED, { name }, options).catch(needsUpgrade('names of snapshots'))).epoch;
+}
+
+/** All snapshots with their names, ascending by epoch. */
+export async function dcContListNamedSnapshots(cont: DcCont, options: DcOptions = {}): Promise<ContSnapshot[]> {
+  try {
+    return (await contCall(cont, CONT_SNAP_LIST_NAMED, {}, options)).snapshots.map(({ epoch, name }) => ({ epoch, name }));
+  } catch (error) {
+    if (!isDaosError(error, 'UNREG')) throw error;
+    return (await dcContListSnapshots(cont, options)).map((epoch) => ({ epoch, name: undefined }));
+  }
+}
+
+/** See CONT_USAGE_QUERY. DER_NOTSUPPORTED while a server runs an earlier release. */
+export function dcContUsage(cont: DcCont, needsQuota: boolean, options: DcOptions = {}): Promise<ContUsage> {
+  return contCall(cont, CONT_USAGE_QUERY, { needsQuota }, options).catch(needsUpgrade('quotas'));
+}
+
+function needsUpgrade(feature: string): (error: unknown) => never {
+  return (error) => {
+    if (!isDaosError(error, 'UNREG')) throw error;
+    throw new DaosError('NOTSUPPORTED', `the servers run a release without ${feature}: upgrade them`, { cause: error });
+  };
 }
 
 /** Epochs of all snapshots, ascending. */

@@ -1,9 +1,9 @@
 import { ContProp, isUuid } from '@daos/common';
 import type { Xstream } from '@daos/engine';
 import { svcCall, type PoolSvcTarget } from '@daos/pool/ds';
-import { propsToWire } from '@daos/pool/rpc';
+import { propsToWire, type PoolContainer } from '@daos/pool/rpc';
 
-import { CONT_PROP_SET_BYLABEL } from '../rpc.js';
+import { CONT_PROP_SET_BYLABEL, CONT_USAGE_LIST, type ContUsage } from '../rpc.js';
 
 /**
  * Changes owner and group (`name@`) of a container in the name of the administrator, from the system xstream of any
@@ -21,4 +21,10 @@ export async function dsContSetOwner(
   ];
   const container = isUuid(labelOrUuid) ? { container: labelOrUuid.toLowerCase() } : { label: labelOrUuid };
   await svcCall(xs, pool, CONT_PROP_SET_BYLABEL, { ...container, props: propsToWire(props) });
+}
+
+/** The containers of a pool with their use and quota, from the system xstream of any engine. */
+export async function dsContListUsage(xs: Xstream, pool: PoolSvcTarget): Promise<(PoolContainer & ContUsage)[]> {
+  const { containers } = await svcCall(xs, pool, CONT_USAGE_LIST, {});
+  return containers.map((container) => ({ ...container, label: container.label }));
 }

@@ -51,6 +51,7 @@ const STORED: readonly (readonly [number: number, key: Uint8Array, kind: Kind])[
   [ContProp.SCRUBBER_DISABLED, rdbStringKey('scrubber_disabled'), 'u64'],
   [ContProp.OBJ_VERSION, rdbStringKey('cont_obj_version'), 'u32'],
   [ContProp.PERF_DOMAIN, rdbStringKey('perf_domain'), 'u32'],
+  [ContProp.QUOTA, rdbStringKey('quota'), 'u64'],
 ];
 
 /** Never given by a user: fixed, or chosen by the service. */
@@ -97,6 +98,7 @@ export function contPropsCreate(tx: RdbTx, given: readonly PropertyEntry[], crea
   }
   const props = new Map<number, PropertyValue>(CONTAINER_PROPERTIES.defaults().map(({ number, value }) => [number, value]));
   props.delete(ContProp.LABEL);
+  props.delete(ContProp.QUOTA);
   const pool = new Map(
     poolPropsGet(tx, [], [...INHERITED.map(([, number]) => number), PoolProp.GLOBAL_VERSION]).map(({ number, value }) => [number, value]),
   );
@@ -156,7 +158,8 @@ export function contPropsStore(tx: RdbTx, container: Uuid, props: readonly Prope
 export function contPropsGet(tx: RdbTx, container: Uuid, numbers: readonly number[]): PropertyEntry[] {
   const wanted = numbers.length > 0 ? numbers : CONTAINER_PROPERTIES.properties.map(({ number }) => number);
   const path = contPath(container);
-  return wanted.map((number) => ({ number, value: get(tx, path, number) }));
+  const props = wanted.map((number) => ({ number, value: get(tx, path, number) }));
+  return numbers.length > 0 ? props : props.filter(({ number, value }) => number !== ContProp.QUOTA || value !== 0n);
 }
 
 /** A property that is a number. */

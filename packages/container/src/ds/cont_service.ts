@@ -42,6 +42,8 @@ import {
   labelKey,
 } from './layout.js';
 import { ContLeftovers } from './leftovers.js';
+import type { UsageBounds, UsageRequest } from './quota/bounds.js';
+import { ContQuotas } from './quota/cont_quotas.js';
 import { mdTimesDecode, mdTimesEncode, selectHandles, type MdTimes, type StoredHandle } from './records.js';
 import { ContRecovery, contRecoveryBegin, contRecoveryEnd, contRecoveryState } from './recovery.js';
 import { contHealth, contHealthyVersion, contIsMarkedUnclean, contIsUnclean, contMarkUnclean, type ContHealth } from './redundancy.js';
@@ -83,6 +85,8 @@ export interface ContServiceHost {
    * failure of one that is not, naming it.
    */
   destroy(ranks: readonly number[], pool: Uuid, container: Uuid): Promise<number[]>;
+  /** The use of containers on the listed targets of each rank, summed. Ranks that are away add nothing; throws the first failure of another. */
+  usage(targets: ReadonlyMap<number, readonly number[]>, request: Omit<UsageRequest, 'targets'>): Promise<UsageBounds[]>;
 }
 
 /** The containers of one pool: metadata in the pool's database, handles at every target. */
@@ -90,6 +94,7 @@ export class ContService implements PoolServiceExtension {
   readonly leftovers: ContLeftovers;
   /** Held for writing from the choice of a snapshot's epoch until it is recorded. Taken before the pool service's lock. */
   readonly snapshotLock = new RwLock();
+  readonly quotas = new ContQuotas(this);
   private readonly recovery = new ContRecovery(this);
   private readonly tolerances = new ToleranceReports();
 
@@ -111,6 +116,7 @@ export class ContService implements PoolServiceExtension {
     this.startRedundancyCheck();
     this.leftovers.start();
     this.recovery.start();
+    this.quotas.start();
   }
 
   ranksReturned(): void {
@@ -231,6 +237,7 @@ export class ContService implements PoolServiceExtension {
   async stepDown(): Promise<void> {
     this.leftovers.stop();
     this.recovery.stop();
+    this.quotas.stop();
   }
 
   async closePoolHandles(tx: RdbTx, handles: ReadonlySet<Uuid>): Promise<void> {

@@ -2,6 +2,7 @@ import type { Epoch, Uuid } from '@daos/common';
 import type { VosObjects } from '@daos/vos';
 
 import type { ContChecksum } from '../types.js';
+import type { Allowance } from './quota/allowance.js';
 
 /** An open container on one target, as the object service uses it. */
 export interface DsContHandle {
@@ -15,6 +16,8 @@ export interface DsContHandle {
   /** Nothing is written to the pool for now (`reintegration:no_data_sync`). */
   readonly isPoolReadOnly: boolean;
   readonly container: VosObjects;
+  /** What the container's quota lets this target write. */
+  readonly allowance?: Allowance;
   /** Version of the pool map this target knows now. */
   readonly poolMapVersion: number;
   readonly checksum: ContChecksum | undefined;

@@ -22,8 +22,11 @@ import {
   CONT_PROP_SET_BYLABEL,
   CONT_QUERY,
   CONT_SNAP_CREATE,
+  CONT_SNAP_CREATE_NAMED,
   CONT_SNAP_DESTROY,
   CONT_SNAP_LIST,
+  CONT_SNAP_LIST_NAMED,
+  CONT_USAGE_QUERY,
   POOL_FILTER_CONT,
 } from '../rpc.js';
 import type { ContInfo } from '../types.js';
@@ -42,8 +45,9 @@ import {
   contSetProps,
   contSetPropsAsAdmin,
   contUpdateAcl,
+  contUsage,
 } from './ops/metadata.js';
-import { contAggregate, contCreateSnapshot, contDestroySnapshot, contListSnapshots } from './ops/snapshots.js';
+import { contAggregate, contCreateSnapshot, contDestroySnapshot, contListNamedSnapshots, contListSnapshots } from './ops/snapshots.js';
 import type { HandleRef } from './ops/open_handle.js';
 import { contClose, contOpen, type OpenParams } from './ops/open.js';
 import { serveContainerTargets } from './target_handlers.js';
@@ -126,6 +130,9 @@ function serveMetadata(system: PoolSystem, of: FindContService): void {
     const { info, props } = await contQuery(of(context), ref(context), context.body.props);
     return { body: { info: infoToWire(info), props: propsToWire(props) } };
   });
+  servePoolRpc(system, CONT_USAGE_QUERY, async (context) => ({
+    body: await contUsage(of(context), ref(context), context.body.needsQuota),
+  }));
   servePoolRpc(system, CONT_PROP_SET, async (context) => {
     await contSetProps(of(context), context.request, ref(context), propsFromWire(context.body.props));
     return { body: {} };
@@ -180,6 +187,12 @@ function serveSnapshots(system: PoolSystem, of: FindContService): void {
   });
   servePoolRpc(system, CONT_SNAP_CREATE, async (context) => {
     return { body: { epoch: await contCreateSnapshot(of(context), context.request, ref(context)) } };
+  });
+  servePoolRpc(system, CONT_SNAP_LIST_NAMED, async (context) => {
+    return { body: { snapshots: await contListNamedSnapshots(of(context), ref(context)) } };
+  });
+  servePoolRpc(system, CONT_SNAP_CREATE_NAMED, async (context) => {
+    return { body: { epoch: await contCreateSnapshot(of(context), context.request, ref(context), context.body.name) } };
   });
   servePoolRpc(system, CONT_SNAP_DESTROY, async (context) => {
     await contDestroySnapshot(of(context), context.request, ref(context), context.body.epoch);

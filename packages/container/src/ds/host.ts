@@ -10,8 +10,10 @@ import {
   CONT_TGT_SNAPSHOT_DELETED,
   CONT_TGT_SNAPSHOT_NOTIFY,
   CONT_TGT_STATUS,
+  CONT_TGT_USAGE,
 } from '../rpc.js';
 import type { ContGrant, ContServiceHost } from './cont_service.js';
+import { sumBounds, type UsageBounds, type UsageRequest } from './quota/bounds.js';
 
 const RANK_TIMEOUT_MS = 15_000;
 const log = getLogger('cont');
@@ -26,7 +28,7 @@ export class ContRanks implements ContServiceHost {
   async grant(ranks: readonly number[], grant: ContGrant): Promise<void> {
     try {
       // one that comes back asks for the handles that it is shown
-      await this.allPresent(this.alive(ranks), CONT_TGT_OPEN, grant);
+      await this.allPresent(this.alive(ranks), (rank) => this.one(rank, CONT_TGT_OPEN, grant));
     } catch (error) {
       await this.revoke(ranks, grant.pool, [grant.handle]);
       throw error;
@@ -39,7 +41,7 @@ export class ContRanks implements ContServiceHost {
 
   async snapshotTaken(ranks: readonly number[], pool: Uuid, container: Uuid, epoch: Epoch): Promise<void> {
     // one that comes back writes at later epochs only
-    await this.allPresent(ranks, CONT_TGT_SNAPSHOT_NOTIFY, { pool, container, epoch });
+    await this.allPresent(ranks, (rank) => this.one(rank, CONT_TGT_SNAPSHOT_NOTIFY, { pool, container, epoch }));
   }
 
   async statusChanged(ranks: readonly number[], pool: Uuid, container: Uuid, isUnclean: boolean): Promise<void> {
@@ -52,8 +54,16 @@ export class ContRanks implements ContServiceHost {
 
   async destroy(ranks: readonly number[], pool: Uuid, container: Uuid): Promise<number[]> {
     const alive = this.alive(ranks);
-    const left = await this.allPresent(alive, CONT_TGT_DESTROY, { pool, container });
+    const left = await this.allPresent(alive, (rank) => this.one(rank, CONT_TGT_DESTROY, { pool, container }));
     return ranks.filter((rank) => !alive.includes(rank) || left.includes(rank));
+  }
+
+  async usage(targets: ReadonlyMap<number, readonly number[]>, request: Omit<UsageRequest, 'targets'>): Promise<UsageBounds[]> {
+    const reports: (readonly UsageBounds[])[] = [];
+    await this.allPresent(this.alive([...targets.keys()]), async (rank) => {
+      reports.push((await this.one(rank, CONT_TGT_USAGE, { ...request, targets: targets.get(rank) ?? [] })).usages);
+    });
+    return sumBounds(reports, request.containers.length);
   }
 
   /** Not for snapshots: a rank that is dead but still in the group may only be paused, and then completes its writes. */
@@ -73,11 +83,11 @@ export class ContRanks implements ContServiceHost {
    * Waits for all that are members of the system. Returns the ranks that are not, or went before they answered; throws the
    * first failure of one that stayed.
    */
-  private async allPresent<Req, Rep>(ranks: readonly number[], rpc: RpcDef<Req, Rep>, input: Req): Promise<number[]> {
+  private async allPresent(ranks: readonly number[], call: (rank: number) => Promise<unknown>): Promise<number[]> {
     const { xs } = this.system;
     const isPresent = (rank: number): boolean => rank === xs.engine.rank || xs.group.has(rank);
     const asked = ranks.filter(isPresent);
-    const answers = await Promise.allSettled(asked.map((rank) => this.one(rank, rpc, input)));
+    const answers = await Promise.allSettled(asked.map(call));
     const done = new Set(asked);
     answers.forEach((answer, i) => {
       if (answer.status === 'fulfilled') return;
@@ -88,8 +98,8 @@ export class ContRanks implements ContServiceHost {
     return ranks.filter((rank) => !done.has(rank));
   }
 
-  private async one<Req, Rep>(rank: number, rpc: RpcDef<Req, Rep>, input: Req): Promise<void> {
-    await this.system.caller.call({ rank, tag: TAG_SYSTEM }, rpc, input, { timeoutMs: RANK_TIMEOUT_MS });
+  private async one<Req, Rep>(rank: number, rpc: RpcDef<Req, Rep>, input: Req): Promise<Rep> {
+    return (await this.system.caller.call({ rank, tag: TAG_SYSTEM }, rpc, input, { timeoutMs: RANK_TIMEOUT_MS })).output;
   }
 }
 

@@ -1,4 +1,4 @@
-export { dsContSetOwner } from './administration.js';
+export { dsContListUsage, dsContSetOwner } from './administration.js';
 export type { StripeEncoding } from './aggregate/encoding.js';
 export type { AggregationHold } from './aggregate/holds.js';
 export { contCatalog, contRelabel, contSkipOids, type ContCatalog } from './catalog.js';
@@ -7,6 +7,7 @@ export type { DsContHandle } from './handle.js';
 export { contModule, contModuleWith } from './module.js';
 export type { ContModuleOptions } from './options.js';
 export type { ContPlacement } from './ops/placement.js';
+export type { Allowance, QuotaCharge } from './quota/allowance.js';
 export {
   dsContHandleLookup,
   dsContHoldStill,

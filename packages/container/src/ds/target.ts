@@ -4,6 +4,7 @@ import { tlsKey, TlsTag, type TargetXstream } from '@daos/engine';
 import { POOL_CHILDREN, dsPoolChildLookup, type DsPoolChild, type PoolChildren } from '@daos/pool/ds';
 import type { ScrubPlace, VosContainer, VosTier } from '@daos/vos';
 
+import { GRANT_HAS_QUOTA } from '../types.js';
 import { OpenContainer, TargetHandle } from './admission/target_handle.js';
 import type { StripeEncoding } from './aggregate/encoding.js';
 import type { AggregationHold } from './aggregate/holds.js';
@@ -13,6 +14,8 @@ import type { DsContHandle } from './handle.js';
 import { openOrCreate } from './open_or_create.js';
 import type { ContPlacement } from './ops/placement.js';
 import type { ContModuleOptions } from './options.js';
+import type { UsageRequest } from './quota/bounds.js';
+import { TargetQuotas } from './quota/target_quotas.js';
 import type { ContHealth } from './redundancy.js';
 import { startScrub, type FindSoundBytes, type TargetScrub } from './scrub/target_scrub.js';
 import { ContTargetOp, type ContSnapshotTaken, type ContStatusChange, type ContUuids } from './target_op.js';
@@ -43,6 +46,7 @@ interface Background {
 
 /** Containers that are open on one target, and the handles that were granted there. */
 export class ContTarget {
+  readonly quotas: TargetQuotas;
   private readonly handles = new Map<Uuid, TargetHandle>();
   /** By pool and container UUID. */
   private readonly containers = new Map<string, OpenContainer>();
@@ -59,6 +63,7 @@ export class ContTarget {
     private readonly xs: TargetXstream,
     private readonly background: Background,
   ) {
+    this.quotas = new TargetQuotas(xs, (pool, container, work) => this.withShard(pool, container, work));
     background.aggregation.onHistory((pool, container, history) => this.containers.get(`${pool}/${container}`)?.epochs.update(history));
   }
 
@@ -103,7 +108,9 @@ export class ContTarget {
     open.handles++;
     if (grant.isUnclean !== open.health.isUnclean) open.health.notified(grant.isUnclean);
     this.unknown.delete(grant.handle);
-    const handle = new TargetHandle(child, open, grant);
+    const allowance = this.quotas.allowanceOf(grant.pool, open.vos);
+    if (grant.capas & GRANT_HAS_QUOTA) allowance.notified();
+    const handle = new TargetHandle(child, open, grant, allowance);
     this.handles.set(grant.handle, handle);
     return handle;
   }
@@ -213,6 +220,7 @@ export class ContTarget {
     departing.add(container);
     try {
       await this.children.settled(pool);
+      this.quotas.leave(pool, container);
       await Promise.all([aggregation.leave(pool, container), scrub.leave(pool, container), this.worksEnd(`${pool}/${container}`)]);
       await dsPoolChildLookup(this.xs, pool).vos.containerDestroy(container);
     } catch (error) {
@@ -225,6 +233,7 @@ export class ContTarget {
   /** Before the pool's shard is closed. */
   async closePool(pool: Uuid): Promise<void> {
     for (const hook of this.closeHooks) hook();
+    this.quotas.leave(pool);
     for (const [uuid, { poolUuid }] of this.handles) if (poolUuid === pool) this.forget(uuid);
     await Promise.all([...this.works.keys()].filter((key) => key.startsWith(pool)).map((key) => this.worksEnd(key)));
   }
@@ -401,6 +410,7 @@ export function startContTarget(xs: TargetXstream, options: ContModuleOptions): 
   xs.operation(ContTargetOp.DESTROY, (args: ContUuids) => target.destroy(args));
   xs.operation(ContTargetOp.SNAPSHOT_TAKEN, (args: ContSnapshotTaken) => target.snapshotTaken(args));
   xs.operation(ContTargetOp.STATUS, (args: ContStatusChange) => target.statusChanged(args));
+  xs.operation(ContTargetOp.USAGE, (request: UsageRequest) => target.quotas.report(request));
   xs.operation(ContTargetOp.SNAPSHOT_DELETED, ({ pool, container }: ContUuids) => aggregation.snapshotDeleted(pool, container));
   xs.tls(POOL_CHILDREN).onMapChange((pool) => target.mapChanged(pool));
   xs.tls(POOL_CHILDREN).onForgetOutcomes((pool, container, mapVersion) => target.mayBeUnclean(pool, container, mapVersion));

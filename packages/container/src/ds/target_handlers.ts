@@ -10,6 +10,7 @@ import {
   CONT_HEALTH_FETCH,
   CONT_HISTORY_FETCH,
   CONT_PLACEMENT_FETCH,
+  CONT_QUOTA_FETCH,
   CONT_REPORT_LOSS,
   CONT_REPORT_TOLERANCE,
   CONT_TGT_CLOSE,
@@ -18,6 +19,8 @@ import {
   CONT_TGT_SNAPSHOT_DELETED,
   CONT_TGT_SNAPSHOT_NOTIFY,
   CONT_TGT_STATUS,
+  CONT_TGT_USAGE,
+  CONT_USAGE_LIST,
 } from '../rpc.js';
 import type { ContHistory } from './aggregate/pool_aggregator.js';
 import type { ContGrant } from './cont_service.js';
@@ -25,6 +28,7 @@ import type { FindContService } from './handlers.js';
 import { contHistory } from './ops/history.js';
 import { contGrant } from './ops/open.js';
 import { contPlacement, type ContPlacement } from './ops/placement.js';
+import { sumBounds, type QuotaState, type UsageBounds, type UsageRequest } from './quota/bounds.js';
 import { findHandle } from './records.js';
 import type { ContHealth } from './redundancy.js';
 import type { HandleUuid } from './target.js';
@@ -46,6 +50,7 @@ export function serveContainerTargets(system: PoolSystem, of: FindContService): 
   serveAggregation(system, of);
   servePlacement(system, of);
   serveHealth(system, of);
+  serveQuotas(system, of);
 }
 
 /** What the leader tells every engine goes on to all of its targets. */
@@ -157,5 +162,26 @@ function serveHealth(system: PoolSystem, of: FindContService): void {
   );
   system.xs.operation(ContTargetOp.REPORT_TOLERANCE, async ({ pool, ...body }: ContUuids & ReportedTolerance): Promise<void> => {
     await dcRsvcCall(system.peer(pool), CONT_REPORT_TOLERANCE, UUID_NIL, body, fetchOptions(system));
+  });
+}
+
+/** Targets renew their allowances, for which the leader collects the use from all engines. */
+function serveQuotas(system: PoolSystem, of: FindContService): void {
+  const { xs, caller } = system;
+  const serverOnly = { serverOnly: true };
+  caller.handle(CONT_TGT_USAGE, async (request) => {
+    checkServer(CONT_TGT_USAGE.name, request);
+    const reports = await xs.onTargets<UsageRequest, UsageBounds[]>(ContTargetOp.USAGE, request.input);
+    return { output: { usages: sumBounds(reports, request.input.containers.length) } };
+  });
+  servePoolRpc(system, CONT_USAGE_LIST, async (context) => ({ body: { containers: await of(context).quotas.list() } }), serverOnly);
+  servePoolRpc(
+    system,
+    CONT_QUOTA_FETCH,
+    async (context) => ({ body: await of(context).quotas.decide(context.body.container) }),
+    serverOnly,
+  );
+  xs.operation(ContTargetOp.QUOTA, async ({ pool, container }: ContUuids): Promise<QuotaState> => {
+    return (await dcRsvcCall(system.peer(pool), CONT_QUOTA_FETCH, UUID_NIL, { container }, fetchOptions(system))).body;
   });
 }

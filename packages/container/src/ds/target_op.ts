@@ -20,6 +20,9 @@ export const ContTargetOp = {
   REPORT_LOSS: 'cont.reportLoss',
   /** On the system xstream: reports to the leader that shards of an object share a fault domain. */
   REPORT_TOLERANCE: 'cont.reportTolerance',
+  USAGE: 'cont.usage',
+  /** On the system xstream: asks the leader whether a container is below its quota. */
+  QUOTA: 'cont.fetchQuota',
 } as const;
 
 export interface ContUuids {

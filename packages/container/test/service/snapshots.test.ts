@@ -1,10 +1,19 @@
 import { ContProp, DaosError, EPOCH_MAX, uuidGenerate, type Uuid } from '@daos/common';
 import { ContOpenFlag } from '@daos/container/rpc';
+import { rdbStringKey } from '@daos/rdb';
 
 import { contPropsStore } from '../../src/ds/cont_props.js';
+import { contPath, contSnapshotsPath } from '../../src/ds/layout.js';
 import { contHistory } from '../../src/ds/ops/history.js';
+import { contSetProps } from '../../src/ds/ops/metadata.js';
 import { contClose } from '../../src/ds/ops/open.js';
-import { contAggregate, contCreateSnapshot, contDestroySnapshot, contListSnapshots } from '../../src/ds/ops/snapshots.js';
+import {
+  contAggregate,
+  contCreateSnapshot,
+  contDestroySnapshot,
+  contListNamedSnapshots,
+  contListSnapshots,
+} from '../../src/ds/ops/snapshots.js';
 import type { HandleRef } from '../../src/ds/ops/open_handle.js';
 import { ALICE, ContFixture } from '../service_fixture.js';
 
@@ -34,6 +43,21 @@ describe('snapshots', () => {
     await expect(snap()).rejects.toMatchObject({ der: 'TIMEDOUT' });
     expect(await contListSnapshots(fixture.service, under)).toEqual([first]);
     expect(await info()).toMatchObject({ snapshotCount: 1, latestSnapshot: first });
+  });
+
+  it('are stored with their names, and quotas as numbers, in records that later releases must read', async () => {
+    const { container } = under;
+    const [unnamed, named] = [await snap(), await contCreateSnapshot(fixture.service, fixture.op(), under, 'früh')];
+    await contSetProps(fixture.service, fixture.op(), under, [{ number: ContProp.QUOTA, value: 1n << 32n }]);
+    await fixture.restart();
+    const records = await fixture.poolService.read((tx) =>
+      [
+        ...[...tx.iterate(contSnapshotsPath(container))].map(({ value }) => value),
+        tx.lookup(contPath(container), rdbStringKey('quota')) ?? [],
+      ].map((value) => Buffer.from(value).toString('hex')),
+    );
+    expect(records).toEqual(['01', '016672c3bc68', '0000000001000000']);
+    expect(await contListNamedSnapshots(fixture.service, under)).toEqual([{ epoch: unnamed }, { epoch: named, name: 'früh' }]);
   });
 
   /** Begins a snapshot whose targets wait for their writes until `settle` is called. */

@@ -1,6 +1,8 @@
 import { Retry, uuidGenerate } from '@daos/common';
 import { unaryMethod } from '@daos/proto';
 import {
+  ListContReq,
+  ListContResp,
   ListPoolsReq,
   ListPoolsResp,
   PoolCreateReq,
@@ -37,6 +39,7 @@ const POOL_DESTROY = unaryMethod('/mgmt.MgmtSvc/PoolDestroy', PoolDestroyReq, Po
 const POOL_EVICT = unaryMethod('/mgmt.MgmtSvc/PoolEvict', PoolEvictReq, PoolEvictResp);
 export const POOL_QUERY = unaryMethod('/mgmt.MgmtSvc/PoolQuery', PoolQueryReq, PoolQueryResp);
 const POOL_QUERY_TARGET = unaryMethod('/mgmt.MgmtSvc/PoolQueryTarget', PoolQueryTargetReq, PoolQueryTargetResp);
+const LIST_CONTAINERS = unaryMethod('/mgmt.MgmtSvc/ListContainers', ListContReq, ListContResp);
 const POOL_GET_PROP = unaryMethod('/mgmt.MgmtSvc/PoolGetProp', PoolGetPropReq, PoolGetPropResp);
 const POOL_SET_PROP = unaryMethod('/mgmt.MgmtSvc/PoolSetProp', PoolSetPropReq, PoolSetPropResp);
 const LIST_POOLS = unaryMethod('/mgmt.MgmtSvc/ListPools', ListPoolsReq, ListPoolsResp);
@@ -223,6 +226,12 @@ export async function poolQueryTargets(
 ): Promise<PoolQueryTargetResp> {
   const message = PoolQueryTargetReq.fromPartial({ sys: client.sys, id: pool, rank: params.rank, targets: [...params.targets] });
   return client.callMs('PoolQueryTargetReq', POOL_QUERY_TARGET, message, { ...options, canRetry: canRetryPool });
+}
+
+/** The containers of a pool with their use and quota. Servers of an earlier release return the UUIDs only. */
+export function poolContainerUsage(client: ControlClient, pool: string, options: ControlOptions = {}): Promise<ListContResp> {
+  const message = ListContReq.fromPartial({ sys: client.sys, id: pool, withUsage: true });
+  return client.callMs('ListContReq', LIST_CONTAINERS, message, { ...options, canRetry: canRetryPool });
 }
 
 /** Properties by number; all of `numbers`. */

@@ -152,7 +152,7 @@ export class DfsFile extends DfsHandle {
     return statOfInode(this.inode, effectiveTimes(this.inode, removal), { epoch: removal }, size, this.chunkSize);
   }
 
-  /** Writes all bytes at `offset`. EPERM for a read-only handle, ENOSPC when the pool is full. */
+  /** Writes all bytes at `offset`. EPERM for a read-only handle, ENOSPC when the pool is full, EDQUOT at the quota. */
   async write(data: Uint8Array, offset: Offset): Promise<void> {
     this.requireWriteOf(data);
     const range = this.range('write', offset, BigInt(data.length));

@@ -54,9 +54,9 @@ export class FsStats extends TypedEntry {
   }
 }
 
-/** Node's `StatFs`: the space of the pool, which its containers share. Inodes are estimated. */
+/** Node's `StatFs`: the container's quota, or else the space of the pool. Inodes are estimated. */
 export async function statFs(dfs: Dfs, bigint: boolean): Promise<Record<string, number | bigint>> {
-  const { totalBytes, freeBytes, availableBytes, totalFiles, availableFiles } = await dfs.container.poolSpace();
+  const { totalBytes, freeBytes, availableBytes, totalFiles, availableFiles } = await dfs.container.space();
   const [blocks, free] = [Math.floor(totalBytes / BLOCK_BYTES), Math.floor(freeBytes / BLOCK_BYTES)];
   const bavail = Math.floor(availableBytes / BLOCK_BYTES);
   const sizes = { bsize: BLOCK_BYTES, frsize: BLOCK_BYTES };

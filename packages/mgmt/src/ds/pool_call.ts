@@ -27,12 +27,13 @@ import {
   type PoolTargetInfo,
   type PoolTierSpace,
 } from '@daos/pool/rpc';
-import { dsContSetOwner } from '@daos/container/ds';
+import { dsContListUsage, dsContSetOwner } from '@daos/container/ds';
 import { ACLResp, DeleteACLReq, GetACLReq, ModifyACLReq } from '@daos/proto/mgmt/acl';
 import { ContSetOwnerReq } from '@daos/proto/mgmt/cont';
 import {
   ListContReq,
   ListContResp,
+  type ListContResp_Cont,
   PoolDestroyReq,
   PoolDestroyResp,
   PoolEvictReq,
@@ -84,8 +85,9 @@ export function poolMethods(xs: Xstream): ReadonlyMap<number, DrpcMethod> {
     [
       MgmtMethod.LIST_CONTAINERS,
       drpcMethod('LIST_CONTAINERS', ListContReq, ListContResp, async (request) => {
+        if (request.withUsage) return { containers: (await dsContListUsage(xs, svcTarget(request))).map(usageToWire) };
         const containers = await dsPoolSvcListContainers(xs, svcTarget(request));
-        return { containers: containers.map(({ uuid }) => ({ uuid })) };
+        return { containers: containers.map(({ uuid }) => ({ uuid, label: '', quotaBytes: 0n })) };
       }),
     ],
     [
@@ -287,4 +289,9 @@ function targetInfoToWire(info: PoolTargetInfo): PoolQueryTargetResp['infos'][nu
 
 function aclToWire(acl: PoolAcl): Partial<ACLResp> {
   return { acl: { entries: [...acl.entries], ownerUser: acl.owner, ownerGroup: acl.group } };
+}
+
+function usageToWire(container: Awaited<ReturnType<typeof dsContListUsage>>[number]): ListContResp_Cont {
+  const { uuid, label = '', usedBytes, quotaBytes, isComplete } = container;
+  return { uuid, label, usedBytes: isComplete ? BigInt(usedBytes) : undefined, quotaBytes: BigInt(quotaBytes) };
 }

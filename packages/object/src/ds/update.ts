@@ -1,9 +1,11 @@
 import type { RpcReply } from '@daos/cart';
 import { Cond, DaosError } from '@daos/common';
+import type { QuotaCharge } from '@daos/container/ds';
 
 import type { ObjAnswer, ObjUpdateIn, ObjValuesIn } from '../rpc.js';
 import { IncomingValues } from './incoming_values.js';
 import { checksumsOf, iodsOf, valuesOf } from './iods.js';
+import { awaitAllowance, chargeOf, isSuperblock } from './quota.js';
 import { spaceFlagsOf } from './space_wait.js';
 import { answerOf, type Admitted, type ObjPart, type ObjTarget } from './target.js';
 import { verifyValues, type ObjContent } from './verify_values.js';
@@ -45,15 +47,22 @@ function verify(target: ObjTarget, write: ObjWrite<ObjUpdateIn>, admitted: Admit
   return verified.then(() => target.admitWrite(input.head)).then((renewed) => store(target, write, renewed, content, data));
 }
 
+/** `prepared`: the charge for which it has waited already. */
 function store(
   target: ObjTarget,
   write: ObjWrite<ObjUpdateIn>,
   admitted: Admitted,
-  { iods, values, checksums, intake }: ObjContent,
+  content: ObjContent,
   data: Uint8Array,
+  prepared?: QuotaCharge,
 ): Promise<RpcReply<ObjAnswer>> {
   const { input } = write.request;
   const { head, dkey } = input;
+  const { allowance } = admitted.handle;
+  const charge = prepared ?? (allowance?.isLimited ? chargeOf(head, data.length, isSuperblock(head.oid)) : undefined);
+  const waiting = charge && !prepared ? awaitAllowance(target, admitted, head, charge) : undefined;
+  if (waiting) return waiting.then((renewed) => store(target, write, renewed, content, data, charge));
+  const { iods, values, checksums, intake } = content;
   const flags = head.apiFlags | spaceFlagsOf(head);
   const {
     handle: { container },
@@ -75,6 +84,7 @@ function store(
     modifies: [{ oid: unit.oid, dkey }],
     container,
     modificationCount: write.shards.length,
+    charge: charge && (() => allowance?.refusal(charge)),
     messageFor: () => ({ input: unconditional(input), data: data.length > 0 ? [data] : [] }),
   };
   return write.run(task, (epoch) => {

@@ -41,6 +41,8 @@ export interface WriteTask<Req> {
   readonly modificationCount?: number;
   /** Of its values; the request's data, unless given. */
   readonly bytes?: number;
+  /** In a container with a quota, unless it only punches or reads here: charges it, or returns its failure. */
+  readonly charge?: (() => Promise<never> | undefined) | undefined;
 }
 
 /** A request to modify objects, as the target sees it that got it. */
@@ -129,6 +131,7 @@ export class LeaderWrite<Req extends WriteIn> implements ObjWrite<Req> {
           target.sessions.fence(head) ??
           target.leases.refusal(head, modifies, dtx.epoch) ??
           target.space.refusal(this.request, task.bytes) ??
+          task.charge?.() ??
           make(dtx)
         );
       },
@@ -206,7 +209,7 @@ export class FollowerWrite<Req extends WriteIn> implements ObjWrite<Req> {
   }
 
   private prepare<T>(
-    { make, modifies, isWide = false, modificationCount = 1, bytes }: WriteTask<Req>,
+    { make, modifies, isWide = false, modificationCount = 1, bytes, charge }: WriteTask<Req>,
     answer: (epoch: Epoch) => T,
   ): Promise<T> {
     const {
@@ -229,7 +232,8 @@ export class FollowerWrite<Req extends WriteIn> implements ObjWrite<Req> {
       isResent,
       isWide,
       modificationCount,
-      make: (handle) => sessions.fence(head) ?? leases.refusal(head, modifies, epoch) ?? space.refusal(this.request, bytes) ?? make(handle),
+      make: (handle) =>
+        sessions.fence(head) ?? leases.refusal(head, modifies, epoch) ?? space.refusal(this.request, bytes) ?? charge?.() ?? make(handle),
     });
     return prepared.then(
       () => {

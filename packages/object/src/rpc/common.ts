@@ -20,6 +20,8 @@ export const ObjFlag = {
   CHECK_EXISTENCE: 1 << 12,
   /** The client has retried ten times or more. */
   MAYBE_STARVE: 1 << 15,
+  /** From a leader, not in DAOS: the transaction punches something, on any target. A quota lets it pass. */
+  REMOVES: 1 << 19,
   CONTAIN_LEADER: 1 << 20,
   DESCENDING_ORDER: 1 << 21,
   /** Not in DAOS: a modification that fails with DER_EP_RO where its client's session has expired since it began. */

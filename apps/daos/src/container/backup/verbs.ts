@@ -7,6 +7,7 @@ import { createProperties, epoch } from '../flags.js';
 /** Other properties describe the contents: `rd_fac`, for one, is part of the object IDs. */
 const REPLACEABLE = ['cksum', 'cksum_size', 'srv_cksum', 'ec_cell_sz', 'rd_lvl'];
 
+const SNAPSHOT_NAME: CliOption = { flags: '--snap <name>', description: 'name of an existing snapshot, instead of its epoch' };
 const SNAPSHOT: CliOption = {
   flags: '-e, --epc <epoch>',
   description: 'epoch of an existing snapshot; default: a temporary snapshot',
@@ -28,6 +29,7 @@ export const BACKUP: CliVerb = {
     PATH_OPTION,
     { flags: '-f, --file <path>', description: 'the archive, or - for standard output', required: true },
     SNAPSHOT,
+    SNAPSHOT_NAME,
     { flags: '--force', description: 'replace an existing file' },
   ],
   args: CONTAINER_ARGUMENTS,
@@ -37,7 +39,7 @@ export const BACKUP: CliVerb = {
 export const CHECK: CliVerb = {
   name: 'check',
   description: 'verify the checksums of all objects, and compare their replicas and parity',
-  options: [PATH_OPTION, SNAPSHOT],
+  options: [PATH_OPTION, SNAPSHOT, SNAPSHOT_NAME],
   args: CONTAINER_ARGUMENTS,
   run: async (context) => (await import('../check.js')).run(context),
 };
@@ -49,6 +51,7 @@ export const CLONE: CliVerb = {
     { flags: '-S, --src <path>', description: 'source: daos://pool/container, a mount or a link', required: true },
     { flags: '-D, --dst <path>', description: 'destination: daos://pool[/label]', required: true },
     SNAPSHOT,
+    SNAPSHOT_NAME,
     PROPERTIES,
   ],
   run: async (context) => (await import('./clone.js')).run(context),

@@ -11,7 +11,7 @@ const DER_BY_ERRNO: Readonly<Record<string, DerName>> = {
   ENOTDIR: 'NOTDIR',
   EISDIR: 'INVAL',
   ENOSPC: 'NOSPACE',
-  EDQUOT: 'NOSPACE',
+  EDQUOT: 'QUOTA_LIMIT',
   EROFS: 'NO_PERM',
   ENOMEM: 'NOMEM',
   EMFILE: 'NOMEM',

@@ -93,7 +93,7 @@ export const CONTAINER = {
     ev: event,
   }),
   daos_cont_aggregate: remote('Requests aggregation up to an epoch.', { coh: container, epoch, ev: event }),
-  daos_cont_create_snap: remote('Takes a snapshot. Snapshots have no names: DER_NOSYS for one.', {
+  daos_cont_create_snap: remote('Takes a snapshot. `name` may be NULL; DER_EXIST when it is taken.', {
     coh: container,
     epoch: out('daos_epoch_t'),
     name,
@@ -106,24 +106,32 @@ export const CONTAINER = {
     options: number('enum daos_snapshot_opts'),
     ev: event,
   }),
-  daos_cont_list_snap: remote('Copies the epochs that fit; their names are empty. `nr` becomes the number of all snapshots.', {
-    coh: container,
-    nr: inout('int'),
-    epochs: optional(items('daos_epoch_t *', 'OUT', '*nr')),
-    names: parameter(
-      'char **',
-      (names) => `daos_clear_names(${names}, nr)`,
-      () => undefined,
-    ),
-    anchor: optional(anchor),
-    ev: event,
-  }),
+  daos_cont_list_snap: remote(
+    'Copies the epochs and names that fit; a name needs DAOS_SNAPSHOT_MAX_LEN bytes. `nr` becomes the number of all.',
+    {
+      coh: container,
+      nr: inout('int'),
+      epochs: optional(items('daos_epoch_t *', 'OUT', '*nr')),
+      names: parameter(
+        'char **',
+        (names) => `daos_call_snapshot_names(&call, ${names}, nr)`,
+        (frame) => frame.region(),
+      ),
+      anchor: optional(anchor),
+      ev: event,
+    },
+  ),
   daos_cont_destroy_snap: remote('Destroys one snapshot: both ends of the range are its epoch.', {
     coh: container,
     range: pair('daos_epoch_range_t', ['epr_lo', 'epr_hi'], (lo, hi) => ({ lo, hi })),
     ev: event,
   }),
-  daos_cont_snap_oit_create: remote("Creates the table of a snapshot's object IDs.", { coh: container, epoch, name, ev: event }),
+  daos_cont_snap_oit_create: remote("Creates the table of a snapshot's object IDs. A name takes precedence over the epoch.", {
+    coh: container,
+    epoch,
+    name,
+    ev: event,
+  }),
   daos_cont_snap_oit_destroy: remote('Destroys an open table. The snapshot stays.', { coh: container, oh: handle('oit'), ev: event }),
 };
 

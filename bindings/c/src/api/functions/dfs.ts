@@ -58,7 +58,7 @@ export const DFS_MOUNT = {
       dfs: newDfs,
     },
   ),
-  dfs_connect_snap: connecting('As dfs_connect, for the snapshot of an epoch.', {
+  dfs_connect_snap: connecting('As dfs_connect, for the snapshot of an epoch or, if that is 0, of a name.', {
     pool: text,
     sys,
     cont: text,
@@ -89,7 +89,7 @@ export const DFS_MOUNT = {
     ...created,
   }),
   dfs_mount: remote('Mounts a POSIX container, O_RDONLY or O_RDWR.', { poh: pool, coh: container, flags: int, dfs: newDfs }),
-  dfs_mount_snap: remote('Mounts the snapshot of an epoch. Snapshots have no names.', {
+  dfs_mount_snap: remote('Mounts the snapshot of an epoch or, if that is 0, of a name.', {
     poh: pool,
     coh: container,
     flags: int,

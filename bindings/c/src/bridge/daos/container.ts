@@ -17,6 +17,7 @@ import {
 
 import type { CONTAINER, PROPERTY, SECURITY } from '../../api/functions/container.js';
 import type { Arguments, Handlers } from '../../api/table.js';
+import { DAOS_CONT } from '../../api/types/daos_cont.js';
 import { entriesOf, propBytes, propertyName, propsByName, type PropEntry } from '../../wire/properties.js';
 import { stringBytes, wordBytes } from '../../wire/values.js';
 import { ATTRIBUTE_HANDLERS } from './attributes.js';
@@ -24,6 +25,8 @@ import { returnPermissions } from './permissions.js';
 import { closedOnFailure, countersBytes } from './pool.js';
 
 const [SNAPSHOT_CREATE, SNAPSHOT_OIT] = [1, 2];
+/** Programs expect a query of all properties to return DAOS_PROP_CO_NUM entries. */
+const DAOS_PROPERTIES = Object.values(ContProp).filter((number) => number !== ContProp.QUOTA);
 
 export const CONTAINER_HANDLERS: Handlers<typeof CONTAINER> = {
   daos_cont_create2: async ({ poh, uuid, props }) => uuid.write(uuidToBytes(await poh.contCreate(creationOf(props)))),
@@ -43,7 +46,7 @@ export const CONTAINER_HANDLERS: Handlers<typeof CONTAINER> = {
 
   async daos_cont_query({ coh, info, props: { types, result } }) {
     if (!info.isNull) info.write(countersBytes(await coh.counters()));
-    if (!result.isNull) result.write(await queryProps(coh, types.length > 0 ? types : Object.values(ContProp)));
+    if (!result.isNull) result.write(await queryProps(coh, types.length > 0 ? types : DAOS_PROPERTIES));
   },
 
   daos_cont_set_prop: ({ coh, props }) => coh.setProps(propsByName(props)),
@@ -68,33 +71,27 @@ export const CONTAINER_HANDLERS: Handlers<typeof CONTAINER> = {
   daos_cont_alloc_oids: async ({ coh, count, first }) => first.set(await coh.allocOids(count)),
   daos_cont_aggregate: ({ coh, epoch }) => coh.aggregate(epoch),
 
-  async daos_cont_create_snap({ coh, epoch, name }) {
-    rejectSnapshotName(name);
-    epoch.set(await coh.createSnapshot());
-  },
+  daos_cont_create_snap: async ({ coh, epoch, name }) => epoch.set(await coh.createSnapshot({ name: name || undefined })),
 
   async daos_cont_create_snap_opt({ coh, epoch, name, options }) {
-    rejectSnapshotName(name);
     if (options < SNAPSHOT_CREATE || options > (SNAPSHOT_CREATE | SNAPSHOT_OIT))
       throw new DaosError('INVAL', `invalid snapshot options ${options}`);
-    if (options & SNAPSHOT_CREATE) epoch.set(await coh.createSnapshot());
+    if (options & SNAPSHOT_CREATE) epoch.set(await coh.createSnapshot({ name: name || undefined }));
+    else if (name) epoch.set(await coh.findSnapshot(name));
     if (options & SNAPSHOT_OIT) await coh.oitCreate(epoch.bigint);
   },
 
-  async daos_cont_list_snap({ coh, nr, epochs, anchor }) {
-    const found = await coh.listSnapshots();
-    epochs.write(wordBytes(found).subarray(0, epochs.capacity));
+  async daos_cont_list_snap({ coh, nr, epochs, names, anchor }) {
+    const found = await coh.snapshots();
+    epochs.write(wordBytes(found.map(({ epoch }) => epoch)).subarray(0, epochs.capacity));
+    const fitting = found.slice(0, Math.floor(names.capacity / DAOS_CONT.constants.DAOS_SNAPSHOT_MAX_LEN));
+    names.write(stringBytes(fitting.map(({ name = '' }) => name)));
     nr.set(found.length);
     anchor.moveTo(undefined);
   },
 
   daos_cont_destroy_snap: ({ coh, range }) => coh.destroySnapshot(range),
-
-  daos_cont_snap_oit_create({ coh, epoch, name }) {
-    rejectSnapshotName(name);
-    return coh.oitCreate(epoch);
-  },
-
+  daos_cont_snap_oit_create: async ({ coh, epoch, name }) => coh.oitCreate(name ? await coh.findSnapshot(name) : epoch),
   daos_cont_snap_oit_destroy: ({ coh, oh }) => coh.oitDestroy(oh.epoch),
 };
 
@@ -132,10 +129,6 @@ export const PROPERTY_HANDLERS: Handlers<typeof PROPERTY> = {
 export function creationOf(entries: readonly PropEntry[]): { label?: string; props: PropValues } {
   const { label, ...props } = propsByName(entries);
   return typeof label === 'string' && label !== CONTAINER_LABEL_NOT_SET ? { label, props } : { props };
-}
-
-export function rejectSnapshotName(name: string | undefined): void {
-  if (name) throw new DaosError('NOSYS', 'snapshots have no names');
 }
 
 function openOptionsOf(flags: number): ContainerOpenOptions {

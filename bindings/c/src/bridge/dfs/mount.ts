@@ -13,6 +13,7 @@ import {
   type Dfs,
   type DfsContCreateOptions,
   type DfsFormat,
+  type DfsMountOptions,
 } from '@daos/dfs';
 
 import type { DFS_MOUNT } from '../../api/functions/dfs.js';
@@ -21,7 +22,7 @@ import type { Arguments, Handlers } from '../../api/table.js';
 import { DAOS_FS } from '../../api/types/daos_fs.js';
 import type { Mount, Session } from '../../wire/session.js';
 import { StructView, structBytes } from '../../wire/struct.js';
-import { creationOf, rejectSnapshotName } from '../daos/container.js';
+import { creationOf } from '../daos/container.js';
 import { closedOnFailure } from '../daos/pool.js';
 
 const { O_RDWR, O_CREAT } = constants;
@@ -196,8 +197,8 @@ function importModeOf(flags: number): { mode?: 'ro' | 'rw' } {
   return flags === 0 ? {} : { mode: mountModeOf(flags) };
 }
 
-function snapshotOf({ flags, epoch, name }: { flags: number; epoch: Epoch; name: string | undefined }): { mode: 'ro'; snapshot: Epoch } {
-  rejectSnapshotName(name);
-  if (mountModeOf(flags) !== 'ro' || epoch === 0n) throw new DaosError('INVAL', 'a snapshot is mounted read-only, by its epoch');
-  return { mode: 'ro', snapshot: epoch };
+function snapshotOf({ flags, epoch, name }: { flags: number; epoch: Epoch; name: string | undefined }): DfsMountOptions {
+  const snapshot = epoch === 0n ? name : epoch;
+  if (mountModeOf(flags) !== 'ro' || !snapshot) throw new DaosError('INVAL', 'a snapshot is mounted read-only, by its epoch or its name');
+  return { mode: 'ro', snapshot };
 }

@@ -6,6 +6,7 @@ import type { VosContainer, VosObjects } from '@daos/vos';
 import type { ContHistory } from '../aggregate/pool_aggregator.js';
 import type { ContGrant } from '../cont_service.js';
 import type { DsContHandle } from '../handle.js';
+import type { Allowance } from '../quota/allowance.js';
 import type { ContHealth } from '../redundancy.js';
 import { ContTargetOp, type ContUuids } from '../target_op.js';
 import { CachedHealth } from './cached_health.js';
@@ -58,6 +59,7 @@ export class TargetHandle implements DsContHandle {
     private readonly child: DsPoolChild,
     readonly open: OpenContainer,
     readonly grant: ContGrant,
+    readonly allowance: Allowance,
   ) {
     this.canRead = (grant.capas & ContCapability.READ_DATA) !== 0;
     this.canWrite = (grant.capas & ContCapability.WRITE_DATA) !== 0;

@@ -38,6 +38,7 @@ export function contDestroy(service: ContService, op: OpId, params: DestroyParam
       await service.leftovers.add(tx, container, [...away, ...service.pool.map.disabledRanks()]);
       failPoint(FailId.CONT_DESTROY_FAIL_POST, 'NOMEM', `removing the metadata of container ${container}`);
       removeMetadata(service, tx, container);
+      service.quotas.forget(container);
       return { result: undefined, data: uuidToBytes(container) };
     },
     (_tx, data) => void uuidFromBytes(data),

@@ -6,10 +6,11 @@ import { attrsDel, attrsGet, attrsList, attrsSet, decodeUuid, encodeUuid, type A
 import type { RdbTx } from '@daos/rdb';
 import { canGetProperties, canSetProperties } from '@daos/security/rpc';
 
-import type { ContInfo } from '../../types.js';
+import { UsageEffort, type ContInfo, type ContUsage } from '../../types.js';
 import { contAcl, contAclStore, contLabel, contNumber, contPropsCheckSet, contPropsGet, contPropsStore } from '../cont_props.js';
 import type { ContService } from '../cont_service.js';
 import { PATH_CUUIDS, contUserPath, labelKey } from '../layout.js';
+import { contQuota } from '../quota/cont_quotas.js';
 import { contCheckMayBeHealthy, contIsMarkedUnclean, contIsUnclean, contStatusNow } from '../redundancy.js';
 import { change, checkWrites, denied, openHandle, readData, type HandleRef } from './open_handle.js';
 
@@ -38,9 +39,21 @@ export async function contSetProps(service: ContService, op: OpId, ref: HandleRe
   await change(service, op, ref, (tx, { capas }) => {
     contPropsCheckSet(props);
     if (!canSetProperties(capas, classes(props))) throw denied('change these properties of', ref);
+    // by default the owner's group may set properties, and the quota is to limit its members, too
+    if (hasQuota(props) && !(capas & ContCapability.SET_ACL)) throw denied('change the quota (which needs the permission A) of', ref);
     setProps(service, tx, ref.container, props);
   });
-  await tellStatus(service, ref.container, props);
+  await tellTargets(service, ref.container, props);
+}
+
+/** Any handle may ask. With `needsQuota`, the use of a container without one is reported as 0. */
+export async function contUsage(service: ContService, ref: HandleRef, needsQuota: boolean): Promise<ContUsage> {
+  const quota = await service.pool.read((tx) => {
+    openHandle(service, tx, ref);
+    return contQuota(tx, ref.container);
+  });
+  if (needsQuota && quota.quotaBytes === 0) return { usedBytes: 0, quotaBytes: 0, isComplete: true };
+  return service.quotas.query(quota, UsageEffort.FRESH);
 }
 
 /** What the administrator changes, without a handle: the container by UUID or label. */
@@ -61,7 +74,7 @@ export async function contSetPropsAsAdmin(
     },
     (_tx, data) => decodeUuid(data),
   );
-  await tellStatus(service, container, props);
+  await tellTargets(service, container, props);
 }
 
 function setProps(service: ContService, tx: RdbTx, container: Uuid, props: readonly PropertyEntry[]): void {
@@ -78,8 +91,13 @@ function setProps(service: ContService, tx: RdbTx, container: Uuid, props: reado
   contPropsStore(tx, container, stated);
 }
 
-async function tellStatus(service: ContService, container: Uuid, props: readonly PropertyEntry[]): Promise<void> {
+async function tellTargets(service: ContService, container: Uuid, props: readonly PropertyEntry[]): Promise<void> {
   if (props.some(({ number }) => number === ContProp.STATUS)) await service.tellStatus(container, false);
+  if (hasQuota(props)) await service.quotas.query(await service.pool.read((tx) => contQuota(tx, container)), UsageEffort.BACKGROUND);
+}
+
+function hasQuota(props: readonly PropertyEntry[]): boolean {
+  return props.some(({ number }) => number === ContProp.QUOTA);
 }
 
 /** Merges entries into the ACL. DER_INVAL for a bad one. */

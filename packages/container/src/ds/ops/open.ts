@@ -6,7 +6,7 @@ import type { RdbTx } from '@daos/rdb';
 import { dsSecContCapabilities } from '@daos/security/ds';
 import { canOpenContainer } from '@daos/security/rpc';
 
-import { ContOpenFlag, type ContChecksum, type ContInfo } from '../../types.js';
+import { ContOpenFlag, GRANT_HAS_QUOTA, type ContChecksum, type ContInfo } from '../../types.js';
 import { contAcl, contChecksum, contNumber, contOwner } from '../cont_props.js';
 import type { ContGrant, ContService } from '../cont_service.js';
 import { ContKey, PATH_CONT_HANDLES, contHandlesPath } from '../layout.js';
@@ -87,7 +87,7 @@ export function contGrant(service: ContService, tx: RdbTx, handle: Uuid, record:
     pool: service.pool.uuid,
     container,
     handle,
-    capas,
+    capas: contNumber(tx, container, ContProp.QUOTA) === 0n ? capas : capas | GRANT_HAS_QUOTA,
     checksum: contChecksum(tx, container),
     isUnclean: contIsUnclean(tx, service.pool.map, container),
     isForced: (flags & FORCE) !== 0,

@@ -213,7 +213,8 @@ export class Journal {
 
   /** After a refusal of the whole batch, commits its operations one by one, up to the one that is refused. */
   private async storeSteps(batch: Batch, cause: unknown): Promise<void> {
-    const isRefusal = (error: unknown): boolean => error instanceof Conflict || error instanceof DfsError || isDaosError(error, 'NOSPACE');
+    const isRefusal = (error: unknown): boolean =>
+      error instanceof Conflict || error instanceof DfsError || isDaosError(error, 'NOSPACE', 'QUOTA_LIMIT');
     if (batch.steps.length === 1 || !isRefusal(cause)) throw cause;
     this.lose(batch);
     for (const dentry of batch.dentries.keys()) dentry.at = 0;

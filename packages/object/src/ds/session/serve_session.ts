@@ -17,6 +17,7 @@ import {
   type ShardAcquired,
   type ShardState,
 } from '../../rpc.js';
+import { awaitAllowance, chargeOf } from '../quota.js';
 import { answerOf, objectOf, type Admitted, type ObjPart, type ObjTarget } from '../target.js';
 import { acquire, hasEnded } from './admission.js';
 
@@ -66,8 +67,11 @@ export async function serveGrant(
   { input: { head, wantedBytes, owedBytes } }: Incoming<{ readonly wantedBytes: number; readonly owedBytes: number }>,
 ): Promise<RpcReply<ObjAnswer & { readonly bytes: number }>> {
   if (wantedBytes < 0 || owedBytes < 0) throw new DaosError('INVAL', 'a grant of space cannot be negative');
-  const admitted = await target.admitWrite(head);
-  const bytes = admitted.handle.container.grantSpace?.(head.handle + head.dtiClient, Math.min(wantedBytes, GRANT_BYTES_MAX), owedBytes);
+  const first = await target.admitWrite(head);
+  const admitted = (await awaitAllowance(target, first, head, chargeOf(head, GRANT_BYTES_MAX))) ?? first;
+  const { container, allowance } = admitted.handle;
+  const [holder, wanted] = [head.handle + head.dtiClient, Math.min(wantedBytes, GRANT_BYTES_MAX)];
+  const bytes = container.grantSpace?.(holder, allowance?.grant(holder, wanted, owedBytes) ?? wanted, owedBytes);
   return { output: { bytes: bytes ?? 0, ...answerOf(admitted, 0n) } };
 }
 

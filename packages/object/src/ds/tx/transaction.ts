@@ -5,8 +5,9 @@ import type { DtxHandle, VosObjects } from '@daos/vos';
 import { ObjFlag, TxOpKind, type ObjAnswer, type ObjCpdIn, type ObjHead } from '../../rpc.js';
 import type { ModifiedPart } from '../lease/grants.js';
 import { makeInOrder } from '../make_in_order.js';
+import { awaitAllowance, chargeOf, isSuperblock } from '../quota.js';
 import { answerOf, type Admitted, type ObjTarget } from '../target.js';
-import { isCheck, isOfOneDkey, hasValuesAt, isReadOnly, TxParts } from './tx_parts.js';
+import { isCheck, isOfOneDkey, hasValuesAt, isReadOnly, isUpdate, TxParts } from './tx_parts.js';
 import { stepsOf, type TxStep } from './tx_steps.js';
 import type { ObjWrite, WriteTask } from '../write.js';
 
@@ -76,8 +77,13 @@ async function serveOperations(
   const steps = [...checks, ...modifications];
   // meanwhile its handle may have been taken away
   if (hasWaited) admitted = await admit();
+  const updates = admitted.handle.allowance?.isLimited ? own.filter(({ op }) => isUpdate(op)) : undefined;
+  const bytes = updates?.reduce((sum, { value }) => sum + value.length, 0) ?? 0;
+  const charge = updates?.length ? chargeOf(input.head, bytes, tx.isRemoval || updates.every(({ op }) => isSuperblock(op.oid))) : undefined;
+  const waiting = charge && awaitAllowance(target, admitted, input.head, charge);
+  if (waiting) admitted = await waiting;
   const {
-    handle: { container },
+    handle: { container, allowance },
   } = admitted;
   const task: WriteTask<ObjCpdIn> = {
     make: (dtx) => {
@@ -90,6 +96,7 @@ async function serveOperations(
     container,
     isWide: !isOrdered,
     bytes: data.length,
+    charge: charge && (() => allowance?.refusal(charge)),
     modificationCount: onlyReads ? 0 : steps.length,
     messageFor: (to) => tx.messageFor(participants.indexOf(to)),
   };

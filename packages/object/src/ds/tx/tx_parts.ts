@@ -15,6 +15,7 @@ export interface TxPart {
 /** A transaction as its request brings it, cut into what each participant has to do. Participants are told by their places. */
 export class TxParts {
   private readonly parts: TxPart[][];
+  private removes: boolean | undefined;
 
   /** DER_INVAL for operations that are none, DER_IO_INVAL when the data do not fit them. `isReadOnly`: nothing is written anywhere. */
   constructor(
@@ -45,13 +46,20 @@ export class TxParts {
   messageFor(place: number): WriteMessage<ObjCpdIn> {
     const { input } = this;
     const own = this.at(place);
-    const told = (this.isReadOnly ? ObjFlag.READ_ONLY : 0) | (this.isOfOneDkey ? ObjFlag.ONE_DKEY : 0);
+    const told =
+      (this.isReadOnly ? ObjFlag.READ_ONLY : 0) | (this.isOfOneDkey ? ObjFlag.ONE_DKEY : 0) | (this.isRemoval ? ObjFlag.REMOVES : 0);
     const flags = (input.head.flags & ~(ObjFlag.READ_ONLY | ObjFlag.ONE_DKEY)) | told;
     const ops = own.map(({ op, shards }) => ({ ...op, places: shards.flatMap((shard) => [place, shard]) }));
     return {
       input: { ...input, head: { ...input.head, flags }, ops },
       data: this.isDeposited ? [] : own.flatMap(({ value }) => (value.length > 0 ? [value] : [])),
     };
+  }
+
+  /** It punches keys or values, on any participant. */
+  get isRemoval(): boolean {
+    const { head, ops } = this.input;
+    return (this.removes ??= (head.flags & ObjFlag.REMOVES) !== 0 || ops.some(isPunch));
   }
 
   /** Each participant has only its own values. */
@@ -85,6 +93,14 @@ export function hasValuesAt({ ops }: ObjCpdIn, place: number): boolean {
 /** True for an operation that only looks whether something is as the transaction has it. */
 export function isCheck({ kind }: ObjTxOp): boolean {
   return kind === TxOpKind.READ || kind === TxOpKind.EXPECT;
+}
+
+export function isUpdate({ kind }: ObjTxOp): boolean {
+  return kind === TxOpKind.UPDATE || kind === TxOpKind.STAMPED_UPDATE;
+}
+
+function isPunch(op: ObjTxOp): boolean {
+  return isUpdate(op) ? op.dataBytes === 0 : !isCheck(op);
 }
 
 /**

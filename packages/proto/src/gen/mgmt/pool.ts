@@ -174,6 +174,8 @@ export interface ListContReq {
   sys: string;
   id: string;
   svcRanks: number[];
+  /** Not in DAOS: asks for the fields of each container beside its UUID. */
+  withUsage: boolean;
 }
 
 export interface ListContResp {
@@ -183,6 +185,14 @@ export interface ListContResp {
 
 export interface ListContResp_Cont {
   uuid: string;
+  /** Not in DAOS. */
+  label: string;
+  /** Not in DAOS. Absent while it is not known. */
+  usedBytes?:
+    | bigint
+    | undefined;
+  /** Not in DAOS. 0: none. */
+  quotaBytes: bigint;
 }
 
 export interface PoolQueryReq {
@@ -2666,7 +2676,7 @@ export const ListPoolsResp_Pool: MessageFns<ListPoolsResp_Pool> = {
 };
 
 function createBaseListContReq(): ListContReq {
-  return { sys: "", id: "", svcRanks: [] };
+  return { sys: "", id: "", svcRanks: [], withUsage: false };
 }
 
 export const ListContReq: MessageFns<ListContReq> = {
@@ -2683,6 +2693,9 @@ export const ListContReq: MessageFns<ListContReq> = {
         writer.uint32(v);
       }
       writer.join();
+    }
+    if (message.withUsage !== false) {
+      writer.uint32(8008).bool(message.withUsage);
     }
     return writer;
   },
@@ -2734,6 +2747,14 @@ export const ListContReq: MessageFns<ListContReq> = {
 
             break;
           }
+          case 1001: {
+            if (tag !== 8008) {
+              break;
+            }
+
+            message.withUsage = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2754,6 +2775,7 @@ export const ListContReq: MessageFns<ListContReq> = {
     message.sys = object.sys ?? "";
     message.id = object.id ?? "";
     message.svcRanks = object.svcRanks?.map((e) => e) || [];
+    message.withUsage = object.withUsage ?? false;
     return message;
   },
 };
@@ -2826,13 +2848,28 @@ export const ListContResp: MessageFns<ListContResp> = {
 };
 
 function createBaseListContResp_Cont(): ListContResp_Cont {
-  return { uuid: "" };
+  return { uuid: "", label: "", usedBytes: undefined, quotaBytes: 0n };
 }
 
 export const ListContResp_Cont: MessageFns<ListContResp_Cont> = {
   encode(message: ListContResp_Cont, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.uuid !== "") {
       writer.uint32(10).string(message.uuid);
+    }
+    if (message.label !== "") {
+      writer.uint32(8010).string(message.label);
+    }
+    if (message.usedBytes !== undefined) {
+      if (BigInt.asUintN(64, message.usedBytes) !== message.usedBytes) {
+        throw new globalThis.Error("value provided for field message.usedBytes of type uint64 too large");
+      }
+      writer.uint32(8016).uint64(message.usedBytes);
+    }
+    if (message.quotaBytes !== 0n) {
+      if (BigInt.asUintN(64, message.quotaBytes) !== message.quotaBytes) {
+        throw new globalThis.Error("value provided for field message.quotaBytes of type uint64 too large");
+      }
+      writer.uint32(8024).uint64(message.quotaBytes);
     }
     return writer;
   },
@@ -2858,6 +2895,30 @@ export const ListContResp_Cont: MessageFns<ListContResp_Cont> = {
             message.uuid = reader.string();
             continue;
           }
+          case 1001: {
+            if (tag !== 8010) {
+              break;
+            }
+
+            message.label = reader.string();
+            continue;
+          }
+          case 1002: {
+            if (tag !== 8016) {
+              break;
+            }
+
+            message.usedBytes = reader.uint64() as bigint;
+            continue;
+          }
+          case 1003: {
+            if (tag !== 8024) {
+              break;
+            }
+
+            message.quotaBytes = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2876,6 +2937,13 @@ export const ListContResp_Cont: MessageFns<ListContResp_Cont> = {
   fromPartial(object: DeepPartial<ListContResp_Cont>): ListContResp_Cont {
     const message = createBaseListContResp_Cont();
     message.uuid = object.uuid ?? "";
+    message.label = object.label ?? "";
+    message.usedBytes = (object.usedBytes !== undefined && object.usedBytes !== null)
+      ? BigInt(object.usedBytes)
+      : undefined;
+    message.quotaBytes = (object.quotaBytes !== undefined && object.quotaBytes !== null)
+      ? BigInt(object.quotaBytes)
+      : 0n;
     return message;
   },
 };

@@ -1,0 +1,133 @@
+import { ComponentStatus, ContProp, DaosError, isDaosError, type Uuid } from '@daos/common';
+import { Upkeep, getLogger, telemetry } from '@daos/gurt';
+import type { PoolContainer } from '@daos/pool/rpc';
+import type { RdbTx } from '@daos/rdb';
+
+import { QuotaVerdict, UsageEffort, type ContUsage } from '../../types.js';
+import { contNumber } from '../cont_props.js';
+import type { ContService } from '../cont_service.js';
+import { NO_USAGE, type ContQuota, type QuotaState, type UsageBounds } from './bounds.js';
+
+/** The metrics are at most this old. It also repairs what a target has missed of a changed quota. */
+const REFRESH_MS = 60_000;
+const CONTAINERS_PER_RPC = 1024;
+/** A target that is being filled holds copies of what these still have. */
+const COUNTED = ComponentStatus.UPIN | ComponentStatus.DRAIN;
+const log = getLogger('cont');
+
+/** The leader's part of quotas. It keeps no state: every reply rests on figures that it has collected after the request arrived. */
+export class ContQuotas {
+  /** By container: the decision that is under way, and the one for the requests that have arrived since it began. */
+  private readonly deciding = new Map<Uuid, { readonly running: Promise<QuotaState>; next?: Promise<QuotaState> }>();
+  private readonly upkeep = new Upkeep(() => this.list(), { retryMs: REFRESH_MS, onFailure: (error) => this.complain(error) });
+  private timer: NodeJS.Timeout | undefined;
+  private readonly published = new Set<Uuid>();
+
+  constructor(private readonly service: ContService) {}
+
+  start(): void {
+    this.timer ??= setInterval(() => this.upkeep.start(), REFRESH_MS).unref();
+  }
+
+  stop(): void {
+    clearInterval(this.timer);
+    this.timer = undefined;
+    void this.upkeep.stop();
+    for (const container of this.published) this.forget(container);
+  }
+
+  /** Whether targets may go on writing. Concurrent requests share one round of RPCs. DER_NONEXIST. */
+  decide(container: Uuid): Promise<QuotaState> {
+    const known = this.deciding.get(container);
+    if (known) return (known.next ??= Promise.allSettled([known.running]).then(() => this.decide(container)));
+    const running = this.judge(container).finally(() => this.deciding.delete(container));
+    this.deciding.set(container, { running });
+    return running;
+  }
+
+  /** Also tells the targets of the quota. DER_NOTSUPPORTED when a rank runs an earlier release. */
+  async query(quota: ContQuota, effort: number): Promise<ContUsage> {
+    const [bounds = NO_USAGE] = await this.collect([quota], effort);
+    return usageOf(quota, bounds);
+  }
+
+  /** All containers, as the targets know them without waiting for a count. */
+  async list(): Promise<(PoolContainer & ContUsage)[]> {
+    const { service } = this;
+    const containers = await service.pool.readCommitted((tx) =>
+      service.listContainers(tx).map((one) => ({ ...one, ...contQuota(tx, one.uuid) })),
+    );
+    const listed: (PoolContainer & ContUsage)[] = [];
+    for (let at = 0; at < containers.length; at += CONTAINERS_PER_RPC) {
+      const some = containers.slice(at, at + CONTAINERS_PER_RPC);
+      const bounds = await this.collect(some, UsageEffort.BACKGROUND);
+      listed.push(...some.map((one, i) => ({ ...one, ...usageOf(one, bounds[i] ?? NO_USAGE) })));
+    }
+    const living = new Set(containers.map(({ uuid }) => uuid));
+    for (const container of this.published) if (!living.has(container)) this.forget(container);
+    return listed;
+  }
+
+  /** Removes the metrics of a container. */
+  forget(container: Uuid): void {
+    if (this.published.delete(container)) telemetry.remove(this.metricsOf(container));
+  }
+
+  private async judge(container: Uuid): Promise<QuotaState> {
+    const { service } = this;
+    // a snapshot or an open may hold the service's lock while it waits for the very write that asks
+    const quota = await service.pool.readCommitted((tx) => {
+      service.checkExists(tx, container);
+      return contQuota(tx, container);
+    });
+    const { quotaBytes } = quota;
+    const targetCount = Math.max(1, service.pool.map.targetsByStatus(COUNTED | ComponentStatus.UP).length);
+    if (quotaBytes === 0) return { verdict: QuotaVerdict.OPEN, usedBytes: 0, quotaBytes, targetCount };
+    let [bounds = NO_USAGE] = await this.collect([quota], UsageEffort.ESTIMATE);
+    if (verdictOf(bounds, quotaBytes) === QuotaVerdict.UNDECIDED) [bounds = NO_USAGE] = await this.collect([quota], UsageEffort.EXACT);
+    return { verdict: verdictOf(bounds, quotaBytes), usedBytes: bounds.highBytes, quotaBytes, targetCount };
+  }
+
+  private async collect(containers: readonly ContQuota[], effort: number): Promise<UsageBounds[]> {
+    const { pool, host } = this.service;
+    const targets = new Map(this.service.ranks().map((rank): [number, number[]] => [rank, []]));
+    for (const { rank, index } of pool.map.targetsByStatus(COUNTED)) targets.get(rank)?.push(index);
+    const all = await host.usage(targets, { pool: pool.uuid, effort, containers }).catch((error: unknown) => {
+      if (!isDaosError(error, 'UNREG')) throw error;
+      throw new DaosError('NOTSUPPORTED', `a server of pool ${pool.uuid} runs a release without quotas: upgrade it`, { cause: error });
+    });
+    for (const [at, quota] of containers.entries()) this.publish(quota, all[at] ?? NO_USAGE);
+    return all;
+  }
+
+  private publish({ uuid, quotaBytes }: ContQuota, { isCounted, highBytes }: UsageBounds): void {
+    if (!this.timer || !isCounted) return;
+    this.published.add(uuid);
+    const gauge = (name: string, description: string, bytes: number): void =>
+      telemetry.gauge(`${this.metricsOf(uuid)}/${name}`, { description, unit: 'bytes' }).set(bytes);
+    gauge('container_used_bytes', 'Current keys and values of a container, without redundancy', highBytes);
+    gauge('container_quota_bytes', 'Quota of a container; 0 for none', quotaBytes);
+  }
+
+  private metricsOf(container: Uuid): string {
+    return `pool/${this.service.pool.uuid}/container/${container}`;
+  }
+
+  private complain(error: unknown): void {
+    if (isDaosError(error, 'NOTLEADER', 'SHUTDOWN', 'CANCELED', 'UNINIT', 'NOTSUPPORTED')) return;
+    log.info(`pool ${this.service.pool.uuid}: cannot collect the use of containers: ${String(error)}`);
+  }
+}
+
+export function contQuota(tx: RdbTx, uuid: Uuid): ContQuota {
+  return { uuid, quotaBytes: Number(contNumber(tx, uuid, ContProp.QUOTA)) };
+}
+
+function verdictOf({ isCounted, lowBytes, highBytes }: UsageBounds, quotaBytes: number): number {
+  if (lowBytes >= quotaBytes) return QuotaVerdict.FULL;
+  return isCounted && highBytes < quotaBytes ? QuotaVerdict.OPEN : QuotaVerdict.UNDECIDED;
+}
+
+function usageOf({ quotaBytes }: ContQuota, { isCounted, highBytes }: UsageBounds): ContUsage {
+  return { usedBytes: highBytes, quotaBytes, isComplete: isCounted };
+}

@@ -1,0 +1,23 @@
+import type { ObjectId } from '@daos/common';
+import type { QuotaCharge } from '@daos/container/ds';
+
+import { ObjFlag, type ObjHead } from '../rpc.js';
+import type { Admitted, ObjTarget } from './target.js';
+
+/** The type, and the user's bits, in the high word of an object ID. */
+const IDENTITY_MASK = 0xff00_0000_ffff_ffffn;
+
+/** What a modification that stores `bytes` of values on this target is charged. One without any only punches values. */
+export function chargeOf({ flags }: ObjHead, bytes: number, isEssential = false): QuotaCharge {
+  return { bytes, isEssential: isEssential || bytes === 0, isGranted: (flags & ObjFlag.GRANTED) !== 0 };
+}
+
+/** The object of a file system's superblock has its clients' sessions and file locks, which readers need too. */
+export function isSuperblock({ hi, lo }: ObjectId): boolean {
+  return lo === 0n && (hi & IDENTITY_MASK) === 0n;
+}
+
+/** Waits for the target's allowance, if that is spent, and then admits the modification again. Undefined when it need not wait. */
+export function awaitAllowance(target: ObjTarget, { handle }: Admitted, head: ObjHead, charge: QuotaCharge): Promise<Admitted> | undefined {
+  return handle.allowance?.prepare(charge)?.then(() => target.admitWrite(head));
+}
