@@ -11,7 +11,7 @@ export function isAllowedHost({ hostNames, tls }: Settings, header = ''): boolea
   const [, ipv6, name] = /^(?:\[(.+)\]|([\w.-]+))(?::\d+)?$/.exec(header.toLowerCase()) ?? [];
   const host = ipv6 ?? name;
   if (host === undefined) return false;
-  return isIP(host) !== 0 || hostNames.includes(host) || tls?.certificate.checkHost(host) !== undefined;
+  return isIP(host) !== 0 || hostNames.includes(host) || tls?.current.certificate.checkHost(host) !== undefined;
 }
 
 /** Checks the Authorization header in constant time. A cookie would also be sent to every other port of the host. */

@@ -1,7 +1,7 @@
 import { X509Certificate, createPrivateKey, randomBytes } from 'node:crypto';
 import { isIP } from 'node:net';
 
-import { errorMessage, readLimited } from '@daos/gurt';
+import { Reloading, errorMessage, readLimited } from '@daos/gurt';
 
 /** The options of `dmg console`. */
 export interface ConsoleOptions {
@@ -14,11 +14,17 @@ export interface ConsoleOptions {
   readonly allowHosts?: readonly string[] | undefined;
 }
 
+interface Tls {
+  readonly cert: string;
+  readonly key: string;
+  readonly certificate: X509Certificate;
+}
+
 export interface Settings {
   /** An IPv6 address has no brackets. */
   readonly host: string;
   readonly port: number;
-  readonly tls: { readonly cert: string; readonly key: string; readonly certificate: X509Certificate } | undefined;
+  readonly tls: Reloading<Tls> | undefined;
   readonly token: string;
   /** In lower case. */
   readonly hostNames: readonly string[];
@@ -58,6 +64,10 @@ function isLoopback(host: string): boolean {
 async function loadTls(certFile: string | undefined, keyFile: string | undefined): Promise<Settings['tls']> {
   if (certFile === undefined && keyFile === undefined) return undefined;
   if (certFile === undefined || keyFile === undefined) throw new Error('--tls-cert and --tls-key must be given together');
+  return new Reloading([certFile, keyFile], () => readTls(certFile, keyFile));
+}
+
+function readTls(certFile: string, keyFile: string): Tls {
   const cert = readOption('--tls-cert', certFile);
   const key = readOption('--tls-key', keyFile);
   try {

@@ -56,7 +56,13 @@ export class WebConsole {
         });
     };
     const { tls } = settings;
-    this.server = tls ? createTlsServer({ ...LIMITS, cert: tls.cert, key: tls.key }, listener) : createServer(LIMITS, listener);
+    const secure = tls && createTlsServer({ ...LIMITS, cert: tls.current.cert, key: tls.current.key }, listener);
+    if (secure)
+      secure.prependListener(
+        'connection',
+        tls.follow(({ cert, key }) => secure.setSecureContext({ cert, key })),
+      );
+    this.server = secure ?? createServer(LIMITS, listener);
     this.server.maxConnections = CONNECTIONS_MAX;
     // `closeAllConnections` misses those that have not finished the TLS handshake.
     this.server.on('connection', (socket: Socket) => this.sockets.add(socket.once('close', () => this.sockets.delete(socket))));
