@@ -47,6 +47,7 @@ const start: CliVerb = {
     { flags: '-i, --insecure', description: 'run without certificates' },
     SYSLOG,
     { flags: '--host-name <name>', description: "this server's name; it is a replica only if mgmt_svc_replicas lists this name" },
+    { flags: '--fault-path <path>', description: "this server's fault domain, instead of fault_path" },
     { flags: '--auto-format', description: 'format storage automatically' },
   ],
   run: async (context) => {

@@ -61,6 +61,7 @@ function overrides(options: VerbContext['options']): ConfigOverrides {
     ...(typeof options['modules'] === 'string' && { modules: options['modules'] }),
     ...(typeof options['group'] === 'string' && { group: options['group'] }),
     ...(typeof options['socket_dir'] === 'string' && { socketDir: options['socket_dir'] }),
+    ...(typeof options['faultPath'] === 'string' && { faultPath: options['faultPath'] }),
     ...(options['insecure'] === true && { insecure: true }),
   };
 }

@@ -42,6 +42,7 @@ export interface ConfigOverrides {
   readonly socketDir?: string;
   readonly insecure?: boolean;
   readonly modules?: string;
+  readonly faultPath?: string;
 }
 
 /** The completed and validated configuration of one server. */
@@ -95,6 +96,7 @@ function override(file: ServerFile, by: ConfigOverrides): ServerFile {
     port: by.port ?? file.port,
     name: by.group ?? file.name,
     socket_dir: by.socketDir ?? file.socket_dir,
+    fault_path: by.faultPath ?? file.fault_path,
     transport_config: transport,
     engines: file.engines.map((engine) => ({
       ...engine,
