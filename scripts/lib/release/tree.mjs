@@ -1,5 +1,5 @@
 // Lays out the files of a package as they are going to be on a machine.
-import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, readdirSync, realpathSync, rmSync, statSync, symlinkSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, relative } from 'node:path';
 
@@ -26,8 +26,14 @@ export async function makePrograms(directory) {
 
 async function makeTree(root, { name, programs, needsLmdb }, version) {
   const files = join(PACKAGING, name.replace('daos-', ''));
-  if (existsSync(files)) cpSync(files, root, { recursive: true });
-  for (const program of programs) await addProgram(root, name, program, version);
+  // the alert rules are a link into the Helm chart, which cannot read files outside its directory
+  for (const path of existsSync(files) ? readdirSync(files, { recursive: true, encoding: 'utf8' }) : []) {
+    if (statSync(join(files, path)).isFile()) cpSync(realpathSync(join(files, path)), join(root, path));
+  }
+  for (const program of programs) {
+    await addCode(root, program, programs);
+    addProgram(root, name, program.name, version);
+  }
   const modules = join(root, LIB, 'node_modules');
   if (needsLmdb) writeNotices(modules, addPackage(modules, 'lmdb', ROOT));
   strip(root);
@@ -46,10 +52,25 @@ export function writeCopyright(root, name) {
   write(join(root, 'usr/share/doc', name, 'copyright'), `${readFileSync(join(ROOT, 'LICENSE'), 'utf8')}\n${others}\n`);
 }
 
+/**
+ * The programs of one app share the bundle of the first.
+ * @typedef {{ name: string, app: string, entryPoints: import('../bundle.mjs').EntryPoints }} Program
+ * @param {string} root
+ * @param {Program} program
+ * @param {Program[]} programs all of the package
+ * @returns {Promise<void>}
+ */
+async function addCode(root, program, programs) {
+  const [first = program, ...others] = programs.filter(({ app }) => app === program.app);
+  const bundle = join(root, LIB, program.name);
+  if (program !== first) return write(join(bundle, 'index.js'), `import '../${first.name}/${program.name}.js';\n`);
+  const shared = Object.fromEntries(others.map(({ name, entryPoints }) => [name, entryPoints['index'] ?? '']));
+  await bundleProgram(bundle, { ...program.entryPoints, ...shared }, { portable: true });
+}
+
 /** `owner`: the package, whose programs share one addon. `installation.ts` of `@daos/common` relies on this layout. */
-async function addProgram(root, owner, { name, entryPoints }, version) {
+function addProgram(root, owner, name, version) {
   const bundle = join(root, LIB, name);
-  await bundleProgram(bundle, entryPoints, { portable: true });
   cpSync(join(PACKAGING, START), join(bundle, START));
   write(join(bundle, 'package.json'), `${JSON.stringify({ name: 'daos', version, type: 'module' })}\n`);
   write(join(bundle, '.commit'), `${currentCommit()}\n`);
