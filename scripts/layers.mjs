@@ -51,6 +51,7 @@ export const MAY_IMPORT = {
   'apps/cart': [...L1, 'cart', 'client', 'control'],
   'apps/dfuse': ['gurt', 'common', 'native', 'client', 'dfs'],
   'apps/s3': ['gurt', 'common', 'client', 'control', 's3'],
+  'apps/csi': [...L1, 'client', 'dfs', 'control', 'daos-app'],
   'apps/ddb': ['gurt', 'common', 'native', 'vea', 'bio', 'vos', 'rdb'],
   'apps/local': [...CLIENT, 'console-app'],
   'apps/metrics': ['gurt', 'common', 'drpc'],

@@ -1,10 +1,11 @@
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdir, readFile, readdir, rm, writeFile } from 'node:fs/promises';
+import { copyFile, mkdir, readFile, readdir, rm, writeFile } from 'node:fs/promises';
 import type { IncomingMessage } from 'node:http';
 import { get } from 'node:https';
 import { basename, join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { connect } from 'node:tls';
 import { promisify } from 'node:util';
 
 import { buildText, currentBuild } from '@daos/common';
@@ -40,6 +41,7 @@ describe('a release, installed in a fresh root folder', () => {
       'cart_ctl',
       'daos',
       'daos_agent',
+      'daos_csi',
       'daos_engine',
       'daos_local',
       'daos_metrics',
@@ -155,7 +157,10 @@ describe('a release, installed in a fresh root folder', () => {
   async function checkConsole(controlConfig: string, certificates: string): Promise<void> {
     const [tokenFile, token] = [join(release.directory, 'token'), 'a-token-of-21-letters'];
     await writeFile(tokenFile, token);
-    const tls = ['--tls-cert', join(certificates, 'server.crt'), '--tls-key', join(certificates, 'server.key')];
+    const own = (type: string): string => join(release.directory, `console.${type}`);
+    const present = (role: string) => Promise.all(['crt', 'key'].map((type) => copyFile(join(certificates, `${role}.${type}`), own(type))));
+    await present('server');
+    const tls = ['--tls-cert', own('crt'), '--tls-key', own('key')];
     const args = ['-o', controlConfig, 'console', '--listen', '127.0.0.1:0', '--token-file', tokenFile, ...tls];
     const child = spawn(join(release.programsDir, 'dmg'), args, {
       env: { DAOS_NODE: process.execPath },
@@ -179,6 +184,11 @@ describe('a release, installed in a fresh root folder', () => {
         versions: `DAOS 2.9.100 · ${buildText()}`,
         events: expect.arrayContaining([expect.objectContaining({ name: 'engine_format_required' })]),
       });
+      await present('admin');
+      const socket = connect({ host: '127.0.0.1', port: Number(/127\.0\.0\.1:(\d+)/.exec(line)?.[1]), rejectUnauthorized: false });
+      await once(socket, 'secureConnect');
+      expect(socket.getPeerCertificate().subject.CN).toBe('admin');
+      socket.destroy();
     } finally {
       child.kill('SIGTERM');
     }

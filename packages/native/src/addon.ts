@@ -2,6 +2,7 @@ import { loadAddon } from './load_addon.js';
 
 /** What the C++ half exports. Offsets and lengths are bytes; -1 means "would have to wait". */
 interface Addon {
+  bindMount(source: string, directory: string, flags: number): void;
   busyPollOpen(state: Float64Array): BusyPollHandle;
   busyPollFor(handle: BusyPollHandle, microseconds: number): void;
   crc32c(data: Uint8Array, seed?: number): number;

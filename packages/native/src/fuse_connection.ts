@@ -1,18 +1,13 @@
-import { closeSync, constants, openSync, readFileSync } from 'node:fs';
+import { closeSync, constants, openSync } from 'node:fs';
 
 import { getLogger } from '@daos/gurt';
 
 import { addon } from './addon.js';
+import { mountTable, visibleAt } from './mount_table.js';
 
 const CONNECTIONS = '/sys/fs/fuse/connections';
 /** Standard input is a pipe from this process, descriptor 3 the connection's abort file, and SIGUSR1 the parent-death signal. */
 const GUARD_SCRIPT = 'abort() { echo 1 >&3; exit; }; trap abort USR1; read -r _; abort';
-
-interface MountEntry {
-  /** `major:minor` */
-  readonly device: string;
-  readonly directory: string;
-}
 
 /**
  * The kernel's side of a FUSE mount, and a guard process that aborts it when this process dies.
@@ -73,18 +68,4 @@ function openAbortFile(name: string): number {
     if (process.getuid?.() !== 0) throw error;
     return addon().fuseOpenControl(name);
   }
-}
-
-function mountTable(): MountEntry[] {
-  return readFileSync('/proc/self/mountinfo', 'utf8')
-    .split('\n')
-    .map((line) => {
-      const [, , device = '', , path = ''] = line.split(' ');
-      // white space and backslashes are escaped in octal
-      return { device, directory: path.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(parseInt(octal, 8))) };
-    });
-}
-
-function visibleAt(table: readonly MountEntry[], directory: string): MountEntry | undefined {
-  return table.findLast((entry) => entry.directory === directory);
 }

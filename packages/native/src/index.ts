@@ -42,3 +42,4 @@ export { setSendBuffer, setUserTimeout } from './socket_buffer.js';
 export { Uring } from './files/uring.js';
 export { userNames } from './user.js';
 export { dropCachedFiles } from './files/page_cache.js';
+export { bindMount, detachMount, mountTable, remount, visibleAt, type MountEntry } from './mount_table.js';

@@ -32,6 +32,7 @@ export const PACKAGES = [
       program('daos', 'daos', 1),
       program('daos_agent', 'agent', 8),
       program('dfuse', 'dfuse', 1),
+      program('daos_csi', 'csi', 8),
       tool('mount.daos', 'dfuse', 8),
       tool('self_test', 'cart', 1),
       tool('cart_ctl', 'cart', 1),

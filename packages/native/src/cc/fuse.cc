@@ -155,6 +155,14 @@ Napi::Value Unmount(const Napi::CallbackInfo& info) {
   return info.Env().Undefined();
 }
 
+// bindMount(source, directory, flags): mount(2) with MS_BIND. For the superuser.
+Napi::Value BindMount(const Napi::CallbackInfo& info) {
+  const unsigned long flags = MS_BIND | info[2].As<Napi::Number>().Uint32Value();
+  const int error = MountFrom("", TextOf(info[0]), TextOf(info[1]), "", flags, "");
+  if (error != 0) throw ErrnoError(info.Env(), error, "mount");
+  return info.Env().Undefined();
+}
+
 // fuseReceive(fd, into): length of the next request, -1 when there is none now, 0 when the file system was unmounted
 Napi::Value FuseReceive(const Napi::CallbackInfo& info) {
   Napi::Uint8Array into = info[1].As<Napi::Uint8Array>();
@@ -189,6 +197,7 @@ void InitFuse(Napi::Env env, Napi::Object exports) {
   exports.Set("fuseMount", Napi::Function::New(env, Mount));
   exports.Set("fuseLoopAttach", Napi::Function::New(env, LoopAttach));
   exports.Set("fuseMountHelper", Napi::Function::New(env, MountHelper));
+  exports.Set("bindMount", Napi::Function::New(env, BindMount));
   exports.Set("fuseUnmount", Napi::Function::New(env, Unmount));
   exports.Set("fuseReceive", Napi::Function::New(env, FuseReceive));
   exports.Set("fuseSend", Napi::Function::New(env, FuseSend));

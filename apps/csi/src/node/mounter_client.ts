@@ -1,0 +1,35 @@
+import { MounterService } from '@daos/proto/csi/mounter';
+import { Client, credentials, status, type MethodDefinition } from '@grpc/grpc-js';
+
+import { CsiError } from '../status.js';
+
+/** Calls the mounter of this node. Each call connects anew, so none waits for the backoff of an earlier failure. */
+export class MounterClient {
+  constructor(private readonly socket: string) {}
+
+  mount(directory: string, words: string[]): Promise<void> {
+    return this.call(MounterService.mount, { directory, arguments: words });
+  }
+
+  unmount(directory: string): Promise<void> {
+    return this.call(MounterService.unmount, { directory });
+  }
+
+  private call<Request>({ path, requestSerialize }: MethodDefinition<Request, object>, request: Request): Promise<void> {
+    const client = new Client(`unix:${this.socket}`, credentials.createInsecure(), { 'grpc.use_local_subchannel_pool': 1 });
+    return new Promise((resolve, reject) => {
+      client.makeUnaryRequest(
+        path,
+        requestSerialize,
+        (bytes) => bytes,
+        request,
+        (error) => {
+          client.close();
+          if (!error) resolve();
+          else if (error.code !== status.UNAVAILABLE) reject(new CsiError(status[error.code] as keyof typeof status, error.details));
+          else reject(new CsiError('UNAVAILABLE', `the mounter at ${this.socket} is not running: check its pod on this node`));
+        },
+      );
+    });
+  }
+}
