@@ -1,4 +1,10 @@
 # The manual is docs/operations/kubernetes.md.
+#
+# server, init, agent, s3, console, csi.controller and csi.node each also take these settings for their pods: nodeSelector, tolerations,
+# affinity, topologySpreadConstraints, priorityClassName, podLabels and podAnnotations.
+
+nameOverride: ''            # replaces "daos" in names and labels
+fullnameOverride: ''        # replaces the prefix of all names
 
 image:
   repository: daos          # built from packaging/image/Containerfile; there is no public image
@@ -11,9 +17,11 @@ certificatesSecret: daos-certs
 
 server:
   replicas: 3
-  # These three are fixed at installation.
+  # These five are fixed at installation.
   managementReplicas: 3     # an odd number: the first servers replicate the management service
   targets: 2                # I/O threads of each server
+  encryptData: false        # TLS between engines and their clients
+  faultDomainLabel: ''      # a node label, such as topology.kubernetes.io/zone: servers and replicas are spread over its values
   volume:
     size: 50Gi
     storageClassName: ''    # default: the cluster's default class
@@ -27,8 +35,9 @@ server:
   resources:
     requests: {cpu: 2, memory: 4Gi}
     limits: {memory: 4Gi}
-  nodeSelector: {}
-  tolerations: []
+
+# The Job that formats new servers and creates the pools.
+init: {}
 
 # Created if they do not exist. The chart never changes or destroys a pool.
 pools:
@@ -44,8 +53,6 @@ agent:
   resources:
     requests: {cpu: 50m, memory: 128Mi}
     limits: {memory: 256Mi}
-  nodeSelector: {}
-  tolerations: []
 
 s3:
   enabled: true
@@ -65,3 +72,55 @@ console:
   resources:
     requests: {cpu: 50m, memory: 256Mi}
     limits: {memory: 512Mi}
+
+# PersistentVolumes; see docs/operations/volumes.md.
+csi:
+  enabled: true
+  driverName: csi.daos.io   # each release in a cluster needs its own
+  kubeletDirectory: /var/lib/kubelet
+  snapshots: auto           # true, false, or auto: if the cluster has the VolumeSnapshot API
+  storageClass:
+    enabled: true
+    name: ''                # default: the prefix of all names
+    isDefault: false
+    reclaimPolicy: Delete
+    mountOptions: []
+    parameters: {}          # pool (default: the first of "pools"), properties, objectClass, fileClass, directoryClass, hints, chunkSize
+  controller:
+    resources:
+      requests: {cpu: 50m, memory: 256Mi}
+      limits: {memory: 1Gi}
+  node:
+    resources:
+      requests: {cpu: 10m, memory: 64Mi}
+      limits: {memory: 256Mi}
+    # Of all dfuse processes of a node. There is no limit, because exceeding it would end every mount.
+    mounterResources:
+      requests: {cpu: 100m, memory: 256Mi}
+  sidecars:
+    provisioner: registry.k8s.io/sig-storage/csi-provisioner:v6.3.0
+    resizer: registry.k8s.io/sig-storage/csi-resizer:v2.2.0
+    snapshotter: registry.k8s.io/sig-storage/csi-snapshotter:v8.4.0
+    registrar: registry.k8s.io/sig-storage/csi-node-driver-registrar:v2.17.0
+    resources:
+      requests: {cpu: 10m, memory: 32Mi}
+
+# Two pods that append to files in one volume, under the Restricted Pod Security Standard.
+example:
+  enabled: false
+  namespace: ''             # an existing one; default: that of the release
+  size: 1Gi
+
+# Admits connections to the release's pods only from each other, and from these lists of NetworkPolicy peers.
+networkPolicy:
+  enabled: false
+  clients: []               # applications that use the node's agent; volumes need no entry
+  s3: []
+  console: []
+  metrics: []               # Prometheus
+
+# A ServiceMonitor and the alert rules, for the Prometheus Operator.
+monitoring:
+  enabled: false
+  labels: {}                # those by which your Prometheus selects them
+  interval: 30s

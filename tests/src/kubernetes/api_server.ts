@@ -30,6 +30,8 @@ export class ApiServer {
     const flags = [
       '--etcd-servers=http://127.0.0.1:2379',
       `--advertise-address=${NODE_ADDRESS}`,
+      '--allow-privileged=true',
+      '--authorization-mode=RBAC',
       '--service-cluster-ip-range=10.79.0.0/24',
       '--kubelet-preferred-address-types=InternalIP',
       `--cert-dir=${path('')}`,

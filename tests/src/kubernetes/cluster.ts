@@ -56,7 +56,10 @@ export class Cluster {
     const path = (name: string): string => join(this.sandbox.directory, '.kube', name);
     for (const program of ['kube-controller-manager', 'kube-scheduler']) {
       const flags = [`--kubeconfig=${path('config')}`, '--leader-elect=false', '--secure-port=0'];
-      const own = program === 'kube-scheduler' ? [] : [`--flex-volume-plugin-dir=${path('volume-plugins')}`];
+      const own =
+        program === 'kube-scheduler'
+          ? []
+          : [`--flex-volume-plugin-dir=${path('volume-plugins')}`, `--root-ca-file=${path('apiserver.crt')}`];
       this.sandbox.background([program, ...flags, ...own], path(`${program}.log`));
     }
     // The lifetime of records is that of kubeadm's configuration.

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import type { ContainerSpec } from './objects.js';
+import { quantity, type ContainerSpec } from './objects.js';
 import { succeeds, type Sandbox } from './sandbox.js';
 
 const CPU_PERIOD_US = 100_000;
@@ -116,9 +116,4 @@ function runtimeConfig(spec: ContainerSpec, placement: Placement, id: string): o
       },
     },
   };
-}
-
-function quantity(text: string): number {
-  const units: Record<string, number> = { '': 1, m: 0.001, Mi: 2 ** 20, Gi: 2 ** 30 };
-  return Number.parseFloat(text) * (units[text.replace(/^[\d.]+/, '')] ?? NaN);
 }

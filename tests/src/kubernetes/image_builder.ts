@@ -42,6 +42,19 @@ export class ImageBuilder {
     return this.fromScratch('pause', '/usr/bin/catatonit', '--entrypoint=["/catatonit", "-P"]');
   }
 
+  /** Builds `localhost/NAME` from a statically linked program of this machine. */
+  async buildProgram(name: string): Promise<void> {
+    const { stdout } = await run('sh', ['-c', 'realpath "$(command -v "$0")"', name]);
+    await this.fromScratch(name, stdout.trim(), `--entrypoint=["/${basename(stdout.trim())}"]`);
+  }
+
+  /** Builds `localhost/idle`, which ignores its arguments and waits. After `buildDaos`. */
+  async buildIdle(): Promise<void> {
+    const container = await this.buildah('from', '--pull-never', 'localhost/base');
+    await this.buildah('config', '--entrypoint=["sh", "-c", "trap exit TERM; sleep infinity & wait"]', container);
+    await this.buildah('commit', '--rm', container, 'localhost/idle');
+  }
+
   /** Returns the path of an archive that containerd imports as `localhost/NAME:test`. */
   async save(name: string): Promise<string> {
     const archive = join(this.directory, `${name}.tar`);

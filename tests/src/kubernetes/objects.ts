@@ -62,3 +62,8 @@ export function findObject(objects: readonly KubeObject[], kind: string, prefix:
   if (!found) throw new Error(`there is no ${kind} ${prefix}`);
   return found;
 }
+
+export function quantity(text: string): number {
+  const units: Record<string, number> = { '': 1, m: 0.001, Mi: 2 ** 20, Gi: 2 ** 30 };
+  return Number.parseFloat(text) * (units[text.replace(/^[\d.]+/, '')] ?? NaN);
+}

@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 
 import { pollUntil } from '@daos/gurt';
 import { until } from '@daos/gurt/testing';
+import { parse, parseAllDocuments } from 'yaml';
 
 import { WORKSPACE, runCommand } from '../../src/index.js';
 import { ApiServer } from '../../src/kubernetes/api_server.js';
@@ -111,7 +112,15 @@ export function chartScenario(image: (sandbox: Sandbox) => Promise<Image>, { isC
     await helm('install');
     installJob = findObject(await api.objects(), 'Job', 'daos-init');
     const options = 'console.tlsSecret=t,console.tokenSecret=t,s3.tlsSecret=t,server.antiAffinity=preferred,image.pullSecrets={p}';
-    await helm('upgrade', `--set=${options}`);
+    const placement = 'init.nodeSelector.a=b,server.podLabels.a=b,s3.priorityClassName=p,csi.node.tolerations[0].operator=Exists';
+    const network = 'networkPolicy.enabled=true,networkPolicy.clients[0].namespaceSelector.matchLabels.a=b';
+    await helm('upgrade', `--set=${options},${placement},${network},example.enabled=true`);
+    const upgraded = await api.objects();
+    expect(findObject(upgraded, 'DaemonSet', 'daos-csi-mounter').spec).toMatchObject({
+      updateStrategy: { type: 'OnDelete' },
+      template: { spec: { tolerations: [{ operator: 'Exists' }] } },
+    });
+    expect(await sandbox.run('kubectl', 'get', 'storageclass,networkpolicy,pvc')).toMatch(/csi\.daos\.io.*daos-all.*daos-example/s);
     await helm('upgrade');
     kubelet.objects = await api.objects();
     expect(object('Job', 'init').metadata.name).not.toBe(installJob.metadata.name);
@@ -123,7 +132,32 @@ export function chartScenario(image: (sandbox: Sandbox) => Promise<Image>, { isC
   it('refuses values that are unknown, inconsistent, or fixed by the stored data', async () => {
     await expect(helm('template', '--set=server.replica=5')).rejects.toThrow(/replica.*not allowed/);
     await expect(helm('template', '--set=server.replicas=2')).rejects.toThrow(/managementReplicas \(3\) exceeds/);
-    await expect(helm('upgrade', '--set=server.targets=4')).rejects.toThrow(/updates to statefulset spec.*forbidden/);
+    for (const [setting, message] of [
+      ['server.volume.size=9G', '(9 together) exceed server.volume.size (9G)'],
+      ['s3.pool=pond', 's3.pool (pond) is not in pools (tank)'],
+      ['csi.storageClass.parameters.pool=pond', 'parameters.pool (pond) is not in pools'],
+      ['csi.storageClass.parameters.properties=rd_fac:3', 'rd_fac:3 in csi.storageClass.parameters.properties needs more'],
+      ['csi.storageClass.parameters.oclass=S1', 'oclass'],
+      ['csi.storageClass.isDefault=true', 'their own volumes'],
+      ['csi.enabled=false,example.enabled=true', 'example.enabled needs a StorageClass'],
+      ['pools[1].label=tank,pools[1].size=1G', 'label tank twice'],
+    ]) {
+      await expect(helm('template', `--set=${setting}`)).rejects.toThrow(message);
+    }
+    for (const setting of ['targets=4', 'encryptData=true', 'faultDomainLabel=zone']) {
+      await expect(helm('upgrade', `--set=server.${setting}`)).rejects.toThrow(/updates to statefulset spec.*forbidden/);
+    }
+  });
+
+  it('renders the objects of other APIs when they are wanted or known', async () => {
+    const flags = ['--set=monitoring.enabled=true,fullnameOverride=store', '--api-versions=snapshot.storage.k8s.io/v1'];
+    const rendered = parseAllDocuments(await helm('template', ...flags)).map((document) => document.toJS() as KubeObject);
+    const rules = readFileSync(join(WORKSPACE, 'packaging/admin/usr/share/daos/monitoring/daos_alerts.yml'), 'utf8');
+    expect(findObject(rendered, 'PrometheusRule', 'store').spec).toEqual(parse(rules));
+    expect(findObject(rendered, 'ServiceMonitor', 'store-server').spec).toMatchObject({ endpoints: [{ port: 'metrics' }] });
+    expect(findObject(rendered, 'VolumeSnapshotClass', 'store')).toMatchObject({ driver: 'csi.daos.io' });
+    const { containers = [] } = findObject(rendered, 'Deployment', 'store-csi-controller').spec?.template?.spec ?? {};
+    expect(containers.map(({ name }) => name)).toEqual(['controller', 'provisioner', 'resizer', 'snapshotter']);
   });
 
   it('forms a system when the Job starts first, the servers in reverse order, and DNS last', async () => {

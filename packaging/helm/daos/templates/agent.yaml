@@ -7,14 +7,9 @@ spec:
   selector:
     matchLabels: {{- include "daos.selector" $component | nindent 6 }}
   template:
-    metadata:
-      labels: {{- include "daos.selector" $component | nindent 8 }}
-    spec:
-      {{- include "daos.pod" . | nindent 6 }}
+    {{- include "daos.pod" (dict "root" . "component" "agent" "values" .Values.agent) | nindent 4 }}
       # The agent closes the pool handles of a process that exits, and has to see it for that.
       hostPID: true
-      nodeSelector: {{- toYaml .Values.agent.nodeSelector | nindent 8 }}
-      tolerations: {{- toYaml .Values.agent.tolerations | nindent 8 }}
       initContainers:
         # The kubelet creates the directory for root, and fsGroup does not apply to a hostPath.
         - name: own-directory

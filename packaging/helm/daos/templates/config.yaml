@@ -22,5 +22,9 @@ data:
   {{- range $index, $pool := .Values.pools }}
   {{- with $pool.acl }}
   pool-{{ $index }}.acl: | {{- join "\n" . | nindent 4 }}
+    {{- if and $.Values.csi.enabled (not (contains "GROUP@:" (join "\n" .))) }}
+    # The CSI driver mounts volumes as root, in the group of the pool's owner.
+    A:G:GROUP@:r
+    {{- end }}
   {{- end }}
   {{- end }}

@@ -9,13 +9,9 @@ spec:
   selector:
     matchLabels: {{- include "daos.selector" $component | nindent 6 }}
   template:
-    metadata:
-      labels: {{- include "daos.selector" $component | nindent 8 }}
-      annotations:
-        # The console reads its list of servers once.
-        daos/servers: {{ quote .Values.server.replicas }}
-    spec:
-      {{- include "daos.pod" . | nindent 6 }}
+    {{- /* The console reads its list of servers once. */}}
+    {{- $annotations := dict "daos/servers" (toString .Values.server.replicas) }}
+    {{- include "daos.pod" (dict "root" . "component" "console" "values" $console "annotations" $annotations) | nindent 4 }}
       containers:
         - name: console
           {{- include "daos.container" . | nindent 10 }}

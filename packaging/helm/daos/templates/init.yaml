@@ -15,10 +15,7 @@ metadata:
   labels: {{- include "daos.selector" (list . "init") | nindent 4 }}
 spec:
   template:
-    metadata:
-      labels: {{- include "daos.selector" (list . "init") | nindent 8 }}
-    spec:
-      {{- include "daos.pod" . | nindent 6 }}
+    {{- include "daos.pod" (dict "root" . "component" "init" "values" .Values.init) | nindent 4 }}
       restartPolicy: Never
       initContainers:
         - name: format

@@ -9,11 +9,8 @@ spec:
   selector:
     matchLabels: {{- include "daos.selector" $component | nindent 6 }}
   template:
-    metadata:
-      labels: {{- include "daos.selector" $component | nindent 8 }}
-    spec:
-      {{- include "daos.pod" . | nindent 6 }}
-      # The gateway has an agent of its own, so it needs no hostPath. That agent closes its pool handle if it crashes.
+    {{- include "daos.pod" (dict "root" . "component" "s3" "values" $s3) | nindent 4 }}
+      # The agent closes the gateway's pool handle if it crashes.
       shareProcessNamespace: true
       terminationGracePeriodSeconds: 40
       initContainers:
@@ -39,13 +36,12 @@ spec:
             timeoutSeconds: 5
           resources: {{- toYaml $s3.resources | nindent 12 }}
           volumeMounts:
-            - {name: agent-socket, mountPath: /var/run/daos_agent}
+            {{- include "daos.clientMounts" . | nindent 12 }}
             {{- if $s3.tlsSecret }}
             - {name: tls, mountPath: /etc/tls, readOnly: true}
             {{- end }}
       volumes:
-        {{- include "daos.configVolume" (list . "agent") | nindent 8 }}
-        - {name: agent-socket, emptyDir: {}}
+        {{- include "daos.clientVolumes" . | nindent 8 }}
         {{- with $s3.tlsSecret }}
         - {name: tls, secret: {secretName: {{ quote . }}, defaultMode: 0440}}
         {{- end }}
@@ -57,4 +53,7 @@ spec:
   selector: {{- include "daos.selector" $component | nindent 4 }}
   ports:
     - {name: s3, port: 9000}
+    {{- if .Values.monitoring.enabled }}
+    - {name: metrics, port: 9193}
+    {{- end }}
 {{- end }}

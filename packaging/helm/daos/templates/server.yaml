@@ -1,7 +1,20 @@
 {{- $server := .Values.server }}
 {{- $component := list . "server" }}
-{{- if gt (int $server.managementReplicas) (int $server.replicas) }}
-{{- fail (printf "server.managementReplicas (%v) exceeds server.replicas (%v): lower it to an odd number" $server.managementReplicas $server.replicas) }}
+{{- $label := $server.faultDomainLabel }}
+{{- $peers := dict "matchLabels" (include "daos.selector" $component | fromYaml) }}
+{{- $term := dict "topologyKey" $server.topologyKey "labelSelector" $peers }}
+{{- if eq $server.antiAffinity "preferred" }}
+{{- $term = dict "weight" 100 "podAffinityTerm" $term }}
+{{- end }}
+{{- $affinity := deepCopy ($server.affinity | default dict) }}
+{{- $key := print $server.antiAffinity "DuringSchedulingIgnoredDuringExecution" }}
+{{- $terms := append (dig "podAntiAffinity" $key list $affinity) $term }}
+{{- $affinity = mergeOverwrite $affinity (dict "podAntiAffinity" (dict $key $terms)) }}
+{{- $spread := list }}
+{{- if $label }}
+{{- $spread = list (dict "topologyKey" $label "labelSelector" $peers "maxSkew" 1 "whenUnsatisfiable" "DoNotSchedule") }}
+{{ include "daos.account" (list . "server" "- {apiGroups: [''], resources: [nodes], verbs: [get]}") }}
+---
 {{- end }}
 apiVersion: v1
 kind: Service
@@ -36,28 +49,30 @@ spec:
   selector:
     matchLabels: {{- include "daos.selector" $component | nindent 6 }}
   template:
-    metadata:
-      labels: {{- include "daos.selector" $component | nindent 8 }}
-      annotations:
-        checksum/config: {{ include "daos.serverConfig" . | sha256sum }}
-    spec:
-      {{- include "daos.pod" . | nindent 6 }}
+    {{- $annotations := dict "checksum/config" (include "daos.serverConfig" . | sha256sum) }}
+    {{- include "daos.pod" (dict "root" . "component" "server" "values" $server "annotations" $annotations "affinity" $affinity "spread" $spread "hasAccount" $label) | nindent 4 }}
       terminationGracePeriodSeconds: 60
-      nodeSelector: {{- toYaml $server.nodeSelector | nindent 8 }}
-      tolerations: {{- toYaml $server.tolerations | nindent 8 }}
-      affinity:
-        podAntiAffinity:
-          {{- $term := dict "topologyKey" $server.topologyKey "labelSelector" (dict "matchLabels" (include "daos.selector" $component | fromYaml)) }}
-          {{- if eq $server.antiAffinity "required" }}
-          requiredDuringSchedulingIgnoredDuringExecution: [{{ toJson $term }}]
-          {{- else }}
-          preferredDuringSchedulingIgnoredDuringExecution: [{weight: 100, podAffinityTerm: {{ toJson $term }}}]
-          {{- end }}
+      {{- if $label }}
+      initContainers:
+        - name: fault-domain
+          {{- include "daos.container" . | nindent 10 }}
+          command: [daos_csi, node-label, $(NODE_NAME), {{ quote $label }}, /tmp/fault-domain]
+          env:
+            - name: NODE_NAME
+              valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
+          resources: {{- toYaml $server.resources | nindent 12 }}
+          volumeMounts:
+            - {name: tmp, mountPath: /tmp}
+      {{- end }}
       containers:
         - name: server
           {{- include "daos.container" . | nindent 10 }}
           # Without --auto-format: a server cannot tell a new volume from the replacement of a lost one. The Job formats.
+          {{- if $label }}
+          command: [sh, -c, 'exec daos_server start --host-name=$(POD_NAME) --fault-path="/`cat /tmp/fault-domain`/$(POD_NAME)"']
+          {{- else }}
           command: [daos_server, start, --host-name=$(POD_NAME)]
+          {{- end }}
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -86,10 +101,16 @@ spec:
   volumeClaimTemplates:
     - metadata:
         name: data
-        # The stored data depends on both. Claim templates are immutable, so the API server refuses an upgrade that changes them.
+        # These cannot change one server at a time. Claim templates are immutable, so the API server refuses such an upgrade.
         annotations:
           daos/targets: {{ quote $server.targets }}
           daos/management-replicas: {{ quote $server.managementReplicas }}
+          {{- with $label }}
+          daos/fault-domain-label: {{ quote . }}
+          {{- end }}
+          {{- if $server.encryptData }}
+          daos/encrypt-data: 'true'
+          {{- end }}
       spec:
         accessModes: [ReadWriteOnce]
         {{- with $server.volume.storageClassName }}
