@@ -147,7 +147,8 @@ function ContainerUse({ containers, total }: { readonly containers: readonly Con
   return (
     <>
       <h4>
-        Space per container <span className="muted">{containers.length < total ? `the ${formatCount(containers.length)} fullest` : ''}</span>
+        Space per container{' '}
+        <span className="muted">{containers.length < total ? `the ${formatCount(containers.length)} fullest` : ''}</span>
       </h4>
       <div className="scroll" tabIndex={0} role="group" aria-label="Space per container">
         <table>
@@ -165,7 +166,11 @@ function ContainerUse({ containers, total }: { readonly containers: readonly Con
                 <td>{name}</td>
                 <td className="number">{formatBytes(usedBytes)}</td>
                 <td className="number">{quotaBytes === 0 ? 'none' : formatBytes(quotaBytes)}</td>
-                <td>{quotaBytes > 0 && <UsageBar usage={{ usedBytes: Math.min(usedBytes, quotaBytes), totalBytes: quotaBytes }} subject={name} />}</td>
+                <td>
+                  {quotaBytes > 0 && (
+                    <UsageBar usage={{ usedBytes: Math.min(usedBytes, quotaBytes), totalBytes: quotaBytes }} subject={name} />
+                  )}
+                </td>
               </tr>
             ))}
           </tbody>

@@ -60,11 +60,13 @@ const CLUSTER_EVENT = unaryMethod('/mgmt.MgmtSvc/ClusterEvent', ClusterEventReq,
 
   const region = (name: string): Locator => page.getByRole('region', { name, exact: true });
   const shows = (name: string, text: string | RegExp): Promise<void> => region(name).filter({ hasText: text }).waitFor();
+  const containerRow = (table: string): Locator =>
+    page.getByRole('group', { name: table, exact: true }).getByRole('row', { name: 'datasets' });
   const nextCommand = (): Promise<string> => page.getByRole('group', { name: 'Next command' }).locator('code').innerText();
 
   async function createContainer(): Promise<Container> {
     const pool = await daos.poolConnect('tank', { mode: 'rw' });
-    await pool.contCreate({ label: 'datasets', props: { rd_fac: '2', rd_lvl: '1' } });
+    await pool.contCreate({ label: 'datasets', props: { rd_fac: '2', rd_lvl: '1', quota: '1GB' } });
     return pool.contOpen('datasets', { mode: 'rw' });
   }
 
@@ -100,7 +102,9 @@ const CLUSTER_EVENT = unaryMethod('/mgmt.MgmtSvc/ClusterEvent', ClusterEventReq,
     expect(await region('Failures tolerated').locator('dd').allInnerTexts()).toEqual(['2', '1', '0']);
     await reaches('engine_pool_svc_failures_tolerated', (total) => total === 1);
     expect(await region('Ranks').getByText('Joined', { exact: true }).count()).toBe(RANKS.length);
-    expect(await page.getByRole('row', { name: 'datasets' }).getByRole('cell').allInnerTexts()).toEqual(['datasets', '2', '2']);
+    expect(await containerRow('Containers').getByRole('cell').allInnerTexts()).toEqual(['datasets', '2', '2']);
+    await containerRow('Space per container').waitFor();
+    expect(await containerRow('Space per container').innerText()).toMatch(/^datasets\s+0 B\s+1(\.0+)? GB/);
     await page.getByRole('meter', { name: /^Rank 3, target 0, data: .* of \d.* used$/ }).waitFor();
   });
 
@@ -138,9 +142,9 @@ const CLUSTER_EVENT = unaryMethod('/mgmt.MgmtSvc/ClusterEvent', ClusterEventReq,
     // four links, the theme, the pool
     for (const key of [...Array<string>(5).fill('Tab'), 'ArrowDown', 'Tab', 'Enter']) await page.keyboard.press(key);
     expect(await background()).toBe(light);
-    await page.getByRole('row', { name: 'datasets' }).waitFor({ state: 'detached' });
+    await containerRow('Containers').waitFor({ state: 'detached' });
     await page.keyboard.press('Enter');
-    await page.getByRole('row', { name: 'datasets' }).waitFor();
+    await containerRow('Containers').waitFor();
     await page.setViewportSize({ width: 360, height: 700 });
     await until(async () => (await page.evaluate('document.documentElement.scrollWidth')) === 360);
     await page.setViewportSize({ width: 1280, height: 900 });
