@@ -90,6 +90,7 @@ csi:
     resources:
       requests: {cpu: 50m, memory: 256Mi}
       limits: {memory: 1Gi}
+  # The node plugin and the mounter. The mounter's priorityClassName is system-node-critical unless you set one.
   node:
     resources:
       requests: {cpu: 10m, memory: 64Mi}
