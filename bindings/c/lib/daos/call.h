@@ -72,6 +72,8 @@ void daos_call_values(struct daos_call *call, int count, const void *const *valu
 int  daos_deliver_copy(void *destination, const void *data, size_t size);
 int  daos_deliver_ranks(void *destination, const void *data, size_t size);
 int  daos_deliver_to_stream(void *stream, const void *data, size_t size);
+/* Makes each name an empty string. */
+void daos_clear_names(char **names, const int *count);
 /* Adds a result for `*count` buffers of DAOS_SNAPSHOT_MAX_LEN bytes, and makes each an empty string. */
 void daos_call_snapshot_names(struct daos_call *call, char **names, const int *count);
 

@@ -122,14 +122,20 @@ deliver_snapshot_names(void *destination, const void *data, size_t size)
 }
 
 void
+daos_clear_names(char **names, const int *count)
+{
+	for (int i = 0; names != NULL && count != NULL && i < *count; i++) {
+		if (names[i] != NULL)
+			names[i][0] = '\0';
+	}
+}
+
+void
 daos_call_snapshot_names(struct daos_call *call, char **names, const int *count)
 {
 	size_t buffers = names != NULL && count != NULL && *count > 0 ? (size_t)*count : 0;
 
-	for (size_t i = 0; i < buffers; i++) {
-		if (names[i] != NULL)
-			names[i][0] = '\0';
-	}
+	daos_clear_names(names, count);
 	daos_call_result(call, names, buffers * DAOS_SNAPSHOT_MAX_LEN, deliver_snapshot_names, ARG_OPTIONAL);
 }
 
