@@ -59,7 +59,7 @@ class Pool {
 }
 
 describe('allowances', () => {
-  it.each(seedsOf('allowances', 10))('refuse no write below the quota, and bound the overshoot (seed %d)', async (seed) => {
+  it.each(seedsOf('allowance', 10))('refuse no write below the quota, and bound the overshoot (seed %d)', async (seed) => {
     const random = seededRandom(seed);
     const pool = new Pool((1 + random.below(500)) * MIB, 1 + random.below(16));
     const { length } = pool.targets;

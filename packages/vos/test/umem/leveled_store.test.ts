@@ -35,7 +35,7 @@ async function addKeys(store: LeveledStore, first: number, count: number): Promi
 }
 
 describe('an index with levels', () => {
-  it.each(seedsOf('leveled store', 8))('reads as one without, while it grows, shrinks and is reopened (seed %d)', async (seed) => {
+  it.each(seedsOf('umem/leveled_store', 8))('reads as one without, while it grows, shrinks and is reopened (seed %d)', async (seed) => {
     const random = seededRandom(seed);
     const [plain, below] = [new MemoryStore(), new MemoryStore()];
     const open = () => new LeveledStore(new CheckedStore(below, 'memory'), 1);
