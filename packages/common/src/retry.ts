@@ -100,18 +100,29 @@ export interface RetryRules {
 export async function retrying<T>(rules: RetryRules, attempt: (leftMs: number) => Promise<T>): Promise<T> {
   const { pauses, mayPass = isTransient, timeoutMs = Infinity, triesMax = Infinity, signal, isOver, clock = systemClock } = rules;
   const endMs = clock.monotonicMs() + timeoutMs;
+  let reason: DaosError | undefined;
   for (let tries = 1; ; tries++) {
     try {
-      return await attempt(endMs - clock.monotonicMs());
+      return await attempt(Math.ceil(endMs - clock.monotonicMs()));
     } catch (error) {
       if (tries >= triesMax || !mayPass(error) || isOver?.()) throw error;
       const pauseMs = pauses.nextMs();
-      if (clock.monotonicMs() + pauseMs >= endMs) throw error;
+      if (clock.monotonicMs() + pauseMs >= endMs) throw explainTimeout(error, reason);
+      if (isDaosError(error) && error.der !== 'TIMEDOUT') reason = error;
       await pause(pauseMs, signal, clock);
       if (signal?.aborted) throw new DaosError('CANCELED', 'the operation was aborted', { cause: error });
       if (isOver?.()) throw error;
     }
   }
+}
+
+/**
+ * The last attempt has only the rest of the time, so its timeout says little: `reason` is why it was a retry. The error stays
+ * DER_TIMEDOUT, because that attempt may have been executed.
+ */
+export function explainTimeout(error: unknown, reason: DaosError | undefined): unknown {
+  if (!reason || !isDaosError(error, 'TIMEDOUT')) return error;
+  return new DaosError('TIMEDOUT', `${error.detail}; an earlier attempt failed with ${reason.message}`, { cause: reason });
 }
 
 /** Ends early when the signal aborts. */

@@ -48,6 +48,18 @@ describe('trying again', () => {
     await thrown;
   });
 
+  it('keeps the reason of the retries when the deadline cuts the last attempt short', async () => {
+    const failures = [new DaosError('UNREACH', 'rank 1 is down'), new DaosError('TIMEDOUT', 'no reply within 50 ms')];
+    const result = retrying({ clock, pauses: everyMs(100), timeoutMs: 150 }, failing(...failures));
+    const thrown = expect(result).rejects.toMatchObject({
+      der: 'TIMEDOUT',
+      detail: 'no reply within 50 ms; an earlier attempt failed with DER_UNREACH(-1006): rank 1 is down',
+    });
+    await turns();
+    clock.advance(100);
+    await thrown;
+  });
+
   it('throws the last failure after the last try', async () => {
     await expect(retrying({ clock, pauses: everyMs(0), triesMax: 1 }, failing(new DaosError('HG')))).rejects.toThrow('DER_HG');
   });
