@@ -10,8 +10,8 @@ import { Probes, type Stop, type Tally } from './probes.js';
 /** An operation that moves more has fewer calls, so that the pool does not fill. */
 const LARGE_BYTES = 1 << 18;
 const LARGE_SHARE = 0.1;
-/** Cold, warm, heap, system calls. */
-const PHASES = 4;
+/** Cold, warm, heap, allocations, system calls. */
+const PHASES = 5;
 /** Functions and promises are counted this often, in shorter phases. The least count of each is free of checkpoints and timers. */
 const REPEATS = 3;
 const REPEAT_CALLS_MAX = 100;
@@ -38,7 +38,7 @@ export interface SideCounts {
   /** In the whole cold phase and warm-up, and in the whole warm phase. */
   readonly deoptimizations: readonly [number, number];
   /** The same by function, or by system call. */
-  readonly details: Readonly<Record<'functions' | 'promises' | 'system_calls' | 'deoptimizations', Tally>>;
+  readonly details: Readonly<Record<'functions' | 'promises' | 'heap_bytes' | 'system_calls' | 'deoptimizations', Tally>>;
 }
 
 export interface CountRecord {
@@ -112,6 +112,7 @@ async function countPhases(
   const after = sides.map((side) => ({ copied: side.copiedBytes(), deoptimizations: side.deoptimizations() }));
   // Only now, because a probe's socket deoptimizes the code that serves all sockets.
   const heap = await phase((side) => side.count('heapBytes'));
+  const allocations = await phase((side) => side.count('allocations'));
   const systemCalls = hasStrace ? await phase((side) => side.countSystemCalls()) : [];
   const functions = await leastOf('calls');
   const promises = await leastOf('promises');
@@ -127,6 +128,7 @@ async function countPhases(
       details: {
         functions: functions[i] ?? {},
         promises: promises[i] ?? {},
+        heap_bytes: allocations[i] ?? {},
         system_calls: systemCalls[i] ?? {},
         deoptimizations: tallyOf(deoptimizations),
       },

@@ -10,7 +10,10 @@ import threads = require('node:worker_threads');
 type Tally = Record<string, number>;
 
 const directory = process.env['DAOS_PROBE_DIR'] ?? '';
-const OWN_SCRIPTS = /\/apps\/bench\/|^node:inspector/;
+const OWN_SCRIPTS = /apps\/bench\/|node:inspector/;
+/** What is left of a path tells the bundles apart, most of which have the same name. */
+const INSTALLATION = /.*\/(?=(apps|packages|node_modules|release)\/)/;
+const SAMPLE_BYTES = 1024;
 
 function countCalls(): () => Tally {
   const session = new inspector.Session();
@@ -25,7 +28,7 @@ function countCalls(): () => Tally {
       for (const { url, functions } of result.filter((script) => !OWN_SCRIPTS.test(script.url))) {
         for (const { functionName, ranges } of functions) {
           const [range] = ranges;
-          if (range?.count) tally[`${functionName || '(anonymous)'} ${path.basename(url)}:${range.startOffset}`] = range.count;
+          if (range?.count) tally[`${functionName || '(anonymous)'} ${url.replace(INSTALLATION, '')}:${range.startOffset}`] = range.count;
         }
       }
     });
@@ -62,7 +65,32 @@ function countHeapBytes(): () => Tally {
   };
 }
 
-const COUNTERS: Record<string, () => () => Tally> = { calls: countCalls, promises: countPromises, heapBytes: countHeapBytes };
+/** An estimate of the same bytes, by the function that allocates them. Inlined functions count for their caller. */
+function sampleAllocations(): () => Tally {
+  const session = new inspector.Session();
+  session.connect();
+  const collected = { includeObjectsCollectedByMajorGC: true, includeObjectsCollectedByMinorGC: true };
+  session.post('HeapProfiler.startSampling', { samplingInterval: SAMPLE_BYTES, ...collected });
+  return () => {
+    const tally: Tally = {};
+    const add = ({ callFrame, selfSize, children }: inspector.HeapProfiler.SamplingHeapProfileNode, caller: string): void => {
+      const { functionName, url } = callFrame;
+      const name = url ? `${functionName || '(anonymous)'} ${url.replace(INSTALLATION, '')}` : `${functionName} in ${caller}`;
+      if (selfSize > 0 && !OWN_SCRIPTS.test(name)) tally[name] = (tally[name] ?? 0) + selfSize;
+      for (const child of children) add(child, name);
+    };
+    session.post('HeapProfiler.stopSampling', (_, { profile }) => add(profile.head, 'V8'));
+    session.disconnect();
+    return tally;
+  };
+}
+
+const COUNTERS: Record<string, () => () => Tally> = {
+  calls: countCalls,
+  promises: countPromises,
+  heapBytes: countHeapBytes,
+  allocations: sampleAllocations,
+};
 
 if (threads.isMainThread) {
   const log = path.join(directory, `${process.pid}.deopts`);

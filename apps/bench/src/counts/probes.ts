@@ -41,7 +41,7 @@ export class Probes {
   }
 
   /** Counting calls or promises discards the optimized code for good. */
-  async count(counter: 'calls' | 'promises' | 'heapBytes'): Promise<Stop<Tally>> {
+  async count(counter: 'calls' | 'promises' | 'heapBytes' | 'allocations'): Promise<Stop<Tally>> {
     const sockets = this.named('.sock').map((name) => connect(join(this.directory, name)));
     await Promise.all(
       sockets.map(async (socket) => {
