@@ -16,7 +16,6 @@ import { Flusher } from './connection/connection.js';
 import { DeadlineTimer, TICK_MS } from './call/deadline_timer.js';
 import type { FaultHook } from './fault.js';
 import { FrameStamper } from './frame_stamper.js';
-import type { FrameHeader } from './wire/frame.js';
 import { PrimaryGroup } from './group/primary_group.js';
 import { answerUriLookup, UriLookup } from './group/uri_lookup.js';
 import { HandlerTable, serve, serveOneWay, type ServedProtocol } from './call/handler_table.js';
@@ -411,7 +410,6 @@ export class CartContext implements RpcCaller {
   private makeRouter(): CallRouter {
     // eslint-disable-next-line @typescript-eslint/no-this-alias -- the getter below needs the context
     const context = this;
-    const { stamper } = this;
     const side = {
       get secret() {
         return context.serverSide.secret;
@@ -424,8 +422,7 @@ export class CartContext implements RpcCaller {
       identity: this.identity,
       metrics: this.metrics,
       onSilence: this.options.onSilence,
-      stamp: (header: FrameHeader): void => stamper.stamp(header),
-      merge: (high: number, low: number, opcode: number): void => stamper.merge(high, low, opcode),
+      stamper: this.stamper,
     };
     const lookup = this.listens ? undefined : new UriLookup(this.group, this, this.options.random ?? systemRandom, this.metrics);
     return new CallRouter(this.group, side, this.timer, this.inFlightMax, lookup);
@@ -450,7 +447,6 @@ export class CartContext implements RpcCaller {
   }
 
   private makeServerSide(admission: ServerSide['admission']): ServerSide {
-    const { stamper } = this;
     return {
       secret: this.options.secret && new SystemSecret(this.options.secret),
       isProofOptional: false,
@@ -468,8 +464,7 @@ export class CartContext implements RpcCaller {
       faultHook: this.options.faultHook,
       onInternalError: this.onInternalError,
       onImpostor: this.onImpostor,
-      stamp: (header) => stamper.stamp(header),
-      merge: (high, low, opcode) => stamper.merge(high, low, opcode),
+      stamper: this.stamper,
       closed: (connection) => this.incoming.delete(connection),
     };
   }

@@ -67,9 +67,8 @@ export class Hlc {
 
   /** As `get`, with the value left in `high` and `low`. */
   advance(): void {
-    this.readWall();
-    if (hlcWordsAbove(this.wallHigh, this.wallLow, this.high, this.low & PHYSICAL_LOW)) this.set(this.wallHigh, this.wallLow);
-    else this.count();
+    if (!this.isHeld) this.readWall();
+    this.step();
   }
 
   /**
@@ -84,22 +83,14 @@ export class Hlc {
 
   /** As `receive`, of two signed words, with the new value left in `high` and `low`. */
   merge(high: number, low: number): void {
-    this.readWall();
-    const { wallHigh, wallLow } = this;
+    if (!this.isHeld) this.readWall();
     const messageLow = low & PHYSICAL_LOW;
-    const isAhead = hlcWordsAbove(high, messageLow, wallHigh, wallLow);
-    if (isAhead) this.checkAhead(high, messageLow);
-    const lastLow = this.low & PHYSICAL_LOW;
-    if (hlcWordsAbove(high, messageLow, this.high, lastLow)) {
-      const isBehind = hlcWordsAbove(wallHigh, wallLow, high, messageLow);
-      this.set(isBehind ? wallHigh : high, isBehind ? wallLow : low);
-      if (!isBehind) this.count();
-    } else if (hlcWordsAbove(wallHigh, wallLow, this.high, lastLow)) {
-      this.set(wallHigh, wallLow);
-    } else {
-      if (hlcWordsAbove(high, low, this.high, this.low)) this.set(high, low);
-      this.count();
+    if (hlcWordsAbove(high, messageLow, this.wallHigh, this.wallLow)) this.checkAhead(high, messageLow);
+    if (hlcWordsAbove(high, low, this.high, this.low)) {
+      this.high = high;
+      this.low = low;
     }
+    this.step();
   }
 
   /** The wall clock that this one follows, in ms since 1970. */
@@ -109,12 +100,12 @@ export class Hlc {
 
   /**
    * Until `release`, the wall clock stands still for this clock, and its values rise all the same: for a burst of messages,
-   * of which each would read it twice.
+   * of which each would read it twice. Returns the wall clock, in ms since 1970.
    */
-  hold(): void {
-    this.isHeld = false;
+  hold(): number {
     this.readWall();
     this.isHeld = true;
+    return this.wallMs;
   }
 
   release(): void {
@@ -129,18 +120,18 @@ export class Hlc {
     this.onLead?.(hlcToMs(ahead) + 1);
   }
 
-  private set(high: number, low: number): void {
-    this.high = high;
-    this.low = low;
-  }
-
-  private count(): void {
+  /** Goes to the wall clock if that is ahead, and counts otherwise. */
+  private step(): void {
+    if (hlcWordsAbove(this.wallHigh, this.wallLow, this.high, this.low & PHYSICAL_LOW)) {
+      this.high = this.wallHigh;
+      this.low = this.wallLow;
+      return;
+    }
     this.low = (this.low + 1) | 0;
     if (this.low === 0) this.high = (this.high + 1) | 0;
   }
 
   private readWall(): void {
-    if (this.isHeld) return;
     const ms = this.nowMs();
     if (ms === this.wallMs) return;
     this.wallMs = ms;

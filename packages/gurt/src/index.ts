@@ -1,4 +1,5 @@
 export { AssertionError, COSTLY_ASSERTS, assert, assertNever, unreachable } from './assert.js';
+export { BufferView } from './buffer_view.js';
 export { Backoff, type BackoffOptions } from './backoff.js';
 export { BinaryHeap } from './binary_heap.js';
 export { decodeByteText, encodeByteText, printableByteText } from './text/byte_text.js';

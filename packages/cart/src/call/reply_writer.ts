@@ -1,7 +1,8 @@
 import { DaosError } from '@daos/common';
 import { getLogger } from '@daos/gurt';
 
-import { FrameType, type FrameHeader } from '../wire/frame.js';
+import type { FrameStamper } from '../frame_stamper.js';
+import { FrameType } from '../wire/frame.js';
 import { totalLength, type FrameWriter } from '../wire/frame_writer.js';
 import { ERROR_BODY } from '../wire/hello.js';
 import { DATA_BYTES_MAX, ERROR_TEXT_MAX } from '../limits.js';
@@ -9,16 +10,11 @@ import type { RpcDef, RpcReply } from '../types.js';
 
 const log = getLogger('rpc');
 
-interface Stamping {
-  /** Fills in the fields of a header that say who sends. */
-  stamp(header: FrameHeader): void;
-}
-
 /** Writes the replies of a connection as frames. */
 export class ReplyWriter {
   constructor(
     private readonly writer: FrameWriter,
-    private readonly side: Stamping,
+    private readonly stamper: FrameStamper,
   ) {}
 
   /** Throws DER_OVERFLOW for too much data and DER_INVAL for output that does not fit its declaration. */
@@ -44,7 +40,7 @@ export class ReplyWriter {
 
   private stampReply(rpcId: number, opcode: number, status: number): void {
     const { header } = this.writer;
-    this.side.stamp(header);
+    this.stamper.stamp(header);
     header.type = FrameType.REPLY;
     header.rpcId = rpcId;
     header.opcode = opcode;

@@ -5,7 +5,6 @@ import type { BufferPool } from '../connection/buffer_pool.js';
 import type { ConnectionSide } from '../connection/connection.js';
 import type { DeadlineTimer } from './deadline_timer.js';
 import type { FaultHook } from '../fault.js';
-import type { FrameHeader } from '../wire/frame.js';
 import type { PrimaryGroup } from '../group/primary_group.js';
 import type { HandlerTable } from './handler_table.js';
 import type { InboundRequest } from './inbound_request.js';
@@ -41,8 +40,5 @@ export interface ServerSide extends ConnectionSide, Judge {
   readonly onInternalError: ((error: unknown) => void) | undefined;
   /** See `CartListenOptions`. */
   readonly onImpostor: ((impostor: Impostor) => void) | undefined;
-  stamp(header: FrameHeader): void;
-  /** Merges the HLC of a request for an opcode, in words. Throws DER_HLC_SYNC, but not for SWIM. */
-  merge(high: number, low: number, opcode: number): void;
   closed(connection: ServerConnection): void;
 }

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 
 import { DaosError } from '@daos/common';
+import { BufferView } from '@daos/gurt';
 
 import { BodyReader } from '../wire/body_reader.js';
 import type { Call } from '../call/call.js';
@@ -30,10 +31,6 @@ export interface ClientSide extends ConnectionSide {
   readonly secret: SystemSecret | undefined;
   readonly isProofOptional: boolean;
   readonly onSilence?: (() => void) | undefined;
-  /** Fills in the fields of a header that say who sends. */
-  stamp(header: FrameHeader): void;
-  /** Merges the HLC of a reply to an RPC, in words. Throws DER_HLC_SYNC, but not for SWIM. */
-  merge(high: number, low: number, opcode: number): void;
 }
 
 /** A connected socket towards one endpoint, with the calls that are on it. */
@@ -72,7 +69,7 @@ export class ClientConnection extends Connection {
     this.start();
     const { header } = this.writer;
     HELLO.write(this.writer.begin(), helloSelf());
-    side.stamp(header);
+    side.stamper.stamp(header);
     header.type = FrameType.HELLO;
     if (side.secret && header.srcRank !== NO_RANK) {
       this.proof = new ServerProof(side.secret, { rank: header.srcRank, tag: header.srcTag }, to, side.isProofOptional);
@@ -90,7 +87,7 @@ export class ClientConnection extends Connection {
     const { writer } = this;
     const header = writer.header;
     call.rpc.request.write(writer.begin(), call.input);
-    this.side.stamp(header);
+    this.side.stamper.stamp(header);
     header.type = FrameType.REQUEST;
     header.opcode = call.rpc.opcode;
     header.rpcId = this.calls.add(call);
@@ -187,7 +184,7 @@ export class ClientConnection extends Connection {
     this.calls.remove(call);
     try {
       if (this.isClockDue) this.observeClock(header);
-      this.side.merge(header.hlcHigh, header.hlcLow, call.rpc.opcode);
+      this.side.stamper.merge(header.hlcHigh, header.hlcLow, call.rpc.opcode);
       if (header.value !== 0) {
         call.fail(DaosError.fromStatus(header.value, ERROR_BODY.read(this.reader).message));
       } else {
@@ -211,7 +208,7 @@ export class ClientConnection extends Connection {
     const { writer } = this;
     const out = writer.header;
     writer.begin();
-    this.side.stamp(out);
+    this.side.stamper.stamp(out);
     out.type = FrameType.BULK_DATA;
     out.flags = 0;
     out.rpcId = rpcId;
@@ -250,7 +247,7 @@ export class ClientConnection extends Connection {
   private sendProof(proof: Uint8Array): void {
     const { header } = this.writer;
     ERROR_BODY.write(this.writer.begin(), { message: '' });
-    this.side.stamp(header);
+    this.side.stamper.stamp(header);
     header.type = FrameType.PROOF;
     header.value = 0;
     this.writer.end([proof], proof.length);
@@ -278,10 +275,10 @@ function ownCopy(blocks: readonly Uint8Array[]): readonly Uint8Array[] {
 /** The bytes [start, end) of `buf` where the caller wants them, or in memory that it may keep. */
 function shortData(call: Call, buf: Buffer, start: number, end: number, isShared: boolean): Uint8Array {
   const { sink } = call;
+  const data = new BufferView(buf.buffer, buf.byteOffset + start, end - start);
   if (typeof sink === 'object' && sink.length === end - start) {
-    buf.copy(sink, 0, start, end);
+    sink.set(data);
     return sink;
   }
-  const data = buf.subarray(start, end);
   return isShared || data.length * KEEP_RATIO < buf.length - HEADER_BYTES ? Buffer.from(data) : data;
 }

@@ -4,6 +4,7 @@ import type { Hlc } from '@daos/common';
 
 import { expectMessage } from './busy_poll.js';
 import { Crowd } from './crowd.js';
+import type { FrameStamper } from '../frame_stamper.js';
 import { wireTime } from '../wire/deadline.js';
 import type { FrameReceiver } from '../wire/frame_parser.js';
 import { FrameParser } from '../wire/frame_parser.js';
@@ -41,6 +42,7 @@ export interface ConnectionSide {
   /** The clock that messages move. */
   readonly hlc: Hlc | undefined;
   readonly metrics: NetMetrics;
+  readonly stamper: FrameStamper;
 }
 
 /** What the two ends of a connection have in common: a socket, a parser of what comes, a writer of what goes. */
@@ -51,8 +53,7 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
   protected receivedAt = 0;
   /** Frames of a chunk are being handled; what they make this side write leaves when the last of them is. */
   private isTaking = false;
-  /** How many frames are written and not sent; since when, if a chunk is being handled. */
-  private unsentFrames = 0;
+  /** Since when frames are written and not sent, if a chunk is being handled. */
   private unsentSinceMs = 0;
   private readonly crowd = new Crowd();
   private scheduled = false;
@@ -99,7 +100,7 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
 
   /** Calls `done` when all that was written so far has left the process, or never will. */
   afterSent(done: () => void): void {
-    if (!this.writer.isEmpty) this.sendWritten();
+    if (this.writer.frameCount > 0) this.sendWritten();
     this.socket.write(NOTHING, done);
   }
 
@@ -117,7 +118,7 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
     socket.setKeepAlive(true, SILENCE_MS_MAX);
     tuneSocket(socket);
     if (input) input.receiver = this;
-    else socket.on('data', (chunk: Buffer) => this.take(() => this.parser.feed(chunk))).resume();
+    else socket.on('data', (chunk: Buffer) => this.receive(chunk, chunk.length, false)).resume();
     socket.on('drain', () => this.onDrain());
     socket.on('error', (error) => this.close(error));
     socket.on('end', () => this.close(undefined));
@@ -130,7 +131,7 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
     if (this.writer.isWorthSending || this.isPartDue()) this.sendWritten();
     if (this.scheduled || this.isTaking) return;
     if (this.crowd.isAlone) {
-      if (!this.writer.isEmpty) this.sendWritten();
+      if (this.writer.frameCount > 0) this.sendWritten();
       return;
     }
     this.scheduled = true;
@@ -140,21 +141,21 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
   flush(): void {
     this.scheduled = false;
     if (this.closed) return;
-    if (!this.writer.isEmpty) this.sendWritten();
+    if (this.writer.frameCount > 0) this.sendWritten();
     if (this.socket.writableLength === 0) this.onDrain();
   }
 
   /** One more frame is written, and others may follow in this turn. */
   private isPartDue(): boolean {
-    const frames = ++this.unsentFrames;
+    const frames = this.writer.frameCount;
     if (this.crowd.isHalf(frames, this.callsUnderWay)) return true;
     if (!this.isTaking) return false;
-    if (frames === 1) this.unsentSinceMs = performance.now();
+    // the second, so that a lone frame does not read the clock
+    if (frames === 2) this.unsentSinceMs = performance.now();
     return frames % PART_FRAMES === 0 && performance.now() - this.unsentSinceMs > PART_MS;
   }
 
   private sendWritten(): void {
-    this.unsentFrames = 0;
     const blocks = this.writer.take();
     const { socket } = this;
     if (blocks.length === 1) {
@@ -192,16 +193,8 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
     this.onClosed(cause);
   }
 
-  receiveShared(buffer: Buffer, length: number): void {
-    this.take(() => this.parser.feedShared(buffer, length));
-  }
-
   landingPlace(): Uint8Array | undefined {
     return this.parser.landingPlace();
-  }
-
-  receiveLanded(length: number): void {
-    this.take(() => this.parser.landed(length));
   }
 
   /** Data that is landing in `place`, if it is, is thrown away from now on: nothing writes there any more. */
@@ -215,13 +208,14 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
     return wireTime(hlc ? hlc.nowWallMs() : Date.now());
   }
 
-  private take(parse: () => void): void {
+  receive(chunk: Buffer | undefined, length: number, isShared: boolean): void {
     const { hlc } = this.common;
-    this.receivedAt = this.wireNow();
+    this.receivedAt = wireTime(hlc ? hlc.hold() : Date.now());
     this.isTaking = true;
-    hlc?.hold();
     try {
-      parse();
+      if (!chunk) this.parser.landed(length);
+      else if (isShared) this.parser.feedShared(chunk, length);
+      else this.parser.feed(chunk);
     } catch (error) {
       this.parser.stop();
       this.onMalformed(error as Error);
@@ -229,7 +223,7 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
       hlc?.release();
       this.isTaking = false;
     }
-    if (this.writer.isEmpty) return;
+    if (this.writer.frameCount === 0) return;
     if (this.input?.isDrained && !this.hasMoreToSay) this.flush();
     else this.touch();
   }

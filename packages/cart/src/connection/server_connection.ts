@@ -48,7 +48,7 @@ export class ServerConnection extends Connection {
     readonly side: ServerSide,
   ) {
     super(socket, input, side);
-    this.replies = new ReplyWriter(this.writer, side);
+    this.replies = new ReplyWriter(this.writer, side.stamper);
     this.caller = new CallerIdentity(componentOf(socket), side);
     this.peerKey = socket.remoteAddress ?? 'same host';
     this.peer = socket.remoteAddress ? `${socket.remoteAddress}:${socket.remotePort}` : this.peerKey;
@@ -94,7 +94,7 @@ export class ServerConnection extends Connection {
     if (this.isClosed) return;
     const { header } = this.writer;
     this.writer.begin();
-    this.side.stamp(header);
+    this.side.stamper.stamp(header);
     header.type = FrameType.BULK_PULL;
     header.rpcId = rpcId;
     header.bulk = offset;
@@ -149,7 +149,7 @@ export class ServerConnection extends Connection {
   }
 
   protected onDrain(): void {
-    this.regulate();
+    if (this.paused || this.backlog.length > 0) this.regulate();
   }
 
   protected get callsUnderWay(): number {
@@ -175,7 +175,7 @@ export class ServerConnection extends Connection {
       versionMax: self.versionMax,
       message,
     });
-    this.side.stamp(header);
+    this.side.stamper.stamp(header);
     header.type = FrameType.HELLO_REPLY;
     header.value = version === undefined ? new DaosError('PROTO').status : 0;
     const nonce = this.caller.greeted({ rank: greeting.srcRank, tag: greeting.srcTag }, data);
@@ -208,7 +208,7 @@ export class ServerConnection extends Connection {
       failure = error;
     }
     ERROR_BODY.write(this.writer.begin(), { message: failure?.detail ?? '' });
-    this.side.stamp(header);
+    this.side.stamper.stamp(header);
     header.type = FrameType.PROOF;
     header.value = failure?.status ?? 0;
     this.writer.end(own && [own], own?.length ?? 0);
@@ -247,7 +247,7 @@ export class ServerConnection extends Connection {
     }
     if (!data && header.dataLength > 0) {
       data = this.side.pool.take(header.dataLength);
-      buf.copy(data, 0, dataStart, dataStart + header.dataLength);
+      data.set(new Uint8Array(buf.buffer, buf.byteOffset + dataStart, header.dataLength));
     }
     const request = new InboundRequest(header, input, data, deadline, this);
     this.serving++;
@@ -280,7 +280,7 @@ export class ServerConnection extends Connection {
       this.reportImpostor(header.srcRank);
       throw this.caller.refusalOf(header.srcRank);
     }
-    side.merge(header.hlcHigh, header.hlcLow, header.opcode);
+    side.stamper.merge(header.hlcHigh, header.hlcLow, header.opcode);
     checkTarget(header, side.group.selfRankOnWire, side.tag);
     if (!registration) throw this.unregistered(header.opcode);
     if (header.srcRank === NO_RANK && registration.rpc.callers === 'servers') {

@@ -14,12 +14,10 @@ const HEADER_READ = SHARED.subarray(0, 4 * 1024);
 
 /** Who takes what a socket receives. */
 export interface ByteReceiver {
-  /** `length` bytes came to the start of `buffer`, always the same object. They are overwritten when this returns. */
-  receiveShared(buffer: Buffer, length: number): void;
+  /** `length` bytes came to the start of `chunk`, or without one to the landing place. A shared chunk is overwritten when this returns. */
+  receive(chunk: Buffer | undefined, length: number, isShared: boolean): void;
   /** Where the next bytes belong when that is known already: they are read to there, and no byte is copied. */
   landingPlace(): Uint8Array | undefined;
-  /** So many bytes came to the landing place. */
-  receiveLanded(length: number): void;
 }
 
 /** The socket's handle below `net`, which has no public name. */
@@ -49,8 +47,7 @@ export class SocketReader {
     },
     callback: (length, buffer) => {
       this.isDrained = length < buffer.length;
-      if (this.isLanding) this.receiver?.receiveLanded(length);
-      else this.receiver?.receiveShared(SHARED, length);
+      this.receiver?.receive(this.isLanding ? undefined : SHARED, length, true);
       return true;
     },
   };

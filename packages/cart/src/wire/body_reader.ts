@@ -1,23 +1,29 @@
 import { DaosError, type ObjectId } from '@daos/common';
+import { BufferView } from '@daos/gurt';
 
 import { STRING_BYTES_MAX } from '../limits.js';
 import { OID_BYTES } from './body_writer.js';
 
 const TWO_32 = 0x1_0000_0000;
-const SHORT_STRING_LENGTH = 24;
+/** Byte strings up to this length, such as keys and checksums, are copied by a loop into a slab that they share. */
+const SHORT_BYTES_MAX = 64;
+const SLAB_BYTES = 8 * 1024;
 const EMPTY = new Uint8Array(0);
 const EMPTY_VIEW = new DataView(EMPTY.buffer);
+
+let slab = new ArrayBuffer(0);
+let slabUsed = 0;
 
 /**
  * Reads one msgpack message. Every length is checked against the bytes that are there before it is used; anything
  * unexpected throws DER_PROTO. Byte strings come back as views of the message, or copied when it is about to be overwritten.
  */
 export class BodyReader {
-  private buf: Uint8Array = EMPTY;
+  buf: Uint8Array = EMPTY;
   /** Of the whole buffer. */
   view: DataView = EMPTY_VIEW;
-  private pos = 0;
-  private end = 0;
+  pos = 0;
+  end = 0;
   private isShared = false;
 
   /** Reads from `start` to `end` of `buf`, of which `view` is a view. `isShared`: it is overwritten afterwards. */
@@ -129,9 +135,19 @@ export class BodyReader {
 
   /** The next `length` bytes, which the caller has found to be there. They stay valid when the buffer is reused. */
   take(length: number): Uint8Array {
-    const at = this.pos;
+    const { buf, pos: at } = this;
     this.pos += length;
-    return this.isShared ? copyOf(this.buf, at, length) : this.buf.subarray(at, at + length);
+    if (!this.isShared) return buf.subarray(at, at + length);
+    if (length > SHORT_BYTES_MAX) return Buffer.from(buf.subarray(at, at + length));
+    if (slabUsed + length > slab.byteLength) {
+      slab = new ArrayBuffer(SLAB_BYTES);
+      slabUsed = 0;
+    }
+    const copy = new BufferView(slab, slabUsed, length);
+    // aligned to 8 bytes, as in the pool of `Buffer`
+    slabUsed += (length + 7) & ~7;
+    for (let i = 0; i < length; i++) copy[i] = buf[at + i] as number;
+    return copy;
   }
 
   /** Throws DER_PROTO unless a byte string of `length` bytes comes next; returns where it starts in `view`. */
@@ -216,14 +232,6 @@ function tooLong(): never {
 
 function truncated(): never {
   throw malformed('truncated message');
-}
-
-/** Keys are short: for them a loop costs less than a call into native code. */
-function copyOf(buf: Uint8Array, at: number, length: number): Buffer {
-  const out = Buffer.allocUnsafe(length);
-  if (length > SHORT_STRING_LENGTH) out.set(buf.subarray(at, at + length));
-  else for (let i = 0; i < length; i++) out[i] = buf[at + i] as number;
-  return out;
 }
 
 const UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });

@@ -1,4 +1,5 @@
 import { DaosError, type ObjectId } from '@daos/common';
+import { BufferView } from '@daos/gurt';
 
 const SLAB_BYTES = 256 * 1024;
 /** Slabs that no writer of this thread needs now. */
@@ -30,7 +31,8 @@ export class BodyWriter {
   view = NO_SLAB.view;
   private slab = NO_SLAB;
   pos = 0;
-  private start = 0;
+  /** Position of the first byte of the message being written; changes when the slab does. */
+  start = 0;
   private taken = 0;
   private finished: Uint8Array[] = [];
 
@@ -39,11 +41,6 @@ export class BodyWriter {
   /** Starts a message. What was not finished by `end` is forgotten. */
   begin(): number {
     this.pos = this.start;
-    return this.start;
-  }
-
-  /** Position of the first byte of the message being written; changes when the slab does. */
-  get messageStart(): number {
     return this.start;
   }
 
@@ -61,10 +58,6 @@ export class BodyWriter {
   /** Finished bytes in the present slab that nobody took yet. */
   get pendingBytes(): number {
     return this.start - this.taken;
-  }
-
-  get isEmpty(): boolean {
-    return this.taken === this.start && this.finished.length === 0;
   }
 
   /** Finished messages and attached blocks in order, each handed out once. */
@@ -222,7 +215,7 @@ export class BodyWriter {
   }
 
   private seal(): void {
-    if (this.start > this.taken) this.finished.push(this.buf.subarray(this.taken, this.start));
+    if (this.start > this.taken) this.finished.push(new BufferView(this.buf.buffer, this.taken, this.start - this.taken));
     this.taken = this.start;
   }
 
@@ -233,8 +226,8 @@ export class BodyWriter {
   }
 
   private nextSlab(bytes: number): void {
-    this.seal();
     const { buf, start, pos } = this;
+    if (start > this.taken) this.seal();
     const size = Math.max(this.slabBytes, 2 * (pos - start + bytes));
     this.use((size === SLAB_BYTES ? slabs.pop() : undefined) ?? slabOf(size));
     if (pos > start) buf.copy(this.buf, 0, start, pos);

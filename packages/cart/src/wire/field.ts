@@ -11,6 +11,9 @@ export type FieldType =
   | { readonly kind: 'array' | 'nullable'; readonly of: FieldType }
   | { readonly kind: 'struct'; readonly members: readonly (readonly [name: string, type: FieldType])[] };
 
+/** A field of a struct. Without a type it is a program's own `Field`. */
+export type Member = readonly [name: string, type: FieldType | undefined];
+
 /** How one value of a message travels. Object I/O calls `write` and `read`; all other messages go through msgpackr, by `type`. */
 export interface Field<T> {
   /** Undefined when the field, or a part of it, is not built from `f`: only its own `write` and `read` know its format then. */

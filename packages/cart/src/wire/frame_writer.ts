@@ -18,12 +18,10 @@ export class FrameWriter {
   private readonly out = new BodyWriter();
   /** Bytes of data that wait to be taken, not counting what was copied. */
   attachedBytes = 0;
+  /** Frames that wait to be taken. */
+  frameCount = 0;
 
   constructor(private readonly frames?: Counter) {}
-
-  get isEmpty(): boolean {
-    return this.out.isEmpty;
-  }
 
   /** Enough is written for a send of its own. */
   get isWorthSending(): boolean {
@@ -44,13 +42,14 @@ export class FrameWriter {
   /** Finishes the frame with `dataLength` bytes of `data` behind it. Long blocks are not copied. */
   end(data: readonly Uint8Array[] | undefined, dataLength: number): void {
     const { out, header } = this;
-    header.bodyLength = out.pos - out.messageStart - HEADER_BYTES;
+    header.bodyLength = out.pos - out.start - HEADER_BYTES;
     header.dataLength = dataLength;
+    this.frameCount++;
     this.frames?.increment();
     traceFrame('sent', header);
     if (dataLength > 0 && dataLength <= COPY_MAX && data) {
       out.ensure(dataLength);
-      header.write(out.view, out.messageStart);
+      header.write(out.view, out.start);
       for (const block of data) {
         out.buf.set(block, out.pos);
         out.pos += block.length;
@@ -58,7 +57,7 @@ export class FrameWriter {
       out.end();
       return;
     }
-    header.write(out.view, out.messageStart);
+    header.write(out.view, out.start);
     out.end();
     if (dataLength === 0 || !data) return;
     this.attachedBytes += dataLength;
@@ -67,6 +66,7 @@ export class FrameWriter {
 
   take(): Uint8Array[] {
     this.attachedBytes = 0;
+    this.frameCount = 0;
     return this.out.take();
   }
 

@@ -26,14 +26,17 @@ export const UUID_BYTES = 16;
 const wordsByText = new Map<Uuid, Remembered>();
 
 export function writeUuid(out: BodyWriter, text: Uuid): void {
-  const { a, b, c, d } = wordsByText.get(text) ?? remember(text);
   out.binHeader(UUID_BYTES);
-  const { view, pos } = out;
-  view.setInt32(pos, a);
-  view.setInt32(pos + 4, b);
-  view.setInt32(pos + 8, c);
-  view.setInt32(pos + 12, d);
-  out.pos = pos + UUID_BYTES;
+  uuidPut(out.view, out.pos, text);
+  out.pos += UUID_BYTES;
+}
+
+export function uuidPut(view: DataView, at: number, text: Uuid): void {
+  const { a, b, c, d } = wordsByText.get(text) ?? remember(text);
+  view.setInt32(at, a);
+  view.setInt32(at + 4, b);
+  view.setInt32(at + 8, c);
+  view.setInt32(at + 12, d);
 }
 
 function remember(text: Uuid): Remembered {
@@ -54,8 +57,10 @@ const textByWords: Remembered[] = Array.from({ length: REMEMBERED_MAX }, () => (
 }));
 
 export function readUuid(reader: BodyReader): Uuid {
-  const at = reader.fixedBytes(UUID_BYTES);
-  const { view } = reader;
+  return uuidAt(reader.view, reader.fixedBytes(UUID_BYTES));
+}
+
+export function uuidAt(view: DataView, at: number): Uuid {
   const a = view.getInt32(at);
   const b = view.getInt32(at + 4);
   const c = view.getInt32(at + 8);

@@ -10,18 +10,14 @@ class Receiver implements ByteReceiver {
   landed = 0;
   private readonly waiting: (() => void)[] = [];
 
-  receiveShared(buffer: Buffer, length: number): void {
-    this.shared.push(buffer.toString('utf8', 0, length));
+  receive(chunk: Buffer | undefined, length: number): void {
+    if (chunk) this.shared.push(chunk.toString('utf8', 0, length));
+    else this.landed += length;
     this.tell();
   }
 
   landingPlace(): Uint8Array | undefined {
     return this.place?.subarray(this.landed);
-  }
-
-  receiveLanded(length: number): void {
-    this.landed += length;
-    this.tell();
   }
 
   /** Resolves when something came. */
