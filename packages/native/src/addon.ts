@@ -44,7 +44,7 @@ interface Addon {
     buffers: readonly Uint8Array[],
     sync: boolean,
     inOrder: boolean,
-  ): Promise<number>;
+  ): Promise<void>;
   seqListen(path: string, mode: number, backlog: number): number;
   seqConnect(path: string): number;
   seqAccept(fd: number): number;

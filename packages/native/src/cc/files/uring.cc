@@ -41,6 +41,7 @@ struct Job {
   Napi::Promise::Deferred deferred;
   Napi::ObjectReference keep;
   size_t bytes = 0;
+  bool is_read = false;
   size_t segment_end = 0;
   size_t outstanding = 0;
   // One per piece of the segment under way.
@@ -193,7 +194,7 @@ void UringLoop::Settle(Job* settled) {
     if (transfer.error() != 0) {
       job->deferred.Reject(ErrnoError(env_, transfer.error(), transfer.error_call()).Value());
     } else {
-      job->deferred.Resolve(Napi::Number::New(env_, transfer.bytes_read()));
+      job->deferred.Resolve(job->is_read ? Napi::Number::New(env_, transfer.bytes_read()) : env_.Undefined());
     }
   } catch (const Napi::Error&) {
     // The thread is being terminated and runs no JavaScript any more: nobody waits for this promise.
@@ -264,12 +265,13 @@ Napi::Value RingRead(const Napi::CallbackInfo& info) {
   const Napi::Uint8Array into = info[3].As<Napi::Uint8Array>();
   auto job = std::make_unique<Job>(info.Env(), info[1].As<Napi::Number>().Int32Value(), true, into.As<Napi::Object>());
   job->transfer.parts().push_back({const_cast<uint8_t*>(into.Data()), into.ByteLength()});
+  job->is_read = true;
   job->bytes = into.ByteLength();
   if (job->bytes > 0) job->transfer.AddRun(Step::kRead, FileOffset(info[2]), 0, 1);
   return LoopOf(info[0])->Start(std::move(job));
 }
 
-// uringWrite(ring, fd, offsets, counts, buffers, sync, inOrder): Promise<number>; runs as in write()
+// uringWrite(ring, fd, offsets, counts, buffers, sync, inOrder): Promise<void>; runs as in write()
 Napi::Value RingWrite(const Napi::CallbackInfo& info) {
   const Napi::Array offsets = info[2].As<Napi::Array>();
   const Napi::Array counts = info[3].As<Napi::Array>();
