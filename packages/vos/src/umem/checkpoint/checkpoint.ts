@@ -20,7 +20,8 @@ const key = new IndexKey();
 export interface CheckpointOptions {
   /** Path of the store, to find out whether it is full. */
   readonly path: string;
-  readonly sliceEntries: number;
+  /** Entries per transaction, for now. */
+  readonly sliceEntries: () => number;
   /** Called when a transaction has failed so many times in a row: resolves when to try again, else rejects. */
   readonly onFailure: (error: DaosError, times: number) => Promise<void>;
 }
@@ -36,18 +37,19 @@ export async function writeCheckpoint(
   { path, sliceEntries, onFailure }: CheckpointOptions,
 ): Promise<void> {
   const entries = frozen.sorted();
-  let entriesMax = sliceEntries;
+  let entriesMax = Infinity;
   const insist = async <T>(write: () => Promise<T>): Promise<T> => {
     for (let times = 1; ; times++) {
       try {
         return await write();
       } catch (error) {
         await onFailure(await failureOf(error, path), times);
-        entriesMax = Math.max(SLICE_ENTRIES_MIN, Math.floor(entriesMax / SLICE_SHRINKS));
+        entriesMax = Math.max(SLICE_ENTRIES_MIN, Math.floor(Math.min(entriesMax, sliceEntries()) / SLICE_SHRINKS));
       }
     }
   };
-  for (let at = 0; at < entries.length;) at = await insist(() => writeSlice(store, frozen, entries, at, entriesMax));
+  for (let at = 0; at < entries.length;)
+    at = await insist(() => writeSlice(store, frozen, entries, at, Math.min(entriesMax, sliceEntries())));
   await insist(() => store.batch(() => store.put(positionKey(), positionEncode(position))));
 }
 
@@ -62,7 +64,7 @@ export async function mergeLevels(
 ): Promise<void> {
   for (let times = 1; ; times++) {
     try {
-      return await store.merge(2 * entries, sliceEntries);
+      return await store.merge(2 * entries, sliceEntries());
     } catch (error) {
       const failure = await failureOf(error, path);
       if (isDaosError(failure, 'NOSPACE')) return;

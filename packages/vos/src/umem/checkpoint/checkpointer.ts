@@ -14,6 +14,7 @@ import { CHECKPOINT_POLICY, type CheckpointPolicy } from './checkpoint_policy.js
 import { CheckpointSchedule } from './checkpoint_schedule.js';
 
 const LOG_SHRINK_MS = 20_000;
+const SLICE_GROWTH_MAX = 8;
 
 /** The parts of an index that a checkpoint works on. */
 export interface CheckpointedIndex {
@@ -107,7 +108,7 @@ export class Checkpointer {
 
   private async write(frozen: Overlay, position: LogPosition, hasLoggedData: boolean): Promise<void> {
     const { path, store, layers, log, room, compactor } = this.index;
-    const { dataFile, durability, onEvent, sliceEntries = UMEM_TUNING.sliceEntries } = this.options;
+    const { dataFile, durability, onEvent } = this.options;
     const { count: entries, bytes } = frozen;
     const started = performance.now();
     onEvent?.({ type: 'checkpointBegun', entries, bytes });
@@ -118,7 +119,11 @@ export class Checkpointer {
     if (durability === 'none') await log.sync();
     // what the log held of the data file is given up with it
     if (hasLoggedData && dataFile) await room.insist(() => inAnyCompany(() => dataFile.flush()));
-    const writing: CheckpointOptions = { path, sliceEntries, onFailure: (error, times) => this.hooks.onRefused(error, times) };
+    const writing: CheckpointOptions = {
+      path,
+      sliceEntries: () => this.sliceEntries(),
+      onFailure: (error, times) => this.hooks.onRefused(error, times),
+    };
     await writeCheckpoint(store, frozen, position, writing);
     if (store instanceof LeveledStore && !room.shortage) await mergeLevels(store, entries, writing);
     layers.thaw();
@@ -127,6 +132,16 @@ export class Checkpointer {
     compactor?.resume();
     void room.renew();
     onEvent?.({ type: 'checkpointDone', entries, bytes, ms: performance.now() - started });
+  }
+
+  /**
+   * A busy thread runs few slices. They grow as the next checkpoint comes closer, or the backlog would grow until the log is full, and with
+   * it the memory and the time of a recovery.
+   */
+  private sliceEntries(): number {
+    const { sliceEntries = UMEM_TUNING.sliceEntries, checkpointEntries = UMEM_TUNING.checkpointEntries } = this.options;
+    const backlog = this.index.layers.active.count / checkpointEntries;
+    return sliceEntries * Math.min(SLICE_GROWTH_MAX, 1 + Math.floor(SLICE_GROWTH_MAX * backlog));
   }
 
   /** A full file system would not give the blocks back, and the log needs them to free space. */
