@@ -20,6 +20,13 @@ const SYSTEM_FLAGS = VosFlag.CRIT | VosFlag.REMOVE;
 const SHORT_SHARE = 1 / 4;
 const NO_ROOM = { index: 0, file: 0 };
 
+/** What clients may use of each tier, while the data file has `totalBytes`. */
+interface ClientLimits {
+  readonly totalBytes: number;
+  readonly index: number;
+  readonly file: number;
+}
+
 export interface IndexSpaceOptions {
   readonly isReadOnly?: boolean;
   readonly isSmall?: boolean;
@@ -44,6 +51,8 @@ export class IndexSpace {
   private hasRemovedRows = false;
   private checkpoints = 0;
   private isSharing = false;
+  /** Undefined after a change of sizes or shares. */
+  private limits: ClientLimits | undefined;
   private readonly grants = new SpaceGrants();
 
   constructor(
@@ -104,6 +113,7 @@ export class IndexSpace {
     this.overdraftBytes = capacity.scmBytes - scm;
     this.reserveBytes = scmReserve(scm, this.isSmall);
     this.data.setSize(nvme);
+    this.limits = undefined;
   }
 
   get freeBytes(): number {
@@ -126,6 +136,7 @@ export class IndexSpace {
       throw new DaosError('INVAL', `invalid rebuild space reservation of ${percent}%: must be 0 to ${REBUILD_PERCENT_MAX}`);
     }
     this.rebuildPercent = percent;
+    this.limits = undefined;
   }
 
   /** Sets more aside for the system, beyond its share. DER_INVAL when there is not so much. */
@@ -140,6 +151,7 @@ export class IndexSpace {
     }
     this.extraIndexBytes = indexBytes;
     this.extraFileBytes = fileBytes;
+    this.limits = undefined;
   }
 
   /**
@@ -197,11 +209,19 @@ export class IndexSpace {
 
   /** What clients may still use of the size of each tier; negative when it is exceeded. */
   private get room(): { readonly index: number; readonly file: number } {
-    const { systemBytes: system, rebuildBytes: rebuild, data } = this;
-    return {
-      index: this.sizeBytes - system.index - rebuild.index - this.umem.usedBytes(),
-      file: data.totalBytes - system.file - rebuild.file - data.usedBytes,
-    };
+    const { data } = this;
+    const { index, file } = this.limits?.totalBytes === data.totalBytes ? this.limits : this.renewLimits();
+    return { index: index - this.umem.usedBytes(), file: file - data.usedBytes };
+  }
+
+  private renewLimits(): ClientLimits {
+    const { systemBytes: system, rebuildBytes: rebuild } = this;
+    const { totalBytes } = this.data;
+    return (this.limits = {
+      totalBytes,
+      index: this.sizeBytes - system.index - rebuild.index,
+      file: totalBytes - system.file - rebuild.file,
+    });
   }
 
   /** What a kind of update may use beyond `room`. A granted one gets half of the system's share, for the error of its estimate. */

@@ -29,6 +29,7 @@ export const PREFIX_BYTES = 7;
 const HASHED_INDEX_KEY_BYTES = PREFIX_BYTES + 1 + MURMUR_BYTES + 1;
 /** In the place of a removed key: has no name and never existed. */
 const VACANT = new Uint8Array(AKEY_LOG_AT);
+const NUMBER_BYTES = 6;
 const ENCODE_BYTES_MIN = 16 * 1024;
 
 type Decode<H extends Head> = (parent: number, key: Uint8Array, hash: number, indexKey: Uint8Array, bytes: Uint8Array, umem: Umem) => H;
@@ -66,7 +67,7 @@ export class Heads {
     private readonly segmentEntries: number,
     { objectBits, dkeyBits, akeyBits }: HeadSlots = HEAD_SLOTS,
   ) {
-    const onEvict = (head: Head): void => this.evicted(head);
+    const onEvict = (head: Head): void => this.write(head);
     this.objects = new HeadCache<ObjectHead>(objectBits, onEvict);
     this.dkeys = new KeyCache<DkeyHead>(dkeyBits, onEvict);
     this.akeys = new KeyCache<AkeyHead>(akeyBits, onEvict);
@@ -253,9 +254,8 @@ export class Heads {
   /** Writes changed heads to the index, into the batch that is being collected. */
   writeBack(): void {
     if (this.nextNo !== this.nextNoStored) {
-      const bytes = new Uint8Array(6);
-      setU48(viewOf(bytes), 0, this.nextNo);
-      this.umem.put(counterKey(this.key), bytes);
+      setU48(this.encodeView, 0, this.nextNo);
+      this.umem.put(counterKey(this.key), this.encodeBytes, 0, NUMBER_BYTES);
       this.nextNoStored = this.nextNo;
     }
     if (this.dirty.length === 0) return;
@@ -272,10 +272,6 @@ export class Heads {
     this.objects.clear();
     this.dkeys.clear();
     this.akeys.clear();
-  }
-
-  private evicted(head: Head): void {
-    this.write(head);
   }
 
   private write(head: Head): void {

@@ -180,9 +180,10 @@ export class WriteScope {
   succeed(): void {
     const { set, handle } = this;
     if (set) {
+      // first, so that what it has created does not get an absent entry as well
+      set.upgrade();
       set.updateReads(this.epoch);
       set.updateWrites(this.epoch);
-      set.upgrade();
       set.end();
       this.set = undefined;
     }

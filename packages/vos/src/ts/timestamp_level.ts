@@ -21,7 +21,8 @@ export class TimestampLevel {
   readonly negative: TimestampRecords;
   /** Undefined: what does not exist has negative entries only. */
   readonly absent: AbsentEntries | undefined;
-  private readonly array: LruArray;
+  /** Tells whether a slot still belongs to its entity. */
+  readonly array: LruArray;
   private readonly index: SlotIndex;
   /** Negative entry of each slot. */
   private readonly negatives: Int32Array;
@@ -69,11 +70,6 @@ export class TimestampLevel {
     this.positive.copyFrom(slot, this.negative, negative);
     if (path && this.absent) this.absent.mergeInto(this.positive, slot, path);
     return slot;
-  }
-
-  /** True when the slot still belongs to the entity. */
-  holds(slot: number, keyHi: number, keyLo: number): boolean {
-    return this.array.holds(slot, keyHi, keyLo);
   }
 
   /** Puts a positive entry out; its slot is the next to be used. False when there is none. */

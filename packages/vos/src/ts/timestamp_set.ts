@@ -11,6 +11,7 @@ import { lowerWord, upperWord } from './u64_words.js';
 /** An entity on the path of an operation. */
 interface PathEntry extends EntityPath {
   level: TsLevel;
+  levelTable: TimestampLevel;
   /** Slot of the positive entry; `NO_SLOT`: the entity does not exist. */
   slot: number;
   keyHi: number;
@@ -85,9 +86,10 @@ export class TimestampSet {
       'an entity is added below its parent',
     );
     const parent = level === TsLevel.CONTAINER ? 0 : (this.identities[level - 1] as number);
-    const entry = this.nextEntry();
     const levelTable = this.table.level(level);
+    const entry = (this.entries[this.count] ??= newEntry(levelTable));
     entry.level = level;
+    entry.levelTable = levelTable;
     entry.negative = levelTable.negativeOf(hash, parent);
     entry.isCreated = false;
     entry.slot = NO_SLOT;
@@ -169,8 +171,8 @@ export class TimestampSet {
     for (let i = 0; i < this.count; i++) {
       const entry = this.entries[i] as PathEntry;
       if (entry.level !== this.deepest) continue;
-      const level = this.table.level(entry.level);
-      if (holdsSlot(level, entry)) {
+      const level = entry.levelTable;
+      if (holdsSlot(entry)) {
         if (level.positive.isUncertain(entry.slot, hi, lo, boundHi, boundLo)) return true;
         continue;
       }
@@ -198,7 +200,7 @@ export class TimestampSet {
     for (let i = 0; i < this.count; i++) {
       const entry = this.entries[i] as PathEntry;
       if (!entry.isCreated) continue;
-      entry.slot = this.table.level(entry.level).findOrAdd(entry.keyHi, entry.keyLo, entry.negative, entry);
+      entry.slot = entry.levelTable.findOrAdd(entry.keyHi, entry.keyLo, entry.negative, entry);
       entry.isCreated = false;
     }
   }
@@ -213,8 +215,8 @@ export class TimestampSet {
 
   /** Finds where what is to be noted of an entity goes. */
   private locate(entry: PathEntry): void {
-    const level = this.table.level(entry.level);
-    if (holdsSlot(level, entry)) {
+    const level = entry.levelTable;
+    if (holdsSlot(entry)) {
       this.records = level.positive;
       this.record = entry.slot;
     } else if (level.absent) {
@@ -231,8 +233,8 @@ export class TimestampSet {
    * stand there. Not for containers: theirs is about all that fell out.
    */
   private conflicts(entry: PathEntry, isWritten: boolean, hi: number, lo: number): boolean {
-    const level = this.table.level(entry.level);
-    if (holdsSlot(level, entry)) {
+    const level = entry.levelTable;
+    if (holdsSlot(entry)) {
       const conflicts = this.conflictsWith(level.positive, entry.slot, isWritten, hi, lo);
       if (conflicts || entry.level === TsLevel.CONTAINER) return conflicts;
     }
@@ -255,27 +257,14 @@ export class TimestampSet {
     this.pathsHi[level] = entry.pathHi;
     this.pathsLo[level] = entry.pathLo;
   }
-
-  private nextEntry(): PathEntry {
-    const spare = this.entries[this.count];
-    if (spare) return spare;
-    const entry: PathEntry = {
-      level: TsLevel.CONTAINER,
-      slot: NO_SLOT,
-      keyHi: 0,
-      keyLo: 0,
-      negative: 0,
-      pathHi: 0,
-      pathLo: 0,
-      isCreated: false,
-    };
-    this.entries.push(entry);
-    return entry;
-  }
 }
 
-function holdsSlot(level: TimestampLevel, entry: PathEntry): boolean {
-  return entry.slot !== NO_SLOT && level.holds(entry.slot, entry.keyHi, entry.keyLo);
+function newEntry(levelTable: TimestampLevel): PathEntry {
+  return { level: TsLevel.CONTAINER, levelTable, slot: NO_SLOT, keyHi: 0, keyLo: 0, negative: 0, pathHi: 0, pathLo: 0, isCreated: false };
+}
+
+function holdsSlot({ levelTable, slot, keyHi, keyLo }: PathEntry): boolean {
+  return slot !== NO_SLOT && levelTable.array.holds(slot, keyHi, keyLo);
 }
 
 /** The finalizer of MurmurHash3: each bit of the result depends on all of the word. */

@@ -6,10 +6,9 @@ import type { StoreSpan } from './lmdb_store.js';
 /** A place is the number of a chunk and, in the lower bits, an offset in it. */
 const OFFSET_BITS = 20;
 const CHUNK_BYTES_MAX = 1 << OFFSET_BITS;
+const OFFSET_MASK = CHUNK_BYTES_MAX - 1;
 const CHUNK_BYTES_MIN = 16 * 1024;
 const CHUNKS_MAX = 2 ** (31 - OFFSET_BITS);
-/** Up to this length a loop is faster than a call of the runtime. */
-const LOOP_BYTES_MAX = 96;
 
 /**
  * Memory for many small pieces that come one by one and go together. Pieces are numbers: an array of its own for each
@@ -31,26 +30,26 @@ export class Arena {
 
   /** Fills a piece with the bytes from `start` to before `end`. */
   write(place: number, bytes: Uint8Array, start: number, end: number): void {
-    copyBytes(bytes, start, end, this.chunkOf(place), offsetOf(place));
+    copyBytes(bytes, start, end, this.chunks[place >>> OFFSET_BITS] as Uint8Array, place & OFFSET_MASK);
   }
 
   /** The piece where it lies: changes when it is written again. */
   view(place: number, length: number): Uint8Array {
-    return length === 0 ? EMPTY : new Uint8Array(this.chunkOf(place).buffer, offsetOf(place), length);
+    return length === 0 ? EMPTY : new Uint8Array((this.chunks[place >>> OFFSET_BITS] as Uint8Array).buffer, place & OFFSET_MASK, length);
   }
 
   /** The piece as the part of its chunk that it is: lent until the next call. */
   span(place: number, length: number): StoreSpan {
     const span = this.spans[place >>> OFFSET_BITS] as StoreSpan;
-    span.start = offsetOf(place);
+    span.start = place & OFFSET_MASK;
     span.end = span.start + length;
     return span;
   }
 
   /** Order of a piece and some bytes: as memcmp, the shorter first. */
   compare(place: number, length: number, bytes: Uint8Array, bytesLength: number): number {
-    const chunk = this.chunkOf(place);
-    const start = offsetOf(place);
+    const chunk = this.chunks[place >>> OFFSET_BITS] as Uint8Array;
+    const start = place & OFFSET_MASK;
     const common = length < bytesLength ? length : bytesLength;
     for (let i = 0; i < common; i++) {
       const difference = (chunk[start + i] as number) - (bytes[i] as number);
@@ -59,24 +58,10 @@ export class Arena {
     return length - bytesLength;
   }
 
-  /** Four bytes of a piece, the first one highest, from byte `at` on; 0 for what is behind its end. */
-  wordAt(place: number, length: number, at: number): number {
-    const chunk = this.chunkOf(place);
-    const start = offsetOf(place) + at;
-    const left = length - at;
-    if (left <= 0) return 0;
-    const second = left > 1 ? (chunk[start + 1] as number) : 0;
-    const third = left > 2 ? (chunk[start + 2] as number) : 0;
-    const fourth = left > 3 ? (chunk[start + 3] as number) : 0;
-    return (((chunk[start] as number) << 24) | (second << 16) | (third << 8) | fourth) >>> 0;
-  }
-
   /** Copies a piece to the start of `into`. */
   read(place: number, length: number, into: Uint8Array): void {
-    const chunk = this.chunkOf(place);
-    const start = offsetOf(place);
-    if (length <= LOOP_BYTES_MAX) for (let i = 0; i < length; i++) into[i] = chunk[start + i] as number;
-    else into.set(chunk.subarray(start, start + length));
+    const start = place & OFFSET_MASK;
+    copyBytes(this.chunks[place >>> OFFSET_BITS] as Uint8Array, start, start + length, into, 0);
   }
 
   private addChunk(length: number): void {
@@ -91,12 +76,4 @@ export class Arena {
     chunks.push(new Uint8Array(buffer));
     this.spans.push(Object.assign(new Uint8Array(buffer), { start: 0, end: 0 }));
   }
-
-  private chunkOf(place: number): Uint8Array {
-    return this.chunks[place >>> OFFSET_BITS] as Uint8Array;
-  }
-}
-
-function offsetOf(place: number): number {
-  return place & (CHUNK_BYTES_MAX - 1);
 }

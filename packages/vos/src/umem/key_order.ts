@@ -6,8 +6,8 @@ const BLOCK_ENTRIES_MAX = 128;
 /** Keys by the number of their entry. */
 export interface KeySource {
   readKey(entry: number, into: IndexKey): IndexKey;
-  /** As memcmp, the shorter first. */
-  compareKey(entry: number, key: IndexKey): number;
+  /** How many of the entries, which are in order, have a key below this one. */
+  countBelow(entries: readonly number[], key: IndexKey): number;
 }
 
 /** A place among the entries: in the block where its key would be filed. */
@@ -19,6 +19,8 @@ export interface OrderPlace {
 /** Entries in the order of their keys, in blocks, so that filing one more moves few others. */
 export class KeyOrder {
   private readonly blocks: number[][] = [];
+  /** The first entry of each block but the first. */
+  private readonly separators: number[] = [];
   private readonly key = new IndexKey();
   private filedCount = 0;
 
@@ -36,24 +38,8 @@ export class KeyOrder {
 
   /** The place of the first entry that is not below the key. */
   locate(key: IndexKey): OrderPlace {
-    const { blocks, keys } = this;
-    let low = 0;
-    let high = blocks.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (keys.compareKey((blocks[middle] as number[])[0] as number, key) <= 0) low = middle + 1;
-      else high = middle;
-    }
-    const block = Math.max(0, low - 1);
-    const entries = blocks[block] ?? [];
-    low = 0;
-    high = entries.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (keys.compareKey(entries[middle] as number, key) < 0) low = middle + 1;
-      else high = middle;
-    }
-    return { block, at: low };
+    const block = this.keys.countBelow(this.separators, key);
+    return { block, at: this.keys.countBelow(this.blocks[block] ?? [], key) };
   }
 
   /** The entry before a place. */
@@ -94,6 +80,7 @@ export class KeyOrder {
     if (entries.length <= BLOCK_ENTRIES_MAX) return;
     // appending is the common order: leave the left block full
     const keep = at === entries.length - 1 ? BLOCK_ENTRIES_MAX : BLOCK_ENTRIES_MAX / 2;
+    this.separators.splice(block, 0, entries[keep] as number);
     this.blocks.splice(block + 1, 0, entries.splice(keep));
   }
 }

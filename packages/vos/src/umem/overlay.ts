@@ -25,6 +25,7 @@ const FIELDS = 6;
 
 /** Of most systems, and so of most indexes. */
 const PAGE_BYTES = 4096;
+const HASH_SEED = 0;
 const ENTRIES_MIN = 256;
 const SLOTS_PER_ENTRY = 2;
 /** So many entries at most wait to be put in order: a scan never has more to do before it begins. */
@@ -70,7 +71,7 @@ export class Overlay implements KeySource {
   }
 
   put(key: IndexKey, value: Uint8Array | undefined, start = 0, end = value?.length ?? 0): void {
-    const hash = hashOf(key);
+    const hash = hash32(key.bytes, HASH_SEED, key.length);
     let entry = this.search(key, hash);
     if (entry === NONE) entry = this.add(key, hash);
     const { fields, arena, share } = this;
@@ -95,7 +96,7 @@ export class Overlay implements KeySource {
 
   /** The entry of a key; `NONE`: this overlay says nothing about it. */
   find(key: IndexKey): number {
-    return this.entries === 0 ? NONE : this.search(key, hashOf(key));
+    return this.entries === 0 ? NONE : this.search(key, hash32(key.bytes, HASH_SEED, key.length));
   }
 
   /** The value of an entry where it lies, undefined when the key is removed. Changes with the next `put` of the key. */
@@ -130,7 +131,7 @@ export class Overlay implements KeySource {
     if (this.entries === 0) return undefined;
     const order = this.ordered();
     const last = order.before(order.locate(to));
-    return last !== undefined && this.compareKey(last, from) >= 0 ? this.copyOf(last) : undefined;
+    return last !== undefined && this.countBelow([last], from) === 0 ? this.copyOf(last) : undefined;
   }
 
   /** True when nothing lies from `from` to before `to`. */
@@ -147,9 +148,17 @@ export class Overlay implements KeySource {
     return this.ordered().all();
   }
 
-  compareKey(entry: number, { bytes, length }: IndexKey): number {
-    const at = entry * FIELDS;
-    return this.arena.compare(this.fields[at + KEY_AT] as number, this.fields[at + KEY_BYTES] as number, bytes, length);
+  countBelow(entries: readonly number[], { bytes, length }: IndexKey): number {
+    const { arena, fields } = this;
+    let low = 0;
+    let high = entries.length;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      const at = (entries[middle] as number) * FIELDS;
+      if (arena.compare(fields[at + KEY_AT] as number, fields[at + KEY_BYTES] as number, bytes, length) < 0) low = middle + 1;
+      else high = middle;
+    }
+    return low;
   }
 
   private ordered(): KeyOrder {
@@ -219,8 +228,4 @@ export class Overlay implements KeySource {
     const count = fields.length / FIELDS;
     for (let entry = 0; entry < count; entry++) this.enter(entry, fields[entry * FIELDS + HASH] as number);
   }
-}
-
-function hashOf({ bytes, length }: IndexKey): number {
-  return hash32(bytes, length, length);
 }

@@ -305,13 +305,15 @@ export class DataStore {
    * When these writes find the file system full in any company, it copies what is written, and the blocks that they have do not help: then
    * they have to wait for room.
    */
-  private async writeInCompany(runs: readonly DataRun[], flush: boolean): Promise<void> {
+  private writeInCompany(runs: readonly DataRun[], flush: boolean): Promise<void> {
     const write = () => inAnyCompany(() => this.writeOnce(runs, flush));
-    try {
-      await (this.umem.insist ? this.umem.insist(write) : write());
-    } finally {
-      this.letGo(runs);
-    }
+    return (this.umem.insist ? this.umem.insist(write) : write()).then(
+      () => this.letGo(runs),
+      (error: unknown) => {
+        this.letGo(runs);
+        throw error;
+      },
+    );
   }
 
   private letGo(runs: readonly DataRun[]): void {

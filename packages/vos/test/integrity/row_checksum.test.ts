@@ -7,7 +7,7 @@ import { keyChecksum, rowCorrect, rowIsIntact, rowSeal } from '../../src/umem/in
 function sealed(valueBytes: number): { key: Uint8Array; value: Uint8Array } {
   const key = Uint8Array.from({ length: 11 }, (_, i) => i * 37);
   const value = Uint8Array.from({ length: valueBytes + 4 }, (_, i) => i * 11);
-  rowSeal(keyChecksum(key, key.length), viewOf(value), 0, valueBytes);
+  rowSeal(keyChecksum(key, key.length), value, 0, valueBytes);
   return { key, value };
 }
 

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { DaosError, isDaosError } from '@daos/common';
 
-import { EMPTY, compareBytes, viewOf } from '../../layout/bytes.js';
+import { EMPTY, compareBytes } from '../../layout/bytes.js';
 import type { LmdbStore, RangeBounds, StoreKey, StoreSpan } from '../lmdb_store.js';
 import type { UmemEntry } from '../umem.js';
 import { CheckedRows, compareKey } from './checked_rows.js';
@@ -49,8 +49,6 @@ export class CheckedStore implements LmdbStore {
   /** Transactions that were begun. */
   private commits = 0;
   private readonly sealed = new SealedValues();
-  /** lmdb's shared buffer, whose length can be set. */
-  private shared: { readonly bytes: Uint8Array; readonly view: DataView } | undefined;
   private isClosed = false;
 
   constructor(
@@ -77,12 +75,11 @@ export class CheckedStore implements LmdbStore {
       this.verifyAbsent(key, MISS_MARGIN_ROWS);
       return undefined;
     }
-    if (stored !== this.shared?.bytes && Object.hasOwn(stored, 'length')) this.shared = { bytes: stored, view: viewOf(stored) };
-    const { length } = stored;
-    const shared = stored === this.shared?.bytes ? this.shared : undefined;
-    if (!valueIsIntact(keySum, shared?.view ?? viewOf(stored), length)) throw this.rows.damaged(key.bytes.subarray(0, key.length));
-    if (!shared) return stored.subarray(0, length - ROW_CHECKSUM_BYTES);
-    (stored as { length: number }).length = length - ROW_CHECKSUM_BYTES;
+    if (!valueIsIntact(keySum, stored)) throw this.rows.damaged(key.bytes.subarray(0, key.length));
+    const length = stored.length - ROW_CHECKSUM_BYTES;
+    // lmdb's shared buffer has a length that can be set
+    if (!Object.hasOwn(stored, 'length')) return stored.subarray(0, length);
+    (stored as { length: number }).length = length;
     return stored;
   }
 

@@ -2,7 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 
 import { DaosError } from '@daos/common';
 
-import { compareBytes, viewOf } from '../../layout/bytes.js';
+import { compareBytes } from '../../layout/bytes.js';
 import type { LmdbStore, StoreKey } from '../lmdb_store.js';
 import type { UmemEntry } from '../umem.js';
 import { ROW_CHECKSUM_BYTES, keyChecksum, rowCorrect, rowIsIntact, rowSeal } from './row_checksum.js';
@@ -17,7 +17,7 @@ export async function copyWithChecksums(from: LmdbStore, to: LmdbStore, signal?:
   await copyRows(from, to, signal, ({ key, value }) => {
     const sealed = new Uint8Array(value.length + ROW_CHECKSUM_BYTES);
     sealed.set(value);
-    rowSeal(keyChecksum(key, key.length), viewOf(sealed), 0, value.length);
+    rowSeal(keyChecksum(key, key.length), sealed, 0, value.length);
     appendRow(to, key, sealed);
   });
 }

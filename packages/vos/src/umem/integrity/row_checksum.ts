@@ -1,6 +1,6 @@
 import { crc32c } from '@daos/native';
 
-import { ownCopy, viewOf } from '../../layout/bytes.js';
+import { ownCopy } from '../../layout/bytes.js';
 import type { UmemEntry } from '../umem.js';
 
 /**
@@ -15,23 +15,22 @@ const NATIVE_BYTES_MIN = 256;
 const TABLES = slicingTables();
 
 export function keyChecksum(bytes: Uint8Array, length: number): number {
-  let register = ~length;
-  for (let at = 0; at < length; at++) register = withByte(register, bytes[at] as number);
-  return ~register;
+  return crcUpdate(length, bytes, 0, length);
 }
 
-/** Appends the checksum to the value that `view` holds from `start` to before `end`. */
-export function rowSeal(keySum: number, view: DataView, start: number, end: number): void {
-  view.setInt32(end, crcUpdate(keySum, view, start, end), true);
+/** Appends the checksum to the value that `bytes` holds from `start` to before `end`. */
+export function rowSeal(keySum: number, bytes: Uint8Array, start: number, end: number): void {
+  const crc = crcUpdate(keySum, bytes, start, end);
+  for (let i = 0; i < ROW_CHECKSUM_BYTES; i++) bytes[end + i] = crc >>> (8 * i);
 }
 
-/** Whether the first `length` bytes of `view` are a value with its checksum. */
-export function valueIsIntact(keySum: number, view: DataView, length: number): boolean {
-  return length >= ROW_CHECKSUM_BYTES && syndromeOf(keySum, view, length) === 0;
+/** Whether the bytes are a value with its checksum. */
+export function valueIsIntact(keySum: number, value: Uint8Array): boolean {
+  return value.length >= ROW_CHECKSUM_BYTES && syndromeOf(keySum, value) === 0;
 }
 
 export function rowIsIntact({ key, value }: UmemEntry): boolean {
-  return valueIsIntact(keyChecksum(key, key.length), viewOf(value), value.length);
+  return valueIsIntact(keyChecksum(key, key.length), value);
 }
 
 /**
@@ -43,7 +42,7 @@ export function rowCorrect(row: UmemEntry): UmemEntry | undefined {
   const key = ownCopy(row.key);
   const value = ownCopy(row.value);
   const valueBytes = value.length - ROW_CHECKSUM_BYTES;
-  const syndrome = syndromeOf(keyChecksum(key, key.length), viewOf(value), value.length);
+  const syndrome = syndromeOf(keyChecksum(key, key.length), value);
   // a syndrome of one bit points at the checksum itself
   if ((syndrome & (syndrome - 1)) !== 0) {
     const bit = flippedBit(syndrome, 8 * (key.length + valueBytes));
@@ -51,7 +50,7 @@ export function rowCorrect(row: UmemEntry): UmemEntry | undefined {
     const [bytes, at] = bit >>> 3 < key.length ? [key, bit >>> 3] : [value, (bit >>> 3) - key.length];
     bytes[at] = (bytes[at] as number) ^ (1 << (bit & 7));
   }
-  rowSeal(keyChecksum(key, key.length), viewOf(value), 0, valueBytes);
+  rowSeal(keyChecksum(key, key.length), value, 0, valueBytes);
   return { key, value };
 }
 
@@ -64,30 +63,27 @@ function flippedBit(syndrome: number, bits: number): number | undefined {
   return undefined;
 }
 
-function syndromeOf(keySum: number, view: DataView, length: number): number {
-  const end = length - ROW_CHECKSUM_BYTES;
-  return crcUpdate(keySum, view, 0, end) ^ view.getInt32(end, true);
+function syndromeOf(keySum: number, value: Uint8Array): number {
+  const end = value.length - ROW_CHECKSUM_BYTES;
+  let syndrome = crcUpdate(keySum, value, 0, end);
+  for (let i = 0; i < ROW_CHECKSUM_BYTES; i++) syndrome ^= (value[end + i] as number) << (8 * i);
+  return syndrome;
 }
 
 /** Continues a CRC-32C, four bytes per step (Kounavis and Berry, slicing-by-4). Most rows are too short to pay for a native call. */
-function crcUpdate(crc: number, view: DataView, start: number, end: number): number {
-  if (end - start >= NATIVE_BYTES_MIN) return crc32c(new Uint8Array(view.buffer, view.byteOffset + start, end - start), crc >>> 0) | 0;
+function crcUpdate(crc: number, bytes: Uint8Array, start: number, end: number): number {
+  if (end - start >= NATIVE_BYTES_MIN) return crc32c(new Uint8Array(bytes.buffer, bytes.byteOffset + start, end - start), crc >>> 0) | 0;
   let register = ~crc;
   let at = start;
   for (; at + 4 <= end; at += 4) {
-    register ^= view.getInt32(at, true);
     register =
-      (TABLES[768 + (register & 255)] as number) ^
-      (TABLES[512 + ((register >>> 8) & 255)] as number) ^
-      (TABLES[256 + ((register >>> 16) & 255)] as number) ^
-      (TABLES[register >>> 24] as number);
+      (TABLES[768 + ((register & 255) ^ (bytes[at] as number))] as number) ^
+      (TABLES[512 + (((register >>> 8) & 255) ^ (bytes[at + 1] as number))] as number) ^
+      (TABLES[256 + (((register >>> 16) & 255) ^ (bytes[at + 2] as number))] as number) ^
+      (TABLES[(register >>> 24) ^ (bytes[at + 3] as number)] as number);
   }
-  for (; at < end; at++) register = withByte(register, view.getUint8(at));
+  for (; at < end; at++) register = (TABLES[(register & 255) ^ (bytes[at] as number)] as number) ^ (register >>> 8);
   return ~register;
-}
-
-function withByte(register: number, byte: number): number {
-  return (TABLES[(register ^ byte) & 255] as number) ^ (register >>> 8);
 }
 
 /** The CRC register after one more zero bit. */

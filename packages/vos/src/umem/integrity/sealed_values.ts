@@ -1,4 +1,4 @@
-import { viewOf } from '../../layout/bytes.js';
+import { copyBytes } from '../../layout/bytes.js';
 import type { StoreSpan } from '../lmdb_store.js';
 import { ROW_CHECKSUM_BYTES, rowSeal } from './row_checksum.js';
 
@@ -7,21 +7,15 @@ const BYTES_MIN = 16 * 1024;
 /** Copies of values with their checksums appended, in memory that is reused from one transaction to the next. */
 export class SealedValues {
   private span = spanOf(BYTES_MIN);
-  private view = viewOf(this.span);
-  private source: { readonly bytes: Uint8Array; readonly view: DataView } | undefined;
 
   /** The result is lent until the next call. Its bytes stay until `clear`, because lmdb reads them when it commits. */
   add(keySum: number, value: Uint8Array, start: number, end: number): StoreSpan {
     const length = end - start;
-    if (this.span.end + length + ROW_CHECKSUM_BYTES > this.view.byteLength) this.grow(length + ROW_CHECKSUM_BYTES);
-    if (this.source?.bytes !== value) this.source = { bytes: value, view: viewOf(value) };
-    const { span, view } = this;
-    const from = this.source.view;
+    if (this.span.end + length + ROW_CHECKSUM_BYTES > this.span.length) this.grow(length + ROW_CHECKSUM_BYTES);
+    const { span } = this;
     const at = span.end;
-    let i = 0;
-    for (; i + 4 <= length; i += 4) view.setInt32(at + i, from.getInt32(start + i, true), true);
-    for (; i < length; i++) view.setUint8(at + i, from.getUint8(start + i));
-    rowSeal(keySum, view, at, at + length);
+    copyBytes(value, start, end, span, at);
+    rowSeal(keySum, span, at, at + length);
     span.start = at;
     span.end = at + length + ROW_CHECKSUM_BYTES;
     return span;
@@ -33,8 +27,7 @@ export class SealedValues {
 
   /** lmdb keeps the old buffer alive for the rows that are in it. */
   private grow(bytes: number): void {
-    this.span = spanOf(2 * Math.max(bytes, this.view.byteLength));
-    this.view = viewOf(this.span);
+    this.span = spanOf(2 * Math.max(bytes, this.span.length));
   }
 }
 

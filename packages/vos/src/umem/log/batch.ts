@@ -2,14 +2,12 @@ import type { LogBuffer } from './log_buffer.js';
 
 /** Modifications that become durable together. */
 export class Batch {
+  private readonly outcome = new Outcome();
+  private readonly waited = new Outcome();
   /** Settles when it is known whether it counts. */
-  readonly promise: Promise<void>;
+  readonly promise = this.outcome.promise;
   /** As `promise`, but those who wait are not kept waiting while there is no room: see `refuseWaiters`. */
-  readonly answer: Promise<void>;
-  readonly resolve: () => void;
-  readonly reject: (error: Error) => void;
-  /** Tells all who wait that there is no room. The batch goes on: what is in it may still count. */
-  readonly refuseWaiters: (error: Error) => void;
+  readonly answer = this.waited.promise;
   /** Data writes that it depends on. */
   readonly data: Promise<void>[] = [];
   /** Some of them end with a flush of their own. */
@@ -19,20 +17,21 @@ export class Batch {
   /** It has waited long enough for one. */
   isOverdue = false;
 
-  constructor(readonly buffer: LogBuffer) {
-    const outcome = settled();
-    const answer = settled();
-    this.promise = outcome.promise;
-    this.answer = answer.promise;
-    this.resolve = () => {
-      outcome.resolve();
-      answer.resolve();
-    };
-    this.reject = (error) => {
-      outcome.reject(error);
-      answer.reject(error);
-    };
-    this.refuseWaiters = answer.reject;
+  constructor(readonly buffer: LogBuffer) {}
+
+  resolve(): void {
+    this.outcome.resolve();
+    this.waited.resolve();
+  }
+
+  reject(error: Error): void {
+    this.outcome.reject(error);
+    this.waited.reject(error);
+  }
+
+  /** Tells all who wait that there is no room. The batch goes on: what is in it may still count. */
+  refuseWaiters(error: Error): void {
+    this.waited.reject(error);
   }
 
   /** It is durable only when this has happened, too. */
@@ -44,16 +43,21 @@ export class Batch {
   }
 }
 
-interface Settled {
+/** A promise whose rejection nobody has to handle. */
+class Outcome {
   readonly promise: Promise<void>;
-  readonly resolve: () => void;
-  readonly reject: (error: Error) => void;
-}
+  resolve!: () => void;
+  private fail!: (error: Error) => void;
 
-function settled(): Settled {
-  let settle: Omit<Settled, 'promise'> = { resolve: () => undefined, reject: () => undefined };
-  const promise = new Promise<void>((resolve, reject) => (settle = { resolve, reject }));
-  // whoever needs the outcome holds the promise
-  promise.catch(() => undefined);
-  return { promise, ...settle };
+  constructor() {
+    this.promise = new Promise((resolve, reject) => {
+      this.resolve = resolve;
+      this.fail = reject;
+    });
+  }
+
+  reject(error: Error): void {
+    this.promise.catch(() => undefined);
+    this.fail(error);
+  }
 }

@@ -1,6 +1,6 @@
 import { alignedBuffer } from '@daos/native';
 
-import { copyBytes } from '../../layout/bytes.js';
+import { copyBytes, viewOf } from '../../layout/bytes.js';
 import type { IndexKey } from '../../layout/index_key.js';
 import {
   DATA_WRITE_BYTES,
@@ -59,12 +59,13 @@ export class LogBuffer {
   /** Completes the record; the result is its bytes in the file. */
   seal(place: RecordPlace & { readonly durable: number }): number {
     const opsBytes = this.end - RECORD_HEADER_BYTES;
-    this.reserve(this.recordBytes);
+    if (this.recordBytes > this.buffer.length) this.widen(this.recordBytes);
     let at = this.end;
     for (const { offset, bytes, crc } of this.data) {
-      this.buffer.writeDoubleLE(offset, at);
-      this.buffer.writeUInt32LE(bytes, at + 8);
-      this.buffer.writeUInt32LE(crc, at + 12);
+      const view = viewOf(this.buffer);
+      view.setFloat64(at, offset, true);
+      view.setUint32(at + 8, bytes, true);
+      view.setUint32(at + 12, crc, true);
       at += DATA_WRITE_BYTES;
     }
     return recordSeal(this.buffer, place, opsBytes, this.data.length);
@@ -80,7 +81,8 @@ export class LogBuffer {
   private op(key: IndexKey, valueBytes: number, mark: number): number {
     const keyBytes = key.length;
     const at = this.end;
-    this.reserve(at + OP_BYTES + keyBytes + valueBytes);
+    const end = at + OP_BYTES + keyBytes + valueBytes;
+    if (end > this.buffer.length) this.widen(end);
     const { buffer } = this;
     buffer[at] = keyBytes & 0xff;
     buffer[at + 1] = (keyBytes | mark) >>> 8;
@@ -94,18 +96,17 @@ export class LogBuffer {
     return start + keyBytes;
   }
 
-  private reserve(end: number): void {
-    if (end <= this.buffer.length) return;
+  private widen(end: number): void {
     const wider = allocate(Math.max(recordBytes(end), this.buffer.length * 2));
-    this.buffer.copy(wider, 0, 0, this.end);
+    copyBytes(this.buffer, 0, this.end, wider, 0);
     this.buffer = wider;
   }
 }
 
 /** Memory that a disk takes as it is. */
-function allocate(bytes: number): Buffer {
+function allocate(bytes: number): Uint8Array {
   const { buffer, byteOffset } = alignedBuffer(bytes, SECTOR_BYTES);
-  return Buffer.from(buffer, byteOffset, bytes);
+  return new Uint8Array(buffer, byteOffset, bytes);
 }
 
 /** Calls back for each modification of a logged batch, in order. `value` undefined: a removal. */

@@ -3,6 +3,8 @@ import { crc32 } from 'node:zlib';
 import { DaosError } from '@daos/common';
 import { fastCrc32 } from '@daos/native';
 
+import { viewOf } from '../../layout/bytes.js';
+
 /**
  * A record of the log, as it lies in the file (little endian), on sectors of its own, so that no acknowledged
  * sector is ever written again while it counts:
@@ -64,21 +66,22 @@ export function recordBytes(opsBytes: number, dataWrites = 0): number {
  * to the end of the sector. The result is the record's bytes.
  */
 export function recordSeal(
-  buffer: Buffer,
+  buffer: Uint8Array,
   place: RecordPlace & { readonly durable: number },
   opsBytes: number,
   dataWrites: number,
 ): number {
   const used = RECORD_HEADER_BYTES + opsBytes + dataWrites * DATA_WRITE_BYTES;
   const bytes = sectors(used);
-  buffer.writeUInt32LE(MAGIC, 0);
-  buffer.writeUInt32LE(VERSION, 4);
-  buffer.writeUInt32LE(place.generation, 8);
-  buffer.writeUInt32LE(place.sequence, 12);
-  buffer.writeUInt32LE(place.durable, 16);
-  buffer.writeUInt32LE(opsBytes, 20);
-  buffer.writeUInt32LE(dataWrites, 24);
-  buffer.writeUInt32LE(crcOf(buffer, CRC_AT, RECORD_HEADER_BYTES, used), CRC_AT);
+  const view = viewOf(buffer);
+  view.setUint32(0, MAGIC, true);
+  view.setUint32(4, VERSION, true);
+  view.setUint32(8, place.generation, true);
+  view.setUint32(12, place.sequence, true);
+  view.setUint32(16, place.durable, true);
+  view.setUint32(20, opsBytes, true);
+  view.setUint32(24, dataWrites, true);
+  view.setUint32(CRC_AT, crcOf(buffer, CRC_AT, RECORD_HEADER_BYTES, used), true);
   buffer.fill(0, used, bytes);
   return bytes;
 }
@@ -135,7 +138,7 @@ export function recordDecode(bytes: Buffer): LogRecord | undefined {
 }
 
 /** Of the header up to its sum, and of what follows the header. */
-function crcOf(buffer: Buffer, crcAt: number, headerBytes: number, end: number): number {
+function crcOf(buffer: Uint8Array, crcAt: number, headerBytes: number, end: number): number {
   const sum = fastCrc32() ?? crc32;
   return sum(buffer.subarray(headerBytes, end), sum(buffer.subarray(0, crcAt), 0));
 }

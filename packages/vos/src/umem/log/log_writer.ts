@@ -62,6 +62,9 @@ export class LogWriter {
   private peakBytes = 0;
   private last: Pick<Batch, 'promise' | 'answer'> = { promise: Promise.resolve(), answer: Promise.resolve() };
   private failure: DaosError | undefined;
+  /** The file of the present generation. */
+  private wal: Wal;
+  private other: Wal;
 
   constructor(
     private readonly wals: readonly [Wal, Wal],
@@ -74,6 +77,7 @@ export class LogWriter {
   ) {
     this.durable = sequenceAfter(position.sequence, -1);
     this.sealed = this.durable;
+    [this.wal, this.other] = position.generation % 2 === 0 ? wals : [wals[1], wals[0]];
     this.wal.restart();
   }
 
@@ -135,8 +139,18 @@ export class LogWriter {
     const { generation, sequence } = this.position;
     this.position = { generation, sequence: sequenceAfter(sequence, 1) };
     const { payloadBytes } = buffer;
-    const started = { startMs: performance.now(), queued: this.flushes.length + 1 };
-    const flush: Flush = { batch, sequence, payloadBytes, durable: this.durable, writesLeft: data.length, error: undefined, ...started };
+    const startMs = performance.now();
+    const queued = this.flushes.length + 1;
+    const flush: Flush = {
+      batch,
+      sequence,
+      payloadBytes,
+      startMs,
+      queued,
+      durable: this.durable,
+      writesLeft: data.length,
+      error: undefined,
+    };
     this.last = batch;
     if (batch.hasDataFlush && this.isDurable) this.lastWithData = sequence;
     this.flushes.push(flush);
@@ -161,6 +175,7 @@ export class LogWriter {
   switchLog(): LogPosition {
     this.peakBytes = Math.max(this.peakBytes, this.wal.bytes);
     this.position = { generation: sequenceAfter(this.position.generation, 1), sequence: this.position.sequence };
+    [this.wal, this.other] = [this.other, this.wal];
     this.wal.restart();
     return this.position;
   }
@@ -226,14 +241,6 @@ export class LogWriter {
     // the records of the other file are in the index
     this.other.restart();
     for (const wal of this.wals) if (wal.blockBytes > (wanted > BYTES_FIRST ? 2 * wanted : wanted)) wal.shrink(wanted);
-  }
-
-  private get wal(): Wal {
-    return this.wals[(this.position.generation % 2) as 0 | 1];
-  }
-
-  private get other(): Wal {
-    return this.wals[((this.position.generation + 1) % 2) as 0 | 1];
   }
 
   private growOther(): void {

@@ -65,15 +65,15 @@ export class Room {
   }
 
   /** Makes a write that others depend on, as often as it takes. Throws what is not about room, and DER_NOSPACE when closed. */
-  async insist(write: () => Promise<void>): Promise<void> {
-    try {
-      return await write();
-    } catch (error) {
-      if (!isRetried(error) || this.isClosed) throw error;
-      this.stuck++;
-      this.lacks(error);
-      this.hooks.onStuck(error);
-    }
+  insist(write: () => Promise<void>): Promise<void> {
+    return write().catch((error: unknown) => this.insistAfter(error, write));
+  }
+
+  private async insistAfter(error: unknown, write: () => Promise<void>): Promise<void> {
+    if (!isRetried(error) || this.isClosed) throw error;
+    this.stuck++;
+    this.lacks(error);
+    this.hooks.onStuck(error);
     try {
       await this.tryAgain(write);
     } finally {
@@ -142,14 +142,11 @@ export class Room {
 }
 
 /** Writes and flushes of the data file that travel together fail together, also when only another one has found the file system full. */
-export async function inAnyCompany(travel: () => Promise<void>): Promise<void> {
-  for (let triesLeft = COMPANY_TRIES; ; triesLeft--) {
-    try {
-      return await travel();
-    } catch (error) {
-      if (triesLeft === 0 || !isRetried(error)) throw error;
-    }
-  }
+export function inAnyCompany(travel: () => Promise<void>, triesLeft = COMPANY_TRIES): Promise<void> {
+  return travel().catch((error: unknown) => {
+    if (triesLeft === 0 || !isRetried(error)) throw error;
+    return inAnyCompany(travel, triesLeft - 1);
+  });
 }
 
 /** A flush that fails may have dropped what others wrote: that is final. */

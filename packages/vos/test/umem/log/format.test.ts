@@ -57,7 +57,7 @@ function recordVersion1(generation: number, sequence: number, key: string, value
 function recordVersion2(generation: number, sequence: number, key: string, value: string): Buffer {
   const log = new LogBuffer();
   log.put(keyOf(key), Buffer.from(value));
-  const record = log.buffer.subarray(0, log.seal({ generation, sequence, durable: sequence - 1 }));
+  const record = Buffer.from(log.buffer.subarray(0, log.seal({ generation, sequence, durable: sequence - 1 })));
   record.writeUInt16LE(2, 4);
   record.writeUInt32LE(crc32(record.subarray(32, 32 + log.payloadBytes), crc32(record.subarray(0, 28))), 28);
   return record;
