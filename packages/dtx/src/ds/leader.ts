@@ -78,9 +78,10 @@ export class DtxLeader {
     const { epoch } = handle;
     assert(this.underWay.has(id), 'operations on one transaction are serialized');
     assert(handle.isComplete || modificationCount === 0 || others.length === 0, "the leader's part is in place before others prepare");
+    if (others.length === 0) return durable.then(() => epoch);
     return this.objections(transaction, others, durable, { epoch, isResent }).then((errors) => {
       const error = errors && gravest(errors);
-      if (modificationCount === 0 || others.length === 0) {
+      if (modificationCount === 0) {
         if (error !== undefined) throw error;
         return epoch;
       }

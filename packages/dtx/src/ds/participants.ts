@@ -46,9 +46,11 @@ const WORDS = 3;
 /** Of lists that many transactions have in common. */
 const memberships = new WeakMap<readonly DtxParticipant[], DtxMembership>();
 const others = new WeakMap<readonly DtxParticipant[], readonly DtxParticipant[]>();
+const NOBODY: readonly DtxParticipant[] = [];
 
 /** All but the leader. */
 export function othersOf(participants: readonly DtxParticipant[]): readonly DtxParticipant[] {
+  if (participants.length <= 1) return NOBODY;
   let known = others.get(participants);
   if (!known) others.set(participants, (known = participants.slice(1)));
   return known;

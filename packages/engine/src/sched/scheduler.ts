@@ -126,7 +126,7 @@ export class Scheduler {
       ran++;
       return true;
     };
-    for (const pool of this.leaving.splice(0)) pool.offerSystem(run);
+    if (this.leaving.length > 0) for (const pool of this.leaving.splice(0)) pool.offerSystem(run);
     for (const pool of this.pools.values()) {
       if (!pool.hasQueued) pool.look(this.nowMs);
       else {
@@ -134,7 +134,7 @@ export class Scheduler {
         pool.offerSystem(run);
       }
     }
-    this.io.offer(run);
+    if (this.queuedIo > 0) this.io.offer(run);
     return ran;
   }
 

@@ -43,6 +43,7 @@ const CLOCK_STEPS = 32_000_000n;
 export type ReadRequest = Pick<RpcRequest<{ readonly head: ObjHead; readonly dkey?: Uint8Array | null | undefined }>, 'input' | 'hlc'>;
 
 type Reading<T> = RpcReply<T> | Promise<RpcReply<T>>;
+type Read<T> = (admitted: AdmittedRead) => Reading<T>;
 
 /** The object service's state in one target's xstream. */
 export class ObjTarget {
@@ -94,23 +95,10 @@ export class ObjTarget {
    * otherwise. It reads at its own epoch, or at one of now; in a transaction it waits for others that are in its way. The reply comes when
    * what it rests on is durable. What `check` throws.
    */
-  read<T>(request: ReadRequest, run: (admitted: AdmittedRead) => Reading<T>): Reading<T> {
-    const { head } = request.input;
-    const found = this.handleFor(head, true);
-    const hurrying = (admitted: AdmittedRead): Reading<T> => {
-      try {
-        const reading = run(admitted);
-        if (reading instanceof Promise) reading.catch((error: unknown) => this.readFailed(head, error));
-        return reading;
-      } catch (error) {
-        this.readFailed(head, error);
-        throw error;
-      }
-    };
-    const once = (admitted: AdmittedRead): Reading<T> => whenDurable(admitted, request.input.dkey ?? undefined, hurrying);
-    const runAs = (admitted: AdmittedRead): Reading<T> => (admitted.dtx ? readPatiently(() => once(admitted)) : once(admitted));
-    if (found instanceof Promise) return found.then((handle) => this.afterRecall(handle, request, runAs));
-    return this.afterRecall(found, request, runAs);
+  read<T>(request: ReadRequest, run: Read<T>): Reading<T> {
+    const found = this.handleFor(request.input.head, true);
+    if (found instanceof Promise) return found.then((handle) => this.afterRecall(handle, request, run));
+    return this.afterRecall(found, request, run);
   }
 
   /** If the read has met an undecided transaction, its commit may be waiting in a batch. */
@@ -119,22 +107,45 @@ export class ObjTarget {
   }
 
   /** Runs a read once no other client holds an exclusive lease on what it reads. No lease concerns a read of the past. */
-  private afterRecall<T>(handle: DsContHandle, request: ReadRequest, run: (admitted: AdmittedRead) => Reading<T>): Reading<T> {
+  private afterRecall<T>(handle: DsContHandle, request: ReadRequest, run: Read<T>): Reading<T> {
     const { head, dkey } = request.input;
     const admitted = this.readable(handle, request);
     const sessions = this.sessions.find(head.container);
-    if (!sessions || pastEpochOf(head) !== undefined || (head.flags & ObjFlag.OF_PAST) !== 0) return run(admitted);
+    if (!sessions || pastEpochOf(head) !== undefined || (head.flags & ObjFlag.OF_PAST) !== 0) return this.runRead(admitted, request, run);
     const key = { oid: head.oid, dkey: dkey ?? undefined };
     return admit(sessions, sessions.table, head, [{ key, keep: LeaseLevel.SHARED }], () => {
-      if (!sessions.table.wasJustReturned(key)) return run(admitted);
+      if (!sessions.table.wasJustReturned(key)) return this.runRead(admitted, request, run);
       const renewed = this.readable(handle, request);
       const { unit: oid, flavours, epoch, dtx } = renewed;
       // The holder's changes may have been acknowledged before this transaction began, although their epoch is later.
       if (dtx && handle.container.queryKey({ oid, flavours, epoch: this.xs.hlc.get(), flags: 0 }).maxWrite > epoch) {
         throw new DaosError('TX_RESTART', 'another client has just stored its buffered changes of the object');
       }
-      return run(renewed);
+      return this.runRead(renewed, request, run);
     }) as Reading<T>;
+  }
+
+  private runRead<T>(admitted: AdmittedRead, request: ReadRequest, run: Read<T>): Reading<T> {
+    return admitted.dtx ? readPatiently(() => this.readOnce(admitted, request, run)) : this.readOnce(admitted, request, run);
+  }
+
+  /** The reply or the error comes when what it rests on is durable: that may have been written a moment ago. */
+  private readOnce<T>(admitted: AdmittedRead, { input: { head, dkey } }: ReadRequest, run: Read<T>): Reading<T> {
+    const { handle, unit, flavours } = admitted;
+    let reading: Reading<T>;
+    try {
+      reading = run(admitted);
+    } catch (error) {
+      this.readFailed(head, error);
+      const durable = handle.container.readIsDurable(unit, flavours, dkey ?? undefined);
+      if (!durable) throw error;
+      return durable.then(() => {
+        throw error;
+      });
+    }
+    if (reading instanceof Promise) reading.catch((error: unknown) => this.readFailed(head, error));
+    const durable = handle.container.readIsDurable(unit, flavours, dkey ?? undefined);
+    return durable ? replyAfter(reading, durable) : reading;
   }
 
   /** Admits a modification. What `check` throws, and DER_NO_PERM while nothing is written to the pool. */
@@ -248,24 +259,6 @@ export class ObjTarget {
  */
 function pastEpochOf({ epoch, dtiHlc, flags }: ObjHead): Epoch | undefined {
   return epoch === 0n || epoch === EPOCH_MAX || dtiHlc !== 0n || (flags & ObjFlag.OF_THIS_EPOCH) !== 0 ? undefined : epoch;
-}
-
-/** The reply to a read, when what it rests on is durable: that may have been written a moment ago. */
-function whenDurable<T>(admitted: AdmittedRead, dkey: Uint8Array | undefined, run: (admitted: AdmittedRead) => Reading<T>): Reading<T> {
-  const { handle, unit, flavours } = admitted;
-  const durable = (): Promise<void> | undefined => handle.container.readIsDurable(unit, flavours, dkey);
-  let reading: Reading<T>;
-  try {
-    reading = run(admitted);
-  } catch (error) {
-    const later = durable();
-    if (!later) throw error;
-    return later.then(() => {
-      throw error;
-    });
-  }
-  const later = durable();
-  return later ? replyAfter(reading, later) : reading;
 }
 
 async function replyAfter<T>(reading: Reading<T>, durable: Promise<void>): Promise<RpcReply<T>> {
