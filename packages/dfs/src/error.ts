@@ -84,11 +84,12 @@ export function errorOfCall(error: unknown, syscall: string, path: string): unkn
 }
 
 /** Runs a step of a call; a DAOS error becomes the `DfsError` of that call. */
-export async function dfsCall<T>(syscall: string, path: string, run: () => Promise<T>): Promise<T> {
+export function dfsCall<T>(syscall: string, path: string, run: () => Promise<T>): Promise<T> {
+  const failed = (error: unknown): Promise<never> => Promise.reject(errorOfCall(error, syscall, path) as Error);
   try {
-    return await run();
+    return run().catch(failed);
   } catch (error) {
-    throw errorOfCall(error, syscall, path);
+    return failed(error);
   }
 }
 

@@ -1,4 +1,5 @@
 import { DaosError } from '@daos/common';
+import { BufferView } from '@daos/gurt';
 
 import { WIRE } from '../api/types/wire.js';
 import type { Session } from './session.js';
@@ -10,12 +11,10 @@ const [CAPACITY_AT, WRITTEN_AT] = [SLOT.fields.capacity[1], SLOT.fields.written[
 
 /** The memory that a process shares with the bridge. */
 export class SharedMemory {
-  readonly bytes: Buffer;
   /** Its accessors are intrinsics, whereas those of `Buffer` are functions that check their arguments. */
   readonly words: DataView;
 
   constructor(mapping: ArrayBufferLike) {
-    this.bytes = Buffer.from(mapping);
     this.words = new DataView(mapping);
   }
 }
@@ -75,7 +74,7 @@ export class Region {
   ) {
     const offset = memory.words.getUint32(slot, true);
     this.isNull = offset === 0;
-    this.bytes = memory.bytes.subarray(offset, offset + memory.words.getUint32(slot + CAPACITY_AT, true));
+    this.bytes = new BufferView(memory.words.buffer, offset, memory.words.getUint32(slot + CAPACITY_AT, true));
   }
 
   get capacity(): number {

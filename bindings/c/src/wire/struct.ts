@@ -32,8 +32,13 @@ export class StructView<S extends Struct> {
   }
 
   set(values: StructValues<S>): this {
-    for (const [name, value] of Object.entries(values) as [string, FieldValue | undefined][]) {
-      if (value !== undefined) write(this.field(name), value);
+    const { bytes, layout } = this;
+    const view = new DataView(bytes.buffer, bytes.byteOffset, layout.size);
+    for (const name in values) {
+      const value: FieldValue | undefined = values[name];
+      const [, offset, size] = layout.fields[name] as Field;
+      if (typeof value === 'number' || typeof value === 'bigint') writeInteger(view, offset, size, BigInt(value));
+      else if (value !== undefined) writeArray(this.field(name), value);
     }
     return this;
   }
@@ -49,10 +54,14 @@ export function structBytes<S extends Struct>(layout: S, values: StructValues<S>
   return new StructView(layout).set(values).bytes;
 }
 
-function write(field: Buffer, value: FieldValue): void {
+/** Keeps the lower `size` bytes. */
+function writeInteger(view: DataView, at: number, size: number, value: bigint): void {
+  if (size === 8) view.setBigUint64(at, value, true);
+  else for (let i = 0, word = Number(BigInt.asUintN(32, value)); i < size; i++) view.setUint8(at + i, word >>> (8 * i));
+}
+
+function writeArray(field: Buffer, value: Exclude<FieldValue, number | bigint>): void {
   if (typeof value === 'string') field.fill(0).write(value, 0, field.length - 1);
   else if (value instanceof Uint8Array) field.set(value);
-  else if (typeof value === 'object') value.forEach((each, i) => write(field.subarray(8 * i, 8 * i + 8), each));
-  else if (field.length === 8) field.writeBigUInt64LE(BigInt.asUintN(64, BigInt(value)));
-  else field.writeUIntLE(Number(BigInt.asUintN(8 * field.length, BigInt(value))), 0, field.length);
+  else value.forEach((each, i) => field.writeBigUInt64LE(BigInt.asUintN(64, BigInt(each)), 8 * i));
 }

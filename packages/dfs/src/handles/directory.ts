@@ -364,12 +364,13 @@ export class DfsDirectory extends DfsHandle {
   }
 
   /** Changes a name of this folder, and perhaps one of another, as often as it takes to find the folders where they are. */
-  private async change<T>(syscall: string, entry: EntryPlace, make: (spot: Spot) => Promise<T>, other: DfsDirectory = this): Promise<T> {
+  private change<T>(syscall: string, entry: EntryPlace, make: (spot: Spot) => Promise<T>, other: DfsDirectory = this): Promise<T> {
     this.fs.requireWritable(syscall, entry.path);
-    return this.fs.steadily(entry.path, syscall, async (isRetry) => {
-      if (isRetry) for (const folder of new Set<DfsDirectory>([this, other])) await folder.locate(syscall);
+    const makeAgain = async (): Promise<T> => {
+      for (const folder of new Set<DfsDirectory>([this, other])) await folder.locate(syscall);
       return make(this.spot(entry));
-    });
+    };
+    return this.fs.steadily(entry.path, syscall, (isRetry) => (isRetry ? makeAgain() : make(this.spot(entry))));
   }
 
   /** Finds out where the folder is by now. ENOENT when it is gone. */

@@ -249,7 +249,8 @@ export class DfsFile extends DfsHandle {
   }
 
   protected override async statOf(inode: Inode | Promise<Inode>, tx?: Tx): Promise<DfsStat> {
-    const [own, { size, maxEpoch, isWhole }] = await Promise.all([inode, this.array.stat(tx ? { tx } : {})]);
+    const asking = this.array.stat(tx && { tx });
+    const [own, { size, maxEpoch, isWhole }] = inode instanceof Promise ? await Promise.all([inode, asking]) : [inode, await asking];
     const stat = statOfInode(own, effectiveTimes(own, maxEpoch), { epoch: maxEpoch }, size, this.chunkSize);
     return isWhole ? stat.withStored(size) : stat;
   }
@@ -260,9 +261,9 @@ export class DfsFile extends DfsHandle {
     await dfsCall('truncate', this.path, () => this.array.setSize(idx));
   }
 
-  override async close(): Promise<void> {
-    await super.close();
-    await this.array.close();
+  override close(): Promise<void> {
+    this.isClosed = true;
+    return this.array.close();
   }
 
   /** Epoch at which it was removed, if that is known. */

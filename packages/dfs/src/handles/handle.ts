@@ -157,8 +157,8 @@ export abstract class DfsHandle {
     this.isClosed = true;
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
-    if (!this.isClosed) await this.close();
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.isClosed ? Promise.resolve() : this.close();
   }
 
   /** Runs a change, and again when the file got its second name since it was opened: then its inode stands elsewhere. */
