@@ -39,7 +39,13 @@ it.each([
   expect(fetched.filter((name) => name.startsWith('new'))).toHaveLength(fetches);
 });
 
-it('small reads fetch each checksum chunk once, and again after a write', async () => {
+interface SmallReads {
+  write(text: string, offset: bigint): Promise<unknown>;
+  readAt(...offsets: bigint[]): Promise<void>;
+}
+
+/** Runs reads of 4 bytes on a file with chunks of 64. Returns what they read, and the length of each fetch. */
+async function smallReads(content: string, reads: (file: SmallReads) => Promise<void>): Promise<{ texts: string[]; fetches: number[] }> {
   const simulation = new Simulation<Message>({ seed: 1, copyMessage: (message) => message });
   const cluster = new Cluster(simulation);
   const fetches: number[] = [];
@@ -63,16 +69,35 @@ it('small reads fetch each checksum chunk once, and again after a write', async 
             texts.push(into.toString('latin1', 0, await vfs.read(file, into, offset)));
           }
         };
-        await write('0123456789'.repeat(10), 0n);
+        await write(content, 0n);
         await vfs.fsync(file);
-        await readAt(11n, 0n, 60n, 98n, 70n);
-        await write('new', 1n);
-        await readAt(0n, 11n);
+        await reads({ write, readAt });
       };
       self.task(() => work().then(resolve, reject));
     });
   });
   await simulation.complete('the reads', 60_000, done);
+  return { texts, fetches };
+}
+
+it('small reads fetch each checksum chunk once, and again after a write', async () => {
+  const { texts, fetches } = await smallReads('0123456789'.repeat(10), async (file) => {
+    await file.readAt(11n, 0n, 60n, 98n, 70n);
+    await file.write('new', 1n);
+    await file.readAt(0n, 11n);
+  });
   expect(texts).toEqual(['1234', '0123', '0123', '89', '0123', '0new', '1234']);
   expect(fetches).toEqual([64, 36, 64]);
+});
+
+it('small reads that never return to a chunk fetch only their range, until reads return again', async () => {
+  const offsets = (first: number, count: number, step: number) => Array.from({ length: count }, (_, i) => BigInt(first + i * step));
+  const { texts, fetches } = await smallReads('0123'.repeat(16 * 334), async (file) => {
+    await file.readAt(...offsets(0, 324, 64));
+    await file.readAt(...offsets(324 * 64, 16 * 10, 4));
+  });
+  expect(texts).toEqual(Array(484).fill('0123'));
+  const probe = [...Array<number>(16).fill(4), 64];
+  expect(fetches.slice(0, 324)).toEqual([...Array<number>(256).fill(64), ...probe, ...probe, ...probe, ...probe]);
+  expect(fetches.slice(324)).toEqual([...probe, ...Array<number>(8).fill(64)]);
 });

@@ -7,6 +7,15 @@ const KEPT_BYTES_MAX = 16 << 20;
 const CHUNKS_MAX = 4096;
 /** A larger chunk would delay a small read by more than a second read costs. */
 const CHUNK_BYTES_MAX = 64 << 10;
+/** Chunks that may be fetched in a row without a hit. */
+const CREDIT_MAX = 256;
+/** A hit saves an RPC, which costs about as much as the unneeded bytes of this many chunks. */
+const CREDIT_PER_HIT = 4;
+/**
+ * Without credit, one miss in this many still fetches its chunk, so that a change of the access pattern is noticed. It is prime, because
+ * a power of two could meet the last read of a chunk every time.
+ */
+const PROBE_INTERVAL = 17;
 
 interface Chunk {
   readonly buffer: Buffer;
@@ -23,12 +32,15 @@ interface Found {
 /**
  * The checksum chunks of recent small reads. A target has to read and verify a whole chunk for any part of it, so a read that lies within
  * one fetches all of it, and later reads of that chunk need no RPC. A chunk is valid under the file's lease, until this client stores a change.
+ * While reads do not return to their chunks, they fetch only their range.
  */
 export class ChunkCache {
   private readonly chunkBytes: number;
   private readonly chunks: LruMap<string, Chunk>;
   /** The buffer of the chunk that was evicted last. */
   private spare: Buffer | undefined;
+  private credit = CREDIT_MAX;
+  private missesWithoutCredit = 0;
 
   constructor(private readonly context: Pick<Context, 'cache' | 'store'>) {
     const bytes = context.store.checksumChunkBytes ?? 0;
@@ -45,8 +57,11 @@ export class ChunkCache {
     const key = `${node.id} ${start}`;
     const kept = this.chunks.get(key);
     if (kept && this.isValid(node, kept.at) && skip + into.length <= kept.length) {
+      this.credit = Math.min(CREDIT_MAX, this.credit + CREDIT_PER_HIT);
       return { length: kept.buffer.copy(into, 0, skip, skip + into.length), hasHoles: false };
     }
+    if (this.credit > 0) this.credit--;
+    else if (++this.missesWithoutCredit % PROBE_INTERVAL !== 0) return context.store.read(node.inode, into, offset);
     const buffer = this.spare ?? Buffer.allocUnsafeSlow(chunkBytes);
     this.spare = undefined;
     const at = context.cache.tick();
