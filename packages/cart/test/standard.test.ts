@@ -3,8 +3,10 @@ import { seededRandom, type Random } from '@daos/gurt';
 import { forSeeds, seedsOf } from '@daos/gurt/testing';
 import { Unpackr } from 'msgpackr';
 
+import { BodyReader } from '../src/wire/body_reader.js';
+import { BodyWriter } from '../src/wire/body_writer.js';
 import { codecOf } from '../src/wire/define_rpc.js';
-import type { FieldType } from '../src/wire/field.js';
+import { f, type Field, type FieldType } from '../src/wire/field.js';
 import { msgpackrField } from '../src/wire/msgpackr_field.js';
 import { sampleOf, type Sample } from './sample_message.js';
 
@@ -60,4 +62,62 @@ it('msgpackr and the codec of object I/O agree on the bytes of any type of field
     const bytes = codecOf(field).encode(value as never);
     expect(Buffer.compare(codec.encode(value), bytes)).toBe(0);
     expect(codec.decode(bytes)).toEqual(value);
+  }));
+
+/** The field of a type, without generated code: every value goes through the methods of the writer and the reader. */
+function interpreted(type: FieldType): Field<unknown> {
+  if (type.kind === 'array' || type.kind === 'nullable') return f[type.kind](interpreted(type.of));
+  if (type.kind !== 'struct') return f[type.kind];
+  const members = type.members.map(([name, member]) => [name, interpreted(member)] as const);
+  return {
+    write(out, value) {
+      out.arrayHeader(members.length);
+      for (const [name, member] of members) member.write(out, (value as Record<string, unknown>)[name]);
+    },
+    read(reader) {
+      reader.expectArray(members.length);
+      return Object.fromEntries(members.map(([name, member]) => [name, member.read(reader)]));
+    },
+  };
+}
+
+function randomMessage(random: Random): Sample {
+  return sampleOf.struct({ a: randomSample(random, DEPTH - 1), b: randomSample(random, DEPTH - 1), c: randomSample(random, 0) });
+}
+
+it('generated code writes the same bytes wherever a slab ends', () =>
+  forSeeds(seedsOf('standard', 100), (seed) => {
+    const { field, value } = randomMessage(seededRandom(seed));
+    const expected = codecOf(interpreted(field.type as FieldType)).encode(value);
+    for (let slabBytes = 1; slabBytes <= 48; slabBytes++) {
+      const out = new BodyWriter(slabBytes);
+      for (let i = 0; i < 2; i++) {
+        out.begin();
+        field.write(out, value as never);
+        out.end();
+      }
+      expect(Buffer.concat(out.take()).equals(Buffer.concat([expected, expected]))).toBe(true);
+    }
+  }));
+
+it('generated code accepts and rejects the same damaged messages as the reader, and stays within them', () =>
+  forSeeds(seedsOf('standard', 100), (seed) => {
+    const random = seededRandom(seed);
+    const { field, value } = randomMessage(random);
+    const whole = codecOf(field).encode(value as never);
+    for (let i = 0; i < 50; i++) {
+      const bytes = Buffer.from(whole);
+      // the bytes behind the end are valid, so a read beyond it would succeed
+      const end = i % 2 === 0 ? random.below(bytes.length) : bytes.length;
+      if (i % 2 === 1) bytes[random.below(Math.min(bytes.length, 64))] = random.below(256);
+      const outcome = (reading: Field<unknown>) => {
+        const reader = new BodyReader().reset(bytes, new DataView(bytes.buffer, bytes.byteOffset, bytes.length), 0, end);
+        try {
+          return { value: reading.read(reader), position: reader.pos };
+        } catch (error) {
+          return (error as { der?: string }).der ?? error;
+        }
+      };
+      expect(outcome(field)).toEqual(outcome(interpreted(field.type as FieldType)));
+    }
   }));
