@@ -24,7 +24,7 @@ export const INBOUND_BYTES_MAX = 256 * 1024 * 1024;
 /** Calls on the wire per connection (CRT_CREDIT_EP_CTX); the others wait in order. */
 export const IN_FLIGHT_DEFAULT = 256;
 export const IN_FLIGHT_MAX = 4096;
-/** Calls that may wait for a connection; one more fails with DER_QUOTA_LIMIT. */
+/** Calls that may wait for a connection; one more fails with DER_OVERLOAD_RETRY. */
 export const QUEUE_MAX = 65_536;
 /** Requests of one connection that are being served; beyond it, the connection is not read. */
 export const SERVING_MAX = 2 * IN_FLIGHT_MAX;

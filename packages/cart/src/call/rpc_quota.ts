@@ -36,7 +36,7 @@ export class RpcQuota {
   /** Calls `start` when it is the call's turn, unless the call is settled by then. */
   admit(call: Call, start: () => void): void {
     if (this.waiting.length >= QUEUE_MAX) {
-      call.fail(new DaosError('QUOTA_LIMIT', `${call.subject}: too many queued RPCs (${QUEUE_MAX})`));
+      call.fail(new DaosError('OVERLOAD_RETRY', `${call.subject}: too many queued RPCs (${QUEUE_MAX})`));
       return;
     }
     if (!this.hasRoom) this.metrics.quotaExceeded.increment();

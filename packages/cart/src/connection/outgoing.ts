@@ -51,7 +51,7 @@ export class Outgoing implements Ticking {
       return;
     }
     if (this.queue.length - this.queueHead >= QUEUE_MAX) {
-      call.fail(new DaosError('QUOTA_LIMIT', `${call.subject}: too many queued RPCs (${QUEUE_MAX})`));
+      call.fail(new DaosError('OVERLOAD_RETRY', `${call.subject}: too many queued RPCs (${QUEUE_MAX})`));
       return;
     }
     if (call.features & RpcFeature.QUEUE_FRONT) this.pushFront(call);

@@ -3,6 +3,7 @@ import { createServer } from 'node:net';
 import { until } from '@daos/gurt/testing';
 
 import { unixName, uriOf } from '../../src/connection/address.js';
+import { QUEUE_MAX } from '../../src/limits.js';
 import { FrameType } from '../../src/wire/frame.js';
 import { HELLO_REPLY } from '../../src/wire/hello.js';
 import { cartClient, INLINE_BYTES_MAX, type CartContext } from '../../src/index.js';
@@ -57,6 +58,13 @@ describe('a quota of calls', () => {
     await until(() => running === 3);
     await finishAll(calls);
     expect(most).toBe(3);
+  });
+
+  it.each([3, 0])('of %i rejects a call beyond the queue as overload, not as a full container', async (quota) => {
+    client.setRpcQuota(quota);
+    const queued = Array.from({ length: quota + QUEUE_MAX }, () => client.call(TO, MISSING, {}));
+    await expect(client.call(TO, MISSING, {})).rejects.toMatchObject({ der: 'OVERLOAD_RETRY' });
+    await Promise.allSettled([...queued, client.close()]);
   });
 
   it('of bulks holds back calls with data to be pulled, and no others', async () => {
