@@ -1,6 +1,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { mkdir } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
+import { setTimeout } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 
 import { getLogger } from '@daos/gurt';
@@ -11,6 +12,10 @@ import { CsiError } from '../status.js';
 import { detach, mountAt } from './mounts.js';
 
 const log = getLogger('misc');
+
+/** For dfuse to mount or to end. The kubelet abandons a call after 120 s, and then repeats it. */
+export const DFUSE_TIMEOUT_MS = 100_000;
+const LATE = Symbol('late');
 
 interface Dfuse {
   readonly words: readonly string[];
@@ -30,6 +35,7 @@ export class Mounter {
   constructor(
     private readonly program: string,
     private readonly common: readonly string[],
+    private readonly timeoutMs = DFUSE_TIMEOUT_MS,
   ) {}
 
   get methods(): Methods<MounterService> {
@@ -41,12 +47,12 @@ export class Mounter {
 
   /** Unmounts all, which stores what they have buffered. */
   async close(): Promise<void> {
-    await Promise.allSettled([...this.running.keys()].map((directory) => this.unmount(directory)));
+    await Promise.allSettled([...this.running].map(([directory, dfuse]) => stop(dfuse).then(() => detach(directory))));
   }
 
   private async mount(directory: string, words: readonly string[]): Promise<void> {
     const present = this.running.get(directory);
-    if (present && (await mountAt(directory))) {
+    if (present && !present.child.killed && (await mountAt(directory))) {
       if (isDeepStrictEqual(present.words, words)) return;
       throw new CsiError('ALREADY_EXISTS', `${directory} is mounted with other options: ${present.words.join(' ')}`);
     }
@@ -54,15 +60,27 @@ export class Mounter {
     await mkdir(directory, { recursive: true, mode: 0o750 });
     const { child, ended } = this.start(directory, words);
     // it prints one line when it has mounted
-    const failure = await Promise.race([ended, new Promise<undefined>((resolve) => child.stdout?.once('data', () => resolve(undefined)))]);
+    const mounted = new Promise<undefined>((resolve) => child.stdout?.once('data', () => resolve(undefined)));
+    const failure = await this.inTime(Promise.race([ended, mounted]));
+    if (failure === LATE) {
+      // no pod has the volume yet, so nothing is buffered
+      child.kill('SIGKILL');
+      throw new CsiError('DEADLINE_EXCEEDED', `dfuse did not mount ${directory} within ${this.timeoutMs / 1000} s; see "dmg system query"`);
+    }
     if (failure !== undefined) throw new CsiError(failure.includes('DER_NONEXIST') ? 'NOT_FOUND' : 'FAILED_PRECONDITION', failure);
   }
 
   private async unmount(directory: string): Promise<void> {
     const present = this.running.get(directory);
-    present?.child.kill('SIGTERM');
-    await present?.ended;
+    if (present && (await this.inTime(stop(present))) === LATE) {
+      const state = `dfuse for ${directory} did not end within ${this.timeoutMs / 1000} s, and keeps running to store its data`;
+      throw new CsiError('DEADLINE_EXCEEDED', `${state}; see "dmg system query"`);
+    }
     await detach(directory);
+  }
+
+  private inTime<T>(work: Promise<T>): Promise<T | typeof LATE> {
+    return Promise.race([work, setTimeout(this.timeoutMs, LATE, { ref: false })]);
   }
 
   private start(directory: string, words: readonly string[]): Dfuse {
@@ -92,4 +110,10 @@ export class Mounter {
       if (this.turns.get(directory) === turn) this.turns.delete(directory);
     }
   }
+}
+
+/** Sends one signal only: at a second one, dfuse would drop what it has not stored yet. */
+function stop({ child, ended }: Dfuse): Promise<string> {
+  if (!child.killed) child.kill('SIGTERM');
+  return ended;
 }

@@ -2,6 +2,10 @@ import { MounterService } from '@daos/proto/csi/mounter';
 import { Client, credentials, status, type MethodDefinition } from '@grpc/grpc-js';
 
 import { CsiError } from '../status.js';
+import { DFUSE_TIMEOUT_MS } from './mounter.js';
+
+/** Longer than the mounter waits for dfuse, whose error says more. */
+const CALL_TIMEOUT_MS = DFUSE_TIMEOUT_MS + 10_000;
 
 /** Calls the mounter of this node. Each call connects anew, so none waits for the backoff of an earlier failure. */
 export class MounterClient {
@@ -23,6 +27,7 @@ export class MounterClient {
         requestSerialize,
         (bytes) => bytes,
         request,
+        { deadline: Date.now() + CALL_TIMEOUT_MS },
         (error) => {
           client.close();
           if (!error) resolve();
