@@ -64,7 +64,7 @@ function Pool({ pool: { uuid, name, status, tolerance, details }, space, startsO
           </dl>
           {space && space.ranks.length > 0 && <Targets ranks={space.ranks} />}
           <Containers {...details} />
-          {space && space.containers.length > 0 && <ContainerUse containers={space.containers} total={details.containerCount} />}
+          {space && details.containerCount > 0 && <ContainerUse containers={space.containers} total={details.containerCount} />}
         </>
       )}
     </details>
@@ -144,6 +144,7 @@ function Containers({ containers, containerCount }: PoolDetails): ReactNode {
 }
 
 function ContainerUse({ containers, total }: { readonly containers: readonly ContainerSpace[]; readonly total: number }): ReactNode {
+  if (containers.length === 0) return <p className="muted">The pool did not report the space of its containers.</p>;
   return (
     <>
       <h4>
