@@ -12,7 +12,7 @@ export interface UmemTuning {
   readonly checkpointEntries: number;
   /** A checkpoint begins when the log holds this much; without it the policy's threshold counts. */
   readonly checkpointLogBytes?: number;
-  /** A checkpoint is written in slices: each holds the thread for about a millisecond, its commit none. */
+  /** A checkpoint is written in slices: each holds the thread for about a millisecond, its commit none. A backlog enlarges them. */
   readonly sliceEntries: number;
   /**
    * A batch that has grown to this is closed with the next caller that waits for it, though another one may be on its way: it
