@@ -14,14 +14,14 @@ const MARGINS = { client: 1.2, engines: 1.4 };
 const TIMEOUT_MS = 300_000;
 
 const EXPECTED: Record<string, Record<keyof typeof MARGINS, Counts>> = {
-  fetch: { client: [245, 4], engines: [460, 0] },
-  update: { client: [240, 4], engines: [1500, 47] },
-  'update-rp3': { client: [295, 6], engines: [6000, 187] },
-  create: { client: [490, 45], engines: [1530, 29] },
-  stat: { client: [745, 52], engines: [945, 0] },
-  remove: { client: [950, 70], engines: [2610, 45] },
-  'fuse-read': { client: [365, 27], engines: [515, 0] },
-  's3-get': { client: [1365, 116], engines: [2400, 23] },
+  fetch: { client: [181, 4], engines: [372, 0] },
+  update: { client: [185, 4], engines: [1300, 31] },
+  'update-rp3': { client: [228, 6], engines: [4900, 130] },
+  create: { client: [435, 38], engines: [1130, 18] },
+  stat: { client: [608, 40], engines: [682, 0] },
+  remove: { client: [786, 66], engines: [2160, 27] },
+  'fuse-read': { client: [300, 26], engines: [427, 0] },
+  's3-get': { client: [1140, 114], engines: [1800, 2] },
 };
 
 const sum = (counts: number[]) => counts.reduce((total, count) => total + count, 0);
