@@ -109,20 +109,18 @@ describe('checkpoints', () => {
     [399, 6],
   ])('of 400 entries with %i more waiting take %i transactions', async (waiting, transactions) => {
     let batches = 0;
-    let onFirstBatch: (() => void) | undefined;
+    const putMore = () => Array.from({ length: waiting }, (_, i) => test.put(`more ${i}`, 'x'));
     const openStore = (path: string, usableBytes: number): LmdbStore => {
       const store = openLmdb(path, usableBytes);
       const batch = store.batch.bind(store);
       store.batch = (write) => {
-        if (batches++ === 0) onFirstBatch?.();
+        if (batches++ === 0) queueMicrotask(putMore);
         return batch(write);
       };
       return store;
     };
     test = await TestUmem.create({ checkpointEntries: 400, sliceEntries: 10, openStore });
     for (let i = 0; i < 400; i++) test.put(`key ${i}`, 'x');
-    batches = 0;
-    onFirstBatch = () => queueMicrotask(() => Array.from({ length: waiting }, (_, i) => test.put(`more ${i}`, 'x')));
     await test.umem.durable();
     await until(() => test.types().includes('checkpointDone'));
     // one more stores the start of replay

@@ -53,13 +53,13 @@ describe('the overlay', () => {
   it('compares few keys for a scan, however much was put since the last one', () => {
     const random = seededRandom(4);
     let compared = 0;
-    class CountingOverlay extends Overlay {
-      override compareKey(entry: number, other: IndexKey): number {
-        compared++;
-        return super.compareKey(entry, other);
-      }
-    }
-    const overlay = new CountingOverlay();
+    const overlay = new Overlay();
+    const arena = overlay['arena'];
+    const compare = arena.compare.bind(arena);
+    arena.compare = (...words) => {
+      compared++;
+      return compare(...words);
+    };
     const names = new Set<string>();
     for (let count = 10; count <= 10_000; count *= 10) {
       while (names.size < count) {
@@ -69,6 +69,7 @@ describe('the overlay', () => {
       }
       compared = 0;
       expect(overlay.isEmptyBetween(key('00'), key('ff'))).toBe(false);
+      expect(compared).toBeGreaterThan(0);
       expect(compared).toBeLessThan((UNORDERED_MAX + 2) * Math.log2(4 * count));
     }
     const got = [...overlay.range(key(''), key('z'), false)].map(({ value }) => String(value && Buffer.from(value)));
