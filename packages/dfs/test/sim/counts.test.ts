@@ -40,7 +40,7 @@ it.each([
 });
 
 interface SmallReads {
-  write(text: string, offset: bigint): Promise<unknown>;
+  write(text: string, offset: bigint): bigint | Promise<bigint>;
   readAt(...offsets: bigint[]): Promise<void>;
 }
 
