@@ -20,7 +20,7 @@ const key = new IndexKey();
 export interface CheckpointOptions {
   /** Path of the store, to find out whether it is full. */
   readonly path: string;
-  /** Entries per transaction, for now. */
+  /** The most entries that the next transaction may have. */
   readonly sliceEntries: () => number;
   /** Called when a transaction has failed so many times in a row: resolves when to try again, else rejects. */
   readonly onFailure: (error: DaosError, times: number) => Promise<void>;
