@@ -30,13 +30,13 @@ export class Duration extends StatsMetric {
     if (clock !== this.clock) {
       throw new GurtError('DURATION_MISMATCH', `duration ${this.path} uses clock ${this.clock}, not ${clock}`);
     }
-    this.record(Math.round(this.read(clock) - this.startedAt));
+    this.set(Math.round(this.read(clock) - this.startedAt));
     this.startedAt = undefined;
   }
 
   /** Adds a time that was measured elsewhere. */
   addMs(ms: number): void {
-    this.record(Math.round(ms * 1000));
+    this.set(Math.round(ms * 1000));
   }
 
   override reset(): void {

@@ -8,7 +8,7 @@ const CELLS = 6;
 
 /** A metric that keeps statistics of all its values, and counts them in buckets if asked to. */
 export abstract class StatsMetric extends Metric {
-  private cells: Float64Array = new Float64Array(CELLS);
+  protected cells: Float64Array = new Float64Array(CELLS);
   private histogram: Histogram | undefined;
 
   /** From now on values are counted in the histogram, too. */
@@ -39,7 +39,8 @@ export abstract class StatsMetric extends Metric {
     return { ...super.snapshot(), stats: this.stats(), ...(buckets && { buckets }) };
   }
 
-  protected record(value: number): void {
+  /** Makes this the current value. */
+  set(value: number): void {
     const { cells } = this;
     const isFirst = cells[SAMPLES] === 0;
     cells[CURRENT] = value;
@@ -60,12 +61,8 @@ export abstract class StatsMetric extends Metric {
 export class StatsGauge extends StatsMetric {
   readonly type = 'stats_gauge';
 
-  set(value: number): void {
-    this.record(value);
-  }
-
   /** Sets it to a value that is higher (or lower) than the present one by so much. */
   add(by: number): void {
-    this.record(this.value() + by);
+    this.set((this.cells[CURRENT] as number) + by);
   }
 }
