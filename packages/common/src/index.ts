@@ -123,6 +123,7 @@ export {
   checksumAlgorithm,
   checksumAlgorithmByName,
   setCrc32Implementation,
+  setCrc32cKernel,
   type ChecksumAlgorithm,
   type ChecksumState,
 } from './checksum/algorithm.js';

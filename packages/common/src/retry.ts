@@ -120,7 +120,7 @@ export async function retrying<T>(rules: RetryRules, attempt: (leftMs: number) =
  * The last attempt has only the rest of the time, so its timeout says little: `reason` is why it was a retry. The error stays
  * DER_TIMEDOUT, because that attempt may have been executed.
  */
-export function explainTimeout(error: unknown, reason: DaosError | undefined): unknown {
+function explainTimeout(error: unknown, reason: DaosError | undefined): unknown {
   if (!reason || !isDaosError(error, 'TIMEDOUT')) return error;
   return new DaosError('TIMEDOUT', `${error.detail}; an earlier attempt failed with ${reason.message}`, { cause: reason });
 }

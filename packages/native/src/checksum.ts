@@ -7,6 +7,11 @@ export function fastCrc32(): ((data: Uint8Array, seed: number) => number) | unde
   return addon().crc32;
 }
 
+/** The addon's own function behind `crc32c`, for callers that keep it. */
+export function fastCrc32c(): (data: Uint8Array, seed: number) => number {
+  return addon().crc32c;
+}
+
 /** CRC-32C (Castagnoli) of the bytes; `seed` continues an earlier result. */
 export function crc32c(data: Uint8Array, seed = 0): number {
   return (nativeCrc32c ??= addon().crc32c)(data, seed);

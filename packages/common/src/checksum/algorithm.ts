@@ -1,6 +1,6 @@
 import { createHash, type Hash } from 'node:crypto';
 
-import { crc32c } from '@node-rs/crc32';
+import { crc32c as portableCrc32c } from '@node-rs/crc32';
 
 import { Crc64 } from '../crc64.js';
 import { adler32Update } from './adler32.js';
@@ -35,19 +35,21 @@ export interface ChecksumAlgorithm {
   start(): ChecksumState;
 }
 
-/**
- * Raw CRC-32C register (start 0, no final inversion), as DAOS stores it: the usual function started so that its two
- * inversions cancel.
- */
-let crc32Raw = (data: Uint8Array, register: number): number => ~crc32c(data, ~register >>> 0);
+let crc32c: (data: Uint8Array, seed: number) => number = portableCrc32c;
 
-/** Replaces the implementation of crc32 by a faster one: the raw CRC-32C register over `data`, going on from `register`. */
-export function setCrc32Implementation(raw: (data: Uint8Array, register: number) => number): void {
-  crc32Raw = raw;
+/** Replaces the implementation of CRC-32C by a faster one. `seed` continues an earlier result. */
+export function setCrc32cKernel(kernel: (data: Uint8Array, seed: number) => number): void {
+  crc32c = kernel;
 }
 
+/** As `setCrc32cKernel`, for one that computes the raw register over `data`, going on from `register`. */
+export function setCrc32Implementation(raw: (data: Uint8Array, register: number) => number): void {
+  crc32c = (data, seed) => ~raw(data, ~seed >>> 0);
+}
+
+/** DAOS stores the raw register (start 0, no final inversion): the usual function, started so that its two inversions cancel. */
 function crc32Update(register: number, data: Uint8Array, from: number, to: number): number {
-  return crc32Raw(from === 0 && to === data.length ? data : data.subarray(from, to), register) >>> 0;
+  return ~crc32c(from === 0 && to === data.length ? data : data.subarray(from, to), ~register >>> 0) >>> 0;
 }
 
 const adlerWords = new Int32Array(1);

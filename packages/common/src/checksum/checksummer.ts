@@ -3,7 +3,7 @@ import type { Iod } from '../io.js';
 import type { ChecksumAlgorithm } from './algorithm.js';
 import { checksumChunkRecords } from './chunk.js';
 import type { IoMap } from './io_map.js';
-import { bytesEqualAt, iodChecksums, iodChecksumsVerify, knownAlgorithm, type IodChecksums } from './iod_checksums.js';
+import { bytesEqualAt, checksumSlab, iodChecksums, iodChecksumsVerify, knownAlgorithm, type IodChecksums } from './iod_checksums.js';
 import type { Value } from './scattered.js';
 
 /** What a checksummer leaves out: it then answers "no checksum", or verifies without looking. */
@@ -45,7 +45,7 @@ export class Checksummer {
   /** Checksum of a dkey or akey; undefined when keys are skipped. */
   key(key: Uint8Array): Uint8Array | undefined {
     if (this.skips.keyCompute) return undefined;
-    const checksum = new Uint8Array(this.algorithm.length);
+    const checksum = checksumSlab.take(this.algorithm.length);
     this.algorithm.digest(key, checksum, 0);
     return checksum;
   }

@@ -1,9 +1,14 @@
+import { Slab } from '@daos/gurt';
+
 import { DaosError } from '../error.js';
 import { IodType, type Iod, type Recx } from '../io.js';
 import { checksumAlgorithm, type ChecksumAlgorithm } from './algorithm.js';
 import { checksumChunkCount, checksumChunkPhase, checksumChunkRecords } from './chunk.js';
 import { scatteredChecksums, type Value } from './scattered.js';
 import type { IoMap } from './io_map.js';
+
+/** Memory for the checksums of requests. */
+export const checksumSlab = new Slab();
 
 /** Checksums of one iod: one per single value, one per chunk of each extent. */
 export interface IodChecksums {
@@ -32,14 +37,14 @@ export function iodChecksums(type: number, chunkBytes: number, iod: Iod, value: 
     return { type, chunkBytes, length, bytes: scatteredChecksums(algorithm, chunkBytes, iod, value, map) };
   }
   if (iod.type === IodType.SINGLE) {
-    const bytes = new Uint8Array(length);
+    const bytes = checksumSlab.take(length);
     algorithm.digest(value, bytes, 0);
     return { type, chunkBytes, length, bytes };
   }
   const chunkRecords = checksumChunkRecords(chunkBytes, iod.size);
   let count = 0;
   for (const recx of iod.recxs) count += checksumChunkCount(recx, chunkRecords);
-  const bytes = new Uint8Array(count * length);
+  const bytes = checksumSlab.take(count * length);
   let from = 0;
   let at = 0;
   for (const recx of iod.recxs) {

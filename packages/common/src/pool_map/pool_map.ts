@@ -22,6 +22,8 @@ export class PoolMap {
   private readonly rankDomains = new Map<number, PoolDomain>();
   /** Domains of each layer. */
   private readonly layers = new Map<number, readonly PoolDomain[]>();
+  /** Results of `space`, which each new object asks for. */
+  readonly #spaces = new Map<number, ReturnType<PoolMap['space']>>();
 
   private constructor(
     readonly version: number,
@@ -173,11 +175,12 @@ export class PoolMap {
   }
 
   /** Fault domains (at a redundancy level) and targets that a new object may count on. */
-  space(level: number): { domainCount: number; targetCount: number } {
-    const layer = this.domainsOf(this.faultLevel(level));
-    return {
-      domainCount: layer.filter((domain) => domain.status !== ComponentStatus.NEW).length,
-      targetCount: this.activeTargetCount(),
-    };
+  space(level: number): { readonly domainCount: number; readonly targetCount: number } {
+    let space = this.#spaces.get(level);
+    if (!space) {
+      const domainCount = this.domainsOf(this.faultLevel(level)).filter((domain) => domain.status !== ComponentStatus.NEW).length;
+      this.#spaces.set(level, (space = { domainCount, targetCount: this.activeTargetCount() }));
+    }
+    return space;
   }
 }
