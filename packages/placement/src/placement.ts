@@ -144,7 +144,7 @@ export class Placement implements PlacementMap {
    */
   private keepInService(request: LayoutRequest, now: BuiltLayout, places: ShardPlace[]): number {
     // where nothing was lost, nothing has moved
-    if (!now.verdicts.subarray(0, now.count).some((verdict) => (verdict & Verdict.REBUILDING) !== 0)) return 0;
+    if (!places.some(({ rebuilding }) => rebuilding)) return 0;
     const before = this.build(request, LayoutMode.PRE);
     let kept = 0;
     for (let shard = 0; shard < now.count; shard++) {
@@ -180,11 +180,11 @@ export class Placement implements PlacementMap {
   }
 
   private places(built: BuiltLayout, first: number, end: number): ShardPlace[] {
-    const places: ShardPlace[] = [];
+    const places = new Array<ShardPlace>(end - first);
     for (let shard = first; shard < end; shard++) {
       const target = this.map.targets[built.positions[shard] ?? -1];
       const verdict = built.verdicts[shard] ?? 0;
-      places.push({
+      places[shard - first] = {
         shard: target ? shard : -1,
         rank: target ? target.rank : -1,
         target: target ? target.index : -1,
@@ -192,7 +192,7 @@ export class Placement implements PlacementMap {
         failSeq: built.failSeqs[shard] ?? 0,
         rebuilding: (verdict & Verdict.REBUILDING) !== 0,
         reintegrating: (verdict & Verdict.REINTEGRATING) !== 0,
-      });
+      };
     }
     return places;
   }
