@@ -1,3 +1,5 @@
+import { performance } from 'node:perf_hooks';
+
 import { DaosError, type Epoch, type Uuid } from '@daos/common';
 import type { StorageState } from '@daos/rdb';
 
