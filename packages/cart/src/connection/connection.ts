@@ -57,9 +57,10 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
   private unsentSinceMs = 0;
   private readonly crowd = new Crowd();
   private scheduled = false;
-  private closed = false;
+  /** Read-only for others. */
+  isClosed = false;
   /** Whose memory waits in the writer: told when it is read no more. */
-  private lenders: (() => void)[] = [];
+  private readonly lenders: (() => void)[] = [];
 
   /** `input` is what the socket was made with; without it, its `data` events tell what came. */
   constructor(
@@ -84,10 +85,6 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
   /** Calls that are not answered yet. */
   protected abstract readonly callsUnderWay: number;
 
-  get isClosed(): boolean {
-    return this.closed;
-  }
-
   /** True when so much is unsent that no more work should be taken on. */
   get isCongested(): boolean {
     return this.socket.writableLength + this.writer.attachedBytes > UNSENT_BYTES_HIGH;
@@ -106,9 +103,10 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
 
   /** Calls `done` when no memory is read any more that was written so far: at once when all of it was copied. */
   protected afterRead(done: () => void): void {
-    if (this.closed || !this.isSending) done();
+    if (this.isClosed) done();
     else if (this.writer.attachedBytes > 0) this.lenders.push(done);
-    else this.socket.write(NOTHING, done);
+    else if (this.socket.writableLength > 0) this.socket.write(NOTHING, done);
+    else done();
   }
 
   /** Starts to read and write; the socket is connected. */
@@ -127,7 +125,7 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
 
   /** A frame was written: it leaves at once if calls come one at a time, else with a part of many or at the end of this turn or chunk. */
   touch(): void {
-    if (this.closed) return;
+    if (this.isClosed) return;
     if (this.writer.isWorthSending || this.isPartDue()) this.sendWritten();
     if (this.scheduled || this.isTaking) return;
     if (this.crowd.isAlone) {
@@ -140,7 +138,7 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
 
   flush(): void {
     this.scheduled = false;
-    if (this.closed) return;
+    if (this.isClosed) return;
     if (this.writer.frameCount > 0) this.sendWritten();
     if (this.socket.writableLength === 0) this.onDrain();
   }
@@ -165,16 +163,18 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
       for (const block of blocks) socket.write(block);
       socket.uncork();
     }
-    const { lenders } = this;
-    if (lenders.length > 0) this.lenders = [];
+    const isQueued = socket.writableLength > 0;
+    if (this.lenders.length > 0) this.tellLenders(isQueued);
+    if (isQueued) return;
     // Nothing left in the stream: the kernel has copied it all, the slab is free again.
-    if (socket.writableLength > 0) {
-      if (lenders.length > 0) socket.write(NOTHING, () => callAll(lenders));
-      return;
-    }
-    if (lenders.length > 0) callAll(lenders);
     this.writer.recycle();
     expectMessage();
+  }
+
+  private tellLenders(isQueued: boolean): void {
+    const lenders = this.lenders.splice(0);
+    if (isQueued) this.socket.write(NOTHING, () => callAll(lenders));
+    else callAll(lenders);
   }
 
   /** Sends what was written and closes, whether or not the peer does. */
@@ -186,8 +186,8 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
 
   close(cause: Error | undefined, destroy = true): void {
     if (destroy) this.socket.destroy();
-    if (this.closed) return;
-    this.closed = true;
+    if (this.isClosed) return;
+    this.isClosed = true;
     this.parser.stop();
     callAll(this.lenders.splice(0));
     this.onClosed(cause);

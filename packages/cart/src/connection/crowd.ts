@@ -1,6 +1,7 @@
 /** Below this a second send costs more than it hides. */
 const CROWD_MIN = 16;
-const ALONE_BELOW = 1.5;
+/** So many frames in a row were of the only call under way: the calls come one at a time. */
+const ALONE_AFTER = 8;
 /** A larger crowd counts at once, a smaller one after some hundreds of frames. */
 const FORGET = 1 / 256;
 
@@ -9,16 +10,15 @@ const FORGET = 1 / 256;
  * after the other, and each would be idle most of the time. Smaller parts cost more flushes of the log than they save.
  */
 export class Crowd {
-  /** A new connection has yet to show that its calls come one at a time. */
-  private size = 2;
-
-  /** No second frame is worth waiting for. */
-  get isAlone(): boolean {
-    return this.size < ALONE_BELOW;
-  }
+  /** No second frame is worth waiting for. Read-only for others. */
+  isAlone = false;
+  private size = 0;
+  private loneFrames = 0;
 
   /** Asked for each frame that is written: whether those that are `unsent` shall leave now. */
   isHalf(unsent: number, underWay: number): boolean {
+    this.loneFrames = underWay > 1 ? 0 : Math.min(this.loneFrames + 1, ALONE_AFTER);
+    this.isAlone = this.loneFrames === ALONE_AFTER;
     this.size = Math.max(underWay, this.size + (underWay - this.size) * FORGET);
     return unsent * 2 >= this.size && Math.ceil(this.size) >= CROWD_MIN;
   }

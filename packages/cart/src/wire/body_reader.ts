@@ -2,7 +2,7 @@ import { DaosError, type ObjectId } from '@daos/common';
 import { BufferView } from '@daos/gurt';
 
 import { STRING_BYTES_MAX } from '../limits.js';
-import { OID_BYTES } from './body_writer.js';
+import { readerOf } from './read_code.js';
 
 const TWO_32 = 0x1_0000_0000;
 /** Byte strings up to this length, such as keys and checksums, are copied by a loop into a slab that they share. */
@@ -17,6 +17,7 @@ let slabUsed = 0;
 /**
  * Reads one msgpack message. Every length is checked against the bytes that are there before it is used; anything
  * unexpected throws DER_PROTO. Byte strings come back as views of the message, or copied when it is about to be overwritten.
+ * The common encodings are generated (`read_code.ts`); the `wide` methods read all others.
  */
 export class BodyReader {
   buf: Uint8Array = EMPTY;
@@ -50,26 +51,17 @@ export class BodyReader {
   /** Throws DER_PROTO unless an array of exactly `count` elements comes next. */
   expectArray(count: number): void {
     const actual = this.arrayLength();
-    if (actual !== count) throw malformed(`${actual} fields where ${count} were expected`);
+    if (actual !== count) this.refuseCount(actual, count, 'fields');
   }
 
   /** Element count of the array that comes next; never more than the bytes that are left. */
   arrayLength(): number {
-    const tag = this.pos < this.end ? (this.buf[this.pos++] as number) : truncated();
-    let count: number;
-    if ((tag & 0xf0) === 0x90) count = tag & 0x0f;
-    else if (tag === 0xdc) count = this.u16Raw();
-    else if (tag === 0xdd) count = this.u32Raw();
-    else throw malformed('not an array');
-    if (count > this.end - this.pos) throw malformed('array longer than the message');
-    return count;
+    return readerOf<number>('arrayLength')(this);
   }
 
   /** True, and the nil is consumed, when a nil comes next. */
   skipNil(): boolean {
-    if (this.pos >= this.end || this.buf[this.pos] !== 0xc0) return false;
-    this.pos++;
-    return true;
+    return readerOf<boolean>('isNil')(this);
   }
 
   bool(): boolean {
@@ -80,17 +72,23 @@ export class BodyReader {
   }
 
   u32(): number {
+    return readerOf<number>('u32')(this);
+  }
+
+  int(): number {
+    return readerOf<number>('int')(this);
+  }
+
+  wideU32(): number {
     const tag = this.pos < this.end ? (this.buf[this.pos++] as number) : truncated();
-    if (tag < 0x80) return tag;
     if (tag === 0xcc) return this.byte();
     if (tag === 0xcd) return this.u16Raw();
     if (tag === 0xce) return this.u32Raw();
     throw malformed('not a u32');
   }
 
-  int(): number {
+  wideInt(): number {
     const tag = this.pos < this.end ? (this.buf[this.pos++] as number) : truncated();
-    if (tag < 0x80) return tag;
     if (tag >= 0xe0) return tag - 0x100;
     switch (tag) {
       case 0xcc:
@@ -115,17 +113,11 @@ export class BodyReader {
   }
 
   u64(): bigint {
-    if (this.pos < this.end && this.buf[this.pos] === 0xcf) {
-      if (this.end - this.pos < 9) truncated();
-      const value = this.view.getBigUint64(this.pos + 1);
-      this.pos += 9;
-      return value;
-    }
-    return BigInt(this.u32());
+    return readerOf<bigint>('u64')(this);
   }
 
   bytes(): Uint8Array {
-    return this.take(this.binLength());
+    return readerOf<Uint8Array>('bytes')(this);
   }
 
   /** A view of the unread bytes, valid until the buffer is reused. Does not advance. */
@@ -152,8 +144,8 @@ export class BodyReader {
 
   /** Throws DER_PROTO unless a byte string of `length` bytes comes next; returns where it starts in `view`. */
   fixedBytes(length: number): number {
-    const actual = this.binLength();
-    if (actual !== length) throw malformed(`${actual} bytes where ${length} were expected`);
+    const actual = readerOf<number>('binLength')(this);
+    if (actual !== length) this.refuseCount(actual, length, 'bytes');
     const at = this.pos;
     this.pos += length;
     return at;
@@ -165,8 +157,7 @@ export class BodyReader {
   }
 
   oid(): ObjectId {
-    const at = this.fixedBytes(OID_BYTES);
-    return { hi: this.view.getBigUint64(at), lo: this.view.getBigUint64(at + 8) };
+    return readerOf<ObjectId>('oid')(this);
   }
 
   str(): string {
@@ -180,14 +171,27 @@ export class BodyReader {
     }
   }
 
-  private binLength(): number {
-    const tag = this.pos < this.end ? (this.buf[this.pos++] as number) : truncated();
-    let length: number;
-    if (tag === 0xc4) length = this.pos < this.end ? (this.buf[this.pos++] as number) : truncated();
-    else if (tag === 0xc5) length = this.u16Raw();
-    else if (tag === 0xc6) length = this.u32Raw();
-    else throw malformed('not a byte string');
-    return length > STRING_BYTES_MAX || length > this.end - this.pos ? tooLong() : length;
+  wideArrayLength(): number {
+    const tag = this.byte();
+    if (tag === 0xdc) return this.u16Raw();
+    if (tag === 0xdd) return this.u32Raw();
+    throw malformed('not an array');
+  }
+
+  wideBinLength(): number {
+    const tag = this.byte();
+    if (tag === 0xc4) truncated();
+    if (tag !== 0xc5 && tag !== 0xc6) throw malformed('not a byte string');
+    const length = tag === 0xc5 ? this.u16Raw() : this.u32Raw();
+    return length > STRING_BYTES_MAX ? this.refuseLength('string') : length;
+  }
+
+  refuseLength(of: 'array' | 'string'): never {
+    throw malformed(`${of} longer than the message`);
+  }
+
+  refuseCount(actual: number, expected: number, unit: string): never {
+    throw malformed(`${actual} ${unit} where ${expected} were expected`);
   }
 
   private strLength(): number {
@@ -198,7 +202,7 @@ export class BodyReader {
     else if (tag === 0xda) length = this.u16Raw();
     else if (tag === 0xdb) length = this.u32Raw();
     else throw malformed('not a text string');
-    return length > STRING_BYTES_MAX || length > this.end - this.pos ? tooLong() : length;
+    return length > STRING_BYTES_MAX || length > this.end - this.pos ? this.refuseLength('string') : length;
   }
 
   private safe(high: number): number {
@@ -224,10 +228,6 @@ export class BodyReader {
     this.pos += 4;
     return value;
   }
-}
-
-function tooLong(): never {
-  throw malformed('string longer than the message');
 }
 
 function truncated(): never {

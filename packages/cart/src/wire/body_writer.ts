@@ -1,11 +1,12 @@
 import { DaosError, type ObjectId } from '@daos/common';
 import { BufferView } from '@daos/gurt';
 
+import { writerOf } from './write_code.js';
+
 const SLAB_BYTES = 256 * 1024;
 /** Slabs that no writer of this thread needs now. */
 const SLABS_KEPT = 16;
 const TWO_32 = 0x1_0000_0000;
-export const OID_BYTES = 16;
 
 interface Slab {
   readonly buf: Buffer;
@@ -22,7 +23,8 @@ function slabOf(bytes: number): Slab {
 /**
  * Writes msgpack into a slab. Messages are written one behind the other; when a slab is full the message being
  * written moves to a new one, so each message is contiguous. `take` hands out what was finished since the last call.
- * Writers that have nothing to write have no slab: the few that are in use stay in the cache.
+ * Writers that have nothing to write have no slab: the few that are in use stay in the cache. The common encodings are generated
+ * (`write_code.ts`); the `wide` methods write all others.
  *
  * Invariant: taken <= start <= pos <= buf.length. Bytes in [taken, start) are finished messages.
  */
@@ -33,15 +35,15 @@ export class BodyWriter {
   pos = 0;
   /** Position of the first byte of the message being written; changes when the slab does. */
   start = 0;
-  private taken = 0;
+  protected taken = 0;
   private finished: Uint8Array[] = [];
 
   constructor(private readonly slabBytes = SLAB_BYTES) {}
 
   /** Starts a message. What was not finished by `end` is forgotten. */
-  begin(): number {
+  begin(): this {
     this.pos = this.start;
-    return this.start;
+    return this;
   }
 
   /** Finishes the message. */
@@ -55,24 +57,19 @@ export class BodyWriter {
     this.finished.push(block);
   }
 
-  /** Finished bytes in the present slab that nobody took yet. */
-  get pendingBytes(): number {
-    return this.start - this.taken;
-  }
-
   /** Finished messages and attached blocks in order, each handed out once. */
   take(): Uint8Array[] {
-    this.seal();
-    const out = this.finished;
-    this.finished = [];
-    return out;
+    const { start, taken } = this;
+    this.taken = start;
+    const last = start > taken ? [new BufferView(this.buf.buffer, taken, start - taken)] : [];
+    return this.finished.length > 0 ? this.finished.splice(0).concat(last) : last;
   }
 
   /** Gives the slab back. Only when nobody looks at anything taken before. */
   recycle(): void {
     if (this.taken !== this.pos || this.finished.length > 0) return;
     if (this.buf.length === SLAB_BYTES && slabs.length < SLABS_KEPT) slabs.push(this.slab);
-    this.use(NO_SLAB);
+    ({ buf: this.buf, view: this.view } = this.slab = NO_SLAB);
     this.pos = 0;
     this.start = 0;
     this.taken = 0;
@@ -85,85 +82,50 @@ export class BodyWriter {
 
   /** Copies bytes that are already encoded. */
   encoded(bytes: Uint8Array): void {
-    this.ensure(bytes.length);
+    if (this.pos + bytes.length > this.buf.length) this.nextSlab(bytes.length);
     this.buf.set(bytes, this.pos);
     this.pos += bytes.length;
   }
 
   arrayHeader(count: number): void {
-    if (this.pos + 5 > this.buf.length) this.nextSlab(5);
-    if (count < 16) this.buf[this.pos++] = 0x90 | count;
-    else this.lengthHeader(0xdc, count);
+    writerOf('arrayHeader')(this, count);
   }
 
   nil(): void {
-    if (this.pos + 1 > this.buf.length) this.nextSlab(1);
-    this.buf[this.pos++] = 0xc0;
+    writerOf('nil')(this, undefined);
   }
 
   bool(value: boolean): void {
-    if (this.pos + 1 > this.buf.length) this.nextSlab(1);
-    this.buf[this.pos++] = value ? 0xc3 : 0xc2;
+    writerOf('bool')(this, value);
   }
 
   u32(value: number): void {
-    if (!(value >= 0 && value < TWO_32) || value !== Math.floor(value)) throw invalid(`${value} is not a u32`);
-    if (this.pos + 5 > this.buf.length) this.nextSlab(5);
-    if (value < 0x80) this.buf[this.pos++] = value;
-    else this.uintWide(value);
+    writerOf('u32')(this, value);
   }
 
   int(value: number): void {
-    if (!Number.isSafeInteger(value)) throw invalid(`${value} is not a safe integer`);
-    if (this.pos + 9 > this.buf.length) this.nextSlab(9);
-    if (value >= 0) {
-      if (value < 0x80) this.buf[this.pos++] = value;
-      else if (value < TWO_32) this.uintWide(value);
-      else this.wide(0xcf, value);
-    } else if (value >= -32) {
-      this.buf[this.pos++] = value & 0xff;
-    } else {
-      this.wide(0xd3, value);
-    }
+    writerOf('int')(this, value);
   }
 
   u64(value: bigint): void {
-    if (value < 0n || value > 0xffff_ffff_ffff_ffffn) throw invalid(`${value} is not a u64`);
-    if (this.pos + 9 > this.buf.length) this.nextSlab(9);
-    this.buf[this.pos] = 0xcf;
-    this.view.setBigUint64(this.pos + 1, value);
-    this.pos += 9;
+    writerOf('u64')(this, value);
   }
 
   bytes(value: Uint8Array): void {
-    if (!(value instanceof Uint8Array)) throw invalid(`${String(value)} is not a byte string`);
-    const length = value.length;
-    this.binHeader(length);
-    this.buf.set(value, this.pos);
-    this.pos += length;
+    writerOf('bytes')(this, value);
   }
 
-  oid({ hi, lo }: ObjectId): void {
-    this.binHeader(OID_BYTES);
-    this.view.setBigUint64(this.pos, hi);
-    this.view.setBigUint64(this.pos + 8, lo);
-    this.pos += OID_BYTES;
+  oid(value: ObjectId): void {
+    writerOf('oid')(this, value);
   }
 
   /** Header of a byte string whose bytes the caller writes next. */
   binHeader(length: number): void {
-    if (this.pos + length + 5 > this.buf.length) this.nextSlab(length + 5);
-    if (length < 0x100) {
-      this.buf[this.pos] = 0xc4;
-      this.buf[this.pos + 1] = length;
-      this.pos += 2;
-    } else {
-      this.lengthHeader(0xc5, length);
-    }
+    writerOf('binHeader')(this, length);
   }
 
   str(value: string): void {
-    if (typeof value !== 'string') throw invalid(`${String(value)} is not text`);
+    if (typeof value !== 'string') this.refuse(value, 'text');
     const length = Buffer.byteLength(value);
     if (this.pos + length + 5 > this.buf.length) this.nextSlab(length + 5);
     if (length < 32) {
@@ -173,13 +135,17 @@ export class BodyWriter {
       this.buf[this.pos + 1] = length;
       this.pos += 2;
     } else {
-      this.lengthHeader(0xda, length);
+      this.wideHeader(0xda, length);
     }
     this.pos += this.buf.write(value, this.pos);
   }
 
-  /** `tag` with a 16-bit length, or `tag + 1` with a 32-bit one. */
-  private lengthHeader(tag: number, length: number): void {
+  refuse(value: unknown, expected: string): never {
+    throw invalid(`${String(value)} is not ${expected}`);
+  }
+
+  /** `tag` with a 16-bit length, or `tag + 1` with a 32-bit one. As for all `wide` methods, the caller has made room. */
+  wideHeader(tag: number, length: number): void {
     if (length < 0x10000) {
       this.buf[this.pos] = tag;
       this.view.setUint16(this.pos + 1, length);
@@ -191,7 +157,16 @@ export class BodyWriter {
     }
   }
 
-  private uintWide(value: number): void {
+  wideInt(value: number): void {
+    if (!Number.isSafeInteger(value)) this.refuse(value, 'a safe integer');
+    if (value >= TWO_32) this.int64(0xcf, value);
+    else if (value >= 0) this.wideU32(value);
+    else if (value >= -32) this.buf[this.pos++] = value & 0xff;
+    else this.int64(0xd3, value);
+  }
+
+  wideU32(value: number): void {
+    if (!(value >= 0 && value < TWO_32) || value !== Math.floor(value)) this.refuse(value, 'a u32');
     if (value < 0x100) {
       this.buf[this.pos] = 0xcc;
       this.buf[this.pos + 1] = value;
@@ -207,7 +182,7 @@ export class BodyWriter {
     }
   }
 
-  private wide(tag: number, value: number): void {
+  private int64(tag: number, value: number): void {
     this.buf[this.pos] = tag;
     this.view.setInt32(this.pos + 1, Math.floor(value / TWO_32));
     this.view.setUint32(this.pos + 5, value >>> 0);
@@ -219,17 +194,11 @@ export class BodyWriter {
     this.taken = this.start;
   }
 
-  private use(slab: Slab): void {
-    this.slab = slab;
-    this.buf = slab.buf;
-    this.view = slab.view;
-  }
-
-  private nextSlab(bytes: number): void {
+  protected nextSlab(bytes: number): void {
     const { buf, start, pos } = this;
     if (start > this.taken) this.seal();
     const size = Math.max(this.slabBytes, 2 * (pos - start + bytes));
-    this.use((size === SLAB_BYTES ? slabs.pop() : undefined) ?? slabOf(size));
+    ({ buf: this.buf, view: this.view } = this.slab = (size === SLAB_BYTES ? slabs.pop() : undefined) ?? slabOf(size));
     if (pos > start) buf.copy(this.buf, 0, start, pos);
     this.pos = pos - start;
     this.start = 0;

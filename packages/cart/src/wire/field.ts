@@ -3,7 +3,8 @@ import type { ObjectId, Uuid } from '@daos/common';
 import type { BodyReader } from './body_reader.js';
 import type { BodyWriter } from './body_writer.js';
 import { compileStruct } from './compile_struct.js';
-import { readUuid, writeUuid } from './uuid_codec.js';
+import { readerOf } from './read_code.js';
+import { writerOf } from './write_code.js';
 
 /** The declared type of a field, as data. */
 export type FieldType =
@@ -104,7 +105,11 @@ export const f = {
   /** Byte string. Decoded as a view of the received message: copy what is kept for long. */
   bytes: { type: { kind: 'bytes' }, write: (out, value) => out.bytes(value), read: (reader) => reader.bytes() } as Field<Uint8Array>,
   /** Text in the program, 16 bytes on the wire. */
-  uuid: { type: { kind: 'uuid' }, write: writeUuid, read: readUuid } as Field<Uuid>,
+  uuid: {
+    type: { kind: 'uuid' },
+    write: (out, value) => writerOf('uuid')(out, value),
+    read: (reader) => readerOf('uuid')(reader),
+  } as Field<Uuid>,
   oid: { type: { kind: 'oid' }, write: (out, value) => out.oid(value), read: (reader) => reader.oid() } as Field<ObjectId>,
   array,
   struct,

@@ -1,13 +1,14 @@
 import { uuidFromBytes, uuidToBytes, type ObjectId, type Uuid } from '@daos/common';
 
 import { malformed } from './body_reader.js';
-import { OID_BYTES, invalid } from './body_writer.js';
+import { invalid } from './body_writer.js';
 import type { FieldType } from './field.js';
 import { UUID_BYTES } from './uuid_codec.js';
 
 /** A value as msgpackr takes and returns it: structs are arrays in declared order, UUIDs and object ids are 16 bytes. */
 export type Plain = null | boolean | number | bigint | string | Uint8Array | Plain[];
 
+const OID_BYTES = 16;
 const FIXINT_MIN = -32;
 const U32_MAX = 0xffff_ffff;
 const U64_MAX = 0xffff_ffff_ffff_ffffn;

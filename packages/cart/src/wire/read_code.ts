@@ -1,58 +1,65 @@
+import type { BodyReader } from './body_reader.js';
 import type { FieldType, Member } from './field.js';
+import { uuidAt } from './uuid_codec.js';
 
-/** Generates the body of a function that reads a message from `reader`, a `BodyReader`. It keeps the position in a variable. */
-export class ReadCode {
-  private variables = 0;
+type Read<T> = (reader: BodyReader) => T;
 
-  message(members: readonly Member[]): string {
-    return `const { buf, view, end } = reader; let { pos } = reader, at, result; ${this.struct(members, 'result')} reader.pos = pos; return result;`;
-  }
+/**
+ * The statements that read one value or header into a variable. They keep the position in a variable. The encodings that object I/O
+ * consists of are defined here and nowhere else; the wider ones are methods of `BodyReader`.
+ */
+const STATEMENTS = {
+  isNil: (into) => `if ((${into} = pos < end && buf[pos] === 0xc0)) pos++;`,
+  bool: (into) => call(`${into} = reader.bool()`),
+  u32: (into) => integer(into, 'wideU32'),
+  int: (into) => integer(into, 'wideInt'),
+  u64: (into) => `if (end - pos >= 9 && buf[pos] === 0xcf) { ${into} = view.getBigUint64(pos + 1); pos += 9; }
+    else ${call(`${into} = BigInt(reader.u32())`)}`,
+  str: (into) => call(`${into} = reader.str()`),
+  bytes: (into) => `${binLength('at')} ${call(`${into} = reader.take(at)`)}`,
+  uuid: (into) => `${binLength('at')} ${expect(16, 'bytes')} ${into} = uuidAt(view, pos); pos += 16;`,
+  oid: (into) => `${binLength('at')} ${expect(16, 'bytes')}
+    ${into} = { hi: view.getBigUint64(pos), lo: view.getBigUint64(pos + 8) }; pos += 16;`,
+  arrayLength: (into) => `if (pos < end && (${into} = buf[pos] ^ 0x90) < 16) pos++; else ${call(`${into} = reader.wideArrayLength()`)}
+    if (${into} > end - pos) reader.refuseLength('array');`,
+  binLength,
+} satisfies Record<string, (into: string) => string>;
 
-  private struct(members: readonly Member[], into: string): string {
-    const count = members.length;
-    const expect = call(`reader.expectArray(${count})`);
-    const header = count < 16 ? `if (end - pos > ${count} && buf[pos] === ${0x90 | count}) pos++; else ${expect}` : expect;
-    const named = members.map(([name, type]) => ({ name, type, own: this.variable() }));
+const compiled = new Map<string, Read<unknown>>();
+
+/** One of the statements as a function, for fields that a program defines itself. */
+export function readerOf<T>(name: keyof typeof STATEMENTS): Read<T> {
+  let read = compiled.get(name);
+  if (!read) compiled.set(name, (read = compile(STATEMENTS[name]('result'), {})));
+  return read as Read<T>;
+}
+
+/** One function for a whole message, nested arrays and structs included. `fields` has the members without a type. */
+export function compileReader<T>(members: readonly Member[], fields: object): Read<T> {
+  let variables = 0;
+  const struct = (members: readonly Member[], into: string): string => {
+    const named = members.map(([name, type]) => ({ name, type, own: `v${variables++}` }));
     const reads = named.map(
-      ({ name, type, own }) => `let ${own}; ${type ? this.read(type, own) : call(`${own} = fields.${name}.read(reader)`)}`,
+      ({ name, type, own }) => `let ${own}; ${type ? read(type, own) : call(`${own} = fields.${name}.read(reader)`)}`,
     );
-    return `${header} ${reads.join('\n')} ${into} = { ${named.map(({ name, own }) => `${name}: ${own}`).join(', ')} };`;
-  }
+    return `${STATEMENTS.arrayLength('at')} ${expect(members.length, 'fields')} ${reads.join('\n')}
+      ${into} = { ${named.map(({ name, own }) => `${name}: ${own}`).join(', ')} };`;
+  };
+  const read = (type: FieldType, into: string): string => {
+    if (type.kind === 'struct') return struct(type.members, into);
+    if (!('of' in type)) return STATEMENTS[type.kind](into);
+    if (type.kind === 'nullable') return `${STATEMENTS.isNil('at')} else { ${read(type.of, into)} }`;
+    const [i, element] = [`v${variables++}`, `v${variables++}`];
+    return `${STATEMENTS.arrayLength('at')} ${into} = new Array(at);
+      for (let ${i} = 0; ${i} < ${into}.length; ${i}++) { let ${element}; ${read(type.of, element)} ${into}[${i}] = ${element}; }`;
+  };
+  return compile(struct(members, 'result'), fields);
+}
 
-  private read(type: FieldType, into: string): string {
-    const byReader = call(`${into} = reader.${type.kind}()`);
-    switch (type.kind) {
-      case 'u32':
-      case 'int':
-        return `if (pos < end && buf[pos] < 0x80) ${into} = buf[pos++]; else ${byReader}`;
-      case 'u64':
-        return `if (end - pos >= 9 && buf[pos] === 0xcf) { ${into} = view.getBigUint64(pos + 1); pos += 9; } else ${byReader}`;
-      case 'uuid':
-        return `${SIXTEEN_BYTES} ${into} = uuidAt(view, at);`;
-      case 'oid':
-        return `${SIXTEEN_BYTES} ${into} = { hi: view.getBigUint64(at), lo: view.getBigUint64(at + 8) };`;
-      case 'bytes':
-        return `if (end - pos >= 2 && buf[pos] === 0xc4 && buf[pos + 1] <= end - pos - 2) { pos += 2; ${call(`${into} = reader.take(buf[pos - 1])`)} }
-          else ${byReader}`;
-      case 'nullable':
-        return `if (pos < end && buf[pos] === 0xc0) pos++; else { ${this.read(type.of, into)} }`;
-      case 'array': {
-        const [i, element] = [this.variable(), this.variable()];
-        return `if (pos < end && (at = buf[pos] ^ 0x90) < 16 && at < end - pos) pos++; else ${call('at = reader.arrayLength()')}
-          ${into} = new Array(at);
-          for (let ${i} = 0; ${i} < ${into}.length; ${i}++) { let ${element}; ${this.read(type.of, element)} ${into}[${i}] = ${element}; }`;
-      }
-      case 'struct':
-        return this.struct(type.members, into);
-      case 'bool':
-      case 'str':
-        return byReader;
-    }
-  }
-
-  private variable(): string {
-    return `v${this.variables++}`;
-  }
+function compile<T>(statements: string, fields: object): Read<T> {
+  const source = `'use strict'; return function read(reader) {
+    const { buf, view, end } = reader; let { pos } = reader, at, result; ${statements} reader.pos = pos; return result; };`;
+  return new Function('fields', 'uuidAt', source)(fields, uuidAt) as Read<T>;
 }
 
 /** A statement that moves the reader. */
@@ -60,5 +67,16 @@ function call(expression: string): string {
   return `{ reader.pos = pos; ${expression}; pos = reader.pos; }`;
 }
 
-/** Passes a byte string of that length, and leaves its start in `at`. */
-const SIXTEEN_BYTES = `if (end - pos >= 18 && view.getUint16(pos) === 0xc410) { at = pos + 2; pos += 18; } else ${call('at = reader.fixedBytes(16)')}`;
+function integer(into: string, wide: keyof BodyReader): string {
+  return `if (pos < end && buf[pos] < 0x80) ${into} = buf[pos++]; else ${call(`${into} = reader.${wide}()`)}`;
+}
+
+function binLength(into: string): string {
+  return `if (end - pos >= 2 && buf[pos] === 0xc4) { ${into} = buf[pos + 1]; pos += 2; } else ${call(`${into} = reader.wideBinLength()`)}
+    if (${into} > end - pos) reader.refuseLength('string');`;
+}
+
+/** Checks the length in `at`. */
+function expect(length: number, unit: string): string {
+  return `if (at !== ${length}) reader.refuseCount(at, ${length}, '${unit}');`;
+}

@@ -1,8 +1,5 @@
 import { UUID_NIL, uuidFromBytes, uuidToBytes, type Uuid } from '@daos/common';
 
-import type { BodyReader } from './body_reader.js';
-import type { BodyWriter } from './body_writer.js';
-
 /**
  * UUIDs travel as 16 bytes and are text in the program. The same few handles ride on every I/O, so both directions
  * remember recent ones: converting costs a lookup, and equal UUIDs come out as the same string object, which makes
@@ -24,12 +21,6 @@ interface Remembered {
 export const UUID_BYTES = 16;
 /** Emptied when it is full: to keep an order of use would cost more than a conversion. */
 const wordsByText = new Map<Uuid, Remembered>();
-
-export function writeUuid(out: BodyWriter, text: Uuid): void {
-  out.binHeader(UUID_BYTES);
-  uuidPut(out.view, out.pos, text);
-  out.pos += UUID_BYTES;
-}
 
 export function uuidPut(view: DataView, at: number, text: Uuid): void {
   const { a, b, c, d } = wordsByText.get(text) ?? remember(text);
@@ -55,10 +46,6 @@ const textByWords: Remembered[] = Array.from({ length: REMEMBERED_MAX }, () => (
   d: 0,
   text: UUID_NIL,
 }));
-
-export function readUuid(reader: BodyReader): Uuid {
-  return uuidAt(reader.view, reader.fixedBytes(UUID_BYTES));
-}
 
 export function uuidAt(view: DataView, at: number): Uuid {
   const a = view.getInt32(at);

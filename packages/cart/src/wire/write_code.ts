@@ -1,62 +1,68 @@
+import type { BodyWriter } from './body_writer.js';
 import type { FieldType, Member } from './field.js';
+import { uuidPut } from './uuid_codec.js';
 
 /** The longest encoding of a value of fixed size: a UUID or an object ID. One fits at every position up to `last`. */
 const FIXED_BYTES_MAX = 18;
 const LOAD = `({ buf, view, pos } = out); last = buf.length - ${FIXED_BYTES_MAX};`;
+const ROOM = `if (pos > last) ${call(`out.ensure(${FIXED_BYTES_MAX})`)}`;
 
-/** Generates the body of a function that writes `value` to `out`, a `BodyWriter`. It keeps the slab and the position in variables. */
-export class WriteCode {
-  private variables = 0;
+type Write<T> = (out: BodyWriter, value: T) => void;
 
-  message(members: readonly Member[]): string {
-    return `let buf, view, pos, last; ${LOAD} ${this.struct(members, 'value')} out.pos = pos;`;
-  }
+/**
+ * The statements that write one value or header, given the variable that holds it. They keep the slab and the position in variables.
+ * The encodings that object I/O consists of are defined here and nowhere else; the wider ones are methods of `BodyWriter`.
+ */
+const STATEMENTS = {
+  nil: () => `${ROOM} buf[pos++] = 0xc0;`,
+  bool: (value) => `${ROOM} buf[pos++] = ${value} ? 0xc3 : 0xc2;`,
+  u32: (value) => integer(value, 'wideU32'),
+  int: (value) => integer(value, 'wideInt'),
+  u64: (value) => `if (${value} < 0n || ${value} > 0xffffffffffffffffn) out.refuse(${value}, 'a u64');
+    ${ROOM} buf[pos] = 0xcf; view.setBigUint64(pos + 1, ${value}); pos += 9;`,
+  str: (value) => call(`out.str(${value})`),
+  bytes: (value) => `if (!(${value} instanceof Uint8Array)) out.refuse(${value}, 'a byte string');
+    ${binHeader(`${value}.length`)} buf.set(${value}, pos); pos += ${value}.length;`,
+  uuid: (value) => `${binHeader('16')} uuidPut(view, pos, ${value}); pos += 16;`,
+  oid: (value) => `${binHeader('16')} view.setBigUint64(pos, ${value}.hi); view.setBigUint64(pos + 8, ${value}.lo); pos += 16;`,
+  arrayHeader: (count) => `${ROOM} if (${count} < 16) buf[pos++] = 0x90 | ${count}; else ${call(`out.wideHeader(0xdc, ${count})`)}`,
+  binHeader,
+} satisfies Record<string, (value: string) => string>;
 
-  private struct(members: readonly Member[], value: string): string {
+const compiled = new Map<string, Write<unknown>>();
+
+/** One of the statements as a function, for fields that a program defines itself. */
+export function writerOf(name: keyof typeof STATEMENTS): Write<unknown> {
+  let write = compiled.get(name);
+  if (!write) compiled.set(name, (write = compile(STATEMENTS[name]('value'), {})));
+  return write;
+}
+
+/** One function for a whole message, nested arrays and structs included. `fields` has the members without a type. */
+export function compileWriter<T>(members: readonly Member[], fields: object): Write<T> {
+  let variables = 0;
+  const struct = (members: readonly Member[], value: string): string => {
     const writes = members.map(([name, type]) =>
-      type ? this.write(type, `${value}.${name}`) : call(`fields.${name}.write(out, ${value}.${name})`),
+      type ? write(type, `${value}.${name}`) : call(`fields.${name}.write(out, ${value}.${name})`),
     );
-    return `${arrayHeader(`${members.length}`)} ${writes.join('\n')}`;
-  }
+    return `${STATEMENTS.arrayHeader(`${members.length}`)} ${writes.join('\n')}`;
+  };
+  const write = (type: FieldType, expression: string): string => {
+    const value = `v${variables++}`;
+    const declare = `const ${value} = ${expression};`;
+    if (type.kind === 'struct') return `${declare} ${struct(type.members, value)}`;
+    if (!('of' in type)) return `${declare} ${STATEMENTS[type.kind](value)}`;
+    if (type.kind === 'nullable') return `${declare} if (${value} === undefined) { ${STATEMENTS.nil()} } else { ${write(type.of, value)} }`;
+    const i = `v${variables++}`;
+    return `${declare} ${STATEMENTS.arrayHeader(`${value}.length`)}
+      for (let ${i} = 0; ${i} < ${value}.length; ${i}++) { ${write(type.of, `${value}[${i}]`)} }`;
+  };
+  return compile(struct(members, 'value'), fields);
+}
 
-  private write(type: FieldType, expression: string): string {
-    const value = this.variable();
-    return `const ${value} = ${expression}; ${this.writeVariable(type, value)}`;
-  }
-
-  private writeVariable(type: FieldType, value: string): string {
-    const byWriter = call(`out.${type.kind}(${value})`);
-    switch (type.kind) {
-      case 'u32':
-      case 'int':
-        return `if (pos <= last && typeof ${value} === 'number' && (${value} & 0x7f) === ${value}) buf[pos++] = ${value}; else ${byWriter}`;
-      case 'u64':
-        return `if (pos <= last && ${value} >= 0n && ${value} <= 0xffffffffffffffffn) {
-          buf[pos] = 0xcf; view.setBigUint64(pos + 1, ${value}); pos += 9; } else ${byWriter}`;
-      case 'uuid':
-        return sixteenBytes(`uuidPut(view, pos + 2, ${value});`);
-      case 'oid':
-        return sixteenBytes(`view.setBigUint64(pos + 2, ${value}.hi); view.setBigUint64(pos + 10, ${value}.lo);`);
-      case 'bytes':
-        return `if (${value} instanceof Uint8Array && ${value}.length < 0x100 && pos + ${value}.length <= last) {
-          buf[pos] = 0xc4; buf[pos + 1] = ${value}.length; buf.set(${value}, pos + 2); pos += 2 + ${value}.length; } else ${byWriter}`;
-      case 'nullable':
-        return `if (${value} !== undefined) { ${this.writeVariable(type.of, value)} } else if (pos <= last) buf[pos++] = 0xc0; else ${call('out.nil()')}`;
-      case 'array': {
-        const i = this.variable();
-        return `${arrayHeader(`${value}.length`)} for (let ${i} = 0; ${i} < ${value}.length; ${i}++) { ${this.write(type.of, `${value}[${i}]`)} }`;
-      }
-      case 'struct':
-        return this.struct(type.members, value);
-      case 'bool':
-      case 'str':
-        return byWriter;
-    }
-  }
-
-  private variable(): string {
-    return `v${this.variables++}`;
-  }
+function compile<T>(statements: string, fields: object): Write<T> {
+  const source = `'use strict'; return function write(out, value) { let buf, view, pos, last; ${LOAD} ${statements} out.pos = pos; };`;
+  return new Function('fields', 'uuidPut', source)(fields, uuidPut) as Write<T>;
 }
 
 /** A statement that writes through the writer, which may change its slab. */
@@ -64,10 +70,13 @@ function call(expression: string): string {
   return `{ out.pos = pos; ${expression}; ${LOAD} }`;
 }
 
-function arrayHeader(count: string): string {
-  return `if (pos <= last && ${count} < 16) buf[pos++] = 0x90 | ${count}; else ${call(`out.arrayHeader(${count})`)}`;
+function integer(value: string, wide: keyof BodyWriter): string {
+  return `${ROOM} if (typeof ${value} === 'number' && (${value} & 0x7f) === ${value}) buf[pos++] = ${value};
+    else { out.pos = pos; out.${wide}(${value}); pos = out.pos; }`;
 }
 
-function sixteenBytes(fill: string): string {
-  return `if (pos > last) ${call(`out.ensure(${FIXED_BYTES_MAX})`)} view.setUint16(pos, 0xc410); ${fill} pos += ${FIXED_BYTES_MAX};`;
+/** Also makes room for the bytes. */
+function binHeader(length: string): string {
+  return `if (pos + ${length} > last) ${call(`out.ensure(${length} + ${FIXED_BYTES_MAX})`)}
+    if (${length} < 0x100) { buf[pos++] = 0xc4; buf[pos++] = ${length}; } else { out.pos = pos; out.wideHeader(0xc5, ${length}); pos = out.pos; }`;
 }
