@@ -47,6 +47,9 @@ export class BioFile {
   private readonly queue: WriteQueue;
   private readonly device: BioDevice | undefined;
   private readonly pool: BufferPool;
+  /** For errors. */
+  private readonly writing: string;
+  private readonly reading: string;
   private closed = false;
   /** Reads and allocations that may be at the device. */
   private callsUnderWay = 0;
@@ -58,6 +61,8 @@ export class BioFile {
     options: BioFileOptions,
   ) {
     this.device = options.device;
+    this.writing = `write to ${io.path}`;
+    this.reading = `read of ${io.path}`;
     this.pool = options.pool ?? BufferPool.ofThread();
     this.queue = new WriteQueue(io, options.device);
   }
@@ -165,7 +170,7 @@ export class BioFile {
     for (const buffer of data) length += buffer.length;
     const refusal = this.refuse(offset, length) ?? (offset % BLOCK_BYTES === 0 ? undefined : 'not block-aligned');
     if (refusal !== undefined) return Promise.reject(this.invalid('write', offset, length, refusal));
-    const broken = this.device?.refusal(`write to ${this.io.path}`);
+    const broken = this.device?.refusal(this.writing);
     if (broken) return Promise.reject(broken);
     return this.queue.write(SUPERBLOCK_BYTES + offset, data);
   }
@@ -311,7 +316,7 @@ export class BioFile {
    */
   canQueue(bytes: number): DaosError | undefined {
     if (this.closed) return this.invalid('write', 0, bytes, CLOSED);
-    return this.device?.refusal(`write to ${this.io.path}`) ?? this.queue.refusal(bytes);
+    return this.device?.refusal(this.writing) ?? this.queue.refusal(bytes);
   }
 
   /**
@@ -344,7 +349,7 @@ export class BioFile {
   private checkRead(offset: number, length: number): void {
     const refusal = this.refuse(offset, length);
     if (refusal !== undefined) throw this.invalid('read', offset, length, refusal);
-    if (this.device) refuseFor(this.device, `read of ${this.io.path}`);
+    if (this.device) refuseFor(this.device, this.reading);
     const loss = this.queue.lossOf(SUPERBLOCK_BYTES + offset, length);
     if (loss)
       throw new DaosError('NVME_IO', `${length} bytes at ${offset} of ${this.io.path} may be lost: ${loss.detail}`, { cause: loss });

@@ -1,4 +1,5 @@
 import { DaosError } from '@daos/common';
+import { appended } from '@daos/gurt';
 
 import type { BlockIo, WriteRun } from './block_io.js';
 import type { BioDevice } from './device/device.js';
@@ -17,7 +18,7 @@ export const QUEUED_BYTES_MAX = 512 * 1024 * 1024;
 
 const ZEROS = new Uint8Array(BLOCK_BYTES);
 
-interface QueuedWrite {
+interface QueuedWrite extends Waiter {
   /** Counts the writes of the queue. */
   readonly number: number;
   readonly offset: number;
@@ -25,8 +26,8 @@ interface QueuedWrite {
   readonly end: number;
   readonly length: number;
   readonly buffers: readonly Uint8Array[];
-  /** Those who wait for its end. */
-  readonly waiters: Waiter[];
+  /** Readers that wait for its end, good or bad. */
+  watchers: (() => void)[] | undefined;
 }
 
 interface Waiter {
@@ -41,7 +42,7 @@ interface Flusher extends Waiter {
 
 /** Work handed to the device as one call. */
 class Batch {
-  readonly writes: QueuedWrite[] = [];
+  writes: QueuedWrite[] = [];
   /** Those who wait for the flush that ends it; none: it has no flush. */
   flushers: readonly Flusher[] = [];
   /** Its flush covers, besides its own writes, those with a lower number. */
@@ -56,7 +57,7 @@ class Batch {
   }
 
   add(write: QueuedWrite): void {
-    this.writes.push(write);
+    this.writes = appended(this.writes.length > 0 ? this.writes : undefined, write);
     this.bytes += write.length;
     this.low = Math.min(this.low, write.offset);
     this.high = Math.max(this.high, write.end);
@@ -67,15 +68,17 @@ class Batch {
     return this.flushers.length === 0 && this.bytes < LARGE_BYTES;
   }
 
-  /** Takes the first writes up to `BATCH_BYTES` away from this batch. */
-  split(): Batch {
-    const writes = this.writes.splice(0);
-    const [taken, rest] = [new Batch(), this];
-    rest.bytes = 0;
-    rest.low = Infinity;
-    rest.high = 0;
-    for (const write of writes) (rest.writes.length === 0 && taken.bytes < BATCH_BYTES ? taken : rest).add(write);
-    return taken;
+  /** Keeps the first writes up to `BATCH_BYTES`, and returns the others. */
+  cutOff(): Batch {
+    const rest = new Batch();
+    if (this.bytes < BATCH_BYTES) return rest;
+    const { writes } = this;
+    this.writes = [];
+    this.bytes = 0;
+    this.low = Infinity;
+    this.high = 0;
+    for (const write of writes) (this.bytes < BATCH_BYTES ? this : rest).add(write);
+    return rest;
   }
 
   /** The last write that touches bytes from `offset` to `end`. */
@@ -112,6 +115,8 @@ export class WriteQueue {
   /** A failed flush loses written data without telling which: nothing may be acknowledged after it. */
   private failure: DaosError | undefined;
   private readonly unflushed = new Unflushed();
+  /** For errors. */
+  private readonly writing: string;
   private readonly stopWatching: (() => void) | undefined;
 
   /** `device` counts what goes wrong, once per batch, and ends those who wait when it serves no more. */
@@ -119,6 +124,7 @@ export class WriteQueue {
     private readonly io: BlockIo,
     private readonly device?: BioDevice,
   ) {
+    this.writing = `write to ${io.path}`;
     this.stopWatching = device?.onStop(() => this.refuseAll(device));
   }
 
@@ -141,11 +147,9 @@ export class WriteQueue {
     const refusal = this.refusal(length);
     if (refusal) return Promise.reject(refusal);
     const end = offset + Math.ceil(length / BLOCK_BYTES) * BLOCK_BYTES;
-    const waiters: Waiter[] = [];
-    this.current.add({ number: ++this.lastNumber, offset, end, length, buffers, waiters });
     this.bytes += length;
     return new Promise<void>((resolve, reject) => {
-      waiters.push({ resolve, reject });
+      this.current.add({ number: ++this.lastNumber, offset, end, length, buffers, resolve, reject, watchers: undefined });
       this.schedule(length >= LARGE_BYTES ? 'soon' : 'later');
     });
   }
@@ -178,7 +182,7 @@ export class WriteQueue {
     const found = [this.current, ...this.active].flatMap(({ writes }) =>
       writes.filter((write) => offset < write.end && end > write.offset),
     );
-    await Promise.all(found.map(({ waiters }) => new Promise<void>((resolve) => waiters.push({ resolve, reject: () => resolve() }))));
+    await Promise.all(found.map((write) => new Promise<void>((resolve) => (write.watchers ??= []).push(resolve))));
   }
 
   get isIdle(): boolean {
@@ -221,7 +225,7 @@ export class WriteQueue {
   };
 
   private send(batch: Batch): void {
-    const refusal = this.device?.refusal(`write to ${this.io.path}`);
+    const refusal = this.device?.refusal(this.writing);
     if (refusal) {
       this.finish(batch, refusal);
       return;
@@ -234,22 +238,29 @@ export class WriteQueue {
     const token = this.device?.ioStarted();
     this.io.write(toRuns(batch.writes), batch.flushers.length > 0).then(
       () => this.answered(batch, token, undefined),
-      (error: unknown) => this.answered(batch, token, ioError(error, `write to ${this.io.path}`)),
+      (error: unknown) => this.answered(batch, token, ioError(error, this.writing)),
     );
   }
 
   /** The next batch, if one can start now. */
   private take(): Batch | undefined {
     const { current } = this;
+    if (current.writes.length === 0 && this.flushers.length === 0) return undefined;
     if (this.mayFlush()) {
       // when many bytes are gathered behind what it needs, it starts without them, and they go on beside it
       const needsNothing = (this.flushers[0] as Flusher).after < current.first && current.writes.length > 0;
-      const batch = this.active.size > 0 || (needsNothing && current.bytes >= LARGE_BYTES) ? new Batch() : current.split();
+      const batch = this.active.size > 0 || (needsNothing && current.bytes >= LARGE_BYTES) ? new Batch() : this.takeGathered();
       this.takeFlushers(batch);
       return batch;
     }
     const isAlone = this.active.size === 0 && current.writes.length > 0;
-    return isAlone || (this.active.size > 0 && this.mayGoAhead()) ? current.split() : undefined;
+    return isAlone || (this.active.size > 0 && this.mayGoAhead()) ? this.takeGathered() : undefined;
+  }
+
+  private takeGathered(): Batch {
+    const { current } = this;
+    this.current = current.cutOff();
+    return current;
   }
 
   /** Those whose writes have all ended, or are in the batch. */
@@ -302,7 +313,7 @@ export class WriteQueue {
   }
 
   private tellIdle(): void {
-    if (this.isIdle) for (const resolve of this.idleWaiters.splice(0)) resolve();
+    if (this.idleWaiters.length > 0 && this.isIdle) for (const resolve of this.idleWaiters.splice(0)) resolve();
   }
 
   private finish(batch: Batch, error: DaosError | undefined): void {
@@ -333,7 +344,7 @@ export class WriteQueue {
    * reaches places that nothing refers to.
    */
   private refuseAll(device: BioDevice): void {
-    const error = device.refusal(`write to ${this.io.path}`);
+    const error = device.refusal(this.writing);
     if (!error) return;
     for (const batch of this.active) settle(batch, error);
     this.refuseQueued(error);
@@ -343,7 +354,8 @@ export class WriteQueue {
 
 /** Ends those who wait for a batch. Once: a promise that is settled stays so. */
 function settle(batch: Batch, error: DaosError | undefined): void {
-  for (const { waiters } of batch.writes) settleWaiters(waiters.splice(0), error);
+  settleWaiters(batch.writes, error);
+  for (const { watchers } of batch.writes) if (watchers) for (const ended of watchers) ended();
   settleWaiters(batch.flushers, error);
 }
 
@@ -361,19 +373,19 @@ function isFlushFailure(error: DaosError): boolean {
 
 /** Orders writes by place and joins neighbours; each is filled up to whole blocks, so that no block is read first. */
 function toRuns(writes: readonly QueuedWrite[]): WriteRun[] {
-  const runs: { offset: number; length: number; buffers: Uint8Array[] }[] = [];
-  for (const write of sorted(writes)) {
-    let run = runs.at(-1);
-    if (!run || run.offset + run.length !== write.offset) {
-      run = { offset: write.offset, length: 0, buffers: [] };
-      runs.push(run);
-    }
-    for (const buffer of write.buffers) if (buffer.length > 0) run.buffers.push(buffer);
-    const padding = write.end - write.offset - write.length;
-    if (padding > 0) run.buffers.push(ZEROS.subarray(0, padding));
-    run.length += write.end - write.offset;
+  let runs: { offset: number; length: number; buffers: Uint8Array[] }[] | undefined;
+  for (const { offset, end, length, buffers } of sorted(writes)) {
+    let own: Uint8Array[] | undefined;
+    for (const buffer of buffers) if (buffer.length > 0) own = appended(own, buffer);
+    if (end - offset > length) own = appended(own, ZEROS.subarray(0, end - offset - length));
+    own ??= [];
+    const last = runs?.at(-1);
+    if (last && last.offset + last.length === offset) {
+      for (const buffer of own) last.buffers.push(buffer);
+      last.length += end - offset;
+    } else runs = appended(runs, { offset, length: end - offset, buffers: own });
   }
-  return runs;
+  return runs ?? [];
 }
 
 /** In order of place; in order of call when any two overlap, so that the later one wins. */
@@ -384,7 +396,8 @@ function sorted(writes: readonly QueuedWrite[]): readonly QueuedWrite[] {
 }
 
 function isAscending(writes: readonly QueuedWrite[]): boolean {
-  return writes.every((write, i) => i === 0 || write.offset >= (writes[i - 1] as QueuedWrite).end);
+  for (let i = 1; i < writes.length; i++) if ((writes[i] as QueuedWrite).offset < (writes[i - 1] as QueuedWrite).end) return false;
+  return true;
 }
 
 function copyRange(write: QueuedWrite, from: number, into: Uint8Array): void {

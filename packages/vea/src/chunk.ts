@@ -158,26 +158,22 @@ export class Chunk {
 
 /** Chunks in the order in which they came, linked through the chunks: one is in at most one list. */
 export class ChunkList {
-  private head: Chunk | undefined;
+  first: Chunk | undefined;
   private tail: Chunk | undefined;
-
-  get first(): Chunk | undefined {
-    return this.head;
-  }
 
   push(chunk: Chunk): void {
     chunk.list = this;
     chunk.before = this.tail;
     chunk.after = undefined;
     if (this.tail) this.tail.after = chunk;
-    else this.head = chunk;
+    else this.first = chunk;
     this.tail = chunk;
   }
 
   remove(chunk: Chunk): void {
     const { before, after } = chunk;
     if (before) before.after = after;
-    else this.head = after;
+    else this.first = after;
     if (after) after.before = before;
     else this.tail = before;
     chunk.list = chunk.before = chunk.after = undefined;

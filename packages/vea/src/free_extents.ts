@@ -21,7 +21,8 @@ export class FreeExtents {
   private readonly large: PairTree | undefined;
   private readonly largeBlocks: number;
   private age = 0;
-  private total = 0;
+  /** Sum of all extents. */
+  blocks = 0;
 
   /** `largeBlocks` given: indexed by size, extents of more blocks apart from the others. */
   constructor(options: { readonly largeBlocks?: number } = {}) {
@@ -30,11 +31,6 @@ export class FreeExtents {
     this.byOffset = new PairTree({ carries: bySize });
     this.small = bySize ? new PairTree({ carries: true }) : undefined;
     this.large = bySize ? new PairTree({ carries: true }) : undefined;
-  }
-
-  /** Sum of all extents. */
-  get blocks(): number {
-    return this.total;
   }
 
   get extentCount(): number {
@@ -120,7 +116,7 @@ export class FreeExtents {
       this.keep(offset, length);
       listener?.put(offset, length);
     }
-    this.total += blocks;
+    this.blocks += blocks;
   }
 
   /** Takes out a range of which every block must be in the set; false (and nothing done) when one is not. */
@@ -132,7 +128,7 @@ export class FreeExtents {
     const end = offset + blocks;
     const tail = this.endOf(node) - end;
     if (tail < 0) return false;
-    this.total -= blocks;
+    this.blocks -= blocks;
     if (offset > start) {
       this.resize(node, start, offset - start);
       listener?.put(start, offset - start);

@@ -218,9 +218,9 @@ export interface VosPunch {
   readonly epoch: Epoch;
   readonly flags: number;
   /** None: the object. */
-  readonly dkey?: Uint8Array;
+  readonly dkey?: Uint8Array | undefined;
   /** None: the dkey. */
-  readonly akeys?: readonly Uint8Array[];
+  readonly akeys?: readonly Uint8Array[] | undefined;
 }
 
 /** A page of a listing. `next` undefined: the end was reached. Anchors are opaque, at most 104 bytes. */

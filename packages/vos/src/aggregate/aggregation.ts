@@ -5,7 +5,7 @@ import type { Container } from '../container_state.js';
 import { Intent } from '../dtx/view.js';
 import { CollapseMode, collapse } from '../ilog/collapse.js';
 import type { IncarnationLog } from '../ilog/incarnation_log.js';
-import { PunchMark } from '../ilog/punch_mark.js';
+import { NO_PUNCH } from '../ilog/punch_mark.js';
 import { viewOf } from '../layout/bytes.js';
 import { AKEY_MAX_EPOCH_AT, AkeyHead, DkeyHead, OBJECT_MAX_WRITE_AT, ObjectHead, type Head } from '../layout/head.js';
 import { Space } from '../layout/spaces.js';
@@ -31,8 +31,6 @@ import {
   type PunchStamp,
   type AggregationContext,
 } from './aggregation_context.js';
-
-const NO_PUNCH = new PunchMark();
 
 /** A discard waits for the object. */
 class GivenWay extends Error {}

@@ -3,7 +3,7 @@ import { DaosError, EPOCH_MAX, IodType, type Epoch, type EpochRange, type KeyFla
 import type { Container } from '../container_state.js';
 import { Intent } from '../dtx/view.js';
 import { CollapseMode, collapse } from '../ilog/collapse.js';
-import { MINOR_MAX, PunchMark } from '../ilog/punch_mark.js';
+import { MINOR_MAX, NO_PUNCH } from '../ilog/punch_mark.js';
 import { viewOf } from '../layout/bytes.js';
 import { AKEY_MAX_EPOCH_AT, AkeyHead, OBJECT_MAX_WRITE_AT, ObjectHead, type Head } from '../layout/head.js';
 import { isSameOid } from '../layout/heads.js';
@@ -18,8 +18,6 @@ import { ChildRows } from './rows.js';
 import { discardSingle } from './single_values_pass.js';
 import { newAggregateCounts } from './statistics.js';
 import { isIn, type AggregationContext } from './aggregation_context.js';
-
-const NO_PUNCH = new PunchMark();
 
 /** What is left of an object, dkey or akey. */
 interface Left {

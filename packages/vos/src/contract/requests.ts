@@ -7,7 +7,7 @@ export interface ObjectPart {
   readonly oid: UnitOid;
   readonly flavours: KeyFlavours;
   /** None: the object. */
-  readonly dkey?: Uint8Array;
+  readonly dkey?: Uint8Array | undefined;
   /**
    * Values, or extents (without any: all of the akey); of type `NONE` whether the akey exists. None: all that is below the dkey or object.
    */

@@ -53,7 +53,7 @@ export class CommittedTable {
   private readonly order: number[] = [];
   /** Place of the next entry in the newest segment. */
   private next = SEGMENT_ENTRIES;
-  private entryCount = 0;
+  count = 0;
   private readonly index = new CommittedIndex();
   private readonly seed: number;
   /** The id that was looked for last. */
@@ -72,10 +72,6 @@ export class CommittedTable {
   /** The seed of the hash is chance, so that no client can choose ids that collide. */
   constructor({ seed = randomInt(2 ** 32) }: { readonly seed?: number } = {}) {
     this.seed = seed;
-  }
-
-  get count(): number {
-    return this.entryCount;
   }
 
   /** Bytes of memory in use for entries and index. */
@@ -114,7 +110,7 @@ export class CommittedTable {
     words[at + TIME_AT] = commitTime;
     this.next++;
     segment.count++;
-    this.entryCount++;
+    this.count++;
     this.index.add(this.hashOfId, slot);
     return true;
   }
@@ -128,7 +124,7 @@ export class CommittedTable {
     const at = wordOf(slot) + CLOCK_AT;
     segment.words.fill(0, at, at + 2);
     segment.count--;
-    this.entryCount--;
+    this.count--;
     if (segment.count === 0) this.removeSegment(slot >>> SEGMENT_BITS);
     return true;
   }

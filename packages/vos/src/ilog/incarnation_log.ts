@@ -2,6 +2,7 @@ import { DaosError, isDaosError, type Epoch } from '@daos/common';
 
 import { viewOf } from '../layout/bytes.js';
 import { EntryStatus, type LogState, type LogViewer } from './log_state.js';
+import { PunchMark } from './punch_mark.js';
 
 const ENTRY_BYTES = 16;
 /** In the stored number of entries: what the log stands for is corrupt. */
@@ -10,6 +11,8 @@ const CORRUPTED = 0x8000_0000;
 const SEGMENTED = 0x4000_0000;
 const COUNT_MASK = 0x3fff_ffff;
 const NO_SEGMENTS: readonly Uint8Array[] = [];
+/** Never modified: see `insert`. */
+const NO_ENTRIES: never[] = [];
 const VERSION_MASK = 0xff_ffff;
 /** Later than all epochs. */
 const NEVER = 1n << 64n;
@@ -56,10 +59,10 @@ export interface SegmentStore {
  */
 export class IncarnationLog {
   // made with their first entry: an array that grows has room for sixteen more, and most logs have one
-  private epochs: Epoch[] = [];
+  private epochs: Epoch[] = NO_ENTRIES;
   /** Update minor in the upper, punch minor in the lower 16 bits. */
-  private minors: number[] = [];
-  private owners: number[] = [];
+  private minors: number[] = NO_ENTRIES;
+  private owners: number[] = NO_ENTRIES;
   /** Entries of transactions that are not committed. */
   private ownedCount = 0;
   private punchCount = 0;
@@ -86,7 +89,7 @@ export class IncarnationLog {
       log.headFrom = log.count;
     }
     log.append(view, at, count);
-    log.notePlain();
+    log.changed();
     return log;
   }
 
@@ -132,9 +135,15 @@ export class IncarnationLog {
     return this.plainFrom <= epoch;
   }
 
-  /** Writes the entries of the head. */
-  encode(view: DataView, at: number): void {
-    this.encodeRange(view, at, this.headFrom, this.epochs.length);
+  /** Writes entries, by default those of the head. Returns where they end. */
+  encode(view: DataView, start: number, from = this.headFrom, to = this.epochs.length): number {
+    let at = start;
+    for (let i = from; i < to; i++, at += ENTRY_BYTES) {
+      view.setBigUint64(at, this.epochs[i] as Epoch);
+      view.setUint32(at + 8, this.minors[i] as number);
+      view.setUint32(at + 12, this.owners[i] as number);
+    }
+    return at;
   }
 
   /** False when `storeSegments` would do nothing. */
@@ -147,7 +156,7 @@ export class IncarnationLog {
     const { ends, stored } = (this.segments ??= { ends: [], stored: 0 });
     for (let from = this.headFrom; this.epochs.length - from > 2 * entriesEach; from += entriesEach) {
       const bytes = new Uint8Array(entriesEach * ENTRY_BYTES);
-      this.encodeRange(viewOf(bytes), 0, from, from + entriesEach);
+      this.encode(viewOf(bytes), 0, from, from + entriesEach);
       store.put(ends.length, bytes);
       this.headFrom = from + entriesEach;
       ends.push(this.headFrom);
@@ -225,7 +234,7 @@ export class IncarnationLog {
       }
       if (status === EntryStatus.IN_PROGRESS) viewer.raise(owner);
       if (punched > 0 && (epoch > out.anyPunch.epoch || (epoch === out.anyPunch.epoch && punched > out.anyPunch.minor))) {
-        out.anyPunch.set(epoch, punched);
+        out.anyPunch = new PunchMark(epoch, punched);
       }
       if (status === EntryStatus.UNCOMMITTED) {
         if (epoch > out.uncommitted && epoch > out.create) out.uncommitted = epoch;
@@ -233,7 +242,7 @@ export class IncarnationLog {
       }
       if (epoch > out.uncommitted) out.uncommitted = 0n;
       if (punched > 0) {
-        out.punch.set(epoch, punched);
+        out.punch = new PunchMark(epoch, punched);
         if (updated > punched) {
           out.create = epoch;
           out.createMinor = updated;
@@ -335,14 +344,6 @@ export class IncarnationLog {
     }
   }
 
-  private encodeRange(view: DataView, start: number, from: number, to: number): void {
-    for (let i = from, at = start; i < to; i++, at += ENTRY_BYTES) {
-      view.setBigUint64(at, this.epochs[i] as Epoch);
-      view.setUint32(at + 8, this.minors[i] as number);
-      view.setUint32(at + 12, this.owners[i] as number);
-    }
-  }
-
   /** Adds stored entries, and returns the new count. */
   private append(view: DataView, start: number, count: number): number {
     for (let at = start; at < start + count * ENTRY_BYTES; at += ENTRY_BYTES) {
@@ -369,7 +370,7 @@ export class IncarnationLog {
   }
 
   private insert(at: number, epoch: Epoch, minors: number, owner: number): void {
-    this.invalidateFrom(at);
+    if (at < this.headFrom) this.invalidateFrom(at);
     if (owner !== 0) this.ownedCount++;
     this.punchCount += punchesIn(minors);
     if (this.epochs.length === 0) {
@@ -433,10 +434,6 @@ export class IncarnationLog {
 
   private changed(): void {
     this.version = (this.version + 1) & VERSION_MASK;
-    this.notePlain();
-  }
-
-  private notePlain(): void {
     const isPlain = this.epochs.length > 0 && this.ownedCount === 0 && this.punchCount === 0 && !this.isCorrupted;
     this.plainFrom = isPlain ? (this.epochs[0] as Epoch) : NEVER;
   }

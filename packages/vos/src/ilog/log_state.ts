@@ -1,6 +1,6 @@
 import type { Epoch } from '@daos/common';
 
-import { PunchMark } from './punch_mark.js';
+import { NO_PUNCH } from './punch_mark.js';
 
 /** How far the transaction is that wrote an entry, as the one who reads has to take it. */
 export const EntryStatus = {
@@ -27,9 +27,9 @@ export class LogState {
   /** Start of the incarnation that is seen; 0: nothing exists. */
   create: Epoch = 0n;
   /** Newest punch that counts, of this level or of one above. */
-  readonly punch = new PunchMark();
+  punch = NO_PUNCH;
   /** Newest punch at all, those of open transactions included. */
-  readonly anyPunch = new PunchMark();
+  anyPunch = NO_PUNCH;
   /** The next punch behind the range that was read; 0: none. */
   nextPunch: Epoch = 0n;
   /** A creation behind the range, but within the reader's uncertainty; 0: none. */
@@ -41,13 +41,8 @@ export class LogState {
   /** Begins below `parent`, whose punches are in force here, too. */
   reset(parent: LogState | undefined): this {
     this.create = 0n;
-    if (parent) {
-      this.punch.assign(parent.punch);
-      this.anyPunch.assign(parent.anyPunch);
-    } else {
-      this.punch.reset();
-      this.anyPunch.reset();
-    }
+    this.punch = parent?.punch ?? NO_PUNCH;
+    this.anyPunch = parent?.anyPunch ?? NO_PUNCH;
     this.nextPunch = 0n;
     this.uncertainCreate = 0n;
     this.uncommitted = 0n;
@@ -76,8 +71,8 @@ export class LogState {
 
   assign(other: LogState): this {
     this.create = other.create;
-    this.punch.assign(other.punch);
-    this.anyPunch.assign(other.anyPunch);
+    this.punch = other.punch;
+    this.anyPunch = other.anyPunch;
     this.nextPunch = other.nextPunch;
     this.uncertainCreate = other.uncertainCreate;
     this.uncommitted = other.uncommitted;

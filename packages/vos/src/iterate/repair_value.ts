@@ -1,10 +1,9 @@
 import { DaosError, IodType, iodChecksumsVerify, recxChecksumsVerify } from '@daos/common';
-import type { VeaReservation } from '@daos/vea';
 
 import { EMPTY, ownCopy } from '../layout/bytes.js';
 import type { AkeyHead } from '../layout/head.js';
 import { VosFlag } from '../ops/flags.js';
-import { reserveValue } from '../ops/space/placement.js';
+import { reserveValue, type PlacedPart } from '../ops/space/placement.js';
 import { SPACE_PER_VALUE_BYTES } from '../space.js';
 import type { Store } from '../store.js';
 import { ValueRecord } from '../value/value_record.js';
@@ -27,18 +26,17 @@ export async function repairValue(store: Store, find: FindValue, bytes: Uint8Arr
   const { record } = now();
   const isInFile = data.takes(bytes.length);
   space.checkUpdate(SPACE_PER_VALUE_BYTES + (isInFile ? 0 : bytes.length), isInFile ? bytes.length : 0, VosFlag.REBUILD);
-  const reserved: VeaReservation[] = [];
-  const parts: Uint8Array[] = [];
+  const parts: PlacedPart[] = [];
   const writes: Promise<void>[] = [];
   try {
-    const pieces = isInFile ? reserveValue(data, bytes, !record.isExtent, reserved, parts) : [];
-    writes.push(...reserved.map((reservation, i) => data.write(reservation, parts[i] as Uint8Array)));
+    if (isInFile) reserveValue(data, bytes, !record.isExtent, parts);
+    writes.push(...parts.map((part) => data.write(part.reservation, part.bytes)));
     if (isInFile) await Promise.all([...writes, data.flush()]);
     // others went on meanwhile
     const { head, record: present } = now();
     umem.touch();
-    for (const reservation of reserved) data.publish(reservation);
-    const places = pieces.map(({ reservation, bytes: length }) => ({ block: reservation.offset, bytes: length }));
+    for (const { reservation } of parts) data.publish(reservation);
+    const places = parts.map((part) => ({ block: part.reservation.offset, bytes: part.bytes.length }));
     const { epoch, minor, size, wholeSize, lo, hi, isExtent, checksums, owner } = present;
     const kept = isInFile ? EMPTY : ownCopy(bytes);
     const state = { wholeSize, ...(owner !== 0 && { owner }), ...(places.length > 1 && { pieces: places }) };
@@ -49,7 +47,7 @@ export async function repairValue(store: Store, find: FindValue, bytes: Uint8Arr
   } catch (error) {
     // a block may be handed out again only when nothing is on its way to it
     await Promise.allSettled(writes);
-    data.cancel(reserved);
+    data.cancel(parts.map(({ reservation }) => reservation));
     throw error;
   }
   await umem.durable();

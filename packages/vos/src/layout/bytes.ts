@@ -32,6 +32,11 @@ export function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
+/** As `subarray`, without a new view when that would be all of them. */
+export function partOf(bytes: Uint8Array, start: number, end: number): Uint8Array {
+  return start === 0 && end >= bytes.length ? bytes : bytes.subarray(start, end);
+}
+
 export function setU48(view: DataView, at: number, value: number): void {
   view.setUint16(at, Math.floor(value / 0x1_0000_0000));
   view.setUint32(at + 2, value >>> 0);

@@ -1,7 +1,7 @@
 import { IodType, type Epoch } from '@daos/common';
+import { Slab } from '@daos/gurt';
 
 import { ValueRecord, isSoleSingle } from '../value/value_record.js';
-import { Slab } from '../umem/slab.js';
 import { EMPTY, copyBytes, getU48, ownCopy, setU48, viewOf } from './bytes.js';
 import { IncarnationLog } from '../ilog/incarnation_log.js';
 import { readLog, type SegmentSource } from './log_segments.js';
@@ -72,8 +72,8 @@ export class ObjectHead extends Head {
     setU48(view, 0, this.no);
     view.setBigUint64(6, this.maxWrite);
     view.setUint32(OBJECT_LOG_COUNT_AT, this.log.countField);
-    this.log.encode(view, OBJECT_FIXED_BYTES);
-    if (this.sync > 0n) view.setBigUint64(OBJECT_FIXED_BYTES + this.log.encodedBytes, this.sync);
+    const end = this.log.encode(view, OBJECT_FIXED_BYTES);
+    if (this.sync > 0n) view.setBigUint64(end, this.sync);
   }
 }
 
@@ -128,8 +128,7 @@ export class DkeyHead extends Head {
     setU48(view, 0, this.no);
     view.setUint16(6, this.key.length);
     view.setUint32(8, this.log.countField);
-    this.log.encode(view, KeyRecord.FIXED_BYTES);
-    into.set(this.key, KeyRecord.FIXED_BYTES + this.log.encodedBytes);
+    into.set(this.key, this.log.encode(view, KeyRecord.FIXED_BYTES));
   }
 }
 
@@ -194,11 +193,11 @@ export class AkeyHead extends Head {
       head.adopt(bytes, at);
       return head;
     }
-    const values: ValueRecord[] = [];
-    for (let i = count; i > 0; i--) {
+    const values = new Array<ValueRecord>(count);
+    for (let i = 0; i < count; i++) {
       const value = ValueRecord.decode(bytes, at, view);
       at += value.encodedBytes;
-      values.push(value);
+      values[i] = value;
     }
     head.values = values;
     return head;
@@ -288,9 +287,7 @@ export class AkeyHead extends Head {
     view.setUint32(16, this.recordSize);
     view.setBigUint64(AKEY_MAX_EPOCH_AT, this.maxEpoch);
     view.setBigUint64(28, this.widthClasses);
-    let at = AKEY_LOG_AT;
-    this.log.encode(view, at);
-    at += this.log.encodedBytes;
+    const at = this.log.encode(view, AKEY_LOG_AT);
     copyBytes(this.key, 0, this.key.length, into, at);
     return at + this.key.length;
   }

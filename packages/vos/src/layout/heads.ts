@@ -67,7 +67,7 @@ export class Heads {
     private readonly segmentEntries: number,
     { objectBits, dkeyBits, akeyBits }: HeadSlots = HEAD_SLOTS,
   ) {
-    const onEvict = (head: Head): void => this.write(head);
+    const onEvict = this.write.bind(this);
     this.objects = new HeadCache<ObjectHead>(objectBits, onEvict);
     this.dkeys = new KeyCache<DkeyHead>(dkeyBits, onEvict);
     this.akeys = new KeyCache<AkeyHead>(akeyBits, onEvict);
@@ -82,9 +82,10 @@ export class Heads {
     return this.nextNo++;
   }
 
-  /** What an object is filed under, whether it exists or not. */
+  /** The `hash` of an object's head, whether it exists or not. Leaves its key in `oidBytes`. */
   objectHash(container: number, oid: UnitOid): number {
-    return this.packOid(container, oid);
+    unitOidEncode(oid, this.oidView);
+    return hash32(this.oidBytes, container);
   }
 
   findObject(container: number, oid: UnitOid): ObjectHead | undefined {
@@ -102,7 +103,7 @@ export class Heads {
   }
 
   private searchObject(container: number, oid: UnitOid): ObjectHead | undefined {
-    const hash = this.packOid(container, oid);
+    const hash = this.objectHash(container, oid);
     const cached = this.objects.find(container, this.oidBytes, hash);
     if (cached) {
       this.objectHits++;
@@ -118,7 +119,7 @@ export class Heads {
 
   /** A head for an object that `findObject` did not find. */
   newObject(container: number, oid: UnitOid): ObjectHead {
-    const hash = this.packOid(container, oid);
+    const hash = this.objectHash(container, oid);
     objectKey(this.key, container).raw(this.oidBytes);
     return new ObjectHead(container, ownCopy(this.oidBytes), hash, this.key.copy(), this.takeNo());
   }
@@ -340,11 +341,6 @@ export class Heads {
       this.umem.put(this.key.space(Space.LONG_KEY).u48(head.no), head.indexKey.subarray(PREFIX_BYTES));
     }
     return head;
-  }
-
-  private packOid(container: number, oid: UnitOid): number {
-    unitOidEncode(oid, this.oidView);
-    return hash32(this.oidBytes, container);
   }
 }
 

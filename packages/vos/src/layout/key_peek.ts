@@ -1,6 +1,6 @@
 import { IodType, type Epoch, type KeyFlavour } from '@daos/common';
+import { Slab } from '@daos/gurt';
 
-import { Slab } from '../umem/slab.js';
 import type { Umem, UmemPeek } from '../umem/umem.js';
 import { ValueRecord } from '../value/value_record.js';
 import { AKEY_LOG_AT, AKEY_VALUES_AT, DKEY_LOG_AT, KeyRecord } from './head.js';

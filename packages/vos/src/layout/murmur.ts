@@ -18,15 +18,15 @@ export function murmur128(key: Uint8Array, into: Uint8Array, at: number): void {
   let h3 = 0;
   let h4 = 0;
   for (let i = 0; i < blockBytes; i += 16) {
-    h1 = add5(rotl(h1 ^ mixA(word(key, i)), 19), h2, 0x561ccd1b);
-    h2 = add5(rotl(h2 ^ mixB(word(key, i + 4)), 17), h3, 0x0bcaa747);
-    h3 = add5(rotl(h3 ^ mixC(word(key, i + 8)), 15), h4, 0x96cd1c35);
-    h4 = add5(rotl(h4 ^ mixD(word(key, i + 12)), 13), h1, 0x32ac3b17);
+    h1 = round(h1 ^ mix(word(key, i), C1, 15, C2), 19, h2, 0x561ccd1b);
+    h2 = round(h2 ^ mix(word(key, i + 4), C2, 16, C3), 17, h3, 0x0bcaa747);
+    h3 = round(h3 ^ mix(word(key, i + 8), C3, 17, C4), 15, h4, 0x96cd1c35);
+    h4 = round(h4 ^ mix(word(key, i + 12), C4, 18, C1), 13, h1, 0x32ac3b17);
   }
-  h1 ^= mixA(tail(key, blockBytes));
-  h2 ^= mixB(tail(key, blockBytes + 4));
-  h3 ^= mixC(tail(key, blockBytes + 8));
-  h4 ^= mixD(tail(key, blockBytes + 12));
+  if (length > blockBytes) h1 ^= mix(tail(key, blockBytes), C1, 15, C2);
+  if (length > blockBytes + 4) h2 ^= mix(tail(key, blockBytes + 4), C2, 16, C3);
+  if (length > blockBytes + 8) h3 ^= mix(tail(key, blockBytes + 8), C3, 17, C4);
+  if (length > blockBytes + 12) h4 ^= mix(tail(key, blockBytes + 12), C4, 18, C1);
   h1 ^= length;
   h2 ^= length;
   h3 ^= length;
@@ -46,28 +46,13 @@ export function murmur128(key: Uint8Array, into: Uint8Array, at: number): void {
   put(into, at + 12, h4 + h1);
 }
 
-function rotl(x: number, by: number): number {
-  return (x << by) | (x >>> (32 - by));
+function round(h: number, bits: number, other: number, constant: number): number {
+  return (Math.imul((((h << bits) | (h >>> (32 - bits))) + other) | 0, 5) + constant) | 0;
 }
 
-function add5(h: number, other: number, constant: number): number {
-  return (Math.imul((h + other) | 0, 5) + constant) | 0;
-}
-
-function mixA(k: number): number {
-  return Math.imul(rotl(Math.imul(k, C1), 15), C2);
-}
-
-function mixB(k: number): number {
-  return Math.imul(rotl(Math.imul(k, C2), 16), C3);
-}
-
-function mixC(k: number): number {
-  return Math.imul(rotl(Math.imul(k, C3), 17), C4);
-}
-
-function mixD(k: number): number {
-  return Math.imul(rotl(Math.imul(k, C4), 18), C1);
+function mix(k: number, before: number, bits: number, after: number): number {
+  const x = Math.imul(k, before);
+  return Math.imul((x << bits) | (x >>> (32 - bits)), after);
 }
 
 function finish(x: number): number {

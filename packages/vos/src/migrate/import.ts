@@ -8,7 +8,7 @@ import { dtxIdText } from '../dtx/dtx_id.js';
 import { EMPTY, ownCopy } from '../layout/bytes.js';
 import type { AkeyHead, DkeyHead, Head, ObjectHead } from '../layout/head.js';
 import { VosFlag } from '../ops/flags.js';
-import { reserveValue, type PlacedPiece } from '../ops/space/placement.js';
+import { reserveValue, type PlacedPart } from '../ops/space/placement.js';
 import { SPACE_PER_UPDATE_BYTES, SPACE_PER_VALUE_BYTES } from '../space.js';
 import type { KeyFlavours, VosContainer } from '../types.js';
 import { ValueRecord, type RecordState } from '../value/value_record.js';
@@ -64,7 +64,7 @@ export async function vosShardImport(
 interface Arrival {
   /** Of a value for the data file only when it is written there with the record. */
   readonly data: Uint8Array;
-  readonly pieces: readonly PlacedPiece[] | undefined;
+  readonly pieces: readonly PlacedPart[] | undefined;
 }
 
 /** The import of one slice. */
@@ -142,23 +142,24 @@ class Import {
     space.checkUpdate(indexBytes, fileBytes, VosFlag.REBUILD);
     if (fileBytes === 0) return [];
     data.checkDevice(fileBytes);
-    const parts: Uint8Array[] = [];
-    const reservations: VeaReservation[] = [];
+    const parts: PlacedPart[] = [];
     const logged = new Set<VeaReservation>();
     try {
       for (const [row, bytes] of large) {
-        const pieces = reserveValue(data, bytes, !row.record.isExtent, reservations, parts);
-        const [{ reservation }] = pieces as [PlacedPiece];
+        const first = parts.length;
+        reserveValue(data, bytes, !row.record.isExtent, parts);
+        const pieces = parts.slice(first);
+        const { reservation } = pieces[0] as PlacedPart;
         const isLogged = pieces.length === 1 && data.isLogged(reservation, bytes.length);
         if (isLogged) logged.add(reservation);
         this.arrivals.set(row, { data: isLogged ? bytes : EMPTY, pieces });
       }
     } catch (error) {
-      data.cancel(reservations);
+      data.cancel(parts.map(({ reservation }) => reservation));
       throw error;
     }
-    for (const reservation of reservations) this.reserved.add(reservation);
-    return reservations.flatMap((reservation, i) => (logged.has(reservation) ? [] : [data.write(reservation, parts[i] as Uint8Array)]));
+    for (const { reservation } of parts) this.reserved.add(reservation);
+    return parts.flatMap(({ reservation, bytes }) => (logged.has(reservation) ? [] : [data.write(reservation, bytes)]));
   }
 
   private apply(row: PartRow): void {
@@ -256,7 +257,8 @@ class Import {
       this.reserved.delete(reservation);
     }
     const block = pieces?.[0]?.reservation.offset ?? -1;
-    const places = pieces && pieces.length > 1 && pieces.map(({ reservation: { offset }, bytes }) => ({ block: offset, bytes }));
+    const places =
+      pieces && pieces.length > 1 && pieces.map(({ reservation: { offset }, bytes }) => ({ block: offset, bytes: bytes.length }));
     const state: RecordState | undefined =
       isCorrupted || places || wholeSize !== undefined
         ? { wholeSize, ...(isCorrupted && { isCorrupted }), ...(places && { pieces: places }) }

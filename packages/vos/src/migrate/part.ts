@@ -1,9 +1,9 @@
 import { DaosError, type Epoch, type IodType, type KeyFlavour } from '@daos/common';
+import { Slab } from '@daos/gurt';
 
 import type { IncarnationLog, LogEntry } from '../ilog/incarnation_log.js';
 import { EMPTY, viewOf } from '../layout/bytes.js';
 import type { KeyFlavours } from '../types.js';
-import { Slab } from '../umem/slab.js';
 import { ValueRecord } from '../value/value_record.js';
 
 /**

@@ -3,12 +3,10 @@ import { isDaosError, type EpochRange, type UnitOid } from '@daos/common';
 import { Discard } from '../aggregate/discard.js';
 import { stateOf } from '../container.js';
 import { CollapseMode, collapse } from '../ilog/collapse.js';
-import { PunchMark } from '../ilog/punch_mark.js';
+import { NO_PUNCH } from '../ilog/punch_mark.js';
 import { Intent } from '../dtx/view.js';
 import type { KeyFlavours, VosContainer } from '../types.js';
 import { vosShardDigests, type VosShardDigests, type VosShardDigestsRequest } from './digests.js';
-
-const NO_PUNCH = new PunchMark();
 
 /** An object of which this shard has an earlier state. */
 export interface Renewal {

@@ -2,7 +2,7 @@ import { DaosError } from '@daos/common';
 
 import type { Container } from '../container_state.js';
 import type { DtxHandle } from '../dtx/handle.js';
-import { TsLevel, tsKeyHash } from '../ts/ts_level.js';
+import { TsLevel } from '../ts/ts_level.js';
 import { checkReadEpoch } from './arguments.js';
 import { ReadScope } from './read_scope.js';
 import type { VosDtxRead } from '../contract/requests.js';
@@ -67,11 +67,11 @@ export class CheckRead {
       scope,
     } = this;
     const object = heads.findObject(no, oid);
-    scope.touch(TsLevel.OBJECT, object, heads.objectHash(no, oid));
+    scope.touchObject(object, oid);
     scope.reads(iods.length > 0 ? TsLevel.AKEY : dkey ? TsLevel.DKEY : TsLevel.OBJECT);
     if (!dkey) return;
     const head = object && heads.findDkey(object.no, dkey, flavours.dkey);
-    scope.touch(TsLevel.DKEY, head, tsKeyHash(dkey));
-    for (const { akey } of iods) scope.touch(TsLevel.AKEY, head && heads.findAkey(head.no, akey, flavours.akey), tsKeyHash(akey));
+    scope.touchKey(TsLevel.DKEY, head, dkey);
+    for (const { akey } of iods) scope.touchKey(TsLevel.AKEY, head && heads.findAkey(head.no, akey, flavours.akey), akey);
   }
 }

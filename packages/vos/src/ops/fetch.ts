@@ -1,12 +1,15 @@
+import { performance } from 'node:perf_hooks';
+
 import { Cond, DaosError, IodType, isDaosError, type Iod, type Recx } from '@daos/common';
+import { appended } from '@daos/gurt';
 
 import type { Container } from '../container_state.js';
 import type { DtxHandle } from '../dtx/handle.js';
 import { LogState } from '../ilog/log_state.js';
-import { EMPTY } from '../layout/bytes.js';
+import { EMPTY, partOf } from '../layout/bytes.js';
 import type { AkeyHead, DkeyHead, ObjectHead } from '../layout/head.js';
 import { UNCLEAR } from '../layout/key_peek.js';
-import { TsLevel, tsKeyHash } from '../ts/ts_level.js';
+import { TsLevel } from '../ts/ts_level.js';
 import type { IodChecksums, VosFetch, VosFetchedIod, VosPiece } from '../types.js';
 import { wholeChunks } from '../value/chunks.js';
 import type { ValueRecord } from '../value/value_record.js';
@@ -21,12 +24,17 @@ const NO_PIECES: readonly VosPiece[] = [];
 /** Fetches that look at keys only. */
 const NO_DATA = VosFlag.FETCH_SET_TS_ONLY | VosFlag.FETCH_CHECK_EXISTENCE;
 
-/** Bytes of the data file that a fetch needs. */
-interface FileRead {
+/** The stored bytes that a piece needs, and how it shows them. */
+interface PieceRead {
+  readonly piece: { -readonly [Key in keyof VosPiece]: VosPiece[Key] };
   readonly record: ValueRecord;
   readonly from: number;
   readonly length: number;
-  readonly fill: (data: Uint8Array) => void;
+  /** The part of them that was asked for. */
+  readonly skip: number;
+  readonly bytes: number;
+  readonly stored: Recx;
+  readonly checksums: IodChecksums | undefined;
 }
 
 /** Reads at an epoch. */
@@ -35,7 +43,7 @@ export class Fetch {
   private readonly atDkey = new LogState();
   private readonly atAkey = new LogState();
   /** What a running fetch reads from the data file when nothing can refuse it any more. */
-  private fileReads: FileRead[] = [];
+  private fileReads: PieceRead[] | undefined;
   private readonly limit = new FetchLimit();
   private readonly scope: ReadScope;
 
@@ -65,7 +73,7 @@ export class Fetch {
       throw scope.fail(error);
     } finally {
       // they hold what was read
-      this.fileReads = [];
+      this.fileReads = undefined;
     }
   }
 
@@ -98,12 +106,13 @@ export class Fetch {
     const dkeyNo = this.findDkey(request);
     if (this.scope.isTracked) this.touchAkeys(request, dkeyNo);
     if (dkeyNo === 0 && flags & Cond.DKEY_FETCH) throw new DaosError('NONEXIST', 'the dkey does not exist');
-    const fetched: VosFetchedIod[] = [];
+    const fetched = new Array<VosFetchedIod>(iods.length);
     let inProgress: unknown;
-    for (const iod of iods) {
+    for (let i = 0; i < iods.length; i++) {
+      const iod = iods[i] as Iod;
       const conditions = flags & Cond.PER_AKEY ? (iod.flags ?? 0) : flags;
       try {
-        fetched.push(this.fetchIod(request, iod, dkeyNo, (conditions & Cond.AKEY_FETCH) !== 0));
+        fetched[i] = this.fetchIod(request, iod, dkeyNo, (conditions & Cond.AKEY_FETCH) !== 0);
       } catch (error) {
         // go on: the caller asks for all transactions that are in the way at once
         if (!isDaosError(error, 'INPROGRESS')) throw error;
@@ -111,24 +120,24 @@ export class Fetch {
       }
     }
     if (inProgress !== undefined) throw inProgress as Error;
-    return this.fileReads.length === 0 ? fetched : this.readFile(request, fetched);
+    const waiting = this.fileReads && this.readFile(request, this.fileReads);
+    return waiting ? waiting.then(() => fetched) : fetched;
   }
 
-  private readFile({ loans, onFileIo }: VosFetch, fetched: VosFetchedIod[]): VosFetchedIod[] | Promise<VosFetchedIod[]> {
+  /** Undefined when all bytes were at hand. */
+  private readFile({ loans, onFileIo }: VosFetch, reads: readonly PieceRead[]): Promise<void> | undefined {
     const startMs = performance.now();
-    const waits: Promise<void>[] = [];
+    let waits: Promise<void>[] | undefined;
     let bytes = 0;
-    for (const { record, from, length, fill } of this.fileReads) {
-      bytes += length;
-      const read = this.container.store.data.read(record, from, length, loans);
-      if (read instanceof Promise) waits.push(read.then(fill));
-      else fill(read);
+    for (const read of reads) {
+      bytes += read.length;
+      const data = this.container.store.data.read(read.record, read.from, read.length, loans);
+      if (data instanceof Promise) (waits ??= []).push(data.then(fill.bind(undefined, read)));
+      else fill(read, data);
     }
-    const done = (): VosFetchedIod[] => {
-      onFileIo?.(bytes, startMs);
-      return fetched;
-    };
-    return waits.length === 0 ? done() : Promise.all(waits).then(done);
+    if (waits) return Promise.all(waits).then(() => onFileIo?.(bytes, startMs));
+    onFileIo?.(bytes, startMs);
+    return undefined;
   }
 
   /** Notes a read of keys without reading values, or tells whether they exist (DER_NONEXIST). */
@@ -139,11 +148,11 @@ export class Fetch {
     const hasDkey = request.dkey.length > 0;
     try {
       const object = heads.findObject(this.container.no, oid);
-      scope.touch(TsLevel.OBJECT, object, heads.objectHash(this.container.no, oid));
+      scope.touchObject(object, oid);
       const dkey = hasDkey && object ? heads.findDkey(object.no, request.dkey, flavours.dkey) : undefined;
-      if (hasDkey) scope.touch(TsLevel.DKEY, dkey, tsKeyHash(request.dkey));
+      if (hasDkey) scope.touchKey(TsLevel.DKEY, dkey, request.dkey);
       const akeys = iods.map(({ akey }) => dkey && heads.findAkey(dkey.no, akey, flavours.akey));
-      iods.forEach(({ akey }, i) => scope.touch(TsLevel.AKEY, akeys[i], tsKeyHash(akey)));
+      iods.forEach(({ akey }, i) => scope.touchKey(TsLevel.AKEY, akeys[i], akey));
       scope.reads(iods.length > 0 ? TsLevel.AKEY : hasDkey ? TsLevel.DKEY : TsLevel.OBJECT);
       if (flags & VosFlag.FETCH_CHECK_EXISTENCE) this.checkExistence(object, hasDkey, dkey, akeys);
       scope.checkCertain();
@@ -174,7 +183,7 @@ export class Fetch {
     const { heads, peek } = this.container.store;
     const { scope } = this;
     const object = heads.findObject(this.container.no, oid);
-    scope.touch(TsLevel.OBJECT, object, heads.objectHash(this.container.no, oid));
+    scope.touchObject(object, oid);
     if (!object || !scope.sees(object, this.atObject.reset(undefined))) return this.noDkey(dkey);
     let head = heads.cachedDkey(object.no, dkey);
     if (!head && !scope.isTracked && this.atObject.punch.epoch === 0n) {
@@ -185,12 +194,12 @@ export class Fetch {
       }
     }
     head ??= heads.findDkey(object.no, dkey, flavours.dkey);
-    scope.touch(TsLevel.DKEY, head, tsKeyHash(dkey));
+    scope.touchKey(TsLevel.DKEY, head, dkey);
     return head && scope.sees(head, this.atDkey.reset(this.atObject)) ? head.no : 0;
   }
 
   private noDkey(dkey: Uint8Array): number {
-    this.scope.touch(TsLevel.DKEY, undefined, tsKeyHash(dkey));
+    this.scope.touchKey(TsLevel.DKEY, undefined, dkey);
     return 0;
   }
 
@@ -199,7 +208,7 @@ export class Fetch {
     const { heads } = this.container.store;
     for (const { akey } of iods) {
       const head = dkeyNo === 0 ? undefined : heads.findAkey(dkeyNo, akey, flavours.akey);
-      scope.touch(TsLevel.AKEY, head, tsKeyHash(akey));
+      scope.touchKey(TsLevel.AKEY, head, akey);
     }
     scope.reads(TsLevel.AKEY);
     if (flags & Cond.DKEY_FETCH) scope.reads(TsLevel.DKEY);
@@ -243,18 +252,19 @@ export class Fetch {
     const { extents } = this.container.store;
     const { punch } = this.atAkey;
     const isSizeOnly = sizeOnly === true || (flags & (VosFlag.FETCH_SIZE_ONLY | VosFlag.FETCH_RECX_LIST)) !== 0;
-    const pieces: VosPiece[] = [];
+    let pieces: VosPiece[] | undefined;
     for (const { idx, nr } of iod.recxs) {
       if (nr === 0n) continue;
       const hi = idx + nr - 1n;
       if (this.scope.bound > epoch) this.checkCertain(akey, idx, hi);
       for (const seen of extents.visible(akey, idx, hi, epoch, punch, this.scope.view)) {
-        if (!seen.record.isHole) pieces.push(this.arrayPiece(seen, isSizeOnly));
+        const { record, lo } = seen;
+        if (!record.isHole) pieces = appended(pieces, this.arrayPiece(seen, isSizeOnly));
         else if (withHoles)
-          pieces.push({ recx: { idx: seen.lo, nr: seen.hi - seen.lo + 1n }, epoch: seen.record.epoch, data: EMPTY, isHole: true });
+          pieces = appended(pieces, { recx: { idx: lo, nr: seen.hi - lo + 1n }, epoch: record.epoch, data: EMPTY, isHole: true });
       }
     }
-    return { type: IodType.ARRAY, size: pieces.length > 0 ? akey.recordSize : 0, pieces };
+    return { type: IodType.ARRAY, size: pieces ? akey.recordSize : 0, pieces: pieces ?? NO_PIECES };
   }
 
   /** DER_TX_RESTART when an extent of the range may be older than this read. */
@@ -284,21 +294,26 @@ export class Fetch {
   private piece(record: ValueRecord, recx: Recx, stored: Recx, at: number, bytes: number, checksums: IodChecksums | undefined): VosPiece {
     const from = record.isExtent ? Number(stored.idx - record.lo) * record.size : 0;
     const length = record.isExtent ? Number(stored.nr) * record.size : record.size;
-    const piece: {
-      recx: Recx;
-      epoch: bigint;
-      data: Uint8Array;
-      stored?: { recx: Recx; data: Uint8Array; checksums: IodChecksums };
-    } = { recx, epoch: record.epoch, data: EMPTY };
-    const fill = (data: Uint8Array): void => {
-      piece.data = data.length === bytes ? data : data.subarray(at - from, at - from + bytes);
-      if (checksums) piece.stored = { recx: stored, data, checksums };
+    const read: PieceRead = {
+      piece: { recx, epoch: record.epoch, data: EMPTY },
+      record,
+      from,
+      length,
+      skip: at - from,
+      bytes,
+      stored,
+      checksums,
     };
     this.limit.add(bytes, length);
-    if (record.block < 0) fill(record.data.subarray(from, from + length));
-    else this.fileReads.push({ record, from, length, fill });
-    return piece;
+    if (record.block < 0) fill(read, partOf(record.data, from, from + length));
+    else this.fileReads = appended(this.fileReads, read);
+    return read.piece;
   }
+}
+
+function fill({ piece, skip, bytes, stored, checksums }: PieceRead, data: Uint8Array): void {
+  piece.data = partOf(data, skip, skip + bytes);
+  if (checksums) piece.stored = { recx: stored, data, checksums };
 }
 
 function damaged({ epoch }: ValueRecord): DaosError {

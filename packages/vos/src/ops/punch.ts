@@ -10,7 +10,7 @@ import { IndexKey } from '../layout/index_key.js';
 import { checkKey } from '../layout/sort_key.js';
 import { Space } from '../layout/spaces.js';
 import { SPACE_PER_UPDATE_BYTES } from '../space.js';
-import { TsLevel, tsKeyHash } from '../ts/ts_level.js';
+import { TsLevel } from '../ts/ts_level.js';
 import type { VosPunch } from '../types.js';
 import type { UmemEntry } from '../umem/umem.js';
 import { checkWriteEpoch } from './arguments.js';
@@ -56,7 +56,7 @@ export class Punch {
     if (dkey) checkKey('dkey', dkey, flavours.dkey);
     else if (akeys) throw new DaosError('INVAL', 'akeys require a dkey');
     if (akeys?.length === 0) throw new DaosError('INVAL', 'the akey list is empty');
-    for (const akey of akeys ?? []) checkKey('akey', akey, flavours.akey);
+    if (akeys) for (const akey of akeys) checkKey('akey', akey, flavours.akey);
     if (akeys && flavours.isFlat) throw new DaosError('INVAL', 'the object has no akeys: punch its dkeys');
     const { space, umem } = this.container.store;
     space.checkPunch(SPACE_PER_UPDATE_BYTES * (1 + (akeys?.length ?? 0)));
@@ -64,7 +64,7 @@ export class Punch {
     this.scope.begin(epoch, handle, isReplay);
     try {
       this.scope.checkFree(request.oid, dkey);
-      if (handle?.isWide) this.scope.checkNewest({ oid: request.oid, flavours, iods: akeys?.map(wholeAkey) ?? [], ...(dkey && { dkey }) });
+      if (handle?.isWide) this.scope.checkNewest({ oid: request.oid, flavours, iods: akeys?.map(wholeAkey) ?? [], dkey });
       if (!dkey) this.punchObject(request);
       else if (!akeys) this.punchDkey(request, dkey);
       else this.punchAkeys(request, dkey, akeys, isReplay);
@@ -116,7 +116,7 @@ export class Punch {
     const dkeyExists = object.state.exists && dkey.state.exists;
     const targets = akeys.map((akey): Target => {
       const head = dkey.head && heads.findAkey(dkey.head.no, akey, flavours.akey);
-      return { head, state: new LogState().reset(this.atDkey), tsPlace: scope.touch(TsLevel.AKEY, head, tsKeyHash(akey)) };
+      return { head, state: new LogState().reset(this.atDkey), tsPlace: scope.touchKey(TsLevel.AKEY, head, akey) };
     });
     if (request.flags & Cond.PUNCH) scope.reads(TsLevel.AKEY);
     for (const target of targets) this.check(request, 'akey', target, dkeyExists);
@@ -160,16 +160,15 @@ export class Punch {
   private findObject({ oid }: VosPunch): Target {
     const { scope, container } = this;
     const { heads } = container.store;
-    scope.touch(TsLevel.CONTAINER, container, container.no);
     const head = heads.findObject(container.no, oid);
     container.checkWritable(head, scope);
-    const tsPlace = scope.touch(TsLevel.OBJECT, head, heads.objectHash(container.no, oid));
+    const tsPlace = scope.touchObject(head, oid);
     return { head, state: this.atObject.reset(undefined), tsPlace };
   }
 
   private findDkey({ flavours }: VosPunch, object: ObjectHead | undefined, key: Uint8Array): Target {
     const head = object && this.container.store.heads.findDkey(object.no, key, flavours.dkey);
-    const tsPlace = this.scope.touch(TsLevel.DKEY, head, tsKeyHash(key));
+    const tsPlace = this.scope.touchKey(TsLevel.DKEY, head, key);
     return { head, state: this.atDkey.reset(this.atObject), tsPlace };
   }
 

@@ -10,7 +10,7 @@ import { IndexKey } from '../layout/index_key.js';
 import { checkKey } from '../layout/sort_key.js';
 import type { SegmentSource } from '../layout/log_segments.js';
 import { Space } from '../layout/spaces.js';
-import { TsLevel, tsKeyHash } from '../ts/ts_level.js';
+import { TsLevel } from '../ts/ts_level.js';
 import type { VosObjectLife, VosQuery, VosQueryResult } from '../types.js';
 import { scanEcExtents } from '../value/ec_scan.js';
 import { scanExtents, type ExtentScan } from '../value/extent_scan.js';
@@ -26,6 +26,9 @@ type Found = Pick<VosQueryResult, 'dkey' | 'akey' | 'recx'>;
  */
 export class Query {
   private readonly scope: ReadScope;
+  /** For the scans of dkeys and of akeys, which are nested. */
+  private readonly dkeyBounds = { from: new IndexKey(), to: new IndexKey() };
+  private readonly akeyBounds = { from: new IndexKey(), to: new IndexKey() };
 
   constructor(private readonly container: Container) {
     this.scope = new ReadScope(container);
@@ -67,13 +70,13 @@ export class Query {
     const { scope, container } = this;
     if (!scope.isTracked) return;
     const { heads } = container.store;
-    scope.touch(TsLevel.OBJECT, object, heads.objectHash(container.no, oid));
+    scope.touchObject(object, oid);
     scope.reads(flags & QueryFlag.DKEY ? TsLevel.OBJECT : flags & QueryFlag.AKEY ? TsLevel.DKEY : TsLevel.AKEY);
     if (flags & QueryFlag.DKEY || !dkey) return;
     const head = object && heads.findDkey(object.no, dkey, flavours.dkey);
-    scope.touch(TsLevel.DKEY, head, tsKeyHash(dkey));
+    scope.touchKey(TsLevel.DKEY, head, dkey);
     if (flags & QueryFlag.AKEY || !akey) return;
-    scope.touch(TsLevel.AKEY, head && heads.findAkey(head.no, akey, flavours.akey), tsKeyHash(akey));
+    scope.touchKey(TsLevel.AKEY, head && heads.findAkey(head.no, akey, flavours.akey), akey);
   }
 
   private inObject(request: VosQuery, objectNo: number, above: LogState): Found | undefined {
@@ -127,8 +130,9 @@ export class Query {
     logOf: (value: Uint8Array, source: SegmentSource) => IncarnationLog,
   ): Generator<{ value: Uint8Array; state: LogState }> {
     const { epoch, bound, view } = this.scope;
-    const from = new IndexKey().space(space).u48(parentNo);
-    const to = new IndexKey().space(space).u48(parentNo).toPrefixEnd();
+    const { from, to } = space === Space.DKEY ? this.dkeyBounds : this.akeyBounds;
+    from.space(space).u48(parentNo);
+    to.space(space).u48(parentNo).toPrefixEnd();
     for (const { value } of this.container.store.umem.range({ from, to, reverse: (flags & QueryFlag.MAX) !== 0 })) {
       const state = new LogState().reset(above);
       const log = logOf(value, this.container.store.umem);
@@ -147,9 +151,6 @@ function firstExtent(extents: Extents, scan: Omit<ExtentScan, 'from' | 'limit'>)
 
 /** DER_INVAL for levels without a direction or the reverse, for levels whose keys are no numbers, for stripes that are none. */
 function checkFlags({ flags, flavours, dkey, akey, stripe }: VosQuery): void {
-  const refuse = (why: string): never => {
-    throw new DaosError('INVAL', why);
-  };
   const isMax = (flags & QueryFlag.MAX) !== 0;
   const isMin = (flags & QueryFlag.MIN) !== 0;
   if (isMax === isMin) refuse('a query must ask for either the maximum or the minimum');
@@ -170,4 +171,8 @@ function checkFlags({ flags, flavours, dkey, akey, stripe }: VosQuery): void {
   if (cellSize <= 0n || stripeSize < cellSize || stripeSize % cellSize !== 0n) {
     refuse(`stripe size ${stripeSize} is not a multiple of cell size ${cellSize}`);
   }
+}
+
+function refuse(why: string): never {
+  throw new DaosError('INVAL', why);
 }

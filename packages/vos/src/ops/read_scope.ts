@@ -1,12 +1,12 @@
-import { DaosError, isDaosError, type Epoch } from '@daos/common';
+import { DaosError, isDaosError, type Epoch, type UnitOid } from '@daos/common';
 
 import type { Container } from '../container_state.js';
 import type { DtxHandle } from '../dtx/handle.js';
 import { Intent, type DtxView } from '../dtx/view.js';
 import type { LogState } from '../ilog/log_state.js';
-import type { Head } from '../layout/head.js';
+import type { Head, ObjectHead } from '../layout/head.js';
 import type { TimestampSet } from '../ts/timestamp_set.js';
-import { TsLevel } from '../ts/ts_level.js';
+import { TsLevel, tsKeyHash } from '../ts/ts_level.js';
 import { checkNotCorrupt } from './check_corrupt.js';
 
 /** How one read stands to transactions: what it sees, and what it leaves for writers to find out. */
@@ -41,9 +41,14 @@ export class ReadScope {
     this.set.add(TsLevel.CONTAINER, no, no);
   }
 
-  /** An entity on the path, below the one touched last; undefined: it does not exist. */
-  touch(level: TsLevel, head: Head | undefined, hash: number): void {
-    this.set?.add(level, head?.no, hash);
+  /** The object on the path; without `head` it does not exist. */
+  touchObject(head: ObjectHead | undefined, oid: UnitOid): void {
+    this.set?.add(TsLevel.OBJECT, head?.no, head?.hash ?? this.container.heads.objectHash(this.container.no, oid));
+  }
+
+  /** A key below what was touched last on the level above. */
+  touchKey(level: TsLevel, head: Head | undefined, key: Uint8Array): void {
+    this.set?.add(level, head?.no, tsKeyHash(key));
   }
 
   /** Entities of this level are read as a whole. */

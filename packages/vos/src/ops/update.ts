@@ -4,12 +4,12 @@ import { assert } from '@daos/gurt';
 import type { Container } from '../container_state.js';
 import type { DtxHandle } from '../dtx/handle.js';
 import { Intent } from '../dtx/view.js';
-import { EMPTY, ownCopy } from '../layout/bytes.js';
+import { EMPTY, ownCopy, partOf } from '../layout/bytes.js';
 import type { AkeyHead, DkeyHead, Head, ObjectHead } from '../layout/head.js';
 import { LogState } from '../ilog/log_state.js';
 import type { PunchMark } from '../ilog/punch_mark.js';
 import type { Fill } from '../migrate/fills.js';
-import { TsLevel, tsKeyHash } from '../ts/ts_level.js';
+import { TsLevel } from '../ts/ts_level.js';
 import type { IodChecksums, VosUpdate } from '../types.js';
 import { USAGE_PER_KEY_BYTES, usageShareOf } from '../usage/usage.js';
 import { chunkCount, recordsPerChunk } from '../value/chunks.js';
@@ -159,14 +159,13 @@ export class Update {
     const { flags, flavours, oid } = request;
     this.fill = container.fills.of(oid);
     scope.checkFree(oid, request.dkey);
-    scope.touch(TsLevel.CONTAINER, container, container.no);
     const object = (this.object = heads.findObject(container.no, oid));
-    this.objectTs = scope.touch(TsLevel.OBJECT, object, heads.objectHash(container.no, oid));
+    this.objectTs = scope.touchObject(object, oid);
     container.checkWritable(object, scope);
     parse(object, atObject.reset(undefined), scope);
     this.objectExists = atObject.exists;
     const dkey = (this.dkey = object && heads.findDkey(object.no, request.dkey, flavours.dkey));
-    this.dkeyTs = scope.touch(TsLevel.DKEY, dkey, tsKeyHash(request.dkey));
+    this.dkeyTs = scope.touchKey(TsLevel.DKEY, dkey, request.dkey);
     parse(dkey, atDkey.reset(atObject), scope);
     this.dkeyExists = this.objectExists && atDkey.exists;
     const dkeyFlags = flags & Cond.PER_AKEY ? flags & ~AKEY_CONDITIONS : flags;
@@ -184,7 +183,7 @@ export class Update {
     const iod = iods[i] as Iod;
     const found = (this.akeys[i] ??= { head: undefined, state: new LogState(), exists: false, tsPlace: 0 });
     found.head = this.dkey && this.container.store.heads.findAkey(this.dkey.no, iod.akey, flavours.akey);
-    found.tsPlace = this.scope.touch(TsLevel.AKEY, found.head, tsKeyHash(iod.akey));
+    found.tsPlace = this.scope.touchKey(TsLevel.AKEY, found.head, iod.akey);
     const conditions = flags & Cond.PER_AKEY ? (iod.flags ?? 0) : flags;
     if (conditions & AKEY_CONDITIONS) this.scope.reads(TsLevel.AKEY);
   }
@@ -327,12 +326,12 @@ export class Update {
       }
       const bytes = Number(nr) * iod.size;
       const pieces = this.publishNext(places);
-      const data = pieces ? EMPTY : ownCopy(value.subarray(at, at + bytes));
+      const data = pieces ? EMPTY : ownCopy(partOf(value, at, at + bytes));
       at += bytes;
       let stored: IodChecksums | undefined;
       if (sums) {
         const length = chunkCount(idx, hi, recordsPerChunk(sums.chunkBytes, iod.size)) * sums.length;
-        stored = { ...sums, bytes: ownCopy(sums.bytes.subarray(sumsAt, sumsAt + length)) };
+        stored = { ...sums, bytes: ownCopy(partOf(sums.bytes, sumsAt, sumsAt + length)) };
         sumsAt += length;
       }
       const record = new ValueRecord(epoch, minor, iod.size, idx, hi, true, pieces?.[0]?.block ?? -1, stored, data);

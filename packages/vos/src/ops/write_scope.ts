@@ -8,14 +8,14 @@ import { Intent, type DtxView } from '../dtx/view.js';
 import { LogAction } from '../ilog/incarnation_log.js';
 import { MINOR_MAX, MINOR_REPLAY } from '../ilog/punch_mark.js';
 import type { FreshWrites } from '../fresh_writes.js';
-import type { Head } from '../layout/head.js';
+import type { Head, ObjectHead } from '../layout/head.js';
 import type { Heads } from '../layout/heads.js';
 import type { DtxId } from '../dtx/dtx_id.js';
 import type { Store } from '../store.js';
 import type { ObjectPart } from '../contract/requests.js';
 import type { NewerSearch } from './newer_search.js';
 import type { TimestampSet } from '../ts/timestamp_set.js';
-import type { TsLevel } from '../ts/ts_level.js';
+import { TsLevel, tsKeyHash } from '../ts/ts_level.js';
 
 /** What a modification needs to know of its container. */
 export interface WriteTarget {
@@ -119,9 +119,16 @@ export class WriteScope {
     target.newer.check(part, epoch - 1n, target.dtx.view(Intent.CHECK), { own: handle?.owner });
   }
 
-  /** An entity on the path, from the container down; the result is its place for `created`. */
-  touch(level: TsLevel, head: { readonly no: number } | undefined, hash: number): number {
-    return this.set ? this.set.add(level, head?.no, hash) : 0;
+  /** Begins the path, with the container and an object; without `head` that does not exist. The result is its place for `created`. */
+  touchObject(head: ObjectHead | undefined, oid: UnitOid): number {
+    const { no, heads } = this.target;
+    this.set?.add(TsLevel.CONTAINER, no, no);
+    return this.set?.add(TsLevel.OBJECT, head?.no, head?.hash ?? heads.objectHash(no, oid)) ?? 0;
+  }
+
+  /** As `touchObject`, for a key below what was touched last on the level above. */
+  touchKey(level: TsLevel, head: Head | undefined, key: Uint8Array): number {
+    return this.set?.add(level, head?.no, tsKeyHash(key)) ?? 0;
   }
 
   /** The modification depends on whether entities of this level exist. */

@@ -1,7 +1,6 @@
 import type { Epoch } from '@daos/common';
 
 import { LruArray } from './lru_array.js';
-import { SlotIndex } from './slot_index.js';
 import { NO_SLOT } from './slot_list.js';
 import { sparseInt32 } from './sparse_arrays.js';
 import { TimestampRecords } from './timestamp_records.js';
@@ -19,26 +18,18 @@ export interface EntityPath {
 export class AbsentEntries {
   readonly records: TimestampRecords;
   private readonly array: LruArray;
-  private readonly index: SlotIndex;
   /** Negative entry of each slot. */
   private readonly negatives: Int32Array;
 
-  constructor(
-    count: number,
-    start: Epoch,
-    private readonly negative: TimestampRecords,
-  ) {
-    this.array = new LruArray(count, (slot, pathHi, pathLo) => this.evicted(slot, pathHi, pathLo));
-    this.index = new SlotIndex(this.array);
+  constructor(count: number, start: Epoch, negative: TimestampRecords) {
+    this.array = new LruArray(count, (slot) => negative.mergeFrom(this.negatives[slot] as number, this.records, slot));
     this.records = new TimestampRecords(count, start, true);
     this.negatives = sparseInt32(count);
   }
 
   /** The slot of an entity's entry, which becomes the most recently used; `NO_SLOT` when it has none. */
   find({ pathHi, pathLo }: EntityPath): number {
-    const slot = this.index.find(pathHi, pathLo);
-    if (slot !== NO_SLOT) this.array.lookup(slot, pathHi, pathLo);
-    return slot;
+    return this.array.find(pathHi, pathLo);
   }
 
   /** The slot of an entry, which is made when there is none: nothing is noted in it then. */
@@ -47,7 +38,6 @@ export class AbsentEntries {
     if (found !== NO_SLOT) return found;
     const { pathHi, pathLo } = path;
     const slot = this.array.allocate(pathHi, pathLo);
-    this.index.add(slot, pathHi, pathLo);
     this.negatives[slot] = negative;
     this.records.clear(slot);
     return slot;
@@ -55,12 +45,7 @@ export class AbsentEntries {
 
   /** Adds what is known of an entity to a record of its own. */
   mergeInto(records: TimestampRecords, record: number, path: EntityPath): void {
-    const slot = this.find(path);
+    const slot = this.array.find(path.pathHi, path.pathLo);
     if (slot !== NO_SLOT) records.mergeFrom(record, this.records, slot);
-  }
-
-  private evicted(slot: number, pathHi: number, pathLo: number): void {
-    this.index.remove(slot, pathHi, pathLo);
-    this.negative.mergeFrom(this.negatives[slot] as number, this.records, slot);
   }
 }

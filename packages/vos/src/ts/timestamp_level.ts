@@ -3,7 +3,6 @@ import { assert } from '@daos/gurt';
 
 import { AbsentEntries, type EntityPath } from './absent_entries.js';
 import { LruArray } from './lru_array.js';
-import { SlotIndex } from './slot_index.js';
 import { NO_SLOT } from './slot_list.js';
 import { sparseInt32 } from './sparse_arrays.js';
 import { TimestampRecords } from './timestamp_records.js';
@@ -21,9 +20,8 @@ export class TimestampLevel {
   readonly negative: TimestampRecords;
   /** Undefined: what does not exist has negative entries only. */
   readonly absent: AbsentEntries | undefined;
-  /** Tells whether a slot still belongs to its entity. */
+  /** The slots of the positive entries. */
   readonly array: LruArray;
-  private readonly index: SlotIndex;
   /** Negative entry of each slot. */
   private readonly negatives: Int32Array;
   private readonly mask: number;
@@ -31,8 +29,7 @@ export class TimestampLevel {
   /** `negativeCount` is a power of two; `absentCount` may be 0. */
   constructor(positiveCount: number, negativeCount: number, start: Epoch, absentCount = 0) {
     assert(negativeCount > 0 && Math.log2(negativeCount) % 1 === 0, `${negativeCount} negative entries`);
-    this.array = new LruArray(positiveCount, (slot, keyHi, keyLo) => this.evicted(slot, keyHi, keyLo));
-    this.index = new SlotIndex(this.array);
+    this.array = new LruArray(positiveCount, (slot) => this.negative.mergeFrom(this.negatives[slot] as number, this.positive, slot));
     this.positive = new TimestampRecords(positiveCount, start, true);
     this.negative = new TimestampRecords(negativeCount, start);
     this.absent = absentCount > 0 ? new AbsentEntries(absentCount, start, this.negative) : undefined;
@@ -53,33 +50,14 @@ export class TimestampLevel {
     return (hash + parent * 17) & this.mask;
   }
 
-  /** The slot of an entity's positive entry, which becomes the most recently used; `NO_SLOT` when it has none. */
-  find(keyHi: number, keyLo: number): number {
-    const slot = this.index.find(keyHi, keyLo);
-    if (slot !== NO_SLOT) this.array.lookup(slot, keyHi, keyLo);
-    return slot;
-  }
-
   /** The slot of a positive entry, which is made when there is none. `path` is that of its absent entry. */
   findOrAdd(keyHi: number, keyLo: number, negative: number, path?: EntityPath): number {
-    const found = this.find(keyHi, keyLo);
+    const found = this.array.find(keyHi, keyLo);
     if (found !== NO_SLOT) return found;
     const slot = this.array.allocate(keyHi, keyLo);
-    this.index.add(slot, keyHi, keyLo);
     this.negatives[slot] = negative;
     this.positive.copyFrom(slot, this.negative, negative);
     if (path && this.absent) this.absent.mergeInto(this.positive, slot, path);
     return slot;
-  }
-
-  /** Puts a positive entry out; its slot is the next to be used. False when there is none. */
-  evict(keyHi: number, keyLo: number): boolean {
-    const slot = this.index.find(keyHi, keyLo);
-    return slot !== NO_SLOT && this.array.evict(slot, keyHi, keyLo);
-  }
-
-  private evicted(slot: number, keyHi: number, keyLo: number): void {
-    this.index.remove(slot, keyHi, keyLo);
-    this.negative.mergeFrom(this.negatives[slot] as number, this.positive, slot);
   }
 }

@@ -37,26 +37,22 @@ export class TimestampRecords {
   }
 
   /**
-   * Notes a read of the entity as a whole. Older reads change nothing. Two readers at one epoch leave none: a writer must not count as the
-   * only one who has read, or it would change at that very epoch what the other has seen.
+   * Notes a read of something below the entity, or with `isWhole` of all of it. Older reads change nothing. Two readers at one epoch leave
+   * none: a writer must not count as the only one who has read, or it would change at that very epoch what the other has seen.
    */
-  raiseLow(record: number, hi: number, lo: number, reader: Uint32Array): void {
-    this.raise(record * RECORD_WORDS + LOW, hi, lo, reader, 0);
-  }
-
-  /** Notes a read of the entity or of something below it. */
-  raiseHigh(record: number, hi: number, lo: number, reader: Uint32Array): void {
+  noteRead(record: number, isWhole: boolean, hi: number, lo: number, reader: Uint32Array): void {
     this.raise(record * RECORD_WORDS + HIGH, hi, lo, reader, 0);
+    if (isWhole) this.raise(record * RECORD_WORDS + LOW, hi, lo, reader, 0);
   }
 
-  /** True when a write by `writer` below the entity would change what somebody read of the whole. */
-  conflictsLow(record: number, hi: number, lo: number, writer: Uint32Array): boolean {
-    return this.conflicts(record * RECORD_WORDS + LOW, hi, lo, writer);
-  }
-
-  /** True when a write by `writer` of the entity itself would change what somebody read of it or below. */
-  conflictsHigh(record: number, hi: number, lo: number, writer: Uint32Array): boolean {
-    return this.conflicts(record * RECORD_WORDS + HIGH, hi, lo, writer);
+  /**
+   * True when a write by `writer` would change what somebody has read: with `isWhole` a write of the entity itself, against reads of it or
+   * below; otherwise a write below it, against reads of the whole.
+   */
+  conflicts(record: number, isWhole: boolean, hi: number, lo: number, writer: Uint32Array): boolean {
+    const at = record * RECORD_WORDS + (isWhole ? HIGH : LOW);
+    const order = this.compare(hi, lo, at);
+    return order === 0 ? !this.isReader(at, writer) : order < 0;
   }
 
   /** Notes a write: the two highest epochs stay. */
@@ -68,10 +64,10 @@ export class TimestampRecords {
     if (order > 0) {
       this.words[second] = this.words[newest] as number;
       this.words[second + 1] = this.words[newest + 1] as number;
-      this.setEpoch(newest, hi, lo);
-    } else if (this.compare(hi, lo, second) > 0) {
-      this.setEpoch(second, hi, lo);
-    }
+    } else if (this.compare(hi, lo, second) <= 0) return;
+    const at = order > 0 ? newest : second;
+    this.words[at] = hi;
+    this.words[at + 1] = lo;
   }
 
   /**
@@ -132,13 +128,9 @@ export class TimestampRecords {
       if (!this.isReader(at, reader, readerAt)) this.words.fill(0, at + 2, at + 2 + READER_WORDS);
       return;
     }
-    this.setEpoch(at, hi, lo);
+    this.words[at] = hi;
+    this.words[at + 1] = lo;
     for (let i = 0; i < READER_WORDS; i++) this.words[at + 2 + i] = reader[readerAt + i] as number;
-  }
-
-  private conflicts(at: number, hi: number, lo: number, writer: Uint32Array): boolean {
-    const order = this.compare(hi, lo, at);
-    return order === 0 ? !this.isReader(at, writer) : order < 0;
   }
 
   private isReader(at: number, reader: Uint32Array, readerAt = 0): boolean {
@@ -152,10 +144,5 @@ export class TimestampRecords {
     const ownLo = this.words[at + 1] as number;
     if (ownHi === 0 && ownLo === 0) return hi - this.startHi || lo - this.startLo;
     return hi - ownHi || lo - ownLo;
-  }
-
-  private setEpoch(at: number, hi: number, lo: number): void {
-    this.words[at] = hi;
-    this.words[at + 1] = lo;
   }
 }

@@ -1,6 +1,7 @@
 import type { Epoch } from '@daos/common';
-import { assert } from '@daos/gurt';
+import { assert, unreachable } from '@daos/gurt';
 
+import { dtxUuidToWords } from '../dtx/dtx_id.js';
 import type { EntityPath } from './absent_entries.js';
 import { NO_SLOT } from './slot_list.js';
 import type { TimestampLevel } from './timestamp_level.js';
@@ -17,6 +18,8 @@ interface PathEntry extends EntityPath {
   keyHi: number;
   keyLo: number;
   negative: number;
+  /** Stands for it in the negative entries of the level below. */
+  identity: number;
   pathHi: number;
   pathLo: number;
   /** The operation makes the entity; its key stands here already. */
@@ -27,12 +30,13 @@ interface PathEntry extends EntityPath {
 interface SetOwner {
   /** Nothing was read at a later epoch. */
   newestRead: Epoch;
-  level(level: TsLevel): TimestampLevel;
+  readonly levels: readonly TimestampLevel[];
   giveBack(set: TimestampSet): void;
 }
 
 /** Path entries that a set keeps for the next operation. */
 const SPARE_ENTRIES_MAX = 64;
+const ENDED = 'the set has ended';
 
 /**
  * The entities that one operation of a transaction touches, and what it does to them. Made by
@@ -45,26 +49,21 @@ export class TimestampSet {
   private isOpen = false;
   private readonly entries: PathEntry[] = [];
   private count = 0;
-  /** Identity of the newest entity of each level, for the one below: in the negative entries, and by its path. */
-  private readonly identities = [0, 0, 0, 0];
-  private readonly pathsHi = [0, 0, 0, 0];
-  private readonly pathsLo = [0, 0, 0, 0];
-  /** What `locate` found. */
-  private records: TimestampRecords;
+  /** The entity of each level that was added last. */
+  private readonly lastOf = new Array<PathEntry | undefined>(TsLevel.AKEY + 1).fill(undefined);
+  /** What `locate` has found. */
   private record = 0;
   private deepest: TsLevel = TsLevel.CONTAINER;
   /** Levels that are read as a whole, one bit each. */
   private readLevels = 0;
 
-  constructor(private readonly table: SetOwner) {
-    this.records = table.level(TsLevel.CONTAINER).positive;
-  }
+  constructor(private readonly table: SetOwner) {}
 
   /** For the table. */
   open(uuid: Uint8Array, hlc: Epoch, poolTag: number): void {
     assert(uuid.length === 16, 'a transaction has a UUID of 16 bytes');
     assert(poolTag >= 0 && poolTag <= POOL_TAG_MAX, 'a pool tag has 16 bits');
-    for (let i = 0; i < 4; i++) this.reader[i] = wordAt(uuid, 4 * i);
+    dtxUuidToWords(uuid, this.reader);
     this.reader[4] = upperWord(hlc);
     this.reader[5] = lowerWord(hlc);
     this.poolTag = poolTag;
@@ -80,22 +79,25 @@ export class TimestampSet {
    * key (of a container: from its UUID), the same whether it exists or not. Returns its place in the set.
    */
   add(level: TsLevel, no: number | undefined, hash: number): number {
-    assert(this.isOpen, 'the set has ended');
-    assert(
-      level === TsLevel.CONTAINER ? this.count === 0 : this.count > 0 && level <= this.deepest + 1,
-      'an entity is added below its parent',
-    );
-    const parent = level === TsLevel.CONTAINER ? 0 : (this.identities[level - 1] as number);
-    const levelTable = this.table.level(level);
+    const isBelowParent = level === TsLevel.CONTAINER ? this.count === 0 : this.count > 0 && level <= this.deepest + 1;
+    if (!this.isOpen) unreachable(ENDED);
+    if (!isBelowParent) unreachable('an entity is added below its parent');
+    const parent = level === TsLevel.CONTAINER ? undefined : this.lastOf[level - 1];
+    const levelTable = this.table.levels[level] as TimestampLevel;
     const entry = (this.entries[this.count] ??= newEntry(levelTable));
+    this.lastOf[level] = entry;
     entry.level = level;
     entry.levelTable = levelTable;
-    entry.negative = levelTable.negativeOf(hash, parent);
+    entry.negative = levelTable.negativeOf(hash, parent?.identity ?? 0);
+    // the one negative entry of containers tells nothing apart: their hash does
+    entry.identity = parent ? entry.negative : hash | 0;
     entry.isCreated = false;
     entry.slot = NO_SLOT;
-    // the one negative entry of containers tells nothing apart: their hash does
-    this.identities[level] = level === TsLevel.CONTAINER ? hash | 0 : entry.negative;
-    this.setPath(entry, hash);
+    // Each step is one-to-one in the hash, and the shift makes the low bits depend on the high ones.
+    const lo = Math.imul((parent?.pathLo ?? 0) ^ hash, 0x9e3779b1);
+    const hi = Math.imul((parent?.pathHi ?? this.poolTag) + (lo ^ (lo >>> 13)), 0x85ebca6b);
+    entry.pathLo = (lo ^ (lo >>> 16)) >>> 0;
+    entry.pathHi = (hi ^ (hi >>> 16)) >>> 0;
     if (level > this.deepest) this.deepest = level;
     if (no === undefined) return this.count++;
     entry.keyHi = keyUpperWord(no, this.poolTag);
@@ -114,7 +116,7 @@ export class TimestampSet {
    * a whole.
    */
   updateReads(epoch: Epoch): void {
-    assert(this.isOpen, 'the set has ended');
+    if (!this.isOpen) unreachable(ENDED);
     if (this.readLevels === 0) return;
     if (epoch > this.table.newestRead) this.table.newestRead = epoch;
     const hi = upperWord(epoch);
@@ -123,9 +125,7 @@ export class TimestampSet {
       const entry = this.entries[i] as PathEntry;
       const below = this.readLevels >>> entry.level;
       if (below === 0) continue;
-      this.locate(entry);
-      this.records.raiseHigh(this.record, hi, lo, this.reader);
-      if ((below & 1) === 1) this.records.raiseLow(this.record, hi, lo, this.reader);
+      this.locate(entry).noteRead(this.record, (below & 1) === 1, hi, lo, this.reader);
     }
   }
 
@@ -134,7 +134,7 @@ export class TimestampSet {
    * another transaction read: refuse it with DER_TX_RESTART.
    */
   checkWrite(writeLevel: TsLevel, epoch: Epoch): boolean {
-    assert(this.isOpen, 'the set has ended');
+    if (!this.isOpen) unreachable(ENDED);
     if (epoch > this.table.newestRead) return false;
     const cap = Math.min(writeLevel, this.deepest);
     const hi = upperWord(epoch);
@@ -148,13 +148,10 @@ export class TimestampSet {
 
   /** Notes that the transaction wrote at `epoch` here and so in everything above. */
   updateWrites(epoch: Epoch): void {
-    assert(this.isOpen, 'the set has ended');
+    if (!this.isOpen) unreachable(ENDED);
     const hi = upperWord(epoch);
     const lo = lowerWord(epoch);
-    for (let i = 0; i < this.count; i++) {
-      this.locate(this.entries[i] as PathEntry);
-      this.records.noteWrite(this.record, hi, lo);
-    }
+    for (let i = 0; i < this.count; i++) this.locate(this.entries[i] as PathEntry).noteWrite(this.record, hi, lo);
   }
 
   /**
@@ -162,7 +159,7 @@ export class TimestampSet {
    * the operation cannot know whether it came before it, and must restart with DER_TX_RESTART.
    */
   checkUncertainty(epoch: Epoch, bound: Epoch): boolean {
-    assert(this.isOpen, 'the set has ended');
+    if (!this.isOpen) unreachable(ENDED);
     if (bound <= epoch) return false;
     const hi = upperWord(epoch);
     const lo = lowerWord(epoch);
@@ -172,7 +169,7 @@ export class TimestampSet {
       const entry = this.entries[i] as PathEntry;
       if (entry.level !== this.deepest) continue;
       const level = entry.levelTable;
-      if (holdsSlot(entry)) {
+      if (level.array.holds(entry.slot, entry.keyHi, entry.keyLo)) {
         if (level.positive.isUncertain(entry.slot, hi, lo, boundHi, boundLo)) return true;
         continue;
       }
@@ -185,7 +182,7 @@ export class TimestampSet {
 
   /** The operation creates the entity at a place that `add` returned, under the number `no`. */
   markCreated(place: number, no: number): void {
-    assert(this.isOpen, 'the set has ended');
+    if (!this.isOpen) unreachable(ENDED);
     assert(place >= 0 && place < this.count, 'a place that add returned');
     const entry = this.entries[place] as PathEntry;
     assert(entry.slot === NO_SLOT, 'the entity already exists');
@@ -196,7 +193,7 @@ export class TimestampSet {
 
   /** Gives the entities that were created entries of their own. Call it when the creation is committed. */
   upgrade(): void {
-    assert(this.isOpen, 'the set has ended');
+    if (!this.isOpen) unreachable(ENDED);
     for (let i = 0; i < this.count; i++) {
       const entry = this.entries[i] as PathEntry;
       if (!entry.isCreated) continue;
@@ -207,25 +204,21 @@ export class TimestampSet {
 
   /** The operation is over; the set goes back to the table and must not be used any more. */
   end(): void {
-    assert(this.isOpen, 'the set has ended');
+    if (!this.isOpen) unreachable(ENDED);
     this.isOpen = false;
     if (this.entries.length > SPARE_ENTRIES_MAX) this.entries.length = SPARE_ENTRIES_MAX;
     this.table.giveBack(this);
   }
 
-  /** Finds where what is to be noted of an entity goes. */
-  private locate(entry: PathEntry): void {
-    const level = entry.levelTable;
-    if (holdsSlot(entry)) {
-      this.records = level.positive;
+  /** Finds where what is to be noted of an entity goes: in the result, at `record`. */
+  private locate(entry: PathEntry): TimestampRecords {
+    const { array, positive, absent, negative } = entry.levelTable;
+    if (array.holds(entry.slot, entry.keyHi, entry.keyLo)) {
       this.record = entry.slot;
-    } else if (level.absent) {
-      this.records = level.absent.records;
-      this.record = level.absent.findOrAdd(entry, entry.negative);
-    } else {
-      this.records = level.negative;
-      this.record = entry.negative;
+      return positive;
     }
+    this.record = absent ? absent.findOrAdd(entry, entry.negative) : entry.negative;
+    return absent ? absent.records : negative;
   }
 
   /**
@@ -234,49 +227,28 @@ export class TimestampSet {
    */
   private conflicts(entry: PathEntry, isWritten: boolean, hi: number, lo: number): boolean {
     const level = entry.levelTable;
-    if (holdsSlot(entry)) {
-      const conflicts = this.conflictsWith(level.positive, entry.slot, isWritten, hi, lo);
+    const { reader } = this;
+    if (level.array.holds(entry.slot, entry.keyHi, entry.keyLo)) {
+      const conflicts = level.positive.conflicts(entry.slot, isWritten, hi, lo, reader);
       if (conflicts || entry.level === TsLevel.CONTAINER) return conflicts;
     }
     const absent = level.absent?.find(entry) ?? NO_SLOT;
-    if (level.absent && absent !== NO_SLOT && this.conflictsWith(level.absent.records, absent, isWritten, hi, lo)) return true;
-    return this.conflictsWith(level.negative, entry.negative, isWritten, hi, lo);
-  }
-
-  private conflictsWith(records: TimestampRecords, record: number, isWritten: boolean, hi: number, lo: number): boolean {
-    return isWritten ? records.conflictsHigh(record, hi, lo, this.reader) : records.conflictsLow(record, hi, lo, this.reader);
-  }
-
-  private setPath(entry: PathEntry, hash: number): void {
-    const { level } = entry;
-    const isTop = level === TsLevel.CONTAINER;
-    const parentHi = isTop ? this.poolTag : (this.pathsHi[level - 1] as number);
-    const parentLo = isTop ? 0 : (this.pathsLo[level - 1] as number);
-    entry.pathLo = mix32(parentLo ^ Math.imul(hash, 0x9e3779b1));
-    entry.pathHi = mix32(parentHi + Math.imul(hash, 0x85ebca6b) + entry.pathLo);
-    this.pathsHi[level] = entry.pathHi;
-    this.pathsLo[level] = entry.pathLo;
+    if (absent !== NO_SLOT && level.absent?.records.conflicts(absent, isWritten, hi, lo, reader)) return true;
+    return level.negative.conflicts(entry.negative, isWritten, hi, lo, reader);
   }
 }
 
 function newEntry(levelTable: TimestampLevel): PathEntry {
-  return { level: TsLevel.CONTAINER, levelTable, slot: NO_SLOT, keyHi: 0, keyLo: 0, negative: 0, pathHi: 0, pathLo: 0, isCreated: false };
-}
-
-function holdsSlot({ levelTable, slot, keyHi, keyLo }: PathEntry): boolean {
-  return slot !== NO_SLOT && levelTable.array.holds(slot, keyHi, keyLo);
-}
-
-/** The finalizer of MurmurHash3: each bit of the result depends on all of the word. */
-function mix32(word: number): number {
-  let h = word | 0;
-  h = Math.imul(h ^ (h >>> 16), 0x85ebca6b);
-  h = Math.imul(h ^ (h >>> 13), 0xc2b2ae35);
-  return (h ^ (h >>> 16)) >>> 0;
-}
-
-function wordAt(bytes: Uint8Array, at: number): number {
-  return (
-    (((bytes[at] as number) << 24) | ((bytes[at + 1] as number) << 16) | ((bytes[at + 2] as number) << 8) | (bytes[at + 3] as number)) >>> 0
-  );
+  return {
+    level: TsLevel.CONTAINER,
+    levelTable,
+    slot: NO_SLOT,
+    keyHi: 0,
+    keyLo: 0,
+    negative: 0,
+    identity: 0,
+    pathHi: 0,
+    pathLo: 0,
+    isCreated: false,
+  };
 }

@@ -49,7 +49,7 @@ const SPARE_SETS_MAX = 64;
  * 4. when it created entities, `markCreated` for each and `upgrade` at the commit; `end`.
  */
 export class TimestampTable {
-  private readonly levels: readonly TimestampLevel[];
+  readonly levels: readonly TimestampLevel[];
   private readonly spareSets: TimestampSet[] = [];
   /** No read is noted above this epoch. */
   newestRead: Epoch;
@@ -76,12 +76,12 @@ export class TimestampTable {
 
   /** True when the entity has an entry of its own, which becomes the most recently used. */
   lookup(level: TsLevel, no: number, poolTag = 0): boolean {
-    return this.level(level).find(keyUpperWord(no, poolTag), no >>> 0) !== NO_SLOT;
+    return this.level(level).array.find(keyUpperWord(no, poolTag), no >>> 0) !== NO_SLOT;
   }
 
   /** Gives up the entry of an entity; what it holds stays known. False when there is none. */
   evict(level: TsLevel, no: number, poolTag = 0): boolean {
-    return this.level(level).evict(keyUpperWord(no, poolTag), no >>> 0);
+    return this.level(level).array.evict(keyUpperWord(no, poolTag), no >>> 0);
   }
 
   /** For sets: `end` brings them back. */

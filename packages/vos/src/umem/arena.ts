@@ -20,15 +20,16 @@ export class Arena {
   private top = 0;
   private end = 0;
 
-  /** Place of a new piece, of undefined content. */
-  take(length: number): number {
-    if (this.top + length > this.end) this.addChunk(length);
+  /** Stores the bytes from `start` to before `end` as a new piece of `room` bytes, and returns its place. */
+  add(bytes: Uint8Array, start: number, end: number, room = end - start): number {
+    if (this.top + room > this.end) this.addChunk(room);
     const place = this.top;
-    this.top += length;
+    this.top += room;
+    copyBytes(bytes, start, end, this.chunks[place >>> OFFSET_BITS] as Uint8Array, place & OFFSET_MASK);
     return place;
   }
 
-  /** Fills a piece with the bytes from `start` to before `end`. */
+  /** Overwrites a piece with the bytes from `start` to before `end`. */
   write(place: number, bytes: Uint8Array, start: number, end: number): void {
     copyBytes(bytes, start, end, this.chunks[place >>> OFFSET_BITS] as Uint8Array, place & OFFSET_MASK);
   }
@@ -46,16 +47,43 @@ export class Arena {
     return span;
   }
 
-  /** Order of a piece and some bytes: as memcmp, the shorter first. */
-  compare(place: number, length: number, bytes: Uint8Array, bytesLength: number): number {
+  /** Whether a piece of `length` bytes is the start of `bytes`. */
+  equals(place: number, bytes: Uint8Array, length: number): boolean {
     const chunk = this.chunks[place >>> OFFSET_BITS] as Uint8Array;
     const start = place & OFFSET_MASK;
-    const common = length < bytesLength ? length : bytesLength;
-    for (let i = 0; i < common; i++) {
-      const difference = (chunk[start + i] as number) - (bytes[i] as number);
-      if (difference !== 0) return difference;
+    for (let i = 0; i < length; i++) if (chunk[start + i] !== bytes[i]) return false;
+    return true;
+  }
+
+  /**
+   * How many pieces sort before the first `length` of `bytes`: as memcmp, the shorter first. `sorted` has their numbers in `table`, which
+   * holds a place and a length for each. The binary search skips the prefix that both of its bounds share with the bytes (Manber and
+   * Myers, 1993): neighbouring keys of the index differ only near their ends.
+   */
+  countBelow(sorted: readonly number[], table: Int32Array, bytes: Uint8Array, length: number): number {
+    let low = 0;
+    let high = sorted.length;
+    let lowShared = 0;
+    let highShared = 0;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      const row = 2 * (sorted[middle] as number);
+      const place = table[row] as number;
+      const pieceBytes = table[row + 1] as number;
+      const chunk = this.chunks[place >>> OFFSET_BITS] as Uint8Array;
+      const start = place & OFFSET_MASK;
+      const common = Math.min(pieceBytes, length);
+      let shared = Math.min(lowShared, highShared);
+      while (shared < common && chunk[start + shared] === bytes[shared]) shared++;
+      if (shared < common ? (chunk[start + shared] as number) < (bytes[shared] as number) : pieceBytes < length) {
+        low = middle + 1;
+        lowShared = shared;
+      } else {
+        high = middle;
+        highShared = shared;
+      }
     }
-    return length - bytesLength;
+    return low;
   }
 
   /** Copies a piece to the start of `into`. */

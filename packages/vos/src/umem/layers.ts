@@ -1,9 +1,10 @@
+import { Slab } from '@daos/gurt';
+
 import { EMPTY, compareBytes, viewOf } from '../layout/bytes.js';
 import type { IndexKey } from '../layout/index_key.js';
 import type { LmdbStore } from './lmdb_store.js';
 import { mergeEntries } from './merge.js';
 import { NONE, Overlay, type OverlayEntry } from './overlay.js';
-import { Slab } from './slab.js';
 import { StoreSeek } from './store_seek.js';
 import type { UmemEntry, UmemPeek, UmemRange } from './umem.js';
 
@@ -11,7 +12,7 @@ import type { UmemEntry, UmemPeek, UmemRange } from './umem.js';
 export class Layers {
   active: Overlay;
   /** On its way to LMDB. Never modified. */
-  private frozenOverlay: Overlay | undefined;
+  frozen: Overlay | undefined;
   private readonly slab = new Slab();
   private readonly seek: StoreSeek;
   private entry = NONE;
@@ -30,14 +31,10 @@ export class Layers {
     this.seek = new StoreSeek(store);
   }
 
-  get frozen(): Overlay | undefined {
-    return this.frozenOverlay;
-  }
-
   /** What was modified up to now goes to LMDB. */
   freeze(): Overlay {
     const frozen = this.active;
-    this.frozenOverlay = frozen;
+    this.frozen = frozen;
     // as many are to be expected again: growing takes milliseconds
     this.active = new Overlay(frozen.count, this.pageBytes);
     return frozen;
@@ -46,7 +43,7 @@ export class Layers {
   /** What was frozen is in LMDB. */
   thaw(): void {
     this.store.resetReadTxn();
-    this.frozenOverlay = undefined;
+    this.frozen = undefined;
   }
 
   get(key: IndexKey): Uint8Array | undefined {
@@ -72,7 +69,7 @@ export class Layers {
   }
 
   range({ from, to, reverse = false, limit = Infinity }: UmemRange): Iterable<UmemEntry> {
-    const overlays = [this.active, this.frozenOverlay].filter((overlay) => overlay?.isEmptyBetween(from, to) === false);
+    const overlays = [this.active, this.frozen].filter((overlay) => overlay?.isEmptyBetween(from, to) === false);
     if (overlays.length === 0) return this.seek.range(from, to, reverse, limit);
     const sources: Iterable<OverlayEntry>[] = overlays.map((overlay) => (overlay as Overlay).range(from, to, reverse));
     sources.push(this.seek.range(from, to, reverse, Infinity));
@@ -80,7 +77,7 @@ export class Layers {
   }
 
   findLast(from: IndexKey, to: IndexKey): UmemEntry | undefined {
-    const above = newer(this.active.findLast(from, to), this.frozenOverlay?.findLast(from, to));
+    const above = newer(this.active.findLast(from, to), this.frozen?.findLast(from, to));
     const below = this.seek.findLast(from, to);
     if (!above) return below;
     if (below && compareBytes(above.key, below.key) < 0) return below;
@@ -94,9 +91,9 @@ export class Layers {
   private overlayWith(key: IndexKey): Overlay | undefined {
     this.entry = this.active.find(key);
     if (this.entry !== NONE) return this.active;
-    if (!this.frozenOverlay) return undefined;
-    this.entry = this.frozenOverlay.find(key);
-    return this.entry === NONE ? undefined : this.frozenOverlay;
+    if (!this.frozen) return undefined;
+    this.entry = this.frozen.find(key);
+    return this.entry === NONE ? undefined : this.frozen;
   }
 
   private peekStore(key: IndexKey): UmemPeek | undefined {

@@ -135,8 +135,8 @@ export class LmdbUmem implements Umem {
     return this.room.shortage;
   }
 
-  insist(write: () => Promise<void>): Promise<void> {
-    return this.room.insist(write);
+  insist(error: unknown, write: () => Promise<void>): Promise<void> {
+    return this.room.insist(error, write);
   }
 
   put(key: IndexKey, value: Uint8Array, start = 0, end = value.length): void {

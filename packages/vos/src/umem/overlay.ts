@@ -1,10 +1,11 @@
+import { Slab } from '@daos/gurt';
+
 import { hash32 } from '../layout/bytes.js';
 import type { IndexKey } from '../layout/index_key.js';
 import { Arena } from './arena.js';
 import { KeyOrder, type KeySource } from './key_order.js';
 import type { StoreSpan } from './lmdb_store.js';
 import { PageShare } from './space/page_share.js';
-import { Slab } from './slab.js';
 
 /** A modification that is not in LMDB yet. `value` undefined: the key is removed. */
 export interface OverlayEntry {
@@ -14,14 +15,12 @@ export interface OverlayEntry {
 
 /** Fields of an entry. */
 const HASH = 0;
-const KEY_AT = 1;
-const KEY_BYTES = 2;
-const VALUE_AT = 3;
+const VALUE_AT = 1;
 /** -1: the key is removed. */
-const VALUE_BYTES = 4;
+const VALUE_BYTES = 2;
 /** Bytes that there are at `VALUE_AT`. */
-const VALUE_ROOM = 5;
-const FIELDS = 6;
+const VALUE_ROOM = 3;
+const FIELDS = 4;
 
 /** Of most systems, and so of most indexes. */
 const PAGE_BYTES = 4096;
@@ -41,14 +40,17 @@ export const NONE = -1;
 export class Overlay implements KeySource {
   private readonly arena = new Arena();
   private fields: Int32Array;
+  /** For each entry the place of its key, and the length. */
+  private keys: Int32Array;
   /** By hash, twice as many as entries at least: an entry plus one, and behind it those for which its place was taken. */
   private slots: Int32Array;
   /** Where the last search that found nothing has ended. */
   private freeSlot = 0;
   private readonly order = new KeyOrder(this);
   private readonly slab = new Slab();
-  private heldBytes = 0;
-  private entries = 0;
+  /** What the entries may take in LMDB's pages. */
+  bytes = 0;
+  count = 0;
 
   private readonly share: PageShare;
 
@@ -58,16 +60,8 @@ export class Overlay implements KeySource {
     let entries = ENTRIES_MIN;
     while (entries < entriesExpected) entries *= 2;
     this.fields = new Int32Array(FIELDS * entries);
+    this.keys = new Int32Array(2 * entries);
     this.slots = new Int32Array(SLOTS_PER_ENTRY * entries);
-  }
-
-  get count(): number {
-    return this.entries;
-  }
-
-  /** What the entries may take in LMDB's pages. */
-  get bytes(): number {
-    return this.heldBytes;
   }
 
   put(key: IndexKey, value: Uint8Array | undefined, start = 0, end = value?.length ?? 0): void {
@@ -80,23 +74,22 @@ export class Overlay implements KeySource {
     const length = end - start;
     const after = value ? length : -1;
     if (before !== after) {
-      if (before >= 0) this.heldBytes -= share.of(key.length, before);
-      if (after >= 0) this.heldBytes += share.of(key.length, after);
+      if (before >= 0) this.bytes -= share.of(key.length, before);
+      if (after >= 0) this.bytes += share.of(key.length, after);
       fields[at + VALUE_BYTES] = after;
     }
     if (!value) return;
     if (length > (fields[at + VALUE_ROOM] as number)) {
       // the old place is not reused, so a value that grows with each put would take memory by the square of its size
       const room = before > 0 ? length + (length >>> 2) : length;
-      fields[at + VALUE_AT] = arena.take(room);
+      fields[at + VALUE_AT] = arena.add(value, start, end, room);
       fields[at + VALUE_ROOM] = room;
-    }
-    arena.write(fields[at + VALUE_AT] as number, value, start, end);
+    } else arena.write(fields[at + VALUE_AT] as number, value, start, end);
   }
 
   /** The entry of a key; `NONE`: this overlay says nothing about it. */
   find(key: IndexKey): number {
-    return this.entries === 0 ? NONE : this.search(key, hash32(key.bytes, HASH_SEED, key.length));
+    return this.count === 0 ? NONE : this.search(key, hash32(key.bytes, HASH_SEED, key.length));
   }
 
   /** The value of an entry where it lies, undefined when the key is removed. Changes with the next `put` of the key. */
@@ -114,9 +107,8 @@ export class Overlay implements KeySource {
   }
 
   readKey(entry: number, into: IndexKey): IndexKey {
-    const at = entry * FIELDS;
-    into.length = this.fields[at + KEY_BYTES] as number;
-    this.arena.read(this.fields[at + KEY_AT] as number, into.length, into.bytes);
+    into.length = this.keys[2 * entry + 1] as number;
+    this.arena.read(this.keys[2 * entry] as number, into.length, into.bytes);
     return into;
   }
 
@@ -128,7 +120,7 @@ export class Overlay implements KeySource {
 
   /** The entry (a removal, too) with the greatest key from `from` to before `to`; an own copy. */
   findLast(from: IndexKey, to: IndexKey): OverlayEntry | undefined {
-    if (this.entries === 0) return undefined;
+    if (this.count === 0) return undefined;
     const order = this.ordered();
     const last = order.before(order.locate(to));
     return last !== undefined && this.countBelow([last], from) === 0 ? this.copyOf(last) : undefined;
@@ -136,7 +128,7 @@ export class Overlay implements KeySource {
 
   /** True when nothing lies from `from` to before `to`. */
   isEmptyBetween(from: IndexKey, to: IndexKey): boolean {
-    if (this.entries === 0) return true;
+    if (this.count === 0) return true;
     const order = this.ordered();
     const first = order.locate(from);
     const end = order.locate(to);
@@ -149,28 +141,19 @@ export class Overlay implements KeySource {
   }
 
   countBelow(entries: readonly number[], { bytes, length }: IndexKey): number {
-    const { arena, fields } = this;
-    let low = 0;
-    let high = entries.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      const at = (entries[middle] as number) * FIELDS;
-      if (arena.compare(fields[at + KEY_AT] as number, fields[at + KEY_BYTES] as number, bytes, length) < 0) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return this.arena.countBelow(entries, this.keys, bytes, length);
   }
 
   private ordered(): KeyOrder {
-    this.order.fileUpTo(this.entries);
+    this.order.fileUpTo(this.count);
     return this.order;
   }
 
   private copyOf(entry: number): OverlayEntry {
-    const { fields, arena, slab } = this;
+    const { fields, keys, arena, slab } = this;
     const at = entry * FIELDS;
-    const key = slab.take(fields[at + KEY_BYTES] as number);
-    arena.read(fields[at + KEY_AT] as number, key.length, key);
+    const key = slab.take(keys[2 * entry + 1] as number);
+    arena.read(keys[2 * entry] as number, key.length, key);
     const length = fields[at + VALUE_BYTES] as number;
     if (length < 0) return { key, value: undefined };
     const value = slab.take(length);
@@ -179,7 +162,7 @@ export class Overlay implements KeySource {
   }
 
   private search(key: IndexKey, hash: number): number {
-    const { slots, fields, arena } = this;
+    const { slots, fields, keys, arena } = this;
     const mask = slots.length - 1;
     for (let slot = hash & mask; ; slot = (slot + 1) & mask) {
       const entry = (slots[slot] as number) - 1;
@@ -187,16 +170,15 @@ export class Overlay implements KeySource {
         this.freeSlot = slot;
         return NONE;
       }
-      const at = entry * FIELDS;
-      if (fields[at + HASH] !== hash || fields[at + KEY_BYTES] !== key.length) continue;
-      if (arena.compare(fields[at + KEY_AT] as number, key.length, key.bytes, key.length) === 0) return entry;
+      if (fields[entry * FIELDS + HASH] !== hash || keys[2 * entry + 1] !== key.length) continue;
+      if (arena.equals(keys[2 * entry] as number, key.bytes, key.length)) return entry;
     }
   }
 
   /** A key that `search` has not found. */
   private add(key: IndexKey, hash: number): number {
     const { arena } = this;
-    const entry = this.entries++;
+    const entry = this.count++;
     const at = entry * FIELDS;
     if (at === this.fields.length) {
       this.grow();
@@ -204,11 +186,10 @@ export class Overlay implements KeySource {
     } else this.slots[this.freeSlot] = entry + 1;
     const { fields } = this;
     fields[at + HASH] = hash;
-    fields[at + KEY_AT] = arena.take(key.length);
-    fields[at + KEY_BYTES] = key.length;
     fields[at + VALUE_BYTES] = -1;
-    arena.write(fields[at + KEY_AT] as number, key.bytes, 0, key.length);
-    if (this.entries - this.order.count > UNORDERED_MAX) this.ordered();
+    this.keys[2 * entry] = arena.add(key.bytes, 0, key.length);
+    this.keys[2 * entry + 1] = key.length;
+    if (this.count - this.order.count > UNORDERED_MAX) this.ordered();
     return entry;
   }
 
@@ -221,9 +202,11 @@ export class Overlay implements KeySource {
   }
 
   private grow(): void {
-    const { fields } = this;
+    const { fields, keys } = this;
     this.fields = new Int32Array(2 * fields.length);
     this.fields.set(fields);
+    this.keys = new Int32Array(2 * keys.length);
+    this.keys.set(keys);
     this.slots = new Int32Array(2 * this.slots.length);
     const count = fields.length / FIELDS;
     for (let entry = 0; entry < count; entry++) this.enter(entry, fields[entry * FIELDS + HASH] as number);

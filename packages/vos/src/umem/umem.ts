@@ -80,10 +80,10 @@ export interface Umem {
   /** DER_NOSPACE while the disk has no room for updates; what frees space is taken as long as possible. */
   readonly shortage?: DaosError | undefined;
   /**
-   * Makes a write to the data file that the batch depends on, again and again while there is no room for it. Those who wait for the batch
-   * are told meanwhile.
+   * Repeats a failed write to the data file that the batch depends on, for as long as there is no room for it. Those who wait for the
+   * batch are told meanwhile.
    */
-  insist?(write: () => Promise<void>): Promise<void>;
+  insist?(error: unknown, write: () => Promise<void>): Promise<void>;
   /** Stores the bytes of `value` from `start` to before `end`: all when it does not say. */
   put(key: IndexKey, value: Uint8Array, start?: number, end?: number): void;
   /** True when there was something to remove. */

@@ -6,7 +6,7 @@ import { VEA_BLOCK_BYTES, VeaIoStream, type Vea, type VeaHint, type VeaReservati
 import { ownCopy } from '../layout/bytes.js';
 import { FULL_REMEDY, TierFullError } from '../tier.js';
 import type { VosLoan } from '../types.js';
-import { inAnyCompany } from '../umem/space/room.js';
+import { retryData } from '../umem/space/room.js';
 import type { Umem } from '../umem/umem.js';
 import { LoggedWrites, type DataRun } from './logged_writes.js';
 import { Trimmer } from './trimmer.js';
@@ -45,7 +45,8 @@ export class DataStore {
   private fileBytesMin = FILE_BYTES_MIN;
   private published: VeaReservation[] = [];
   private freed: { block: number; blocks: number }[] = [];
-  private bytesUnderWay = 0;
+  /** Bytes on their way to the data file. */
+  pendingBytes = 0;
   /** Blocks of the shard's size; the allocator has more when there is an overdraft. */
   private sizeBlocks = Infinity;
   /** What is written beside a batch, by its first block, until the data file has it: a write that found no room is in no queue there. */
@@ -54,6 +55,7 @@ export class DataStore {
   /** All containers write into one stream. */
   private readonly hint: VeaHint | undefined;
   private readonly trimmer: Trimmer | undefined;
+  private readonly opened: { readonly file: BioFile; readonly vea: Vea } | undefined;
 
   constructor(
     private readonly umem: Umem,
@@ -64,6 +66,7 @@ export class DataStore {
   ) {
     this.hint = vea?.hint(VeaIoStream.GENERIC);
     this.trimmer = file && vea && new Trimmer(umem, file, vea);
+    this.opened = file && vea && { file, vea };
     umem.onBatchEnd(() => this.endBatch());
   }
 
@@ -93,11 +96,6 @@ export class DataStore {
   /** Freed blocks cannot be reserved until the batch that freed them is sealed. */
   get hasUnsettledFrees(): boolean {
     return this.freed.length > 0 || (this.vea?.unsettledBlocks ?? 0) > 0;
-  }
-
-  /** Bytes on their way to the data file. */
-  get pendingBytes(): number {
-    return this.bytesUnderWay;
   }
 
   /** Capacity beyond this counts as overdraft. */
@@ -130,7 +128,7 @@ export class DataStore {
 
   /** DER_NVME_IO when the device does not serve, DER_OVERLOAD_RETRY when too much waits for it. */
   checkDevice(bytes: number): void {
-    const refusal = this.device?.refusal(`an update of ${bytes} bytes`) ?? this.file?.canQueue(bytes);
+    const refusal = this.device?.refusal('an update') ?? this.file?.canQueue(bytes);
     if (refusal) throw refusal;
   }
 
@@ -255,7 +253,7 @@ export class DataStore {
   /** Reads are served from these bytes until `letGo`. */
   private hold(reservation: VeaReservation, bytes: Uint8Array): Uint8Array {
     this.alongside.set(reservation.offset, bytes);
-    this.bytesUnderWay += bytes.length;
+    this.pendingBytes += bytes.length;
     return bytes;
   }
 
@@ -306,13 +304,9 @@ export class DataStore {
    * they have to wait for room.
    */
   private writeInCompany(runs: readonly DataRun[], flush: boolean): Promise<void> {
-    const write = () => inAnyCompany(() => this.writeOnce(runs, flush));
-    return (this.umem.insist ? this.umem.insist(write) : write()).then(
-      () => this.letGo(runs),
-      (error: unknown) => {
-        this.letGo(runs);
-        throw error;
-      },
+    const letGo = (): void => this.letGo(runs);
+    return this.writeOnce(runs, flush).then(letGo, (error: unknown) =>
+      retryData(error, () => this.writeOnce(runs, flush), this.umem).finally(letGo),
     );
   }
 
@@ -321,7 +315,7 @@ export class DataStore {
       let block = offset / VEA_BLOCK_BYTES;
       for (const { length } of buffers) {
         this.alongside.delete(block);
-        this.bytesUnderWay -= length;
+        this.pendingBytes -= length;
         block += blocksFor(length);
       }
     }
@@ -335,8 +329,8 @@ export class DataStore {
   }
 
   private counted(bytes: number, written: Promise<void>): Promise<void> {
-    this.bytesUnderWay += bytes;
-    return written.finally(() => (this.bytesUnderWay -= bytes));
+    this.pendingBytes += bytes;
+    return written.finally(() => (this.pendingBytes -= bytes));
   }
 
   private async readOnLoan(offset: number, bytes: number, loans: VosLoan[]): Promise<Uint8Array> {
@@ -392,10 +386,9 @@ export class DataStore {
     );
   }
 
-  private open(): { file: BioFile; vea: Vea } {
-    const { file, vea } = this;
-    if (!file || !vea) throw new Error('the pool has no data file');
-    return { file, vea };
+  private open(): { readonly file: BioFile; readonly vea: Vea } {
+    if (!this.opened) throw new Error('the pool has no data file');
+    return this.opened;
   }
 }
 

@@ -6,18 +6,19 @@ export interface DataRun {
 
 /** Values that were logged without a pause between them. */
 class Group {
-  readonly runs: DataRun[] = [];
+  readonly runs: DataRun[];
   /** Where a value has to begin to prolong the last run. */
-  private end = -1;
+  private end: number;
   readonly done: Promise<void>;
 
-  constructor(write: (group: Group) => Promise<void>) {
+  constructor(offset: number, bytes: Uint8Array, write: (group: Group) => Promise<void>) {
+    this.runs = [{ offset, buffers: [bytes] }];
+    this.end = offset + bytes.length;
     this.done = Promise.resolve(this).then(write);
   }
 
   add(offset: number, bytes: Uint8Array): void {
-    const last = this.runs.at(-1);
-    if (last && offset === this.end) last.buffers.push(bytes);
+    if (offset === this.end) this.runs.at(-1)?.buffers.push(bytes);
     else this.runs.push({ offset, buffers: [bytes] });
     // one that ends inside of a block ends its run: the next begins with a block
     this.end = offset + bytes.length;
@@ -32,9 +33,9 @@ export class LoggedWrites {
 
   /** Resolves when the data file has the bytes, which must not change before. */
   add(offset: number, bytes: Uint8Array): Promise<void> {
-    const group = (this.group ??= new Group(this.send));
-    group.add(offset, bytes);
-    return group.done;
+    if (this.group) this.group.add(offset, bytes);
+    else this.group = new Group(offset, bytes, this.send);
+    return this.group.done;
   }
 
   private readonly send = ({ runs }: Group): Promise<void> => {

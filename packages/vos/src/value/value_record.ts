@@ -64,6 +64,12 @@ const PLAIN: RecordState = {};
  * total u32, bytes | data when it is here. Records never change; a new one takes the place.
  */
 export class ValueRecord {
+  readonly owner: number;
+  /** The stored value is known to be damaged. */
+  readonly isCorrupted: boolean;
+  readonly pieces: readonly DataPiece[] | undefined;
+  readonly wholeSize: number | undefined;
+
   constructor(
     readonly epoch: Epoch,
     readonly minor: number,
@@ -80,34 +86,29 @@ export class ValueRecord {
     readonly data: Uint8Array,
     /** The data stands in a record of its own. */
     readonly isApart = false,
-    private readonly state = PLAIN,
-  ) {}
+    state = PLAIN,
+  ) {
+    this.owner = state.owner ?? OWNER_COMMITTED;
+    this.isCorrupted = state.isCorrupted ?? false;
+    this.pieces = state.pieces;
+    this.wholeSize = state.wholeSize;
+  }
 
   /** A hole, or with a minor epoch of `MINOR_REMOVE` a removal. */
   static hole(epoch: Epoch, minor: number, lo: bigint, hi: bigint, owner = OWNER_COMMITTED): ValueRecord {
-    return new ValueRecord(epoch, minor, 0, lo, hi, true, -1, undefined, EMPTY, false, owner === 0 ? PLAIN : { owner });
-  }
-
-  get owner(): number {
-    return this.state.owner ?? OWNER_COMMITTED;
-  }
-
-  /** The stored value is known to be damaged. */
-  get isCorrupted(): boolean {
-    return this.state.isCorrupted === true;
+    return new ValueRecord(epoch, minor, 0, lo, hi, true, -1, undefined, EMPTY, false, { owner });
   }
 
   /** Committed, sound, and its data is here. */
   get isPlain(): boolean {
-    return this.state === PLAIN && this.block < 0 && !this.isApart && this.size > 0;
-  }
-
-  get pieces(): readonly DataPiece[] | undefined {
-    return this.state.pieces;
-  }
-
-  get wholeSize(): number | undefined {
-    return this.state.wholeSize;
+    return (
+      this.owner === OWNER_COMMITTED &&
+      !this.isCorrupted &&
+      this.wholeSize === undefined &&
+      this.block < 0 &&
+      !this.isApart &&
+      this.size > 0
+    );
   }
 
   get isHole(): boolean {
@@ -140,17 +141,18 @@ export class ValueRecord {
   asApart(): ValueRecord {
     const { epoch, minor, size, lo, hi, isExtent, owner, isCorrupted, wholeSize } = this;
     if (isExtent) return new ValueRecord(epoch, minor, size, lo, hi, true, -1, undefined, EMPTY, true);
-    const state = owner !== 0 || isCorrupted || wholeSize !== undefined ? { owner, isCorrupted, wholeSize } : PLAIN;
-    return new ValueRecord(epoch, minor, size, 0n, 0n, false, -1, this.checksums, EMPTY, true, state);
+    return new ValueRecord(epoch, minor, size, 0n, 0n, false, -1, this.checksums, EMPTY, true, { owner, isCorrupted, wholeSize });
   }
 
   /** The record with another owner, other addresses, or marked corrupted. */
-  with(change: RecordState): ValueRecord {
-    const { epoch, minor, size, lo, hi, isExtent, block, checksums, data, isApart, state } = this;
-    const { owner = state.owner, isCorrupted = state.isCorrupted, pieces = state.pieces, wholeSize = state.wholeSize } = change;
-    const isPlain = (owner ?? OWNER_COMMITTED) === OWNER_COMMITTED && !isCorrupted && !pieces && wholeSize === undefined;
-    const changed = isPlain ? PLAIN : { owner, isCorrupted, pieces, wholeSize };
-    return new ValueRecord(epoch, minor, size, lo, hi, isExtent, block, checksums, data, isApart, changed);
+  with({ owner = this.owner, isCorrupted = this.isCorrupted, pieces = this.pieces, wholeSize = this.wholeSize }: RecordState): ValueRecord {
+    const { epoch, minor, size, lo, hi, isExtent, block, checksums, data, isApart } = this;
+    return new ValueRecord(epoch, minor, size, lo, hi, isExtent, block, checksums, data, isApart, {
+      owner,
+      isCorrupted,
+      pieces,
+      wholeSize,
+    });
   }
 
   /** Writes the record; the result is where the next one begins. */

@@ -124,6 +124,6 @@ export class IndexVeaStore implements VeaStore {
   }
 
   private write(key: IndexKey, bytes: number): void {
-    this.umem.put(key, this.buffer.subarray(0, bytes));
+    this.umem.put(key, this.buffer, 0, bytes);
   }
 }

@@ -132,10 +132,7 @@ export function ref(lo: number | bigint, hi: number | bigint, epoch: number, min
 }
 
 export function punchAt(epoch: number, minor = 0xffff): PunchMark {
-  const punch = new PunchMark();
-  punch.epoch = BigInt(epoch);
-  punch.minor = minor;
-  return punch;
+  return new PunchMark(BigInt(epoch), minor);
 }
 
 export function sees(...owners: number[]): ValueViewer {

@@ -13,12 +13,12 @@ describe('the LRU array', () => {
     const array = new LruArray(4, (_slot, _hi, lo) => evicted.push(lo));
     const slots = [1, 2, 3, 4].map((key) => array.allocate(0, key));
     expect(new Set(slots).size).toBe(4);
-    expect(array.lookup(slots[0]!, 0, 1)).toBe(true);
+    expect(array.find(0, 1)).toBe(slots[0]);
     array.allocate(0, 5);
     array.allocate(0, 6);
     expect(evicted).toEqual([2, 3]);
-    expect(array.lookup(slots[0]!, 0, 1)).toBe(true);
-    expect(array.lookup(slots[1]!, 0, 2)).toBe(false);
+    expect(array.find(0, 1)).toBe(slots[0]);
+    expect(array.find(0, 2)).toBe(NO_SLOT);
     expect(array.count).toBe(4);
   });
 
@@ -31,42 +31,30 @@ describe('the LRU array', () => {
     expect(array.holds(first, 0, 1)).toBe(false);
   });
 
-  it('finds an entry only by its slot and its whole key', () => {
+  it('holds an entry only at its slot and under its whole key', () => {
     const array = new LruArray(8);
     const slot = array.allocate(0xffff_ffff, 7);
-    expect(array.lookup(slot, 0xffff_ffff, 7)).toBe(true);
-    expect(array.lookup(slot, 0xffff_fffe, 7)).toBe(false);
-    expect(array.lookup(slot, 0xffff_ffff, 8)).toBe(false);
-    expect(array.lookup(slot + 1, 0xffff_ffff, 7)).toBe(false);
-    expect(array.lookup(NO_SLOT, 0xffff_ffff, 7)).toBe(false);
-    expect(array.lookup(8, 0xffff_ffff, 7)).toBe(false);
+    expect(array.holds(slot, 0xffff_ffff, 7)).toBe(true);
+    expect(array.holds(slot, 0xffff_fffe, 7)).toBe(false);
+    expect(array.holds(slot, 0xffff_ffff, 8)).toBe(false);
+    expect(array.holds(slot + 1, 0xffff_ffff, 7)).toBe(false);
+    expect(array.holds(NO_SLOT, 0xffff_ffff, 7)).toBe(false);
+    expect(array.holds(8, 0xffff_ffff, 7)).toBe(false);
   });
 
   it('uses an evicted slot for the next entry', () => {
     const array = new LruArray(8);
     const slots = [1, 2, 3].map((key) => array.allocate(0, key));
-    expect(array.evict(slots[1]!, 0, 2)).toBe(true);
-    expect(array.evict(slots[1]!, 0, 2)).toBe(false);
+    expect(array.evict(0, 2)).toBe(true);
+    expect(array.evict(0, 2)).toBe(false);
     expect(array.allocate(0, 9)).toBe(slots[1]);
-  });
-
-  it('makes an entry at a chosen slot unless that is in use', () => {
-    const array = new LruArray(8);
-    expect(array.allocateAt(5, 0, 50)).toBe(true);
-    expect(array.allocateAt(5, 0, 51)).toBe(false);
-    expect(array.allocateAt(2, 0, 20)).toBe(true);
-    expect(array.lookup(5, 0, 50)).toBe(true);
-    const slots = new Set([0, 1, 3, 4, 6, 7].map((key) => array.allocate(0, key)));
-    expect([...slots].sort()).toEqual([0, 1, 3, 4, 6, 7]);
-    expect(array.lookup(2, 0, 20)).toBe(true);
-    expect(() => array.allocateAt(8, 0, 1)).toThrow('a slot of the array');
   });
 
   it('lets an eviction callback look up other entries but not add one', () => {
     const seen: boolean[] = [];
     const slots: number[] = [];
     const array: LruArray = new LruArray(2, (slot, hi, lo) => {
-      seen.push(array.lookup(slot, hi, lo), array.lookup(slots[1]!, 0, 2));
+      seen.push(array.holds(slot, hi, lo), array.find(0, 2) === slots[1]);
     });
     slots.push(array.allocate(0, 1), array.allocate(0, 2));
     array.allocate(0, 3);
@@ -87,16 +75,17 @@ describe('the LRU array', () => {
       const some = model[random.below(model.length)];
       const what = random.below(10);
       if (some && what < 2) {
-        expect(array.evict(some.slot, 0, some.key)).toBe(true);
+        expect(array.evict(0, some.key)).toBe(true);
         expect(evicted.pop()).toBe(some.key);
         model = model.filter((entry) => entry !== some);
       } else if (some && what < 6) {
-        expect(array.lookup(some.slot, 0, some.key)).toBe(true);
+        expect(array.find(0, some.key)).toBe(some.slot);
         model = [some, ...model.filter((entry) => entry !== some)];
       } else {
         const slot = array.allocate(0, key);
         const loser = model.length === capacity ? model.pop() : undefined;
         expect(evicted.pop()).toBe(loser?.key);
+        if (loser) expect(array.find(0, loser.key)).toBe(NO_SLOT);
         expect(model.some((entry) => entry.slot === slot)).toBe(false);
         model.unshift({ key, slot });
       }

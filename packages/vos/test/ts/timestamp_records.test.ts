@@ -8,9 +8,9 @@ it('records that get their memory as they come into use keep what was noted in e
   for (let record = 0; record < count; record++) {
     if (record % 2 === 0) records.clear(record);
     else records.copyFrom(record, none, 0);
-    records.raiseLow(record, 0, 10 + record, reader);
+    records.noteRead(record, true, 0, 10 + record, reader);
   }
   const isKept = (record: number): boolean =>
-    records.conflictsLow(record, 0, 9 + record, writer) && !records.conflictsLow(record, 0, 11 + record, writer);
+    records.conflicts(record, false, 0, 9 + record, writer) && !records.conflicts(record, false, 0, 11 + record, writer);
   expect(Array.from({ length: count }, (_, record) => record).filter((record) => !isKept(record))).toEqual([]);
 });

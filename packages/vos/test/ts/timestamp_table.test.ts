@@ -83,10 +83,10 @@ describe('entries of their own', () => {
   it('are found until they are evicted, and their slot is used next', () => {
     const level = newTable().level(OBJECT);
     const slots = [1, 2, 3].map((no) => level.findOrAdd(0, no, 0));
-    expect(slots.map((_, i) => level.find(0, i + 1))).toEqual(slots);
-    expect(level.evict(0, 2)).toBe(true);
-    expect(level.evict(0, 2)).toBe(false);
-    expect(level.find(0, 2)).toBe(-1);
+    expect(slots.map((_, i) => level.array.find(0, i + 1))).toEqual(slots);
+    expect(level.array.evict(0, 2)).toBe(true);
+    expect(level.array.evict(0, 2)).toBe(false);
+    expect(level.array.find(0, 2)).toBe(-1);
     expect(level.findOrAdd(0, 9, 0)).toBe(slots[1]);
   });
 

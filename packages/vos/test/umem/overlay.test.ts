@@ -55,10 +55,15 @@ describe('the overlay', () => {
     let compared = 0;
     const overlay = new Overlay();
     const arena = overlay['arena'];
-    const compare = arena.compare.bind(arena);
-    arena.compare = (...words) => {
-      compared++;
-      return compare(...words);
+    const countBelow = arena.countBelow.bind(arena);
+    arena.countBelow = (sorted, ...rest) => {
+      const counted = new Proxy(sorted, {
+        get(entries, name) {
+          if (name !== 'length') compared++;
+          return Reflect.get(entries, name) as unknown;
+        },
+      });
+      return countBelow(counted, ...rest);
     };
     const names = new Set<string>();
     for (let count = 10; count <= 10_000; count *= 10) {

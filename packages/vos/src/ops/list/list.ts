@@ -14,7 +14,7 @@ import type { SegmentSource } from '../../layout/log_segments.js';
 import { Space } from '../../layout/spaces.js';
 import { unitOidDecode } from '../../layout/unit_oid.js';
 import type { Store } from '../../store.js';
-import { TsLevel, tsKeyHash } from '../../ts/ts_level.js';
+import { TsLevel } from '../../ts/ts_level.js';
 import type { UmemEntry } from '../../umem/umem.js';
 import type { KeyFlavours, VosListParams, VosPage, VosRecxEntry } from '../../types.js';
 import { scanExtents } from '../../value/extent_scan.js';
@@ -173,7 +173,7 @@ export class List {
     const above = new LogState();
     const dkey = this.findDkey(params, above);
     const akey = dkey && this.store.heads.findAkey(dkey.no, params.akey, params.flavours.akey);
-    scope.touch(TsLevel.AKEY, akey, tsKeyHash(params.akey));
+    scope.touchKey(TsLevel.AKEY, akey, params.akey);
     const state = new LogState().reset(above);
     if (start.kind === 'end' || !akey || !scope.sees(akey, state)) return END;
     if (start.kind !== 'start' && start.kind !== 'index') throw new DaosError('INVAL', 'invalid anchor for an extent listing');
@@ -283,7 +283,7 @@ export class List {
   private findObject({ oid }: VosListParams, state: LogState): ObjectHead | undefined {
     const { heads } = this.store;
     const object = heads.findObject(this.container.no, oid);
-    this.scope.touch(TsLevel.OBJECT, object, heads.objectHash(this.container.no, oid));
+    this.scope.touchObject(object, oid);
     return this.scope.sees(object, state) ? object : undefined;
   }
 
@@ -292,7 +292,7 @@ export class List {
     const above = new LogState();
     const object = this.findObject(params, above);
     const dkey = object && this.store.heads.findDkey(object.no, params.dkey, params.flavours.dkey);
-    this.scope.touch(TsLevel.DKEY, dkey, tsKeyHash(params.dkey));
+    this.scope.touchKey(TsLevel.DKEY, dkey, params.dkey);
     return this.scope.sees(dkey, state.reset(above)) ? dkey : undefined;
   }
 

@@ -1,7 +1,9 @@
+import { performance } from 'node:perf_hooks';
+
 import { DaosError, IodType, type Iod } from '@daos/common';
 import { VEA_BLOCK_BYTES, type VeaReservation } from '@daos/vea';
 
-import { EMPTY } from '../../layout/bytes.js';
+import { EMPTY, partOf } from '../../layout/bytes.js';
 import { TierFullError } from '../../tier.js';
 import type { VosUpdate } from '../../types.js';
 import { blocksFor, type DataPart, type DataStore } from '../../value/data_store.js';
@@ -10,13 +12,8 @@ import { PIECES_MAX, type DataPiece, type ValueRecord } from '../../value/value_
 /** A larger single value is stored in pieces of this size, which need not lie together. */
 const GANG_PIECE_BYTES = 8 * 1024 * 1024;
 
-export interface PlacedPiece {
-  readonly reservation: VeaReservation;
-  readonly bytes: number;
-}
-
 /** Space for one value or extent in the data file; undefined: it goes into the index. */
-export type Place = readonly PlacedPiece[] | undefined;
+export type Place = readonly DataPart[] | undefined;
 
 /** A part of an update, and where it starts in the update's values, taken back to back. */
 export interface PlacedPart extends DataPart {
@@ -36,38 +33,35 @@ export class Placement {
   readonly parts: PlacedPart[] = [];
   /** Resolves when the early writes have ended: false when one failed, so that all have to be repeated. */
   early: Promise<boolean> | undefined;
+  /** Of `parts`. */
+  bytes = 0;
+  /** Of all values that were placed, also in the index. */
+  private valueBytes = 0;
 
   /** DER_NOSPACE, DER_REC2BIG; nothing stays reserved then. */
   constructor(
     private readonly data: DataStore,
-    request: Pick<VosUpdate, 'iods' | 'values'>,
+    { iods, values }: Pick<VosUpdate, 'iods' | 'values'>,
   ) {
-    const reserved: VeaReservation[] = [];
-    const buffers: Uint8Array[] = [];
-    let start = 0;
     try {
-      forEachValue(request, (bytes, isSingle) => {
-        this.places.push(data.takes(bytes.length) ? reserveValue(data, bytes, isSingle, reserved, buffers) : undefined);
-        for (let i = this.parts.length, at = start; i < reserved.length; at += (buffers[i++] as Uint8Array).length) {
-          this.parts.push({
-            reservation: reserved[i] as VeaReservation,
-            bytes: buffers[i] as Uint8Array,
-            start: at,
-            earlyBytes: 0,
-            earlyCrc: 0,
-          });
-        }
-        start += bytes.length;
-      });
+      for (let i = 0; i < iods.length; i++) {
+        const iod = iods[i] as Iod;
+        const value = values[i] ?? EMPTY;
+        if (iod.size === 0) continue;
+        if (iod.type === IodType.SINGLE) this.place(value, true);
+        let at = 0;
+        for (const { nr } of iod.recxs) if (nr > 0n) this.place(partOf(value, at, (at += Number(nr) * iod.size)), false);
+      }
     } catch (error) {
-      data.cancel(reserved);
+      this.cancel();
       throw error;
     }
   }
 
   /** True when writing cannot find the file system full. */
   get hasBlocks(): boolean {
-    return this.parts.every(({ reservation }) => this.data.hasBlocks(reservation));
+    for (const { reservation } of this.parts) if (!this.data.hasBlocks(reservation)) return false;
+    return true;
   }
 
   /** Tries to make `hasBlocks` true, without a flush. Never rejects. */
@@ -106,61 +100,41 @@ export class Placement {
     else cancel();
   }
 
-  get bytes(): number {
-    return this.parts.reduce((sum, { bytes }) => sum + bytes.length, 0);
+  private place(bytes: Uint8Array, isSingle: boolean): void {
+    const { data, parts } = this;
+    const first = parts.length;
+    const isInFile = data.takes(bytes.length);
+    if (isInFile) {
+      reserveValue(data, bytes, isSingle, parts, this.valueBytes);
+      this.bytes += bytes.length;
+    }
+    this.places.push(isInFile ? parts.slice(first) : undefined);
+    this.valueBytes += bytes.length;
   }
 }
 
 /**
- * Sets space aside for a value; what is to be written there is added to `reserved` and `parts`. Where free space is fragmented, the pieces
- * get smaller until they fit. DER_NOSPACE, DER_REC2BIG.
+ * Sets space aside for a value that starts at `start`, and adds its pieces to `parts`, also those before a failure. Where free space is
+ * fragmented, the pieces get smaller until they fit. DER_NOSPACE, DER_REC2BIG.
  */
-export function reserveValue(
-  data: DataStore,
-  bytes: Uint8Array,
-  isSingle: boolean,
-  reserved: VeaReservation[],
-  parts: Uint8Array[],
-): readonly PlacedPiece[] {
+export function reserveValue(data: DataStore, bytes: Uint8Array, isSingle: boolean, parts: PlacedPart[], start = 0): void {
   let pieceBytes = isSingle && bytes.length > GANG_PIECE_BYTES ? GANG_PIECE_BYTES : bytes.length;
   if (bytes.length > pieceBytes * PIECES_MAX) throw new DaosError('REC2BIG', `single value of ${bytes.length} bytes is too large`);
-  const pieces: PlacedPiece[] = [];
+  const partsMax = parts.length + PIECES_MAX;
   for (let at = 0; at < bytes.length;) {
-    const part = bytes.subarray(at, at + pieceBytes);
+    const part = partOf(bytes, at, at + pieceBytes);
     let reservation: VeaReservation;
     try {
       reservation = data.reserve(part.length);
     } catch (error) {
       pieceBytes = Math.ceil(blocksFor(part.length) / 2) * VEA_BLOCK_BYTES;
       const left = bytes.length - at;
-      const canSplit = pieceBytes < part.length && left <= (PIECES_MAX - pieces.length) * pieceBytes && data.hasRoomFor(left);
+      const canSplit = pieceBytes < part.length && left <= (partsMax - parts.length) * pieceBytes && data.hasRoomFor(left);
       if (error instanceof TierFullError && canSplit) continue;
       throw error;
     }
+    parts.push({ reservation, bytes: part, start: start + at, earlyBytes: 0, earlyCrc: 0 });
     at += part.length;
-    reserved.push(reservation);
-    parts.push(part);
-    pieces.push({ reservation, bytes: part.length });
-  }
-  return pieces;
-}
-
-/** Calls back with the bytes of each single value and each extent, in the order in which places are used. */
-function forEachValue({ iods, values }: Pick<VosUpdate, 'iods' | 'values'>, visit: (bytes: Uint8Array, isSingle: boolean) => void): void {
-  for (let i = 0; i < iods.length; i++) {
-    const iod = iods[i] as Iod;
-    const value = values[i] ?? EMPTY;
-    if (iod.size === 0) continue;
-    if (iod.type === IodType.SINGLE) {
-      visit(value, true);
-      continue;
-    }
-    let at = 0;
-    for (const { nr } of iod.recxs) {
-      const bytes = Number(nr) * iod.size;
-      if (bytes > 0) visit(value.subarray(at, at + bytes), false);
-      at += bytes;
-    }
   }
 }
 
@@ -168,5 +142,5 @@ function forEachValue({ iods, values }: Pick<VosUpdate, 'iods' | 'values'>, visi
 export function ownedBy(record: ValueRecord, owner: number, pieces: readonly DataPiece[] | undefined): ValueRecord {
   const isGang = pieces !== undefined && pieces.length > 1;
   if (owner === 0 && !isGang) return record;
-  return record.with({ owner, ...(isGang ? { pieces } : {}) });
+  return record.with({ owner, pieces: isGang ? pieces : undefined });
 }

@@ -3,10 +3,11 @@ import { IodType, isDaosError, type Iod } from '@daos/common';
 import { SPACE_PER_UPDATE_BYTES, SPACE_PER_VALUE_BYTES } from '../../space.js';
 import type { Store } from '../../store.js';
 import type { VosUpdate } from '../../types.js';
+import type { DataPart } from '../../value/data_store.js';
 import type { DataPiece } from '../../value/value_record.js';
 import { checkValues } from '../arguments.js';
 import { Intake } from './intake.js';
-import { Placement, type Place, type PlacedPiece } from './placement.js';
+import { Placement, type Place } from './placement.js';
 
 /** An update with no more than this for the data file does not wait for it before the index is changed. */
 export const ALONGSIDE_BYTES_MAX = 32 * 1024;
@@ -102,10 +103,10 @@ export class UpdateSpace {
   }
 
   /** The space belongs to the index from this batch on. */
-  publish(place: readonly PlacedPiece[]): DataPiece[] {
+  publish(place: readonly DataPart[]): DataPiece[] {
     return place.map(({ reservation, bytes }) => {
       this.store.data.publish(reservation);
-      return { block: reservation.offset, bytes };
+      return { block: reservation.offset, bytes: bytes.length };
     });
   }
 }

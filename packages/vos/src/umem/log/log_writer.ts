@@ -1,3 +1,5 @@
+import { performance } from 'node:perf_hooks';
+
 import { DaosError } from '@daos/common';
 
 import { Batch } from './batch.js';
@@ -57,7 +59,7 @@ export class LogWriter {
   private sealed: number;
   /** The last record with data beside it, until it is sealed. */
   private lastWithData: number | undefined;
-  private bytesInFlight = 0;
+  pendingBytes = 0;
   /** The longest generation since the last `shrink`. */
   private peakBytes = 0;
   private last: Pick<Batch, 'promise' | 'answer'> = { promise: Promise.resolve(), answer: Promise.resolve() };
@@ -86,10 +88,6 @@ export class LogWriter {
     return this.wal.bytes;
   }
 
-  get pendingBytes(): number {
-    return this.bytesInFlight;
-  }
-
   /** Batches on their way. */
   get flushCount(): number {
     return this.flushes.length;
@@ -97,7 +95,9 @@ export class LogWriter {
 
   /** Callers that wait for them. */
   get waiters(): number {
-    return this.flushes.reduce((sum, { batch }) => sum + batch.waiters, 0);
+    let waiters = 0;
+    for (const { batch } of this.flushes) waiters += batch.waiters;
+    return waiters;
   }
 
   /** True while a batch is on its way. */
@@ -154,7 +154,7 @@ export class LogWriter {
     this.last = batch;
     if (batch.hasDataFlush && this.isDurable) this.lastWithData = sequence;
     this.flushes.push(flush);
-    this.bytesInFlight += payloadBytes;
+    this.pendingBytes += payloadBytes;
     const bytes = buffer.seal({ generation, sequence, durable: this.durable });
     for (const done of data) this.settleWith(flush, done);
     if (this.isDurable) {
@@ -276,7 +276,7 @@ export class LogWriter {
       if (!flush || (flush.writesLeft > 0 && !flush.error)) break;
       this.flushes.shift();
       settled++;
-      this.bytesInFlight -= flush.payloadBytes;
+      this.pendingBytes -= flush.payloadBytes;
       if (flush.error) {
         // none behind it counts, whether it reaches the disk or not; their buffers may still be read
         for (const later of this.flushes) later.error ??= flush.error;

@@ -29,7 +29,8 @@ export interface RoomHooks {
  * space uses it. What was begun and finds no room is tried until it does.
  */
 export class Room {
-  private lack: DaosError | undefined;
+  /** DER_NOSPACE while updates are refused. */
+  shortage: DaosError | undefined;
   private stuck = 0;
   private timer: NodeJS.Timeout | undefined;
   private renewing: Promise<void> | undefined;
@@ -48,11 +49,6 @@ export class Room {
     this.hooks = hooks;
   }
 
-  /** DER_NOSPACE while updates are refused. */
-  get shortage(): DaosError | undefined {
-    return this.lack;
-  }
-
   /** Something that was begun waits for room. */
   get isStuck(): boolean {
     return this.stuck > 0;
@@ -64,12 +60,8 @@ export class Room {
     clearTimeout(this.timer);
   }
 
-  /** Makes a write that others depend on, as often as it takes. Throws what is not about room, and DER_NOSPACE when closed. */
-  insist(write: () => Promise<void>): Promise<void> {
-    return write().catch((error: unknown) => this.insistAfter(error, write));
-  }
-
-  private async insistAfter(error: unknown, write: () => Promise<void>): Promise<void> {
+  /** Repeats a write that others depend on and that has failed, as often as it takes. Throws what is not about room, and DER_NOSPACE when closed. */
+  async insist(error: unknown, write: () => Promise<void>): Promise<void> {
     if (!isRetried(error) || this.isClosed) throw error;
     this.stuck++;
     this.lacks(error);
@@ -95,9 +87,9 @@ export class Room {
   /** Something found no room: updates are refused until the reserve is whole. */
   lacks(error: Error): void {
     if (this.isClosed) return;
-    if (!this.lack) {
-      this.lack = new DaosError('NOSPACE', `the index ${this.path} is rejecting updates: ${this.detailOf(error)}`, { cause: error });
-      getLogger('vos').error(this.lack.message);
+    if (!this.shortage) {
+      this.shortage = new DaosError('NOSPACE', `the index ${this.path} is rejecting updates: ${this.detailOf(error)}`, { cause: error });
+      getLogger('vos').error(this.shortage.message);
     }
     this.timer ??= setTimeout(() => {
       this.timer = undefined;
@@ -134,19 +126,33 @@ export class Room {
     }
     if (this.isClosed) return;
     if (missing ?? this.isStuck) this.lacks(missing ?? new Error('no free space'));
-    else if (this.lack) {
-      this.lack = undefined;
+    else if (this.shortage) {
+      this.shortage = undefined;
       getLogger('vos').info(`the index ${this.path} has free space again`);
     }
   }
 }
 
-/** Writes and flushes of the data file that travel together fail together, also when only another one has found the file system full. */
-export function inAnyCompany(travel: () => Promise<void>, triesLeft = COMPANY_TRIES): Promise<void> {
-  return travel().catch((error: unknown) => {
-    if (triesLeft === 0 || !isRetried(error)) throw error;
-    return inAnyCompany(travel, triesLeft - 1);
-  });
+/** Makes a write or flush of the data file. Those that travel together fail together, also when only another one found the disk full. */
+async function inAnyCompany(travel: () => Promise<void>): Promise<void> {
+  for (let triesLeft = COMPANY_TRIES; ; triesLeft--) {
+    try {
+      return await travel();
+    } catch (error) {
+      if (triesLeft === 0 || !isRetried(error)) throw error;
+    }
+  }
+}
+
+/** After a write or flush of the data file has failed: tries it in other company, and then waits for room, if anybody keeps track of that. */
+export async function retryData(error: unknown, travel: () => Promise<void>, room: Partial<Pick<Room, 'insist'>>): Promise<void> {
+  if (!isRetried(error)) throw error;
+  try {
+    await inAnyCompany(travel);
+  } catch (again) {
+    if (!room.insist) throw again;
+    await room.insist(again, () => inAnyCompany(travel));
+  }
 }
 
 /** A flush that fails may have dropped what others wrote: that is final. */

@@ -1,4 +1,5 @@
 import type { EpochRange } from '@daos/common';
+import { appended } from '@daos/gurt';
 
 import { valuesBytes, type AkeyHead } from '../../layout/head.js';
 import type { ValueRecord } from '../value_record.js';
@@ -13,7 +14,7 @@ const BYTES_MAX = 1024;
 export const EmbeddedExtents = {
   /** Adds a record that is not there; false when there is no room for it. */
   insert(head: AkeyHead, record: ValueRecord): boolean {
-    const values = [...head.values, record];
+    const values = head.values.concat(record);
     if (values.length > COUNT_MAX || valuesBytes(values) > BYTES_MAX) return false;
     head.values = values;
     return true;
@@ -41,7 +42,11 @@ export const EmbeddedExtents = {
   },
 
   overlapping(head: AkeyHead, { lo, hi }: IndexRange, epr: EpochRange): ValueRecord[] {
-    return head.values.filter((record) => overlaps(record, lo, hi) && record.epoch >= epr.lo && record.epoch <= epr.hi);
+    let found: ValueRecord[] | undefined;
+    for (const record of head.values) {
+      if (overlaps(record, lo, hi) && record.epoch >= epr.lo && record.epoch <= epr.hi) found = appended(found, record);
+    }
+    return found ?? [];
   },
 
   visible(head: AkeyHead, range: IndexRange, view: View): VisiblePiece[] {

@@ -13,6 +13,7 @@ const BLOCKS = 256 * 1024;
 const VALUE = 94_000;
 
 let test: TestUmem;
+const insisting = (write: () => Promise<void>) => write().catch((error: unknown) => test.umem.insist(error, write));
 
 afterEach(() => test.destroy());
 
@@ -78,7 +79,7 @@ describe('an index whose disk is full', () => {
   it('waits for room for data beside the log, and tells those who wait', async () => {
     test = await TestUmem.create();
     test.disk.fault = isFullFor((path) => path === DATA);
-    const write = (): Promise<void> => test.umem.insist(() => test.writeDataOnly(0, 'data'));
+    const write = (): Promise<void> => insisting(() => test.writeDataOnly(0, 'data'));
     const done = test.umem.logData({ offset: 0, bytes: Buffer.from('data'), write });
     test.put('key', 'block 0');
     await expect(test.umem.durable()).rejects.toThrow(NO_ROOM);
@@ -137,7 +138,7 @@ describe('an index whose disk is full', () => {
       await test.umem.durable();
       test.disk.fault = isFullFor((path) => path === DATA);
       // as a disk does, it answers in another turn
-      const write = (): Promise<void> => test.umem.insist(() => new Promise(setImmediate).then(() => test.writeDataOnly(0, 'data')));
+      const write = (): Promise<void> => insisting(() => new Promise(setImmediate).then(() => test.writeDataOnly(0, 'data')));
       void test.umem.logData({ offset: 0, bytes: Buffer.from('data'), write });
       await expect(test.umem.durable()).rejects.toThrow(NO_ROOM);
       if (findsRoom) test.disk.fault = () => undefined;
