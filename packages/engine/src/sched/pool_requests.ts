@@ -48,7 +48,8 @@ export class PoolRequests {
   gcSleeping = 0;
   /** Removed: its requests run whatever the shares say. */
   isGone = false;
-  private current: Pressure = NO_PRESSURE;
+  /** As last looked at. */
+  pressure: Pressure = NO_PRESSURE;
   private lookedAtMs = -Infinity;
   private pressureSinceMs = -Infinity;
 
@@ -66,18 +67,13 @@ export class PoolRequests {
     return this.queuedIo + this.queued[GC] + this.queued[SCRUB] + this.queued[MIGRATE] > 0;
   }
 
-  /** As last looked at. */
-  get pressure(): Pressure {
-    return this.current;
-  }
-
   /** Looks at the space when the last look is too old. */
   look(nowMs: number): Pressure {
-    if (nowMs - this.lookedAtMs < SPACE_AGE_MS) return this.current;
+    if (nowMs - this.lookedAtMs < SPACE_AGE_MS) return this.pressure;
     this.lookedAtMs = nowMs;
     const found = pressureOf(this.space());
-    if (found !== this.current) this.pressureSinceMs = nowMs;
-    this.current = found;
+    if (found !== this.pressure) this.pressureSinceMs = nowMs;
+    this.pressure = found;
     return found;
   }
 

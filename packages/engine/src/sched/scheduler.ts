@@ -43,10 +43,14 @@ export class Scheduler {
   private lastId = 0;
   private nowMs: number;
   private isStopping = false;
+  /** False while everything runs at once. Read-only for others, like `queuedCount`. */
+  isQueueing: boolean;
+  queuedCount = 0;
   hopelessAfterMs: number;
 
   constructor(private readonly options: SchedulerOptions) {
     this.hopelessAfterMs = options.hopelessAfterMs;
+    this.isQueueing = options.isDisabled !== true;
     this.nowMs = options.clock.monotonicMs();
   }
 
@@ -71,26 +75,16 @@ export class Scheduler {
     return this.pools.get(uuid);
   }
 
-  /** False while everything runs at once. */
-  get isQueueing(): boolean {
-    return !this.isStopping && this.options.isDisabled !== true;
-  }
-
   get queuedIo(): number {
     return this.io.length;
-  }
-
-  get queuedCount(): number {
-    let count = 0;
-    for (const one of this.counts) count += one;
-    return count;
   }
 
   /** True when a client's request runs now, and counts it. The hot path: no clock, no allocation. */
   startsNow(pool: PoolRequests, type: PoolReqType, flags: number): boolean {
     if (!this.isQueueing) return true;
     const mayStart =
-      (flags & ReqFlag.NO_DELAY) !== 0 || (pool.pressure.level === 0 && pool.queuedIo === 0 && this.startedAtOnce < KICKED_MAX);
+      (flags & ReqFlag.NO_DELAY) !== 0 ||
+      (pool.pressure.level === 0 && (this.queuedCount === 0 || pool.queuedIo === 0) && this.startedAtOnce < KICKED_MAX);
     if (!mayStart) return false;
     this.startedAtOnce++;
     pool.window.add(type, this.cycleNo);
@@ -111,13 +105,17 @@ export class Scheduler {
     else this.io.add(queued);
     pool.queued[item.type]++;
     this.counts[item.type] = (this.counts[item.type] as number) + 1;
+    this.queuedCount++;
     return 0;
   }
 
-  /** Runs what may run, and begins the next cycle. Returns how many requests ran since the cycle began. */
-  cycle(): number {
+  /**
+   * Runs what may run, and begins the next cycle. Returns how many requests ran since the cycle began.
+   * `isLong`: it has spanned many iterations of the event loop, and slides the window by one cycle for each request.
+   */
+  cycle(isLong = false): number {
     this.nowMs = this.options.clock.monotonicMs();
-    this.cycleNo++;
+    this.cycleNo += isLong ? Math.max(1, this.startedAtOnce) : 1;
     let ran = this.startedAtOnce;
     this.startedAtOnce = 0;
     const run = (queued: Queued): boolean => {
@@ -141,6 +139,7 @@ export class Scheduler {
   /** Nothing waits any more: what is queued runs now, what comes runs at once. */
   stop(): void {
     this.isStopping = true;
+    this.isQueueing = false;
     this.cycle();
   }
 
@@ -152,6 +151,7 @@ export class Scheduler {
   private start({ pool, item }: Queued): void {
     pool.kick(item.type, this.cycleNo);
     this.counts[item.type] = (this.counts[item.type] as number) - 1;
+    this.queuedCount--;
     item.run();
   }
 

@@ -1,3 +1,5 @@
+import { performance } from 'node:perf_hooks';
+
 import type { RpcHandler, RpcReply, RpcRequest } from '@daos/cart';
 import { DaosError } from '@daos/common';
 import { FailId, faults, getLogger, parseUnsigned, systemClock, type Clock, type Timer } from '@daos/gurt';
@@ -35,11 +37,13 @@ const REQUEST_TIMEOUT_MS = 60_000;
 /** Default aggregation gap of 20 s, and 10 s more. */
 const HOPELESS_AFTER_MS = 30_000;
 const RELAX_MS = { min: 1, max: 100 } as const;
+/** While nothing is queued, a cycle only checks the space and updates the metrics. It covers the requests of this long. */
+const ACCOUNTING_MS = 10;
 const log = getLogger('server');
 
 /**
- * Scheduler of one xstream: runs the core's cycles, one per turn of the event loop in which something came or waits.
- * An idle xstream has none.
+ * Scheduler of one xstream: runs the core's cycles, one per iteration of the event loop while something is queued. An idle xstream has
+ * none.
  */
 export class XstreamScheduler implements SchedSide {
   private readonly core: Scheduler;
@@ -47,9 +51,11 @@ export class XstreamScheduler implements SchedSide {
   private readonly metrics: SchedMetrics | undefined;
   private readonly relaxMs: number;
   private isArmed = false;
-  private armedAtMs = 0;
+  /** When the last cycle ended, and for how long the thread had been idle by then. */
   private endedAtMs: number;
-  private relaxing: Timer | undefined;
+  private idleMs = performance.nodeTiming.idleTime;
+  /** Ends a cycle that is not urgent. */
+  private later: Timer | undefined;
   /** Ends what waits for nothing: requests that a test has lost. */
   private readonly lost = new Set<() => void>();
   isStopping = false;
@@ -97,7 +103,8 @@ export class XstreamScheduler implements SchedSide {
       if (!this.core.startsNow(pool, kind.type, flagsOf(request, kind))) {
         return this.waitTurn(pool, request, handler, kind);
       }
-      this.arm();
+      if (this.core.queuedCount > 0) this.arm();
+      else this.later ??= this.clock.setTimer(ACCOUNTING_MS, this.account);
       return handler(request);
     };
   }
@@ -123,7 +130,7 @@ export class XstreamScheduler implements SchedSide {
     if (this.isStopping) return;
     this.isStopping = true;
     this.core.stop();
-    this.stopRelaxing();
+    this.cancelTimer();
     for (const end of [...this.lost]) end();
   }
 
@@ -197,36 +204,44 @@ export class XstreamScheduler implements SchedSide {
   private arm(): void {
     if (this.isArmed) return;
     this.isArmed = true;
-    this.stopRelaxing();
-    this.armedAtMs = this.clock.monotonicMs();
-    setImmediate(() => this.turn());
+    this.cancelTimer();
+    setImmediate(() => {
+      this.isArmed = false;
+      this.turn();
+    });
   }
 
-  private turn(): void {
-    this.isArmed = false;
-    const ran = this.core.cycle();
+  private readonly account = (): void => this.turn(true);
+
+  private turn(isLong = false): void {
+    this.cancelTimer();
+    const ran = this.core.cycle(isLong);
     this.report(ran);
     if (this.core.queuedCount === 0) return;
     // what only waits for its share gets it by and by as cycles pass; clients that wait for space would spin
     if (ran > 0 || this.core.queuedIo === 0 || this.relaxMs === 0) this.arm();
-    else this.relaxing = this.clock.setTimer(this.relaxMs, () => this.arm());
+    else this.later ??= this.clock.setTimer(this.relaxMs, () => this.arm());
   }
 
-  private stopRelaxing(): void {
-    this.relaxing?.cancel();
-    this.relaxing = undefined;
+  private cancelTimer(): void {
+    this.later?.cancel();
+    this.later = undefined;
   }
 
   private report(ran: number): void {
     const { metrics } = this;
     if (!metrics) return;
     const now = this.clock.monotonicMs();
-    metrics.cycleMs.set(now - this.armedAtMs);
+    const { idleTime } = performance.nodeTiming;
+    const totalMs = now - this.endedAtMs;
+    const idleMs = Math.min(totalMs, idleTime - this.idleMs);
+    metrics.cycleMs.set(totalMs - idleMs);
     metrics.cycleSize.set(ran);
     metrics.waiting.set(this.core.queuedCount);
-    metrics.relaxMs.increment(this.armedAtMs - this.endedAtMs);
-    metrics.totalMs.increment(now - this.endedAtMs);
+    metrics.relaxMs.increment(idleMs);
+    metrics.totalMs.increment(totalMs);
     this.endedAtMs = now;
+    this.idleMs = idleTime;
   }
 }
 

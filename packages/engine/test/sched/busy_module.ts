@@ -2,10 +2,11 @@ import { defineRpc, f } from '@daos/cart';
 import { telemetry } from '@daos/gurt';
 
 import { ReqType, type EngineModule } from '../../src/index.js';
+import { WINDOW_CYCLES } from '../../src/sched/stats_window.js';
 
 export const POOL = 'busy';
 
-/** Reads or writes something; answers how many slices of background work, and how many cycles, have run. */
+/** Reads or writes something; answers how many slices of background work have run beside client I/O, and how many cycles in all. */
 export const WORK = defineRpc({
   name: 'WORK',
   module: 0xf2,
@@ -25,10 +26,16 @@ export const busyModule: EngineModule = {
     let slices = 0;
     xs.sched.addPool(POOL, () => [{ totalBytes: 100, freeBytes: 90, systemBytes: 0 }]);
     const cycles = telemetry.statsGauge('sched/cycle_size/xs_3');
-    xs.handle(WORK, () => ({ output: { slices, cycles: cycles.stats().sampleSize } }), { type: ReqType.UPDATE, pool: ({ pool }) => pool });
+    let lastRequestCycle = 0;
+    const work = () => {
+      lastRequestCycle = cycles.stats().sampleSize;
+      return { output: { slices, cycles: lastRequestCycle } };
+    };
+    xs.handle(WORK, work, { type: ReqType.UPDATE, pool: ({ pool }) => pool });
     const gc = xs.sched.run({ type: ReqType.GC, pool: POOL, name: 'garbage collection' }, async (request) => {
       while (!request.isAborted) {
-        slices++;
+        // the window slides in steps of 100 cycles
+        if (cycles.stats().sampleSize - lastRequestCycle < WINDOW_CYCLES - 100) slices++;
         await request.yield();
       }
     });

@@ -58,6 +58,8 @@ describe('an engine with work in its background', () => {
       (await client.call({ rank: 0, tag: targetTag(0) }, WORK, { pool: POOL })).output;
     try {
       const before = await call();
+      // a client that pauses for longer than the window leaves the thread to the background work
+      await new Promise((resolve) => setTimeout(resolve, 200));
       let left = REQUESTS;
       let after = before;
       await Promise.all(

@@ -58,10 +58,11 @@ describe('the scheduler of an xstream', () => {
     (await sched.scheduled(handler, kind)(requestOf(input, timeLeftMs))).output;
   /** Space runs short while something reclaims it. */
   const squeeze = async (): Promise<SchedRequest> => {
+    clock.advance(2000);
     for (let i = 0; i < 100; i++) await send({ name: 'before' });
     served = [];
     freePercent = 25;
-    clock.advance(2000);
+    clock.advance(10);
     const gc = sched.request({ type: ReqType.GC, pool: POOL });
     await turns();
     return gc;
@@ -78,6 +79,17 @@ describe('the scheduler of an xstream', () => {
   it('serves a request in the same turn when nothing waits', () => {
     const reply = sched.scheduled(handler, UPDATE)(requestOf({ name: 'a' }));
     expect(reply).toEqual({ output: { done: 'a', enqueueId: 0 } });
+  });
+
+  it('accounts for requests that start at once in one cycle per 10 ms', async () => {
+    const cycles = () => telemetry.snapshot().find(({ path }) => path === 'sched/cycle_size/xs_3');
+    const before = cycles()?.stats?.sampleSize ?? 0;
+    for (let i = 0; i < 5; i++) await Promise.all([send({ name: 'a' }), turns()]);
+    clock.advance(10);
+    expect(cycles()).toMatchObject({ value: 5, stats: { sampleSize: before + 1 } });
+    clock.advance(1000);
+    await turns();
+    expect(cycles()?.stats?.sampleSize).toBe(before + 1);
   });
 
   it('serves requests of pools that it does not know', () => {
