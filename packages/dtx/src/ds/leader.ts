@@ -1,6 +1,6 @@
 import { DaosError, Retry, isDaosError, type Epoch } from '@daos/common';
-import { assert } from '@daos/gurt';
-import { DtxHandle, dtxIdText, type DtxId } from '@daos/vos';
+import { assert, type Maybe } from '@daos/gurt';
+import { DtxHandle, dtxIdText, NO_MEMBERSHIP, type DtxId } from '@daos/vos';
 
 import type { DtxCalls } from './calls.js';
 import type { DtxCommitter } from './committer.js';
@@ -42,29 +42,51 @@ export class DtxLeader {
    * except after DER_INPROGRESS (another one is in its way), DER_TIMEDOUT (a participant does not answer) and DER_STALE (the pool map has
    * changed): send it again. DER_EP_OLD when it was sent before and nobody can tell any more what became of it.
    */
-  async run(transaction: DtxTransaction): Promise<Epoch> {
+  run(transaction: DtxTransaction): Promise<Epoch> {
     const { id, place, participants, isResent, modificationCount = 1 } = transaction;
-    const mayBeKnown = isResent && modificationCount > 0;
     if (participants.length > 1) this.resync.watch(place);
+    if (isResent && modificationCount > 0) return this.resume(transaction);
+    const work = this.underWay.begin(id);
+    return this.attempt(transaction, isResent).then(
+      (epoch) => {
+        this.underWay.end(work);
+        return epoch;
+      },
+      (error: unknown) => this.recover(transaction, error).finally(() => this.underWay.end(work)),
+    );
+  }
+
+  /** Leads a transaction that may have been executed before. */
+  private async resume(transaction: DtxTransaction): Promise<Epoch> {
+    const { id, place } = transaction;
     // left by an engine that was restarted, or by a leader that was excluded
-    if (mayBeKnown && (await this.known(place, id)).standing === DtxStanding.PREPARED) await this.resync.settle(place, [id]);
+    if ((await this.known(place, id)).standing === DtxStanding.PREPARED) await this.resync.settle(place, [id]);
     const work = this.underWay.begin(id);
     try {
-      const earlier = mayBeKnown ? await this.epochOf(place, id) : undefined;
-      if (earlier !== undefined) return earlier;
-      for (let tries = 1; ; tries++) {
-        try {
-          return await this.haveOthers(transaction, await this.makeHere(transaction), isResent || tries > 1);
-        } catch (error) {
-          // An earlier attempt has committed. If this target took no part in it, its epoch is older than any that comes.
-          if (isDaosError(error, 'ALREADY')) return (await this.epochOf(place, id)) ?? this.host.now();
-          // what a wide one has read may have changed: its client reads again
-          if (!isDaosError(error, 'TX_RESTART') || transaction.isWide) throw error;
-          if (tries === TRIES_MAX) throw new DaosError('INPROGRESS', error.detail, { cause: error });
-        }
-      }
+      const earlier = await this.epochOf(place, id);
+      return earlier ?? (await this.attempt(transaction, true).catch((error: unknown) => this.recover(transaction, error)));
     } finally {
       this.underWay.end(work);
+    }
+  }
+
+  /** Decides what follows from a failed attempt. `tries` counts that one. */
+  private async recover(transaction: DtxTransaction, error: unknown, tries = 1): Promise<Epoch> {
+    // An earlier attempt has committed. If this target took no part in it, its epoch is older than any that comes.
+    if (isDaosError(error, 'ALREADY')) return (await this.epochOf(transaction.place, transaction.id)) ?? this.host.now();
+    // what a wide one has read may have changed: its client reads again
+    if (!isDaosError(error, 'TX_RESTART') || transaction.isWide) throw error;
+    if (tries === TRIES_MAX) throw new DaosError('INPROGRESS', error.detail, { cause: error });
+    return this.attempt(transaction, true).catch((next: unknown) => this.recover(transaction, next, tries + 1));
+  }
+
+  private attempt(transaction: DtxTransaction, isResent: boolean): Promise<Epoch> {
+    try {
+      const made = this.makeHere(transaction);
+      if (made instanceof Promise) return made.then((later) => this.haveOthers(transaction, later, isResent));
+      return this.haveOthers(transaction, made, isResent);
+    } catch (error) {
+      return Promise.reject(error as Error);
     }
   }
 
@@ -135,33 +157,37 @@ export class DtxLeader {
     throw new DaosError('INPROGRESS', `transaction ${dtxIdText(id)} is not yet aborted on all participants`, { cause: error });
   }
 
-  /** Nobody else has heard of this try: it is made again, at a fresh epoch, when another transaction is in its way. */
-  private async makeHere(transaction: DtxTransaction): Promise<Made> {
-    const others = othersOf(transaction.participants);
-    const { id, place, participants, version, isWide = false, isResent, modificationCount = 1, make } = transaction;
-    const isSolo = others.length === 0;
-    const membership = isSolo && !isWide ? undefined : participantsEncode(participants, isWide);
-    let patience: Patience | undefined;
-    for (;;) {
-      // while it waited, servers may have gone that knew what it has read
-      checkMapVersion(this.host, place, version);
-      const handle = new DtxHandle({ id, epoch: this.host.now(), isSolo, version, modificationCount, ...(membership && { membership }) });
-      try {
-        const durable = make(handle);
-        if (modificationCount === 0) await durable;
-        else if (!handle.isComplete) await Promise.race([durable, handle.made()]);
-        return { handle, durable };
-      } catch (error) {
-        if (isDaosError(error, 'INPROGRESS')) {
-          patience ??= new Patience(this.host, this.resync, place, id, true);
-          await patience.wait(error, handle);
-          continue;
-        }
-        const isFinal = !isDaosError(error, 'ALREADY') && (isWide || !isDaosError(error, 'TX_RESTART'));
-        if (isFinal && isResent && others.length > 0) await this.checkGone(transaction, others, error);
-        throw error;
-      }
+  private makeHere(transaction: DtxTransaction, patience?: Patience): Maybe<Made> {
+    const { id, place, participants, version, isWide = false, modificationCount = 1, make } = transaction;
+    const isSolo = participants.length <= 1;
+    const membership = isSolo && !isWide ? NO_MEMBERSHIP : participantsEncode(participants, isWide);
+    // while it waited, servers may have gone that knew what it has read
+    checkMapVersion(this.host, place, version);
+    const handle = new DtxHandle({ id, epoch: this.host.now(), isSolo, version, modificationCount, membership });
+    let durable: Promise<void>;
+    try {
+      durable = make(handle);
+    } catch (error) {
+      return this.refusedHere(transaction, handle, error, patience);
     }
+    if (modificationCount > 0 && handle.isComplete) return { handle, durable };
+    return (modificationCount === 0 ? durable : Promise.race([durable, handle.made()])).then(
+      () => ({ handle, durable }),
+      (error: unknown) => this.refusedHere(transaction, handle, error, patience),
+    );
+  }
+
+  /** Nobody else has heard of this try: it is made again, at a fresh epoch, when another transaction is in its way. */
+  private async refusedHere(transaction: DtxTransaction, handle: DtxHandle, error: unknown, earlier?: Patience): Promise<Made> {
+    const { id, place, participants, isWide = false, isResent } = transaction;
+    if (isDaosError(error, 'INPROGRESS')) {
+      const patience = earlier ?? new Patience(this.host, this.resync, place, id, true);
+      await patience.wait(error, handle);
+      return this.makeHere(transaction, patience);
+    }
+    const isFinal = !isDaosError(error, 'ALREADY') && (isWide || !isDaosError(error, 'TX_RESTART'));
+    if (isFinal && isResent && participants.length > 1) await this.checkGone(transaction, othersOf(participants), error);
+    throw error;
   }
 
   /**

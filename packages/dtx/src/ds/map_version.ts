@@ -8,11 +8,12 @@ const LOOK_MS = 5;
 
 /**
  * DER_STALE when this target knows a newer map of the pool than somebody who wants something done: another one may lead by now, and rely on
- * what this target has told it.
+ * what this target has told it. Returns this target's version.
  */
-export function checkMapVersion(host: DtxHost, place: DtxPlace, version: number): void {
+export function checkMapVersion(host: DtxHost, place: DtxPlace, version: number): number {
   const known = host.mapVersion(place);
   if (version < known) throw new DaosError('STALE', `stale pool map version ${version}: this target has ${known}`);
+  return known;
 }
 
 /**

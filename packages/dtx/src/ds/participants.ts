@@ -45,6 +45,7 @@ const WORDS = 3;
 
 /** Of lists that many transactions have in common. */
 const memberships = new WeakMap<readonly DtxParticipant[], DtxMembership>();
+const wideMemberships = new WeakMap<readonly DtxParticipant[], DtxMembership>();
 const others = new WeakMap<readonly DtxParticipant[], readonly DtxParticipant[]>();
 const NOBODY: readonly DtxParticipant[] = [];
 
@@ -58,9 +59,9 @@ export function othersOf(participants: readonly DtxParticipant[]): readonly DtxP
 
 /** The participants as VOS keeps them with a transaction, the leader first. `isWide`: see `DtxTransaction`. */
 export function participantsEncode(participants: readonly DtxParticipant[], isWide = false): DtxMembership {
-  if (isWide) return encode(participants, isWide);
-  let known = memberships.get(participants);
-  if (!known) memberships.set(participants, (known = encode(participants, isWide)));
+  const cache = isWide ? wideMemberships : memberships;
+  let known = cache.get(participants);
+  if (!known) cache.set(participants, (known = encode(participants, isWide)));
   return known;
 }
 

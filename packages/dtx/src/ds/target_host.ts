@@ -3,7 +3,7 @@ import { isDaosError, type Epoch } from '@daos/common';
 import { dsContIsUnclean, dsContShard } from '@daos/container/ds';
 import type { Xstream } from '@daos/engine';
 import { systemClock } from '@daos/gurt';
-import { dsPoolChildLookup } from '@daos/pool/ds';
+import { dsPoolChildLookup, POOL_CHILDREN, type PoolChildren } from '@daos/pool/ds';
 import { vosDtxActive, DtxFlag, dtxIdEquals, type DtxId, type DtxStatus, type VosContainer } from '@daos/vos';
 
 import { DTX_ABORT, DTX_CHECK, DTX_COMMIT } from '../rpc.js';
@@ -75,6 +75,8 @@ export class TargetHost implements DtxHost {
     },
   };
 
+  private children: PoolChildren | undefined;
+
   constructor(private readonly xs: Xstream) {}
 
   now(): Epoch {
@@ -82,7 +84,7 @@ export class TargetHost implements DtxHost {
   }
 
   mapVersion({ pool }: DtxPlace): number {
-    return dsPoolChildLookup(this.xs, pool).mapVersion;
+    return (this.children ??= this.xs.tls(POOL_CHILDREN)).lookup(pool).mapVersion;
   }
 
   isHere({ rank, target }: DtxParticipant): boolean {
