@@ -1,3 +1,5 @@
+import { Buffer } from 'node:buffer';
+
 import { DaosError } from '@daos/common';
 
 import type { Key, Value } from './types.js';

@@ -1,5 +1,6 @@
 import type { Epoch, ObjectId, Recx } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
+import { DONE } from '@daos/gurt';
 import {
   DcLease,
   dcObjFetch,
@@ -11,7 +12,6 @@ import {
   dcObjListDkeys,
   dcObjListRecxs,
   dcObjOpen,
-  dcObjPunch,
   dcObjPunchAkeys,
   dcObjPunchDkey,
   dcObjPunchSmall,
@@ -107,15 +107,23 @@ export class ClientObject implements DaosObject {
     return false;
   }
 
-  async punch(tx: Tx | undefined, options?: OpOptions & { likelyDkey?: Key; soleDkey?: Key }): Promise<void> {
-    const inTx = writeOptions(tx, options).tx;
-    if (inTx && options?.soleDkey !== undefined) return dcTxPunchGroup(inTx, this.dc, keyBytes(options.soleDkey));
-    const dkey = optionalKey(options?.likelyDkey);
-    await (dkey ? dcObjPunchSmall(this.dc, dkey, writeOptions(tx, options)) : dcObjPunch(this.dc, writeOptions(tx, options)));
+  punch(tx: Tx | undefined, options?: OpOptions & { likelyDkey?: Key; soleDkey?: Key }): Promise<void> {
+    try {
+      const given = writeOptions(tx, options);
+      if (!given.tx || given.soleDkey === undefined) return dcObjPunchSmall(this.dc, optionalKey(given.likelyDkey), given);
+      dcTxPunchGroup(given.tx, this.dc, keyBytes(given.soleDkey));
+      return DONE;
+    } catch (error) {
+      return Promise.reject(error as Error);
+    }
   }
 
-  async punchDkey(tx: Tx | undefined, dkey: Key, options?: OpOptions & { flags?: number }): Promise<void> {
-    await dcObjPunchDkey(this.dc, keyBytes(dkey), writeOptions(tx, options));
+  punchDkey(tx: Tx | undefined, dkey: Key, options?: OpOptions & { flags?: number }): Promise<void> {
+    try {
+      return dcObjPunchDkey(this.dc, keyBytes(dkey), writeOptions(tx, options));
+    } catch (error) {
+      return Promise.reject(error as Error);
+    }
   }
 
   async punchAkeys(tx: Tx | undefined, dkey: Key, akeys: readonly Key[], options?: OpOptions & { flags?: number }): Promise<void> {

@@ -2,7 +2,16 @@
  * RPCs of the object module, numbered as in DAOS. Object data never travels inside a body: the values of an update
  * and the records of a fetch ride behind it, back to back in the order of the descriptors.
  */
-export { IODS_MAX, ObjFlag, type ObjAnswer, type ObjHead, type ObjIod, type ObjUpdateIn, type ObjValuesIn } from './rpc/common.js';
+export {
+  IODS_MAX,
+  ObjFlag,
+  type HeadIn,
+  type ObjAnswer,
+  type ObjHead,
+  type ObjIod,
+  type ObjUpdateIn,
+  type ObjValuesIn,
+} from './rpc/common.js';
 export * from './rpc/group.js';
 export * from './rpc/modify.js';
 export * from './rpc/read.js';

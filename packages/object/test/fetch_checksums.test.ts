@@ -15,7 +15,7 @@ import type { VosFetchedIod, VosPiece } from '@daos/vos';
 
 import { allPresent, chunkParts } from '../src/chunks.js';
 import { extentsOfPieces, fetchChecksums } from '../src/ds/fetch/fetch_checksums.js';
-import { fetchedIodReply } from '../src/ds/fetch/fetch_reply.js';
+import { dataOf, fetchedIodReply } from '../src/ds/fetch/fetch_reply.js';
 import { MemoryContainer } from './fake/memory_container.js';
 import { CASES, type Case, type Range, type Write } from './fetch_checksums_cases.js';
 
@@ -131,8 +131,8 @@ function observe(stored: Stored, recxs: readonly Recx[]): { kinds: string; verif
 
 /** What a client does with a reply: true when every chunk matches. */
 function clientAccepts(stored: Stored, iod: Iod, found: VosFetchedIod): boolean {
-  const data: Uint8Array[] = [];
-  const reply = fetchedIodReply(iod, found, stored.checksummer, data);
+  const data = dataOf([found]);
+  const reply = fetchedIodReply(iod, found, stored.checksummer);
   const bytes = Buffer.concat(data);
   const parts = chunkParts(iod.recxs, reply.present ?? allPresent(iod.recxs), stored.checksummer.chunkRecords(found.size));
   let from = 0;

@@ -33,10 +33,8 @@ describe('the leader of a group', () => {
   });
 
   it('gets modifications, and hears who else makes them: also replicas that are being filled', () => {
-    const route = new LeaderRoute(
-      () => sourceOf([replica(0), replica(1), replica(2, { rebuilding: true }), replica(3, { shard: -1 })]),
-      1n,
-    );
+    const replicas = [replica(0), replica(1), replica(2, { rebuilding: true }), replica(3, { shard: -1 })];
+    const route = new LeaderRoute({ subject: 'object 1.2', placesOf: () => replicas }, 0, 1n);
     expect(route.address()).toEqual({ shard: 1, endpoint: { rank: 1, tag: 3 } });
     expect(route.participants).toEqual([1, 1, 1, 0, 1, 0, 2, 1, 2]);
   });

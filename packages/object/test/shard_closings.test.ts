@@ -1,32 +1,25 @@
-import type { RpcRequest } from '@daos/cart';
-import { DaosError, type DerName } from '@daos/common';
+import { DaosError } from '@daos/common';
 
 import { ShardClosings } from '../src/ds/shard_closings.js';
 
-const REQUEST = {} as RpcRequest<unknown>;
-
-function failing(closings: ShardClosings, der: DerName) {
-  return closings.retryable(() => Promise.reject(new DaosError(der, 'refused')))(REQUEST);
-}
-
 describe('a request that fails', () => {
-  it.each(['NO_HDL', 'SHUTDOWN'] as const)('with DER_%s is to be resent if a shard was closed since it began', async (der) => {
+  it.each(['NO_HDL', 'SHUTDOWN'] as const)('with DER_%s is to be resent if a shard was closed since it began', (der) => {
     const closings = new ShardClosings();
-    const reply = failing(closings, der);
+    const { count } = closings;
     closings.began();
-    await expect(reply).rejects.toMatchObject({ der: 'INPROGRESS', cause: { der } });
+    expect(closings.errorFor(new DaosError(der, 'refused'), count)).toMatchObject({ der: 'INPROGRESS', cause: { der } });
   });
 
-  it('keeps DER_NO_HDL if the shard was closed before it began', async () => {
+  it('keeps DER_NO_HDL if the shard was closed before it began', () => {
     const closings = new ShardClosings();
     closings.began();
-    await expect(failing(closings, 'NO_HDL')).rejects.toMatchObject({ der: 'NO_HDL' });
+    expect(closings.errorFor(new DaosError('NO_HDL', 'refused'), closings.count)).toMatchObject({ der: 'NO_HDL' });
   });
 
-  it('keeps an error that the closing cannot have caused', async () => {
+  it('keeps an error that the closing cannot have caused', () => {
     const closings = new ShardClosings();
-    const reply = failing(closings, 'EXIST');
+    const { count } = closings;
     closings.began();
-    await expect(reply).rejects.toMatchObject({ der: 'EXIST' });
+    expect(closings.errorFor(new DaosError('EXIST', 'refused'), count)).toMatchObject({ der: 'EXIST' });
   });
 });

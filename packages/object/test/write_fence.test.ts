@@ -40,17 +40,15 @@ describe('write fence', () => {
     const modify = (make: () => Promise<void>) => {
       const head = { dtiClient: uuidGenerate(), dtiHlc: hlc.get(), epoch: 0n } as ObjHead;
       const write = new LeaderWrite(target, { input: { head }, timeLeftMs: () => Infinity } as RpcRequest<{ head: ObjHead }>);
-      return write.run(
-        {
-          make,
-          container,
-          modifies: [],
-          messageFor: ({ shard }) => {
-            throw new Error(`nobody else has shard ${shard}`);
-          },
+      return write.run({
+        make,
+        container,
+        modifies: [],
+        messageFor: ({ shard }) => {
+          throw new Error(`nobody else has shard ${shard}`);
         },
-        () => undefined,
-      );
+        answer: (epoch) => ({ output: { mapVersion: 1, epoch, enqueueId: 0 } }),
+      });
     };
     let finish = (): void => undefined;
     const written = modify(() => new Promise((resolve) => (finish = resolve)));
@@ -75,7 +73,7 @@ describe('write fence', () => {
     }>);
     let finish = (): void => undefined;
     const make = (): Promise<void> => new Promise((resolve) => (finish = resolve));
-    const written = write.run({ make } as never, () => 'written');
+    const written = write.run({ make, answer: () => 'written' } as never);
     let isSettled = false;
     const settled = target.writes.settled().then(() => (isSettled = true));
     await new Promise(setImmediate);

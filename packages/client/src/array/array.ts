@@ -36,6 +36,16 @@ import type { ArrayObject, ArrayReadOptions, OpOptions, Tx } from '../types.js';
 
 type ArrayOptions = OpOptions & { tx?: Tx };
 
+/** A read in progress. */
+interface ArrayRead {
+  readonly list: readonly Recx[];
+  readonly ios: readonly ChunkIo[];
+  readonly into: Uint8Array;
+  readonly options: ArrayReadOptions;
+  /** What each of `ios` has found. */
+  readonly present: (readonly Recx[])[];
+}
+
 const ATTR_DKEY = integerKey(0n);
 const ATTR_MAGIC = 0xdaca_55a9_daca_55a9n;
 const ATTR_BYTES = 24;
@@ -121,34 +131,43 @@ export class ClientArray implements ArrayObject, ArrayShape {
    * read as zero, what lies behind it is left untouched and not counted in `bytesRead`. Other arrays: holes leave the
    * buffer untouched, `bytesRead` counts the cells found.
    */
-  async read(ranges: readonly Recx[] | Recx, into: Uint8Array, options: ArrayReadOptions = {}): Promise<{ bytesRead: number }> {
-    const list = this.checkedRanges(ranges, into.length);
-    const ios = chunkIos(list, this);
-    const present: (readonly Recx[])[] = [];
-    const fetch = async (i: number): Promise<void> => {
-      const io = ios[i] as ChunkIo;
-      const iod: Iod = { akey: ARRAY_AKEY, type: IodType.ARRAY, size: this.cellSize, recxs: io.recxs };
-      const buffer = into.subarray(io.offset, io.offset + io.bytes);
-      const [found] = await dcObjFetch(this.dc, integerKey(io.dkey), [iod], [buffer], opOf(options, this.at));
-      present[i] = found?.present ?? [];
-    };
-    await forEachBounded(ios.length, fetch);
-    let missing = BigInt(into.length / this.cellSize);
+  read(ranges: readonly Recx[] | Recx, into: Uint8Array, options: ArrayReadOptions = {}): Promise<{ bytesRead: number }> {
+    try {
+      const list = this.checkedRanges(ranges, into.length);
+      const ios = chunkIos(list, this);
+      const read = { list, ios, into, options, present: new Array<readonly Recx[]>(ios.length) };
+      return forEachBounded(ios.length, (i) => this.fetchChunk(read, i)).then(() => {
+        let found = 0;
+        for (const recxs of read.present) for (const { nr } of recxs) found += Number(nr) * this.cellSize;
+        return found === into.length || this.dc.type !== ObjectType.ARRAY_BYTE ? { bytesRead: found } : this.fillHoles(read);
+      });
+    } catch (error) {
+      return Promise.reject(error as Error);
+    }
+  }
+
+  private fetchChunk({ ios, into, options, present }: ArrayRead, i: number): Promise<void> {
+    const io = ios[i] as ChunkIo;
+    const iod: Iod = { akey: ARRAY_AKEY, type: IodType.ARRAY, size: this.cellSize, recxs: io.recxs };
+    const buffer = io.bytes === into.length ? into : into.subarray(io.offset, io.offset + io.bytes);
+    return dcObjFetch(this.dc, integerKey(io.dkey), [iod], [buffer], opOf(options, this.at)).then((found) => {
+      present[i] = found[0]?.present ?? NO_RECXS;
+    });
+  }
+
+  /** Finishes a read of a byte array that has not found all of its ranges. */
+  private async fillHoles(read: ArrayRead): Promise<{ bytesRead: number }> {
+    const { list, ios, into, options, present } = read;
     let foundEnd = 0n;
     for (const [i, io] of ios.entries()) {
-      for (const { idx, nr } of present[i] ?? []) {
-        missing -= nr;
-        if (io.start + idx + nr > foundEnd) foundEnd = io.start + idx + nr;
-      }
+      for (const { idx, nr } of present[i] ?? []) if (io.start + idx + nr > foundEnd) foundEnd = io.start + idx + nr;
     }
-    if (missing === 0n) return { bytesRead: into.length };
-    if (this.dc.type !== ObjectType.ARRAY_BYTE) return { bytesRead: into.length - Number(missing) * this.cellSize };
     const end = endOf(list);
     // Chunks are read one by one, and the size after them: what was written meanwhile is no hole, nor is what was cut off.
     const isAtOneMoment = (options.tx ?? this.at) !== undefined;
     const size = foundEnd >= end && (isAtOneMoment || ios.length === 1) ? end : await this.getSize(options);
     const again = isAtOneMoment ? [] : [...ios.keys()].filter((i) => mayHaveGrown(ios[i] as ChunkIo, present[i] ?? [], size));
-    await forEachBounded(again.length, (i) => fetch(again[i] as number));
+    await forEachBounded(again.length, (i) => this.fetchChunk(read, again[i] as number));
     ios.forEach((io, i) => {
       zeroHoles(io, present[i] ?? [], this.cellSize, size, into);
     });
@@ -196,8 +215,12 @@ export class ClientArray implements ArrayObject, ArrayShape {
     return (await this.stat(options)).size;
   }
 
-  async stat(options: ArrayOptions = {}): Promise<ArrayStat> {
-    return statArray(this.dc, this, opOf(options, this.at));
+  stat(options: ArrayOptions = {}): Promise<ArrayStat> {
+    try {
+      return statArray(this.dc, this, opOf(options, this.at));
+    } catch (error) {
+      return Promise.reject(error as Error);
+    }
   }
 
   statOf(state: ObjectState): ArrayStat & { isInFirstGroup: boolean } {
@@ -260,7 +283,7 @@ export class ClientArray implements ArrayObject, ArrayShape {
 }
 
 function opOf({ signal, timeoutMs, tx }: ArrayOptions, at?: Tx): ObjOptions {
-  return readOptions(tx ?? at, { ...(signal && { signal }), ...(timeoutMs !== undefined && { timeoutMs }) });
+  return readOptions(tx ?? at, { signal, timeoutMs } as OpOptions);
 }
 
 function changeOf({ signal, timeoutMs, tx }: ArrayOptions): ObjOptions {
@@ -277,12 +300,11 @@ function openArray(cont: DcCont, oid: ObjectId, mode: 'ro' | 'rw'): DcObject {
 }
 
 function checkShape({ cellSize, chunkSize }: ArrayShape): void {
-  for (const [name, value] of [
-    ['cell', cellSize],
-    ['chunk', chunkSize],
-  ] as const) {
-    if (!Number.isInteger(value) || value < 1 || value > SHAPE_MAX) {
-      throw new DaosError('INVAL', `invalid ${name} size ${value}: must be 1 to ${SHAPE_MAX}`);
-    }
-  }
+  checkSize('cell', cellSize);
+  checkSize('chunk', chunkSize);
+}
+
+function checkSize(name: string, value: number): void {
+  if (Number.isInteger(value) && value >= 1 && value <= SHAPE_MAX) return;
+  throw new DaosError('INVAL', `invalid ${name} size ${value}: must be 1 to ${SHAPE_MAX}`);
 }

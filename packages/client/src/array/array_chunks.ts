@@ -1,4 +1,5 @@
 import type { Recx } from '@daos/common';
+import { appended } from '@daos/gurt';
 
 /**
  * How a one-dimensional array lies in an object: record i is record `i mod chunk` of the dkey `i / chunk + 1`.
@@ -30,7 +31,7 @@ export interface ArrayShape {
 export function chunkIos(ranges: readonly Recx[], shape: ArrayShape): ChunkIo[] {
   const chunk = BigInt(shape.chunkSize);
   const recordsMax = BigInt(Math.max(1, Math.floor(IO_BYTES_MAX / shape.cellSize)));
-  const ios: ChunkIo[] = [];
+  let ios: ChunkIo[] | undefined;
   let offset = 0;
   for (const range of ranges) {
     let { idx, nr: left } = range;
@@ -40,21 +41,19 @@ export function chunkIos(ranges: readonly Recx[], shape: ArrayShape): ChunkIo[] 
       if (nr > left) nr = left;
       if (nr > recordsMax) nr = recordsMax;
       const bytes = Number(nr) * shape.cellSize;
-      append(ios, { dkey: idx / chunk + 1n, start: idx - within, recxs: [{ idx: within, nr }], offset, bytes });
+      const io = { dkey: idx / chunk + 1n, start: idx - within, recxs: [{ idx: within, nr }], offset, bytes };
+      const last = ios?.at(-1);
+      if (last?.dkey === io.dkey && last.bytes + bytes <= IO_BYTES_MAX) extend(last, io);
+      else ios = appended(ios, io);
       offset += bytes;
       idx += nr;
       left -= nr;
     }
   }
-  return ios;
+  return ios ?? [];
 }
 
-function append(ios: ChunkIo[], io: ChunkIo): void {
-  const last = ios.at(-1);
-  if (last?.dkey !== io.dkey || last.bytes + io.bytes > IO_BYTES_MAX) {
-    ios.push(io);
-    return;
-  }
+function extend(last: ChunkIo, io: ChunkIo): void {
   const before = last.recxs.at(-1);
   const [added] = io.recxs;
   if (!before || !added) return;

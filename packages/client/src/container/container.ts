@@ -104,14 +104,15 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
 
   generateOid(user: ObjectId, type: number, create: ObjectCreateOptions = {}): ObjectId {
     this.check();
-    const { map } = this.dc.pool;
+    const { domainCount, targetCount } = this.dc.pool.map.space(this.dc.redundancyLevel);
     return generateOid({
       user,
       type,
       classId: typeof create.class === 'string' ? classIdOf(create.class) : (create.class ?? 0),
       hints: this.hintsOf(create),
       redundancyFactor: this.dc.redundancyFactor,
-      ...map.space(this.dc.redundancyLevel),
+      domainCount,
+      targetCount,
     });
   }
 
@@ -188,8 +189,8 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
     return new ClientTransaction(new DcTx(this.dc, txOptionsOf(options)));
   }
 
-  async runTx<T>(body: (tx: Transaction) => Promise<T>, options?: OpOptions & TxOptions): Promise<T> {
-    this.check();
+  runTx<T>(body: (tx: Transaction) => Promise<T>, options?: OpOptions & TxOptions): Promise<T> {
+    if (this.closed) return Promise.reject(this.closedError());
     return dcTxRun(this.dc, (tx) => body(new ClientTransaction(tx)), options && txOptionsOf(options));
   }
 
@@ -249,7 +250,11 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
   }
 
   protected check(): void {
-    if (this.closed) throw new DaosError('NO_HDL', `container ${this.label ?? this.uuid} was closed`);
+    if (this.closed) throw this.closedError();
+  }
+
+  private closedError(): DaosError {
+    return new DaosError('NO_HDL', `container ${this.label ?? this.uuid} was closed`);
   }
 
   /** Without a wish for another kind of redundancy, arrays would get erasure code: replicas are faster, and small writes take less space. */

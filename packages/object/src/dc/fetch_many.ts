@@ -1,5 +1,6 @@
 import { Cond, IodType, isDaosError, objectTypeIsKv, type Iod } from '@daos/common';
 
+import { checksummerOf } from '../checksum.js';
 import { BATCH_ITEMS_MAX, DkeyOutcome, OBJ_FETCH_MANY, ObjFlag, PAGE_BYTES_MAX, type ObjHead } from '../rpc.js';
 import { forEachBounded } from './bounded.js';
 import { MemberLost, MemberRoute } from './ec/members.js';
@@ -8,7 +9,7 @@ import type { DcObject } from './object.js';
 import { callRetrying, type ObjOptions } from './retry.js';
 import { FetchReader, type ObjFetched } from './shard_fetch.js';
 import { checkFetch } from './validate.js';
-import { checksummerFor, wireIod } from './wire_iod.js';
+import { wireIods } from './wire_iod.js';
 
 /** Dkeys that one shard can serve in one RPC. */
 interface Batch {
@@ -129,7 +130,8 @@ class ManyFetch {
   private async ask({ group, member, indices }: Batch): Promise<(ObjFetched[] | number)[]> {
     const { obj, iods, options } = this;
     const dkeys = indices.map((index) => this.dkeys[index] as Uint8Array);
-    const wire = iods.map((iod) => wireIod(iod, checksummerFor(obj.cont)));
+    const checksummer = checksummerOf(obj.cont);
+    const wire = wireIods(iods, checksummer);
     const { output, data } = await callRetrying({
       obj,
       group,
@@ -145,7 +147,7 @@ class ManyFetch {
     const fetched = { ...output, iods: output.iods.filter(({ size }) => size >= 0) };
     const asked = sizes.flatMap((size) => (size >= 0 ? iods : []));
     if (asked.length !== fetched.iods.length) return [];
-    const values = new FetchReader(obj, fetched, data).read(asked, [], undefined);
+    const values = new FetchReader(obj, checksummer, fetched, data).read(asked, [], undefined);
     let at = 0;
     return sizes.map((size) => (size < 0 ? size : values.slice(at, (at += iods.length))));
   }

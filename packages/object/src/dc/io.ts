@@ -1,14 +1,15 @@
-import type { CallResult } from '@daos/cart';
-import type { Epoch, Iod } from '@daos/common';
+import type { Checksummer, Epoch, Iod } from '@daos/common';
+import { DONE } from '@daos/gurt';
 
-import { OBJ_REPLICATED_UPDATE, OBJ_UPDATE, type ObjAnswer } from '../rpc.js';
+import { checksummerOf } from '../checksum.js';
+import { OBJ_REPLICATED_UPDATE, OBJ_UPDATE, type ObjAnswer, type ObjHead, type ObjIod, type ObjUpdateIn } from '../rpc.js';
 import { modifyInTx } from './ec/modify.js';
-import { callModifying } from './modify.js';
+import { NO_RESULT, callModifying, type Modification } from './modify.js';
 import type { DcObject } from './object.js';
-import type { ObjOptions } from './retry.js';
+import type { Completion, ObjOptions } from './retry.js';
 import { txUpdate } from './tx/modify.js';
 import { checkUpdate } from './validate.js';
-import { checksummerFor, wireValues } from './wire_iod.js';
+import { exactValues, wireIods } from './wire_iod.js';
 
 export interface ObjIoOptions extends ObjOptions {
   /** `Cond` bits. */
@@ -22,55 +23,75 @@ export interface ObjIoOptions extends ObjOptions {
  * (ignored where `size` is 0, which punches) and stays unchanged until then. Throws DER_INVAL, DER_REC2BIG, DER_NO_PERM,
  * DER_EXIST or DER_NONEXIST (conditions), DER_NOSPACE, DER_CSUM.
  */
-export async function dcObjUpdate(
+export function dcObjUpdate(
   obj: DcObject,
   dkey: Uint8Array,
   iods: readonly Iod[],
   values: readonly Uint8Array[],
   options: ObjIoOptions = {},
 ): Promise<void> {
-  const apiFlags = options.flags ?? 0;
-  checkUpdate(obj, dkey, iods, values, apiFlags);
-  if (options.tx) {
-    await txUpdate(options.tx, obj, dkey, iods, values, options);
-    return;
+  try {
+    checkUpdate(obj, dkey, iods, values, options.flags ?? 0);
+    if (options.tx) return txUpdate(options.tx, obj, dkey, iods, values, options) ?? DONE;
+    if (obj.erasure) return updateCells(obj, dkey, iods, values, options);
+    return callModifying(new Update(obj, dkey, iods, values, options), dkey, options.inSession ? tellEpoch(options.inSession) : NO_RESULT);
+  } catch (error) {
+    return Promise.reject(error as Error);
   }
-  if (obj.erasure) {
-    const epoch = await modifyInTx(obj, options, (tx) => txUpdate(tx, obj, dkey, iods, values, { ...options, tx }));
-    options.inSession?.(epoch);
-    return;
-  }
-  const { output } = await callUpdating(obj, dkey, iods, values, options);
-  options.inSession?.(output.epoch);
 }
 
-/** Sends an update that was checked, of an object without erasure code. `notAfter`: the last epoch that it may get. */
-export function callUpdating(
+async function updateCells(
   obj: DcObject,
   dkey: Uint8Array,
   iods: readonly Iod[],
   values: readonly Uint8Array[],
   options: ObjIoOptions,
-  notAfter?: Epoch,
-): Promise<CallResult<ObjAnswer>> {
-  const checksummer = checksummerFor(obj.cont);
-  const checksumType = checksummer?.type ?? 0;
-  const checksumChunk = checksummer?.chunkBytes ?? 0;
-  const data: Uint8Array[] = [];
-  const wire = wireValues(iods, values, checksummer, data);
-  const dkeyChecksum = checksummer?.key(dkey);
-  return callModifying(
-    {
-      obj,
-      group: obj.groupOf(dkey),
-      rpc: OBJ_UPDATE,
-      replicas: OBJ_REPLICATED_UPDATE,
-      apiFlags: options.flags ?? 0,
-      data,
-      options,
-      notAfter,
-      make: (head, participants) => ({ head, dkey, dkeyChecksum, checksumType, checksumChunk, iods: wire, participants }),
-    },
-    dkey,
-  );
+): Promise<void> {
+  const epoch = await modifyInTx(obj, options, (tx) => txUpdate(tx, obj, dkey, iods, values, { ...options, tx }));
+  options.inSession?.(epoch);
+}
+
+function tellEpoch(inSession: (epoch: Epoch) => void): Completion<ObjAnswer, void> {
+  return { succeeded: ({ output }) => inSession(output.epoch) };
+}
+
+/** An update that was checked, of an object without erasure code. */
+export class Update implements Modification<ObjUpdateIn> {
+  readonly rpc = OBJ_UPDATE;
+  readonly replicas = OBJ_REPLICATED_UPDATE;
+  readonly group: number;
+  readonly apiFlags: number;
+  readonly data: readonly Uint8Array[];
+  private readonly checksummer: Checksummer | undefined;
+  private readonly dkeyChecksum: Uint8Array | undefined;
+  private readonly iods: readonly ObjIod[];
+
+  constructor(
+    readonly obj: DcObject,
+    private readonly dkey: Uint8Array,
+    iods: readonly Iod[],
+    values: readonly Uint8Array[],
+    readonly options: ObjIoOptions,
+    readonly notAfter?: Epoch,
+  ) {
+    this.group = obj.groupOf(dkey);
+    this.apiFlags = options.flags ?? 0;
+    this.data = exactValues(iods, values);
+    this.checksummer = checksummerOf(obj.cont);
+    this.dkeyChecksum = this.checksummer?.key(dkey);
+    this.iods = wireIods(iods, this.checksummer, this.data);
+  }
+
+  make(head: ObjHead, participants: readonly number[]): ObjUpdateIn & { readonly participants: readonly number[] } {
+    const { dkey, dkeyChecksum, checksummer, iods } = this;
+    return {
+      head,
+      dkey,
+      dkeyChecksum,
+      checksumType: checksummer?.type ?? 0,
+      checksumChunk: checksummer?.chunkBytes ?? 0,
+      iods,
+      participants,
+    };
+  }
 }

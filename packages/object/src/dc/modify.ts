@@ -1,10 +1,11 @@
 import type { CallResult, RpcDef } from '@daos/cart';
 import type { Epoch } from '@daos/common';
+import type { Maybe } from '@daos/gurt';
 
 import { ObjFlag, type ReplicatedRpc, type ObjAnswer, type ObjHead } from '../rpc.js';
 import { MovingRoute, type ModifyRoute } from './replicas.js';
 import type { DcObject } from './object.js';
-import { callRetrying, type ObjOptions, type ShardCall } from './retry.js';
+import { callCompleting, type Completion, type ObjOptions, type ShardCall } from './retry.js';
 
 /** A request that also names who makes the modification, where one target leads others. */
 type Led<Req> = Req & { readonly participants: readonly number[] };
@@ -29,26 +30,23 @@ export interface Modification<Req> {
  * Has a modification made: by the target that holds its group, or, led by one of them, by all that hold a replica. Without a dkey it is
  * of the whole group.
  */
-export function callModifying<Req extends object>(modification: Modification<Req>, dkey?: Uint8Array): Promise<CallResult<ObjAnswer>> {
-  const { obj, group, rpc, replicas } = modification;
-  const mapVersion = obj.cont.pool.map.version;
-  if (!obj.isRedundant) {
-    const call = new ModifyingCall<Req>(modification, mapVersion, rpc);
-    // one that moves is written where it is and where it goes; that may begin between two attempts
-    const now = (): ModifyingCall<Req> =>
-      obj.isMoving(group)
-        ? new ModifyingCall<Req>(modification, mapVersion, replicas.lead, new MovingRoute(() => obj.placesOf(group)))
-        : call;
-    return callRetrying(call, now);
-  }
-  return callRetrying(new ModifyingCall<Req>(modification, mapVersion, replicas.lead, obj.leaderRoute(group, dkey))).then((result) => {
-    obj.written();
-    return result;
-  });
+export function callModifying<Req extends object, T>(
+  modification: Modification<Req>,
+  dkey: Uint8Array | undefined,
+  completion: Completion<ObjAnswer, T>,
+): Promise<T> {
+  const { obj } = modification;
+  const route = obj.isRedundant ? obj.leaderRoute(modification.group, dkey) : undefined;
+  const call = new ModifyingCall(modification, completion, obj.cont.pool.map.version, route);
+  return callCompleting(call, call);
 }
 
+/** For a modification that has no result. */
+export const NO_RESULT: Completion<ObjAnswer, void> = { succeeded: () => undefined };
+
 /** A class, because spreads would make objects that the runtime cannot tell to be alike: it would search each for every property. */
-class ModifyingCall<Req> implements ShardCall<Req, ObjAnswer> {
+class ModifyingCall<Req, T> implements ShardCall<Req, ObjAnswer>, Completion<ObjAnswer, T> {
+  readonly rpc: RpcDef<Req, ObjAnswer>;
   readonly obj: DcObject;
   readonly group: number;
   readonly write = true;
@@ -59,11 +57,12 @@ class ModifyingCall<Req> implements ShardCall<Req, ObjAnswer> {
 
   constructor(
     private readonly modification: Modification<Req>,
+    private readonly completion: Completion<ObjAnswer, T>,
     /** Of the first attempt. Leases do not outlast it. */
     private readonly mapVersion: number,
-    readonly rpc: RpcDef<Req, ObjAnswer>,
-    readonly route?: ModifyRoute,
+    readonly route: ModifyRoute | undefined,
   ) {
+    this.rpc = route ? modification.replicas.lead : modification.rpc;
     this.obj = modification.obj;
     this.group = modification.group;
     this.apiFlags = modification.apiFlags;
@@ -72,6 +71,22 @@ class ModifyingCall<Req> implements ShardCall<Req, ObjAnswer> {
     this.flags =
       (notAfter === undefined ? 0 : ObjFlag.NOT_AFTER) | (options.inSession ? ObjFlag.IN_SESSION | (options.sessionFlags ?? 0) : 0);
     this.options = notAfter === undefined ? options : { signal: options.signal, timeoutMs: options.timeoutMs, epoch: notAfter };
+  }
+
+  /** A group that moves is written where it is and where it goes; that may begin between two attempts. */
+  present(): ShardCall<Req, ObjAnswer> {
+    if (this.route || !this.obj.isMoving(this.group)) return this;
+    return new ModifyingCall(this.modification, this.completion, this.mapVersion, new MovingRoute(this.obj, this.group));
+  }
+
+  succeeded(result: CallResult<ObjAnswer>): Maybe<T> {
+    if (this.route) this.obj.written();
+    return this.completion.succeeded(result);
+  }
+
+  failed(error: unknown): Maybe<T> {
+    if (!this.completion.failed) throw error;
+    return this.completion.failed(error);
   }
 
   make(head: ObjHead): Req {

@@ -1,4 +1,4 @@
-import { targetTag } from '@daos/cart';
+import type { Endpoint } from '@daos/cart';
 import {
   DaosError,
   dkeyHash,
@@ -6,6 +6,8 @@ import {
   objectIdCheckRedundancy,
   objectIdClass,
   objectIdToString,
+  objectIdType,
+  objectTypeFlavours,
   type ObjectClass,
   type ObjectId,
   type ObjectKeyFlavours,
@@ -14,9 +16,8 @@ import {
 import type { DcCont } from '@daos/container/dc';
 import { layoutGroup, type ShardPlace } from '@daos/placement';
 
-import { keyFlavours, objectIdClassBits } from '../key_flavours.js';
 import type { ObjHead } from '../rpc.js';
-import { LeaderRoute, ReadRoute, leaderOf, type ReplicaSource } from './replicas.js';
+import { LeaderRoute, ReadRoute, addressOf, leaderOf, type ReplicaSource } from './replicas.js';
 import { clientIdOf, requestHead, type HeadParts } from './head.js';
 import { livenessOf, watchLeader } from './hedge/liveness.js';
 import { Erasure } from './ec/erasure.js';
@@ -60,16 +61,16 @@ export class DcObject implements ShardTarget {
     readonly oid: ObjectId,
     readonly writable: boolean,
   ) {
-    const flavours = keyFlavours(oid);
+    this.type = objectIdType(oid);
+    const flavours = objectTypeFlavours(this.type);
     if (!flavours) throw new DaosError('INVAL', `object ${objectIdToString(oid)} has an unknown type`);
-    this.type = objectIdClassBits(oid) >>> 24;
     this.flavours = flavours;
     this.objectClass = objectIdClass(oid);
     if (this.objectClass.kind === 'ec') {
       if (cont.cellRecords === undefined) throw notKnown(this.objectClass);
       this.erasure = new Erasure(this.type, this.objectClass, cont.objectVersion, cont.cellRecords);
     }
-    objectIdCheckRedundancy(oid, cont.redundancyFactor);
+    if (cont.redundancyFactor > 0) objectIdCheckRedundancy(oid, cont.redundancyFactor);
     this.isRedundant = this.objectClass.groupSize > 1;
     this.client = clientIdOf(cont);
   }
@@ -121,16 +122,17 @@ export class DcObject implements ShardTarget {
 
   /** Where a modification of a dkey, or of a whole group, goes. For objects with replicas. */
   leaderRoute(group: number, dkey?: Uint8Array): LeaderRoute {
-    return new LeaderRoute(
-      () => this.replicasOf(group),
-      this.hashOf(group, dkey),
-      (leader, cancel) => watchLeader(this.cont.pool, leader, cancel),
-    );
+    return new LeaderRoute(this, group, this.hashOf(group, dkey));
+  }
+
+  /** See the function of that name. */
+  watchLeader(leader: Endpoint, cancel: (error: DaosError) => void): () => void {
+    return watchLeader(this.cont.pool, leader, cancel);
   }
 
   /** All places that hold a replica of a group, or are being filled with one. */
   placesOf(group: number): readonly ShardPlace[] {
-    return layoutGroup(this.layout, group);
+    return layoutGroup(this.current().layout, group);
   }
 
   /** The place of a group that has no other one; undefined where replicas, parity or a move take more. */
@@ -142,7 +144,7 @@ export class DcObject implements ShardTarget {
 
   /** A group without replicas has a second place, to which it moves. */
   isMoving(group: number): boolean {
-    const { groupSize, classGroupSize } = this.layout;
+    const { groupSize, classGroupSize } = this.current().layout;
     if (groupSize === classGroupSize) return false;
     const places = this.placesOf(group);
     return !places[0]?.reintegrating && places.filter(({ shard, rank }) => shard >= 0 && rank >= 0).length > 1;
@@ -168,7 +170,7 @@ export class DcObject implements ShardTarget {
 
   /** Head of a request to one shard. A new modification takes its id from the clock; reads have id 0. */
   head(parts: HeadParts): ObjHead {
-    return requestHead(this.cont, this.client, this.oid, this.mapVersion, parts);
+    return requestHead(this.cont, this.client, this.oid, this.cont.pool.map.version, parts);
   }
 
   /** For error messages. */
@@ -209,11 +211,11 @@ export class DcObject implements ShardTarget {
     const { map } = this.cont.pool;
     if (cached?.layout.version === map.version) return cached;
     const layout = computeLayout(map, this.oid, this.cont);
-    const addresses: ShardAddress[] = [];
+    const addresses = new Array<ShardAddress>(layout.groupCount);
     for (let group = 0; group < layout.groupCount; group++) {
       const shard = layout.shards[group * layout.groupSize];
       if (!shard) throw new DaosError('IO', `group ${group} of object ${objectIdToString(this.oid)} has no shard`);
-      addresses.push({ shard: shard.shard, endpoint: { rank: shard.rank, tag: targetTag(shard.target) } });
+      addresses[group] = addressOf(shard);
     }
     this.cached = { layout, addresses, isPlain: layout.groupSize === 1 && !this.erasure };
     return this.cached;

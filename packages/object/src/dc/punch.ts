@@ -5,11 +5,13 @@ import {
   OBJ_PUNCH,
   OBJ_PUNCH_AKEYS,
   OBJ_PUNCH_DKEYS,
+  type ObjHead,
 } from '../rpc.js';
 import { DaosError } from '@daos/common';
+import { DONE } from '@daos/gurt';
 import { modifyInTx } from './ec/modify.js';
 import type { ObjIoOptions } from './io.js';
-import { callModifying } from './modify.js';
+import { NO_RESULT, callModifying } from './modify.js';
 import type { DcObject } from './object.js';
 import type { ObjOptions } from './retry.js';
 import { txPunchKeys, txPunchObject, txPunchWritten } from './tx/modify.js';
@@ -17,24 +19,29 @@ import { DcTx } from './tx/tx.js';
 import { checkAkey, checkDkey, checkPunchFlags } from './validate.js';
 
 /** Punches the whole object, with all of its groups at once: all that was written before is gone. */
-export async function dcObjPunch(obj: DcObject, options: ObjOptions = {}): Promise<void> {
-  obj.check(true);
-  if (options.tx) {
-    txPunchObject(options.tx, obj);
-  } else if (obj.groupCount > 1 || obj.erasure) {
+export function dcObjPunch(obj: DcObject, options: ObjOptions = {}): Promise<void> {
+  return dcObjPunchSmall(obj, undefined, options);
+}
+
+async function punchNow(obj: DcObject, options: ObjOptions): Promise<void> {
+  if (obj.groupCount > 1 || obj.erasure) {
     const tx = new DcTx(obj.cont);
     txPunchObject(tx, obj);
     await tx.commit(options);
   } else {
-    await callModifying({
-      obj,
-      group: 0,
-      rpc: OBJ_PUNCH,
-      replicas: OBJ_REPLICATED_PUNCH,
-      apiFlags: 0,
-      options,
-      make: (head, participants) => ({ head, participants }),
-    });
+    await callModifying(
+      {
+        obj,
+        group: 0,
+        rpc: OBJ_PUNCH,
+        replicas: OBJ_REPLICATED_PUNCH,
+        apiFlags: 0,
+        options,
+        make: (head, participants) => ({ head, participants }),
+      },
+      undefined,
+      NO_RESULT,
+    );
   }
 }
 
@@ -42,11 +49,17 @@ export async function dcObjPunch(obj: DcObject, options: ObjOptions = {}): Promi
  * As `dcObjPunch`, for an object that is likely to have no other dkey than this one. In a transaction, other groups are left alone if they were
  * never written; what others write there before the commit stays.
  */
-export async function dcObjPunchSmall(obj: DcObject, dkey: Uint8Array, options: ObjOptions = {}): Promise<void> {
-  obj.check(true);
-  checkDkey(obj, dkey);
-  if (options.tx && obj.groupCount > 1) await txPunchWritten(options.tx, obj, dkey, options);
-  else await dcObjPunch(obj, options);
+export function dcObjPunchSmall(obj: DcObject, dkey: Uint8Array | undefined, options: ObjOptions = {}): Promise<void> {
+  try {
+    obj.check(true);
+    if (dkey) checkDkey(obj, dkey);
+    if (!options.tx) return punchNow(obj, options);
+    if (dkey && obj.groupCount > 1) return txPunchWritten(options.tx, obj, dkey, options);
+    txPunchObject(options.tx, obj);
+    return DONE;
+  } catch (error) {
+    return Promise.reject(error as Error);
+  }
 }
 
 /** Punches an object in the group of a dkey only, when the transaction commits. The caller knows that no other group was ever written. */
@@ -57,64 +70,52 @@ export function dcTxPunchGroup(tx: DcTx, obj: DcObject, dkey: Uint8Array): void 
 }
 
 /** Punches one dkey with all below it. DER_NONEXIST with `Cond.PUNCH` when it is not there. */
-export async function dcObjPunchDkey(obj: DcObject, dkey: Uint8Array, options: ObjIoOptions = {}): Promise<void> {
-  const apiFlags = options.flags ?? 0;
-  obj.check(true);
-  checkPunchFlags(apiFlags);
-  checkDkey(obj, dkey);
-  if (options.tx) {
-    await txPunchKeys(options.tx, obj, dkey, undefined, options);
-    return;
-  }
-  if (obj.erasure) {
-    await modifyInTx(obj, options, (tx) => txPunchKeys(tx, obj, dkey, undefined, { ...options, tx }));
-    return;
-  }
-  await callModifying(
-    {
-      obj,
-      group: obj.groupOf(dkey),
-      rpc: OBJ_PUNCH_DKEYS,
-      replicas: OBJ_REPLICATED_PUNCH_DKEYS,
-      apiFlags,
-      options,
-      make: (head, participants) => ({ head, dkey, participants }),
-    },
-    dkey,
-  );
+export function dcObjPunchDkey(obj: DcObject, dkey: Uint8Array, options: ObjIoOptions = {}): Promise<void> {
+  return punchKeys(obj, dkey, undefined, options);
 }
 
 /** Punches akeys of one dkey, atomically. DER_NONEXIST with `Cond.PUNCH` when one of them is not there. */
-export async function dcObjPunchAkeys(
+export function dcObjPunchAkeys(obj: DcObject, dkey: Uint8Array, akeys: readonly Uint8Array[], options: ObjIoOptions = {}): Promise<void> {
+  return punchKeys(obj, dkey, akeys, options);
+}
+
+function punchKeys(obj: DcObject, dkey: Uint8Array, akeys: readonly Uint8Array[] | undefined, options: ObjIoOptions): Promise<void> {
+  try {
+    obj.check(true);
+    checkPunchFlags(options.flags ?? 0);
+    checkDkey(obj, dkey);
+    if (akeys?.length === 0) throw new DaosError('INVAL', 'no akey was given');
+    if (akeys) for (const akey of akeys) checkAkey(obj, akey);
+    return options.tx ? (txPunchKeys(options.tx, obj, dkey, akeys, options) ?? DONE) : punchKeysNow(obj, dkey, akeys, options);
+  } catch (error) {
+    return Promise.reject(error as Error);
+  }
+}
+
+async function punchKeysNow(
   obj: DcObject,
   dkey: Uint8Array,
-  akeys: readonly Uint8Array[],
-  options: ObjIoOptions = {},
+  akeys: readonly Uint8Array[] | undefined,
+  options: ObjIoOptions,
 ): Promise<void> {
-  const apiFlags = options.flags ?? 0;
-  obj.check(true);
-  checkPunchFlags(apiFlags);
-  checkDkey(obj, dkey);
-  if (akeys.length === 0) throw new DaosError('INVAL', 'no akey was given');
-  for (const akey of akeys) checkAkey(obj, akey);
-  if (options.tx) {
-    await txPunchKeys(options.tx, obj, dkey, akeys, options);
-    return;
-  }
   if (obj.erasure) {
     await modifyInTx(obj, options, (tx) => txPunchKeys(tx, obj, dkey, akeys, { ...options, tx }));
     return;
   }
-  await callModifying(
-    {
-      obj,
-      group: obj.groupOf(dkey),
-      rpc: OBJ_PUNCH_AKEYS,
-      replicas: OBJ_REPLICATED_PUNCH_AKEYS,
-      apiFlags,
-      options,
-      make: (head, participants) => ({ head, dkey, akeys, participants }),
-    },
-    dkey,
-  );
+  const [group, apiFlags] = [obj.groupOf(dkey), options.flags ?? 0];
+  if (akeys) {
+    const make = (head: ObjHead, participants: readonly number[]) => ({ head, dkey, akeys, participants });
+    await callModifying(
+      { obj, group, rpc: OBJ_PUNCH_AKEYS, replicas: OBJ_REPLICATED_PUNCH_AKEYS, apiFlags, options, make },
+      dkey,
+      NO_RESULT,
+    );
+  } else {
+    const make = (head: ObjHead, participants: readonly number[]) => ({ head, dkey, participants });
+    await callModifying(
+      { obj, group, rpc: OBJ_PUNCH_DKEYS, replicas: OBJ_REPLICATED_PUNCH_DKEYS, apiFlags, options, make },
+      dkey,
+      NO_RESULT,
+    );
+  }
 }

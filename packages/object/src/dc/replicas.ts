@@ -29,8 +29,16 @@ export interface ReplicaSource {
   readonly isFresh: boolean;
 }
 
+/** An object, for routes of modifications. */
+interface Placed {
+  readonly subject: string;
+  placesOf(group: number): readonly ShardPlace[];
+  watchLeader?(leader: Endpoint, cancel: (error: DaosError) => void): () => void;
+}
+
 /** A rank that did not answer is asked last for so long. */
 const SILENT_MS = 5000;
+const NO_PARTICIPANTS: readonly number[] = [];
 
 /** Ranks that did not answer: readers try others first. */
 export class SilentRanks {
@@ -55,7 +63,7 @@ export function isReadable({ shard, rebuilding, reintegrating }: ShardPlace): bo
 }
 
 /** The replica that leads modifications of a dkey: of those that have served longest, the hash chooses. Throws DER_IO without one. */
-export function leaderOf({ replicas, subject }: ReplicaSource, hash: bigint): ShardPlace {
+export function leaderOf({ replicas, subject }: Pick<ReplicaSource, 'replicas' | 'subject'>, hash: bigint): ShardPlace {
   const start = Number(hash % BigInt(replicas.length));
   let leader: ShardPlace | undefined;
   for (let i = 0; i < replicas.length; i++) {
@@ -93,19 +101,31 @@ export interface ModifyRoute extends ReplicaRoute {
 
 /** The leader, then all others that have a target. */
 function participantsOf(leader: ShardPlace, places: readonly ShardPlace[]): number[] {
-  const triples = [leader.rank, leader.target, leader.shard];
-  for (const place of places) if (place !== leader && place.shard >= 0) triples.push(place.rank, place.target, place.shard);
+  const triples = new Array<number>(3 * places.length);
+  let next = 3;
+  for (const place of places) {
+    if (place.shard < 0) continue;
+    const at = place === leader ? 0 : next;
+    if (at > 0) next += 3;
+    triples[at] = place.rank;
+    triples[at + 1] = place.target;
+    triples[at + 2] = place.shard;
+  }
+  triples.length = next;
   return triples;
 }
 
 /** Of a group without replicas that moves to another place: the one where it is leads. */
 export class MovingRoute implements ModifyRoute {
-  participants: readonly number[] = [];
+  participants = NO_PARTICIPANTS;
 
-  constructor(private readonly places: () => readonly ShardPlace[]) {}
+  constructor(
+    private readonly obj: Placed,
+    private readonly group: number,
+  ) {}
 
   address(): ShardAddress {
-    const places = this.places();
+    const places = this.obj.placesOf(this.group);
     const leader = places.find(({ shard }) => shard >= 0) as ShardPlace;
     this.participants = participantsOf(leader, places);
     return addressOf(leader);
@@ -118,24 +138,24 @@ export class MovingRoute implements ModifyRoute {
 
 /** Of a group with replicas: one of those in service leads. */
 export class LeaderRoute implements ModifyRoute {
-  participants: readonly number[] = [];
+  participants = NO_PARTICIPANTS;
   private last: ShardAddress | undefined;
 
   constructor(
-    private readonly source: () => ReplicaSource,
+    private readonly obj: Placed,
+    private readonly group: number,
     private readonly hash: bigint,
-    private readonly watchLeader?: (leader: Endpoint, cancel: (error: DaosError) => void) => () => void,
   ) {}
 
   address(): ShardAddress {
-    const source = this.source();
-    const leader = leaderOf(source, this.hash);
-    this.participants = participantsOf(leader, source.replicas);
+    const replicas = this.obj.placesOf(this.group);
+    const leader = leaderOf({ replicas, subject: this.obj.subject }, this.hash);
+    this.participants = participantsOf(leader, replicas);
     return (this.last = addressOf(leader));
   }
 
   watch(cancel: (error: DaosError) => void): (() => void) | undefined {
-    return this.last && this.watchLeader?.(this.last.endpoint, cancel);
+    return this.last && this.obj.watchLeader?.(this.last.endpoint, cancel);
   }
 
   turnsFrom(): boolean {

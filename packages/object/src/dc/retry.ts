@@ -1,6 +1,7 @@
 import type { CallResult, Endpoint, RpcDef } from '@daos/cart';
 import { DaosError, Retry, isDaosError, pause, type Epoch, type Uuid } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
+import type { Maybe } from '@daos/gurt';
 import type { RequestMeter } from '@daos/pool/dc';
 
 import { ObjFlag, type ObjAnswer, type ObjHead } from '../rpc.js';
@@ -84,10 +85,16 @@ export interface ShardCall<Req, Rep> {
   readonly data?: readonly Uint8Array[] | undefined;
   readonly sink?: Uint8Array | undefined;
   readonly options: ObjOptions;
+  /** The request as the present layout of the object wants it; asked before each attempt. Without it the request is always the same. */
+  readonly present?: () => ShardCall<Req, Rep>;
 }
 
-/** The request as the present layout of the object wants it; asked before each attempt. */
-export type PresentCall<Req, Rep> = () => ShardCall<Req, Rep>;
+/** Turns the outcome of a request into the result of its operation, which thus needs no promise of its own. */
+export interface Completion<Rep, T> {
+  succeeded(result: CallResult<Rep>): Maybe<T>;
+  /** Without it, the operation fails with the error. */
+  failed?(error: unknown): Maybe<T>;
+}
 
 /** Whether a target refused a modification for its id: it cannot tell what became of it, or another one has the id. */
 export function isIdRefused(error: unknown): boolean {
@@ -97,36 +104,34 @@ export function isIdRefused(error: unknown): boolean {
 /**
  * Sends a request and returns its reply, trying again after failures that pass: with the same modification id, so that
  * a target executes it once, also under a handle that has been replaced. Throws the target's error, or after the deadline the last failure with where and how
- * often it was tried. Without `present` the request is always the same.
+ * often it was tried.
  */
-export function callRetrying<Req, Rep extends ObjAnswer>(
-  given: ShardCall<Req, Rep>,
-  present?: PresentCall<Req, Rep>,
-): Promise<CallResult<Rep>> {
-  const call = present?.() ?? given;
-  const { obj, options } = call;
-  const started = performance.now();
-  const dti = call.tx?.id ?? (call.write ? newDti(obj) : 0n);
-  const timeoutMs = options.timeoutMs ?? OPERATION_TIMEOUT_MS;
-  const { handle } = obj.cont;
-  let first: Sent | undefined;
-  const again = (error: unknown): Promise<CallResult<Rep>> =>
-    retryToEnd({ given, present, dti, handle, deadline: started + timeoutMs, totalMs: timeoutMs, last: first, unanswered: [] }, error);
-  // each operation passes here: one promise, and no generator
+export function callRetrying<Req, Rep extends ObjAnswer>(call: ShardCall<Req, Rep>): Promise<CallResult<Rep>> {
+  return callCompleting(call, { succeeded: (result) => result });
+}
+
+/** As `callRetrying`, with the outcome passed to `completion`. */
+export function callCompleting<Req, Rep extends ObjAnswer, T>(given: ShardCall<Req, Rep>, completion: Completion<Rep, T>): Promise<T> {
+  const call = given.present?.() ?? given;
+  const { obj, options, route } = call;
+  const startedMs = performance.now();
+  const totalMs = options.timeoutMs ?? OPERATION_TIMEOUT_MS;
+  const dti = call.tx?.id ?? (call.write ? obj.cont.pool.system.hlc.get() : 0n);
+  const attempts: Attempts<Req, Rep> = { given, dti, handle: obj.cont.handle, deadline: startedMs + totalMs, totalMs, last: undefined };
   try {
-    const address = addressOf(call);
-    const { flags, apiFlags } = call;
-    const head = obj.head({ shard: address.shard, flags, apiFlags, dtiHlc: dti, epoch: options.epoch });
-    first = { endpoint: address.endpoint, route: call.route, head, deadlineMs: 0 };
-    return attempt(call, first, timeoutMs, timeoutMs).then((result) => {
-      try {
-        return accepted(call, result);
-      } catch (error) {
-        return again(error);
-      }
-    }, again);
+    const { shard, endpoint } = route ? route.address() : obj.address(call.group);
+    const head = obj.head({ shard, flags: call.flags, apiFlags: call.apiFlags, dtiHlc: dti, epoch: options.epoch });
+    attempts.last = { endpoint, route, head, deadlineMs: 0, unwatch: undefined };
+    return attempt(call, attempts.last, attempts, startedMs).then(
+      (result) => {
+        attempts.last?.unwatch?.();
+        const refusal = refusalIn(call, result.output);
+        return refusal ? retryToEnd(attempts, completion, refusal) : completion.succeeded(result);
+      },
+      (error: unknown) => retryToEnd(attempts, completion, error),
+    );
   } catch (error) {
-    return again(error);
+    return retryToEnd(attempts, completion, error);
   }
 }
 
@@ -134,65 +139,73 @@ export function callRetrying<Req, Rep extends ObjAnswer>(
 interface Sent extends UnansweredAttempt {
   readonly route: ReplicaRoute | undefined;
   deadlineMs: number;
+  /** Ends the watch of its route. */
+  unwatch: (() => void) | undefined;
 }
 
-/** An operation whose first attempt has failed. */
-interface Retried<Req, Rep> {
+/** What the attempts of an operation have in common. */
+interface Attempts<Req, Rep> {
   readonly given: ShardCall<Req, Rep>;
-  readonly present: PresentCall<Req, Rep> | undefined;
   readonly dti: bigint;
   readonly handle: Uuid;
   readonly deadline: number;
   readonly totalMs: number;
-  readonly unanswered: Sent[];
   last: Sent | undefined;
 }
 
-async function retryToEnd<Req, Rep extends ObjAnswer>(retried: Retried<Req, Rep>, firstError: unknown): Promise<CallResult<Rep>> {
-  const { given, unanswered, totalMs } = retried;
+async function retryToEnd<Req, Rep extends ObjAnswer, T>(
+  attempts: Attempts<Req, Rep>,
+  completion: Completion<Rep, T>,
+  firstError: unknown,
+): Promise<T> {
+  const { given, totalMs } = attempts;
+  const unanswered: Sent[] = [];
+  let result: CallResult<Rep>;
+  attempts.last?.unwatch?.();
   try {
-    return await retry(retried, firstError);
+    result = await retry(attempts, unanswered, firstError);
   } catch (error) {
     if (given.write) writeFailed(given.obj.cont, unanswered);
-    if (retried.last && totalMs >= REPORTED_TIMEOUT_MS_MIN && Retry.isSilent(error))
-      reportFailure(given.obj.cont.pool, retried.last.endpoint.rank);
-    throw error;
+    if (attempts.last && totalMs >= REPORTED_TIMEOUT_MS_MIN && Retry.isSilent(error))
+      reportFailure(given.obj.cont.pool, attempts.last.endpoint.rank);
+    if (!completion.failed) throw error;
+    return completion.failed(error);
   }
+  return completion.succeeded(result);
 }
 
-function addressOf<Req, Rep>({ obj, group, route }: ShardCall<Req, Rep>): ShardAddress {
-  return route ? route.address() : obj.address(group);
-}
-
-function newDti({ cont }: ShardTarget): bigint {
-  return cont.pool.system.hlc.get();
-}
-
-function attempt<Req, Rep>(call: ShardCall<Req, Rep>, sent: Sent, leftMs: number, totalMs: number): Promise<CallResult<Rep>> {
+function attempt<Req, Rep>(call: ShardCall<Req, Rep>, sent: Sent, attempts: Attempts<Req, Rep>, nowMs: number): Promise<CallResult<Rep>> {
+  const leftMs = Math.max(1, attempts.deadline - nowMs);
   const waiting = call.write ? failedWritesOver(call.obj.cont, sent.head, leftMs, call.options.signal) : undefined;
-  const preceding = waiting ?? call.precede?.(sent.head, leftMs);
-  if (!preceding) return send(call, sent, leftMs, totalMs);
-  const deadline = performance.now() + leftMs;
-  return preceding.then(() => (waiting ? attempt : send)(call, sent, Math.max(1, deadline - performance.now()), totalMs));
+  if (waiting) return later(waiting, attempt, call, sent, attempts);
+  const preceding = call.precede?.(sent.head, leftMs);
+  return preceding ? later(preceding, send, call, sent, attempts) : send(call, sent, attempts, nowMs);
 }
 
-function send<Req, Rep>(call: ShardCall<Req, Rep>, sent: Sent, leftMs: number, totalMs: number): Promise<CallResult<Rep>> {
+async function later<Req, Rep>(
+  first: Promise<void>,
+  step: typeof send,
+  call: ShardCall<Req, Rep>,
+  sent: Sent,
+  attempts: Attempts<Req, Rep>,
+): Promise<CallResult<Rep>> {
+  await first;
+  return step(call, sent, attempts, performance.now());
+}
+
+function send<Req, Rep>(call: ShardCall<Req, Rep>, sent: Sent, attempts: Attempts<Req, Rep>, nowMs: number): Promise<CallResult<Rep>> {
   const { endpoint, head } = sent;
   const { signal } = call.options;
   const { cart, meter } = call.obj.cont.pool.system;
-  const { route } = call;
-  let unwatch: (() => void) | undefined;
-  const timeoutMs = Math.ceil(Math.min(leftMs, Math.max(ATTEMPT_TIMEOUT_MS_MIN, totalMs / 3)));
+  const timeoutMs = Math.max(1, Math.round(Math.min(attempts.deadline - nowMs, Math.max(ATTEMPT_TIMEOUT_MS_MIN, attempts.totalMs / 3))));
   if (call.write && !signal?.aborted) sent.deadlineMs = performance.now() + timeoutMs;
-  const answer = cart.call(endpoint, call.rpc, call.make(head), {
-    timeoutMs,
-    data: call.data,
-    sink: call.sink,
-    signal,
-    onStart: route?.watch && ((cancel) => (unwatch = route.watch?.(cancel))),
-  });
-  if (unwatch) answer.then(unwatch, unwatch);
+  const onStart = call.route?.watch && watch.bind(sent);
+  const answer = cart.call(endpoint, call.rpc, call.make(head), { timeoutMs, data: call.data, sink: call.sink, signal, onStart });
   return meter ? metered(meter, call, (head.flags & ObjFlag.RESEND) !== 0, answer) : answer;
+}
+
+function watch(this: Sent, cancel: (error: DaosError) => void): void {
+  this.unwatch = this.route?.watch?.(cancel);
 }
 
 async function metered<Req, Rep>(
@@ -220,13 +233,12 @@ async function metered<Req, Rep>(
   }
 }
 
-/** The reply of a target that did what it was asked. Throws `Overloaded` when it asks to come again. */
-function accepted<Req, Rep extends ObjAnswer>(call: ShardCall<Req, Rep>, result: CallResult<Rep>): CallResult<Rep> {
+/** Takes note of a reply. Returns `Overloaded` when the target asks to come again. */
+function refusalIn<Req, Rep>(call: ShardCall<Req, Rep>, { mapVersion, enqueueId }: ObjAnswer): Overloaded | undefined {
+  if (enqueueId !== 0) return new Overloaded(`${where(call)}: too many requests are queued on the target`, enqueueId);
   const { pool } = call.obj.cont;
-  const { mapVersion, enqueueId } = result.output;
-  if (enqueueId !== 0) throw new Overloaded(`${where(call)}: too many requests are queued on the target`, enqueueId);
-  if (mapVersion > pool.mapVersion) pool.noteMapVersion(mapVersion);
-  return result;
+  if (mapVersion > pool.map.version) pool.noteMapVersion(mapVersion);
+  return undefined;
 }
 
 /** The target has too much to do; a request that comes again with the id keeps its place. */
@@ -239,12 +251,16 @@ class Overloaded extends DaosError {
   }
 }
 
-async function retry<Req, Rep extends ObjAnswer>(retried: Retried<Req, Rep>, firstError: unknown): Promise<CallResult<Rep>> {
-  const { given, present, deadline, totalMs } = retried;
+async function retry<Req, Rep extends ObjAnswer>(
+  attempts: Attempts<Req, Rep>,
+  unanswered: Sent[],
+  firstError: unknown,
+): Promise<CallResult<Rep>> {
+  const { given, deadline, totalMs } = attempts;
   const { obj } = given;
   let call = given;
   let error = firstError;
-  let { dti, handle } = retried;
+  let { dti, handle } = attempts;
   let resend = call.write ? ObjFlag.RESEND : 0;
   let renamed = false;
   const undecided = given.tx?.undecided ?? new UndecidedAttempts();
@@ -252,9 +268,9 @@ async function retry<Req, Rep extends ObjAnswer>(retried: Retried<Req, Rep>, fir
   for (let retries = 1; ; retries++) {
     const turns = call.options.signal?.aborted !== true && call.route?.turnsFrom(error) === true;
     if (isDaosError(error, 'CSUM')) damaged++;
-    const { last } = retried;
+    const { last } = attempts;
     if (last?.deadlineMs && Retry.isUpdateUndecided(error)) undecided.add(last.head.mapVersion, last.endpoint, last.route?.participants);
-    if (last?.deadlineMs && isDaosError(error, 'HG', 'TIMEDOUT', 'NOREPLY', 'CANCELED')) retried.unanswered.push(last);
+    if (last?.deadlineMs && isDaosError(error, 'HG', 'TIMEDOUT', 'NOREPLY', 'CANCELED')) unanswered.push(last);
     if (!turns) checkFinal(call, error, damaged);
     if (isIdRefused(error)) {
       // made again under another id it could undo what others have written since
@@ -271,7 +287,7 @@ async function retry<Req, Rep extends ObjAnswer>(retried: Retried<Req, Rep>, fir
         throw new DaosError('EP_RO', `${where(call)}: it is older than its session can be`, { cause: error });
       if (renamed) throw new DaosError('IO', `${where(call)}: the id of the modification was refused twice`, { cause: error });
       renamed = true;
-      dti = newDti(obj);
+      dti = obj.cont.pool.system.hlc.get();
       resend = 0;
     }
     const isHasty = turns || (Retry.needsMapRefresh(error) && retries === 1 && !call.write);
@@ -283,9 +299,9 @@ async function retry<Req, Rep extends ObjAnswer>(retried: Retried<Req, Rep>, fir
       await obj.cont.reconnect?.(handle, { timeoutMs: deadline - performance.now(), signal: call.options.signal });
     handle = obj.cont.handle;
     try {
-      call = present?.() ?? given;
+      call = given.present?.() ?? given;
       const starving = retries >= STARVING_AFTER ? ObjFlag.MAYBE_STARVE : 0;
-      const address = addressOf(call);
+      const address = call.route ? call.route.address() : obj.address(call.group);
       const enqueueId = error instanceof Overloaded ? error.enqueueId : 0;
       const flags = call.flags | resend | starving;
       const {
@@ -295,15 +311,17 @@ async function retry<Req, Rep extends ObjAnswer>(retried: Retried<Req, Rep>, fir
       const head = obj.head({ shard: address.shard, flags, apiFlags, dtiHlc: dti, enqueueId, epoch });
       if (performance.now() >= deadline) throw gaveUp(call, error, retries, totalMs);
       if (!undecided.isEmpty) {
-        retried.last = undefined;
+        attempts.last = undefined;
         const appliedAt = await undecided.appliedAt(obj.cont.pool, address.endpoint, head, deadline, call.options.signal);
         // the reply to every modification is an `ObjAnswer`
         if (appliedAt !== undefined)
           return { output: { mapVersion: head.mapVersion, epoch: appliedAt, enqueueId: 0 } as Rep, data: NO_DATA };
       }
-      const leftMs = Math.max(1, deadline - performance.now());
-      retried.last = { endpoint: address.endpoint, route: call.route, head, deadlineMs: 0 };
-      return accepted(call, await attempt(call, retried.last, leftMs, totalMs));
+      const sent: Sent = (attempts.last = { endpoint: address.endpoint, route: call.route, head, deadlineMs: 0, unwatch: undefined });
+      const result = await attempt(call, sent, attempts, performance.now()).finally(() => sent.unwatch?.());
+      const refusal = refusalIn(call, result.output);
+      if (refusal) throw refusal;
+      return result;
     } catch (next) {
       error = next;
       if (call.write && !isIdRefused(error)) resend = ObjFlag.RESEND;

@@ -1,16 +1,28 @@
-import { Cond, DaosError, IodType, isDaosError, objectIdToString, type Checksummer, type Iod, type Recx } from '@daos/common';
-import { getLogger } from '@daos/gurt';
+import type { CallResult } from '@daos/cart';
+import {
+  Cond,
+  DaosError,
+  IodType,
+  isDaosError,
+  objectIdToString,
+  checksumChunkRecords,
+  type Checksummer,
+  type Iod,
+  type Recx,
+} from '@daos/common';
+import { getLogger, type Maybe } from '@daos/gurt';
 
+import { checksummerOf } from '../checksum.js';
 import { allPresent, chunkParts, iodRecords } from '../chunks.js';
-import { OBJ_FETCH, ObjFlag, type ObjFetchedIod, type ObjFetchOut, type ObjIod, type ObjUpdateIn } from '../rpc.js';
+import { OBJ_FETCH, ObjFlag, type ObjFetchedIod, type ObjFetchOut, type ObjHead, type ObjIod, type ObjUpdateIn } from '../rpc.js';
 import type { ReplicaRoute } from './replicas.js';
 import type { ObjIoOptions } from './io.js';
 import type { DcObject } from './object.js';
-import { callReading } from './read.js';
-import { callRetrying, type ObjOptions } from './retry.js';
+import { completeReading, type Reading } from './read.js';
+import { callRetrying, type ObjOptions, type ShardCall } from './retry.js';
 import type { TxRead } from './tx/read_set.js';
 import { checkFetch } from './validate.js';
-import { checksummerFor, wireIod } from './wire_iod.js';
+import { wireIods } from './wire_iod.js';
 
 const log = getLogger('object');
 
@@ -50,7 +62,7 @@ const EMPTY = new Uint8Array(0);
 const NONE: readonly never[] = [];
 
 /** Reads from one shard: the one that the layout of the object says, unless it is a part of a fetch. */
-export async function fetchFrom(
+export function fetchFrom(
   obj: DcObject,
   dkey: Uint8Array,
   iods: readonly Iod[],
@@ -58,40 +70,72 @@ export async function fetchFrom(
   options: ObjFetchOptions,
   part?: FetchPart,
 ): Promise<ObjFetched[]> {
-  const apiFlags = options.flags ?? 0;
-  if (!part) checkFetch(obj, dkey, iods, into, apiFlags);
-  const sink = options.sizeOnly ? undefined : soleSink(iods, into);
-  const checksummer = checksummerFor(obj.cont);
-  const checksumType = checksummer?.type ?? 0;
-  const dkeyChecksum = checksummer?.key(dkey);
-  const wire = iods.map((iod) => wireIod(iod, checksummer));
-  const group = obj.groupOf(dkey);
-  const route: FetchRoute | undefined = part?.route ?? obj.readRoute(group, dkey);
-  const seen = (found?: ObjFetchOut): readonly TxRead[] => part?.seen ?? fetchSeen({ obj, group, dkey }, iods, apiFlags, found);
-  for (;;) {
-    const { output, data } = await callReading(
-      {
-        obj,
-        group,
-        write: false,
-        route,
-        rpc: OBJ_FETCH,
-        options,
-        apiFlags,
-        sink,
-        flags: (part ? ObjFlag.TAKES_PARTS | (part.flags ?? 0) : 0) | (options.sizeOnly ? ObjFlag.EMPTY_SGL : 0),
-        make: (head): ObjUpdateIn => ({ head, dkey, dkeyChecksum, checksumType, checksumChunk: 0, iods: wire }),
-      },
-      seen,
-    );
+  try {
+    if (!part) checkFetch(obj, dkey, iods, into, options.flags ?? 0);
+    const fetch = new ShardFetch(obj, dkey, iods, into, options, part);
+    return completeReading(fetch, fetch);
+  } catch (error) {
+    return Promise.reject(error as Error);
+  }
+}
+
+/** A fetch, from its request to its result. */
+class ShardFetch implements ShardCall<ObjUpdateIn, ObjFetchOut>, Reading<ObjFetchOut, ObjFetched[]> {
+  readonly write = false;
+  readonly rpc = OBJ_FETCH;
+  readonly group: number;
+  readonly route: FetchRoute | undefined;
+  readonly flags: number;
+  readonly apiFlags: number;
+  readonly sink: Uint8Array | undefined;
+  private readonly checksummer: Checksummer | undefined;
+  private readonly dkeyChecksum: Uint8Array | undefined;
+  private readonly wire: readonly ObjIod[];
+
+  constructor(
+    readonly obj: DcObject,
+    private readonly dkey: Uint8Array,
+    private readonly iods: readonly Iod[],
+    private readonly into: readonly (Uint8Array | undefined)[],
+    readonly options: ObjFetchOptions,
+    private readonly part: FetchPart | undefined,
+  ) {
+    this.group = obj.groupOf(dkey);
+    this.route = part?.route ?? obj.readRoute(this.group, dkey);
+    this.flags = (part ? ObjFlag.TAKES_PARTS | (part.flags ?? 0) : 0) | (options.sizeOnly ? ObjFlag.EMPTY_SGL : 0);
+    this.apiFlags = options.flags ?? 0;
+    this.sink = options.sizeOnly ? undefined : soleSink(iods, into);
+    this.checksummer = checksummerOf(obj.cont);
+    this.dkeyChecksum = this.checksummer?.key(dkey);
+    this.wire = wireIods(iods, this.checksummer);
+  }
+
+  make(head: ObjHead): ObjUpdateIn {
+    const { dkey, dkeyChecksum, checksummer, wire } = this;
+    return { head, dkey, dkeyChecksum, checksumType: checksummer?.type ?? 0, checksumChunk: 0, iods: wire };
+  }
+
+  seen(found: ObjFetchOut | undefined): readonly TxRead[] {
+    const { obj, group, dkey } = this;
+    return this.part?.seen ?? fetchSeen({ obj, group, dkey }, this.iods, this.apiFlags, found);
+  }
+
+  succeeded({ output, data }: CallResult<ObjFetchOut>): Maybe<ObjFetched[]> {
+    const { iods } = this;
     if (output.iods.length !== iods.length) throw new DaosError('PROTO', 'a fetch returned an unexpected number of values');
-    if (options.sizeOnly) return output.iods.map((found, i) => sizesOf(iods[i] as Iod, found));
+    if (this.options.sizeOnly) return sizesOfAll(iods, output);
     try {
-      return new FetchReader(obj, output, data).read(iods, into, sink);
+      return new FetchReader(this.obj, this.checksummer, output, data).read(iods, this.into, this.sink);
     } catch (error) {
-      if (isDaosError(error, 'CSUM')) await reportCorruption(obj, dkey, wire, options, route?.same());
-      if (!route?.turnsFrom(error)) throw error;
+      return this.fetchElsewhere(error);
     }
+  }
+
+  private async fetchElsewhere(error: unknown): Promise<ObjFetched[]> {
+    const { route } = this;
+    if (isDaosError(error, 'CSUM')) await reportCorruption(this.obj, this.dkey, this.wire, this.options, route?.same());
+    if (!route?.turnsFrom(error)) throw error;
+    return completeReading(this, this);
   }
 }
 
@@ -105,7 +149,7 @@ export function fetchSeen(
   conditions: number,
   found: Pick<ObjFetchOut, 'iods'> | undefined,
 ): TxRead[] {
-  const seen: TxRead[] = found ? [{ iods, ...at }] : [];
+  const seen: TxRead[] = found ? [{ obj: at.obj, group: at.group, dkey: at.dkey, iods }] : [];
   if (conditions === 0 || found?.iods.every(({ size }) => size > 0)) return seen;
   if ((conditions & Cond.DKEY_FETCH) !== 0) seen.push({ isExistence: true, ...at });
   if ((conditions & ~Cond.DKEY_FETCH) !== 0) seen.push({ iods: iods.map((iod) => ({ ...iod, type: IodType.NONE, recxs: NONE })), ...at });
@@ -114,10 +158,11 @@ export function fetchSeen(
 
 /** The caller's buffer when the reply can land there directly: one array descriptor of known size. */
 function soleSink(iods: readonly Iod[], into: readonly (Uint8Array | undefined)[]): Uint8Array | undefined {
-  const [iod] = iods;
-  const [buffer] = into;
+  const iod = iods[0];
+  const buffer = into[0];
   if (iods.length !== 1 || iod?.type !== IodType.ARRAY || !buffer || iod.size === 0) return undefined;
-  return buffer.subarray(0, iod.size * iodRecords(iod));
+  const length = iod.size * iodRecords(iod);
+  return buffer.length === length ? buffer : buffer.subarray(0, length);
 }
 
 function presentOf(iod: Iod, found: ObjFetchedIod): readonly number[] {
@@ -135,19 +180,22 @@ function presentOf(iod: Iod, found: ObjFetchedIod): readonly number[] {
   return present;
 }
 
-function presentRecxs(iod: Iod, found: ObjFetchedIod): readonly Recx[] {
-  if (!found.present) return iod.recxs;
-  const triples = presentOf(iod, found);
-  const recxs: Recx[] = [];
+/** `triples`: the `presentOf` the descriptor. */
+function presentRecxs(iod: Iod, triples: readonly number[]): readonly Recx[] {
+  const recxs = new Array<Recx>(triples.length / 3);
   for (let i = 0; i < triples.length; i += 3) {
     const { idx } = iod.recxs[triples[i] as number] as Recx;
-    recxs.push({ idx: idx + BigInt(triples[i + 1] as number), nr: BigInt(triples[i + 2] as number) });
+    recxs[i / 3] = { idx: idx + BigInt(triples[i + 1] as number), nr: BigInt(triples[i + 2] as number) };
   }
   return recxs;
 }
 
-function sizesOf(iod: Iod, found: ObjFetchedIod): ObjFetched {
-  return iod.type === IodType.SINGLE ? singleOf(found, EMPTY) : { size: found.size, data: EMPTY, present: presentRecxs(iod, found) };
+function sizesOfAll(iods: readonly Iod[], output: ObjFetchOut): ObjFetched[] {
+  return output.iods.map((found, i) => {
+    const iod = iods[i] as Iod;
+    if (iod.type === IodType.SINGLE) return singleOf(found, EMPTY);
+    return { size: found.size, data: EMPTY, present: found.present ? presentRecxs(iod, presentOf(iod, found)) : iod.recxs };
+  });
 }
 
 function singleOf({ size, present }: ObjFetchedIod, data: Uint8Array): ObjFetched {
@@ -158,21 +206,21 @@ function singleOf({ size, present }: ObjFetchedIod, data: Uint8Array): ObjFetche
 /** Takes a fetch reply apart: the bytes of all descriptors follow each other. */
 export class FetchReader {
   private at = 0;
-  private readonly checksummer: Checksummer | undefined;
 
   constructor(
     private readonly obj: DcObject,
+    private readonly checksummer: Checksummer | undefined,
     private readonly output: ObjFetchOut,
     private readonly data: Uint8Array,
-  ) {
-    this.checksummer = checksummerFor(obj.cont);
-  }
+  ) {}
 
   read(iods: readonly Iod[], into: readonly (Uint8Array | undefined)[], sink: Uint8Array | undefined): ObjFetched[] {
-    const all = iods.map((iod, i) => {
+    const all = new Array<ObjFetched>(iods.length);
+    for (let i = 0; i < iods.length; i++) {
+      const iod = iods[i] as Iod;
       const found = this.output.iods[i] as ObjFetchedIod;
-      return iod.type === IodType.SINGLE ? this.single(found) : this.array(iod, found, into[i], sink);
-    });
+      all[i] = iod.type === IodType.SINGLE ? this.single(found) : this.array(iod, found, into[i], sink);
+    }
     if (this.at !== this.data.length) throw new DaosError('PROTO', 'a fetch reply has trailing bytes');
     return all;
   }
@@ -205,7 +253,7 @@ export class FetchReader {
         `records of object ${objectIdToString(this.obj.oid)} have ${found.size} bytes, more than fit in the buffer`,
       );
     }
-    const recxs = presentRecxs(iod, found);
+    const recxs = found.present ? presentRecxs(iod, present) : iod.recxs;
     if (sink && bytes.buffer === sink.buffer && bytes.byteOffset === sink.byteOffset)
       return { size: found.size, data: into ?? bytes, present: recxs };
     if (!into && bytes.length === wanted) return { size: found.size, data: bytes, present: recxs };
@@ -215,7 +263,7 @@ export class FetchReader {
   }
 
   private verifyArray(checksummer: Checksummer, iod: Iod, found: ObjFetchedIod, present: readonly number[], bytes: Uint8Array): void {
-    const parts = chunkParts(iod.recxs, present, checksummer.chunkRecords(found.size));
+    const parts = chunkParts(iod.recxs, present, checksumChunkRecords(checksummer.chunkBytes, found.size));
     let from = 0;
     let to = 0;
     let index = 0;

@@ -16,19 +16,19 @@ const QUERY_TIMEOUT_MS = 5000;
  */
 export class UndecidedAttempts {
   /** By pool map version, the targets that the attempts modify. */
-  private readonly writers = new Map<number, readonly Endpoint[]>();
+  private writers: Map<number, readonly Endpoint[]> | undefined;
 
   get isEmpty(): boolean {
-    return this.writers.size === 0;
+    return !this.writers?.size;
   }
 
   /** `participants`: triples (rank, target, shard), unless the leader is the only one. */
   add(mapVersion: number, leader: Endpoint, participants: readonly number[] | undefined): void {
-    this.writers.set(mapVersion, participants ? endpointsOf(participants) : [leader]);
+    (this.writers ??= new Map()).set(mapVersion, participants ? endpointsOf(participants) : [leader]);
   }
 
   clear(): void {
-    this.writers.clear();
+    this.writers?.clear();
   }
 
   /**
@@ -37,7 +37,7 @@ export class UndecidedAttempts {
    */
   async appliedAt(pool: Pool, leader: Endpoint, head: ObjHead, deadlineMs: number, signal?: AbortSignal): Promise<Epoch | undefined> {
     const { map } = pool;
-    for (const [version, writers] of this.writers) {
+    for (const [version, writers] of this.writers ?? []) {
       const witnesses = writers.filter((writer) => hasServedSince(map, writer, version));
       const isLedByWitness = witnesses.some(({ rank, tag }) => rank === leader.rank && tag === leader.tag);
       if (version === head.mapVersion || writers.length === 0 || isLedByWitness) continue;
@@ -50,7 +50,7 @@ export class UndecidedAttempts {
       if (applied) return applied.epoch;
       if (witnesses.length > 0) checkWitnesses(replies, errors, map.version);
       else checkFormerTargets(replies, head);
-      this.writers.delete(version);
+      this.writers?.delete(version);
     }
     return undefined;
   }

@@ -1,21 +1,24 @@
 import { IodType, type Checksummer, type Iod, type ShardIod } from '@daos/common';
-import type { DcCont } from '@daos/container/dc';
 
-import { checksummerOf } from '../checksum.js';
 import { iodRecords } from '../chunks.js';
 import type { ObjIod } from '../rpc.js';
 
 const EMPTY = new Uint8Array(0);
-
-export function checksummerFor({ checksum }: DcCont): Checksummer | undefined {
-  return checksum && checksummerOf(checksum);
-}
+const NO_RECXS: readonly bigint[] = [];
 
 /** A descriptor as it travels. */
 export function wireIod(iod: ShardIod, checksummer: Checksummer | undefined, checksums?: Uint8Array): ObjIod {
-  const recxs: bigint[] = [];
-  if (iod.type !== IodType.SINGLE) for (const { idx, nr } of iod.recxs) recxs.push(idx, nr);
-  else if (iod.wholeSize !== undefined) recxs.push(BigInt(iod.wholeSize));
+  let recxs = NO_RECXS;
+  if (iod.type !== IodType.SINGLE) {
+    const pairs = (recxs = new Array<bigint>(2 * iod.recxs.length));
+    let at = 0;
+    for (const { idx, nr } of iod.recxs) {
+      pairs[at++] = idx;
+      pairs[at++] = nr;
+    }
+  } else if (iod.wholeSize !== undefined) {
+    recxs = [BigInt(iod.wholeSize)];
+  }
   return {
     akey: iod.akey,
     type: iod.type,
@@ -27,21 +30,21 @@ export function wireIod(iod: ShardIod, checksummer: Checksummer | undefined, che
   };
 }
 
-/** Descriptors of an update; the bytes of their values are appended to `data`. */
-export function wireValues(
-  iods: readonly Iod[],
-  values: readonly Uint8Array[],
-  checksummer: Checksummer | undefined,
-  data: Uint8Array[],
-): ObjIod[] {
-  const wire: ObjIod[] = [];
+/** Descriptors as they travel. With the `exactValues` of an update, they include the checksums of those. */
+export function wireIods(iods: readonly Iod[], checksummer: Checksummer | undefined, values?: readonly Uint8Array[]): ObjIod[] {
+  const wire = new Array<ObjIod>(iods.length);
   for (let i = 0; i < iods.length; i++) {
     const iod = iods[i] as Iod;
-    const value = exactValue(iod, values[i] as Uint8Array);
-    if (value.length > 0) data.push(value);
-    wire.push(wireIod(iod, checksummer, checksummer?.value(iod, value)?.bytes));
+    wire[i] = wireIod(iod, checksummer, values && checksummer?.value(iod, values[i] as Uint8Array)?.bytes);
   }
   return wire;
+}
+
+/** The `exactValue` of each descriptor. */
+export function exactValues(iods: readonly Iod[], values: readonly Uint8Array[]): Uint8Array[] {
+  const exact = new Array<Uint8Array>(iods.length);
+  for (let i = 0; i < iods.length; i++) exact[i] = exactValue(iods[i] as Iod, values[i] as Uint8Array);
+  return exact;
 }
 
 /** The bytes that a descriptor describes: a longer buffer's surplus is not sent. */

@@ -2,7 +2,7 @@ import type { RpcReply } from '@daos/cart';
 import { DaosError, type EpochRange } from '@daos/common';
 import type { VosListParams, VosPage } from '@daos/vos';
 
-import { ObjFlag, PAGE_BYTES_MAX, PAGE_ITEMS_MAX, PRIVATE_DKEY, type ObjEnumerateIn, type ObjKeyPage } from '../rpc.js';
+import { ObjFlag, PAGE_BYTES_MAX, PAGE_ITEMS_MAX, PRIVATE_DKEY, type ObjEnumerateIn, type ObjKeyPage, type ObjAnswer } from '../rpc.js';
 import { answerOf, checkKey, type AdmittedRead, type ObjTarget, type ReadRequest } from './target.js';
 
 /** VOS is asked for so many keys at once: long keys must not fill the memory before the page's limit is noticed. */
@@ -95,9 +95,7 @@ export function serveAkeys(
   });
 }
 
-interface RecxPage {
-  readonly mapVersion: number;
-  readonly epoch: bigint;
+interface RecxPage extends ObjAnswer {
   readonly extents: readonly bigint[];
   readonly next?: Uint8Array | undefined;
 }
@@ -127,9 +125,7 @@ export function serveRecxs(
   });
 }
 
-interface OidPage {
-  readonly mapVersion: number;
-  readonly epoch: bigint;
+interface OidPage extends ObjAnswer {
   readonly oids: readonly { readonly hi: bigint; readonly lo: bigint }[];
   readonly next?: Uint8Array | undefined;
 }

@@ -2,6 +2,7 @@ import { dsContOnShardClose, dsContOnSnapshot } from '@daos/container/ds';
 import type { EngineModule, Xstream } from '@daos/engine';
 import { POOL_CHILDREN } from '@daos/pool/ds';
 
+import { type KeyOp } from '../op_metrics.js';
 import {
   OBJ_ACQUIRE,
   OBJ_AKEY_ENUMERATE,
@@ -42,6 +43,7 @@ import { serveFetch } from './fetch/fetch.js';
 import { serveFetchMany } from './fetch/fetch_many.js';
 import { serveLease } from './lease/serve_lease.js';
 import { earlierLeasesOver } from './lease/target_leases.js';
+import { type OpMeter } from './metrics.js';
 import { servePunch } from './punch.js';
 import { serveKeyToAnchor, serveLife, serveQuery, serveStripeQuery } from './query.js';
 import { startRepairs } from './repair/start_repairs.js';
@@ -61,86 +63,44 @@ export { RestoredShard, type LostShard } from './ec/restore/restored_shard.js';
 export function serveObjects(xs: Xstream, lookup?: HandleLookup): ObjTarget {
   const target = new ObjTarget(xs, lookup);
   const { metrics } = target;
-  target.serve(
-    OBJ_FETCH,
-    metrics.fetch((request) => serveFetch(target, request)),
-    FETCH_CLASS,
-  );
-  serveWrites(
-    target,
-    { single: OBJ_UPDATE, replicas: OBJ_REPLICATED_UPDATE },
-    (handler) => metrics.update(handler),
-    serveUpdate,
-    UPDATE_CLASS,
-  );
-  serveWrites(target, { single: OBJ_PUNCH, replicas: OBJ_REPLICATED_PUNCH }, (handler) => metrics.keys('obj_punch', handler), servePunch);
-  serveWrites(
-    target,
-    { single: OBJ_PUNCH_DKEYS, replicas: OBJ_REPLICATED_PUNCH_DKEYS },
-    (handler) => metrics.keys('dkey_punch', handler),
-    servePunch,
-  );
-  serveWrites(
-    target,
-    { single: OBJ_PUNCH_AKEYS, replicas: OBJ_REPLICATED_PUNCH_AKEYS },
-    (handler) => metrics.keys('akey_punch', handler),
-    servePunch,
-  );
-  serveWrites<ObjCpdIn, ObjCpdIn>(target, { replicas: OBJ_CPD }, (handler) => metrics.transaction(handler), serveTransaction, UPDATE_CLASS);
-  target.serve(OBJ_DEPOSIT, (request) => serveDeposit(target, request));
-  target.serve(
-    OBJ_DKEY_ENUMERATE,
-    metrics.keys('dkey_enum', (request) => serveDkeys(target, request)),
-  );
-  target.serve(
-    OBJ_AKEY_ENUMERATE,
-    metrics.keys('akey_enum', (request) => serveAkeys(target, request)),
-  );
-  target.serve(
-    OBJ_RECX_ENUMERATE,
-    metrics.keys('recx_enum', (request) => serveRecxs(target, request)),
-  );
-  target.serve(
-    OBJ_QUERY_KEY,
-    metrics.keys('key_query', (request) => serveQuery(target, request, request.input)),
-  );
-  target.serve(
-    OBJ_LIFE,
-    metrics.keys('key_query', (request) => serveLife(target, request)),
-  );
+  const keys = (op: KeyOp): { meter: OpMeter } => ({ meter: metrics.keys(op) });
+  target.serve(OBJ_FETCH, serveFetch, { meter: metrics.io('fetch'), requestClass: FETCH_CLASS });
+  serveWrites(target, { single: OBJ_UPDATE, replicas: OBJ_REPLICATED_UPDATE }, serveUpdate, {
+    meter: metrics.io('update'),
+    requestClass: UPDATE_CLASS,
+  });
+  serveWrites(target, { single: OBJ_PUNCH, replicas: OBJ_REPLICATED_PUNCH }, servePunch, keys('obj_punch'));
+  serveWrites(target, { single: OBJ_PUNCH_DKEYS, replicas: OBJ_REPLICATED_PUNCH_DKEYS }, servePunch, keys('dkey_punch'));
+  serveWrites(target, { single: OBJ_PUNCH_AKEYS, replicas: OBJ_REPLICATED_PUNCH_AKEYS }, servePunch, keys('akey_punch'));
+  serveWrites<ObjCpdIn, ObjCpdIn>(target, { replicas: OBJ_CPD }, serveTransaction, {
+    meter: metrics.transactions(),
+    requestClass: UPDATE_CLASS,
+  });
+  target.serve(OBJ_DEPOSIT, serveDeposit);
+  target.serve(OBJ_DKEY_ENUMERATE, serveDkeys, keys('dkey_enum'));
+  target.serve(OBJ_AKEY_ENUMERATE, serveAkeys, keys('akey_enum'));
+  target.serve(OBJ_RECX_ENUMERATE, serveRecxs, keys('recx_enum'));
+  target.serve(OBJ_QUERY_KEY, (_, request) => serveQuery(target, request, request.input), keys('key_query'));
+  target.serve(OBJ_LIFE, serveLife, keys('key_query'));
   target.serve(
     OBJ_KEY2ANCHOR,
-    metrics.keys('key2anchor', (request) => serveKeyToAnchor(target, request, request.input.dkey, request.input.akey)),
+    (_, request) => serveKeyToAnchor(target, request, request.input.dkey, request.input.akey),
+    keys('key2anchor'),
   );
-  target.serve(
-    OBJ_EC_PICTURE,
-    metrics.keys('recx_enum', (request) => servePicture(target, request)),
-  );
-  target.serve(
-    OBJ_EC_QUERY,
-    metrics.keys('key_query', (request) => serveStripeQuery(target, request)),
-  );
-  target.serve(
-    OBJ_OID_LIST,
-    metrics.keys('obj_enum', (request) => serveOids(target, request)),
-  );
-  target.serve(OBJ_CANCEL, async ({ input: { head } }) => {
+  target.serve(OBJ_EC_PICTURE, servePicture, keys('recx_enum'));
+  target.serve(OBJ_EC_QUERY, serveStripeQuery, keys('key_query'));
+  target.serve(OBJ_OID_LIST, serveOids, keys('obj_enum'));
+  target.serve(OBJ_CANCEL, async (_, { input: { head } }) => {
     await target.cancel(head);
     return { output: {} };
   });
-  target.serve(OBJ_OUTCOME, (request) => serveOutcome(target, request));
-  target.serve(OBJ_LEASE, (request) => serveLease(target, request));
-  target.serve(OBJ_SESSION, (request) => serveSession(target, request));
-  target.serve(OBJ_GRANT, (request) => serveGrant(target, request));
-  target.serve(OBJ_CLIENT_ENDED, (request) => serveClientEnded(target, request));
-  target.serve(
-    OBJ_ACQUIRE,
-    metrics.keys('key_query', (request) => serveAcquire(target, request)),
-  );
-  target.serve(
-    OBJ_FETCH_MANY,
-    metrics.keys('akey_enum', (request) => serveFetchMany(target, request)),
-  );
+  target.serve(OBJ_OUTCOME, serveOutcome);
+  target.serve(OBJ_LEASE, serveLease);
+  target.serve(OBJ_SESSION, serveSession);
+  target.serve(OBJ_GRANT, serveGrant);
+  target.serve(OBJ_CLIENT_ENDED, serveClientEnded);
+  target.serve(OBJ_ACQUIRE, serveAcquire, keys('key_query'));
+  target.serve(OBJ_FETCH_MANY, serveFetchMany, keys('akey_enum'));
   return target;
 }
 

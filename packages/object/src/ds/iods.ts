@@ -16,12 +16,13 @@ export function iodsOf(input: Pick<ObjValuesIn, 'dkey' | 'iods'>, { flavours, un
   const { iods } = input;
   if (iods.length > IODS_MAX) throw new DaosError('INVAL', `invalid number of descriptors in one request: ${iods.length}`);
   checkKey(input.dkey, flavours.dkey, 'dkey');
-  const out: ShardIod[] = [];
-  for (const iod of iods) {
+  const out = new Array<ShardIod>(iods.length);
+  for (let i = 0; i < iods.length; i++) {
+    const iod = iods[i] as ObjIod;
     checkKey(iod.akey, flavours.akey, 'akey');
     if (iod.size < 0) throw new DaosError('INVAL', `negative value size ${iod.size}`);
-    if (iod.type === IodType.SINGLE && iod.recxs.length > 0) out.push(partOf(iod, unit));
-    else out.push({ akey: iod.akey, type: typeOf(iod), size: iod.size, recxs: recxsOf(iod, unit), flags: iod.flags });
+    if (iod.type === IodType.SINGLE && iod.recxs.length > 0) out[i] = partOf(iod, unit);
+    else out[i] = { akey: iod.akey, type: typeOf(iod), size: iod.size, recxs: recxsOf(iod, unit), flags: iod.flags };
   }
   return out;
 }
@@ -58,13 +59,13 @@ function recxsOf(iod: ObjIod, unit: UnitOid): readonly Recx[] {
     return NO_RECXS;
   }
   if (recxs.length === 0 || recxs.length % 2 !== 0) throw new DaosError('INVAL', 'an array descriptor needs extents');
-  const out: Recx[] = [];
+  const out = new Array<Recx>(recxs.length / 2);
   for (let i = 0; i < recxs.length; i += 2) {
     const idx = recxs[i] as bigint;
     const nr = recxs[i + 1] as bigint;
     if (nr === 0n || (idx + nr > INDEX_END && !isParity(unit, idx, nr)))
       throw new DaosError('INVAL', `extent {${idx},${nr}} is empty or out of range`);
-    out.push({ idx, nr });
+    out[i / 2] = { idx, nr };
   }
   return out;
 }
@@ -104,28 +105,31 @@ export function valuesOf(iods: readonly Iod[], data: Uint8Array): Uint8Array[] {
 export function checksumsOf(
   input: ObjValuesIn,
   iods: readonly Iod[],
-  { handle: { checksum: expected } }: Pick<Admitted, 'handle'>,
+  { handle }: Pick<Admitted, 'handle'>,
 ): (IodChecksums | undefined)[] | undefined {
-  if (!expected) return undefined;
+  const checksummer = checksummerOf(handle);
+  if (!checksummer) return undefined;
+  const { type, chunkBytes } = checksummer;
   if (input.checksumType === 0) {
     if (iods.every(({ size }) => size === 0)) return undefined;
     throw new DaosError('CSUM', 'an update without checksums for a container that has them');
   }
-  if (input.checksumType !== expected.type || input.checksumChunk !== expected.chunkBytes) {
+  if (input.checksumType !== type || input.checksumChunk !== chunkBytes) {
     throw new DaosError('CSUM', `checksum type ${input.checksumType} with ${input.checksumChunk} byte chunks is not the container's`);
   }
-  const { type, chunkBytes } = expected;
-  const checksummer = checksummerOf(expected);
   const { length } = checksummer.algorithm;
   verifyKeys(input, checksummer);
-  return iods.map((iod, i) => {
+  const all = new Array<IodChecksums | undefined>(iods.length).fill(undefined);
+  for (let i = 0; i < iods.length; i++) {
+    const iod = iods[i] as Iod;
     const bytes = input.iods[i]?.checksums;
-    if (iod.size === 0) return undefined;
+    if (iod.size === 0) continue;
     if (bytes?.length !== valueChecksumCount(chunkBytes, iod) * length) {
       throw new DaosError('CSUM', `checksums of value ${i} are missing or have the wrong length`);
     }
-    return { type, chunkBytes, length, bytes };
-  });
+    all[i] = { type, chunkBytes, length, bytes };
+  }
+  return all;
 }
 
 /** Checksums of keys are optional; those that were sent must match. */

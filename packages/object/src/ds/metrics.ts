@@ -1,4 +1,6 @@
-import type { RpcHandler, RpcReply, RpcRequest } from '@daos/cart';
+import { performance } from 'node:perf_hooks';
+
+import type { RpcReply, RpcRequest } from '@daos/cart';
 import { IodType, objectIdIsErasureCoded, type Uuid } from '@daos/common';
 import { telemetry, type Counter, type StatsGauge } from '@daos/gurt';
 import type { FileIoListener } from '@daos/vos';
@@ -18,7 +20,7 @@ import {
   type ObjOp,
   type PoolCounters,
 } from '../op_metrics.js';
-import { ObjFlag, TxOpKind, type ObjCpdIn, type ObjHead, type ObjIod } from '../rpc.js';
+import { ObjFlag, TxOpKind, type ObjCpdIn, type ObjIod, type HeadIn } from '../rpc.js';
 
 /** Parts of an operation whose time is told apart, too. */
 const STAGES = {
@@ -37,8 +39,41 @@ interface TargetPoolCounters extends PoolCounters {
   readonly ecDeferred: Counter;
 }
 
-type ObjRequest = RpcRequest<{ readonly head: ObjHead }>;
-type Failed = (request: ObjRequest, error: unknown) => void;
+/** Records the latency and the bytes of a request that has succeeded. */
+type Recorder<Req> = (us: number, pool: TargetPoolCounters | undefined, request: RpcRequest<Req>, reply: RpcReply<unknown>) => void;
+
+/** Counts the requests of one operation. */
+export class OpMeter<Req extends HeadIn = HeadIn> {
+  constructor(
+    private readonly op: ObjOp,
+    private readonly pools: ReadonlyMap<Uuid, TargetPoolCounters>,
+    private readonly active: StatsGauge,
+    private readonly record: Recorder<Req>,
+  ) {}
+
+  /** Returns the time, for `succeeded`. */
+  began({ input: { head } }: RpcRequest<Req>): number {
+    this.active.add(1);
+    if (this.op === 'update' && (head.flags & ObjFlag.RESEND) !== 0) this.pools.get(head.pool)?.resent.increment();
+    return performance.now();
+  }
+
+  succeeded(request: RpcRequest<Req>, reply: RpcReply<unknown>, startMs: number): void {
+    this.record(Math.round((performance.now() - startMs) * 1000), this.ended(request), request, reply);
+  }
+
+  failed(request: RpcRequest<Req>, error: unknown): void {
+    const pool = this.ended(request);
+    if (pool && this.op === 'update') countFailedUpdate(pool, error);
+  }
+
+  private ended({ input }: RpcRequest<Req>): TargetPoolCounters | undefined {
+    this.active.add(-1);
+    const pool = this.pools.get(input.head.pool);
+    pool?.ops[this.op].increment();
+    return pool;
+  }
+}
 
 /**
  * Metrics of the object service on one target, under DAOS's names. They are looked up when the target starts and when
@@ -102,108 +137,34 @@ export class ObjMetrics {
     this.pools.get(pool)?.ecDeferred.increment();
   }
 
-  /** A handler of updates: with the data that the request brings. */
-  update<Req extends { readonly head: ObjHead }, Rep>(handler: RpcHandler<Req, Rep>): RpcHandler<Req, Rep> {
-    const noted: RpcHandler<Req, Rep> = (request) => {
-      const { flags, pool } = request.input.head;
-      if ((flags & ObjFlag.RESEND) !== 0) this.pools.get(pool)?.resent.increment();
-      return handler(request);
-    };
-    return this.io(
-      'update',
-      noted,
-      ({ dataLength }) => dataLength,
-      (request, error) => {
-        const pool = this.pools.get(request.input.head.pool);
-        if (pool) countFailedUpdate(pool, error);
-      },
-    );
-  }
-
-  /** A handler of fetches: with the data that the reply takes along. */
-  fetch<Req extends { readonly head: ObjHead }, Rep>(handler: RpcHandler<Req, Rep>): RpcHandler<Req, Rep> {
-    return this.io('fetch', handler, (_request, { data }) => {
-      let bytes = 0;
+  /** Of updates, by the data that the request brings, or of fetches, by the data of the reply. */
+  io(op: IoOp): OpMeter {
+    const latencies = latenciesOf(op, `${op} RPC processing time`, this.statsGauge);
+    return this.meter(op, (us, pool, { dataLength }, { data }) => {
+      let bytes = op === 'update' ? dataLength : 0;
       if (data) for (const piece of data) bytes += piece.length;
-      return bytes;
+      latencies[sizeClass(bytes)]?.set(us);
+      pool?.bytes[op].increment(bytes);
     });
   }
 
-  /** A handler of transactions, which include all updates of erasure-coded objects. The leader counts the bytes of all participants. */
-  transaction<Req extends ObjCpdIn, Rep>(handler: RpcHandler<Req, Rep>): RpcHandler<Req, Rep> {
+  /** Of transactions, which include all updates of erasure-coded objects. The leader counts the bytes of all participants. */
+  transactions(): OpMeter<ObjCpdIn> {
     const latency = latencyOf('compound', this.statsGauge);
-    return this.counted('compound', handler, ({ input }, _reply, us) => {
+    return this.meter<ObjCpdIn>('compound', (us, pool, { input }) => {
       latency.set(us);
-      const pool = this.pools.get(input.head.pool);
       if (pool) countWrites(pool, input);
     });
   }
 
-  /** A handler of any other operation. */
-  keys<Req extends { readonly head: ObjHead }, Rep>(op: KeyOp, handler: RpcHandler<Req, Rep>): RpcHandler<Req, Rep> {
+  /** Of any other operation. */
+  keys(op: KeyOp): OpMeter {
     const latency = latencyOf(op, this.statsGauge);
-    return this.counted(op, handler, (_request, _reply, us) => {
-      latency.set(us);
-    });
+    return this.meter(op, (us) => latency.set(us));
   }
 
-  private io<Req extends { readonly head: ObjHead }, Rep>(
-    op: IoOp,
-    handler: RpcHandler<Req, Rep>,
-    bytesOf: (request: ObjRequest, reply: RpcReply<unknown>) => number,
-    failed?: Failed,
-  ): RpcHandler<Req, Rep> {
-    const latencies = latenciesOf(op, `${op} RPC processing time`, this.statsGauge);
-    return this.counted(
-      op,
-      handler,
-      (request, reply, us) => {
-        const bytes = bytesOf(request, reply);
-        latencies[sizeClass(bytes)]?.set(us);
-        this.pools.get(request.input.head.pool)?.bytes[op].increment(bytes);
-      },
-      failed,
-    );
-  }
-
-  /** Counts every request, and has the time noted that successful ones take. */
-  private counted<Req extends { readonly head: ObjHead }, Rep>(
-    op: ObjOp,
-    handler: RpcHandler<Req, Rep>,
-    succeeded: (request: RpcRequest<Req>, reply: RpcReply<unknown>, us: number) => void,
-    failed?: Failed,
-  ): RpcHandler<Req, Rep> {
-    const active = activeOf(op, this.statsGauge);
-    const ended = (request: ObjRequest): void => {
-      active.add(-1);
-      this.pools.get(request.input.head.pool)?.ops[op].increment();
-    };
-    const failedWith = (request: ObjRequest, error: unknown): void => {
-      ended(request);
-      failed?.(request, error);
-    };
-    return (request) => {
-      const startMs = performance.now();
-      const done = (reply: RpcReply<Rep>): void => {
-        ended(request);
-        succeeded(request, reply, Math.round((performance.now() - startMs) * 1000));
-      };
-      active.add(1);
-      let reply: RpcReply<Rep> | Promise<RpcReply<Rep>>;
-      try {
-        reply = handler(request);
-      } catch (error) {
-        failedWith(request, error);
-        throw error;
-      }
-      // on the side: the answer does not wait for it
-      if (reply instanceof Promise)
-        reply.then(done, (error: unknown) => {
-          failedWith(request, error);
-        });
-      else done(reply);
-      return reply;
-    };
+  private meter<Req extends HeadIn>(op: ObjOp, record: Recorder<Req>): OpMeter<Req> {
+    return new OpMeter(op, this.pools, activeOf(op, this.statsGauge), record);
   }
 }
 

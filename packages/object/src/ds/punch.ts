@@ -18,8 +18,7 @@ export async function servePunch(target: ObjTarget, write: ObjWrite<PunchKeys & 
   const looked = target.admitWrite(head);
   const admitted = looked instanceof Promise ? await looked : looked;
   if ((head.apiFlags & ~Cond.PUNCH) !== 0) throw new DaosError('INVAL', 'invalid flags for a punch');
-  const keys = { ...(dkey && { dkey }), ...(akeys && { akeys }) };
-  checkPunchKeys(keys, admitted);
+  checkPunchKeys(input, admitted);
   const {
     handle: { container },
     unit,
@@ -27,17 +26,21 @@ export async function servePunch(target: ObjTarget, write: ObjWrite<PunchKeys & 
   } = admitted;
   const flags = dkey ? head.apiFlags : 0;
   const task: WriteTask<PunchKeys & WriteIn> = {
-    make: inAllShards(write, unit, (oid, dtx) => container.punch({ oid, flavours, epoch: dtx.epoch, flags, ...keys }, dtx)),
+    make: (dtx) =>
+      inAllShards(write.shards, unit, dtx, {
+        makeIn: (oid) => container.punch({ oid, flavours, epoch: dtx.epoch, flags, dkey, akeys }, dtx),
+      }),
     modifies: [{ oid: unit.oid, dkey }],
     container,
     modificationCount: write.shards.length,
     messageFor: () => ({ input, data: [] }),
+    answer: (epoch) => ({ output: answerOf(admitted, epoch) }),
   };
-  return write.run(task, (epoch) => ({ output: answerOf(admitted, epoch) }));
+  return write.run(task);
 }
 
 /** Throws DER_INVAL for keys that the object cannot have. */
-export function checkPunchKeys({ dkey, akeys = [] }: PunchKeys, { flavours }: ObjPart): void {
+export function checkPunchKeys({ dkey, akeys }: PunchKeys, { flavours }: ObjPart): void {
   if (dkey) checkKey(dkey, flavours.dkey, 'dkey');
-  for (const akey of akeys) checkKey(akey, flavours.akey, 'akey');
+  if (akeys) for (const akey of akeys) checkKey(akey, flavours.akey, 'akey');
 }

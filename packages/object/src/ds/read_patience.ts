@@ -8,15 +8,16 @@ const PAUSES_MS = [1, 2, 4, 8, 16, 32, 64, 128];
  * wait here is sooner than to come again, and the read keeps its epoch, so that others who go on writing do not hold it up.
  */
 export function readPatiently<T>(read: () => T | Promise<T>, tries = 0): T | Promise<T> {
-  const again = (error: unknown): Promise<T> => {
-    const pauseMs = PAUSES_MS[tries];
-    if (pauseMs === undefined || !isDaosError(error, 'INPROGRESS')) throw error;
-    return pause(pauseMs).then(() => readPatiently(read, tries + 1));
-  };
   try {
     const reading = read();
-    return reading instanceof Promise ? reading.catch(again) : reading;
+    return reading instanceof Promise ? reading.catch((error: unknown) => readAgain(read, tries, error)) : reading;
   } catch (error) {
-    return again(error);
+    return readAgain(read, tries, error);
   }
+}
+
+function readAgain<T>(read: () => T | Promise<T>, tries: number, error: unknown): Promise<T> {
+  const pauseMs = PAUSES_MS[tries];
+  if (pauseMs === undefined || !isDaosError(error, 'INPROGRESS')) throw error;
+  return pause(pauseMs).then(() => readPatiently(read, tries + 1));
 }

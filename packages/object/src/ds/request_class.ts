@@ -1,14 +1,9 @@
 import { ReqFlag, ReqType, type RequestClass } from '@daos/engine';
 
-import { ObjFlag, type ObjAnswer, type ObjFetchOut, type ObjHead, type ObjUpdateIn } from '../rpc.js';
+import { ObjFlag, type ObjAnswer, type ObjFetchOut, type ObjUpdateIn, type HeadIn } from '../rpc.js';
 
 /** A client waits at least so long for one attempt. */
 const TIMEOUT_MS = 20_000;
-
-/** What a request begins with. */
-interface HeadIn {
-  readonly head: ObjHead;
-}
 
 /** Updates, transactions and fetches take their turns, as in DAOS; everything else is served when it comes. */
 const common = {

@@ -1,4 +1,3 @@
-import type { RpcHandler } from '@daos/cart';
 import { DaosError, isDaosError } from '@daos/common';
 
 /**
@@ -6,7 +5,8 @@ import { DaosError, isDaosError } from '@daos/common';
  * Storage fails those with DER_NO_HDL or DER_SHUTDOWN, which are final for a client although its handle is still valid.
  */
 export class ShardClosings {
-  private count = 0;
+  /** Read-only for others. */
+  count = 0;
 
   /** Call it in the turn in which the target drops its handles of a shard: requests that begin later cannot obtain them. */
   began(): void {
@@ -14,18 +14,11 @@ export class ShardClosings {
   }
 
   /**
-   * Has interrupted requests fail with DER_INPROGRESS, which tells clients to resend, and that a modification may have been applied.
-   * If the handle is really gone, the next attempt reports that.
+   * The error of a request that began when `count` was `countBefore`. An interrupted one gets DER_INPROGRESS, which tells clients to
+   * resend, and that a modification may have been applied. If the handle is really gone, the next attempt reports that.
    */
-  retryable<Req, Rep>(handler: RpcHandler<Req, Rep>): RpcHandler<Req, Rep> {
-    return (request) => {
-      const { count } = this;
-      const reply = handler(request);
-      if (!(reply instanceof Promise)) return reply;
-      return reply.catch((cause: unknown) => {
-        if (count === this.count || !isDaosError(cause, 'NO_HDL', 'SHUTDOWN')) throw cause;
-        throw new DaosError('INPROGRESS', `a shard was closed during the request: ${cause.detail}`, { cause });
-      });
-    };
+  errorFor(cause: unknown, countBefore: number): unknown {
+    if (countBefore === this.count || !isDaosError(cause, 'NO_HDL', 'SHUTDOWN')) return cause;
+    return new DaosError('INPROGRESS', `a shard was closed during the request: ${cause.detail}`, { cause });
   }
 }

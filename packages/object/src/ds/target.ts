@@ -1,27 +1,17 @@
-import type { RpcDef, RpcHandler, RpcReply, RpcRequest } from '@daos/cart';
+import type { RpcDef, RpcReply, RpcRequest } from '@daos/cart';
 import { dsContHandleLookup, dsContReclaimFor, type DsContHandle } from '@daos/container/ds';
-import {
-  DaosError,
-  EPOCH_MAX,
-  isDaosError,
-  objectIdIsNil,
-  objectIdToString,
-  type Checksummer,
-  type Epoch,
-  type UnitOid,
-} from '@daos/common';
+import { DaosError, EPOCH_MAX, isDaosError, objectIdIsNil, objectIdToString, type Epoch, type UnitOid } from '@daos/common';
 import type { RequestClass, Xstream } from '@daos/engine';
 import { dsDtx, type Dtx } from '@daos/dtx/ds';
-import { RateLimit } from '@daos/gurt';
+import { RateLimit, type Maybe } from '@daos/gurt';
 import { DtxHandle, type KeyFlavours } from '@daos/vos';
 
-import { checksummerOf } from '../checksum.js';
 import { keyFlavours } from '../key_flavours.js';
-import { LeaseLevel, ObjFlag, type ObjAnswer, type ObjHead } from '../rpc.js';
+import { LeaseLevel, ObjFlag, type ObjAnswer, type ObjHead, type HeadIn } from '../rpc.js';
 import { Cancellations } from './faults/cancellations.js';
 import { WriteTrouble } from './faults/write_trouble.js';
 import { TargetLeases } from './lease/target_leases.js';
-import { ObjMetrics } from './metrics.js';
+import { ObjMetrics, type OpMeter } from './metrics.js';
 import { ParticipantLists } from './participant_lists.js';
 import { readPatiently } from './read_patience.js';
 import { Salvage } from './salvage.js';
@@ -43,7 +33,16 @@ const CLOCK_STEPS = 32_000_000n;
 export type ReadRequest = Pick<RpcRequest<{ readonly head: ObjHead; readonly dkey?: Uint8Array | null | undefined }>, 'input' | 'hlc'>;
 
 type Reading<T> = RpcReply<T> | Promise<RpcReply<T>>;
-type Read<T> = (admitted: AdmittedRead) => Reading<T>;
+type Read<Q, T> = (admitted: AdmittedRead, request: Q, target: ObjTarget) => Reading<T>;
+
+/** Serves a request on a target. */
+export type ObjHandler<Req, Rep> = (target: ObjTarget, request: RpcRequest<Req>) => Maybe<RpcReply<Rep>>;
+
+/** What is done for the requests of an RPC besides serving them. */
+export interface Serving<Req extends HeadIn, Rep> {
+  readonly meter?: OpMeter<Req>;
+  readonly requestClass?: RequestClass<Req, Rep> | undefined;
+}
 
 /** The object service's state in one target's xstream. */
 export class ObjTarget {
@@ -86,8 +85,37 @@ export class ObjTarget {
   }
 
   /** Registers the handler of requests that name a container handle. */
-  serve<Req, Rep>(rpc: RpcDef<Req, Rep>, handler: RpcHandler<Req, Rep>, requestClass?: RequestClass<Req, Rep>): void {
-    this.xs.handle(rpc, this.closings.retryable(handler), requestClass);
+  serve<Req extends HeadIn, Rep>(
+    rpc: RpcDef<Req, Rep>,
+    handler: ObjHandler<NoInfer<Req>, NoInfer<Rep>>,
+    { meter, requestClass }: Serving<NoInfer<Req>, NoInfer<Rep>> = {},
+  ): void {
+    const later = (request: RpcRequest<Req>, reply: Promise<RpcReply<Rep>>, startMs: number, closings: number): Promise<RpcReply<Rep>> =>
+      reply.then(
+        (done) => {
+          meter?.succeeded(request, done, startMs);
+          return done;
+        },
+        (error: unknown) => {
+          meter?.failed(request, error);
+          throw this.closings.errorFor(error, closings);
+        },
+      );
+    const served = (request: RpcRequest<Req>): Maybe<RpcReply<Rep>> => {
+      const closings = this.closings.count;
+      const startMs = meter?.began(request) ?? 0;
+      let reply: Maybe<RpcReply<Rep>>;
+      try {
+        reply = handler(this, request);
+      } catch (error) {
+        meter?.failed(request, error);
+        throw error;
+      }
+      if (reply instanceof Promise) return later(request, reply, startMs, closings);
+      meter?.succeeded(request, reply, startMs);
+      return reply;
+    };
+    this.xs.handle(rpc, served, requestClass);
   }
 
   /**
@@ -95,7 +123,7 @@ export class ObjTarget {
    * otherwise. It reads at its own epoch, or at one of now; in a transaction it waits for others that are in its way. The reply comes when
    * what it rests on is durable. What `check` throws.
    */
-  read<T>(request: ReadRequest, run: Read<T>): Reading<T> {
+  read<Q extends ReadRequest, T>(request: Q, run: Read<Q, T>): Reading<T> {
     const found = this.handleFor(request.input.head, true);
     if (found instanceof Promise) return found.then((handle) => this.afterRecall(handle, request, run));
     return this.afterRecall(found, request, run);
@@ -107,7 +135,7 @@ export class ObjTarget {
   }
 
   /** Runs a read once no other client holds an exclusive lease on what it reads. No lease concerns a read of the past. */
-  private afterRecall<T>(handle: DsContHandle, request: ReadRequest, run: Read<T>): Reading<T> {
+  private afterRecall<Q extends ReadRequest, T>(handle: DsContHandle, request: Q, run: Read<Q, T>): Reading<T> {
     const { head, dkey } = request.input;
     const admitted = this.readable(handle, request);
     const sessions = this.sessions.find(head.container);
@@ -125,16 +153,17 @@ export class ObjTarget {
     }) as Reading<T>;
   }
 
-  private runRead<T>(admitted: AdmittedRead, request: ReadRequest, run: Read<T>): Reading<T> {
+  private runRead<Q extends ReadRequest, T>(admitted: AdmittedRead, request: Q, run: Read<Q, T>): Reading<T> {
     return admitted.dtx ? readPatiently(() => this.readOnce(admitted, request, run)) : this.readOnce(admitted, request, run);
   }
 
   /** The reply or the error comes when what it rests on is durable: that may have been written a moment ago. */
-  private readOnce<T>(admitted: AdmittedRead, { input: { head, dkey } }: ReadRequest, run: Read<T>): Reading<T> {
+  private readOnce<Q extends ReadRequest, T>(admitted: AdmittedRead, request: Q, run: Read<Q, T>): Reading<T> {
+    const { head, dkey } = request.input;
     const { handle, unit, flavours } = admitted;
     let reading: Reading<T>;
     try {
-      reading = run(admitted);
+      reading = run(admitted, request, this);
     } catch (error) {
       this.readFailed(head, error);
       const durable = handle.container.readIsDurable(unit, flavours, dkey ?? undefined);
@@ -296,11 +325,6 @@ export interface AdmittedRead extends Admitted {
 
 export function answerOf({ handle }: Admitted, epoch: Epoch): ObjAnswer {
   return { mapVersion: handle.poolMapVersion, epoch, enqueueId: 0 };
-}
-
-/** Computes and verifies the container's checksums; undefined where they are off. */
-export function checksummerFor({ handle }: Admitted): Checksummer | undefined {
-  return handle.checksum && checksummerOf(handle.checksum);
 }
 
 /** Throws DER_INVAL for a key that an object of this type cannot have. */

@@ -1,7 +1,11 @@
-import type { RpcReply } from '@daos/cart';
-import { Cond, DaosError } from '@daos/common';
-import type { QuotaCharge } from '@daos/container/ds';
+import { performance } from 'node:perf_hooks';
 
+import type { RpcReply } from '@daos/cart';
+import { Cond, DaosError, type Epoch, type UnitOid } from '@daos/common';
+import type { QuotaCharge } from '@daos/container/ds';
+import type { DtxHandle, KeyFlavours, VosObjects, VosUpdate } from '@daos/vos';
+
+import type { ModifiedPart } from './lease/grants.js';
 import type { ObjAnswer, ObjUpdateIn, ObjValuesIn } from '../rpc.js';
 import { IncomingValues } from './incoming_values.js';
 import { checksumsOf, iodsOf, valuesOf } from './iods.js';
@@ -9,7 +13,7 @@ import { awaitAllowance, chargeOf, isSuperblock } from './quota.js';
 import { spaceFlagsOf } from './space_wait.js';
 import { answerOf, type Admitted, type ObjPart, type ObjTarget } from './target.js';
 import { verifyValues, type ObjContent } from './verify_values.js';
-import { inAllShards, type ObjWrite, type WriteTask } from './write.js';
+import { inAllShards, type ObjWrite, type WriteTask, type WriteMessage } from './write.js';
 
 const CONDITIONS = Cond.DKEY_INSERT | Cond.DKEY_UPDATE | Cond.AKEY_INSERT | Cond.AKEY_UPDATE | Cond.PER_AKEY;
 
@@ -57,40 +61,70 @@ function store(
   prepared?: QuotaCharge,
 ): Promise<RpcReply<ObjAnswer>> {
   const { input } = write.request;
-  const { head, dkey } = input;
+  const { head } = input;
   const { allowance } = admitted.handle;
   const charge = prepared ?? (allowance?.isLimited ? chargeOf(head, data.length, isSuperblock(head.oid)) : undefined);
   const waiting = charge && !prepared ? awaitAllowance(target, admitted, head, charge) : undefined;
   if (waiting) return waiting.then((renewed) => store(target, write, renewed, content, data, charge));
-  const { iods, values, checksums, intake } = content;
-  const flags = head.apiFlags | spaceFlagsOf(head);
-  const {
-    handle: { container },
-    unit,
-    flavours,
-  } = admitted;
-  const { metrics } = target;
-  const onFileIo = metrics.fileWritten;
-  const startMs = performance.now();
-  const task: WriteTask<ObjUpdateIn> = {
-    make: inAllShards(write, unit, (oid, dtx) => {
-      const { epoch } = dtx;
-      // a spread would make objects that the runtime cannot tell to be alike: each property of them is looked for then
-      const update = checksums
-        ? { oid, flavours, epoch, flags, dkey, iods, values, onFileIo, intake, checksums }
-        : { oid, flavours, epoch, flags, dkey, iods, values, onFileIo, intake };
-      return container.update(update, dtx);
-    }),
-    modifies: [{ oid: unit.oid, dkey }],
-    container,
-    modificationCount: write.shards.length,
-    charge: charge && (() => allowance?.refusal(charge)),
-    messageFor: () => ({ input: unconditional(input), data: data.length > 0 ? [data] : [] }),
-  };
-  return write.run(task, (epoch) => {
-    metrics.stage('vos_update', data.length, startMs);
-    return { output: answerOf(admitted, epoch) };
-  });
+  return write.run(new UpdateTask(target, write, admitted, content, data, charge));
+}
+
+class UpdateTask implements WriteTask<ObjUpdateIn> {
+  readonly container: VosObjects;
+  readonly modifies: readonly ModifiedPart[];
+  readonly modificationCount: number;
+  private readonly startMs = performance.now();
+
+  constructor(
+    private readonly target: ObjTarget,
+    private readonly write: ObjWrite<ObjUpdateIn>,
+    private readonly admitted: Admitted,
+    private readonly content: ObjContent,
+    private readonly data: Uint8Array,
+    private readonly quota: QuotaCharge | undefined,
+  ) {
+    this.container = admitted.handle.container;
+    this.modifies = [{ oid: admitted.unit.oid, dkey: write.request.input.dkey }];
+    this.modificationCount = write.shards.length;
+  }
+
+  charge(): Promise<never> | undefined {
+    return this.quota && this.admitted.handle.allowance?.refusal(this.quota);
+  }
+
+  make(dtx: DtxHandle): Promise<void> {
+    return inAllShards(this.write.shards, this.admitted.unit, dtx, this);
+  }
+
+  makeIn(oid: UnitOid, dtx: DtxHandle): Promise<void> {
+    const { head, dkey } = this.write.request.input;
+    const flags = head.apiFlags | spaceFlagsOf(head);
+    return this.container.update(vosUpdateOf(this.target, oid, this.admitted.flavours, dkey, this.content, flags, dtx.epoch), dtx);
+  }
+
+  messageFor(): WriteMessage<ObjUpdateIn> {
+    return { input: unconditional(this.write.request.input), data: this.data.length > 0 ? [this.data] : [] };
+  }
+
+  answer(epoch: Epoch): RpcReply<ObjAnswer> {
+    this.target.metrics.stage('vos_update', this.data.length, this.startMs);
+    return { output: answerOf(this.admitted, epoch) };
+  }
+}
+
+export function vosUpdateOf(
+  { metrics: { fileWritten: onFileIo } }: ObjTarget,
+  oid: UnitOid,
+  flavours: KeyFlavours,
+  dkey: Uint8Array,
+  { iods, values, checksums, intake }: ObjContent,
+  flags: number,
+  epoch: Epoch,
+): VosUpdate {
+  // a spread would make objects that the runtime cannot tell to be alike: each property of them is looked for then
+  return checksums
+    ? { oid, flavours, epoch, flags, dkey, iods, values, onFileIo, intake, checksums }
+    : { oid, flavours, epoch, flags, dkey, iods, values, onFileIo, intake };
 }
 
 /** What an update writes. Throws DER_INVAL, DER_IO_INVAL or DER_CSUM for one that no client library would send. */

@@ -1,18 +1,17 @@
-import { targetTag, type RpcDef, type RpcRequest } from '@daos/cart';
+import { targetTag, type RpcDef, type RpcRequest, type RpcReply } from '@daos/cart';
 import { DaosError, EPOCH_MAX, isDaosError, type Epoch, type UnitOid } from '@daos/common';
-import type { DtxOrder, DtxParticipant, DtxPlace } from '@daos/dtx/ds';
+import type { DtxOrder, DtxParticipant } from '@daos/dtx/ds';
 import { COSTLY_ASSERTS, assert } from '@daos/gurt';
 import type { DtxHandle, DtxId, VosObjects } from '@daos/vos';
 
-import { ObjFlag, type ObjAnswer, type ObjHead, type ObjIod } from '../rpc.js';
+import { ObjFlag, type ObjAnswer, type ObjHead, type ObjIod, type HeadIn } from '../rpc.js';
 import type { ModifiedPart } from './lease/grants.js';
-import { makeInOrder, type Make } from './make_in_order.js';
+import { makeInOrder } from './make_in_order.js';
 import { unnamed } from './participant_lists.js';
 import type { ObjTarget } from './target.js';
 
 /** What all requests have in common that modify objects. */
-export interface WriteIn {
-  readonly head: ObjHead;
+export interface WriteIn extends HeadIn {
   /** Triples (rank, target, shard), the leader first. Without them only the target writes that got the request. */
   readonly participants?: readonly number[];
 }
@@ -26,7 +25,7 @@ export interface WriteMessage<Req> {
 /** A request that was admitted and checked, as a transaction. */
 export interface WriteTask<Req> {
   /** Does this target's part. It may be asked to do so again, at another epoch. */
-  readonly make: Make;
+  make(dtx: DtxHandle): Promise<void>;
   /** What it changes on this target. */
   readonly modifies: readonly ModifiedPart[];
   /** What it has read on this target. */
@@ -34,15 +33,17 @@ export interface WriteTask<Req> {
   /** The open container. */
   readonly container: Pick<VosObjects, 'dtxMarkCommittable' | 'readIsDurable'>;
   /** What another participant has to do. */
-  readonly messageFor: (to: DtxParticipant) => WriteMessage<Req>;
+  messageFor(to: DtxParticipant): WriteMessage<Req>;
+  /** The reply, once this target has done its part at an epoch. */
+  answer(epoch: Epoch): RpcReply<ObjAnswer>;
   /** It may have read something, and write in several groups. */
   readonly isWide?: boolean;
   /** Steps on this target, 1 unless given; 0 in a transaction that only reads. */
   readonly modificationCount?: number;
   /** Of its values; the request's data, unless given. */
   readonly bytes?: number;
-  /** In a container with a quota, unless it only punches or reads here: charges it, or returns its failure. */
-  readonly charge?: (() => Promise<never> | undefined) | undefined;
+  /** Charges it to the quota of its container, if any, or returns its failure. */
+  charge?(): Promise<never> | undefined;
 }
 
 /** A request to modify objects, as the target sees it that got it. */
@@ -53,8 +54,8 @@ export interface ObjWrite<Req extends WriteIn> {
   readonly isLeader: boolean;
   /** Shards of the object that this target holds: two of a group, when the pool has too few others. */
   readonly shards: readonly number[];
-  /** Answers, with the epoch of the transaction, when this target has done its part. At the leader it counts then. */
-  run<T>(task: WriteTask<Req>, answer: (epoch: Epoch) => T): Promise<T>;
+  /** Answers when this target has done its part. At the leader it counts then. */
+  run(task: WriteTask<Req>): Promise<RpcReply<ObjAnswer>>;
 }
 
 /** Clients wait longer for an answer: the leader has time left to tell them who is missing. */
@@ -95,14 +96,14 @@ export class LeaderWrite<Req extends WriteIn> implements ObjWrite<Req> {
     }
   }
 
-  run<T>(task: WriteTask<Req>, answer: (epoch: Epoch) => T): Promise<T> {
+  run(task: WriteTask<Req>): Promise<RpcReply<ObjAnswer>> {
     const { sessions } = this.target;
     const { head } = this.request.input;
-    if (!sessions.concerns(head)) return this.lead(task, answer);
-    return sessions.admitWrite(head, task.modifies, task.reads ?? [], () => this.lead(task, answer));
+    if (!sessions.concerns(head)) return this.lead(task);
+    return sessions.admitWrite(head, task.modifies, task.reads ?? [], () => this.lead(task));
   }
 
-  private lead<T>(task: WriteTask<Req>, answer: (epoch: Epoch) => T): Promise<T> {
+  private lead(task: WriteTask<Req>): Promise<RpcReply<ObjAnswer>> {
     const {
       target,
       request: {
@@ -110,12 +111,11 @@ export class LeaderWrite<Req extends WriteIn> implements ObjWrite<Req> {
       },
     } = this;
     const { writes } = target;
-    const { messageFor, make, modifies } = task;
     let triedAt: Epoch = 0n;
     // each update passes here: no spreads, and no more promises than needed
     const led = target.dtx.lead({
       id: idOf(head),
-      place: placeOf(head),
+      place: { pool: head.pool, container: head.container },
       participants: this.participants,
       version: head.mapVersion,
       isResent: (head.flags & ObjFlag.RESEND) !== 0,
@@ -129,14 +129,14 @@ export class LeaderWrite<Req extends WriteIn> implements ObjWrite<Req> {
         return (
           target.cancellations.refusal(this.request) ??
           target.sessions.fence(head) ??
-          target.leases.refusal(head, modifies, dtx.epoch) ??
+          target.leases.refusal(head, task.modifies, dtx.epoch) ??
           target.space.refusal(this.request, task.bytes) ??
           task.charge?.() ??
-          make(dtx)
+          task.make(dtx)
         );
       },
       shard: task.container,
-      send: (to, order) => this.send(to, order, messageFor(to)),
+      send: (to, order) => this.send(to, order, task.messageFor(to)),
     });
     // nobody else has run since it began
     const phase = writes.begin();
@@ -144,7 +144,7 @@ export class LeaderWrite<Req extends WriteIn> implements ObjWrite<Req> {
       (epoch) => {
         writes.end(phase);
         assert(triedAt > 0n || (head.flags & ObjFlag.RESEND) !== 0, 'only a resend is acknowledged without being executed');
-        return answer(epoch);
+        return task.answer(epoch);
       },
       (error: unknown) => {
         writes.end(phase);
@@ -201,17 +201,15 @@ export class FollowerWrite<Req extends WriteIn> implements ObjWrite<Req> {
     this.shards = shards;
   }
 
-  run<T>(task: WriteTask<Req>, answer: (epoch: Epoch) => T): Promise<T> {
+  run(task: WriteTask<Req>): Promise<RpcReply<ObjAnswer>> {
     const { sessions } = this.target;
     const { head } = this.request.input;
-    if (!sessions.concerns(head)) return this.prepare(task, answer);
-    return sessions.admitWrite(head, task.modifies, task.reads ?? [], () => this.prepare(task, answer));
+    if (!sessions.concerns(head)) return this.prepare(task);
+    return sessions.admitWrite(head, task.modifies, task.reads ?? [], () => this.prepare(task));
   }
 
-  private prepare<T>(
-    { make, modifies, isWide = false, modificationCount = 1, bytes, charge }: WriteTask<Req>,
-    answer: (epoch: Epoch) => T,
-  ): Promise<T> {
+  private prepare(task: WriteTask<Req>): Promise<RpcReply<ObjAnswer>> {
+    const { modifies, isWide = false, modificationCount = 1, bytes } = task;
     const {
       participants,
       request: {
@@ -225,7 +223,7 @@ export class FollowerWrite<Req extends WriteIn> implements ObjWrite<Req> {
     const phase = writes.begin();
     const prepared = dtx.prepare({
       id: idOf(head),
-      place: placeOf(head),
+      place: { pool: head.pool, container: head.container },
       participants,
       version,
       epoch,
@@ -233,12 +231,16 @@ export class FollowerWrite<Req extends WriteIn> implements ObjWrite<Req> {
       isWide,
       modificationCount,
       make: (handle) =>
-        sessions.fence(head) ?? leases.refusal(head, modifies, epoch) ?? space.refusal(this.request, bytes) ?? charge?.() ?? make(handle),
+        sessions.fence(head) ??
+        leases.refusal(head, modifies, epoch) ??
+        space.refusal(this.request, bytes) ??
+        task.charge?.() ??
+        task.make(handle),
     });
     return prepared.then(
       () => {
         writes.end(phase);
-        return answer(epoch);
+        return task.answer(epoch);
       },
       (error: unknown) => {
         writes.end(phase);
@@ -255,20 +257,13 @@ function idOf({ dtiClient, dtiHlc }: ObjHead): DtxId {
   return { uuid: dtiClient, hlc: dtiHlc };
 }
 
-function placeOf({ pool, container }: ObjHead): DtxPlace {
-  return { pool, container };
-}
-
 /** Makes the same modification in each of the shards that this target holds. */
 export function inAllShards(
-  { shards }: { readonly shards: readonly number[] },
+  shards: readonly number[],
   unit: UnitOid,
-  makeIn: (oid: UnitOid, dtx: DtxHandle) => Promise<void>,
-): Make {
-  if (shards.length <= 1) return (dtx) => makeIn(unit, dtx);
-  return (dtx) =>
-    makeInOrder(
-      dtx,
-      shards.map((shard) => () => makeIn({ ...unit, shard }, dtx)),
-    );
+  dtx: DtxHandle,
+  modification: { makeIn(oid: UnitOid, dtx: DtxHandle): Promise<void> },
+): Promise<void> {
+  if (shards.length <= 1) return modification.makeIn(unit, dtx);
+  return makeInOrder(dtx, shards, (shard) => modification.makeIn({ ...unit, shard }, dtx));
 }

@@ -1,9 +1,9 @@
-import type { RpcDef, RpcHandler, RpcReply } from '@daos/cart';
-import { ReqFlag, type RequestClass } from '@daos/engine';
+import type { RpcDef, RpcReply } from '@daos/cart';
+import { ReqFlag } from '@daos/engine';
 import { checkServer } from '@daos/pool/ds';
 
 import type { ReplicatedRpc, ObjAnswer } from '../rpc.js';
-import type { ObjTarget } from './target.js';
+import type { ObjTarget, Serving } from './target.js';
 import { FollowerWrite, LeaderWrite, type ObjWrite, type WriteIn } from './write.js';
 
 /** The RPCs of one kind of modification. */
@@ -13,8 +13,6 @@ interface WriteRpcs<Single, Req extends Single> {
   readonly replicas: ReplicatedRpc<Req>;
 }
 
-type Counted<In> = <Req extends In>(handler: RpcHandler<Req, ObjAnswer>) => RpcHandler<Req, ObjAnswer>;
-
 /**
  * Serves a kind of modification, from whomever it comes: a client has this target lead it, a leader has it take part. Only what clients
  * ask for is counted.
@@ -22,28 +20,18 @@ type Counted<In> = <Req extends In>(handler: RpcHandler<Req, ObjAnswer>) => RpcH
 export function serveWrites<Single extends WriteIn, Req extends Single>(
   target: ObjTarget,
   { single, replicas }: WriteRpcs<Single, Req>,
-  counted: Counted<NoInfer<Single>>,
   serve: (target: ObjTarget, write: ObjWrite<NoInfer<Single>>) => RpcReply<ObjAnswer> | Promise<RpcReply<ObjAnswer>>,
-  requestClass?: RequestClass<NoInfer<Single>, ObjAnswer>,
+  serving: Serving<NoInfer<Single>, ObjAnswer>,
 ): void {
-  if (single)
-    target.serve(
-      single,
-      counted((request) => serve(target, new LeaderWrite(target, request))),
-      requestClass,
-    );
-  target.serve(
-    replicas.lead,
-    counted((request) => serve(target, new LeaderWrite(target, request, replicas.tgt))),
-    requestClass,
-  );
+  if (single) target.serve(single, (_, request) => serve(target, new LeaderWrite(target, request)), serving);
+  target.serve(replicas.lead, (_, request) => serve(target, new LeaderWrite(target, request, replicas.tgt)), serving);
   target.serve(
     replicas.tgt,
-    (request) => {
+    (_, request) => {
       checkServer(replicas.tgt.name, request);
       return serve(target, new FollowerWrite(target, request));
-      // the leader has admitted it, and cannot come again later
     },
-    requestClass && { ...requestClass, flags: () => ReqFlag.NO_REJECT },
+    // the leader has admitted it, and cannot come again later
+    { requestClass: serving.requestClass && { ...serving.requestClass, flags: () => ReqFlag.NO_REJECT } },
   );
 }

@@ -116,6 +116,11 @@ export const update = {
 export const participants = f.array(f.u32);
 
 export type ObjHead = MessageOf<typeof headFields>;
+
+/** What a request begins with. */
+export interface HeadIn {
+  readonly head: ObjHead;
+}
 export type ObjUpdateIn = MessageOf<typeof update>;
 export type ObjIod = ObjUpdateIn['iods'][number];
 /** Values of one dkey, with their checksums. */

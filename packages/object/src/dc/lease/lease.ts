@@ -2,12 +2,13 @@ import { isDaosError, objectIdEquals, type Epoch, type Iod } from '@daos/common'
 import { systemClock } from '@daos/gurt';
 import type { ShardPlace } from '@daos/placement';
 
+import { checksummerOf } from '../../checksum.js';
 import { LEASED_BYTES_MAX, OBJ_LEASE, TxOpKind, type ObjLeased } from '../../rpc.js';
 import type { DcObject } from '../object.js';
 import { addressOf, isReadable } from '../replicas.js';
 import { dataBytesOf, type TxOperation } from '../tx/operation.js';
 import { checkValues } from '../validate.js';
-import { checksummerFor, wireValues } from '../wire_iod.js';
+import { exactValues, wireIods } from '../wire_iod.js';
 import { heldLeasesOf } from './held.js';
 import { ANSWER_MS, Tenure, type Granted, type Grantors } from './tenure.js';
 
@@ -117,15 +118,15 @@ export class DcLease implements Grantors {
 
   private async call(place: ShardPlace, holder: bigint, givesBack: boolean): Promise<ObjLeased> {
     const { obj, dkey } = this;
-    const checksummer = checksummerFor(obj.cont);
-    const data: Uint8Array[] = [];
+    const checksummer = checksummerOf(obj.cont);
+    const data = exactValues(this.iods, this.values);
     const input = {
       head: obj.head({ shard: place.shard, flags: 0, apiFlags: 0, dtiHlc: holder }),
       dkey,
       dkeyChecksum: checksummer?.key(dkey),
       checksumType: checksummer?.type ?? 0,
       checksumChunk: checksummer?.chunkBytes ?? 0,
-      iods: wireValues(this.iods, this.values, checksummer, data),
+      iods: wireIods(this.iods, checksummer, data),
       givesBack,
     };
     const { cart } = obj.cont.pool.system;

@@ -193,7 +193,8 @@ export class LeaseSession {
   heldForMs(lease: ObjectLease, level: LeaseLevel): number {
     this.followMap();
     if (lease.level < level) return 0;
-    const [nowMs, wallMs] = [(this.usedMs = this.clock.monotonicMs()), this.clock.wallMs()];
+    const nowMs = (this.usedMs = this.clock.monotonicMs());
+    const wallMs = this.clock.wallMs();
     let leftMs = Infinity;
     for (const link of lease.links) leftMs = Math.min(leftMs, link.trustedForMs(nowMs, wallMs));
     return Math.max(0, leftMs);

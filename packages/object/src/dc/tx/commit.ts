@@ -2,12 +2,13 @@ import { targetTag } from '@daos/cart';
 import { DaosError, Retry, isDaosError, type Epoch } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
 
+import { checksummerOf } from '../../checksum.js';
 import { OBJ_CPD, ObjFlag, type ObjAnswer, type ObjCpdIn, type ObjHead } from '../../rpc.js';
 import type { ReplicaRoute } from '../replicas.js';
 import { watchLeader } from '../hedge/liveness.js';
-import { clientIdOf, requestHead } from '../head.js';
+import { clientIdOf, requestHead, type HeadParts } from '../head.js';
 import {
-  callRetrying,
+  callCompleting,
   isIdRefused,
   type CallingTx,
   type ObjOptions,
@@ -19,7 +20,6 @@ import type { Reliance } from '../lease/reliance.js';
 import { Scratch } from '../ec/scratch.js';
 import { spreadOperations } from '../ec/spread.js';
 import { UndecidedAttempts } from '../undecided_attempts.js';
-import { checksummerFor } from '../wire_iod.js';
 import { depositValues, isWorthDepositing } from './deposit.js';
 import { encodeOperations, isReading, type EncodedOperation, type TxOperation } from './operation.js';
 import { participantsOf, placedData, placedOperations, planTx, type TxPlan } from './plan.js';
@@ -45,14 +45,13 @@ export interface ReadPoint {
 }
 
 /** Sends a transaction to its leader, again and again under the same id, until that says what became of it. */
-export class TxCommit implements ReplicaRoute {
+export class TxCommit implements ReplicaRoute, ShardTarget {
   private readonly operations: readonly TxOperation[];
   /** Of operations on objects with erasure code: needed as long as they may be sent again. */
   private readonly scratch: Scratch | undefined;
   private readonly data: Uint8Array[] = [];
   private readonly encoded: readonly EncodedOperation[];
   private readonly hasRead: boolean;
-  private readonly to: ShardTarget;
   private plan: TxPlan | undefined;
   private readonly undecided = new UndecidedAttempts();
   private isUndecided = false;
@@ -63,7 +62,7 @@ export class TxCommit implements ReplicaRoute {
   private readonly leasedMapVersion: number | undefined;
 
   constructor(
-    private readonly cont: DcCont,
+    readonly cont: DcCont,
     private readonly reads: ReadPoint,
     given: readonly TxOperation[],
     private readonly reliance: Reliance,
@@ -76,13 +75,15 @@ export class TxCommit implements ReplicaRoute {
     this.encoded = encodeOperations(cont, operations, this.data);
     this.hasRead = operations.some(isReading);
     this.isDirect = this.scratch !== undefined && isWorthDepositing(this.data);
-    const client = clientIdOf(cont);
-    this.to = {
-      cont,
-      subject: `a transaction of container ${cont.label ?? cont.uuid}`,
-      address: () => this.address(),
-      head: (parts) => requestHead(cont, client, NO_OBJECT, cont.pool.map.version, parts),
-    };
+  }
+
+  get subject(): string {
+    return `a transaction of container ${this.cont.label ?? this.cont.uuid}`;
+  }
+
+  head(parts: HeadParts): ObjHead {
+    const { cont } = this;
+    return requestHead(cont, clientIdOf(cont), NO_OBJECT, cont.pool.map.version, parts);
   }
 
   /** A try was not answered, and nobody could say since what became of it. */
@@ -94,27 +95,28 @@ export class TxCommit implements ReplicaRoute {
    * Returns the epoch of the modifications. Throws DER_TX_RESTART when something that was read has changed, else what is against the
    * modifications: then none was made, unless it `mayHaveHappened`.
    */
-  async send({ timeoutMs, signal }: ObjOptions): Promise<Epoch> {
+  send({ timeoutMs, signal }: ObjOptions, isRenamed = false): Promise<Epoch> {
     const { reliance } = this;
     const options = { timeoutMs, signal, epoch: reliance.until };
-    for (let isRenamed = false; ; isRenamed = true) {
-      const flags = this.sessionFlags | (this.isUndecided ? ObjFlag.RESEND : 0) | (options.epoch === undefined ? 0 : ObjFlag.NOT_AFTER);
-      try {
-        const tx = { id: this.id, hasRead: this.hasRead, undecided: this.undecided };
-        const { output } = await callRetrying(new CommitCall(this, this.to, options, flags, tx));
-        for (const operation of this.operations) if (!isReading(operation)) operation.obj.written();
+    const flags = this.sessionFlags | (this.isUndecided ? ObjFlag.RESEND : 0) | (options.epoch === undefined ? 0 : ObjFlag.NOT_AFTER);
+    const tx = { id: this.id, hasRead: this.hasRead, undecided: this.undecided };
+    return callCompleting(new CommitCall(this, this, options, flags, tx), {
+      succeeded: ({ output }) => {
+        for (const operation of this.operations) if (operation.obj.isRedundant && !isReading(operation)) operation.obj.written();
         this.scratch?.release();
         reliance.end();
         return output.epoch;
-      } catch (error) {
+      },
+      failed: (error) => {
         this.judge(error);
         if (isRenamed || this.isUndecided || !isIdRefused(error)) throw this.failed(error);
-      }
-      // A new ID would pass the fence of a session that has replaced this transaction's.
-      if (this.sessionFlags !== 0) throw this.failed(new DaosError('EP_RO', 'the transaction is older than its session can be'));
-      // nobody has made it under the old id
-      this.id = this.cont.pool.system.hlc.get();
-    }
+        // A new ID would pass the fence of a session that has replaced this transaction's.
+        if (this.sessionFlags !== 0) throw this.failed(new DaosError('EP_RO', 'the transaction is older than its session can be'));
+        // nobody has made it under the old id
+        this.id = this.cont.pool.system.hlc.get();
+        return this.send(options, true);
+      },
+    });
   }
 
   get participants(): readonly number[] {
@@ -151,7 +153,7 @@ export class TxCommit implements ReplicaRoute {
   /** The request, as the plan of this try has it. */
   requestFor(head: ObjHead): ObjCpdIn {
     const plan = this.plan as TxPlan;
-    const checksummer = checksummerFor(this.cont);
+    const checksummer = checksummerOf(this.cont);
     const isLeaseLost = head.mapVersion !== (this.leasedMapVersion ?? head.mapVersion);
     const flags = head.flags | (isLeaseLost ? ObjFlag.LEASE_LOST : 0) | (this.isDirect ? ObjFlag.BULK_BIND : 0);
     return {

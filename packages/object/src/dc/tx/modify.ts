@@ -37,11 +37,11 @@ function valuesOn(
   return { kind, obj, groups: [obj.groupOf(dkey)], dkey: Buffer.from(dkey), iods: keptIods, values: keptValues };
 }
 
-/** Keeps an operation when what it depends on holds. */
-async function addWhen(tx: DcTx, operation: TxOperation, holds: (() => Promise<void>) | undefined): Promise<void> {
+/** Keeps an operation when what it depends on holds. Undefined: it depends on nothing, and is kept. */
+function addWhen(tx: DcTx, operation: TxOperation, holds: (() => Promise<void>) | undefined): Promise<void> | undefined {
+  if (!holds) return void tx.add(operation);
   tx.checkWriting(operation.obj);
-  if (holds) await tx.during(() => holds().then(() => tx.add(operation)));
-  else tx.add(operation);
+  return tx.during(() => holds().then(() => tx.add(operation)));
 }
 
 /** Writes values below one dkey when the transaction commits. DER_EXIST or DER_NONEXIST at once for a condition that does not hold. */
@@ -52,7 +52,7 @@ export function txUpdate(
   iods: readonly Iod[],
   values: readonly Uint8Array[],
   options: Conditional,
-): Promise<void> {
+): Promise<void> | undefined {
   const { flags = 0, epochAt } = options;
   const plain = valuesOn(TxOpKind.UPDATE, tx, obj, dkey, iods, values);
   const operation = epochAt === undefined ? plain : { ...plain, epochAt };
@@ -66,7 +66,7 @@ export function txPunchKeys(
   dkey: Uint8Array,
   akeys: readonly Uint8Array[] | undefined,
   options: Conditional,
-): Promise<void> {
+): Promise<void> | undefined {
   const kind = akeys ? TxOpKind.PUNCH_AKEYS : TxOpKind.PUNCH_DKEY;
   const operation = operationOn(
     kind,

@@ -1,10 +1,11 @@
 import { IodType, type Iod } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
 
+import { checksummerOf } from '../../checksum.js';
 import { valueChecksumCount } from '../../chunks.js';
 import { TxOpKind, type ObjCpdIn } from '../../rpc.js';
 import type { DcObject } from '../object.js';
-import { checksummerFor, exactValue, wireIod, wireValues } from '../wire_iod.js';
+import { exactValue, exactValues, wireIods } from '../wire_iod.js';
 
 /** One operation of a transaction: a modification that it makes, or something that it has read. */
 export interface TxOperation {
@@ -42,24 +43,26 @@ export function isReading({ kind }: TxOperation): boolean {
 }
 
 /** An operation on keys that changes or reads no value. */
-export function operationOn(kind: TxOpKind, obj: DcObject, dkey: Uint8Array, akeys: readonly Uint8Array[] = []): TxOperation {
-  const iods = akeys.map((akey) => ({ akey, type: IodType.NONE, size: 0, recxs: [] }));
+export function operationOn(kind: TxOpKind, obj: DcObject, dkey: Uint8Array, akeys?: readonly Uint8Array[]): TxOperation {
+  const iods = akeys?.map((akey) => ({ akey, type: IodType.NONE, size: 0, recxs: [] })) ?? [];
   return { kind, obj, groups: [obj.groupOf(dkey)], dkey, iods, values: NO_VALUES };
 }
 
 /** Makes the message of operations; appends the bytes of their values to `data`. */
 export function encodeOperations(cont: DcCont, operations: readonly TxOperation[], data: Uint8Array[]): EncodedOperation[] {
-  const checksummer = checksummerFor(cont);
-  const encoded: EncodedOperation[] = [];
-  for (const { kind, obj, dkey, iods, values, isExistence = false, epochAt } of operations) {
+  const checksummer = checksummerOf(cont);
+  return operations.map(({ kind, obj, dkey, iods, values, isExistence = false, epochAt }) => {
     const hasValues = kind === TxOpKind.UPDATE || kind === TxOpKind.EXPECT;
-    const from = data.length;
-    const wire = hasValues ? wireValues(iods, values, checksummer, data) : iods.map((iod) => wireIod(iod, undefined));
+    const exact = hasValues ? exactValues(iods, values) : NO_VALUES;
+    const wire = wireIods(iods, hasValues ? checksummer : undefined, exact);
     let dataBytes = 0;
-    for (let i = from; i < data.length; i++) dataBytes += (data[i] as Uint8Array).length;
+    for (const value of exact) {
+      if (value.length > 0) data.push(value);
+      dataBytes += value.length;
+    }
     const dkeyChecksum = hasValues && dkey ? checksummer?.key(dkey) : undefined;
     if (epochAt !== undefined) wire.push({ akey: NO_KEY, type: IodType.NONE, size: epochAt, recxs: [], flags: 0 });
-    encoded.push({
+    return {
       kind: epochAt === undefined ? kind : TxOpKind.STAMPED_UPDATE,
       oid: obj.oid,
       dkey,
@@ -67,9 +70,8 @@ export function encodeOperations(cont: DcCont, operations: readonly TxOperation[
       iods: wire,
       isExistence,
       dataBytes,
-    });
-  }
-  return encoded;
+    };
+  });
 }
 
 /** Bytes of the values of an operation. */

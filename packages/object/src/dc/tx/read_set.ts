@@ -1,4 +1,5 @@
 import type { Iod, IodType, Recx } from '@daos/common';
+import { appended } from '@daos/gurt';
 
 import { TxOpKind } from '../../rpc.js';
 import type { DcObject } from '../object.js';
@@ -23,6 +24,7 @@ export interface TxRead {
 interface SeenAkey {
   readonly akey: Uint8Array;
   readonly type: IodType;
+  readonly size: 0;
   /** Empty: all of it. */
   recxs: Recx[];
 }
@@ -31,7 +33,7 @@ interface SeenAkey {
 interface Seen {
   readonly obj: DcObject;
   readonly dkey: Uint8Array | undefined;
-  readonly groups: Set<number>;
+  readonly groups: number[];
   readonly akeys: Map<string, SeenAkey>;
   isWhole: boolean;
   isExistence: boolean;
@@ -39,6 +41,7 @@ interface Seen {
 
 /** Extents of one array that are told apart; with more of them the array counts as read. */
 const RECXS_MAX = 256;
+const NONE: readonly never[] = [];
 
 /**
  * All that a transaction has read, each thing once. When it commits, nothing of this may have changed. It may hold more than was
@@ -60,11 +63,11 @@ export class TxReadSet {
     const key = `${hi}.${lo}/${dkey ? textOf(dkey) : ''}`;
     let seen = this.seen.get(key);
     if (!seen) {
-      seen = { obj, dkey: dkey && Buffer.from(dkey), groups: new Set(), akeys: new Map(), isWhole: false, isExistence: false };
+      seen = { obj, dkey: dkey && Buffer.from(dkey), groups: [group], akeys: new Map(), isWhole: false, isExistence: false };
       this.seen.set(key, seen);
       this.bytes += readBytes({ obj, group, dkey });
     }
-    seen.groups.add(group);
+    if (!seen.groups.includes(group)) seen.groups.push(group);
     if (isExistence) seen.isExistence = true;
     else if (!iods) seen.isWhole = true;
     else if (!seen.isWhole) for (const iod of iods) this.bytes += addAkey(seen, iod);
@@ -72,19 +75,22 @@ export class TxReadSet {
 
   /** As the servers check it. */
   operations(): TxOperation[] {
-    const all: TxOperation[] = [];
-    for (const { obj, dkey, groups, akeys, isWhole, isExistence } of this.seen.values()) {
-      const read = { kind: TxOpKind.READ, obj, dkey, groups: [...groups], iods: [], values: [] };
-      if (isWhole) all.push(read);
-      else if (akeys.size > 0) all.push({ ...read, iods: [...akeys.values()].map((akey) => ({ size: 0, ...akey })) });
-      if (isExistence && !isWhole) all.push({ isExistence, ...read });
+    let all: TxOperation[] | undefined;
+    for (const seen of this.seen.values()) {
+      if (seen.isWhole || seen.akeys.size > 0)
+        all = appended(all, readOf(seen, seen.isWhole ? NONE : Array.from(seen.akeys.values()), false));
+      if (seen.isExistence && !seen.isWhole) all = appended(all, readOf(seen, NONE, true));
     }
-    return all;
+    return all ?? [];
   }
 }
 
+function readOf({ obj, dkey, groups }: Seen, iods: readonly Iod[], isExistence: boolean): TxOperation {
+  return { kind: TxOpKind.READ, obj, groups, dkey, iods, values: NONE, isExistence };
+}
+
 function textOf(key: Uint8Array): string {
-  return Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1');
+  return String.fromCharCode.apply(undefined, key as unknown as number[]);
 }
 
 /** Returns how many bytes that adds. */
@@ -93,7 +99,7 @@ function addAkey({ akeys }: Seen, iod: ReadIod): number {
   const key = `${type}${textOf(akey)}`;
   const known = akeys.get(key);
   if (!known) {
-    akeys.set(key, { akey: Buffer.from(akey), type, recxs: recxs.length > RECXS_MAX ? [] : [...recxs] });
+    akeys.set(key, { akey: Buffer.from(akey), type, size: 0, recxs: recxs.length > RECXS_MAX ? [] : recxs.slice() });
     return iodBytes(iod);
   }
   if (known.recxs.length === 0) return 0;
@@ -111,10 +117,11 @@ function addRecx(recxs: Recx[], { idx, nr }: Recx): void {
 }
 
 /** What a read takes of a message at most. */
-export function readBytes({ obj, dkey, iods = [] }: TxRead): number {
+export function readBytes({ obj, dkey, iods = NONE }: TxRead): number {
   const groups = dkey ? 1 : obj.groupCount;
-  const bytes = 2 * (OPERATION_BYTES + (dkey?.length ?? 0) + groups * obj.layout.groupSize * PLACE_BYTES);
-  return iods.reduce((sum, iod) => sum + iodBytes(iod), bytes);
+  let bytes = 2 * (OPERATION_BYTES + (dkey?.length ?? 0) + groups * obj.layout.groupSize * PLACE_BYTES);
+  for (const iod of iods) bytes += iodBytes(iod);
+  return bytes;
 }
 
 function iodBytes({ akey, recxs }: ReadIod): number {

@@ -8,7 +8,8 @@ import { heldLeasesOf } from '../lease/held.js';
 import type { DcLease } from '../lease/lease.js';
 import { Reliance } from '../lease/reliance.js';
 import type { DcObject } from '../object.js';
-import { OPERATION_TIMEOUT_MS, callRetrying, sleep, type ObjOptions, type ShardCall } from '../retry.js';
+import type { ReadCall, Reading } from '../read.js';
+import { OPERATION_TIMEOUT_MS, callCompleting, sleep, type ObjOptions, type ShardCall } from '../retry.js';
 import { TxCommit } from './commit.js';
 import { isReading, type TxOperation } from './operation.js';
 import { restartPauseMs } from './pause.js';
@@ -53,15 +54,19 @@ export class DcTx {
   /** As of when it reads; 0 until the target of the first read has chosen. */
   private readEpoch: Epoch;
   private commitEpoch: Epoch = 0n;
-  private choosing: Promise<unknown> | undefined;
+  /** A read is under way whose target chooses the epoch. */
+  private isChoosing = false;
   private mapVersion: number | undefined;
   private restarts = 0;
-  private triedFromMs = performance.now();
-  private record = new TxRecord();
-  private readonly underWay = new Set<Promise<unknown>>();
+  private triedFromMs = this.beganMs;
+  private readonly record = new TxRecord();
+  /** Reads, and whatever else a commit waits for. */
+  private underWay = 0;
+  /** Called when the next of those ends. */
+  private waiters: (() => void)[] | undefined;
   private sent: TxCommit | undefined;
   private isSending = false;
-  private leases: DcLease[] = [];
+  private readonly leases: DcLease[] = [];
   private readonly expectations: (() => Promise<void>)[] = [];
 
   constructor(
@@ -93,24 +98,19 @@ export class DcTx {
    * Reads as of the transaction's epoch. DER_TX_RESTART when that cannot be any more, DER_NO_PERM unless the transaction is open,
    * DER_OVERFLOW when it has read too much.
    */
-  async read<Req, Rep extends ObjAnswer>(
-    call: ShardCall<Req, Rep> & { readonly obj: DcObject },
-    seen: (reply: Rep | undefined) => readonly TxRead[],
-  ): Promise<CallResult<Rep>> {
-    this.check(call.obj);
-    const answer = this.sendRead(call);
-    this.underWay.add(answer);
+  complete<Req, Rep extends ObjAnswer, T>(call: ReadCall<Req, Rep>, reading: Reading<Rep, T>): Promise<T> {
     try {
-      const result = await answer;
-      if (!this.options.readOnly) this.note(seen(result.output));
-      return result;
+      this.check(call.obj);
     } catch (error) {
-      if (isDaosError(error, 'TX_RESTART')) this.current = 'failed';
-      else if (isDaosError(error, 'NONEXIST') && !this.options.readOnly) this.note(seen(undefined));
-      throw error;
-    } finally {
-      this.underWay.delete(answer);
+      return Promise.reject(error as Error);
     }
+    this.underWay++;
+    return this.sendRead(call, reading);
+  }
+
+  /** @deprecated Use `complete`. */
+  read<Req, Rep extends ObjAnswer>(call: ReadCall<Req, Rep>, seen: Reading<Rep, unknown>['seen']): Promise<CallResult<Rep>> {
+    return this.complete(call, { seen, succeeded: (result) => result });
   }
 
   /** Keeps an operation for the commit. DER_NO_PERM unless the transaction is open and may write, DER_OVERFLOW when it is too large. */
@@ -152,12 +152,11 @@ export class DcTx {
 
   /** Runs something that belongs to the transaction: a commit waits for it. */
   async during<T>(work: () => Promise<T>): Promise<T> {
-    const running = work();
-    this.underWay.add(running);
+    this.underWay++;
     try {
-      return await running;
+      return await work();
     } finally {
-      this.underWay.delete(running);
+      this.ended();
     }
   }
 
@@ -171,7 +170,7 @@ export class DcTx {
     try {
       if (this.expectations.length > 0) for (const look of this.expectations.splice(0)) await look();
       this.current = 'committing';
-      if (this.underWay.size > 0) await Promise.allSettled(this.underWay);
+      while (this.underWay > 0) await this.nextEnd();
       // a read that was under way may have failed
       if ((this.current as TxState) === 'failed') throw new DaosError('TX_RESTART', 'transaction conflict: data that it read has changed');
       // what it has only read is true as of its epoch: nothing can be written before that any more
@@ -208,7 +207,7 @@ export class DcTx {
     if (this.current !== 'failed') throw new DaosError('NO_PERM', `a transaction that is ${this.current} cannot be restarted`);
     this.current = 'restarting';
     try {
-      await Promise.allSettled(this.underWay);
+      while (this.underWay > 0) await this.nextEnd();
       await sleep(restartPauseMs(this.restarts++, performance.now() - this.triedFromMs), options.signal ?? this.limits?.signal);
     } catch (error) {
       this.current = 'failed';
@@ -244,9 +243,9 @@ export class DcTx {
   }
 
   private forget(): void {
-    this.leases = [];
+    this.leases.length = 0;
     this.expectations.length = 0;
-    this.record = new TxRecord();
+    this.record.clear();
     this.sent = undefined;
   }
 
@@ -276,39 +275,56 @@ export class DcTx {
     throw new DaosError('TX_RESTART', `the pool map has changed since the transaction began (version ${this.mapVersion}, now ${version})`);
   }
 
-  private sendRead<Req, Rep extends ObjAnswer>(call: ShardCall<Req, Rep>): Promise<CallResult<Rep>> {
-    return this.readEpoch === 0n ? this.sendEarly(call) : this.sendAt(call, this.readEpoch);
-  }
-
   /** The first read has its target choose the epoch; others wait for that. */
-  private async sendEarly<Req, Rep extends ObjAnswer>(call: ShardCall<Req, Rep>): Promise<CallResult<Rep>> {
-    while (this.readEpoch === 0n && this.choosing) {
-      await this.choosing.catch(() => undefined);
-      if (this.current === 'failed') throw new DaosError('TX_RESTART', 'the transaction has failed in the meantime');
-    }
-    if (this.readEpoch !== 0n) return this.sendAt(call, this.readEpoch);
-    const first = this.sendFirst(call);
-    this.choosing = first;
-    try {
-      return await first;
-    } finally {
-      this.choosing = undefined;
-    }
+  private sendRead<Req, Rep extends ObjAnswer, T>(call: ReadCall<Req, Rep>, reading: Reading<Rep, T>): Promise<T> {
+    const chooses = this.readEpoch === 0n;
+    if (chooses && this.isChoosing) return this.sendReadLater(call, reading);
+    this.isChoosing ||= chooses;
+    return callCompleting(this.callAtEpoch(call), {
+      succeeded: (result) => {
+        if (chooses) {
+          this.isChoosing = false;
+          this.readAt(result.output.epoch);
+          if (this.readEpoch > (chosenEpochs.get(this.cont) ?? 0n)) chosenEpochs.set(this.cont, this.readEpoch);
+        }
+        this.ended();
+        if (!this.options.readOnly) this.note(reading.seen(result.output));
+        return reading.succeeded(result);
+      },
+      failed: (error) => {
+        if (chooses) this.isChoosing = false;
+        if (!chooses || !isDaosError(error, 'NONEXIST')) return this.readFailed(reading, error);
+        // a refusal does not say as of when it is true, but its sender's clock came with it
+        const { system } = this.cont.pool;
+        this.readAt(system.serverTime?.() ?? system.hlc.get());
+        return this.sendRead(call, reading);
+      },
+    });
   }
 
-  private async sendFirst<Req, Rep extends ObjAnswer>(call: ShardCall<Req, Rep>): Promise<CallResult<Rep>> {
-    try {
-      const result = await this.sendAt(call, 0n);
-      this.readAt(result.output.epoch);
-      if (this.readEpoch > (chosenEpochs.get(this.cont) ?? 0n)) chosenEpochs.set(this.cont, this.readEpoch);
-      return result;
-    } catch (error) {
-      if (!isDaosError(error, 'NONEXIST')) throw error;
-      // a refusal does not say as of when it is true, but its sender's clock came with it
-      const { system } = this.cont.pool;
-      this.readAt(system.serverTime?.() ?? system.hlc.get());
-      return this.sendAt(call, this.readEpoch);
-    }
+  private async sendReadLater<Req, Rep extends ObjAnswer, T>(call: ReadCall<Req, Rep>, reading: Reading<Rep, T>): Promise<T> {
+    await this.nextEnd();
+    if (this.current !== 'failed') return this.sendRead(call, reading);
+    return this.readFailed(reading, new DaosError('TX_RESTART', 'the transaction has failed in the meantime'));
+  }
+
+  private readFailed<Rep>(reading: Reading<Rep, unknown>, error: unknown): never {
+    this.ended();
+    if (isDaosError(error, 'TX_RESTART')) this.current = 'failed';
+    else if (isDaosError(error, 'NONEXIST') && !this.options.readOnly) this.note(reading.seen(undefined));
+    throw error;
+  }
+
+  private nextEnd(): Promise<void> {
+    return new Promise((resolve) => (this.waiters ??= []).push(resolve));
+  }
+
+  /** The waiters go on after the caller has returned. */
+  private ended(): void {
+    const { waiters } = this;
+    this.underWay--;
+    this.waiters = undefined;
+    if (waiters) for (const wake of waiters) wake();
   }
 
   /** `epoch` is a server's present time. This host's clock may be far from it. */
@@ -317,10 +333,10 @@ export class DcTx {
     if (this.cont.pool.system.serverTime) this.began = epoch - BigInt(Math.floor(1000 * (this.triedFromMs - this.beganMs))) * TICKS_PER_US;
   }
 
-  private sendAt<Req, Rep extends ObjAnswer>(call: ShardCall<Req, Rep>, epoch: Epoch): Promise<CallResult<Rep>> {
-    const { obj, group, write, route, rpc, flags, apiFlags, make, data, sink } = call;
+  private callAtEpoch<Req, Rep>(call: ShardCall<Req, Rep>): ShardCall<Req, Rep> {
+    const { obj, group, write, route, rpc, flags, apiFlags, data, sink } = call;
     const tx = { id: this.began, hasRead: true };
-    return callRetrying({
+    return {
       obj,
       group,
       write,
@@ -328,12 +344,12 @@ export class DcTx {
       rpc,
       flags: this.options.at === undefined ? flags : flags | ObjFlag.OF_PAST,
       apiFlags,
-      make,
+      make: call.make.bind(call),
       data,
       sink,
       tx,
-      options: this.limited(call.options, epoch),
-    });
+      options: this.limited(call.options, this.readEpoch),
+    };
   }
 
   /** Options of a call that ends with the transaction, at the latest. */

@@ -1,16 +1,29 @@
-import { DATA_BYTES_MAX, type RpcReply, type RpcRequest } from '@daos/cart';
-import { Cond, DaosError, isDaosError, objectIdToString, type Epoch, type Iod } from '@daos/common';
-import { getLogger } from '@daos/gurt';
-import type { VosFetchedIod, VosLoan } from '@daos/vos';
+import { performance } from 'node:perf_hooks';
 
+import { DATA_BYTES_MAX, type RpcReply, type RpcRequest } from '@daos/cart';
+import { Cond, DaosError, isDaosError, objectIdToString, type Epoch, type Iod, type Checksummer } from '@daos/common';
+import { getLogger } from '@daos/gurt';
+import type { VosFetch, VosFetchedIod, VosLoan } from '@daos/vos';
+
+import { checksummerOf } from '../../checksum.js';
 import { iodRecords } from '../../chunks.js';
-import { ObjFlag, type ObjFetchOut, type ObjUpdateIn } from '../../rpc.js';
-import { fetchedIodReply, fetchedIodSizes } from './fetch_reply.js';
+import { ObjFlag, type ObjFetchOut, type ObjUpdateIn, type ObjFetchedIod } from '../../rpc.js';
+import { dataOf, fetchedIodReply } from './fetch_reply.js';
 import { iodsOf, verifyKeys } from '../iods.js';
-import { answerOf, checksummerFor, type AdmittedRead, type ObjTarget } from '../target.js';
+import { answerOf, type AdmittedRead, type ObjTarget } from '../target.js';
 
 type FetchRequest = Pick<RpcRequest<ObjUpdateIn>, 'input' | 'hlc' | 'peer'>;
 type FetchReply = RpcReply<ObjFetchOut>;
+
+/** A fetch as VOS takes it, with what its reply needs. */
+interface Fetching extends VosFetch {
+  readonly loans: VosLoan[];
+  readonly target: ObjTarget;
+  readonly request: FetchRequest;
+  readonly admitted: AdmittedRead;
+  readonly checksummer: Checksummer | undefined;
+  readonly startMs: number;
+}
 
 const FETCH_CONDITIONS = Cond.DKEY_FETCH | Cond.AKEY_FETCH | Cond.PER_AKEY;
 /** A key's first bytes are enough to find it. */
@@ -19,63 +32,71 @@ const log = getLogger('object');
 
 /** Serves OBJ_FETCH: data, sizes only, existence only, or a client's report of corruption. */
 export function serveFetch(target: ObjTarget, request: FetchRequest): FetchReply | Promise<FetchReply> {
+  return target.read(request, fetchAdmitted);
+}
+
+function fetchAdmitted(admitted: AdmittedRead, request: FetchRequest, target: ObjTarget): FetchReply | Promise<FetchReply> {
   const { input } = request;
-  const { head } = input;
-  return target.read(request, (admitted) => {
-    if ((head.flags & ObjFlag.CSUM_REPORT) !== 0) return corruptionReported(target, request, admitted);
-    if ((head.apiFlags & ~FETCH_CONDITIONS) !== 0) throw new DaosError('INVAL', 'invalid flags for a fetch');
-    const iods = iodsOf(input, admitted);
-    const checksummer = checksummerFor(admitted);
-    if (checksummer && input.checksumType !== 0) verifyKeys(input, checksummer);
-    const sizeOnly = (head.flags & (ObjFlag.EMPTY_SGL | ObjFlag.CHECK_EXISTENCE)) !== 0;
-    const startMs = performance.now();
-    const loans: VosLoan[] = [];
-    const failed = (error: unknown): never => {
-      giveBack(loans);
-      if (isDaosError(error, 'CSUM')) target.onSuspect?.(head, input.dkey);
-      throw error;
-    };
-    let found: VosFetchedIod[] | Promise<VosFetchedIod[]>;
-    try {
-      found = admitted.handle.container.fetch(
-        {
-          oid: admitted.unit,
-          flavours: admitted.flavours,
-          epoch: admitted.epoch,
-          flags: head.apiFlags,
-          dkey: input.dkey,
-          iods,
-          sizeOnly,
-          bytesMax: DATA_BYTES_MAX,
-          loans,
-          onFileIo: target.metrics.fileRead,
-        },
-        admitted.dtx,
-      );
-    } catch (error) {
-      return failed(error);
+  const { head, dkey } = input;
+  if ((head.flags & ObjFlag.CSUM_REPORT) !== 0) return corruptionReported(target, request, admitted);
+  if ((head.apiFlags & ~FETCH_CONDITIONS) !== 0) throw new DaosError('INVAL', 'invalid flags for a fetch');
+  const iods = iodsOf(input, admitted);
+  const checksummer = checksummerOf(admitted.handle);
+  if (checksummer && input.checksumType !== 0) verifyKeys(input, checksummer);
+  const fetch: Fetching = {
+    oid: admitted.unit,
+    flavours: admitted.flavours,
+    epoch: admitted.epoch,
+    flags: head.apiFlags,
+    dkey,
+    iods,
+    sizeOnly: (head.flags & (ObjFlag.EMPTY_SGL | ObjFlag.CHECK_EXISTENCE)) !== 0,
+    bytesMax: DATA_BYTES_MAX,
+    loans: [],
+    onFileIo: target.metrics.fileRead,
+    target,
+    request,
+    admitted,
+    checksummer,
+    startMs: performance.now(),
+  };
+  let found: VosFetchedIod[] | Promise<VosFetchedIod[]>;
+  try {
+    found = admitted.handle.container.fetch(fetch, admitted.dtx);
+  } catch (error) {
+    return fail(fetch, error);
+  }
+  return found instanceof Promise ? found.then(reply.bind(undefined, fetch), fail.bind(undefined, fetch)) : reply(fetch, found);
+}
+
+function fail({ target, request, loans }: Fetching, error: unknown): never {
+  giveBack(loans);
+  if (isDaosError(error, 'CSUM')) target.onSuspect?.(request.input.head, request.input.dkey);
+  throw error;
+}
+
+function reply({ target, request, admitted, iods, sizeOnly, loans, checksummer, startMs }: Fetching, list: VosFetchedIod[]): FetchReply {
+  const { flags } = request.input.head;
+  const data = dataOf(list);
+  let bytes = 0;
+  for (const { length } of data) bytes += length;
+  target.metrics.stage('vos_fetch', bytes, startMs);
+  try {
+    if ((flags & ObjFlag.TAKES_PARTS) === 0) checkWhole(list);
+    if ((flags & ObjFlag.OF_THIS_EPOCH) !== 0) checkEpoch(list, iods, admitted.epoch);
+    const out = new Array<ObjFetchedIod>(list.length);
+    for (let i = 0; i < list.length; i++) {
+      const iod = iods[i];
+      if (!iod) throw new DaosError('IO', 'more results than descriptors');
+      out[i] = fetchedIodReply(iod, list[i] as VosFetchedIod, sizeOnly ? undefined : checksummer);
     }
-    const reply = (list: VosFetchedIod[]): FetchReply => {
-      target.metrics.stage('vos_fetch', bytesFound(list), startMs);
-      const data: Uint8Array[] = [];
-      try {
-        if ((head.flags & ObjFlag.TAKES_PARTS) === 0) checkWhole(list);
-        if ((head.flags & ObjFlag.OF_THIS_EPOCH) !== 0) checkEpoch(list, iods, admitted.epoch);
-        const out = list.map((one, i) => {
-          const iod = iods[i];
-          if (!iod) throw new DaosError('IO', 'more results than descriptors');
-          return sizeOnly ? fetchedIodSizes(iod, one) : fetchedIodReply(iod, one, checksummer, data);
-        });
-        const output = fetchOut(admitted, out, checksummer !== undefined);
-        return loans.length > 0 ? { output, data, onSent: () => giveBack(loans) } : { output, data };
-      } catch (error) {
-        giveBack(loans);
-        if (isDaosError(error, 'CSUM')) reportCorruption(target, request, 'stored data does not match its checksums', error);
-        throw error;
-      }
-    };
-    return found instanceof Promise ? found.then(reply, failed) : reply(found);
-  });
+    const output = fetchOut(admitted, out, checksummer !== undefined);
+    return loans.length > 0 ? { output, data, onSent: giveBack.bind(undefined, loans) } : { output, data };
+  } catch (error) {
+    giveBack(loans);
+    if (isDaosError(error, 'CSUM')) reportCorruption(target, request, 'stored data does not match its checksums', error);
+    throw error;
+  }
 }
 
 /** DER_FETCH_AGAIN unless all records are there, as they were written at an epoch. */
@@ -97,12 +118,6 @@ function checkWhole(list: readonly VosFetchedIod[]): void {
 
 function giveBack(loans: readonly VosLoan[]): void {
   for (const loan of loans) loan.release();
-}
-
-function bytesFound(list: readonly VosFetchedIod[]): number {
-  let bytes = 0;
-  for (const { pieces } of list) for (const { data } of pieces) bytes += data.length;
-  return bytes;
 }
 
 function fetchOut(admitted: AdmittedRead, iods: ObjFetchOut['iods'], withChecksums: boolean): ObjFetchOut {

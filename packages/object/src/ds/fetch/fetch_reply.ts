@@ -4,36 +4,33 @@ import type { VosFetchedIod, VosPiece } from '@daos/vos';
 import type { ObjFetchedIod } from '../../rpc.js';
 import { extentsOfPieces, fetchChecksums } from './fetch_checksums.js';
 
-/**
- * Turns what VOS found for one descriptor into its reply, appending the bytes to `data`. Without `checksummer` the reply
- * has no checksums. Throws DER_CSUM as `fetchChecksums`.
- */
-export function fetchedIodReply(iod: Iod, found: VosFetchedIod, checksummer: Checksummer | undefined, data: Uint8Array[]): ObjFetchedIod {
-  for (const piece of found.pieces) {
-    if (piece.data.length > 0) data.push(piece.data);
-  }
-  if (found.size === 0 && found.pieces.length === 0) return { size: 0, present: [] };
+/** The bytes that follow the reply. */
+export function dataOf(list: readonly VosFetchedIod[]): Uint8Array[] {
+  let count = 0;
+  for (const { pieces } of list) for (const { data } of pieces) if (data.length > 0) count++;
+  const all = new Array<Uint8Array>(count);
+  count = 0;
+  for (const { pieces } of list) for (const { data } of pieces) if (data.length > 0) all[count++] = data;
+  return all;
+}
+
+/** Turns what VOS found for one descriptor into its reply; without `checksummer` it has no checksums. Throws as `fetchChecksums`. */
+export function fetchedIodReply(iod: Iod, found: VosFetchedIod, checksummer: Checksummer | undefined): ObjFetchedIod {
+  const { size, wholeSize, pieces } = found;
+  if (size === 0 && pieces.length === 0) return { size: 0, present: [] };
   if (iod.type === IodType.SINGLE) {
-    return { ...singleSizes(found), checksums: checksummer && singleChecksum(found, checksummer) };
+    return {
+      size,
+      present: wholeSize === undefined ? undefined : [wholeSize],
+      checksums: checksummer && singleChecksum(found, checksummer),
+    };
   }
-  const extentOf = extentsOfPieces(iod.recxs, found.pieces);
+  const extentOf = extentsOfPieces(iod.recxs, pieces);
   return {
-    size: found.size,
-    present: presentTriples(iod.recxs, found.pieces, extentOf),
-    checksums: checksummer && fetchChecksums(checksummer, found.size, iod.recxs, found.pieces, extentOf),
+    size,
+    present: isAllPresent(iod.recxs, pieces) ? undefined : presentTriples(iod.recxs, pieces, extentOf),
+    checksums: checksummer && fetchChecksums(checksummer, size, iod.recxs, pieces, extentOf),
   };
-}
-
-/** The same without data and checksums. */
-export function fetchedIodSizes(iod: Iod, found: VosFetchedIod): ObjFetchedIod {
-  if (found.size === 0 && found.pieces.length === 0) return { size: 0, present: [] };
-  if (iod.type === IodType.SINGLE) return singleSizes(found);
-  const extentOf = extentsOfPieces(iod.recxs, found.pieces);
-  return { size: found.size, present: presentTriples(iod.recxs, found.pieces, extentOf) };
-}
-
-function singleSizes({ size, wholeSize }: VosFetchedIod): ObjFetchedIod {
-  return wholeSize === undefined ? { size } : { size, present: [wholeSize] };
 }
 
 /** A single value is returned as it was stored, and with what was stored. */
@@ -53,22 +50,32 @@ function singleChecksum(found: VosFetchedIod, checksummer: Checksummer): Uint8Ar
   return bytes;
 }
 
-/** Neighbouring pieces are one; undefined when everything that was asked for is there. */
-function presentTriples(recxs: readonly Recx[], pieces: readonly VosPiece[], extentOf: readonly number[]): number[] | undefined {
-  const triples: number[] = [];
+/** Pieces lie within the extents that were asked for, and those of one extent do not overlap. */
+function isAllPresent(recxs: readonly Recx[], pieces: readonly VosPiece[]): boolean {
+  let missing = 0n;
+  for (const { nr } of recxs) missing += nr;
+  for (const { recx } of pieces) missing -= recx.nr;
+  return missing === 0n;
+}
+
+/** Neighbouring pieces are one. */
+function presentTriples(recxs: readonly Recx[], pieces: readonly VosPiece[], extentOf: readonly number[]): number[] {
+  const triples = new Array<number>(3 * pieces.length);
+  let last = -3;
   for (let i = 0; i < pieces.length; i++) {
     const { recx } = pieces[i] as VosPiece;
     const extent = extentOf[i] as number;
     const offset = Number(recx.idx - (recxs[extent] as Recx).idx);
     const count = Number(recx.nr);
-    const last = triples.length - 3;
     if (last >= 0 && triples[last] === extent && (triples[last + 1] as number) + (triples[last + 2] as number) === offset) {
       triples[last + 2] = (triples[last + 2] as number) + count;
     } else {
-      triples.push(extent, offset, count);
+      last += 3;
+      triples[last] = extent;
+      triples[last + 1] = offset;
+      triples[last + 2] = count;
     }
   }
-  if (triples.length !== recxs.length * 3) return triples;
-  const whole = recxs.every((recx, i) => BigInt(triples[i * 3 + 2] as number) === recx.nr);
-  return whole ? undefined : triples;
+  triples.length = last + 3;
+  return triples;
 }

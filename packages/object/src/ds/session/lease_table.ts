@@ -23,6 +23,7 @@ const SWEEP_MS = 500;
 const AWAITED_MS = 100;
 /** An expired session stays fenced for this long, which is far longer than a request can be in flight. */
 const EXPIRED_KEPT_MS = 3_600_000;
+const NOT_LEASED: readonly Leased[] = [];
 
 /** The sender of a request. For a poll, `dtiHlc` is when it opened the session; for a modification, when it began that. */
 export type Caller = Pick<ObjHead, 'handle' | 'dtiClient' | 'dtiHlc'>;
@@ -294,10 +295,14 @@ export class LeaseTable {
     return grant;
   }
 
-  private overlapping({ oid, dkey }: LeaseKey): Leased[] {
+  private overlapping({ oid, dkey }: LeaseKey): readonly Leased[] {
     const keys = this.objects.get(objectIdToKey(oid));
-    if (!keys) return [];
-    return dkey ? [keys.get(''), keys.get(textOf(dkey))].filter((leased) => leased !== undefined) : [...keys.values()];
+    if (!keys) return NOT_LEASED;
+    if (!dkey) return Array.from(keys.values());
+    const whole = keys.get('');
+    const own = keys.size > (whole ? 1 : 0) ? keys.get(textOf(dkey)) : undefined;
+    if (whole) return own ? [whole, own] : [whole];
+    return own ? [own] : NOT_LEASED;
   }
 
   private recall(grant: Grant, level: LeaseLevel): void {

@@ -1,5 +1,6 @@
 import type { RpcReply, RpcRequest } from '@daos/cart';
 import { DaosError } from '@daos/common';
+import { appended } from '@daos/gurt';
 import type { DtxHandle, VosObjects } from '@daos/vos';
 
 import { ObjFlag, TxOpKind, type ObjAnswer, type ObjCpdIn, type ObjHead } from '../../rpc.js';
@@ -59,22 +60,29 @@ async function serveOperations(
   const isOrdered = isOfOneDkey(input, write.isLeader);
   const tx = new TxParts(input, data, ownPlace, onlyReads, isOrdered);
   // found out before anybody has begun
-  if (write.isLeader) for (const place of participants.keys()) tx.at(place);
+  if (write.isLeader) for (let place = 0; place < participants.length; place++) tx.at(place);
   const own = tx.at(ownPlace);
-  const checks: TxStep[] = [];
-  const modifications: TxStep[] = [];
-  const modifies: ModifiedPart[] = [];
-  const reads: ModifiedPart[] = [];
+  let checks: TxStep[] | undefined;
+  let modifications: TxStep[] | undefined;
+  let modifies: ModifiedPart[] | undefined;
+  let reads: ModifiedPart[] | undefined;
   let hasWaited = coming instanceof Promise;
   for (const part of own) {
-    const made = stepsOf(target, admitted, input, part);
-    if (made instanceof Promise) hasWaited = true;
+    const making = stepsOf(target, admitted, input, part);
+    if (making instanceof Promise) hasWaited = true;
+    const made = making instanceof Promise ? await making : making;
     const { kind, oid, dkey } = part.op;
-    (isCheck(part.op) ? reads : modifies).push({ oid, dkey: kind === TxOpKind.PUNCH_OBJECT ? undefined : dkey });
-    (isCheck(part.op) ? checks : modifications).push(...(made instanceof Promise ? await made : made));
+    const key = { oid, dkey: kind === TxOpKind.PUNCH_OBJECT ? undefined : dkey };
+    if (isCheck(part.op)) {
+      reads = appended(reads, key);
+      for (const step of made) checks = appended(checks, step);
+    } else {
+      modifies = appended(modifies, key);
+      for (const step of made) modifications = appended(modifications, step);
+    }
   }
   // what was read is looked at before the transaction itself changes it
-  const steps = [...checks, ...modifications];
+  const steps = (checks ?? []).concat(modifications ?? []);
   // meanwhile its handle may have been taken away
   if (hasWaited) admitted = await admit();
   const updates = admitted.handle.allowance?.isLimited ? own.filter(({ op }) => isUpdate(op)) : undefined;
@@ -91,26 +99,24 @@ async function serveOperations(
       dtx.mustCommitNow = true;
       return make(container, dtx, steps);
     },
-    modifies,
-    reads,
+    modifies: modifies ?? [],
+    reads: reads ?? [],
     container,
     isWide: !isOrdered,
     bytes: data.length,
-    charge: charge && (() => allowance?.refusal(charge)),
+    charge: () => charge && allowance?.refusal(charge),
     modificationCount: onlyReads ? 0 : steps.length,
     messageFor: (to) => tx.messageFor(participants.indexOf(to)),
+    answer: (epoch) => ({ output: answerOf(admitted, epoch) }),
   };
-  return write.run(task, (epoch) => ({ output: answerOf(admitted, epoch) }));
+  return write.run(task);
 }
 
-async function make(container: VosObjects, dtx: DtxHandle, steps: readonly TxStep[]): Promise<void> {
+function make(container: VosObjects, dtx: DtxHandle, steps: readonly TxStep[], compared = 0): Promise<void> {
   // a value that is not there refuses the transaction before it has left a trace
-  for (const step of steps) {
-    const looking = step.expects?.(container, dtx);
-    if (looking) await looking;
+  for (let i = compared; i < steps.length; i++) {
+    const looking = steps[i]?.expects?.(container, dtx);
+    if (looking) return looking.then(() => make(container, dtx, steps, i + 1));
   }
-  await makeInOrder(
-    dtx,
-    steps.map((step) => () => step.run(container, dtx)),
-  );
+  return makeInOrder(dtx, steps, (step) => step.run(container, dtx));
 }

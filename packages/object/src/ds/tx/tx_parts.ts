@@ -3,6 +3,8 @@ import { DaosError, objectIdClass } from '@daos/common';
 import { ObjFlag, TX_OPS_MAX, TxOpKind, type ObjCpdIn, type ObjTxOp } from '../../rpc.js';
 import type { WriteMessage } from '../write.js';
 
+const NO_VALUE = new Uint8Array(0);
+
 /** An operation of one participant. */
 export interface TxPart {
   readonly op: ObjTxOp;
@@ -31,7 +33,10 @@ export class TxParts {
     this.parts = [];
     for (let i = 0; i < participants.length; i += 3) this.parts.push([]);
     let at = 0;
-    for (const op of ops) this.add(op, data.subarray(at, (at += this.isDeposited && !isAt(op, ownPlace) ? 0 : op.dataBytes)));
+    for (const op of ops) {
+      const bytes = op.dataBytes === 0 || (this.isDeposited && !isAt(op, ownPlace)) ? 0 : op.dataBytes;
+      this.add(op, bytes === 0 ? NO_VALUE : data.subarray(at, (at += bytes)));
+    }
     if (at !== data.length) throw new DaosError('IO_INVAL', `operations describe ${at} bytes, ${data.length} were sent`);
   }
 

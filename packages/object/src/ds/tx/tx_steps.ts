@@ -1,18 +1,20 @@
 import { DaosError, type Iod } from '@daos/common';
-import type { DtxHandle, VosObjects } from '@daos/vos';
+import type { DtxHandle, VosDtxRead, VosObjects } from '@daos/vos';
 
+import { checksummerOf } from '../../checksum.js';
 import { TxOpKind, type ObjCpdIn, type ObjTxOp } from '../../rpc.js';
 import { expectValues } from './expect_values.js';
 import { readIodsOf } from '../iods.js';
 import { checkPunchKeys, type PunchKeys } from '../punch.js';
 import { spaceFlagsOf } from '../space_wait.js';
-import { checksummerFor, objectOf, type Admitted, type ObjPart, type ObjTarget } from '../target.js';
+import { objectOf, type Admitted, type ObjPart, type ObjTarget } from '../target.js';
 import type { TxPart } from './tx_parts.js';
-import { contentOf } from '../update.js';
+import { contentOf, vosUpdateOf } from '../update.js';
 import { verifyValues, type ObjContent } from '../verify_values.js';
 
 /** A value that gets the commit's epoch is copied for each attempt. */
 const STAMPED_BYTES_MAX = 4096;
+const NO_KEYS: PunchKeys = {};
 
 /** What a transaction does with one shard here. */
 export interface TxStep {
@@ -25,18 +27,24 @@ export interface TxStep {
 /** What one operation does on this target. Values are verified first. Throws DER_INVAL, DER_IO_INVAL or DER_CSUM. */
 export function stepsOf(target: ObjTarget, admitted: Admitted, input: ObjCpdIn, part: TxPart): TxStep[] | Promise<TxStep[]> {
   const { op, shards } = part;
-  const objects = shards.map((shard) => objectOf({ oid: op.oid, shard }, input.head));
-  const [first] = objects;
-  if (!first) return [];
   const { kind, dkey } = op;
-  if (dkey && (kind === TxOpKind.UPDATE || kind === TxOpKind.EXPECT || kind === TxOpKind.STAMPED_UPDATE))
-    return valueSteps(target, admitted, input, part, dkey, objects);
-  const keys = { ...(dkey && { dkey }), ...(kind === TxOpKind.PUNCH_AKEYS && { akeys: op.iods.map(({ akey }) => akey) }) };
-  checkPunchKeys(keys, first);
-  if (kind === TxOpKind.READ) return objects.map((object) => readStep(input, op, object));
-  if (kind === TxOpKind.PUNCH_OBJECT) return objects.map((object) => punchStep(object, {}));
+  if (dkey && (kind === TxOpKind.UPDATE || kind === TxOpKind.EXPECT || kind === TxOpKind.STAMPED_UPDATE)) {
+    return valueSteps(target, admitted, input, part, dkey);
+  }
+  const steps = new Array<TxStep>(shards.length);
+  for (let i = 0; i < shards.length; i++) steps[i] = keyStep(input, op, objectOf({ oid: op.oid, shard: shards[i] as number }, input.head));
+  return steps;
+}
+
+/** An operation that brings no values. */
+function keyStep({ readEpoch: since }: ObjCpdIn, { kind, dkey, iods, isExistence }: ObjTxOp, object: ObjPart): TxStep {
+  const { unit: oid, flavours } = object;
+  const keys = !dkey ? NO_KEYS : kind === TxOpKind.PUNCH_AKEYS ? { dkey, akeys: iods.map(({ akey }) => akey) } : { dkey };
+  checkPunchKeys(keys, object);
+  if (kind === TxOpKind.READ) return readStep({ oid, flavours, since, iods: readIodsOf(iods, object), isExistence, dkey });
+  if (kind === TxOpKind.PUNCH_OBJECT) return punchStep(object, NO_KEYS);
   if (!dkey) throw new DaosError('INVAL', 'an operation of a transaction is missing its dkey');
-  if (kind === TxOpKind.PUNCH_DKEY || kind === TxOpKind.PUNCH_AKEYS) return objects.map((object) => punchStep(object, keys));
+  if (kind === TxOpKind.PUNCH_DKEY || kind === TxOpKind.PUNCH_AKEYS) return punchStep(object, keys);
   throw new DaosError('INVAL', `unknown transaction operation ${kind}`);
 }
 
@@ -44,10 +52,10 @@ function valueSteps(
   target: ObjTarget,
   admitted: Admitted,
   { head, checksumType, checksumChunk }: ObjCpdIn,
-  { op: { kind, dkeyChecksum, iods: sent }, value }: TxPart,
+  { op: { kind, oid, dkeyChecksum, iods: sent }, value, shards }: TxPart,
   dkey: Uint8Array,
-  objects: readonly ObjPart[],
 ): TxStep[] | Promise<TxStep[]> {
+  const objects = shards.map((shard) => objectOf({ oid, shard }, head));
   const { unit, flavours } = objects[0] as ObjPart;
   const iods = kind === TxOpKind.STAMPED_UPDATE ? sent.slice(0, -1) : sent;
   const content = contentOf({ checksumType, checksumChunk, dkey, dkeyChecksum, iods }, { handle: admitted.handle, unit, flavours }, value);
@@ -60,25 +68,8 @@ function valueSteps(
   return verified ? verified.then(() => steps) : steps;
 }
 
-function updateStep(
-  { metrics }: ObjTarget,
-  { unit: oid, flavours }: ObjPart,
-  dkey: Uint8Array,
-  content: ObjContent,
-  flags: number,
-): TxStep {
-  const { iods, values, checksums } = content;
-  const onFileIo = metrics.fileWritten;
-  return {
-    run: (container, dtx) => {
-      const { epoch } = dtx;
-      // the same properties in the same order as in other updates: the runtime sees them to be alike
-      const update = checksums
-        ? { oid, flavours, epoch, flags, dkey, iods, values, onFileIo, checksums }
-        : { oid, flavours, epoch, flags, dkey, iods, values, onFileIo };
-      return container.update(update, dtx);
-    },
-  };
+function updateStep(target: ObjTarget, { unit, flavours }: ObjPart, dkey: Uint8Array, content: ObjContent, flags: number): TxStep {
+  return { run: (container, dtx) => container.update(vosUpdateOf(target, unit, flavours, dkey, content, flags, dtx.epoch), dtx) };
 }
 
 /** The checksums that the client has computed are verified before the epoch changes the value. */
@@ -101,7 +92,7 @@ function stampedStep(
       const value = Buffer.from(sent);
       value.writeBigUInt64LE(dtx.epoch, offset);
       const stamped = { iods, values: [value, ...values.slice(1)] };
-      const sums = checksums && [checksummerFor(admitted)?.value(iod, value), ...checksums.slice(1)];
+      const sums = checksums && [checksummerOf(admitted.handle)?.value(iod, value), ...checksums.slice(1)];
       return updateStep(target, object, dkey, sums ? { ...stamped, checksums: sums } : stamped, flags).run(container, dtx);
     },
   };
@@ -115,12 +106,10 @@ function expectStep(_: ObjTarget, { unit: oid, flavours }: ObjPart, dkey: Uint8A
   };
 }
 
-function punchStep({ unit: oid, flavours }: ObjPart, keys: PunchKeys): TxStep {
-  return { run: (container, dtx) => container.punch({ oid, flavours, epoch: dtx.epoch, flags: 0, ...keys }, dtx) };
+function punchStep({ unit: oid, flavours }: ObjPart, { dkey, akeys }: PunchKeys): TxStep {
+  return { run: (container, dtx) => container.punch({ oid, flavours, epoch: dtx.epoch, flags: 0, dkey, akeys }, dtx) };
 }
 
-function readStep({ readEpoch: since }: ObjCpdIn, { dkey, iods, isExistence }: ObjTxOp, object: ObjPart): TxStep {
-  const { unit: oid, flavours } = object;
-  const read = { oid, flavours, since, iods: readIodsOf(iods, object), isExistence, ...(dkey && { dkey }) };
+function readStep(read: VosDtxRead): TxStep {
   return { run: (container, dtx) => container.dtxCheckRead(read, dtx) };
 }

@@ -23,15 +23,12 @@ export function restateCells(
   cells: readonly ShardCell[],
   dtx: DtxHandle,
 ): Promise<void> {
-  return makeInOrder(
-    dtx,
-    shardsOf(cells).map((shard) => () => {
-      const extents = cells
-        .filter((cell) => cell.shard === shard)
-        .map(({ recx, epoch, bytes: value, checksums }) => ({ recx, epoch, value, ...(checksums && { checksums }) }));
-      return container.arrayRestate({ ...array, oid: { ...array.oid, shard }, size, extents }, dtx);
-    }),
-  );
+  return makeInOrder(dtx, shardsOf(cells), (shard) => {
+    const extents = cells
+      .filter((cell) => cell.shard === shard)
+      .map(({ recx, epoch, bytes: value, checksums }) => ({ recx, epoch, value, ...(checksums && { checksums }) }));
+    return container.arrayRestate({ ...array, oid: { ...array.oid, shard }, size, extents }, dtx);
+  });
 }
 
 /** Checksums as they travel; none for a type of 0. DER_PROTO for a type that nobody knows. */
