@@ -34,13 +34,12 @@ export const ENTRY_IODS: readonly FetchIod[] = [INODE_IOD, { akey: AKEY_SYMLINK,
 /** What was found of an inode; undefined: nothing. */
 export function inodeOf(value: FetchedValue | undefined): Inode | undefined {
   const last = value?.present.at(-1);
-  return last && value && decodeInode(value.data.subarray(0, Number(last.idx + last.nr)));
+  return last && value && decodeInode(value.data, Number(last.idx + last.nr));
 }
 
 /** The inode of an entry, undefined when there is none. */
-export async function entryFetch(folder: DaosObject, name: Buffer, tx?: Tx): Promise<Inode | undefined> {
-  const [value] = await folder.fetch(tx, name, [INODE_IOD]);
-  return inodeOf(value);
+export function entryFetch(folder: DaosObject, name: Buffer, tx?: Tx): Promise<Inode | undefined> {
+  return folder.fetch(tx, name, [INODE_IOD]).then((values) => inodeOf(values[0]));
 }
 
 /** The object that an entry names, undefined when there is none. */
@@ -50,9 +49,8 @@ export async function entryFetchOid(folder: DaosObject, name: Buffer, tx?: Tx): 
 }
 
 /** The inode and, in the same round trip, a symlink's target. */
-export async function entryFetchWithTarget(folder: DaosObject, name: Buffer, tx?: Tx): Promise<FoundEntry | undefined> {
-  const [value, link] = await folder.fetch(tx, name, ENTRY_IODS);
-  return entryOf(value, link);
+export function entryFetchWithTarget(folder: DaosObject, name: Buffer, tx?: Tx): Promise<FoundEntry | undefined> {
+  return folder.fetch(tx, name, ENTRY_IODS).then((values) => entryOf(values[0], values[1]));
 }
 
 /** Decodes what was fetched with `ENTRY_IODS`. DER_IO for a damaged entry. */
@@ -126,8 +124,8 @@ export function xattrKey(name: string): Buffer {
 }
 
 /** Removes an entry with its xattrs. */
-export async function entryRemove(tx: Tx, folder: DaosObject, name: Buffer): Promise<void> {
-  await folder.punchDkey(tx, name);
+export function entryRemove(tx: Tx, folder: DaosObject, name: Buffer): Promise<void> {
+  return folder.punchDkey(tx, name);
 }
 
 /** Fields of an inode that can change in place. */

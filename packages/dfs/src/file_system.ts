@@ -18,8 +18,11 @@ const ATTEMPTS_MAX = 64;
 /** Seconds are stored in 64 bits. */
 const TIME_NS_END = 2n ** 63n * 1_000_000_000n;
 
+const ID_FIELDS = ['uid', 'gid', 'rdev'] as const;
+const TIME_FIELDS = ['mtimeNs', 'atimeNs'] as const;
+
 /** What callers may put into an inode. */
-type InodeNumbers = { readonly [Name in 'uid' | 'gid' | 'rdev' | 'mtimeNs' | 'atimeNs']?: Inode[Name] | undefined };
+type InodeNumbers = { readonly [Name in (typeof ID_FIELDS | typeof TIME_FIELDS)[number]]?: Inode[Name] | undefined };
 
 /** What all handles of one mount share. */
 export class FileSystem {
@@ -80,16 +83,18 @@ export class FileSystem {
   }
 
   /** Runs a call that relies on links, and again when one of them does not hold any more. */
-  async steadily<T>(path: PathLike, syscall: string, attempt: (isRetry: boolean) => Promise<T>): Promise<T> {
-    for (let attempts = 1; ; attempts++) {
-      try {
-        return await attempt(attempts > 1);
-      } catch (error) {
-        if (!(error instanceof BrokenLinks)) throw errorOfCall(error, syscall, pathText(path));
-        const detail = 'directories in the path were renamed: open the directory again, or retry the call';
-        if (attempts === ATTEMPTS_MAX) throw new DfsError('ESTALE', syscall, pathText(path), detail, { cause: error });
-        this.folders.forget(error.links);
-      }
+  steadily<T>(path: PathLike, syscall: string, attempt: (isRetry: boolean) => Promise<T>, attempts = 1): Promise<T> {
+    const failed = (error: unknown): Promise<T> => {
+      if (!(error instanceof BrokenLinks)) return Promise.reject(errorOfCall(error, syscall, pathText(path)) as Error);
+      const detail = 'directories in the path were renamed: open the directory again, or retry the call';
+      if (attempts === ATTEMPTS_MAX) return Promise.reject(new DfsError('ESTALE', syscall, pathText(path), detail, { cause: error }));
+      this.folders.forget(error.links);
+      return this.steadily(path, syscall, attempt, attempts + 1);
+    };
+    try {
+      return attempt(attempts > 1).catch(failed);
+    } catch (error) {
+      return failed(error);
     }
   }
 
@@ -108,7 +113,7 @@ export class FileSystem {
   }
 
   /** As `newOid`, without waiting. A promise when the caller has to wait for it and ask again. */
-  takeOid(parent: Inode, kind: ObjectKind): ObjectId | Promise<void> {
+  takeOid(parent: Pick<Inode, 'objectClass'>, kind: ObjectKind): ObjectId | Promise<void> {
     const user = this.oids.nextNow();
     return user instanceof Promise ? user : this.oidFrom(user, parent, kind);
   }
@@ -169,13 +174,13 @@ export function permissions(mode: number, syscall: string, path: string): number
 
 /** EINVAL unless an inode can hold these numbers as they are. */
 export function checkInodeFields(fields: InodeNumbers, syscall: string, path: string): void {
-  for (const name of ['uid', 'gid', 'rdev'] as const) {
+  for (const name of ID_FIELDS) {
     const value = fields[name];
     if (value !== undefined && value >>> 0 !== value) {
       throw new DfsError('EINVAL', syscall, path, `invalid ${name} ${value}; expected an integer from 0 to ${2 ** 32 - 1}`);
     }
   }
-  for (const name of ['mtimeNs', 'atimeNs'] as const) {
+  for (const name of TIME_FIELDS) {
     const value = fields[name];
     if (value !== undefined && (typeof value !== 'bigint' || value < -TIME_NS_END || value >= TIME_NS_END)) {
       throw new DfsError('EINVAL', syscall, path, `invalid ${name} ${value}; expected a bigint within 2^63 seconds of 1970`);

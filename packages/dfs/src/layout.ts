@@ -1,3 +1,5 @@
+import { Buffer } from 'node:buffer';
+
 import { DaosError, type ObjectId } from '@daos/common';
 
 /** What a DFS container stores, byte for byte (layout version 3). All numbers are little-endian. */
@@ -229,15 +231,15 @@ export function encodeInode(inode: Inode): Buffer {
   fields.setUint32(InodeOffset.CLASS, inode.objectClass, true);
   fields.setBigUint64(InodeOffset.MTIME_NSEC, mtime.nsec, true);
   fields.setBigUint64(InodeOffset.CTIME_NSEC, ctime.nsec, true);
-  record.writeUInt32LE(inode.uid, InodeOffset.UID);
-  record.writeUInt32LE(inode.gid, InodeOffset.GID);
+  fields.setUint32(InodeOffset.UID, inode.uid, true);
+  fields.setUint32(InodeOffset.GID, inode.gid, true);
   fields.setBigUint64(InodeOffset.VALUE_LEN, BigInt(inode.valueLength), true);
   fields.setBigUint64(InodeOffset.HLC, inode.objectHlc, true);
   if (isExtended) {
     const atime = splitTime(inode.atimeNs ?? inode.ctimeNs);
     fields.setBigInt64(InodeOffset.ATIME, atime.sec, true);
     fields.setUint32(InodeOffset.ATIME_NSEC, Number(atime.nsec), true);
-    record.writeUInt32LE(inode.rdev ?? 0, InodeOffset.RDEV);
+    fields.setUint32(InodeOffset.RDEV, inode.rdev ?? 0, true);
     fields.setUint32(InodeOffset.LINKS, inode.linkCount ?? 1, true);
   }
   const length = isExtended ? INODE_BYTES_MAX : INODE_BYTES;
@@ -246,9 +248,8 @@ export function encodeInode(inode: Inode): Buffer {
   return bytes;
 }
 
-/** DER_IO when the record has a length that no inode has. */
-export function decodeInode(bytes: Uint8Array): Inode {
-  const { length } = bytes;
+/** Decodes the first `length` of at most `INODE_BYTES_MAX` bytes. DER_IO when the record has a length that no inode has. */
+export function decodeInode(bytes: Uint8Array, length = bytes.length): Inode {
   if (length !== INODE_BYTES && length !== InodeOffset.RDEV && length !== INODE_BYTES_MAX) {
     throw new DaosError('IO', `invalid inode record of ${length} bytes; expected ${INODE_BYTES}`);
   }

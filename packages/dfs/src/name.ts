@@ -1,3 +1,4 @@
+import { Buffer } from 'node:buffer';
 import { isUint8Array } from 'node:util/types';
 
 import { DfsError } from './error.js';
@@ -19,7 +20,8 @@ export function nameBytes(name: PathLike, syscall: string): Buffer {
     const linuxCode = length > NAME_BYTES_MAX ? 'ENAMETOOLONG' : 'EINVAL';
     throw new DfsError('EINVAL', syscall, pathText(name), `a name must have 1 to ${NAME_BYTES_MAX} bytes and no "/" or NUL`, { linuxCode });
   }
-  if (isDot(bytes) || isDotDot(bytes)) throw new DfsError('ENOTSUP', syscall, pathText(name), '"." and ".." are not valid entry names');
+  if (length <= 2 && (isDot(bytes) || isDotDot(bytes)))
+    throw new DfsError('ENOTSUP', syscall, pathText(name), '"." and ".." are not valid entry names');
   return bytes;
 }
 
@@ -63,7 +65,8 @@ export function pathText(path: PathLike): string {
 }
 
 export function toBytes(text: PathLike): Buffer {
-  return typeof text === 'string' ? Buffer.from(text) : Buffer.from(text.buffer, text.byteOffset, text.byteLength);
+  if (typeof text === 'string') return Buffer.from(text);
+  return text instanceof Buffer ? text : Buffer.from(text.buffer, text.byteOffset, text.byteLength);
 }
 
 /** What a file is to hold: text as UTF-8. EINVAL for what is neither text nor bytes. */

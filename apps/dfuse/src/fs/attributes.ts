@@ -1,7 +1,7 @@
 import { LINK_XATTR, NAME_BYTES_MAX, decodeContainerLink, encodeContainerLink } from '@daos/dfs';
 import { MOUNT_OBJECT_XATTR, encodeMountedObject } from '@daos/dfs/links';
-import { ROOT_ID, then, type AttributeUpdate, type NodeId } from '@daos/dfs/vfs';
-import { decodeByteText, encodeByteText } from '@daos/gurt';
+import { ROOT_ID, type AttributeUpdate, type NodeId } from '@daos/dfs/vfs';
+import { decodeByteText, encodeByteText, andThen } from '@daos/gurt';
 
 import { Opcode, SetAttrField } from '../protocol/opcodes.js';
 import { ReplyWriter, spaceReply } from '../protocol/reply.js';
@@ -33,10 +33,10 @@ export class AttributeRequests {
     const { mounted } = this;
     const { vfs } = mounted;
     return [
-      [Opcode.GETATTR, ({ node }) => then(vfs.getAttributes(mounted.id(node)), (found) => mounted.attributesReply(found))],
+      [Opcode.GETATTR, ({ node }) => andThen(vfs.getAttributes(mounted.id(node)), (found) => mounted.attributesReply(found))],
       [
         Opcode.SETATTR,
-        (request) => then(vfs.setAttributes(mounted.id(request.node), updateOf(request)), (found) => mounted.attributesReply(found)),
+        (request) => andThen(vfs.setAttributes(mounted.id(request.node), updateOf(request)), (found) => mounted.attributesReply(found)),
       ],
       [Opcode.STATFS, async () => spaceReply(await this.space.get(), NAME_BYTES_MAX)],
       [Opcode.GETXATTR, (request) => this.getXattr(request)],
@@ -59,7 +59,7 @@ export class AttributeRequests {
     if (isReservedXattr(name)) return this.getOwn(request, name, size);
     if (name === LINK_XATTR && id === ROOT_ID)
       return fitting(encodeContainerLink({ type: 'POSIX', pool: pool.uuid, container: container.uuid }), size);
-    return then(this.isHidden(id, name) ? undefined : vfs.getXattr(id, name), (value) => {
+    return andThen(this.isHidden(id, name) ? undefined : vfs.getXattr(id, name), (value) => {
       if (!value) throw NO_ATTRIBUTE;
       return fitting(value, size);
     });
@@ -68,7 +68,7 @@ export class AttributeRequests {
   private listXattrs(request: Request): Reply {
     const size = request.u32();
     const id = this.mounted.id(request.node);
-    return then(this.mounted.vfs.listXattrs(id), (names) =>
+    return andThen(this.mounted.vfs.listXattrs(id), (names) =>
       fitting(encodeByteText(names.map((name) => (this.isHidden(id, name) ? '' : `${name}\0`)).join('')), size),
     );
   }
@@ -95,7 +95,7 @@ export class AttributeRequests {
 
   private removeXattr(request: Request): Reply {
     const name = decodeByteText(request.name());
-    return then(this.mounted.vfs.setXattr(this.changeable(request, name), name, undefined), () => undefined);
+    return andThen(this.mounted.vfs.setXattr(this.changeable(request, name), name, undefined), () => undefined);
   }
 
   private async getOwn({ node, uid }: Request, name: string, size: number): Promise<Answer> {

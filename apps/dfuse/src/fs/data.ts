@@ -1,4 +1,5 @@
-import { then, type OpenMode, type VfsFile } from '@daos/dfs/vfs';
+import { type OpenMode, type VfsFile } from '@daos/dfs/vfs';
+import { andThen } from '@daos/gurt';
 
 import { Opcode, OpenFlag } from '../protocol/opcodes.js';
 import { offsetReply, openReply, writtenReply } from '../protocol/reply.js';
@@ -45,7 +46,7 @@ export class DataRequests {
   private open(request: Request): Reply {
     const { mounted } = this;
     const flags = request.u32();
-    return then(mounted.vfs.open(mounted.id(request.node), openModeOf(mounted, flags, false)), ({ file, keepsPages }): Reply => {
+    return andThen(mounted.vfs.open(mounted.id(request.node), openModeOf(mounted, flags, false)), ({ file, keepsPages }): Reply => {
       const reply = (): Answer => openedReply(mounted, request, file, flags, keepsPages);
       return (flags & O_TRUNC) === 0 ? reply() : this.truncateAtOpen(request, file).then(reply);
     });
@@ -65,12 +66,11 @@ export class DataRequests {
     }
   }
 
-  private async read(request: Request): Promise<Answer> {
+  private read(request: Request): Promise<Answer> {
     const { file } = this.mounted.fileOf(request.u64());
     const offset = request.u64();
     const into = request.room(request.u32());
-    const length = await this.mounted.vfs.read(file, into, offset);
-    return length === into.length ? into : into.subarray(0, length);
+    return this.mounted.vfs.read(file, into, offset).then((length) => (length === into.length ? into : into.subarray(0, length)));
   }
 
   private write(request: Request): Reply {
@@ -90,8 +90,8 @@ export class DataRequests {
       isInPages: !isOfProgram || !isDirect,
       isWriteBack: !isOfProgram,
     };
-    const writing = then(kind & DROPS_SET_ID ? this.dropSetId(request) : undefined, () => mounted.vfs.write(file, data, offset, mode));
-    return then(writing, () => writtenReply(length));
+    const writing = andThen(kind & DROPS_SET_ID ? this.dropSetId(request) : undefined, () => mounted.vfs.write(file, data, offset, mode));
+    return andThen(writing, () => writtenReply(length));
   }
 
   /** The kernel clears set-ID bits by itself only for writes through its cache. */
@@ -113,7 +113,7 @@ export class DataRequests {
   private flush(request: Request): Reply {
     const { file } = this.mounted.fileOf(request.u64());
     request.skip(8);
-    return then(this.locks.closed(request.node, request.u64()), () => then(this.mounted.vfs.flush(file), () => undefined));
+    return andThen(this.locks.closed(request.node, request.u64()), () => andThen(this.mounted.vfs.flush(file), () => undefined));
   }
 
   private release(request: Request): Reply {
@@ -123,7 +123,7 @@ export class DataRequests {
     const unlocking = this.locks.released(request.node, handle, flockOwner);
     const open = this.mounted.files.take(handle);
     const closing = open && this.mounted.vfs.release(open.file);
-    return unlocking ? Promise.all([unlocking, closing]).then(() => undefined) : then(closing, () => undefined);
+    return unlocking ? Promise.all([unlocking, closing]).then(() => undefined) : andThen(closing, () => undefined);
   }
 
   private async seek(request: Request): Promise<Answer> {

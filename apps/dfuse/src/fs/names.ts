@@ -1,5 +1,6 @@
 import { LINK_XATTR, S_IFDIR, S_IFLNK, S_IFMT, S_IFREG, decodeContainerLink, isDfsError, type ContainerLink } from '@daos/dfs';
-import { then, type Creation, type Entry, type NodeId } from '@daos/dfs/vfs';
+import { type Creation, type Entry, type NodeId } from '@daos/dfs/vfs';
+import { andThen } from '@daos/gurt';
 
 import { Opcode } from '../protocol/opcodes.js';
 import { absentReply, entryReply } from '../protocol/reply.js';
@@ -27,7 +28,7 @@ export class NameRequests {
     const { mounted } = this;
     const { vfs } = mounted;
     const remove = (request: Request, isDirectory: boolean): Reply =>
-      then(vfs.remove(mounted.id(request.node), request.name(), isDirectory), noReply);
+      andThen(vfs.remove(mounted.id(request.node), request.name(), isDirectory), noReply);
     return [
       [Opcode.LOOKUP, (request) => this.lookup(request)],
       [Opcode.CREATE, (request) => this.create(request, true)],
@@ -48,7 +49,7 @@ export class NameRequests {
     const { mounted } = this;
     const name = request.name();
     if (isLegacyOrphan(name)) throw new ErrnoError('EINVAL', `the name ${name.toString()} is reserved`);
-    return then(mounted.vfs.lookup(mounted.id(request.node), name), (found): Reply => {
+    return andThen(mounted.vfs.lookup(mounted.id(request.node), name), (found): Reply => {
       if (found.node === undefined) return absentReply(found.nameMs);
       mounted.newLinks.delete(found.node);
       const link = mounted.source.followsLinks ? found.containerLink : undefined;
@@ -83,7 +84,7 @@ export class NameRequests {
     const parent = mounted.id(request.node);
     const creation = this.creationOf(request, S_IFREG | (mode & 0o7777), umask);
     const attempt = (tries: number): Reply => {
-      const creating = then(mounted.vfs.createFile(parent, name, creation, openModeOf(mounted, flags, true)), ({ entry, file }) => [
+      const creating = andThen(mounted.vfs.createFile(parent, name, creation, openModeOf(mounted, flags, true)), ({ entry, file }) => [
         mounted.entryReply(request, entry),
         openedReply(mounted, request, file, flags, false),
       ]);
@@ -135,7 +136,7 @@ export class NameRequests {
 
   private make(request: Request, name: Buffer, creation: Creation): Reply {
     const { mounted } = this;
-    return then(mounted.vfs.create(mounted.id(request.node), name, creation), (entry) => mounted.entryReply(request, entry));
+    return andThen(mounted.vfs.create(mounted.id(request.node), name, creation), (entry) => mounted.entryReply(request, entry));
   }
 
   private rename2(request: Request): Reply {
@@ -149,13 +150,13 @@ export class NameRequests {
     const { mounted } = this;
     const [name, newName] = [request.name(), request.name()];
     const mode = { noReplace: (flags & RENAME_NOREPLACE) !== 0, exchanges: (flags & RENAME_EXCHANGE) !== 0 };
-    return then(mounted.vfs.rename(mounted.id(request.node), name, mounted.id(to), newName, mode), noReply);
+    return andThen(mounted.vfs.rename(mounted.id(request.node), name, mounted.id(to), newName, mode), noReply);
   }
 
   private link(request: Request): Reply {
     const { mounted } = this;
     const linking = mounted.vfs.link(mounted.id(request.u64()), mounted.id(request.node), request.name());
-    return then(linking, (entry) => mounted.entryReply(request, entry));
+    return andThen(linking, (entry) => mounted.entryReply(request, entry));
   }
 
   private creationOf({ uid, gid }: Request, mode: number, umask: number): Creation {

@@ -24,19 +24,22 @@ export class Request {
   /** By which `Running` knows it. */
   number = 0;
   private at = HEADER_BYTES;
+  /** Its accessors are intrinsics, whereas those of `Buffer` are functions that check their arguments. */
+  private readonly view: DataView;
 
   constructor(
     readonly bytes: Buffer,
     /** Gives a buffer for the answer, of at least so many bytes. */
     private readonly takeBuffer: (length: number) => Buffer = (length) => Buffer.allocUnsafe(length),
   ) {
-    if (bytes.length < HEADER_BYTES || bytes.readUInt32LE(0) !== bytes.length) throw new RangeError('truncated FUSE request');
-    this.opcode = bytes.readUInt32LE(4);
-    this.id = u64At(bytes, 8);
-    this.node = u64At(bytes, 16);
-    this.uid = bytes.readUInt32LE(24);
-    this.gid = bytes.readUInt32LE(28);
-    this.thread = bytes.readUInt32LE(32);
+    const view = (this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length));
+    if (bytes.length < HEADER_BYTES || view.getUint32(0, true) !== bytes.length) throw new RangeError('truncated FUSE request');
+    this.opcode = view.getUint32(4, true);
+    this.id = view.getBigUint64(8, true);
+    this.node = view.getBigUint64(16, true);
+    this.uid = view.getUint32(24, true);
+    this.gid = view.getUint32(28, true);
+    this.thread = view.getUint32(32, true);
   }
 
   /** Room for an answer of so many bytes. What is in it is arbitrary. */
@@ -51,13 +54,13 @@ export class Request {
   }
 
   u32(): number {
-    const value = this.bytes.readUInt32LE(this.at);
+    const value = this.view.getUint32(this.at, true);
     this.at += 4;
     return value;
   }
 
   u64(): bigint {
-    const value = u64At(this.bytes, this.at);
+    const value = this.view.getBigUint64(this.at, true);
     this.at += 8;
     return value;
   }
@@ -82,9 +85,4 @@ export class Request {
     this.at += length;
     return data;
   }
-}
-
-/** Most are small, and need no arithmetic with large numbers. */
-function u64At(bytes: Buffer, at: number): bigint {
-  return bytes.readUInt32LE(at + 4) === 0 ? BigInt(bytes.readUInt32LE(at)) : bytes.readBigUInt64LE(at);
 }

@@ -258,11 +258,12 @@ export class Session {
 
   private send({ id }: Request, error: number, parts: readonly Uint8Array[]): boolean {
     const { header } = this;
-    const length = parts.reduce((sum, part) => sum + part.length, REPLY_HEADER_BYTES);
+    let length = REPLY_HEADER_BYTES;
+    for (const part of parts) length += part.length;
     header.setUint32(0, length, true);
     header.setInt32(4, error, true);
     header.setBigUint64(8, id, true);
-    return this.device.reply([this.headerBytes, ...parts]);
+    return this.device.reply([this.headerBytes as Uint8Array].concat(parts));
   }
 
   private negotiate(request: Request): Buffer {

@@ -19,6 +19,7 @@ export interface FileRange {
   readonly length: Offset;
 }
 
+const ACCESS_MODES: readonly FileAccess[] = ['r', 'w', 'rw'];
 const OFFSET_MAX = 2n ** 63n - 1n;
 /** Reading more could take longer than the store keeps what is overwritten meanwhile. */
 const READ_AT_ONCE_MAX = 1_048_576n;
@@ -39,7 +40,7 @@ export type Fate =
 
 /** The access mode of an open, by default `r`. EINVAL for an unknown one. */
 export function checkedAccess(access: FileAccess | undefined, path: string): FileAccess {
-  if (['r', 'w', 'rw'].includes(access ?? 'r')) return access ?? 'r';
+  if (ACCESS_MODES.includes(access ?? 'r')) return access ?? 'r';
   throw new DfsError('EINVAL', 'open', path, `invalid access "${access}"; expected "r", "w" or "rw"`);
 }
 
@@ -248,11 +249,14 @@ export class DfsFile extends DfsHandle {
     return statOfInode(this.inode, this.inode, { epoch: 0n, storedBytes: 0n }, 0n, this.chunkSize);
   }
 
-  protected override async statOf(inode: Inode | Promise<Inode>, tx?: Tx): Promise<DfsStat> {
+  protected override statOf(inode: Inode | Promise<Inode>, tx?: Tx): Promise<DfsStat> {
     const asking = this.array.stat(tx && { tx });
-    const [own, { size, maxEpoch, isWhole }] = inode instanceof Promise ? await Promise.all([inode, asking]) : [inode, await asking];
-    const stat = statOfInode(own, effectiveTimes(own, maxEpoch), { epoch: maxEpoch }, size, this.chunkSize);
-    return isWhole ? stat.withStored(size) : stat;
+    if (inode instanceof Promise) return Promise.all([inode, asking]).then(([own, content]) => this.statWith(own, content));
+    return asking.then((content) => this.statWith(inode, content));
+  }
+
+  private statWith(inode: Inode, { size, maxEpoch: epoch, isWhole }: Awaited<ReturnType<ArrayObject['stat']>>): DfsStat {
+    return statOfInode(inode, effectiveTimes(inode, epoch), isWhole ? { epoch, storedBytes: size } : { epoch }, size, this.chunkSize);
   }
 
   protected override async resize(size: Offset): Promise<void> {

@@ -1,5 +1,6 @@
-import type { Container } from '@daos/client';
+import type { Container, Tx } from '@daos/client';
 import type { Epoch } from '@daos/common';
+import { DONE, andThen } from '@daos/gurt';
 
 import type { Dfs } from '../dfs.js';
 import { entryChange } from '../entry.js';
@@ -28,9 +29,19 @@ const INLINE_BYTES_MAX = 256 * 1024;
 /** One version of a key. Close it. */
 export interface OpenKey {
   readonly info: KeyInfo;
+  /** All of a small file that was opened with `isWhole`. */
+  readonly content?: Buffer | undefined;
   /** A block is valid until the next one is requested. ESTALE when the version is gone. */
   read(offset: number, length: number): AsyncIterable<Buffer> | Iterable<Buffer>;
   close(): Promise<void>;
+}
+
+/** What was read of a key at an epoch. */
+interface Version {
+  readonly info: KeyInfo;
+  readonly inode: Inode;
+  readonly at: Epoch;
+  readonly content: Buffer | undefined;
 }
 
 export interface PutRequest {
@@ -104,21 +115,27 @@ export class Keyspace {
 
   /** Undefined when the key does not exist. `isWhole`: the caller will read all of it, so a small file is read at once. */
   async open(key: string, user: User, { isWhole = false } = {}): Promise<OpenKey | undefined> {
-    const { fs } = this;
     const path = parseKey(key);
-    const found = await this.paths.read(async (walk) => {
-      const { entry, location } = await find(walk, path, user);
-      if (!entry) return undefined;
-      requireAccess(user, entry, Access.READ, key);
-      const likelySize = isWhole && !path.isDirectory ? (decodeAnnotation(entry.annotation)?.size ?? 0) : 0;
-      const content = likelySize > 0 && likelySize <= INLINE_BYTES_MAX ? Buffer.allocUnsafe(likelySize) : undefined;
-      const [info] = await Promise.all([
-        currentInfo(fs, location, entry, walk.tx),
-        content && fs.openFileArray(entry.inode, 'ro').read({ idx: 0n, nr: BigInt(likelySize) }, content, { tx: walk.tx }),
-      ]);
-      return info && { info, inode: entry.inode, at: walk.tx.epoch, content: info.size === likelySize ? content : undefined };
-    });
-    return found && this.opened(found.info, found.inode, found.at, found.content);
+    const found = await this.paths.read((walk) =>
+      find(walk, path, user).then(({ entry, location }) => {
+        if (!entry) return undefined;
+        requireAccess(user, entry, Access.READ, key);
+        return this.readVersion(entry, location, walk.tx, isWhole);
+      }),
+    );
+    return found && this.opened(found);
+  }
+
+  private readVersion(entry: Entry, location: Location, tx: Tx, isWhole: boolean): Promise<Version | undefined> {
+    const { fs } = this;
+    const { inode } = entry;
+    const array = kindOf(entry) === 'file' ? fs.openFileArray(inode, 'ro') : undefined;
+    const likelySize = isWhole && array ? (decodeAnnotation(entry.annotation)?.size ?? 0) : 0;
+    const content = likelySize > 0 && likelySize <= INLINE_BYTES_MAX ? Buffer.allocUnsafe(likelySize) : undefined;
+    return Promise.all([
+      currentInfo(fs, location, entry, tx, array),
+      content && array?.read({ idx: 0n, nr: BigInt(likelySize) }, content, { tx }),
+    ]).then(([info]) => info && { info, inode, at: tx.epoch, content: info.size === likelySize ? content : undefined });
   }
 
   /** Stores a key atomically and durably. A key that ends in a slash is a directory, and has no data. */
@@ -240,15 +257,15 @@ export class Keyspace {
     await this.dfs.umount();
   }
 
-  private opened(info: KeyInfo, inode: Inode, at: Epoch, content: Buffer | undefined): OpenKey {
-    const close = info.size > BLOCK_BYTES ? this.fs.orphans.hold(info.oid) : () => Promise.resolve();
+  private opened({ info, inode, at, content }: Version): OpenKey {
+    const close = info.size > BLOCK_BYTES ? this.fs.orphans.hold(info.oid) : () => DONE;
     const read: OpenKey['read'] = (offset, length) => {
       if (length === 0) return [];
       if (content) return [content.subarray(offset, offset + length)];
       const reader = new VersionReader(this.fs, this.fs.openFileArray(inode, 'ro'), info, at);
       return readBlocks(offset, length, (into, from) => reader.read(into, from));
     };
-    return { info, read, close };
+    return { info, content, read, close };
   }
 
   /** Fails before any data is stored if the commit would. Returns the directory that decides the class and chunk size. */
@@ -265,11 +282,13 @@ export class Keyspace {
   }
 }
 
-async function find(walk: Walk, path: KeyPath, user: User): Promise<{ entry: Entry | undefined; location: Location }> {
-  const { directory, above, missing } = await walk.to(path.parents, user, path.key);
-  const entry = missing.length === 0 ? await walk.entry(directory, path.name, path.isDirectory ? undefined : FILE_IODS) : undefined;
-  const isKey = entry && kindOf(entry) === (path.isDirectory ? 'directory' : 'file');
-  return { entry: isKey ? entry : undefined, location: { key: path.key, above } };
+function find(walk: Walk, path: KeyPath, user: User): Promise<{ entry: Entry | undefined; location: Location }> {
+  return walk.to(path.parents, user, path.key).then(({ directory, above, missing }) =>
+    andThen(missing.length === 0 ? walk.entry(directory, path.name, path.isDirectory ? undefined : FILE_IODS) : undefined, (entry) => {
+      const isKey = entry && kindOf(entry) === (path.isDirectory ? 'directory' : 'file');
+      return { entry: isKey ? entry : undefined, location: { key: path.key, above } };
+    }),
+  );
 }
 
 async function collect(data: AsyncIterable<Uint8Array>, size: number): Promise<Buffer> {

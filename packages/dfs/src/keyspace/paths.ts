@@ -68,7 +68,7 @@ export class Walk {
 
   /** Descends from the root, and follows no link of any kind. EACCES when the user may not search a directory. */
   async to(names: readonly ByteString[], user: User, key: string): Promise<Reached> {
-    let directory = await this.root();
+    let directory = this.assume('', this.fs.shared) ?? (await this.root());
     let path = '';
     const above: Entry[] = [];
     for (let depth = 0; ; depth++) {
@@ -109,11 +109,11 @@ export class Walk {
   }
 
   /** For a read-only transaction. Costs no RPC while the leases hold. */
-  async wasRight(): Promise<boolean> {
+  wasRight(): true | Promise<boolean> {
     const doubted = this.assumed.filter(({ lease }) => lease?.covers(this.tx) !== true);
     if (doubted.length === 0) return true;
-    const entries = await Promise.all(doubted.map(({ entry }) => fetchEntry(this.fs, entry.holder, entry.dkey, this.tx)));
-    return doubted.every((directory, i) => directory.matches(entries[i]));
+    const reading = Promise.all(doubted.map(({ entry }) => fetchEntry(this.fs, entry.holder, entry.dkey, this.tx)));
+    return reading.then((entries) => doubted.every((directory, i) => directory.matches(entries[i])));
   }
 
   private assume(path: ByteString, parent: DaosObject): Directory | undefined {
@@ -150,7 +150,8 @@ export class Paths {
       const walk = new Walk(this.fs, this.index, this.cache, tx, true);
       try {
         const result = await read(walk);
-        if (await walk.wasRight()) return result;
+        const wasRight = walk.wasRight();
+        if (wasRight === true || (await wasRight)) return result;
       } catch (error) {
         if (error instanceof DaosError || (await walk.wasRight())) throw error;
       }

@@ -1,4 +1,4 @@
-import type { DaosObject, Transaction, Tx } from '@daos/client';
+import { type DaosObject, type Transaction, type Tx, type ArrayObject } from '@daos/client';
 import type { ObjectId } from '@daos/common';
 
 import { entryChange, entryExpect, entryRemove, entryWrite, type WholeEntry } from '../entry.js';
@@ -60,10 +60,15 @@ interface Holder extends Parent {
 }
 
 /** What the key of an entry names; undefined for a directory that was not stored as a key. */
-export async function currentInfo(fs: FileSystem, at: Location, entry: Entry | undefined, tx: Tx): Promise<KeyInfo | undefined> {
-  if (!entry) return undefined;
-  if (kindOf(entry) === 'directory') return entry.annotation && infoOf(at, entry, NO_CONTENT);
-  return infoOf(at, entry, await fs.openFileArray(entry.inode, 'ro').stat({ tx }));
+export function currentInfo(
+  fs: FileSystem,
+  at: Location,
+  entry: Entry | undefined,
+  tx: Tx,
+  opened?: ArrayObject,
+): Promise<KeyInfo | undefined> {
+  if (!entry || kindOf(entry) === 'directory') return Promise.resolve(entry?.annotation && infoOf(at, entry, NO_CONTENT));
+  return (opened ?? fs.openFileArray(entry.inode, 'ro')).stat({ tx }).then((content) => infoOf(at, entry, content));
 }
 
 /** The entry of a directory that a user's key creates. */

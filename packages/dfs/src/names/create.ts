@@ -1,4 +1,5 @@
 import { isDaosError, objectClassParse, objectIdType, type ObjectId } from '@daos/common';
+import { andThen, type Maybe } from '@daos/gurt';
 
 import { entryExpect, entryInsert, entryRemove, entryWrite, type FoundEntry, type WholeEntry } from '../entry.js';
 import { DfsError, notRegularFile } from '../error.js';
@@ -81,14 +82,14 @@ export class NameTaken extends DfsError {
 }
 
 /** Validates the options, and allocates the object ID unless `given` has one. */
-export async function blueprintOf(
+export function blueprintOf(
   fs: FileSystem,
   spot: Spot,
   syscall: string,
   type: number,
   options: CreateOptions,
   given: Pick<Creation, 'rdev' | 'target'> & { readonly oid?: ObjectId } = {},
-): Promise<Blueprint> {
+): Maybe<Blueprint> {
   const { path } = spot;
   const { uid = effectiveUid(), gid = effectiveGid(), mode = type === S_IFDIR ? 0o777 : 0o666, ignoresDefaultAcl } = options;
   const { umask = options.mode === undefined ? UMASK_DEFAULT : 0 } = options;
@@ -106,24 +107,23 @@ export async function blueprintOf(
   checkInodeFields(creation, syscall, path);
   if (type === S_IFLNK) checkSymlinkTarget(given.target, path);
   const chunkSize = options.chunkSize === undefined || type !== S_IFREG ? undefined : checkedChunkSize(options.chunkSize, syscall, path);
-  const oid = given.oid ?? (await newOidAt(fs, spot, syscall, type, options.class));
-  return (parent) => {
+  return andThen(given.oid ?? newOidAt(fs, spot, syscall, type, options.class), (oid) => (parent: Parent) => {
     const entry = newEntry(parent, creation, oid, nowNs(), fs.superblock.extension !== undefined);
     return chunkSize === undefined ? entry : { ...entry, inode: { ...entry.inode, chunkSize } };
-  };
+  });
 }
 
 /** Creates and opens an empty file. When the name is taken it returns what has it, or with `exclusive` throws `NameTaken`, as all that create. */
-export async function createFile(fs: FileSystem, spot: Spot, options: OpenOptions): Promise<DfsFile | FoundEntry> {
+export function createFile(fs: FileSystem, spot: Spot, options: OpenOptions): Promise<DfsFile | FoundEntry> {
   const access = checkedAccess(options.access, spot.path);
-  try {
-    const { inode } = await createEntry(fs, spot, 'open', await blueprintOf(fs, spot, 'open', S_IFREG, options));
-    fs.metrics?.count('CREATE');
-    return new DfsFile(fs, spot, inode, access);
-  } catch (error) {
-    if (options.exclusive || !(error instanceof NameTaken)) throw error;
-    return error.found;
-  }
+  const creating = andThen(blueprintOf(fs, spot, 'open', S_IFREG, options), (blueprint) => createEntry(fs, spot, 'open', blueprint));
+  return Promise.resolve(creating).then(
+    ({ inode }) => {
+      fs.metrics?.count('CREATE');
+      return new DfsFile(fs, spot, inode, access);
+    },
+    (error: unknown) => (options.exclusive || !(error instanceof NameTaken) ? Promise.reject(error as Error) : error.found),
+  );
 }
 
 /** Creates a folder and, with `below`, one in the other, all at once. Returns them from the top. */
@@ -133,7 +133,7 @@ export async function createFolders(
   below: readonly Buffer[],
   options: MkdirOptions,
 ): Promise<[Inode, ...Inode[]]> {
-  const next = (): Promise<Blueprint> => blueprintOf(fs, spot, 'mkdir', S_IFDIR, options);
+  const next = (): Maybe<Blueprint> => blueprintOf(fs, spot, 'mkdir', S_IFDIR, options);
   const top = await next();
   const nested: { name: Buffer; blueprint: Blueprint }[] = [];
   for (const name of below) nested.push({ name: nameBytes(name, 'mkdir'), blueprint: await next() });
@@ -202,13 +202,16 @@ export async function adoptObject(fs: FileSystem, spot: Spot, oid: ObjectId, opt
 }
 
 /** A pool with excluded ranks may have too few targets for a new object of the class. That is no error if the entry exists already. */
-async function newOidAt(fs: FileSystem, spot: Spot, syscall: string, type: number, className: string | undefined): Promise<ObjectId> {
+function newOidAt(fs: FileSystem, spot: Spot, syscall: string, type: number, className: string | undefined): Maybe<ObjectId> {
   try {
-    return await fs.newOid(spot.parent, { isFile: type === S_IFREG, className });
+    const taken = fs.takeOid(spot.parent, { isFile: type === S_IFREG, className });
+    return taken instanceof Promise ? taken.then(() => newOidAt(fs, spot, syscall, type, className)) : taken;
   } catch (error) {
     const isUnfit = isDaosError(error, 'INVAL') && (!className || objectClassParse(className) !== undefined);
-    const found = isUnfit && !spot.mustBeDirectory && (await findEntry(fs, spot.folder, spot.name));
-    throw found ? new NameTaken(syscall, spot.path, found) : error;
+    if (!isUnfit || spot.mustBeDirectory) throw error;
+    return findEntry(fs, spot.folder, spot.name).then((found) => {
+      throw found ? new NameTaken(syscall, spot.path, found) : error;
+    });
   }
 }
 
@@ -216,29 +219,29 @@ async function newOidAt(fs: FileSystem, spot: Spot, syscall: string, type: numbe
 type Store = (change: Change, created: WholeEntry) => Promise<void>;
 
 /** One round trip: the first try takes the name for free. Returns the entry as it was stored. */
-async function createEntry(fs: FileSystem, spot: Spot, syscall: string, blueprint: Blueprint, store?: Store): Promise<FoundEntry> {
+function createEntry(fs: FileSystem, spot: Spot, syscall: string, blueprint: Blueprint, store?: Store): Promise<FoundEntry> {
   // Taken together: a concurrent create may refresh the parent's attributes at any await.
-  const [links, assumed] = [linksOfCreate(spot), blueprint(parentAt(spot))];
+  const links = linksOfCreate(spot);
+  const assumed = blueprint(parentAt(spot));
   if (spot.mustBeDirectory && !isDirectory(assumed.inode)) return refuseSlash(fs, spot, syscall, assumed.inode);
+  const commit = (seemsFree: boolean): Promise<FoundEntry> =>
+    changeNameAt(fs, { ...spot, links }, async (change) => {
+      await requireFree(change, spot, syscall, seemsFree);
+      const created = change.mayGuess ? assumed : blueprint(parentAt(spot));
+      await entryWrite(change.tx, spot.folder, spot.name, created);
+      await store?.(change, created);
+      return created;
+    });
   const leases = store ? undefined : leasesOf(links);
-  let seemsFree = true;
-  try {
-    const epoch = leases && (await entryInsert(spot.folder, spot.name, assumed, leases));
-    if (epoch !== undefined) {
+  if (!leases) return commit(true);
+  return entryInsert(spot.folder, spot.name, assumed, leases).then(
+    (epoch) => {
+      if (epoch === undefined) return commit(true);
       spot.onChanged?.(epoch);
       return assumed;
-    }
-  } catch (error) {
-    if (!isDaosError(error, 'EXIST')) throw error;
-    seemsFree = false;
-  }
-  return changeNameAt(fs, { ...spot, links }, async (change) => {
-    await requireFree(change, spot, syscall, seemsFree);
-    const created = change.mayGuess ? assumed : blueprint(parentAt(spot));
-    await entryWrite(change.tx, spot.folder, spot.name, created);
-    await store?.(change, created);
-    return created;
-  });
+    },
+    (error: unknown) => (isDaosError(error, 'EXIST') ? commit(false) : Promise.reject(error as Error)),
+  );
 }
 
 /** The first attempt assumes that the name is free and its directory unchanged, and the commit verifies it. A retry reads both. */

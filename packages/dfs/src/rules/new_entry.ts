@@ -1,7 +1,7 @@
 // What a new entry gets from its creator and from its directory.
 import type { ObjectId } from '@daos/common';
 
-import type { WholeEntry } from '../entry.js';
+import { NO_XATTRS, type WholeEntry, type Xattrs } from '../entry.js';
 import { DfsError } from '../error.js';
 import { SYMLINK_TARGET_BYTES_MAX, S_IFBLK, S_IFCHR, S_IFDIR, S_IFLNK, S_IFMT, S_IFREG, S_ISGID, type Inode } from '../layout.js';
 import { ACCESS_ACL, DEFAULT_ACL, aclWithMode, isAcl, isExtended, modeWithAcl } from './acl.js';
@@ -43,9 +43,7 @@ export function newEntry(parent: Parent, creation: Creation, oid: ObjectId, nowN
   if (inheritsGroup && type === S_IFDIR) mode |= S_ISGID;
   // A user cannot create a program that runs with a group that the user is not a member of.
   else if (inheritsGroup && (creation.mode & SETGID_EXECUTABLE) === SETGID_EXECUTABLE && gids?.includes(gid) === false) mode &= ~S_ISGID;
-  const xattrs = new Map<string, Buffer>();
-  if (acl && isExtended(acl)) xattrs.set(ACCESS_ACL, aclWithMode(acl, mode));
-  if (acl && type === S_IFDIR) xattrs.set(DEFAULT_ACL, acl);
+  const xattrs = acl ? inheritedAcls(acl, mode) : NO_XATTRS;
   const inode: Inode = {
     mode,
     oid,
@@ -60,6 +58,13 @@ export function newEntry(parent: Parent, creation: Creation, oid: ObjectId, nowN
     ...(hasExtension && { atimeNs: nowNs, rdev: type === S_IFCHR || type === S_IFBLK ? rdev : 0 }),
   };
   return { inode, target: target && Buffer.from(target), xattrs };
+}
+
+function inheritedAcls(defaultAcl: Buffer, mode: number): Xattrs {
+  const xattrs = new Map<string, Buffer>();
+  if (isExtended(defaultAcl)) xattrs.set(ACCESS_ACL, aclWithMode(defaultAcl, mode));
+  if ((mode & S_IFMT) === S_IFDIR) xattrs.set(DEFAULT_ACL, defaultAcl);
+  return xattrs;
 }
 
 /** A new directory as the parent of further entries. */

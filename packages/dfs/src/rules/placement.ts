@@ -31,6 +31,7 @@ export function classOf(superblock: Superblock, parent: Pick<Inode, 'objectClass
 
 /** The class hint in a text such as `file:single,dir:max`; 0 without one. */
 export function hintOf(hints: string, isFile: boolean): number {
+  if (hints === '') return 0;
   const width = (isFile ? /.*\bfile:(single|max)/i : /.*\bdir(?:ectory)?:(single|max)/i).exec(hints)?.[1];
   return width === undefined ? 0 : width.toLowerCase() === 'single' ? ClassHint.SHARDS_TINY : ClassHint.SHARDS_MAX;
 }

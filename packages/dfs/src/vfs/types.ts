@@ -8,12 +8,7 @@ import type { VfsStore } from './store/store.js';
 
 export type { Creation } from '../rules/new_entry.js';
 
-/** Calls that the cache can answer return their result directly: a promise would cost more than the call. */
-export type Maybe<T> = T | Promise<T>;
-
-export function then<T, U>(value: Maybe<T>, next: (value: T) => Maybe<U>): Maybe<U> {
-  return value instanceof Promise ? value.then(next) : next(value);
-}
+export type { Maybe } from '@daos/gurt';
 
 /** Names an inode for as long as the caller holds a reference to it. */
 export type NodeId = number;

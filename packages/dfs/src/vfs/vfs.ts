@@ -1,5 +1,6 @@
 import type { FileOp } from '@daos/client';
 import type { ObjectId } from '@daos/common';
+import { andThen } from '@daos/gurt';
 
 import { DfsError, dfsCall, isDfsError, notRegularFile } from '../error.js';
 import { S_IFDIR, S_IFLNK, S_IFMT, isFile } from '../layout.js';
@@ -11,7 +12,7 @@ import { allXattrs, getXattr, setAttributes, setXattr, type XattrMode } from './
 import { Data, VfsFile } from './ops/data.js';
 import { listDirectory, prefetch } from './ops/listing.js';
 import { Names, checkName, type RenameMode } from './ops/names.js';
-import { then, type Absent, type AttributeUpdate, type Attributes, type Creation, type Entry, type Listed } from './types.js';
+import { type Absent, type AttributeUpdate, type Attributes, type Creation, type Entry, type Listed } from './types.js';
 import type { Maybe, NodeId, OpenMode, Reference, VfsOptions, WriteMode } from './types.js';
 import type { View } from './view.js';
 
@@ -79,12 +80,12 @@ export class Vfs {
     const node = this.node(id);
     const { size, ...rest } = update;
     if (size !== undefined && !isFile(node.inode)) throw notRegularFile(node.inode, 'truncate', node.path);
-    const resizing = then(context.fence(node), () =>
+    const resizing = andThen(context.fence(node), () =>
       size === undefined ? undefined : this.writing(node, () => this.data.truncate(node, size)),
     );
     // A truncation sets mtime by itself, and an update without fields changes nothing.
     const isDone = Object.keys(rest).every((field) => size !== undefined && field === 'mtimeNs' && rest.mtimeNs === 'now');
-    const changing = then(resizing, () =>
+    const changing = andThen(resizing, () =>
       isDone
         ? context.read('setattr', (view) => this.attributes(view, node))
         : context.change('setattr', (view, change) => {
@@ -198,23 +199,23 @@ export class Vfs {
   }
 
   /** Returns the number of bytes read. */
-  async read(file: VfsFile, into: Buffer, offset: bigint): Promise<number> {
-    const { node } = file;
-    const length = await dfsCall('read', '', async () => then(this.context.fence(node), () => this.data.read(file, into, offset)));
-    this.options.metrics?.transferred('READ', length);
-    return length;
+  read(file: VfsFile, into: Buffer, offset: bigint): Promise<number> {
+    return dfsCall('read', '', () => {
+      const fencing = this.context.fence(file.node);
+      return fencing ? fencing.then(() => this.data.read(file, into, offset)) : this.data.read(file, into, offset);
+    });
   }
 
   /** The data is copied or stored when this returns. Returns the offset at which it was written. */
   write(file: VfsFile, data: Uint8Array, offset: bigint, mode: WriteMode): Maybe<bigint> {
     this.options.metrics?.transferred('WRITE', data.length);
-    return then(this.context.fence(file.node), () => this.writing(file.node, () => this.data.write(file, data, offset, mode)));
+    return andThen(this.context.fence(file.node), () => this.writing(file.node, () => this.data.write(file, data, offset, mode)));
   }
 
   /** Clears the set-ID bits as a write by an unprivileged user must. Returns whether the mode has changed. */
   dropSetId(id: NodeId): Maybe<boolean> {
     const { mode } = this.node(id).inode;
-    return withoutSetId(mode) !== mode && then(this.setAttributes(id, { mode: withoutSetId(mode) }), () => true);
+    return withoutSetId(mode) !== mode && andThen(this.setAttributes(id, { mode: withoutSetId(mode) }), () => true);
   }
 
   /** Extends the file to the end of the range unless it `keepsSize`, and with `clears` makes the range a hole. It reserves no space. */
@@ -235,13 +236,13 @@ export class Vfs {
 
   /** Where the next data or hole begins; undefined behind the end. */
   seek({ node }: VfsFile, what: 'data' | 'hole', offset: bigint): Promise<bigint | undefined> {
-    return dfsCall('lseek', node.path, async () => then(this.context.fence(node), () => this.data.seek(node, what, offset)));
+    return dfsCall('lseek', node.path, async () => andThen(this.context.fence(node), () => this.data.seek(node, what, offset)));
   }
 
   /** At `close`: stores what was buffered, unless the Vfs is asynchronous. A failure is thrown, and stays for the next `write` or `fsync`. */
   flush(file: VfsFile): Maybe<void> {
     const { node } = file;
-    return then(file.mode.writes ? this.publish(node.id) : undefined, () => {
+    return andThen(file.mode.writes ? this.publish(node.id) : undefined, () => {
       if (file.newFailure && file.mode.writes) throw file.newFailure.error;
     });
   }
@@ -374,6 +375,6 @@ export class Vfs {
 
   private counted<T>(op: FileOp, result: Maybe<T>): Maybe<T> {
     const { metrics } = this.options;
-    return metrics ? then(result, (value) => (metrics.count(op), value)) : result;
+    return metrics ? andThen(result, (value) => (metrics.count(op), value)) : result;
   }
 }

@@ -1,12 +1,13 @@
 // Operations on the content of open files.
 import { LeaseLevel } from '@daos/client';
 import { grantCost, isDaosError } from '@daos/common';
+import { andThen } from '@daos/gurt';
 
 import { DfsError, dfsCall } from '../../error.js';
 import type { ActiveRead, Failure, Node } from '../cache/node.js';
 import type { Context } from '../context.js';
 import { PIECE_BYTES } from '../journal/streams.js';
-import { then, type Maybe, type OpenMode, type WriteMode } from '../types.js';
+import { type Maybe, type OpenMode, type WriteMode } from '../types.js';
 import { waitFor, type View } from '../view.js';
 
 /** From this length on a write bypasses the journal, unless it is in the file's first megabyte, which goes with its creation. */
@@ -43,21 +44,23 @@ export class Data {
   constructor(private readonly context: Context) {}
 
   /** Returns the number of bytes read. */
-  async read({ node, mode }: VfsFile, into: Buffer, offset: bigint): Promise<number> {
+  read(file: VfsFile, into: Buffer, offset: bigint, reads = 1): Promise<number> {
+    const { node, mode } = file;
     // The kernel unlocks a page before it sends the write to it. If the page is dropped and read again just then, it must not lack that write.
     const read: ActiveRead = { offset, end: offset + BigInt(into.length), isOvertaken: false };
-    (node.reads ??= []).push(read);
-    try {
-      for (let reads = 1; ; reads++) {
-        read.isOvertaken = false;
-        const length = await this.readOnce(node, into, read, mode);
-        if (!(read.isOvertaken as boolean) || reads === READS_MAX) return length;
-      }
-    } catch (error) {
-      throw isDaosError(error, 'EP_OLD') && node.absence ? this.gone(node, 'read', error) : error;
-    } finally {
-      node.reads = node.reads.length === 1 ? undefined : node.reads.filter((other) => other !== read);
-    }
+    node.reads = node.reads ? node.reads.concat(read) : [read];
+    return this.readOnce(node, into, read, mode).then(
+      (length) => {
+        endRead(node, read);
+        if (read.isOvertaken && reads < READS_MAX) return this.read(file, into, offset, reads + 1);
+        this.context.options.metrics?.transferred('READ', length);
+        return length;
+      },
+      (error: unknown) => {
+        endRead(node, read);
+        throw isDaosError(error, 'EP_OLD') && node.absence ? this.gone(node, 'read', error) : error;
+      },
+    );
   }
 
   /** Returns the offset at which the data was written. */
@@ -77,8 +80,8 @@ export class Data {
       !isSync && !mode.appends && durability === 'close' && (data.length >= STREAMED_BYTES_MIN || context.streams.continues(node, offset));
     const buffering =
       (isSync && !mode.appends) || (isStream && end > PIECE_BYTES) ? undefined : this.buffer(node, data, offset, mode, isSync);
-    const written = then(buffering, (at) => at ?? this.writeDirectly(node, data, mode.appends ? undefined : offset, isStream));
-    return then(written, (at) => this.updatePages(file, mode, offset, at, data.length));
+    const written = andThen(buffering, (at) => at ?? this.writeDirectly(node, data, mode.appends ? undefined : offset, isStream));
+    return andThen(written, (at) => this.updatePages(file, mode, offset, at, data.length));
   }
 
   /** A size that is not 0, and any size without the lease, is set by a transaction of its own. */
@@ -94,7 +97,7 @@ export class Data {
       else if (isBuffered) change.write(node, size - 1n, Buffer.alloc(1), false);
       return () => isBuffered;
     });
-    return then(buffering, (isBuffered) =>
+    return andThen(buffering, (isBuffered) =>
       isBuffered ? undefined : this.modify(node, 'truncate', () => context.store.setSize(node.inode, size)),
     );
   }
@@ -139,18 +142,18 @@ export class Data {
     const { context } = this;
     const { cache, store, streams, journal, pages } = context;
     const { lease } = node;
-    if (fillsPages) await pages.lease(node);
-    else if (lease) await context.read('read', (view) => view.holds(lease, node, LeaseLevel.SHARED));
+    const leasing = fillsPages ? pages.lease(node) : lease && context.read('read', (view) => view.holds(lease, node, LeaseLevel.SHARED));
+    if (leasing instanceof Promise) await leasing;
     if (streams.has(node)) await (streams.overlapping(node, offset, OFFSET_MAX) ?? streams.settled(node));
     if (node.batches.length > 0 && this.isBuffered(node, offset, end)) await journal.flush(node);
     const begunAt = cache.tick();
     const size = cache.isLeased(node.contentAt, lease) ? node.content.size : undefined;
     const wanted = size === undefined || end <= size ? into : into.subarray(0, Math.max(0, Number(size - offset)));
-    const reading = (): ReturnType<typeof store.read> =>
-      fillsPages && !isDirect && size !== undefined
-        ? context.chunks.read(node, wanted, offset, size)
-        : store.read(node.inode, wanted, offset);
-    const found = wanted.length === 0 ? { length: 0, hasHoles: false } : await reading();
+    const isChunked = fillsPages && !isDirect && size !== undefined;
+    const found =
+      wanted.length === 0
+        ? { length: 0, hasHoles: false }
+        : await (isChunked ? context.chunks.read(node, wanted, offset, size) : store.read(node.inode, wanted, offset));
     let { length } = found;
     if (found.hasHoles || length < into.length) {
       // All of a removed file reads as a hole.
@@ -211,7 +214,7 @@ export class Data {
   /** Keeps the kernel's pages true after a write that it has made at `offset`, and that has landed `at`. */
   private updatePages({ node, mode: { fillsPages } }: VfsFile, mode: WriteMode, offset: bigint, at: bigint, length: number): Maybe<bigint> {
     const { pages } = this.context;
-    if (mode.isInPages) return then(pages.written(node, mode, offset, at, length), () => at);
+    if (mode.isInPages) return andThen(pages.written(node, mode, offset, at, length), () => at);
     if (!node.hasPages) return at;
     if (node.pageUserCount <= (fillsPages ? 1 : 0)) {
       node.hasUnleasedPages = true;
@@ -224,4 +227,8 @@ export class Data {
   private gone(node: Node, syscall: string, cause?: unknown): DfsError {
     return new DfsError('ESTALE', syscall, node.path, 'the file was removed or replaced', { cause });
   }
+}
+
+function endRead(node: Node, read: ActiveRead): void {
+  node.reads = node.reads?.length === 1 ? undefined : node.reads?.filter((other) => other !== read);
 }

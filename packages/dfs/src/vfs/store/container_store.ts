@@ -133,14 +133,14 @@ export class ContainerStore implements VfsStore {
     return isDirectory(inode) ? this.object(inode.oid).life(PRIVATE_DKEY) : this.array(inode).life();
   }
 
-  async read(inode: Inode, into: Uint8Array, offset: bigint, removedAt?: Epoch): Promise<{ length: number; hasHoles: boolean }> {
-    const [array, range] = [this.array(inode), { idx: offset, nr: BigInt(into.length) }];
+  read(inode: Inode, into: Uint8Array, offset: bigint, removedAt?: Epoch): Promise<{ length: number; hasHoles: boolean }> {
+    const array = this.array(inode);
+    const range = { idx: offset, nr: BigInt(into.length) };
     let hasHoles = false;
-    const onHoles = (): void => void (hasHoles = true);
-    const { bytesRead } = await (removedAt
+    const reading = removedAt
       ? this.fs.beforeRemoval(array, removedAt, (tx) => array.read(range, into, { tx }))
-      : array.read(range, into, { onHoles }));
-    return { length: bytesRead, hasHoles };
+      : array.read(range, into, { onHoles: () => void (hasHoles = true) });
+    return reading.then(({ bytesRead }) => ({ length: bytesRead, hasHoles }));
   }
 
   sizeBefore(inode: Inode, removedAt: Epoch): Promise<bigint> {
