@@ -149,6 +149,8 @@ export const ROUTES: readonly Route[] = [
   route('ListBuckets', 'GET /', listBuckets, ['prefix', 'max-buckets', 'continuation-token']),
 ];
 
+const ROUTES_BY_REQUEST = new Map(ROUTES.map(({ request }) => [request, ROUTES.filter((route) => route.request === request)]));
+
 /** Signatures, headers that a presigner has moved into the query, and the `x-` parameters that S3 reserves for logs. */
 const COMMON_PARAMETER = /^(x-.*|AWSAccessKeyId|Signature|Expires|content-type|content-md5)$/i;
 const UNSUPPORTED_HEADER =
@@ -165,7 +167,7 @@ export function routeOf(exchange: Exchange): Route {
   const { method, query, target } = exchange;
   const request = `${method} ${target.key !== '' ? '/bucket/key' : target.bucket !== '' ? '/bucket' : '/'}`;
   const isSelected = (selector: string): boolean => (selector === 'copy' ? 'x-amz-copy-source' in exchange.headers : query.has(selector));
-  const found = ROUTES.find((candidate) => candidate.request === request && candidate.selectors.every(isSelected));
+  const found = ROUTES_BY_REQUEST.get(request)?.find(({ selectors }) => selectors.every(isSelected));
   if (!found) throw notImplemented(`This ${request} request`);
   for (const name of query.keys()) {
     const isKnown = found.parameters.includes(name) || (name !== 'copy' && found.selectors.includes(name)) || COMMON_PARAMETER.test(name);

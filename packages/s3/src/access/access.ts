@@ -2,6 +2,7 @@
 // who has delegated the action, or the caller. The container's ACL and the file modes then apply to that user.
 import { Permission } from '@daos/common';
 import { canRead, type KeyInfo } from '@daos/dfs/keyspace';
+import type { Maybe } from '@daos/gurt';
 
 import { meetsNeed, unmetNeed, type Bucket } from '../buckets/bucket.js';
 import type { Settings } from '../buckets/settings.js';
@@ -42,9 +43,15 @@ export class Access {
     this.facts = factsOf(call.exchange, call.caller.identity);
   }
 
-  static async of(call: Call, bucket: Bucket): Promise<Access> {
-    const [pool, container, settings] = await Promise.all([call.buckets.policy.get(), bucket.policy.get(), bucket.settings.get()]);
-    return new Access(call, bucket, { pool, container }, settings);
+  static of(call: Call, bucket: Bucket): Maybe<Access> {
+    const nowMs = performance.now();
+    const pool = call.buckets.policy.get(nowMs);
+    const container = bucket.policy.get(nowMs);
+    const settings = bucket.settings.get(nowMs);
+    if (!(pool instanceof Promise || container instanceof Promise || settings instanceof Promise)) {
+      return new Access(call, bucket, { pool, container }, settings);
+    }
+    return Promise.all([pool, container, settings]).then((all) => new Access(call, bucket, { pool: all[0], container: all[1] }, all[2]));
   }
 
   /** In the order in which they are tried. Each may perform all of the actions. */
@@ -64,18 +71,23 @@ export class Access {
   }
 
   /** Runs `work` as each actor in turn until one is not refused. `hasNext`: it should be refused before it does what cannot be repeated. */
-  async run<T>(actions: readonly Action[], key: string, work: (actor: Identity, hasNext: boolean) => Promise<T>): Promise<T> {
+  run<T>(actions: readonly Action[], key: string, work: (actor: Identity, hasNext: boolean) => Promise<T>): Promise<T> {
     const actors = this.actors(actions, key);
-    for (const [i, actor] of actors.entries()) {
+    const runAs = (i: number): Promise<T> => {
+      const actor = actors[i];
+      if (!actor) return Promise.reject(this.denial(actions, key));
       const hasNext = i < actors.length - 1;
+      const failed = (error: unknown): Promise<T> => {
+        const mayGoOn = toS3Error(error).code === 'AccessDenied' && (actor === PUBLIC || (hasNext && this.call.exchange.isRepeatable));
+        return mayGoOn ? runAs(i + 1) : Promise.reject(error as Error);
+      };
       try {
-        return await work(actor, hasNext);
+        return work(actor, hasNext).catch(failed);
       } catch (error) {
-        const isRefused = toS3Error(error).code === 'AccessDenied';
-        if (!isRefused || (actor !== PUBLIC && !(hasNext && this.call.exchange.isRepeatable))) throw error;
+        return failed(error);
       }
-    }
-    throw this.denial(actions, key);
+    };
+    return runAs(0);
   }
 
   /** Throws unless the action is possible for some key. */

@@ -3,6 +3,7 @@ import { posix } from 'node:path';
 
 import { isDfsError } from '@daos/dfs';
 import type { KeyInfo, OpenKey } from '@daos/dfs/keyspace';
+import type { Maybe } from '@daos/gurt';
 import mime from 'mime';
 
 import { PUBLIC } from '../access/access.js';
@@ -25,16 +26,20 @@ export async function withObject<T>(
   use: (object: OpenKey, record: ObjectRecord) => Promise<T> | T,
   isWhole = false,
 ): Promise<T> {
-  const object = await bucket.keyspace.open(key, identity, { isWhole }).catch((error: unknown) => {
+  let object: OpenKey | undefined;
+  try {
+    object = await bucket.keyspace.open(key, identity, { isWhole });
+  } catch (error) {
     if (!isDfsError(error, 'EINVAL')) throw error;
-  });
+  }
   // As in S3, whoever may not list a bucket does not learn which keys are missing.
   if (!object)
     throw identity === PUBLIC && access.actors(['ListBucket'], '').length === 0 ? access.denial(['GetObject'], key) : noSuchKey();
   try {
     const record = recordOf(object.info);
     if (identity === PUBLIC && !(await access.isPublished(object.info, record))) throw access.denial(['GetObject'], key);
-    return await use(object, record);
+    const using = use(object, record);
+    return using instanceof Promise ? await using : using;
   } finally {
     await object.close();
   }
@@ -52,7 +57,7 @@ export function expirationHeader({ access, expirer }: BucketCall, object: Expira
 export function getObject(call: BucketCall): Promise<void> {
   const { exchange } = call;
   const isGet = exchange.method === 'GET';
-  const send = async (object: OpenKey, record: ObjectRecord): Promise<void> => {
+  const send = (object: OpenKey, record: ObjectRecord): Maybe<void> => {
     const { info } = object;
     const [etag, modified] = [quoted(record.etag), lastModifiedOf(info).toUTCString()];
     const headers: OutgoingHttpHeaders = { etag, 'last-modified': modified };
@@ -83,7 +88,9 @@ export function getObject(call: BucketCall): Promise<void> {
       Object.assign(headers, checksumHeaders(checksum), { 'x-amz-checksum-type': typeOf(record.checksum) });
     }
     headers['content-length'] = length;
-    await exchange.stream(range ? 206 : 200, headers, isGet ? object.read(offset, length) : []);
+    const status = range ? 206 : 200;
+    if (!isGet || object.content) return exchange.send(status, headers, object.content?.subarray(offset, offset + length));
+    return exchange.stream(status, headers, object.read(offset, length));
   };
   return withObject(call, send, isGet && exchange.header('range') === undefined);
 }
