@@ -1,3 +1,5 @@
+import { Buffer } from 'node:buffer';
+
 import { DaosError } from '@daos/common';
 import { BufferView } from '@daos/gurt';
 
@@ -21,14 +23,15 @@ export class SharedMemory {
 
 /** One call in the shared memory, as lib/daos/frame.c lays it out. Its slots are read in order. */
 export class Frame {
-  private next: number;
+  /** The one that was read last. */
+  private slot: number;
 
   constructor(
     private readonly memory: SharedMemory,
-    private readonly offset: number,
+    readonly offset: number,
     readonly session: Session,
   ) {
-    this.next = offset + HEADER.size;
+    this.slot = offset + HEADER.size - SLOT.size;
   }
 
   get opcode(): number {
@@ -40,49 +43,49 @@ export class Frame {
   }
 
   bigint(): bigint {
-    return this.memory.words.getBigUint64(this.take(), true);
+    return this.memory.words.getBigUint64((this.slot += SLOT.size), true);
   }
 
   /** Exact up to 2^53; a signed C value keeps its sign. */
   number(): number {
-    const slot = this.take();
+    const slot = (this.slot += SLOT.size);
     return this.memory.words.getInt32(slot + 4, true) * 2 ** 32 + this.memory.words.getUint32(slot, true);
   }
 
   region(): Region {
-    return new Region(this.memory, this.take());
+    return new Region(this.memory, (this.slot += SLOT.size));
   }
 
   /** A length, and then that many items. */
   list<T>(read: () => T): T[] {
     return Array.from({ length: this.number() }, read);
   }
-
-  private take(): number {
-    return (this.next += SLOT.size) - SLOT.size;
-  }
 }
 
 /** A buffer of the caller. Its bytes are shared memory that the next call reuses: copy what is kept after the reply. */
 export class Region {
   readonly isNull: boolean;
-  readonly bytes: Buffer;
+  readonly capacity: number;
+  private readonly offset: number;
+  private view: Buffer | undefined;
 
   constructor(
     private readonly memory: SharedMemory,
     private readonly slot: number,
   ) {
-    const offset = memory.words.getUint32(slot, true);
-    this.isNull = offset === 0;
-    this.bytes = new BufferView(memory.words.buffer, offset, memory.words.getUint32(slot + CAPACITY_AT, true));
+    this.offset = memory.words.getUint32(slot, true);
+    this.isNull = this.offset === 0;
+    this.capacity = memory.words.getUint32(slot + CAPACITY_AT, true);
   }
 
-  get capacity(): number {
-    return this.bytes.length;
+  get bytes(): Buffer {
+    return (this.view ??= new BufferView(this.memory.words.buffer, this.offset, this.capacity));
   }
 
   copy(): Buffer {
-    return Buffer.from(this.bytes);
+    const copy = Buffer.allocUnsafe(this.bytes.length);
+    copy.set(this.bytes);
+    return copy;
   }
 
   /** Returns the first `length` bytes to the caller, who otherwise gets none. */

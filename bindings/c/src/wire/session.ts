@@ -133,11 +133,12 @@ export class Session {
   }
 
   /** DER_BUSY while handles are open through it. Closing an inherited handle does nothing: the parent may still need it. */
-  async close(value: object): Promise<void> {
+  close(value: object): Promise<void> | undefined {
     const handle = this.registry.byValue.get(value);
-    if (handle?.owner !== this) return;
+    if (handle?.owner !== this) return undefined;
     if (handle.children > 0) throw new DaosError('BUSY', `${handle.children} handles are still open through this ${handle.kind}`);
-    await this.remove(handle);
+    this.unregister(handle);
+    return handle.value.close?.();
   }
 
   /** Makes the ID of a value stale, for one that is closed as part of another. */
@@ -150,13 +151,13 @@ export class Session {
   async end(): Promise<void> {
     const owned = [...this.registry.byId.values()].filter(({ owner }) => owner === this);
     for (const handle of owned.reverse()) {
-      await this.remove(handle).catch((error: unknown) => log.debug(`cannot close a ${handle.kind} handle: ${errorMessage(error)}`));
+      this.unregister(handle);
+      try {
+        await handle.value.close?.();
+      } catch (error) {
+        log.debug(`cannot close a ${handle.kind} handle: ${errorMessage(error)}`);
+      }
     }
-  }
-
-  private async remove(handle: Handle): Promise<void> {
-    this.unregister(handle);
-    await handle.value.close?.();
   }
 
   private unregister({ id, parent, value }: Handle): void {

@@ -1,9 +1,10 @@
 import { DaosError } from '@daos/common';
+import { assert } from '@daos/gurt';
 
 import type { Field, Struct } from '../api/table.js';
 
 /** An array of numbers is of 64-bit elements. Text is cut so that a zero follows. */
-type FieldValue = number | bigint | string | Uint8Array | readonly number[];
+type FieldValue = number | bigint | string | Uint8Array | readonly (number | bigint)[];
 
 export type StructValues<S extends Struct> = { readonly [Name in keyof S['fields']]?: FieldValue | undefined };
 
@@ -38,7 +39,12 @@ export class StructView<S extends Struct> {
       const value: FieldValue | undefined = values[name];
       const [, offset, size] = layout.fields[name] as Field;
       if (typeof value === 'number' || typeof value === 'bigint') writeInteger(view, offset, size, BigInt(value));
-      else if (value !== undefined) writeArray(this.field(name), value);
+      else if (typeof value === 'string')
+        this.field(name)
+          .fill(0)
+          .write(value, 0, size - 1);
+      else if (value instanceof Uint8Array) this.field(name).set(value);
+      else if (value) writeWords(view, offset, size, value);
     }
     return this;
   }
@@ -60,8 +66,7 @@ function writeInteger(view: DataView, at: number, size: number, value: bigint): 
   else for (let i = 0, word = Number(BigInt.asUintN(32, value)); i < size; i++) view.setUint8(at + i, word >>> (8 * i));
 }
 
-function writeArray(field: Buffer, value: Exclude<FieldValue, number | bigint>): void {
-  if (typeof value === 'string') field.fill(0).write(value, 0, field.length - 1);
-  else if (value instanceof Uint8Array) field.set(value);
-  else value.forEach((each, i) => field.writeBigUInt64LE(BigInt.asUintN(64, BigInt(each)), 8 * i));
+function writeWords(view: DataView, at: number, size: number, words: readonly (number | bigint)[]): void {
+  assert(8 * words.length <= size, 'an array fits its field');
+  for (let i = 0; i < words.length; i++) view.setBigUint64(at + 8 * i, BigInt(words[i] as bigint), true);
 }

@@ -8,7 +8,10 @@ const PAIR_BYTES = 16;
 
 /** 64-bit numbers, one after the other. */
 export function wordBytes(words: readonly bigint[]): Buffer {
-  return Buffer.from(BigUint64Array.from(words).buffer);
+  const bytes = Buffer.allocUnsafe(8 * words.length);
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  for (let i = 0; i < words.length; i++) view.setBigUint64(8 * i, words[i] as bigint, true);
+  return bytes;
 }
 
 function pairsOf<T>(bytes: Buffer, make: (first: bigint, second: bigint) => T): T[] {

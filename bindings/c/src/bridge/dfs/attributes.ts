@@ -6,7 +6,7 @@ import { DAOS_FS } from '../../api/types/daos_fs.js';
 import { WIRE } from '../../api/types/wire.js';
 import type { Region } from '../../wire/frame.js';
 import { structBytes } from '../../wire/struct.js';
-import { stringBytes, wordBytes, type Cell } from '../../wire/values.js';
+import { stringBytes, type Cell } from '../../wire/values.js';
 import { writeNames } from '../daos/attributes.js';
 import { failure } from './open.js';
 
@@ -23,17 +23,32 @@ export interface SizedBuffer {
 }
 
 export function statBytes(stat: DfsStat): Buffer {
-  const timespec = (ns: bigint): Buffer => wordBytes([splitTime(ns).sec, splitTime(ns).nsec]);
-  const { mode, nlink, uid, gid, size, blocks } = stat;
-  const times = { atime: timespec(stat.atimeNs), mtime: timespec(stat.mtimeNs), ctime: timespec(stat.ctimeNs) };
-  return structBytes(WIRE.structs['struct daos_wire_stat'], { mode, nlink, uid, gid, size, blocks, block_size: stat.blockSize, ...times });
+  const { mode, nlink, uid, gid, size, blocks, blockSize } = stat;
+  const [atime, mtime, ctime] = [timespec(stat.atimeNs), timespec(stat.mtimeNs), timespec(stat.ctimeNs)];
+  return structBytes(WIRE.structs['struct daos_wire_stat'], {
+    mode,
+    nlink,
+    uid,
+    gid,
+    size,
+    blocks,
+    block_size: blockSize,
+    atime,
+    mtime,
+    ctime,
+  });
+}
+
+function timespec(ns: bigint): bigint[] {
+  const { sec, nsec } = splitTime(ns);
+  return [sec, nsec];
 }
 
 /** Of a handle that was just opened, whose inode need not be read again. */
-export async function returnStat(handle: DfsHandle, stbuf: Region): Promise<void> {
-  if (stbuf.isNull) return;
+export function returnStat(handle: DfsHandle, stbuf: Region): Promise<void> | undefined {
+  if (stbuf.isNull) return undefined;
   // A directory's handle may be a copy of an older one.
-  stbuf.write(statBytes(await ('readdir' in handle ? handle.stat() : handle.statFrom(handle.inode))));
+  return ('readdir' in handle ? handle.stat() : handle.statFrom(handle.inode)).then((stat) => stbuf.write(statBytes(stat)));
 }
 
 export async function setAttributes(handle: DfsHandle, stbuf: ReturnType<typeof changedStat.read>, fields: number): Promise<void> {

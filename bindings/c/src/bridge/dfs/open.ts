@@ -19,7 +19,7 @@ import {
 import type { Mount, OpenEntry } from '../../wire/session.js';
 import { classNameOf } from './mount.js';
 
-/** From the paths, names and flags of the C API to handles. */
+/** From the paths, names and flags of the C API to handles. These hold no resources, so one that serves a single call is not closed. */
 
 const { O_WRONLY, O_RDWR, O_CREAT, O_EXCL, O_TRUNC, O_APPEND, O_NOFOLLOW } = constants;
 const SLASH = Buffer.from('/');
@@ -68,21 +68,17 @@ export function lookupPath(mount: Mount, path: Buffer, flags: number): Promise<D
 }
 
 /** As `lookupPath`. Without a name, or with "/", it is the directory itself. */
-export async function lookupName(mount: Mount, parent: OpenEntry | undefined, name: Buffer | undefined, flags: number): Promise<DfsHandle> {
+export function lookupName(mount: Mount, parent: OpenEntry | undefined, name: Buffer | undefined, flags: number): Promise<DfsHandle> {
   const directory = directoryOf(mount, parent);
-  if (!name || name.equals(SLASH)) return directory.duplicate();
-  const found = await directory.find(name, 'lookup');
-  if (!found) throw failure('ENOENT', `${name.toString()} does not exist`);
-  const handle = directory.anyHandleOf(directory.entryPlace(name, 'lookup'), found, accessOf(flags));
-  if (!(handle instanceof DfsSymlink) || flags & O_NOFOLLOW) return handle;
-  const names = [...directory.lineage().map(({ place }) => place.name), name];
-  return mount.dfs.lookup(Buffer.concat(names.flatMap((each) => [SLASH, each])), { access: accessOf(flags) });
-}
-
-/** Uses a handle, and closes it. */
-export async function withHandle(opening: Promise<DfsHandle>, use: (handle: DfsHandle) => unknown): Promise<void> {
-  await using handle = await opening;
-  await use(handle);
+  if (!name || (name.length === 1 && name[0] === SLASH[0])) return Promise.resolve(directory.duplicate());
+  const place = directory.entryPlace(name, 'lookup');
+  return directory.findAt(place, 'lookup').then((found) => {
+    if (!found) throw failure('ENOENT', `${name.toString()} does not exist`);
+    const handle = directory.anyHandleOf(place, found, accessOf(flags));
+    if (!(handle instanceof DfsSymlink) || flags & O_NOFOLLOW) return handle;
+    const names = [...directory.lineage().map(({ place }) => place.name), name];
+    return mount.dfs.lookup(Buffer.concat(names.flatMap((each) => [SLASH, each])), { access: accessOf(flags) });
+  });
 }
 
 export function truncates(flags: number): boolean {
@@ -102,17 +98,18 @@ interface OpenArguments {
 }
 
 /** Opens or creates the kind of entry that `mode` names. */
-export async function openName(
-  directory: DfsDirectory,
-  name: Buffer,
-  { mode, flags, cid, chunk_size, value }: OpenArguments,
-): Promise<DfsHandle> {
-  const [access, create, exclusive] = [accessOf(flags), (flags & O_CREAT) !== 0, (flags & O_EXCL) !== 0];
+export function openName(directory: DfsDirectory, name: Buffer, args: OpenArguments): Promise<DfsHandle> {
+  const { mode, flags, cid, chunk_size } = args;
+  const access = accessOf(flags);
+  if ((mode & S_IFMT) !== S_IFREG) return openOther(directory, name, args);
+  const create = (flags & O_CREAT) !== 0;
+  const how = { access, create, exclusive: (flags & O_EXCL) !== 0, truncate: truncates(flags) };
+  return directory.openFile(name, Object.assign(how, creationOptions(mode, cid), chunk_size === 0 ? undefined : { chunkSize: chunk_size }));
+}
+
+async function openOther(directory: DfsDirectory, name: Buffer, { mode, flags, cid, value }: OpenArguments): Promise<DfsHandle> {
+  const [create, exclusive] = [(flags & O_CREAT) !== 0, (flags & O_EXCL) !== 0];
   switch (mode & S_IFMT) {
-    case S_IFREG: {
-      const chunks = chunk_size === 0 ? {} : { chunkSize: chunk_size };
-      return directory.openFile(name, { ...creationOptions(mode, cid), ...chunks, access, create, exclusive, truncate: truncates(flags) });
-    }
     case S_IFDIR:
       try {
         if (create) return await directory.mkdir(name, creationOptions(mode, cid));

@@ -21,18 +21,7 @@ import {
 } from './attributes.js';
 import { ENTRY_HANDLERS } from './entry.js';
 import { MOUNT_HANDLERS } from './mount.js';
-import {
-  asDirectory,
-  asFile,
-  creationOptions,
-  entryOf,
-  failure,
-  lookupPath,
-  openName,
-  truncates,
-  withHandle,
-  withoutPrefix,
-} from './open.js';
+import { asDirectory, asFile, creationOptions, entryOf, failure, lookupPath, openName, truncates, withoutPrefix } from './open.js';
 
 const { O_RDWR, O_CREAT, O_EXCL, O_NOFOLLOW } = constants;
 const { DFS_SYS_NO_CACHE, DFS_SYS_NO_LOCK } = DAOS_FS_SYS.constants;
@@ -102,8 +91,8 @@ function withSysFlags<Args>(
   };
 }
 
-function at({ dfs, path, flags }: Place & { readonly flags: number }, use: (handle: DfsHandle) => unknown, access = 0): Promise<void> {
-  return withHandle(lookupPath(dfs, path, (flags & O_NOFOLLOW) | access), use);
+function at({ dfs, path, flags }: Place & { readonly flags: number }, use: (handle: DfsHandle) => unknown, access = 0): Promise<unknown> {
+  return lookupPath(dfs, path, (flags & O_NOFOLLOW) | access).then(use);
 }
 
 /** The directory and the last name of a path; undefined for the root. */
