@@ -20,7 +20,7 @@ export class FreshWrites {
   /** The same of batches on their way to the disk, oldest first. */
   private readonly leaving: Set<number>[] = [];
 
-  constructor(private readonly umem: Pick<Umem, 'durable'>) {}
+  constructor(private readonly umem: Pick<Umem, 'durable' | 'whenDurable'>) {}
 
   get isEmpty(): boolean {
     return this.collected.size === 0 && this.leaving.length === 0;
@@ -47,11 +47,12 @@ export class FreshWrites {
     this.lastObject = ANYWHERE;
     leaving.push(collected);
     // what an index has lost that fails is never durable
-    this.umem.durable().then(
-      () => leaving.shift(),
-      () => undefined,
-    );
+    this.umem.whenDurable(this.dropOldest);
   }
+
+  private readonly dropOldest = (): void => {
+    this.leaving.shift();
+  };
 
   /**
    * For what was read in this turn: of an object, of one of its dkeys, or without an object of the container. Undefined: it is durable.

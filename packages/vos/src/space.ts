@@ -20,6 +20,12 @@ const SYSTEM_FLAGS = VosFlag.CRIT | VosFlag.REMOVE;
 const SHORT_SHARE = 1 / 4;
 const NO_ROOM = { index: 0, file: 0 };
 
+/** Bytes that clients may still use of each tier. */
+interface TierRoom {
+  readonly index: number;
+  readonly file: number;
+}
+
 /** What clients may use of each tier, while the data file has `totalBytes`. */
 interface ClientLimits {
   readonly totalBytes: number;
@@ -98,12 +104,13 @@ export class IndexSpace {
     this.isSharing = (isShared && this.data.totalBytes > 0) || (this.isSharing && this.room.index < 0);
   }
 
-  /** Decides where small values go, before an update is measured: to the data file, while only the index is short. */
-  steerValues(): void {
-    const { data } = this;
-    if (data.totalBytes === 0) return;
-    const { index, file } = this.room;
-    data.takesSmallValues = !this.isSharing && index < SHORT_SHARE * this.sizeBytes && file > SHORT_SHARE * data.totalBytes;
+  /** Decides where small values go, before an update is measured: to the data file, while only the index is short. Returns the room. */
+  steerValues(): TierRoom {
+    const { data, room } = this;
+    const { totalBytes } = data;
+    data.takesSmallValues =
+      totalBytes > 0 && !this.isSharing && room.index < SHORT_SHARE * this.sizeBytes && room.file > SHORT_SHARE * totalBytes;
+    return room;
   }
 
   /** Applies the sizes of the superblock to both tiers. */
@@ -158,11 +165,10 @@ export class IndexSpace {
    * Throws DER_NOSPACE when an update of about so many bytes would not leave the shares of others alone,
    * DER_OVERLOAD_RETRY when too much is on its way to the disk.
    */
-  checkUpdate(indexBytes: number, fileBytes: number, flags: number): void {
+  checkUpdate(indexBytes: number, fileBytes: number, flags: number, room = this.room): void {
     this.checkPending(indexBytes, fileBytes);
     if (flags & SYSTEM_FLAGS) return this.checkIndex(indexBytes);
     if (this.umem.shortage) throw this.umem.shortage;
-    const { room } = this;
     const extra = this.extraRoom(flags);
     const index = room.index - indexBytes + extra.index;
     const file = room.file - fileBytes + extra.file;
@@ -208,7 +214,7 @@ export class IndexSpace {
   }
 
   /** What clients may still use of the size of each tier; negative when it is exceeded. */
-  private get room(): { readonly index: number; readonly file: number } {
+  private get room(): TierRoom {
     const { data } = this;
     const { index, file } = this.limits?.totalBytes === data.totalBytes ? this.limits : this.renewLimits();
     return { index: index - this.umem.usedBytes(), file: file - data.usedBytes };

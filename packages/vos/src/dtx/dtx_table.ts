@@ -230,10 +230,7 @@ export class DtxTable implements OpenTransactions {
   batchEnds(): void {
     if (this.unflushed.size === 0) return;
     const leaving = [...this.unflushed];
-    this.store.umem.durable().then(
-      () => leaving.forEach((dtx) => this.unflushed.delete(dtx)),
-      () => undefined,
-    );
+    this.store.umem.whenDurable(() => leaving.forEach((dtx) => this.unflushed.delete(dtx)));
   }
 
   /** Commits or, after an error, takes back what a handle without an id has written. */

@@ -33,7 +33,7 @@ export class HeadCache<H extends Head> {
     for (let at = first; at < first + ways; at++) {
       if (hashes[at] !== hash) continue;
       const head = this.slots[at];
-      if (head !== undefined && is(head, parent, key)) return head;
+      if (head?.parent === parent && bytesEqual(head.key, key)) return head;
     }
     return undefined;
   }
@@ -65,8 +65,4 @@ export class HeadCache<H extends Head> {
     for (const head of this.slots) if (head) head.isCached = false;
     this.slots.fill(undefined);
   }
-}
-
-function is(head: Head, parent: number, key: Uint8Array): boolean {
-  return head.parent === parent && bytesEqual(head.key, key);
 }

@@ -179,10 +179,16 @@ export class LmdbUmem implements Umem {
     const { batch } = this;
     if (!batch) return this.log.tailAnswer;
     batch.waiters++;
-    if (this.isClosingBatch) return batch.promise;
+    if (this.isClosingBatch) return batch.outcome();
     if (batch.buffer.payloadBytes >= this.tuning.batchBytesMax || this.isFirstHalf(batch)) this.closeBatch();
     else if (batch.waiters === 1) this.awaitTurnEnd();
     return batch.answer;
+  }
+
+  whenDurable(callback: () => void): void {
+    const batch = this.isClosingBatch ? this.batch : undefined;
+    if (batch) batch.whenSettled((error) => error ?? callback());
+    else this.durable().then(callback, () => undefined);
   }
 
   durableLater(): Promise<void> {
@@ -359,7 +365,7 @@ export class LmdbUmem implements Umem {
       this.checkpointIfDue();
     } catch (error) {
       this.fail(asDaosError(error));
-      batch.reject(asDaosError(error));
+      batch.settle(asDaosError(error));
     } finally {
       this.isClosingBatch = false;
     }
@@ -402,7 +408,7 @@ export class LmdbUmem implements Umem {
     this.failure = error;
     this.refusal = error;
     this.log.fail(error);
-    this.batch?.reject(error);
+    this.batch?.settle(error);
     this.batch = undefined;
   }
 

@@ -111,6 +111,8 @@ export interface Umem {
    * modified stays, and is durable when there is some, unless the process ends before. Asked while a batch closes, it tells the outcome.
    */
   durable(): Promise<void>;
+  /** As `durable`, for bookkeeping when a batch ends. After a failure, `callback` is never called. */
+  whenDurable(callback: () => void): void;
   /** As `durable`, for who has time: the batch leaves when somebody else waits for it, or after some milliseconds. */
   durableLater?(): Promise<void>;
   /**

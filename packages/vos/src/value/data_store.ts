@@ -377,13 +377,11 @@ export class DataStore {
       this.trimmer?.freed(block, blocks);
     }
     tx.seal();
-    // a block may be written again only when no recovery looks at its old content any more
-    const done = freed.length > 0 ? this.umem.sealed() : this.umem.durable();
     // after a failed batch the pool takes no more modifications, so nothing has to be undone
-    done.then(
-      () => tx.commit(),
-      () => undefined,
-    );
+    const commit = (): void => tx.commit();
+    // a block may be written again only when no recovery looks at its old content any more
+    if (freed.length > 0) this.umem.sealed().then(commit, () => undefined);
+    else this.umem.whenDurable(commit);
   }
 
   private open(): { readonly file: BioFile; readonly vea: Vea } {

@@ -122,6 +122,10 @@ export class MemoryUmem implements Umem {
     return Promise.resolve();
   }
 
+  whenDurable(callback: () => void): void {
+    void this.durable().then(callback);
+  }
+
   absorb(): Promise<void> {
     return Promise.resolve();
   }

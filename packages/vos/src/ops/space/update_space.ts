@@ -27,7 +27,7 @@ export class UpdateSpace {
    */
   check(request: UpdateValues): number {
     const { data, space } = this.store;
-    space.steerValues();
+    const room = space.steerValues();
     let indexBytes = SPACE_PER_UPDATE_BYTES + request.dkey.length;
     let fileBytes = 0;
     for (let i = 0; i < request.iods.length; i++) {
@@ -47,7 +47,7 @@ export class UpdateSpace {
       }
     }
     // the blocks of an intake count as used already
-    space.checkUpdate(indexBytes, Intake.of(request, data) ? 0 : fileBytes, request.flags);
+    space.checkUpdate(indexBytes, Intake.of(request, data) ? 0 : fileBytes, request.flags, room);
     if (fileBytes > 0) data.checkDevice(fileBytes);
     return fileBytes;
   }

@@ -1,6 +1,7 @@
 import { performance } from 'node:perf_hooks';
 
 import { DaosError } from '@daos/common';
+import { DONE } from '@daos/gurt';
 
 import { Batch } from './batch.js';
 import { LogBuffer } from './log_buffer.js';
@@ -62,7 +63,7 @@ export class LogWriter {
   pendingBytes = 0;
   /** The longest generation since the last `shrink`. */
   private peakBytes = 0;
-  private last: Pick<Batch, 'promise' | 'answer'> = { promise: Promise.resolve(), answer: Promise.resolve() };
+  private last: Batch | undefined;
   private failure: DaosError | undefined;
   /** The file of the present generation. */
   private wal: Wal;
@@ -107,12 +108,12 @@ export class LogWriter {
 
   /** Settles with the batch written last, and so with all before. */
   get tail(): Promise<void> {
-    return this.last.promise;
+    return this.last?.outcome() ?? DONE;
   }
 
   /** As `tail`, for those who are not kept waiting while there is no room. */
   get tailAnswer(): Promise<void> {
-    return this.last.answer;
+    return this.last?.answer ?? DONE;
   }
 
   /** Tells all who wait for what is on its way that there is no room. */
@@ -280,7 +281,7 @@ export class LogWriter {
       if (flush.error) {
         // none behind it counts, whether it reaches the disk or not; their buffers may still be read
         for (const later of this.flushes) later.error ??= flush.error;
-        flush.batch.reject(flush.error);
+        flush.batch.settle(flush.error);
         continue;
       }
       if (this.isDurable) this.durable = flush.sequence;
@@ -292,7 +293,7 @@ export class LogWriter {
       });
       flush.batch.buffer.reset();
       this.spareBuffers.push(flush.batch.buffer);
-      flush.batch.resolve();
+      flush.batch.settle();
       if (this.isDurable) this.unseal(flush.durable);
     }
     if (settled > 0) this.hooks.onAcknowledged();
