@@ -14,14 +14,14 @@ const MARGINS = { client: 1.2, engines: 1.4 };
 const TIMEOUT_MS = 300_000;
 
 const EXPECTED: Record<string, Record<keyof typeof MARGINS, Counts>> = {
-  fetch: { client: [181, 4], engines: [372, 0] },
-  update: { client: [185, 4], engines: [1300, 31] },
-  'update-rp3': { client: [228, 6], engines: [4900, 130] },
-  create: { client: [435, 38], engines: [1130, 18] },
-  stat: { client: [608, 40], engines: [682, 0] },
-  remove: { client: [786, 66], engines: [2160, 27] },
-  'fuse-read': { client: [300, 26], engines: [427, 0] },
-  's3-get': { client: [1140, 114], engines: [1800, 2] },
+  fetch: { client: [139, 2], engines: [296, 0] },
+  update: { client: [150, 2], engines: [1030, 21] },
+  'update-rp3': { client: [184, 2], engines: [3900, 92] },
+  create: { client: [358, 11], engines: [860, 11] },
+  stat: { client: [473, 14], engines: [586, 0] },
+  remove: { client: [632, 24], engines: [1660, 16] },
+  'fuse-read': { client: [245, 11], engines: [340, 0] },
+  's3-get': { client: [885, 40], engines: [1360, 1] },
 };
 
 const sum = (counts: number[]) => counts.reduce((total, count) => total + count, 0);
