@@ -38,6 +38,10 @@ export function performanceOf(current: Current): object {
     get timeOrigin(): number {
       return current().timeOriginMs;
     },
+    /** Simulated code takes no time, so the event loop is idle throughout. */
+    get nodeTiming(): { idleTime: number } {
+      return { idleTime: microsecondsOf(current()) / 1000 };
+    },
   };
 }
 
