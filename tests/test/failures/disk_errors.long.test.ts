@@ -94,10 +94,13 @@ const valueOf = (no: number) => Buffer.alloc([40, 3000, 20_000, 200_000][no % 4]
     'reopen a shard after an error in its log, without a restart',
     async () => {
       const pids = temp.system.enginePids();
+      let writing: Promise<number> | undefined;
       await whileFailing(within(poolDir(1), /vos-0\/log\.\d$/), async () => {
-        void write(1);
+        writing = write(1);
         await until(() => logged('has an I/O error, and is reopened') > 0, 50);
       });
+      // The replicas are listed one by one, so a write in between would look like a mismatch.
+      await writing;
       await expectIntact();
       expect(temp.system.enginePids()).toEqual(pids);
     },
