@@ -48,26 +48,28 @@ export async function forEachLimit<T>(
   limit: number,
   work: (item: T) => Promise<unknown>,
 ): Promise<void> {
-  const permits = new Semaphore(Math.max(1, limit));
-  const running = new Set<Promise<void>>();
+  let running = 0;
+  let wake: (() => void) | undefined;
   let failure: { readonly error: unknown } | undefined;
+  const oneEnds = (): Promise<void> => new Promise((resolve) => (wake = resolve));
   const run = async (item: T): Promise<void> => {
+    running++;
     try {
       await work(item);
     } catch (error) {
       failure ??= { error };
     }
-    permits.release();
+    running--;
+    wake?.();
   };
   try {
     for await (const item of items) {
-      await permits.acquire();
+      if (running >= Math.max(1, limit)) await oneEnds();
       if (failure) break;
-      const task = run(item).then(() => void running.delete(task));
-      running.add(task);
+      void run(item);
     }
   } finally {
-    await Promise.all(running);
+    while (running > 0) await oneEnds();
   }
   if (failure) throw failure.error;
 }

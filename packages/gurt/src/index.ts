@@ -27,6 +27,9 @@ export { parseUnsigned, parseUnsignedBig, unsignedOption } from './text/integer.
 export { keyModeMax } from './key_mode.js';
 export { LruMap } from './lru_map.js';
 export { appended } from './appended.js';
+export { extended } from './extended.js';
+export { internedBytes } from './interned_bytes.js';
+export { optimizeSooner } from './optimize_sooner.js';
 export { andThen, DONE, type Maybe } from './maybe.js';
 export { Slab } from './slab.js';
 export { pemCertificates, readPem } from './pem.js';

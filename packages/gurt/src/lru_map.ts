@@ -4,6 +4,8 @@ import { assert } from './assert.js';
 export class LruMap<K, V> {
   /** Insertion order of the Map is the order of use, oldest first. */
   private readonly entries = new Map<K, V>();
+  /** It is last in `entries`, if it is there. Moving an entry makes the Map allocate new tables. */
+  private newest: K | undefined;
 
   /** `onEvict` sees entries that fall out at the limit, not those removed by `delete` or `clear`. */
   constructor(
@@ -20,9 +22,7 @@ export class LruMap<K, V> {
   /** The value, which becomes the most recently used. */
   get(key: K): V | undefined {
     const value = this.entries.get(key);
-    if (value === undefined && !this.entries.has(key)) return undefined;
-    this.entries.delete(key);
-    this.entries.set(key, value as V);
+    if (key !== this.newest && (value !== undefined || this.entries.has(key))) this.set(key, value as V);
     return value;
   }
 
@@ -38,6 +38,7 @@ export class LruMap<K, V> {
   set(key: K, value: V): void {
     this.entries.delete(key);
     this.entries.set(key, value);
+    this.newest = key;
     if (this.entries.size > this.limit) this.evictOldest();
   }
 
