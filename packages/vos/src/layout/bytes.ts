@@ -1,3 +1,5 @@
+import { Slab } from '@daos/gurt';
+
 /** Byte helpers of the hot path: no allocation, no calls into the runtime for short inputs. */
 
 export const EMPTY = new Uint8Array(0);
@@ -21,9 +23,9 @@ export function compareBytes(a: Uint8Array, b: Uint8Array): number {
 }
 
 /** Spreads keys over cache slots: FNV-1a with a final mix (the multiply of murmur3's finaliser). */
-export function hash32(bytes: Uint8Array, seed: number, length = bytes.length): number {
+export function hash32(bytes: Uint8Array, seed: number, end = bytes.length, start = 0): number {
   let h = (seed ^ 0x811c9dc5) | 0;
-  for (let i = 0; i < length; i++) h = Math.imul(h ^ (bytes[i] as number), 0x01000193);
+  for (let i = start; i < end; i++) h = Math.imul(h ^ (bytes[i] as number), 0x01000193);
   h = Math.imul(h ^ (h >>> 16), 0x85ebca6b);
   return h ^ (h >>> 13);
 }
@@ -60,5 +62,15 @@ export function copyBytes(from: Uint8Array, start: number, end: number, into: Ui
 export function ownCopy(bytes: Uint8Array): Uint8Array {
   const copy = new Uint8Array(bytes.length);
   copy.set(bytes);
+  return copy;
+}
+
+/** Small, because a cached head keeps the whole slab alive. */
+const headSlab = new Slab(512);
+
+/** A copy of the bytes from `start` to before `end`, for a head or one of its records. It shares its buffer with others. */
+export function headCopy(bytes: Uint8Array, start = 0, end = bytes.length): Uint8Array {
+  const copy = headSlab.take(end - start);
+  copyBytes(bytes, start, end, copy, 0);
   return copy;
 }

@@ -24,7 +24,7 @@ export interface UmemTuning {
   /** Log files that have grown are compared with the load this often. Default 20 s. */
   readonly logShrinkMs?: number;
   readonly compaction?: CompactionTuning;
-  /** The index gets another level when the smallest would still have this many rows: half of the dkeys of a full checkpoint. */
+  /** A level takes new dkeys until it has this many: those of two full checkpoints. */
   readonly levelRowsMin: number;
 }
 
@@ -33,7 +33,7 @@ export const UMEM_TUNING: UmemTuning = {
   sliceEntries: 1024,
   batchBytesMax: 1024 * 1024,
   logBytesMax: 64 * 1024 * 1024,
-  levelRowsMin: 32_768,
+  levelRowsMin: 131_072,
 };
 
 export interface UmemOptions extends Partial<UmemTuning> {

@@ -73,7 +73,8 @@ describe('an index with levels', () => {
       };
       expect(read(store)).toEqual(read(plain));
     }
-    expect([depthMax, levelsOf(below)]).toEqual([2, []]);
+    expect(depthMax).toBeGreaterThan(4);
+    expect(levelsOf(below)).toEqual([]);
   });
 
   it('modifies about as many pages per new key with 16,384 keys as with 2,048, unlike one without levels', async () => {

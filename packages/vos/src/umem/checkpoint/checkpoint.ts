@@ -54,7 +54,7 @@ export async function writeCheckpoint(
 }
 
 /**
- * Merges the levels after a checkpoint of `entries` entries. A level may lose twice as many rows as it can have gained, so it catches up.
+ * Merges the levels after a checkpoint of `entries` entries. A merge moves twice as many rows as can have been added, so it catches up.
  * A full disk only postpones this to a later checkpoint.
  */
 export async function mergeLevels(

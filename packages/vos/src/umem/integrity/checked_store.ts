@@ -2,7 +2,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { DaosError, isDaosError } from '@daos/common';
 
-import { EMPTY, compareBytes } from '../../layout/bytes.js';
+import { EMPTY, compareBytes, hash32 } from '../../layout/bytes.js';
+import { Space } from '../../layout/spaces.js';
 import type { LmdbStore, RangeBounds, StoreKey, StoreSpan } from '../lmdb_store.js';
 import type { UmemEntry } from '../umem.js';
 import { CheckedRows, compareKey } from './checked_rows.js';
@@ -68,14 +69,22 @@ export class CheckedStore implements LmdbStore {
   }
 
   getBinaryFast(key: StoreKey): Uint8Array | undefined {
-    const keySum = keyChecksum(key.bytes, key.length);
-    if (this.filter?.mayContain(keySum) === false) return undefined;
+    if (!this.mayHold(key)) return undefined;
+    const found = this.find(key);
+    if (!found) this.verifyAbsent(key);
+    return found;
+  }
+
+  /** False only for a key that is not stored, and for a dkey: in no level. */
+  mayHold({ bytes, length }: StoreKey): boolean {
+    return this.filter?.mayContain(filterHash(bytes, length)) !== false;
+  }
+
+  /** As `getBinaryFast`, but a miss is not verified. */
+  find(key: StoreKey): Uint8Array | undefined {
     const stored = this.store.getBinaryFast(key);
-    if (stored === undefined) {
-      this.verifyAbsent(key, MISS_MARGIN_ROWS);
-      return undefined;
-    }
-    if (!valueIsIntact(keySum, stored)) throw this.rows.damaged(key.bytes.subarray(0, key.length));
+    if (stored === undefined) return undefined;
+    if (!valueIsIntact(keyChecksum(key.bytes, key.length), stored)) throw this.rows.damaged(key.bytes.subarray(0, key.length));
     const length = stored.length - ROW_CHECKSUM_BYTES;
     // lmdb's shared buffer has a length that can be set
     if (!Object.hasOwn(stored, 'length')) return stored.subarray(0, length);
@@ -83,9 +92,22 @@ export class CheckedStore implements LmdbStore {
     return stored;
   }
 
-  /** For a key that is about to be modified. Without a filter, this costs a fraction of a lookup that misses. */
+  /** For a key that is about to be modified. A miss is verified only until all rows have been. */
   holds(key: StoreKey): boolean {
-    return this.filter ? this.getBinaryFast(key) !== undefined : this.verifyPosition(key);
+    return this.filter ? this.find(key) !== undefined : this.verifyPosition(key);
+  }
+
+  /** Verifies a lookup that has missed, and returns the next key. DER_CSUM. */
+  verifyAbsent(key: StoreKey, marginRows = MISS_MARGIN_ROWS): Uint8Array | undefined {
+    if (!this.filter) this.owedRows += ROWS_PER_VERIFIED_MISS;
+    return this.rows.verifyAbsent(key, marginRows);
+  }
+
+  /** As `verifyAbsent`, within a transaction. Writes come in key order, so a run of new keys needs one verification. */
+  verifyGap(key: StoreKey): void {
+    const gap = this.verifiedGaps.get(key.bytes[0]);
+    if (gap && compareKey(gap.from, key) <= 0 && (!gap.to || compareKey(gap.to, key) > 0)) return;
+    this.verifiedGaps.set(key.bytes[0], { to: this.verifyAbsent(key, 1), from: key.bytes.slice(0, key.length) });
   }
 
   getRange(options: object): Iterable<UmemEntry> {
@@ -179,7 +201,7 @@ export class CheckedStore implements LmdbStore {
         let count = 0;
         for (const { key } of this.rows.scan(start, undefined, false, limit)) {
           if (last && compareBytes(last, key) >= 0) throw this.rows.damaged(key, 'is out of order');
-          filter.add(keyChecksum(key, key.length));
+          filter.add(filterHash(key, key.length));
           last = key;
           count++;
         }
@@ -217,25 +239,18 @@ export class CheckedStore implements LmdbStore {
 
   /** Prepares the write of a row. The result is lent until the next call. */
   private seal(key: StoreKey, value: Uint8Array, start: number, end: number): StoreSpan {
-    const keySum = keyChecksum(key.bytes, key.length);
-    if (this.filter) this.filter.add(keySum);
+    const hash = filterHash(key.bytes, key.length);
+    if (this.filter) this.filter.add(hash);
     else this.verifyPosition(key);
-    for (const filter of this.building) filter.add(keySum);
-    return this.sealed.add(keySum, value, start, end);
+    for (const filter of this.building) filter.add(hash);
+    return this.sealed.add(keyChecksum(key.bytes, key.length), value, start, end);
   }
 
-  /** Whether the key is stored. Writes come in key order, so a run of new keys needs one verification. */
+  /** Whether the key is stored. */
   private verifyPosition(key: StoreKey): boolean {
     if (this.store.getBinaryFast(key) !== undefined) return true;
-    const gap = this.verifiedGaps.get(key.bytes[0]);
-    if (gap && compareKey(gap.from, key) <= 0 && (!gap.to || compareKey(gap.to, key) > 0)) return false;
-    this.verifiedGaps.set(key.bytes[0], { to: this.verifyAbsent(key, 1), from: key.bytes.slice(0, key.length) });
+    this.verifyGap(key);
     return false;
-  }
-
-  private verifyAbsent(key: StoreKey, marginRows: number): Uint8Array | undefined {
-    if (!this.filter) this.owedRows += ROWS_PER_VERIFIED_MISS;
-    return this.rows.verifyAbsent(key, marginRows);
   }
 
   private nextSliceRows(): number {
@@ -255,4 +270,10 @@ export class CheckedStore implements LmdbStore {
   private checkOpen(): void {
     if (this.isClosed) throw new DaosError('NO_HDL', `the index ${this.path} is closed`);
   }
+}
+
+/** A dkey has the same hash in all levels: one probe covers them, and a move leaves no stale entry. */
+function filterHash(bytes: Uint8Array, length: number): number {
+  const space = bytes[0] as number;
+  return hash32(bytes, (space > Space.DKEY_LEVEL ? Space.DKEY : space) << 8, length, 1);
 }

@@ -2,17 +2,12 @@ import { DaosError } from '@daos/common';
 
 import { getU48, setU48, viewOf } from '../../layout/bytes.js';
 
-/** Each level has this many times the rows of the one above it. A merge writes about half as many bytes per byte that it moves. */
-const FANOUT = 8;
-/** A dkey comes with at least one akey, so at most half of all rows are dkeys. */
-const ROWS_PER_DKEY = 2;
-/** Enough for 2^48 rows. */
 export const LEVELS_MAX = 16;
 const COUNT_BYTES = 6;
 
 /**
- * How many rows each level above the base has, and how many it should have in an index of `indexRows` rows. Level 1 is the largest.
- * Stored as one u48 per level. The counts only steer merges; the number of levels decides where reads look.
+ * How many rows each level above the base has, stored as one u48 per level.
+ * The counts only steer merges; the number of levels decides where reads look.
  */
 export class LevelSizes {
   constructor(private readonly counts: number[] = []) {}
@@ -48,15 +43,4 @@ export class LevelSizes {
   withDepth(depth: number): LevelSizes {
     return new LevelSizes(Array.from({ length: depth }, (_, at) => this.rowsOf(at + 1)));
   }
-}
-
-export function levelCapacity(level: number, indexRows: number): number {
-  return Math.floor(indexRows / ROWS_PER_DKEY / FANOUT ** level);
-}
-
-/** The number of levels for which the smallest one holds at least `rowsMin` rows. */
-export function depthFor(indexRows: number, rowsMin: number): number {
-  let depth = 0;
-  while (depth < LEVELS_MAX && levelCapacity(depth + 1, indexRows) >= rowsMin) depth++;
-  return depth;
 }

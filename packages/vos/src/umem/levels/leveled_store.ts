@@ -1,54 +1,57 @@
 import { assert } from '@daos/gurt';
 
-import { copyBytes } from '../../layout/bytes.js';
+import { copyBytes, ownCopy } from '../../layout/bytes.js';
 import { IndexKey } from '../../layout/index_key.js';
 import { Meta, Space } from '../../layout/spaces.js';
 import type { CheckedStore } from '../integrity/checked_store.js';
 import type { LmdbStore, RangeBounds, StoreKey, StoreSpan } from '../lmdb_store.js';
 import { mergeEntries } from '../merge.js';
 import type { UmemEntry } from '../umem.js';
-import { LevelSizes, depthFor, levelCapacity } from './level_sizes.js';
+import { BASE, LevelPlan, type LevelMerge } from './level_plan.js';
+import { LevelSizes } from './level_sizes.js';
 
-/** A transaction of a merge holds no more than this in memory, and one row. */
+/** A transaction of a merge holds no more than this of each source in memory, and one row. */
 const MOVE_BYTES_MAX = 1024 * 1024;
 const SIZES_KEY = new IndexKey().space(Space.META).u8(Meta.LEVELS);
 const FIRST_DKEY: StoreKey = { bytes: Uint8Array.of(Space.DKEY), length: 1 };
 const AFTER_DKEYS: StoreKey = { bytes: Uint8Array.of(Space.DKEY + 1), length: 1 };
 
 /**
- * A store that keeps new dkeys in levels, as an LSM tree does, which its callers do not see.
+ * A store that keeps new dkeys in levels, as a tiered LSM tree does, which its callers do not see.
  *
- * Dkeys arrive in random order, so in one large B-tree each would cost a page write. A new one therefore enters the smallest level, where
- * many share a page. `merge` moves runs of neighboring rows one level down, and finally to the base, level 0.
+ * Dkeys arrive in random order, so in one large B-tree each would cost a page write. A new one therefore enters a small level, where
+ * many share a page. `merge` combines several levels in one pass over their keys, as `LevelPlan` decides.
  *
  * A row is updated and removed where it is, so there are no tombstones and no stale versions. It is in two levels only if corruption has
  * interrupted its move. Every modification applies to all levels that have the key, so both copies stay equal.
  */
 export class LeveledStore implements LmdbStore {
   private sizes: LevelSizes;
-  /** The level that takes new rows. Those above it are being emptied. */
-  private entryLevel: number;
+  private readonly plan: LevelPlan;
   /** A transaction has changed `sizes`, and has yet to store them. */
   private hasChangedSizes = false;
-  /** By level: where its next move begins. The position rotates, so it meets the rows where they are densest. */
-  private readonly cursors = new Map<number, StoreKey>();
   private readonly key = new IndexKey();
 
-  /** `levelRowsMin`: the size of the smallest level that is worth having. DER_DF_INVAL, DER_CSUM. */
+  /** `levelRowsMin`: the size at which a level stops taking new rows. DER_DF_INVAL, DER_CSUM. */
   constructor(
     private readonly store: CheckedStore,
-    private readonly levelRowsMin: number,
+    levelRowsMin: number,
   ) {
     const row = store.getBinaryFast(SIZES_KEY);
     this.sizes = row ? LevelSizes.decode(row) : new LevelSizes();
-    this.entryLevel = this.sizes.depth;
+    this.plan = new LevelPlan(this.sizes, levelRowsMin);
   }
 
   getBinaryFast(key: StoreKey): Uint8Array | undefined {
-    let found = this.store.getBinaryFast(key);
-    if (key.bytes[0] !== Space.DKEY) return found;
-    for (let level = 1; !found && level <= this.sizes.depth; level++) found = this.store.getBinaryFast(this.keyIn(level, key));
-    return found;
+    const { store, plan } = this;
+    if (!this.hasLevels(key)) return store.getBinaryFast(key);
+    if (!store.mayHold(key)) return undefined;
+    for (const level of plan.levels) {
+      const found = store.find(this.keyIn(level, key));
+      if (found) return found;
+    }
+    for (const level of plan.levels) store.verifyAbsent(this.keyIn(level, key));
+    return undefined;
   }
 
   /** A range that contains dkeys contains no other rows. */
@@ -58,7 +61,7 @@ export class LeveledStore implements LmdbStore {
     return {
       [Symbol.iterator]: () => {
         if (!this.hasLevels(bounds.reverse ? bounds.end : bounds.start)) return base[Symbol.iterator]();
-        const levels = Array.from({ length: this.sizes.depth }, (_, at) => this.rowsIn(at + 1, bounds));
+        const levels = this.plan.levels.slice(1).map((level) => this.rowsIn(level, bounds));
         return mergeEntries([base, ...levels], bounds.reverse === true, bounds.limit ?? Infinity);
       },
     };
@@ -117,20 +120,22 @@ export class LeveledStore implements LmdbStore {
   }
 
   /**
-   * Adapts the levels to the size of the index, and moves up to about `rowsMax` rows out of each one that is too large, in transactions of
+   * Adapts the levels to the size of the index, and moves up to about `rowsMax` rows in each merge that is in progress, in transactions of
    * `sliceRows`. Nothing else may modify the store meanwhile. A transaction that fails changes nothing that a reader sees.
    */
   async merge(rowsMax: number, sliceRows: number): Promise<void> {
     const { entryCount: indexRows = 0 } = this.store.getStats();
-    const wanted = depthFor(indexRows, this.levelRowsMin);
-    if (wanted > this.sizes.depth) await this.setDepth(wanted);
-    this.entryLevel = wanted;
-    for (let level = this.sizes.depth; level > 0; level--) {
-      const excess = level > wanted ? Infinity : this.sizes.rowsOf(level) - levelCapacity(level, indexRows) - sliceRows;
-      for (let left = Math.min(excess, rowsMax); left > 0; left -= sliceRows) if (!(await this.moveDown(level, sliceRows))) break;
+    const { plan } = this;
+    const entry = plan.nextEntry(this.sizes, indexRows);
+    if (entry > this.sizes.depth) await this.setDepth(entry);
+    plan.enter(entry, this.sizes, indexRows);
+    for (const merge of plan.merges) {
+      let moved = Infinity;
+      for (let left = rowsMax; left > 0 && moved > 0; left -= moved) moved = await this.moveSlice(merge, sliceRows);
+      if (moved === 0) plan.finish(merge);
     }
-    const { depth } = this.sizes;
-    if (depth > wanted && this.readSlice(depth, FIRST_DKEY, 1).length === 0) await this.setDepth(depth - 1);
+    const depth = Math.max(...plan.levels);
+    if (depth < this.sizes.depth) await this.setDepth(depth);
   }
 
   /** A level is stored before it gets rows, and dropped after it has lost them. */
@@ -140,35 +145,40 @@ export class LeveledStore implements LmdbStore {
     this.sizes = sizes;
   }
 
-  /** False when the level is empty. */
-  private async moveDown(level: number, sliceRows: number): Promise<boolean> {
-    let rows = this.readSlice(level, this.cursors.get(level) ?? FIRST_DKEY, sliceRows);
-    if (rows.length === 0) rows = this.readSlice(level, FIRST_DKEY, sliceRows);
-    const last = rows.at(-1);
-    if (!last) return false;
-    await this.batch(() => {
-      for (const { key, value } of rows) {
-        const row = { bytes: key, length: key.length };
-        this.store.put(this.keyIn(level - 1, row), value);
-        this.store.remove(this.keyIn(level, row));
-      }
-      this.count(level - 1, rows.length);
-      this.count(level, -rows.length);
+  /** Moves the first rows of the sources, up to a common key, so that each page of the destination is written once. Returns their number. */
+  private async moveSlice({ sources, destination }: LevelMerge, sliceRows: number): Promise<number> {
+    let end = AFTER_DKEYS;
+    const slices = sources.map((level) => {
+      const { rows, next } = this.readSlice(level, end, Math.ceil(sliceRows / sources.length));
+      end = next;
+      return { level, rows };
     });
-    this.store.resetReadTxn();
-    this.cursors.set(level, { bytes: last.key, length: last.key.length });
-    return true;
+    const moved = slices.reduce((sum, { rows }) => sum + rows.length, 0);
+    if (moved === 0) return 0;
+    await this.batch(() => {
+      for (const { level, rows } of slices) {
+        for (const { key, value } of rows) {
+          const row = { bytes: key, length: key.length };
+          this.store.put(this.keyIn(destination, row), value);
+          this.store.remove(this.keyIn(level, row));
+        }
+        this.count(level, -rows.length);
+      }
+      this.count(destination, moved);
+    });
+    return moved;
   }
 
-  private readSlice(level: number, start: StoreKey, limit: number): UmemEntry[] {
+  /** The first rows of a level before `end`, and the key at which they stop. */
+  private readSlice(level: number, end: StoreKey, limit: number): { rows: UmemEntry[]; next: StoreKey } {
     const rows: UmemEntry[] = [];
     let bytes = 0;
-    for (const row of this.rowsIn(level, { start, end: AFTER_DKEYS, limit })) {
+    for (const row of this.rowsIn(level, { start: FIRST_DKEY, end })) {
+      if (rows.length >= limit || bytes >= MOVE_BYTES_MAX) return { rows, next: { bytes: row.key, length: row.key.length } };
       rows.push(row);
       bytes += row.value.length;
-      if (bytes >= MOVE_BYTES_MAX) break;
     }
-    return rows;
+    return { rows, next: end };
   }
 
   /** The rows of a level, with the keys that they have in the base. */
@@ -178,7 +188,7 @@ export class LeveledStore implements LmdbStore {
       return { bytes, length: bytes.length };
     });
     for (const { key, value } of this.store.getRange({ ...bounds, start, end })) {
-      const own = Uint8Array.from(key);
+      const own = ownCopy(key);
       own[0] = Space.DKEY;
       yield { key: own, value };
     }
@@ -186,27 +196,29 @@ export class LeveledStore implements LmdbStore {
 
   private place(key: StoreKey, write: (placed: StoreKey) => unknown): true {
     if (this.whereStored(key, 0, write)) return true;
-    write(this.keyIn(this.entryLevel, key));
-    this.count(this.entryLevel, 1);
+    write(this.keyIn(this.plan.entry, key));
+    this.count(this.plan.entry, 1);
     return true;
   }
 
   /** Modifies each level that has the key, and adds `rows` to its count. False when there is none. */
   private whereStored(key: StoreKey, rows: number, modify: (placed: StoreKey) => unknown): boolean {
+    if (!this.store.mayHold(key)) return false;
     let isStored = false;
-    for (let level = 0; level <= this.sizes.depth; level++) {
+    for (const level of this.plan.levels) {
       const placed = this.keyIn(level, key);
       if (!this.store.holds(placed)) continue;
       isStored = true;
       modify(placed);
       this.count(level, rows);
     }
+    if (!isStored) for (const level of this.plan.levels) this.store.verifyGap(this.keyIn(level, key));
     return isStored;
   }
 
   private count(level: number, rows: number): void {
     this.sizes.add(level, rows);
-    this.hasChangedSizes ||= level > 0 && rows !== 0;
+    this.hasChangedSizes ||= level !== BASE && rows !== 0;
   }
 
   private takeChangedSizes(): boolean {
@@ -226,7 +238,7 @@ export class LeveledStore implements LmdbStore {
     assert(beyond === 0 || (beyond === 1 && length === 1), 'a range of dkeys ends with them');
     copyBytes(bytes, 0, length, key.bytes, 0);
     key.length = length;
-    if (level > 0) key.bytes[0] = Space.DKEY_LEVEL + level + beyond;
+    if (level !== BASE) key.bytes[0] = Space.DKEY_LEVEL + level + beyond;
     return key;
   }
 }
