@@ -1,6 +1,6 @@
 import { Slab } from '@daos/gurt';
 
-import { EMPTY, compareBytes, viewOf } from '../layout/bytes.js';
+import { EMPTY, compareBytes, copyBytes, viewOf } from '../layout/bytes.js';
 import type { IndexKey } from '../layout/index_key.js';
 import type { LmdbStore } from './lmdb_store.js';
 import { mergeEntries } from './merge.js';
@@ -47,18 +47,21 @@ export class Layers {
   }
 
   get(key: IndexKey): Uint8Array | undefined {
-    const found = this.peek(key);
+    const overlay = this.overlayWith(key);
+    const found = overlay ? overlay.valueOf(this.entry) : this.store.getBinaryFast(key);
     if (found === undefined) return undefined;
-    const { bytes, length } = found;
+    const { length } = found;
     const copy = this.slab.take(length);
-    if (length <= 64) for (let i = 0; i < length; i++) copy[i] = bytes[i] as number;
-    else copy.set(length === bytes.length ? bytes : bytes.subarray(0, length));
+    copyBytes(overlay ? found : this.peekAt(found).bytes, 0, length, copy, 0);
     return copy;
   }
 
   peek(key: IndexKey): UmemPeek | undefined {
     const overlay = this.overlayWith(key);
-    if (!overlay) return this.peekStore(key);
+    if (!overlay) {
+      const found = this.store.getBinaryFast(key);
+      return found && this.peekAt(found);
+    }
     const value = overlay.valueOf(this.entry);
     return value && { bytes: value, view: viewOf(value), length: value.length };
   }
@@ -96,9 +99,7 @@ export class Layers {
     return this.entry === NONE ? undefined : this.frozen;
   }
 
-  private peekStore(key: IndexKey): UmemPeek | undefined {
-    const found = this.store.getBinaryFast(key);
-    if (found === undefined) return undefined;
+  private peekAt(found: Uint8Array): UmemPeek {
     // lmdb hands out one shared buffer, which it replaces to grow
     const { peeked } = this;
     if (peeked.source !== found) {

@@ -13,7 +13,7 @@ import type { CheckedStore } from './integrity/checked_store.js';
 import type { LmdbStore } from './lmdb_store.js';
 import { LogWriter, asDaosError } from './log/log_writer.js';
 import type { Room } from './space/room.js';
-import type { Umem, UmemDataWrite, UmemEntry, UmemLoggedData, UmemPeek, UmemRange } from './umem.js';
+import type { Umem, UmemDataWrite, UmemEntry, UmemPeek, UmemRange } from './umem.js';
 import type { UmemEvent } from './umem_event.js';
 import type { CheckpointPolicy } from './checkpoint/checkpoint_policy.js';
 import { UMEM_TUNING, type UmemOptions, type UmemTuning } from './umem_options.js';
@@ -160,13 +160,18 @@ export class LmdbUmem implements Umem {
     batch.await(done);
   }
 
-  logData({ offset, bytes, write }: UmemLoggedData): Promise<void> {
-    const batch = this.batch ?? this.openBatch();
-    batch.buffer.put(this.dataKey.space(Space.LOGGED_DATA).u48(offset), bytes);
-    const done = write(batch.buffer.last(bytes.length));
-    batch.await(done);
+  logData(offset: number, bytes: Uint8Array): void {
+    const { buffer } = this.batch ?? this.openBatch();
+    buffer.put(this.dataKey.space(Space.LOGGED_DATA).u48(offset), bytes);
     this.checkpointer.hasLoggedData = true;
-    return done;
+  }
+
+  waitFor(write: Promise<void>): void {
+    (this.batch ?? this.openBatch()).await(write);
+  }
+
+  onDataFlush(drain: () => Promise<void>): void {
+    this.checkpointer.drainData = drain;
   }
 
   forgetData(offset: number): void {

@@ -38,18 +38,6 @@ export interface UmemDataWrite {
   readonly done: Promise<void>;
 }
 
-/** Bytes that the log carries beside the data file. */
-export interface UmemLoggedData {
-  /** Byte offset in the data file. */
-  readonly offset: number;
-  readonly bytes: Uint8Array;
-  /**
-   * Writes them to the data file, flushed or not; its failure fails the index. It is given the log's own copy, which stays as it is until that is
-   * done: those who wait may be refused before, and use their memory again.
-   */
-  readonly write: (own: Uint8Array) => Promise<void>;
-}
-
 /** What the index needs of the data file. */
 export interface UmemDataFile {
   /** Fewer bytes than asked for when the file ends before. */
@@ -101,8 +89,13 @@ export interface Umem {
   /**
    * The same for few bytes: the log record of the batch holds them, so that its flush is the only one. A recovery writes them
    * again, until a checkpoint has flushed the data file.
+   * The caller writes them to that byte offset of the data file by the time of `onDataFlush`.
    */
-  logData(data: UmemLoggedData): Promise<void>;
+  logData(offset: number, bytes: Uint8Array): void;
+  /** Makes the batch that is being collected wait for a write. Its failure fails the index. */
+  waitFor(write: Promise<void>): void;
+  /** A checkpoint awaits `drain`, which writes all logged data, before it flushes the data file. A failure fails the index. */
+  onDataFlush(drain: () => Promise<void>): void;
   /** Blocks that begin at a byte offset are given back: a recovery must not write there what the log holds of them. */
   forgetData(offset: number): void;
   /**

@@ -2,6 +2,7 @@ import type { BioDevice, BioFile } from '@daos/bio';
 import { isDaosError } from '@daos/common';
 import { crc32c } from '@daos/native';
 import { VEA_BLOCK_BYTES, VeaIoStream, type Vea, type VeaHint, type VeaReservation, type VeaTx } from '@daos/vea';
+import { appended } from '@daos/gurt';
 
 import { ownCopy } from '../layout/bytes.js';
 import { FULL_REMEDY, TierFullError } from '../tier.js';
@@ -43,7 +44,7 @@ export class DataStore {
   /** Values below the threshold go to the file too, unless that says that none does. */
   takesSmallValues = false;
   private fileBytesMin = FILE_BYTES_MIN;
-  private published: VeaReservation[] = [];
+  private published: VeaReservation[] | undefined;
   private freed: { block: number; blocks: number }[] = [];
   /** Bytes on their way to the data file. */
   pendingBytes = 0;
@@ -51,7 +52,7 @@ export class DataStore {
   private sizeBlocks = Infinity;
   /** What is written beside a batch, by its first block, until the data file has it: a write that found no room is in no queue there. */
   private readonly alongside = new Map<number, Uint8Array>();
-  private readonly logged = new LoggedWrites((runs) => this.writeInCompany(runs, false));
+  private readonly logged = new LoggedWrites((runs) => this.writeLogged(runs));
   /** All containers write into one stream. */
   private readonly hint: VeaHint | undefined;
   private readonly trimmer: Trimmer | undefined;
@@ -68,6 +69,7 @@ export class DataStore {
     this.trimmer = file && vea && new Trimmer(umem, file, vea);
     this.opened = file && vea && { file, vea };
     umem.onBatchEnd(() => this.endBatch());
+    umem.onDataFlush(() => this.logged.drain());
   }
 
   get totalBytes(): number {
@@ -196,15 +198,19 @@ export class DataStore {
    * Writes beside the batch that is being collected: that is durable only when these bytes are. Should they not get
    * there, the index takes no more modifications: only for space that `hasBlocks`, after `checkDevice`. The promise need
    * not be looked at, and `bytes` may change after the call: a caller that waits for the batch may be refused while they are still to
-   * be written.
+   * be written. A value that goes into the log needs no write yet, and has no promise.
    */
-  writeAlongside(reservation: VeaReservation, bytes: Uint8Array): Promise<void> {
+  writeAlongside(reservation: VeaReservation, bytes: Uint8Array): Promise<void> | undefined {
     // an index that takes nothing more says so before something is on its way that nobody waits for
     this.umem.touch();
     const offset = reservation.offset * VEA_BLOCK_BYTES;
-    if (this.fitsLog(bytes.length))
-      return this.umem.logData({ offset, bytes, write: (own) => this.logged.add(offset, this.hold(reservation, own)) });
-    const done = this.writeInCompany([runOf(reservation, this.hold(reservation, ownCopy(bytes)))], true);
+    if (this.fitsLog(bytes.length)) {
+      if (!this.logged.fits(bytes.length)) this.umem.waitFor(this.logged.drain());
+      this.umem.logData(offset, bytes);
+      this.alongside.set(reservation.offset, this.logged.add(offset, bytes));
+      return undefined;
+    }
+    const done = this.writeHeld([runOf(reservation, this.hold(reservation, ownCopy(bytes)))]);
     this.umem.dependsOn({ offset, bytes: bytes.length, crc: crc32c(bytes), done });
     return done;
   }
@@ -213,18 +219,17 @@ export class DataStore {
    * As `writeAlongside` for all parts of a large update, with one flush and without a copy: the bytes must stay as they are until what is
    * added to `borrowed` has resolved. `early`: see `Placement`.
    */
-  writeBorrowed(parts: readonly DataPart[], early: Promise<boolean> | undefined, borrowed: Promise<unknown>[]): Promise<void>[] {
+  writeBorrowed(parts: readonly DataPart[], early: Promise<boolean> | undefined, borrowed: Promise<unknown>[]): Promise<void> | undefined {
     this.umem.touch();
-    const logged = parts.filter(({ bytes }) => this.fitsLog(bytes.length));
-    const writes = logged.map(({ reservation, bytes }) => this.writeAlongside(reservation, bytes));
+    for (const { reservation, bytes } of parts) if (this.fitsLog(bytes.length)) void this.writeAlongside(reservation, bytes);
     const flushed = parts.filter(({ bytes }) => !this.fitsLog(bytes.length));
-    if (flushed.length === 0) return writes;
+    if (flushed.length === 0) return undefined;
     const done = this.writeOrCopy(flushed, early, borrowed);
     for (const { reservation, bytes, earlyBytes, earlyCrc } of flushed) {
       const crc = crc32c(bytes.subarray(earlyBytes), earlyCrc);
       this.umem.dependsOn({ offset: reservation.offset * VEA_BLOCK_BYTES, bytes: bytes.length, crc, done });
     }
-    return [...writes, done];
+    return done;
   }
 
   /** The caller's bytes are read for one try. What has to wait for room goes on with a copy. */
@@ -240,7 +245,7 @@ export class DataStore {
     );
     borrowed.push(tried.catch(() => undefined));
     const copies = await tried;
-    if (copies) await this.writeInCompany(copies, true);
+    if (copies) await this.writeHeld(copies);
   }
 
   private async writeRest(parts: readonly DataPart[], early: Promise<boolean> | undefined): Promise<void> {
@@ -266,7 +271,7 @@ export class DataStore {
   publish(reservation: VeaReservation): void {
     // an index that refuses modifications for now throws: then nothing may be remembered
     this.umem.touch();
-    this.published.push(reservation);
+    this.published = appended(this.published, reservation);
     this.trimmer?.allocated(reservation.blocks);
   }
 
@@ -277,7 +282,10 @@ export class DataStore {
     const pieces = record.pieces ?? [{ block: record.block, bytes: record.dataBytes }];
     for (const { block, bytes } of pieces) {
       this.freed.push({ block, blocks: blocksFor(bytes) });
-      if (bytes <= LOGGED_BYTES_MAX) this.umem.forgetData(block * VEA_BLOCK_BYTES);
+      if (bytes > LOGGED_BYTES_MAX) continue;
+      this.umem.forgetData(block * VEA_BLOCK_BYTES);
+      // its write must not land on the next value in these blocks
+      if (this.alongside.has(block)) this.umem.waitFor(this.logged.drain());
     }
   }
 
@@ -303,11 +311,19 @@ export class DataStore {
    * When these writes find the file system full in any company, it copies what is written, and the blocks that they have do not help: then
    * they have to wait for room.
    */
-  private writeInCompany(runs: readonly DataRun[], flush: boolean): Promise<void> {
-    const letGo = (): void => this.letGo(runs);
-    return this.writeOnce(runs, flush).then(letGo, (error: unknown) =>
-      retryData(error, () => this.writeOnce(runs, flush), this.umem).finally(letGo),
-    );
+  private writePatiently(runs: readonly DataRun[], flush: boolean): Promise<void> {
+    return this.writeOnce(runs, flush).catch((error: unknown) => retryData(error, () => this.writeOnce(runs, flush), this.umem));
+  }
+
+  private writeHeld(runs: readonly DataRun[]): Promise<void> {
+    return this.writePatiently(runs, true).finally(() => this.letGo(runs));
+  }
+
+  /** These values are acknowledged, so after a failure they stay readable from memory. */
+  private async writeLogged(runs: readonly DataRun[]): Promise<void> {
+    for (const { buffers } of runs) for (const { length } of buffers) this.pendingBytes += length;
+    await this.writePatiently(runs, false);
+    this.letGo(runs);
   }
 
   private letGo(runs: readonly DataRun[]): void {
@@ -366,12 +382,12 @@ export class DataStore {
   }
 
   private endBatch(): void {
-    if (!this.vea || (this.published.length === 0 && this.freed.length === 0)) return;
+    if (!this.vea || (!this.published && this.freed.length === 0)) return;
     const { published, freed } = this;
-    this.published = [];
+    this.published = undefined;
     this.freed = [];
     const tx: VeaTx = this.vea.begin();
-    if (published.length > 0) this.vea.publish(published, tx);
+    if (published) this.vea.publish(published, tx);
     for (const { block, blocks } of freed) {
       this.vea.free(block, blocks, tx);
       this.trimmer?.freed(block, blocks);

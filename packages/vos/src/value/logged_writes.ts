@@ -1,45 +1,52 @@
+import { DONE, assert } from '@daos/gurt';
+
+/** The memory that values share until they are written. */
+const GROUP_BYTES = 128 * 1024;
+
 /** Buffers that lie one behind the other in the data file. */
 export interface DataRun {
   readonly offset: number;
   readonly buffers: Uint8Array[];
 }
 
-/** Values that were logged without a pause between them. */
-class Group {
-  readonly runs: DataRun[];
-  /** Where a value has to begin to prolong the last run. */
-  private end: number;
-  readonly done: Promise<void>;
-
-  constructor(offset: number, bytes: Uint8Array, write: (group: Group) => Promise<void>) {
-    this.runs = [{ offset, buffers: [bytes] }];
-    this.end = offset + bytes.length;
-    this.done = Promise.resolve(this).then(write);
-  }
-
-  add(offset: number, bytes: Uint8Array): void {
-    if (offset === this.end) this.runs.at(-1)?.buffers.push(bytes);
-    else this.runs.push({ offset, buffers: [bytes] });
-    // one that ends inside of a block ends its run: the next begins with a block
-    this.end = offset + bytes.length;
-  }
-}
-
-/** Takes small values that the log holds to the data file. Those of requests that came together share a write, its promise and its fate. */
+/** Collects small values that are durable through the log, so that many of them reach the data file with one write. */
 export class LoggedWrites {
-  private group: Group | undefined;
+  private memory: ArrayBufferLike | undefined;
+  /** That of the group which was written last. */
+  private spare: ArrayBufferLike | undefined;
+  private usedBytes = 0;
+  private runs: DataRun[] = [];
+  /** Where a value has to begin to prolong the last run. */
+  private end = -1;
+  private written = DONE;
 
+  /** When `write` has resolved, nothing refers to the buffers any more. */
   constructor(private readonly write: (runs: readonly DataRun[]) => Promise<void>) {}
 
-  /** Resolves when the data file has the bytes, which must not change before. */
-  add(offset: number, bytes: Uint8Array): Promise<void> {
-    if (this.group) this.group.add(offset, bytes);
-    else this.group = new Group(offset, bytes, this.send);
-    return this.group.done;
+  fits(bytes: number): boolean {
+    return this.usedBytes + bytes <= GROUP_BYTES;
   }
 
-  private readonly send = ({ runs }: Group): Promise<void> => {
-    this.group = undefined;
-    return this.write(runs);
-  };
+  /** Returns a copy, which is valid until it is written. */
+  add(offset: number, bytes: Uint8Array): Uint8Array {
+    if (!this.memory) [this.memory, this.spare] = [this.spare ?? Buffer.allocUnsafeSlow(GROUP_BYTES).buffer, undefined];
+    assert(this.fits(bytes.length), 'a full group is drained first');
+    const copy = new Uint8Array(this.memory, this.usedBytes, bytes.length);
+    copy.set(bytes);
+    this.usedBytes += bytes.length;
+    if (offset === this.end) this.runs.at(-1)?.buffers.push(copy);
+    else this.runs.push({ offset, buffers: [copy] });
+    // one that ends inside of a block ends its run: the next begins with a block
+    this.end = offset + bytes.length;
+    return copy;
+  }
+
+  /** Resolves when the data file has all that was added so far. After a failure it always rejects. */
+  drain(): Promise<void> {
+    const { memory, runs } = this;
+    if (!memory) return this.written;
+    [this.memory, this.runs, this.usedBytes, this.end] = [undefined, [], 0, -1];
+    this.written = Promise.all([this.written, this.write(runs)]).then(() => void (this.spare = memory));
+    return this.written;
+  }
 }

@@ -85,13 +85,10 @@ describe('an update whose data the file does not take', () => {
     await write('d', SMALL);
   });
 
-  it.each([
-    ['small', SMALL],
-    ['medium', MEDIUM],
-  ])('is what it was once there is room, though its caller was refused and has used its memory again: %s', async (_, value) => {
+  it('is what it was once there is room, though its caller was refused and has used its memory again', async () => {
     io.hasBlocks = true;
     const disarm = io.inject({ step: 'write', effect: { kind: 'fail', code: 'ENOSPC' } });
-    const own = Buffer.from(value);
+    const own = Buffer.from(MEDIUM);
     const refused = write('d', own).catch((error: unknown) => error);
     let meanwhile: string | undefined;
     try {
@@ -102,7 +99,7 @@ describe('an update whose data the file does not take', () => {
       disarm();
     }
     await until(() => !test.pool.store.umem.shortage, 20);
-    expect([meanwhile, await read('d')]).toEqual([value.toString(), value.toString()]);
+    expect([meanwhile, await read('d')]).toEqual([MEDIUM.toString(), MEDIUM.toString()]);
   });
 
   it('of a device that fails takes the index down', async () => {
@@ -110,6 +107,67 @@ describe('an update whose data the file does not take', () => {
     io.inject({ step: 'flush', effect: { kind: 'fail' } });
     await expect(write('d', MEDIUM)).rejects.toMatchObject({ der: 'NVME_IO' });
     await expect(write('d', Buffer.from('in the index'))).rejects.toMatchObject({ der: 'NVME_IO' });
+  });
+});
+
+describe('a value that the log holds', () => {
+  const valueOf = (n: number): Buffer => Buffer.alloc(4096, `${n} `);
+  const checkpoint = async (): Promise<void> => test.pool.store.umem.absorb?.();
+  const isInFile = async (value: Buffer): Promise<boolean> => Buffer.from(await file.read(0, NVME_BYTES)).includes(value);
+
+  beforeEach(() => {
+    io.hasBlocks = true;
+    test.pool.setCheckpointPolicy({ mode: 'disabled', frequencySeconds: 5, thresholdPercent: 50 });
+  });
+
+  it('shares one write of the data file with 31 others, and is readable all the time', async () => {
+    const { write: pass } = io;
+    let writes = 0;
+    io.write = (runs, flush) => {
+      writes++;
+      return pass.call(io, runs, flush);
+    };
+    for (let n = 0; n < 100; n++) await write(`${n}`, valueOf(n));
+    expect(writes).toBe(3);
+    for (let n = 0; n < 100; n++) expect(await read(`${n}`)).toBe(valueOf(n).toString());
+  });
+
+  it('is in the data file when a checkpoint has released the log', async () => {
+    await write('d', SMALL);
+    expect(await isInFile(SMALL)).toBe(false);
+    await checkpoint();
+    expect(await isInFile(SMALL)).toBe(true);
+  });
+
+  it('is written before its blocks can be reused', async () => {
+    await write('d', SMALL);
+    await write('d', Buffer.from('replaces it at the same epoch'));
+    expect(await isInFile(SMALL)).toBe(true);
+  });
+
+  it('waits for free space in a copy of its own', async () => {
+    const disarm = io.inject({ step: 'write', effect: { kind: 'fail', code: 'ENOSPC' } });
+    const own = Buffer.from(SMALL);
+    await write('d', own);
+    own.fill('x');
+    const checkpointing = checkpoint();
+    await until(() => test.pool.store.umem.shortage !== undefined, 20);
+    const meanwhile = await read('d');
+    disarm();
+    await checkpointing;
+    expect([meanwhile, await isInFile(SMALL), test.pool.store.data.pendingBytes]).toEqual([SMALL.toString(), true, 0]);
+  });
+
+  it('stays readable when its write fails, and is recovered from the log', async () => {
+    await write('d', SMALL);
+    io.inject({ step: 'write', effect: { kind: 'fail' } });
+    await checkpoint();
+    await expect(write('e', SMALL)).rejects.toMatchObject({ der: 'NVME_IO' });
+    expect(await read('d')).toBe(SMALL.toString());
+    await test.pool.close();
+    file = await BioFile.createOn(new MemoryIo(), NVME_BYTES);
+    test.pool = await poolOpen({ dir: test.dir, uuid: test.uuid }, { openData: async () => file });
+    expect(await isInFile(SMALL)).toBe(true);
   });
 });
 
@@ -202,8 +260,8 @@ describe('what waits for the disk', () => {
   it('is known while it is on its way', async () => {
     io.hasBlocks = true;
     const { data } = test.pool.store;
-    const writes = [write('d', LARGE), write('e', SMALL)];
-    expect(data.pendingBytes).toBe(LARGE.length + SMALL.length);
+    const writes = [write('d', LARGE), write('e', MEDIUM)];
+    expect(data.pendingBytes).toBe(LARGE.length + MEDIUM.length);
     await Promise.all(writes);
     expect(data.pendingBytes).toBe(0);
   });

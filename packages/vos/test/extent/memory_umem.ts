@@ -46,9 +46,13 @@ export class MemoryUmem implements Umem {
     throw new Error('this index has no data file');
   }
 
-  logData(): Promise<void> {
+  logData(): void {
     throw new Error('this index has no data file');
   }
+
+  waitFor(): void {}
+
+  onDataFlush(): void {}
 
   forgetData(): void {}
 

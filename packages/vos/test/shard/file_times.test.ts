@@ -26,7 +26,7 @@ describe('the time that the data file takes', () => {
   };
 
   it.each([
-    ['beside the log', 5000],
+    ['beside the log', 20_000],
     ['before the index', 200_000],
   ])('is told of values that are written %s, and read', async (_how, length) => {
     const iods = [single(bytes('small'), 50), single(bytes('large'), length), array(bytes('array'), 1, [0, 4096], [9000, 10])];
@@ -36,9 +36,9 @@ describe('the time that the data file takes', () => {
     expect(told).toEqual([length + 4096, length + 4096]);
   });
 
-  it('is not told of what lies in the index, nor of sizes', async () => {
+  it('is not told of what goes into the log or the index, nor of sizes', async () => {
     const iods = [single(bytes('large'), 5000)];
-    await container.update({ ...AT, epoch: 1_000_000n, iods, values: [Buffer.alloc(5000)] });
+    await container.update({ ...AT, epoch: 1_000_000n, iods, values: [Buffer.alloc(5000)], onFileIo });
     await container.fetch({ ...AT, epoch: 1_000_000n, iods, sizeOnly: true, onFileIo });
     const small = [single(bytes('small'), 50)];
     await container.update({ ...AT, epoch: 1_000_001n, iods: small, values: [Buffer.alloc(50)], onFileIo });

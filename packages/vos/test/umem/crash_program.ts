@@ -210,7 +210,8 @@ class CrashProgram {
     const block = this.takeBlock();
     if (!block) return undefined;
     const { text, bytes, offset } = block;
-    void this.umem.logData({ offset, bytes, write: (own) => this.disk.dataFile('data').write(offset, [own]) });
+    this.umem.logData(offset, bytes);
+    this.umem.waitFor(this.disk.dataFile('data').write(offset, [bytes]));
     return text;
   }
 

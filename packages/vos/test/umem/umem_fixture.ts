@@ -73,7 +73,8 @@ export class TestUmem {
   /** The log record of the batch holds these bytes, too. */
   logData(offset: number, text: string): void {
     const bytes = Buffer.from(text);
-    void this.umem.logData({ offset, bytes, write: (own) => this.disk.dataFile(DATA).write(offset, [own]) });
+    this.umem.logData(offset, bytes);
+    this.umem.waitFor(this.disk.dataFile(DATA).write(offset, [bytes]));
   }
 
   dataAt(offset: number, bytes: number): string {

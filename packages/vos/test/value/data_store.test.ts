@@ -80,6 +80,7 @@ it('space that is given back while the index refuses modifications is given back
       if (refusal) throw refusal;
     },
     onBatchEnd: (callback) => (endBatch = callback),
+    onDataFlush: () => undefined,
     forgetData: () => undefined,
     sealed: () => Promise.resolve(),
   };

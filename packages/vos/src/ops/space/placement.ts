@@ -2,6 +2,7 @@ import { performance } from 'node:perf_hooks';
 
 import { DaosError, IodType, type Iod } from '@daos/common';
 import { VEA_BLOCK_BYTES, type VeaReservation } from '@daos/vea';
+import { appended } from '@daos/gurt';
 
 import { EMPTY, partOf } from '../../layout/bytes.js';
 import { TierFullError } from '../../tier.js';
@@ -29,7 +30,7 @@ export interface PlacedPart extends DataPart {
  */
 export class Placement {
   /** One for each single value and extent, in the order of the update. */
-  readonly places: Place[] = [];
+  places: Place[] = [];
   readonly parts: PlacedPart[] = [];
   /** Resolves when the early writes have ended: false when one failed, so that all have to be repeated. */
   early: Promise<boolean> | undefined;
@@ -75,12 +76,13 @@ export class Placement {
    */
   writeAlongside({ onFileIo }: VosUpdate, borrowed?: Promise<unknown>[]): void {
     const { data, parts } = this;
+    let written: Promise<void> | undefined;
+    if (borrowed) written = data.writeBorrowed(parts, this.early, borrowed);
+    // the data file ends flushes in the order in which they were asked for
+    else for (const { reservation, bytes } of parts) written = data.writeAlongside(reservation, bytes) ?? written;
+    if (!written || !onFileIo) return;
     const startMs = performance.now();
-    const writes = borrowed
-      ? data.writeBorrowed(parts, this.early, borrowed)
-      : parts.map(({ reservation, bytes }) => data.writeAlongside(reservation, bytes));
-    if (!onFileIo) return;
-    (writes.length === 1 ? (writes[0] as Promise<void>) : Promise.all(writes)).then(
+    written.then(
       () => onFileIo(this.bytes, startMs),
       () => undefined,
     );
@@ -108,7 +110,7 @@ export class Placement {
       reserveValue(data, bytes, isSingle, parts, this.valueBytes);
       this.bytes += bytes.length;
     }
-    this.places.push(isInFile ? parts.slice(first) : undefined);
+    this.places = appended(this.places, isInFile ? parts.slice(first) : undefined);
     this.valueBytes += bytes.length;
   }
 }

@@ -46,6 +46,8 @@ export class Checkpointer {
   storeBytes = 0;
   /** The log holds bytes of the data file that may not be durable there. */
   hasLoggedData = false;
+  /** Writes those of them that the data file does not have yet. */
+  drainData: (() => Promise<void>) | undefined;
   private readonly schedule: CheckpointSchedule;
   private shrinkTimer: NodeJS.Timeout | undefined;
   private isStopped = false;
@@ -118,6 +120,7 @@ export class Checkpointer {
     await log.tail;
     if (durability === 'none') await log.sync();
     // what the log held of the data file is given up with it
+    if (hasLoggedData) await this.drainData?.();
     if (hasLoggedData && dataFile) await dataFile.flush().catch((error: unknown) => retryData(error, () => dataFile.flush(), room));
     const writing: CheckpointOptions = {
       path,

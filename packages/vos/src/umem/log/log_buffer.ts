@@ -24,6 +24,7 @@ const OP_BYTES = 6;
 
 export class LogBuffer {
   buffer = allocate(CAPACITY_MIN);
+  view = viewOf(this.buffer);
   private readonly data: DataSum[] = [];
   private end = RECORD_HEADER_BYTES;
 
@@ -43,11 +44,6 @@ export class LogBuffer {
     this.end = at + end - start;
   }
 
-  /** The value that was put last. It stays as it is until the buffer is emptied. */
-  last(valueBytes: number): Uint8Array {
-    return this.buffer.subarray(this.end - valueBytes, this.end);
-  }
-
   remove(key: IndexKey): void {
     this.end = this.op(key, 0, REMOVAL);
   }
@@ -60,22 +56,22 @@ export class LogBuffer {
   seal(place: RecordPlace & { readonly durable: number }): number {
     const opsBytes = this.end - RECORD_HEADER_BYTES;
     if (this.recordBytes > this.buffer.length) this.widen(this.recordBytes);
+    const { view } = this;
     let at = this.end;
     for (const { offset, bytes, crc } of this.data) {
-      const view = viewOf(this.buffer);
       view.setFloat64(at, offset, true);
       view.setUint32(at + 8, bytes, true);
       view.setUint32(at + 12, crc, true);
       at += DATA_WRITE_BYTES;
     }
-    return recordSeal(this.buffer, place, opsBytes, this.data.length);
+    return recordSeal(this, place, opsBytes, this.data.length);
   }
 
   /** Empties the buffer for another batch; memory of an exceptionally large one is given back. */
   reset(): void {
     this.end = RECORD_HEADER_BYTES;
     this.data.length = 0;
-    if (this.buffer.length > CAPACITY_KEPT_MAX) this.buffer = allocate(CAPACITY_MIN);
+    if (this.buffer.length > CAPACITY_KEPT_MAX) this.use(allocate(CAPACITY_MIN));
   }
 
   private op(key: IndexKey, valueBytes: number, mark: number): number {
@@ -99,7 +95,12 @@ export class LogBuffer {
   private widen(end: number): void {
     const wider = allocate(Math.max(recordBytes(end), this.buffer.length * 2));
     copyBytes(this.buffer, 0, this.end, wider, 0);
-    this.buffer = wider;
+    this.use(wider);
+  }
+
+  private use(buffer: Uint8Array): void {
+    this.buffer = buffer;
+    this.view = viewOf(buffer);
   }
 }
 

@@ -3,8 +3,6 @@ import { crc32 } from 'node:zlib';
 import { DaosError } from '@daos/common';
 import { fastCrc32 } from '@daos/native';
 
-import { viewOf } from '../../layout/bytes.js';
-
 /**
  * A record of the log, as it lies in the file (little endian), on sectors of its own, so that no acknowledged
  * sector is ever written again while it counts:
@@ -66,14 +64,13 @@ export function recordBytes(opsBytes: number, dataWrites = 0): number {
  * to the end of the sector. The result is the record's bytes.
  */
 export function recordSeal(
-  buffer: Uint8Array,
+  { buffer, view }: { readonly buffer: Uint8Array; readonly view: DataView },
   place: RecordPlace & { readonly durable: number },
   opsBytes: number,
   dataWrites: number,
 ): number {
   const used = RECORD_HEADER_BYTES + opsBytes + dataWrites * DATA_WRITE_BYTES;
   const bytes = sectors(used);
-  const view = viewOf(buffer);
   view.setUint32(0, MAGIC, true);
   view.setUint32(4, VERSION, true);
   view.setUint32(8, place.generation, true);

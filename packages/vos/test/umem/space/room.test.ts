@@ -80,7 +80,9 @@ describe('an index whose disk is full', () => {
     test = await TestUmem.create();
     test.disk.fault = isFullFor((path) => path === DATA);
     const write = (): Promise<void> => insisting(() => test.writeDataOnly(0, 'data'));
-    const done = test.umem.logData({ offset: 0, bytes: Buffer.from('data'), write });
+    test.umem.logData(0, Buffer.from('data'));
+    const done = write();
+    test.umem.waitFor(done);
     test.put('key', 'block 0');
     await expect(test.umem.durable()).rejects.toThrow(NO_ROOM);
     test.disk.fault = () => undefined;
@@ -139,7 +141,8 @@ describe('an index whose disk is full', () => {
       test.disk.fault = isFullFor((path) => path === DATA);
       // as a disk does, it answers in another turn
       const write = (): Promise<void> => insisting(() => new Promise(setImmediate).then(() => test.writeDataOnly(0, 'data')));
-      void test.umem.logData({ offset: 0, bytes: Buffer.from('data'), write });
+      test.umem.logData(0, Buffer.from('data'));
+      test.umem.waitFor(write());
       await expect(test.umem.durable()).rejects.toThrow(NO_ROOM);
       if (findsRoom) test.disk.fault = () => undefined;
       await test.umem.close();
