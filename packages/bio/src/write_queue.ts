@@ -57,7 +57,7 @@ class Batch {
   }
 
   add(write: QueuedWrite): void {
-    this.writes = appended(this.writes.length > 0 ? this.writes : undefined, write);
+    this.writes = appended(this.writes, write);
     this.bytes += write.length;
     this.low = Math.min(this.low, write.offset);
     this.high = Math.max(this.high, write.end);

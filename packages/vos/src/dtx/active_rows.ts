@@ -45,14 +45,12 @@ export class ActiveRows {
 
   /** Called when a batch ends. */
   writeBack(): void {
-    if (this.dirty.length === 0) return;
-    for (const dtx of this.dirty) {
+    for (let dtx; (dtx = this.dirty.pop());) {
       if (!dtx.isDirty) continue;
       dtx.isDirty = false;
       dtx.hasRow = true;
       this.umem.put(this.keyOf(dtx), activeEncode(dtx));
     }
-    this.dirty.length = 0;
   }
 
   private keyOf({ owner }: ActiveDtx): IndexKey {

@@ -1,5 +1,5 @@
 import { DaosError, MURMUR_SEED_DKEY, murmur64BigInt, type Epoch, type EpochRange, type UnitOid } from '@daos/common';
-import { COSTLY_ASSERTS, IntChains, IntMap, assert, intKeyOf } from '@daos/gurt';
+import { COSTLY_ASSERTS, IntChains, IntMap, appended, assert, intKeyOf } from '@daos/gurt';
 
 import type { Store } from '../store.js';
 import type { Usage } from '../usage/usage.js';
@@ -179,7 +179,7 @@ export class DtxTable implements OpenTransactions {
       if (handle.isSolo && handle.isReal && handle.madeCount + 1 === handle.modificationCount) return 0;
       this.opened(handle, { oid, dkey });
     }
-    if (handle.unheld) handle.unheld.push({ oid, dkey });
+    if (handle.unheld) handle.unheld = appended(handle.unheld, { oid, dkey });
     else if (handle.isWide) this.hold(handle.owner, { oid, dkey });
     return handle.owner;
   }
@@ -206,7 +206,7 @@ export class DtxTable implements OpenTransactions {
   record(owner: number, record: DtxRecord): void {
     const dtx = this.owners.get(owner);
     if (!dtx) throw new Error(`transaction ${owner} is not open`);
-    dtx.records.push(record);
+    dtx.records = appended(dtx.records, record);
     this.rows.changed(dtx);
   }
 

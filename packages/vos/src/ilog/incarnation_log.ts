@@ -373,15 +373,9 @@ export class IncarnationLog {
     if (at < this.headFrom) this.invalidateFrom(at);
     if (owner !== 0) this.ownedCount++;
     this.punchCount += punchesIn(minors);
-    if (this.epochs.length === 0) {
-      this.epochs = [epoch];
-      this.minors = [minors];
-      this.owners = [owner];
-      return;
-    }
-    this.epochs.splice(at, 0, epoch);
-    this.minors.splice(at, 0, minors);
-    this.owners.splice(at, 0, owner);
+    this.epochs = inserted(this.epochs, at, epoch);
+    this.minors = inserted(this.minors, at, minors);
+    this.owners = inserted(this.owners, at, owner);
   }
 
   /** An entry of a transaction counts from now on. DER_NONEXIST when there is none. */
@@ -453,4 +447,12 @@ function behindRange(epoch: Epoch, isPunch: boolean, bound: Epoch, status: Entry
     if (epoch <= bound) throw new DaosError('TX_RESTART', `a punch at epoch ${epoch} may be older than this operation`);
     if (status === EntryStatus.COMMITTED) out.nextPunch = epoch;
   } else if (epoch <= bound) out.uncertainCreate = epoch;
+}
+
+/** A short list is copied to its exact size: one that grows in place gets room for sixteen more. */
+function inserted<T>(list: T[], at: number, item: T): T[] {
+  if (list.length === 0) return [item];
+  if (list.length === 1) return list.toSpliced(at, 0, item);
+  list.splice(at, 0, item);
+  return list;
 }

@@ -27,6 +27,10 @@ export interface ContainerRow {
 /** The containers of a pool in its index. */
 export class ContainerRows {
   private readonly key = new IndexKey();
+  /** The container that `key` names. Each batch that creates an object rewrites its row. */
+  private keyUuid: Uuid | undefined;
+  private readonly bytes = new Uint8Array(BYTES);
+  private readonly view = viewOf(this.bytes);
 
   constructor(private readonly umem: Umem) {}
 
@@ -47,8 +51,7 @@ export class ContainerRows {
   }
 
   put(uuid: Uuid, row: ContainerRow): void {
-    const bytes = new Uint8Array(BYTES);
-    const view = viewOf(bytes);
+    const { bytes, view } = this;
     setU48(view, 0, row.no);
     view.setBigUint64(6, row.hae);
     setU48(view, 14, row.objectCount);
@@ -68,6 +71,8 @@ export class ContainerRows {
   }
 
   private keyOf(uuid: Uuid): IndexKey {
-    return this.key.space(Space.CONTAINER).raw(uuidToBytes(uuid));
+    if (uuid !== this.keyUuid) this.key.space(Space.CONTAINER).raw(uuidToBytes(uuid));
+    this.keyUuid = uuid;
+    return this.key;
   }
 }

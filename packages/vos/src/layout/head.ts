@@ -2,7 +2,7 @@ import { IodType, type Epoch } from '@daos/common';
 import { Slab } from '@daos/gurt';
 
 import { ValueRecord, isSoleSingle } from '../value/value_record.js';
-import { EMPTY, copyBytes, getU48, ownCopy, setU48, viewOf } from './bytes.js';
+import { EMPTY, copyBytes, getU48, setU48, viewOf } from './bytes.js';
 import { IncarnationLog } from '../ilog/incarnation_log.js';
 import { readLog, type SegmentSource } from './log_segments.js';
 
@@ -12,7 +12,6 @@ import { readLog, type SegmentSource } from './log_segments.js';
  * hit.
  */
 export abstract class Head {
-  log = new IncarnationLog();
   /** Set while a change waits to be written to the index. */
   isDirty = false;
   /** Set while the cache holds it; a changed head is always there. */
@@ -28,6 +27,7 @@ export abstract class Head {
     readonly indexKey: Uint8Array,
     /** What the level below is filed under. Unique in the pool, never reused. */
     readonly no: number,
+    public log = new IncarnationLog(),
   ) {}
 
   /** The record as it is stored, when the head has it so. */
@@ -56,9 +56,9 @@ export class ObjectHead extends Head {
 
   static decode(parent: number, key: Uint8Array, hash: number, indexKey: Uint8Array, bytes: Uint8Array, source: SegmentSource): ObjectHead {
     const view = viewOf(bytes);
-    const head = new ObjectHead(parent, key, hash, indexKey, getU48(view, 0));
+    const log = readLog(source, bytes, view, OBJECT_FIXED_BYTES, view.getUint32(OBJECT_LOG_COUNT_AT));
+    const head = new ObjectHead(parent, key, hash, indexKey, getU48(view, 0), log);
     head.maxWrite = view.getBigUint64(6);
-    head.log = readLog(source, bytes, view, OBJECT_FIXED_BYTES, view.getUint32(OBJECT_LOG_COUNT_AT));
     const end = OBJECT_FIXED_BYTES + head.log.encodedBytes;
     if (bytes.length >= end + SYNC_BYTES) head.sync = view.getBigUint64(end);
     return head;
@@ -103,9 +103,7 @@ export class DkeyHead extends Head {
 
   static decode(parent: number, key: Uint8Array, hash: number, indexKey: Uint8Array, bytes: Uint8Array, source: SegmentSource): DkeyHead {
     const view = viewOf(bytes);
-    const head = new DkeyHead(parent, key, hash, indexKey, KeyRecord.no(view));
-    head.log = DkeyHead.logOf(bytes, source, view);
-    return head;
+    return new DkeyHead(parent, key, hash, indexKey, KeyRecord.no(view), DkeyHead.logOf(bytes, source, view));
   }
 
   /** The log of a stored dkey. */
@@ -176,8 +174,8 @@ export class AkeyHead extends Head {
 
   static decode(parent: number, key: Uint8Array, hash: number, indexKey: Uint8Array, bytes: Uint8Array, source: SegmentSource): AkeyHead {
     const view = viewOf(bytes);
-    const head = new AkeyHead(parent, key, hash, indexKey, KeyRecord.no(view));
     const logCount = KeyRecord.logCount(view);
+    const head = new AkeyHead(parent, key, hash, indexKey, KeyRecord.no(view), readLog(source, bytes, view, AKEY_LOG_AT, logCount));
     head.kind = bytes[12] as IodType;
     const flags = bytes[FLAGS_AT] as number;
     head.isSpilled = (flags & SPILLED) !== 0;
@@ -186,7 +184,6 @@ export class AkeyHead extends Head {
     head.recordSize = view.getUint32(16);
     head.maxEpoch = view.getBigUint64(AKEY_MAX_EPOCH_AT);
     head.widthClasses = view.getBigUint64(28);
-    head.log = readLog(source, bytes, view, AKEY_LOG_AT, logCount);
     let at = AKEY_LOG_AT + IncarnationLog.bytesFor(logCount) + KeyRecord.keyBytes(view);
     const count = view.getUint16(AKEY_VALUES_AT);
     if (count === 1 && isSoleSingle(bytes, at)) {
@@ -297,9 +294,4 @@ export function valuesBytes(values: readonly ValueRecord[]): number {
   let bytes = 0;
   for (const value of values) bytes += value.encodedBytes;
   return bytes;
-}
-
-/** Key bytes as a head keeps them. */
-export function headKey(key: Uint8Array): Uint8Array {
-  return key.length === 0 ? EMPTY : ownCopy(key);
 }

@@ -1,8 +1,8 @@
 import { DaosError, type KeyFlavour, type UnitOid } from '@daos/common';
 
 import type { Umem } from '../umem/umem.js';
-import { bytesEqual, getU48, hash32, ownCopy, setU48, viewOf } from './bytes.js';
-import { AKEY_LOG_AT, AkeyHead, DkeyHead, Head, ObjectHead, headKey } from './head.js';
+import { bytesEqual, getU48, hash32, headCopy, ownCopy, setU48, viewOf } from './bytes.js';
+import { AKEY_LOG_AT, AkeyHead, DkeyHead, Head, ObjectHead } from './head.js';
 import { HeadCache } from './head_cache.js';
 import { IndexKey } from './index_key.js';
 import { KeyCache } from './key_cache.js';
@@ -30,6 +30,7 @@ const HASHED_INDEX_KEY_BYTES = PREFIX_BYTES + 1 + MURMUR_BYTES + 1;
 /** In the place of a removed key: has no name and never existed. */
 const VACANT = new Uint8Array(AKEY_LOG_AT);
 const NUMBER_BYTES = 6;
+const LAST_DKEYS_MAX = 4096;
 const ENCODE_BYTES_MIN = 16 * 1024;
 
 type Decode<H extends Head> = (parent: number, key: Uint8Array, hash: number, indexKey: Uint8Array, bytes: Uint8Array, umem: Umem) => H;
@@ -42,7 +43,7 @@ export class Heads {
   private readonly objects: HeadCache<ObjectHead>;
   private readonly dkeys: KeyCache<DkeyHead>;
   private readonly akeys: KeyCache<AkeyHead>;
-  private dirty: Head[] = [];
+  private readonly dirty: Head[] = [];
   private readonly key = new IndexKey();
   private readonly oidBytes = new Uint8Array(OID_BYTES);
   private readonly oidView = viewOf(this.oidBytes);
@@ -56,6 +57,10 @@ export class Heads {
   /** The object that was found last: mostly the next one, too. */
   private last: ObjectHead | undefined;
   private lastOid: UnitOid | undefined;
+  /** Direct-mapped by the object's number. The object has no dkey above `key`. */
+  private readonly lastDkeys = new Array<{ readonly objectNo: number; readonly key: Uint8Array } | undefined>(LAST_DKEYS_MAX).fill(
+    undefined,
+  );
   private nextNo = 1;
   private nextNoStored = 1;
   /** Searches for an object that found it in memory. */
@@ -112,7 +117,14 @@ export class Heads {
     objectKey(this.key, container).raw(this.oidBytes);
     const stored = this.umem.get(this.key);
     if (!stored) return undefined;
-    const head = ObjectHead.decode(container, ownCopy(this.oidBytes), hash, this.key.copy(), stored, this.umem);
+    const head = ObjectHead.decode(
+      container,
+      headCopy(this.oidBytes),
+      hash,
+      headCopy(this.key.bytes, 0, this.key.length),
+      stored,
+      this.umem,
+    );
     this.objects.add(head);
     return head;
   }
@@ -121,7 +133,7 @@ export class Heads {
   newObject(container: number, oid: UnitOid): ObjectHead {
     const hash = this.objectHash(container, oid);
     objectKey(this.key, container).raw(this.oidBytes);
-    return new ObjectHead(container, ownCopy(this.oidBytes), hash, this.key.copy(), this.takeNo());
+    return new ObjectHead(container, headCopy(this.oidBytes), hash, headCopy(this.key.bytes, 0, this.key.length), this.takeNo());
   }
 
   /** The dkey if it is in memory. One that is not may still be in the index, but then the index tells all. */
@@ -139,7 +151,18 @@ export class Heads {
 
   newDkey(objectNo: number, key: Uint8Array, flavour: KeyFlavour): DkeyHead {
     const indexKey = this.freeIndexKey(Space.DKEY, objectNo, key, flavour);
-    return this.filed(new DkeyHead(objectNo, headKey(key), hash32(key, objectNo), indexKey, this.takeNo()));
+    return this.filed(new DkeyHead(objectNo, headCopy(key), hash32(key, objectNo), indexKey, this.takeNo()));
+  }
+
+  /** The greatest dkey that is stored for an object, if `noteLastDkey` has named it and that still holds. */
+  lastDkey(objectNo: number, flavour: KeyFlavour): DkeyHead | undefined {
+    const last = this.lastDkeys[objectNo % LAST_DKEYS_MAX];
+    return last?.objectNo === objectNo ? this.findDkey(objectNo, last.key, flavour) : undefined;
+  }
+
+  /** A scan after `writeBack` has found no dkey above this one. */
+  noteLastDkey(objectNo: number, key: Uint8Array): void {
+    this.lastDkeys[objectNo % LAST_DKEYS_MAX] = { objectNo, key: headCopy(key) };
   }
 
   findAkey(dkeyNo: number, key: Uint8Array, flavour: KeyFlavour): AkeyHead | undefined {
@@ -148,7 +171,7 @@ export class Heads {
 
   newAkey(dkeyNo: number, key: Uint8Array, flavour: KeyFlavour): AkeyHead {
     const indexKey = this.freeIndexKey(Space.AKEY, dkeyNo, key, flavour);
-    return this.filed(new AkeyHead(dkeyNo, headKey(key), hash32(key, dkeyNo), indexKey, this.takeNo()));
+    return this.filed(new AkeyHead(dkeyNo, headCopy(key), hash32(key, dkeyNo), indexKey, this.takeNo()));
   }
 
   /** The head that counts for one seen earlier, or for a place in the index; undefined when it is gone. */
@@ -234,7 +257,7 @@ export class Heads {
     const hash = hash32(key, parent);
     const cached = cache.find(parent, key, hash);
     if (cached) return cached;
-    const head = decode(parent, headKey(key), hash, indexKey, stored, this.umem);
+    const head = decode(parent, headCopy(key), hash, indexKey, stored, this.umem);
     cache.add(head);
     return head;
   }
@@ -243,8 +266,10 @@ export class Heads {
   modified(head: Head): void {
     if (!head.isCached) {
       if (head instanceof AkeyHead) this.akeys.addNew(head);
-      else if (head instanceof DkeyHead) this.dkeys.addNew(head);
-      else this.objects.add(head as ObjectHead);
+      else if (head instanceof DkeyHead) {
+        this.dkeys.addNew(head);
+        this.lastDkeys[head.parent % LAST_DKEYS_MAX] = undefined;
+      } else this.objects.add(head as ObjectHead);
     }
     if (head.isDirty) return;
     this.umem.touch();
@@ -260,10 +285,10 @@ export class Heads {
       this.nextNoStored = this.nextNo;
     }
     if (this.dirty.length === 0) return;
-    const { dirty } = this;
-    this.dirty = [];
-    this.newPlaces.clear();
-    for (const head of dirty) this.write(head);
+    // `clear` allocates a new table
+    if (this.newPlaces.size > 0) this.newPlaces.clear();
+    this.dirty.reverse();
+    for (let head; (head = this.dirty.pop());) this.write(head);
   }
 
   /** Forgets everything that is cached. */
@@ -311,7 +336,7 @@ export class Heads {
       const stored = this.umem.get(this.key);
       if (!stored) return undefined;
       if (collides && !bytesEqual(keyOf(stored), key)) continue;
-      const head = decode(parent, headKey(key), hash, this.key.copy(), stored, this.umem);
+      const head = decode(parent, headCopy(key), hash, headCopy(this.key.bytes, 0, this.key.length), stored, this.umem);
       cache.add(head);
       return head;
     }
@@ -322,7 +347,7 @@ export class Heads {
   private freeIndexKey(space: number, parent: number, key: Uint8Array, flavour: KeyFlavour): Uint8Array {
     if (!mayCollide(key, flavour)) {
       appendSortKey(this.key.space(space).u48(parent), key, flavour, 0);
-      return this.key.copy();
+      return headCopy(this.key.bytes, 0, this.key.length);
     }
     for (let collision = 0; collision < COLLISIONS_MAX; collision++) {
       appendSortKey(this.key.space(space).u48(parent), key, flavour, collision);

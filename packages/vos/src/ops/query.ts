@@ -8,7 +8,6 @@ import type { IncarnationLog } from '../ilog/incarnation_log.js';
 import { LogState } from '../ilog/log_state.js';
 import { IndexKey } from '../layout/index_key.js';
 import { checkKey } from '../layout/sort_key.js';
-import type { SegmentSource } from '../layout/log_segments.js';
 import { Space } from '../layout/spaces.js';
 import { TsLevel } from '../ts/ts_level.js';
 import type { VosObjectLife, VosQuery, VosQueryResult } from '../types.js';
@@ -16,6 +15,7 @@ import { scanEcExtents } from '../value/ec_scan.js';
 import { scanExtents, type ExtentScan } from '../value/extent_scan.js';
 import { INDEX_MAX, type Extents } from '../value/extents.js';
 import { checkReadEpoch } from './arguments.js';
+import type { UmemEntry } from '../umem/umem.js';
 import { ReadScope } from './read_scope.js';
 
 type Found = Pick<VosQueryResult, 'dkey' | 'akey' | 'recx'>;
@@ -81,18 +81,33 @@ export class Query {
 
   private inObject(request: VosQuery, objectNo: number, above: LogState): Found | undefined {
     const { flags, flavours, dkey } = request;
-    const { heads } = this.container.store;
+    const { heads, umem } = this.container.store;
     heads.writeBack();
     if (!(flags & QueryFlag.DKEY)) {
       const head = heads.findDkey(objectNo, dkey as Uint8Array, flavours.dkey);
       const state = new LogState().reset(above);
       return head && this.scope.sees(head, state) ? this.inDkey(request, head.no, state) : undefined;
     }
-    for (const { value, state } of this.candidates(request, Space.DKEY, objectNo, above, DkeyHead.logOf)) {
-      const found = this.inDkey(request, KeyRecord.no(viewOf(value)), state);
-      if (found) return { dkey: ownCopy(DkeyHead.keyOf(value)), ...found };
+    const isMax = (flags & QueryFlag.MAX) !== 0;
+    // the size of a file is queried far more often than it gains a chunk
+    const last = isMax ? heads.lastDkey(objectNo, flavours.dkey) : undefined;
+    const atLast = last && this.atDkey(request, last, above);
+    if (atLast) return atLast;
+    let isLast = isMax;
+    for (const { value } of this.keysBelow(request, Space.DKEY, objectNo)) {
+      const key = DkeyHead.keyOf(value);
+      if (isLast) heads.noteLastDkey(objectNo, key);
+      isLast = false;
+      const found = this.atDkey(request, { key, no: KeyRecord.no(viewOf(value)), log: DkeyHead.logOf(value, umem) }, above);
+      if (found) return found;
     }
     return undefined;
+  }
+
+  private atDkey(request: VosQuery, { key, no, log }: Pick<DkeyHead, 'key' | 'no' | 'log'>, above: LogState): Found | undefined {
+    const state = this.stateOf(log, above);
+    const found = state && this.inDkey(request, no, state);
+    return found && { dkey: ownCopy(key), ...found };
   }
 
   private inDkey(request: VosQuery, dkeyNo: number, above: LogState): Found | undefined {
@@ -103,8 +118,10 @@ export class Query {
       const state = new LogState().reset(above);
       return head && this.scope.sees(head, state) ? this.inAkey(request, head, state) : undefined;
     }
-    for (const { value, state } of this.candidates(request, Space.AKEY, dkeyNo, above, AkeyHead.logOf)) {
-      const found = this.inAkey(request, AkeyHead.decode(dkeyNo, value, 0, value, value, this.container.store.umem), state);
+    const { umem } = this.container.store;
+    for (const { value } of this.keysBelow(request, Space.AKEY, dkeyNo)) {
+      const state = this.stateOf(AkeyHead.logOf(value, umem), above);
+      const found = state && this.inAkey(request, AkeyHead.decode(dkeyNo, value, 0, value, value, umem), state);
       if (found) return { akey: ownCopy(AkeyHead.keyOf(value)), ...found };
     }
     return undefined;
@@ -121,26 +138,22 @@ export class Query {
     return recx && { recx };
   }
 
-  /** Keys of a level that exist, from the wanted end on, each with what is in force below it. */
-  private *candidates(
-    { flags }: VosQuery,
-    space: number,
-    parentNo: number,
-    above: LogState,
-    logOf: (value: Uint8Array, source: SegmentSource) => IncarnationLog,
-  ): Generator<{ value: Uint8Array; state: LogState }> {
-    const { epoch, bound, view } = this.scope;
+  /** The stored keys of a level, from the wanted end on. */
+  private keysBelow({ flags }: VosQuery, space: number, parentNo: number): Iterable<UmemEntry> {
     const { from, to } = space === Space.DKEY ? this.dkeyBounds : this.akeyBounds;
     from.space(space).u48(parentNo);
     to.space(space).u48(parentNo).toPrefixEnd();
-    for (const { value } of this.container.store.umem.range({ from, to, reverse: (flags & QueryFlag.MAX) !== 0 })) {
-      const state = new LogState().reset(above);
-      const log = logOf(value, this.container.store.umem);
-      log.parse(epoch, bound, view, state);
-      const exists = state.create !== 0n;
-      this.container.historyCost.passed(log.count, exists);
-      if (exists) yield { value, state };
-    }
+    return this.container.store.umem.range({ from, to, reverse: (flags & QueryFlag.MAX) !== 0 });
+  }
+
+  /** What is in force below a key; undefined when it does not exist. */
+  private stateOf(log: IncarnationLog, above: LogState): LogState | undefined {
+    const { epoch, bound, view } = this.scope;
+    const state = new LogState().reset(above);
+    log.parse(epoch, bound, view, state);
+    const exists = state.create !== 0n;
+    this.container.historyCost.passed(log.count, exists);
+    return exists ? state : undefined;
   }
 }
 

@@ -4,7 +4,7 @@ import { assert } from '@daos/gurt';
 import type { Container } from '../container_state.js';
 import type { DtxHandle } from '../dtx/handle.js';
 import { Intent } from '../dtx/view.js';
-import { EMPTY, ownCopy, partOf } from '../layout/bytes.js';
+import { EMPTY, headCopy } from '../layout/bytes.js';
 import type { AkeyHead, DkeyHead, Head, ObjectHead } from '../layout/head.js';
 import { LogState } from '../ilog/log_state.js';
 import type { PunchMark } from '../ilog/punch_mark.js';
@@ -297,8 +297,8 @@ export class Update {
     const { epoch, minor, owner } = scope;
     akey.kind = IodType.SINGLE;
     const pieces = iod.size === 0 ? undefined : this.publishNext(places);
-    const data = iod.size === 0 || pieces ? EMPTY : ownCopy(value);
-    const stored = iod.size === 0 || !sums ? undefined : { ...sums, bytes: ownCopy(sums.bytes) };
+    const data = iod.size === 0 || pieces ? EMPTY : headCopy(value);
+    const stored = iod.size === 0 || !sums ? undefined : { ...sums, bytes: headCopy(sums.bytes) };
     const record = new ValueRecord(epoch, minor, iod.size, 0n, 0n, false, pieces?.[0]?.block ?? -1, stored, data);
     const { wholeSize } = iod;
     this.container.store.singles.write(akey, ownedBy(wholeSize === undefined ? record : record.with({ wholeSize }), owner, pieces));
@@ -326,12 +326,12 @@ export class Update {
       }
       const bytes = Number(nr) * iod.size;
       const pieces = this.publishNext(places);
-      const data = pieces ? EMPTY : ownCopy(partOf(value, at, at + bytes));
+      const data = pieces ? EMPTY : headCopy(value, at, at + bytes);
       at += bytes;
       let stored: IodChecksums | undefined;
       if (sums) {
         const length = chunkCount(idx, hi, recordsPerChunk(sums.chunkBytes, iod.size)) * sums.length;
-        stored = { ...sums, bytes: ownCopy(partOf(sums.bytes, sumsAt, sumsAt + length)) };
+        stored = { ...sums, bytes: headCopy(sums.bytes, sumsAt, sumsAt + length) };
         sumsAt += length;
       }
       const record = new ValueRecord(epoch, minor, iod.size, idx, hi, true, pieces?.[0]?.block ?? -1, stored, data);

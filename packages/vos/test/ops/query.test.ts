@@ -1,4 +1,5 @@
 import { EPOCH_MAX, QueryFlag } from '@daos/common';
+import { jest } from '@jest/globals';
 
 import type { VosContainer } from '../../src/index.js';
 import { HASHED, TestObject, TestPool, UINT64, bytes, number64 } from '../fixture.js';
@@ -61,6 +62,21 @@ describe('key queries', () => {
     expect(query(MIN | DKEY, 7n)).toEqual([1, undefined, undefined]);
     await object.punch(9n);
     expect(() => query(MAX | DKEY)).toThrow(missing);
+  });
+
+  it('scan for the last dkey once, and again when the object has gained one', async () => {
+    const range = jest.spyOn(test.pool.store.umem, 'range');
+    const lastAndScans = (epoch?: bigint) => {
+      range.mockClear();
+      return [query(MAX | DKEY, epoch)[0], range.mock.calls.length];
+    };
+    await object.updateArray(1n, number64(5), number64(0), 0, 'x');
+    expect(lastAndScans()).toEqual([5, 1]);
+    expect(lastAndScans()).toEqual([5, 0]);
+    await object.updateArray(2n, number64(9), number64(0), 0, 'x');
+    expect(lastAndScans(1n)).toEqual([5, 1]);
+    expect(lastAndScans()).toEqual([9, 0]);
+    range.mockRestore();
   });
 
   it('see a dkey come back after its punch', async () => {
