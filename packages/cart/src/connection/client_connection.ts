@@ -1,7 +1,6 @@
 import type { Socket } from 'node:net';
 
 import { DaosError } from '@daos/common';
-import { BufferView } from '@daos/gurt';
 
 import { BodyReader } from '../wire/body_reader.js';
 import type { Call } from '../call/call.js';
@@ -275,10 +274,10 @@ function ownCopy(blocks: readonly Uint8Array[]): readonly Uint8Array[] {
 /** The bytes [start, end) of `buf` where the caller wants them, or in memory that it may keep. */
 function shortData(call: Call, buf: Buffer, start: number, end: number, isShared: boolean): Uint8Array {
   const { sink } = call;
-  const data = new BufferView(buf.buffer, buf.byteOffset + start, end - start);
-  if (typeof sink === 'object' && sink.length === end - start) {
-    sink.set(data);
-    return sink;
-  }
-  return isShared || data.length * KEEP_RATIO < buf.length - HEADER_BYTES ? Buffer.from(data) : data;
+  const length = end - start;
+  const isWanted = typeof sink === 'object' && sink.length === length;
+  if (!isWanted && !isShared && length * KEEP_RATIO >= buf.length - HEADER_BYTES) return buf.subarray(start, end);
+  const data = isWanted ? sink : Buffer.allocUnsafe(length);
+  buf.copy(data, 0, start, end);
+  return data;
 }

@@ -1,6 +1,6 @@
 /** Below this a second send costs more than it hides. */
 const CROWD_MIN = 16;
-/** So many frames in a row were of the only call under way: the calls come one at a time. */
+/** So many frames in a row found the same number of calls under way: calls come one at a time, perhaps beside a long poll. */
 const ALONE_AFTER = 8;
 /** A larger crowd counts at once, a smaller one after some hundreds of frames. */
 const FORGET = 1 / 256;
@@ -14,10 +14,12 @@ export class Crowd {
   isAlone = false;
   private size = 0;
   private loneFrames = 0;
+  private lastUnderWay = 1;
 
   /** Asked for each frame that is written: whether those that are `unsent` shall leave now. */
   isHalf(unsent: number, underWay: number): boolean {
-    this.loneFrames = underWay > 1 ? 0 : Math.min(this.loneFrames + 1, ALONE_AFTER);
+    this.loneFrames = underWay === this.lastUnderWay ? Math.min(this.loneFrames + 1, ALONE_AFTER) : 0;
+    this.lastUnderWay = underWay;
     this.isAlone = this.loneFrames === ALONE_AFTER;
     this.size = Math.max(underWay, this.size + (underWay - this.size) * FORGET);
     return unsent * 2 >= this.size && Math.ceil(this.size) >= CROWD_MIN;

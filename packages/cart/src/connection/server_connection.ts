@@ -247,7 +247,7 @@ export class ServerConnection extends Connection {
     }
     if (!data && header.dataLength > 0) {
       data = this.side.pool.take(header.dataLength);
-      data.set(new Uint8Array(buf.buffer, buf.byteOffset + dataStart, header.dataLength));
+      buf.copy(data, 0, dataStart, dataStart + header.dataLength);
     }
     const request = new InboundRequest(header, input, data, deadline, this);
     this.serving++;

@@ -8,7 +8,8 @@ import { writerOf } from './write_code.js';
 
 /** The declared type of a field, as data. */
 export type FieldType =
-  | { readonly kind: 'bool' | 'u32' | 'int' | 'u64' | 'str' | 'bytes' | 'uuid' | 'oid' }
+  | { readonly kind: 'bool' | 'u32' | 'int' | 'u64' | 'str' | 'uuid' | 'oid' }
+  | { readonly kind: 'bytes'; readonly isInterned?: true }
   | { readonly kind: 'array' | 'nullable'; readonly of: FieldType }
   | { readonly kind: 'struct'; readonly members: readonly (readonly [name: string, type: FieldType])[] };
 
@@ -104,6 +105,12 @@ export const f = {
   str: { type: { kind: 'str' }, write: (out, value) => out.str(value), read: (reader) => reader.str() } as Field<string>,
   /** Byte string. Decoded as a view of the received message: copy what is kept for long. */
   bytes: { type: { kind: 'bytes' }, write: (out, value) => out.bytes(value), read: (reader) => reader.bytes() } as Field<Uint8Array>,
+  /** The same on the wire, for a short string that most messages repeat. They may share the decoded buffer, so it must not be modified. */
+  internedBytes: {
+    type: { kind: 'bytes', isInterned: true },
+    write: (out, value) => out.bytes(value),
+    read: (reader) => reader.bytes(),
+  } as Field<Uint8Array>,
   /** Text in the program, 16 bytes on the wire. */
   uuid: {
     type: { kind: 'uuid' },

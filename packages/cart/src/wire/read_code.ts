@@ -1,3 +1,5 @@
+import { internedBytes } from '@daos/gurt';
+
 import type { BodyReader } from './body_reader.js';
 import type { FieldType, Member } from './field.js';
 import { uuidAt } from './uuid_codec.js';
@@ -17,6 +19,7 @@ const STATEMENTS = {
     else ${call(`${into} = BigInt(reader.u32())`)}`,
   str: (into) => call(`${into} = reader.str()`),
   bytes: (into) => `${binLength('at')} ${call(`${into} = reader.take(at)`)}`,
+  interned: (into) => `${binLength('at')} ${into} = internedBytes(buf, pos, at); pos += at;`,
   uuid: (into) => `${binLength('at')} ${expect(16, 'bytes')} ${into} = uuidAt(view, pos); pos += 16;`,
   oid: (into) => `${binLength('at')} ${expect(16, 'bytes')}
     ${into} = { hi: view.getBigUint64(pos), lo: view.getBigUint64(pos + 8) }; pos += 16;`,
@@ -47,6 +50,7 @@ export function compileReader<T>(members: readonly Member[], fields: object): Re
   };
   const read = (type: FieldType, into: string): string => {
     if (type.kind === 'struct') return struct(type.members, into);
+    if (type.kind === 'bytes' && type.isInterned) return STATEMENTS.interned(into);
     if (!('of' in type)) return STATEMENTS[type.kind](into);
     if (type.kind === 'nullable') return `${STATEMENTS.isNil('at')} else { ${read(type.of, into)} }`;
     const [i, element] = [`v${variables++}`, `v${variables++}`];
@@ -59,7 +63,7 @@ export function compileReader<T>(members: readonly Member[], fields: object): Re
 function compile<T>(statements: string, fields: object): Read<T> {
   const source = `'use strict'; return function read(reader) {
     const { buf, view, end } = reader; let { pos } = reader, at, result; ${statements} reader.pos = pos; return result; };`;
-  return new Function('fields', 'uuidAt', source)(fields, uuidAt) as Read<T>;
+  return new Function('fields', 'uuidAt', 'internedBytes', source)(fields, uuidAt, internedBytes) as Read<T>;
 }
 
 /** A statement that moves the reader. */

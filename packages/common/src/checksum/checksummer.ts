@@ -1,3 +1,5 @@
+import { internedBytes } from '@daos/gurt';
+
 import { DaosError } from '../error.js';
 import type { Iod } from '../io.js';
 import type { ChecksumAlgorithm } from './algorithm.js';
@@ -48,6 +50,13 @@ export class Checksummer {
     const checksum = checksumSlab.take(this.algorithm.length);
     this.algorithm.digest(key, checksum, 0);
     return checksum;
+  }
+
+  /** As `key`, for a key that recurs in many requests. The result is shared, and must not be modified. */
+  internedKey(key: Uint8Array): Uint8Array | undefined {
+    if (this.skips.keyCompute) return undefined;
+    this.algorithm.digest(key, this.scratch, 0);
+    return internedBytes(this.scratch);
   }
 
   /** Checksums of a value, as `iodChecksums`. */
