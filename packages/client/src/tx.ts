@@ -1,6 +1,7 @@
 import { DaosError, EPOCH_MAX, type Epoch } from '@daos/common';
 import type { DcTx } from '@daos/object/dc';
 import { ObjFlag } from '@daos/object/rpc';
+import { extended } from '@daos/gurt';
 
 import { ClientTransaction } from './transaction.js';
 import type { OpOptions, Tx, TxOptions } from './types.js';
@@ -22,9 +23,8 @@ const NONE = {};
 export function readOptions<T extends OpOptions>(tx: Tx | undefined, options: T | undefined): InTx<T> {
   const given = (options ?? NONE) as InTx<T>;
   if (tx === undefined) return given;
-  // what is new stands first: of `{ ...given, epoch }` each would be an object of a kind of its own to the runtime, and slow to read
-  if (tx instanceof ClientTransaction) return Object.assign({ tx: undefined, ...given }, { tx: tx.dc });
-  return Object.assign({ tx: undefined, epoch: undefined, ...given }, { tx: undefined, epoch: tx.epoch });
+  if (tx instanceof ClientTransaction) return extended(given, { tx: tx.dc });
+  return extended(given, { tx: undefined, epoch: tx.epoch });
 }
 
 /** Options of a modification in a transaction, or on its own. DER_NO_PERM at a snapshot. */

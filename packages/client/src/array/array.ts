@@ -24,7 +24,7 @@ import {
   type ObjectState,
 } from '@daos/object/dc';
 
-import { ARRAY_AKEY, writeCells } from './array_cells.js';
+import { ARRAY_AKEY, chunkKey, writeCells } from './array_cells.js';
 import { clearRange, punchRanges } from './array_punch.js';
 import { growArray, resizeArray, setArraySize } from './array_resize.js';
 import { seekData, seekHole } from './array_seek.js';
@@ -150,7 +150,7 @@ export class ClientArray implements ArrayObject, ArrayShape {
     const io = ios[i] as ChunkIo;
     const iod: Iod = { akey: ARRAY_AKEY, type: IodType.ARRAY, size: this.cellSize, recxs: io.recxs };
     const buffer = io.bytes === into.length ? into : into.subarray(io.offset, io.offset + io.bytes);
-    return dcObjFetch(this.dc, integerKey(io.dkey), [iod], [buffer], opOf(options, this.at)).then((found) => {
+    return dcObjFetch(this.dc, chunkKey(io.dkey), [iod], [buffer], opOf(options, this.at)).then((found) => {
       present[i] = found[0]?.present ?? NO_RECXS;
     });
   }
@@ -287,7 +287,7 @@ function opOf({ signal, timeoutMs, tx }: ArrayOptions, at?: Tx): ObjOptions {
 }
 
 function changeOf({ signal, timeoutMs, tx }: ArrayOptions): ObjOptions {
-  return writeOptions(tx, { ...(signal && { signal }), ...(timeoutMs !== undefined && { timeoutMs }) });
+  return writeOptions(tx, { signal, timeoutMs } as OpOptions);
 }
 
 /** DER_INVAL when the id's type is not an array type. */

@@ -1,8 +1,8 @@
-import { IodType, type Iod, type Recx } from '@daos/common';
+import { DaosError, IodType, type Iod, type Recx } from '@daos/common';
 import { dcObjFetch, dcObjPunchDkey, dcObjUpdate, type DcObject, type ObjOptions } from '@daos/object/dc';
+import { internedBytes } from '@daos/gurt';
 
 import type { ArrayShape } from './array_chunks.js';
-import { integerKey } from '../keys.js';
 
 /** The cells of one chunk, which is given by the number of its dkey. Each function is one operation on the object. */
 
@@ -11,9 +11,19 @@ export const ARRAY_AKEY = Buffer.from('0');
 
 const NO_BYTES = new Uint8Array(0);
 
+const keyBytes = new Uint8Array(8);
+const keyView = new DataView(keyBytes.buffer);
+
+/** The dkey of a chunk. It is shared, and must not be modified. */
+export function chunkKey(chunk: bigint): Uint8Array {
+  if (chunk > 0xffff_ffff_ffff_ffffn) throw new DaosError('INVAL', `invalid array index: chunk ${chunk} is beyond 2^64 - 1`);
+  keyView.setBigUint64(0, chunk, true);
+  return internedBytes(keyBytes);
+}
+
 /** The first chunk keeps its dkey, and with it the epoch of the change. */
 export function removeChunk(dc: DcObject, { chunkSize }: ArrayShape, chunk: bigint, options: ObjOptions): Promise<void> {
-  if (chunk !== 1n) return dcObjPunchDkey(dc, integerKey(chunk), options);
+  if (chunk !== 1n) return dcObjPunchDkey(dc, chunkKey(chunk), options);
   return punchCells(dc, chunk, [{ idx: 0n, nr: BigInt(chunkSize) }], options);
 }
 
@@ -25,7 +35,7 @@ export async function hasCell(
   options: ObjOptions,
 ): Promise<boolean> {
   const iod: Iod = { akey: ARRAY_AKEY, type: IodType.ARRAY, size: cellSize, recxs: [{ idx: record, nr: 1n }] };
-  const [found] = await dcObjFetch(dc, integerKey(chunk), [iod], [], { ...options, sizeOnly: true });
+  const [found] = await dcObjFetch(dc, chunkKey(chunk), [iod], [], { ...options, sizeOnly: true });
   return found !== undefined && found.present.length > 0;
 }
 
@@ -45,5 +55,5 @@ export function writeCells(
   value: Uint8Array,
   options: ObjOptions,
 ): Promise<void> {
-  return dcObjUpdate(dc, integerKey(chunk), [{ akey: ARRAY_AKEY, type: IodType.ARRAY, size, recxs }], [value], options);
+  return dcObjUpdate(dc, chunkKey(chunk), [{ akey: ARRAY_AKEY, type: IodType.ARRAY, size, recxs }], [value], options);
 }

@@ -11,7 +11,7 @@ import {
   type ObjectId,
 } from '@daos/common';
 import { dcContAllocOids, dcContClose, dcContLocal2Global, dcContUsage, type DcCont } from '@daos/container/dc';
-import { getLogger } from '@daos/gurt';
+import { extended, getLogger } from '@daos/gurt';
 import { DcTx, dcObjListAll, dcTxRun, dcSessionOpen, type LeaseSession } from '@daos/object/dc';
 import { dcPoolAvailable, dcPoolIndexAvailable } from '@daos/pool/dc';
 
@@ -292,7 +292,7 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
 }
 
 function txOptionsOf<T extends TxOptions>(options: T): T & { sessionFlags?: number } {
-  return options.session ? { ...options, sessionFlags: sessionFlagsOf(options) } : options;
+  return options.session ? extended(options, { sessionFlags: sessionFlagsOf(options) }) : options;
 }
 
 function noTable(epoch: Epoch): DaosError {

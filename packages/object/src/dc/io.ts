@@ -1,5 +1,5 @@
 import type { Checksummer, Epoch, Iod } from '@daos/common';
-import { DONE } from '@daos/gurt';
+import { DONE, extended } from '@daos/gurt';
 
 import { checksummerOf } from '../checksum.js';
 import { OBJ_REPLICATED_UPDATE, OBJ_UPDATE, type ObjAnswer, type ObjHead, type ObjIod, type ObjUpdateIn } from '../rpc.js';
@@ -47,7 +47,7 @@ async function updateCells(
   values: readonly Uint8Array[],
   options: ObjIoOptions,
 ): Promise<void> {
-  const epoch = await modifyInTx(obj, options, (tx) => txUpdate(tx, obj, dkey, iods, values, { ...options, tx }));
+  const epoch = await modifyInTx(obj, options, (tx) => txUpdate(tx, obj, dkey, iods, values, extended(options, { tx })));
   options.inSession?.(epoch);
 }
 

@@ -8,7 +8,7 @@ import {
   type ObjHead,
 } from '../rpc.js';
 import { DaosError } from '@daos/common';
-import { DONE } from '@daos/gurt';
+import { DONE, extended } from '@daos/gurt';
 import { modifyInTx } from './ec/modify.js';
 import type { ObjIoOptions } from './io.js';
 import { NO_RESULT, callModifying } from './modify.js';
@@ -99,7 +99,7 @@ async function punchKeysNow(
   options: ObjIoOptions,
 ): Promise<void> {
   if (obj.erasure) {
-    await modifyInTx(obj, options, (tx) => txPunchKeys(tx, obj, dkey, akeys, { ...options, tx }));
+    await modifyInTx(obj, options, (tx) => txPunchKeys(tx, obj, dkey, akeys, extended(options, { tx })));
     return;
   }
   const [group, apiFlags] = [obj.groupOf(dkey), options.flags ?? 0];

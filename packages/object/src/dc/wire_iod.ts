@@ -25,7 +25,7 @@ export function wireIod(iod: ShardIod, checksummer: Checksummer | undefined, che
     size: iod.size,
     recxs,
     flags: iod.flags ?? 0,
-    akeyChecksum: checksummer?.key(iod.akey),
+    akeyChecksum: checksummer?.internedKey(iod.akey),
     checksums,
   };
 }

@@ -1,4 +1,5 @@
 import { Cond, type Iod } from '@daos/common';
+import { extended } from '@daos/gurt';
 
 import { TxOpKind } from '../../rpc.js';
 import { expectCells } from '../ec/expect.js';
@@ -55,7 +56,7 @@ export function txUpdate(
 ): Promise<void> | undefined {
   const { flags = 0, epochAt } = options;
   const plain = valuesOn(TxOpKind.UPDATE, tx, obj, dkey, iods, values);
-  const operation = epochAt === undefined ? plain : { ...plain, epochAt };
+  const operation = epochAt === undefined ? plain : extended(plain, { epochAt });
   return addWhen(tx, operation, flags === 0 ? undefined : () => checkUpdateConditions(obj, dkey, iods, flags, options));
 }
 

@@ -1,5 +1,5 @@
 import type { Iod, IodType, Recx } from '@daos/common';
-import { appended } from '@daos/gurt';
+import { appended, internedBytes } from '@daos/gurt';
 
 import { TxOpKind } from '../../rpc.js';
 import type { DcObject } from '../object.js';
@@ -99,7 +99,7 @@ function addAkey({ akeys }: Seen, iod: ReadIod): number {
   const key = `${type}${textOf(akey)}`;
   const known = akeys.get(key);
   if (!known) {
-    akeys.set(key, { akey: Buffer.from(akey), type, size: 0, recxs: recxs.length > RECXS_MAX ? [] : recxs.slice() });
+    akeys.set(key, { akey: internedBytes(akey), type, size: 0, recxs: recxs.length > RECXS_MAX ? [] : recxs.slice() });
     return iodBytes(iod);
   }
   if (known.recxs.length === 0) return 0;

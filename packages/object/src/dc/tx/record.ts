@@ -1,5 +1,6 @@
 import { DATA_BYTES_MAX } from '@daos/cart';
 import { DaosError } from '@daos/common';
+import { appended } from '@daos/gurt';
 
 import { TX_OPS_MAX } from '../../rpc.js';
 import { bodyBytesOf, dataBytesOf, isReading, type TxOperation } from './operation.js';
@@ -30,7 +31,7 @@ export class TxRecord {
 
   /** What it changes. */
   get modifications(): TxOperation[] {
-    return this.writes.filter((operation) => !isReading(operation));
+    return this.writes.some(isReading) ? this.writes.filter((operation) => !isReading(operation)) : this.writes.slice();
   }
 
   add(operation: TxOperation): void {
@@ -38,7 +39,7 @@ export class TxRecord {
     const dataBytes = this.dataBytes + dataBytesOf(operation);
     this.checkLimits(bodyBytes);
     if (dataBytes > DATA_BYTES_MAX) throw tooLarge(dataBytes, DATA_BYTES_MAX, 'bytes of values');
-    this.writes.push(operation);
+    this.writes = appended(this.writes, operation);
     this.bodyBytes = bodyBytes;
     this.dataBytes = dataBytes;
   }

@@ -2,6 +2,7 @@ import type { CallResult } from '@daos/cart';
 import { DaosError, isDaosError, type Epoch } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
 import type { ShardPlace } from '@daos/placement';
+import { appended } from '@daos/gurt';
 
 import { ObjFlag, type ObjAnswer } from '../../rpc.js';
 import { heldLeasesOf } from '../lease/held.js';
@@ -66,7 +67,7 @@ export class DcTx {
   private waiters: (() => void)[] | undefined;
   private sent: TxCommit | undefined;
   private isSending = false;
-  private readonly leases: DcLease[] = [];
+  private leases: DcLease[] = [];
   private readonly expectations: (() => Promise<void>)[] = [];
 
   constructor(
@@ -142,7 +143,7 @@ export class DcTx {
   /** Demands that the values of a lease are there when it commits. While the lease holds, their targets take no part. */
   rely(lease: DcLease): void {
     this.check(lease.obj);
-    this.leases.push(lease);
+    this.leases = appended(this.leases, lease);
   }
 
   /** Whether it reads only, and a lease tells what it would read. */

@@ -1,5 +1,6 @@
 import { DaosError, checksumChunkCount, checksumChunkPhase, type Checksummer, type Recx } from '@daos/common';
 import type { VosPiece } from '@daos/vos';
+import { Slab, appended } from '@daos/gurt';
 
 /**
  * Checksums of what a fetch returns of an array: one per chunk that has data, in request order.
@@ -82,6 +83,8 @@ function overlaps(outer: Recx | undefined, inner: Recx): boolean {
   return outer !== undefined && inner.idx < outer.idx + outer.nr && inner.idx + inner.nr > outer.idx;
 }
 
+const freshChecksums = new Slab();
+
 /** A piece's places, in records from the start of the requested extent. */
 interface Source {
   readonly piece: VosPiece;
@@ -101,7 +104,7 @@ interface Part {
 
 /** Goes through the pieces of a request and gathers what belongs to one chunk. */
 class ChunkWriter {
-  private readonly out: Uint8Array[] = [];
+  private out: Uint8Array[] | undefined;
   private readonly length: number;
   private readonly records: number;
   private recx: Recx = { idx: 0n, nr: 0n };
@@ -109,7 +112,7 @@ class ChunkWriter {
   private phase = 0;
   /** The chunk that is being gathered, and its parts. */
   private chunk = 0;
-  private parts: Part[] = [];
+  private parts: Part[] | undefined;
 
   constructor(
     private readonly checksummer: Checksummer,
@@ -141,17 +144,17 @@ class ChunkWriter {
         from += whole * records;
         continue;
       }
-      if (this.parts.length > 0 && chunk !== this.chunk) this.flush();
+      if (chunk !== this.chunk) this.flush();
       this.chunk = chunk;
       const to = Math.min(end, chunkEnd);
-      this.parts.push({ source, from, to });
+      this.parts = appended(this.parts, { source, from, to });
       from = to;
     }
   }
 
   finish(): Uint8Array {
     this.flush();
-    const { out } = this;
+    const { out = [] } = this;
     return out.length === 1 ? (out[0] as Uint8Array) : Buffer.concat(out);
   }
 
@@ -170,7 +173,7 @@ class ChunkWriter {
   private copy(source: Source, chunk: number, count: number): void {
     const at = this.storedIndex(source, chunk) * this.length;
     const bytes = source.piece.stored?.checksums.bytes;
-    if (bytes) this.out.push(bytes.subarray(at, at + count * this.length));
+    if (bytes) this.out = appended(this.out, bytes.subarray(at, at + count * this.length));
   }
 
   private storedIndex({ storedFrom }: Source, chunk: number): number {
@@ -188,22 +191,22 @@ class ChunkWriter {
   /** Ends the gathered chunk. */
   private flush(): void {
     const { parts } = this;
-    const [first] = parts;
-    if (!first) return;
+    const first = parts?.[0];
+    if (!parts || !first) return;
     const { source } = first;
     const isWhole = parts.length === 1 && first.from === this.chunkFrom(source) && first.to === this.chunkTo(source);
     if (this.isStored && isWhole) {
       this.copy(source, this.chunk, 1);
     } else {
-      this.out.push(this.fresh(parts));
+      this.out = appended(this.out, this.fresh(parts));
       if (this.isStored) for (const part of parts) this.verify(part.source);
     }
-    this.parts = [];
+    this.parts = undefined;
   }
 
   private fresh(parts: readonly Part[]): Uint8Array {
     const { algorithm } = this.checksummer;
-    const out = new Uint8Array(this.length);
+    const out = freshChecksums.take(this.length);
     const state = algorithm.start();
     for (const { source, from, to } of parts) {
       const { data } = source.piece;

@@ -191,7 +191,8 @@ export class LeaseTable {
 
   /** True shortly after an exclusive lease on the key has ended: changes that were buffered under it may have recent epochs. */
   wasJustReturned(key: LeaseKey): boolean {
-    return this.overlapping(key).some(({ returnedUntilMs }) => this.clock.monotonicMs() < returnedUntilMs);
+    for (const { returnedUntilMs } of this.overlapping(key)) if (this.clock.monotonicMs() < returnedUntilMs) return true;
+    return false;
   }
 
   /** Whether a modification was begun in a session that has ended. `isLeased`: it needs a session here; else none is as good. */

@@ -1,5 +1,6 @@
 import { DaosError, type Iod } from '@daos/common';
 import type { DtxHandle, VosDtxRead, VosObjects } from '@daos/vos';
+import { extended } from '@daos/gurt';
 
 import { checksummerOf } from '../../checksum.js';
 import { TxOpKind, type ObjCpdIn, type ObjTxOp } from '../../rpc.js';
@@ -93,7 +94,7 @@ function stampedStep(
       value.writeBigUInt64LE(dtx.epoch, offset);
       const stamped = { iods, values: [value, ...values.slice(1)] };
       const sums = checksums && [checksummerOf(admitted.handle)?.value(iod, value), ...checksums.slice(1)];
-      return updateStep(target, object, dkey, sums ? { ...stamped, checksums: sums } : stamped, flags).run(container, dtx);
+      return updateStep(target, object, dkey, sums ? extended(stamped, { checksums: sums }) : stamped, flags).run(container, dtx);
     },
   };
 }
