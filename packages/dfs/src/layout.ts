@@ -213,8 +213,8 @@ export function encodeOid({ lo, hi }: ObjectId): Buffer {
 
 /** Of an inode record, or of its part that holds the id alone. */
 export function decodeOid(stored: Uint8Array, offset = 0): ObjectId {
-  const bytes = Buffer.from(stored.buffer, stored.byteOffset, stored.byteLength);
-  return { lo: bytes.readBigUInt64LE(offset), hi: bytes.readBigUInt64LE(offset + 8) };
+  const view = new DataView(stored.buffer, stored.byteOffset, stored.byteLength);
+  return { lo: view.getBigUint64(offset, true), hi: view.getBigUint64(offset + 8, true) };
 }
 
 /** 88 bytes, or 108 when the inode has fields of the POSIX extension. */

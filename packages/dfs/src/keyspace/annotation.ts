@@ -43,10 +43,11 @@ export function encodeAnnotation({ oid, size, epoch }: ContentVersion, payload: 
 
 export function decodeAnnotation(bytes: Buffer | undefined): (ContentVersion & { readonly payload: Buffer }) | undefined {
   if (bytes?.[0] !== VERSION || bytes.length < AnnotationOffset.PAYLOAD) return undefined;
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   return {
     oid: decodeOid(bytes, AnnotationOffset.OID),
-    size: Number(bytes.readBigUInt64LE(AnnotationOffset.SIZE)),
-    epoch: bytes.readBigUInt64LE(AnnotationOffset.EPOCH),
+    size: Number(view.getBigUint64(AnnotationOffset.SIZE, true)),
+    epoch: view.getBigUint64(AnnotationOffset.EPOCH, true),
     payload: bytes.subarray(AnnotationOffset.PAYLOAD),
   };
 }

@@ -1,6 +1,6 @@
 import type { DaosObject, FetchIod, Lease, Tx, UpdateIod } from '@daos/client';
 import { DaosError, objectIdEquals } from '@daos/common';
-import { LruMap } from '@daos/gurt';
+import { LruMap, appended } from '@daos/gurt';
 
 import { DfsError } from '../error.js';
 import type { FileSystem } from '../file_system.js';
@@ -55,7 +55,7 @@ export interface Reached {
 
 /** One attempt of an operation: its transaction, and the cached directories that it has assumed to be unchanged. */
 export class Walk {
-  readonly assumed: Directory[] = [];
+  assumed: Directory[] = [];
   readonly changes: NameChange[] = [];
 
   constructor(
@@ -70,9 +70,9 @@ export class Walk {
   async to(names: readonly ByteString[], user: User, key: string): Promise<Reached> {
     let directory = this.assume('', this.fs.shared) ?? (await this.root());
     let path = '';
-    const above: Entry[] = [];
+    let above: Entry[] = [];
     for (let depth = 0; ; depth++) {
-      above.push(directory.entry);
+      above = appended(above, directory.entry);
       requireAccess(user, directory.entry, Access.SEARCH, key);
       const name = names[depth];
       if (name === undefined) return { directory, above, missing: [], isBlocked: false };
@@ -119,7 +119,7 @@ export class Walk {
   private assume(path: ByteString, parent: DaosObject): Directory | undefined {
     const cached = this.mayAssume ? this.cache.get(path) : undefined;
     if (!cached || !objectIdEquals(cached.entry.holder.oid, parent.oid)) return undefined;
-    if (!this.assumed.includes(cached)) this.assumed.push(cached);
+    if (!this.assumed.includes(cached)) this.assumed = appended(this.assumed, cached);
     return cached;
   }
 

@@ -1,5 +1,6 @@
 import { type DaosObject, type Transaction, type Tx, type ArrayObject } from '@daos/client';
 import type { ObjectId } from '@daos/common';
+import { extended } from '@daos/gurt';
 
 import { entryChange, entryExpect, entryRemove, entryWrite, type WholeEntry } from '../entry.js';
 import { DfsError } from '../error.js';
@@ -100,7 +101,7 @@ export class Publisher {
     // The other names keep the old content, so this amounts to removing a name.
     if (existing && (!model || (existing.inode.linkCount ?? 1) > 1)) requireRemovable(user, directory.entry, existing, key);
     condition?.(await currentInfo(this.fs, { key, above }, existing, walk.tx));
-    return { ...reached, existing, model, tree };
+    return extended(reached, { existing, model, tree });
   }
 
   /** `content` is staged, or is written by this commit. */
@@ -174,7 +175,7 @@ export class Publisher {
     const xattrs = new Map(entry.xattrs).set(Xattr.mark, implicitMark(entry.inode));
     if (annotation) xattrs.set(Xattr.annotation, encodeAnnotation({ oid, size: 0, epoch: 0n }, annotation));
     await entryWrite(tx, parent.object, Buffer.from(name, 'latin1'), { ...entry, xattrs });
-    return { ...asParent(entry), object: this.fs.openDirectoryObject(oid) };
+    return extended(asParent(entry), { object: this.fs.openDirectoryObject(oid) });
   }
 }
 

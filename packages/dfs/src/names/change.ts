@@ -1,5 +1,5 @@
 import { integerKey, type OpOptions, type Transaction } from '@daos/client';
-import { DONE } from '@daos/gurt';
+import { DONE, appended } from '@daos/gurt';
 
 import { DfsError } from '../error.js';
 import type { FileSystem } from '../file_system.js';
@@ -45,8 +45,8 @@ export interface Spot extends EntryPlace {
 /** One attempt of a change, in its transaction. */
 export class Change {
   private guesses: readonly Link[] = [];
-  private readonly altered: EntryPlace[] = [];
-  private readonly unlinked: Inode[] = [];
+  private altered: EntryPlace[] = [];
+  private unlinked: Inode[] = [];
 
   constructor(
     readonly fs: FileSystem,
@@ -82,7 +82,7 @@ export class Change {
 
   /** Says that it writes to the entry of a place, which hears of the commit. */
   alters(place: EntryPlace): void {
-    this.altered.push(place);
+    this.altered = appended(this.altered, place);
   }
 
   committed(): void {
@@ -93,7 +93,7 @@ export class Change {
   /** For an inode that loses its last link. A file that this client holds open becomes an orphan; any other object is freed. */
   unlink(inode: Inode, spread: Spread): Promise<void> {
     const { fs, tx } = this;
-    this.unlinked.push(inode);
+    this.unlinked = appended(this.unlinked, inode);
     return isFile(inode) && fs.orphans.isHeld(inode.oid) ? this.orphan(inode) : freeObject(fs, tx, inode, spread);
   }
 
@@ -122,7 +122,7 @@ export function changeNames<T>(fs: FileSystem, links: readonly Link[], make: Mak
     return change.mayGuess ? change.guessing(links, make) : whileLinksHold(tx, links, () => make(change));
   };
   // all that is written stays as it is until the call is over
-  return fs.container.runTx(attempt, { ...options, zeroCopy: true }).then(
+  return fs.container.runTx(attempt, { zeroCopy: true, ...options }).then(
     (made) => {
       last?.committed();
       return releases.length === 0 ? made : releaseAll(releases).then(() => made);

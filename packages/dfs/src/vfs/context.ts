@@ -1,4 +1,5 @@
 import { LeaseLevel } from '@daos/client';
+import { BufferPool } from '@daos/cart';
 
 import { DfsError, errorOfCall } from '../error.js';
 import { ChunkCache } from './cache/chunk_cache.js';
@@ -8,7 +9,7 @@ import { KernelPages } from './cache/kernel_pages.js';
 import { Loader } from './cache/loader.js';
 import { Node, type Holder } from './cache/node.js';
 import { Change } from './journal/change.js';
-import { Journal } from './journal/journal.js';
+import { BUFFERED_BYTES_MAX, Journal } from './journal/journal.js';
 import { Streams } from './journal/streams.js';
 import { Conflict, type VfsStore } from './store/store.js';
 import type { Maybe, VfsOptions } from './types.js';
@@ -22,6 +23,8 @@ export type Plan<T> = (view: View, change: Change) => () => T;
 
 /** The parts of a Vfs, and the loop that runs its operations. */
 export class Context {
+  /** For the copies of large writes. */
+  readonly buffers = new BufferPool(BUFFERED_BYTES_MAX);
   readonly store: VfsStore;
   readonly cache: InodeCache;
   readonly loader: Loader;

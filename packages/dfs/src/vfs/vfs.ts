@@ -200,10 +200,7 @@ export class Vfs {
 
   /** Returns the number of bytes read. */
   read(file: VfsFile, into: Buffer, offset: bigint): Promise<number> {
-    return dfsCall('read', '', () => {
-      const fencing = this.context.fence(file.node);
-      return fencing ? fencing.then(() => this.data.read(file, into, offset)) : this.data.read(file, into, offset);
-    });
+    return this.data.read(file, into, offset);
   }
 
   /** The data is copied or stored when this returns. Returns the offset at which it was written. */

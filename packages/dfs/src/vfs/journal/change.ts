@@ -8,6 +8,7 @@ import { NO_CONTENT, type Dentry, type Holder, type Node } from '../cache/node.j
 import type { Context } from '../context.js';
 import { waitFor, type View } from '../view.js';
 import { Step } from './step.js';
+import { SHARED_BYTES_MIN } from './extents.js';
 
 /** Punching an object in all its groups takes as much of a transaction as so many other operations. */
 const WIDE_PUNCH_WEIGHT = 8;
@@ -179,7 +180,12 @@ export class Change {
   write(node: Node, offset: bigint, data: Uint8Array, isAppend: boolean): void {
     this.modifies(node, (step) => {
       const file = step.touchFile(node);
-      file.extents.write(offset, data);
+      if (data.length < SHARED_BYTES_MIN) file.extents.write(offset, data);
+      else {
+        step.buffer = this.context.buffers.take(data.length);
+        step.buffer.set(data);
+        file.extents.share(offset, step.buffer);
+      }
       file.isAppendOnly = isAppend;
       step.bytes += data.length;
       this.context.cache.grown(node, offset + BigInt(data.length), data.length);

@@ -37,11 +37,16 @@ export class Extents {
     run.length = Math.max(run.length, at + data.length);
   }
 
+  /** As `write`, without a copy: the buffer must not change while this list is in use. */
+  share(offset: bigint, buffer: Buffer): void {
+    this.insert(this.dropAfter(offset, buffer.length), offset, buffer, true);
+  }
+
   /** Adds the extents of a list that is not written to afterwards. Large ones are not copied. */
   add({ runs }: Extents): void {
     for (const { offset, buffer, length } of runs) {
       if (length < this.sharedBytesMin) this.write(offset, buffer.subarray(0, length));
-      else this.insert(this.dropAfter(offset, length), offset, buffer.subarray(0, length), true);
+      else this.share(offset, buffer.subarray(0, length));
     }
   }
 

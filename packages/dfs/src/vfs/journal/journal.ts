@@ -1,6 +1,6 @@
 import { LeaseLevel } from '@daos/client';
 import { Retry, isDaosError } from '@daos/common';
-import { COSTLY_ASSERTS, assert } from '@daos/gurt';
+import { COSTLY_ASSERTS, assert, extended } from '@daos/gurt';
 
 import { COMMIT_EPOCH } from '../../entry.js';
 import { DfsError, errorOfCall } from '../../error.js';
@@ -185,7 +185,7 @@ export class Journal {
         (!owner || cache.isLeased(owner.contentAt, lease));
       if (!batch.dentries.has(home) && !mayJoin()) continue;
       const step = new Step(undefined, true);
-      step.patch(node, { ...timesOf(node), objectHlc: COMMIT_EPOCH });
+      step.patch(node, extended(timesOf(node), { objectHlc: COMMIT_EPOCH }));
       node.modifiedNs = undefined;
       batch.add(step);
     }
@@ -260,6 +260,7 @@ export class Journal {
   }
 
   private succeeded(batch: Batch): void {
+    for (const { step } of batch.steps) if (step.buffer && !batch.isLost) this.context.buffers.give(step.buffer);
     for (const node of batch.nodes.keys()) {
       const lastToPin = node.batches.findLast((one) => one.nodes.get(node)?.record?.fields.has('objectHlc'));
       if (lastToPin === batch) node.inode = { ...node.inode, objectHlc: node.content.epoch };

@@ -51,6 +51,8 @@ export class Step implements Footprint {
   readonly nodes = new Map<Node, NodeChange>();
   readonly anchored = new Set<Node>();
   bytes = 0;
+  /** The copy of a large write. It returns to the pool when the step is stored; after a failure the transport may still read it. */
+  buffer: Buffer | undefined;
   /** Beyond its dentries, nodes and extents. */
   weight = 0;
 

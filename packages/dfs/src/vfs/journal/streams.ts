@@ -56,7 +56,6 @@ class Piece {
 export class Streams {
   private readonly pieces = new Set<Piece>();
   private bufferedCount = 0;
-  private readonly spareBuffers: Buffer[] = [];
   /** Pieces that are stored again after a lost lease go one at a time, because each changes the epoch that the next checks. */
   private readonly replaying = new Semaphore(1);
 
@@ -91,7 +90,7 @@ export class Streams {
           await doubted;
           continue;
         }
-        const added = (piece = new Piece(node, at, this.spareBuffers.pop() ?? Buffer.allocUnsafeSlow(PIECE_BYTES), isLeased, cache.tick()));
+        const added = (piece = new Piece(node, at, this.context.buffers.take(PIECE_BYTES), isLeased, cache.tick()));
         added.timer = options.clock.setTimer(GATHER_MS, () => this.send(added));
         this.pieces.add(added);
         this.bufferedCount++;
@@ -171,7 +170,7 @@ export class Streams {
     void this.deliver(piece, buffer.subarray(0, length))
       .then(
         // After a failure the transport may still be reading the buffer.
-        () => piece.isLost || this.spareBuffers.push(buffer),
+        () => piece.isLost || this.context.buffers.give(buffer),
         (error: unknown) => {
           cache.invalidateContent(node);
           journal.lost(node, 'write', error);

@@ -3,7 +3,7 @@ import { LeaseLevel } from '@daos/client';
 import { grantCost, isDaosError } from '@daos/common';
 import { andThen } from '@daos/gurt';
 
-import { DfsError, dfsCall } from '../../error.js';
+import { DfsError, dfsCall, errorOfCall } from '../../error.js';
 import type { ActiveRead, Failure, Node } from '../cache/node.js';
 import type { Context } from '../context.js';
 import { PIECE_BYTES } from '../journal/streams.js';
@@ -58,7 +58,7 @@ export class Data {
       },
       (error: unknown) => {
         endRead(node, read);
-        throw isDaosError(error, 'EP_OLD') && node.absence ? this.gone(node, 'read', error) : error;
+        throw isDaosError(error, 'EP_OLD') && node.absence ? this.gone(node, 'read', error) : errorOfCall(error, 'read', '');
       },
     );
   }
@@ -141,6 +141,8 @@ export class Data {
   private async readOnce(node: Node, into: Buffer, { offset, end }: ActiveRead, { fillsPages, isDirect }: OpenMode): Promise<number> {
     const { context } = this;
     const { cache, store, streams, journal, pages } = context;
+    const fencing = context.fence(node);
+    if (fencing) await fencing;
     const { lease } = node;
     const leasing = fillsPages ? pages.lease(node) : lease && context.read('read', (view) => view.holds(lease, node, LeaseLevel.SHARED));
     if (leasing instanceof Promise) await leasing;
