@@ -7,7 +7,7 @@ import { inspect } from 'node:util';
 
 import type { Pool } from '@daos/client';
 import { DaosError } from '@daos/common';
-import { RateLimit, Reloading, errorMessage, getLogger, pollUntil, andThen, type Maybe } from '@daos/gurt';
+import { RateLimit, Reloading, andThen, errorMessage, extended, getLogger, pollUntil, type Maybe } from '@daos/gurt';
 
 import { mayUsePool } from './access/access.js';
 import { Authenticator, claimOf, type Caller } from './access/authenticator.js';
@@ -204,7 +204,7 @@ export class Gateway {
           adoptForm(exchange, form);
           checkHeaders(exchange);
         }
-        return route.run({ ...this.services, exchange, caller, chain: caller.chain });
+        return route.run(extended(this.services, { exchange, caller, chain: caller.chain }));
       }),
     );
   }

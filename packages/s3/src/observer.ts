@@ -40,8 +40,8 @@ export class Observer {
     const durationMs = performance.now() - exchange.startedMs;
     this.requests.inc({ operation, status });
     this.duration.observe({ operation }, durationMs / 1000);
-    this.received.inc(receivedBytes);
-    this.sent.inc(sentBytes);
+    if (receivedBytes > 0) this.received.inc(receivedBytes);
+    if (sentBytes > 0) this.sent.inc(sentBytes);
     if (!this.accessLog) return;
     if (!this.accessLog.writable || this.accessLog.writableLength > LOG_BUFFER_BYTES_MAX) return this.dropped.inc();
     // The query is left out: that of a presigned URL is a credential.

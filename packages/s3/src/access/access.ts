@@ -62,10 +62,11 @@ export class Access {
     const isPublic = this.call.allowsAnonymous && !block.RestrictPublicBuckets;
     const isByPolicy = policy && actions.every((action) => policy.value.allows({ identity, action, key, facts: this.facts }, isPublic));
     const isByAcl = acl && this.isIn(acl.value) && actions.every((action) => LIST_ACTIONS.includes(action));
-    const actors = [isByPolicy ? policy.grantor : undefined, isByAcl ? acl.grantor : undefined, identity]
-      .filter((actor) => actor !== undefined)
-      .filter((actor) => actions.every((action) => this.aclsAllow(actor, action)))
-      .filter(({ user }, i, all) => all.findIndex((other) => other.user === user) === i);
+    let actors: Identity[] = [];
+    for (const actor of [isByPolicy ? policy.grantor : undefined, isByAcl ? acl.grantor : undefined, identity]) {
+      if (!actor || actors.some(({ user }) => user === actor.user)) continue;
+      if (actions.every((action) => this.aclsAllow(actor, action))) actors = actors.concat(actor);
+    }
     const mayBePublished = actions.every((action) => action === 'GetObject') && !(identity && this.aclsAllow(identity, 'GetObject'));
     return mayBePublished ? [...actors, PUBLIC] : actors;
   }

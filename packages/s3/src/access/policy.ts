@@ -8,6 +8,8 @@ export const POLICY_PROPS = ['acl', 'owner', 'group', 'label'];
 
 /** The ACL of a pool or container. The servers know only the gateway's own user, so the gateway applies it to the users of its keys. */
 export class Policy {
+  /** A changed ACL or group membership is a new object. */
+  private readonly permissions = new WeakMap<Identity, number>();
   readonly label: string;
   readonly ownership: Ownership;
   /** Equal for equal ACLs and owners. */
@@ -28,8 +30,14 @@ export class Policy {
   }
 
   /** `Permission` bits. */
-  permissionsOf({ user, groups }: Identity): number {
-    return aclPermissions(this.acl, this.ownership, { user: `${user}@`, groups: groups.map((group) => `${group}@`) });
+  permissionsOf(identity: Identity): number {
+    let permissions = this.permissions.get(identity);
+    if (permissions === undefined) {
+      const { user, groups } = identity;
+      permissions = aclPermissions(this.acl, this.ownership, { user: `${user}@`, groups: groups.map((group) => `${group}@`) });
+      this.permissions.set(identity, permissions);
+    }
+    return permissions;
   }
 
   /** `letters` names the missing permissions as an ACL entry does. */

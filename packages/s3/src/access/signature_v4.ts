@@ -121,6 +121,7 @@ function mustBeSigned(header: string): boolean {
 }
 
 function canonicalQuery(query: ReadonlyMap<string, string>): string {
+  if (query.size === 0) return '';
   const pairs = [...query].filter(([name]) => name !== 'X-Amz-Signature').map(([name, value]) => [uriEncode(name), uriEncode(value)]);
   return pairs
     .sort(([a = ''], [b = '']) => (a < b ? -1 : 1))

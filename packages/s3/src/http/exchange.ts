@@ -124,7 +124,7 @@ export class Exchange {
 
   send(status: number, headers: OutgoingHttpHeaders = {}, body?: Buffer): void {
     const length = body?.length ?? (status === 204 || status === 304 ? undefined : (headers['content-length'] ?? 0));
-    this.writeHead(status, length === undefined ? headers : { ...headers, 'content-length': length });
+    this.writeHead(status, headers, length === undefined ? undefined : { 'content-length': length });
     if (this.method !== 'HEAD') this.sentBytes += body?.length ?? 0;
     this.response.end(body);
   }
@@ -195,8 +195,8 @@ export class Exchange {
   }
 
   /** Node.js mangles a Content-Disposition that is not ASCII if it follows Content-Length, so callers put that last. */
-  private writeHead(status: number, headers: OutgoingHttpHeaders): void {
-    this.response.writeHead(status, Object.assign({}, this.commonHeaders, headers));
+  private writeHead(status: number, headers: OutgoingHttpHeaders, last?: OutgoingHttpHeaders): void {
+    this.response.writeHead(status, Object.assign({}, this.commonHeaders, headers, last));
   }
 
   /** The socket was idle. If the request is complete and unanswered, the gateway is the one that is slow. */

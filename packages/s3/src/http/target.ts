@@ -20,7 +20,7 @@ export function parseTarget(url: string, host: string, domains: readonly string[
   const [rawPath, rawQuery] = splitAt(url.replace(/^https?:\/\/[^/?]*/, ''), '?');
   if (!rawPath.startsWith('/') || /[^!-~]/.test(url)) throw invalidUri();
   const path = uriDecode(rawPath);
-  const query = parseQuery(rawQuery);
+  const query = rawQuery === '' ? NO_TARGET.query : parseQuery(rawQuery);
   const name = host.replace(/:\d*$/, '').toLowerCase();
   const domain = domains.includes(name) ? undefined : domains.find((candidate) => name.endsWith(`.${candidate}`));
   const [bucket, key] = domain === undefined ? splitAt(path.slice(1), '/') : [name.slice(0, -domain.length - 1), path.slice(1)];

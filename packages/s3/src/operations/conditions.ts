@@ -15,8 +15,10 @@ export function preconditionFailed(header: string): S3Error {
 
 /** Evaluates the conditions of a read in the order of RFC 9110, 13.2.2. True for "not modified". `prefix` precedes the header names. */
 export function isNotModified(exchange: Exchange, info: KeyInfo, etag: string, prefix = ''): boolean {
-  const header = (name: string): string | undefined => exchange.header(`${prefix}if-${name}`);
-  const [match, noneMatch, unmodifiedSince, modifiedSince] = ['match', 'none-match', 'unmodified-since', 'modified-since'].map(header);
+  const match = exchange.header(`${prefix}if-match`);
+  const noneMatch = exchange.header(`${prefix}if-none-match`);
+  const unmodifiedSince = exchange.header(`${prefix}if-unmodified-since`);
+  const modifiedSince = exchange.header(`${prefix}if-modified-since`);
   if ((match ?? noneMatch ?? unmodifiedSince ?? modifiedSince) === undefined) return false;
   if (match !== undefined && !matchesEtag(match, etag)) throw preconditionFailed('If-Match');
   if (match === undefined && hasChangedSince(info, unmodifiedSince) === true) throw preconditionFailed('If-Unmodified-Since');

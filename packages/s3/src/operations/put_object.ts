@@ -1,4 +1,5 @@
 import { exposureOfCopy, type OpenKey } from '@daos/dfs/keyspace';
+import { extended } from '@daos/gurt';
 
 import { parseAlgorithm } from '../body/checksums.js';
 import { DigestedData } from '../body/digests.js';
@@ -70,7 +71,7 @@ export async function store(call: BucketCall, { exposure, ...description }: NewO
   const record = (): ObjectRecord => ({ etag: content.digests.etag, checksum: content.digests.checksum, ...description });
   const request = { size: content.size, data: content.data, condition: writeCondition(exchange, identity), exposure };
   if (call.hasNextActor) await bucket.keyspace.checkPut(key, identity, request);
-  await bucket.keyspace.put(key, identity, { ...request, annotation: () => encodeRecord(record()) });
+  await bucket.keyspace.put(key, identity, extended(request, { annotation: () => encodeRecord(record()) }));
   return record();
 }
 
