@@ -4,7 +4,7 @@ import { stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 
 import { isDaosError, retrying } from '@daos/common';
-import { configureLogging, markLog } from '@daos/gurt';
+import { configureLogging, markLog, optimizeSooner } from '@daos/gurt';
 import { CommanderError } from 'commander';
 
 import { Mount, shownSource } from './fs/mount.js';
@@ -86,6 +86,7 @@ async function serve(request: MountRequest, agentWaitMs: number): Promise<void> 
   if (process.env[BACKGROUND] === '1') markLog(`mounting ${shownSource(request)} at ${request.directory}`);
   const waiting = { pauses: { nextMs: () => AGENT_POLL_MS }, timeoutMs: agentWaitMs, mayPass: isAgentAbsent };
   const mount = await retrying(waiting, () => Mount.open(request));
+  optimizeSooner();
   const isDowngraded = !mount.isWritable && !request.readOnly && request.snapshot === undefined;
   const notices = isDowngraded
     ? [...request.notices, `no write permission for ${shownSource(request)}: mounted read-only`]

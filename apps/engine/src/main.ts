@@ -4,7 +4,7 @@ import { join } from 'node:path';
 
 import { isDaosError } from '@daos/common';
 import { startEngine, type RunningEngine } from '@daos/engine';
-import { configureLogging, getLogger, steadyOutput } from '@daos/gurt';
+import { configureLogging, getLogger, optimizeSooner, steadyOutput } from '@daos/gurt';
 
 import { engineOptions } from './options.js';
 
@@ -87,7 +87,7 @@ async function main(): Promise<number> {
   try {
     const started = await startEngine(options);
     engine = started;
-    void started.ready.then(() => announce(started));
+    void started.ready.then(() => announce(started)).then(optimizeSooner);
     await Promise.race([stopAsked, engine.ended]);
     if (asked !== undefined) await engine.xs.leave();
     await engine.stop();

@@ -7,7 +7,7 @@ import { createSecureContext } from 'node:tls';
 import { daosInit, type Daos, type Pool } from '@daos/client';
 import { isDaosError } from '@daos/common';
 import { MetricsEndpoint } from '@daos/control/metrics_endpoint';
-import { Reloading, errorMessage, getLogger, readPem, steadyOutput } from '@daos/gurt';
+import { Reloading, errorMessage, getLogger, optimizeSooner, readPem, steadyOutput } from '@daos/gurt';
 import { Gateway, type GatewayOptions } from '@daos/s3';
 
 import { gatewayProgram, type Address, type GatewayFlags } from './program.js';
@@ -53,6 +53,7 @@ async function startGateway(flags: GatewayFlags): Promise<Service> {
     allowsAnonymous: flags.allowAnonymous,
     lifecycleDayMs: flags.lifecycleDay && flags.lifecycleDay * 1000,
   });
+  optimizeSooner();
   if (cluster.isWorker) process.on('message', () => void gateway.metricValues().then((metrics) => report({ metrics })));
   const stop = async (): Promise<void> => {
     await gateway.drain(flags.drainTimeout * 1000);

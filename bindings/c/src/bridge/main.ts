@@ -1,3 +1,4 @@
+import { optimizeSooner } from '@daos/gurt';
 import { receiveDescriptors } from '@daos/native';
 
 import { WIRE } from '../api/types/wire.js';
@@ -11,6 +12,7 @@ ignoreJobSignals();
 process.title = 'daos_bridge';
 // The application may close the pipe or terminal that both write to.
 process.stderr.on('error', () => undefined);
+optimizeSooner();
 
 const registry = new Registry();
 const channels = new Set<Promise<void>>();

@@ -12,7 +12,7 @@ export type StructValues<S extends Struct> = { readonly [Name in keyof S['fields
 export class StructView<S extends Struct> {
   constructor(
     private readonly layout: S,
-    readonly bytes: Buffer = Buffer.alloc(layout.size),
+    readonly bytes: Buffer = Buffer.allocUnsafe(layout.size).fill(0),
   ) {
     if (bytes.length < layout.size) throw new DaosError('INVAL', 'a structure is missing');
   }
