@@ -18,6 +18,7 @@ const ROWS: readonly (readonly [title: string, of: (record: GrowthRecord) => num
   ['putMany, keys per second', (record) => record.puts_per_s],
   ['  engine CPU time per key, µs', (record) => record.put_cpu_us],
   ['  written per key, bytes', (record) => record.put_written_bytes],
+  ['  of those at the device', (record) => record.put_disk_bytes],
   ['getMany, random keys per second', (record) => record.gets_per_s],
   ['  engine CPU time per key, µs', (record) => record.get_cpu_us],
   ['Engine memory, MB', (record) => record.anonymous_bytes / MB],

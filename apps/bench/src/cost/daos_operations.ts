@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 
-import type { Container, DaosObject, KvObject } from '@daos/client';
+import type { Container, DaosObject, FetchIod, KvObject } from '@daos/client';
 import { ObjectType } from '@daos/common';
 
 import { measure } from '../measure/latency.js';
@@ -47,12 +47,16 @@ function writeCall(objects: readonly DaosObject[], value: Buffer): Call {
 
 function readCall(objects: readonly DaosObject[], bytes: number): Call {
   const recx = { idx: 0n, nr: BigInt(bytes) };
-  const buffers: Buffer[] = [];
-  return async (n) => {
-    const into = buffers.pop() ?? Buffer.alloc(bytes);
-    const [found] = await cyclic(objects, n).fetch(undefined, `${n}`, [{ akey: AKEY, type: 'array', recordSize: 1, recxs: [recx], into }]);
-    checkLength(n, Number(found?.present.reduce((sum, { nr }) => sum + nr, 0n) ?? 0), bytes);
-    buffers.push(into);
+  // Reused, because the heap bytes of a call include those of this function.
+  const idle: FetchIod[][] = [];
+  return (n) => {
+    const iods = idle.pop() ?? [{ akey: AKEY, type: 'array', recordSize: 1, recxs: [recx], into: Buffer.alloc(bytes) }];
+    return cyclic(objects, n)
+      .fetch(undefined, `${n}`, iods)
+      .then((found) => {
+        checkLength(n, Number(found[0]?.present[0]?.nr ?? 0), bytes);
+        idle.push(iods);
+      });
   };
 }
 

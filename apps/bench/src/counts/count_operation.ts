@@ -10,9 +10,9 @@ import { Probes, type Stop, type Tally } from './probes.js';
 /** An operation that moves more has fewer calls, so that the pool does not fill. */
 const LARGE_BYTES = 1 << 18;
 const LARGE_SHARE = 0.1;
-/** Cold, warm, heap, allocations, system calls. */
-const PHASES = 5;
-/** Functions and promises are counted this often, in shorter phases. The least count of each is free of checkpoints and timers. */
+/** Cold, warm, allocations, system calls. */
+const PHASES = 4;
+/** Heap bytes, functions and promises are counted this often, the last two in shorter phases. The least of each leaves out checkpoints. */
 const REPEATS = 3;
 const REPEAT_CALLS_MAX = 100;
 
@@ -71,7 +71,7 @@ export function countOperation(operation: Operation, settings: CountSettings): P
     const { filesProgram } = settings;
     if (prepare)
       await withSystem({}, (system) =>
-        prepare({ system, directory, filesProgram }, warmUp + PHASES * calls + 2 * REPEATS * REPEAT_CALLS_MAX),
+        prepare({ system, directory, filesProgram }, warmUp + (PHASES + REPEATS) * calls + 2 * REPEATS * REPEAT_CALLS_MAX),
       );
     let record: CountRecord | undefined;
     await withSystem(engines.env, (system) =>
@@ -98,9 +98,9 @@ async function countPhases(
     rate = Math.round((1000 * count) / (performance.now() - startMs));
     return (await Promise.all(stops.map((stop) => stop()))).map((tally) => scaled(tally, 1 / count));
   };
-  const leastOf = async (counter: 'calls' | 'promises'): Promise<Tally[]> => {
+  const leastOf = async (counter: 'calls' | 'promises' | 'heapBytes', count = Math.min(calls, REPEAT_CALLS_MAX)): Promise<Tally[]> => {
     const repeats: Tally[][] = [];
-    while (repeats.length < REPEATS) repeats.push(await phase((side) => side.count(counter), Math.min(calls, REPEAT_CALLS_MAX)));
+    while (repeats.length < REPEATS) repeats.push(await phase((side) => side.count(counter), count));
     return sides.map((_, i) => least(repeats.map((tallies) => tallies[i] ?? {})));
   };
   await phase();
@@ -111,7 +111,7 @@ async function countPhases(
   const warmRate = rate;
   const after = sides.map((side) => ({ copied: side.copiedBytes(), deoptimizations: side.deoptimizations() }));
   // Only now, because a probe's socket deoptimizes the code that serves all sockets.
-  const heap = await phase((side) => side.count('heapBytes'));
+  const heap = await leastOf('heapBytes', calls);
   const allocations = await phase((side) => side.count('allocations'));
   const systemCalls = hasStrace ? await phase((side) => side.countSystemCalls()) : [];
   const functions = await leastOf('calls');

@@ -5,7 +5,7 @@ import { daosInit, type KvObject } from '@daos/client';
 import { seededRandom } from '@daos/gurt';
 import { LocalSystem, POOL_LABEL } from '@daos/local-app';
 
-import { cpuSecondsOf, residentBytesOf, sumOf, writtenBytesOf } from '../measure/host_counters.js';
+import { cpuSecondsOf, diskCountersOf, residentBytesOf, sumOf, writtenBytesOf } from '../measure/host_counters.js';
 import { measure } from '../measure/latency.js';
 import { fillValue, verifyValue } from '../measure/stamp.js';
 
@@ -22,7 +22,10 @@ export interface GrowthRecord {
   readonly keys: number;
   readonly puts_per_s: number;
   readonly put_cpu_us: number;
+  /** As the kernel charges the engine: a write to one page of a large folio counts as all of it. */
   readonly put_written_bytes: number | null;
+  /** What reached the block device, from the whole host. */
+  readonly put_disk_bytes: number | null;
   readonly gets_per_s: number;
   readonly get_cpu_us: number;
   /** The engine's own memory. */
@@ -75,6 +78,7 @@ export class GrowingStore {
       puts_per_s: puts.perSecond,
       put_cpu_us: puts.cpuUs,
       put_written_bytes: puts.writtenBytes,
+      put_disk_bytes: puts.diskBytes,
       gets_per_s: gets.perSecond,
       get_cpu_us: gets.cpuUs,
       ...memory,
@@ -99,7 +103,7 @@ export class GrowingStore {
 
   private async inBatches(count: number, call: (indexes: readonly number[]) => Promise<void>): Promise<CostPerKey> {
     const pids = this.system.enginePids();
-    const [cpuSeconds, writtenBytes] = [cpuSecondsOf(pids), writtenBytesOf(pids)];
+    const [cpuSeconds, writtenBytes, disk] = [cpuSecondsOf(pids), writtenBytesOf(pids), diskCountersOf(this.dir)];
     const { seconds } = await measure(Math.ceil(count / BATCH_KEYS), IN_FLIGHT, (batch) => {
       this.signal.throwIfAborted();
       const first = batch * BATCH_KEYS;
@@ -109,6 +113,7 @@ export class GrowingStore {
       perSecond: count / seconds,
       cpuUs: ((cpuSecondsOf(pids) - cpuSeconds) * 1e6) / count,
       writtenBytes: writtenBytes === undefined ? null : ((writtenBytesOf(pids) ?? 0) - writtenBytes) / count,
+      diskBytes: disk ? ((diskCountersOf(this.dir) ?? disk).diskBytes - disk.diskBytes) / count : null,
     };
   }
 
@@ -124,6 +129,7 @@ interface CostPerKey {
   readonly perSecond: number;
   readonly cpuUs: number;
   readonly writtenBytes: number | null;
+  readonly diskBytes: number | null;
 }
 
 /** Multiplication by an odd number permutes the 32-bit integers, so that keys are distinct and not inserted in order. */
