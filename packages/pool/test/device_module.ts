@@ -58,7 +58,7 @@ export const deviceProbe: EngineModule = {
     xs.operation('probe.read', ({ pool, bytes }: ProbeValue) =>
       inContainer(pool, async (container) => {
         const [found] = await container.fetch({ ...at(bytes), epoch: EPOCH_MAX - 1n });
-        return found?.pieces[0]?.data.length;
+        return found?.pieces[0]?.data.filter((byte) => byte === 1).length;
       }),
     );
     return {};

@@ -13,7 +13,9 @@ import { deviceFolders } from '../src/ds/devices/engine_devices.js';
 
 const MIB = 1024 * 1024;
 const SMALL = 10;
-const LARGE = 8192;
+/** Stays in memory until a checkpoint writes it to the data file. */
+const LOGGED = 8192;
+const LARGE = 20_480;
 const ERRORS_MAX = 4;
 const DEVICE_SET_FAULTY = 20;
 const DEVICE_MEDIA_ERROR = 21;
@@ -64,7 +66,7 @@ describe('the device under the data files of an engine', () => {
   });
 
   it('counts the I/O errors of all targets and becomes faulty when there are too many', async () => {
-    for (const target of [0, 1]) for (const bytes of [SMALL, LARGE]) await write(target, bytes);
+    for (const target of [0, 1]) for (const bytes of [SMALL, LOGGED, LARGE]) await write(target, bytes);
     await engine.xs.onTargets('probe.readsFail', true);
     for (let i = 0; i < ERRORS_MAX; i++) {
       await expect(read(i % 2, LARGE)).rejects.toMatchObject({ der: 'NVME_IO', detail: expect.not.stringMatching('FAULTY') });
@@ -86,6 +88,7 @@ describe('the device under the data files of an engine', () => {
         ),
       );
       await expect(read(target, LARGE)).rejects.toMatchObject(faulty);
+      await expect(write(target, LOGGED)).rejects.toMatchObject(faulty);
       await expect(write(target, LARGE)).rejects.toMatchObject(faulty);
       await expect(write(target, 8 * LARGE)).rejects.toMatchObject(faulty);
       await write(target, SMALL);
@@ -121,6 +124,7 @@ describe('the device under the data files of an engine', () => {
     await expect(replace(device, uuidGenerate())).rejects.toMatchObject(refusal('this engine has no device'));
     expect(await replace(device, device, () => Promise.reject(new Error('nothing is lost')))).toEqual({ pools: [pool], targets: [0, 1] });
     expect([await read(0, LARGE), await read(1, LARGE), await states()]).toEqual([LARGE, LARGE, { NORMAL: device }]);
+    expect([await read(0, LOGGED), await read(1, LOGGED)]).toEqual([LOGGED, LOGGED]);
     await expect(replace(device, device)).rejects.toMatchObject(refusal('is in service'));
   });
 
