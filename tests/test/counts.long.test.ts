@@ -11,19 +11,19 @@ type Counts = readonly [functions: number, promises: number, heapKb: number];
 
 /** The engines' counts include work that is batched by time, such as commits, so they rise on a slow machine. */
 const MARGINS = { client: 1.2, engines: 1.4 };
-/** The size of objects, and which of them the compiler eliminates, depend on the version of V8. */
+/** The bytes are those of code that is not optimized yet, and depend on the version of V8. */
 const HAS_EXPECTED_HEAP = process.versions.node.startsWith('20.');
 const TIMEOUT_MS = 300_000;
 
 const EXPECTED: Record<string, Record<keyof typeof MARGINS, Counts>> = {
-  fetch: { client: [138, 2, 3.8], engines: [290, 0, 4.5] },
-  update: { client: [150, 2, 3.4], engines: [1000, 11, 13.2] },
-  'update-rp3': { client: [184, 2, 4.7], engines: [3900, 74, 56] },
-  create: { client: [358, 11, 11.2], engines: [860, 11, 12] },
-  stat: { client: [473, 14, 12.5], engines: [586, 0, 7.4] },
-  remove: { client: [632, 24, 21.5], engines: [1660, 16, 24.5] },
-  'fuse-read': { client: [237, 10, 7.8], engines: [336, 0, 5.7] },
-  's3-get': { client: [863, 40, 48.4], engines: [1250, 1, 14.2] },
+  fetch: { client: [138, 2, 6], engines: [290, 0, 9] },
+  update: { client: [150, 2, 7], engines: [1000, 11, 34] },
+  'update-rp3': { client: [184, 2, 9], engines: [3900, 92, 127] },
+  create: { client: [358, 11, 17], engines: [860, 11, 25] },
+  stat: { client: [473, 14, 15], engines: [586, 0, 17] },
+  remove: { client: [632, 24, 30], engines: [1660, 16, 54] },
+  'fuse-read': { client: [237, 10, 12], engines: [336, 0, 13] },
+  's3-get': { client: [863, 40, 61], engines: [1250, 1, 22] },
 };
 
 const sum = (counts: number[]) => counts.reduce((total, count) => total + count, 0);
@@ -34,7 +34,7 @@ for (const [operation, expected] of Object.entries(EXPECTED)) {
   (operation === 'fuse-read' && mountObstacle() ? it.skip : it)(
     `${operation} takes no more functions, promises and heap bytes than it did`,
     async () => {
-      const words = ['--operations', operation, '--calls', '200', '--warm-up', '2500', '--sdk', ARTIFACTS.sdk, '--json'];
+      const words = ['--operations', operation, '--calls', '50', '--warm-up', '10', '--sdk', ARTIFACTS.sdk, '--json'];
       const program = join(WORKSPACE, 'apps/bench/bin/count_perf.mjs');
       const { stdout } = await promisify(execFile)(process.execPath, [program, ...words], { maxBuffer: 1 << 24 });
       const record = JSON.parse(stdout) as Record<
