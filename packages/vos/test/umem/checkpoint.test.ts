@@ -128,13 +128,15 @@ describe('checkpoints', () => {
   });
 
   it('that fail leave the index readable, and what was acknowledged in the log', async () => {
-    test = await TestUmem.create({ checkpointEntries: 5, openStore: failingStore });
+    let open = failingStore;
+    test = await TestUmem.create({ checkpointEntries: 5, openStore: (path, usableBytes) => open(path, usableBytes) });
     await putMany(5);
     await test.umem.settled();
     expect(last('failed')).toMatchObject({ error: expect.objectContaining({ der: 'NVME_IO' }) });
     expect(test.get('key 4')).toBe('x'.repeat(100));
     expect(() => test.put('more', '')).toThrow('DER_NVME_IO');
     await test.crash();
+    open = openLmdb;
     await test.open();
     expect(test.get('key 4')).toBe('x'.repeat(100));
   });

@@ -15,7 +15,7 @@ export class PowerCut extends Error {}
  */
 export class Machine {
   isRunning = true;
-  /** Synchronous transactions until the power is cut in front of one. */
+  /** Transactions until the power is cut in front of one. */
   transactionsLeft = Infinity;
   readonly life: number;
   private store: LmdbStore | undefined;
@@ -31,6 +31,7 @@ export class Machine {
   guard(store: LmdbStore): LmdbStore {
     this.store = store;
     const batch = async (action: () => void): Promise<boolean> => {
+      this.countTransaction();
       await this.pass();
       // the machine may have stopped between the last turn and now
       if (this.isRunning) store.transactionSync(action);
@@ -39,7 +40,7 @@ export class Machine {
       return true;
     };
     const transactionSync = (action: () => unknown): unknown => {
-      if (this.transactionsLeft-- <= 0) throw new PowerCut('power cut');
+      this.countTransaction();
       return store.transactionSync(action);
     };
     return {
@@ -66,6 +67,10 @@ export class Machine {
 
   stop(): void {
     this.isRunning = false;
+  }
+
+  private countTransaction(): void {
+    if (this.transactionsLeft-- <= 0) throw new PowerCut('power cut');
   }
 
   private async pass(): Promise<void> {

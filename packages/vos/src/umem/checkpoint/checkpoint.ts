@@ -53,6 +53,16 @@ export async function writeCheckpoint(
   await insist(() => store.batch(() => store.put(positionKey(), positionEncode(position))));
 }
 
+/** Writes what the log holds to LMDB, without the position. No request waits for this thread yet, so only bytes limit a transaction. */
+export async function writeReplayed(store: LmdbStore, replayed: Overlay): Promise<void> {
+  const entries = replayed.sorted();
+  try {
+    for (let at = 0; at < entries.length;) at = await writeSlice(store, replayed, entries, at, Infinity);
+  } catch (error) {
+    throw await reasonOf(error);
+  }
+}
+
 /**
  * Merges the levels after a checkpoint of `entries` entries. A merge moves twice as many rows as can have been added, so it catches up.
  * A full disk only postpones this to a later checkpoint.

@@ -128,7 +128,8 @@ export class CheckedStore implements LmdbStore {
 
   /** The lookup makes sure that a removal which misses is not misdirected: that would resurrect the row. */
   remove(key: StoreKey): unknown {
-    return this.getBinaryFast(key) !== undefined && this.store.remove(key);
+    const isStored = this.filter ? this.getBinaryFast(key) !== undefined : this.verifyPosition(key);
+    return isStored && this.store.remove(key);
   }
 
   removeSync(key: StoreKey): boolean {

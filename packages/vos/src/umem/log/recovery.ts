@@ -4,22 +4,17 @@ import { crc32c } from '@node-rs/crc32';
 import { viewOf } from '../../layout/bytes.js';
 import { IndexKey } from '../../layout/index_key.js';
 import { Space } from '../../layout/spaces.js';
+import { writeReplayed } from '../checkpoint/checkpoint.js';
 import type { LmdbStore } from '../lmdb_store.js';
 import { replayOps } from './log_buffer.js';
 import type { LogFile } from './log_files.js';
 import { positionRead, positionReplace, type LogPosition } from './log_position.js';
 import { readRecords } from './log_reader.js';
 import type { DataSum, LogRecord } from './log_record.js';
-import { Overlay, type OverlayEntry } from '../overlay.js';
+import { Overlay } from '../overlay.js';
 import { sequenceAfter, sequenceDistance } from './sequence.js';
 import type { UmemDataFile } from '../umem.js';
 import type { UmemEvent } from '../umem_event.js';
-
-/** So much of the log goes into LMDB in one transaction: bounds the pages that it holds in memory. */
-const TRANSACTION_BYTES = 4 * 1024 * 1024;
-
-const FIRST_KEY = new IndexKey().space(0);
-const END_KEY = new IndexKey().space(0xff);
 
 /** What of the log counts. */
 interface LogScan {
@@ -69,7 +64,7 @@ export async function recover(
     generation: sequenceAfter(begin.generation, 2),
     sequence: sequenceAfter(begin.sequence, records),
   };
-  const isApplied = apply(store, newest, position);
+  const isApplied = await apply(store, newest, position);
   const event = { type: 'replayed', records, entries, logBytes, isCut, ms: performance.now() - started } as const;
   return { position, event, ...(!isApplied && { unapplied: newest }) };
 }
@@ -150,11 +145,9 @@ async function collect(
  * Puts the entries in the order of their keys: LMDB writes every page once, where in the order of the log most of its pages would be
  * written many times. False when that has met a corrupt row.
  */
-function apply(store: LmdbStore, newest: Overlay, position: LogPosition): boolean {
-  const entries = newest.range(FIRST_KEY, END_KEY, false);
-  const key = new IndexKey();
+async function apply(store: LmdbStore, newest: Overlay, position: LogPosition): Promise<boolean> {
   try {
-    while (applySlice(store, entries, key));
+    await writeReplayed(store, newest);
     store.transactionSync(() => positionReplace(store, position));
     return true;
   } catch (error) {
@@ -185,23 +178,6 @@ async function writeData(records: AsyncIterable<LogRecord>, logged: LoggedData, 
 function dataOffset(key: Uint8Array): number {
   const view = viewOf(key);
   return view.getUint16(1) * 0x1_0000_0000 + view.getUint32(3);
-}
-
-/** False: there was nothing left. */
-function applySlice(store: LmdbStore, entries: Iterator<OverlayEntry>, key: IndexKey): boolean {
-  let next = entries.next();
-  if (next.done === true) return false;
-  store.transactionSync(() => {
-    for (let bytes = 0; next.done !== true; next = entries.next()) {
-      const { value } = next.value;
-      key.assign(next.value.key);
-      if (value) store.putSync(key, value);
-      else store.removeSync(key);
-      bytes += key.length + (value?.length ?? 0);
-      if (bytes >= TRANSACTION_BYTES) return;
-    }
-  });
-  return true;
 }
 
 /** So many records that were found before. */

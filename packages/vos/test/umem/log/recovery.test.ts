@@ -40,6 +40,11 @@ describe('recovery after a process was killed with writes in the page cache', ()
           onTransaction();
           return transactionSync(action);
         };
+        const batch = store.batch.bind(store);
+        store.batch = (action) => {
+          onTransaction();
+          return batch(action);
+        };
         return store;
       },
     });
@@ -50,7 +55,7 @@ describe('recovery after a process was killed with writes in the page cache', ()
     seen = [];
     await test.open();
     expect(test.get('key')).toBe('value');
-    expect(new Set(seen)).toEqual(new Set([0]));
+    expect(seen).toEqual([0, 0]);
   });
 
   let seen: number[] | undefined;
