@@ -19,7 +19,8 @@ const TIMEOUT_MS = 300_000;
 const EXPECTED: Record<string, Record<keyof typeof MARGINS, Counts>> = {
   fetch: { client: [139, 2, 3.6], engines: [291, 0, 3.9] },
   update: { client: [149, 2, 3.3], engines: [991, 10, 13.1] },
-  'update-rp3': { client: [181, 2, 4.5], engines: [3725, 50, 52] },
+  // With the margin, this covers a host so slow that no two updates share a commit RPC: 4,350 functions, 98 promises and 76 kB.
+  'update-rp3': { client: [181, 2, 4.5], engines: [3725, 72, 57] },
   create: { client: [357, 10, 11.1], engines: [889, 10, 11.6] },
   stat: { client: [473, 14, 12.4], engines: [598, 0, 7.3] },
   remove: { client: [635, 23, 21.3], engines: [1704, 15, 24.3] },
