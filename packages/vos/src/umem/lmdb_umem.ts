@@ -51,6 +51,8 @@ export class LmdbUmem implements Umem {
   private batch: Batch | undefined;
   private isClosingBatch = false;
   private isTurnEndAwaited = false;
+  /** A batch was closed before the end of this event-loop iteration. */
+  private hasClosedEarly = false;
   private unawaitedTimer: NodeJS.Timeout | undefined;
   private readonly batchEndCallbacks: (() => void)[] = [];
   private failure: DaosError | undefined;
@@ -185,8 +187,10 @@ export class LmdbUmem implements Umem {
     if (!batch) return this.log.tailAnswer;
     batch.waiters++;
     if (this.isClosingBatch) return batch.outcome();
-    if (batch.buffer.payloadBytes >= this.tuning.batchBytesMax || this.isFirstHalf(batch)) this.closeBatch();
-    else if (batch.waiters === 1) this.awaitTurnEnd();
+    if (batch.buffer.payloadBytes >= this.tuning.batchBytesMax || this.isFirstHalf(batch)) {
+      this.hasClosedEarly = true;
+      this.closeBatch();
+    } else if (batch.waiters === 1) this.awaitTurnEnd();
     return batch.answer;
   }
 
@@ -301,8 +305,9 @@ export class LmdbUmem implements Umem {
     setImmediate(this.onTurnEnd);
   }
 
+  /** At most one per iteration: where writes complete synchronously, callers would continue in microtasks and starve the event loop. */
   private isFirstHalf({ waiters, hasDataFlush }: Batch): boolean {
-    return this.isDurable && this.log.flushCount === 0 && !hasDataFlush && this.pacing.isHalf(waiters);
+    return this.isDurable && !this.hasClosedEarly && this.log.flushCount === 0 && !hasDataFlush && this.pacing.isHalf(waiters);
   }
 
   /** Batches with data that is flushed beside the log go one by one: fewer and larger flushes are better for it. */
@@ -316,6 +321,7 @@ export class LmdbUmem implements Umem {
    */
   private readonly onTurnEnd = (): void => {
     this.isTurnEndAwaited = false;
+    this.hasClosedEarly = false;
     const { batch, log } = this;
     if (!batch || (log.isFlushing && !this.isOtherHalf(batch))) return;
     if (batch.waiters > 0 || batch.isOverdue || log.isSealWanted) this.closeBatch();

@@ -1,4 +1,5 @@
 import type { LogWrite } from '../../../src/umem/umem_event.js';
+import { turn } from '../faulty_disk.js';
 import { TestUmem } from '../umem_fixture.js';
 
 describe('a record of the log', () => {
@@ -50,6 +51,8 @@ describe('a record of the log', () => {
   it('has half of those who wait when they are many, while the others are served', async () => {
     const waiters: number[] = [];
     test = await TestUmem.create({ onLogWrite: (write) => waiters.push(write.waiters) });
+    // A write must take time, or there is nothing to overlap.
+    test.disk.fault = turn;
     await Promise.all(
       Array.from({ length: 32 }, async (_, caller) => {
         for (let round = 0; round < 20; round++) {
