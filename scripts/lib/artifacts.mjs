@@ -50,7 +50,6 @@ export async function makeArtifacts(names, { built, to, sdk, quick }) {
     return CACHED_PLACES.to;
   }
   if (!built) await ensureBuilt();
-  if (names.includes('client-package')) await (await import('./library.mjs')).declareLibrary();
   const work = mkdtempSync(join(tmpdir(), 'daos-artifacts-'));
   process.on('exit', () => rmSync(work, { recursive: true, force: true }));
   const places = { to: resolve(to ?? CACHED_PLACES.to), sdk: resolve(sdk ?? join(work, 'sdk')), programs: join(work, 'programs'), quick };

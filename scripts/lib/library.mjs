@@ -1,15 +1,15 @@
 // @ts-check
 // Makes the package for programs in `dist/`: client and files in one file, their types, and the addon with its sources.
-import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { dirname, join, relative } from 'node:path';
+import { dirname, join } from 'node:path';
 
 import { build } from 'esbuild';
 
 import { nodeHeadersDir } from '../../packages/native/scripts/headers.mjs';
 import { PORTABLE_ADDON } from './bundle.mjs';
 import { ADDON_SOURCE, writeNotices } from './notices.mjs';
-import { ROOT, run } from './workspace.mjs';
+import { ROOT } from './workspace.mjs';
 
 /** What `import ... from 'daos'` offers: read as JavaScript and as types. */
 const ENTRY = `export * from '@daos/client';
@@ -24,16 +24,8 @@ const CPP_HEADERS = ['napi.h', 'napi-inl.h', 'napi-inl.deprecated.h'];
 const PASS_ON = "export * from './index.js';\n";
 
 /**
- * Writes the declarations that `makeLibrary` copies, unless they are up to date.
- * @returns {Promise<void>}
- */
-export function declareLibrary() {
-  return run(process.execPath, ['node_modules/typescript/bin/tsc', '--build', '--noCheck', 'packages/dfs'], { what: 'tsc' });
-}
-
-/**
  * Bundles the compiled packages into `target`.
- * @param {{ target?: string, types?: boolean }} [options] `types` requires `declareLibrary`
+ * @param {{ target?: string, types?: boolean }} [options]
  * @returns {Promise<void>}
  */
 export async function makeLibrary({ target = join(ROOT, 'dist'), types = false } = {}) {
@@ -58,60 +50,10 @@ export async function makeLibrary({ target = join(ROOT, 'dist'), types = false }
   writeFileSync(join(target, 'index.mjs'), PASS_ON);
   if (types) {
     writeFileSync(join(target, 'index.d.mts'), PASS_ON);
-    writeTypes(target);
+    // Loading the compiler takes longer than a build without types.
+    (await import('./declarations.mjs')).writeDeclarations(ENTRY_TYPES, target);
   }
   copyAddon(join(target, 'native'));
-}
-
-/**
- * Copies the declarations that the entry leads to, package by package, with relative paths between them.
- * @param {string} target
- * @returns {void}
- */
-function writeTypes(target) {
-  const done = new Set();
-  /** @type {(source: string, text: string) => void} */
-  const copy = (source, text) => {
-    const from = placeOf(source);
-    const moved = text
-      .replace(/^\/\/# sourceMappingURL=.*$/m, '')
-      .replace(/((?:from|import)\s*\(?\s*)(['"])([^'"]+)\2/g, (whole, before, quote, specifier) => {
-        const file = declarationOf(specifier, source);
-        if (file === undefined) return whole;
-        if (!done.has(file)) {
-          done.add(file);
-          copy(file, readFileSync(file, 'utf8'));
-        }
-        const path = relative(dirname(from), placeOf(file)).replace(/\.d\.ts$/, '.js');
-        return `${before}${quote}${path.startsWith('.') ? path : `./${path}`}${quote}`;
-      });
-    mkdirSync(dirname(join(target, from)), { recursive: true });
-    writeFileSync(join(target, from), moved);
-  };
-  copy(join(ROOT, 'index.d.ts'), ENTRY_TYPES);
-}
-
-/**
- * `packages/dfs/dist/src/stat.d.ts` goes to `types/dfs/stat.d.ts`.
- * @param {string} source
- * @returns {string}
- */
-function placeOf(source) {
-  const [, name, path = ''] = /packages\/([^/]+)\/dist\/src\/(.*)$/.exec(source) ?? [];
-  return name === undefined ? 'index.d.ts' : join('types', name, path);
-}
-
-/**
- * @param {string} specifier
- * @param {string} from
- * @returns {string | undefined} undefined for third-party modules
- */
-function declarationOf(specifier, from) {
-  if (specifier.startsWith('.')) return join(dirname(from), specifier.replace(/\.js$/, '.d.ts'));
-  const [, name, path = ''] = /^@daos\/([^/]+)(\/.*)?$/.exec(specifier) ?? [];
-  if (name === undefined) return undefined;
-  const folder = join(ROOT, 'packages', name);
-  return join(folder, JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')).exports[`.${path}`].types);
 }
 
 /**

@@ -18,7 +18,6 @@ const PLATFORM_FILES = /^(node_modules|native|.*\.node)$/;
 const fieldsOf = (names) => Object.fromEntries(Object.entries(rootManifest()).filter(([name]) => names.includes(name)));
 
 /**
- * Needs the declarations of `@daos/dfs` and its dependencies.
  * @param {string} to
  * @returns {Promise<void>}
  */
