@@ -1,5 +1,3 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtemp, readFile, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,7 +8,8 @@ import type { ObjectId } from '@daos/common';
 import { until } from '@daos/gurt/testing';
 import { LocalSystem } from '@daos/local-app';
 
-import { WORKSPACE, outsideNx, runCommand } from '../src/index.js';
+import { WORKSPACE, runCommand } from '../src/index.js';
+import { oldCheckout } from '../src/old_checkout.js';
 
 /** The oldest build whose systems have to go on with this one. */
 const OLD_COMMIT = '9f29beb';
@@ -22,7 +21,7 @@ const PATIENCE_MS = 10_000;
 /** Between two writes of a client. At full speed, the writers take the CPU time that servers need to start. */
 const PAUSE_MS = 25;
 
-/** A built checkout of the old commit. Without one it is built from the history, which takes minutes. */
+/** A built checkout of the old commit. Without one it is built from the history, once. */
 const { DAOS_OLD_CHECKOUT: chosen } = process.env;
 
 async function withContainer<T>(agentDir: string, use: (cont: Container) => Promise<T>): Promise<T> {
@@ -128,26 +127,13 @@ class MixedSystem extends LocalSystem {
   }
 }
 
-async function build(commit: string, directory: string): Promise<void> {
-  // Its own build would spend minutes on checking types. The programs of the oldest commit run unbundled.
-  const script = `mkdir "$1"; git -C "$0" archive ${commit} | tar -x -C "$1"; cd "$1"
-    npm ci --ignore-scripts --prefer-offline --silent
-    node packages/native/scripts/build.mjs
-    for project in packages/* apps/server apps/engine apps/agent; do (cd "$project"; node "$0/scripts/build_package.mjs"); done
-    [ ${commit} = ${OLD_COMMIT} ] || for app in server engine agent; do (cd "apps/$app"; node ../../scripts/build_package.mjs --bundle); done`;
-  const child = spawn('sh', ['-ec', script, WORKSPACE, directory], { stdio: 'inherit', env: outsideNx() });
-  const [status] = (await once(child, 'close')) as [number | null];
-  if (status !== 0) throw new Error(`commit ${commit} could not be built: is this a clone with its history?`);
-}
-
 describe(`a system of three servers of commit ${RECENT_COMMIT}`, () => {
   let folder: string;
   let system: MixedSystem;
 
   beforeAll(async () => {
     folder = await mkdtemp(join(tmpdir(), 'daos-upgrade-'));
-    await build(RECENT_COMMIT, join(folder, 'old'));
-    system = new MixedSystem(join(folder, 'system'), join(folder, 'old'), 3);
+    system = new MixedSystem(join(folder, 'system'), await oldCheckout(RECENT_COMMIT, { isBundled: true }), 3);
     await system.start();
   }, 15 * MINUTE_MS);
   afterAll(async () => {
@@ -186,8 +172,7 @@ describe(`a system of three servers of commit ${OLD_COMMIT}`, () => {
 
   beforeAll(async () => {
     folder = await mkdtemp(join(tmpdir(), 'daos-upgrade-'));
-    old = chosen ?? join(folder, 'old');
-    if (chosen === undefined) await build(OLD_COMMIT, old);
+    old = chosen ?? (await oldCheckout(OLD_COMMIT, { isBundled: false }));
   }, 15 * MINUTE_MS);
   afterAll(() => rm(folder, { recursive: true, force: true }));
   beforeEach(async () => {
