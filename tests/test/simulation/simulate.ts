@@ -1,8 +1,17 @@
 import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+
+import { WORKSPACE } from '../../src/commands.js';
 
 const MAIN = fileURLToPath(new URL('../../src/simulation/main.js', import.meta.url));
 export const SEED_MS_MAX = 120_000;
+
+/** The seeds that have found a bug. */
+export const SAVED_SEEDS = (JSON.parse(readFileSync(join(WORKSPACE, 'tests/test/seeds.json'), 'utf8')) as Record<string, number[]>)[
+  'simulation/system'
+]!;
 
 /** Runs the simulation in a process of its own, because it fails a seed on any unhandled rejection. */
 export function simulate(...args: string[]): Promise<{ status: unknown; lines: string[] }> {
@@ -11,4 +20,14 @@ export function simulate(...args: string[]): Promise<{ status: unknown; lines: s
       resolve({ status: error?.code ?? 0, lines: `${stdout}${stderr}`.split('\n') });
     });
   });
+}
+
+/** Runs the seeds in one process, expects each to pass, and returns their traces. */
+export async function expectToPass(seeds: readonly number[]): Promise<string[]> {
+  const { status, lines } = await simulate(...seeds.map(String));
+  const failures = lines.filter((line) => !/^(seed \d+ passed|\d+ seeds passed|faults:|$)/.test(line));
+  expect({ status, failures }).toEqual({ status: 0, failures: [] });
+  const traces = lines.flatMap((line) => /^seed \d+ passed: trace \S+ \d+ events/.exec(line) ?? []);
+  expect(traces).toHaveLength(seeds.length);
+  return traces;
 }

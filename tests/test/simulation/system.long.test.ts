@@ -1,19 +1,14 @@
 import { seedsOf } from '@daos/gurt/testing';
 
-import { SEED_MS_MAX, simulate } from './simulate.js';
+import { SAVED_SEEDS, SEED_MS_MAX, expectToPass } from './simulate.js';
 
-const SEEDS = seedsOf('simulation/system', 40).map(String);
+/** The saved seeds have files of their own, which the gate runs. */
+const SEEDS = seedsOf('simulation/system', 40).filter((seed) => process.env['DAOS_SEED'] || !SAVED_SEEDS.includes(seed));
 
 it(
   'the guarantees hold under the faults of each seed, and a seed replays exactly after others have run',
   async () => {
-    const { status, lines } = await simulate(...SEEDS, SEEDS[0]!);
-    expect({ status, failures: lines.filter((line) => !/^(seed \d+ passed|\d+ seeds passed|faults:|$)/.test(line)) }).toEqual({
-      status: 0,
-      failures: [],
-    });
-    const traces = lines.flatMap((line) => /^seed \d+ passed: trace \S+ \d+ events/.exec(line) ?? []);
-    expect(traces).toHaveLength(SEEDS.length + 1);
+    const traces = await expectToPass([...SEEDS, SEEDS[0]!]);
     expect(traces.at(-1)).toBe(traces[0]);
   },
   SEED_MS_MAX * (SEEDS.length + 2),
