@@ -1,12 +1,11 @@
 // @ts-check
-// npm test, npm run test:long: installs, builds and runs one tier of the tests. The first argument is the nx target; the others go to nx.
+// npm test: installs, builds and runs the quick tests. Arguments go to nx.
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { checkNode, ensureBuilt, ensureInstalled, nx } from './lib/workspace.mjs';
 
-const [target = 'test', ...options] = process.argv.slice(2);
 checkNode();
 await ensureInstalled();
 // Everything is built first, so that no test competes with the compiler for CPU time.
@@ -17,4 +16,4 @@ process.on('exit', () => {
   if (existsSync(failures)) process.stderr.write(`\n${readFileSync(failures, 'utf8')}`);
   rmSync(directory, { recursive: true });
 });
-await nx(['run-many', `--targets=${target}`, ...options]);
+await nx(['run-many', '--targets=test', ...process.argv.slice(2)]);

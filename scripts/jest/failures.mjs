@@ -1,6 +1,6 @@
 // @ts-check
 // A tier runs jest once per project, so a failure can be thousands of lines above the end. This reporter appends each one to the file
-// that DAOS_TEST_FAILURES names, which scripts/test.mjs prints last.
+// that DAOS_TEST_FAILURES names, which is printed last.
 import { appendFileSync } from 'node:fs';
 
 const LINES_MAX = 25;

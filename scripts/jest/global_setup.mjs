@@ -26,7 +26,7 @@ export default async function globalSetup(config) {
   process.env['DAOS_TEST_CA_CERTS'] ??= process.env['NODE_EXTRA_CA_CERTS'] ?? '';
   delete process.env['NODE_EXTRA_CA_CERTS'];
   process.env['DAOS_COSTLY_ASSERTS'] ??= '1';
-  // Dozens of engines share the CPUs, so they neither busy-poll nor monitor their threads. tests/test/release.test.ts runs with both.
+  // Dozens of engines share the CPUs, so they neither busy-poll nor monitor their threads. tests/test/release.long.test.ts runs with both.
   process.env['D_BUSY_POLL'] ??= '0';
   process.env['DAOS_SCHED_UNIT_RUNTIME_MAX'] ??= '0';
 }

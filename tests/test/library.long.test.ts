@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 
-import { ARTIFACTS, TempSystem, printedBlocks } from '../src/index.js';
+import { ARTIFACTS, TempSystem, WORKSPACE, printedBlocks } from '../src/index.js';
 
 const run = promisify(execFile);
 const INSTALLED_BYTES_MAX = 5_000_000;
@@ -60,6 +60,28 @@ describe('the package for programs, in an empty folder', () => {
     const [files = '', object = ''] = await printedBlocks('docs/getting-started/quickstart.md', 'js');
     expect(await runProgram('files.mjs', files)).toBe('hello\n');
     expect(await runProgram('object.mjs', object)).toBe('north gate\n');
+  });
+
+  it('has declarations that compile, and give its functions their types', async () => {
+    const program = `import { daosInit, dfsMount } from 'daos';
+      const pool = await (await daosInit()).poolConnect('tank');
+      export const size: string = (await (await dfsMount(await pool.contOpen('home'))).stat('/')).size;`;
+    await writeFile(join(folder, 'typed.mts'), program);
+    const options = [
+      '--noEmit',
+      '--strict',
+      '--module',
+      'nodenext',
+      '--types',
+      'node',
+      '--typeRoots',
+      join(WORKSPACE, 'node_modules/@types'),
+    ];
+    await expect(
+      run(join(WORKSPACE, 'node_modules/.bin/tsc'), [...options, '--pretty', 'false', 'typed.mts'], { cwd: folder }),
+    ).rejects.toMatchObject({
+      stdout: expect.stringMatching(/^typed\.mts\(3,\d+\): error TS2322: Type 'bigint' is not assignable to type 'string'\.\n$/),
+    });
   });
 
   it('is the same from CommonJS', async () => {

@@ -1,0 +1,109 @@
+// @ts-check
+// The named suites of the long tests (`*.long.test.ts`). `.ci/run` runs the suite `gate`, and `.ci/release` the others.
+import { existsSync, readdirSync } from 'node:fs';
+import { basename, join } from 'node:path';
+
+/**
+ * @typedef {object} Rule
+ * @property {string[]} prefixes of the names of its files: the package's directory name and the path below `test/`, as in `vos/umem/crash`
+ * @property {string[]} [artifacts] the targets of packaging/project.json that its tests use
+ *
+ * @typedef {object} Suite
+ * @property {string} name
+ * @property {string[]} files the compiled tests, relative to the workspace
+ * @property {string[]} projects the packages that have one of these files
+ * @property {string[]} artifacts
+ */
+
+export const GATE = 'gate';
+
+/**
+ * A file belongs to the suite with the longest prefix of its name. Suites start in this order, so the slowest come first.
+ * @type {Record<string, Rule>}
+ */
+export const RULES = {
+  [GATE]: {
+    prefixes: [
+      'tests/simulation/saved_seeds',
+      'vos/metamorphic/crash',
+      'vos/umem/crash',
+      'rdb/sim/raft',
+      'tests/failures/durability',
+      'tests/failures/rebuild',
+      'tests/files/interfaces',
+    ],
+    artifacts: ['sdk'],
+  },
+  failures: { prefixes: ['tests/failures/', 'container/'] },
+  mount: { prefixes: ['tests/files/mount', 'tests/files/coreutils'] },
+  simulation: { prefixes: ['tests/simulation/', 'cart/sim/', 'dfs/sim/', 'engine/sim/', 'object/', 'pool/sim/', 'rebuild/sim/'] },
+  packaging: {
+    prefixes: ['tests/deploy', 'tests/download', 'tests/git_install', 'tests/library', 'tests/node_versions', 'tests/release'],
+    artifacts: ['node-packages', 'client-package', 'local-package'],
+  },
+  disks: {
+    prefixes: [
+      'tests/failures/bit_rot',
+      'tests/failures/device',
+      'tests/failures/disk',
+      'tests/failures/full',
+      'tests/failures/missing_data',
+      'pool/full_disk',
+    ],
+  },
+  upgrade: { prefixes: ['tests/upgrade'] },
+  checker: { prefixes: ['tests/failures/checker', 'tests/backup'] },
+  chaos: { prefixes: ['tests/failures/chaos/', 'tests/failures/network/', 'tests/failures/killed_at_random'] },
+  manual: { prefixes: ['tests/docs/', 'tests/bad_input', 'tests/diagnostics'] },
+  rebuild: { prefixes: ['rebuild/'] },
+  kubernetes: { prefixes: ['tests/kubernetes/'], artifacts: ['packages'] },
+  files: { prefixes: ['tests/files/', 'dfs/'] },
+  bindings: { prefixes: ['tests/bindings/'], artifacts: ['packages', 'sanitized-sdk'] },
+  s3: { prefixes: ['tests/s3/'] },
+  storage: { prefixes: ['vos/', 'rdb/'] },
+  tools: { prefixes: ['tests/tooling/', 'bench/', 'control/'], artifacts: ['sdk'] },
+  monitoring: { prefixes: ['tests/monitoring/'] },
+};
+
+const LONG_TEST = /\.long\.test\.ts$/;
+
+/**
+ * Assigns every long test below `root` to one suite. Throws for a file that no suite takes, and for a prefix that takes no file.
+ * @param {string} root
+ * @param {Record<string, Rule>} [rules]
+ * @returns {Suite[]}
+ */
+export function suitesOf(root, rules = RULES) {
+  const prefixes = Object.values(rules)
+    .flatMap((rule) => rule.prefixes)
+    .sort((a, b) => b.length - a.length);
+  const tests = longTestsIn(root).map((test) => {
+    const prefix = prefixes.find((each) => test.name.startsWith(each));
+    if (prefix === undefined) throw new Error(`the long test ${test.name} is in no suite: add it to scripts/lib/long/suites.mjs`);
+    return { ...test, prefix };
+  });
+  const unused = prefixes.find((prefix) => !tests.some((test) => test.prefix === prefix));
+  if (unused !== undefined) throw new Error(`no long test begins with ${unused}: correct scripts/lib/long/suites.mjs`);
+  return Object.entries(rules).map(([name, rule]) => {
+    const own = tests.filter(({ prefix }) => rule.prefixes.includes(prefix));
+    const projects = [...new Set(own.map(({ project }) => project))];
+    return { name, files: own.map(({ file }) => file), projects, artifacts: rule.artifacts ?? [] };
+  });
+}
+
+/** @type {(root: string) => { name: string, file: string, project: string }[]} */
+function longTestsIn(root) {
+  /** @type {(directory: string, recursive?: boolean) => string[]} */
+  const list = (directory, recursive = false) =>
+    existsSync(join(root, directory)) ? readdirSync(join(root, directory), { recursive, encoding: 'utf8' }).sort() : [];
+  const directories = [...['packages', 'apps', 'bindings'].flatMap((top) => list(top).map((name) => join(top, name))), 'tests'];
+  return directories.flatMap((directory) =>
+    list(join(directory, 'test'), true)
+      .filter((path) => LONG_TEST.test(path))
+      .map((path) => ({
+        name: join(basename(directory), path.replace(LONG_TEST, '')),
+        file: join(directory, 'dist/test', path.replace(/ts$/, 'js')),
+        project: `@daos/${basename(directory)}`,
+      })),
+  );
+}
