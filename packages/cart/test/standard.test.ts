@@ -85,6 +85,18 @@ function randomMessage(random: Random): Sample {
   return sampleOf.struct({ a: randomSample(random, DEPTH - 1), b: randomSample(random, DEPTH - 1), c: randomSample(random, 0) });
 }
 
+it.each([
+  [5, '5 is not a u64: expected a bigint, got number'],
+  ['7', '7 is not a u64: expected a bigint, got string'],
+  [-1n, '-1 is not a u64'],
+  [2n ** 64n, '18446744073709551616 is not a u64'],
+])('both codecs reject %p as a u64 with DER_INVAL', (epoch, detail) => {
+  const field = f.struct({ epoch: f.u64 });
+  for (const codec of [codecOf(field), codecOf(msgpackrField(field.type as FieldType))]) {
+    expect(() => codec.encode({ epoch } as never)).toThrow(expect.objectContaining({ der: 'INVAL', detail }));
+  }
+});
+
 it('generated code writes the same bytes wherever a slab ends', () =>
   forSeeds(seedsOf('standard', 100), (seed) => {
     const { field, value } = randomMessage(seededRandom(seed));

@@ -1,23 +1,16 @@
-import { DaosError, type ObjectId } from '@daos/common';
-import { BufferView } from '@daos/gurt';
+import { DaosError, type ObjectId, type Uuid } from '@daos/common';
 
 import { STRING_BYTES_MAX } from '../limits.js';
-import { readerOf } from './read_code.js';
+import { OID_BYTES } from './body_writer.js';
+import { UUID_BYTES, uuidAt } from './uuid_codec.js';
 
 const TWO_32 = 0x1_0000_0000;
-/** Byte strings up to this length, such as keys and checksums, are copied by a loop into a slab that they share. */
-const SHORT_BYTES_MAX = 64;
-const SLAB_BYTES = 8 * 1024;
 const EMPTY = new Uint8Array(0);
 const EMPTY_VIEW = new DataView(EMPTY.buffer);
-
-let slab = new ArrayBuffer(0);
-let slabUsed = 0;
 
 /**
  * Reads one msgpack message. Every length is checked against the bytes that are there before it is used; anything
  * unexpected throws DER_PROTO. Byte strings come back as views of the message, or copied when it is about to be overwritten.
- * The common encodings are generated (`read_code.ts`); the `wide` methods read all others.
  */
 export class BodyReader {
   buf: Uint8Array = EMPTY;
@@ -56,39 +49,42 @@ export class BodyReader {
 
   /** Element count of the array that comes next; never more than the bytes that are left. */
   arrayLength(): number {
-    return readerOf<number>('arrayLength')(this);
+    const tag = this.byte();
+    let count: number;
+    if ((tag & 0xf0) === 0x90) count = tag & 0x0f;
+    else if (tag === 0xdc) count = this.u16Raw();
+    else if (tag === 0xdd) count = this.u32Raw();
+    else throw malformed('not an array');
+    if (count > this.end - this.pos) this.refuseLength('array');
+    return count;
   }
 
   /** True, and the nil is consumed, when a nil comes next. */
   skipNil(): boolean {
-    return readerOf<boolean>('isNil')(this);
+    if (this.pos >= this.end || this.buf[this.pos] !== 0xc0) return false;
+    this.pos++;
+    return true;
   }
 
   bool(): boolean {
-    const tag = this.pos < this.end ? (this.buf[this.pos++] as number) : truncated();
+    const tag = this.byte();
     if (tag === 0xc3) return true;
     if (tag === 0xc2) return false;
     throw malformed('not a boolean');
   }
 
   u32(): number {
-    return readerOf<number>('u32')(this);
-  }
-
-  int(): number {
-    return readerOf<number>('int')(this);
-  }
-
-  wideU32(): number {
-    const tag = this.pos < this.end ? (this.buf[this.pos++] as number) : truncated();
+    const tag = this.byte();
+    if (tag < 0x80) return tag;
     if (tag === 0xcc) return this.byte();
     if (tag === 0xcd) return this.u16Raw();
     if (tag === 0xce) return this.u32Raw();
     throw malformed('not a u32');
   }
 
-  wideInt(): number {
-    const tag = this.pos < this.end ? (this.buf[this.pos++] as number) : truncated();
+  int(): number {
+    const tag = this.byte();
+    if (tag < 0x80) return tag;
     if (tag >= 0xe0) return tag - 0x100;
     switch (tag) {
       case 0xcc:
@@ -113,11 +109,22 @@ export class BodyReader {
   }
 
   u64(): bigint {
-    return readerOf<bigint>('u64')(this);
+    if (this.pos < this.end && this.buf[this.pos] === 0xcf) {
+      if (this.end - this.pos < 9) truncated();
+      const value = this.view.getBigUint64(this.pos + 1);
+      this.pos += 9;
+      return value;
+    }
+    return BigInt(this.u32());
   }
 
   bytes(): Uint8Array {
-    return readerOf<Uint8Array>('bytes')(this);
+    return this.take(this.binLength());
+  }
+
+  /** As `bytes`, but never a view of the message. */
+  copiedBytes(): Uint8Array {
+    return Buffer.from(this.bytes());
   }
 
   /** A view of the unread bytes, valid until the buffer is reused. Does not advance. */
@@ -127,37 +134,27 @@ export class BodyReader {
 
   /** The next `length` bytes, which the caller has found to be there. They stay valid when the buffer is reused. */
   take(length: number): Uint8Array {
-    const { buf, pos: at } = this;
+    const bytes = this.buf.subarray(this.pos, this.pos + length);
     this.pos += length;
-    if (!this.isShared) return buf.subarray(at, at + length);
-    if (length > SHORT_BYTES_MAX) return Buffer.from(buf.subarray(at, at + length));
-    if (slabUsed + length > slab.byteLength) {
-      slab = new ArrayBuffer(SLAB_BYTES);
-      slabUsed = 0;
-    }
-    const copy = new BufferView(slab, slabUsed, length);
-    // aligned to 8 bytes, as in the pool of `Buffer`
-    slabUsed += (length + 7) & ~7;
-    for (let i = 0; i < length; i++) copy[i] = buf[at + i] as number;
-    return copy;
+    return this.isShared ? Buffer.from(bytes) : bytes;
   }
 
   /** Throws DER_PROTO unless a byte string of `length` bytes comes next; returns where it starts in `view`. */
   fixedBytes(length: number): number {
-    const actual = readerOf<number>('binLength')(this);
+    const actual = this.binLength();
     if (actual !== length) this.refuseCount(actual, length, 'bytes');
     const at = this.pos;
     this.pos += length;
     return at;
   }
 
-  /** @deprecated Use `view`. */
-  viewOf(): DataView {
-    return this.view;
+  uuid(): Uuid {
+    return uuidAt(this.view, this.fixedBytes(UUID_BYTES));
   }
 
   oid(): ObjectId {
-    return readerOf<ObjectId>('oid')(this);
+    const at = this.fixedBytes(OID_BYTES);
+    return { hi: this.view.getBigUint64(at), lo: this.view.getBigUint64(at + 8) };
   }
 
   str(): string {
@@ -171,21 +168,6 @@ export class BodyReader {
     }
   }
 
-  wideArrayLength(): number {
-    const tag = this.byte();
-    if (tag === 0xdc) return this.u16Raw();
-    if (tag === 0xdd) return this.u32Raw();
-    throw malformed('not an array');
-  }
-
-  wideBinLength(): number {
-    const tag = this.byte();
-    if (tag === 0xc4) truncated();
-    if (tag !== 0xc5 && tag !== 0xc6) throw malformed('not a byte string');
-    const length = tag === 0xc5 ? this.u16Raw() : this.u32Raw();
-    return length > STRING_BYTES_MAX ? this.refuseLength('string') : length;
-  }
-
   refuseLength(of: 'array' | 'string'): never {
     throw malformed(`${of} longer than the message`);
   }
@@ -194,14 +176,53 @@ export class BodyReader {
     throw malformed(`${actual} ${unit} where ${expected} were expected`);
   }
 
+  /** @deprecated Use `view`. */
+  viewOf(): DataView {
+    return this.view;
+  }
+
+  /** @deprecated Use `u32`. */
+  wideU32(): number {
+    return this.u32();
+  }
+
+  /** @deprecated Use `int`. */
+  wideInt(): number {
+    return this.int();
+  }
+
+  /** @deprecated Use `arrayLength`. */
+  wideArrayLength(): number {
+    return this.arrayLength();
+  }
+
+  /** @deprecated Use `bytes` or `fixedBytes`. */
+  wideBinLength(): number {
+    return this.binLength();
+  }
+
+  private binLength(): number {
+    const tag = this.byte();
+    let length: number;
+    if (tag === 0xc4) length = this.byte();
+    else if (tag === 0xc5) length = this.u16Raw();
+    else if (tag === 0xc6) length = this.u32Raw();
+    else throw malformed('not a byte string');
+    return this.checkedLength(length);
+  }
+
   private strLength(): number {
-    const tag = this.pos < this.end ? (this.buf[this.pos++] as number) : truncated();
+    const tag = this.byte();
     let length: number;
     if ((tag & 0xe0) === 0xa0) length = tag & 0x1f;
     else if (tag === 0xd9) length = this.byte();
     else if (tag === 0xda) length = this.u16Raw();
     else if (tag === 0xdb) length = this.u32Raw();
     else throw malformed('not a text string');
+    return this.checkedLength(length);
+  }
+
+  private checkedLength(length: number): number {
     return length > STRING_BYTES_MAX || length > this.end - this.pos ? this.refuseLength('string') : length;
   }
 

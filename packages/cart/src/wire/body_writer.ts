@@ -1,12 +1,13 @@
-import { DaosError, type ObjectId } from '@daos/common';
-import { BufferView } from '@daos/gurt';
+import { DaosError, type ObjectId, type Uuid } from '@daos/common';
 
-import { writerOf } from './write_code.js';
+import { UUID_BYTES, uuidPut } from './uuid_codec.js';
 
 const SLAB_BYTES = 256 * 1024;
 /** Slabs that no writer of this thread needs now. */
 const SLABS_KEPT = 16;
 const TWO_32 = 0x1_0000_0000;
+const U64_MAX = 0xffff_ffff_ffff_ffffn;
+export const OID_BYTES = 16;
 
 interface Slab {
   readonly buf: Buffer;
@@ -23,8 +24,7 @@ function slabOf(bytes: number): Slab {
 /**
  * Writes msgpack into a slab. Messages are written one behind the other; when a slab is full the message being
  * written moves to a new one, so each message is contiguous. `take` hands out what was finished since the last call.
- * Writers that have nothing to write have no slab: the few that are in use stay in the cache. The common encodings are generated
- * (`write_code.ts`); the `wide` methods write all others.
+ * Writers that have nothing to write have no slab: the few that are in use stay in the cache.
  *
  * Invariant: taken <= start <= pos <= buf.length. Bytes in [taken, start) are finished messages.
  */
@@ -33,22 +33,26 @@ export class BodyWriter {
   view = NO_SLAB.view;
   private slab = NO_SLAB;
   pos = 0;
-  /** Position of the first byte of the message being written; changes when the slab does. */
-  start = 0;
-  protected taken = 0;
+  private messageStart = 0;
+  private taken = 0;
   private finished: Uint8Array[] = [];
 
   constructor(private readonly slabBytes = SLAB_BYTES) {}
 
   /** Starts a message. What was not finished by `end` is forgotten. */
   begin(): this {
-    this.pos = this.start;
+    this.pos = this.messageStart;
     return this;
+  }
+
+  /** Position of the first byte of the message being written; changes when the slab does. */
+  get start(): number {
+    return this.messageStart;
   }
 
   /** Finishes the message. */
   end(): void {
-    this.start = this.pos;
+    this.messageStart = this.pos;
   }
 
   /** Puts a block behind the finished messages without copying it. The caller leaves it unchanged until it is sent. */
@@ -57,21 +61,26 @@ export class BodyWriter {
     this.finished.push(block);
   }
 
+  /** Finished bytes in the present slab that nobody took yet. */
+  get pendingBytes(): number {
+    return this.messageStart - this.taken;
+  }
+
   /** Finished messages and attached blocks in order, each handed out once. */
   take(): Uint8Array[] {
-    const { start, taken } = this;
-    this.taken = start;
-    const last = start > taken ? [new BufferView(this.buf.buffer, taken, start - taken)] : [];
-    return this.finished.length > 0 ? this.finished.splice(0).concat(last) : last;
+    this.seal();
+    const out = this.finished;
+    this.finished = [];
+    return out;
   }
 
   /** Gives the slab back. Only when nobody looks at anything taken before. */
   recycle(): void {
     if (this.taken !== this.pos || this.finished.length > 0) return;
     if (this.buf.length === SLAB_BYTES && slabs.length < SLABS_KEPT) slabs.push(this.slab);
-    ({ buf: this.buf, view: this.view } = this.slab = NO_SLAB);
+    this.use(NO_SLAB);
     this.pos = 0;
-    this.start = 0;
+    this.messageStart = 0;
     this.taken = 0;
   }
 
@@ -82,52 +91,87 @@ export class BodyWriter {
 
   /** Copies bytes that are already encoded. */
   encoded(bytes: Uint8Array): void {
-    if (this.pos + bytes.length > this.buf.length) this.nextSlab(bytes.length);
+    this.ensure(bytes.length);
     this.buf.set(bytes, this.pos);
     this.pos += bytes.length;
   }
 
   arrayHeader(count: number): void {
-    writerOf('arrayHeader')(this, count);
+    this.ensure(5);
+    if (count < 16) this.buf[this.pos++] = 0x90 | count;
+    else this.lengthHeader(0xdc, count);
   }
 
   nil(): void {
-    writerOf('nil')(this, undefined);
+    this.ensure(1);
+    this.buf[this.pos++] = 0xc0;
   }
 
   bool(value: boolean): void {
-    writerOf('bool')(this, value);
+    this.ensure(1);
+    this.buf[this.pos++] = value ? 0xc3 : 0xc2;
   }
 
   u32(value: number): void {
-    writerOf('u32')(this, value);
+    if (!Number.isInteger(value) || value < 0 || value >= TWO_32) this.refuse(value, 'a u32');
+    this.ensure(5);
+    this.uint(value);
   }
 
   int(value: number): void {
-    writerOf('int')(this, value);
+    if (!Number.isSafeInteger(value)) this.refuse(value, 'a safe integer');
+    this.ensure(9);
+    if (value >= TWO_32) this.int64(0xcf, value);
+    else if (value >= 0) this.uint(value);
+    else if (value >= -32) this.buf[this.pos++] = value & 0xff;
+    else this.int64(0xd3, value);
   }
 
   u64(value: bigint): void {
-    writerOf('u64')(this, value);
+    checkU64(value);
+    this.ensure(9);
+    this.buf[this.pos] = 0xcf;
+    this.view.setBigUint64(this.pos + 1, value);
+    this.pos += 9;
   }
 
   bytes(value: Uint8Array): void {
-    writerOf('bytes')(this, value);
+    if (!(value instanceof Uint8Array)) this.refuse(value, 'a byte string');
+    const length = value.length;
+    this.binHeader(length);
+    this.buf.set(value, this.pos);
+    this.pos += length;
   }
 
-  oid(value: ObjectId): void {
-    writerOf('oid')(this, value);
+  uuid(value: Uuid): void {
+    this.binHeader(UUID_BYTES);
+    uuidPut(this.view, this.pos, value);
+    this.pos += UUID_BYTES;
+  }
+
+  oid({ hi, lo }: ObjectId): void {
+    this.binHeader(OID_BYTES);
+    this.view.setBigUint64(this.pos, hi);
+    this.view.setBigUint64(this.pos + 8, lo);
+    this.pos += OID_BYTES;
   }
 
   /** Header of a byte string whose bytes the caller writes next. */
   binHeader(length: number): void {
-    writerOf('binHeader')(this, length);
+    this.ensure(length + 5);
+    if (length < 0x100) {
+      this.buf[this.pos] = 0xc4;
+      this.buf[this.pos + 1] = length;
+      this.pos += 2;
+    } else {
+      this.lengthHeader(0xc5, length);
+    }
   }
 
   str(value: string): void {
     if (typeof value !== 'string') this.refuse(value, 'text');
     const length = Buffer.byteLength(value);
-    if (this.pos + length + 5 > this.buf.length) this.nextSlab(length + 5);
+    this.ensure(length + 5);
     if (length < 32) {
       this.buf[this.pos++] = 0xa0 | length;
     } else if (length < 0x100) {
@@ -135,7 +179,7 @@ export class BodyWriter {
       this.buf[this.pos + 1] = length;
       this.pos += 2;
     } else {
-      this.wideHeader(0xda, length);
+      this.lengthHeader(0xda, length);
     }
     this.pos += this.buf.write(value, this.pos);
   }
@@ -144,8 +188,23 @@ export class BodyWriter {
     throw invalid(`${String(value)} is not ${expected}`);
   }
 
-  /** `tag` with a 16-bit length, or `tag + 1` with a 32-bit one. As for all `wide` methods, the caller has made room. */
+  /** @deprecated Use `u32`. */
+  wideU32(value: number): void {
+    this.u32(value);
+  }
+
+  /** @deprecated Use `int`. */
+  wideInt(value: number): void {
+    this.int(value);
+  }
+
+  /** @deprecated Use `arrayHeader` or `binHeader`. */
   wideHeader(tag: number, length: number): void {
+    this.lengthHeader(tag, length);
+  }
+
+  /** `tag` with a 16-bit length, or `tag + 1` with a 32-bit one. */
+  private lengthHeader(tag: number, length: number): void {
     if (length < 0x10000) {
       this.buf[this.pos] = tag;
       this.view.setUint16(this.pos + 1, length);
@@ -157,17 +216,10 @@ export class BodyWriter {
     }
   }
 
-  wideInt(value: number): void {
-    if (!Number.isSafeInteger(value)) this.refuse(value, 'a safe integer');
-    if (value >= TWO_32) this.int64(0xcf, value);
-    else if (value >= 0) this.wideU32(value);
-    else if (value >= -32) this.buf[this.pos++] = value & 0xff;
-    else this.int64(0xd3, value);
-  }
-
-  wideU32(value: number): void {
-    if (!(value >= 0 && value < TWO_32) || value !== Math.floor(value)) this.refuse(value, 'a u32');
-    if (value < 0x100) {
+  private uint(value: number): void {
+    if (value < 0x80) {
+      this.buf[this.pos++] = value;
+    } else if (value < 0x100) {
       this.buf[this.pos] = 0xcc;
       this.buf[this.pos + 1] = value;
       this.pos += 2;
@@ -190,20 +242,32 @@ export class BodyWriter {
   }
 
   private seal(): void {
-    if (this.start > this.taken) this.finished.push(new BufferView(this.buf.buffer, this.taken, this.start - this.taken));
-    this.taken = this.start;
+    if (this.messageStart > this.taken) this.finished.push(this.buf.subarray(this.taken, this.messageStart));
+    this.taken = this.messageStart;
   }
 
-  protected nextSlab(bytes: number): void {
-    const { buf, start, pos } = this;
-    if (start > this.taken) this.seal();
+  private use(slab: Slab): void {
+    this.slab = slab;
+    this.buf = slab.buf;
+    this.view = slab.view;
+  }
+
+  private nextSlab(bytes: number): void {
+    this.seal();
+    const { buf, messageStart: start, pos } = this;
     const size = Math.max(this.slabBytes, 2 * (pos - start + bytes));
-    ({ buf: this.buf, view: this.view } = this.slab = (size === SLAB_BYTES ? slabs.pop() : undefined) ?? slabOf(size));
+    this.use((size === SLAB_BYTES ? slabs.pop() : undefined) ?? slabOf(size));
     if (pos > start) buf.copy(this.buf, 0, start, pos);
     this.pos = pos - start;
-    this.start = 0;
+    this.messageStart = 0;
     this.taken = 0;
   }
+}
+
+/** Throws DER_INVAL for anything but a bigint of 64 bits. */
+export function checkU64(value: unknown): asserts value is bigint {
+  if (typeof value !== 'bigint') throw invalid(`${String(value)} is not a u64: expected a bigint, got ${typeof value}`);
+  if (value < 0n || value > U64_MAX) throw invalid(`${value} is not a u64`);
 }
 
 export function invalid(message: string): DaosError {

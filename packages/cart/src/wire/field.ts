@@ -3,8 +3,6 @@ import type { ObjectId, Uuid } from '@daos/common';
 import type { BodyReader } from './body_reader.js';
 import type { BodyWriter } from './body_writer.js';
 import { compileStruct } from './compile_struct.js';
-import { readerOf } from './read_code.js';
-import { writerOf } from './write_code.js';
 
 /** The declared type of a field, as data. */
 export type FieldType =
@@ -12,9 +10,6 @@ export type FieldType =
   | { readonly kind: 'bytes'; readonly isInterned?: true }
   | { readonly kind: 'array' | 'nullable'; readonly of: FieldType }
   | { readonly kind: 'struct'; readonly members: readonly (readonly [name: string, type: FieldType])[] };
-
-/** A field of a struct. Without a type it is a program's own `Field`. */
-export type Member = readonly [name: string, type: FieldType | undefined];
 
 /** How one value of a message travels. Object I/O calls `write` and `read`; all other messages go through msgpackr, by `type`. */
 export interface Field<T> {
@@ -105,18 +100,17 @@ export const f = {
   str: { type: { kind: 'str' }, write: (out, value) => out.str(value), read: (reader) => reader.str() } as Field<string>,
   /** Byte string. Decoded as a view of the received message: copy what is kept for long. */
   bytes: { type: { kind: 'bytes' }, write: (out, value) => out.bytes(value), read: (reader) => reader.bytes() } as Field<Uint8Array>,
-  /** The same on the wire, for a short string that most messages repeat. They may share the decoded buffer, so it must not be modified. */
+  /**
+   * The same on the wire. The compiled codec decodes it as a copy.
+   * @deprecated Use `bytes`.
+   */
   internedBytes: {
     type: { kind: 'bytes', isInterned: true },
     write: (out, value) => out.bytes(value),
     read: (reader) => reader.bytes(),
   } as Field<Uint8Array>,
   /** Text in the program, 16 bytes on the wire. */
-  uuid: {
-    type: { kind: 'uuid' },
-    write: (out, value) => writerOf('uuid')(out, value),
-    read: (reader) => readerOf('uuid')(reader),
-  } as Field<Uuid>,
+  uuid: { type: { kind: 'uuid' }, write: (out, value) => out.uuid(value), read: (reader) => reader.uuid() } as Field<Uuid>,
   oid: { type: { kind: 'oid' }, write: (out, value) => out.oid(value), read: (reader) => reader.oid() } as Field<ObjectId>,
   array,
   struct,

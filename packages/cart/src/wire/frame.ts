@@ -82,10 +82,8 @@ export class FrameHeader {
     this.dstTag = view.getUint16(at + 10, true);
     this.opcode = view.getUint32(at + 12, true);
     this.rpcId = view.getUint32(at + 16, true);
-    const srcRank = view.getInt32(at + 20, true);
-    const dstRank = view.getInt32(at + 24, true);
-    this.srcRank = srcRank === NO_RANK ? NO_RANK : srcRank >>> 0;
-    this.dstRank = dstRank === NO_RANK ? NO_RANK : dstRank >>> 0;
+    this.srcRank = rankAt(view, at + 20);
+    this.dstRank = rankAt(view, at + 24);
     this.srcTag = view.getUint16(at + 28, true);
     this.groupVersion = view.getUint32(at + 32, true);
     this.hlcLow = view.getInt32(at + 36, true);
@@ -116,6 +114,11 @@ export class FrameHeader {
     view.setUint32(at + 56, this.bulk, true);
     view.setInt32(at + 60, headerChecksum(view, at), true);
   }
+}
+
+function rankAt(view: DataView, at: number): number {
+  const word = view.getInt32(at, true);
+  return word === NO_RANK ? NO_RANK : word >>> 0;
 }
 
 /** Word-wise multiplicative hash: catches damage and lost framing for a few nanoseconds per frame. */

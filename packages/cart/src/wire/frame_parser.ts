@@ -1,8 +1,7 @@
 import { DaosError } from '@daos/common';
-import { LogLevel } from '@daos/gurt';
 
 import { FrameHeader, HEADER_BYTES } from './frame.js';
-import { frameLog, traceFrame } from './frame_trace.js';
+import { traceFrame } from './frame_trace.js';
 import { BODY_BYTES_MAX, DATA_BYTES_MAX } from '../limits.js';
 
 /** Data longer than this is written to where it is wanted as it arrives. */
@@ -160,7 +159,7 @@ export class FrameParser {
       this.landedBytes = 0;
       this.landingLeft = header.dataLength;
     } else {
-      if (frameLog.enabled(LogLevel.DEBUG)) traceFrame('received', header);
+      traceFrame('received', header);
       this.receiver.onFrame(header, buf, view, bodyStart, undefined, isShared);
     }
     return at + length;
@@ -193,7 +192,7 @@ export class FrameParser {
     this.landingView = undefined;
     this.target = undefined;
     if (!landingBuf || !landingView) return;
-    if (frameLog.enabled(LogLevel.DEBUG)) traceFrame('received', this.header);
+    traceFrame('received', this.header);
     this.receiver.onFrame(this.header, landingBuf, landingView, this.landingBody, target?.subarray(0, this.header.dataLength), false);
   }
 }

@@ -1,8 +1,8 @@
-import { LogLevel, type Counter } from '@daos/gurt';
+import type { Counter } from '@daos/gurt';
 
 import { BodyWriter } from './body_writer.js';
 import { FrameHeader, HEADER_BYTES } from './frame.js';
-import { frameLog, traceFrame } from './frame_trace.js';
+import { traceFrame } from './frame_trace.js';
 
 /** Data blocks up to this length are copied behind the body: cheaper than one more entry of a gather list. */
 const COPY_MAX = 16 * 1024;
@@ -11,55 +11,67 @@ const COPY_MAX = 16 * 1024;
  * Bytes that are sent before the turn of the event loop is over, while there is room in the slab; it is then written anew.
  */
 const EARLY_BYTES = 192 * 1024;
-const NO_BLOCKS: readonly Uint8Array[] = [];
 
 /** Writes frames into slabs and gathers what belongs behind them. */
-export class FrameWriter extends BodyWriter {
+export class FrameWriter {
   readonly header = new FrameHeader();
+  private readonly out = new BodyWriter();
   /** Bytes of data that wait to be taken, not counting what was copied. */
   attachedBytes = 0;
-  /** Frames that wait to be taken. */
-  frameCount = 0;
-  /** Enough is written for a send of its own. */
-  isWorthSending = false;
+  private unsentFrames = 0;
 
-  constructor(private readonly frames?: Counter) {
-    super();
+  constructor(private readonly frames?: Counter) {}
+
+  /** Frames that wait to be taken. */
+  get frameCount(): number {
+    return this.unsentFrames;
+  }
+
+  get isEmpty(): boolean {
+    return this.unsentFrames === 0;
+  }
+
+  /** Enough is written for a send of its own. */
+  get isWorthSending(): boolean {
+    return this.out.pendingBytes >= EARLY_BYTES;
   }
 
   /**
-   * Starts a frame. The caller fills in `header`, writes the body, and calls `end`. Should the body throw, the next `begin` forgets the frame.
+   * Starts a frame and returns where its body goes. The caller fills in `header`, writes the body, and calls `end`.
+   * Should the body throw, the next `begin` forgets the frame.
    */
-  override begin(): this {
-    this.pos = this.start;
-    if (this.pos + HEADER_BYTES > this.buf.length) this.nextSlab(HEADER_BYTES);
-    this.pos += HEADER_BYTES;
-    return this;
+  begin(): BodyWriter {
+    this.out.begin();
+    this.out.ensure(HEADER_BYTES);
+    this.out.pos += HEADER_BYTES;
+    return this.out;
   }
 
   /** Finishes the frame with `dataLength` bytes of `data` behind it. Long blocks are not copied. */
-  override end(data: readonly Uint8Array[] = NO_BLOCKS, dataLength = 0): void {
-    const { header } = this;
-    header.bodyLength = this.pos - this.start - HEADER_BYTES;
+  end(data: readonly Uint8Array[] = [], dataLength = 0): void {
+    const { out, header } = this;
+    header.bodyLength = out.pos - out.start - HEADER_BYTES;
     header.dataLength = dataLength;
-    this.frameCount++;
+    this.unsentFrames++;
     this.frames?.increment();
-    if (frameLog.enabled(LogLevel.DEBUG)) traceFrame('sent', header);
-    header.write(this.view, this.start);
-    if (dataLength > 0 && dataLength <= COPY_MAX) for (const block of data) this.encoded(block);
-    this.start = this.pos;
-    if (dataLength > COPY_MAX) {
-      this.attachedBytes += dataLength;
-      for (const block of data) if (block.length > 0) this.attach(block);
-    }
-    this.isWorthSending = this.start - this.taken >= EARLY_BYTES;
+    traceFrame('sent', header);
+    header.write(out.view, out.start);
+    if (dataLength > 0 && dataLength <= COPY_MAX) for (const block of data) out.encoded(block);
+    out.end();
+    if (dataLength <= COPY_MAX) return;
+    this.attachedBytes += dataLength;
+    for (const block of data) if (block.length > 0) out.attach(block);
   }
 
-  override take(): Uint8Array[] {
+  take(): Uint8Array[] {
     this.attachedBytes = 0;
-    this.frameCount = 0;
-    this.isWorthSending = false;
-    return super.take();
+    this.unsentFrames = 0;
+    return this.out.take();
+  }
+
+  /** Starts over at the beginning of the slab. Only when everything taken has left the process. */
+  recycle(): void {
+    this.out.recycle();
   }
 }
 

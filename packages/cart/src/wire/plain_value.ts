@@ -1,17 +1,15 @@
 import { uuidFromBytes, uuidToBytes, type ObjectId, type Uuid } from '@daos/common';
 
 import { malformed } from './body_reader.js';
-import { invalid } from './body_writer.js';
+import { OID_BYTES, checkU64, invalid } from './body_writer.js';
 import type { FieldType } from './field.js';
 import { UUID_BYTES } from './uuid_codec.js';
 
 /** A value as msgpackr takes and returns it: structs are arrays in declared order, UUIDs and object ids are 16 bytes. */
 export type Plain = null | boolean | number | bigint | string | Uint8Array | Plain[];
 
-const OID_BYTES = 16;
 const FIXINT_MIN = -32;
 const U32_MAX = 0xffff_ffff;
-const U64_MAX = 0xffff_ffff_ffff_ffffn;
 
 /** Throws DER_INVAL when `value` does not fit `type`. */
 export function toPlain(type: FieldType, value: unknown): Plain {
@@ -26,7 +24,7 @@ export function toPlain(type: FieldType, value: unknown): Plain {
       // msgpackr writes a number beyond 32 bits as a float, and a bigint as an integer.
       return value >= FIXINT_MIN && value <= U32_MAX ? value : BigInt(value);
     case 'u64':
-      if (typeof value !== 'bigint' || value < 0n || value > U64_MAX) throw invalid(`${String(value)} is not a u64`);
+      checkU64(value);
       return value;
     case 'str':
       if (typeof value !== 'string') throw invalid(`${String(value)} is not text`);
