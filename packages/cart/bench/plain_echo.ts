@@ -41,10 +41,8 @@ class MessageReader implements ByteReceiver {
     return this.buffer.subarray(this.end, isLong ? this.begun : undefined);
   }
 
-  /** Only the first read of a socket has a chunk; all others land. */
-  receive(chunk: Buffer | undefined, length: number): void {
+  receiveLanded(length: number): void {
     const { buffer } = this;
-    chunk?.copy(buffer, this.end, 0, length);
     let at = 0;
     this.end += length;
     this.begun = 0;
@@ -62,6 +60,12 @@ class MessageReader implements ByteReceiver {
       this.end -= at;
     }
     this.onRead();
+  }
+
+  /** The first read of a socket; all others land. */
+  receiveShared(chunk: Buffer, length: number): void {
+    chunk.copy(this.buffer, this.end, 0, length);
+    this.receiveLanded(length);
   }
 }
 

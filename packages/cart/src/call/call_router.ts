@@ -16,10 +16,6 @@ import { RpcFeature } from '../types.js';
 const TAGS_MAX = 1024;
 const NOTHING = new Uint8Array(0);
 
-/** The quotas, in the order in which a call passes them. */
-const Gate = { NONE: 0, QUOTA: 1, BULK_QUOTA: 2 } as const;
-type Gate = (typeof Gate)[keyof typeof Gate];
-
 /** Brings calls to the connections of their endpoints, which it makes and, when the group changes, closes. */
 export class CallRouter {
   faultHook: FaultHook | undefined;
@@ -53,16 +49,9 @@ export class CallRouter {
   }
 
   /** Sends a call when there is room, and settles it. Throws DER_CANCELED when the router is closed. */
-  submit(call: Call, passed: Gate = Gate.NONE): void {
-    if (passed < Gate.QUOTA && this.quota.max > 0 && call.rpc.opcode !== URI_LOOKUP.opcode) {
-      this.submitWithin(this.quota, call, Gate.QUOTA);
-    } else if (passed < Gate.BULK_QUOTA && call.dataLength > INLINE_BYTES_MAX && this.bulkQuota.max > 0) {
-      this.submitWithin(this.bulkQuota, call, Gate.BULK_QUOTA);
-    } else if (this.faultHook) {
-      this.submitWithFault(this.faultHook, call);
-    } else {
-      this.route(call);
-    }
+  submit(call: Call): void {
+    if (this.quota.max > 0 && call.rpc.opcode !== URI_LOOKUP.opcode) this.submitWithin(this.quota, call, () => this.submitAdmitted(call));
+    else this.submitAdmitted(call);
   }
 
   /** Settles a call with an error before its reply came. */
@@ -88,17 +77,26 @@ export class CallRouter {
     for (const call of this.heldBack) call.fail(error);
   }
 
-  private submitWithin(quota: RpcQuota, call: Call, gate: Gate): void {
+  private submitAdmitted(call: Call): void {
+    if (call.dataLength > INLINE_BYTES_MAX && this.bulkQuota.max > 0) this.submitWithin(this.bulkQuota, call, () => this.dispatch(call));
+    else this.dispatch(call);
+  }
+
+  private dispatch(call: Call): void {
+    if (this.faultHook) this.submitWithFault(this.faultHook, call);
+    else this.route(call);
+  }
+
+  private submitWithin(quota: RpcQuota, call: Call, start: () => void): void {
     const stopTimer = this.expireLater(call);
     quota.admit(call, () => {
       stopTimer();
-      this.sendLate(() => this.submit(call, gate), call);
+      this.sendLate(start, call);
     });
   }
 
   private route(call: Call): void {
-    if (this.closed) throw new DaosError('CANCELED', 'context closed');
-    const outgoing = this.outgoing.get(call.rank * TAGS_MAX + call.tag) ?? this.open(call);
+    const outgoing = this.outgoingTo(call.rank, call.tag);
     if (outgoing) outgoing.submit(call);
     else if (!this.lookup || this.group.size === 0 || call.rpc.opcode === URI_LOOKUP.opcode) call.fail(this.outside(call));
     else this.routeAfterLookup(this.lookup, call);
@@ -165,12 +163,16 @@ export class CallRouter {
     return new DaosError('OOG', `rank ${call.rank} is not in the group (version ${this.group.version})`);
   }
 
-  /** Where calls to the endpoint of this one go from now on; undefined for a rank outside the group. */
-  private open({ rank, tag }: Call): Outgoing | undefined {
+  /** Where calls to an endpoint go; undefined for a rank outside the group. Throws DER_CANCELED when closed. */
+  private outgoingTo(rank: number, tag: number): Outgoing | undefined {
+    if (this.closed) throw new DaosError('CANCELED', 'context closed');
+    const key = rank * TAGS_MAX + tag;
+    const known = this.outgoing.get(key);
+    if (known) return known;
     const uri = this.group.uriOf(rank);
     if (uri === undefined) return undefined;
     const outgoing = new Outgoing({ rank, tag }, tagAddress(uri, tag), this.side, this.timer, this.inFlightMax);
-    this.outgoing.set(rank * TAGS_MAX + tag, outgoing);
+    this.outgoing.set(key, outgoing);
     return outgoing;
   }
 

@@ -20,8 +20,7 @@ export class CallTable {
 
   /** Places a call and returns its RPC id. The caller keeps `size` within IN_FLIGHT_MAX. */
   add(call: Call): number {
-    const slot = this.firstFree === NO_SLOT ? this.addSlot() : this.firstFree;
-    this.firstFree = this.nextFree[slot] as number;
+    const slot = this.takeSlot();
     this.calls[slot] = call;
     call.slot = slot;
     this.size++;
@@ -51,7 +50,12 @@ export class CallTable {
     for (const call of this.calls) if (call) yield call;
   }
 
-  private addSlot(): number {
+  private takeSlot(): number {
+    const slot = this.firstFree;
+    if (slot !== NO_SLOT) {
+      this.firstFree = this.nextFree[slot] as number;
+      return slot;
+    }
     this.generations.push(0);
     this.nextFree.push(NO_SLOT);
     return this.calls.push(undefined) - 1;

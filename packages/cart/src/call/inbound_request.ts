@@ -247,7 +247,6 @@ export class BulkPull {
 }
 
 /** True when blocks are parts of this memory. */
-function isAmong(memory: Buffer, blocks: readonly Uint8Array[] | undefined): boolean {
-  if (blocks) for (const block of blocks) if (block.buffer === memory.buffer) return true;
-  return false;
+function isAmong({ buffer }: Buffer, blocks: readonly Uint8Array[] = []): boolean {
+  return blocks.some((block) => block.buffer === buffer);
 }

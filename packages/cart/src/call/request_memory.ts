@@ -7,8 +7,6 @@ import { BulkBudget } from './bulk_budget.js';
 export class RequestMemory {
   /** Data that is pulled. */
   readonly pulled: BulkBudget;
-  /** Too much is held to read on. */
-  isFull = false;
   private inline = 0;
 
   /** `onRoom` is called when no more is held than is allowed, after it was. */
@@ -25,11 +23,15 @@ export class RequestMemory {
     return this.inline;
   }
 
+  /** Too much is held to read on. */
+  get isFull(): boolean {
+    return this.inline >= this.inlineBytesMax;
+  }
+
   /** A request came in, or was answered. */
   account(bytes: number): void {
     const wasFull = this.isFull;
     this.inline += bytes;
-    this.isFull = this.inline >= this.inlineBytesMax;
     if (wasFull && !this.isFull) this.onRoom();
   }
 }

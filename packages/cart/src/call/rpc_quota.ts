@@ -12,8 +12,7 @@ interface Waiter {
 
 /** Bounds the calls of a context, or those of a kind, that are under way at a time, to all ranks together; the others wait in order. */
 export class RpcQuota {
-  /** Calls under way at most; 0 is no bound, and then calls need not be brought here. Changed by `setMax`. */
-  max = 0;
+  private limit = 0;
   private underWay = 0;
   private waiting: Waiter[] = [];
   private isStarting = false;
@@ -22,10 +21,15 @@ export class RpcQuota {
 
   constructor(private readonly metrics: NetMetrics) {}
 
+  /** Calls under way at most; 0 is no bound, and then calls need not be brought here. */
+  get max(): number {
+    return this.limit;
+  }
+
   /** Throws DER_INVAL for anything but a whole number from 0. */
   setMax(max: number): void {
     if (!Number.isInteger(max) || max < 0) throw new DaosError('INVAL', `invalid RPC quota ${max}`);
-    this.max = max;
+    this.limit = max;
     this.startWaiting();
   }
 
@@ -47,7 +51,7 @@ export class RpcQuota {
   }
 
   private get hasRoom(): boolean {
-    return this.max === 0 || this.underWay < this.max;
+    return this.limit === 0 || this.underWay < this.limit;
   }
 
   /** A call may be settled while it is started; the loop that started it goes on then. */

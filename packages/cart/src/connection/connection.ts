@@ -57,8 +57,7 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
   private unsentSinceMs = 0;
   private readonly crowd = new Crowd();
   private scheduled = false;
-  /** Read-only for others. */
-  isClosed = false;
+  private closed = false;
   /** Whose memory waits in the writer: told when it is read no more. */
   private readonly lenders: (() => void)[] = [];
 
@@ -85,6 +84,10 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
   /** Calls that are not answered yet. */
   protected abstract readonly callsUnderWay: number;
 
+  get isClosed(): boolean {
+    return this.closed;
+  }
+
   /** True when so much is unsent that no more work should be taken on. */
   get isCongested(): boolean {
     return this.socket.writableLength + this.writer.attachedBytes > UNSENT_BYTES_HIGH;
@@ -97,13 +100,13 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
 
   /** Calls `done` when all that was written so far has left the process, or never will. */
   afterSent(done: () => void): void {
-    if (this.writer.frameCount > 0) this.sendWritten();
+    if (!this.writer.isEmpty) this.sendWritten();
     this.socket.write(NOTHING, done);
   }
 
   /** Calls `done` when no memory is read any more that was written so far: at once when all of it was copied. */
   protected afterRead(done: () => void): void {
-    if (this.isClosed) done();
+    if (this.closed) done();
     else if (this.writer.attachedBytes > 0) this.lenders.push(done);
     else if (this.socket.writableLength > 0) this.socket.write(NOTHING, done);
     else done();
@@ -116,7 +119,7 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
     socket.setKeepAlive(true, SILENCE_MS_MAX);
     tuneSocket(socket);
     if (input) input.receiver = this;
-    else socket.on('data', (chunk: Buffer) => this.receive(chunk, chunk.length, false)).resume();
+    else socket.on('data', (chunk: Buffer) => this.take(() => this.parser.feed(chunk))).resume();
     socket.on('drain', () => this.onDrain());
     socket.on('error', (error) => this.close(error));
     socket.on('end', () => this.close(undefined));
@@ -125,11 +128,11 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
 
   /** A frame was written: it leaves at once if calls come one at a time, else with a part of many or at the end of this turn or chunk. */
   touch(): void {
-    if (this.isClosed) return;
+    if (this.closed) return;
     if (this.writer.isWorthSending || this.isPartDue()) this.sendWritten();
     if (this.scheduled || this.isTaking) return;
     if (this.crowd.isAlone) {
-      if (this.writer.frameCount > 0) this.sendWritten();
+      if (!this.writer.isEmpty) this.sendWritten();
       return;
     }
     this.scheduled = true;
@@ -138,8 +141,8 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
 
   flush(): void {
     this.scheduled = false;
-    if (this.isClosed) return;
-    if (this.writer.frameCount > 0) this.sendWritten();
+    if (this.closed) return;
+    if (!this.writer.isEmpty) this.sendWritten();
     if (this.socket.writableLength === 0) this.onDrain();
   }
 
@@ -186,15 +189,23 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
 
   close(cause: Error | undefined, destroy = true): void {
     if (destroy) this.socket.destroy();
-    if (this.isClosed) return;
-    this.isClosed = true;
+    if (this.closed) return;
+    this.closed = true;
     this.parser.stop();
     callAll(this.lenders.splice(0));
     this.onClosed(cause);
   }
 
+  receiveShared(buffer: Buffer, length: number): void {
+    this.take(() => this.parser.feedShared(buffer, length));
+  }
+
   landingPlace(): Uint8Array | undefined {
     return this.parser.landingPlace();
+  }
+
+  receiveLanded(length: number): void {
+    this.take(() => this.parser.landed(length));
   }
 
   /** Data that is landing in `place`, if it is, is thrown away from now on: nothing writes there any more. */
@@ -208,14 +219,12 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
     return wireTime(hlc ? hlc.nowWallMs() : Date.now());
   }
 
-  receive(chunk: Buffer | undefined, length: number, isShared: boolean): void {
+  private take(parse: () => void): void {
     const { hlc } = this.common;
     this.receivedAt = wireTime(hlc ? hlc.hold() : Date.now());
     this.isTaking = true;
     try {
-      if (!chunk) this.parser.landed(length);
-      else if (isShared) this.parser.feedShared(chunk, length);
-      else this.parser.feed(chunk);
+      parse();
     } catch (error) {
       this.parser.stop();
       this.onMalformed(error as Error);
@@ -223,7 +232,7 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
       hlc?.release();
       this.isTaking = false;
     }
-    if (this.writer.frameCount === 0) return;
+    if (this.writer.isEmpty) return;
     if (this.input?.isDrained && !this.hasMoreToSay) this.flush();
     else this.touch();
   }

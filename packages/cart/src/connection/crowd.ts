@@ -10,17 +10,19 @@ const FORGET = 1 / 256;
  * after the other, and each would be idle most of the time. Smaller parts cost more flushes of the log than they save.
  */
 export class Crowd {
-  /** No second frame is worth waiting for. Read-only for others. */
-  isAlone = false;
   private size = 0;
   private loneFrames = 0;
   private lastUnderWay = 1;
+
+  /** No second frame is worth waiting for. */
+  get isAlone(): boolean {
+    return this.loneFrames === ALONE_AFTER;
+  }
 
   /** Asked for each frame that is written: whether those that are `unsent` shall leave now. */
   isHalf(unsent: number, underWay: number): boolean {
     this.loneFrames = underWay === this.lastUnderWay ? Math.min(this.loneFrames + 1, ALONE_AFTER) : 0;
     this.lastUnderWay = underWay;
-    this.isAlone = this.loneFrames === ALONE_AFTER;
     this.size = Math.max(underWay, this.size + (underWay - this.size) * FORGET);
     return unsent * 2 >= this.size && Math.ceil(this.size) >= CROWD_MIN;
   }

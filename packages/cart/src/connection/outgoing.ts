@@ -146,7 +146,7 @@ export class Outgoing implements Ticking {
   }
 
   /** Sends waiting calls while there is room. */
-  private readonly pump = (): void => {
+  private pump(): void {
     if (!this.ready) return;
     while (this.queueHead < this.queue.length && this.hasRoom()) {
       const call = this.queue[this.queueHead++] as Call;
@@ -156,7 +156,7 @@ export class Outgoing implements Ticking {
       this.queue = [];
       this.queueHead = 0;
     }
-  };
+  }
 
   /** Connects: over the Unix socket of a peer on this host, else (also when it has none) over TCP. */
   private open(): void {
@@ -208,7 +208,7 @@ export class Outgoing implements Ticking {
         this.pump();
       },
       (error) => this.lost(connection, error),
-      this.pump,
+      () => this.pump(),
     );
     this.connection = connection;
   }

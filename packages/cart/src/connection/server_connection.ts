@@ -336,7 +336,7 @@ export class ServerConnection extends Connection {
   }
 
   private finish(request: InboundRequest, rpc: Registration['rpc'], reply: Answer, failure: unknown): void {
-    const error = failure === undefined ? undefined : toldError(failure);
+    const error = toldError(failure);
     const { faultHook, onInternalError } = this.side;
     if (error !== undefined && !(error instanceof DaosError)) onInternalError?.(error);
     if (faultHook) this.finishWithFault(faultHook, request, rpc, reply, error);

@@ -14,10 +14,12 @@ const HEADER_READ = SHARED.subarray(0, 4 * 1024);
 
 /** Who takes what a socket receives. */
 export interface ByteReceiver {
-  /** `length` bytes came to the start of `chunk`, or without one to the landing place. A shared chunk is overwritten when this returns. */
-  receive(chunk: Buffer | undefined, length: number, isShared: boolean): void;
+  /** `length` bytes came to the start of `buffer`, always the same object. They are overwritten when this returns. */
+  receiveShared(buffer: Buffer, length: number): void;
   /** Where the next bytes belong when that is known already: they are read to there, and no byte is copied. */
   landingPlace(): Uint8Array | undefined;
+  /** So many bytes came to the landing place. */
+  receiveLanded(length: number): void;
 }
 
 /** The socket's handle below `net`, which has no public name. */
@@ -47,16 +49,19 @@ export class SocketReader {
     },
     callback: (length, buffer) => {
       this.isDrained = length < buffer.length;
-      this.receiver?.receive(this.isLanding ? undefined : SHARED, length, true);
+      if (this.isLanding) this.receiver?.receiveLanded(length);
+      else this.receiver?.receiveShared(SHARED, length);
       return true;
     },
   };
 
-  /** The landing place is given up: whatever comes next goes elsewhere. */
+  /** The landing place is given up: whatever comes next goes elsewhere, or the socket is closed if it cannot be redirected. */
   leaveLanding(socket: Socket): void {
     if (!this.isLanding) return;
     this.isLanding = false;
-    (socket as WithHandle)._handle?.useUserBuffer?.(SHARED);
+    const handle = (socket as WithHandle)._handle;
+    if (typeof handle?.useUserBuffer === 'function') handle.useUserBuffer(SHARED);
+    else socket.destroy(new Error('this version of Node.js cannot change the buffer of a pending read'));
   }
 
   /**

@@ -61,10 +61,8 @@ export class PrimaryGroup {
   private members = new Map<number, Member>();
   private sorted: readonly GroupMember[] = [];
   private sortedRanks: readonly number[] = [];
-  /** Read-only for others. */
-  version = 0;
-  /** `selfRank` as a number for the wire: NO_RANK when there is none. Read-only for others. */
-  selfRankOnWire = NO_RANK;
+  private currentVersion = 0;
+  private self = NO_RANK;
   private minimum: number | undefined;
   private readonly eventCallbacks = new Set<(event: RankEvent) => void>();
   private readonly changeCallbacks = new Set<(change: GroupChange) => void>();
@@ -75,13 +73,22 @@ export class PrimaryGroup {
     checkGroupId(id);
   }
 
+  get version(): number {
+    return this.currentVersion;
+  }
+
   get size(): number {
     return this.members.size;
   }
 
   /** This process's rank, undefined before `setSelf` and in clients. */
   get selfRank(): number | undefined {
-    return this.selfRankOnWire === NO_RANK ? undefined : this.selfRankOnWire;
+    return this.self === NO_RANK ? undefined : this.self;
+  }
+
+  /** Same as a number for the wire: NO_RANK when there is none. */
+  get selfRankOnWire(): number {
+    return this.self;
   }
 
   /** Smallest version of the group in which this rank, in its present incarnation, is a member. */
@@ -124,7 +131,7 @@ export class PrimaryGroup {
   setSelf(rank: number, versionMin?: number): void {
     checkRank(rank, `group ${this.id}`);
     if (versionMin !== undefined) checkVersion(versionMin, `group ${this.id}`);
-    this.selfRankOnWire = rank;
+    this.self = rank;
     this.minimum = versionMin ?? this.minimum;
   }
 
@@ -141,8 +148,8 @@ export class PrimaryGroup {
     const named = op === 'remove' ? [] : this.membersOf(change, subject);
     if (this.minimum === undefined) throw new DaosError('GRPVER', `${subject}: the minimum version is not set`);
     if (version < this.minimum) throw new DaosError('GRPVER', `${subject}: below the minimum version ${this.minimum}`);
-    if (version <= this.version) {
-      throw new DaosError('GRPVER', `${subject}: it is already at version ${this.version}`);
+    if (version <= this.currentVersion) {
+      throw new DaosError('GRPVER', `${subject}: it is already at version ${this.currentVersion}`);
     }
     return this.apply(named, ranksThatLeave(op, this.members.keys(), ranks), version);
   }
@@ -161,13 +168,13 @@ export class PrimaryGroup {
   rankAdd(rank: number, uri: string): void {
     const subject = `adding rank ${rank} to group ${this.id}`;
     if (this.members.has(rank)) throw new DaosError('EXIST', `${subject}: it is already a member`);
-    this.apply([this.member(rank, uri, NO_INCARNATION, subject)], [], this.version);
+    this.apply([this.member(rank, uri, NO_INCARNATION, subject)], [], this.currentVersion);
   }
 
   /** Takes one rank out; the version stays. Throws DER_OOG for a rank outside the group. */
   rankRemove(rank: number): void {
     if (!this.members.has(rank)) throw this.outside(rank);
-    this.apply([], [rank], this.version);
+    this.apply([], [rank], this.currentVersion);
   }
 
   /** Calls `callback` for each rank that comes (ALIVE) or goes (DEAD). Returns a function that ends it. */
@@ -232,7 +239,7 @@ export class PrimaryGroup {
     this.members = after;
     this.sortedRanks = sortedRanks(after.keys());
     this.sorted = this.sortedRanks.map((rank) => ({ rank, uri: after.get(rank)?.uri ?? '' }));
-    this.version = version;
+    this.currentVersion = version;
     for (const group of this.secondaries.values()) group.primaryRanksLeft(change.removed);
     callAll(this.changeCallbacks, change);
     this.reportAll('ALIVE', change.added, after);
@@ -248,7 +255,7 @@ export class PrimaryGroup {
   }
 
   private outside(rank: number): DaosError {
-    return new DaosError('OOG', `rank ${rank} is not in group ${this.id} (version ${this.version})`);
+    return new DaosError('OOG', `rank ${rank} is not in group ${this.id} (version ${this.currentVersion})`);
   }
 }
 

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
+import { Socket, connect, createServer, type AddressInfo, type Server } from 'node:net';
 
 import { SocketReader, type ByteReceiver } from '../../src/connection/socket_reader.js';
 
@@ -10,14 +10,18 @@ class Receiver implements ByteReceiver {
   landed = 0;
   private readonly waiting: (() => void)[] = [];
 
-  receive(chunk: Buffer | undefined, length: number): void {
-    if (chunk) this.shared.push(chunk.toString('utf8', 0, length));
-    else this.landed += length;
+  receiveShared(buffer: Buffer, length: number): void {
+    this.shared.push(buffer.toString('utf8', 0, length));
     this.tell();
   }
 
   landingPlace(): Uint8Array | undefined {
     return this.place?.subarray(this.landed);
+  }
+
+  receiveLanded(length: number): void {
+    this.landed += length;
+    this.tell();
   }
 
   /** Resolves when something came. */
@@ -97,5 +101,22 @@ describe('a socket that a server took over', () => {
     expect(await count()).toBe(0);
     server.close();
     await once(server, 'close');
+  });
+});
+
+// A socket that is not connected has no handle, and thus no `useUserBuffer`.
+describe('a socket whose buffer cannot be changed', () => {
+  it('is not taken over', () => {
+    const socket = new Socket();
+    expect(new SocketReader().adopt(socket)).toBe(socket);
+  });
+
+  it('is closed when its landing place is given up, so that nothing is written there', () => {
+    const socket = new Socket().on('error', () => undefined);
+    const reader = new SocketReader();
+    reader.receiver = Object.assign(new Receiver(), { place: Buffer.alloc(1000) });
+    (reader.onread.buffer as () => Uint8Array)();
+    reader.leaveLanding(socket);
+    expect(socket.destroyed).toBe(true);
   });
 });
