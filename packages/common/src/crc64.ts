@@ -49,23 +49,23 @@ export class Crc64 {
     const i6 = 256 + ((b >>> 16) & 0xff);
     const i7 = b >>> 24;
     this.lo =
-      (TABLE_LO[i0] as number) ^
-      (TABLE_LO[i1] as number) ^
-      (TABLE_LO[i2] as number) ^
-      (TABLE_LO[i3] as number) ^
-      (TABLE_LO[i4] as number) ^
-      (TABLE_LO[i5] as number) ^
-      (TABLE_LO[i6] as number) ^
-      (TABLE_LO[i7] as number);
+      at(TABLE_LO, i0) ^
+      at(TABLE_LO, i1) ^
+      at(TABLE_LO, i2) ^
+      at(TABLE_LO, i3) ^
+      at(TABLE_LO, i4) ^
+      at(TABLE_LO, i5) ^
+      at(TABLE_LO, i6) ^
+      at(TABLE_LO, i7);
     this.hi =
-      (TABLE_HI[i0] as number) ^
-      (TABLE_HI[i1] as number) ^
-      (TABLE_HI[i2] as number) ^
-      (TABLE_HI[i3] as number) ^
-      (TABLE_HI[i4] as number) ^
-      (TABLE_HI[i5] as number) ^
-      (TABLE_HI[i6] as number) ^
-      (TABLE_HI[i7] as number);
+      at(TABLE_HI, i0) ^
+      at(TABLE_HI, i1) ^
+      at(TABLE_HI, i2) ^
+      at(TABLE_HI, i3) ^
+      at(TABLE_HI, i4) ^
+      at(TABLE_HI, i5) ^
+      at(TABLE_HI, i6) ^
+      at(TABLE_HI, i7);
     return this;
   }
 
@@ -74,11 +74,8 @@ export class Crc64 {
     let { hi, lo } = this;
     let i = from;
     for (const end = to - 7; i < end; i += 8) {
-      const a =
-        lo ^ ((bytes[i] as number) | ((bytes[i + 1] as number) << 8) | ((bytes[i + 2] as number) << 16) | ((bytes[i + 3] as number) << 24));
-      const b =
-        hi ^
-        ((bytes[i + 4] as number) | ((bytes[i + 5] as number) << 8) | ((bytes[i + 6] as number) << 16) | ((bytes[i + 7] as number) << 24));
+      const a = lo ^ (byteAt(bytes, i) | (byteAt(bytes, i + 1) << 8) | (byteAt(bytes, i + 2) << 16) | (byteAt(bytes, i + 3) << 24));
+      const b = hi ^ (byteAt(bytes, i + 4) | (byteAt(bytes, i + 5) << 8) | (byteAt(bytes, i + 6) << 16) | (byteAt(bytes, i + 7) << 24));
       const i0 = 1792 + (a & 0xff);
       const i1 = 1536 + ((a >>> 8) & 0xff);
       const i2 = 1280 + ((a >>> 16) & 0xff);
@@ -88,28 +85,28 @@ export class Crc64 {
       const i6 = 256 + ((b >>> 16) & 0xff);
       const i7 = b >>> 24;
       lo =
-        (TABLE_LO[i0] as number) ^
-        (TABLE_LO[i1] as number) ^
-        (TABLE_LO[i2] as number) ^
-        (TABLE_LO[i3] as number) ^
-        (TABLE_LO[i4] as number) ^
-        (TABLE_LO[i5] as number) ^
-        (TABLE_LO[i6] as number) ^
-        (TABLE_LO[i7] as number);
+        at(TABLE_LO, i0) ^
+        at(TABLE_LO, i1) ^
+        at(TABLE_LO, i2) ^
+        at(TABLE_LO, i3) ^
+        at(TABLE_LO, i4) ^
+        at(TABLE_LO, i5) ^
+        at(TABLE_LO, i6) ^
+        at(TABLE_LO, i7);
       hi =
-        (TABLE_HI[i0] as number) ^
-        (TABLE_HI[i1] as number) ^
-        (TABLE_HI[i2] as number) ^
-        (TABLE_HI[i3] as number) ^
-        (TABLE_HI[i4] as number) ^
-        (TABLE_HI[i5] as number) ^
-        (TABLE_HI[i6] as number) ^
-        (TABLE_HI[i7] as number);
+        at(TABLE_HI, i0) ^
+        at(TABLE_HI, i1) ^
+        at(TABLE_HI, i2) ^
+        at(TABLE_HI, i3) ^
+        at(TABLE_HI, i4) ^
+        at(TABLE_HI, i5) ^
+        at(TABLE_HI, i6) ^
+        at(TABLE_HI, i7);
     }
     for (; i < to; i++) {
-      const index = (lo ^ (bytes[i] as number)) & 0xff;
-      lo = ((lo >>> 8) | (hi << 24)) ^ (TABLE_LO[index] as number);
-      hi = (hi >>> 8) ^ (TABLE_HI[index] as number);
+      const index = (lo ^ byteAt(bytes, i)) & 0xff;
+      lo = ((lo >>> 8) | (hi << 24)) ^ at(TABLE_LO, index);
+      hi = (hi >>> 8) ^ at(TABLE_HI, index);
     }
     this.hi = hi;
     this.lo = lo;
@@ -125,4 +122,12 @@ export class Crc64 {
   toBigInt(): bigint {
     return (BigInt(this.hi >>> 0) << 32n) | BigInt(this.lo >>> 0);
   }
+}
+
+function at(table: Int32Array, index: number): number {
+  return table[index] as number;
+}
+
+function byteAt(bytes: Uint8Array, index: number): number {
+  return bytes[index] as number;
 }

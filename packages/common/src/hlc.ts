@@ -67,7 +67,7 @@ export class Hlc {
 
   /** As `get`, with the value left in `high` and `low`. */
   advance(): void {
-    if (!this.isHeld) this.readWall();
+    this.readWall();
     this.step();
   }
 
@@ -83,13 +83,10 @@ export class Hlc {
 
   /** As `receive`, of two signed words, with the new value left in `high` and `low`. */
   merge(high: number, low: number): void {
-    if (!this.isHeld) this.readWall();
+    this.readWall();
     const messageLow = low & PHYSICAL_LOW;
     if (hlcWordsAbove(high, messageLow, this.wallHigh, this.wallLow)) this.checkAhead(high, messageLow);
-    if (hlcWordsAbove(high, low, this.high, this.low)) {
-      this.high = high;
-      this.low = low;
-    }
+    if (hlcWordsAbove(high, low, this.high, this.low)) this.set(high, low);
     this.step();
   }
 
@@ -103,6 +100,7 @@ export class Hlc {
    * of which each would read it twice. Returns the wall clock, in ms since 1970.
    */
   hold(): number {
+    this.isHeld = false;
     this.readWall();
     this.isHeld = true;
     return this.wallMs;
@@ -122,16 +120,22 @@ export class Hlc {
 
   /** Goes to the wall clock if that is ahead, and counts otherwise. */
   private step(): void {
-    if (hlcWordsAbove(this.wallHigh, this.wallLow, this.high, this.low & PHYSICAL_LOW)) {
-      this.high = this.wallHigh;
-      this.low = this.wallLow;
-      return;
-    }
+    if (hlcWordsAbove(this.wallHigh, this.wallLow, this.high, this.low & PHYSICAL_LOW)) this.set(this.wallHigh, this.wallLow);
+    else this.count();
+  }
+
+  private set(high: number, low: number): void {
+    this.high = high;
+    this.low = low;
+  }
+
+  private count(): void {
     this.low = (this.low + 1) | 0;
     if (this.low === 0) this.high = (this.high + 1) | 0;
   }
 
   private readWall(): void {
+    if (this.isHeld) return;
     const ms = this.nowMs();
     if (ms === this.wallMs) return;
     this.wallMs = ms;

@@ -49,7 +49,7 @@ export function setCrc32Implementation(raw: (data: Uint8Array, register: number)
 
 /** DAOS stores the raw register (start 0, no final inversion): the usual function, started so that its two inversions cancel. */
 function crc32Update(register: number, data: Uint8Array, from: number, to: number): number {
-  return ~crc32c(from === 0 && to === data.length ? data : data.subarray(from, to), ~register >>> 0) >>> 0;
+  return ~crc32c(part(data, from, to), ~register >>> 0) >>> 0;
 }
 
 const adlerWords = new Int32Array(1);

@@ -1,11 +1,9 @@
-import { internedBytes } from '@daos/gurt';
-
 import { DaosError } from '../error.js';
 import type { Iod } from '../io.js';
 import type { ChecksumAlgorithm } from './algorithm.js';
 import { checksumChunkRecords } from './chunk.js';
 import type { IoMap } from './io_map.js';
-import { bytesEqualAt, checksumSlab, iodChecksums, iodChecksumsVerify, knownAlgorithm, type IodChecksums } from './iod_checksums.js';
+import { bytesEqualAt, iodChecksums, iodChecksumsVerify, keyChecksum, knownAlgorithm, type IodChecksums } from './iod_checksums.js';
 import type { Value } from './scattered.js';
 
 /** What a checksummer leaves out: it then answers "no checksum", or verifies without looking. */
@@ -46,17 +44,12 @@ export class Checksummer {
 
   /** Checksum of a dkey or akey; undefined when keys are skipped. */
   key(key: Uint8Array): Uint8Array | undefined {
-    if (this.skips.keyCompute) return undefined;
-    const checksum = checksumSlab.take(this.algorithm.length);
-    this.algorithm.digest(key, checksum, 0);
-    return checksum;
+    return this.skips.keyCompute ? undefined : keyChecksum(this.type, key);
   }
 
-  /** As `key`, for a key that recurs in many requests. The result is shared, and must not be modified. */
+  /** @deprecated Use `key`. */
   internedKey(key: Uint8Array): Uint8Array | undefined {
-    if (this.skips.keyCompute) return undefined;
-    this.algorithm.digest(key, this.scratch, 0);
-    return internedBytes(this.scratch);
+    return this.key(key);
   }
 
   /** Checksums of a value, as `iodChecksums`. */

@@ -1,14 +1,9 @@
-import { Slab } from '@daos/gurt';
-
 import { DaosError } from '../error.js';
 import { IodType, type Iod, type Recx } from '../io.js';
 import { checksumAlgorithm, type ChecksumAlgorithm } from './algorithm.js';
 import { checksumChunkCount, checksumChunkPhase, checksumChunkRecords } from './chunk.js';
 import { scatteredChecksums, type Value } from './scattered.js';
 import type { IoMap } from './io_map.js';
-
-/** Memory for the checksums of requests. */
-export const checksumSlab = new Slab();
 
 /** Checksums of one iod: one per single value, one per chunk of each extent. */
 export interface IodChecksums {
@@ -37,14 +32,14 @@ export function iodChecksums(type: number, chunkBytes: number, iod: Iod, value: 
     return { type, chunkBytes, length, bytes: scatteredChecksums(algorithm, chunkBytes, iod, value, map) };
   }
   if (iod.type === IodType.SINGLE) {
-    const bytes = checksumSlab.take(length);
+    const bytes = new Uint8Array(length);
     algorithm.digest(value, bytes, 0);
     return { type, chunkBytes, length, bytes };
   }
   const chunkRecords = checksumChunkRecords(chunkBytes, iod.size);
   let count = 0;
   for (const recx of iod.recxs) count += checksumChunkCount(recx, chunkRecords);
-  const bytes = checksumSlab.take(count * length);
+  const bytes = new Uint8Array(count * length);
   let from = 0;
   let at = 0;
   for (const recx of iod.recxs) {

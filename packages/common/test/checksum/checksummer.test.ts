@@ -14,6 +14,17 @@ describe('a checksummer', () => {
     for (const chunk of [0, -1, NaN]) expect(() => new Checksummer(ChecksumType.CRC32, chunk)).toThrow('DER_INVAL');
   });
 
+  it.each([
+    ['a key', () => of().key(KEY)],
+    ['a single value', () => of().value(single, pattern(100))?.bytes],
+    ['an array', () => of().value(array, pattern(100))?.bytes],
+  ])('returns the checksum of %s in memory that the caller may transfer', (_name, compute) => {
+    const [kept, transferred] = [compute(), compute()] as [Uint8Array, Uint8Array<ArrayBuffer>];
+    const expected = kept.slice();
+    structuredClone(transferred, { transfer: [transferred.buffer] });
+    expect([kept, compute()]).toEqual([expected, expected]);
+  });
+
   it('gives a descriptor the checksums of its akey and of its value', () => {
     const value = pattern(100);
     const found = of().descriptor(array, value);
