@@ -48,28 +48,26 @@ export async function forEachLimit<T>(
   limit: number,
   work: (item: T) => Promise<unknown>,
 ): Promise<void> {
-  let running = 0;
-  let wake: (() => void) | undefined;
+  const permits = new Semaphore(Math.max(1, limit));
+  const running = new Set<Promise<void>>();
   let failure: { readonly error: unknown } | undefined;
-  const oneEnds = (): Promise<void> => new Promise((resolve) => (wake = resolve));
   const run = async (item: T): Promise<void> => {
-    running++;
     try {
       await work(item);
     } catch (error) {
       failure ??= { error };
     }
-    running--;
-    wake?.();
+    permits.release();
   };
   try {
     for await (const item of items) {
-      if (running >= Math.max(1, limit)) await oneEnds();
+      await permits.acquire();
       if (failure) break;
-      void run(item);
+      const task = run(item).then(() => void running.delete(task));
+      running.add(task);
     }
   } finally {
-    while (running > 0) await oneEnds();
+    await Promise.all(running);
   }
   if (failure) throw failure.error;
 }

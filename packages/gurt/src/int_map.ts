@@ -20,11 +20,14 @@ export class IntMap<V extends object> {
   private keys = new Int32Array(SLOTS_MIN);
   private slots = emptySlots<V>(SLOTS_MIN);
   private shift = Math.clz32(SLOTS_MIN) + 1;
-  /** Read-only for others. */
-  size = 0;
+  private count = 0;
+
+  get size(): number {
+    return this.count;
+  }
 
   get(key: number): V | undefined {
-    return this.size === 0 ? undefined : this.slots[this.slotOf(key | 0)];
+    return this.slots[this.slotOf(key | 0)];
   }
 
   set(key: number, value: V): void {
@@ -32,7 +35,7 @@ export class IntMap<V extends object> {
     const isNew = this.slots[slot] === undefined;
     this.keys[slot] = key;
     this.slots[slot] = value;
-    if (isNew && 2 * ++this.size > this.slots.length) this.resize(2 * this.slots.length);
+    if (isNew && 2 * ++this.count > this.slots.length) this.resize(2 * this.slots.length);
   }
 
   delete(key: number): void {
@@ -43,28 +46,32 @@ export class IntMap<V extends object> {
     // those that had to pass this slot move up: a search ends at the first empty one
     for (let slot = (hole + 1) & mask; slots[slot] !== undefined; slot = (slot + 1) & mask) {
       const other = keys[slot] as number;
-      if (((slot - (Math.imul(other, SPREAD) >>> this.shift)) & mask) < ((slot - hole) & mask)) continue;
+      if (((slot - this.homeOf(other)) & mask) < ((slot - hole) & mask)) continue;
       keys[hole] = other;
       slots[hole] = slots[slot];
       hole = slot;
     }
     slots[hole] = undefined;
-    this.size--;
+    this.count--;
   }
 
   /** What is there now, in no order. */
   values(): V[] {
-    const values = this.size === 0 ? [] : this.slots.filter((value) => value !== undefined);
+    const values = this.count === 0 ? [] : this.slots.filter((value) => value !== undefined);
     // not when something is deleted: a map that fills and empties all the time keeps its room, and only a look at all of it pays for that
-    if (this.slots.length > SLOTS_MIN && 16 * this.size < this.slots.length) this.resize(this.slots.length / 2);
+    if (this.slots.length > SLOTS_MIN && 16 * this.count < this.slots.length) this.resize(this.slots.length / 2);
     return values;
+  }
+
+  private homeOf(key: number): number {
+    return Math.imul(key, SPREAD) >>> this.shift;
   }
 
   /** Where a key is, or belongs. */
   private slotOf(key: number): number {
     const { keys, slots } = this;
     const mask = slots.length - 1;
-    let slot = Math.imul(key, SPREAD) >>> this.shift;
+    let slot = this.homeOf(key);
     while (slots[slot] !== undefined && keys[slot] !== key) slot = (slot + 1) & mask;
     return slot;
   }

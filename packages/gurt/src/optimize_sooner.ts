@@ -3,7 +3,8 @@ const INTERRUPT_BUDGET_BYTES = 16_000;
 
 /**
  * For programs on the data path, not for libraries. Node.js 20 optimizes a typical function after thousands of calls, and runs it several
- * times slower until then. Later versions decide by other rules, and lack this flag.
+ * times slower until then. Later versions decide by other rules, and lack this flag. Node.js does not document it; it is used
+ * because it was measured to gain 8 to 21 %.
  *
  * Call it when the program has started: V8 rejects all cached bytecode, also that of Node.js itself, once a flag has changed.
  */

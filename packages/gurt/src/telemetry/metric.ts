@@ -93,7 +93,7 @@ export abstract class Metric {
 
 /** A metric that is one number. */
 abstract class NumberMetric extends Metric {
-  protected cells: Float64Array = new Float64Array(1);
+  private cells: Float64Array = new Float64Array(1);
 
   override keepIn(cells: Float64Array): number {
     this.cells = cells;
@@ -107,6 +107,10 @@ abstract class NumberMetric extends Metric {
   protected override value(): number {
     return this.cells[0] as number;
   }
+
+  protected become(value: number): void {
+    this.cells[0] = value;
+  }
 }
 
 /** Only grows. */
@@ -118,12 +122,12 @@ export class Counter extends NumberMetric {
   }
 
   increment(by = 1): void {
-    this.cells[0] = (this.cells[0] as number) + by;
+    this.become(this.value() + by);
   }
 
   /** For a total that is kept elsewhere. */
   set(total: number): void {
-    this.cells[0] = total;
+    this.become(total);
   }
 }
 
@@ -132,11 +136,11 @@ export class Gauge extends NumberMetric {
   readonly type = 'gauge';
 
   set(value: number): void {
-    this.cells[0] = value;
+    this.become(value);
   }
 
   add(by: number): void {
-    this.cells[0] = (this.cells[0] as number) + by;
+    this.become(this.value() + by);
   }
 }
 
@@ -146,7 +150,7 @@ export class Timestamp extends NumberMetric {
 
   /** Kept as Unix time in seconds. */
   record(nowMs = Date.now()): void {
-    this.cells[0] = Math.floor(nowMs / 1000);
+    this.become(Math.floor(nowMs / 1000));
   }
 }
 

@@ -8,7 +8,7 @@ const CELLS = 6;
 
 /** A metric that keeps statistics of all its values, and counts them in buckets if asked to. */
 export abstract class StatsMetric extends Metric {
-  protected cells: Float64Array = new Float64Array(CELLS);
+  private cells: Float64Array = new Float64Array(CELLS);
   private histogram: Histogram | undefined;
 
   /** From now on values are counted in the histogram, too. */
@@ -63,6 +63,6 @@ export class StatsGauge extends StatsMetric {
 
   /** Sets it to a value that is higher (or lower) than the present one by so much. */
   add(by: number): void {
-    this.set((this.cells[CURRENT] as number) + by);
+    this.set(this.value() + by);
   }
 }
