@@ -1,7 +1,5 @@
 import { addon } from './addon.js';
 
-let nativeCrc32c: ((data: Uint8Array, seed: number) => number) | undefined;
-
 /** What computes the same as `zlib.crc32`, faster; undefined on a processor that cannot. */
 export function fastCrc32(): ((data: Uint8Array, seed: number) => number) | undefined {
   return addon().crc32;
@@ -14,7 +12,7 @@ export function fastCrc32c(): (data: Uint8Array, seed: number) => number {
 
 /** CRC-32C (Castagnoli) of the bytes; `seed` continues an earlier result. */
 export function crc32c(data: Uint8Array, seed = 0): number {
-  return (nativeCrc32c ??= addon().crc32c)(data, seed);
+  return addon().crc32c(data, seed);
 }
 
 /**

@@ -59,19 +59,11 @@ export class DurableFile {
   }
 
   /** Writes whole sectors at byte `at`; `from` must not change before. Throws RangeError for parts of sectors. */
-  write(from: Uint8Array, at: number): Promise<void> {
+  async write(from: Uint8Array, at: number): Promise<void> {
     if (from.length % SECTOR_BYTES !== 0 || at % SECTOR_BYTES !== 0) {
-      return Promise.reject(new RangeError(`${from.length} bytes at ${at} are not aligned to sectors of ${SECTOR_BYTES} bytes`));
+      throw new RangeError(`${from.length} bytes at ${at} are not aligned to sectors of ${SECTOR_BYTES} bytes`);
     }
-    return !this.isDirect || isAligned(from, SECTOR_BYTES) ? this.writeAll(from, at) : this.writeCopy(from, at);
-  }
-
-  /** No write may be under way: its descriptor may soon be another file's. */
-  close(): Promise<void> {
-    return closeFd(this.fd);
-  }
-
-  private async writeCopy(from: Uint8Array, at: number): Promise<void> {
+    if (!this.isDirect || isAligned(from, SECTOR_BYTES)) return this.writeAll(from, at);
     const space = (from.length <= SPACE_BYTES && this.spaces.pop()) || alignedBuffer(Math.max(from.length, SPACE_BYTES), SECTOR_BYTES);
     space.set(from);
     try {
@@ -81,13 +73,15 @@ export class DurableFile {
     }
   }
 
-  private writeAll(from: Uint8Array, at: number): Promise<void> {
-    const ring = this.mayUseRing && !this.isInMemory ? Uring.ofThread() : undefined;
-    return ring ? ring.write(this.fd, [{ offset: at, buffers: [from] }], { sync: false, inOrder: true }) : this.writePlainly(from, at);
+  /** No write may be under way: its descriptor may soon be another file's. */
+  close(): Promise<void> {
+    return closeFd(this.fd);
   }
 
-  private async writePlainly(from: Uint8Array, at: number): Promise<void> {
+  private async writeAll(from: Uint8Array, at: number): Promise<void> {
     if (this.isInMemory) return this.writeAllNow(from, at);
+    const ring = this.mayUseRing ? Uring.ofThread() : undefined;
+    if (ring) return ring.write(this.fd, [{ offset: at, buffers: [from] }], { sync: false, inOrder: true });
     for (let done = 0; done < from.length;) done += await this.writeSome(from, done, at + done);
   }
 

@@ -30,16 +30,13 @@ export async function fileWrite(fd: number, runs: readonly FileRun[], sync: bool
 
 /** Runs as the addon takes them: run i starts at `offsets[i]` and holds the next `counts[i]` buffers. */
 export function flattenRuns(runs: readonly FileRun[]): { offsets: number[]; counts: number[]; buffers: Uint8Array[] } {
-  const offsets = new Array<number>(runs.length);
-  const counts = new Array<number>(runs.length);
-  let total = 0;
-  for (const run of runs) total += run.buffers.length;
-  const buffers = new Array<Uint8Array>(total);
-  for (let i = 0, at = 0; i < runs.length; i++) {
-    const run = runs[i] as FileRun;
-    offsets[i] = run.offset;
-    counts[i] = run.buffers.length;
-    for (const buffer of run.buffers) buffers[at++] = buffer;
+  const offsets: number[] = [];
+  const counts: number[] = [];
+  const buffers: Uint8Array[] = [];
+  for (const run of runs) {
+    offsets.push(run.offset);
+    counts.push(run.buffers.length);
+    for (const buffer of run.buffers) buffers.push(buffer);
   }
   return { offsets, counts, buffers };
 }

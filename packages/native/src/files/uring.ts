@@ -46,12 +46,8 @@ export class Uring {
    * before it has ended (runs may overlap), else they run side by side. The buffers must not change before the promise
    * settles. Rejects with the system's error; `syscall` is `pwritev` or `fdatasync`, whatever the kernel calls it.
    */
-  write(fd: number, runs: readonly FileRun[], options: { sync: boolean; inOrder: boolean }): Promise<void> {
-    try {
-      const { offsets, counts, buffers } = flattenRuns(runs);
-      return addon().uringWrite(this.handle, fd, offsets, counts, buffers, options.sync, options.inOrder);
-    } catch (error) {
-      return Promise.reject(error as Error);
-    }
+  async write(fd: number, runs: readonly FileRun[], options: { sync: boolean; inOrder: boolean }): Promise<void> {
+    const { offsets, counts, buffers } = flattenRuns(runs);
+    await addon().uringWrite(this.handle, fd, offsets, counts, buffers, options.sync, options.inOrder);
   }
 }
