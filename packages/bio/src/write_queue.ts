@@ -1,5 +1,4 @@
 import { DaosError } from '@daos/common';
-import { appended } from '@daos/gurt';
 
 import type { BlockIo, WriteRun } from './block_io.js';
 import type { BioDevice } from './device/device.js';
@@ -27,7 +26,7 @@ interface QueuedWrite extends Waiter {
   readonly length: number;
   readonly buffers: readonly Uint8Array[];
   /** Readers that wait for its end, good or bad. */
-  watchers: (() => void)[] | undefined;
+  readonly watchers: (() => void)[];
 }
 
 interface Waiter {
@@ -42,7 +41,7 @@ interface Flusher extends Waiter {
 
 /** Work handed to the device as one call. */
 class Batch {
-  writes: QueuedWrite[] = [];
+  readonly writes: QueuedWrite[] = [];
   /** Those who wait for the flush that ends it; none: it has no flush. */
   flushers: readonly Flusher[] = [];
   /** Its flush covers, besides its own writes, those with a lower number. */
@@ -57,7 +56,7 @@ class Batch {
   }
 
   add(write: QueuedWrite): void {
-    this.writes = appended(this.writes, write);
+    this.writes.push(write);
     this.bytes += write.length;
     this.low = Math.min(this.low, write.offset);
     this.high = Math.max(this.high, write.end);
@@ -72,8 +71,7 @@ class Batch {
   cutOff(): Batch {
     const rest = new Batch();
     if (this.bytes < BATCH_BYTES) return rest;
-    const { writes } = this;
-    this.writes = [];
+    const writes = this.writes.splice(0);
     this.bytes = 0;
     this.low = Infinity;
     this.high = 0;
@@ -149,7 +147,7 @@ export class WriteQueue {
     const end = offset + Math.ceil(length / BLOCK_BYTES) * BLOCK_BYTES;
     this.bytes += length;
     return new Promise<void>((resolve, reject) => {
-      this.current.add({ number: ++this.lastNumber, offset, end, length, buffers, resolve, reject, watchers: undefined });
+      this.current.add({ number: ++this.lastNumber, offset, end, length, buffers, resolve, reject, watchers: [] });
       this.schedule(length >= LARGE_BYTES ? 'soon' : 'later');
     });
   }
@@ -182,7 +180,7 @@ export class WriteQueue {
     const found = [this.current, ...this.active].flatMap(({ writes }) =>
       writes.filter((write) => offset < write.end && end > write.offset),
     );
-    await Promise.all(found.map((write) => new Promise<void>((resolve) => (write.watchers ??= []).push(resolve))));
+    await Promise.all(found.map((write) => new Promise<void>((resolve) => write.watchers.push(resolve))));
   }
 
   get isIdle(): boolean {
@@ -313,7 +311,7 @@ export class WriteQueue {
   }
 
   private tellIdle(): void {
-    if (this.idleWaiters.length > 0 && this.isIdle) for (const resolve of this.idleWaiters.splice(0)) resolve();
+    if (this.isIdle) for (const resolve of this.idleWaiters.splice(0)) resolve();
   }
 
   private finish(batch: Batch, error: DaosError | undefined): void {
@@ -355,7 +353,7 @@ export class WriteQueue {
 /** Ends those who wait for a batch. Once: a promise that is settled stays so. */
 function settle(batch: Batch, error: DaosError | undefined): void {
   settleWaiters(batch.writes, error);
-  for (const { watchers } of batch.writes) if (watchers) for (const ended of watchers) ended();
+  for (const { watchers } of batch.writes) for (const ended of watchers) ended();
   settleWaiters(batch.flushers, error);
 }
 
@@ -373,19 +371,19 @@ function isFlushFailure(error: DaosError): boolean {
 
 /** Orders writes by place and joins neighbours; each is filled up to whole blocks, so that no block is read first. */
 function toRuns(writes: readonly QueuedWrite[]): WriteRun[] {
-  let runs: { offset: number; length: number; buffers: Uint8Array[] }[] | undefined;
-  for (const { offset, end, length, buffers } of sorted(writes)) {
-    let own: Uint8Array[] | undefined;
-    for (const buffer of buffers) if (buffer.length > 0) own = appended(own, buffer);
-    if (end - offset > length) own = appended(own, ZEROS.subarray(0, end - offset - length));
-    own ??= [];
-    const last = runs?.at(-1);
-    if (last && last.offset + last.length === offset) {
-      for (const buffer of own) last.buffers.push(buffer);
-      last.length += end - offset;
-    } else runs = appended(runs, { offset, length: end - offset, buffers: own });
+  const runs: { offset: number; length: number; buffers: Uint8Array[] }[] = [];
+  for (const write of sorted(writes)) {
+    let run = runs.at(-1);
+    if (!run || run.offset + run.length !== write.offset) {
+      run = { offset: write.offset, length: 0, buffers: [] };
+      runs.push(run);
+    }
+    for (const buffer of write.buffers) if (buffer.length > 0) run.buffers.push(buffer);
+    const padding = write.end - write.offset - write.length;
+    if (padding > 0) run.buffers.push(ZEROS.subarray(0, padding));
+    run.length += write.end - write.offset;
   }
-  return runs ?? [];
+  return runs;
 }
 
 /** In order of place; in order of call when any two overlap, so that the later one wins. */
@@ -396,8 +394,7 @@ function sorted(writes: readonly QueuedWrite[]): readonly QueuedWrite[] {
 }
 
 function isAscending(writes: readonly QueuedWrite[]): boolean {
-  for (let i = 1; i < writes.length; i++) if ((writes[i] as QueuedWrite).offset < (writes[i - 1] as QueuedWrite).end) return false;
-  return true;
+  return writes.every((write, i) => i === 0 || write.offset >= (writes[i - 1] as QueuedWrite).end);
 }
 
 function copyRange(write: QueuedWrite, from: number, into: Uint8Array): void {
