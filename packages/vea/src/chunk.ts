@@ -158,22 +158,26 @@ export class Chunk {
 
 /** Chunks in the order in which they came, linked through the chunks: one is in at most one list. */
 export class ChunkList {
-  first: Chunk | undefined;
+  private head: Chunk | undefined;
   private tail: Chunk | undefined;
+
+  get first(): Chunk | undefined {
+    return this.head;
+  }
 
   push(chunk: Chunk): void {
     chunk.list = this;
     chunk.before = this.tail;
     chunk.after = undefined;
     if (this.tail) this.tail.after = chunk;
-    else this.first = chunk;
+    else this.head = chunk;
     this.tail = chunk;
   }
 
   remove(chunk: Chunk): void {
     const { before, after } = chunk;
     if (before) before.after = after;
-    else this.first = after;
+    else this.head = after;
     if (after) after.before = before;
     else this.tail = before;
     chunk.list = chunk.before = chunk.after = undefined;

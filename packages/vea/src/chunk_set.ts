@@ -15,18 +15,26 @@ export class ChunkSet {
   private readonly spare: number[] = [];
   private readonly available: readonly ChunkList[] = lists();
   private readonly empty: readonly ChunkList[] = lists();
-  emptyCount = 0;
+  private empties = 0;
   private ready = 0;
-  /** Blocks that are durably free in chunks that the store knows. */
-  freeBlocks = 0;
+  private free = 0;
 
   get count(): number {
     return this.byOffset.size;
   }
 
+  get emptyCount(): number {
+    return this.empties;
+  }
+
   /** Blocks of all chunks that can be handed out. */
   get readyBlocks(): number {
     return this.ready;
+  }
+
+  /** Blocks that are durably free in chunks that the store knows. */
+  get freeBlocks(): number {
+    return this.free;
   }
 
   /** The chunk that a block belongs to. */
@@ -49,7 +57,7 @@ export class ChunkSet {
     this.chunks[at] = chunk;
     this.byOffset.insert(chunk.offset, at);
     this.ready += chunk.readyBlocks;
-    if (chunk.state !== 'new') this.freeBlocks += chunk.freeBlocks;
+    if (chunk.state !== 'new') this.free += chunk.freeBlocks;
     this.file(chunk);
   }
 
@@ -63,7 +71,7 @@ export class ChunkSet {
     this.spare.push(at);
     this.move(chunk, undefined);
     this.ready -= chunk.readyBlocks;
-    if (chunk.state !== 'new') this.freeBlocks -= chunk.freeBlocks;
+    if (chunk.state !== 'new') this.free -= chunk.freeBlocks;
   }
 
   /** A chunk with a unit to hand out, one that is partly used if possible. */
@@ -73,7 +81,7 @@ export class ChunkSet {
 
   /** Some empty chunk. */
   nextEmpty(): Chunk | undefined {
-    if (this.emptyCount === 0) return undefined;
+    if (this.empties === 0) return undefined;
     return this.empty.find((list) => list.first !== undefined)?.first;
   }
 
@@ -92,20 +100,20 @@ export class ChunkSet {
 
   allocateUnits(chunk: Chunk, unit: number, count: number): void {
     chunk.allocateUnits(unit, count);
-    this.freeBlocks -= count * chunk.unitBlocks;
+    this.free -= count * chunk.unitBlocks;
   }
 
   freeUnits(chunk: Chunk, unit: number, count: number): void {
     chunk.freeUnits(unit, count);
-    this.freeBlocks += count * chunk.unitBlocks;
+    this.free += count * chunk.unitBlocks;
   }
 
   /** The store knows the chunk from now on, or no more. */
   setState(chunk: Chunk, state: Chunk['state']): void {
     assert(state === 'publishing' ? chunk.state === 'new' : chunk.state === 'publishing', 'a chunk is published once');
-    if (chunk.state === 'new') this.freeBlocks += chunk.freeBlocks;
+    if (chunk.state === 'new') this.free += chunk.freeBlocks;
     chunk.state = state;
-    if (state === 'new') this.freeBlocks -= chunk.freeBlocks;
+    if (state === 'new') this.free -= chunk.freeBlocks;
   }
 
   /** A range cut where chunks begin and end. O(chunks). */
@@ -140,10 +148,10 @@ export class ChunkSet {
   }
 
   private move(chunk: Chunk, to: ChunkList | undefined): void {
-    if (chunk.list === this.empty[chunk.unitBlocks]) this.emptyCount--;
+    if (chunk.list === this.empty[chunk.unitBlocks]) this.empties--;
     chunk.list?.remove(chunk);
     to?.push(chunk);
-    if (to === this.empty[chunk.unitBlocks]) this.emptyCount++;
+    if (to === this.empty[chunk.unitBlocks]) this.empties++;
   }
 }
 

@@ -21,8 +21,7 @@ export class FreeExtents {
   private readonly large: PairTree | undefined;
   private readonly largeBlocks: number;
   private age = 0;
-  /** Sum of all extents. */
-  blocks = 0;
+  private total = 0;
 
   /** `largeBlocks` given: indexed by size, extents of more blocks apart from the others. */
   constructor(options: { readonly largeBlocks?: number } = {}) {
@@ -31,6 +30,11 @@ export class FreeExtents {
     this.byOffset = new PairTree({ carries: bySize });
     this.small = bySize ? new PairTree({ carries: true }) : undefined;
     this.large = bySize ? new PairTree({ carries: true }) : undefined;
+  }
+
+  /** Sum of all extents. */
+  get blocks(): number {
+    return this.total;
   }
 
   get extentCount(): number {
@@ -116,7 +120,7 @@ export class FreeExtents {
       this.keep(offset, length);
       listener?.put(offset, length);
     }
-    this.blocks += blocks;
+    this.total += blocks;
   }
 
   /** Takes out a range of which every block must be in the set; false (and nothing done) when one is not. */
@@ -128,7 +132,7 @@ export class FreeExtents {
     const end = offset + blocks;
     const tail = this.endOf(node) - end;
     if (tail < 0) return false;
-    this.blocks -= blocks;
+    this.total -= blocks;
     if (offset > start) {
       this.resize(node, start, offset - start);
       listener?.put(start, offset - start);

@@ -17,13 +17,17 @@ export class PairTree {
   private used = 1;
   /** Head of the list of freed nodes, linked through `left`. */
   private spare = 0;
-  size = 0;
+  private count = 0;
   private splitLow = 0;
   private splitHigh = 0;
   private seed = 0x9e3779b9;
 
   constructor(options: { readonly carries: boolean } = { carries: false }) {
     if (options.carries) this.carried = new Float64Array(CAPACITY_MIN);
+  }
+
+  get size(): number {
+    return this.count;
   }
 
   /** Memory of the arrays. */
@@ -61,7 +65,7 @@ export class PairTree {
     this.left[added] = this.splitLow;
     this.right[added] = this.splitHigh;
     this.link(parent, goLeft, added);
-    this.size++;
+    this.count++;
   }
 
   /** Changes a pair in its place, which must stay its place: no other pair lies between the old and the new. */
@@ -87,7 +91,7 @@ export class PairTree {
     this.link(parent, goLeft, this.merge(this.left[node] as number, this.right[node] as number));
     this.left[node] = this.spare;
     this.spare = node;
-    this.size--;
+    this.count--;
     return true;
   }
 

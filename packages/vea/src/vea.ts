@@ -35,8 +35,6 @@ export class Vea implements TxOwner {
   private readonly flusher: Flusher;
   private readonly hints = new Map<number, VeaHint>();
   private readonly served: Record<ServedBy, number> = { hint: 0, large: 0, small: 0, bitmap: 0 };
-  /** Read-only for others. */
-  totalBlocks: number;
   private descriptor: VeaDescriptor;
   /** False: a space from before there were descriptors. No rows but those of free extents may be written. */
   private isDescribed: boolean;
@@ -59,7 +57,6 @@ export class Vea implements TxOwner {
     this.isDescribed = stored !== undefined;
     this.descriptor = stored ?? implicitDescriptor(totalBlocks);
     checkDescriptor(this.descriptor, totalBlocks);
-    this.totalBlocks = this.descriptor.totalBlocks;
     this.space = new Space(store, this.descriptor, options.reusesFirst);
     this.flusher = new Flusher(this.space, options);
   }
@@ -75,6 +72,10 @@ export class Vea implements TxOwner {
    */
   static format(store: VeaStore, format: VeaFormat | number): void {
     veaFormat(store, format);
+  }
+
+  get totalBlocks(): number {
+    return this.descriptor.totalBlocks;
   }
 
   /** Blocks that hold no data and are not reserved; those that rest count. */
@@ -234,7 +235,6 @@ export class Vea implements TxOwner {
     const descriptor = { ...this.descriptor, totalBlocks };
     this.store.putDescriptor(descriptor);
     this.descriptor = descriptor;
-    this.totalBlocks = totalBlocks;
     this.space.grow(totalBlocks);
   }
 

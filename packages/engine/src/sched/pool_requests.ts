@@ -48,8 +48,7 @@ export class PoolRequests {
   gcSleeping = 0;
   /** Removed: its requests run whatever the shares say. */
   isGone = false;
-  /** As last looked at. */
-  pressure: Pressure = NO_PRESSURE;
+  private current: Pressure = NO_PRESSURE;
   private lookedAtMs = -Infinity;
   private pressureSinceMs = -Infinity;
 
@@ -67,13 +66,18 @@ export class PoolRequests {
     return this.queuedIo + this.queued[GC] + this.queued[SCRUB] + this.queued[MIGRATE] > 0;
   }
 
+  /** As last looked at. */
+  get pressure(): Pressure {
+    return this.current;
+  }
+
   /** Looks at the space when the last look is too old. */
   look(nowMs: number): Pressure {
-    if (nowMs - this.lookedAtMs < SPACE_AGE_MS) return this.pressure;
+    if (nowMs - this.lookedAtMs < SPACE_AGE_MS) return this.current;
     this.lookedAtMs = nowMs;
     const found = pressureOf(this.space());
-    if (found !== this.pressure) this.pressureSinceMs = nowMs;
-    this.pressure = found;
+    if (found !== this.current) this.pressureSinceMs = nowMs;
+    this.current = found;
     return found;
   }
 

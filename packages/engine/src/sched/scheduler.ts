@@ -43,14 +43,10 @@ export class Scheduler {
   private lastId = 0;
   private nowMs: number;
   private isStopping = false;
-  /** False while everything runs at once. Read-only for others, like `queuedCount`. */
-  isQueueing: boolean;
-  queuedCount = 0;
   hopelessAfterMs: number;
 
   constructor(private readonly options: SchedulerOptions) {
     this.hopelessAfterMs = options.hopelessAfterMs;
-    this.isQueueing = options.isDisabled !== true;
     this.nowMs = options.clock.monotonicMs();
   }
 
@@ -75,16 +71,26 @@ export class Scheduler {
     return this.pools.get(uuid);
   }
 
+  /** False while everything runs at once. */
+  get isQueueing(): boolean {
+    return !this.isStopping && this.options.isDisabled !== true;
+  }
+
   get queuedIo(): number {
     return this.io.length;
+  }
+
+  get queuedCount(): number {
+    let count = 0;
+    for (const one of this.counts) count += one;
+    return count;
   }
 
   /** True when a client's request runs now, and counts it. The hot path: no clock, no allocation. */
   startsNow(pool: PoolRequests, type: PoolReqType, flags: number): boolean {
     if (!this.isQueueing) return true;
     const mayStart =
-      (flags & ReqFlag.NO_DELAY) !== 0 ||
-      (pool.pressure.level === 0 && (this.queuedCount === 0 || pool.queuedIo === 0) && this.startedAtOnce < KICKED_MAX);
+      (flags & ReqFlag.NO_DELAY) !== 0 || (pool.pressure.level === 0 && pool.queuedIo === 0 && this.startedAtOnce < KICKED_MAX);
     if (!mayStart) return false;
     this.startedAtOnce++;
     pool.window.add(type, this.cycleNo);
@@ -105,7 +111,6 @@ export class Scheduler {
     else this.io.add(queued);
     pool.queued[item.type]++;
     this.counts[item.type] = (this.counts[item.type] as number) + 1;
-    this.queuedCount++;
     return 0;
   }
 
@@ -139,7 +144,6 @@ export class Scheduler {
   /** Nothing waits any more: what is queued runs now, what comes runs at once. */
   stop(): void {
     this.isStopping = true;
-    this.isQueueing = false;
     this.cycle();
   }
 
@@ -151,7 +155,6 @@ export class Scheduler {
   private start({ pool, item }: Queued): void {
     pool.kick(item.type, this.cycleNo);
     this.counts[item.type] = (this.counts[item.type] as number) - 1;
-    this.queuedCount--;
     item.run();
   }
 
