@@ -38,25 +38,17 @@ export class Dtx {
   }
 
   /** Leads a transaction: see `DtxLeader.run`. */
-  lead(transaction: DtxTransaction): Promise<Epoch> {
+  async lead(transaction: DtxTransaction): Promise<Epoch> {
     const { place, version } = transaction;
-    try {
-      if (version <= this.host.mapVersion(place)) return this.leader.run(transaction);
-    } catch (error) {
-      return Promise.reject(error as Error);
-    }
-    return mapVersionComes(this.host, place, version).then(() => this.leader.run(transaction));
+    if (version > this.host.mapVersion(place)) await mapVersionComes(this.host, place, version);
+    return await this.leader.run(transaction);
   }
 
   /** Takes part in one: see `DtxParticipation.prepare`. */
-  prepare(task: DtxTask): Promise<void> {
+  async prepare(task: DtxTask): Promise<void> {
     const { place, version } = task;
-    try {
-      if (version <= this.host.mapVersion(place)) return this.participation.prepare(task);
-    } catch (error) {
-      return Promise.reject(error as Error);
-    }
-    return mapVersionComes(this.host, place, version).then(() => this.participation.prepare(task));
+    if (version > this.host.mapVersion(place)) await mapVersionComes(this.host, place, version);
+    await this.participation.prepare(task);
   }
 
   /** Serves DTX_COMMIT. The leader waits for the answer only to forget them, which is not worth a flush. */

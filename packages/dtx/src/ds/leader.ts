@@ -1,5 +1,5 @@
 import { DaosError, Retry, isDaosError, type Epoch } from '@daos/common';
-import { assert, type Maybe } from '@daos/gurt';
+import { assert } from '@daos/gurt';
 import { DtxHandle, dtxIdText, NO_MEMBERSHIP, type DtxId } from '@daos/vos';
 
 import type { DtxCalls } from './calls.js';
@@ -14,19 +14,18 @@ import { takeBack } from './take_back.js';
 import type { DtxOrder, DtxTransaction } from './transaction.js';
 import type { DtxUnderWay } from './under_way.js';
 
-/** A modification whose epoch comes too late on a target is tried again so often, each time with a fresh one. */
+/** Tries of a transaction whose epoch is too old for a participant. Each has a new epoch. */
 const TRIES_MAX = 3;
 
-/** This target's part of a transaction, made but perhaps not durable yet. */
-interface Made {
+/** The leader's part of a transaction: executed, but perhaps not durable yet. */
+interface LocalPart {
   readonly handle: DtxHandle;
-  /** Resolves when it is durable. */
   readonly durable: Promise<void>;
 }
 
 /**
- * Leads transactions: all participants prepare one, and then it counts, or nothing of it stays. The client hears of success when
- * all are prepared; that they are is told to them afterwards (`DtxCommitter`).
+ * Coordinates the two-phase commit. A transaction is committable once all participants have prepared it, and the client is acknowledged
+ * then; `DtxCommitter` sends the commit afterwards. If any participant fails to prepare, all abort.
  */
 export class DtxLeader {
   constructor(
@@ -38,166 +37,125 @@ export class DtxLeader {
   ) {}
 
   /**
-   * Returns the epoch of the transaction when it counts. Throws what a participant has against it; then it has not happened and will not,
-   * except after DER_INPROGRESS (another one is in its way), DER_TIMEDOUT (a participant does not answer) and DER_STALE (the pool map has
-   * changed): send it again. DER_EP_OLD when it was sent before and nobody can tell any more what became of it.
+   * Returns the epoch of the transaction once it is committable. Throws the error of a participant; the transaction has then not committed
+   * and never will, except after DER_INPROGRESS (blocked by another one), DER_TIMEDOUT (a participant is not responding) and DER_STALE (the
+   * pool map has changed): resend it. DER_EP_OLD for a resent transaction whose outcome is no longer recorded.
    */
-  run(transaction: DtxTransaction): Promise<Epoch> {
-    const { id, place, participants, isResent, modificationCount = 1 } = transaction;
+  async run(transaction: DtxTransaction): Promise<Epoch> {
+    const { id, place, participants, isResent, isWide, modificationCount = 1 } = transaction;
+    const mayBeKnown = isResent && modificationCount > 0;
     if (participants.length > 1) this.resync.watch(place);
-    if (isResent && modificationCount > 0) return this.resume(transaction);
-    const work = this.underWay.begin(id);
-    return this.attempt(transaction, isResent).then(
-      (epoch) => {
-        this.underWay.end(work);
-        return epoch;
-      },
-      (error: unknown) => this.recover(transaction, error).finally(() => this.underWay.end(work)),
-    );
-  }
-
-  /** Leads a transaction that may have been executed before. */
-  private async resume(transaction: DtxTransaction): Promise<Epoch> {
-    const { id, place } = transaction;
-    // left by an engine that was restarted, or by a leader that was excluded
-    if ((await this.known(place, id)).standing === DtxStanding.PREPARED) await this.resync.settle(place, [id]);
+    // A restart of this engine, or the exclusion of a leader, may have left it in doubt.
+    if (mayBeKnown && (await this.known(place, id)).standing === DtxStanding.PREPARED) await this.resync.settle(place, [id]);
     const work = this.underWay.begin(id);
     try {
-      const earlier = await this.epochOf(place, id);
-      return earlier ?? (await this.attempt(transaction, true).catch((error: unknown) => this.recover(transaction, error)));
+      const committedAt = mayBeKnown ? await this.committedEpoch(place, id) : undefined;
+      if (committedAt !== undefined) return committedAt;
+      for (let tries = 1; ; tries++) {
+        try {
+          const local = await this.executeLocally(transaction);
+          return await this.prepareAndDecide(transaction, local, isResent || tries > 1);
+        } catch (error) {
+          // An earlier try has committed. If this target took no part in it, its epoch is older than the present.
+          if (isDaosError(error, 'ALREADY')) return (await this.committedEpoch(place, id)) ?? this.host.now();
+          // The reads of a wide transaction may be stale, so its client has to restart it.
+          if (!isDaosError(error, 'TX_RESTART') || isWide) throw error;
+          if (tries === TRIES_MAX) throw new DaosError('INPROGRESS', error.detail, { cause: error });
+        }
+      }
     } finally {
       this.underWay.end(work);
     }
   }
 
-  /** Decides what follows from a failed attempt. `tries` counts that one. */
-  private async recover(transaction: DtxTransaction, error: unknown, tries = 1): Promise<Epoch> {
-    // An earlier attempt has committed. If this target took no part in it, its epoch is older than any that comes.
-    if (isDaosError(error, 'ALREADY')) return (await this.epochOf(transaction.place, transaction.id)) ?? this.host.now();
-    // what a wide one has read may have changed: its client reads again
-    if (!isDaosError(error, 'TX_RESTART') || transaction.isWide) throw error;
-    if (tries === TRIES_MAX) throw new DaosError('INPROGRESS', error.detail, { cause: error });
-    return this.attempt(transaction, true).catch((next: unknown) => this.recover(transaction, next, tries + 1));
-  }
-
-  private attempt(transaction: DtxTransaction, isResent: boolean): Promise<Epoch> {
-    try {
-      const made = this.makeHere(transaction);
-      if (made instanceof Promise) return made.then((later) => this.haveOthers(transaction, later, isResent));
-      return this.haveOthers(transaction, made, isResent);
-    } catch (error) {
-      return Promise.reject(error as Error);
+  /** No other participant knows of this try yet, so it can be repeated at a new epoch while another transaction blocks it. */
+  private async executeLocally(transaction: DtxTransaction): Promise<LocalPart> {
+    const { id, place, participants, version, isWide = false, isResent, modificationCount = 1, make } = transaction;
+    const isSolo = participants.length <= 1;
+    const membership = isSolo && !isWide ? NO_MEMBERSHIP : participantsEncode(participants, isWide);
+    let patience: Patience | undefined;
+    for (;;) {
+      // During a wait, targets that hold its read timestamps may have been excluded.
+      checkMapVersion(this.host, place, version);
+      const handle = new DtxHandle({ id, epoch: this.host.now(), isSolo, version, modificationCount, membership });
+      try {
+        const durable = make(handle);
+        if (modificationCount === 0) await durable;
+        else if (!handle.isComplete) await Promise.race([durable, handle.made()]);
+        return { handle, durable };
+      } catch (error) {
+        if (!isDaosError(error, 'INPROGRESS')) {
+          const isFinal = !isDaosError(error, 'ALREADY') && (isWide || !isDaosError(error, 'TX_RESTART'));
+          if (isFinal && isResent && !isSolo) await this.checkNoEarlierTry(transaction, error);
+          throw error;
+        }
+        patience ??= new Patience(this.host, this.resync, place, id, true);
+        await patience.wait(error, handle);
+      }
     }
   }
 
   /**
-   * The leader does its part first: its checks and conditions hold, and what it writes is in place, before the others hear of it. So when
-   * all others have prepared it, it counts, also if the leader is excluded then. Its flush runs in parallel with theirs.
+   * The leader's part is checked and in place before the prepare requests are sent. So the transaction commits once all others have
+   * prepared it, even if the leader is excluded then. The leader's flush runs in parallel with theirs.
    */
-  private haveOthers(transaction: DtxTransaction, { handle, durable }: Made, isResent: boolean): Promise<Epoch> {
+  private async prepareAndDecide(transaction: DtxTransaction, { handle, durable }: LocalPart, isResent: boolean): Promise<Epoch> {
     const { id, place, participants, isWide = false, modificationCount = 1, shard } = transaction;
     const others = othersOf(participants);
     const { epoch } = handle;
     assert(this.underWay.has(id), 'operations on one transaction are serialized');
     assert(handle.isComplete || modificationCount === 0 || others.length === 0, "the leader's part is in place before others prepare");
-    if (others.length === 0) return durable.then(() => epoch);
-    return this.objections(transaction, others, durable, { epoch, isResent }).then((errors) => {
-      const error = errors && gravest(errors);
-      if (modificationCount === 0) {
-        if (error !== undefined) throw error;
-        return epoch;
-      }
-      if (error !== undefined) return this.fail(transaction, epoch, error);
-      const counts = (): Epoch => {
-        this.committer.add(place, { id, others }, isWide || handle.mustCommitNow);
-        return epoch;
-      };
-      if (shard && isMarked(shard, id)) return counts();
-      return this.host.withShard(place, (known) => markCommittable(known, id)).then(counts);
-    });
+    if (others.length === 0) {
+      await durable;
+      return epoch;
+    }
+    // An abort must not overtake a prepare request, so all are awaited, also after the first error.
+    const errors: unknown[] = [];
+    const votes = [durable, ...others.map((to) => this.prepareOn(to, transaction, { epoch, isResent }))];
+    await Promise.all(votes.map((vote) => vote.catch((error: unknown) => errors.push(error))));
+    const isReadOnly = modificationCount === 0;
+    if (errors.length > 0) {
+      const error = errorToReport(errors);
+      if (!isReadOnly) await this.abort(transaction, epoch, error);
+      throw error;
+    }
+    if (isReadOnly) return epoch;
+    if (!shard || !tryMarkCommittable(shard, id)) await this.host.withShard(place, (current) => markCommittable(current, id));
+    this.committer.add(place, { id, others }, isWide || handle.mustCommitNow);
+    return epoch;
   }
 
-  /** What was against the transaction, when all participants have done their parts or failed; undefined: nothing. */
-  private objections(
-    { place, send }: DtxTransaction,
-    others: readonly DtxParticipant[],
-    durable: Promise<void>,
-    order: DtxOrder,
-  ): Promise<unknown[] | undefined> {
-    return new Promise((resolve) => {
-      let left = 1 + others.length;
-      let errors: unknown[] | undefined;
-      const done = (): void => {
-        if (--left === 0) resolve(errors);
-      };
-      const failed = (error: unknown): void => {
-        (errors ??= []).push(error);
-        done();
-      };
-      durable.then(done, failed);
-      for (const to of others) {
-        let isOver = false;
-        const end = (error?: unknown): void => {
-          if (isOver) return;
-          isOver = true;
-          this.calls.end(call);
-          if (error === undefined) done();
-          else failed(silenceOf(to, error));
-        };
-        const call = this.calls.begin({ place, to, fail: end });
-        send(to, order).then(() => end(), end);
-      }
-    });
-  }
-
-  private async fail({ id, place, participants }: DtxTransaction, epoch: Epoch, error: unknown): Promise<never> {
-    if (await takeBack(this.host, this.calls, place, { id, epoch }, participants.slice(1))) throw error;
-    this.resync.hurry(place);
-    if (isDaosError(error, 'TIMEDOUT')) throw error;
-    throw new DaosError('INPROGRESS', `transaction ${dtxIdText(id)} is not yet aborted on all participants`, { cause: error });
-  }
-
-  private makeHere(transaction: DtxTransaction, patience?: Patience): Maybe<Made> {
-    const { id, place, participants, version, isWide = false, modificationCount = 1, make } = transaction;
-    const isSolo = participants.length <= 1;
-    const membership = isSolo && !isWide ? NO_MEMBERSHIP : participantsEncode(participants, isWide);
-    // while it waited, servers may have gone that knew what it has read
-    checkMapVersion(this.host, place, version);
-    const handle = new DtxHandle({ id, epoch: this.host.now(), isSolo, version, modificationCount, membership });
-    let durable: Promise<void>;
+  /** Sends a prepare request and waits for the reply, or for the exclusion of the participant. */
+  private async prepareOn(to: DtxParticipant, { place, send }: DtxTransaction, order: DtxOrder): Promise<void> {
+    let call: number | undefined;
     try {
-      durable = make(handle);
+      await new Promise((resolve, reject) => {
+        call = this.calls.begin({ place, to, fail: reject });
+        send(to, order).then(resolve, reject);
+      });
     } catch (error) {
-      return this.refusedHere(transaction, handle, error, patience);
+      throw asTimeoutIfSilent(to, error);
+    } finally {
+      if (call !== undefined) this.calls.end(call);
     }
-    if (modificationCount > 0 && handle.isComplete) return { handle, durable };
-    return (modificationCount === 0 ? durable : Promise.race([durable, handle.made()])).then(
-      () => ({ handle, durable }),
-      (error: unknown) => this.refusedHere(transaction, handle, error, patience),
-    );
   }
 
-  /** Nobody else has heard of this try: it is made again, at a fresh epoch, when another transaction is in its way. */
-  private async refusedHere(transaction: DtxTransaction, handle: DtxHandle, error: unknown, earlier?: Patience): Promise<Made> {
-    const { id, place, participants, isWide = false, isResent } = transaction;
-    if (isDaosError(error, 'INPROGRESS')) {
-      const patience = earlier ?? new Patience(this.host, this.resync, place, id, true);
-      await patience.wait(error, handle);
-      return this.makeHere(transaction, patience);
-    }
-    const isFinal = !isDaosError(error, 'ALREADY') && (isWide || !isDaosError(error, 'TX_RESTART'));
-    if (isFinal && isResent && participants.length > 1) await this.checkGone(transaction, othersOf(participants), error);
-    throw error;
+  /** Aborts a try on all participants. Unless all confirm that, it throws an error that makes the client resend the transaction. */
+  private async abort({ id, place, participants }: DtxTransaction, epoch: Epoch, cause: unknown): Promise<void> {
+    if (await takeBack(this.host, this.calls, place, { id, epoch }, othersOf(participants))) return;
+    this.resync.hurry(place);
+    if (isDaosError(cause, 'TIMEDOUT')) throw cause;
+    throw new DaosError('INPROGRESS', `transaction ${dtxIdText(id)} is not yet aborted on all participants`, { cause });
   }
 
   /**
-   * The client is about to hear that a transaction which it has sent before cannot be made. DER_INPROGRESS when another participant has
-   * something left of the earlier sending: it will find out that this target knows nothing of that.
+   * A resent transaction is about to fail for good. DER_INPROGRESS while another participant still holds an earlier try, which it aborts
+   * once it learns that this target does not know it.
    */
-  private async checkGone({ id, place }: DtxTransaction, others: readonly DtxParticipant[], cause: unknown): Promise<void> {
-    const serving = await this.host.inService(place, others);
-    const answers = await Promise.allSettled(serving.map((to) => this.calls.check(to, place, [{ id, epoch: 0n }])));
-    if (answers.every((answer) => answer.status === 'fulfilled' && isAbsent(answer.value[0]))) return;
+  private async checkNoEarlierTry({ id, place, participants }: DtxTransaction, cause: unknown): Promise<void> {
+    const serving = await this.host.inService(place, othersOf(participants));
+    const replies = await Promise.allSettled(serving.map((to) => this.calls.check(to, place, [{ id, epoch: 0n }])));
+    if (replies.every((reply) => reply.status === 'fulfilled' && isAbsent(reply.value[0]))) return;
     throw new DaosError('INPROGRESS', `an earlier attempt of transaction ${dtxIdText(id)} has not been cleaned up yet`, { cause });
   }
 
@@ -205,8 +163,8 @@ export class DtxLeader {
     return this.host.withShard(place, (shard) => dtxKnown(shard, id));
   }
 
-  /** Epoch of an earlier try that counts, when that is durable; undefined when there is none, and none can come to count any more. */
-  private async epochOf(place: DtxPlace, id: DtxId): Promise<Epoch | undefined> {
+  /** The epoch of an earlier try that has committed, once that is durable. Undefined if none has, and none can any more. */
+  private async committedEpoch(place: DtxPlace, id: DtxId): Promise<Epoch | undefined> {
     const { standing, epoch } = await this.known(place, id);
     if (standing === DtxStanding.UNKNOWN) return undefined;
     const what = `transaction ${dtxIdText(id)}`;
@@ -217,13 +175,13 @@ export class DtxLeader {
   }
 }
 
-/** The error that the client hears: of those that say something of the transaction itself the first. */
-function gravest(errors: readonly unknown[]): unknown {
+/** Prefers an error about the transaction itself to one about a busy participant. */
+function errorToReport(errors: readonly unknown[]): unknown {
   return errors.find((one) => !Retry.isParticipantBusy(one)) ?? errors.find((one) => isDaosError(one, 'TX_RESTART')) ?? errors[0];
 }
 
-/** As `markCommittable`; false when the container is not open under this handle any more, or the transaction not there. */
-function isMarked(shard: Pick<DtxShard, 'dtxMarkCommittable'>, id: DtxId): boolean {
+/** As `markCommittable`, but returns false if the container's handle was closed or the transaction is missing. */
+function tryMarkCommittable(shard: Pick<DtxShard, 'dtxMarkCommittable'>, id: DtxId): boolean {
   try {
     shard.dtxMarkCommittable(id);
     return true;
@@ -233,7 +191,7 @@ function isMarked(shard: Pick<DtxShard, 'dtxMarkCommittable'>, id: DtxId): boole
   }
 }
 
-/** From here on it counts. The target that leads since a change of the pool map may have decided it before. */
+/** The commit point. After a change of the pool map, the acting leader may have decided the transaction already. */
 function markCommittable(shard: DtxShard, id: DtxId): void {
   try {
     shard.dtxMarkCommittable(id);
@@ -243,8 +201,8 @@ function markCommittable(shard: DtxShard, id: DtxId): void {
   }
 }
 
-/** A target that does not answer is no matter between it and the client, who shall look at the pool map and try again. */
-function silenceOf({ rank, target }: DtxParticipant, error: unknown): unknown {
+/** A participant's transport error would mislead the client about its own connection. DER_TIMEDOUT makes it refresh the map and retry. */
+function asTimeoutIfSilent({ rank, target }: DtxParticipant, error: unknown): unknown {
   if (!isDaosError(error) || !Retry.isParticipantSilent(error)) return error;
   return new DaosError('TIMEDOUT', `participant rank ${rank} target ${target} is not responding: ${error.detail}`, { cause: error });
 }

@@ -25,7 +25,7 @@ export class DtxParticipation {
    * `make` does; DER_INPROGRESS when another transaction is in its way that is not decided yet; DER_ALREADY when an earlier try counts;
    * DER_STALE when this target knows a newer pool map than the leader.
    */
-  prepare(task: DtxTask): Promise<void> {
+  async prepare(task: DtxTask): Promise<void> {
     const { id, place, participants, version, isResent, modificationCount = 1 } = task;
     const known = checkMapVersion(this.host, place, version);
     assert(version === known, 'a target prepares only under the pool map that it has');
@@ -33,42 +33,31 @@ export class DtxParticipation {
     if (modificationCount === 0) return this.make(task);
     this.resync.watch(place);
     const work = this.underWay.begin(id);
-    return (isResent ? this.makeUnlessPrepared(task) : this.make(task)).then(
-      () => this.underWay.end(work),
-      (error: unknown) => {
-        this.underWay.end(work);
-        throw error;
-      },
-    );
-  }
-
-  private async makeUnlessPrepared(task: DtxTask): Promise<void> {
-    if (await this.host.withShard(task.place, (shard) => this.isPrepared(shard, task))) return;
-    checkMapVersion(this.host, task.place, task.version);
-    await this.make(task);
-  }
-
-  /** The caller has checked the version of the pool map in this turn. */
-  private make(task: DtxTask, patience?: Patience): Promise<void> {
-    const { id, participants, version, epoch, isWide, modificationCount = 1, make } = task;
-    assert(modificationCount === 0 || this.underWay.has(id), 'operations on one transaction are serialized');
-    const membership = participantsEncode(participants, isWide);
-    const handle = new DtxHandle({ id, epoch, isLeader: false, membership, version, modificationCount });
-    const refused = (error: unknown): Promise<void> => this.makeAfterWait(task, handle, error, patience);
     try {
-      return make(handle).then(() => this.prepared(task, handle), refused);
-    } catch (error) {
-      return refused(error);
+      if (isResent && (await this.host.withShard(place, (shard) => this.isPrepared(shard, task)))) return;
+      await this.make(task);
+    } finally {
+      this.underWay.end(work);
     }
   }
 
-  private async makeAfterWait(task: DtxTask, handle: DtxHandle, error: unknown, earlier?: Patience): Promise<void> {
-    const { id, place, version } = task;
-    const patience = earlier ?? new Patience(this.host, this.resync, place, id, false);
-    await patience.wait(error, handle);
-    // while it waited, servers may have gone that knew what it has read
-    checkMapVersion(this.host, place, version);
-    await this.make(task, patience);
+  private async make(task: DtxTask): Promise<void> {
+    const { id, place, participants, version, epoch, isWide, modificationCount = 1, make } = task;
+    assert(modificationCount === 0 || this.underWay.has(id), 'operations on one transaction are serialized');
+    const membership = participantsEncode(participants, isWide);
+    let patience: Patience | undefined;
+    for (;;) {
+      // while it waited, servers may have gone that knew what it has read
+      checkMapVersion(this.host, place, version);
+      const handle = new DtxHandle({ id, epoch, isLeader: false, membership, version, modificationCount });
+      try {
+        await make(handle);
+        return this.prepared(task, handle);
+      } catch (error) {
+        patience ??= new Patience(this.host, this.resync, place, id, false);
+        await patience.wait(error, handle);
+      }
+    }
   }
 
   /** Other transactions do not block reads: the client turns to their leader, which has all of the value. */

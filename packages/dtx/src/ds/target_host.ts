@@ -1,4 +1,4 @@
-import { targetTag, type RpcDef, type CallResult } from '@daos/cart';
+import { targetTag, type RpcDef } from '@daos/cart';
 import { isDaosError, type Epoch } from '@daos/common';
 import { dsContIsUnclean, dsContShard } from '@daos/container/ds';
 import type { Xstream } from '@daos/engine';
@@ -63,13 +63,15 @@ class VosDtxShard implements DtxShard {
 export class TargetHost implements DtxHost {
   readonly clock = systemClock;
   readonly peers: DtxPeers = {
-    commit: (to, { pool, container }, ids) => this.call(to, DTX_COMMIT, { pool, container, ids }).then(() => undefined),
+    commit: async (to, { pool, container }, ids) => {
+      await this.call(to, DTX_COMMIT, { pool, container, ids });
+    },
     abort: async (to, place, tried) => {
       await this.call(to, DTX_ABORT, { ...place, ...tried, version: this.mapVersion(place) });
     },
     check: async (to, place, tries) => {
-      const { output } = await this.call(to, DTX_CHECK, { ...place, tries, version: this.mapVersion(place) });
-      return output.standings as readonly DtxStanding[];
+      const { standings } = await this.call(to, DTX_CHECK, { ...place, tries, version: this.mapVersion(place) });
+      return standings as readonly DtxStanding[];
     },
   };
 
@@ -111,7 +113,7 @@ export class TargetHost implements DtxHost {
     });
   }
 
-  private call<Req, Rep>({ rank, target }: DtxParticipant, rpc: RpcDef<Req, Rep>, input: Req): Promise<CallResult<Rep>> {
-    return this.xs.cart.call({ rank, tag: targetTag(target) }, rpc, input, { timeoutMs: PEER_TIMEOUT_MS });
+  private async call<Req, Rep>({ rank, target }: DtxParticipant, rpc: RpcDef<Req, Rep>, input: Req): Promise<Rep> {
+    return (await this.xs.cart.call({ rank, tag: targetTag(target) }, rpc, input, { timeoutMs: PEER_TIMEOUT_MS })).output;
   }
 }
