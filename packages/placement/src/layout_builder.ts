@@ -97,7 +97,7 @@ export class LayoutBuilder {
   private setKeys(request: LayoutRequest): void {
     this.words[0] = request.oidHi;
     this.words[1] = request.oidLo;
-    const { 0: hiLo = 0, 1: hiHi = 0, 2: loLo = 0, 3: loHi = 0 } = this.halves;
+    const [hiLo = 0, hiHi = 0, loLo = 0, loHi = 0] = this.halves;
     this.objectKey.ofObject(hiHi, hiLo, loHi, loLo, this.layoutVersion);
     if (this.view.hasChanges) this.rebuildKey.ofRebuild(hiHi, hiLo, loHi, loLo);
   }

@@ -12,8 +12,6 @@ export const Mark = {
   REAL: 8,
 } as const;
 
-const CLOSED_BITS = Mark.FULL | Mark.TRIED;
-const SPENT_BITS = Mark.USED | Mark.TRIED;
 const GROUP_BITS = Mark.TRIED | Mark.REAL;
 /** The domain is in the list of domains that the group has marked. */
 const IN_GROUP = 16;
@@ -109,11 +107,9 @@ export class ObjectMarks {
     this.bits[domain] = next;
     if (((before ^ next) & (Mark.FULL | Mark.TRIED | Mark.USED)) === 0 || this.view.domainSkipped[domain] === 1) return;
     const parent = this.parent[domain] ?? 0;
-    // each count changes when the child gains its first or loses its last bit of a set
-    const { fullChildren, closedChildren, spentChildren } = this;
-    fullChildren[parent] = (fullChildren[parent] ?? 0) + Math.sign(next & Mark.FULL) - Math.sign(before & Mark.FULL);
-    closedChildren[parent] = (closedChildren[parent] ?? 0) + Math.sign(next & CLOSED_BITS) - Math.sign(before & CLOSED_BITS);
-    spentChildren[parent] = (spentChildren[parent] ?? 0) + Math.sign(next & SPENT_BITS) - Math.sign(before & SPENT_BITS);
+    add(this.fullChildren, parent, before, next, Mark.FULL);
+    add(this.closedChildren, parent, before, next, Mark.FULL | Mark.TRIED);
+    add(this.spentChildren, parent, before, next, Mark.USED | Mark.TRIED);
   }
 
   /** Whether no child of a domain is left that is not full; children that do not exist count as full. */
@@ -169,4 +165,11 @@ export class ObjectMarks {
   loadGroup({ domains, bits }: GroupMarks): void {
     for (let i = 0; i < domains.length; i++) this.set(domains[i] ?? 0, (bits[i] ?? 0) & GROUP_BITS);
   }
+}
+
+/** Counts at a parent that a child gained its first or lost its last bit of a set. */
+function add(counts: Int32Array, parent: number, before: number, next: number, bits: number): void {
+  const had = (before & bits) !== 0;
+  const has = (next & bits) !== 0;
+  if (had !== has) counts[parent] = (counts[parent] ?? 0) + (has ? 1 : -1);
 }

@@ -180,11 +180,11 @@ export class Placement implements PlacementMap {
   }
 
   private places(built: BuiltLayout, first: number, end: number): ShardPlace[] {
-    const places = new Array<ShardPlace>(end - first);
+    const places: ShardPlace[] = [];
     for (let shard = first; shard < end; shard++) {
       const target = this.map.targets[built.positions[shard] ?? -1];
       const verdict = built.verdicts[shard] ?? 0;
-      places[shard - first] = {
+      places.push({
         shard: target ? shard : -1,
         rank: target ? target.rank : -1,
         target: target ? target.index : -1,
@@ -192,7 +192,7 @@ export class Placement implements PlacementMap {
         failSeq: built.failSeqs[shard] ?? 0,
         rebuilding: (verdict & Verdict.REBUILDING) !== 0,
         reintegrating: (verdict & Verdict.REINTEGRATING) !== 0,
-      };
+      });
     }
     return places;
   }
