@@ -56,7 +56,7 @@ export class PoolHandle implements DcPool {
   private readonly isShared: boolean;
   private peer: ServicePeer;
   private readonly reconnector: Reconnector | undefined;
-  map: PoolMap;
+  private current: PoolMap;
   /** Newest version seen in any reply. */
   private noted: number;
   private refreshing: Promise<PoolMap> | undefined;
@@ -75,7 +75,7 @@ export class PoolHandle implements DcPool {
     this.flags = connected.flags;
     this.capas = connected.capas;
     this.isShared = connected.isShared ?? false;
-    this.map = connected.map;
+    this.current = connected.map;
     this.noted = connected.map.version;
     this.reconnector =
       connectAgain &&
@@ -99,8 +99,12 @@ export class PoolHandle implements DcPool {
     return (this.flags & PoolConnectFlag.RO) === 0 && (this.capas & PoolCapability.CREATE_CONT) !== 0;
   }
 
+  get map(): PoolMap {
+    return this.current;
+  }
+
   get mapVersion(): number {
-    return this.map.version;
+    return this.current.version;
   }
 
   noteMapVersion(version: number): void {
@@ -204,14 +208,14 @@ export class PoolHandle implements DcPool {
     this.peer = peer;
     this.capas = capas;
     this.noteMapVersion(map.version);
-    if (map.version > this.map.version) this.map = map;
+    if (map.version > this.current.version) this.current = map;
     getLogger('pool').warn(`reconnected to pool ${this.label ?? this.uuid}: its handle was closed by a restart or an eviction`);
   }
 
   /** Asks a rank of the pool; the service when that one does not answer. */
   private async fetchMap(options: DcOptions): Promise<PoolMap> {
     const deadline = performance.now() + (options.timeoutMs ?? TIMEOUT_MS_DEFAULT);
-    const ranks = this.map.enabledRanks();
+    const ranks = this.current.enabledRanks();
     const rank = ranks[this.mapSource++ % ranks.length];
     try {
       if (rank !== undefined) await this.fetchMapFrom(rank, options);
@@ -220,10 +224,10 @@ export class PoolHandle implements DcPool {
       if (!(error instanceof DaosError) || isDaosError(error, 'CANCELED')) throw error;
       if (isDaosError(error, 'TIMEDOUT')) this.mapTimeoutMs = Math.min(2 * this.mapTimeoutMs, MAP_TIMEOUT_MS);
     }
-    if (this.map.version >= this.noted) return this.map;
+    if (this.current.version >= this.noted) return this.current;
     const timeoutMs = Math.max(1, deadline - performance.now());
     this.adoptMap(await this.call(POOL_QUERY, { bits: 0, mapVersion: this.mapVersion }, { ...options, timeoutMs }));
-    return this.map;
+    return this.current;
   }
 
   private async fetchMapFrom(rank: number, options: DcOptions): Promise<void> {
@@ -241,8 +245,8 @@ export class PoolHandle implements DcPool {
 
   private adoptMap({ mapVersion, data }: { readonly mapVersion: number; readonly data: Uint8Array }): void {
     this.noteMapVersion(mapVersion);
-    if (data.length === 0 || mapVersion <= this.map.version) return;
-    this.map = PoolMap.decode(data, mapVersion);
+    if (data.length === 0 || mapVersion <= this.current.version) return;
+    this.current = PoolMap.decode(data, mapVersion);
   }
 }
 
