@@ -13,7 +13,7 @@ import {
   dcTxRun,
   type DcObject,
 } from '../src/dc/index.js';
-import { ObjFlag, TxOpKind } from '../src/rpc.js';
+import { OBJ_FETCH, ObjFlag, TxOpKind, type ObjHead } from '../src/rpc.js';
 import { ScriptedCont, type Answer, type Asked } from './fake/scripted_cont.js';
 
 const single = (akey: string, size = 0): Iod => ({ akey: Buffer.from(akey), type: IodType.SINGLE, size, recxs: [] });
@@ -63,6 +63,19 @@ describe('a transaction', () => {
     expect(commit?.input.readEpoch).toBe(100n);
     expect(tx.epoch).toBe(101n);
     expect(tx.state).toBe('committed');
+  });
+
+  it('passes the reply of the deprecated `complete` to its callback, and commits what that has read', async () => {
+    const system = new ScriptedCont(found);
+    const [obj, dkey] = [system.open(), key('read')];
+    const tx = new DcTx(system.cont);
+    const make = (head: ObjHead) => ({ head, dkey, checksumType: 0, checksumChunk: 0, iods: [] });
+    const call = { obj, group: 0, write: false, rpc: OBJ_FETCH, flags: 0, apiFlags: 0, make, options: {} };
+    const text = await tx.complete(call, { seen: () => [{ obj, group: 0, dkey }], succeeded: ({ data }) => Buffer.from(data).toString() });
+    expect(text).toBe('v');
+    await put(obj, 'x', 'first', tx);
+    await tx.commit();
+    expect(system.of('OBJ_CPD').map(operationsOf)).toEqual([['READ read', 'UPDATE x a']]);
   });
 
   it('names each target once, the leader first, which has most to do', async () => {

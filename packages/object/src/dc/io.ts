@@ -1,12 +1,11 @@
 import type { Checksummer, Epoch, Iod } from '@daos/common';
-import { DONE, extended } from '@daos/gurt';
 
 import { checksummerOf } from '../checksum.js';
-import { OBJ_REPLICATED_UPDATE, OBJ_UPDATE, type ObjAnswer, type ObjHead, type ObjIod, type ObjUpdateIn } from '../rpc.js';
+import { OBJ_REPLICATED_UPDATE, OBJ_UPDATE, type ObjHead, type ObjIod, type ObjUpdateIn } from '../rpc.js';
 import { modifyInTx } from './ec/modify.js';
-import { NO_RESULT, callModifying, type Modification } from './modify.js';
+import { callModifying, type Modification } from './modify.js';
 import type { DcObject } from './object.js';
-import type { Completion, ObjOptions } from './retry.js';
+import type { ObjOptions } from './retry.js';
 import { txUpdate } from './tx/modify.js';
 import { checkUpdate } from './validate.js';
 import { exactValues, wireIods } from './wire_iod.js';
@@ -23,36 +22,19 @@ export interface ObjIoOptions extends ObjOptions {
  * (ignored where `size` is 0, which punches) and stays unchanged until then. Throws DER_INVAL, DER_REC2BIG, DER_NO_PERM,
  * DER_EXIST or DER_NONEXIST (conditions), DER_NOSPACE, DER_CSUM.
  */
-export function dcObjUpdate(
+export async function dcObjUpdate(
   obj: DcObject,
   dkey: Uint8Array,
   iods: readonly Iod[],
   values: readonly Uint8Array[],
   options: ObjIoOptions = {},
 ): Promise<void> {
-  try {
-    checkUpdate(obj, dkey, iods, values, options.flags ?? 0);
-    if (options.tx) return txUpdate(options.tx, obj, dkey, iods, values, options) ?? DONE;
-    if (obj.erasure) return updateCells(obj, dkey, iods, values, options);
-    return callModifying(new Update(obj, dkey, iods, values, options), dkey, options.inSession ? tellEpoch(options.inSession) : NO_RESULT);
-  } catch (error) {
-    return Promise.reject(error as Error);
-  }
-}
-
-async function updateCells(
-  obj: DcObject,
-  dkey: Uint8Array,
-  iods: readonly Iod[],
-  values: readonly Uint8Array[],
-  options: ObjIoOptions,
-): Promise<void> {
-  const epoch = await modifyInTx(obj, options, (tx) => txUpdate(tx, obj, dkey, iods, values, extended(options, { tx })));
+  checkUpdate(obj, dkey, iods, values, options.flags ?? 0);
+  if (options.tx) return txUpdate(options.tx, obj, dkey, iods, values, options);
+  const epoch = obj.erasure
+    ? await modifyInTx(obj, options, (tx) => txUpdate(tx, obj, dkey, iods, values, { ...options, tx }))
+    : await callModifying(new Update(obj, dkey, iods, values, options), dkey);
   options.inSession?.(epoch);
-}
-
-function tellEpoch(inSession: (epoch: Epoch) => void): Completion<ObjAnswer, void> {
-  return { succeeded: ({ output }) => inSession(output.epoch) };
 }
 
 /** An update that was checked, of an object without erasure code. */

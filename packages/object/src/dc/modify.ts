@@ -1,11 +1,10 @@
-import type { CallResult, RpcDef } from '@daos/cart';
+import type { RpcDef } from '@daos/cart';
 import type { Epoch } from '@daos/common';
-import type { Maybe } from '@daos/gurt';
 
 import { ObjFlag, type ReplicatedRpc, type ObjAnswer, type ObjHead } from '../rpc.js';
 import { MovingRoute, type ModifyRoute } from './replicas.js';
 import type { DcObject } from './object.js';
-import { callCompleting, type Completion, type ObjOptions, type ShardCall } from './retry.js';
+import { callRetrying, type ObjOptions, type ShardCall } from './retry.js';
 
 /** A request that also names who makes the modification, where one target leads others. */
 type Led<Req> = Req & { readonly participants: readonly number[] };
@@ -28,24 +27,18 @@ export interface Modification<Req> {
 
 /**
  * Has a modification made: by the target that holds its group, or, led by one of them, by all that hold a replica. Without a dkey it is
- * of the whole group.
+ * of the whole group. Returns its epoch.
  */
-export function callModifying<Req extends object, T>(
-  modification: Modification<Req>,
-  dkey: Uint8Array | undefined,
-  completion: Completion<ObjAnswer, T>,
-): Promise<T> {
+export async function callModifying<Req extends object>(modification: Modification<Req>, dkey?: Uint8Array): Promise<Epoch> {
   const { obj } = modification;
   const route = obj.isRedundant ? obj.leaderRoute(modification.group, dkey) : undefined;
-  const call = new ModifyingCall(modification, completion, obj.cont.pool.map.version, route);
-  return callCompleting(call, call);
+  const { output } = await callRetrying(new ModifyingCall(modification, obj.cont.pool.map.version, route));
+  if (route) obj.written();
+  return output.epoch;
 }
 
-/** For a modification that has no result. */
-export const NO_RESULT: Completion<ObjAnswer, void> = { succeeded: () => undefined };
-
 /** A class, because spreads would make objects that the runtime cannot tell to be alike: it would search each for every property. */
-class ModifyingCall<Req, T> implements ShardCall<Req, ObjAnswer>, Completion<ObjAnswer, T> {
+class ModifyingCall<Req> implements ShardCall<Req, ObjAnswer> {
   readonly rpc: RpcDef<Req, ObjAnswer>;
   readonly obj: DcObject;
   readonly group: number;
@@ -57,7 +50,6 @@ class ModifyingCall<Req, T> implements ShardCall<Req, ObjAnswer>, Completion<Obj
 
   constructor(
     private readonly modification: Modification<Req>,
-    private readonly completion: Completion<ObjAnswer, T>,
     /** Of the first attempt. Leases do not outlast it. */
     private readonly mapVersion: number,
     readonly route: ModifyRoute | undefined,
@@ -76,17 +68,7 @@ class ModifyingCall<Req, T> implements ShardCall<Req, ObjAnswer>, Completion<Obj
   /** A group that moves is written where it is and where it goes; that may begin between two attempts. */
   present(): ShardCall<Req, ObjAnswer> {
     if (this.route || !this.obj.isMoving(this.group)) return this;
-    return new ModifyingCall(this.modification, this.completion, this.mapVersion, new MovingRoute(this.obj, this.group));
-  }
-
-  succeeded(result: CallResult<ObjAnswer>): Maybe<T> {
-    if (this.route) this.obj.written();
-    return this.completion.succeeded(result);
-  }
-
-  failed(error: unknown): Maybe<T> {
-    if (!this.completion.failed) throw error;
-    return this.completion.failed(error);
+    return new ModifyingCall(this.modification, this.mapVersion, new MovingRoute(this.obj, this.group));
   }
 
   make(head: ObjHead): Req {

@@ -132,7 +132,7 @@ export class DcObject implements ShardTarget {
 
   /** All places that hold a replica of a group, or are being filled with one. */
   placesOf(group: number): readonly ShardPlace[] {
-    return layoutGroup(this.current().layout, group);
+    return layoutGroup(this.layout, group);
   }
 
   /** The place of a group that has no other one; undefined where replicas, parity or a move take more. */
@@ -144,7 +144,7 @@ export class DcObject implements ShardTarget {
 
   /** A group without replicas has a second place, to which it moves. */
   isMoving(group: number): boolean {
-    const { groupSize, classGroupSize } = this.current().layout;
+    const { groupSize, classGroupSize } = this.layout;
     if (groupSize === classGroupSize) return false;
     const places = this.placesOf(group);
     return !places[0]?.reintegrating && places.filter(({ shard, rank }) => shard >= 0 && rank >= 0).length > 1;
@@ -211,11 +211,11 @@ export class DcObject implements ShardTarget {
     const { map } = this.cont.pool;
     if (cached?.layout.version === map.version) return cached;
     const layout = computeLayout(map, this.oid, this.cont);
-    const addresses = new Array<ShardAddress>(layout.groupCount);
+    const addresses: ShardAddress[] = [];
     for (let group = 0; group < layout.groupCount; group++) {
       const shard = layout.shards[group * layout.groupSize];
       if (!shard) throw new DaosError('IO', `group ${group} of object ${objectIdToString(this.oid)} has no shard`);
-      addresses[group] = addressOf(shard);
+      addresses.push(addressOf(shard));
     }
     this.cached = { layout, addresses, isPlain: layout.groupSize === 1 && !this.erasure };
     return this.cached;

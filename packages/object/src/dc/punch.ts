@@ -8,10 +8,9 @@ import {
   type ObjHead,
 } from '../rpc.js';
 import { DaosError } from '@daos/common';
-import { DONE, extended } from '@daos/gurt';
 import { modifyInTx } from './ec/modify.js';
 import type { ObjIoOptions } from './io.js';
-import { NO_RESULT, callModifying } from './modify.js';
+import { callModifying } from './modify.js';
 import type { DcObject } from './object.js';
 import type { ObjOptions } from './retry.js';
 import { txPunchKeys, txPunchObject, txPunchWritten } from './tx/modify.js';
@@ -19,29 +18,24 @@ import { DcTx } from './tx/tx.js';
 import { checkAkey, checkDkey, checkPunchFlags } from './validate.js';
 
 /** Punches the whole object, with all of its groups at once: all that was written before is gone. */
-export function dcObjPunch(obj: DcObject, options: ObjOptions = {}): Promise<void> {
-  return dcObjPunchSmall(obj, undefined, options);
-}
-
-async function punchNow(obj: DcObject, options: ObjOptions): Promise<void> {
-  if (obj.groupCount > 1 || obj.erasure) {
+export async function dcObjPunch(obj: DcObject, options: ObjOptions = {}): Promise<void> {
+  obj.check(true);
+  if (options.tx) {
+    txPunchObject(options.tx, obj);
+  } else if (obj.groupCount > 1 || obj.erasure) {
     const tx = new DcTx(obj.cont);
     txPunchObject(tx, obj);
     await tx.commit(options);
   } else {
-    await callModifying(
-      {
-        obj,
-        group: 0,
-        rpc: OBJ_PUNCH,
-        replicas: OBJ_REPLICATED_PUNCH,
-        apiFlags: 0,
-        options,
-        make: (head, participants) => ({ head, participants }),
-      },
-      undefined,
-      NO_RESULT,
-    );
+    await callModifying({
+      obj,
+      group: 0,
+      rpc: OBJ_PUNCH,
+      replicas: OBJ_REPLICATED_PUNCH,
+      apiFlags: 0,
+      options,
+      make: (head, participants) => ({ head, participants }),
+    });
   }
 }
 
@@ -49,17 +43,11 @@ async function punchNow(obj: DcObject, options: ObjOptions): Promise<void> {
  * As `dcObjPunch`, for an object that is likely to have no other dkey than this one. In a transaction, other groups are left alone if they were
  * never written; what others write there before the commit stays.
  */
-export function dcObjPunchSmall(obj: DcObject, dkey: Uint8Array | undefined, options: ObjOptions = {}): Promise<void> {
-  try {
-    obj.check(true);
-    if (dkey) checkDkey(obj, dkey);
-    if (!options.tx) return punchNow(obj, options);
-    if (dkey && obj.groupCount > 1) return txPunchWritten(options.tx, obj, dkey, options);
-    txPunchObject(options.tx, obj);
-    return DONE;
-  } catch (error) {
-    return Promise.reject(error as Error);
-  }
+export async function dcObjPunchSmall(obj: DcObject, dkey: Uint8Array | undefined, options: ObjOptions = {}): Promise<void> {
+  obj.check(true);
+  if (dkey) checkDkey(obj, dkey);
+  if (dkey && options.tx && obj.groupCount > 1) await txPunchWritten(options.tx, obj, dkey, options);
+  else await dcObjPunch(obj, options);
 }
 
 /** Punches an object in the group of a dkey only, when the transaction commits. The caller knows that no other group was ever written. */
@@ -79,43 +67,24 @@ export function dcObjPunchAkeys(obj: DcObject, dkey: Uint8Array, akeys: readonly
   return punchKeys(obj, dkey, akeys, options);
 }
 
-function punchKeys(obj: DcObject, dkey: Uint8Array, akeys: readonly Uint8Array[] | undefined, options: ObjIoOptions): Promise<void> {
-  try {
-    obj.check(true);
-    checkPunchFlags(options.flags ?? 0);
-    checkDkey(obj, dkey);
-    if (akeys?.length === 0) throw new DaosError('INVAL', 'no akey was given');
-    if (akeys) for (const akey of akeys) checkAkey(obj, akey);
-    return options.tx ? (txPunchKeys(options.tx, obj, dkey, akeys, options) ?? DONE) : punchKeysNow(obj, dkey, akeys, options);
-  } catch (error) {
-    return Promise.reject(error as Error);
-  }
-}
-
-async function punchKeysNow(
-  obj: DcObject,
-  dkey: Uint8Array,
-  akeys: readonly Uint8Array[] | undefined,
-  options: ObjIoOptions,
-): Promise<void> {
-  if (obj.erasure) {
-    await modifyInTx(obj, options, (tx) => txPunchKeys(tx, obj, dkey, akeys, extended(options, { tx })));
-    return;
-  }
-  const [group, apiFlags] = [obj.groupOf(dkey), options.flags ?? 0];
-  if (akeys) {
+async function punchKeys(obj: DcObject, dkey: Uint8Array, akeys: readonly Uint8Array[] | undefined, options: ObjIoOptions): Promise<void> {
+  const apiFlags = options.flags ?? 0;
+  obj.check(true);
+  checkPunchFlags(apiFlags);
+  checkDkey(obj, dkey);
+  if (akeys?.length === 0) throw new DaosError('INVAL', 'no akey was given');
+  for (const akey of akeys ?? []) checkAkey(obj, akey);
+  if (options.tx) {
+    await txPunchKeys(options.tx, obj, dkey, akeys, options);
+  } else if (obj.erasure) {
+    await modifyInTx(obj, options, (tx) => txPunchKeys(tx, obj, dkey, akeys, { ...options, tx }));
+  } else if (akeys) {
+    const group = obj.groupOf(dkey);
     const make = (head: ObjHead, participants: readonly number[]) => ({ head, dkey, akeys, participants });
-    await callModifying(
-      { obj, group, rpc: OBJ_PUNCH_AKEYS, replicas: OBJ_REPLICATED_PUNCH_AKEYS, apiFlags, options, make },
-      dkey,
-      NO_RESULT,
-    );
+    await callModifying({ obj, group, rpc: OBJ_PUNCH_AKEYS, replicas: OBJ_REPLICATED_PUNCH_AKEYS, apiFlags, options, make }, dkey);
   } else {
+    const group = obj.groupOf(dkey);
     const make = (head: ObjHead, participants: readonly number[]) => ({ head, dkey, participants });
-    await callModifying(
-      { obj, group, rpc: OBJ_PUNCH_DKEYS, replicas: OBJ_REPLICATED_PUNCH_DKEYS, apiFlags, options, make },
-      dkey,
-      NO_RESULT,
-    );
+    await callModifying({ obj, group, rpc: OBJ_PUNCH_DKEYS, replicas: OBJ_REPLICATED_PUNCH_DKEYS, apiFlags, options, make }, dkey);
   }
 }

@@ -4,7 +4,7 @@ import { OBJ_EC_QUERY, OBJ_QUERY_KEY, type ObjHead, type ObjQueried } from '../r
 import { forEachBounded } from './bounded.js';
 import { queryCells } from './ec/query.js';
 import type { DcObject } from './object.js';
-import { callReading, completeReading } from './read.js';
+import { callReading } from './read.js';
 import type { ObjOptions } from './retry.js';
 import type { TxRead } from './tx/read_set.js';
 import { checkAkey, checkDkey } from './validate.js';
@@ -28,20 +28,18 @@ export interface ObjQueryResult {
  * groups, and so does one for the highest epoch only (flags 0); others ask the dkey's group.
  * DER_INVAL for flags that do not go together, or a key query of keys that are not integers.
  */
-export function dcObjQueryKey(obj: DcObject, flags: number, keys: ObjQueryKeys = {}, options: ObjOptions = {}): Promise<ObjQueryResult> {
-  try {
-    obj.check(false);
-    checkQuery(obj, flags, keys);
-    const everywhere = flags === 0 || (flags & QueryFlag.DKEY) !== 0;
-    if (!everywhere && keys.dkey) return queryGroup(obj, obj.groupOf(keys.dkey), flags, keys, options);
-    return obj.groupCount === 1 ? queryGroup(obj, 0, flags, keys, options) : queryAllGroups(obj, flags, keys, options);
-  } catch (error) {
-    return Promise.reject(error as Error);
-  }
-}
-
-async function queryAllGroups(obj: DcObject, flags: number, keys: ObjQueryKeys, options: ObjOptions): Promise<ObjQueryResult> {
+export async function dcObjQueryKey(
+  obj: DcObject,
+  flags: number,
+  keys: ObjQueryKeys = {},
+  options: ObjOptions = {},
+): Promise<ObjQueryResult> {
+  obj.check(false);
+  checkQuery(obj, flags, keys);
+  const everywhere = flags === 0 || (flags & QueryFlag.DKEY) !== 0;
+  if (!everywhere && keys.dkey) return queryGroup(obj, obj.groupOf(keys.dkey), flags, keys, options);
   const { groupCount } = obj;
+  if (groupCount === 1) return queryGroup(obj, 0, flags, keys, options);
   const max = (flags & QueryFlag.MAX) !== 0;
   let best: ObjQueryResult = { maxEpoch: 0n };
   await forEachBounded(groupCount, async (group) => {
@@ -52,7 +50,13 @@ async function queryAllGroups(obj: DcObject, flags: number, keys: ObjQueryKeys, 
 }
 
 /** As `dcObjQueryKey`, of one group and without checks of the arguments. */
-export function queryGroup(obj: DcObject, group: number, flags: number, keys: ObjQueryKeys, options: ObjOptions): Promise<ObjQueryResult> {
+export async function queryGroup(
+  obj: DcObject,
+  group: number,
+  flags: number,
+  keys: ObjQueryKeys,
+  options: ObjOptions,
+): Promise<ObjQueryResult> {
   const { dkey, akey } = keys;
   const seen = (): TxRead[] => [querySeen(obj, group, flags, keys)];
   const { erasure } = obj;
@@ -60,22 +64,23 @@ export function queryGroup(obj: DcObject, group: number, flags: number, keys: Ob
     const { dataCells, cellRecords } = erasure.stripes.shape;
     return queryCells(obj, erasure, group, flags, keys, options, async (route) => {
       const make = (head: ObjHead) => ({ head, dkey, akey, dataCells, cellRecords });
-      const result = await callReading(
+      const { output } = await callReading(
         { obj, group, write: false, route, rpc: OBJ_EC_QUERY, flags: 0, apiFlags: flags, make, options },
         seen,
       );
-      return { found: result.output.found, ...resultOf(result) };
+      return { found: output.found, ...resultOf(output) };
     });
   }
   const route = obj.readRoute(group, dkey);
   const make = (head: ObjHead) => ({ head, dkey, akey });
-  return completeReading(
+  const { output } = await callReading(
     { obj, group, write: false, route, rpc: OBJ_QUERY_KEY, flags: 0, apiFlags: flags, make, options },
-    { seen, succeeded: resultOf },
+    seen,
   );
+  return resultOf(output);
 }
 
-function resultOf({ output: { found, dkey, akey, recx, maxEpoch } }: { readonly output: ObjQueried }): ObjQueryResult {
+function resultOf({ found, dkey, akey, recx, maxEpoch }: ObjQueried): ObjQueryResult {
   if (!found) return { maxEpoch };
   const [idx, nr] = recx ?? [];
   return { dkey, akey, recx: idx === undefined || nr === undefined ? undefined : { idx, nr }, maxEpoch };

@@ -101,17 +101,8 @@ export interface ModifyRoute extends ReplicaRoute {
 
 /** The leader, then all others that have a target. */
 function participantsOf(leader: ShardPlace, places: readonly ShardPlace[]): number[] {
-  const triples = new Array<number>(3 * places.length);
-  let next = 3;
-  for (const place of places) {
-    if (place.shard < 0) continue;
-    const at = place === leader ? 0 : next;
-    if (at > 0) next += 3;
-    triples[at] = place.rank;
-    triples[at + 1] = place.target;
-    triples[at + 2] = place.shard;
-  }
-  triples.length = next;
+  const triples = [leader.rank, leader.target, leader.shard];
+  for (const place of places) if (place !== leader && place.shard >= 0) triples.push(place.rank, place.target, place.shard);
   return triples;
 }
 

@@ -1,7 +1,6 @@
 import type { CallResult, Endpoint, RpcDef } from '@daos/cart';
 import { DaosError, Retry, isDaosError, pause, type Epoch, type Uuid } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
-import type { Maybe } from '@daos/gurt';
 import type { RequestMeter } from '@daos/pool/dc';
 
 import { ObjFlag, type ObjAnswer, type ObjHead } from '../rpc.js';
@@ -89,13 +88,6 @@ export interface ShardCall<Req, Rep> {
   readonly present?: () => ShardCall<Req, Rep>;
 }
 
-/** Turns the outcome of a request into the result of its operation, which thus needs no promise of its own. */
-export interface Completion<Rep, T> {
-  succeeded(result: CallResult<Rep>): Maybe<T>;
-  /** Without it, the operation fails with the error. */
-  failed?(error: unknown): Maybe<T>;
-}
-
 /** Whether a target refused a modification for its id: it cannot tell what became of it, or another one has the id. */
 export function isIdRefused(error: unknown): boolean {
   return isDaosError(error, 'EP_OLD', 'TX_ID_REUSED');
@@ -106,32 +98,19 @@ export function isIdRefused(error: unknown): boolean {
  * a target executes it once, also under a handle that has been replaced. Throws the target's error, or after the deadline the last failure with where and how
  * often it was tried.
  */
-export function callRetrying<Req, Rep extends ObjAnswer>(call: ShardCall<Req, Rep>): Promise<CallResult<Rep>> {
-  return callCompleting(call, { succeeded: (result) => result });
-}
-
-/** As `callRetrying`, with the outcome passed to `completion`. */
-export function callCompleting<Req, Rep extends ObjAnswer, T>(given: ShardCall<Req, Rep>, completion: Completion<Rep, T>): Promise<T> {
-  const call = given.present?.() ?? given;
-  const { obj, options, route } = call;
-  const startedMs = performance.now();
-  const totalMs = options.timeoutMs ?? OPERATION_TIMEOUT_MS;
-  const dti = call.tx?.id ?? (call.write ? obj.cont.pool.system.hlc.get() : 0n);
-  const attempts: Attempts<Req, Rep> = { given, dti, handle: obj.cont.handle, deadline: startedMs + totalMs, totalMs, last: undefined };
+export async function callRetrying<Req, Rep extends ObjAnswer>(call: ShardCall<Req, Rep>): Promise<CallResult<Rep>> {
+  const attempts = new Attempts(call);
   try {
-    const { shard, endpoint } = route ? route.address() : obj.address(call.group);
-    const head = obj.head({ shard, flags: call.flags, apiFlags: call.apiFlags, dtiHlc: dti, epoch: options.epoch });
-    attempts.last = { endpoint, route, head, deadlineMs: 0, unwatch: undefined };
-    return attempt(call, attempts.last, attempts, startedMs).then(
-      (result) => {
-        attempts.last?.unwatch?.();
-        const refusal = refusalIn(call, result.output);
-        return refusal ? retryToEnd(attempts, completion, refusal) : completion.succeeded(result);
-      },
-      (error: unknown) => retryToEnd(attempts, completion, error),
-    );
+    for (;;) {
+      try {
+        return await attempts.next();
+      } catch (error) {
+        await attempts.prepareRetry(error);
+      }
+    }
   } catch (error) {
-    return retryToEnd(attempts, completion, error);
+    attempts.abandon(error);
+    throw error;
   }
 }
 
@@ -139,73 +118,140 @@ export function callCompleting<Req, Rep extends ObjAnswer, T>(given: ShardCall<R
 interface Sent extends UnansweredAttempt {
   readonly route: ReplicaRoute | undefined;
   deadlineMs: number;
-  /** Ends the watch of its route. */
-  unwatch: (() => void) | undefined;
 }
 
-/** What the attempts of an operation have in common. */
-interface Attempts<Req, Rep> {
-  readonly given: ShardCall<Req, Rep>;
-  readonly dti: bigint;
-  readonly handle: Uuid;
-  readonly deadline: number;
-  readonly totalMs: number;
-  last: Sent | undefined;
-}
+/** The attempts of one request, and what their failures mean for the next one. */
+class Attempts<Req, Rep extends ObjAnswer> {
+  private readonly totalMs: number;
+  private readonly deadline: number;
+  private readonly undecided: UndecidedAttempts;
+  private readonly unanswered: Sent[] = [];
+  /** The request, as the last attempt has made it. */
+  private call: ShardCall<Req, Rep>;
+  /** The container handle of the last attempt. */
+  private handle: Uuid;
+  private dti: bigint;
+  private hasNewDti = false;
+  private last: Sent | undefined;
+  private lastError: unknown;
+  private failures = 0;
+  private checksumFailures = 0;
 
-async function retryToEnd<Req, Rep extends ObjAnswer, T>(
-  attempts: Attempts<Req, Rep>,
-  completion: Completion<Rep, T>,
-  firstError: unknown,
-): Promise<T> {
-  const { given, totalMs } = attempts;
-  const unanswered: Sent[] = [];
-  let result: CallResult<Rep>;
-  attempts.last?.unwatch?.();
-  try {
-    result = await retry(attempts, unanswered, firstError);
-  } catch (error) {
-    if (given.write) writeFailed(given.obj.cont, unanswered);
-    if (attempts.last && totalMs >= REPORTED_TIMEOUT_MS_MIN && Retry.isSilent(error))
-      reportFailure(given.obj.cont.pool, attempts.last.endpoint.rank);
-    if (!completion.failed) throw error;
-    return completion.failed(error);
+  constructor(private readonly given: ShardCall<Req, Rep>) {
+    const { obj, tx, write, options } = given;
+    this.totalMs = options.timeoutMs ?? OPERATION_TIMEOUT_MS;
+    this.deadline = performance.now() + this.totalMs;
+    this.undecided = tx?.undecided ?? new UndecidedAttempts();
+    this.call = given;
+    this.handle = obj.cont.handle;
+    this.dti = tx?.id ?? (write ? obj.cont.pool.system.hlc.get() : 0n);
   }
-  return completion.succeeded(result);
-}
 
-function attempt<Req, Rep>(call: ShardCall<Req, Rep>, sent: Sent, attempts: Attempts<Req, Rep>, nowMs: number): Promise<CallResult<Rep>> {
-  const leftMs = Math.max(1, attempts.deadline - nowMs);
-  const waiting = call.write ? failedWritesOver(call.obj.cont, sent.head, leftMs, call.options.signal) : undefined;
-  if (waiting) return later(waiting, attempt, call, sent, attempts);
-  const preceding = call.precede?.(sent.head, leftMs);
-  return preceding ? later(preceding, send, call, sent, attempts) : send(call, sent, attempts, nowMs);
-}
+  /** Makes an attempt. Unless something has to precede it, the request is sent before this returns. */
+  async next(): Promise<CallResult<Rep>> {
+    const call = (this.call = this.given.present?.() ?? this.given);
+    const { obj, route, options } = call;
+    const { cont } = obj;
+    const { shard, endpoint } = route ? route.address() : obj.address(call.group);
+    const head = this.headFor(shard);
+    if (this.failures > 0 && performance.now() >= this.deadline) throw gaveUp(call, this.lastError, this.failures, this.totalMs);
+    if (this.failures > 0 && !this.undecided.isEmpty) {
+      this.last = undefined;
+      const epoch = await this.undecided.appliedAt(cont.pool, endpoint, head, this.deadline, options.signal);
+      // the reply to every modification is an `ObjAnswer`
+      if (epoch !== undefined) return { output: { mapVersion: head.mapVersion, epoch, enqueueId: 0 } as Rep, data: NO_DATA };
+    }
+    const sent: Sent = (this.last = { endpoint, route, head, deadlineMs: 0 });
+    while (call.write) {
+      const waiting = failedWritesOver(cont, head, this.leftMs(), options.signal);
+      if (!waiting) break;
+      await waiting;
+    }
+    const preceding = call.precede?.(head, this.leftMs());
+    if (preceding) await preceding;
+    const result = await this.send(sent);
+    const { mapVersion, enqueueId } = result.output;
+    if (enqueueId !== 0) throw new Overloaded(`${where(call)}: too many requests are queued on the target`, enqueueId);
+    if (mapVersion > cont.pool.map.version) cont.pool.noteMapVersion(mapVersion);
+    return result;
+  }
 
-async function later<Req, Rep>(
-  first: Promise<void>,
-  step: typeof send,
-  call: ShardCall<Req, Rep>,
-  sent: Sent,
-  attempts: Attempts<Req, Rep>,
-): Promise<CallResult<Rep>> {
-  await first;
-  return step(call, sent, attempts, performance.now());
-}
+  /** Resolves when it is time for the next attempt. Throws if the error is final, or the deadline would pass. */
+  async prepareRetry(error: unknown): Promise<void> {
+    const { call, last, deadline } = this;
+    const { cont } = call.obj;
+    const { signal } = call.options;
+    const failures = ++this.failures;
+    this.lastError = error;
+    const turns = signal?.aborted !== true && call.route?.turnsFrom(error) === true;
+    if (isDaosError(error, 'CSUM')) this.checksumFailures++;
+    if (last?.deadlineMs) {
+      if (Retry.isUpdateUndecided(error)) this.undecided.add(last.head.mapVersion, last.endpoint, last.route?.participants);
+      if (isDaosError(error, 'HG', 'TIMEDOUT', 'NOREPLY', 'CANCELED')) this.unanswered.push(last);
+    }
+    if (!turns) checkFinal(call, error, this.checksumFailures);
+    if (isIdRefused(error)) this.replaceDti(error);
+    const isHasty = turns || (Retry.needsMapRefresh(error) && failures === 1 && !call.write);
+    const delay = isHasty ? 0 : delayMs(call.write, error, failures);
+    if (performance.now() + delay >= deadline) throw gaveUp(call, error, failures, this.totalMs);
+    await sleep(delay, signal);
+    if (!turns && Retry.needsMapRefresh(error)) await refreshRoutes(cont.pool, error, deadline, signal);
+    if (isDaosError(error, 'NO_HDL')) await cont.reconnect?.(this.handle, { timeoutMs: deadline - performance.now(), signal });
+    this.handle = cont.handle;
+  }
 
-function send<Req, Rep>(call: ShardCall<Req, Rep>, sent: Sent, attempts: Attempts<Req, Rep>, nowMs: number): Promise<CallResult<Rep>> {
-  const { endpoint, head } = sent;
-  const { signal } = call.options;
-  const { cart, meter } = call.obj.cont.pool.system;
-  const timeoutMs = Math.max(1, Math.round(Math.min(attempts.deadline - nowMs, Math.max(ATTEMPT_TIMEOUT_MS_MIN, attempts.totalMs / 3))));
-  if (call.write && !signal?.aborted) sent.deadlineMs = performance.now() + timeoutMs;
-  const onStart = call.route?.watch && watch.bind(sent);
-  const answer = cart.call(endpoint, call.rpc, call.make(head), { timeoutMs, data: call.data, sink: call.sink, signal, onStart });
-  return meter ? metered(meter, call, (head.flags & ObjFlag.RESEND) !== 0, answer) : answer;
-}
+  /** The operation fails with this error. */
+  abandon(error: unknown): void {
+    const { given } = this;
+    const { cont } = given.obj;
+    if (given.write) writeFailed(cont, this.unanswered);
+    if (this.last && this.totalMs >= REPORTED_TIMEOUT_MS_MIN && Retry.isSilent(error)) reportFailure(cont.pool, this.last.endpoint.rank);
+  }
 
-function watch(this: Sent, cancel: (error: DaosError) => void): void {
-  this.unwatch = this.route?.watch?.(cancel);
+  private headFor(shard: number): ObjHead {
+    const { call, failures, lastError } = this;
+    // No target has seen the ID that replaces a refused one.
+    const resend = call.write && failures > 0 && !isIdRefused(lastError) ? ObjFlag.RESEND : 0;
+    const flags = call.flags | resend | (failures >= STARVING_AFTER ? ObjFlag.MAYBE_STARVE : 0);
+    const enqueueId = lastError instanceof Overloaded ? lastError.enqueueId : 0;
+    return call.obj.head({ shard, flags, apiFlags: call.apiFlags, dtiHlc: this.dti, enqueueId, epoch: call.options.epoch });
+  }
+
+  private async send(sent: Sent): Promise<CallResult<Rep>> {
+    const { call } = this;
+    const { endpoint, route, head } = sent;
+    const { signal } = call.options;
+    const { cart, meter } = call.obj.cont.pool.system;
+    const timeoutMs = Math.round(Math.min(this.leftMs(), Math.max(ATTEMPT_TIMEOUT_MS_MIN, this.totalMs / 3)));
+    if (call.write && !signal?.aborted) sent.deadlineMs = performance.now() + timeoutMs;
+    let unwatch: (() => void) | undefined;
+    const onStart = route?.watch && ((cancel: (error: DaosError) => void) => void (unwatch = route.watch?.(cancel)));
+    try {
+      const answer = cart.call(endpoint, call.rpc, call.make(head), { timeoutMs, data: call.data, sink: call.sink, signal, onStart });
+      return await (meter ? metered(meter, call, (head.flags & ObjFlag.RESEND) !== 0, answer) : answer);
+    } finally {
+      unwatch?.();
+    }
+  }
+
+  /** Gives the modification a new ID after a target has refused the first one, or throws where that is not safe. */
+  private replaceDti(cause: unknown): void {
+    const { call } = this;
+    // made again under another id it could undo what others have written since
+    if (!this.undecided.isEmpty) {
+      const detail = 'the outcome can no longer be determined; check whether it was applied before retrying';
+      throw new DaosError('EP_OLD', `${where(call)}: ${detail}`, { cause });
+    }
+    // A new ID would pass the fence of a session that has replaced the modification's.
+    if (call.flags & ObjFlag.LEASED) throw new DaosError('EP_RO', `${where(call)}: it is older than its session can be`, { cause });
+    if (this.hasNewDti) throw new DaosError('IO', `${where(call)}: the id of the modification was refused twice`, { cause });
+    this.hasNewDti = true;
+    this.dti = call.obj.cont.pool.system.hlc.get();
+  }
+
+  private leftMs(): number {
+    return Math.max(1, this.deadline - performance.now());
+  }
 }
 
 async function metered<Req, Rep>(
@@ -233,14 +279,6 @@ async function metered<Req, Rep>(
   }
 }
 
-/** Takes note of a reply. Returns `Overloaded` when the target asks to come again. */
-function refusalIn<Req, Rep>(call: ShardCall<Req, Rep>, { mapVersion, enqueueId }: ObjAnswer): Overloaded | undefined {
-  if (enqueueId !== 0) return new Overloaded(`${where(call)}: too many requests are queued on the target`, enqueueId);
-  const { pool } = call.obj.cont;
-  if (mapVersion > pool.map.version) pool.noteMapVersion(mapVersion);
-  return undefined;
-}
-
 /** The target has too much to do; a request that comes again with the id keeps its place. */
 class Overloaded extends DaosError {
   constructor(
@@ -248,84 +286,6 @@ class Overloaded extends DaosError {
     readonly enqueueId: number,
   ) {
     super('OVERLOAD_RETRY', detail);
-  }
-}
-
-async function retry<Req, Rep extends ObjAnswer>(
-  attempts: Attempts<Req, Rep>,
-  unanswered: Sent[],
-  firstError: unknown,
-): Promise<CallResult<Rep>> {
-  const { given, deadline, totalMs } = attempts;
-  const { obj } = given;
-  let call = given;
-  let error = firstError;
-  let { dti, handle } = attempts;
-  let resend = call.write ? ObjFlag.RESEND : 0;
-  let renamed = false;
-  const undecided = given.tx?.undecided ?? new UndecidedAttempts();
-  let damaged = 0;
-  for (let retries = 1; ; retries++) {
-    const turns = call.options.signal?.aborted !== true && call.route?.turnsFrom(error) === true;
-    if (isDaosError(error, 'CSUM')) damaged++;
-    const { last } = attempts;
-    if (last?.deadlineMs && Retry.isUpdateUndecided(error)) undecided.add(last.head.mapVersion, last.endpoint, last.route?.participants);
-    if (last?.deadlineMs && isDaosError(error, 'HG', 'TIMEDOUT', 'NOREPLY', 'CANCELED')) unanswered.push(last);
-    if (!turns) checkFinal(call, error, damaged);
-    if (isIdRefused(error)) {
-      // made again under another id it could undo what others have written since
-      if (!undecided.isEmpty)
-        throw new DaosError(
-          'EP_OLD',
-          `${where(call)}: the outcome can no longer be determined; check whether it was applied before retrying`,
-          {
-            cause: error,
-          },
-        );
-      // A new ID would pass the fence of a session that has replaced the modification's.
-      if (call.flags & ObjFlag.LEASED)
-        throw new DaosError('EP_RO', `${where(call)}: it is older than its session can be`, { cause: error });
-      if (renamed) throw new DaosError('IO', `${where(call)}: the id of the modification was refused twice`, { cause: error });
-      renamed = true;
-      dti = obj.cont.pool.system.hlc.get();
-      resend = 0;
-    }
-    const isHasty = turns || (Retry.needsMapRefresh(error) && retries === 1 && !call.write);
-    const delay = isHasty ? 0 : delayMs(call.write, error, retries);
-    if (performance.now() + delay >= deadline) throw gaveUp(call, error, retries, totalMs);
-    await sleep(delay, call.options.signal);
-    if (!turns && Retry.needsMapRefresh(error)) await refreshRoutes(obj.cont.pool, error, deadline, call.options.signal);
-    if (isDaosError(error, 'NO_HDL'))
-      await obj.cont.reconnect?.(handle, { timeoutMs: deadline - performance.now(), signal: call.options.signal });
-    handle = obj.cont.handle;
-    try {
-      call = given.present?.() ?? given;
-      const starving = retries >= STARVING_AFTER ? ObjFlag.MAYBE_STARVE : 0;
-      const address = call.route ? call.route.address() : obj.address(call.group);
-      const enqueueId = error instanceof Overloaded ? error.enqueueId : 0;
-      const flags = call.flags | resend | starving;
-      const {
-        apiFlags,
-        options: { epoch },
-      } = call;
-      const head = obj.head({ shard: address.shard, flags, apiFlags, dtiHlc: dti, enqueueId, epoch });
-      if (performance.now() >= deadline) throw gaveUp(call, error, retries, totalMs);
-      if (!undecided.isEmpty) {
-        attempts.last = undefined;
-        const appliedAt = await undecided.appliedAt(obj.cont.pool, address.endpoint, head, deadline, call.options.signal);
-        // the reply to every modification is an `ObjAnswer`
-        if (appliedAt !== undefined)
-          return { output: { mapVersion: head.mapVersion, epoch: appliedAt, enqueueId: 0 } as Rep, data: NO_DATA };
-      }
-      const sent: Sent = (attempts.last = { endpoint: address.endpoint, route: call.route, head, deadlineMs: 0, unwatch: undefined });
-      const result = await attempt(call, sent, attempts, performance.now()).finally(() => sent.unwatch?.());
-      const refusal = refusalIn(call, result.output);
-      if (refusal) throw refusal;
-      return result;
-    } catch (next) {
-      error = next;
-      if (call.write && !isIdRefused(error)) resend = ObjFlag.RESEND;
-    }
   }
 }
 

@@ -1,16 +1,5 @@
-import type { CallResult } from '@daos/cart';
-import {
-  Cond,
-  DaosError,
-  IodType,
-  isDaosError,
-  objectIdToString,
-  checksumChunkRecords,
-  type Checksummer,
-  type Iod,
-  type Recx,
-} from '@daos/common';
-import { getLogger, type Maybe } from '@daos/gurt';
+import { Cond, DaosError, IodType, isDaosError, objectIdToString, type Checksummer, type Iod, type Recx } from '@daos/common';
+import { getLogger } from '@daos/gurt';
 
 import { checksummerOf } from '../checksum.js';
 import { allPresent, chunkParts, iodRecords } from '../chunks.js';
@@ -18,8 +7,8 @@ import { OBJ_FETCH, ObjFlag, type ObjFetchedIod, type ObjFetchOut, type ObjHead,
 import type { ReplicaRoute } from './replicas.js';
 import type { ObjIoOptions } from './io.js';
 import type { DcObject } from './object.js';
-import { completeReading, type Reading } from './read.js';
-import { callRetrying, type ObjOptions, type ShardCall } from './retry.js';
+import { callReading } from './read.js';
+import { callRetrying, type ObjOptions } from './retry.js';
 import type { TxRead } from './tx/read_set.js';
 import { checkFetch } from './validate.js';
 import { wireIods } from './wire_iod.js';
@@ -62,7 +51,7 @@ const EMPTY = new Uint8Array(0);
 const NONE: readonly never[] = [];
 
 /** Reads from one shard: the one that the layout of the object says, unless it is a part of a fetch. */
-export function fetchFrom(
+export async function fetchFrom(
   obj: DcObject,
   dkey: Uint8Array,
   iods: readonly Iod[],
@@ -70,72 +59,29 @@ export function fetchFrom(
   options: ObjFetchOptions,
   part?: FetchPart,
 ): Promise<ObjFetched[]> {
-  try {
-    if (!part) checkFetch(obj, dkey, iods, into, options.flags ?? 0);
-    const fetch = new ShardFetch(obj, dkey, iods, into, options, part);
-    return completeReading(fetch, fetch);
-  } catch (error) {
-    return Promise.reject(error as Error);
-  }
-}
-
-/** A fetch, from its request to its result. */
-class ShardFetch implements ShardCall<ObjUpdateIn, ObjFetchOut>, Reading<ObjFetchOut, ObjFetched[]> {
-  readonly write = false;
-  readonly rpc = OBJ_FETCH;
-  readonly group: number;
-  readonly route: FetchRoute | undefined;
-  readonly flags: number;
-  readonly apiFlags: number;
-  readonly sink: Uint8Array | undefined;
-  private readonly checksummer: Checksummer | undefined;
-  private readonly dkeyChecksum: Uint8Array | undefined;
-  private readonly wire: readonly ObjIod[];
-
-  constructor(
-    readonly obj: DcObject,
-    private readonly dkey: Uint8Array,
-    private readonly iods: readonly Iod[],
-    private readonly into: readonly (Uint8Array | undefined)[],
-    readonly options: ObjFetchOptions,
-    private readonly part: FetchPart | undefined,
-  ) {
-    this.group = obj.groupOf(dkey);
-    this.route = part?.route ?? obj.readRoute(this.group, dkey);
-    this.flags = (part ? ObjFlag.TAKES_PARTS | (part.flags ?? 0) : 0) | (options.sizeOnly ? ObjFlag.EMPTY_SGL : 0);
-    this.apiFlags = options.flags ?? 0;
-    this.sink = options.sizeOnly ? undefined : soleSink(iods, into);
-    this.checksummer = checksummerOf(obj.cont);
-    this.dkeyChecksum = this.checksummer?.key(dkey);
-    this.wire = wireIods(iods, this.checksummer);
-  }
-
-  make(head: ObjHead): ObjUpdateIn {
-    const { dkey, dkeyChecksum, checksummer, wire } = this;
-    return { head, dkey, dkeyChecksum, checksumType: checksummer?.type ?? 0, checksumChunk: 0, iods: wire };
-  }
-
-  seen(found: ObjFetchOut | undefined): readonly TxRead[] {
-    const { obj, group, dkey } = this;
-    return this.part?.seen ?? fetchSeen({ obj, group, dkey }, this.iods, this.apiFlags, found);
-  }
-
-  succeeded({ output, data }: CallResult<ObjFetchOut>): Maybe<ObjFetched[]> {
-    const { iods } = this;
+  const apiFlags = options.flags ?? 0;
+  if (!part) checkFetch(obj, dkey, iods, into, apiFlags);
+  const group = obj.groupOf(dkey);
+  const route: FetchRoute | undefined = part?.route ?? obj.readRoute(group, dkey);
+  const flags = (part ? ObjFlag.TAKES_PARTS | (part.flags ?? 0) : 0) | (options.sizeOnly ? ObjFlag.EMPTY_SGL : 0);
+  const sink = options.sizeOnly ? undefined : soleSink(iods, into);
+  const checksummer = checksummerOf(obj.cont);
+  const checksumType = checksummer?.type ?? 0;
+  const dkeyChecksum = checksummer?.key(dkey);
+  const wire = wireIods(iods, checksummer);
+  const make = (head: ObjHead): ObjUpdateIn => ({ head, dkey, dkeyChecksum, checksumType, checksumChunk: 0, iods: wire });
+  const seen = (found?: ObjFetchOut): readonly TxRead[] => part?.seen ?? fetchSeen({ obj, group, dkey }, iods, apiFlags, found);
+  const call = { obj, group, write: false, route, rpc: OBJ_FETCH, flags, apiFlags, make, sink, options };
+  for (;;) {
+    const { output, data } = await callReading(call, seen);
     if (output.iods.length !== iods.length) throw new DaosError('PROTO', 'a fetch returned an unexpected number of values');
-    if (this.options.sizeOnly) return sizesOfAll(iods, output);
+    if (options.sizeOnly) return sizesOfAll(iods, output);
     try {
-      return new FetchReader(this.obj, this.checksummer, output, data).read(iods, this.into, this.sink);
+      return new FetchReader(obj, checksummer, output, data).read(iods, into, sink);
     } catch (error) {
-      return this.fetchElsewhere(error);
+      if (isDaosError(error, 'CSUM')) await reportCorruption(obj, dkey, wire, options, route?.same());
+      if (!route?.turnsFrom(error)) throw error;
     }
-  }
-
-  private async fetchElsewhere(error: unknown): Promise<ObjFetched[]> {
-    const { route } = this;
-    if (isDaosError(error, 'CSUM')) await reportCorruption(this.obj, this.dkey, this.wire, this.options, route?.same());
-    if (!route?.turnsFrom(error)) throw error;
-    return completeReading(this, this);
   }
 }
 
@@ -182,10 +128,10 @@ function presentOf(iod: Iod, found: ObjFetchedIod): readonly number[] {
 
 /** `triples`: the `presentOf` the descriptor. */
 function presentRecxs(iod: Iod, triples: readonly number[]): readonly Recx[] {
-  const recxs = new Array<Recx>(triples.length / 3);
+  const recxs: Recx[] = [];
   for (let i = 0; i < triples.length; i += 3) {
     const { idx } = iod.recxs[triples[i] as number] as Recx;
-    recxs[i / 3] = { idx: idx + BigInt(triples[i + 1] as number), nr: BigInt(triples[i + 2] as number) };
+    recxs.push({ idx: idx + BigInt(triples[i + 1] as number), nr: BigInt(triples[i + 2] as number) });
   }
   return recxs;
 }
@@ -215,12 +161,10 @@ export class FetchReader {
   ) {}
 
   read(iods: readonly Iod[], into: readonly (Uint8Array | undefined)[], sink: Uint8Array | undefined): ObjFetched[] {
-    const all = new Array<ObjFetched>(iods.length);
-    for (let i = 0; i < iods.length; i++) {
-      const iod = iods[i] as Iod;
+    const all = iods.map((iod, i) => {
       const found = this.output.iods[i] as ObjFetchedIod;
-      all[i] = iod.type === IodType.SINGLE ? this.single(found) : this.array(iod, found, into[i], sink);
-    }
+      return iod.type === IodType.SINGLE ? this.single(found) : this.array(iod, found, into[i], sink);
+    });
     if (this.at !== this.data.length) throw new DaosError('PROTO', 'a fetch reply has trailing bytes');
     return all;
   }
@@ -263,7 +207,7 @@ export class FetchReader {
   }
 
   private verifyArray(checksummer: Checksummer, iod: Iod, found: ObjFetchedIod, present: readonly number[], bytes: Uint8Array): void {
-    const parts = chunkParts(iod.recxs, present, checksumChunkRecords(checksummer.chunkBytes, found.size));
+    const parts = chunkParts(iod.recxs, present, checksummer.chunkRecords(found.size));
     let from = 0;
     let to = 0;
     let index = 0;

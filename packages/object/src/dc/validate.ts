@@ -35,13 +35,13 @@ export function checkAkey(obj: DcObject, akey: Uint8Array): void {
 /** DER_INVAL for descriptors or flags that do not fit an update, DER_REC2BIG when a value is too short. */
 export function checkUpdate(obj: DcObject, dkey: Uint8Array, iods: readonly Iod[], values: readonly Uint8Array[], flags: number): void {
   obj.check(true);
-  if (flags !== 0) checkFlags(flags, UPDATE_CONDITIONS, 'an update');
+  checkFlags(flags, UPDATE_CONDITIONS, 'an update');
   checkValues(obj, dkey, iods, values);
 }
 
 /** DER_INVAL for descriptors that do not fit the object, DER_REC2BIG when a value is too short. */
 export function checkValues(obj: DcObject, dkey: Uint8Array, iods: readonly Iod[], values: readonly Uint8Array[]): void {
-  checkKey(dkey, obj.flavours.dkey, 'dkey');
+  checkDkey(obj, dkey);
   checkIods(obj, iods);
   for (let i = 0; i < iods.length; i++) {
     const iod = iods[i] as Iod;
@@ -63,8 +63,8 @@ export function checkFetch(
   flags: number,
 ): void {
   obj.check(false);
-  checkKey(dkey, obj.flavours.dkey, 'dkey');
-  if (flags !== 0) checkFlags(flags, FETCH_CONDITIONS, 'a fetch');
+  checkDkey(obj, dkey);
+  checkFlags(flags, FETCH_CONDITIONS, 'a fetch');
   checkIods(obj, iods);
   for (let i = 0; i < iods.length; i++) {
     const iod = iods[i] as Iod;
@@ -92,7 +92,7 @@ function checkFlags(flags: number, allowed: number, what: string): void {
 function checkIods(obj: DcObject, iods: readonly Iod[]): void {
   if (iods.length === 0) throw new DaosError('INVAL', 'no akey was given');
   for (const iod of iods) {
-    checkKey(iod.akey, obj.flavours.akey, 'akey');
+    checkAkey(obj, iod.akey);
     if (!(iod.size >= 0) || !Number.isSafeInteger(iod.size)) throw new DaosError('INVAL', `invalid value size ${iod.size}`);
     if (iod.type === IodType.ARRAY) checkRecxs(iod.recxs);
     else if (iod.type !== IodType.SINGLE) throw new DaosError('INVAL', `invalid value type ${iod.type}`);

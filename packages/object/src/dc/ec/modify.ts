@@ -7,7 +7,7 @@ import { dcTxRun } from '../tx/run.js';
 import type { DcTx } from '../tx/tx.js';
 
 /** Makes one modification of an object with erasure code: its shards have different things to do, as in a transaction. */
-export async function modifyInTx(obj: DcObject, options: ObjOptions, modify: (tx: DcTx) => Promise<void> | undefined): Promise<Epoch> {
+export async function modifyInTx(obj: DcObject, options: ObjOptions, modify: (tx: DcTx) => Promise<void>): Promise<Epoch> {
   const { timeoutMs, signal, inSession } = options;
   const sessionFlags = inSession ? ObjFlag.IN_SESSION | (options.sessionFlags ?? 0) : 0;
   let attempts = 0;

@@ -3,7 +3,7 @@ import type { DaosError } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
 
 import { SilentRanks } from '../replicas.js';
-import { Hedge, type HedgedRead } from './hedge.js';
+import { Hedge } from './hedge.js';
 import { pingTarget } from './ping.js';
 
 type Pool = DcCont['pool'];
@@ -35,25 +35,14 @@ export function livenessOf(pool: Pool): Liveness {
  * RPC: another target may lead by then.
  */
 export function watchLeader(pool: Pool, endpoint: Endpoint, cancel: (error: DaosError) => void): () => void {
-  return livenessOf(pool).hedge.watch(new LedModification(pool, endpoint, pool.map.version), cancel);
-}
-
-class LedModification implements HedgedRead {
-  constructor(
-    private readonly pool: Pool,
-    readonly endpoint: Endpoint,
-    private readonly mapVersion: number,
-  ) {}
-
-  peers(): readonly Endpoint[] {
-    return [this.endpoint];
-  }
-
-  onHung(): Promise<unknown> {
-    return this.pool.refreshMap({ timeoutMs: REFRESH_TIMEOUT_MS });
-  }
-
-  hasAlternative(): boolean {
-    return this.pool.map.version !== this.mapVersion;
-  }
+  const { version } = pool.map;
+  return livenessOf(pool).hedge.watch(
+    {
+      endpoint,
+      peers: () => [endpoint],
+      onHung: () => pool.refreshMap({ timeoutMs: REFRESH_TIMEOUT_MS }),
+      hasAlternative: () => pool.map.version !== version,
+    },
+    cancel,
+  );
 }

@@ -1,6 +1,5 @@
 import { Cond, isDaosError, type Epoch, type Iod } from '@daos/common';
 
-import type { ObjUpdateIn } from '../../rpc.js';
 import { Update } from '../io.js';
 import { callModifying } from '../modify.js';
 import type { DcObject } from '../object.js';
@@ -15,35 +14,26 @@ const INSERTING = { flags: Cond.DKEY_INSERT };
  * written, when one of them does not hold now, or the dkey has replicas: these hear of an update later than of a transaction. DER_EXIST, and
  * what an update throws.
  */
-export function dcObjInsert(
+export async function dcObjInsert(
   obj: DcObject,
   dkey: Uint8Array,
   iods: readonly Iod[],
   values: readonly Uint8Array[],
   leases: readonly DcLease[],
 ): Promise<Epoch | undefined> {
+  checkUpdate(obj, dkey, iods, values, Cond.DKEY_INSERT);
+  if (obj.isRedundant) return undefined;
   const reliance = new Reliance();
   try {
-    checkUpdate(obj, dkey, iods, values, Cond.DKEY_INSERT);
-    if (obj.isRedundant) return Promise.resolve(undefined);
-    for (const lease of leases) {
-      if (lease.obj.cont === obj.cont && reliance.add(lease)) continue;
-      reliance.end();
-      return Promise.resolve(undefined);
+    if (!leases.every((lease) => lease.obj.cont === obj.cont && reliance.add(lease))) return undefined;
+    const update = new Update(obj, dkey, iods, values, INSERTING, reliance.until);
+    try {
+      return await callModifying(update, dkey);
+    } catch (error) {
+      if (reliance.failed(error, isDaosError(error, 'EXIST', 'EP_RO', 'NOSYS'))) return undefined;
+      throw error;
     }
-    return callModifying<ObjUpdateIn, Epoch | undefined>(new Update(obj, dkey, iods, values, INSERTING, reliance.until), dkey, {
-      succeeded({ output }) {
-        reliance.end();
-        return output.epoch;
-      },
-      failed(error) {
-        if (reliance.failed(error, isDaosError(error, 'EXIST', 'EP_RO', 'NOSYS'))) return undefined;
-        throw error;
-      },
-    });
-  } catch (error) {
-    // nothing was sent
+  } finally {
     reliance.end();
-    return Promise.reject(error as Error);
   }
 }

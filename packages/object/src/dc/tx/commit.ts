@@ -8,7 +8,7 @@ import type { ReplicaRoute } from '../replicas.js';
 import { watchLeader } from '../hedge/liveness.js';
 import { clientIdOf, requestHead, type HeadParts } from '../head.js';
 import {
-  callCompleting,
+  callRetrying,
   isIdRefused,
   type CallingTx,
   type ObjOptions,
@@ -95,28 +95,27 @@ export class TxCommit implements ReplicaRoute, ShardTarget {
    * Returns the epoch of the modifications. Throws DER_TX_RESTART when something that was read has changed, else what is against the
    * modifications: then none was made, unless it `mayHaveHappened`.
    */
-  send({ timeoutMs, signal }: ObjOptions, isRenamed = false): Promise<Epoch> {
+  async send({ timeoutMs, signal }: ObjOptions): Promise<Epoch> {
     const { reliance } = this;
     const options = { timeoutMs, signal, epoch: reliance.until };
-    const flags = this.sessionFlags | (this.isUndecided ? ObjFlag.RESEND : 0) | (options.epoch === undefined ? 0 : ObjFlag.NOT_AFTER);
-    const tx = { id: this.id, hasRead: this.hasRead, undecided: this.undecided };
-    return callCompleting(new CommitCall(this, this, options, flags, tx), {
-      succeeded: ({ output }) => {
+    for (let isRenamed = false; ; isRenamed = true) {
+      const flags = this.sessionFlags | (this.isUndecided ? ObjFlag.RESEND : 0) | (options.epoch === undefined ? 0 : ObjFlag.NOT_AFTER);
+      const tx = { id: this.id, hasRead: this.hasRead, undecided: this.undecided };
+      try {
+        const { output } = await callRetrying(new CommitCall(this, this, options, flags, tx));
         for (const operation of this.operations) if (operation.obj.isRedundant && !isReading(operation)) operation.obj.written();
         this.scratch?.release();
         reliance.end();
         return output.epoch;
-      },
-      failed: (error) => {
+      } catch (error) {
         this.judge(error);
         if (isRenamed || this.isUndecided || !isIdRefused(error)) throw this.failed(error);
-        // A new ID would pass the fence of a session that has replaced this transaction's.
-        if (this.sessionFlags !== 0) throw this.failed(new DaosError('EP_RO', 'the transaction is older than its session can be'));
-        // nobody has made it under the old id
-        this.id = this.cont.pool.system.hlc.get();
-        return this.send(options, true);
-      },
-    });
+      }
+      // A new ID would pass the fence of a session that has replaced this transaction's.
+      if (this.sessionFlags !== 0) throw this.failed(new DaosError('EP_RO', 'the transaction is older than its session can be'));
+      // nobody has made it under the old id
+      this.id = this.cont.pool.system.hlc.get();
+    }
   }
 
   get participants(): readonly number[] {
@@ -141,13 +140,14 @@ export class TxCommit implements ReplicaRoute, ShardTarget {
     return false;
   }
 
-  /** Sends the values of this try straight to their targets, where that pays. */
-  deposit(head: ObjHead, leftMs: number, signal: AbortSignal | undefined): Promise<void> | undefined {
+  get isDepositing(): boolean {
+    return this.isDirect;
+  }
+
+  /** Sends the values of this try straight to their targets. */
+  async deposit(head: ObjHead, leftMs: number, signal: AbortSignal | undefined): Promise<void> {
     const { cont, encoded, data } = this;
-    if (!this.isDirect) return undefined;
-    return depositValues(cont, head, { plan: this.plan as TxPlan, encoded, data }, leftMs, signal).then((isAccepted) => {
-      this.isDirect = isAccepted;
-    });
+    this.isDirect = await depositValues(cont, head, { plan: this.plan as TxPlan, encoded, data }, leftMs, signal);
   }
 
   /** The request, as the plan of this try has it. */
@@ -211,7 +211,7 @@ class CommitCall implements ShardCall<ObjCpdIn, ObjAnswer> {
   }
 
   precede(head: ObjHead, leftMs: number): Promise<void> | undefined {
-    return this.route.deposit(head, leftMs, this.options.signal);
+    return this.route.isDepositing ? this.route.deposit(head, leftMs, this.options.signal) : undefined;
   }
 
   make(head: ObjHead): ObjCpdIn {

@@ -1,5 +1,4 @@
 import { Cond, type Iod } from '@daos/common';
-import { extended } from '@daos/gurt';
 
 import { TxOpKind } from '../../rpc.js';
 import { expectCells } from '../ec/expect.js';
@@ -25,6 +24,7 @@ function valuesOn(
   dkey: Uint8Array,
   iods: readonly Iod[],
   values: readonly Uint8Array[],
+  epochAt?: number,
 ): TxOperation {
   const keptIods: Iod[] = [];
   const keptValues: Uint8Array[] = [];
@@ -35,39 +35,41 @@ function valuesOn(
     keptIods.push({ akey: Buffer.from(iod.akey), type: iod.type, size: iod.size, recxs: iod.recxs, flags: 0 });
     keptValues.push(tx.isZeroCopy ? value : Buffer.from(exactValue(iod, value)));
   }
-  return { kind, obj, groups: [obj.groupOf(dkey)], dkey: Buffer.from(dkey), iods: keptIods, values: keptValues };
+  return { kind, obj, groups: [obj.groupOf(dkey)], dkey: Buffer.from(dkey), iods: keptIods, values: keptValues, epochAt };
 }
 
-/** Keeps an operation when what it depends on holds. Undefined: it depends on nothing, and is kept. */
-function addWhen(tx: DcTx, operation: TxOperation, holds: (() => Promise<void>) | undefined): Promise<void> | undefined {
-  if (!holds) return void tx.add(operation);
+/** Keeps an operation when what it depends on holds. Without a condition it is kept before this returns. */
+async function addWhen(tx: DcTx, operation: TxOperation, holds: (() => Promise<void>) | undefined): Promise<void> {
+  if (!holds) return tx.add(operation);
   tx.checkWriting(operation.obj);
-  return tx.during(() => holds().then(() => tx.add(operation)));
+  await tx.during(async () => {
+    await holds();
+    tx.add(operation);
+  });
 }
 
 /** Writes values below one dkey when the transaction commits. DER_EXIST or DER_NONEXIST at once for a condition that does not hold. */
-export function txUpdate(
+export async function txUpdate(
   tx: DcTx,
   obj: DcObject,
   dkey: Uint8Array,
   iods: readonly Iod[],
   values: readonly Uint8Array[],
   options: Conditional,
-): Promise<void> | undefined {
+): Promise<void> {
   const { flags = 0, epochAt } = options;
-  const plain = valuesOn(TxOpKind.UPDATE, tx, obj, dkey, iods, values);
-  const operation = epochAt === undefined ? plain : extended(plain, { epochAt });
-  return addWhen(tx, operation, flags === 0 ? undefined : () => checkUpdateConditions(obj, dkey, iods, flags, options));
+  const operation = valuesOn(TxOpKind.UPDATE, tx, obj, dkey, iods, values, epochAt);
+  await addWhen(tx, operation, flags === 0 ? undefined : () => checkUpdateConditions(obj, dkey, iods, flags, options));
 }
 
 /** Punches a dkey, or akeys of it, when the transaction commits. */
-export function txPunchKeys(
+export async function txPunchKeys(
   tx: DcTx,
   obj: DcObject,
   dkey: Uint8Array,
   akeys: readonly Uint8Array[] | undefined,
   options: Conditional,
-): Promise<void> | undefined {
+): Promise<void> {
   const kind = akeys ? TxOpKind.PUNCH_AKEYS : TxOpKind.PUNCH_DKEY;
   const operation = operationOn(
     kind,
@@ -76,7 +78,7 @@ export function txPunchKeys(
     akeys?.map((akey) => Buffer.from(akey)),
   );
   const isConditional = ((options.flags ?? 0) & Cond.PUNCH) !== 0;
-  return addWhen(tx, operation, isConditional ? () => checkKeysExist(obj, dkey, akeys, options) : undefined);
+  await addWhen(tx, operation, isConditional ? () => checkKeysExist(obj, dkey, akeys, options) : undefined);
 }
 
 /** Punches an object when the transaction commits: as a whole, or in some of its groups. */

@@ -49,18 +49,16 @@ export function planTx(operations: readonly TxOperation[]): TxPlan {
 function planOnOne(operations: readonly TxOperation[]): TxPlan | undefined {
   let leader: ShardPlace | undefined;
   let writers = 0;
-  const places = new Array<readonly number[]>(operations.length);
-  for (let i = 0; i < operations.length; i++) {
-    const operation = operations[i] as TxOperation;
-    const own = (places[i] = new Array<number>(2 * operation.groups.length));
-    let at = 0;
+  const places: (readonly number[])[] = [];
+  for (const operation of operations) {
+    const own: number[] = [];
     for (const group of operation.groups) {
       const place = operation.obj.solePlace(group);
       leader ??= place;
       if (!place || place.rank !== leader?.rank || place.target !== leader.target) return undefined;
-      own[at++] = 0;
-      own[at++] = place.shard;
+      own.push(0, place.shard);
     }
+    places.push(own);
     if (!isReading(operation)) writers = 1;
   }
   return leader && { leader, writers, targets: [leader], places };
@@ -84,21 +82,19 @@ function planOnMany(operations: readonly TxOperation[]): TxPlan {
 
 /** The participants of a request, as triples (rank, target, 0). */
 export function participantsOf({ targets }: TxPlan): number[] {
-  const triples = new Array<number>(3 * targets.length).fill(0);
-  for (let i = 0; i < targets.length; i++) ({ rank: triples[3 * i], target: triples[3 * i + 1] } = targets[i] as TxTarget);
+  const triples: number[] = [];
+  for (const { rank, target } of targets) triples.push(rank, target, 0);
   return triples;
 }
 
 /** The operations of a request. What only shards without a target would do is left out. */
 export function placedOperations({ places }: TxPlan, encoded: readonly EncodedOperation[]): ObjCpdIn['ops'] {
-  const placed = new Array<ObjCpdIn['ops'][number]>(encoded.length);
-  let count = 0;
+  const placed: ObjCpdIn['ops'][number][] = [];
   for (let i = 0; i < encoded.length; i++) {
     const { kind, oid, dkey, dkeyChecksum, iods, isExistence, dataBytes } = encoded[i] as EncodedOperation;
     const own = places[i] as readonly number[];
-    if (own.length > 0) placed[count++] = { kind, oid, places: own, dkey, dkeyChecksum, iods, isExistence, dataBytes };
+    if (own.length > 0) placed.push({ kind, oid, places: own, dkey, dkeyChecksum, iods, isExistence, dataBytes });
   }
-  placed.length = count;
   return placed;
 }
 

@@ -1,5 +1,4 @@
 import type { Iod, IodType, Recx } from '@daos/common';
-import { appended, internedBytes } from '@daos/gurt';
 
 import { TxOpKind } from '../../rpc.js';
 import type { DcObject } from '../object.js';
@@ -33,7 +32,7 @@ interface SeenAkey {
 interface Seen {
   readonly obj: DcObject;
   readonly dkey: Uint8Array | undefined;
-  readonly groups: number[];
+  readonly groups: Set<number>;
   readonly akeys: Map<string, SeenAkey>;
   isWhole: boolean;
   isExistence: boolean;
@@ -63,11 +62,11 @@ export class TxReadSet {
     const key = `${hi}.${lo}/${dkey ? textOf(dkey) : ''}`;
     let seen = this.seen.get(key);
     if (!seen) {
-      seen = { obj, dkey: dkey && Buffer.from(dkey), groups: [group], akeys: new Map(), isWhole: false, isExistence: false };
+      seen = { obj, dkey: dkey && Buffer.from(dkey), groups: new Set(), akeys: new Map(), isWhole: false, isExistence: false };
       this.seen.set(key, seen);
       this.bytes += readBytes({ obj, group, dkey });
     }
-    if (!seen.groups.includes(group)) seen.groups.push(group);
+    seen.groups.add(group);
     if (isExistence) seen.isExistence = true;
     else if (!iods) seen.isWhole = true;
     else if (!seen.isWhole) for (const iod of iods) this.bytes += addAkey(seen, iod);
@@ -75,22 +74,22 @@ export class TxReadSet {
 
   /** As the servers check it. */
   operations(): TxOperation[] {
-    let all: TxOperation[] | undefined;
+    const all: TxOperation[] = [];
     for (const seen of this.seen.values()) {
-      if (seen.isWhole || seen.akeys.size > 0)
-        all = appended(all, readOf(seen, seen.isWhole ? NONE : Array.from(seen.akeys.values()), false));
-      if (seen.isExistence && !seen.isWhole) all = appended(all, readOf(seen, NONE, true));
+      if (seen.isWhole) all.push(readOf(seen, NONE, false));
+      else if (seen.akeys.size > 0) all.push(readOf(seen, [...seen.akeys.values()], false));
+      if (seen.isExistence && !seen.isWhole) all.push(readOf(seen, NONE, true));
     }
-    return all ?? [];
+    return all;
   }
 }
 
 function readOf({ obj, dkey, groups }: Seen, iods: readonly Iod[], isExistence: boolean): TxOperation {
-  return { kind: TxOpKind.READ, obj, groups, dkey, iods, values: NONE, isExistence };
+  return { kind: TxOpKind.READ, obj, groups: [...groups], dkey, iods, values: NONE, isExistence };
 }
 
 function textOf(key: Uint8Array): string {
-  return String.fromCharCode.apply(undefined, key as unknown as number[]);
+  return Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1');
 }
 
 /** Returns how many bytes that adds. */
@@ -99,7 +98,7 @@ function addAkey({ akeys }: Seen, iod: ReadIod): number {
   const key = `${type}${textOf(akey)}`;
   const known = akeys.get(key);
   if (!known) {
-    akeys.set(key, { akey: internedBytes(akey), type, size: 0, recxs: recxs.length > RECXS_MAX ? [] : recxs.slice() });
+    akeys.set(key, { akey: Buffer.from(akey), type, size: 0, recxs: recxs.length > RECXS_MAX ? [] : recxs.slice() });
     return iodBytes(iod);
   }
   if (known.recxs.length === 0) return 0;

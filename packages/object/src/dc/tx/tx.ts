@@ -2,15 +2,14 @@ import type { CallResult } from '@daos/cart';
 import { DaosError, isDaosError, type Epoch } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
 import type { ShardPlace } from '@daos/placement';
-import { appended } from '@daos/gurt';
 
 import { ObjFlag, type ObjAnswer } from '../../rpc.js';
 import { heldLeasesOf } from '../lease/held.js';
 import type { DcLease } from '../lease/lease.js';
 import { Reliance } from '../lease/reliance.js';
 import type { DcObject } from '../object.js';
-import type { ReadCall, Reading } from '../read.js';
-import { OPERATION_TIMEOUT_MS, callCompleting, sleep, type ObjOptions, type ShardCall } from '../retry.js';
+import type { ReadCall, ReadDependencies } from '../read.js';
+import { OPERATION_TIMEOUT_MS, callRetrying, sleep, type ObjOptions, type ShardCall } from '../retry.js';
 import { TxCommit } from './commit.js';
 import { isReading, type TxOperation } from './operation.js';
 import { restartPauseMs } from './pause.js';
@@ -60,14 +59,14 @@ export class DcTx {
   private mapVersion: number | undefined;
   private restarts = 0;
   private triedFromMs = this.beganMs;
-  private readonly record = new TxRecord();
+  private record = new TxRecord();
   /** Reads, and whatever else a commit waits for. */
   private underWay = 0;
   /** Called when the next of those ends. */
-  private waiters: (() => void)[] | undefined;
+  private readonly waiters: (() => void)[] = [];
   private sent: TxCommit | undefined;
   private isSending = false;
-  private leases: DcLease[] = [];
+  private readonly leases: DcLease[] = [];
   private readonly expectations: (() => Promise<void>)[] = [];
 
   constructor(
@@ -99,19 +98,34 @@ export class DcTx {
    * Reads as of the transaction's epoch. DER_TX_RESTART when that cannot be any more, DER_NO_PERM unless the transaction is open,
    * DER_OVERFLOW when it has read too much.
    */
-  complete<Req, Rep extends ObjAnswer, T>(call: ReadCall<Req, Rep>, reading: Reading<Rep, T>): Promise<T> {
-    try {
-      this.check(call.obj);
-    } catch (error) {
-      return Promise.reject(error as Error);
-    }
+  async read<Req, Rep extends ObjAnswer>(call: ReadCall<Req, Rep>, seen: ReadDependencies<Rep>): Promise<CallResult<Rep>> {
+    this.check(call.obj);
     this.underWay++;
-    return this.sendRead(call, reading);
+    try {
+      // The first read has its target choose the epoch; others wait for that.
+      while (this.isChoosing) {
+        await this.nextEnd();
+        if (this.current === 'failed') throw new DaosError('TX_RESTART', 'the transaction has failed in the meantime');
+      }
+      const first = this.readEpoch === 0n ? await this.chooseEpoch(call) : undefined;
+      const result = first ?? (await callRetrying(this.callAtEpoch(call)));
+      if (!this.options.readOnly) this.note(seen(result.output));
+      return result;
+    } catch (error) {
+      if (isDaosError(error, 'TX_RESTART')) this.current = 'failed';
+      else if (isDaosError(error, 'NONEXIST') && !this.options.readOnly) this.note(seen(undefined));
+      throw error;
+    } finally {
+      this.ended();
+    }
   }
 
-  /** @deprecated Use `complete`. */
-  read<Req, Rep extends ObjAnswer>(call: ReadCall<Req, Rep>, seen: Reading<Rep, unknown>['seen']): Promise<CallResult<Rep>> {
-    return this.complete(call, { seen, succeeded: (result) => result });
+  /** @deprecated Use `read`, and await its result. */
+  async complete<Req, Rep extends ObjAnswer, T>(
+    call: ReadCall<Req, Rep>,
+    reading: { seen(reply: Rep | undefined): readonly TxRead[]; succeeded(result: CallResult<Rep>): T | Promise<T> },
+  ): Promise<T> {
+    return reading.succeeded(await this.read(call, (reply) => reading.seen(reply)));
   }
 
   /** Keeps an operation for the commit. DER_NO_PERM unless the transaction is open and may write, DER_OVERFLOW when it is too large. */
@@ -143,7 +157,7 @@ export class DcTx {
   /** Demands that the values of a lease are there when it commits. While the lease holds, their targets take no part. */
   rely(lease: DcLease): void {
     this.check(lease.obj);
-    this.leases = appended(this.leases, lease);
+    this.leases.push(lease);
   }
 
   /** Whether it reads only, and a lease tells what it would read. */
@@ -246,7 +260,7 @@ export class DcTx {
   private forget(): void {
     this.leases.length = 0;
     this.expectations.length = 0;
-    this.record.clear();
+    this.record = new TxRecord();
     this.sent = undefined;
   }
 
@@ -276,56 +290,32 @@ export class DcTx {
     throw new DaosError('TX_RESTART', `the pool map has changed since the transaction began (version ${this.mapVersion}, now ${version})`);
   }
 
-  /** The first read has its target choose the epoch; others wait for that. */
-  private sendRead<Req, Rep extends ObjAnswer, T>(call: ReadCall<Req, Rep>, reading: Reading<Rep, T>): Promise<T> {
-    const chooses = this.readEpoch === 0n;
-    if (chooses && this.isChoosing) return this.sendReadLater(call, reading);
-    this.isChoosing ||= chooses;
-    return callCompleting(this.callAtEpoch(call), {
-      succeeded: (result) => {
-        if (chooses) {
-          this.isChoosing = false;
-          this.readAt(result.output.epoch);
-          if (this.readEpoch > (chosenEpochs.get(this.cont) ?? 0n)) chosenEpochs.set(this.cont, this.readEpoch);
-        }
-        this.ended();
-        if (!this.options.readOnly) this.note(reading.seen(result.output));
-        return reading.succeeded(result);
-      },
-      failed: (error) => {
-        if (chooses) this.isChoosing = false;
-        if (!chooses || !isDaosError(error, 'NONEXIST')) return this.readFailed(reading, error);
-        // a refusal does not say as of when it is true, but its sender's clock came with it
-        const { system } = this.cont.pool;
-        this.readAt(system.serverTime?.() ?? system.hlc.get());
-        return this.sendRead(call, reading);
-      },
-    });
-  }
-
-  private async sendReadLater<Req, Rep extends ObjAnswer, T>(call: ReadCall<Req, Rep>, reading: Reading<Rep, T>): Promise<T> {
-    await this.nextEnd();
-    if (this.current !== 'failed') return this.sendRead(call, reading);
-    return this.readFailed(reading, new DaosError('TX_RESTART', 'the transaction has failed in the meantime'));
-  }
-
-  private readFailed<Rep>(reading: Reading<Rep, unknown>, error: unknown): never {
-    this.ended();
-    if (isDaosError(error, 'TX_RESTART')) this.current = 'failed';
-    else if (isDaosError(error, 'NONEXIST') && !this.options.readOnly) this.note(reading.seen(undefined));
-    throw error;
+  /** Sends the first read, and takes the epoch from its reply. Undefined when the read has to be repeated at that epoch. */
+  private async chooseEpoch<Req, Rep extends ObjAnswer>(call: ReadCall<Req, Rep>): Promise<CallResult<Rep> | undefined> {
+    this.isChoosing = true;
+    try {
+      const result = await callRetrying(this.callAtEpoch(call));
+      this.readAt(result.output.epoch);
+      if (this.readEpoch > (chosenEpochs.get(this.cont) ?? 0n)) chosenEpochs.set(this.cont, this.readEpoch);
+      return result;
+    } catch (error) {
+      if (!isDaosError(error, 'NONEXIST')) throw error;
+      // a refusal does not say as of when it is true, but its sender's clock came with it
+      const { system } = this.cont.pool;
+      this.readAt(system.serverTime?.() ?? system.hlc.get());
+      return undefined;
+    } finally {
+      this.isChoosing = false;
+    }
   }
 
   private nextEnd(): Promise<void> {
-    return new Promise((resolve) => (this.waiters ??= []).push(resolve));
+    return new Promise((resolve) => this.waiters.push(resolve));
   }
 
-  /** The waiters go on after the caller has returned. */
   private ended(): void {
-    const { waiters } = this;
     this.underWay--;
-    this.waiters = undefined;
-    if (waiters) for (const wake of waiters) wake();
+    for (const wake of this.waiters.splice(0)) wake();
   }
 
   /** `epoch` is a server's present time. This host's clock may be far from it. */
@@ -345,7 +335,7 @@ export class DcTx {
       rpc,
       flags: this.options.at === undefined ? flags : flags | ObjFlag.OF_PAST,
       apiFlags,
-      make: call.make.bind(call),
+      make: (head) => call.make(head),
       data,
       sink,
       tx,
