@@ -25,9 +25,7 @@ export function valueChecksumCount(chunkBytes: number, iod: Pick<Iod, 'type' | '
   if (iod.size === 0) return 0;
   if (iod.type === IodType.SINGLE) return 1;
   const records = checksumChunkRecords(chunkBytes, iod.size);
-  let count = 0;
-  for (const recx of iod.recxs) count += checksumChunkCount(recx, records);
-  return count;
+  return iod.recxs.reduce((sum, recx) => sum + checksumChunkCount(recx, records), 0);
 }
 
 /**
@@ -35,9 +33,7 @@ export function valueChecksumCount(chunkBytes: number, iod: Pick<Iod, 'type' | '
  * (extent, records from its start, count). Parts of one chunk follow each other.
  */
 export function chunkParts(recxs: readonly Recx[], present: readonly number[], records: number): ChunkPart[] {
-  // an empty array would grow to 17 elements at once
-  const parts = new Array<ChunkPart>(Math.floor(present.length / 3));
-  let length = 0;
+  const parts: ChunkPart[] = [];
   let phaseOf = -1;
   let phase = 0;
   for (let i = 0; i + 2 < present.length; i += 3) {
@@ -51,22 +47,17 @@ export function chunkParts(recxs: readonly Recx[], present: readonly number[], r
     while (left > 0) {
       const chunk = Math.floor((phase + offset) / records);
       const count = Math.min(left, (chunk + 1) * records - phase - offset);
-      parts[length++] = { extent, chunk, offset, count };
+      parts.push({ extent, chunk, offset, count });
       offset += count;
       left -= count;
     }
   }
-  parts.length = length;
   return parts;
 }
 
 /** The triples of a request that is present as a whole. */
 export function allPresent(recxs: readonly Recx[]): number[] {
-  const present = new Array<number>(3 * recxs.length);
-  for (let i = 0; i < recxs.length; i++) {
-    present[3 * i] = i;
-    present[3 * i + 1] = 0;
-    present[3 * i + 2] = Number((recxs[i] as Recx).nr);
-  }
+  const present: number[] = [];
+  for (let i = 0; i < recxs.length; i++) present.push(i, 0, Number((recxs[i] as Recx).nr));
   return present;
 }

@@ -1,5 +1,4 @@
 import type { VosIntake } from '@daos/vos';
-import { extended } from '@daos/gurt';
 
 import type { ObjUpdateIn } from '../rpc.js';
 import type { Admitted, ObjTarget } from './target.js';
@@ -28,7 +27,7 @@ export class IncomingValues {
     if (!this.hasBegun) {
       this.hasBegun = true;
       const { dkey, head } = this.input;
-      this.intake = this.admitted.handle.container.intake?.(extended(this.content, { dkey, flags: head.apiFlags }));
+      this.intake = this.admitted.handle.container.intake?.({ ...this.content, dkey, flags: head.apiFlags });
     }
     this.intake?.received(bytes);
     this.verifier?.received(bytes);
@@ -37,7 +36,7 @@ export class IncomingValues {
   /** All bytes have arrived. Resolves with what to store; rejects with DER_CSUM. */
   async complete(): Promise<ObjContent> {
     await this.verifier?.complete();
-    return extended(this.content, { intake: this.intake });
+    return { ...this.content, intake: this.intake };
   }
 
   /** The update has ended, or will not be made. */

@@ -16,13 +16,12 @@ export function iodsOf(input: Pick<ObjValuesIn, 'dkey' | 'iods'>, { flavours, un
   const { iods } = input;
   if (iods.length > IODS_MAX) throw new DaosError('INVAL', `invalid number of descriptors in one request: ${iods.length}`);
   checkKey(input.dkey, flavours.dkey, 'dkey');
-  const out = new Array<ShardIod>(iods.length);
-  for (let i = 0; i < iods.length; i++) {
-    const iod = iods[i] as ObjIod;
+  const out: ShardIod[] = [];
+  for (const iod of iods) {
     checkKey(iod.akey, flavours.akey, 'akey');
     if (iod.size < 0) throw new DaosError('INVAL', `negative value size ${iod.size}`);
-    if (iod.type === IodType.SINGLE && iod.recxs.length > 0) out[i] = partOf(iod, unit);
-    else out[i] = { akey: iod.akey, type: typeOf(iod), size: iod.size, recxs: recxsOf(iod, unit), flags: iod.flags };
+    if (iod.type === IodType.SINGLE && iod.recxs.length > 0) out.push(partOf(iod, unit));
+    else out.push({ akey: iod.akey, type: typeOf(iod), size: iod.size, recxs: recxsOf(iod, unit), flags: iod.flags });
   }
   return out;
 }
@@ -59,13 +58,13 @@ function recxsOf(iod: ObjIod, unit: UnitOid): readonly Recx[] {
     return NO_RECXS;
   }
   if (recxs.length === 0 || recxs.length % 2 !== 0) throw new DaosError('INVAL', 'an array descriptor needs extents');
-  const out = new Array<Recx>(recxs.length / 2);
+  const out: Recx[] = [];
   for (let i = 0; i < recxs.length; i += 2) {
     const idx = recxs[i] as bigint;
     const nr = recxs[i + 1] as bigint;
     if (nr === 0n || (idx + nr > INDEX_END && !isParity(unit, idx, nr)))
       throw new DaosError('INVAL', `extent {${idx},${nr}} is empty or out of range`);
-    out[i / 2] = { idx, nr };
+    out.push({ idx, nr });
   }
   return out;
 }
@@ -119,17 +118,14 @@ export function checksumsOf(
   }
   const { length } = checksummer.algorithm;
   verifyKeys(input, checksummer);
-  const all = new Array<IodChecksums | undefined>(iods.length).fill(undefined);
-  for (let i = 0; i < iods.length; i++) {
-    const iod = iods[i] as Iod;
+  return iods.map((iod, i) => {
     const bytes = input.iods[i]?.checksums;
-    if (iod.size === 0) continue;
+    if (iod.size === 0) return undefined;
     if (bytes?.length !== valueChecksumCount(chunkBytes, iod) * length) {
       throw new DaosError('CSUM', `checksums of value ${i} are missing or have the wrong length`);
     }
-    all[i] = { type, chunkBytes, length, bytes };
-  }
-  return all;
+    return { type, chunkBytes, length, bytes };
+  });
 }
 
 /** Checksums of keys are optional; those that were sent must match. */

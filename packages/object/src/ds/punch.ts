@@ -27,9 +27,7 @@ export async function servePunch(target: ObjTarget, write: ObjWrite<PunchKeys & 
   const flags = dkey ? head.apiFlags : 0;
   const task: WriteTask<PunchKeys & WriteIn> = {
     make: (dtx) =>
-      inAllShards(write.shards, unit, dtx, {
-        makeIn: (oid) => container.punch({ oid, flavours, epoch: dtx.epoch, flags, dkey, akeys }, dtx),
-      }),
+      inAllShards(write.shards, unit, dtx, (oid) => container.punch({ oid, flavours, epoch: dtx.epoch, flags, dkey, akeys }, dtx)),
     modifies: [{ oid: unit.oid, dkey }],
     container,
     modificationCount: write.shards.length,

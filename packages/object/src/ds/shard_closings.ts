@@ -5,12 +5,15 @@ import { DaosError, isDaosError } from '@daos/common';
  * Storage fails those with DER_NO_HDL or DER_SHUTDOWN, which are final for a client although its handle is still valid.
  */
 export class ShardClosings {
-  /** Read-only for others. */
-  count = 0;
+  private closings = 0;
+
+  get count(): number {
+    return this.closings;
+  }
 
   /** Call it in the turn in which the target drops its handles of a shard: requests that begin later cannot obtain them. */
   began(): void {
-    this.count++;
+    this.closings++;
   }
 
   /**

@@ -35,7 +35,7 @@ export type ReadRequest = Pick<RpcRequest<{ readonly head: ObjHead; readonly dke
 type Reading<T> = RpcReply<T> | Promise<RpcReply<T>>;
 type Read<Q, T> = (admitted: AdmittedRead, request: Q, target: ObjTarget) => Reading<T>;
 
-/** Serves a request on a target. */
+/** Serves a request on a target. A read that waits for nothing returns its reply directly. */
 export type ObjHandler<Req, Rep> = (target: ObjTarget, request: RpcRequest<Req>) => Maybe<RpcReply<Rep>>;
 
 /** What is done for the requests of an RPC besides serving them. */
@@ -90,17 +90,17 @@ export class ObjTarget {
     handler: ObjHandler<NoInfer<Req>, NoInfer<Rep>>,
     { meter, requestClass }: Serving<NoInfer<Req>, NoInfer<Rep>> = {},
   ): void {
-    const later = (request: RpcRequest<Req>, reply: Promise<RpcReply<Rep>>, startMs: number, closings: number): Promise<RpcReply<Rep>> =>
-      reply.then(
-        (done) => {
-          meter?.succeeded(request, done, startMs);
-          return done;
-        },
-        (error: unknown) => {
-          meter?.failed(request, error);
-          throw this.closings.errorFor(error, closings);
-        },
-      );
+    const later = async (request: RpcRequest<Req>, coming: Promise<RpcReply<Rep>>, startMs: number, closings: number) => {
+      let reply: RpcReply<Rep>;
+      try {
+        reply = await coming;
+      } catch (error) {
+        meter?.failed(request, error);
+        throw this.closings.errorFor(error, closings);
+      }
+      meter?.succeeded(request, reply, startMs);
+      return reply;
+    };
     const served = (request: RpcRequest<Req>): Maybe<RpcReply<Rep>> => {
       const closings = this.closings.count;
       const startMs = meter?.began(request) ?? 0;

@@ -17,56 +17,44 @@ import { inAllShards, type ObjWrite, type WriteTask, type WriteMessage } from '.
 
 const CONDITIONS = Cond.DKEY_INSERT | Cond.DKEY_UPDATE | Cond.AKEY_INSERT | Cond.AKEY_UPDATE | Cond.PER_AKEY;
 
-/** Serves an update, and answers when it is durable. What can go on at once does: small updates wait for nothing but that. */
-export function serveUpdate(target: ObjTarget, write: ObjWrite<ObjUpdateIn>): Promise<RpcReply<ObjAnswer>> {
-  const admitted = target.admitWrite(write.request.input.head);
-  if (admitted instanceof Promise) return admitted.then((later) => receive(target, write, later));
-  return receive(target, write, admitted);
-}
-
-function receive(target: ObjTarget, write: ObjWrite<ObjUpdateIn>, admitted: Admitted): Promise<RpcReply<ObjAnswer>> {
+/**
+ * Serves an update, and replies when it is durable. An update that waits for nothing is executed in the turn of its admission. After each
+ * wait it is admitted again, because its handle may have been closed.
+ */
+export async function serveUpdate(target: ObjTarget, write: ObjWrite<ObjUpdateIn>): Promise<RpcReply<ObjAnswer>> {
   const { request } = write;
-  if ((request.input.head.apiFlags & ~CONDITIONS) !== 0) throw new DaosError('INVAL', 'invalid flags for an update');
+  const { input } = request;
+  const { head } = input;
+  const admitting = target.admitWrite(head);
+  let admitted = admitting instanceof Promise ? await admitting : admitting;
+  if ((head.apiFlags & ~CONDITIONS) !== 0) throw new DaosError('INVAL', 'invalid flags for an update');
   let incoming: IncomingValues | undefined;
   const incomingOf = (data: Uint8Array): IncomingValues =>
-    (incoming ??= new IncomingValues(target, admitted, request.input, contentOf(request.input, admitted, data)));
-  const coming = request.data((data, bytes) => incomingOf(data).received(bytes));
-  if (!(coming instanceof Promise)) return verify(target, write, admitted, coming);
-  const startMs = performance.now();
-  return coming
-    .then(async (data) => {
+    (incoming ??= new IncomingValues(target, admitted, input, contentOf(input, admitted, data)));
+  try {
+    let data = request.data((buffer, bytes) => incomingOf(buffer).received(bytes));
+    let content: ObjContent;
+    if (data instanceof Promise) {
+      const startMs = performance.now();
+      data = await data;
       target.metrics.stage('bulk_update', data.length, startMs);
-      const content = await incomingOf(data).complete();
-      // meanwhile its handle may have been taken away
-      return store(target, write, await target.admitWrite(request.input.head), content, data);
-    })
-    .finally(() => incoming?.release());
-}
-
-function verify(target: ObjTarget, write: ObjWrite<ObjUpdateIn>, admitted: Admitted, data: Uint8Array): Promise<RpcReply<ObjAnswer>> {
-  const { input } = write.request;
-  const content = contentOf(input, admitted, data);
-  const verified = verifyValues(target, admitted, content);
-  if (!verified) return store(target, write, admitted, content, data);
-  return verified.then(() => target.admitWrite(input.head)).then((renewed) => store(target, write, renewed, content, data));
-}
-
-/** `prepared`: the charge for which it has waited already. */
-function store(
-  target: ObjTarget,
-  write: ObjWrite<ObjUpdateIn>,
-  admitted: Admitted,
-  content: ObjContent,
-  data: Uint8Array,
-  prepared?: QuotaCharge,
-): Promise<RpcReply<ObjAnswer>> {
-  const { input } = write.request;
-  const { head } = input;
-  const { allowance } = admitted.handle;
-  const charge = prepared ?? (allowance?.isLimited ? chargeOf(head, data.length, isSuperblock(head.oid)) : undefined);
-  const waiting = charge && !prepared ? awaitAllowance(target, admitted, head, charge) : undefined;
-  if (waiting) return waiting.then((renewed) => store(target, write, renewed, content, data, charge));
-  return write.run(new UpdateTask(target, write, admitted, content, data, charge));
+      content = await incomingOf(data).complete();
+      admitted = await target.admitWrite(head);
+    } else {
+      content = contentOf(input, admitted, data);
+      const verifying = verifyValues(target, admitted, content);
+      if (verifying) {
+        await verifying;
+        admitted = await target.admitWrite(head);
+      }
+    }
+    const charge = admitted.handle.allowance?.isLimited ? chargeOf(head, data.length, isSuperblock(head.oid)) : undefined;
+    const waiting = charge && awaitAllowance(target, admitted, head, charge);
+    if (waiting) admitted = await waiting;
+    return await write.run(new UpdateTask(target, write, admitted, content, data, charge));
+  } finally {
+    incoming?.release();
+  }
 }
 
 class UpdateTask implements WriteTask<ObjUpdateIn> {
@@ -93,13 +81,12 @@ class UpdateTask implements WriteTask<ObjUpdateIn> {
   }
 
   make(dtx: DtxHandle): Promise<void> {
-    return inAllShards(this.write.shards, this.admitted.unit, dtx, this);
-  }
-
-  makeIn(oid: UnitOid, dtx: DtxHandle): Promise<void> {
-    const { head, dkey } = this.write.request.input;
+    const { target, write, admitted, content } = this;
+    const { head, dkey } = write.request.input;
     const flags = head.apiFlags | spaceFlagsOf(head);
-    return this.container.update(vosUpdateOf(this.target, oid, this.admitted.flavours, dkey, this.content, flags, dtx.epoch), dtx);
+    return inAllShards(write.shards, admitted.unit, dtx, (oid) =>
+      this.container.update(vosUpdateOf(target, oid, admitted.flavours, dkey, content, flags, dtx.epoch), dtx),
+    );
   }
 
   messageFor(): WriteMessage<ObjUpdateIn> {

@@ -1,6 +1,6 @@
 import { targetTag, type RpcDef, type RpcRequest, type RpcReply } from '@daos/cart';
 import { DaosError, EPOCH_MAX, isDaosError, type Epoch, type UnitOid } from '@daos/common';
-import type { DtxOrder, DtxParticipant } from '@daos/dtx/ds';
+import type { DtxOrder, DtxParticipant, DtxPlace } from '@daos/dtx/ds';
 import { COSTLY_ASSERTS, assert } from '@daos/gurt';
 import type { DtxHandle, DtxId, VosObjects } from '@daos/vos';
 
@@ -103,69 +103,70 @@ export class LeaderWrite<Req extends WriteIn> implements ObjWrite<Req> {
     return sessions.admitWrite(head, task.modifies, task.reads ?? [], () => this.lead(task));
   }
 
-  private lead(task: WriteTask<Req>): Promise<RpcReply<ObjAnswer>> {
-    const {
-      target,
-      request: {
-        input: { head },
-      },
-    } = this;
-    const { writes } = target;
-    let triedAt: Epoch = 0n;
-    // each update passes here: no spreads, and no more promises than needed
-    const led = target.dtx.lead({
-      id: idOf(head),
-      place: { pool: head.pool, container: head.container },
-      participants: this.participants,
-      version: head.mapVersion,
-      isResent: (head.flags & ObjFlag.RESEND) !== 0,
-      isWide: task.isWide ?? false,
-      modificationCount: task.modificationCount ?? 1,
-      make: (dtx) => {
-        assert(dtx.epoch > triedAt, 'the leader gives each try a later epoch');
-        if (triedAt > 0n) target.metrics.restarted(head.pool);
-        triedAt = dtx.epoch;
-        if ((head.flags & ObjFlag.NOT_AFTER) !== 0 && dtx.epoch > head.epoch) return Promise.reject(tooLate(head));
-        return (
-          target.cancellations.refusal(this.request) ??
-          target.sessions.fence(head) ??
-          target.leases.refusal(head, task.modifies, dtx.epoch) ??
-          target.space.refusal(this.request, task.bytes) ??
-          task.charge?.() ??
-          task.make(dtx)
-        );
-      },
-      shard: task.container,
-      send: (to, order) => this.send(to, order, task.messageFor(to)),
-    });
-    // nobody else has run since it began
-    const phase = writes.begin();
-    return led.then(
-      (epoch) => {
-        writes.end(phase);
-        assert(triedAt > 0n || (head.flags & ObjFlag.RESEND) !== 0, 'only a resend is acknowledged without being executed');
-        return task.answer(epoch);
-      },
-      (error: unknown) => {
-        writes.end(phase);
-        target.trouble.failed(head.pool, error);
-        // that something exists, or does not, is an answer like that of a read
-        const durable = isDaosError(error, 'EXIST', 'NONEXIST') ? task.container.readIsDurable() : undefined;
-        if (!durable) throw target.space.reported(this.request, error);
-        return durable.then(() => {
-          throw error;
-        });
-      },
-    );
+  private async lead(task: WriteTask<Req>): Promise<RpcReply<ObjAnswer>> {
+    const { target, request } = this;
+    const { head } = request.input;
+    const id = idOf(head);
+    let epoch: Epoch;
+    try {
+      epoch = await this.transact(id, task);
+    } catch (error) {
+      target.trouble.failed(head.pool, error);
+      // that something exists, or does not, is an answer like that of a read
+      const durable = isDaosError(error, 'EXIST', 'NONEXIST') ? task.container.readIsDurable() : undefined;
+      if (!durable) throw target.space.reported(request, error);
+      await durable;
+      throw error;
+    }
+    return task.answer(epoch);
   }
 
-  private send(to: DtxParticipant, order: DtxOrder, { input, data }: WriteMessage<Req>): Promise<unknown> {
+  private async transact(id: DtxId, task: WriteTask<Req>): Promise<Epoch> {
+    const { target, request } = this;
+    const { head } = request.input;
+    const isResent = (head.flags & ObjFlag.RESEND) !== 0;
+    let triedAt: Epoch = 0n;
+    const phase = target.writes.begin();
+    try {
+      const epoch = await target.dtx.lead({
+        id,
+        place: placeOf(head),
+        participants: this.participants,
+        version: head.mapVersion,
+        isResent,
+        isWide: task.isWide ?? false,
+        modificationCount: task.modificationCount ?? 1,
+        make: (dtx) => {
+          assert(dtx.epoch > triedAt, 'the leader gives each try a later epoch');
+          if (triedAt > 0n) target.metrics.restarted(head.pool);
+          triedAt = dtx.epoch;
+          if ((head.flags & ObjFlag.NOT_AFTER) !== 0 && dtx.epoch > head.epoch) return Promise.reject(tooLate(head));
+          return (
+            target.cancellations.refusal(request) ??
+            target.sessions.fence(head) ??
+            target.leases.refusal(head, task.modifies, dtx.epoch) ??
+            target.space.refusal(request, task.bytes) ??
+            task.charge?.() ??
+            task.make(dtx)
+          );
+        },
+        shard: task.container,
+        send: (to, order) => this.send(to, order, task.messageFor(to)),
+      });
+      assert(triedAt > 0n || isResent, 'only a resend is acknowledged without being executed');
+      return epoch;
+    } finally {
+      target.writes.end(phase);
+    }
+  }
+
+  private async send(to: DtxParticipant, order: DtxOrder, { input, data }: WriteMessage<Req>): Promise<void> {
     const { request, rpc, target } = this;
-    if (!rpc) return Promise.reject(new DaosError('PROTO', 'a modification of one target has another participant'));
+    if (!rpc) throw new DaosError('PROTO', 'a modification of one target has another participant');
     const timeoutMs = Math.min(SEND_TIMEOUT_MS, request.timeLeftMs());
     const ordered = Object.assign({}, input, { head: orderedHead(input.head, to, order) });
     if (COSTLY_ASSERTS) assert(!hasConditions(ordered), 'only the leader evaluates conditions');
-    return target.xs.cart.call({ rank: to.rank, tag: targetTag(to.target) }, rpc, ordered, { timeoutMs, data });
+    await target.xs.cart.call({ rank: to.rank, tag: targetTag(to.target) }, rpc, ordered, { timeoutMs, data });
   }
 }
 
@@ -208,7 +209,7 @@ export class FollowerWrite<Req extends WriteIn> implements ObjWrite<Req> {
     return sessions.admitWrite(head, task.modifies, task.reads ?? [], () => this.prepare(task));
   }
 
-  private prepare(task: WriteTask<Req>): Promise<RpcReply<ObjAnswer>> {
+  private async prepare(task: WriteTask<Req>): Promise<RpcReply<ObjAnswer>> {
     const { modifies, isWide = false, modificationCount = 1, bytes } = task;
     const {
       participants,
@@ -219,35 +220,33 @@ export class FollowerWrite<Req extends WriteIn> implements ObjWrite<Req> {
     const { epoch, flags, mapVersion: version } = head;
     const isResent = (flags & ObjFlag.RESEND) !== 0;
     const { writes, dtx, leases, sessions, space } = this.target;
+    const id = idOf(head);
     // its leader may be gone before it is made: a rebuild that reads this target has to wait for it all the same
     const phase = writes.begin();
-    const prepared = dtx.prepare({
-      id: idOf(head),
-      place: { pool: head.pool, container: head.container },
-      participants,
-      version,
-      epoch,
-      isResent,
-      isWide,
-      modificationCount,
-      make: (handle) =>
-        sessions.fence(head) ??
-        leases.refusal(head, modifies, epoch) ??
-        space.refusal(this.request, bytes) ??
-        task.charge?.() ??
-        task.make(handle),
-    });
-    return prepared.then(
-      () => {
-        writes.end(phase);
-        return task.answer(epoch);
-      },
-      (error: unknown) => {
-        writes.end(phase);
-        this.target.trouble.failed(head.pool, error);
-        throw space.reported(this.request, error);
-      },
-    );
+    try {
+      await dtx.prepare({
+        id,
+        place: placeOf(head),
+        participants,
+        version,
+        epoch,
+        isResent,
+        isWide,
+        modificationCount,
+        make: (handle) =>
+          sessions.fence(head) ??
+          leases.refusal(head, modifies, epoch) ??
+          space.refusal(this.request, bytes) ??
+          task.charge?.() ??
+          task.make(handle),
+      });
+    } catch (error) {
+      this.target.trouble.failed(head.pool, error);
+      throw space.reported(this.request, error);
+    } finally {
+      writes.end(phase);
+    }
+    return task.answer(epoch);
   }
 }
 
@@ -257,13 +256,17 @@ function idOf({ dtiClient, dtiHlc }: ObjHead): DtxId {
   return { uuid: dtiClient, hlc: dtiHlc };
 }
 
+function placeOf({ pool, container }: ObjHead): DtxPlace {
+  return { pool, container };
+}
+
 /** Makes the same modification in each of the shards that this target holds. */
 export function inAllShards(
   shards: readonly number[],
   unit: UnitOid,
   dtx: DtxHandle,
-  modification: { makeIn(oid: UnitOid, dtx: DtxHandle): Promise<void> },
+  makeIn: (oid: UnitOid) => Promise<void>,
 ): Promise<void> {
-  if (shards.length <= 1) return modification.makeIn(unit, dtx);
-  return makeInOrder(dtx, shards, (shard) => modification.makeIn({ ...unit, shard }, dtx));
+  if (shards.length <= 1) return makeIn(unit);
+  return makeInOrder(dtx, shards, (shard) => makeIn({ ...unit, shard }));
 }

@@ -91,13 +91,13 @@ export const answer = {
 
 /** Checksums of one descriptor, back to back: one per single value, one per chunk of each extent. */
 export const iod = f.struct({
-  akey: f.internedBytes,
+  akey: f.bytes,
   type: f.u32,
   size: f.int,
   /** Pairs (first record, count). Of a part of a single value, which an erasure code has split: the bytes of all of it. */
   recxs: f.array(f.u64),
   flags: f.u32,
-  akeyChecksum: f.nullable(f.internedBytes),
+  akeyChecksum: f.nullable(f.bytes),
   checksums: f.nullable(f.bytes),
 });
 

@@ -107,7 +107,7 @@ export const OBJ_QUERY_KEY = defineRpc({
   version: VERSION,
   index: 9,
   callers: 'anyone',
-  request: { head, dkey: f.nullable(f.bytes), akey: f.nullable(f.internedBytes) },
+  request: { head, dkey: f.nullable(f.bytes), akey: f.nullable(f.bytes) },
   reply: queried,
 });
 
@@ -118,7 +118,7 @@ export const OBJ_EC_QUERY = defineRpc({
   version: VERSION,
   index: 131,
   callers: 'anyone',
-  request: { head, dkey: f.nullable(f.bytes), akey: f.nullable(f.internedBytes), dataCells: f.u32, cellRecords: f.u32 },
+  request: { head, dkey: f.nullable(f.bytes), akey: f.nullable(f.bytes), dataCells: f.u32, cellRecords: f.u32 },
   reply: queried,
 });
 

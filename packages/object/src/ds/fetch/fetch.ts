@@ -7,7 +7,7 @@ import type { VosFetch, VosFetchedIod, VosLoan } from '@daos/vos';
 
 import { checksummerOf } from '../../checksum.js';
 import { iodRecords } from '../../chunks.js';
-import { ObjFlag, type ObjFetchOut, type ObjUpdateIn, type ObjFetchedIod } from '../../rpc.js';
+import { ObjFlag, type ObjFetchOut, type ObjUpdateIn } from '../../rpc.js';
 import { dataOf, fetchedIodReply } from './fetch_reply.js';
 import { iodsOf, verifyKeys } from '../iods.js';
 import { answerOf, type AdmittedRead, type ObjTarget } from '../target.js';
@@ -66,7 +66,17 @@ function fetchAdmitted(admitted: AdmittedRead, request: FetchRequest, target: Ob
   } catch (error) {
     return fail(fetch, error);
   }
-  return found instanceof Promise ? found.then(reply.bind(undefined, fetch), fail.bind(undefined, fetch)) : reply(fetch, found);
+  return found instanceof Promise ? replyLater(fetch, found) : reply(fetch, found);
+}
+
+async function replyLater(fetch: Fetching, coming: Promise<VosFetchedIod[]>): Promise<FetchReply> {
+  let found: VosFetchedIod[];
+  try {
+    found = await coming;
+  } catch (error) {
+    return fail(fetch, error);
+  }
+  return reply(fetch, found);
 }
 
 function fail({ target, request, loans }: Fetching, error: unknown): never {
@@ -84,14 +94,13 @@ function reply({ target, request, admitted, iods, sizeOnly, loans, checksummer, 
   try {
     if ((flags & ObjFlag.TAKES_PARTS) === 0) checkWhole(list);
     if ((flags & ObjFlag.OF_THIS_EPOCH) !== 0) checkEpoch(list, iods, admitted.epoch);
-    const out = new Array<ObjFetchedIod>(list.length);
-    for (let i = 0; i < list.length; i++) {
+    const out = list.map((found, i) => {
       const iod = iods[i];
       if (!iod) throw new DaosError('IO', 'more results than descriptors');
-      out[i] = fetchedIodReply(iod, list[i] as VosFetchedIod, sizeOnly ? undefined : checksummer);
-    }
+      return fetchedIodReply(iod, found, sizeOnly ? undefined : checksummer);
+    });
     const output = fetchOut(admitted, out, checksummer !== undefined);
-    return loans.length > 0 ? { output, data, onSent: giveBack.bind(undefined, loans) } : { output, data };
+    return loans.length > 0 ? { output, data, onSent: () => giveBack(loans) } : { output, data };
   } catch (error) {
     giveBack(loans);
     if (isDaosError(error, 'CSUM')) reportCorruption(target, request, 'stored data does not match its checksums', error);

@@ -1,6 +1,6 @@
 import { DaosError, checksumChunkCount, checksumChunkPhase, type Checksummer, type Recx } from '@daos/common';
 import type { VosPiece } from '@daos/vos';
-import { Slab, appended } from '@daos/gurt';
+import { Slab } from '@daos/gurt';
 
 /**
  * Checksums of what a fetch returns of an array: one per chunk that has data, in request order.
@@ -104,7 +104,7 @@ interface Part {
 
 /** Goes through the pieces of a request and gathers what belongs to one chunk. */
 class ChunkWriter {
-  private out: Uint8Array[] | undefined;
+  private readonly out: Uint8Array[] = [];
   private readonly length: number;
   private readonly records: number;
   private recx: Recx = { idx: 0n, nr: 0n };
@@ -112,7 +112,7 @@ class ChunkWriter {
   private phase = 0;
   /** The chunk that is being gathered, and its parts. */
   private chunk = 0;
-  private parts: Part[] | undefined;
+  private parts: Part[] = [];
 
   constructor(
     private readonly checksummer: Checksummer,
@@ -147,14 +147,14 @@ class ChunkWriter {
       if (chunk !== this.chunk) this.flush();
       this.chunk = chunk;
       const to = Math.min(end, chunkEnd);
-      this.parts = appended(this.parts, { source, from, to });
+      this.parts.push({ source, from, to });
       from = to;
     }
   }
 
   finish(): Uint8Array {
     this.flush();
-    const { out = [] } = this;
+    const { out } = this;
     return out.length === 1 ? (out[0] as Uint8Array) : Buffer.concat(out);
   }
 
@@ -173,7 +173,7 @@ class ChunkWriter {
   private copy(source: Source, chunk: number, count: number): void {
     const at = this.storedIndex(source, chunk) * this.length;
     const bytes = source.piece.stored?.checksums.bytes;
-    if (bytes) this.out = appended(this.out, bytes.subarray(at, at + count * this.length));
+    if (bytes) this.out.push(bytes.subarray(at, at + count * this.length));
   }
 
   private storedIndex({ storedFrom }: Source, chunk: number): number {
@@ -191,17 +191,17 @@ class ChunkWriter {
   /** Ends the gathered chunk. */
   private flush(): void {
     const { parts } = this;
-    const first = parts?.[0];
-    if (!parts || !first) return;
+    const [first] = parts;
+    if (!first) return;
     const { source } = first;
     const isWhole = parts.length === 1 && first.from === this.chunkFrom(source) && first.to === this.chunkTo(source);
     if (this.isStored && isWhole) {
       this.copy(source, this.chunk, 1);
     } else {
-      this.out = appended(this.out, this.fresh(parts));
+      this.out.push(this.fresh(parts));
       if (this.isStored) for (const part of parts) this.verify(part.source);
     }
-    this.parts = undefined;
+    this.parts = [];
   }
 
   private fresh(parts: readonly Part[]): Uint8Array {

@@ -6,11 +6,8 @@ import { extentsOfPieces, fetchChecksums } from './fetch_checksums.js';
 
 /** The bytes that follow the reply. */
 export function dataOf(list: readonly VosFetchedIod[]): Uint8Array[] {
-  let count = 0;
-  for (const { pieces } of list) for (const { data } of pieces) if (data.length > 0) count++;
-  const all = new Array<Uint8Array>(count);
-  count = 0;
-  for (const { pieces } of list) for (const { data } of pieces) if (data.length > 0) all[count++] = data;
+  const all: Uint8Array[] = [];
+  for (const { pieces } of list) for (const { data } of pieces) if (data.length > 0) all.push(data);
   return all;
 }
 
@@ -60,22 +57,18 @@ function isAllPresent(recxs: readonly Recx[], pieces: readonly VosPiece[]): bool
 
 /** Neighbouring pieces are one. */
 function presentTriples(recxs: readonly Recx[], pieces: readonly VosPiece[], extentOf: readonly number[]): number[] {
-  const triples = new Array<number>(3 * pieces.length);
-  let last = -3;
+  const triples: number[] = [];
   for (let i = 0; i < pieces.length; i++) {
     const { recx } = pieces[i] as VosPiece;
     const extent = extentOf[i] as number;
     const offset = Number(recx.idx - (recxs[extent] as Recx).idx);
     const count = Number(recx.nr);
+    const last = triples.length - 3;
     if (last >= 0 && triples[last] === extent && (triples[last + 1] as number) + (triples[last + 2] as number) === offset) {
       triples[last + 2] = (triples[last + 2] as number) + count;
     } else {
-      last += 3;
-      triples[last] = extent;
-      triples[last + 1] = offset;
-      triples[last + 2] = count;
+      triples.push(extent, offset, count);
     }
   }
-  triples.length = last + 3;
   return triples;
 }

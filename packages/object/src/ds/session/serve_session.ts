@@ -1,6 +1,5 @@
 import type { RpcReply, RpcRequest } from '@daos/cart';
 import { DaosError, IodType, QueryFlag, isDaosError, type Uuid } from '@daos/common';
-import { extended } from '@daos/gurt';
 
 import {
   BATCH_ITEMS_MAX,
@@ -33,7 +32,7 @@ export async function serveSession(target: ObjTarget, { input }: Incoming<Sessio
   const admitted = await target.admitChecks(head);
   if (input.ownLo !== undefined) requireWritable(admitted);
   const polled = await target.sessions.of(admitted.handle).table.poll(head, head.mapVersion, input);
-  return { output: extended(polled, answerOf(admitted, 0n)) };
+  return { output: { ...polled, ...answerOf(admitted, 0n) } };
 }
 
 /** Serves OBJ_ACQUIRE. */

@@ -1,6 +1,5 @@
 import type { RpcReply, RpcRequest } from '@daos/cart';
 import { DaosError } from '@daos/common';
-import { appended } from '@daos/gurt';
 import type { DtxHandle, VosObjects } from '@daos/vos';
 
 import { ObjFlag, TxOpKind, type ObjAnswer, type ObjCpdIn, type ObjHead } from '../../rpc.js';
@@ -28,17 +27,19 @@ export async function serveDeposit(target: ObjTarget, request: RpcRequest<{ read
  * Serves a transaction: all that it has read is as it was, and all of its modifications are made, or none. The leader gets it from the
  * client, whom it answers when it counts; the others get their own operations from the leader.
  */
-export function serveTransaction(target: ObjTarget, write: ObjWrite<ObjCpdIn>): Promise<RpcReply<ObjAnswer>> {
+export async function serveTransaction(target: ObjTarget, write: ObjWrite<ObjCpdIn>): Promise<RpcReply<ObjAnswer>> {
   const { input } = write.request;
   const { engine, target: index } = target.xs;
   const place = write.participants.findIndex((one) => one.rank === engine.rank && one.target === index);
-  if ((input.head.flags & ObjFlag.BULK_BIND) !== 0 && hasValuesAt(input, place)) {
-    const { data, release } = target.deposits.take(input.head);
-    return serveOperations(target, write, place, data).finally(release);
-  }
+  const isDeposited = (input.head.flags & ObjFlag.BULK_BIND) !== 0 && hasValuesAt(input, place);
   // Another target may have refused its deposit.
-  target.deposits.drop(input.head);
-  return serveOperations(target, write, place);
+  if (!isDeposited) target.deposits.drop(input.head);
+  const deposit = isDeposited ? target.deposits.take(input.head) : undefined;
+  try {
+    return await serveOperations(target, write, place, deposit?.data);
+  } finally {
+    deposit?.release();
+  }
 }
 
 async function serveOperations(
@@ -60,12 +61,12 @@ async function serveOperations(
   const isOrdered = isOfOneDkey(input, write.isLeader);
   const tx = new TxParts(input, data, ownPlace, onlyReads, isOrdered);
   // found out before anybody has begun
-  if (write.isLeader) for (let place = 0; place < participants.length; place++) tx.at(place);
+  if (write.isLeader) for (const place of participants.keys()) tx.at(place);
   const own = tx.at(ownPlace);
-  let checks: TxStep[] | undefined;
-  let modifications: TxStep[] | undefined;
-  let modifies: ModifiedPart[] | undefined;
-  let reads: ModifiedPart[] | undefined;
+  const checks: TxStep[] = [];
+  const modifications: TxStep[] = [];
+  const modifies: ModifiedPart[] = [];
+  const reads: ModifiedPart[] = [];
   let hasWaited = coming instanceof Promise;
   for (const part of own) {
     const making = stepsOf(target, admitted, input, part);
@@ -73,16 +74,11 @@ async function serveOperations(
     const made = making instanceof Promise ? await making : making;
     const { kind, oid, dkey } = part.op;
     const key = { oid, dkey: kind === TxOpKind.PUNCH_OBJECT ? undefined : dkey };
-    if (isCheck(part.op)) {
-      reads = appended(reads, key);
-      for (const step of made) checks = appended(checks, step);
-    } else {
-      modifies = appended(modifies, key);
-      for (const step of made) modifications = appended(modifications, step);
-    }
+    (isCheck(part.op) ? reads : modifies).push(key);
+    (isCheck(part.op) ? checks : modifications).push(...made);
   }
   // what was read is looked at before the transaction itself changes it
-  const steps = (checks ?? []).concat(modifications ?? []);
+  const steps = [...checks, ...modifications];
   // meanwhile its handle may have been taken away
   if (hasWaited) admitted = await admit();
   const updates = admitted.handle.allowance?.isLimited ? own.filter(({ op }) => isUpdate(op)) : undefined;
@@ -99,8 +95,8 @@ async function serveOperations(
       dtx.mustCommitNow = true;
       return make(container, dtx, steps);
     },
-    modifies: modifies ?? [],
-    reads: reads ?? [],
+    modifies,
+    reads,
     container,
     isWide: !isOrdered,
     bytes: data.length,
@@ -112,11 +108,11 @@ async function serveOperations(
   return write.run(task);
 }
 
-function make(container: VosObjects, dtx: DtxHandle, steps: readonly TxStep[], compared = 0): Promise<void> {
+async function make(container: VosObjects, dtx: DtxHandle, steps: readonly TxStep[]): Promise<void> {
   // a value that is not there refuses the transaction before it has left a trace
-  for (let i = compared; i < steps.length; i++) {
-    const looking = steps[i]?.expects?.(container, dtx);
-    if (looking) return looking.then(() => make(container, dtx, steps, i + 1));
+  for (const step of steps) {
+    const comparing = step.expects?.(container, dtx);
+    if (comparing) await comparing;
   }
-  return makeInOrder(dtx, steps, (step) => step.run(container, dtx));
+  await makeInOrder(dtx, steps, (step) => step.run(container, dtx));
 }

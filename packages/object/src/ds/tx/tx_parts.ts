@@ -1,5 +1,4 @@
 import { DaosError, objectIdClass } from '@daos/common';
-import { appended } from '@daos/gurt';
 
 import { ObjFlag, TX_OPS_MAX, TxOpKind, type ObjCpdIn, type ObjTxOp } from '../../rpc.js';
 import type { WriteMessage } from '../write.js';
@@ -17,7 +16,7 @@ export interface TxPart {
 
 /** A transaction as its request brings it, cut into what each participant has to do. Participants are told by their places. */
 export class TxParts {
-  private readonly parts: (TxPart[] | undefined)[];
+  private readonly parts: TxPart[][] = [];
   private removes: boolean | undefined;
 
   /** DER_INVAL for operations that are none, DER_IO_INVAL when the data do not fit them. `isReadOnly`: nothing is written anywhere. */
@@ -31,7 +30,7 @@ export class TxParts {
     const { ops, participants } = input;
     if (ops.length > TX_OPS_MAX)
       throw new DaosError('INVAL', `a transaction can have at most ${TX_OPS_MAX} operations, not ${ops.length}: split it`);
-    this.parts = new Array<TxPart[] | undefined>(Math.ceil(participants.length / 3));
+    for (let i = 0; i < participants.length; i += 3) this.parts.push([]);
     let at = 0;
     for (const op of ops) {
       const bytes = op.dataBytes === 0 || (this.isDeposited && !isAt(op, ownPlace)) ? 0 : op.dataBytes;
@@ -42,8 +41,8 @@ export class TxParts {
 
   /** Never nothing: DER_INVAL. */
   at(place: number): readonly TxPart[] {
-    const own = this.parts[place];
-    if (!own) throw new DaosError('INVAL', `participant ${place} of a transaction has nothing to do`);
+    const own = this.parts[place] ?? [];
+    if (own.length === 0) throw new DaosError('INVAL', `participant ${place} of a transaction has nothing to do`);
     return own;
   }
 
@@ -77,13 +76,12 @@ export class TxParts {
     if (places.length === 0 || places.length % 2 !== 0)
       throw new DaosError('INVAL', 'an operation of a transaction has an invalid list of places');
     for (let i = 0; i < places.length; i += 2) {
-      const place = places[i] as number;
-      if (place < 0 || place >= this.parts.length)
-        throw new DaosError('INVAL', `an operation is at place ${place} of ${this.parts.length}`);
+      const parts = this.parts[places[i] as number];
+      if (!parts) throw new DaosError('INVAL', `an operation is at place ${places[i]} of ${this.parts.length}`);
       const shard = places[i + 1] as number;
-      const last = this.parts[place]?.at(-1);
+      const last = parts.at(-1);
       if (last?.op === op) last.shards.push(shard);
-      else this.parts[place] = appended(this.parts[place], { op, value, shards: [shard] });
+      else parts.push({ op, value, shards: [shard] });
     }
   }
 }

@@ -1,6 +1,5 @@
 import { DaosError, type Iod } from '@daos/common';
 import type { DtxHandle, VosDtxRead, VosObjects } from '@daos/vos';
-import { extended } from '@daos/gurt';
 
 import { checksummerOf } from '../../checksum.js';
 import { TxOpKind, type ObjCpdIn, type ObjTxOp } from '../../rpc.js';
@@ -32,9 +31,7 @@ export function stepsOf(target: ObjTarget, admitted: Admitted, input: ObjCpdIn, 
   if (dkey && (kind === TxOpKind.UPDATE || kind === TxOpKind.EXPECT || kind === TxOpKind.STAMPED_UPDATE)) {
     return valueSteps(target, admitted, input, part, dkey);
   }
-  const steps = new Array<TxStep>(shards.length);
-  for (let i = 0; i < shards.length; i++) steps[i] = keyStep(input, op, objectOf({ oid: op.oid, shard: shards[i] as number }, input.head));
-  return steps;
+  return shards.map((shard) => keyStep(input, op, objectOf({ oid: op.oid, shard }, input.head)));
 }
 
 /** An operation that brings no values. */
@@ -92,9 +89,10 @@ function stampedStep(
     run(container, dtx) {
       const value = Buffer.from(sent);
       value.writeBigUInt64LE(dtx.epoch, offset);
-      const stamped = { iods, values: [value, ...values.slice(1)] };
+      const stamped = [value, ...values.slice(1)];
       const sums = checksums && [checksummerOf(admitted.handle)?.value(iod, value), ...checksums.slice(1)];
-      return updateStep(target, object, dkey, sums ? extended(stamped, { checksums: sums }) : stamped, flags).run(container, dtx);
+      const update = sums ? { iods, values: stamped, checksums: sums } : { iods, values: stamped };
+      return updateStep(target, object, dkey, update, flags).run(container, dtx);
     },
   };
 }
