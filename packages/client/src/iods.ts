@@ -1,24 +1,15 @@
 import { IodType, type Iod, type Recx } from '@daos/common';
 
 import { keyBytes, valueBytes } from './keys.js';
-import type { FetchIod, Key, UpdateIod } from './types.js';
+import type { FetchIod, UpdateIod } from './types.js';
 
 /** Descriptors of the native interface, as the object service takes them. */
 
 const NO_RECXS: readonly Recx[] = [];
 const NO_BYTES = new Uint8Array(0);
 
-/** Most calls have the akey of the one before. */
-let lastAkey: { readonly text: string; readonly bytes: Uint8Array } | undefined;
-
-function akeyBytes(akey: Key): Uint8Array {
-  if (typeof akey !== 'string') return akey;
-  if (lastAkey?.text !== akey) lastAkey = { text: akey, bytes: keyBytes(akey) };
-  return lastAkey.bytes;
-}
-
 export function updateIod(iod: UpdateIod): Iod {
-  const akey = akeyBytes(iod.akey);
+  const akey = keyBytes(iod.akey);
   const flags = iod.flags ?? 0;
   if (iod.type === 'single') return { akey, type: IodType.SINGLE, size: valueOf(iod).length, recxs: NO_RECXS, flags };
   return { akey, type: IodType.ARRAY, size: iod.value === null ? 0 : (iod.recordSize ?? 1), recxs: iod.recxs, flags };
@@ -29,7 +20,7 @@ export function valueOf(iod: UpdateIod): Uint8Array {
 }
 
 export function fetchIod(iod: FetchIod): Iod {
-  const akey = akeyBytes(iod.akey);
+  const akey = keyBytes(iod.akey);
   const flags = iod.flags ?? 0;
   if (iod.type === 'single') return { akey, type: IodType.SINGLE, size: 0, recxs: NO_RECXS, flags };
   return { akey, type: IodType.ARRAY, size: iod.recordSize ?? 0, recxs: iod.recxs, flags };

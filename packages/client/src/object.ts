@@ -1,6 +1,5 @@
 import type { Epoch, ObjectId, Recx } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
-import { DONE } from '@daos/gurt';
 import {
   DcLease,
   dcObjFetch,
@@ -54,30 +53,22 @@ export class ClientObject implements DaosObject {
     this.dc = dcObjOpen(cont, oid, { writable: mode === 'rw' });
   }
 
-  update(
+  async update(
     tx: Tx | undefined,
     dkey: Key,
     iods: readonly UpdateIod[],
     options?: OpOptions & { flags?: number; epochAt?: number },
   ): Promise<void> {
-    try {
-      return dcObjUpdate(this.dc, keyBytes(dkey), iods.map(updateIod), iods.map(valueOf), writeOptions(tx, options));
-    } catch (error) {
-      return Promise.reject(error as Error);
-    }
+    await dcObjUpdate(this.dc, keyBytes(dkey), iods.map(updateIod), iods.map(valueOf), writeOptions(tx, options));
   }
 
-  fetch(
+  async fetch(
     tx: Tx | undefined,
     dkey: Key,
     iods: readonly FetchIod[],
     options?: OpOptions & { flags?: number; sizeOnly?: boolean },
   ): Promise<FetchedValue[]> {
-    try {
-      return dcObjFetch(this.dc, keyBytes(dkey), iods.map(fetchIod), iods.map(intoOf), readOptions(tx ?? this.at, options));
-    } catch (error) {
-      return Promise.reject(error as Error);
-    }
+    return dcObjFetch(this.dc, keyBytes(dkey), iods.map(fetchIod), iods.map(intoOf), readOptions(tx ?? this.at, options));
   }
 
   async fetchMany(dkeys: readonly Key[], iods: readonly FetchIod[], options?: OpOptions): Promise<FetchedValue[][]> {
@@ -90,12 +81,8 @@ export class ClientObject implements DaosObject {
     return new ClientLease(new DcLease(this.dc, Buffer.from(keyBytes(dkey)), iods.map(updateIod), values));
   }
 
-  insert(dkey: Key, iods: readonly UpdateIod[], leases: readonly Lease[]): Promise<Epoch | undefined> {
-    try {
-      return dcObjInsert(this.dc, keyBytes(dkey), iods.map(updateIod), iods.map(valueOf), leases.map(leaseOf));
-    } catch (error) {
-      return Promise.reject(error as Error);
-    }
+  async insert(dkey: Key, iods: readonly UpdateIod[], leases: readonly Lease[]): Promise<Epoch | undefined> {
+    return dcObjInsert(this.dc, keyBytes(dkey), iods.map(updateIod), iods.map(valueOf), leases.map(leaseOf));
   }
 
   keepRoster(): void {
@@ -107,23 +94,14 @@ export class ClientObject implements DaosObject {
     return false;
   }
 
-  punch(tx: Tx | undefined, options?: OpOptions & { likelyDkey?: Key; soleDkey?: Key }): Promise<void> {
-    try {
-      const given = writeOptions(tx, options);
-      if (!given.tx || given.soleDkey === undefined) return dcObjPunchSmall(this.dc, optionalKey(given.likelyDkey), given);
-      dcTxPunchGroup(given.tx, this.dc, keyBytes(given.soleDkey));
-      return DONE;
-    } catch (error) {
-      return Promise.reject(error as Error);
-    }
+  async punch(tx: Tx | undefined, options?: OpOptions & { likelyDkey?: Key; soleDkey?: Key }): Promise<void> {
+    const given = writeOptions(tx, options);
+    if (given.tx && given.soleDkey !== undefined) dcTxPunchGroup(given.tx, this.dc, keyBytes(given.soleDkey));
+    else await dcObjPunchSmall(this.dc, optionalKey(given.likelyDkey), given);
   }
 
-  punchDkey(tx: Tx | undefined, dkey: Key, options?: OpOptions & { flags?: number }): Promise<void> {
-    try {
-      return dcObjPunchDkey(this.dc, keyBytes(dkey), writeOptions(tx, options));
-    } catch (error) {
-      return Promise.reject(error as Error);
-    }
+  async punchDkey(tx: Tx | undefined, dkey: Key, options?: OpOptions & { flags?: number }): Promise<void> {
+    await dcObjPunchDkey(this.dc, keyBytes(dkey), writeOptions(tx, options));
   }
 
   async punchAkeys(tx: Tx | undefined, dkey: Key, akeys: readonly Key[], options?: OpOptions & { flags?: number }): Promise<void> {
@@ -174,7 +152,7 @@ export class ClientObject implements DaosObject {
     return (await dcObjQueryKey(this.dc, 0, {}, readOptions(tx ?? this.at, options))).maxEpoch;
   }
 
-  life(dkey: Key, options?: OpOptions): Promise<{ born: Epoch; punched: Epoch }> {
+  async life(dkey: Key, options?: OpOptions): Promise<{ born: Epoch; punched: Epoch }> {
     return dcObjLife(this.dc, keyBytes(dkey), options);
   }
 

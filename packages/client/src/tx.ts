@@ -1,7 +1,6 @@
 import { DaosError, EPOCH_MAX, type Epoch } from '@daos/common';
 import type { DcTx } from '@daos/object/dc';
 import { ObjFlag } from '@daos/object/rpc';
-import { extended } from '@daos/gurt';
 
 import { ClientTransaction } from './transaction.js';
 import type { OpOptions, Tx, TxOptions } from './types.js';
@@ -23,8 +22,8 @@ const NONE = {};
 export function readOptions<T extends OpOptions>(tx: Tx | undefined, options: T | undefined): InTx<T> {
   const given = (options ?? NONE) as InTx<T>;
   if (tx === undefined) return given;
-  if (tx instanceof ClientTransaction) return extended(given, { tx: tx.dc });
-  return extended(given, { tx: undefined, epoch: tx.epoch });
+  // On Node.js 20, a spread that adds a key gives each result a hidden class of its own.
+  return Object.assign({}, given, tx instanceof ClientTransaction ? { tx: tx.dc } : { tx: undefined, epoch: tx.epoch });
 }
 
 /** Options of a modification in a transaction, or on its own. DER_NO_PERM at a snapshot. */

@@ -131,28 +131,22 @@ export class ClientArray implements ArrayObject, ArrayShape {
    * read as zero, what lies behind it is left untouched and not counted in `bytesRead`. Other arrays: holes leave the
    * buffer untouched, `bytesRead` counts the cells found.
    */
-  read(ranges: readonly Recx[] | Recx, into: Uint8Array, options: ArrayReadOptions = {}): Promise<{ bytesRead: number }> {
-    try {
-      const list = this.checkedRanges(ranges, into.length);
-      const ios = chunkIos(list, this);
-      const read = { list, ios, into, options, present: new Array<readonly Recx[]>(ios.length) };
-      return forEachBounded(ios.length, (i) => this.fetchChunk(read, i)).then(() => {
-        let found = 0;
-        for (const recxs of read.present) for (const { nr } of recxs) found += Number(nr) * this.cellSize;
-        return found === into.length || this.dc.type !== ObjectType.ARRAY_BYTE ? { bytesRead: found } : this.fillHoles(read);
-      });
-    } catch (error) {
-      return Promise.reject(error as Error);
-    }
+  async read(ranges: readonly Recx[] | Recx, into: Uint8Array, options: ArrayReadOptions = {}): Promise<{ bytesRead: number }> {
+    const list = this.checkedRanges(ranges, into.length);
+    const ios = chunkIos(list, this);
+    const read: ArrayRead = { list, ios, into, options, present: ios.map(() => NO_RECXS) };
+    await forEachBounded(ios.length, (i) => this.fetchChunk(read, i));
+    let found = 0;
+    for (const recxs of read.present) for (const { nr } of recxs) found += Number(nr) * this.cellSize;
+    return found === into.length || this.dc.type !== ObjectType.ARRAY_BYTE ? { bytesRead: found } : this.fillHoles(read);
   }
 
-  private fetchChunk({ ios, into, options, present }: ArrayRead, i: number): Promise<void> {
+  private async fetchChunk({ ios, into, options, present }: ArrayRead, i: number): Promise<void> {
     const io = ios[i] as ChunkIo;
     const iod: Iod = { akey: ARRAY_AKEY, type: IodType.ARRAY, size: this.cellSize, recxs: io.recxs };
     const buffer = io.bytes === into.length ? into : into.subarray(io.offset, io.offset + io.bytes);
-    return dcObjFetch(this.dc, chunkKey(io.dkey), [iod], [buffer], opOf(options, this.at)).then((found) => {
-      present[i] = found[0]?.present ?? NO_RECXS;
-    });
+    const [found] = await dcObjFetch(this.dc, chunkKey(io.dkey), [iod], [buffer], opOf(options, this.at));
+    present[i] = found?.present ?? NO_RECXS;
   }
 
   /** Finishes a read of a byte array that has not found all of its ranges. */
@@ -215,23 +209,19 @@ export class ClientArray implements ArrayObject, ArrayShape {
     return (await this.stat(options)).size;
   }
 
-  stat(options: ArrayOptions = {}): Promise<ArrayStat> {
-    try {
-      return statArray(this.dc, this, opOf(options, this.at));
-    } catch (error) {
-      return Promise.reject(error as Error);
-    }
+  async stat(options: ArrayOptions = {}): Promise<ArrayStat> {
+    return statArray(this.dc, this, opOf(options, this.at));
   }
 
   statOf(state: ObjectState): ArrayStat & { isInFirstGroup: boolean } {
     return statOfGroups(this.dc, this, state);
   }
 
-  life(options: OpOptions = {}): Promise<ObjLife> {
+  async life(options: OpOptions = {}): Promise<ObjLife> {
     return dcObjLife(this.dc, integerKey(1n), options);
   }
 
-  countStored(size: bigint, options: ArrayOptions = {}): Promise<bigint> {
+  async countStored(size: bigint, options: ArrayOptions = {}): Promise<bigint> {
     return countStored(this.dc, this.chunkSize, size, opOf(options, this.at));
   }
 

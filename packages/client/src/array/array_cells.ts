@@ -1,8 +1,8 @@
 import { DaosError, IodType, type Iod, type Recx } from '@daos/common';
 import { dcObjFetch, dcObjPunchDkey, dcObjUpdate, type DcObject, type ObjOptions } from '@daos/object/dc';
-import { internedBytes } from '@daos/gurt';
 
 import type { ArrayShape } from './array_chunks.js';
+import { integerKey } from '../keys.js';
 
 /** The cells of one chunk, which is given by the number of its dkey. Each function is one operation on the object. */
 
@@ -11,18 +11,14 @@ export const ARRAY_AKEY = Buffer.from('0');
 
 const NO_BYTES = new Uint8Array(0);
 
-const keyBytes = new Uint8Array(8);
-const keyView = new DataView(keyBytes.buffer);
-
-/** The dkey of a chunk. It is shared, and must not be modified. */
+/** The dkey of a chunk. */
 export function chunkKey(chunk: bigint): Uint8Array {
   if (chunk > 0xffff_ffff_ffff_ffffn) throw new DaosError('INVAL', `invalid array index: chunk ${chunk} is beyond 2^64 - 1`);
-  keyView.setBigUint64(0, chunk, true);
-  return internedBytes(keyBytes);
+  return integerKey(chunk);
 }
 
 /** The first chunk keeps its dkey, and with it the epoch of the change. */
-export function removeChunk(dc: DcObject, { chunkSize }: ArrayShape, chunk: bigint, options: ObjOptions): Promise<void> {
+export async function removeChunk(dc: DcObject, { chunkSize }: ArrayShape, chunk: bigint, options: ObjOptions): Promise<void> {
   if (chunk !== 1n) return dcObjPunchDkey(dc, chunkKey(chunk), options);
   return punchCells(dc, chunk, [{ idx: 0n, nr: BigInt(chunkSize) }], options);
 }
@@ -47,7 +43,7 @@ export function punchCells(dc: DcObject, chunk: bigint, recxs: readonly Recx[], 
   return writeCells(dc, chunk, recxs, 0, NO_BYTES, options);
 }
 
-export function writeCells(
+export async function writeCells(
   dc: DcObject,
   chunk: bigint,
   recxs: readonly Recx[],
@@ -55,5 +51,5 @@ export function writeCells(
   value: Uint8Array,
   options: ObjOptions,
 ): Promise<void> {
-  return dcObjUpdate(dc, chunkKey(chunk), [{ akey: ARRAY_AKEY, type: IodType.ARRAY, size, recxs }], [value], options);
+  await dcObjUpdate(dc, chunkKey(chunk), [{ akey: ARRAY_AKEY, type: IodType.ARRAY, size, recxs }], [value], options);
 }

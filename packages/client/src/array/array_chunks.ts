@@ -1,5 +1,4 @@
 import type { Recx } from '@daos/common';
-import { appended } from '@daos/gurt';
 
 /**
  * How a one-dimensional array lies in an object: record i is record `i mod chunk` of the dkey `i / chunk + 1`.
@@ -31,7 +30,7 @@ export interface ArrayShape {
 export function chunkIos(ranges: readonly Recx[], shape: ArrayShape): ChunkIo[] {
   const chunk = BigInt(shape.chunkSize);
   const recordsMax = BigInt(Math.max(1, Math.floor(IO_BYTES_MAX / shape.cellSize)));
-  let ios: ChunkIo[] | undefined;
+  const ios: ChunkIo[] = [];
   let offset = 0;
   for (const range of ranges) {
     let { idx, nr: left } = range;
@@ -41,19 +40,21 @@ export function chunkIos(ranges: readonly Recx[], shape: ArrayShape): ChunkIo[] 
       if (nr > left) nr = left;
       if (nr > recordsMax) nr = recordsMax;
       const bytes = Number(nr) * shape.cellSize;
-      const io = { dkey: idx / chunk + 1n, start: idx - within, recxs: [{ idx: within, nr }], offset, bytes };
-      const last = ios?.at(-1);
-      if (last?.dkey === io.dkey && last.bytes + bytes <= IO_BYTES_MAX) extend(last, io);
-      else ios = appended(ios, io);
+      append(ios, { dkey: idx / chunk + 1n, start: idx - within, recxs: [{ idx: within, nr }], offset, bytes });
       offset += bytes;
       idx += nr;
       left -= nr;
     }
   }
-  return ios ?? [];
+  return ios;
 }
 
-function extend(last: ChunkIo, io: ChunkIo): void {
+function append(ios: ChunkIo[], io: ChunkIo): void {
+  const last = ios.at(-1);
+  if (last?.dkey !== io.dkey || last.bytes + io.bytes > IO_BYTES_MAX) {
+    ios.push(io);
+    return;
+  }
   const before = last.recxs.at(-1);
   const [added] = io.recxs;
   if (!before || !added) return;

@@ -28,13 +28,10 @@ export interface ArrayStat {
   readonly isWhole: boolean;
 }
 
-const LAST_EXTENT = QueryFlag.MAX | QueryFlag.DKEY | QueryFlag.RECX;
-const OF_CELLS = { akey: ARRAY_AKEY };
-
-export function statArray(dc: DcObject, { chunkSize }: ArrayShape, options: ObjOptions): Promise<ArrayStat> {
-  return dcObjQueryKey(dc, LAST_EXTENT, OF_CELLS, options).then(({ dkey, recx, maxEpoch }) =>
-    statOfLast(chunkSize, dkey ? integerKeyValue(dkey) : 0n, recx, maxEpoch),
-  );
+export async function statArray(dc: DcObject, { chunkSize }: ArrayShape, options: ObjOptions): Promise<ArrayStat> {
+  const flags = QueryFlag.MAX | QueryFlag.DKEY | QueryFlag.RECX;
+  const found = await dcObjQueryKey(dc, flags, { akey: ARRAY_AKEY }, options);
+  return statOfLast(chunkSize, found.dkey ? integerKeyValue(found.dkey) : 0n, found.recx, found.maxEpoch);
 }
 
 /** As `statArray`, from the state of each group. */

@@ -11,7 +11,7 @@ import {
   type ObjectId,
 } from '@daos/common';
 import { dcContAllocOids, dcContClose, dcContLocal2Global, dcContUsage, type DcCont } from '@daos/container/dc';
-import { extended, getLogger } from '@daos/gurt';
+import { getLogger } from '@daos/gurt';
 import { DcTx, dcObjListAll, dcTxRun, dcSessionOpen, type LeaseSession } from '@daos/object/dc';
 import { dcPoolAvailable, dcPoolIndexAvailable } from '@daos/pool/dc';
 
@@ -189,8 +189,8 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
     return new ClientTransaction(new DcTx(this.dc, txOptionsOf(options)));
   }
 
-  runTx<T>(body: (tx: Transaction) => Promise<T>, options?: OpOptions & TxOptions): Promise<T> {
-    if (this.closed) return Promise.reject(this.closedError());
+  async runTx<T>(body: (tx: Transaction) => Promise<T>, options?: OpOptions & TxOptions): Promise<T> {
+    this.check();
     return dcTxRun(this.dc, (tx) => body(new ClientTransaction(tx)), options && txOptionsOf(options));
   }
 
@@ -250,11 +250,7 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
   }
 
   protected check(): void {
-    if (this.closed) throw this.closedError();
-  }
-
-  private closedError(): DaosError {
-    return new DaosError('NO_HDL', `container ${this.label ?? this.uuid} was closed`);
+    if (this.closed) throw new DaosError('NO_HDL', `container ${this.label ?? this.uuid} was closed`);
   }
 
   /** Without a wish for another kind of redundancy, arrays would get erasure code: replicas are faster, and small writes take less space. */
@@ -292,7 +288,7 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
 }
 
 function txOptionsOf<T extends TxOptions>(options: T): T & { sessionFlags?: number } {
-  return options.session ? extended(options, { sessionFlags: sessionFlagsOf(options) }) : options;
+  return options.session ? Object.assign({}, options, { sessionFlags: sessionFlagsOf(options) }) : options;
 }
 
 function noTable(epoch: Epoch): DaosError {
