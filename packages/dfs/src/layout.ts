@@ -217,7 +217,7 @@ export function decodeOid(stored: Uint8Array, offset = 0): ObjectId {
   return { lo: view.getBigUint64(offset, true), hi: view.getBigUint64(offset + 8, true) };
 }
 
-/** 88 bytes, or 108 when the inode has fields of the POSIX extension. */
+/** 88 bytes, or 108 when the inode has fields of the POSIX extension. RangeError unless uid, gid and rdev fit 32 bits. */
 export function encodeInode(inode: Inode): Buffer {
   const isExtended = inode.atimeNs !== undefined || inode.rdev !== undefined || inode.linkCount !== undefined;
   const mtime = splitTime(inode.mtimeNs);
@@ -231,15 +231,16 @@ export function encodeInode(inode: Inode): Buffer {
   fields.setUint32(InodeOffset.CLASS, inode.objectClass, true);
   fields.setBigUint64(InodeOffset.MTIME_NSEC, mtime.nsec, true);
   fields.setBigUint64(InodeOffset.CTIME_NSEC, ctime.nsec, true);
-  fields.setUint32(InodeOffset.UID, inode.uid, true);
-  fields.setUint32(InodeOffset.GID, inode.gid, true);
+  // Unlike the DataView, the Buffer checks the range: an ID of 2^32 must not be stored as root.
+  record.writeUInt32LE(inode.uid, InodeOffset.UID);
+  record.writeUInt32LE(inode.gid, InodeOffset.GID);
   fields.setBigUint64(InodeOffset.VALUE_LEN, BigInt(inode.valueLength), true);
   fields.setBigUint64(InodeOffset.HLC, inode.objectHlc, true);
   if (isExtended) {
     const atime = splitTime(inode.atimeNs ?? inode.ctimeNs);
     fields.setBigInt64(InodeOffset.ATIME, atime.sec, true);
     fields.setUint32(InodeOffset.ATIME_NSEC, Number(atime.nsec), true);
-    fields.setUint32(InodeOffset.RDEV, inode.rdev ?? 0, true);
+    record.writeUInt32LE(inode.rdev ?? 0, InodeOffset.RDEV);
     fields.setUint32(InodeOffset.LINKS, inode.linkCount ?? 1, true);
   }
   const length = isExtended ? INODE_BYTES_MAX : INODE_BYTES;

@@ -39,6 +39,11 @@ describe('the inode record', () => {
     expect(splitTime(ns).nsec).toBeGreaterThanOrEqual(0n);
   });
 
+  it.each(['uid', 'gid', 'rdev'] as const)('refuses a %s that does not fit 32 bits instead of storing another', (field) => {
+    for (const id of [-1, 2 ** 32]) expect(() => encodeInode({ ...inode, [field]: id })).toThrow('out of range');
+    expect(decodeInode(encodeInode({ ...inode, [field]: 2 ** 32 - 1 }))[field]).toBe(2 ** 32 - 1);
+  });
+
   it('with the POSIX extension is read as version 1 has stored it', () => {
     const stored =
       'a02100000500000000000000020000000100000000f153650000000001f1536500000000000000000000000000000000' +
