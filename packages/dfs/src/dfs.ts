@@ -175,7 +175,7 @@ export class Dfs {
   }
 
   /** ENOENT when it does not exist; otherwise as `DfsHandle.checkAccess`. */
-  access(path: PathLike, { read, write, execute }: AccessMask = {}): Promise<void> {
+  async access(path: PathLike, { read, write, execute }: AccessMask = {}): Promise<void> {
     const wanted = (read ? Access.READ : 0) | (write ? Access.WRITE : 0) | (execute ? Access.SEARCH : 0);
     return this.entries.read(path, 'access', TARGET, (handle, tx) => handle.checkAccess(wanted, tx));
   }
@@ -289,7 +289,7 @@ export class Dfs {
   }
 
   /** What concerns data goes by the file, whatever becomes of its name. */
-  private toResize(path: PathLike): Promise<DfsHandle> {
+  private async toResize(path: PathLike): Promise<DfsHandle> {
     this.fs.requireWritable('setattr', pathText(path));
     return this.lookup(path, { access: 'rw' });
   }

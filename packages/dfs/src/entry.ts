@@ -38,8 +38,9 @@ export function inodeOf(value: FetchedValue | undefined): Inode | undefined {
 }
 
 /** The inode of an entry, undefined when there is none. */
-export function entryFetch(folder: DaosObject, name: Buffer, tx?: Tx): Promise<Inode | undefined> {
-  return folder.fetch(tx, name, [INODE_IOD]).then((values) => inodeOf(values[0]));
+export async function entryFetch(folder: DaosObject, name: Buffer, tx?: Tx): Promise<Inode | undefined> {
+  const [value] = await folder.fetch(tx, name, [INODE_IOD]);
+  return inodeOf(value);
 }
 
 /** The object that an entry names, undefined when there is none. */
@@ -49,8 +50,9 @@ export async function entryFetchOid(folder: DaosObject, name: Buffer, tx?: Tx): 
 }
 
 /** The inode and, in the same round trip, a symlink's target. */
-export function entryFetchWithTarget(folder: DaosObject, name: Buffer, tx?: Tx): Promise<FoundEntry | undefined> {
-  return folder.fetch(tx, name, ENTRY_IODS).then((values) => entryOf(values[0], values[1]));
+export async function entryFetchWithTarget(folder: DaosObject, name: Buffer, tx?: Tx): Promise<FoundEntry | undefined> {
+  const [value, link] = await folder.fetch(tx, name, ENTRY_IODS);
+  return entryOf(value, link);
 }
 
 /** Decodes what was fetched with `ENTRY_IODS`. DER_IO for a damaged entry. */
@@ -97,7 +99,13 @@ export interface EpochPlace {
 }
 
 /** Writes a whole entry where there is none in this transaction. */
-export function entryWrite(tx: Tx | undefined, folder: DaosObject, name: Buffer, entry: WholeEntry, epoch?: EpochPlace): Promise<void> {
+export async function entryWrite(
+  tx: Tx | undefined,
+  folder: DaosObject,
+  name: Buffer,
+  entry: WholeEntry,
+  epoch?: EpochPlace,
+): Promise<void> {
   const iods = iodsOf(entry);
   if (!epoch) return folder.update(tx, name, iods);
   // The offset refers to the first value.
@@ -107,7 +115,12 @@ export function entryWrite(tx: Tx | undefined, folder: DaosObject, name: Buffer,
 }
 
 /** Writes an entry where there is none, while leases hold: see `DaosObject.insert`. */
-export function entryInsert(folder: DaosObject, name: Buffer, entry: WholeEntry, leases: readonly Lease[]): Promise<Epoch | undefined> {
+export async function entryInsert(
+  folder: DaosObject,
+  name: Buffer,
+  entry: WholeEntry,
+  leases: readonly Lease[],
+): Promise<Epoch | undefined> {
   return folder.insert(name, iodsOf(entry), leases);
 }
 
@@ -124,8 +137,8 @@ export function xattrKey(name: string): Buffer {
 }
 
 /** Removes an entry with its xattrs. */
-export function entryRemove(tx: Tx, folder: DaosObject, name: Buffer): Promise<void> {
-  return folder.punchDkey(tx, name);
+export async function entryRemove(tx: Tx, folder: DaosObject, name: Buffer): Promise<void> {
+  await folder.punchDkey(tx, name);
 }
 
 /** Fields of an inode that can change in place. */

@@ -84,12 +84,11 @@ export function errorOfCall(error: unknown, syscall: string, path: string): unkn
 }
 
 /** Runs a step of a call; a DAOS error becomes the `DfsError` of that call. */
-export function dfsCall<T>(syscall: string, path: string, run: () => Promise<T>): Promise<T> {
-  const failed = (error: unknown): Promise<never> => Promise.reject(errorOfCall(error, syscall, path) as Error);
+export async function dfsCall<T>(syscall: string, path: string, run: () => Promise<T>): Promise<T> {
   try {
-    return run().catch(failed);
+    return await run();
   } catch (error) {
-    return failed(error);
+    throw errorOfCall(error, syscall, path);
   }
 }
 
@@ -99,13 +98,21 @@ export function isDfsError(error: unknown, ...codes: ErrnoName[]): error is DfsE
 }
 
 /** The result of a call, or undefined when it fails with one of the codes, as Linux would report them. */
-export function unless<T>(codes: readonly ErrnoName[], call: Promise<T>): Promise<T | undefined> {
-  return call.catch((error: unknown) =>
-    isDfsError(error) && codes.includes(error.linuxCode) ? undefined : Promise.reject(error as Error),
-  );
+export async function unless<T>(codes: readonly ErrnoName[], call: Promise<T>): Promise<T | undefined> {
+  try {
+    return await call;
+  } catch (error) {
+    if (isDfsError(error) && codes.includes(error.linuxCode)) return undefined;
+    throw error;
+  }
 }
 
 /** The result of a request, or undefined when it fails with this DAOS error. */
-export function unlessDer<T>(der: DerName, request: Promise<T>): Promise<T | undefined> {
-  return request.catch((error: unknown) => (isDaosError(error, der) ? undefined : Promise.reject(error as Error)));
+export async function unlessDer<T>(der: DerName, request: Promise<T>): Promise<T | undefined> {
+  try {
+    return await request;
+  } catch (error) {
+    if (isDaosError(error, der)) return undefined;
+    throw error;
+  }
 }

@@ -71,7 +71,7 @@ export class FileSystem {
   }
 
   /** Runs reads that belong together: all see the container as of one moment, by default now. `use` may run more than once. */
-  read<T>(use: (tx: Tx) => Promise<T>, at?: Epoch): Promise<T> {
+  async read<T>(use: (tx: Tx) => Promise<T>, at?: Epoch): Promise<T> {
     if (this.snapshot && at === undefined) return use(this.snapshot);
     const body = async (tx: Transaction): Promise<T> => {
       const read = await use(tx);
@@ -83,18 +83,16 @@ export class FileSystem {
   }
 
   /** Runs a call that relies on links, and again when one of them does not hold any more. */
-  steadily<T>(path: PathLike, syscall: string, attempt: (isRetry: boolean) => Promise<T>, attempts = 1): Promise<T> {
-    const failed = (error: unknown): Promise<T> => {
-      if (!(error instanceof BrokenLinks)) return Promise.reject(errorOfCall(error, syscall, pathText(path)) as Error);
-      const detail = 'directories in the path were renamed: open the directory again, or retry the call';
-      if (attempts === ATTEMPTS_MAX) return Promise.reject(new DfsError('ESTALE', syscall, pathText(path), detail, { cause: error }));
-      this.folders.forget(error.links);
-      return this.steadily(path, syscall, attempt, attempts + 1);
-    };
-    try {
-      return attempt(attempts > 1).catch(failed);
-    } catch (error) {
-      return failed(error);
+  async steadily<T>(path: PathLike, syscall: string, attempt: (isRetry: boolean) => Promise<T>): Promise<T> {
+    for (let attempts = 1; ; attempts++) {
+      try {
+        return await attempt(attempts > 1);
+      } catch (error) {
+        if (!(error instanceof BrokenLinks)) throw errorOfCall(error, syscall, pathText(path));
+        const detail = 'directories in the path were renamed: open the directory again, or retry the call';
+        if (attempts === ATTEMPTS_MAX) throw new DfsError('ESTALE', syscall, pathText(path), detail, { cause: error });
+        this.folders.forget(error.links);
+      }
     }
   }
 

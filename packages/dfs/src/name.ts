@@ -20,8 +20,7 @@ export function nameBytes(name: PathLike, syscall: string): Buffer {
     const linuxCode = length > NAME_BYTES_MAX ? 'ENAMETOOLONG' : 'EINVAL';
     throw new DfsError('EINVAL', syscall, pathText(name), `a name must have 1 to ${NAME_BYTES_MAX} bytes and no "/" or NUL`, { linuxCode });
   }
-  if (length <= 2 && (isDot(bytes) || isDotDot(bytes)))
-    throw new DfsError('ENOTSUP', syscall, pathText(name), '"." and ".." are not valid entry names');
+  if (isDot(bytes) || isDotDot(bytes)) throw new DfsError('ENOTSUP', syscall, pathText(name), '"." and ".." are not valid entry names');
   return bytes;
 }
 

@@ -24,8 +24,11 @@ export class OidAllocator {
 
   /** User part of a new object id. */
   async next(): Promise<ObjectId> {
-    const id = this.nextNow();
-    return id instanceof Promise ? id.then(() => this.next()) : id;
+    for (;;) {
+      const id = this.nextNow();
+      if (!(id instanceof Promise)) return id;
+      await id;
+    }
   }
 
   /** As `next`, without waiting. A promise when the caller has to wait for it and ask again. */

@@ -66,11 +66,12 @@ export class DataRequests {
     }
   }
 
-  private read(request: Request): Promise<Answer> {
+  private async read(request: Request): Promise<Answer> {
     const { file } = this.mounted.fileOf(request.u64());
     const offset = request.u64();
     const into = request.room(request.u32());
-    return this.mounted.vfs.read(file, into, offset).then((length) => (length === into.length ? into : into.subarray(0, length)));
+    const length = await this.mounted.vfs.read(file, into, offset);
+    return length === into.length ? into : into.subarray(0, length);
   }
 
   private write(request: Request): Reply {

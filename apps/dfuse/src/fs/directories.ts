@@ -1,6 +1,5 @@
 import { S_IFDIR } from '@daos/dfs';
 import type { NodeId, Vfs } from '@daos/dfs/vfs';
-import { extended } from '@daos/gurt';
 
 import { Opcode } from '../protocol/opcodes.js';
 import { listedBytes, listedEntry, listedName, openReply, type ListedName, type NodeEntry, type Validity } from '../protocol/reply.js';
@@ -85,7 +84,7 @@ export class DirectoryRequests {
       const one = found[i];
       if (one === 'gone') return [];
       return one
-        ? listedEntry(extended(listed, { ino: one.entry.ino, mode: one.entry.stat.mode }), one.entry, one.validity)
+        ? listedEntry({ ...listed, ino: one.entry.ino, mode: one.entry.stat.mode }, one.entry, one.validity)
         : listedEntry(listed, undefined, NOT_VALID);
     });
   }

@@ -258,12 +258,11 @@ export class Session {
 
   private send({ id }: Request, error: number, parts: readonly Uint8Array[]): boolean {
     const { header } = this;
-    let length = REPLY_HEADER_BYTES;
-    for (const part of parts) length += part.length;
+    const length = parts.reduce((sum, part) => sum + part.length, REPLY_HEADER_BYTES);
     header.setUint32(0, length, true);
     header.setInt32(4, error, true);
     header.setBigUint64(8, id, true);
-    return this.device.reply([this.headerBytes as Uint8Array].concat(parts));
+    return this.device.reply([this.headerBytes, ...parts]);
   }
 
   private negotiate(request: Request): Buffer {

@@ -75,10 +75,9 @@ export class DfsDirectory extends DfsHandle {
   }
 
   /** Opens or creates a regular file. A create is one round trip; opening an existing file too. */
-  openFile(name: PathLike, options: OpenOptions = {}): Promise<DfsFile> {
-    return (options.create ? this.createOrFind(name, options) : this.existing(name, 'open')).then((found) =>
-      found instanceof DfsFile ? found : this.openFound(name, found, options),
-    );
+  async openFile(name: PathLike, options: OpenOptions = {}): Promise<DfsFile> {
+    const found = await (options.create ? this.createOrFind(name, options) : this.existing(name, 'open'));
+    return found instanceof DfsFile ? found : this.openFound(name, found, options);
   }
 
   /** Creates a file in one round trip; undefined when the name is taken, EEXIST then with `exclusive`. */
@@ -87,12 +86,8 @@ export class DfsDirectory extends DfsHandle {
     return made instanceof DfsFile ? made : undefined;
   }
 
-  private createOrFind(name: PathLike, options: OpenOptions): Promise<DfsFile | FoundEntry> {
-    try {
-      return this.change('open', this.entryPlace(name, 'open'), (spot) => createFile(this.fs, spot, options));
-    } catch (error) {
-      return Promise.reject(error as Error);
-    }
+  private async createOrFind(name: PathLike, options: OpenOptions): Promise<DfsFile | FoundEntry> {
+    return this.change('open', this.entryPlace(name, 'open'), (spot) => createFile(this.fs, spot, options));
   }
 
   private async existing(name: PathLike, syscall: string): Promise<FoundEntry> {
@@ -114,16 +109,12 @@ export class DfsDirectory extends DfsHandle {
   }
 
   /** The entry of a name, with a symlink's target; undefined when there is none. One round trip. */
-  find(name: PathLike, syscall: string): Promise<FoundEntry | undefined> {
-    try {
-      return this.findAt(this.entryPlace(name, syscall), syscall);
-    } catch (error) {
-      return Promise.reject(error as Error);
-    }
+  async find(name: PathLike, syscall: string): Promise<FoundEntry | undefined> {
+    return this.findAt(this.entryPlace(name, syscall), syscall);
   }
 
   /** As `find`, for a caller that has the place. */
-  findAt(entry: EntryPlace, syscall: string): Promise<FoundEntry | undefined> {
+  async findAt(entry: EntryPlace, syscall: string): Promise<FoundEntry | undefined> {
     return dfsCall(syscall, entry.path, () => findEntry(this.fs, this.object, entry.name));
   }
 
@@ -195,12 +186,9 @@ export class DfsDirectory extends DfsHandle {
    * Removes an entry and its object. ENOTEMPTY for a folder with entries, unless `force`, which removes them, too. Returns the id of the
    * removed object.
    */
-  remove(name: PathLike, options: RemoveOptions = {}): Promise<ObjectId> {
-    try {
-      return this.change('remove', this.entryPlace(name, 'remove'), (spot) => removeEntry(this.fs, spot, options)).then(({ oid }) => oid);
-    } catch (error) {
-      return Promise.reject(error as Error);
-    }
+  async remove(name: PathLike, options: RemoveOptions = {}): Promise<ObjectId> {
+    const entry = this.entryPlace(name, 'remove');
+    return (await this.change('remove', entry, (spot) => removeEntry(this.fs, spot, options))).oid;
   }
 
   /**
@@ -292,8 +280,7 @@ export class DfsDirectory extends DfsHandle {
   entryPlace(name: PathLike, syscall: string): EntryPlace {
     this.requireOpen(syscall);
     const bytes = nameBytes(name, syscall);
-    const { path } = this;
-    return { folder: this.object, name: bytes, path: `${path === '/' ? '' : path}/${pathText(name)}`, onChanged: this.onChanged };
+    return { folder: this.object, name: bytes, path: `${this.path === '/' ? '' : this.path}/${pathText(name)}`, onChanged: this.onChanged };
   }
 
   /** The same for a change. It relies on `links`, by default on what shows that the folder is there. */
@@ -381,16 +368,12 @@ export class DfsDirectory extends DfsHandle {
   }
 
   /** Changes a name of this folder, and perhaps one of another, as often as it takes to find the folders where they are. */
-  private change<T>(syscall: string, entry: EntryPlace, make: (spot: Spot) => Promise<T>, other: DfsDirectory = this): Promise<T> {
+  private async change<T>(syscall: string, entry: EntryPlace, make: (spot: Spot) => Promise<T>, other: DfsDirectory = this): Promise<T> {
     this.fs.requireWritable(syscall, entry.path);
-    return this.fs.steadily(entry.path, syscall, (isRetry) =>
-      isRetry ? this.locateWith(other, syscall).then(() => make(this.spot(entry))) : make(this.spot(entry)),
-    );
-  }
-
-  private async locateWith(other: DfsDirectory, syscall: string): Promise<void> {
-    await this.locate(syscall);
-    if (other !== this) await other.locate(syscall);
+    return this.fs.steadily(entry.path, syscall, async (isRetry) => {
+      if (isRetry) for (const folder of new Set<DfsDirectory>([this, other])) await folder.locate(syscall);
+      return make(this.spot(entry));
+    });
   }
 
   /** Finds out where the folder is by now. ENOENT when it is gone. */

@@ -125,7 +125,8 @@ export class DfsFile extends DfsHandle {
     const removal = await this.removal();
     if (removal !== undefined) {
       const before = Buffer.alloc(Math.max(0, Number((await this.statBefore(removal)).size) - offset));
-      return this.readBefore(removal, before, offset).then(() => before);
+      await this.readBefore(removal, before, offset);
+      return before;
     }
     if (length === 0 || length < content.length) await this.checkEnd(offset + content.length);
     return content.subarray(0, length);
@@ -249,14 +250,9 @@ export class DfsFile extends DfsHandle {
     return statOfInode(this.inode, this.inode, { epoch: 0n, storedBytes: 0n }, 0n, this.chunkSize);
   }
 
-  protected override statOf(inode: Inode | Promise<Inode>, tx?: Tx): Promise<DfsStat> {
-    const asking = this.array.stat(tx && { tx });
-    if (inode instanceof Promise) return Promise.all([inode, asking]).then(([own, content]) => this.statWith(own, content));
-    return asking.then((content) => this.statWith(inode, content));
-  }
-
-  private statWith(inode: Inode, { size, maxEpoch: epoch, isWhole }: Awaited<ReturnType<ArrayObject['stat']>>): DfsStat {
-    return statOfInode(inode, effectiveTimes(inode, epoch), isWhole ? { epoch, storedBytes: size } : { epoch }, size, this.chunkSize);
+  protected override async statOf(inode: Inode | Promise<Inode>, tx?: Tx): Promise<DfsStat> {
+    const [own, { size, maxEpoch: epoch, isWhole }] = await Promise.all([inode, this.array.stat(tx && { tx })]);
+    return statOfInode(own, effectiveTimes(own, epoch), isWhole ? { epoch, storedBytes: size } : { epoch }, size, this.chunkSize);
   }
 
   protected override async resize(size: Offset): Promise<void> {
@@ -265,9 +261,8 @@ export class DfsFile extends DfsHandle {
     await dfsCall('truncate', this.path, () => this.array.setSize(idx));
   }
 
-  override close(): Promise<void> {
-    this.isClosed = true;
-    return this.array.close();
+  override async close(): Promise<void> {
+    await Promise.all([super.close(), this.array.close()]);
   }
 
   /** Epoch at which it was removed, if that is known. */

@@ -2,7 +2,7 @@ import type { DaosObject, FileOp, Tx } from '@daos/client';
 import { objectIdEquals, type Epoch, type ObjectId } from '@daos/common';
 
 import { entryChange, entryFetchXattr, givenFields, type FoundEntry, type InodeChange } from '../entry.js';
-import { DfsError, dfsCall, errorOfCall } from '../error.js';
+import { DfsError, dfsCall } from '../error.js';
 import { checkedChunkSize, checkInodeFields, classId, nowNs, permissions, type FileSystem } from '../file_system.js';
 import { S_IFMT, S_ISVTX, isDirectory, isSymlink, type Inode } from '../layout.js';
 import { changeNames } from '../names/change.js';
@@ -76,7 +76,7 @@ export abstract class DfsHandle {
     return this.opened;
   }
   get path(): string {
-    return this.stands.path;
+    return this.place.path;
   }
   /** The name that it was opened by. */
   get link(): Link {
@@ -102,14 +102,10 @@ export abstract class DfsHandle {
   }
 
   /** Attributes from an inode that was read, or is being read: no round trip but the one for size and times of the data. */
-  statFrom(inode: Inode | Promise<Inode>, tx?: Tx): Promise<DfsStat> {
-    return this.statOf(inode, tx).then(
-      (stat) => {
-        this.fs.metrics?.count('STAT');
-        return stat;
-      },
-      (error: unknown) => Promise.reject((tx ? error : errorOfCall(error, 'stat', this.path)) as Error),
-    );
+  async statFrom(inode: Inode | Promise<Inode>, tx?: Tx): Promise<DfsStat> {
+    const stat = await (tx ? this.statOf(inode, tx) : dfsCall('stat', this.path, () => this.statOf(inode)));
+    this.fs.metrics?.count('STAT');
+    return stat;
   }
 
   /** EACCES unless mode and ACL grant this process the `wanted` bits of access(2); EPERM for writing on a read-only mount. */
@@ -161,8 +157,8 @@ export abstract class DfsHandle {
     this.isClosed = true;
   }
 
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.isClosed ? Promise.resolve() : this.close();
+  async [Symbol.asyncDispose](): Promise<void> {
+    if (!this.isClosed) await this.close();
   }
 
   /** Runs a change, and again when the file got its second name since it was opened: then its inode stands elsewhere. */

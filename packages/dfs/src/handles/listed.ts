@@ -1,5 +1,4 @@
 import type { DaosObject } from '@daos/client';
-import { extended } from '@daos/gurt';
 
 import { entryFetch } from '../entry.js';
 import { dfsCall } from '../error.js';
@@ -31,7 +30,7 @@ export async function* withInodes(
     const inodes = await dfsCall('readdir', path, () => Promise.all(batch.map(({ rawName }) => inodeOf(fs, folder, rawName))));
     for (const [i, entry] of batch.entries()) {
       const inode = inodes[i];
-      if (inode) yield extended(entry, { inode });
+      if (inode) yield { ...entry, inode };
     }
   }
 }

@@ -38,18 +38,13 @@ export function kindOf({ inode, link }: Entry): 'file' | 'directory' | 'other' {
   return isFile(inode) ? 'file' : isDirectory(inode) && !link ? 'directory' : 'other';
 }
 
-export function fetchEntry(fs: FileSystem, directory: DaosObject, name: Buffer, tx: Tx, iods = IODS): Promise<Entry | undefined> {
-  return directory.fetch(tx, name, iods).then((values) => {
-    const entry = decodeEntry(directory, name, values);
-    return entry && isReference(entry.inode) ? fetchShared(fs, entry.inode, tx, iods) : entry;
-  });
-}
-
-async function fetchShared(fs: FileSystem, named: Inode, tx: Tx, iods: readonly FetchIod[]): Promise<Entry> {
-  const dkey = sharedName(named.oid);
+export async function fetchEntry(fs: FileSystem, directory: DaosObject, name: Buffer, tx: Tx, iods = IODS): Promise<Entry | undefined> {
+  const entry = decodeEntry(directory, name, await directory.fetch(tx, name, iods));
+  if (!entry || !isReference(entry.inode)) return entry;
+  const dkey = sharedName(entry.inode.oid);
   const shared = decodeEntry(fs.shared, dkey, await fs.shared.fetch(tx, dkey, iods));
   if (!shared) throw new DaosError('IO', 'the inode of a hard link is missing');
-  return { ...shared, named };
+  return { ...shared, named: entry.inode };
 }
 
 /** A few RPCs per redundancy group. Each entry is read at a moment of its own. */

@@ -1,6 +1,5 @@
 import type { Container, Tx } from '@daos/client';
 import type { Epoch } from '@daos/common';
-import { DONE, andThen } from '@daos/gurt';
 
 import type { Dfs } from '../dfs.js';
 import { entryChange } from '../entry.js';
@@ -116,26 +115,26 @@ export class Keyspace {
   /** Undefined when the key does not exist. `isWhole`: the caller will read all of it, so a small file is read at once. */
   async open(key: string, user: User, { isWhole = false } = {}): Promise<OpenKey | undefined> {
     const path = parseKey(key);
-    const found = await this.paths.read((walk) =>
-      find(walk, path, user).then(({ entry, location }) => {
-        if (!entry) return undefined;
-        requireAccess(user, entry, Access.READ, key);
-        return this.readVersion(entry, location, walk.tx, isWhole);
-      }),
-    );
+    const found = await this.paths.read(async (walk) => {
+      const { entry, location } = await find(walk, path, user);
+      if (!entry) return undefined;
+      requireAccess(user, entry, Access.READ, key);
+      return this.readVersion(entry, location, walk.tx, isWhole);
+    });
     return found && this.opened(found);
   }
 
-  private readVersion(entry: Entry, location: Location, tx: Tx, isWhole: boolean): Promise<Version | undefined> {
+  private async readVersion(entry: Entry, location: Location, tx: Tx, isWhole: boolean): Promise<Version | undefined> {
     const { fs } = this;
     const { inode } = entry;
     const array = kindOf(entry) === 'file' ? fs.openFileArray(inode, 'ro') : undefined;
     const likelySize = isWhole && array ? (decodeAnnotation(entry.annotation)?.size ?? 0) : 0;
     const content = likelySize > 0 && likelySize <= INLINE_BYTES_MAX ? Buffer.allocUnsafe(likelySize) : undefined;
-    return Promise.all([
+    const [info] = await Promise.all([
       currentInfo(fs, location, entry, tx, array),
       content && array?.read({ idx: 0n, nr: BigInt(likelySize) }, content, { tx }),
-    ]).then(([info]) => info && { info, inode, at: tx.epoch, content: info.size === likelySize ? content : undefined });
+    ]);
+    return info && { info, inode, at: tx.epoch, content: info.size === likelySize ? content : undefined };
   }
 
   /** Stores a key atomically and durably. A key that ends in a slash is a directory, and has no data. */
@@ -163,7 +162,12 @@ export class Keyspace {
   }
 
   /** Replaces the annotation of a key, and binds it to the present content. Returns the key as it was; undefined when it does not exist. */
-  annotate(key: string, user: User, options: AnnotateOptions, update: (current: KeyInfo) => Uint8Array): Promise<KeyInfo | undefined> {
+  async annotate(
+    key: string,
+    user: User,
+    options: AnnotateOptions,
+    update: (current: KeyInfo) => Uint8Array,
+  ): Promise<KeyInfo | undefined> {
     const { setsTime, exposure } = options;
     const path = parseKey(key);
     return this.paths.change(async (walk, { tx }) => {
@@ -187,11 +191,11 @@ export class Keyspace {
   }
 
   /** A key that does not exist is no error. */
-  remove(key: string, user: User, condition?: Condition): Promise<void> {
+  async remove(key: string, user: User, condition?: Condition): Promise<void> {
     return this.remover.remove({ path: parseKey(key), user, condition });
   }
 
-  list(user: User, request: ListRequest): Promise<ListResult> {
+  async list(user: User, request: ListRequest): Promise<ListResult> {
     return new ListingPage(this.fs, this.index, user, request).read(this.paths);
   }
 
@@ -258,7 +262,7 @@ export class Keyspace {
   }
 
   private opened({ info, inode, at, content }: Version): OpenKey {
-    const close = info.size > BLOCK_BYTES ? this.fs.orphans.hold(info.oid) : () => DONE;
+    const close = info.size > BLOCK_BYTES ? this.fs.orphans.hold(info.oid) : () => Promise.resolve();
     const read: OpenKey['read'] = (offset, length) => {
       if (length === 0) return [];
       if (content) return [content.subarray(offset, offset + length)];
@@ -282,13 +286,11 @@ export class Keyspace {
   }
 }
 
-function find(walk: Walk, path: KeyPath, user: User): Promise<{ entry: Entry | undefined; location: Location }> {
-  return walk.to(path.parents, user, path.key).then(({ directory, above, missing }) =>
-    andThen(missing.length === 0 ? walk.entry(directory, path.name, path.isDirectory ? undefined : FILE_IODS) : undefined, (entry) => {
-      const isKey = entry && kindOf(entry) === (path.isDirectory ? 'directory' : 'file');
-      return { entry: isKey ? entry : undefined, location: { key: path.key, above } };
-    }),
-  );
+async function find(walk: Walk, path: KeyPath, user: User): Promise<{ entry: Entry | undefined; location: Location }> {
+  const { directory, above, missing } = await walk.to(path.parents, user, path.key);
+  const entry = missing.length === 0 ? await walk.entry(directory, path.name, path.isDirectory ? undefined : FILE_IODS) : undefined;
+  const isKey = entry && kindOf(entry) === (path.isDirectory ? 'directory' : 'file');
+  return { entry: isKey ? entry : undefined, location: { key: path.key, above } };
 }
 
 async function collect(data: AsyncIterable<Uint8Array>, size: number): Promise<Buffer> {

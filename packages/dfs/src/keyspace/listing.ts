@@ -1,5 +1,5 @@
 import type { DaosObject } from '@daos/client';
-import { extended, forEachLimit } from '@daos/gurt';
+import { forEachLimit } from '@daos/gurt';
 
 import type { FileSystem } from '../file_system.js';
 import { Access, permits, requireAccess, type User } from '../rules/access.js';
@@ -189,7 +189,7 @@ export class ListingPage {
   }
 
   private async contentsOf(place: Place): Promise<Contents> {
-    return extended(place, { names: await this.index.namesOf(place.object, this.request.listing) });
+    return { ...place, names: await this.index.namesOf(place.object, this.request.listing) };
   }
 
   private placeOf({ key, entry, parent }: Child): Place {
@@ -200,8 +200,8 @@ export class ListingPage {
   private readAhead(directories: readonly Child[]): void {
     const read = async (place: Place): Promise<Contents | undefined> => {
       const names = await this.index.fewNamesOf(place.object);
-      if (!names || names.length > FIRST_BATCH_NAMES_MAX) return names && extended(place, { names });
-      return extended(place, { names, children: await this.childrenOf(place, names) });
+      if (!names || names.length > FIRST_BATCH_NAMES_MAX) return names && { ...place, names };
+      return { ...place, names, children: await this.childrenOf(place, names) };
     };
     for (const child of this.withinPage(directories)) if (!this.ahead.has(child)) this.ahead.set(child, queued(read(this.placeOf(child))));
   }

@@ -1,6 +1,6 @@
 import type { DaosObject, FetchIod, Lease, Tx, UpdateIod } from '@daos/client';
 import { DaosError, objectIdEquals } from '@daos/common';
-import { LruMap, appended } from '@daos/gurt';
+import { LruMap } from '@daos/gurt';
 
 import { DfsError } from '../error.js';
 import type { FileSystem } from '../file_system.js';
@@ -55,7 +55,7 @@ export interface Reached {
 
 /** One attempt of an operation: its transaction, and the cached directories that it has assumed to be unchanged. */
 export class Walk {
-  assumed: Directory[] = [];
+  readonly assumed: Directory[] = [];
   readonly changes: NameChange[] = [];
 
   constructor(
@@ -68,11 +68,11 @@ export class Walk {
 
   /** Descends from the root, and follows no link of any kind. EACCES when the user may not search a directory. */
   async to(names: readonly ByteString[], user: User, key: string): Promise<Reached> {
-    let directory = this.assume('', this.fs.shared) ?? (await this.root());
+    let directory = await this.root();
     let path = '';
-    let above: Entry[] = [];
+    const above: Entry[] = [];
     for (let depth = 0; ; depth++) {
-      above = appended(above, directory.entry);
+      above.push(directory.entry);
       requireAccess(user, directory.entry, Access.SEARCH, key);
       const name = names[depth];
       if (name === undefined) return { directory, above, missing: [], isBlocked: false };
@@ -109,17 +109,17 @@ export class Walk {
   }
 
   /** For a read-only transaction. Costs no RPC while the leases hold. */
-  wasRight(): true | Promise<boolean> {
+  async wasRight(): Promise<boolean> {
     const doubted = this.assumed.filter(({ lease }) => lease?.covers(this.tx) !== true);
     if (doubted.length === 0) return true;
-    const reading = Promise.all(doubted.map(({ entry }) => fetchEntry(this.fs, entry.holder, entry.dkey, this.tx)));
-    return reading.then((entries) => doubted.every((directory, i) => directory.matches(entries[i])));
+    const entries = await Promise.all(doubted.map(({ entry }) => fetchEntry(this.fs, entry.holder, entry.dkey, this.tx)));
+    return doubted.every((directory, i) => directory.matches(entries[i]));
   }
 
   private assume(path: ByteString, parent: DaosObject): Directory | undefined {
     const cached = this.mayAssume ? this.cache.get(path) : undefined;
     if (!cached || !objectIdEquals(cached.entry.holder.oid, parent.oid)) return undefined;
-    if (!this.assumed.includes(cached)) this.assumed = appended(this.assumed, cached);
+    if (!this.assumed.includes(cached)) this.assumed.push(cached);
     return cached;
   }
 
@@ -150,8 +150,7 @@ export class Paths {
       const walk = new Walk(this.fs, this.index, this.cache, tx, true);
       try {
         const result = await read(walk);
-        const wasRight = walk.wasRight();
-        if (wasRight === true || (await wasRight)) return result;
+        if (await walk.wasRight()) return result;
       } catch (error) {
         if (error instanceof DaosError || (await walk.wasRight())) throw error;
       }

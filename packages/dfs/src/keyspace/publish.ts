@@ -1,6 +1,5 @@
-import { type DaosObject, type Transaction, type Tx, type ArrayObject } from '@daos/client';
+import type { ArrayObject, DaosObject, Transaction, Tx } from '@daos/client';
 import type { ObjectId } from '@daos/common';
-import { extended } from '@daos/gurt';
 
 import { entryChange, entryExpect, entryRemove, entryWrite, type WholeEntry } from '../entry.js';
 import { DfsError } from '../error.js';
@@ -61,15 +60,16 @@ interface Holder extends Parent {
 }
 
 /** What the key of an entry names; undefined for a directory that was not stored as a key. */
-export function currentInfo(
+export async function currentInfo(
   fs: FileSystem,
   at: Location,
   entry: Entry | undefined,
   tx: Tx,
   opened?: ArrayObject,
 ): Promise<KeyInfo | undefined> {
-  if (!entry || kindOf(entry) === 'directory') return Promise.resolve(entry?.annotation && infoOf(at, entry, NO_CONTENT));
-  return (opened ?? fs.openFileArray(entry.inode, 'ro')).stat({ tx }).then((content) => infoOf(at, entry, content));
+  if (!entry) return undefined;
+  if (kindOf(entry) === 'directory') return entry.annotation && infoOf(at, entry, NO_CONTENT);
+  return infoOf(at, entry, await (opened ?? fs.openFileArray(entry.inode, 'ro')).stat({ tx }));
 }
 
 /** The entry of a directory that a user's key creates. */
@@ -101,7 +101,7 @@ export class Publisher {
     // The other names keep the old content, so this amounts to removing a name.
     if (existing && (!model || (existing.inode.linkCount ?? 1) > 1)) requireRemovable(user, directory.entry, existing, key);
     condition?.(await currentInfo(this.fs, { key, above }, existing, walk.tx));
-    return extended(reached, { existing, model, tree });
+    return { existing, model, tree, ...reached };
   }
 
   /** `content` is staged, or is written by this commit. */
@@ -175,7 +175,7 @@ export class Publisher {
     const xattrs = new Map(entry.xattrs).set(Xattr.mark, implicitMark(entry.inode));
     if (annotation) xattrs.set(Xattr.annotation, encodeAnnotation({ oid, size: 0, epoch: 0n }, annotation));
     await entryWrite(tx, parent.object, Buffer.from(name, 'latin1'), { ...entry, xattrs });
-    return extended(asParent(entry), { object: this.fs.openDirectoryObject(oid) });
+    return { object: this.fs.openDirectoryObject(oid), ...asParent(entry) };
   }
 }
 

@@ -125,7 +125,7 @@ export class EntryBatches {
     for (const _ of updates) this.fs.metrics?.count('SETATTR');
   }
 
-  private call<T>(syscall: string, path: string, run: () => Promise<T>): Promise<T> {
+  private async call<T>(syscall: string, path: string, run: () => Promise<T>): Promise<T> {
     this.fs.requireWritable(syscall, path);
     return unlessGone(syscall, path, run);
   }

@@ -1,5 +1,4 @@
 import { integerKey, type OpOptions, type Transaction } from '@daos/client';
-import { DONE, appended } from '@daos/gurt';
 
 import { DfsError } from '../error.js';
 import type { FileSystem } from '../file_system.js';
@@ -18,12 +17,12 @@ export type Spread = 'first' | 'likely' | 'any';
  * Frees the object of an inode; only files and directories have one. Most files have one chunk, so most of their targets are spared the
  * commit. What an open file writes there meanwhile has no name, as if it had written after the commit.
  */
-export function freeObject(fs: FileSystem, tx: Transaction, inode: Inode, spread: Spread): Promise<void> {
-  if (!isDirectory(inode) && !isFile(inode)) return DONE;
+export async function freeObject(fs: FileSystem, tx: Transaction, inode: Inode, spread: Spread): Promise<void> {
+  if (!isDirectory(inode) && !isFile(inode)) return;
   const object = fs.openDirectoryObject(inode.oid);
   // What `writeFile` stores in one commit with the name must go with the name.
-  if (spread === 'any' || isDirectory(inode) || fs.chunkSizeOf(inode) < WHOLE_BYTES_MAX) return object.punch(tx);
-  return object.punch(tx, spread === 'first' ? { soleDkey: FIRST_CHUNK } : { likelyDkey: FIRST_CHUNK });
+  if (spread === 'any' || isDirectory(inode) || fs.chunkSizeOf(inode) < WHOLE_BYTES_MAX) await object.punch(tx);
+  else await object.punch(tx, spread === 'first' ? { soleDkey: FIRST_CHUNK } : { likelyDkey: FIRST_CHUNK });
 }
 
 /** A name in a folder, where something is to change. */
@@ -44,45 +43,40 @@ export interface Spot extends EntryPlace {
 
 /** One attempt of a change, in its transaction. */
 export class Change {
-  private guesses: readonly Link[] = [];
-  private altered: EntryPlace[] = [];
-  private unlinked: Inode[] = [];
+  private readonly releases: (() => Promise<void>)[] = [];
+  private readonly guesses: Link[] = [];
+  private readonly altered: EntryPlace[] = [];
+  private readonly unlinked: Inode[] = [];
 
   constructor(
     readonly fs: FileSystem,
     readonly tx: Transaction,
     /** A guess costs nothing yet: when the commit finds it wrong, there is another try. */
     readonly mayGuess: boolean,
-    /** Of all attempts: what to call when the change is over. */
-    private readonly releases: Release[],
   ) {}
 
   /** Goes on only if links hold: that is a guess, or read now (`BrokenLinks`). */
   async relyOn(links: readonly Link[]): Promise<void> {
-    if (this.mayGuess) this.guesses = this.guesses.concat(links);
+    if (this.mayGuess) this.guesses.push(...links);
     else await checkLinks(this.tx, links);
   }
 
   /** Runs the attempt that guesses: its commit checks the guesses, or else a read does before a refusal counts. */
-  guessing<T>(links: readonly Link[], make: Make<T>): Promise<T> {
-    this.guesses = links;
-    const refused = async (error: unknown): Promise<never> => {
+  async guessing<T>(links: readonly Link[], make: Make<T>): Promise<T> {
+    this.guesses.push(...links);
+    try {
+      const made = await make(this);
+      expectLinks(this.tx, this.guesses);
+      return made;
+    } catch (error) {
       if (error instanceof DfsError) await checkLinks(this.tx, this.guesses);
       throw error;
-    };
-    try {
-      return make(this).then((made) => {
-        expectLinks(this.tx, this.guesses);
-        return made;
-      }, refused);
-    } catch (error) {
-      return refused(error);
     }
   }
 
   /** Says that it writes to the entry of a place, which hears of the commit. */
   alters(place: EntryPlace): void {
-    this.altered = appended(this.altered, place);
+    this.altered.push(place);
   }
 
   committed(): void {
@@ -91,48 +85,43 @@ export class Change {
   }
 
   /** For an inode that loses its last link. A file that this client holds open becomes an orphan; any other object is freed. */
-  unlink(inode: Inode, spread: Spread): Promise<void> {
+  async unlink(inode: Inode, spread: Spread): Promise<void> {
     const { fs, tx } = this;
-    this.unlinked = appended(this.unlinked, inode);
-    return isFile(inode) && fs.orphans.isHeld(inode.oid) ? this.orphan(inode) : freeObject(fs, tx, inode, spread);
-  }
-
-  private async orphan(inode: Inode): Promise<void> {
-    const { fs, tx } = this;
+    this.unlinked.push(inode);
+    if (!isFile(inode) || !fs.orphans.isHeld(inode.oid)) return freeObject(fs, tx, inode, spread);
     // The change holds it too, because the last reader may finish before the commit.
     this.releases.push(fs.orphans.hold(inode.oid, true));
     await fs.orphans.join();
     await fs.orphans.record(tx, inode.oid, true);
   }
+
+  async close(): Promise<void> {
+    for (const release of this.releases) await release();
+  }
 }
 
 type Make<T> = (change: Change) => Promise<T>;
-type Release = () => Promise<void>;
 
 /**
  * Makes one change of names, in one commit that fails unless `links` hold. The first try takes them for granted, which costs no
  * round trip. When somebody else was faster, the next one reads what it relies on. Throws what `make` throws when that was said of
  * folders that are there, else `BrokenLinks`. All in `make` that talks to servers belongs to the transaction.
  */
-export function changeNames<T>(fs: FileSystem, links: readonly Link[], make: Make<T>, options?: OpOptions): Promise<T> {
-  const releases: Release[] = [];
-  let last: Change | undefined;
+export async function changeNames<T>(fs: FileSystem, links: readonly Link[], make: Make<T>, options: OpOptions = {}): Promise<T> {
+  const tries: Change[] = [];
   const attempt = (tx: Transaction): Promise<T> => {
-    const change = (last = new Change(fs, tx, last === undefined, releases));
+    const change = new Change(fs, tx, tries.length === 0);
+    tries.push(change);
     return change.mayGuess ? change.guessing(links, make) : whileLinksHold(tx, links, () => make(change));
   };
-  // all that is written stays as it is until the call is over
-  return fs.container.runTx(attempt, { zeroCopy: true, ...options }).then(
-    (made) => {
-      last?.committed();
-      return releases.length === 0 ? made : releaseAll(releases).then(() => made);
-    },
-    (error: unknown) => releaseAll(releases).then(() => Promise.reject(error as Error)),
-  );
-}
-
-async function releaseAll(releases: readonly Release[]): Promise<void> {
-  for (const release of releases) await release();
+  try {
+    // all that is written stays as it is until the call is over
+    const made = await fs.container.runTx(attempt, { zeroCopy: true, ...options });
+    tries.at(-1)?.committed();
+    return made;
+  } finally {
+    for (const change of tries) await change.close();
+  }
 }
 
 /** As `changeNames`, for a change that makes or removes the name of a spot. */

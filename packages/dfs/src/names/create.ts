@@ -1,5 +1,4 @@
 import { isDaosError, objectClassParse, objectIdType, type ObjectId } from '@daos/common';
-import { andThen, type Maybe } from '@daos/gurt';
 
 import { entryExpect, entryInsert, entryRemove, entryWrite, type FoundEntry, type WholeEntry } from '../entry.js';
 import { DfsError, notRegularFile } from '../error.js';
@@ -82,14 +81,14 @@ export class NameTaken extends DfsError {
 }
 
 /** Validates the options, and allocates the object ID unless `given` has one. */
-export function blueprintOf(
+export async function blueprintOf(
   fs: FileSystem,
   spot: Spot,
   syscall: string,
   type: number,
   options: CreateOptions,
   given: Pick<Creation, 'rdev' | 'target'> & { readonly oid?: ObjectId } = {},
-): Maybe<Blueprint> {
+): Promise<Blueprint> {
   const { path } = spot;
   const { uid = effectiveUid(), gid = effectiveGid(), mode = type === S_IFDIR ? 0o777 : 0o666, ignoresDefaultAcl } = options;
   const { umask = options.mode === undefined ? UMASK_DEFAULT : 0 } = options;
@@ -107,23 +106,24 @@ export function blueprintOf(
   checkInodeFields(creation, syscall, path);
   if (type === S_IFLNK) checkSymlinkTarget(given.target, path);
   const chunkSize = options.chunkSize === undefined || type !== S_IFREG ? undefined : checkedChunkSize(options.chunkSize, syscall, path);
-  return andThen(given.oid ?? newOidAt(fs, spot, syscall, type, options.class), (oid) => (parent: Parent) => {
+  const oid = given.oid ?? (await newOidAt(fs, spot, syscall, type, options.class));
+  return (parent) => {
     const entry = newEntry(parent, creation, oid, nowNs(), fs.superblock.extension !== undefined);
     return chunkSize === undefined ? entry : { ...entry, inode: { ...entry.inode, chunkSize } };
-  });
+  };
 }
 
 /** Creates and opens an empty file. When the name is taken it returns what has it, or with `exclusive` throws `NameTaken`, as all that create. */
-export function createFile(fs: FileSystem, spot: Spot, options: OpenOptions): Promise<DfsFile | FoundEntry> {
+export async function createFile(fs: FileSystem, spot: Spot, options: OpenOptions): Promise<DfsFile | FoundEntry> {
   const access = checkedAccess(options.access, spot.path);
-  const creating = andThen(blueprintOf(fs, spot, 'open', S_IFREG, options), (blueprint) => createEntry(fs, spot, 'open', blueprint));
-  return Promise.resolve(creating).then(
-    ({ inode }) => {
-      fs.metrics?.count('CREATE');
-      return new DfsFile(fs, spot, inode, access);
-    },
-    (error: unknown) => (options.exclusive || !(error instanceof NameTaken) ? Promise.reject(error as Error) : error.found),
-  );
+  try {
+    const { inode } = await createEntry(fs, spot, 'open', await blueprintOf(fs, spot, 'open', S_IFREG, options));
+    fs.metrics?.count('CREATE');
+    return new DfsFile(fs, spot, inode, access);
+  } catch (error) {
+    if (options.exclusive || !(error instanceof NameTaken)) throw error;
+    return error.found;
+  }
 }
 
 /** Creates a folder and, with `below`, one in the other, all at once. Returns them from the top. */
@@ -133,7 +133,7 @@ export async function createFolders(
   below: readonly Buffer[],
   options: MkdirOptions,
 ): Promise<[Inode, ...Inode[]]> {
-  const next = (): Maybe<Blueprint> => blueprintOf(fs, spot, 'mkdir', S_IFDIR, options);
+  const next = (): Promise<Blueprint> => blueprintOf(fs, spot, 'mkdir', S_IFDIR, options);
   const top = await next();
   const nested: { name: Buffer; blueprint: Blueprint }[] = [];
   for (const name of below) nested.push({ name: nameBytes(name, 'mkdir'), blueprint: await next() });
@@ -202,16 +202,13 @@ export async function adoptObject(fs: FileSystem, spot: Spot, oid: ObjectId, opt
 }
 
 /** A pool with excluded ranks may have too few targets for a new object of the class. That is no error if the entry exists already. */
-function newOidAt(fs: FileSystem, spot: Spot, syscall: string, type: number, className: string | undefined): Maybe<ObjectId> {
+async function newOidAt(fs: FileSystem, spot: Spot, syscall: string, type: number, className: string | undefined): Promise<ObjectId> {
   try {
-    const taken = fs.takeOid(spot.parent, { isFile: type === S_IFREG, className });
-    return taken instanceof Promise ? taken.then(() => newOidAt(fs, spot, syscall, type, className)) : taken;
+    return await fs.newOid(spot.parent, { isFile: type === S_IFREG, className });
   } catch (error) {
     const isUnfit = isDaosError(error, 'INVAL') && (!className || objectClassParse(className) !== undefined);
-    if (!isUnfit || spot.mustBeDirectory) throw error;
-    return findEntry(fs, spot.folder, spot.name).then((found) => {
-      throw found ? new NameTaken(syscall, spot.path, found) : error;
-    });
+    const found = isUnfit && !spot.mustBeDirectory && (await findEntry(fs, spot.folder, spot.name));
+    throw found ? new NameTaken(syscall, spot.path, found) : error;
   }
 }
 
@@ -219,29 +216,29 @@ function newOidAt(fs: FileSystem, spot: Spot, syscall: string, type: number, cla
 type Store = (change: Change, created: WholeEntry) => Promise<void>;
 
 /** One round trip: the first try takes the name for free. Returns the entry as it was stored. */
-function createEntry(fs: FileSystem, spot: Spot, syscall: string, blueprint: Blueprint, store?: Store): Promise<FoundEntry> {
+async function createEntry(fs: FileSystem, spot: Spot, syscall: string, blueprint: Blueprint, store?: Store): Promise<FoundEntry> {
   // Taken together: a concurrent create may refresh the parent's attributes at any await.
-  const links = linksOfCreate(spot);
-  const assumed = blueprint(parentAt(spot));
+  const [links, assumed] = [linksOfCreate(spot), blueprint(parentAt(spot))];
   if (spot.mustBeDirectory && !isDirectory(assumed.inode)) return refuseSlash(fs, spot, syscall, assumed.inode);
-  const commit = (seemsFree: boolean): Promise<FoundEntry> =>
-    changeNameAt(fs, { ...spot, links }, async (change) => {
-      await requireFree(change, spot, syscall, seemsFree);
-      const created = change.mayGuess ? assumed : blueprint(parentAt(spot));
-      await entryWrite(change.tx, spot.folder, spot.name, created);
-      await store?.(change, created);
-      return created;
-    });
   const leases = store ? undefined : leasesOf(links);
-  if (!leases) return commit(true);
-  return entryInsert(spot.folder, spot.name, assumed, leases).then(
-    (epoch) => {
-      if (epoch === undefined) return commit(true);
+  let seemsFree = true;
+  try {
+    const epoch = leases && (await entryInsert(spot.folder, spot.name, assumed, leases));
+    if (epoch !== undefined) {
       spot.onChanged?.(epoch);
       return assumed;
-    },
-    (error: unknown) => (isDaosError(error, 'EXIST') ? commit(false) : Promise.reject(error as Error)),
-  );
+    }
+  } catch (error) {
+    if (!isDaosError(error, 'EXIST')) throw error;
+    seemsFree = false;
+  }
+  return changeNameAt(fs, { ...spot, links }, async (change) => {
+    await requireFree(change, spot, syscall, seemsFree);
+    const created = change.mayGuess ? assumed : blueprint(parentAt(spot));
+    await entryWrite(change.tx, spot.folder, spot.name, created);
+    await store?.(change, created);
+    return created;
+  });
 }
 
 /** The first attempt assumes that the name is free and its directory unchanged, and the commit verifies it. A retry reads both. */

@@ -5,7 +5,7 @@ import { DfsError } from '../error.js';
 import { nowNs, type FileSystem } from '../file_system.js';
 import { isDirectory, type Inode } from '../layout.js';
 import { LINKS_MAX, isReference, leadsTo, referenceTo, sharedIdOf, sharedName } from './shared_inodes.js';
-import { changeNames, type Change, type Spot, type Spread } from './change.js';
+import { changeNames, type Change, type Spot } from './change.js';
 
 /**
  * Gives a file another name, in one commit; both are equal from then on. With the second name the inode moves to where names share it, and
@@ -45,33 +45,23 @@ export async function linkEntry(fs: FileSystem, from: Spot, to: Spot, meant?: Ob
  * of one file.
  */
 export async function dropNamed(change: Change, entries: readonly Inode[]): Promise<void> {
+  const { fs } = change;
+  const references = new Map<bigint, { readonly id: ObjectId; readonly count: number }>();
   // several lie on most targets, which are not worth asking then
-  const spread = entries.length === 1 ? 'likely' : 'any';
-  let references: Map<bigint, SharedLoss> | undefined;
+  const drop = (inode: Inode): Promise<void> => change.unlink(inode, entries.length === 1 ? 'likely' : 'any');
   for (const inode of entries) {
     const key = isReference(inode) ? objectIdToKey(inode.oid) : undefined;
-    if (key === undefined) await change.unlink(inode, spread);
-    else (references ??= new Map()).set(key, { id: inode.oid, count: (references.get(key)?.count ?? 0) + 1 });
+    if (key === undefined) await drop(inode);
+    else references.set(key, { id: inode.oid, count: (references.get(key)?.count ?? 0) + 1 });
   }
-  if (references) await dropShared(change, references.values(), spread);
-}
-
-/** A shared inode, and how many of its names are removed. */
-interface SharedLoss {
-  readonly id: ObjectId;
-  readonly count: number;
-}
-
-async function dropShared(change: Change, losses: Iterable<SharedLoss>, spread: Spread): Promise<void> {
-  const { fs } = change;
-  for (const { id, count } of losses) {
+  for (const { id, count } of references.values()) {
     const inode = await sharedInode(change, id);
     const linkCount = (inode.linkCount ?? 1) - count;
     if (linkCount > 0) {
       await entryChange(change.tx, fs.shared, sharedName(id), { linkCount, ctimeNs: nowNs() });
     } else {
       await entryRemove(change.tx, fs.shared, sharedName(id));
-      await change.unlink(inode, spread);
+      await drop(inode);
     }
   }
 }

@@ -70,7 +70,7 @@ export function expectLinks(tx: Transaction, links: readonly Link[]): void {
 /** The leases of links; undefined when one has none. */
 export function leasesOf(links: readonly Link[]): Lease[] | undefined {
   const leases = links.map(({ lease }) => lease);
-  return leases.includes(undefined) ? undefined : (leases as Lease[]);
+  return leases.every((lease) => lease !== undefined) ? leases : undefined;
 }
 
 /** Those that a transaction has to read to know that they hold. */

@@ -38,9 +38,18 @@ export interface RemoveOptions {
 }
 
 /** Removes an entry with its object in one commit; returns what it was. ENOTEMPTY for a folder that holds something, unless `force`. */
-export function removeEntry(fs: FileSystem, spot: Spot, options: RemoveOptions): Promise<Inode> {
-  const { shelter } = options;
-  return shelter ? takeShelter(fs, spot, shelter).then(() => removeInRounds(fs, spot, options)) : removeInRounds(fs, spot, options);
+export async function removeEntry(fs: FileSystem, spot: Spot, options: RemoveOptions): Promise<Inode> {
+  if (options.shelter) await takeShelter(fs, spot, options.shelter);
+  for (let rounds = 1; ; rounds++) {
+    try {
+      return await removeAtOnce(fs, spot, options);
+    } catch (error) {
+      if (!(error instanceof TooMuchAtOnce)) throw error;
+      if (rounds === ROUNDS_MAX)
+        throw new DfsError('ENOTEMPTY', 'remove', spot.path, 'other clients keep adding entries', { cause: error });
+      await emptyDirectory(fs, spot, error.folder);
+    }
+  }
 }
 
 /** Throws ENOTEMPTY when a folder has entries; until the commit nobody adds one. */
@@ -48,13 +57,11 @@ export async function requireEmpty({ fs, tx }: Change, spot: Spot, inode: Inode)
   if (await firstName(fs.openDirectoryObject(inode.oid), tx)) throw new DfsError('ENOTEMPTY', 'remove', spot.path);
 }
 
-/** Tries it in one commit. If that is too much, the folder is emptied before the next round. */
-function removeInRounds(fs: FileSystem, spot: Spot, options: RemoveOptions, rounds = 1): Promise<Inode> {
-  const { force, isFolder, lastSeen } = options;
+async function removeAtOnce(fs: FileSystem, spot: Spot, { force, isFolder, lastSeen }: RemoveOptions): Promise<Inode> {
   const isRecursive = force === true;
   let removed: readonly Inode[] = [];
-  let trees: TreeReader | undefined;
-  const removing = changeNameAt(fs, spot, async (change) => {
+  const trees = new TreeReader();
+  const inode = await changeNameAt(fs, spot, async (change) => {
     const guess = change.mayGuess && !isFolder && lastSeen && isFile(lastSeen) ? lastSeen : undefined;
     if (guess) entryExpect(change.tx, spot.folder, spot.name, guess.oid);
     const found = guess ?? (await entryFetch(spot.folder, spot.name, change.tx));
@@ -64,26 +71,15 @@ function removeInRounds(fs: FileSystem, spot: Spot, options: RemoveOptions, roun
     if (isDirectory(found) && !isRecursive) await requireEmpty(change, spot, found);
     await entryRemove(change.tx, spot.folder, spot.name);
     try {
-      removed = isDirectory(found) && isRecursive ? await (trees ??= new TreeReader()).read(change, found) : [found];
+      removed = isDirectory(found) && isRecursive ? await trees.read(change, found) : [found];
       await dropNamed(change, removed);
     } catch (error) {
       throw isRecursive && isDaosError(error, 'OVERFLOW') ? new TooMuchAtOnce(found) : error;
     }
     return found;
   });
-  return removing.then(
-    (inode) => {
-      for (const _ of removed) fs.metrics?.count('UNLINK');
-      return inode;
-    },
-    async (error: unknown) => {
-      if (!(error instanceof TooMuchAtOnce)) throw error;
-      if (rounds === ROUNDS_MAX)
-        throw new DfsError('ENOTEMPTY', 'remove', spot.path, 'other clients keep adding entries', { cause: error });
-      await emptyDirectory(fs, spot, error.folder);
-      return removeInRounds(fs, spot, options, rounds + 1);
-    },
-  );
+  for (const _ of removed) fs.metrics?.count('UNLINK');
+  return inode;
 }
 
 /** Reads a folder with all below it, again and again while others change it. */

@@ -1,7 +1,7 @@
 import type { DaosObject, Tx } from '@daos/client';
 import { DaosError, objectIdEquals, type ObjectId } from '@daos/common';
 
-import { ENTRY_IODS, NO_XATTRS, entryFetchWithTarget, entryOf, type FoundEntry, type WholeEntry } from '../entry.js';
+import { NO_XATTRS, entryFetchWithTarget, type FoundEntry, type WholeEntry } from '../entry.js';
 import type { EntryPlace } from '../handles/handle.js';
 import { S_IFMT, S_IFSHARED, encodeOid, type Inode } from '../layout.js';
 
@@ -52,24 +52,22 @@ export function leadsTo(held: ObjectId, oid: ObjectId): boolean {
 }
 
 /** What a name leads to, undefined when there is none. A second round trip for a file with several names. */
-export function findEntry(
-  fs: { readonly shared: DaosObject },
+export async function findEntry(
+  { shared }: { readonly shared: DaosObject },
   folder: DaosObject,
   name: Buffer,
   tx?: Tx,
-  tries = 1,
 ): Promise<FoundEntry | undefined> {
-  return folder.fetch(tx, name, ENTRY_IODS).then((values) => {
-    const found = entryOf(values[0], values[1]);
+  for (let tries = 1; tries <= TRIES_MAX; tries++) {
+    const found = await entryFetchWithTarget(folder, name, tx);
     if (!found || !isReference(found.inode)) return found;
     const { oid: sharedId } = found.inode;
-    return entryFetchWithTarget(fs.shared, sharedName(sharedId), tx).then((whole) => {
-      if (whole) return { ...whole, sharedId };
-      // the last name has gone between the two reads; in a transaction both are as of one moment
-      if (tx || tries === TRIES_MAX) throw new DaosError('IO', 'the inode of a hard link is missing');
-      return findEntry(fs, folder, name, tx, tries + 1);
-    });
-  });
+    const whole = await entryFetchWithTarget(shared, sharedName(sharedId), tx);
+    if (whole) return { ...whole, sharedId };
+    // the last name has gone between the two reads; in a transaction both are as of one moment
+    if (tx) break;
+  }
+  throw new DaosError('IO', 'the inode of a hard link is missing');
 }
 
 /** Where the inode of an entry stands that was found at a place. */

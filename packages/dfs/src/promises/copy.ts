@@ -95,7 +95,7 @@ export class TreeCopy {
     if (isWithin(from, to) || isWithin(await real(from), nearest)) throw invalidCopy(to, 'cannot copy a directory into itself');
   }
 
-  private copy(pair: Pair): Promise<void> {
+  private async copy(pair: Pair): Promise<void> {
     const { stat } = pair.source;
     const code = REFUSED_TYPES.get(stat.mode & S_IFMT);
     if (code) throw refusal(code, 'EINVAL', pair.to, 'cannot copy a FIFO or a socket');

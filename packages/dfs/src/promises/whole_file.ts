@@ -20,7 +20,7 @@ const WRITE_BYTES_MAX = 8 * 1_048_576;
 /** Bytes, or chunks that can only be validated as they arrive. */
 export type Content = Uint8Array | Iterable<unknown> | AsyncIterable<unknown>;
 
-export function openPath(dfs: Dfs, path: PathLike, flags: number, givenMode?: unknown): Promise<Descriptor> {
+export async function openPath(dfs: Dfs, path: PathLike, flags: number, givenMode?: unknown): Promise<Descriptor> {
   const mode = modeArgument(givenMode ?? MODE_DEFAULT);
   return systemCall({ syscall: 'open', path }, () => Descriptor.open(dfs, path, flags, mode));
 }

@@ -199,8 +199,10 @@ export class Vfs {
   }
 
   /** Returns the number of bytes read. */
-  read(file: VfsFile, into: Buffer, offset: bigint): Promise<number> {
-    return this.data.read(file, into, offset);
+  async read(file: VfsFile, into: Buffer, offset: bigint): Promise<number> {
+    const length = await this.data.read(file, into, offset);
+    this.options.metrics?.transferred('READ', length);
+    return length;
   }
 
   /** The data is copied or stored when this returns. Returns the offset at which it was written. */

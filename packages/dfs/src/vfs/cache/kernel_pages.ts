@@ -36,19 +36,13 @@ export class KernelPages {
   }
 
   /** Before a read that fills pages. The kernel has locked them, so it must not wait long for anything that waits for a recall. */
-  lease(node: Node): Promise<void> | undefined {
-    if (node.lease && this.context.options.usesLeases && !this.isLeased(node)) return this.awaitLease(node);
-    node.hasPages = true;
-    return undefined;
-  }
-
-  private async awaitLease(node: Node): Promise<void> {
+  async lease(node: Node): Promise<void> {
     const { cache, loader, options, streams } = this.context;
     const { lease } = node;
     const startMs = options.clock.monotonicMs();
     const mayWait = (): boolean => options.clock.monotonicMs() - startMs < (node.dropping ? BLOCKING_WAIT_MS : LEASE_WAIT_MS);
     let asking: Promise<unknown> | undefined;
-    while (lease && !this.isLeased(node) && cache.leases.isHealthy && mayWait()) {
+    while (lease && options.usesLeases && !this.isLeased(node) && cache.leases.isHealthy && mayWait()) {
       const ask = async (): Promise<void> => {
         await streams.settled(node);
         await loader.lease(lease, node, LeaseLevel.SHARED, true);

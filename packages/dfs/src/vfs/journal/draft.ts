@@ -1,5 +1,4 @@
 import type { ObjectId } from '@daos/common';
-import { extended } from '@daos/gurt';
 
 import { COMMIT_EPOCH, type InodeChange } from '../../entry.js';
 import type { Inode } from '../../layout.js';
@@ -37,7 +36,7 @@ export class Draft {
       const { node, isReference } = dentry;
       const after =
         node && (isReference ? { referenceTo: sharedIdOf(node.oid) } : { inode: node.inode, target: node.target, xattrs: node.xattrs });
-      this.entries.push([extended(nameOf(dentry), { before: idOf(before), after }), node]);
+      this.entries.push([{ before: idOf(before), after, ...nameOf(dentry) }, node]);
       this.modifies(dentry, true);
     }
     for (const [node, { record, file }] of footprint.nodes) {
@@ -46,8 +45,7 @@ export class Draft {
     }
     for (const node of footprint.anchored) {
       const change = footprint.nodes.get(node)?.record;
-      if (node.id !== ROOT_ID && (!change || change.state))
-        this.commit.links.push(extended(nameOf(change?.home ?? node.home), { oid: node.oid }));
+      if (node.id !== ROOT_ID && (!change || change.state)) this.commit.links.push({ oid: node.oid, ...nameOf(change?.home ?? node.home) });
     }
   }
 
@@ -101,7 +99,7 @@ export class Draft {
     const isCounted = before.inode.linkCount !== inode.linkCount || (state !== 'linked' && !before.home.holder.owner);
     const readsXattrs = isMoved || before.readsXattrs;
     if (before.state === 'linked' && (isCounted || readsXattrs)) {
-      commit.unchanged.push(extended(nameOf(before.home), { inode: before.inode, xattrs: readsXattrs ? before.xattrs : undefined }));
+      commit.unchanged.push({ inode: before.inode, xattrs: readsXattrs ? before.xattrs : undefined, ...nameOf(before.home) });
     }
     if (state === 'freed') {
       if (before.state && before.state !== 'freed' && node.lease) commit.freed.push({ inode, isInFirstGroup: node.content.isInFirstGroup });
@@ -109,7 +107,7 @@ export class Draft {
     } else if (state === 'linked' && !isMoved && before.fields.size > 0) {
       const fields = Object.fromEntries([...before.fields].map((field) => [field, inode[field]]));
       const xattrs = new Map([...before.xattrNames].map((name) => [name, node.xattrs.get(name)]));
-      this.patches.push([extended(nameOf(node.home), { oid, fields, xattrs }), node, before.inode]);
+      this.patches.push([{ oid, fields, xattrs, ...nameOf(node.home) }, node, before.inode]);
       this.modifies(node.home, false);
     }
   }

@@ -7,7 +7,7 @@ import { DfsError, dfsCall, errorOfCall } from '../../error.js';
 import type { ActiveRead, Failure, Node } from '../cache/node.js';
 import type { Context } from '../context.js';
 import { PIECE_BYTES } from '../journal/streams.js';
-import { type Maybe, type OpenMode, type WriteMode } from '../types.js';
+import type { Maybe, OpenMode, WriteMode } from '../types.js';
 import { waitFor, type View } from '../view.js';
 
 /** From this length on a write bypasses the journal, unless it is in the file's first megabyte, which goes with its creation. */
@@ -44,23 +44,21 @@ export class Data {
   constructor(private readonly context: Context) {}
 
   /** Returns the number of bytes read. */
-  read(file: VfsFile, into: Buffer, offset: bigint, reads = 1): Promise<number> {
-    const { node, mode } = file;
+  async read({ node, mode }: VfsFile, into: Buffer, offset: bigint): Promise<number> {
     // The kernel unlocks a page before it sends the write to it. If the page is dropped and read again just then, it must not lack that write.
     const read: ActiveRead = { offset, end: offset + BigInt(into.length), isOvertaken: false };
-    node.reads = node.reads ? node.reads.concat(read) : [read];
-    return this.readOnce(node, into, read, mode).then(
-      (length) => {
-        endRead(node, read);
-        if (read.isOvertaken && reads < READS_MAX) return this.read(file, into, offset, reads + 1);
-        this.context.options.metrics?.transferred('READ', length);
-        return length;
-      },
-      (error: unknown) => {
-        endRead(node, read);
-        throw isDaosError(error, 'EP_OLD') && node.absence ? this.gone(node, 'read', error) : errorOfCall(error, 'read', '');
-      },
-    );
+    (node.reads ??= []).push(read);
+    try {
+      for (let reads = 1; ; reads++) {
+        read.isOvertaken = false;
+        const length = await this.readOnce(node, into, read, mode);
+        if (!(read.isOvertaken as boolean) || reads === READS_MAX) return length;
+      }
+    } catch (error) {
+      throw isDaosError(error, 'EP_OLD') && node.absence ? this.gone(node, 'read', error) : errorOfCall(error, 'read', '');
+    } finally {
+      node.reads = node.reads.length === 1 ? undefined : node.reads.filter((other) => other !== read);
+    }
   }
 
   /** Returns the offset at which the data was written. */
@@ -144,8 +142,8 @@ export class Data {
     const fencing = context.fence(node);
     if (fencing) await fencing;
     const { lease } = node;
-    const leasing = fillsPages ? pages.lease(node) : lease && context.read('read', (view) => view.holds(lease, node, LeaseLevel.SHARED));
-    if (leasing instanceof Promise) await leasing;
+    if (fillsPages) await pages.lease(node);
+    else if (lease) await context.read('read', (view) => view.holds(lease, node, LeaseLevel.SHARED));
     if (streams.has(node)) await (streams.overlapping(node, offset, OFFSET_MAX) ?? streams.settled(node));
     if (node.batches.length > 0 && this.isBuffered(node, offset, end)) await journal.flush(node);
     const begunAt = cache.tick();
@@ -229,8 +227,4 @@ export class Data {
   private gone(node: Node, syscall: string, cause?: unknown): DfsError {
     return new DfsError('ESTALE', syscall, node.path, 'the file was removed or replaced', { cause });
   }
-}
-
-function endRead(node: Node, read: ActiveRead): void {
-  node.reads = node.reads?.length === 1 ? undefined : node.reads?.filter((other) => other !== read);
 }

@@ -1,6 +1,6 @@
 import type { Lease, Transaction } from '@daos/client';
 import { DaosError, isDaosError, objectIdEquals, objectIdToKey, type ObjectId, type Recx } from '@daos/common';
-import { LruMap, extended } from '@daos/gurt';
+import { LruMap } from '@daos/gurt';
 
 import { directoryEpochs, keepDirectoryTimes } from '../../directory_times.js';
 import { COMMIT_EPOCH, entryChange, entryExpect, entryFetch, entryFetchOid, entryFetchXattrs } from '../../entry.js';
@@ -68,7 +68,7 @@ export class CommitWriter {
   /** The first attempt lets the targets compare, which costs no RPC. A later one reads, to tell a conflict from a mere restart. */
   private async check(tx: Transaction, commit: Commit, isFirst: boolean): Promise<void> {
     const { store } = this;
-    const expected: Expected[] = [...commit.entries.map((entry) => extended(entry, { oid: entry.before })), ...commit.patches];
+    const expected: Expected[] = [...commit.entries.map((entry) => ({ oid: entry.before, ...entry })), ...commit.patches];
     const reads = [
       ...commit.unchanged.map((entry) => this.checkUnchanged(tx, entry)),
       ...commit.untouched.map(async ({ inode, epoch }) => {

@@ -112,7 +112,7 @@ export class ContainerStore implements VfsStore {
     return { names: items.map((key) => Buffer.from(key)), next };
   }
 
-  readXattrs({ directory, name }: EntryName): Promise<Xattrs> {
+  async readXattrs({ directory, name }: EntryName): Promise<Xattrs> {
     return entryFetchXattrs(this.object(directory), name);
   }
 
@@ -129,21 +129,21 @@ export class ContainerStore implements VfsStore {
     return { ...NO_CONTENT, ...(await directoryEpochs(this.object(inode.oid), undefined)), isInFirstGroup: false };
   }
 
-  life(inode: Inode): Promise<{ born: Epoch; punched: Epoch }> {
+  async life(inode: Inode): Promise<{ born: Epoch; punched: Epoch }> {
     return isDirectory(inode) ? this.object(inode.oid).life(PRIVATE_DKEY) : this.array(inode).life();
   }
 
-  read(inode: Inode, into: Uint8Array, offset: bigint, removedAt?: Epoch): Promise<{ length: number; hasHoles: boolean }> {
-    const array = this.array(inode);
-    const range = { idx: offset, nr: BigInt(into.length) };
+  async read(inode: Inode, into: Uint8Array, offset: bigint, removedAt?: Epoch): Promise<{ length: number; hasHoles: boolean }> {
+    const [array, range] = [this.array(inode), { idx: offset, nr: BigInt(into.length) }];
     let hasHoles = false;
-    const reading = removedAt
+    const onHoles = (): void => void (hasHoles = true);
+    const { bytesRead } = await (removedAt
       ? this.fs.beforeRemoval(array, removedAt, (tx) => array.read(range, into, { tx }))
-      : array.read(range, into, { onHoles: () => void (hasHoles = true) });
-    return reading.then(({ bytesRead }) => ({ length: bytesRead, hasHoles }));
+      : array.read(range, into, { onHoles }));
+    return { length: bytesRead, hasHoles };
   }
 
-  sizeBefore(inode: Inode, removedAt: Epoch): Promise<bigint> {
+  async sizeBefore(inode: Inode, removedAt: Epoch): Promise<bigint> {
     const array = this.array(inode);
     return this.fs.beforeRemoval(array, removedAt, (tx) => array.getSize({ tx }));
   }
