@@ -7,10 +7,10 @@ import { inspect } from 'node:util';
 
 import type { Pool } from '@daos/client';
 import { DaosError } from '@daos/common';
-import { RateLimit, Reloading, andThen, errorMessage, extended, getLogger, pollUntil, type Maybe } from '@daos/gurt';
+import { RateLimit, Reloading, errorMessage, getLogger, pollUntil } from '@daos/gurt';
 
 import { mayUsePool } from './access/access.js';
-import { Authenticator, claimOf, type Caller } from './access/authenticator.js';
+import { Authenticator, claimOf } from './access/authenticator.js';
 import { formClaim } from './access/form_policy.js';
 import { Grants } from './access/grants.js';
 import { AccessKeys } from './access/keys.js';
@@ -26,7 +26,7 @@ import { Observer, asciiJson, type MetricValues } from './observer.js';
 import type { Services } from './operations/call.js';
 import { addCorsHeaders, preflight } from './operations/cors.js';
 import { adoptForm } from './operations/post_object.js';
-import { checkHeaders, routeOf, type Route } from './routes.js';
+import { checkHeaders, routeOf } from './routes.js';
 
 const log = getLogger('s3');
 
@@ -149,6 +149,7 @@ export class Gateway {
     const { request, response } = exchange;
     if (this.isDraining) response.shouldKeepAlive = false;
     if (request.url === HEALTH_PATH) return exchange.send(this.isDraining ? 503 : 200);
+    const closed = new Promise((resolve) => response.once('close', resolve));
     const holdings: Holdings = {};
     try {
       // Only pipelining gets here.
@@ -159,74 +160,52 @@ export class Gateway {
       if (refusal.status >= 500 && !(error instanceof S3Error)) this.logFailure(exchange, error);
       exchange.fail(refusal);
     }
-    if (holdings.form) await holdings.form.close();
+    await holdings.form?.close();
     exchange.discardBody();
     // A pipelined response that has not got the socket yet gets no event when that closes.
-    if (response.socket && !response.socket.destroyed) response.once('close', () => this.end(exchange, holdings));
-    else this.end(exchange, holdings);
-  }
-
-  private end(exchange: Exchange, holdings: Holdings): void {
+    if (response.socket && !response.socket.destroyed) await closed;
     holdings.admission?.();
     this.activeRequests--;
     this.observer.record(exchange, exchange.client);
   }
 
-  private dispatch(exchange: Exchange, holdings: Holdings): Maybe<void> {
-    const { buckets } = this.services;
+  private async dispatch(exchange: Exchange, holdings: Holdings): Promise<void> {
+    const { buckets, allowsAnonymous } = this.services;
     exchange.parse(this.domains);
     if (exchange.method === 'OPTIONS') {
       exchange.operation = 'Preflight';
       return preflight(exchange, buckets);
     }
     const origin = exchange.header('origin');
-    return andThen(origin === undefined ? undefined : addCorsHeaders(exchange, buckets, origin), () => {
-      const route = routeOf(exchange);
-      exchange.operation = route.name;
-      return andThen(route.name === 'PostObject' ? this.readForm(exchange, holdings) : undefined, () =>
-        this.run(route, exchange, holdings),
-      );
-    });
-  }
-
-  private async readForm(exchange: Exchange, holdings: Holdings): Promise<void> {
-    this.admit(exchange, holdings, undefined);
-    holdings.form = await Form.read(exchange.header('content-type') ?? '', exchange.body());
-  }
-
-  private run(route: Route, exchange: Exchange, holdings: Holdings): Maybe<void> {
+    if (origin !== undefined) await addCorsHeaders(exchange, buckets, origin);
+    const route = routeOf(exchange);
+    exchange.operation = route.name;
+    const admit = (holder: string): void => {
+      holdings.admission?.();
+      holdings.admission = undefined;
+      holdings.admission = this.admission.admit(holder, slotsOf(exchange));
+    };
+    const address = `@${exchange.client ?? ''}`;
+    if (route.name === 'PostObject') {
+      admit(address);
+      holdings.form = await Form.read(exchange.header('content-type') ?? '', exchange.body());
+    }
     const { form } = holdings;
-    const claim = form ? formClaim(form.fields) : claimOf(exchange);
-    return andThen(this.authenticator.authenticate(claim), (caller) =>
-      andThen(this.checkCaller(exchange, caller, form), () => {
-        this.admit(exchange, holdings, caller.identity?.user);
-        if (form) {
-          adoptForm(exchange, form);
-          checkHeaders(exchange);
-        }
-        return route.run(extended(this.services, { exchange, caller, chain: caller.chain }));
-      }),
-    );
-  }
-
-  /** Throws unless the caller may use the pool. */
-  private checkCaller(exchange: Exchange, { keyId, identity }: Caller, form: Form | undefined): Maybe<void> {
-    const { buckets, allowsAnonymous } = this.services;
+    const caller = await this.authenticator.authenticate(form ? formClaim(form.fields) : claimOf(exchange));
+    const { keyId, identity, chain } = caller;
     if (keyId === undefined || !identity) {
       if (!allowsAnonymous || form) throw new S3Error('AccessDenied', 'The request is not signed, and anonymous access is not allowed.');
-      return undefined;
-    }
-    exchange.caller = { keyId, user: identity.user };
-    return andThen(buckets.policy.get(), (policy) => {
+    } else {
+      exchange.caller = { keyId, user: identity.user };
+      const policy = await buckets.policy.get();
       if (!mayUsePool(policy, identity)) throw policy.denial(identity, 'r');
-    });
-  }
-
-  /** Without a user, the request counts against its address. */
-  private admit(exchange: Exchange, holdings: Holdings, user: string | undefined): void {
-    holdings.admission?.();
-    holdings.admission = undefined;
-    holdings.admission = this.admission.admit(user ?? `@${exchange.client ?? ''}`, slotsOf(exchange));
+    }
+    admit(identity?.user ?? address);
+    if (form) {
+      adoptForm(exchange, form);
+      checkHeaders(exchange);
+    }
+    await route.run({ exchange, caller, chain, ...this.services });
   }
 
   private logFailure({ id, operation, target }: Exchange, error: unknown): void {

@@ -2,7 +2,6 @@
 // who has delegated the action, or the caller. The container's ACL and the file modes then apply to that user.
 import { Permission } from '@daos/common';
 import { canRead, type KeyInfo } from '@daos/dfs/keyspace';
-import type { Maybe } from '@daos/gurt';
 
 import { meetsNeed, unmetNeed, type Bucket } from '../buckets/bucket.js';
 import type { Settings } from '../buckets/settings.js';
@@ -43,15 +42,9 @@ export class Access {
     this.facts = factsOf(call.exchange, call.caller.identity);
   }
 
-  static of(call: Call, bucket: Bucket): Maybe<Access> {
-    const nowMs = performance.now();
-    const pool = call.buckets.policy.get(nowMs);
-    const container = bucket.policy.get(nowMs);
-    const settings = bucket.settings.get(nowMs);
-    if (!(pool instanceof Promise || container instanceof Promise || settings instanceof Promise)) {
-      return new Access(call, bucket, { pool, container }, settings);
-    }
-    return Promise.all([pool, container, settings]).then((all) => new Access(call, bucket, { pool: all[0], container: all[1] }, all[2]));
+  static async of(call: Call, bucket: Bucket): Promise<Access> {
+    const [pool, container, settings] = await Promise.all([call.buckets.policy.get(), bucket.policy.get(), bucket.settings.get()]);
+    return new Access(call, bucket, { pool, container }, settings);
   }
 
   /** In the order in which they are tried. Each may perform all of the actions. */
@@ -62,33 +55,27 @@ export class Access {
     const isPublic = this.call.allowsAnonymous && !block.RestrictPublicBuckets;
     const isByPolicy = policy && actions.every((action) => policy.value.allows({ identity, action, key, facts: this.facts }, isPublic));
     const isByAcl = acl && this.isIn(acl.value) && actions.every((action) => LIST_ACTIONS.includes(action));
-    let actors: Identity[] = [];
-    for (const actor of [isByPolicy ? policy.grantor : undefined, isByAcl ? acl.grantor : undefined, identity]) {
-      if (!actor || actors.some(({ user }) => user === actor.user)) continue;
-      if (actions.every((action) => this.aclsAllow(actor, action))) actors = actors.concat(actor);
-    }
+    const actors = [isByPolicy ? policy.grantor : undefined, isByAcl ? acl.grantor : undefined, identity]
+      .filter((actor) => actor !== undefined)
+      .filter((actor) => actions.every((action) => this.aclsAllow(actor, action)))
+      .filter(({ user }, i, all) => all.findIndex((other) => other.user === user) === i);
     const mayBePublished = actions.every((action) => action === 'GetObject') && !(identity && this.aclsAllow(identity, 'GetObject'));
     return mayBePublished ? [...actors, PUBLIC] : actors;
   }
 
   /** Runs `work` as each actor in turn until one is not refused. `hasNext`: it should be refused before it does what cannot be repeated. */
-  run<T>(actions: readonly Action[], key: string, work: (actor: Identity, hasNext: boolean) => Promise<T>): Promise<T> {
+  async run<T>(actions: readonly Action[], key: string, work: (actor: Identity, hasNext: boolean) => Promise<T>): Promise<T> {
     const actors = this.actors(actions, key);
-    const runAs = (i: number): Promise<T> => {
-      const actor = actors[i];
-      if (!actor) return Promise.reject(this.denial(actions, key));
+    for (const [i, actor] of actors.entries()) {
       const hasNext = i < actors.length - 1;
-      const failed = (error: unknown): Promise<T> => {
-        const mayGoOn = toS3Error(error).code === 'AccessDenied' && (actor === PUBLIC || (hasNext && this.call.exchange.isRepeatable));
-        return mayGoOn ? runAs(i + 1) : Promise.reject(error as Error);
-      };
       try {
-        return work(actor, hasNext).catch(failed);
+        return await work(actor, hasNext);
       } catch (error) {
-        return failed(error);
+        const isRefused = toS3Error(error).code === 'AccessDenied';
+        if (!isRefused || (actor !== PUBLIC && !(hasNext && this.call.exchange.isRepeatable))) throw error;
       }
-    };
-    return runAs(0);
+    }
+    throw this.denial(actions, key);
   }
 
   /** Throws unless the action is possible for some key. */

@@ -1,4 +1,4 @@
-import { LruMap, andThen, type Maybe } from '@daos/gurt';
+import { LruMap } from '@daos/gurt';
 
 import { S3Error, notImplemented } from '../errors.js';
 import { Expiring } from '../expiring.js';
@@ -32,33 +32,30 @@ export class Authenticator {
 
   constructor(private readonly store: AccessKeys) {}
 
-  authenticate(claim: Claim<SignatureChain | undefined> | undefined): Maybe<Caller> {
+  async authenticate(claim: Claim<SignatureChain | undefined> | undefined): Promise<Caller> {
     if (!claim) return ANONYMOUS;
-    const key = this.keys.get(claim.keyId) ?? remember(this.keys, claim.keyId, new Expiring(() => this.store.find(claim.keyId)));
-    return andThen(key.get(), (found) => this.callerOf(claim, found));
-  }
-
-  private callerOf(claim: Claim<SignatureChain | undefined>, key: AccessKey | undefined): Maybe<Caller> {
+    const key = await cached(this.keys, claim.keyId, () => new Expiring(() => this.store.find(claim.keyId)));
     if (!key) throw new S3Error('InvalidAccessKeyId', 'The access key does not exist, or was revoked.');
     const chain = claim.verify(key.secret);
     const { limits = {} } = key;
     if (limits.expiresMs !== undefined && Date.now() >= limits.expiresMs) {
       throw new S3Error('InvalidAccessKeyId', `The access key expired at ${new Date(limits.expiresMs).toISOString()}.`);
     }
-    return andThen(this.current(key.identity), (identity) => ({ keyId: key.id, identity, limits, chain }));
+    return { keyId: key.id, identity: await this.current(key.identity), limits, chain };
   }
 
   /** Group memberships change, so this host's view of a user has precedence over the recorded one. */
-  current(recorded: Identity): Maybe<Identity> {
+  async current(recorded: Identity): Promise<Identity> {
     const { user, uid } = recorded;
-    const known = this.users.get(user) ?? remember(this.users, user, new Expiring(() => lookUpUser(user), USER_TTL_MS));
-    return andThen(known.get(), (current) => (current?.uid === uid ? current : recorded));
+    const current = await cached(this.users, user, () => new Expiring(() => lookUpUser(user), USER_TTL_MS));
+    return current?.uid === uid ? current : recorded;
   }
 }
 
-function remember<T>(cache: LruMap<string, T>, name: string, value: T): T {
-  cache.set(name, value);
-  return value;
+function cached<T>(cache: LruMap<string, Expiring<T>>, name: string, make: () => Expiring<T>): Promise<T> {
+  let value = cache.get(name);
+  if (!value) cache.set(name, (value = make()));
+  return value.get();
 }
 
 /** Undefined for a request that is not signed. */

@@ -1,7 +1,6 @@
 import type { Container, Pool } from '@daos/client';
 import { Permission, isDaosError } from '@daos/common';
 import { Keyspace } from '@daos/dfs/keyspace';
-import { andThen, type Maybe } from '@daos/gurt';
 
 import type { Grants } from '../access/grants.js';
 import type { Identity } from '../access/identity.js';
@@ -61,11 +60,9 @@ export class Bucket {
   }
 
   /** False when the container has another label now, or is open read-only under an ACL that has changed. */
-  isCurrent(label: string): Maybe<boolean> {
-    return andThen(
-      this.policy.get(),
-      (policy) => policy.label === label && (this.keyspace.isWritable || policy.text === (this.firstPolicy ??= policy).text),
-    );
+  async isCurrent(label: string): Promise<boolean> {
+    const policy = await this.policy.get();
+    return policy.label === label && (this.keyspace.isWritable || policy.text === (this.firstPolicy ??= policy).text);
   }
 
   async allows(identity: Identity, need: Need): Promise<boolean> {
@@ -78,7 +75,7 @@ export class Bucket {
   }
 
   /** Undefined removes it. */
-  configure(name: PlainName, document: string | undefined): Promise<void> {
+  async configure(name: PlainName, document: string | undefined): Promise<void> {
     return this.store(name, checked(document));
   }
 

@@ -3,7 +3,7 @@ import { setTimeout } from 'node:timers/promises';
 import type { Pool } from '@daos/client';
 import { DaosError, isDaosError, isLabel } from '@daos/common';
 import { isDfsError } from '@daos/dfs';
-import { errorMessage, getLogger, type Maybe } from '@daos/gurt';
+import { errorMessage, getLogger } from '@daos/gurt';
 
 import type { Grants } from '../access/grants.js';
 import { KEYS_CONTAINER } from '../access/keys.js';
@@ -24,8 +24,6 @@ const MOUNT_WAITS_MS = [20, 100, 400, 1000];
 interface Slot {
   readonly label: string;
   readonly bucket: Promise<Bucket>;
-  /** What `bucket` has resolved to. */
-  opened?: Bucket;
   users: number;
   /** -Infinity: it was only opened in passing. */
   usedMs: number;
@@ -59,15 +57,13 @@ export class Buckets {
   }
 
   /** NoSuchBucket unless a POSIX container has the label. */
-  async use<T>(label: string, work: (bucket: Bucket) => Maybe<T>, options: UseOptions = {}): Promise<T> {
+  async use<T>(label: string, work: (bucket: Bucket) => Promise<T>, options: UseOptions = {}): Promise<T> {
     const slot = this.slots.get(label) ?? this.open(label);
     slot.users++;
     try {
-      const bucket = (slot.opened ??= await slot.bucket);
+      const bucket = await slot.bucket;
       try {
-        const isCurrent = bucket.isCurrent(label);
-        if (isCurrent !== true && !(await isCurrent))
-          throw new DaosError('NO_HDL', `the label or the ACL of container ${label} has changed`);
+        if (!(await bucket.isCurrent(label))) throw new DaosError('NO_HDL', `the label or the ACL of container ${label} has changed`);
         return await work(bucket);
       } catch (error) {
         if (!isDaosError(error, 'NO_HDL', 'NONEXIST', 'CONT_NONEXIST', 'CONT_DESTROYING')) throw error;

@@ -1,17 +1,21 @@
-import { andThen, extended } from '@daos/gurt';
-
 import { Access } from '../access/access.js';
 import type { Action } from '../access/actions.js';
+import type { Bucket } from '../buckets/bucket.js';
 import type { BucketCall, Call, OpenCall } from './call.js';
 
 export function inBucket<T>(call: Call, label: string, work: (call: OpenCall) => Promise<T>): Promise<T> {
-  const canRepeat = (): boolean => call.exchange.isRepeatable;
-  return call.buckets.use(label, (bucket) => andThen(Access.of(call, bucket), (access) => work(extended(call, { bucket, access }))), {
-    canRepeat,
-  });
+  const { buckets, grants, expirer, allowsAnonymous, exchange, caller, chain } = call;
+  const open = async (bucket: Bucket): Promise<T> => {
+    const access = await Access.of(call, bucket);
+    return work({ buckets, grants, expirer, allowsAnonymous, exchange, caller, chain, bucket, access });
+  };
+  return buckets.use(label, open, { canRepeat: () => exchange.isRepeatable });
 }
 
 /** Runs `work` as an actor who may perform all of the actions. AccessDenied when there is none. */
 export function authorized<T>(call: OpenCall, actions: readonly Action[], key: string, work: (call: BucketCall) => Promise<T>): Promise<T> {
-  return call.access.run(actions, key, (identity, hasNextActor) => work(extended(call, { key, identity, hasNextActor })));
+  const { buckets, grants, expirer, allowsAnonymous, exchange, caller, chain, bucket, access } = call;
+  return access.run(actions, key, (identity, hasNextActor) =>
+    work({ buckets, grants, expirer, allowsAnonymous, exchange, caller, chain, bucket, access, key, identity, hasNextActor }),
+  );
 }

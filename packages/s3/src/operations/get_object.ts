@@ -3,7 +3,6 @@ import { posix } from 'node:path';
 
 import { isDfsError } from '@daos/dfs';
 import type { KeyInfo, OpenKey } from '@daos/dfs/keyspace';
-import type { Maybe } from '@daos/gurt';
 import mime from 'mime';
 
 import { PUBLIC } from '../access/access.js';
@@ -38,8 +37,7 @@ export async function withObject<T>(
   try {
     const record = recordOf(object.info);
     if (identity === PUBLIC && !(await access.isPublished(object.info, record))) throw access.denial(['GetObject'], key);
-    const using = use(object, record);
-    return using instanceof Promise ? await using : using;
+    return await use(object, record);
   } finally {
     await object.close();
   }
@@ -57,7 +55,7 @@ export function expirationHeader({ access, expirer }: BucketCall, object: Expira
 export function getObject(call: BucketCall): Promise<void> {
   const { exchange } = call;
   const isGet = exchange.method === 'GET';
-  const send = (object: OpenKey, record: ObjectRecord): Maybe<void> => {
+  const send = async (object: OpenKey, record: ObjectRecord): Promise<void> => {
     const { info } = object;
     const [etag, modified] = [quoted(record.etag), lastModifiedOf(info).toUTCString()];
     const headers: OutgoingHttpHeaders = { etag, 'last-modified': modified };
@@ -90,7 +88,7 @@ export function getObject(call: BucketCall): Promise<void> {
     headers['content-length'] = length;
     const status = range ? 206 : 200;
     if (!isGet || object.content) return exchange.send(status, headers, object.content?.subarray(offset, offset + length));
-    return exchange.stream(status, headers, object.read(offset, length));
+    await exchange.stream(status, headers, object.read(offset, length));
   };
   return withObject(call, send, isGet && exchange.header('range') === undefined);
 }

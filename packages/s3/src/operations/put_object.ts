@@ -1,5 +1,4 @@
 import { exposureOfCopy, type OpenKey } from '@daos/dfs/keyspace';
-import { extended } from '@daos/gurt';
 
 import { parseAlgorithm } from '../body/checksums.js';
 import { DigestedData } from '../body/digests.js';
@@ -56,7 +55,7 @@ export async function copyObject(call: BucketCall): Promise<void> {
 }
 
 /** Runs `use` with the object that `x-amz-copy-source` names, if the caller may read it and its conditions hold. */
-export function withCopySource<T>(call: BucketCall, use: (object: OpenKey, record: ObjectRecord) => Promise<T>): Promise<T> {
+export async function withCopySource<T>(call: BucketCall, use: (object: OpenKey, record: ObjectRecord) => Promise<T>): Promise<T> {
   const source = copySourceOf(call.exchange);
   const read = (reader: BucketCall): Promise<T> =>
     withObject(reader, (object, record) => {
@@ -71,7 +70,7 @@ export async function store(call: BucketCall, { exposure, ...description }: NewO
   const record = (): ObjectRecord => ({ etag: content.digests.etag, checksum: content.digests.checksum, ...description });
   const request = { size: content.size, data: content.data, condition: writeCondition(exchange, identity), exposure };
   if (call.hasNextActor) await bucket.keyspace.checkPut(key, identity, request);
-  await bucket.keyspace.put(key, identity, extended(request, { annotation: () => encodeRecord(record()) }));
+  await bucket.keyspace.put(key, identity, { annotation: () => encodeRecord(record()), ...request });
   return record();
 }
 

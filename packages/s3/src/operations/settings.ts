@@ -1,8 +1,6 @@
 // Bucket policies, the public access block and lifecycle rules; and the queries of configurations that no bucket has.
 import { isUtf8 } from 'node:buffer';
 
-import { type Maybe } from '@daos/gurt';
-
 import { BucketPolicy } from '../access/bucket_policy.js';
 import { malformedPolicy } from '../access/policy_conditions.js';
 import { readDocument } from '../body/payload.js';
@@ -90,7 +88,7 @@ export function unset(name: string, content: XmlFields | string = {}): Operation
 }
 
 /** Another gateway may have changed them a moment ago. */
-function currentSettings({ settings }: Bucket): Maybe<Settings> {
+function currentSettings({ settings }: Bucket): Promise<Settings> {
   settings.invalidate();
   return settings.get();
 }
