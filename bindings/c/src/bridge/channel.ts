@@ -1,9 +1,7 @@
-import { Buffer } from 'node:buffer';
 import { closeSync, fstatSync, writeSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { appended } from '@daos/gurt';
 import { filePunchHole, mapFile } from '@daos/native';
 
 import { Frame, SharedMemory } from '../wire/frame.js';
@@ -58,23 +56,19 @@ class Channel {
   inFlight = 0;
   private readonly socket: Socket;
   private onDrained = (): void => undefined;
-  private replies: number[] | undefined;
+  private replies: number[] = [];
 
   constructor(
     fd: number,
-    memory: SharedMemory,
+    private readonly memory: SharedMemory,
     private readonly session: Session,
   ) {
     this.drained = new Promise((resolve) => (this.onDrained = resolve));
     // Each offset is sent on its own, and the buffer holds a whole number of them, so no read ends inside one.
     const buffer = Buffer.alloc(OFFSET_BYTES * OFFSETS_PER_READ);
-    const offsets = new DataView(buffer.buffer, buffer.byteOffset, buffer.length);
     const callback = (length: number): boolean => {
       if (isPeerGone(fd)) return true;
-      for (let at = 0; at < length; at += OFFSET_BYTES) {
-        this.inFlight++;
-        dispatch(new Frame(memory, offsets.getUint32(at, true), session), this.reply);
-      }
+      for (let at = 0; at < length; at += OFFSET_BYTES) void this.serve(buffer.readUInt32LE(at));
       return true;
     };
     this.socket = new Socket({ fd, allowHalfOpen: true, onread: { buffer, callback } });
@@ -85,21 +79,22 @@ class Channel {
     this.socket.destroy();
   }
 
-  private readonly reply = ({ offset }: Frame): void => {
-    this.replies = appended(this.replies, offset);
+  private async serve(offset: number): Promise<void> {
+    this.inFlight++;
+    await dispatch(new Frame(this.memory, offset, this.session));
+    this.replies.push(offset);
     // Calls that complete in one turn of the event loop share a write. The last one has nothing to wait for.
     if (--this.inFlight === 0) this.flush();
     else if (this.replies.length === 1) setImmediate(this.flush);
-  };
+  }
 
   private readonly flush = (): void => {
-    if (this.replies && !this.isEnded) {
+    if (this.replies.length > 0 && !this.isEnded) {
       const bytes = Buffer.allocUnsafe(this.replies.length * OFFSET_BYTES);
-      let at = 0;
-      for (const offset of this.replies) at = bytes.writeUInt32LE(offset, at);
+      this.replies.forEach((offset, i) => bytes.writeUInt32LE(offset, i * OFFSET_BYTES));
       this.socket.write(bytes);
     }
-    this.replies = undefined;
+    this.replies = [];
     if (this.isEnded && this.inFlight === 0) this.onDrained();
   };
 

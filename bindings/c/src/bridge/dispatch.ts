@@ -45,23 +45,19 @@ const HANDLERS: Readonly<Record<string, (args: never, frame: Frame) => unknown>>
 const FUNCTIONS = REMOTE.map(({ name, parameters }) => {
   const handler = HANDLERS[name];
   assert(handler !== undefined, `${name} has a handler`);
-  return { name, handler, parameters: Object.entries(parameters).map(([name, parameter]) => ({ name, parameter })) };
+  return { name, handler, parameters: Object.entries(parameters) };
 });
 
-/** Runs the call of a frame, stores its status, and passes the frame to `done`. */
-export function dispatch(frame: Frame, done: (frame: Frame) => void): void {
+/** Runs the call of a frame and stores its status. */
+export async function dispatch(frame: Frame): Promise<void> {
   const row = FUNCTIONS[frame.opcode];
   assert(row !== undefined, 'the libraries and the bridge are of one build');
-  const failed = (error: unknown): void => {
-    frame.setStatus(statusOf(row.name, daosErrorFrom(error)));
-    done(frame);
-  };
   try {
     const args: Record<string, unknown> = {};
-    for (const { name, parameter } of row.parameters) args[name] = parameter.read(frame);
-    Promise.resolve(row.handler(args as never, frame)).then(() => done(frame), failed);
+    for (const [name, parameter] of row.parameters) args[name] = parameter.read(frame);
+    await row.handler(args as never, frame);
   } catch (error) {
-    failed(error);
+    frame.setStatus(statusOf(row.name, daosErrorFrom(error)));
   }
 }
 

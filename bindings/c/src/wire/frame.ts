@@ -1,7 +1,6 @@
 import { Buffer } from 'node:buffer';
 
 import { DaosError } from '@daos/common';
-import { BufferView } from '@daos/gurt';
 
 import { WIRE } from '../api/types/wire.js';
 import type { Session } from './session.js';
@@ -23,15 +22,14 @@ export class SharedMemory {
 
 /** One call in the shared memory, as lib/daos/frame.c lays it out. Its slots are read in order. */
 export class Frame {
-  /** The one that was read last. */
-  private slot: number;
+  private next: number;
 
   constructor(
     private readonly memory: SharedMemory,
-    readonly offset: number,
+    private readonly offset: number,
     readonly session: Session,
   ) {
-    this.slot = offset + HEADER.size - SLOT.size;
+    this.next = offset + HEADER.size;
   }
 
   get opcode(): number {
@@ -43,22 +41,26 @@ export class Frame {
   }
 
   bigint(): bigint {
-    return this.memory.words.getBigUint64((this.slot += SLOT.size), true);
+    return this.memory.words.getBigUint64(this.take(), true);
   }
 
   /** Exact up to 2^53; a signed C value keeps its sign. */
   number(): number {
-    const slot = (this.slot += SLOT.size);
+    const slot = this.take();
     return this.memory.words.getInt32(slot + 4, true) * 2 ** 32 + this.memory.words.getUint32(slot, true);
   }
 
   region(): Region {
-    return new Region(this.memory, (this.slot += SLOT.size));
+    return new Region(this.memory, this.take());
   }
 
   /** A length, and then that many items. */
   list<T>(read: () => T): T[] {
     return Array.from({ length: this.number() }, read);
+  }
+
+  private take(): number {
+    return (this.next += SLOT.size) - SLOT.size;
   }
 }
 
@@ -79,13 +81,11 @@ export class Region {
   }
 
   get bytes(): Buffer {
-    return (this.view ??= new BufferView(this.memory.words.buffer, this.offset, this.capacity));
+    return (this.view ??= Buffer.from(this.memory.words.buffer, this.offset, this.capacity));
   }
 
   copy(): Buffer {
-    const copy = Buffer.allocUnsafe(this.bytes.length);
-    copy.set(this.bytes);
-    return copy;
+    return Buffer.from(this.bytes);
   }
 
   /** Returns the first `length` bytes to the caller, who otherwise gets none. */

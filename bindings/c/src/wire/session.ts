@@ -133,12 +133,11 @@ export class Session {
   }
 
   /** DER_BUSY while handles are open through it. Closing an inherited handle does nothing: the parent may still need it. */
-  close(value: object): Promise<void> | undefined {
+  async close(value: object): Promise<void> {
     const handle = this.registry.byValue.get(value);
-    if (handle?.owner !== this) return undefined;
+    if (handle?.owner !== this) return;
     if (handle.children > 0) throw new DaosError('BUSY', `${handle.children} handles are still open through this ${handle.kind}`);
-    this.unregister(handle);
-    return handle.value.close?.();
+    await this.remove(handle);
   }
 
   /** Makes the ID of a value stale, for one that is closed as part of another. */
@@ -151,13 +150,13 @@ export class Session {
   async end(): Promise<void> {
     const owned = [...this.registry.byId.values()].filter(({ owner }) => owner === this);
     for (const handle of owned.reverse()) {
-      this.unregister(handle);
-      try {
-        await handle.value.close?.();
-      } catch (error) {
-        log.debug(`cannot close a ${handle.kind} handle: ${errorMessage(error)}`);
-      }
+      await this.remove(handle).catch((error: unknown) => log.debug(`cannot close a ${handle.kind} handle: ${errorMessage(error)}`));
     }
+  }
+
+  private async remove(handle: Handle): Promise<void> {
+    this.unregister(handle);
+    await handle.value.close?.();
   }
 
   private unregister({ id, parent, value }: Handle): void {

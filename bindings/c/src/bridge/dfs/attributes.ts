@@ -45,10 +45,10 @@ function timespec(ns: bigint): bigint[] {
 }
 
 /** Of a handle that was just opened, whose inode need not be read again. */
-export function returnStat(handle: DfsHandle, stbuf: Region): Promise<void> | undefined {
-  if (stbuf.isNull) return undefined;
+export async function returnStat(handle: DfsHandle, stbuf: Region): Promise<void> {
+  if (stbuf.isNull) return;
   // A directory's handle may be a copy of an older one.
-  return ('readdir' in handle ? handle.stat() : handle.statFrom(handle.inode)).then((stat) => stbuf.write(statBytes(stat)));
+  stbuf.write(statBytes(await ('readdir' in handle ? handle.stat() : handle.statFrom(handle.inode))));
 }
 
 export async function setAttributes(handle: DfsHandle, stbuf: ReturnType<typeof changedStat.read>, fields: number): Promise<void> {

@@ -29,7 +29,7 @@ const { O_NOFOLLOW } = constants;
 export const ENTRY_HANDLERS: Handlers<typeof DFS_ENTRY> = {
   dfs_lookup: async (args) => returnFound(await lookupPath(args.dfs, args.path, args.flags), args),
   dfs_lookup_rel: async (args) => returnFound(await lookupName(args.dfs, args.parent, args.name, args.flags), args),
-  dfs_open: (args) => openName(directoryOf(args.dfs, args.parent), args.name, args).then((handle) => args.obj.set(entryOf(handle))),
+  dfs_open: async (args) => args.obj.set(entryOf(await openName(directoryOf(args.dfs, args.parent), args.name, args))),
 
   async dfs_dup({ dfs: { dfs }, obj: { handle }, flags, copy }) {
     copy.set(entryOf(await dfsHandleFromGlobal(dfs, dfsHandleToGlobal(dfs, handle), accessOf(flags))));
@@ -47,10 +47,11 @@ export const ENTRY_HANDLERS: Handlers<typeof DFS_ENTRY> = {
   },
 
   dfs_mkdir: async ({ dfs, parent, name, mode, cid }) => (await directoryOf(dfs, parent).mkdir(name, creationOptions(mode, cid))).close(),
-  dfs_remove: ({ dfs, parent, name, force, oid }) =>
-    directoryOf(dfs, parent)
-      .remove(name, { force })
-      .then((removed) => oid.isNull || oid.write(oidBytes([removed]))),
+
+  async dfs_remove({ dfs, parent, name, force, oid }) {
+    const removed = await directoryOf(dfs, parent).remove(name, { force });
+    if (!oid.isNull) oid.write(oidBytes([removed]));
+  },
 
   async dfs_move({ dfs, parent, name, new_parent, new_name, oid }) {
     const [from, to] = [directoryOf(dfs, parent), directoryOf(dfs, new_parent)];
@@ -62,12 +63,12 @@ export const ENTRY_HANDLERS: Handlers<typeof DFS_ENTRY> = {
 
   dfs_exchange: ({ dfs, parent, name, other_parent, other_name }) =>
     directoryOf(dfs, parent).exchange(name, directoryOf(dfs, other_parent), other_name),
-  dfs_stat: ({ dfs, parent, name, stbuf }) => lookupName(dfs, parent, name, O_NOFOLLOW).then((handle) => returnStat(handle, stbuf)),
+  dfs_stat: async ({ dfs, parent, name, stbuf }) => returnStat(await lookupName(dfs, parent, name, O_NOFOLLOW), stbuf),
   dfs_ostat: async ({ obj, stbuf }) => stbuf.write(statBytes(await obj.handle.stat())),
   dfs_osetattr: ({ obj, stbuf, flags }) => setAttributes(obj.handle, stbuf, flags),
-  dfs_access: ({ dfs, parent, name, mask }) => lookupName(dfs, parent, name, 0).then((handle) => handle.checkAccess(mask)),
-  dfs_chmod: ({ dfs, parent, name, mode }) => lookupName(dfs, parent, name, 0).then((handle) => handle.changeAttributes({ mode })),
-  dfs_chown: (args) => lookupName(args.dfs, args.parent, args.name, args.flags & O_NOFOLLOW).then((handle) => changeOwner(handle, args)),
+  dfs_access: async ({ dfs, parent, name, mask }) => (await lookupName(dfs, parent, name, 0)).checkAccess(mask),
+  dfs_chmod: async ({ dfs, parent, name, mode }) => (await lookupName(dfs, parent, name, 0)).changeAttributes({ mode }),
+  dfs_chown: async (args) => changeOwner(await lookupName(args.dfs, args.parent, args.name, args.flags & O_NOFOLLOW), args),
   dfs_setxattr: ({ obj, name, value, flags }) => setXattr(obj.handle, name, value, flags),
   dfs_getxattr: (args) => getXattr(args.obj.handle, args),
   dfs_removexattr: ({ obj, name }) => removeXattr(obj.handle, name),

@@ -63,22 +63,21 @@ export function withoutPrefix({ prefix }: Mount, path: Buffer): Buffer {
 }
 
 /** `flags`: the access mode and O_NOFOLLOW. */
-export function lookupPath(mount: Mount, path: Buffer, flags: number): Promise<DfsHandle> {
+export async function lookupPath(mount: Mount, path: Buffer, flags: number): Promise<DfsHandle> {
   return mount.dfs.lookup(withoutPrefix(mount, path), { access: accessOf(flags), follow: !(flags & O_NOFOLLOW) });
 }
 
 /** As `lookupPath`. Without a name, or with "/", it is the directory itself. */
-export function lookupName(mount: Mount, parent: OpenEntry | undefined, name: Buffer | undefined, flags: number): Promise<DfsHandle> {
+export async function lookupName(mount: Mount, parent: OpenEntry | undefined, name: Buffer | undefined, flags: number): Promise<DfsHandle> {
   const directory = directoryOf(mount, parent);
-  if (!name || (name.length === 1 && name[0] === SLASH[0])) return Promise.resolve(directory.duplicate());
+  if (!name || name.equals(SLASH)) return directory.duplicate();
   const place = directory.entryPlace(name, 'lookup');
-  return directory.findAt(place, 'lookup').then((found) => {
-    if (!found) throw failure('ENOENT', `${name.toString()} does not exist`);
-    const handle = directory.anyHandleOf(place, found, accessOf(flags));
-    if (!(handle instanceof DfsSymlink) || flags & O_NOFOLLOW) return handle;
-    const names = [...directory.lineage().map(({ place }) => place.name), name];
-    return mount.dfs.lookup(Buffer.concat(names.flatMap((each) => [SLASH, each])), { access: accessOf(flags) });
-  });
+  const found = await directory.findAt(place, 'lookup');
+  if (!found) throw failure('ENOENT', `${name.toString()} does not exist`);
+  const handle = directory.anyHandleOf(place, found, accessOf(flags));
+  if (!(handle instanceof DfsSymlink) || flags & O_NOFOLLOW) return handle;
+  const names = [...directory.lineage().map(({ place }) => place.name), name];
+  return mount.dfs.lookup(Buffer.concat(names.flatMap((each) => [SLASH, each])), { access: accessOf(flags) });
 }
 
 export function truncates(flags: number): boolean {
@@ -98,18 +97,17 @@ interface OpenArguments {
 }
 
 /** Opens or creates the kind of entry that `mode` names. */
-export function openName(directory: DfsDirectory, name: Buffer, args: OpenArguments): Promise<DfsHandle> {
-  const { mode, flags, cid, chunk_size } = args;
-  const access = accessOf(flags);
-  if ((mode & S_IFMT) !== S_IFREG) return openOther(directory, name, args);
-  const create = (flags & O_CREAT) !== 0;
-  const how = { access, create, exclusive: (flags & O_EXCL) !== 0, truncate: truncates(flags) };
-  return directory.openFile(name, Object.assign(how, creationOptions(mode, cid), chunk_size === 0 ? undefined : { chunkSize: chunk_size }));
-}
-
-async function openOther(directory: DfsDirectory, name: Buffer, { mode, flags, cid, value }: OpenArguments): Promise<DfsHandle> {
-  const [create, exclusive] = [(flags & O_CREAT) !== 0, (flags & O_EXCL) !== 0];
+export async function openName(
+  directory: DfsDirectory,
+  name: Buffer,
+  { mode, flags, cid, chunk_size, value }: OpenArguments,
+): Promise<DfsHandle> {
+  const [access, create, exclusive] = [accessOf(flags), (flags & O_CREAT) !== 0, (flags & O_EXCL) !== 0];
   switch (mode & S_IFMT) {
+    case S_IFREG: {
+      const chunks = chunk_size === 0 ? {} : { chunkSize: chunk_size };
+      return directory.openFile(name, { access, create, exclusive, truncate: truncates(flags), ...creationOptions(mode, cid), ...chunks });
+    }
     case S_IFDIR:
       try {
         if (create) return await directory.mkdir(name, creationOptions(mode, cid));

@@ -91,8 +91,12 @@ function withSysFlags<Args>(
   };
 }
 
-function at({ dfs, path, flags }: Place & { readonly flags: number }, use: (handle: DfsHandle) => unknown, access = 0): Promise<unknown> {
-  return lookupPath(dfs, path, (flags & O_NOFOLLOW) | access).then(use);
+async function at(
+  { dfs, path, flags }: Place & { readonly flags: number },
+  use: (handle: DfsHandle) => unknown,
+  access = 0,
+): Promise<void> {
+  await use(await lookupPath(dfs, path, (flags & O_NOFOLLOW) | access));
 }
 
 /** The directory and the last name of a path; undefined for the root. */
