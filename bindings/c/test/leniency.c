@@ -14,6 +14,31 @@ TEST(read_only_handle_refuses_the_first_write_and_not_the_open)
 	EQUAL(daos_kv_put(kv, DAOS_TX_NONE, 0, "k", 1, "v", NULL), -DER_NO_PERM);
 }
 
+TEST(read_only_handle_opens_an_existing_file_for_writing_and_refuses_the_write)
+{
+	dfs_obj_t    *files[4];
+	daos_handle_t reader;
+	dfs_t        *mount;
+
+	OK(dfs_write(dfs, new_file("f"), SGL("abc", 3), 0, NULL));
+	OK(daos_cont_open(poh, container_label, DAOS_COO_RO, &reader, NULL, NULL));
+	OK(dfs_mount(poh, reader, O_RDWR, &mount));
+	EQUAL(dfs_open(mount, NULL, "f", S_IFREG, O_RDWR | O_TRUNC, 0, 0, NULL, &files[0]), EPERM);
+	OK(dfs_open(mount, NULL, "f", S_IFREG, O_RDWR, 0, 0, NULL, &files[0]));
+	OK(dfs_lookup(mount, "/f", O_RDWR, &files[1], NULL, NULL));
+	OK(dfs_lookup_rel(mount, NULL, "f", O_RDWR, &files[2], NULL, NULL));
+	OK(dfs_dup(mount, files[0], O_RDWR, &files[3]));
+	for (size_t i = 0; i < ARRAY_SIZE(files); i++) {
+		char        text[8];
+		daos_size_t size;
+
+		EQUAL(dfs_write(mount, files[i], SGL("x", 1), 0, NULL), EPERM);
+		EQUAL(dfs_punch(mount, files[i], 0, DFS_MAX_FSIZE), EPERM);
+		OK(dfs_read(mount, files[i], SGL(text, sizeof(text)), 0, &size, NULL));
+		HOLDS(size == 3 && memcmp(text, "abc", 3) == 0);
+	}
+}
+
 TEST(container_opens_with_info_for_a_user_who_may_not_read_properties)
 {
 	const char      *entries[] = {"A::EVERYONE@:rw"};

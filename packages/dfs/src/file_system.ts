@@ -101,7 +101,9 @@ export class FileSystem {
     return this.container.objOpen(oid, { mode: this.writable ? 'rw' : 'ro', at: this.snapshot });
   }
 
-  openFileArray(inode: Pick<Inode, 'oid' | 'chunkSize'>, mode: 'ro' | 'rw'): ArrayObject {
+  /** As in DAOS, a read-only mount refuses the first write, not the open. */
+  openFileArray(inode: Pick<Inode, 'oid' | 'chunkSize'>, wanted: 'ro' | 'rw'): ArrayObject {
+    const mode = this.writable ? wanted : 'ro';
     return this.container.arrayOpenWithAttr(inode.oid, { cellSize: 1, chunkSize: this.chunkSizeOf(inode), mode, at: this.snapshot });
   }
 

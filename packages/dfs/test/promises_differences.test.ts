@@ -111,7 +111,9 @@ describe('where dfsPromises differs from some release of Node', () => {
   });
 
   it('a read-only mount fails with EROFS', async () => {
+    await dfsPromises(mount.dfs).writeFile('/existing', 'x');
     const readOnly = dfsPromises(await dfsMount(mount.container, { mode: 'ro' }));
+    await expect(readOnly.open('/existing', 'r+')).rejects.toMatchObject({ code: 'EROFS', syscall: 'open' });
     await expect(readOnly.writeFile('/f', 'x')).rejects.toMatchObject({ code: 'EROFS', errno: -30 });
     await expect(readOnly.mkdir('/x/y', { recursive: true })).rejects.toMatchObject({ code: 'EROFS' });
     expect(await readOnly.mkdir('/d/e', { recursive: true })).toBeUndefined();

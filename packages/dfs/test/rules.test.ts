@@ -195,6 +195,17 @@ describe('errors', () => {
     ];
     for (const call of look) await expect(call()).rejects.toMatchObject({ code: 'EINVAL' });
   });
+  it('of a read-only mount come with the write to an existing file, not with its open', async () => {
+    const { container, dfs: writer } = await fakeMount();
+    await writer.writeFile('/f', 'abc');
+    const dfs = await dfsMount(container, { mode: 'ro' });
+    for (const file of [await dfs.open('/f', { access: 'rw' }), await dfs.root.openFile('f', { access: 'rw' })]) {
+      expect((await file.readRest(0)).toString()).toBe('abc');
+      await expect(file.write(Buffer.from('x'), 0)).rejects.toMatchObject({ code: 'EPERM', syscall: 'write' });
+    }
+    await expect(dfs.open('/f', { access: 'rw', truncate: true })).rejects.toMatchObject({ code: 'EPERM', syscall: 'open' });
+    expect(await writer.readFile('/f', 'utf8')).toBe('abc');
+  });
   it('of DAOS become errno names with call and path', async () => {
     const failing = dfsCall('open', '/a', () => Promise.reject(new DaosError('NO_PERM', 'no')));
     await expect(failing).rejects.toMatchObject({ code: 'EPERM', errno: 1, syscall: 'open', path: '/a' });

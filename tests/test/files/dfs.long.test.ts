@@ -127,6 +127,9 @@ describe('DFS', () => {
       const readOnly = await pool.contOpen('posix', { mode: 'ro' });
       const view = await dfsMount(readOnly);
       expect((await view.readFile('/ro-file')).toString()).toBe('x');
+      await using file = await view.open('/ro-file', { access: 'rw' });
+      expect((await file.readRest(0)).toString()).toBe('x');
+      expect(await errno(file.write(Buffer.alloc(1), 0))).toBe('EPERM');
       for (const call of [
         view.mkdir('/m'),
         view.writeFile('/w', Buffer.alloc(1)),

@@ -100,7 +100,7 @@ export class DfsDirectory extends DfsHandle {
   async openFound(name: PathLike, found: FoundEntry, options: OpenOptions = {}): Promise<DfsFile> {
     const entry = this.entryPlace(name, 'open');
     const access = checkedAccess(options.access, entry.path);
-    if (options.truncate || access !== 'r') this.fs.requireWritable('open', entry.path);
+    if (options.truncate) this.fs.requireWritable('open', entry.path);
     if (!isFile(found.inode)) throw notRegularFile(found.inode, 'open', entry.path);
     const file = new DfsFile(this.fs, placeOf(this.fs, entry, found), found.inode, access);
     if (options.truncate) await file.truncate(0);

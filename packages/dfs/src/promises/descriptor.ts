@@ -8,7 +8,7 @@ import { nowNs } from '../file_system.js';
 import { DfsFile } from '../handles/file.js';
 import type { DfsHandle } from '../handles/handle.js';
 import { isDirectory, type Inode } from '../layout.js';
-import type { PathLike } from '../name.js';
+import { pathText, type PathLike } from '../name.js';
 import type { OpenInode } from '../open_inodes.js';
 import { ENTRY, TARGET } from '../path_walk.js';
 import { processUmask } from '../process_user.js';
@@ -64,6 +64,8 @@ export class Descriptor {
     const { folder, name, found } = await dfs.entries.find(absolute(path), 'open', options.follow ? TARGET : ENTRY);
     if (name && !isDirectory(found.inode)) {
       if (has(O_DIRECTORY)) throw failure('ENOTDIR');
+      // Linux refuses the open, whereas `Dfs` refuses the first write.
+      if (writes) dfs.fs.requireWritable('open', pathText(path));
       return new Descriptor(dfs, await folder.openFound(name, found, options), flags);
     }
     if (writes) throw failure('EISDIR');

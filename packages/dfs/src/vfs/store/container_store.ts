@@ -51,7 +51,7 @@ export class ContainerStore implements VfsStore {
   }
 
   array(inode: Inode): ArrayObject {
-    return opened(this.arrays, inode.oid, () => this.fs.openFileArray(inode, this.fs.writable ? 'rw' : 'ro'));
+    return opened(this.arrays, inode.oid, () => this.fs.openFileArray(inode, 'rw'));
   }
 
   get checksumChunkBytes(): number {
