@@ -1,4 +1,4 @@
-export { endIfBroken } from './broken_invariant.js';
+export { endIfBroken } from './deprecated.js';
 export { targetBitmap, type CollectiveOptions, type TargetOutcome } from './xstream/collective.js';
 export { failPoint, type FaultChange } from './fault_config.js';
 export { IdleWatch } from './xstream/idle_watch.js';

@@ -7,7 +7,7 @@ import { cartListen, serveCtl, serveSelfTest, tagAddress, targetTag, TAG_SWIM, T
 import { DaosError, isDaosError } from '@daos/common';
 import { configureLogging, findFreePorts, getLogger } from '@daos/gurt';
 
-import { endIfBroken } from './broken_invariant.js';
+import { makeAssertionsFatal } from './broken_invariant.js';
 import { EngineClock } from './clock/engine_clock.js';
 import { EngineFacts, type EngineConstants } from './engine_facts.js';
 import { EngineThread, type ThreadStart } from './xstream/engine_thread.js';
@@ -41,6 +41,8 @@ const SERVER_SOCKET = 'daos_server.sock';
  * 3. SET_UP runs the modules' `setup`, waits for the clock to pass the values of an earlier run, and lets requests in.
  *
  * A standalone engine does step 3 itself. Throws DER_BUSY when a port is in use, or what a module threw.
+ *
+ * Until the engine is stopped, a failed assertion in any of its threads, the calling one included, ends the process.
  */
 export async function startEngine(options: EngineOptions): Promise<RunningEngine> {
   const fixedPort = options.port ?? 0;
@@ -70,6 +72,7 @@ class EngineRun implements RunningEngine {
   private listener: { close(): Promise<void> } | undefined;
   private stopped: Promise<void> | undefined;
   private end: { resolve: () => void; reject: (error: Error) => void } | undefined;
+  private restoreAssertions: (() => void) | undefined;
   readonly drpcSocket: string;
 
   constructor(
@@ -103,20 +106,21 @@ class EngineRun implements RunningEngine {
   async start(): Promise<this> {
     configureLogging({ threadId: 0 });
     noteEngineStart();
+    this.restoreAssertions = makeAssertionsFatal();
     try {
       configureFaults();
       await this.startXstreams();
       if (this.options.standalone) await this.standAlone(this.options.standalone);
       else await this.meetServer();
     } catch (error) {
-      await this.abandon();
+      await this.abandon().finally(this.restoreAssertions);
       throw error;
     }
     return this;
   }
 
   stop(): Promise<void> {
-    this.stopped ??= this.runStop();
+    this.stopped ??= this.runStop().finally(this.restoreAssertions);
     return this.stopped;
   }
 
@@ -132,7 +136,6 @@ class EngineRun implements RunningEngine {
       tag: 0,
       hlc: clock.own.hlc,
       closedAtFirst: true,
-      onInternalError: endIfBroken,
       onImpostor: (impostor) => raiseImpostor(this.xs, impostor),
     });
     const constants: EngineConstants = {

@@ -13,6 +13,7 @@ import {
   unreachable,
   type Clock,
 } from '../src/index.js';
+import { setAssertionHandler } from '../src/internal.js';
 
 describe('assert', () => {
   it('throws AssertionError with its message', () => {
@@ -20,6 +21,20 @@ describe('assert', () => {
     expect(() => assert(1 as unknown, 'holds')).not.toThrow();
     expect(() => unreachable('here')).toThrow('unreachable: here');
     expect(() => assertNever('x' as never)).toThrow('unexpected value: x');
+  });
+
+  it('calls the handler for each failure, until that is removed', () => {
+    const seen: string[] = [];
+    const checks = [() => assert(false, 'a'), () => unreachable('b'), () => assertNever('c' as never)];
+    setAssertionHandler(({ message }) => seen.push(message));
+    try {
+      assert(true, 'holds');
+      for (const check of checks) expect(check).toThrow(AssertionError);
+    } finally {
+      setAssertionHandler(undefined);
+    }
+    expect(() => assert(false, 'unseen')).toThrow(AssertionError);
+    expect(seen).toEqual(['a', 'unreachable: b', 'unexpected value: c']);
   });
 });
 

@@ -1,4 +1,4 @@
-import { AssertionError, assert } from '@daos/gurt';
+import { assert } from '@daos/gurt';
 
 import { ChunkList, VEA_BITMAP_CLASS_MAX, type Chunk } from './chunk.js';
 import { PairTree } from './pair_tree.js';
@@ -65,7 +65,7 @@ export class ChunkSet {
   remove(chunk: Chunk): void {
     const node = this.byOffset.floor(chunk.offset, Infinity);
     const at = this.byOffset.second(node);
-    if (node === 0 || this.chunks[at] !== chunk) throw new AssertionError(`no chunk at block ${chunk.offset}`);
+    assert(node !== 0 && this.chunks[at] === chunk, `no chunk at block ${chunk.offset}`);
     this.byOffset.delete(chunk.offset, at);
     this.chunks[at] = undefined;
     this.spare.push(at);

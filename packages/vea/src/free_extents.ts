@@ -1,4 +1,4 @@
-import { AssertionError } from '@daos/gurt';
+import { unreachable } from '@daos/gurt';
 
 import { PairTree } from './pair_tree.js';
 
@@ -182,5 +182,5 @@ export class FreeExtents {
 }
 
 function alreadyFree(offset: number, blocks: number): never {
-  throw new AssertionError(`double free: some of blocks ${offset} to ${offset + blocks - 1} are already free`);
+  unreachable(`double free: some of blocks ${offset} to ${offset + blocks - 1} are already free`);
 }

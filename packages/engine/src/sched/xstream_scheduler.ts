@@ -4,7 +4,6 @@ import type { RpcHandler, RpcReply, RpcRequest } from '@daos/cart';
 import { DaosError } from '@daos/common';
 import { FailId, faults, getLogger, parseUnsigned, systemClock, type Clock, type Timer } from '@daos/gurt';
 
-import { endIfBroken } from '../broken_invariant.js';
 import type { PoolRequests, SchedItem } from './pool_requests.js';
 import type { SchedTierSpace } from './pressure.js';
 import { ReqFlag, type PoolReqType } from './request_type.js';
@@ -119,7 +118,6 @@ export class XstreamScheduler implements SchedSide {
   run(attributes: SchedAttributes & { readonly name: string }, work: (request: SchedRequest) => Promise<void>): SchedRequest {
     const request = this.request(attributes);
     request.track(work).catch((error: unknown) => {
-      endIfBroken(error);
       log.error(`${attributes.name} failed: ${String(error)}`);
     });
     return request;

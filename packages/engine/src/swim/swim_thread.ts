@@ -8,6 +8,7 @@ import { cartListen, SwimDriver, swimDropFault, SwimStatus, TAG_SWIM, type CartC
 import { DaosError, type ClockReading } from '@daos/common';
 import { assert, configureLogging, getLogger, setLogRank } from '@daos/gurt';
 
+import { makeAssertionsFatal } from '../broken_invariant.js';
 import { CLOCK_LEAD } from '../clock/engine_clock.js';
 import { ThreadClock } from '../clock/thread_clock.js';
 import type { ThreadStarted } from '../xstream/engine_thread.js';
@@ -85,6 +86,7 @@ function report({ index, ms }: WatchEvent, { kills }: WatchSettings): void {
 }
 
 async function main(): Promise<void> {
+  makeAssertionsFatal();
   const port = parentPort;
   assert(port, 'xstream 1 runs in a thread of its own');
   const start = workerData as SwimStart;

@@ -7,6 +7,7 @@ import { parentPort, workerData, type MessagePort } from 'node:worker_threads';
 import { DaosError } from '@daos/common';
 import { assert, configureLogging, setLogRank } from '@daos/gurt';
 
+import { makeAssertionsFatal } from '../broken_invariant.js';
 import type { ThreadStarted } from './engine_thread.js';
 import { applyFaultChange, configureFaults, type FaultChange } from '../fault_config.js';
 import { applyLogMasks, LIFECYCLE, type RankSet } from './lifecycle.js';
@@ -39,6 +40,7 @@ function operationsOf(threadId: number): Operations {
 }
 
 async function main(): Promise<void> {
+  makeAssertionsFatal();
   const port = parentPort;
   assert(port, 'a helper runs in a thread of its own');
   const { threadId, modules, ports } = workerData as HelperStart;

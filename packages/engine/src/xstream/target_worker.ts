@@ -5,7 +5,7 @@ import { cartListen, serveSelfTest, targetTag } from '@daos/cart';
 import type { ClockReading } from '@daos/common';
 import { assert, configureLogging } from '@daos/gurt';
 
-import { endIfBroken } from '../broken_invariant.js';
+import { makeAssertionsFatal } from '../broken_invariant.js';
 import { CLOCK_LEAD } from '../clock/engine_clock.js';
 import { ThreadClock } from '../clock/thread_clock.js';
 import { EngineFacts, type EngineConstants } from '../engine_facts.js';
@@ -52,6 +52,7 @@ class TargetXstream extends XstreamBase {
 }
 
 async function main(): Promise<void> {
+  makeAssertionsFatal();
   const port = parentPort;
   assert(port, 'a target runs in a thread of its own');
   const start = workerData as TargetStart;
@@ -69,7 +70,6 @@ async function main(): Promise<void> {
       tag: targetTag(start.target),
       hlc,
       closedAtFirst: true,
-      onInternalError: endIfBroken,
       onImpostor: (impostor) => raiseImpostor(xs, impostor),
     });
     serveSelfTest(cart);

@@ -3,7 +3,6 @@ import type { MessagePort, Worker } from 'node:worker_threads';
 import { DaosError } from '@daos/common';
 import { getLogger } from '@daos/gurt';
 
-import { endIfBroken } from '../broken_invariant.js';
 import { compactViews } from '../compact.js';
 import { plainError, rebuildError, type PlainError } from './plain_error.js';
 
@@ -96,7 +95,6 @@ export class ThreadLink {
     try {
       reply = { kind: 'reply', id, result: compactViews(await this.serve(to, name, args)) };
     } catch (error) {
-      endIfBroken(error);
       if (!(error instanceof DaosError)) log.error(`operation ${name} failed: ${(error as Error)?.stack ?? String(error)}`);
       reply = { kind: 'reply', id, error: plainError(error) };
     }

@@ -1,5 +1,4 @@
 import { DaosError, isDaosError } from '@daos/common';
-import { endIfBroken } from '@daos/engine';
 import { errorMessage, getLogger } from '@daos/gurt';
 import { encodeMessage, type MessageType } from '@daos/proto';
 import { FailureDetail } from '@daos/proto/mgmt/svc';
@@ -39,7 +38,6 @@ export function drpcMethod<Req, Resp extends WithStatus>(
       const result = await handler(decoded);
       return encodeMessage(response, response.fromPartial({ ...result, status: 0 }));
     } catch (error) {
-      endIfBroken(error);
       log.error(`${name} failed: ${errorMessage(error)}`);
       return failed(isDaosError(error) ? error : new DaosError('MISC', `${name}: ${String(error)}`));
     }

@@ -3,12 +3,10 @@ import { existsSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 
 import { isDaosError } from '@daos/common';
-import { endIfBroken } from '@daos/engine';
 import { errorMessage, syncFolder } from '@daos/gurt';
 
 /** Describes why files cannot be opened. Throws errors that say nothing against the files: a newer format, a lack of resources. */
 export function damageOf(error: unknown): string {
-  endIfBroken(error);
   if (isDaosError(error, 'DF_INCOMPT', 'BUSY', 'NOMEM', 'NOSPACE', 'NO_PERM')) throw error;
   return errorMessage(error);
 }

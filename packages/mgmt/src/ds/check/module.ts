@@ -1,7 +1,7 @@
 import { TAG_SYSTEM, type RpcDef } from '@daos/cart';
 import { DaosError, PoolMap, isDaosError, type Uuid } from '@daos/common';
 import { CheckMethod, DrpcModule } from '@daos/drpc';
-import { endIfBroken, type EngineModule, type ModuleInstance, type Xstream } from '@daos/engine';
+import { type EngineModule, type ModuleInstance, type Xstream } from '@daos/engine';
 import { errorMessage } from '@daos/gurt';
 import { PoolStorage } from '@daos/pool/ds';
 
@@ -81,7 +81,6 @@ async function relay(xs: Xstream, method: number, body: Uint8Array): Promise<Uin
     const { output } = await xs.cart.call({ rank, tag: TAG_SYSTEM }, rpc, rpc.request.decode(input), { timeoutMs: CHK_TIMEOUT_MS });
     return CHK_RELAY_REPLY.encode({ status: 0, detail: '', output: rpc.reply.encode(output) });
   } catch (error) {
-    endIfBroken(error);
     const { status, detail } = isDaosError(error) ? error : new DaosError('MISC', errorMessage(error));
     return CHK_RELAY_REPLY.encode({ status, detail, output: new Uint8Array(0) });
   }

@@ -14,7 +14,7 @@ import {
   type LedState,
 } from '@daos/bio';
 import { DaosError, type Uuid } from '@daos/common';
-import { RasId, RasSeverity, RasType, endIfBroken, raiseRas, tlsKey, type Xstream } from '@daos/engine';
+import { RasId, RasSeverity, RasType, raiseRas, tlsKey, type Xstream } from '@daos/engine';
 import { Semaphore, getLogger } from '@daos/gurt';
 
 import { excludeOwnTargets } from '../membership/own_targets.js';
@@ -261,7 +261,9 @@ export class EngineDevices {
     const { targets } = this.shardsOf(device);
     await this.xs.onTargets<DeviceStateChange, void>(DeviceOp.STATE, { device, state: 'FAULTY', reason });
     // it takes as long as the leaders of the pools do
-    excludeOwnTargets(this.system, targets).catch(endIfBroken);
+    excludeOwnTargets(this.system, targets).catch((error: unknown) => {
+      log.error(`cannot exclude the targets of faulty device ${device}: ${String(error)}`);
+    });
   }
 }
 

@@ -1,8 +1,10 @@
 import { isDaosError, pause, type DaosError, type Uuid } from '@daos/common';
-import { RasId, RasSeverity, RasType, endIfBroken, raiseRas, type TargetXstream } from '@daos/engine';
-import { Backoff, errorMessage } from '@daos/gurt';
+import { RasId, RasSeverity, RasType, raiseRas, type TargetXstream } from '@daos/engine';
+import { Backoff, errorMessage, getLogger } from '@daos/gurt';
 
 import type { PoolChildren } from '../shard/child.js';
+
+const log = getLogger('pool');
 
 const PAUSES = { zeros: 0, firstMs: 500, factor: 2, maxMs: 5000 };
 /** After so many errors and failed opens, the pool is better off without the target. */
@@ -29,7 +31,10 @@ export class ShardReopener {
     children.onFailed((pool, error) => {
       const isRunning = this.isDue.has(pool);
       this.isDue.set(pool, true);
-      if (!isRunning) this.heal(pool, error).catch(endIfBroken);
+      if (isRunning) return;
+      this.heal(pool, error).catch((failure: unknown) => {
+        log.error(`pool ${pool}: cannot recover the shard of target ${xs.target} from its I/O error: ${errorMessage(failure)}`);
+      });
     });
   }
 

@@ -3,7 +3,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { DaosError, Retry, isDaosError, isTransient, retrying, type Uuid } from '@daos/common';
-import { RasId, RasSeverity, RasType, endIfBroken, raiseRas, type TargetXstream } from '@daos/engine';
+import { RasId, RasSeverity, RasType, raiseRas, type TargetXstream } from '@daos/engine';
 import { Backoff, errorMessage, getLogger, replaceFile } from '@daos/gurt';
 import { vosPoolRepair, vosPoolReplace, vosUnreplicatedVerify } from '@daos/vos';
 
@@ -32,7 +32,6 @@ export function startShardRepair(xs: TargetXstream, children: PoolChildren): { s
     running.add(pool);
     work
       .catch((error: unknown) => {
-        endIfBroken(error);
         if (stopping.signal.aborted || isOver(error)) return;
         report(xs, pool, `was not repaired: ${errorMessage(error)}; see "Corrupt metadata" in the administration guide`);
       })

@@ -1,6 +1,6 @@
 import { FailId, assert, getLogger } from '@daos/gurt';
 import { DaosError, PoolMap, Retry, type Hlc, type MapOp, type PoolTarget, type PropertyEntry, type Uuid } from '@daos/common';
-import { endIfBroken, failPoint } from '@daos/engine';
+import { failPoint } from '@daos/engine';
 import type { RdbReplica, RdbReplicaId, RdbTx } from '@daos/rdb';
 import { RwLock, type RsvcLeader } from '@daos/rsvc';
 import type { AuthSys } from '@daos/security/rpc';
@@ -384,7 +384,6 @@ export class PoolService implements RsvcLeader {
       opSave(tx, op, { status: error.status, data: NOTHING }, this.host.hlc.get());
       await tx.commit();
     } catch (failure) {
-      endIfBroken(failure);
       log.warn(`pool ${this.uuid}: cannot record the outcome of an operation: ${String(failure)}`);
     }
   }

@@ -1,5 +1,5 @@
 import { ComponentStatus, isDaosError, retrying, type Uuid } from '@daos/common';
-import { RasId, RasSeverity, RasType, endIfBroken, raiseRas, type Xstream } from '@daos/engine';
+import { RasId, RasSeverity, RasType, raiseRas, type Xstream } from '@daos/engine';
 import { getLogger, systemClock } from '@daos/gurt';
 import {
   POOL_SYSTEM,
@@ -150,7 +150,6 @@ class PoolRebuilder implements PoolServiceExtension, PoolRebuild {
   }
 
   private failed(error: unknown): void {
-    endIfBroken(error);
     if (isDaosError(error, 'NOTLEADER', 'SHUTDOWN', 'CANCELED')) return;
     log.error(`this leader cannot rebuild pool ${this.service.uuid}: ${String(error)}`);
   }

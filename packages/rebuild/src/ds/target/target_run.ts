@@ -1,6 +1,5 @@
 import { DaosError, isDaosError, ComponentStatus } from '@daos/common';
 import type { TargetXstream } from '@daos/engine';
-import { endIfBroken } from '@daos/engine';
 import { COSTLY_ASSERTS, assert, getLogger } from '@daos/gurt';
 import { poolPlacement } from '@daos/placement';
 import { withoutReturning } from '@daos/pool/ds';
@@ -80,7 +79,6 @@ export class TargetRun {
       this.isScanned = true;
       this.isDone = true;
     } catch (error) {
-      endIfBroken(error);
       this.fail(error);
       if (this.context.signal.aborted || (xs.sched.isStopping && isDaosError(error, 'CANCELED'))) return;
       log.error(`target ${xs.target}, pool ${settings.pool}: ${runText(settings.run)} failed: ${String(error)}`);

@@ -1,0 +1,2 @@
+// For the packages of this project only: not part of the public API.
+export { setAssertionHandler } from './assert.js';
