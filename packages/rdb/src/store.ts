@@ -127,7 +127,10 @@ export class RdbStore implements RdbStorage {
   }
 
   load(): RaftStored {
-    return this.disk.load(this.applied);
+    const stored = this.disk.load(this.applied);
+    if (stored.applied >= stored.base.index) return stored;
+    const what = `its state ends at entry ${stored.applied}, but its log begins after entry ${stored.base.index}`;
+    throw new DaosError('IO', `the RDB replica of ${this.superblock.uuid} is corrupt: ${what}. Remove this replica and add it again.`);
   }
 
   async step({ write, apply, appliedTo }: RaftStep): Promise<readonly RdbResult[]> {

@@ -6,6 +6,8 @@ import { DaosError, uuidGenerate } from '@daos/common';
 import { until } from '@daos/gurt/testing';
 import { RdbReplica, RDB_ROOT, rdbIntegerKey, rdbIntegerOf, rdbStringKey } from '@daos/rdb';
 
+import { checkpointGet, checkpointPut } from '../src/layout.js';
+import { Table, TableEnv } from '../src/raft/tables.js';
 import { createReplica, reopenReplica, startReplica, testDb, type TestDb } from './helpers.js';
 
 const key = rdbStringKey;
@@ -46,6 +48,16 @@ describe('RDB replica', () => {
     expect(RdbReplica.exists(db.path)).toBe(false);
     writeFileSync(db.path, Buffer.alloc(16384, 1));
     await expect(RdbReplica.open(params)).rejects.toMatchObject({ der: 'DF_INVAL' });
+  });
+
+  it('fails with DER_IO when its state is older than the start of its log', async () => {
+    await (await createReplica(db)).stop();
+    const env = TableEnv.open(db.path);
+    const meta = new Table(env, 'meta');
+    const checkpoint = checkpointGet(meta);
+    env.runDurably('the test', () => checkpointPut(meta, { ...checkpoint, base: { ...checkpoint.base, index: 1000 } }));
+    await env.close();
+    await expect(reopenReplica(db)).rejects.toMatchObject({ der: 'IO' });
   });
 
   it('answers a caller of an older term with DER_STALE and adopts a newer one', async () => {

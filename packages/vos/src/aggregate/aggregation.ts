@@ -55,7 +55,9 @@ export class Aggregation {
     range: EpochRange,
     private readonly options: AggregateOptions,
   ) {
-    assert(range.lo < range.hi && range.hi < EPOCH_MAX, `invalid epoch range for aggregation: ${range.lo} to ${range.hi}`);
+    if (range.lo >= range.hi || range.hi >= EPOCH_MAX) {
+      throw new DaosError('INVAL', `invalid epoch range for aggregation: ${range.lo} to ${range.hi}`);
+    }
     const flags = options.flags ?? 0;
     const pacer = new Pacer(container.store.umem, () => this.checkMayGoOn(), options);
     const outcome = { isBusy: false, isOutOfSpace: false, checksumErrors: 0, contradictions: [] };

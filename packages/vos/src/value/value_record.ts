@@ -1,4 +1,4 @@
-import type { Epoch } from '@daos/common';
+import { DaosError, type Epoch } from '@daos/common';
 import { assert } from '@daos/gurt';
 
 import { EMPTY, getU48, setU48, viewOf } from '../layout/bytes.js';
@@ -306,6 +306,7 @@ function encodePieces(pieces: readonly DataPiece[], into: Uint8Array, view: Data
 }
 
 function decodePieces(bytes: Uint8Array, view: DataView, start: number): DataPiece[] {
+  if (bytes[start] === 0) throw new DaosError('DF_INVAL', 'a value record is damaged: it has no pieces in the data file');
   const pieces: DataPiece[] = [];
   let at = start + 1;
   for (let left = bytes[start] as number; left > 0; left--) {

@@ -126,8 +126,8 @@ describe('aggregation and discard', () => {
 
   it('refuse impossible ranges', async () => {
     await expect(rig.discard(5, 4)).rejects.toMatchObject({ der: 'INVAL' });
-    await expect(rig.aggregate(4, 4)).rejects.toThrow('invalid epoch range for aggregation');
-    await expect(rig.container.aggregate({ lo: 0n, hi: EPOCH_MAX })).rejects.toThrow('invalid epoch range for aggregation');
+    await expect(rig.aggregate(4, 4)).rejects.toThrow(/DER_INVAL.*invalid epoch range/);
+    await expect(rig.container.aggregate({ lo: 0n, hi: EPOCH_MAX })).rejects.toThrow(/DER_INVAL.*invalid epoch range/);
   });
 });
 

@@ -1,5 +1,4 @@
-import type { EpochRange } from '@daos/common';
-import { assert } from '@daos/gurt';
+import { DaosError, type EpochRange } from '@daos/common';
 
 import { EMPTY, viewOf } from '../../layout/bytes.js';
 import type { AkeyHead } from '../../layout/head.js';
@@ -41,11 +40,12 @@ export class History {
     return value && ValueRecord.decode(value);
   }
 
-  /** A record that must be there. */
+  /** A record that another row refers to. DER_DF_INVAL when it is missing. */
   mustGet(akeyNo: number, ref: ExtentRef): ValueRecord {
     const record = this.get(akeyNo, ref);
-    assert(record, `[${ref.lo}, ${ref.hi}]@${ref.epoch}.${ref.minor} of akey ${akeyNo} is missing from the VALUE space`);
-    return record;
+    if (record) return record;
+    const extent = `[${ref.lo}, ${ref.hi}]@${ref.epoch}.${ref.minor}`;
+    throw new DaosError('DF_INVAL', `the index is damaged: extent ${extent} of akey ${akeyNo} is missing`);
   }
 
   put(head: AkeyHead, record: ValueRecord): void {
