@@ -107,24 +107,16 @@ export class ContainerHandle implements VosContainer {
     }
   }
 
-  arrayRemove(request: VosArrayRemove): Promise<void> {
-    try {
-      return arrayRemove(this.open(), request);
-    } catch (error) {
-      return Promise.reject(error as Error);
-    }
+  async arrayRemove(request: VosArrayRemove): Promise<void> {
+    await arrayRemove(this.open(), request);
   }
 
   async arrayRestate(request: VosRestate, handle: DtxHandle): Promise<void> {
     await restateArray(this.open(), request, handle);
   }
 
-  markCorruption(request: VosMarkCorruption): Promise<void> {
-    try {
-      return markCorruption(this.open(), request);
-    } catch (error) {
-      return Promise.reject(error as Error);
-    }
+  async markCorruption(request: VosMarkCorruption): Promise<void> {
+    await markCorruption(this.open(), request);
   }
 
   listObjects(epr: EpochRange, limit: number, anchor?: Uint8Array, handle?: DtxHandle): VosPage<UnitOid> {

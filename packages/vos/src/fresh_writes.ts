@@ -20,7 +20,7 @@ export class FreshWrites {
   /** The same of batches on their way to the disk, oldest first. */
   private readonly leaving: Set<number>[] = [];
 
-  constructor(private readonly umem: Pick<Umem, 'durable' | 'whenDurable'>) {}
+  constructor(private readonly umem: Pick<Umem, 'durable'>) {}
 
   get isEmpty(): boolean {
     return this.collected.size === 0 && this.leaving.length === 0;
@@ -42,17 +42,21 @@ export class FreshWrites {
   /** The batch ends. Asked now, the umem tells what becomes of it. */
   batchEnds(): void {
     if (this.collected.size === 0) return;
-    const { leaving, collected } = this;
+    this.leaving.push(this.collected);
     this.collected = new Set();
     this.lastObject = ANYWHERE;
-    leaving.push(collected);
-    // what an index has lost that fails is never durable
-    this.umem.whenDurable(this.dropOldest);
+    void this.dropWhenDurable();
   }
 
-  private readonly dropOldest = (): void => {
+  private async dropWhenDurable(): Promise<void> {
+    try {
+      await this.umem.durable();
+    } catch {
+      // what a failed index has lost never becomes durable
+      return;
+    }
     this.leaving.shift();
-  };
+  }
 
   /**
    * For what was read in this turn: of an object, of one of its dkeys, or without an object of the container. Undefined: it is durable.

@@ -64,19 +64,15 @@ export class PoolHandle implements VosPool {
     if (!isReadOnly) garbage.start();
   }
 
-  containerCreate(uuid: Uuid): Promise<void> {
-    try {
-      this.checkOpen();
-      if (this.rows.get(uuid)) throw new DaosError('EXIST', `container ${uuid} already exists`);
-      // a full pool must still admit rebuilds, and handles that delete
-      this.store.space.checkUpdate(64, 0, VosFlag.REBUILD);
-      this.rows.put(uuid, { no: this.store.heads.takeNo(), hae: 0n, objectCount: 0, globalStable: 0n, dtxNewestForgotten: 0n });
-      this.superseded.set(uuid.toLowerCase(), new Superseded());
-      this.usages.set(uuid.toLowerCase(), new Usage(true));
-      return this.store.umem.durable();
-    } catch (error) {
-      return Promise.reject(error as Error);
-    }
+  async containerCreate(uuid: Uuid): Promise<void> {
+    this.checkOpen();
+    if (this.rows.get(uuid)) throw new DaosError('EXIST', `container ${uuid} already exists`);
+    // a full pool must still admit rebuilds, and handles that delete
+    this.store.space.checkUpdate(64, 0, VosFlag.REBUILD);
+    this.rows.put(uuid, { no: this.store.heads.takeNo(), hae: 0n, objectCount: 0, globalStable: 0n, dtxNewestForgotten: 0n });
+    this.superseded.set(uuid.toLowerCase(), new Superseded());
+    this.usages.set(uuid.toLowerCase(), new Usage(true));
+    await this.store.umem.durable();
   }
 
   containerOpen(uuid: Uuid): VosContainer {

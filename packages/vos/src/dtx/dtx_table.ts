@@ -1,5 +1,5 @@
 import { DaosError, MURMUR_SEED_DKEY, murmur64BigInt, type Epoch, type EpochRange, type UnitOid } from '@daos/common';
-import { COSTLY_ASSERTS, IntChains, IntMap, appended, assert, intKeyOf } from '@daos/gurt';
+import { COSTLY_ASSERTS, IntChains, IntMap, assert, intKeyOf } from '@daos/gurt';
 
 import type { Store } from '../store.js';
 import type { Usage } from '../usage/usage.js';
@@ -179,7 +179,7 @@ export class DtxTable implements OpenTransactions {
       if (handle.isSolo && handle.isReal && handle.madeCount + 1 === handle.modificationCount) return 0;
       this.opened(handle, { oid, dkey });
     }
-    if (handle.unheld) handle.unheld = appended(handle.unheld, { oid, dkey });
+    if (handle.unheld) handle.unheld.push({ oid, dkey });
     else if (handle.isWide) this.hold(handle.owner, { oid, dkey });
     return handle.owner;
   }
@@ -206,7 +206,7 @@ export class DtxTable implements OpenTransactions {
   record(owner: number, record: DtxRecord): void {
     const dtx = this.owners.get(owner);
     if (!dtx) throw new Error(`transaction ${owner} is not open`);
-    dtx.records = appended(dtx.records, record);
+    dtx.records.push(record);
     this.rows.changed(dtx);
   }
 
@@ -228,9 +228,17 @@ export class DtxTable implements OpenTransactions {
 
   /** Called when a batch ends. */
   batchEnds(): void {
-    if (this.unflushed.size === 0) return;
-    const leaving = [...this.unflushed];
-    this.store.umem.whenDurable(() => leaving.forEach((dtx) => this.unflushed.delete(dtx)));
+    if (this.unflushed.size > 0) void this.markFlushed([...this.unflushed]);
+  }
+
+  private async markFlushed(leaving: readonly ActiveDtx[]): Promise<void> {
+    try {
+      await this.store.umem.durable();
+    } catch {
+      // the batch is lost, so they stay unflushed
+      return;
+    }
+    for (const dtx of leaving) this.unflushed.delete(dtx);
   }
 
   /** Commits or, after an error, takes back what a handle without an id has written. */

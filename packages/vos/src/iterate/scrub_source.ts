@@ -1,5 +1,5 @@
 import { isDaosError, EPOCH_MAX, type UnitOid, type Uuid } from '@daos/common';
-import { assert, extended } from '@daos/gurt';
+import { assert } from '@daos/gurt';
 
 import { ContainerHandle } from '../container.js';
 import { LogState } from '../ilog/log_state.js';
@@ -127,7 +127,7 @@ function scrubValue(item: Item, where: Omit<ScrubValue['where'], 'epoch'>): Scru
   const { entry } = item;
   assert(entry.type === VosIterType.SINGLE || entry.type === VosIterType.RECX, 'values lie below akeys');
   return {
-    where: extended(where, { epoch: entry.epoch }),
+    where: { ...where, epoch: entry.epoch },
     recx: entry.type === VosIterType.RECX ? entry.originalRecx : undefined,
     size: entry.recordSize,
     checksums: entry.checksums,

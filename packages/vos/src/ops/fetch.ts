@@ -1,7 +1,6 @@
 import { performance } from 'node:perf_hooks';
 
 import { Cond, DaosError, IodType, isDaosError, type Iod, type Recx } from '@daos/common';
-import { appended } from '@daos/gurt';
 
 import type { Container } from '../container_state.js';
 import type { DtxHandle } from '../dtx/handle.js';
@@ -127,15 +126,15 @@ export class Fetch {
   /** Undefined when all bytes were at hand. */
   private readFile({ loans, onFileIo }: VosFetch, reads: readonly PieceRead[]): Promise<void> | undefined {
     const startMs = performance.now();
-    let waits: Promise<void>[] | undefined;
+    const waits: Promise<void>[] = [];
     let bytes = 0;
     for (const read of reads) {
       bytes += read.length;
       const data = this.container.store.data.read(read.record, read.from, read.length, loans);
-      if (data instanceof Promise) (waits ??= []).push(data.then(fill.bind(undefined, read)));
+      if (data instanceof Promise) waits.push(data.then((arrived) => fill(read, arrived)));
       else fill(read, data);
     }
-    if (waits) return Promise.all(waits).then(() => onFileIo?.(bytes, startMs));
+    if (waits.length > 0) return Promise.all(waits).then(() => onFileIo?.(bytes, startMs));
     onFileIo?.(bytes, startMs);
     return undefined;
   }
@@ -252,19 +251,18 @@ export class Fetch {
     const { extents } = this.container.store;
     const { punch } = this.atAkey;
     const isSizeOnly = sizeOnly === true || (flags & (VosFlag.FETCH_SIZE_ONLY | VosFlag.FETCH_RECX_LIST)) !== 0;
-    let pieces: VosPiece[] | undefined;
+    const pieces: VosPiece[] = [];
     for (const { idx, nr } of iod.recxs) {
       if (nr === 0n) continue;
       const hi = idx + nr - 1n;
       if (this.scope.bound > epoch) this.checkCertain(akey, idx, hi);
       for (const seen of extents.visible(akey, idx, hi, epoch, punch, this.scope.view)) {
         const { record, lo } = seen;
-        if (!record.isHole) pieces = appended(pieces, this.arrayPiece(seen, isSizeOnly));
-        else if (withHoles)
-          pieces = appended(pieces, { recx: { idx: lo, nr: seen.hi - lo + 1n }, epoch: record.epoch, data: EMPTY, isHole: true });
+        if (!record.isHole) pieces.push(this.arrayPiece(seen, isSizeOnly));
+        else if (withHoles) pieces.push({ recx: { idx: lo, nr: seen.hi - lo + 1n }, epoch: record.epoch, data: EMPTY, isHole: true });
       }
     }
-    return { type: IodType.ARRAY, size: pieces ? akey.recordSize : 0, pieces: pieces ?? NO_PIECES };
+    return { type: IodType.ARRAY, size: pieces.length > 0 ? akey.recordSize : 0, pieces };
   }
 
   /** DER_TX_RESTART when an extent of the range may be older than this read. */
@@ -306,7 +304,7 @@ export class Fetch {
     };
     this.limit.add(bytes, length);
     if (record.block < 0) fill(read, partOf(record.data, from, from + length));
-    else this.fileReads = appended(this.fileReads, read);
+    else (this.fileReads ??= []).push(read);
     return read.piece;
   }
 }

@@ -1,5 +1,4 @@
 import { DaosError, isDaosError, type Epoch, type UnitOid } from '@daos/common';
-import { appended } from '@daos/gurt';
 
 import type { HistoryCost } from '../aggregate/history_cost.js';
 import type { DtxRecord } from '../dtx/active_dtx.js';
@@ -181,7 +180,7 @@ export class WriteScope {
   /** It has modified a dkey, or without one an object. Once that shows, readers of it wait until it is durable. */
   wrote(object: number, dkey?: number): void {
     if (this.owner === 0) this.target.fresh.wrote(object, dkey);
-    else if (this.handle?.isSolo) this.handle.written = appended(this.handle.written, { object, dkey });
+    else if (this.handle?.isSolo) (this.handle.written ??= []).push({ object, dkey });
   }
 
   /** It is made. */

@@ -137,8 +137,8 @@ export class LmdbUmem implements Umem {
     return this.room.shortage;
   }
 
-  insist(error: unknown, write: () => Promise<void>): Promise<void> {
-    return this.room.insist(error, write);
+  retryWhileFull(write: () => Promise<void>): Promise<void> {
+    return this.room.retryWhileFull(write);
   }
 
   put(key: IndexKey, value: Uint8Array, start = 0, end = value.length): void {
@@ -185,19 +185,13 @@ export class LmdbUmem implements Umem {
     if (this.failure) return Promise.reject(this.failure);
     const { batch } = this;
     if (!batch) return this.log.tailAnswer;
+    if (this.isClosingBatch) return batch.outcome;
     batch.waiters++;
-    if (this.isClosingBatch) return batch.outcome();
     if (batch.buffer.payloadBytes >= this.tuning.batchBytesMax || this.isFirstHalf(batch)) {
       this.hasClosedEarly = true;
       this.closeBatch();
     } else if (batch.waiters === 1) this.awaitTurnEnd();
     return batch.answer;
-  }
-
-  whenDurable(callback: () => void): void {
-    const batch = this.isClosingBatch ? this.batch : undefined;
-    if (batch) batch.whenSettled((error) => error ?? callback());
-    else this.durable().then(callback, () => undefined);
   }
 
   durableLater(): Promise<void> {
@@ -376,7 +370,7 @@ export class LmdbUmem implements Umem {
       this.checkpointIfDue();
     } catch (error) {
       this.fail(asDaosError(error));
-      batch.settle(asDaosError(error));
+      batch.reject(asDaosError(error));
     } finally {
       this.isClosingBatch = false;
     }
@@ -419,7 +413,7 @@ export class LmdbUmem implements Umem {
     this.failure = error;
     this.refusal = error;
     this.log.fail(error);
-    this.batch?.settle(error);
+    this.batch?.reject(error);
     this.batch = undefined;
   }
 

@@ -68,10 +68,10 @@ export interface Umem {
   /** DER_NOSPACE while the disk has no room for updates; what frees space is taken as long as possible. */
   readonly shortage?: DaosError | undefined;
   /**
-   * Repeats a failed write to the data file that the batch depends on, for as long as there is no room for it. Those who wait for the
-   * batch are told meanwhile.
+   * Makes a write to the data file that the batch depends on, and retries it while the disk is full. Callers that wait for the batch get
+   * DER_NOSPACE meanwhile.
    */
-  insist?(error: unknown, write: () => Promise<void>): Promise<void>;
+  retryWhileFull?(write: () => Promise<void>): Promise<void>;
   /** Stores the bytes of `value` from `start` to before `end`: all when it does not say. */
   put(key: IndexKey, value: Uint8Array, start?: number, end?: number): void;
   /** True when there was something to remove. */
@@ -104,8 +104,6 @@ export interface Umem {
    * modified stays, and is durable when there is some, unless the process ends before. Asked while a batch closes, it tells the outcome.
    */
   durable(): Promise<void>;
-  /** As `durable`, for bookkeeping when a batch ends. After a failure, `callback` is never called. */
-  whenDurable(callback: () => void): void;
   /** As `durable`, for who has time: the batch leaves when somebody else waits for it, or after some milliseconds. */
   durableLater?(): Promise<void>;
   /**

@@ -2,12 +2,11 @@ import type { BioDevice, BioFile } from '@daos/bio';
 import { isDaosError } from '@daos/common';
 import { crc32c } from '@daos/native';
 import { VEA_BLOCK_BYTES, VeaIoStream, type Vea, type VeaHint, type VeaReservation, type VeaTx } from '@daos/vea';
-import { appended } from '@daos/gurt';
 
 import { ownCopy } from '../layout/bytes.js';
 import { FULL_REMEDY, TierFullError } from '../tier.js';
 import type { VosLoan } from '../types.js';
-import { retryData } from '../umem/space/room.js';
+import { withDataRetries } from '../umem/space/room.js';
 import type { Umem } from '../umem/umem.js';
 import { LoggedWrites, type DataRun } from './logged_writes.js';
 import { Trimmer } from './trimmer.js';
@@ -44,10 +43,9 @@ export class DataStore {
   /** Values below the threshold go to the file too, unless that says that none does. */
   takesSmallValues = false;
   private fileBytesMin = FILE_BYTES_MIN;
-  private published: VeaReservation[] | undefined;
+  private published: VeaReservation[] = [];
   private freed: { block: number; blocks: number }[] = [];
-  /** Bytes on their way to the data file. */
-  pendingBytes = 0;
+  private bytesInFlight = 0;
   /** Blocks of the shard's size; the allocator has more when there is an overdraft. */
   private sizeBlocks = Infinity;
   /** What is written beside a batch, by its first block, until the data file has it: a write that found no room is in no queue there. */
@@ -56,7 +54,6 @@ export class DataStore {
   /** All containers write into one stream. */
   private readonly hint: VeaHint | undefined;
   private readonly trimmer: Trimmer | undefined;
-  private readonly opened: { readonly file: BioFile; readonly vea: Vea } | undefined;
 
   constructor(
     private readonly umem: Umem,
@@ -67,7 +64,6 @@ export class DataStore {
   ) {
     this.hint = vea?.hint(VeaIoStream.GENERIC);
     this.trimmer = file && vea && new Trimmer(umem, file, vea);
-    this.opened = file && vea && { file, vea };
     umem.onBatchEnd(() => this.endBatch());
     umem.onDataFlush(() => this.logged.drain());
   }
@@ -98,6 +94,11 @@ export class DataStore {
   /** Freed blocks cannot be reserved until the batch that freed them is sealed. */
   get hasUnsettledFrees(): boolean {
     return this.freed.length > 0 || (this.vea?.unsettledBlocks ?? 0) > 0;
+  }
+
+  /** Bytes on their way to the data file. */
+  get pendingBytes(): number {
+    return this.bytesInFlight;
   }
 
   /** Capacity beyond this counts as overdraft. */
@@ -234,18 +235,24 @@ export class DataStore {
 
   /** The caller's bytes are read for one try. What has to wait for room goes on with a copy. */
   private async writeOrCopy(parts: readonly DataPart[], early: Promise<boolean> | undefined, borrowed: Promise<unknown>[]): Promise<void> {
-    const runs = parts.map(({ reservation, bytes }) => runOf(reservation, this.hold(reservation, bytes)));
-    const tried = this.writeRest(parts, early).then(
-      () => this.letGo(runs),
-      (error: unknown) => {
-        this.letGo(runs);
-        if (!isDaosError(error, 'NOSPACE')) throw error;
-        return parts.map(({ reservation, bytes }) => runOf(reservation, this.hold(reservation, ownCopy(bytes))));
-      },
-    );
+    const tried = this.writeBorrowedOnce(parts, early);
     borrowed.push(tried.catch(() => undefined));
     const copies = await tried;
     if (copies) await this.writeHeld(copies);
+  }
+
+  /** When the disk is full, returns copies of the parts, which are held in their place. */
+  private async writeBorrowedOnce(parts: readonly DataPart[], early: Promise<boolean> | undefined): Promise<DataRun[] | undefined> {
+    const runs = parts.map(({ reservation, bytes }) => runOf(reservation, this.hold(reservation, bytes)));
+    try {
+      await this.writeRest(parts, early);
+      return undefined;
+    } catch (error) {
+      if (!isDaosError(error, 'NOSPACE')) throw error;
+    } finally {
+      this.letGo(runs);
+    }
+    return parts.map(({ reservation, bytes }) => runOf(reservation, this.hold(reservation, ownCopy(bytes))));
   }
 
   private async writeRest(parts: readonly DataPart[], early: Promise<boolean> | undefined): Promise<void> {
@@ -258,7 +265,7 @@ export class DataStore {
   /** Reads are served from these bytes until `letGo`. */
   private hold(reservation: VeaReservation, bytes: Uint8Array): Uint8Array {
     this.alongside.set(reservation.offset, bytes);
-    this.pendingBytes += bytes.length;
+    this.bytesInFlight += bytes.length;
     return bytes;
   }
 
@@ -271,7 +278,7 @@ export class DataStore {
   publish(reservation: VeaReservation): void {
     // an index that refuses modifications for now throws: then nothing may be remembered
     this.umem.touch();
-    this.published = appended(this.published, reservation);
+    this.published.push(reservation);
     this.trimmer?.allocated(reservation.blocks);
   }
 
@@ -312,16 +319,20 @@ export class DataStore {
    * they have to wait for room.
    */
   private writePatiently(runs: readonly DataRun[], flush: boolean): Promise<void> {
-    return this.writeOnce(runs, flush).catch((error: unknown) => retryData(error, () => this.writeOnce(runs, flush), this.umem));
+    return withDataRetries(() => this.writeOnce(runs, flush), this.umem);
   }
 
-  private writeHeld(runs: readonly DataRun[]): Promise<void> {
-    return this.writePatiently(runs, true).finally(() => this.letGo(runs));
+  private async writeHeld(runs: readonly DataRun[]): Promise<void> {
+    try {
+      await this.writePatiently(runs, true);
+    } finally {
+      this.letGo(runs);
+    }
   }
 
   /** These values are acknowledged, so after a failure they stay readable from memory. */
   private async writeLogged(runs: readonly DataRun[]): Promise<void> {
-    for (const { buffers } of runs) for (const { length } of buffers) this.pendingBytes += length;
+    for (const { buffers } of runs) for (const { length } of buffers) this.bytesInFlight += length;
     await this.writePatiently(runs, false);
     this.letGo(runs);
   }
@@ -331,7 +342,7 @@ export class DataStore {
       let block = offset / VEA_BLOCK_BYTES;
       for (const { length } of buffers) {
         this.alongside.delete(block);
-        this.pendingBytes -= length;
+        this.bytesInFlight -= length;
         block += blocksFor(length);
       }
     }
@@ -345,8 +356,8 @@ export class DataStore {
   }
 
   private counted(bytes: number, written: Promise<void>): Promise<void> {
-    this.pendingBytes += bytes;
-    return written.finally(() => (this.pendingBytes -= bytes));
+    this.bytesInFlight += bytes;
+    return written.finally(() => (this.bytesInFlight -= bytes));
   }
 
   private async readOnLoan(offset: number, bytes: number, loans: VosLoan[]): Promise<Uint8Array> {
@@ -382,27 +393,35 @@ export class DataStore {
   }
 
   private endBatch(): void {
-    if (!this.vea || (!this.published && this.freed.length === 0)) return;
+    if (!this.vea || (this.published.length === 0 && this.freed.length === 0)) return;
     const { published, freed } = this;
-    this.published = undefined;
+    this.published = [];
     this.freed = [];
     const tx: VeaTx = this.vea.begin();
-    if (published) this.vea.publish(published, tx);
+    if (published.length > 0) this.vea.publish(published, tx);
     for (const { block, blocks } of freed) {
       this.vea.free(block, blocks, tx);
       this.trimmer?.freed(block, blocks);
     }
     tx.seal();
-    // after a failed batch the pool takes no more modifications, so nothing has to be undone
-    const commit = (): void => tx.commit();
-    // a block may be written again only when no recovery looks at its old content any more
-    if (freed.length > 0) this.umem.sealed().then(commit, () => undefined);
-    else this.umem.whenDurable(commit);
+    void this.commitWhenDurable(tx, freed.length > 0);
+  }
+
+  private async commitWhenDurable(tx: VeaTx, hasFrees: boolean): Promise<void> {
+    try {
+      // a block may be written again only when no recovery looks at its old content any more
+      await (hasFrees ? this.umem.sealed() : this.umem.durable());
+    } catch {
+      // after a failed batch the pool takes no more modifications, so nothing has to be undone
+      return;
+    }
+    tx.commit();
   }
 
   private open(): { readonly file: BioFile; readonly vea: Vea } {
-    if (!this.opened) throw new Error('the pool has no data file');
-    return this.opened;
+    const { file, vea } = this;
+    if (!file || !vea) throw new Error('the pool has no data file');
+    return { file, vea };
   }
 }
 

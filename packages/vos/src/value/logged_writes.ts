@@ -1,4 +1,4 @@
-import { DONE, assert } from '@daos/gurt';
+import { assert } from '@daos/gurt';
 
 /** The memory that values share until they are written. */
 const GROUP_BYTES = 128 * 1024;
@@ -18,7 +18,7 @@ export class LoggedWrites {
   private runs: DataRun[] = [];
   /** Where a value has to begin to prolong the last run. */
   private end = -1;
-  private written = DONE;
+  private written = Promise.resolve();
 
   /** When `write` has resolved, nothing refers to the buffers any more. */
   constructor(private readonly write: (runs: readonly DataRun[]) => Promise<void>) {}
@@ -46,7 +46,12 @@ export class LoggedWrites {
     const { memory, runs } = this;
     if (!memory) return this.written;
     [this.memory, this.runs, this.usedBytes, this.end] = [undefined, [], 0, -1];
-    this.written = Promise.all([this.written, this.write(runs)]).then(() => void (this.spare = memory));
+    this.written = this.writeGroup(runs, memory, this.written);
     return this.written;
+  }
+
+  private async writeGroup(runs: readonly DataRun[], memory: ArrayBufferLike, earlier: Promise<void>): Promise<void> {
+    await Promise.all([earlier, this.write(runs)]);
+    this.spare = memory;
   }
 }

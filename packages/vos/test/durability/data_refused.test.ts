@@ -225,7 +225,7 @@ describe('a large update', () => {
     const { umem } = test.pool.store;
     let hasRoom = false;
     const full = new DaosError('NOSPACE', 'another write');
-    const stuck = umem.insist?.(full, () => (hasRoom ? Promise.resolve() : Promise.reject(full)));
+    const stuck = umem.retryWhileFull?.(() => (hasRoom ? Promise.resolve() : Promise.reject(full)));
     try {
       await expect(umem.durable()).rejects.toMatchObject({ der: 'NOSPACE' });
       await new Promise(setImmediate);
@@ -241,6 +241,12 @@ describe('a large update', () => {
 
 describe('what waits for the disk', () => {
   class BusyData extends DataStore {
+    waiting = 0;
+
+    override get pendingBytes(): number {
+      return this.waiting;
+    }
+
     override get totalBytes(): number {
       return 4096 * MIB;
     }
@@ -251,7 +257,7 @@ describe('what waits for the disk', () => {
     const data = new BusyData(umem, undefined, undefined);
     const space = new IndexSpace(umem, data, 1024 * MIB);
     space.checkUpdate(500, 300 * MIB, 0);
-    data.pendingBytes = 256 * MIB - 1000;
+    data.waiting = 256 * MIB - 1000;
     space.checkUpdate(500, 500, 0);
     expect(() => space.checkUpdate(500, 501, 0)).toThrow(expect.objectContaining({ der: 'OVERLOAD_RETRY' }));
     expect(() => space.checkPunch(1001)).toThrow(expect.objectContaining({ der: 'OVERLOAD_RETRY' }));

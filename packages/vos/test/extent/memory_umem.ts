@@ -126,10 +126,6 @@ export class MemoryUmem implements Umem {
     return Promise.resolve();
   }
 
-  whenDurable(callback: () => void): void {
-    void this.durable().then(callback);
-  }
-
   absorb(): Promise<void> {
     return Promise.resolve();
   }

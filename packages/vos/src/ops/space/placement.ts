@@ -2,7 +2,6 @@ import { performance } from 'node:perf_hooks';
 
 import { DaosError, IodType, type Iod } from '@daos/common';
 import { VEA_BLOCK_BYTES, type VeaReservation } from '@daos/vea';
-import { appended } from '@daos/gurt';
 
 import { EMPTY, partOf } from '../../layout/bytes.js';
 import { TierFullError } from '../../tier.js';
@@ -30,12 +29,10 @@ export interface PlacedPart extends DataPart {
  */
 export class Placement {
   /** One for each single value and extent, in the order of the update. */
-  places: Place[] = [];
+  readonly places: Place[] = [];
   readonly parts: PlacedPart[] = [];
   /** Resolves when the early writes have ended: false when one failed, so that all have to be repeated. */
   early: Promise<boolean> | undefined;
-  /** Of `parts`. */
-  bytes = 0;
   /** Of all values that were placed, also in the index. */
   private valueBytes = 0;
 
@@ -51,7 +48,11 @@ export class Placement {
         if (iod.size === 0) continue;
         if (iod.type === IodType.SINGLE) this.place(value, true);
         let at = 0;
-        for (const { nr } of iod.recxs) if (nr > 0n) this.place(partOf(value, at, (at += Number(nr) * iod.size)), false);
+        for (const { nr } of iod.recxs) {
+          const bytes = Number(nr) * iod.size;
+          if (bytes > 0) this.place(partOf(value, at, at + bytes), false);
+          at += bytes;
+        }
       }
     } catch (error) {
       this.cancel();
@@ -59,10 +60,14 @@ export class Placement {
     }
   }
 
+  /** Of `parts`. */
+  get bytes(): number {
+    return this.parts.reduce((sum, { bytes }) => sum + bytes.length, 0);
+  }
+
   /** True when writing cannot find the file system full. */
   get hasBlocks(): boolean {
-    for (const { reservation } of this.parts) if (!this.data.hasBlocks(reservation)) return false;
-    return true;
+    return this.parts.every(({ reservation }) => this.data.hasBlocks(reservation));
   }
 
   /** Tries to make `hasBlocks` true, without a flush. Never rejects. */
@@ -106,11 +111,8 @@ export class Placement {
     const { data, parts } = this;
     const first = parts.length;
     const isInFile = data.takes(bytes.length);
-    if (isInFile) {
-      reserveValue(data, bytes, isSingle, parts, this.valueBytes);
-      this.bytes += bytes.length;
-    }
-    this.places = appended(this.places, isInFile ? parts.slice(first) : undefined);
+    if (isInFile) reserveValue(data, bytes, isSingle, parts, this.valueBytes);
+    this.places.push(isInFile ? parts.slice(first) : undefined);
     this.valueBytes += bytes.length;
   }
 }

@@ -38,7 +38,7 @@ export async function writeCheckpoint(
 ): Promise<void> {
   const entries = frozen.sorted();
   let entriesMax = Infinity;
-  const insist = async <T>(write: () => Promise<T>): Promise<T> => {
+  const withRetries = async <T>(write: () => Promise<T>): Promise<T> => {
     for (let times = 1; ; times++) {
       try {
         return await write();
@@ -49,8 +49,8 @@ export async function writeCheckpoint(
     }
   };
   for (let at = 0; at < entries.length;)
-    at = await insist(() => writeSlice(store, frozen, entries, at, Math.min(entriesMax, sliceEntries())));
-  await insist(() => store.batch(() => store.put(positionKey(), positionEncode(position))));
+    at = await withRetries(() => writeSlice(store, frozen, entries, at, Math.min(entriesMax, sliceEntries())));
+  await withRetries(() => store.batch(() => store.put(positionKey(), positionEncode(position))));
 }
 
 /** Writes what the log holds to LMDB, without the position. No request waits for this thread yet, so only bytes limit a transaction. */

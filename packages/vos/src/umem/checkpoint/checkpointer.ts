@@ -7,7 +7,7 @@ import type { LogPosition } from '../log/log_position.js';
 import type { LogWriter } from '../log/log_writer.js';
 import type { Overlay } from '../overlay.js';
 import type { Compactor } from '../space/compactor.js';
-import { retryData, type Room } from '../space/room.js';
+import { withDataRetries, type Room } from '../space/room.js';
 import { UMEM_TUNING, type UmemOptions } from '../umem_options.js';
 import { mergeLevels, writeCheckpoint, type CheckpointOptions } from './checkpoint.js';
 import { CHECKPOINT_POLICY, type CheckpointPolicy } from './checkpoint_policy.js';
@@ -121,7 +121,7 @@ export class Checkpointer {
     if (durability === 'none') await log.sync();
     // what the log held of the data file is given up with it
     if (hasLoggedData) await this.drainData?.();
-    if (hasLoggedData && dataFile) await dataFile.flush().catch((error: unknown) => retryData(error, () => dataFile.flush(), room));
+    if (hasLoggedData && dataFile) await withDataRetries(() => dataFile.flush(), room);
     const writing: CheckpointOptions = {
       path,
       sliceEntries: () => this.sliceEntries(),

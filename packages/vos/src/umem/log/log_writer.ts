@@ -1,7 +1,6 @@
 import { performance } from 'node:perf_hooks';
 
 import { DaosError } from '@daos/common';
-import { DONE } from '@daos/gurt';
 
 import { Batch } from './batch.js';
 import { LogBuffer } from './log_buffer.js';
@@ -60,7 +59,7 @@ export class LogWriter {
   private sealed: number;
   /** The last record with data beside it, until it is sealed. */
   private lastWithData: number | undefined;
-  pendingBytes = 0;
+  private bytesInFlight = 0;
   /** The longest generation since the last `shrink`. */
   private peakBytes = 0;
   private last: Batch | undefined;
@@ -89,6 +88,10 @@ export class LogWriter {
     return this.wal.bytes;
   }
 
+  get pendingBytes(): number {
+    return this.bytesInFlight;
+  }
+
   /** Batches on their way. */
   get flushCount(): number {
     return this.flushes.length;
@@ -108,12 +111,12 @@ export class LogWriter {
 
   /** Settles with the batch written last, and so with all before. */
   get tail(): Promise<void> {
-    return this.last?.outcome() ?? DONE;
+    return this.last?.outcome ?? Promise.resolve();
   }
 
   /** As `tail`, for those who are not kept waiting while there is no room. */
   get tailAnswer(): Promise<void> {
-    return this.last?.answer ?? DONE;
+    return this.last?.answer ?? Promise.resolve();
   }
 
   /** Tells all who wait for what is on its way that there is no room. */
@@ -155,19 +158,19 @@ export class LogWriter {
     this.last = batch;
     if (batch.hasDataFlush && this.isDurable) this.lastWithData = sequence;
     this.flushes.push(flush);
-    this.pendingBytes += payloadBytes;
+    this.bytesInFlight += payloadBytes;
     const bytes = buffer.seal({ generation, sequence, durable: this.durable });
-    for (const done of data) this.settleWith(flush, done);
+    for (const done of data) void this.awaitWrite(flush, done);
     if (this.isDurable) {
       flush.writesLeft++;
-      this.settleWith(flush, this.wal.append(buffer.buffer, bytes));
+      void this.awaitWrite(flush, this.wal.append(buffer.buffer, bytes));
       this.growOther();
       return;
     }
     const late = this.wal.appendNow(buffer.buffer, bytes);
     if (late) {
       flush.writesLeft++;
-      this.settleWith(flush, late);
+      void this.awaitWrite(flush, late);
     }
     this.acknowledge();
   }
@@ -196,11 +199,11 @@ export class LogWriter {
   }
 
   /** Resolves when a durable record says that all that was written up to now (and `batch`) is durable. */
-  sealedUpTo(batch: Batch | undefined): Promise<void> {
-    if (this.failure) return Promise.reject(this.failure);
+  async sealedUpTo(batch: Batch | undefined): Promise<void> {
+    if (this.failure) throw this.failure;
     const sequence = batch ? this.position.sequence : sequenceAfter(this.position.sequence, -1);
-    if (sequenceDistance(sequence, this.sealed) >= 0) return Promise.resolve();
-    return new Promise((resolve, reject) => this.sealWaiters.push({ sequence, resolve, reject }));
+    if (sequenceDistance(sequence, this.sealed) >= 0) return;
+    await new Promise<void>((resolve, reject) => this.sealWaiters.push({ sequence, resolve, reject }));
   }
 
   /** True when somebody waits for a record that nobody else will write. */
@@ -255,18 +258,15 @@ export class LogWriter {
     return Math.max(BYTES_FIRST, 2 ** Math.ceil(Math.log2(GROWTH * generationBytes)));
   }
 
-  private settleWith(flush: Flush, write: Promise<void>): void {
-    write.then(
-      () => {
-        flush.writesLeft--;
-        this.acknowledge();
-      },
-      (error: unknown) => {
-        flush.error ??= asDaosError(error);
-        this.hooks.onFailure(flush.error);
-        this.acknowledge();
-      },
-    );
+  private async awaitWrite(flush: Flush, write: Promise<void>): Promise<void> {
+    try {
+      await write;
+      flush.writesLeft--;
+    } catch (error) {
+      flush.error ??= asDaosError(error);
+      this.hooks.onFailure(flush.error);
+    }
+    this.acknowledge();
   }
 
   /** Settles the batches at the head of the queue whose outcome is known. */
@@ -277,11 +277,11 @@ export class LogWriter {
       if (!flush || (flush.writesLeft > 0 && !flush.error)) break;
       this.flushes.shift();
       settled++;
-      this.pendingBytes -= flush.payloadBytes;
+      this.bytesInFlight -= flush.payloadBytes;
       if (flush.error) {
         // none behind it counts, whether it reaches the disk or not; their buffers may still be read
         for (const later of this.flushes) later.error ??= flush.error;
-        flush.batch.settle(flush.error);
+        flush.batch.reject(flush.error);
         continue;
       }
       if (this.isDurable) this.durable = flush.sequence;
@@ -293,7 +293,7 @@ export class LogWriter {
       });
       flush.batch.buffer.reset();
       this.spareBuffers.push(flush.batch.buffer);
-      flush.batch.settle();
+      flush.batch.resolve();
       if (this.isDurable) this.unseal(flush.durable);
     }
     if (settled > 0) this.hooks.onAcknowledged();

@@ -22,23 +22,20 @@ const PAGE_BYTES_MAX = 64 * 1024;
 const ZEROS = new Uint8Array(STEP_BYTES);
 
 export class Wal {
-  /** Bytes logged in this generation. */
-  bytes = 0;
+  private position = 0;
   /** Up to here blocks are wanted. */
   private wanted = 0;
   /** False from a failure to the next generation: the disk may be full. */
   private canGrow = true;
   private growing: Promise<void> | undefined;
-  private appendsUnderWay = 0;
-  /** Set by `close`. */
-  private onIdle: (() => void) | undefined;
+  private readonly appends = new Set<Promise<void>>();
 
   private constructor(
     private readonly file: LogFile,
     private readonly bytesMax: number,
     /** Up to here the file has blocks: an append need not wait for the file system to find some. */
-    public blockBytes: number,
-    private readonly room: Pick<Room, 'insist'>,
+    private allocatedBytes: number,
+    private readonly room: Pick<Room, 'retryWhileFull'>,
   ) {}
 
   static async create(files: LogFiles, path: string): Promise<void> {
@@ -55,7 +52,7 @@ export class Wal {
   static async open(
     file: LogFile,
     bytesMax: number,
-    room: Pick<Room, 'insist'> = { insist: (error) => Promise.reject(error as Error) },
+    room: Pick<Room, 'retryWhileFull'> = { retryWhileFull: (write) => write() },
   ): Promise<Wal> {
     let size = await file.size();
     if (size > bytesMax + STEP_BYTES) {
@@ -66,17 +63,27 @@ export class Wal {
     return new Wal(file, bytesMax, size, room);
   }
 
+  /** Bytes logged in this generation. */
+  get bytes(): number {
+    return this.position;
+  }
+
+  /** Bytes that the file has blocks for. */
+  get blockBytes(): number {
+    return this.allocatedBytes;
+  }
+
   get isGrowing(): boolean {
     return this.growing !== undefined;
   }
 
   /** True when the log will soon need more blocks than it has. */
   get isNearlyFull(): boolean {
-    return this.bytes * 4 > this.blockBytes * 3 && this.blockBytes < this.bytesMax;
+    return this.position * 4 > this.allocatedBytes * 3 && this.allocatedBytes < this.bytesMax;
   }
 
   hasRoomFor(recordBytes: number): boolean {
-    return this.bytes + recordBytes <= (this.canGrow ? this.bytesMax : this.blockBytes);
+    return this.position + recordBytes <= (this.canGrow ? this.bytesMax : this.allocatedBytes);
   }
 
   /**
@@ -84,8 +91,8 @@ export class Wal {
    * A record that is sent on its way and then finds no room would hold up all others, also those that make some.
    */
   blocksFor(recordBytes: number): Promise<void> | undefined {
-    const end = this.bytes + recordBytes;
-    if (end <= this.blockBytes || !this.canGrow) return undefined;
+    const end = this.position + recordBytes;
+    if (end <= this.allocatedBytes || !this.canGrow) return undefined;
     this.reserve(end);
     return this.growing;
   }
@@ -94,46 +101,44 @@ export class Wal {
    * Begins another generation; what the file held must not be needed any more, and no append be under way.
    */
   restart(): void {
-    this.bytes = 0;
+    this.position = 0;
     this.canGrow = true;
   }
 
   /** Logs a sealed record. Resolves when it is durable; `buffer` must not change before. */
-  append(buffer: Uint8Array, bytes: number): Promise<void> {
-    const at = this.bytes;
-    this.bytes += bytes;
-    const { growing } = this;
-    const write = (): Promise<void> => this.file.writeDurably(buffer, bytes, at);
+  async append(buffer: Uint8Array, bytes: number): Promise<void> {
+    const at = this.position;
+    this.position += bytes;
     // zeros on their way must not land on top of a record
-    const mustWait = growing !== undefined && at + bytes > this.blockBytes;
-    if (!mustWait && at + bytes > this.blockBytes) this.blockBytes = at + bytes;
-    const written = mustWait ? growing.then(write) : write();
-    const done = written.then(this.appended, (error: unknown) => this.room.insist(error, write).finally(this.appended));
-    this.appendsUnderWay++;
-    if (!mustWait && this.bytes + LEFT_BYTES_MIN > this.blockBytes) this.reserve(this.blockBytes + STEP_BYTES);
-    return done;
+    const growing = this.position > this.allocatedBytes ? this.growing : undefined;
+    const written = this.writeRecord(buffer, bytes, at, growing);
+    if (!growing) {
+      this.allocatedBytes = Math.max(this.allocatedBytes, this.position);
+      if (this.position + LEFT_BYTES_MIN > this.allocatedBytes) this.reserve(this.allocatedBytes + STEP_BYTES);
+    }
+    this.appends.add(written);
+    try {
+      await written;
+    } finally {
+      this.appends.delete(written);
+    }
   }
-
-  private readonly appended = (): void => {
-    if (--this.appendsUnderWay === 0) this.onIdle?.();
-  };
 
   /**
    * Logs a sealed record in this turn; it is durable after the next `sync`. When there is no room for it the result resolves when it
    * is logged; `buffer` must not change before.
    */
   appendNow(buffer: Uint8Array, bytes: number): Promise<void> | undefined {
-    const at = this.bytes;
-    this.bytes += bytes;
-    if (at + bytes > this.blockBytes) this.blockBytes = at + bytes;
+    const at = this.position;
+    this.position += bytes;
+    if (at + bytes > this.allocatedBytes) this.allocatedBytes = at + bytes;
     try {
       this.file.writeNow(buffer, bytes, at);
       return undefined;
     } catch (error) {
       if (!isNoRoom(error)) throw error;
     }
-    const write = (): Promise<void> => this.file.write(buffer, bytes, at);
-    return write().catch((error: unknown) => this.room.insist(error, write));
+    return this.room.retryWhileFull(() => this.file.write(buffer, bytes, at));
   }
 
   /** Resolves when all that was appended before is durable. */
@@ -144,7 +149,7 @@ export class Wal {
   /** Waits for what is under way: a descriptor that is closed below a write may by then be another file's. */
   async close(): Promise<void> {
     this.wanted = 0;
-    if (this.appendsUnderWay > 0) await new Promise<void>((resolve) => (this.onIdle = resolve));
+    await Promise.allSettled(this.appends);
     await this.growing;
     await this.file.close();
   }
@@ -161,23 +166,28 @@ export class Wal {
    * active one must not be needed any more. Appends behind the new end wait as they do for growth.
    */
   shrink(end: number): void {
-    const bytes = Math.ceil(Math.max(end, this.bytes + LEFT_BYTES_MIN) / PAGE_BYTES_MAX) * PAGE_BYTES_MAX;
-    if (this.growing || bytes >= this.blockBytes) return;
-    this.blockBytes = bytes;
+    const bytes = Math.ceil(Math.max(end, this.position + LEFT_BYTES_MIN) / PAGE_BYTES_MAX) * PAGE_BYTES_MAX;
+    if (this.growing || bytes >= this.allocatedBytes) return;
+    this.allocatedBytes = bytes;
     this.wanted = 0;
     // a file that keeps its length has more blocks than are counted on, and holds only older generations there
     const truncated = this.file.truncate(bytes).catch(() => undefined);
     this.resize(truncated);
   }
 
+  private async writeRecord(buffer: Uint8Array, bytes: number, at: number, after: Promise<void> | undefined): Promise<void> {
+    if (after) await after;
+    await this.room.retryWhileFull(() => this.file.writeDurably(buffer, bytes, at));
+  }
+
   private growStep(): void {
     // records that wait for this step, or go on behind the blocks that there are, must not be overwritten by the next
-    const from = Math.ceil(Math.max(this.blockBytes, this.bytes) / PAGE_BYTES_MAX) * PAGE_BYTES_MAX;
+    const from = Math.ceil(Math.max(this.allocatedBytes, this.position) / PAGE_BYTES_MAX) * PAGE_BYTES_MAX;
     if (this.growing || !this.canGrow || from >= this.wanted) return;
     const bytes = Math.min(STEP_BYTES, this.wanted - from);
     const grown = this.writeZeros(from, bytes).then(
       () => {
-        this.blockBytes = Math.max(this.blockBytes, from + bytes);
+        this.allocatedBytes = Math.max(this.allocatedBytes, from + bytes);
       },
       () => {
         // no failure of the log yet: the append that needs the space will tell

@@ -29,8 +29,7 @@ export interface RoomHooks {
  * space uses it. What was begun and finds no room is tried until it does.
  */
 export class Room {
-  /** DER_NOSPACE while updates are refused. */
-  shortage: DaosError | undefined;
+  private lack: DaosError | undefined;
   private stuck = 0;
   private timer: NodeJS.Timeout | undefined;
   private renewing: Promise<void> | undefined;
@@ -49,6 +48,11 @@ export class Room {
     this.hooks = hooks;
   }
 
+  /** DER_NOSPACE while updates are refused. */
+  get shortage(): DaosError | undefined {
+    return this.lack;
+  }
+
   /** Something that was begun waits for room. */
   get isStuck(): boolean {
     return this.stuck > 0;
@@ -60,12 +64,16 @@ export class Room {
     clearTimeout(this.timer);
   }
 
-  /** Repeats a write that others depend on and that has failed, as often as it takes. Throws what is not about room, and DER_NOSPACE when closed. */
-  async insist(error: unknown, write: () => Promise<void>): Promise<void> {
-    if (!isRetried(error) || this.isClosed) throw error;
-    this.stuck++;
-    this.lacks(error);
-    this.hooks.onStuck(error);
+  /** Makes a write that others depend on, and retries it while the disk is full. Throws any other error, and DER_NOSPACE when closed. */
+  async retryWhileFull(write: () => Promise<void>): Promise<void> {
+    try {
+      return await write();
+    } catch (error) {
+      if (!isRetried(error) || this.isClosed) throw error;
+      this.stuck++;
+      this.lacks(error);
+      this.hooks.onStuck(error);
+    }
     try {
       await this.tryAgain(write);
     } finally {
@@ -87,9 +95,9 @@ export class Room {
   /** Something found no room: updates are refused until the reserve is whole. */
   lacks(error: Error): void {
     if (this.isClosed) return;
-    if (!this.shortage) {
-      this.shortage = new DaosError('NOSPACE', `the index ${this.path} is rejecting updates: ${this.detailOf(error)}`, { cause: error });
-      getLogger('vos').error(this.shortage.message);
+    if (!this.lack) {
+      this.lack = new DaosError('NOSPACE', `the index ${this.path} is rejecting updates: ${this.detailOf(error)}`, { cause: error });
+      getLogger('vos').error(this.lack.message);
     }
     this.timer ??= setTimeout(() => {
       this.timer = undefined;
@@ -126,8 +134,8 @@ export class Room {
     }
     if (this.isClosed) return;
     if (missing ?? this.isStuck) this.lacks(missing ?? new Error('no free space'));
-    else if (this.shortage) {
-      this.shortage = undefined;
+    else if (this.lack) {
+      this.lack = undefined;
       getLogger('vos').info(`the index ${this.path} has free space again`);
     }
   }
@@ -144,15 +152,10 @@ async function inAnyCompany(travel: () => Promise<void>): Promise<void> {
   }
 }
 
-/** After a write or flush of the data file has failed: tries it in other company, and then waits for room, if anybody keeps track of that. */
-export async function retryData(error: unknown, travel: () => Promise<void>, room: Partial<Pick<Room, 'insist'>>): Promise<void> {
-  if (!isRetried(error)) throw error;
-  try {
-    await inAnyCompany(travel);
-  } catch (again) {
-    if (!room.insist) throw again;
-    await room.insist(again, () => inAnyCompany(travel));
-  }
+/** Makes a write or flush of the data file. Retries it at once, and then waits for free space, if `room` keeps track of that. */
+export async function withDataRetries(write: () => Promise<void>, room: Partial<Pick<Room, 'retryWhileFull'>>): Promise<void> {
+  const attempt = (): Promise<void> => inAnyCompany(write);
+  await (room.retryWhileFull ? room.retryWhileFull(attempt) : attempt());
 }
 
 /** A flush that fails may have dropped what others wrote: that is final. */

@@ -1,5 +1,4 @@
 import type { EpochRange } from '@daos/common';
-import { appended } from '@daos/gurt';
 
 import { valuesBytes, type AkeyHead } from '../../layout/head.js';
 import type { ValueRecord } from '../value_record.js';
@@ -42,11 +41,7 @@ export const EmbeddedExtents = {
   },
 
   overlapping(head: AkeyHead, { lo, hi }: IndexRange, epr: EpochRange): ValueRecord[] {
-    let found: ValueRecord[] | undefined;
-    for (const record of head.values) {
-      if (overlaps(record, lo, hi) && record.epoch >= epr.lo && record.epoch <= epr.hi) found = appended(found, record);
-    }
-    return found ?? [];
+    return head.values.filter((record) => overlaps(record, lo, hi) && record.epoch >= epr.lo && record.epoch <= epr.hi);
   },
 
   visible(head: AkeyHead, range: IndexRange, view: View): VisiblePiece[] {

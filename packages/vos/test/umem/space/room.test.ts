@@ -13,7 +13,6 @@ const BLOCKS = 256 * 1024;
 const VALUE = 94_000;
 
 let test: TestUmem;
-const insisting = (write: () => Promise<void>) => write().catch((error: unknown) => test.umem.insist(error, write));
 
 afterEach(() => test.destroy());
 
@@ -79,7 +78,7 @@ describe('an index whose disk is full', () => {
   it('waits for room for data beside the log, and tells those who wait', async () => {
     test = await TestUmem.create();
     test.disk.fault = isFullFor((path) => path === DATA);
-    const write = (): Promise<void> => insisting(() => test.writeDataOnly(0, 'data'));
+    const write = (): Promise<void> => test.umem.retryWhileFull(() => test.writeDataOnly(0, 'data'));
     test.umem.logData(0, Buffer.from('data'));
     const done = write();
     test.umem.waitFor(done);
@@ -140,7 +139,8 @@ describe('an index whose disk is full', () => {
       await test.umem.durable();
       test.disk.fault = isFullFor((path) => path === DATA);
       // as a disk does, it answers in another turn
-      const write = (): Promise<void> => insisting(() => new Promise(setImmediate).then(() => test.writeDataOnly(0, 'data')));
+      const write = (): Promise<void> =>
+        test.umem.retryWhileFull(() => new Promise(setImmediate).then(() => test.writeDataOnly(0, 'data')));
       test.umem.logData(0, Buffer.from('data'));
       test.umem.waitFor(write());
       await expect(test.umem.durable()).rejects.toThrow(NO_ROOM);
