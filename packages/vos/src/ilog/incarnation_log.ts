@@ -68,8 +68,6 @@ export class IncarnationLog {
   private punchCount = 0;
   /** `ends`: the entry after each stored segment that is up to date. `stored` also counts those that are not. */
   private segments: { readonly ends: number[]; stored: number } | undefined;
-  /** The first entry that is stored in the head: the last of `segments.ends`. */
-  private headFrom = 0;
   /** Counts changes, modulo 2^24. */
   version = 0;
   /** See `isPlainAt`. */
@@ -86,7 +84,6 @@ export class IncarnationLog {
       if (segments.length === 0) throw damaged('its older entries are missing');
       const ends = segments.map((segment) => log.append(viewOf(segment), 0, Math.floor(segment.length / ENTRY_BYTES)));
       log.segments = { ends, stored: ends.length };
-      log.headFrom = log.count;
     }
     log.append(view, at, count);
     log.changed();
@@ -120,6 +117,11 @@ export class IncarnationLog {
 
   get encodedBytes(): number {
     return (this.epochs.length - this.headFrom) * ENTRY_BYTES;
+  }
+
+  /** The first entry that is stored in the head. */
+  private get headFrom(): number {
+    return this.segments?.ends.at(-1) ?? 0;
   }
 
   /** True when all entries count for everybody. */
@@ -158,8 +160,7 @@ export class IncarnationLog {
       const bytes = new Uint8Array(entriesEach * ENTRY_BYTES);
       this.encode(viewOf(bytes), 0, from, from + entriesEach);
       store.put(ends.length, bytes);
-      this.headFrom = from + entriesEach;
-      ends.push(this.headFrom);
+      ends.push(from + entriesEach);
     }
     for (let ordinal = ends.length; ordinal < stored; ordinal++) store.remove(ordinal);
     this.segments.stored = ends.length;
@@ -170,7 +171,6 @@ export class IncarnationLog {
   removeSegments(store: SegmentStore): void {
     for (let ordinal = 0; ordinal < (this.segments?.stored ?? 0); ordinal++) store.remove(ordinal);
     this.segments = undefined;
-    this.headFrom = 0;
   }
 
   entry(i: number): LogEntry {
@@ -357,10 +357,7 @@ export class IncarnationLog {
 
   /** Moves the entries from the segment of `at` on back into the head. */
   private invalidateFrom(at: number): void {
-    while (this.segments && this.headFrom > at) {
-      this.segments.ends.pop();
-      this.headFrom = this.segments.ends.at(-1) ?? 0;
-    }
+    while (this.headFrom > at) this.segments?.ends.pop();
   }
 
   private setMinors(at: number, minors: number): void {

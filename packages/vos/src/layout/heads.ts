@@ -43,7 +43,7 @@ export class Heads {
   private readonly objects: HeadCache<ObjectHead>;
   private readonly dkeys: KeyCache<DkeyHead>;
   private readonly akeys: KeyCache<AkeyHead>;
-  private readonly dirty: Head[] = [];
+  private dirty: Head[] = [];
   private readonly key = new IndexKey();
   private readonly oidBytes = new Uint8Array(OID_BYTES);
   private readonly oidView = viewOf(this.oidBytes);
@@ -72,7 +72,7 @@ export class Heads {
     private readonly segmentEntries: number,
     { objectBits, dkeyBits, akeyBits }: HeadSlots = HEAD_SLOTS,
   ) {
-    const onEvict = this.write.bind(this);
+    const onEvict = (head: Head): void => this.write(head);
     this.objects = new HeadCache<ObjectHead>(objectBits, onEvict);
     this.dkeys = new KeyCache<DkeyHead>(dkeyBits, onEvict);
     this.akeys = new KeyCache<AkeyHead>(akeyBits, onEvict);
@@ -285,10 +285,9 @@ export class Heads {
       this.nextNoStored = this.nextNo;
     }
     if (this.dirty.length === 0) return;
-    // `clear` allocates a new table
-    if (this.newPlaces.size > 0) this.newPlaces.clear();
-    this.dirty.reverse();
-    for (let head; (head = this.dirty.pop());) this.write(head);
+    this.newPlaces.clear();
+    for (const head of this.dirty) this.write(head);
+    this.dirty = [];
   }
 
   /** Forgets everything that is cached. */

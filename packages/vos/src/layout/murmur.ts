@@ -46,13 +46,16 @@ export function murmur128(key: Uint8Array, into: Uint8Array, at: number): void {
   put(into, at + 12, h4 + h1);
 }
 
+function rotl(x: number, bits: number): number {
+  return (x << bits) | (x >>> (32 - bits));
+}
+
 function round(h: number, bits: number, other: number, constant: number): number {
-  return (Math.imul((((h << bits) | (h >>> (32 - bits))) + other) | 0, 5) + constant) | 0;
+  return (Math.imul((rotl(h, bits) + other) | 0, 5) + constant) | 0;
 }
 
 function mix(k: number, before: number, bits: number, after: number): number {
-  const x = Math.imul(k, before);
-  return Math.imul((x << bits) | (x >>> (32 - bits)), after);
+  return Math.imul(rotl(Math.imul(k, before), bits), after);
 }
 
 function finish(x: number): number {

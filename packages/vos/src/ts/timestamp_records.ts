@@ -142,7 +142,7 @@ export class TimestampRecords {
   private compare(hi: number, lo: number, at: number): number {
     const ownHi = this.words[at] as number;
     const ownLo = this.words[at + 1] as number;
-    if (ownHi === 0 && ownLo === 0) return hi - this.startHi || lo - this.startLo;
-    return hi - ownHi || lo - ownLo;
+    if (ownHi === 0 && ownLo === 0) return compareWords(hi, lo, this.startHi, this.startLo);
+    return compareWords(hi, lo, ownHi, ownLo);
   }
 }

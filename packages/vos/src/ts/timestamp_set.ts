@@ -1,5 +1,5 @@
 import type { Epoch } from '@daos/common';
-import { assert, unreachable } from '@daos/gurt';
+import { assert } from '@daos/gurt';
 
 import { dtxUuidToWords } from '../dtx/dtx_id.js';
 import type { EntityPath } from './absent_entries.js';
@@ -36,7 +36,6 @@ interface SetOwner {
 
 /** Path entries that a set keeps for the next operation. */
 const SPARE_ENTRIES_MAX = 64;
-const ENDED = 'the set has ended';
 
 /**
  * The entities that one operation of a transaction touches, and what it does to them. Made by
@@ -80,8 +79,8 @@ export class TimestampSet {
    */
   add(level: TsLevel, no: number | undefined, hash: number): number {
     const isBelowParent = level === TsLevel.CONTAINER ? this.count === 0 : this.count > 0 && level <= this.deepest + 1;
-    if (!this.isOpen) unreachable(ENDED);
-    if (!isBelowParent) unreachable('an entity is added below its parent');
+    this.assertOpen();
+    assert(isBelowParent, 'an entity is added below its parent');
     const parent = level === TsLevel.CONTAINER ? undefined : this.lastOf[level - 1];
     const levelTable = this.table.levels[level] as TimestampLevel;
     const entry = (this.entries[this.count] ??= newEntry(levelTable));
@@ -93,11 +92,7 @@ export class TimestampSet {
     entry.identity = parent ? entry.negative : hash | 0;
     entry.isCreated = false;
     entry.slot = NO_SLOT;
-    // Each step is one-to-one in the hash, and the shift makes the low bits depend on the high ones.
-    const lo = Math.imul((parent?.pathLo ?? 0) ^ hash, 0x9e3779b1);
-    const hi = Math.imul((parent?.pathHi ?? this.poolTag) + (lo ^ (lo >>> 13)), 0x85ebca6b);
-    entry.pathLo = (lo ^ (lo >>> 16)) >>> 0;
-    entry.pathHi = (hi ^ (hi >>> 16)) >>> 0;
+    setPath(entry, parent?.pathHi ?? this.poolTag, parent?.pathLo ?? 0, hash);
     if (level > this.deepest) this.deepest = level;
     if (no === undefined) return this.count++;
     entry.keyHi = keyUpperWord(no, this.poolTag);
@@ -116,7 +111,7 @@ export class TimestampSet {
    * a whole.
    */
   updateReads(epoch: Epoch): void {
-    if (!this.isOpen) unreachable(ENDED);
+    this.assertOpen();
     if (this.readLevels === 0) return;
     if (epoch > this.table.newestRead) this.table.newestRead = epoch;
     const hi = upperWord(epoch);
@@ -134,7 +129,7 @@ export class TimestampSet {
    * another transaction read: refuse it with DER_TX_RESTART.
    */
   checkWrite(writeLevel: TsLevel, epoch: Epoch): boolean {
-    if (!this.isOpen) unreachable(ENDED);
+    this.assertOpen();
     if (epoch > this.table.newestRead) return false;
     const cap = Math.min(writeLevel, this.deepest);
     const hi = upperWord(epoch);
@@ -148,7 +143,7 @@ export class TimestampSet {
 
   /** Notes that the transaction wrote at `epoch` here and so in everything above. */
   updateWrites(epoch: Epoch): void {
-    if (!this.isOpen) unreachable(ENDED);
+    this.assertOpen();
     const hi = upperWord(epoch);
     const lo = lowerWord(epoch);
     for (let i = 0; i < this.count; i++) this.locate(this.entries[i] as PathEntry).noteWrite(this.record, hi, lo);
@@ -159,7 +154,7 @@ export class TimestampSet {
    * the operation cannot know whether it came before it, and must restart with DER_TX_RESTART.
    */
   checkUncertainty(epoch: Epoch, bound: Epoch): boolean {
-    if (!this.isOpen) unreachable(ENDED);
+    this.assertOpen();
     if (bound <= epoch) return false;
     const hi = upperWord(epoch);
     const lo = lowerWord(epoch);
@@ -169,7 +164,7 @@ export class TimestampSet {
       const entry = this.entries[i] as PathEntry;
       if (entry.level !== this.deepest) continue;
       const level = entry.levelTable;
-      if (level.array.holds(entry.slot, entry.keyHi, entry.keyLo)) {
+      if (holdsSlot(entry)) {
         if (level.positive.isUncertain(entry.slot, hi, lo, boundHi, boundLo)) return true;
         continue;
       }
@@ -182,7 +177,7 @@ export class TimestampSet {
 
   /** The operation creates the entity at a place that `add` returned, under the number `no`. */
   markCreated(place: number, no: number): void {
-    if (!this.isOpen) unreachable(ENDED);
+    this.assertOpen();
     assert(place >= 0 && place < this.count, 'a place that add returned');
     const entry = this.entries[place] as PathEntry;
     assert(entry.slot === NO_SLOT, 'the entity already exists');
@@ -193,7 +188,7 @@ export class TimestampSet {
 
   /** Gives the entities that were created entries of their own. Call it when the creation is committed. */
   upgrade(): void {
-    if (!this.isOpen) unreachable(ENDED);
+    this.assertOpen();
     for (let i = 0; i < this.count; i++) {
       const entry = this.entries[i] as PathEntry;
       if (!entry.isCreated) continue;
@@ -204,16 +199,20 @@ export class TimestampSet {
 
   /** The operation is over; the set goes back to the table and must not be used any more. */
   end(): void {
-    if (!this.isOpen) unreachable(ENDED);
+    this.assertOpen();
     this.isOpen = false;
     if (this.entries.length > SPARE_ENTRIES_MAX) this.entries.length = SPARE_ENTRIES_MAX;
     this.table.giveBack(this);
   }
 
+  private assertOpen(): void {
+    assert(this.isOpen, 'the set has ended');
+  }
+
   /** Finds where what is to be noted of an entity goes: in the result, at `record`. */
   private locate(entry: PathEntry): TimestampRecords {
-    const { array, positive, absent, negative } = entry.levelTable;
-    if (array.holds(entry.slot, entry.keyHi, entry.keyLo)) {
+    const { positive, absent, negative } = entry.levelTable;
+    if (holdsSlot(entry)) {
       this.record = entry.slot;
       return positive;
     }
@@ -228,7 +227,7 @@ export class TimestampSet {
   private conflicts(entry: PathEntry, isWritten: boolean, hi: number, lo: number): boolean {
     const level = entry.levelTable;
     const { reader } = this;
-    if (level.array.holds(entry.slot, entry.keyHi, entry.keyLo)) {
+    if (holdsSlot(entry)) {
       const conflicts = level.positive.conflicts(entry.slot, isWritten, hi, lo, reader);
       if (conflicts || entry.level === TsLevel.CONTAINER) return conflicts;
     }
@@ -236,6 +235,18 @@ export class TimestampSet {
     if (absent !== NO_SLOT && level.absent?.records.conflicts(absent, isWritten, hi, lo, reader)) return true;
     return level.negative.conflicts(entry.negative, isWritten, hi, lo, reader);
   }
+}
+
+function holdsSlot({ levelTable, slot, keyHi, keyLo }: PathEntry): boolean {
+  return levelTable.array.holds(slot, keyHi, keyLo);
+}
+
+/** Each step is one-to-one in the hash, and the shift makes the low bits depend on the high ones. */
+function setPath(entry: PathEntry, parentHi: number, parentLo: number, hash: number): void {
+  const lo = Math.imul(parentLo ^ hash, 0x9e3779b1);
+  const hi = Math.imul(parentHi + (lo ^ (lo >>> 13)), 0x85ebca6b);
+  entry.pathLo = (lo ^ (lo >>> 16)) >>> 0;
+  entry.pathHi = (hi ^ (hi >>> 16)) >>> 0;
 }
 
 function newEntry(levelTable: TimestampLevel): PathEntry {

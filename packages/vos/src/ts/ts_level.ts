@@ -1,4 +1,4 @@
-import { unreachable } from '@daos/gurt';
+import { assert } from '@daos/gurt';
 
 import { hash32 } from '../layout/bytes.js';
 
@@ -19,6 +19,6 @@ export const POOL_TAG_MAX = 0xffff;
 
 /** Upper word of the key of entity `no` (48 bits); the lower word is `no >>> 0`. */
 export function keyUpperWord(no: number, poolTag: number): number {
-  if (!(no >= 0 && no < NO_LIMIT)) unreachable('an entity number has 48 bits');
+  assert(no >= 0 && no < NO_LIMIT, 'an entity number has 48 bits');
   return ((poolTag << 16) | Math.floor(no / 0x1_0000_0000)) >>> 0;
 }

@@ -22,14 +22,18 @@ export class KeyOrder {
   /** The first entry of each block but the first. */
   private readonly separators: number[] = [];
   private readonly key = new IndexKey();
-  /** Entries that are filed: numbers below this. */
-  count = 0;
+  private filedCount = 0;
 
   constructor(private readonly keys: KeySource) {}
 
+  /** Entries that are filed: numbers below this. */
+  get count(): number {
+    return this.filedCount;
+  }
+
   /** Files the entries up to before `end`. */
   fileUpTo(end: number): void {
-    while (this.count < end) this.file(this.count++);
+    while (this.filedCount < end) this.file(this.filedCount++);
   }
 
   /** The place of the first entry that is not below the key. */
@@ -56,7 +60,7 @@ export class KeyOrder {
   }
 
   all(): Int32Array {
-    const order = new Int32Array(this.count);
+    const order = new Int32Array(this.filedCount);
     let at = 0;
     for (const block of this.blocks) {
       order.set(block, at);

@@ -11,8 +11,7 @@ import type { UmemEntry, UmemPeek, UmemRange } from './umem.js';
 /** LMDB and what lies over it, seen as one: modifications, over those that a checkpoint is writing, over LMDB. */
 export class Layers {
   active: Overlay;
-  /** On its way to LMDB. Never modified. */
-  frozen: Overlay | undefined;
+  private frozenOverlay: Overlay | undefined;
   private readonly slab = new Slab();
   private readonly seek: StoreSeek;
   private entry = NONE;
@@ -31,10 +30,15 @@ export class Layers {
     this.seek = new StoreSeek(store);
   }
 
+  /** On its way to LMDB. Never modified. */
+  get frozen(): Overlay | undefined {
+    return this.frozenOverlay;
+  }
+
   /** What was modified up to now goes to LMDB. */
   freeze(): Overlay {
     const frozen = this.active;
-    this.frozen = frozen;
+    this.frozenOverlay = frozen;
     // as many are to be expected again: growing takes milliseconds
     this.active = new Overlay(frozen.count, this.pageBytes);
     return frozen;
@@ -43,7 +47,7 @@ export class Layers {
   /** What was frozen is in LMDB. */
   thaw(): void {
     this.store.resetReadTxn();
-    this.frozen = undefined;
+    this.frozenOverlay = undefined;
   }
 
   get(key: IndexKey): Uint8Array | undefined {
@@ -72,7 +76,7 @@ export class Layers {
   }
 
   range({ from, to, reverse = false, limit = Infinity }: UmemRange): Iterable<UmemEntry> {
-    const overlays = [this.active, this.frozen].filter((overlay) => overlay?.isEmptyBetween(from, to) === false);
+    const overlays = [this.active, this.frozenOverlay].filter((overlay) => overlay?.isEmptyBetween(from, to) === false);
     if (overlays.length === 0) return this.seek.range(from, to, reverse, limit);
     const sources: Iterable<OverlayEntry>[] = overlays.map((overlay) => (overlay as Overlay).range(from, to, reverse));
     sources.push(this.seek.range(from, to, reverse, Infinity));
@@ -80,7 +84,7 @@ export class Layers {
   }
 
   findLast(from: IndexKey, to: IndexKey): UmemEntry | undefined {
-    const above = newer(this.active.findLast(from, to), this.frozen?.findLast(from, to));
+    const above = newer(this.active.findLast(from, to), this.frozenOverlay?.findLast(from, to));
     const below = this.seek.findLast(from, to);
     if (!above) return below;
     if (below && compareBytes(above.key, below.key) < 0) return below;
@@ -94,9 +98,9 @@ export class Layers {
   private overlayWith(key: IndexKey): Overlay | undefined {
     this.entry = this.active.find(key);
     if (this.entry !== NONE) return this.active;
-    if (!this.frozen) return undefined;
-    this.entry = this.frozen.find(key);
-    return this.entry === NONE ? undefined : this.frozen;
+    if (!this.frozenOverlay) return undefined;
+    this.entry = this.frozenOverlay.find(key);
+    return this.entry === NONE ? undefined : this.frozenOverlay;
   }
 
   private peekAt(found: Uint8Array): UmemPeek {

@@ -48,9 +48,8 @@ export class Overlay implements KeySource {
   private freeSlot = 0;
   private readonly order = new KeyOrder(this);
   private readonly slab = new Slab();
-  /** What the entries may take in LMDB's pages. */
-  bytes = 0;
-  count = 0;
+  private heldBytes = 0;
+  private entryCount = 0;
 
   private readonly share: PageShare;
 
@@ -64,8 +63,17 @@ export class Overlay implements KeySource {
     this.slots = new Int32Array(SLOTS_PER_ENTRY * entries);
   }
 
+  get count(): number {
+    return this.entryCount;
+  }
+
+  /** What the entries may take in LMDB's pages. */
+  get bytes(): number {
+    return this.heldBytes;
+  }
+
   put(key: IndexKey, value: Uint8Array | undefined, start = 0, end = value?.length ?? 0): void {
-    const hash = hash32(key.bytes, HASH_SEED, key.length);
+    const hash = hashOf(key);
     let entry = this.search(key, hash);
     if (entry === NONE) entry = this.add(key, hash);
     const { fields, arena, share } = this;
@@ -74,8 +82,8 @@ export class Overlay implements KeySource {
     const length = end - start;
     const after = value ? length : -1;
     if (before !== after) {
-      if (before >= 0) this.bytes -= share.of(key.length, before);
-      if (after >= 0) this.bytes += share.of(key.length, after);
+      if (before >= 0) this.heldBytes -= share.of(key.length, before);
+      if (after >= 0) this.heldBytes += share.of(key.length, after);
       fields[at + VALUE_BYTES] = after;
     }
     if (!value) return;
@@ -89,7 +97,7 @@ export class Overlay implements KeySource {
 
   /** The entry of a key; `NONE`: this overlay says nothing about it. */
   find(key: IndexKey): number {
-    return this.count === 0 ? NONE : this.search(key, hash32(key.bytes, HASH_SEED, key.length));
+    return this.entryCount === 0 ? NONE : this.search(key, hashOf(key));
   }
 
   /** The value of an entry where it lies, undefined when the key is removed. Changes with the next `put` of the key. */
@@ -120,7 +128,7 @@ export class Overlay implements KeySource {
 
   /** The entry (a removal, too) with the greatest key from `from` to before `to`; an own copy. */
   findLast(from: IndexKey, to: IndexKey): OverlayEntry | undefined {
-    if (this.count === 0) return undefined;
+    if (this.entryCount === 0) return undefined;
     const order = this.ordered();
     const last = order.before(order.locate(to));
     return last !== undefined && this.countBelow([last], from) === 0 ? this.copyOf(last) : undefined;
@@ -128,7 +136,7 @@ export class Overlay implements KeySource {
 
   /** True when nothing lies from `from` to before `to`. */
   isEmptyBetween(from: IndexKey, to: IndexKey): boolean {
-    if (this.count === 0) return true;
+    if (this.entryCount === 0) return true;
     const order = this.ordered();
     const first = order.locate(from);
     const end = order.locate(to);
@@ -145,7 +153,7 @@ export class Overlay implements KeySource {
   }
 
   private ordered(): KeyOrder {
-    this.order.fileUpTo(this.count);
+    this.order.fileUpTo(this.entryCount);
     return this.order;
   }
 
@@ -178,7 +186,7 @@ export class Overlay implements KeySource {
   /** A key that `search` has not found. */
   private add(key: IndexKey, hash: number): number {
     const { arena } = this;
-    const entry = this.count++;
+    const entry = this.entryCount++;
     const at = entry * FIELDS;
     if (at === this.fields.length) {
       this.grow();
@@ -189,7 +197,7 @@ export class Overlay implements KeySource {
     fields[at + VALUE_BYTES] = -1;
     this.keys[2 * entry] = arena.add(key.bytes, 0, key.length);
     this.keys[2 * entry + 1] = key.length;
-    if (this.count - this.order.count > UNORDERED_MAX) this.ordered();
+    if (this.entryCount - this.order.count > UNORDERED_MAX) this.ordered();
     return entry;
   }
 
@@ -211,4 +219,8 @@ export class Overlay implements KeySource {
     const count = fields.length / FIELDS;
     for (let entry = 0; entry < count; entry++) this.enter(entry, fields[entry * FIELDS + HASH] as number);
   }
+}
+
+function hashOf({ bytes, length }: IndexKey): number {
+  return hash32(bytes, HASH_SEED, length);
 }

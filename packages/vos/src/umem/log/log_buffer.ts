@@ -55,7 +55,7 @@ export class LogBuffer {
   /** Completes the record; the result is its bytes in the file. */
   seal(place: RecordPlace & { readonly durable: number }): number {
     const opsBytes = this.end - RECORD_HEADER_BYTES;
-    if (this.recordBytes > this.buffer.length) this.widen(this.recordBytes);
+    this.reserve(this.recordBytes);
     const { view } = this;
     let at = this.end;
     for (const { offset, bytes, crc } of this.data) {
@@ -77,8 +77,7 @@ export class LogBuffer {
   private op(key: IndexKey, valueBytes: number, mark: number): number {
     const keyBytes = key.length;
     const at = this.end;
-    const end = at + OP_BYTES + keyBytes + valueBytes;
-    if (end > this.buffer.length) this.widen(end);
+    this.reserve(at + OP_BYTES + keyBytes + valueBytes);
     const { buffer } = this;
     buffer[at] = keyBytes & 0xff;
     buffer[at + 1] = (keyBytes | mark) >>> 8;
@@ -92,7 +91,8 @@ export class LogBuffer {
     return start + keyBytes;
   }
 
-  private widen(end: number): void {
+  private reserve(end: number): void {
+    if (end <= this.buffer.length) return;
     const wider = allocate(Math.max(recordBytes(end), this.buffer.length * 2));
     copyBytes(this.buffer, 0, this.end, wider, 0);
     this.use(wider);
