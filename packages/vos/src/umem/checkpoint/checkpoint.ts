@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { isDaosError, lmdbError, type DaosError } from '@daos/common';
+import { AssertionError } from '@daos/gurt';
 
 import { IndexKey } from '../../layout/index_key.js';
 import type { LeveledStore } from '../levels/leveled_store.js';
@@ -100,7 +101,9 @@ async function writeSlice(store: LmdbStore, frozen: Overlay, entries: Int32Array
   return at;
 }
 
+/** Throws a failed assertion, which is no error of LMDB and must not be retried. */
 async function failureOf(error: unknown, path: string): Promise<DaosError> {
+  if (error instanceof AssertionError) throw error;
   return lmdbError(await reasonOf(error), `the index ${path}`, path);
 }
 

@@ -50,7 +50,7 @@ export class Checkpointer {
   drainData: (() => Promise<void>) | undefined;
   private readonly schedule: CheckpointSchedule;
   private shrinkTimer: NodeJS.Timeout | undefined;
-  private isStopped = false;
+  private hasStopped = false;
 
   constructor(
     private readonly index: CheckpointedIndex,
@@ -63,6 +63,11 @@ export class Checkpointer {
     index.compactor?.resume();
   }
 
+  /** True after `stopTimer`. */
+  get isStopped(): boolean {
+    return this.hasStopped;
+  }
+
   /** DER_INVAL. */
   setPolicy(policy: CheckpointPolicy): void {
     this.schedule.setPolicy(policy);
@@ -71,7 +76,7 @@ export class Checkpointer {
   /** The time of the policy does not run out any more. */
   stopTimer(): void {
     this.schedule.restart();
-    this.isStopped = true;
+    this.hasStopped = true;
     clearTimeout(this.shrinkTimer);
   }
 
@@ -88,8 +93,8 @@ export class Checkpointer {
   }
 
   /** Freezes the overlay and goes on in the other log file, unless a checkpoint is under way. Call it at the end of a batch. */
-  start(): Promise<void> {
-    if (this.underWay) return this.underWay;
+  start(): void {
+    if (this.underWay) return;
     const { layers, log, compactor } = this.index;
     compactor?.suspend();
     this.schedule.restart();
@@ -105,7 +110,6 @@ export class Checkpointer {
         this.underWay = undefined;
         this.hooks.onEnded();
       });
-    return this.underWay;
   }
 
   private async write(frozen: Overlay, position: LogPosition, hasLoggedData: boolean): Promise<void> {
@@ -150,7 +154,7 @@ export class Checkpointer {
   /** A full file system would not give the blocks back, and the log needs them to free space. */
   private shrinkLater(): void {
     const { log, room } = this.index;
-    if (this.shrinkTimer || this.isStopped || !log.hasGrown) return;
+    if (this.shrinkTimer || this.hasStopped || !log.hasGrown) return;
     this.shrinkTimer = setTimeout(() => {
       this.shrinkTimer = undefined;
       if (!this.underWay && !room.shortage && this.hooks.isHealthy()) log.shrink();

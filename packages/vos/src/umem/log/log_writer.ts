@@ -1,7 +1,8 @@
 import { performance } from 'node:perf_hooks';
 
-import { DaosError } from '@daos/common';
+import type { DaosError } from '@daos/common';
 
+import { asIndexFailure, type IndexFailure } from '../failure.js';
 import { Batch } from './batch.js';
 import { LogBuffer } from './log_buffer.js';
 import type { LogPosition } from './log_position.js';
@@ -20,7 +21,7 @@ interface Flush {
   readonly durable: number;
   /** Writes that are not done: the record, and the data that it depends on. */
   writesLeft: number;
-  error: DaosError | undefined;
+  error: IndexFailure | undefined;
 }
 
 /**
@@ -41,7 +42,7 @@ export interface LogWriterHooks {
   /** A record is written. */
   readonly onWritten: LogWriteListener | undefined;
   /** Nothing can be acknowledged any more. */
-  onFailure(error: DaosError): void;
+  onFailure(error: IndexFailure): void;
 }
 
 /**
@@ -63,7 +64,7 @@ export class LogWriter {
   /** The longest generation since the last `shrink`. */
   private peakBytes = 0;
   private last: Batch | undefined;
-  private failure: DaosError | undefined;
+  private failure: IndexFailure | undefined;
   /** The file of the present generation. */
   private wal: Wal;
   private other: Wal;
@@ -192,8 +193,8 @@ export class LogWriter {
       await Promise.all(this.wals.map((wal) => wal.sync()));
     } catch (error) {
       // the kernel may have dropped what it could not write: a flush that succeeds later says nothing about it
-      this.hooks.onFailure(asDaosError(error));
-      throw asDaosError(error);
+      this.hooks.onFailure(asIndexFailure(error));
+      throw asIndexFailure(error);
     }
     if (sequenceDistance(this.durable, upTo) > 0) this.durable = upTo;
   }
@@ -217,7 +218,7 @@ export class LogWriter {
   }
 
   /** Refuses all that is under way and all that will come. */
-  fail(error: DaosError): void {
+  fail(error: IndexFailure): void {
     this.failure ??= error;
     for (const { reject } of this.sealWaiters.splice(0)) reject(error);
   }
@@ -263,7 +264,7 @@ export class LogWriter {
       await write;
       flush.writesLeft--;
     } catch (error) {
-      flush.error ??= asDaosError(error);
+      flush.error ??= asIndexFailure(error);
       this.hooks.onFailure(flush.error);
     }
     this.acknowledge();
@@ -304,8 +305,4 @@ export class LogWriter {
     if (this.lastWithData !== undefined && sequenceDistance(this.lastWithData, sequence) >= 0) this.lastWithData = undefined;
     while (this.sealWaiters[0] && sequenceDistance(this.sealWaiters[0].sequence, sequence) >= 0) this.sealWaiters.shift()?.resolve();
   }
-}
-
-export function asDaosError(error: unknown): DaosError {
-  return error instanceof DaosError ? error : new DaosError('NVME_IO', `index: ${String(error)}`, { cause: error });
 }
