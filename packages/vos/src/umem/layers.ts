@@ -1,4 +1,4 @@
-import { Slab } from '@daos/gurt';
+import { Slab, assert } from '@daos/gurt';
 
 import { EMPTY, compareBytes, copyBytes, viewOf } from '../layout/bytes.js';
 import type { IndexKey } from '../layout/index_key.js';
@@ -37,6 +37,7 @@ export class Layers {
 
   /** What was modified up to now goes to LMDB. */
   freeze(): Overlay {
+    assert(!this.frozenOverlay, 'an overlay is frozen only when LMDB has the one before');
     const frozen = this.active;
     this.frozenOverlay = frozen;
     // as many are to be expected again: growing takes milliseconds
@@ -46,6 +47,7 @@ export class Layers {
 
   /** What was frozen is in LMDB. */
   thaw(): void {
+    assert(this.frozenOverlay, 'a checkpoint ends once');
     this.store.resetReadTxn();
     this.frozenOverlay = undefined;
   }

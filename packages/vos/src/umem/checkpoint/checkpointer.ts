@@ -1,4 +1,5 @@
 import type { DaosError } from '@daos/common';
+import { assert } from '@daos/gurt';
 
 import type { Layers } from '../layers.js';
 import { LeveledStore } from '../levels/leveled_store.js';
@@ -131,7 +132,10 @@ export class Checkpointer {
       sliceEntries: () => this.sliceEntries(),
       onFailure: (error, times) => this.hooks.onRefused(error, times),
     };
+    assert(log.isDurableBefore(position), 'nothing reaches LMDB before its log record is durable');
     await writeCheckpoint(store, frozen, position, writing);
+    assert(frozen.count === entries && frozen.bytes === bytes, 'a frozen overlay is not modified');
+    log.checkpointed(position);
     if (store instanceof LeveledStore && !room.shortage) await mergeLevels(store, entries, writing);
     layers.thaw();
     this.storeBytes = usedBytesOf(store);

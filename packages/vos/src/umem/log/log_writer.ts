@@ -1,6 +1,7 @@
 import { performance } from 'node:perf_hooks';
 
 import type { DaosError } from '@daos/common';
+import { assert } from '@daos/gurt';
 
 import { asIndexFailure, type IndexFailure } from '../failure.js';
 import { Batch } from './batch.js';
@@ -54,12 +55,16 @@ export class LogWriter {
   private readonly flushes: Flush[] = [];
   private readonly spareBuffers: LogBuffer[] = [];
   private readonly sealWaiters: SealWaiter[] = [];
+  /** The batch that was acknowledged last. */
+  private acknowledged: number;
   /** Highest number that is durable with all before it. */
   private durable: number;
   /** As `durable`, as a record that is durable itself tells. */
   private sealed: number;
   /** The last record with data beside it, until it is sealed. */
   private lastWithData: number | undefined;
+  /** Where a recovery would begin: the position that LMDB has. */
+  private replayStart: LogPosition;
   private bytesInFlight = 0;
   /** The longest generation since the last `shrink`. */
   private peakBytes = 0;
@@ -80,6 +85,8 @@ export class LogWriter {
   ) {
     this.durable = sequenceAfter(position.sequence, -1);
     this.sealed = this.durable;
+    this.acknowledged = this.durable;
+    this.replayStart = position;
     [this.wal, this.other] = position.generation % 2 === 0 ? wals : [wals[1], wals[0]];
     this.wal.restart();
   }
@@ -140,6 +147,8 @@ export class LogWriter {
   }
 
   write(batch: Batch): void {
+    assert(!this.failure, 'nothing is logged after a failure');
+    assert(this.hasRoomFor(batch), 'a batch is submitted only when the log has space for it');
     const { buffer, data } = batch;
     const { generation, sequence } = this.position;
     this.position = { generation, sequence: sequenceAfter(sequence, 1) };
@@ -153,7 +162,7 @@ export class LogWriter {
       startMs,
       queued,
       durable: this.durable,
-      writesLeft: data.length,
+      writesLeft: data.length + 1,
       error: undefined,
     };
     this.last = batch;
@@ -163,26 +172,37 @@ export class LogWriter {
     const bytes = buffer.seal({ generation, sequence, durable: this.durable });
     for (const done of data) void this.awaitWrite(flush, done);
     if (this.isDurable) {
-      flush.writesLeft++;
       void this.awaitWrite(flush, this.wal.append(buffer.buffer, bytes));
       this.growOther();
       return;
     }
     const late = this.wal.appendNow(buffer.buffer, bytes);
-    if (late) {
-      flush.writesLeft++;
-      void this.awaitWrite(flush, late);
-    }
+    if (late) void this.awaitWrite(flush, late);
+    else flush.writesLeft--;
     this.acknowledge();
   }
 
   /** Goes on in the other file, whose content must not be needed any more. The result is where that begins. */
   switchLog(): LogPosition {
+    this.assertOtherIsFree();
     this.peakBytes = Math.max(this.peakBytes, this.wal.bytes);
     this.position = { generation: sequenceAfter(this.position.generation, 1), sequence: this.position.sequence };
     [this.wal, this.other] = [this.other, this.wal];
     this.wal.restart();
     return this.position;
+  }
+
+  /** True when all records before the position are durable. */
+  isDurableBefore({ sequence }: LogPosition): boolean {
+    return sequenceDistance(this.durable, sequence) <= 1;
+  }
+
+  /** A checkpoint has stored the result of `switchLog` in LMDB: the other file is free. */
+  checkpointed(position: LogPosition): void {
+    const { generation, sequence } = this.replayStart;
+    assert(position.generation === sequenceAfter(generation, 1), 'each checkpoint ends one generation of the log');
+    assert(sequenceDistance(sequence, position.sequence) >= 0, 'the start of replay never moves back');
+    this.replayStart = position;
   }
 
   /** Resolves when all records that are with the kernel now are durable. Nothing is acknowledged after a failure. */
@@ -243,9 +263,13 @@ export class LogWriter {
   shrink(): void {
     const wanted = this.wantedFor(Math.max(this.peakBytes, this.wal.bytes));
     this.peakBytes = 0;
-    // the records of the other file are in the index
+    this.assertOtherIsFree();
     this.other.restart();
     for (const wal of this.wals) if (wal.blockBytes > (wanted > BYTES_FIRST ? 2 * wanted : wanted)) wal.shrink(wanted);
+  }
+
+  private assertOtherIsFree(): void {
+    assert(this.replayStart.generation === this.position.generation, 'a log file is reused only after its checkpoint');
   }
 
   private growOther(): void {
@@ -285,6 +309,9 @@ export class LogWriter {
         flush.batch.reject(flush.error);
         continue;
       }
+      assert(flush.writesLeft === 0, 'a batch is acknowledged only when its record and its data are written');
+      assert(flush.sequence === sequenceAfter(this.acknowledged, 1), 'batches are acknowledged in sequence, and none after a lost one');
+      this.acknowledged = flush.sequence;
       if (this.isDurable) this.durable = flush.sequence;
       this.hooks.onWritten?.({
         bytes: flush.payloadBytes,
@@ -301,6 +328,8 @@ export class LogWriter {
   }
 
   private unseal(sequence: number): void {
+    assert(sequenceDistance(this.sealed, sequence) >= 0, 'what is sealed stays sealed');
+    assert(sequenceDistance(sequence, this.durable) > 0, 'a record is sealed by a later one that is durable');
     this.sealed = sequence;
     if (this.lastWithData !== undefined && sequenceDistance(this.lastWithData, sequence) >= 0) this.lastWithData = undefined;
     while (this.sealWaiters[0] && sequenceDistance(this.sealWaiters[0].sequence, sequence) >= 0) this.sealWaiters.shift()?.resolve();

@@ -1,4 +1,5 @@
 import { DaosError, isDaosError } from '@daos/common';
+import { assert } from '@daos/gurt';
 import { crc32c } from '@node-rs/crc32';
 
 import { viewOf } from '../../layout/bytes.js';
@@ -59,6 +60,7 @@ export async function recover(
   const { records, logBytes, isCut, verified } = await scanLog(files, begin, dataFile);
   if (records > 0) await makeDurable(files, verified, dataFile);
   const { newest, entries } = await collect(files, begin, records, dataFile);
+  assert(records > 0 || (verified.length === 0 && entries === 0), 'a recovery applies only what it has made durable');
   const position = {
     // beyond all that is in the files: what a torn record left there must never match a new one
     generation: sequenceAfter(begin.generation, 2),
@@ -76,6 +78,8 @@ async function scanLog(files: readonly [LogFile, LogFile], begin: LogPosition, d
   /** Data of records that may be unacknowledged, with the log's extent before each. */
   let unverified: { readonly sequence: number; readonly data: readonly DataSum[]; readonly before: Omit<LogScan, 'verified'> }[] = [];
   for await (const record of recordsFrom(files, begin)) {
+    // the reader ends at damage, so no content of the files can fail this
+    assert(record.sequence === sequenceAfter(begin.sequence, records), 'records are replayed in sequence, without a gap');
     if (record.durable !== undefined && sequenceDistance(durable, record.durable) > 0) {
       const { durable: known } = record;
       durable = known;

@@ -1,6 +1,8 @@
 import { isNoRoom } from '@daos/common';
+import { assert } from '@daos/gurt';
 
 import type { LogFile, LogFiles } from './log_files.js';
+import { SECTOR_BYTES } from './log_record.js';
 import type { Room } from '../space/room.js';
 
 /**
@@ -101,14 +103,14 @@ export class Wal {
    * Begins another generation; what the file held must not be needed any more, and no append be under way.
    */
   restart(): void {
+    assert(this.appends.size === 0, 'a log file is reused only when no write to it is in flight');
     this.position = 0;
     this.canGrow = true;
   }
 
   /** Logs a sealed record. Resolves when it is durable; `buffer` must not change before. */
   async append(buffer: Uint8Array, bytes: number): Promise<void> {
-    const at = this.position;
-    this.position += bytes;
+    const at = this.advance(bytes);
     // zeros on their way must not land on top of a record
     const growing = this.position > this.allocatedBytes ? this.growing : undefined;
     const written = this.writeRecord(buffer, bytes, at, growing);
@@ -129,8 +131,7 @@ export class Wal {
    * is logged; `buffer` must not change before.
    */
   appendNow(buffer: Uint8Array, bytes: number): Promise<void> | undefined {
-    const at = this.position;
-    this.position += bytes;
+    const at = this.advance(bytes);
     if (at + bytes > this.allocatedBytes) this.allocatedBytes = at + bytes;
     try {
       this.file.writeNow(buffer, bytes, at);
@@ -173,6 +174,15 @@ export class Wal {
     // a file that keeps its length has more blocks than are counted on, and holds only older generations there
     const truncated = this.file.truncate(bytes).catch(() => undefined);
     this.resize(truncated);
+  }
+
+  /** Returns where the record goes. */
+  private advance(bytes: number): number {
+    // or the next record would share a sector with this one, and a torn write could damage it after it was acknowledged
+    assert(bytes > 0 && bytes % SECTOR_BYTES === 0, 'a record has sectors of its own');
+    const at = this.position;
+    this.position += bytes;
+    return at;
   }
 
   private async writeRecord(buffer: Uint8Array, bytes: number, at: number, after: Promise<void> | undefined): Promise<void> {
