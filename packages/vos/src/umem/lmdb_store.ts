@@ -21,7 +21,7 @@ export interface StoreKey {
 
 /**
  * A value as the part of a larger array from `start` to `end`. lmdb takes it at the call, so that one object serves for many
- * values: an array for each would be most of what a checkpoint allocates.
+ * values: an array for each would be most of what a checkpoint allocates. lmdb does not document this: `lmdb_contract.test.ts` checks it.
  */
 export interface StoreSpan extends Uint8Array {
   start: number;
