@@ -93,8 +93,11 @@ export class Checkpointer {
     return !this.underWay && entries > 0 && this.schedule.isDue({ entries, logBytes: log.bytes, isOutgrown: log.isOutgrown });
   }
 
-  /** Freezes the overlay and goes on in the other log file, unless a checkpoint is under way. Call it at the end of a batch. */
-  start(): void {
+  /**
+   * Freezes the overlay and goes on in the other log file, unless a checkpoint is under way. Call it at the end of a batch. `logged`
+   * resolves when all batches with modifications in the overlay are acknowledged.
+   */
+  start(logged: Promise<void>): void {
     if (this.underWay) return;
     const { layers, log, compactor } = this.index;
     compactor?.suspend();
@@ -105,7 +108,7 @@ export class Checkpointer {
     this.hasLoggedData = false;
     const position = log.switchLog();
     this.options.onEvent?.({ type: 'logSwitched', generation: position.generation, bytesBefore });
-    this.underWay = this.write(frozen, position, hasLoggedData)
+    this.underWay = this.write(frozen, position, logged, hasLoggedData)
       .catch((error: unknown) => this.hooks.onFailure(error))
       .finally(() => {
         this.underWay = undefined;
@@ -113,16 +116,14 @@ export class Checkpointer {
       });
   }
 
-  private async write(frozen: Overlay, position: LogPosition, hasLoggedData: boolean): Promise<void> {
+  private async write(frozen: Overlay, position: LogPosition, logged: Promise<void>, hasLoggedData: boolean): Promise<void> {
     const { path, store, layers, log, room, compactor } = this.index;
     const { dataFile, durability, onEvent } = this.options;
     const { count: entries, bytes } = frozen;
     const started = performance.now();
     onEvent?.({ type: 'checkpointBegun', entries, bytes });
-    // nothing may reach LMDB before the log has it, or a crash could leave half of a batch there; the batch
-    // that is being closed now is the last one in the overlay
-    await Promise.resolve();
-    await log.tail;
+    // nothing may reach LMDB before the log has it, or a crash could leave half of a batch there
+    await logged;
     if (durability === 'none') await log.sync();
     // what the log held of the data file is given up with it
     if (hasLoggedData) await this.drainData?.();

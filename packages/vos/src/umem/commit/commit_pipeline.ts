@@ -350,8 +350,11 @@ export class CommitPipeline {
     else this.sealIfWanted();
   }
 
+  /** A batch that is closing is in the overlay, although its record may have to wait for an allocation in the other log file. */
   private startCheckpoint(): void {
-    if (!this.isStopped) this.checkpointer.start();
+    const { phase, batch } = this.state;
+    assert(!batch || phase === 'closing', 'a checkpoint begins at the end of a batch');
+    if (phase !== 'stopped') this.checkpointer.start(batch?.outcome ?? this.log.tail);
   }
 
   /** A transaction of a checkpoint has failed: resolves when to try again. The log has what is in it. */
