@@ -53,10 +53,14 @@ export interface Reference {
   readonly isDirectory: boolean;
 }
 
-/** A change that could not be stored after its call had returned. */
-export interface Loss {
+/** A change that is not stored although its call has returned. */
+export interface Unstored {
   readonly path: string;
   readonly call: string;
+}
+
+/** Such a change that was discarded. */
+export interface Loss extends Unstored {
   readonly error: string;
 }
 

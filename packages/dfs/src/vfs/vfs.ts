@@ -13,7 +13,7 @@ import { Data, VfsFile } from './ops/data.js';
 import { listDirectory, prefetch } from './ops/listing.js';
 import { Names, checkName, type RenameMode } from './ops/names.js';
 import { type Absent, type AttributeUpdate, type Attributes, type Creation, type Entry, type Listed } from './types.js';
-import type { Maybe, NodeId, OpenMode, Reference, VfsOptions, WriteMode } from './types.js';
+import type { Maybe, NodeId, OpenMode, Reference, Unstored, VfsOptions, WriteMode } from './types.js';
 import type { View } from './view.js';
 
 /**
@@ -306,7 +306,12 @@ export class Vfs {
     for (const node of nodes) if (node && node.openCount > 0) node.isFenced = true;
   }
 
-  /** Stores everything and frees the orphans. Returns false if any buffered change was ever lost. */
+  /** The changes that would be lost if the process ended now. */
+  unstored(): Unstored[] {
+    return [...this.context.journal.unstored(), ...this.context.streams.unstored()];
+  }
+
+  /** Stores everything, however long the servers are away, and frees the orphans. Returns false if any buffered change was ever lost. */
   async close(): Promise<boolean> {
     const { cache, journal, streams, pages } = this.context;
     if (this.isClosed) return !journal.failure;

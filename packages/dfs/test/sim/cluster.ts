@@ -19,6 +19,7 @@ export interface Key {
 
 export interface Modification {
   readonly caller: Caller;
+  readonly begunMs: number;
   readonly mapVersion: number;
   readonly writes: readonly Key[];
   readonly reads: readonly Key[];
@@ -29,6 +30,8 @@ export interface Modification {
 }
 
 export const TARGETS = ['t0', 't1', 't2'];
+/** Targets cannot tell whether an older modification was applied. */
+export const REMEMBERED_MS = 120_000;
 
 /** One incarnation of a target. */
 export class Target implements AdmissionHost {
@@ -124,6 +127,7 @@ export class Cluster {
     const { caller, mapVersion, writes, reads, fence, space, apply } = modification;
     const id = `${caller.dtiClient} ${caller.dtiHlc}`;
     this.checkMap(mapVersion, caller);
+    if (this.simulation.nowMs > modification.begunMs + REMEMBERED_MS) throw new DaosError('EP_OLD');
     let end = (): void => undefined;
     // It also ends when its leader dies.
     const running = new Promise<void>((resolve) => (end = resolve));

@@ -6,6 +6,7 @@ import { KernelPages } from '../../src/vfs/cache/kernel_pages.js';
 import { Node } from '../../src/vfs/cache/node.js';
 import { Draft } from '../../src/vfs/journal/draft.js';
 import { Journal } from '../../src/vfs/journal/journal.js';
+import { Conflict } from '../../src/vfs/store/store.js';
 import { View } from '../../src/vfs/view.js';
 import { vfsScenario } from './vfs_scenario.js';
 
@@ -35,7 +36,7 @@ const PLANTS: Record<string, Plant> = {
   ],
   'changes are buffered without granted space': [View, 'hasSpace', () => true, /nothing is lost|stat shows/],
   'a modification overtakes the journal': [Journal, 'preceding', () => undefined, /leave a prefix/],
-  'a conflict discards its whole batch': [Journal, 'storeSteps', (_, __, cause) => Promise.reject(cause as Error), /precedes it/],
+  'a conflict discards its whole batch': [Journal, 'storeSteps', () => Promise.reject(new Conflict()), /precedes it/],
   'a write is stored unchecked after a lost lease': [
     Draft,
     'toCommit',

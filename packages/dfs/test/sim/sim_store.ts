@@ -1,5 +1,5 @@
 // A client's store on the simulated cluster, with the real lease session.
-import { DaosError, Retry, isDaosError, type Epoch, type ObjectId } from '@daos/common';
+import { DaosError, Retry, isDaosError, objectIdToString, type Epoch, type ObjectId } from '@daos/common';
 import { LeaseSession, type ObjectState, type SessionTransport } from '@daos/object/dc';
 import { acquire, admit, type Caller } from '@daos/object/ds';
 import { LeaseLevel, type SessionAcquire, type SessionPoll } from '@daos/object/rpc';
@@ -109,6 +109,14 @@ export class SimStore implements VfsStore, SessionTransport {
     return undefined;
   }
 
+  ownsOrphan(oid: ObjectId) {
+    return this.get({ oid: SUPERBLOCK, dkey: Buffer.from('orphans') }, () => this.container.orphans.has(objectIdToString(oid)));
+  }
+
+  isRevoked() {
+    return Promise.resolve(this.cluster.closedHandles.has(this.handle));
+  }
+
   readEntries(directory: ObjectId, names: readonly Buffer[]) {
     return Promise.all(
       names.map(async (name) => {
@@ -180,8 +188,14 @@ export class SimStore implements VfsStore, SessionTransport {
     };
     const isAdding = commit.entries.some(({ after }) => after) || commit.files.some(({ extents }) => extents.length > 0);
     const space = !isAdding ? 'none' : commit.isGranted ? 'granted' : 'free';
+    const apply = (): Epoch => {
+      for (const file of commit.files) {
+        file.shift = file.appendedAt === undefined ? 0n : this.container.content(file.inode.oid).size - file.appendedAt;
+      }
+      return this.container.commit(sent);
+    };
     return {
-      epoch: await this.put({ writes, reads, fence: commit.isLeased ? 'leased' : 'fenced', space }, () => this.container.commit(sent)),
+      epoch: await this.put({ writes, reads, fence: commit.isLeased ? 'leased' : 'fenced', space }, apply, Infinity),
       hasKeptTimes: true,
     };
   }
@@ -224,20 +238,29 @@ export class SimStore implements VfsStore, SessionTransport {
     );
   }
 
-  private put<T>({ writes, reads, fence, space }: Pick<Modification, 'writes' | 'reads' | 'fence' | 'space'>, apply: () => T): Promise<T> {
-    const [caller, firstVersion] = [this.caller(this.now()), this.mapVersion];
+  private put<T>(
+    { writes, reads, fence, space }: Pick<Modification, 'writes' | 'reads' | 'fence' | 'space'>,
+    apply: () => T,
+    timeoutMs = OPERATION_MS,
+  ): Promise<T> {
+    const [caller, firstVersion, begunMs] = [this.caller(this.now()), this.mapVersion, this.cluster.simulation.nowMs];
     const fenceAt = (mapVersion: number) =>
       !this.hasSession ? undefined : fence === 'leased' && mapVersion !== firstVersion ? 'lost' : fence;
     return this.retrying(
       (writes[0] as Key).oid,
       (mapVersion) => (target) =>
-        this.cluster.modify(target, { caller, mapVersion, writes, reads, fence: fenceAt(mapVersion), space, apply }) as Promise<T>,
+        this.cluster.modify(target, { caller, begunMs, mapVersion, writes, reads, fence: fenceAt(mapVersion), space, apply }) as Promise<T>,
+      timeoutMs,
     );
   }
 
-  private async retrying<T>(oid: ObjectId, workFor: (mapVersion: number) => (target: Target) => Promise<T>): Promise<T> {
+  private async retrying<T>(
+    oid: ObjectId,
+    workFor: (mapVersion: number) => (target: Target) => Promise<T>,
+    timeoutMs = OPERATION_MS,
+  ): Promise<T> {
     const { clock, random } = this.process;
-    const endMs = clock.monotonicMs() + OPERATION_MS;
+    const endMs = clock.monotonicMs() + timeoutMs;
     for (let pauseMs = 1; ; pauseMs = Math.min(3000, 2 * pauseMs)) {
       const places = this.cluster.placesOf(oid).filter(({ isReadable }) => isReadable);
       this.rpcs++;

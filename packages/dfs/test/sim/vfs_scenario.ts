@@ -37,14 +37,33 @@ import { SimStore } from './sim_store.js';
 const WORK_MS = 14_000;
 /** Longer than a session takes to expire. */
 const FAULT_MS_MAX = 13_000;
+/** Longer than a call waits; some are longer than the targets remember a modification. */
+const LONG_FAULT_MS = { min: 65_000, max: 200_000 };
 const DURABILITIES: readonly Durability[] = ['close', 'close', 'async', 'async', 'write'];
 
 const mountsOf = (seed: number): string[] => ['m0', 'm1', 'm2'].slice(0, 2 + (seed % 2));
 const hasFaults = (seed: number): boolean => seed % 5 !== 0;
 const hasPause = (seed: number): boolean => seed % 5 === 1;
+const hasLongFault = (seed: number): boolean => seed % 5 === 3;
+
+/** The targets or a mount are away for minutes, from about the time of a commit. */
+function longFaultsOf(seed: number): Fault[] {
+  const random = seededRandom(seed);
+  const forMs = LONG_FAULT_MS.min + random.below(LONG_FAULT_MS.max - LONG_FAULT_MS.min);
+  const when = { at: random.next(), after: { moment: 'commit', count: 1 + random.below(30) } };
+  const kinds: Fault[][] = [
+    [{ ...when, kind: 'outage', args: { processes: TARGETS, forMs } }],
+    [...TARGETS, 'm0'].map((process) => ({ ...when, kind: 'stall', args: { process, forMs } })),
+    [{ ...when, kind: 'stall', args: { process: 'm0', forMs } }],
+    [{ ...when, kind: 'mute', args: { process: 'm0', way: 'in', forMs } }],
+    [{ ...when, kind: 'partition', args: { side: ['m0'], forMs } }],
+  ];
+  return kinds[random.below(kinds.length)] ?? [];
+}
 
 function faultsOf(seed: number): Fault[] {
   if (!hasFaults(seed)) return [];
+  if (hasLongFault(seed)) return longFaultsOf(seed);
   if (hasPause(seed)) {
     // The targets restart while a mount with a buffered write is paused, so they do not remember its session.
     const after = { moment: 'buffered', count: 1 };
@@ -105,7 +124,10 @@ async function run(simulation: Simulation<Message>): Promise<void> {
     simulation.process(name, (self) => {
       // The agent closes the handles of a process that has died, unless its whole machine has.
       if (self.random.below(2)) cluster.closedHandles.add(`${name} ${self.incarnation - 1}`);
-      const kernel = new ModelKernel(self, new SimStore(self, cluster), durability);
+      const store = new SimStore(self, cluster);
+      const commit = store.commit.bind(store);
+      if (name === 'm0') store.commit = (one) => (simulation.reach('commit'), commit(one));
+      const kernel = new ModelKernel(self, store, durability);
       kernels.set(self, kernel);
       const step = (): Promise<void> => {
         simulation.reach('step');
@@ -152,7 +174,8 @@ async function run(simulation: Simulation<Message>): Promise<void> {
   // Faults may still be in force, so this can take long, and fail.
   for (const [process, { vfs }] of kernels) start(process, [() => vfs.syncDirectory(ROOT_ID).catch(() => undefined)]);
   await settle('all syncs');
-  if (world.hasFaults) await simulation.runAsync(Math.max(simulation.nowMs, WORK_MS + FAULT_MS_MAX) + 6000);
+  if (world.hasFaults)
+    await simulation.runAsync(Math.max(simulation.nowMs, WORK_MS + (hasLongFault(seed) ? LONG_FAULT_MS.max : FAULT_MS_MAX)) + 6000);
   await settle('all restarts');
 
   assertLinearizable(registerModel, history.operations);
@@ -164,6 +187,7 @@ async function run(simulation: Simulation<Message>): Promise<void> {
   assert(new Set(records).size === records.length, 'no append is stored twice');
   for (const record of world.appended) assert(records.includes(record), `the durable append ${record} is in the log`);
   for (const [process, kernel] of kernels) {
+    for (const { error } of kernel.losses) assert(/conflicting|ENOTEMPTY/.test(error), `only a conflict discards a change, not ${error}`);
     const [first] = kernel.losses;
     const isPrivate = first && /^\/(m\d|private)\//.test(first.path) && first.error.includes('conflicting');
     assert(!isPrivate, 'a conflict discards nothing that precedes it');

@@ -129,7 +129,8 @@ export class Loader {
     const { epoch } = node.content;
     const { born, punched, isPunched } = await objectLife(node.lease && this.store.life(node.inode));
     const isSearched = isPunched || searches || absence?.isSearched === true;
-    const search = isPunched || !searches || absence?.isSearched ? 'skipped' : await this.search(node);
+    const search =
+      isPunched || !searches || absence?.isSearched ? 'skipped' : await this.search(node, (oid) => objectIdEquals(oid, node.oid));
     if (search === 'found' || !isAway()) return;
     // Aggregation removes a punch together with what it has hidden.
     const hasLostContent = !node.directory && node.linkedEpoch !== 0n && (born === 0n || (born > node.linkedEpoch && born !== punched));
@@ -137,6 +138,13 @@ export class Loader {
     const size = isPunched && !node.directory ? await unlessDer('EP_OLD', this.store.sizeBefore(node.inode, punched)) : undefined;
     const past = size === undefined ? undefined : { epoch: punched, size };
     if (isAway()) node.absence = { isRemoved, past, isSearched, epoch };
+  }
+
+  /** Whether a search that begins where the first node was last seen finds an entry of any of them. */
+  async isInTree(nodes: readonly Node[]): Promise<boolean> {
+    const [first] = nodes;
+    const wanted = new Set(nodes.map(({ oid }) => objectIdToKey(oid)));
+    return first !== undefined && (await this.search(first, (oid) => wanted.has(objectIdToKey(oid)))) === 'found';
   }
 
   /** Returns the nodes whose state the targets have not reported. */
@@ -159,7 +167,7 @@ export class Loader {
     [holder.completeAt, holder.misses] = [at, 0];
   }
 
-  private async search(node: Node): Promise<'found' | 'missing'> {
+  private async search(node: Node, isWanted: (oid: ObjectId) => boolean): Promise<'found' | 'missing'> {
     const starts = new Set<Node>();
     for (let at = node.home.holder.owner; at && !starts.has(at); at = at.home.holder.owner) starts.add(at);
     const visited = new Set<bigint>();
@@ -175,7 +183,7 @@ export class Loader {
           for (const [i, entry] of (await this.store.readEntries(oid, names)).entries()) {
             if (!entry || entry instanceof Error) continue;
             const below = [...path, names[i] as Buffer];
-            if (objectIdEquals(entry.inode.oid, node.oid)) return this.walk(start, below);
+            if (isWanted(entry.inode.oid)) return this.walk(start, below);
             if (isDirectory(entry.inode)) queue.push({ oid: entry.inode.oid, path: below });
           }
           if ((left -= names.length + 1) <= 0) return 'missing';

@@ -29,6 +29,11 @@ export class Batch implements Footprint {
   readonly debts: SpaceNeeds[] = [];
   /** A lease that it relies on was lost, so the store has to check its conditions. */
   isLost = false;
+  /** The batches that have to end before it is sent. */
+  earlier: readonly Batch[] = [];
+  /** Its commit, or an earlier one, has failed and waits for the servers or for free space. Recalls do not wait for it. */
+  isStalled = false;
+  private stallWaiters: (() => void)[] | undefined;
   bytes = 0;
   /** Roughly its operations in the transaction. */
   weight = 0;
@@ -41,6 +46,15 @@ export class Batch implements Footprint {
   /** `isChecked`: one operation that has no exclusive leases, or no space granted. Nobody may see its changes before it has ended. */
   constructor(readonly isChecked: boolean) {
     this.done = new Promise((resolve) => (this.end = resolve));
+  }
+
+  stall(): void {
+    this.isStalled = true;
+    for (const wake of this.stallWaiters ?? []) wake();
+  }
+
+  async endedOrStalled(): Promise<void> {
+    if (!this.isStalled) await Promise.race([this.done, new Promise<void>((resolve) => (this.stallWaiters ??= []).push(resolve))]);
   }
 
   /** Call it right after the step has changed the cache. */

@@ -16,21 +16,21 @@ type Mutable<T> = { -readonly [Key in keyof T]: T[Key] extends readonly (infer I
  * cache. Only epochs are filled in when it is sent: those of the commits before it are known by then.
  */
 export class Draft {
-  private readonly commit: Mutable<Pick<Commit, 'freed' | 'orphans' | 'links' | 'unchanged'>> = {
+  readonly commit: Mutable<Pick<Commit, 'freed' | 'orphans' | 'links' | 'unchanged'>> = {
     freed: [],
     orphans: [],
     links: [],
     unchanged: [],
   };
-  private readonly entries: (readonly [EntryWrite, Node | undefined])[] = [];
-  private readonly patches: (readonly [EntryPatch, Node, before: Inode])[] = [];
-  private readonly files: FileWrite[] = [];
+  readonly entries: (readonly [EntryWrite, Node | undefined])[] = [];
+  readonly patches: (readonly [EntryPatch, Node, before: Inode])[] = [];
+  readonly files: (readonly [FileWrite, Node])[] = [];
   /** Files whose content it overwrites or removes. */
   private readonly overwritten: Node[] = [];
   /** The files and directories whose objects it modifies, and whether that counts for their mtime. */
   readonly modified = new Map<Node, boolean>();
 
-  constructor(private readonly footprint: Footprint) {
+  constructor(readonly footprint: Footprint) {
     for (const [dentry, before] of footprint.dentries) {
       if (!before.isReplaced || (!before.node && !dentry.node)) continue;
       const { node, isReference } = dentry;
@@ -71,7 +71,7 @@ export class Draft {
         return node && after && 'inode' in after ? { ...entry, after: { ...after, inode: this.withEpoch(after.inode, node) } } : entry;
       }),
       patches: this.patches.map(([patch, node]) => ({ ...patch, fields: this.withEpoch(patch.fields, node) })),
-      files: this.files,
+      files: this.files.map(([file]) => file),
       unchanged: [
         ...this.commit.unchanged,
         ...(isLost ? this.patches : []).map(([{ directory, name }, , inode]) => ({ directory, name, inode, xattrs: undefined })),
@@ -116,7 +116,7 @@ export class Draft {
     const { inode } = node;
     const isTruncated = file.isTruncated && !isNew;
     if (!isTruncated && file.extents.count === 0) return;
-    this.files.push({ inode, isTruncated, extents: file.extents.list(), appendedAt: file.isAppendOnly ? file.size : undefined });
+    this.files.push([{ inode, isTruncated, extents: file.extents.list(), appendedAt: file.isAppendOnly ? file.size : undefined }, node]);
     this.overwritten.push(node);
     this.modified.set(node, true);
   }

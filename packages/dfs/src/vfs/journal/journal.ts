@@ -1,16 +1,19 @@
 import { LeaseLevel } from '@daos/client';
-import { Retry, isDaosError } from '@daos/common';
-import { COSTLY_ASSERTS, assert, extended } from '@daos/gurt';
+import { isDaosError } from '@daos/common';
+import { COSTLY_ASSERTS, assert } from '@daos/gurt';
 
 import { COMMIT_EPOCH } from '../../entry.js';
 import { DfsError, errorOfCall } from '../../error.js';
 import { Node, type Failure, type Holder } from '../cache/node.js';
 import { timesOf } from '../cache/stat_of.js';
 import type { Context } from '../context.js';
-import { Conflict, type Committed } from '../store/store.js';
+import { persist } from '../store/persist.js';
+import { Conflict } from '../store/store.js';
+import type { Unstored } from '../types.js';
 import { Batch } from './batch.js';
 import type { Change } from './change.js';
 import { Draft } from './draft.js';
+import { wasStored } from './outcome.js';
 import { Step } from './step.js';
 
 /** A batch is sealed after this long, which leaves half of the promised second for its commit. */
@@ -26,6 +29,8 @@ const COMMIT_ATTEMPTS_MAX = 8;
 /**
  * Commits batches. In `async` mode all operations join one batch, and each batch needs the one before, so the store always has a prefix of
  * them. Otherwise an operation joins the batch of what it touches, so that files are committed, and fail, on their own.
+ *
+ * A commit is repeated without a deadline while its failure would discard a change whose call has returned; see `canPass`.
  *
  * A batch with leases never waits for one without: that may be waiting for a lease of a client that is waiting for this one.
  */
@@ -106,7 +111,13 @@ export class Journal {
         this.bufferedFor(subject).every((batch) => batches.includes(batch)),
         'a recall commits all changes under its lease',
       );
-    return batches.length === 0 ? undefined : this.settle(batches);
+    for (const batch of batches) this.seal(batch);
+    return batches.length === 0 ? undefined : Promise.all(batches.map((batch) => batch.endedOrStalled()));
+  }
+
+  /** The changes whose calls have returned, and that are not known to be stored. */
+  unstored(): Unstored[] {
+    return acknowledgedIn(this.pending).map(({ node, call }) => ({ path: node.path, call }));
   }
 
   /** Records that a change of a node is lost after its call has returned. */
@@ -163,7 +174,9 @@ export class Journal {
     const neighbors = [...batch.holders.keys()].flatMap(({ batches }) => batches);
     const earlier = [...batch.needs, ...neighbors.filter((other) => other !== batch && other.state === 'sealed' && !other.isChecked)];
     assert(batch.isChecked || !earlier.some(({ isChecked }) => isChecked), 'a batch with leases never waits for one without');
-    void this.send(batch, (batch.steps.length === 1 && batch.steps[0]?.draft) || new Draft(batch), earlier);
+    batch.earlier = earlier;
+    if (earlier.some(({ isStalled, state }) => isStalled && state !== 'ended')) this.stall(batch);
+    void this.send(batch, (batch.steps.length === 1 && batch.steps[0]?.draft) || new Draft(batch));
   }
 
   /**
@@ -185,20 +198,20 @@ export class Journal {
         (!owner || cache.isLeased(owner.contentAt, lease));
       if (!batch.dentries.has(home) && !mayJoin()) continue;
       const step = new Step(undefined, true);
-      step.patch(node, extended(timesOf(node), { objectHlc: COMMIT_EPOCH }));
+      step.patch(node, { ...timesOf(node), objectHlc: COMMIT_EPOCH });
       node.modifiedNs = undefined;
       batch.add(step);
     }
   }
 
-  private async send(batch: Batch, draft: Draft, earlier: readonly Batch[]): Promise<void> {
+  private async send(batch: Batch, draft: Draft): Promise<void> {
     // Also a turn for the caller, who may be in the middle of an operation.
-    await Promise.all(earlier.map(({ done }) => done));
+    await Promise.all(batch.earlier.map(({ done }) => done));
     if (batch.state === 'ended') return;
     for (const { error } of batch.needs) assert(!error, 'a batch is dropped with those that it builds on');
     assert(this.context.options.durability !== 'async' || this.isOldest(batch), 'in async mode the store has a prefix of the batches');
     try {
-      await this.store(batch, batch, draft).catch((error: unknown) => this.storeSteps(batch, error));
+      await this.storeBatch(batch, draft);
       this.succeeded(batch);
     } catch (error) {
       this.fail(batch, error as Error);
@@ -211,52 +224,91 @@ export class Journal {
     return true;
   }
 
+  private async storeBatch(batch: Batch, draft: Draft): Promise<void> {
+    const isDivisible = batch.steps.length > 1;
+    try {
+      await this.store(batch, draft, isDivisible);
+    } catch (error) {
+      if (!isDivisible || !isRefusal(error)) throw error;
+      await this.storeSteps(batch);
+    }
+  }
+
   /** After a refusal of the whole batch, commits its operations one by one, up to the one that is refused. */
-  private async storeSteps(batch: Batch, cause: unknown): Promise<void> {
-    const isRefusal = (error: unknown): boolean =>
-      error instanceof Conflict || error instanceof DfsError || isDaosError(error, 'NOSPACE', 'QUOTA_LIMIT');
-    if (batch.steps.length === 1 || !isRefusal(cause)) throw cause;
+  private async storeSteps(batch: Batch): Promise<void> {
     this.lose(batch);
     for (const dentry of batch.dentries.keys()) dentry.at = 0;
     for (const { step, draft } of [...batch.steps]) {
-      await this.store(batch, step, draft).catch((error: unknown) => {
+      try {
+        await this.store(batch, draft, step.isOptional);
+      } catch (error) {
         if (!step.isOptional || !isRefusal(error)) throw error;
-      });
+      }
       batch.steps.shift();
     }
   }
 
-  private async store(batch: Batch, { nodes }: Batch | Step, draft: Draft): Promise<void> {
-    const { cache } = this.context;
+  /** `takesRefusal`: the caller loses nothing by one, so it does not wait for free space. */
+  private async store(batch: Batch, draft: Draft, takesRefusal: boolean): Promise<void> {
     assert(batch.state === 'sealed', 'no change joins a batch that is being committed');
     if (draft.isEmpty) return;
-    const committed = await this.attempt(batch, nodes, draft);
-    for (const [node, counts] of draft.modified) {
-      cache.stored(node, committed.epoch, counts || !committed.hasKeptTimes);
-      if (!node.directory) node.contentFloor = cache.tick();
-    }
+    const isWanted = (error: unknown): boolean => !(takesRefusal && isRefusal(error)) && this.isOwed(batch);
+    await persist(this.context.options, () => this.attempt(batch, draft), { isWanted, onDelay: () => this.stall(batch) });
   }
 
-  private async attempt(batch: Batch, nodes: Batch['nodes'], draft: Draft): Promise<Committed> {
-    const { store, cache } = this.context;
+  /** When it fails, the draft is not stored, unless nothing `isOwed` for the batch. */
+  private async attempt(batch: Batch, draft: Draft): Promise<void> {
+    const { context } = this;
+    const { store, cache } = context;
     for (let attempts = 1; ; attempts++) {
-      for (const [node, { file }] of nodes) if (file) await this.context.confirm(node);
+      for (const [node, { file }] of draft.footprint.nodes) if (file) await context.confirm(node);
       try {
-        return await store.commit(draft.toCommit(batch));
+        const { epoch, hasKeptTimes } = await store.commit(draft.toCommit(batch));
+        for (const [node, counts] of draft.modified) {
+          cache.stored(node, epoch, counts || !hasKeptTimes);
+          if (!node.directory) node.contentFloor = cache.tick();
+        }
+        return;
       } catch (error) {
-        // The commit may still arrive. It must not be applied behind the back of the cache.
-        if (Retry.isUpdateUndecided(error) || Retry.isUnreachable(error)) await cache.leases.reopen();
-        if (!isDaosError(error, 'EP_RO') || attempts === COMMIT_ATTEMPTS_MAX) throw error;
+        if (isDaosError(error, 'EP_OLD')) {
+          // The cache must not rely on what the commit may have changed.
+          this.lose(batch);
+          await cache.leases.reopen();
+          if (!this.isOwed(batch)) throw error;
+          if (await persist(context.options, () => wasStored(context, draft), { onDelay: () => this.stall(batch) })) return;
+        } else if (!isDaosError(error, 'EP_RO') || attempts >= COMMIT_ATTEMPTS_MAX) throw error;
       }
       this.lose(batch);
       await cache.leases.verify();
     }
   }
 
+  /** Whether a failure of the batch would discard a change whose call has returned. */
+  private isOwed(batch: Batch): boolean {
+    return acknowledgedIn([batch]).length > 0 || acknowledgedIn(this.withDependents(batch)).length > 0;
+  }
+
+  private withDependents(batch: Batch): Set<Batch> {
+    const all = new Set([batch]);
+    for (const one of all) for (const later of this.pending) if (later.needs.has(one)) all.add(later);
+    return all;
+  }
+
   private lose(batch: Batch): void {
     if (batch.isLost || batch.isChecked || batch.state === 'ended') return;
     batch.isLost = true;
     this.lostCount++;
+  }
+
+  /** Other clients go on without the batch and those that wait for it: they may be the ones that free the space. */
+  private stall(batch: Batch): void {
+    const stalling = new Set([batch]);
+    for (const one of stalling) {
+      if (one.isStalled) continue;
+      this.lose(one);
+      one.stall();
+      for (const later of this.pending) if (later.earlier.includes(one)) stalling.add(later);
+    }
   }
 
   private succeeded(batch: Batch): void {
@@ -270,13 +322,7 @@ export class Journal {
 
   /** Reports the changes that are lost with a batch, in the order of their calls, and rolls them back. */
   private fail(batch: Batch, error: Error): void {
-    const doomed = new Set([batch]);
-    for (const one of doomed) {
-      for (const later of this.pending) if (later.needs.has(one)) doomed.add(later);
-      for (const { step } of one.steps) {
-        if (step.acknowledged !== undefined) for (const node of step.nodes.keys()) this.lost(node, step.acknowledged, error);
-      }
-    }
+    for (const { node, call } of acknowledgedIn(this.withDependents(batch))) this.lost(node, call, error);
     this.drop(batch, error);
   }
 
@@ -308,6 +354,7 @@ export class Journal {
     assert(this.pending.size >= this.lostCount, 'only pending batches count as lost');
     assert(batch.error || [...batch.needs].every(({ state }) => state === 'ended'), 'a batch is committed after those that it builds on');
     batch.needs.clear();
+    batch.earlier = [];
     for (const debt of batch.debts) cache.leases.space.repay(debt);
     const floor = cache.tick();
     for (const dentry of batch.dentries.keys()) {
@@ -327,6 +374,19 @@ export class Journal {
     }
     batch.end();
   }
+}
+
+/** The store has refused what a commit contains, so it may accept a part of it. */
+function isRefusal(error: unknown): boolean {
+  return error instanceof Conflict || (error instanceof DfsError && !error.cause) || isDaosError(error, 'NOSPACE', 'QUOTA_LIMIT');
+}
+
+/** The changes that are not stored yet although their calls have returned, in the order of the calls. */
+function acknowledgedIn(batches: Iterable<Batch>): { readonly node: Node; readonly call: string }[] {
+  const steps = [...batches].flatMap((batch) => batch.steps);
+  return steps.flatMap(({ step: { acknowledged: call, nodes } }) =>
+    call === undefined ? [] : [...nodes.keys()].map((node) => ({ node, call })),
+  );
 }
 
 function rollBack({ dentries, nodes }: Step): void {

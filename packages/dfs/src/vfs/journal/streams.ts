@@ -4,7 +4,10 @@ import { COSTLY_ASSERTS, Semaphore, assert, type Timer } from '@daos/gurt';
 
 import type { Node } from '../cache/node.js';
 import type { Context } from '../context.js';
-import { NO_CHANGE } from '../store/store.js';
+import { canPass, persist } from '../store/persist.js';
+import { Conflict, NO_CHANGE } from '../store/store.js';
+import type { Unstored } from '../types.js';
+import { hasBytes } from './outcome.js';
 
 /** Pieces end at multiples of this, as the chunks of most files do. */
 export const PIECE_BYTES = 1 << 20;
@@ -24,9 +27,14 @@ class Piece {
   /** Of a leased piece that was sent: resolves when it is stored under the lease, or that has failed. */
   tried: Promise<unknown> | undefined;
   isLost = false;
+  /** An attempt has ended with an unknown outcome, so the file may have an epoch of this piece that the cache lacks. */
+  mayBeStored = false;
   /** Never rejects. */
   readonly done: Promise<void>;
   end: () => void = () => undefined;
+  /** Resolves when it has to wait for the servers or for free space. A recall does not wait beyond that. */
+  readonly stalled: Promise<void>;
+  stall: () => void = () => undefined;
 
   constructor(
     readonly node: Node,
@@ -38,6 +46,7 @@ class Piece {
     readonly begunAt: number,
   ) {
     this.done = new Promise((resolve) => (this.end = resolve));
+    this.stalled = new Promise((resolve) => (this.stall = resolve));
   }
 
   get endOffset(): bigint {
@@ -140,7 +149,8 @@ export class Streams {
   recalled(node: Node, isLost: boolean): Promise<unknown> | undefined {
     const pieces = this.where((piece) => piece.node === node && piece.isLeased);
     for (const piece of pieces) piece.isLost ||= isLost;
-    return this.store(pieces);
+    for (const piece of pieces) this.send(piece);
+    return pieces.length === 0 ? undefined : Promise.all(pieces.map(({ done, stalled }) => Promise.race([done, stalled])));
   }
 
   /** As `settled`, for a range, and also for writes that have not returned yet. */
@@ -150,6 +160,11 @@ export class Streams {
 
   async allSettled(): Promise<void> {
     await this.store([...this.pieces]);
+  }
+
+  /** The writes that have returned, and that are not known to be stored. */
+  unstored(): Unstored[] {
+    return this.where(({ buffer }) => buffer !== undefined).map(({ node }) => ({ path: node.path, call: 'write' }));
   }
 
   private where(matches: (piece: Piece) => boolean): Piece[] {
@@ -170,7 +185,7 @@ export class Streams {
     void this.deliver(piece, buffer.subarray(0, length))
       .then(
         // After a failure the transport may still be reading the buffer.
-        () => piece.isLost || this.context.buffers.give(buffer),
+        () => piece.isLost || piece.mayBeStored || this.context.buffers.give(buffer),
         (error: unknown) => {
           cache.invalidateContent(node);
           journal.lost(node, 'write', error);
@@ -184,10 +199,17 @@ export class Streams {
   }
 
   private async deliver(piece: Piece, data: Uint8Array): Promise<void> {
-    const { store, cache } = this.context;
+    const { store, cache, options } = this.context;
     const { node, offset, isLeased } = piece;
-    const write = async (): Promise<void> => cache.stored(node, await store.write(node.inode, data, offset, { isLeased, isGranted: true }));
-    if (!isLeased) return this.fenced(node, write);
+    const write = async (): Promise<void> => {
+      try {
+        cache.stored(node, await store.write(node.inode, data, offset, { isLeased, isGranted: true }));
+      } catch (error) {
+        piece.mayBeStored ||= !isDaosError(error, 'EP_RO');
+        throw error;
+      }
+    };
+    if (!isLeased) return persist(options, () => this.fenced(node, write));
     const trying = (async () => {
       await this.context.confirm(node);
       if (!cache.leases.hasLostSince(cache.leases.losses) && !piece.isLost) await write();
@@ -197,21 +219,53 @@ export class Streams {
     try {
       return await trying;
     } catch (error) {
-      if (!isDaosError(error, 'EP_RO')) throw error;
+      if (!(await canPass(store, error))) throw error;
     }
     piece.isLost = true;
     await cache.leases.verify();
     const others = this.where((other) => other.node === node && other.isLeased);
     for (const other of others) this.send(other);
     await Promise.all(others.map(async ({ tried }) => tried));
-    return this.replaying.run(() => this.fenced(node, () => this.storeIfUntouched(piece, data)));
+    return persist(options, () => this.replaying.run(() => this.fenced(node, () => this.storeIfUntouched(piece, data))), {
+      onDelay: piece.stall,
+    });
   }
 
-  private async storeIfUntouched({ node, offset }: Piece, data: Uint8Array): Promise<void> {
+  /** Storing the same bytes at the same offset again changes nothing, so an unknown outcome matters only for the file's epoch. */
+  private async storeIfUntouched(piece: Piece, data: Uint8Array): Promise<void> {
     const { store, cache } = this.context;
-    const { inode, content } = node;
+    const { node, offset } = piece;
+    const { inode } = node;
     const files = [{ inode, isTruncated: false, extents: [{ offset, data }], appendedAt: undefined }];
-    cache.stored(node, (await store.commit({ ...NO_CHANGE, isGranted: true, files, untouched: [{ inode, epoch: content.epoch }] })).epoch);
+    for (;;) {
+      try {
+        const untouched = [{ inode, epoch: node.content.epoch }];
+        return cache.stored(node, (await store.commit({ ...NO_CHANGE, isGranted: true, files, untouched })).epoch);
+      } catch (error) {
+        piece.mayBeStored ||= isDaosError(error, 'EP_OLD');
+        if (!(error instanceof Conflict) || !(await this.adoptEpoch(node))) throw error;
+      }
+    }
+  }
+
+  /** If a piece with an unknown outcome is in the file, the file's epoch counts as this client's. Returns whether that is so. */
+  private async adoptEpoch(node: Node): Promise<boolean> {
+    const { store, cache } = this.context;
+    const { epoch } = await store.readContent(node.inode);
+    const chunkSize = store.chunkSizeOf(node.inode);
+    for (const piece of this.where((one) => one.node === node && one.isLeased && one.mayBeStored)) {
+      const data = piece.buffer?.subarray(0, piece.length) ?? Buffer.alloc(0);
+      // A write is atomic per chunk.
+      for (let from = 0, to = 0; from < data.length; from = to) {
+        const offset = piece.offset + BigInt(from);
+        to += chunkSize - Number(offset % BigInt(chunkSize));
+        if (!(await hasBytes(store, node.inode, { offset, data: data.subarray(from, to) }))) continue;
+        piece.mayBeStored = false;
+        cache.stored(node, epoch);
+        return true;
+      }
+    }
+    return false;
   }
 
   /** Repeats a write that a target has fenced, unless the file's locks are lost. */

@@ -1,6 +1,6 @@
-import type { Lease, Transaction } from '@daos/client';
-import { DaosError, isDaosError, objectIdEquals, objectIdToKey, type ObjectId, type Recx } from '@daos/common';
-import { LruMap } from '@daos/gurt';
+import type { Lease, Transaction, TxOptions } from '@daos/client';
+import { DaosError, isDaosError, objectIdEquals, objectIdToKey, type Epoch, type ObjectId, type Recx } from '@daos/common';
+import { LruMap, systemClock } from '@daos/gurt';
 
 import { directoryEpochs, keepDirectoryTimes } from '../../directory_times.js';
 import { COMMIT_EPOCH, entryChange, entryExpect, entryFetch, entryFetchOid, entryFetchXattrs } from '../../entry.js';
@@ -11,11 +11,14 @@ import { freeObject } from '../../names/change.js';
 import { referenceTo } from '../../names/shared_inodes.js';
 import { SHARED_BYTES_MIN } from '../journal/extents.js';
 import type { ContainerStore } from './container_store.js';
+import { persist } from './persist.js';
 import { Conflict, type Commit, type Committed, type EntryName, type EntryWrite, type Extent, type FileWrite } from './store.js';
 
 /** Keeping a directory's mtime conflicts with every other change there, so it is given up after so many attempts. */
 const KEPT_TIMES_ATTEMPTS_MAX = 2;
 const LINK_LEASES_MAX = 1024;
+/** A transaction that keeps conflicting with others is restarted for this long. */
+const RESTARTS_MS = 60_000;
 
 type Expected = EntryName & { readonly oid: ObjectId | undefined };
 
@@ -41,7 +44,7 @@ export class CommitWriter {
     const { fs, leases } = this.store;
     const { losses } = leases;
     let [attempts, hasKeptTimes] = [0, keepsTimes];
-    const body = async (tx: Transaction): Promise<Transaction> => {
+    const body = async (tx: Transaction): Promise<void> => {
       if (++attempts > KEPT_TIMES_ATTEMPTS_MAX && !commit.isLeased) hasKeptTimes = false;
       if (!commit.isLeased) await this.check(tx, commit, attempts === 1);
       for (const entry of commit.entries) await this.writeEntry(tx, entry);
@@ -57,12 +60,39 @@ export class CommitWriter {
       // Its ID, which it gets next, would pass the fence of a session that was opened since.
       if ((commit.isLeased || commit.files.length > 0) && leases.hasLostSince(losses))
         throw new DaosError('EP_RO', 'a session has ended while the commit was prepared');
-      return tx;
     };
     const { isLeased, isGranted } = commit;
-    const { epoch } = await fs.container.runTx(body, { zeroCopy: true, session: isLeased ? 'leased' : 'fenced', isGranted });
+    const epoch = await this.transact(body, { zeroCopy: true, session: isLeased ? 'leased' : 'fenced', isGranted });
     for (const { oid, isAdded } of commit.orphans) if (!isAdded) fs.orphans.forget(oid);
     return { epoch, hasKeptTimes };
+  }
+
+  /** As `Container.runTx`, but without a deadline for the outcome of a commit that was sent. */
+  private async transact(body: (tx: Transaction) => Promise<void>, options: TxOptions): Promise<Epoch> {
+    const { store } = this;
+    const tx = await store.fs.container.txOpen(options);
+    const endMs = systemClock.monotonicMs() + RESTARTS_MS;
+    // A target charges the quota only for a transaction that it has not applied.
+    const isOpen = (error: unknown): boolean => tx.state === 'committing' && !isDaosError(error, 'EP_OLD', 'TX_ID_REUSED', 'QUOTA_LIMIT');
+    let reopening: Promise<void> | undefined;
+    // Other clients wait for its leases on the targets that do reply. New sessions end those, and fence it unless it was applied.
+    const onDelay = (): void => void (reopening ??= store.leases.reopen());
+    try {
+      for (;;) {
+        try {
+          await body(tx);
+          // Each further call resends it under the same ID.
+          await persist({ store, clock: systemClock }, () => tx.commit(), { isWanted: isOpen, onDelay });
+          return tx.epoch;
+        } catch (error) {
+          if (isDaosError(error, 'TX_ID_REUSED')) throw new DaosError('EP_OLD', error.detail, { cause: error });
+          if (tx.state !== 'failed' || systemClock.monotonicMs() >= endMs) throw error;
+        }
+        await tx.restart();
+      }
+    } finally {
+      await tx.close();
+    }
   }
 
   /** The first attempt lets the targets compare, which costs no RPC. A later one reads, to tell a conflict from a mere restart. */
@@ -124,9 +154,11 @@ export class CommitWriter {
     await entryWrite(tx, object, name, entry, entry.inode.objectHlc === COMMIT_EPOCH ? { offset: InodeOffset.HLC } : undefined);
   }
 
-  private async writeFile(tx: Transaction, { inode, isTruncated, extents, appendedAt }: FileWrite, isLeased: boolean): Promise<void> {
+  private async writeFile(tx: Transaction, file: FileWrite, isLeased: boolean): Promise<void> {
+    const { inode, isTruncated, extents, appendedAt } = file;
     const array = this.store.array(inode);
     const shift = !isLeased && appendedAt !== undefined ? (await array.getSize({ tx })) - appendedAt : 0n;
+    file.shift = shift;
     if (isTruncated) {
       await array.destroy({ tx });
       // A punch without a write to the first chunk would tell other clients that the file was removed.

@@ -88,6 +88,21 @@ export class ContainerStore implements VfsStore {
     return this.fs.orphans.join();
   }
 
+  ownsOrphan(oid: ObjectId): Promise<boolean> {
+    return this.fs.container.runTx((tx) => this.fs.orphans.isRecorded(tx, oid), { readOnly: true });
+  }
+
+  async isRevoked(): Promise<boolean> {
+    try {
+      await this.fs.container.counters();
+      return false;
+    } catch (error) {
+      if (!isDaosError(error, 'NO_HDL', 'NONEXIST')) return false;
+      // Other obstacles to a new handle, such as an exclusive open, pass.
+      return !isDaosError(error.cause) || isDaosError(error.cause, 'NO_HDL', 'NO_PERM', 'NONEXIST', 'CONT_DESTROYING');
+    }
+  }
+
   async readEntries(directory: ObjectId, names: readonly Buffer[], reads = 1): Promise<ReadEntry[]> {
     const entries = await this.fetchEntries(directory, names);
     const links = entries.flatMap((entry, i) =>

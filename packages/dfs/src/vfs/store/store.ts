@@ -59,6 +59,8 @@ export interface FileWrite {
   readonly extents: readonly Extent[];
   /** The extents were appended at this size. Without leases they go to wherever the end is now. */
   readonly appendedAt: bigint | undefined;
+  /** Set by the store: by how much its last attempt has moved appended extents. */
+  shift?: bigint;
 }
 
 /** One transaction. */
@@ -119,6 +121,10 @@ export interface VfsStore {
   targetsOf(inode: Inode, offset: bigint, length: number): readonly number[];
   /** Undefined when this client's session is registered and alive, which it must be to own an orphan. */
   joinSession(): Promise<void> | undefined;
+  /** Whether the file is recorded as an orphan of this client. */
+  ownsOrphan(oid: ObjectId): Promise<boolean>;
+  /** True when the container cannot be opened again: it was destroyed, or access was revoked. Never rejects. */
+  isRevoked(): Promise<boolean>;
 
   readEntries(directory: ObjectId, names: readonly Buffer[]): Promise<ReadEntry[]>;
   listNames(directory: ObjectId, anchor: Uint8Array | undefined): Promise<{ names: Buffer[]; next: Uint8Array | undefined }>;
@@ -133,6 +139,10 @@ export interface VfsStore {
   read(inode: Inode, into: Uint8Array, offset: bigint, removedAt?: Epoch): Promise<{ readonly length: number; readonly hasHoles: boolean }>;
   sizeBefore(inode: Inode, removedAt: Epoch): Promise<bigint>;
 
+  /**
+   * Waits for the outcome of what it has sent, however long the servers are away. DER_EP_OLD when the targets have forgotten that: the
+   * commit was applied or never will be. After any other error that `canPass`, it was not applied.
+   */
   commit(commit: Commit): Promise<Committed>;
   write(inode: Inode, data: Uint8Array, offset: bigint, how?: Pick<Commit, 'isLeased' | 'isGranted'>): Promise<Epoch>;
   append(inode: Inode, data: Uint8Array): Promise<{ readonly offset: bigint; readonly epoch: Epoch }>;

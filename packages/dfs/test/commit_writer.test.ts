@@ -1,0 +1,49 @@
+import type { TxState } from '@daos/client';
+import { DaosError, type DerName } from '@daos/common';
+
+import { CommitWriter } from '../src/vfs/store/commit_writer.js';
+import type { ContainerStore } from '../src/vfs/store/container_store.js';
+import { NO_CHANGE } from '../src/vfs/store/store.js';
+
+/** Commits a transaction whose first `commit` calls fail, and leave it in a state. Returns the outcome and the calls. */
+async function committed(failures: [DerName, TxState][], isRevoked = false): Promise<string> {
+  const calls: string[] = [];
+  const called = (name: string) => (): Promise<void> => Promise.resolve(void calls.push(name));
+  const tx = {
+    state: 'open' as TxState,
+    epoch: 7n,
+    restart: called('restart'),
+    close: () => Promise.resolve(),
+    async commit(): Promise<void> {
+      await called('commit')();
+      const [der, state = 'committed'] = failures.shift() ?? [];
+      tx.state = state;
+      if (der) throw new DaosError(der);
+    },
+  };
+  const store = {
+    fs: { container: { txOpen: () => Promise.resolve(tx) }, orphans: { record: called('write') } },
+    leases: { hasLostSince: () => false, reopen: called('reopen') },
+    isRevoked: () => Promise.resolve(isRevoked),
+  };
+  const commit = { ...NO_CHANGE, isLeased: true, orphans: [{ oid: { hi: 2n, lo: 1n }, isAdded: true }] };
+  const outcome = await new CommitWriter(store as unknown as ContainerStore).commit(commit).then(
+    ({ epoch }) => String(epoch),
+    (error: DaosError) => error.der,
+  );
+  return `${calls.join(' ')}: ${outcome}`;
+}
+
+it.each<[string, DerName, TxState, string]>([
+  ['is resent when it has timed out', 'TIMEDOUT', 'committing', 'write commit reopen commit: 7'],
+  ['is resent when its deadline has passed during a reconnection', 'NO_HDL', 'committing', 'write commit reopen commit: 7'],
+  ['is made again after a conflict', 'TX_RESTART', 'failed', 'write commit restart write commit: 7'],
+  ['fails when it has reached no target', 'UNREACH', 'aborted', 'write commit: UNREACH'],
+  ['fails when the targets have forgotten it', 'EP_OLD', 'committing', 'write commit: EP_OLD'],
+])('the transaction of a commit %s', async (_, der, state, expected) => {
+  expect(await committed([[der, state]])).toBe(expected);
+});
+
+it('the transaction of a commit is not resent when access is revoked', async () => {
+  expect(await committed([['NO_HDL', 'committing']], true)).toBe('write commit: NO_HDL');
+});
