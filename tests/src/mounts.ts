@@ -27,11 +27,16 @@ export function itWith(...programs: readonly string[]) {
 }
 
 /** Mounts with a `dfuse` of its own, and waits until the folder shows what is in it. `words` follow the folder. */
-export async function mountAt(temp: TempSystem, directory: string, words: readonly string[]): Promise<ChildProcess> {
+export async function mountAt(
+  temp: TempSystem,
+  directory: string,
+  words: readonly string[],
+  env: NodeJS.ProcessEnv = {},
+): Promise<ChildProcess> {
   await mkdir(directory, { recursive: true });
   const child = spawn(process.execPath, [DFUSE, '-f', directory, ...words], {
     // as `npm start` does: it is to end with its parent, and otherwise when it is told to
-    env: { ...process.env, NODE_OPTIONS: '', DAOS_PARENT_WATCH: '1', DAOS_AGENT_DRPC_DIR: temp.system.agentDir },
+    env: { ...process.env, NODE_OPTIONS: '', DAOS_PARENT_WATCH: '1', DAOS_AGENT_DRPC_DIR: temp.system.agentDir, ...env },
     stdio: ['pipe', 'pipe', 'inherit'],
   });
   await new Promise<void>((resolve, reject) => {

@@ -94,7 +94,16 @@ async function serve(request: MountRequest, agentWaitMs: number): Promise<void> 
   const stopped = new Promise<void>((done) => {
     // started by another program, it goes with that
     if (process.env['DAOS_PARENT_WATCH'] === '1') process.stdin.on('end', done).on('error', done).resume();
-    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => done());
+    // Only a repeated signal gives up: a terminal and a parent process may each send one of their own.
+    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
+      process.once(signal, () => {
+        process.once(signal, () => {
+          mount.abandon();
+          process.exit(1);
+        });
+        done();
+      });
+    }
   });
   if (process.env[BACKGROUND] === '1' && process.send) {
     process.send({ notices } satisfies Outcome);

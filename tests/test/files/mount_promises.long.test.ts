@@ -1,5 +1,7 @@
 import { execFile, type ChildProcess } from 'node:child_process';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
 
 import { TempSystem, WORKSPACE } from '../../src/index.js';
@@ -57,6 +59,38 @@ for n in range(50): store(f'unmounted/all/{n}', b'x' * 20000)
 result = ctypes.CDLL(None).umount(b'unmounted'); tried(lambda: os.kill(${pid}, 9))
 tell(result, len(os.listdir('other/all')))`);
     expect(results).toEqual([0, 50]);
+  });
+
+  /** Sends SIGTERM to a mount that has a buffered write while the engines are paused, and `during` runs once it waits for them. */
+  async function stoppedInOutage(name: string, during: (dfuse: ChildProcess) => unknown): Promise<{ status: number | null; log: string }> {
+    const logFile = join(temp.work, `${name}.log`);
+    const log = (): Promise<string> => readFile(logFile, 'utf8').catch(() => '');
+    const dfuse = await mountAt(temp, join(temp.work, name), ['tank', 'home', '--async'], { D_LOG_FILE: logFile });
+    mounts.set(name, dfuse);
+    const engines = temp.system.enginePids();
+    try {
+      await told(`
+fd = os.open('${name}/${name}', os.O_CREAT | os.O_WRONLY); os.write(fd, b'first'); os.fsync(fd)
+for pid in ${JSON.stringify(engines)}: os.kill(pid, signal.SIGSTOP)
+os.pwrite(fd, b'later', 0); tell()`);
+      dfuse.kill('SIGTERM');
+      while (!(await log()).includes('waiting for the servers to store')) await setTimeout(100);
+      await during(dfuse);
+    } finally {
+      for (const pid of engines) process.kill(pid, 'SIGCONT');
+    }
+    return { status: await ended(dfuse), log: await log() };
+  }
+
+  test('that is stopped while the servers are away stores its buffered changes when they return', async () => {
+    expect((await stoppedInOutage('patient', () => undefined)).status).toBe(0);
+    expect(await told(`tell(load('other/patient'))`)).toEqual(['later']);
+  });
+
+  test('exits at a second SIGTERM while the servers are away, and names the changes that it discards', async () => {
+    const { status, log } = await stoppedInOutage('hurried', (dfuse) => dfuse.kill('SIGTERM') && ended(dfuse));
+    expect(status).toBe(1);
+    expect(log).toContain("was discarded: write '/hurried'");
   });
 
   test('releases its locks within seconds when it is killed', async () => {

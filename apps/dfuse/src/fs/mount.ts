@@ -10,6 +10,9 @@ import { Parts, type PartsOptions } from './parts.js';
 
 const log = getLogger('dfuse');
 
+/** An unmount that takes longer says what it is waiting for. */
+const SLOW_UNMOUNT_MS = 2000;
+
 export interface MountOptions extends Omit<PartsOptions, 'takesAnyTransfer'> {
   readonly directory: string;
   readonly system?: string | undefined;
@@ -78,16 +81,34 @@ export class Mount {
     }
   }
 
-  /** Takes the folder back from the kernel, lets what is under way end, and leaves the system. Throws if buffered changes were lost. */
+  /**
+   * Takes the folder back from the kernel, lets what is under way end, and leaves the system. It waits for buffered changes however long the
+   * servers are away, and throws if any were lost.
+   */
   async close(): Promise<void> {
     if (this.isClosed) return;
     this.isClosed = true;
+    const slow = setTimeout(() => this.warnOfUnstored(), SLOW_UNMOUNT_MS).unref();
     await this.session.unmount();
     await this.parts.close();
+    clearTimeout(slow);
     await this.accessLog?.close();
     await this.daos.close().catch((error: unknown) => log.warn(`unmounting: ${String(error)}`));
     const { count } = this.parts.losses;
     if (count > 0) throw new Error(`${count} buffered ${count === 1 ? 'change was' : 'changes were'} discarded; the log names the files`);
+  }
+
+  /** Logs the changes that are not stored as discarded. The process is about to exit without them. */
+  abandon(): void {
+    for (const { container, path, call } of this.parts.unstored()) {
+      this.parts.losses.add(container, { path, call, error: `${call} '${path}': dfuse was stopped before the servers acknowledged it` });
+    }
+  }
+
+  private warnOfUnstored(): void {
+    const { length } = this.parts.unstored();
+    const changes = `${length} buffered ${length === 1 ? 'change' : 'changes'}`;
+    if (length > 0) log.warn(`waiting for the servers to store ${changes}; a second SIGTERM or Ctrl-C discards what is not stored`);
   }
 }
 

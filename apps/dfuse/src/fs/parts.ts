@@ -1,7 +1,7 @@
 import type { Daos, Pool } from '@daos/client';
 import { isDaosError, isUuid } from '@daos/common';
 import type { ContainerLink } from '@daos/dfs';
-import { ROOT_ID } from '@daos/dfs/vfs';
+import { ROOT_ID, type Unstored } from '@daos/dfs/vfs';
 import { getLogger } from '@daos/gurt';
 
 import { Opcode } from '../protocol/opcodes.js';
@@ -34,6 +34,8 @@ export interface PartsOptions extends VolumeOptions {
 export class Parts implements Surroundings {
   readonly losses = new Losses();
   private readonly parts = new Map<number, Part>();
+  /** Containers that were left, until their buffered changes are stored. */
+  private readonly closing = new Map<Volume, Promise<void>>();
   private readonly pools = new Map<string, Promise<Pool>>();
   /** Open containers, and those that are being opened, by pool and name. */
   private readonly containers = new Map<string, Promise<Volume>>();
@@ -103,9 +105,16 @@ export class Parts implements Surroundings {
   }
 
   async close(): Promise<void> {
-    await Promise.all([...this.parts.values()].map((part) => part.close()));
+    await Promise.all([...[...this.parts.values()].map((part) => part.close()), ...this.closing.values()]);
     for (const pool of new Set(await Promise.all(this.pools.values())))
       await pool.close().catch((error: unknown) => log.warn(`unmounting: ${String(error)}`));
+  }
+
+  /** The changes that would be lost if the process ended now. */
+  unstored(): (Unstored & { readonly container: string })[] {
+    return [...this.volumes, ...this.closing.keys()].flatMap(({ mounted: { vfs, source } }) =>
+      vfs.unstored().map((change) => ({ ...change, container: source.container.label ?? source.container.uuid })),
+    );
   }
 
   private get volumes(): Volume[] {
@@ -114,7 +123,10 @@ export class Parts implements Surroundings {
 
   /** Resolves when the buffered changes of all containers have ended. */
   private async sync(): Promise<undefined> {
-    const outcomes = await Promise.allSettled(this.volumes.map(({ mounted }) => mounted.vfs.syncDirectory(ROOT_ID)));
+    const outcomes = await Promise.allSettled([
+      ...this.volumes.map(({ mounted }) => mounted.vfs.syncDirectory(ROOT_ID)),
+      ...this.closing.values(),
+    ]);
     for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
   }
 
@@ -154,7 +166,10 @@ export class Parts implements Surroundings {
     this.parts.delete(part.number);
     this.entrances.delete(rootOf(part.number));
     for (const key of part.keys) this.containers.delete(key);
-    void part.close();
+    this.closing.set(
+      part,
+      part.close().finally(() => this.closing.delete(part)),
+    );
   }
 
   /** A connection by label serves those who know the UUID, too. */
