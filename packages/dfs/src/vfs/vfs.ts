@@ -12,6 +12,7 @@ import { allXattrs, getXattr, setAttributes, setXattr, type XattrMode } from './
 import { Data, VfsFile } from './ops/data.js';
 import { listDirectory, prefetch } from './ops/listing.js';
 import { Names, checkName, type RenameMode } from './ops/names.js';
+import { Removals } from './ops/removals.js';
 import { type Absent, type AttributeUpdate, type Attributes, type Creation, type Entry, type Listed } from './types.js';
 import type { Maybe, NodeId, OpenMode, Reference, Unstored, VfsOptions, WriteMode } from './types.js';
 import type { View } from './view.js';
@@ -23,11 +24,13 @@ import type { View } from './view.js';
 export class Vfs {
   private readonly context: Context;
   private readonly data: Data;
+  private readonly removals: Removals;
   private isClosed = false;
 
   constructor(private readonly options: VfsOptions) {
     this.context = new Context(options);
     this.data = new Data(this.context);
+    this.removals = new Removals(this.context);
   }
 
   /** The inodes that the caller refers to. */
@@ -120,7 +123,7 @@ export class Vfs {
       const created = new Names(this.context, view, change).create(this.node(parent), name, creation);
       if (mode.isSync) change.isDurable = true;
       else change.deferToClose();
-      return () => ({ file: new VfsFile(created(), mode), entry: this.context.kernel.entry(created(), created().home) });
+      return () => ({ file: this.opened(created(), mode), entry: this.context.kernel.entry(created(), created().home) });
     });
   }
 
@@ -189,7 +192,7 @@ export class Vfs {
       if (mode.writes && !view.record(node) && node.absence?.isRemoved) throw view.error('ESTALE', node, undefined, 'the file was removed');
       // With its entry's lease, the times of buffered writes can be stored with them.
       if (mode.writes && options.durability === 'async') view.isExclusive(node.home.holder);
-      const file = new VfsFile(node, mode);
+      const file = this.opened(node, mode);
       const opened = { file, keepsPages: context.pages.keeps(node) };
       if (!node.hasNewContent) return opened;
       // With the size that it remembers, the kernel would cut off what another client has written.
@@ -278,7 +281,7 @@ export class Vfs {
     throw journal.failure.error;
   }
 
-  /** Closes a handle. The last one frees a file that has no link. */
+  /** Closes a handle. The last one frees a file that has no link, also when another client has removed it. */
   release({ node, mode }: VfsFile): Maybe<void> {
     if (mode.writes) node.writerCount--;
     // Pages of a mapping, and attributes, can have come after the last `flush`.
@@ -286,7 +289,7 @@ export class Vfs {
     if (mode.fillsPages) node.pageUserCount--;
     if (--node.openCount > 0) return undefined;
     node.isFenced = false;
-    return this.freeIfOrphan(node);
+    return this.removals.unwatch(node)?.then(() => this.freeIfOrphan(node)) ?? this.freeIfOrphan(node);
   }
 
   /** After a lock was granted: the caller's pages and attributes must show what the previous holder has written. */
@@ -323,6 +326,7 @@ export class Vfs {
       await Promise.resolve(this.freeIfOrphan(node)).catch(() => undefined);
     }
     await journal.flushAll();
+    await this.removals.close();
     cache.close();
     pages.close();
     return !journal.failure;
@@ -330,6 +334,11 @@ export class Vfs {
 
   private node(id: NodeId): Node {
     return this.context.cache.get(id);
+  }
+
+  private opened(node: Node, mode: OpenMode): VfsFile {
+    if (mode.writes) this.removals.watch(node);
+    return new VfsFile(node, mode);
   }
 
   private find(view: View, parent: Node, name: Buffer): () => Entry | Absent {

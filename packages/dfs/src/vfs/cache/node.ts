@@ -140,6 +140,10 @@ export class Node {
   reads: ActiveRead[] | undefined;
   /** This client's session has died with locks on it, or as its owner. All I/O fails until it is closed. */
   isFenced = false;
+  /** While it is open and may be written: a tick at which it had not been removed. See `Removals`. */
+  watchedAt: number | undefined;
+  /** Another client's removal was seen while it was watched. */
+  wasPunched = false;
 
   constructor(
     readonly id: NodeId,
