@@ -44,6 +44,20 @@ describe('a pool that reconnects', () => {
     expect(handles.size).toBe(2);
   });
 
+  it('uses no object ID of the range that the old handle was granted', async () => {
+    const { cont, kv } = await opened();
+    const rangeEnd = await cont.allocOids(1);
+    await system.evict();
+    await kv.get('key');
+    expect((await cont.kvCreate()).oid.lo).toBeGreaterThan(rangeEnd);
+  });
+
+  it('makes object IDs that differ from those of another handle with the same range', async () => {
+    const [first, second] = [(await opened()).kv.oid, (await opened()).kv.oid];
+    expect(first.lo).toBe(second.lo);
+    expect(first.hi).not.toBe(second.hi);
+  });
+
   it('reopens a container that another open has evicted, and does not evict in turn', async () => {
     const { pool, label, kv } = await opened();
     const other = await pool.contOpen(label, { mode: 'rw', evict: true });

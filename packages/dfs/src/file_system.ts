@@ -45,7 +45,11 @@ export class FileSystem {
     readonly snapshot?: Tx,
   ) {
     this.metrics = container.fileMetrics;
-    this.oids = new OidAllocator(() => container.allocOids(1));
+    this.oids = new OidAllocator(
+      () => container.allocOids(1),
+      undefined,
+      () => container.handleId,
+    );
     this.session = new Session(container, shared);
     this.orphans = new Orphans(this);
   }

@@ -9,15 +9,20 @@ const WORD = 2 ** 32;
 /**
  * Object ids of one mount: one 64-bit low word from the container's durable allocator serves 2^32 objects.
  * An id is never handed out twice, by this mount or another; a crash wastes the rest of a low word.
+ *
+ * A restored system allocates low words again, so one is dropped with the container handle that has requested it. IDs that were drawn
+ * before and are stored afterwards stay apart by their random high words: n and m IDs of two mounts meet with a probability of (n + m) / 2^32.
  */
 export class OidAllocator {
   private lo: bigint | undefined;
+  private handle: string | undefined;
   private hi: number;
   private allocating: Promise<void> | undefined;
 
   constructor(
     private readonly allocLow: () => Promise<bigint>,
     private readonly hiFirst = randomInt(2, WORD - 1),
+    private readonly currentHandle: () => string | undefined = () => undefined,
   ) {
     this.hi = hiFirst;
   }
@@ -33,6 +38,7 @@ export class OidAllocator {
 
   /** As `next`, without waiting. A promise when the caller has to wait for it and ask again. */
   nextNow(): ObjectId | Promise<void> {
+    if (this.handle !== this.currentHandle()) this.lo = undefined;
     const { lo, hi } = this;
     if (lo === undefined) return (this.allocating ??= this.allocate().finally(() => (this.allocating = undefined)));
     this.hi = (hi + STEP) % WORD;
@@ -41,6 +47,8 @@ export class OidAllocator {
   }
 
   private async allocate(): Promise<void> {
+    const handle = this.currentHandle();
     this.lo = await this.allocLow();
+    this.handle = handle;
   }
 }

@@ -87,6 +87,19 @@ describe('object ids of a mount', () => {
     expect(allocations).toBe(1);
   });
 
+  it('come from a new low word after a reconnection', async () => {
+    let [allocations, handle] = [0, 'first'];
+    const oids = new OidAllocator(
+      () => Promise.resolve(BigInt(++allocations)),
+      undefined,
+      () => handle,
+    );
+    const lows = [(await oids.next()).lo, (await oids.next()).lo];
+    handle = 'second';
+    lows.push((await oids.next()).lo, (await oids.next()).lo);
+    expect(lows).toEqual([1n, 1n, 2n, 2n]);
+  });
+
   it('asked for at once allocate once', async () => {
     let allocations = 0;
     const oids = new OidAllocator(async () => {

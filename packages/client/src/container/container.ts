@@ -9,6 +9,7 @@ import {
   objectIdToString,
   type Epoch,
   type ObjectId,
+  type Uuid,
 } from '@daos/common';
 import { dcContAllocOids, dcContClose, dcContLocal2Global, dcContUsage, type DcCont } from '@daos/container/dc';
 import { getLogger } from '@daos/gurt';
@@ -44,8 +45,8 @@ const REDUNDANCY_HINTS =
 /** An open container. */
 export class ClientContainer extends ClientContainerMetadata implements Container {
   private closed = false;
-  private nextOid = 0n;
-  private oidsLeft = 0;
+  /** The unused object IDs, and the handle under which they were requested. */
+  private oids: { readonly handle: Uuid; next: bigint; left: number } | undefined;
   private allocating: Promise<void> | undefined;
   private session: LeaseSession | undefined;
   private knownNames: ContainerNames | undefined;
@@ -64,6 +65,10 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
 
   get checksumChunkBytes(): number {
     return this.dc.checksum?.chunkBytes ?? 0;
+  }
+
+  get handleId(): Uuid {
+    return this.dc.handle;
   }
 
   get writable(): boolean {
@@ -271,19 +276,18 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
   /** An id that no other object of the container has. */
   private async newUserOid(): Promise<ObjectId> {
     this.check();
-    while (this.oidsLeft === 0) {
-      this.allocating ??= this.allocOids(OID_RANGE)
-        .then((first) => {
-          this.nextOid = first;
-          this.oidsLeft = OID_RANGE;
-        })
-        .finally(() => {
-          this.allocating = undefined;
-        });
-      await this.allocating;
+    while (this.oids?.handle !== this.dc.handle || this.oids.left === 0) {
+      await (this.allocating ??= this.allocateRange().finally(() => (this.allocating = undefined)));
     }
-    this.oidsLeft--;
-    return { hi: 0n, lo: this.nextOid++ };
+    const { oids } = this;
+    oids.left--;
+    // The ID may be stored only after a restore that this client has not noticed yet. Random bits keep it apart from a reallocated one.
+    return { hi: this.dc.reconnect ? BigInt(`0x${oids.handle.slice(0, 8)}`) : 0n, lo: oids.next++ };
+  }
+
+  private async allocateRange(): Promise<void> {
+    const { handle } = this.dc;
+    this.oids = { handle, next: await this.allocOids(OID_RANGE), left: OID_RANGE };
   }
 }
 

@@ -184,7 +184,12 @@ export interface Container extends ContainerMetadata, AsyncDisposable {
   ): Promise<{ totalBytes: number; freeBytes: number; availableBytes: number; totalFiles: number; availableFiles: number }>;
   /** What `statfs` reports: as `poolSpace`, but with a quota the size is the quota, and no more is free than that leaves. */
   space(options?: OpOptions): ReturnType<Container['poolSpace']>;
-  /** Reserves a range of object ids (`lo` values): the first of `count` consecutive ones. */
+  /** Names the handle on the servers. It changes with each reconnection. */
+  readonly handleId?: Uuid;
+  /**
+   * Reserves a range of object ids (`lo` values): the first of `count` consecutive ones. Drop its unused part when `handleId` changes: a
+   * system that was restored from a backup allocates it again.
+   */
   allocOids(count: number, options?: OpOptions): Promise<bigint>;
   /** Encodes type, class and group count into the upper half of `hi`. `type`: DAOS_OT_* number. */
   generateOid(user: ObjectId, type: number, create?: ObjectCreateOptions): ObjectId;

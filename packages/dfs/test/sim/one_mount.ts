@@ -15,6 +15,7 @@ export class OneMount {
   readonly simulation = new Simulation<Message>({ seed: 1, copyMessage: (message) => message });
   readonly cluster = new Cluster(this.simulation);
   readonly process: Process = this.simulation.process('mount', () => undefined);
+  readonly store = new SimStore(this.process, this.cluster);
   readonly kernel: ModelKernel;
   readonly used = new Set<NodeId>();
   private readonly otherProcess: Process = this.simulation.process('other', () => undefined);
@@ -28,7 +29,7 @@ export class OneMount {
       container.commit(createEntry(ROOT, name, inode));
       container.object(inode.oid).write(0, Buffer.from(text), container.nextEpoch());
     }
-    this.kernel = new ModelKernel(this.process, new SimStore(this.process, this.cluster), durability, 1000);
+    this.kernel = new ModelKernel(this.process, this.store, durability, 1000);
   }
 
   /** The root's files as they are stored. */

@@ -1,5 +1,8 @@
+import { LeaseLevel } from '@daos/client';
+
 import { ROOT_ID, type Durability } from '../../src/vfs/index.js';
 import { REMEMBERED_MS, TARGETS } from './cluster.js';
+import { ROOT } from './model_container.js';
 import type { Handle } from './model_kernel.js';
 import { OneMount } from './one_mount.js';
 
@@ -162,4 +165,28 @@ it('discards a change when its access is revoked', async () => {
   mount.cluster.closedHandles.add('mount 1');
   expect(await mount.run(() => mount.kernel.vfs.close())).toBe(false);
   expect(mount.files).toEqual(FILES);
+});
+
+describe('after a reconnection', () => {
+  it.each(CHANGES)('a mount of durability %s stores %s that it had buffered', async (durability, _, change, result) => {
+    const mount = await buffered(durability, change);
+    mount.store.reconnect();
+    await expectNoLoss(mount);
+    expect(mount.files).toEqual({ ...FILES, ...result });
+  });
+
+  it('a mount has no lease or space of the old handle, and leases its new range of object IDs without an RPC', async () => {
+    const mount = await buffered('async', (one) => create(one, 'first', 'text'));
+    const { leases } = mount.store;
+    const needs = new Map(leases.targetsOf(ROOT.oid).map((target) => [target, 1]));
+    const held = () => [leases.hasLostSince(0), leases.levelOf(ROOT.oid, undefined), leases.space.cover(needs)];
+    expect(held()).toEqual([false, LeaseLevel.EXCLUSIVE, true]);
+    mount.store.reconnect();
+    expect(held()).toEqual([true, LeaseLevel.NONE, false]);
+    await mount.wait(5000);
+    for (let i = 0; i < 6; i++) await mount.run(() => create(mount, `file ${i}`, 'text'));
+    await mount.wait(3000);
+    const { node } = await mount.run(() => create(mount, 'last', ''));
+    expect(leases.levelOf(mount.kernel.vfs.identify(node).oid, undefined)).toBe(LeaseLevel.EXCLUSIVE);
+  });
 });

@@ -19,12 +19,12 @@ export class SimStore implements VfsStore, SessionTransport {
   readonly leases: LeaseSession;
   readonly superblockOid = SUPERBLOCK;
   readonly rootInode = ROOT;
-  readonly handle: string;
+  handle: string;
   mapVersion: number;
   /** Requests for objects; polls do not count. */
   rpcs = 0;
   private readonly rpc: SimRpc<Work, Outcome>;
-  private readonly lo: bigint;
+  private lo: bigint;
   private stamp = 0n;
   private lastHi = 1n;
 
@@ -43,6 +43,13 @@ export class SimStore implements VfsStore, SessionTransport {
 
   private get container() {
     return this.cluster.container;
+  }
+
+  /** Its handle is evicted, and it opens another. */
+  reconnect(): void {
+    this.cluster.closedHandles.add(this.handle);
+    this.handle += ' again';
+    this.lo = this.cluster.allocateLo();
   }
 
   now(): Epoch {

@@ -34,6 +34,8 @@ export interface SessionTransport {
   /** By the pool map that the client has now. */
   isExcluded?(target: number): boolean;
   readonly mapVersion: number;
+  /** The container handle, which a reconnection replaces. */
+  readonly handle?: Uuid;
   /** The ID by which targets know this client. */
   readonly client?: Uuid;
   /** The clock that names this client's modifications. */
@@ -101,6 +103,7 @@ export class LeaseSession {
   private usedMs = -Infinity;
   private unsupportedUntilMs = 0;
   private mapVersion: number;
+  private handle: Uuid | undefined;
   private ownLo: bigint | undefined;
   private isClosed = false;
 
@@ -109,6 +112,7 @@ export class LeaseSession {
     private readonly transport: SessionTransport,
   ) {
     this.mapVersion = transport.mapVersion;
+    this.handle = transport.handle;
     this.space = new SpaceGrants(clock, async (...request) => (await transport.grant?.(...request)) ?? 0);
     const isActive = (): boolean => clock.monotonicMs() < this.usedMs + ACTIVE_MS;
     const ownLo = (): bigint | undefined => this.ownLo;
@@ -363,9 +367,20 @@ export class LeaseSession {
 
   /** With another pool map, shards may be on targets that know nothing of the leases. */
   private followMap(): void {
+    this.followHandle();
     if (this.transport.mapVersion === this.mapVersion) return;
     this.mapVersion = this.transport.mapVersion;
     this.lose([...this.leases.values()]);
+  }
+
+  /** Nothing that was granted under an earlier handle counts: the system may have been restored to a time before that. */
+  private followHandle(): void {
+    if (this.transport.handle === this.handle) return;
+    this.handle = this.transport.handle;
+    this.ownLo = undefined;
+    this.space.revoke();
+    this.lose([...this.leases.values()]);
+    for (const link of [...this.links.values()]) this.drop(link);
   }
 
   /** Also of leases at level `NONE`, whose holders may still be storing what a recall has asked for. */

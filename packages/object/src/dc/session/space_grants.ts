@@ -70,6 +70,11 @@ export class SpaceGrants {
     for (const [target, bytes] of needs) this.of(target).repaid += bytes;
   }
 
+  /** Every target has to be asked again. What was spent is still owed. */
+  revoke(): void {
+    for (const grant of this.grants.values()) [grant.askedMs, grant.answeredMs] = [-Infinity, -Infinity];
+  }
+
   private of(target: number): Grant {
     let grant = this.grants.get(target);
     if (!grant) this.grants.set(target, (grant = new Grant()));

@@ -42,6 +42,10 @@ class CartTransport implements SessionTransport {
     return this.cont.pool.map.version;
   }
 
+  get handle(): Uuid {
+    return this.cont.handle;
+  }
+
   get client(): Uuid {
     return clientIdOf(this.cont);
   }
