@@ -167,6 +167,13 @@ it('discards a change when its access is revoked', async () => {
   expect(mount.files).toEqual(FILES);
 });
 
+it('sends a commit once when it notices a new pool map while it seals the batch', async () => {
+  const mount = await buffered('async', async (one) => one.kernel.write(await open(one, 'log'), 'b'));
+  mount.store.mapVersion = ++mount.cluster.mapVersion;
+  await expectNoLoss(mount);
+  expect(mount.files['log']).toBe('ab');
+});
+
 describe('after a reconnection', () => {
   it.each(CHANGES)('a mount of durability %s stores %s that it had buffered', async (durability, _, change, result) => {
     const mount = await buffered(durability, change);

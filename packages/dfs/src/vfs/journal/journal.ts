@@ -166,6 +166,9 @@ export class Journal {
   }
 
   private seal(batch: Batch): void {
+    const { leases } = this.context.cache;
+    // Noticing a new pool map or handle recalls the leases, which seals the batch. That must not happen half way through.
+    leases.hasLostSince(leases.losses);
     if (batch.state !== 'open') return;
     batch.timer?.cancel();
     if (!batch.isChecked) this.pinTimes(batch);
