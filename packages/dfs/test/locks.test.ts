@@ -80,6 +80,16 @@ describe('locks of several programs', () => {
     expect(await first.tryLock(oid, whole('x'))).toBeDefined();
   });
 
+  it('are released by handle after they were stored, in a record without new fields', async () => {
+    const byte = (at: bigint): LockRequest => ({ ...whole('x'), kind: 'range', start: at, end: at });
+    await first.tryLock(oid, { ...byte(0n), handle: 'closed' });
+    await first.tryLock(oid, { ...byte(1n), handle: 'open' });
+    const found = (await second.find(oid, byte(0n))) as Lock;
+    expect(encodeLocks({ locks: [found] }).toString()).not.toContain('handle');
+    await first.unlock(oid, { ...whole('x'), kind: 'range', handle: 'closed' });
+    expect([await second.find(oid, byte(0n)), await second.find(oid, byte(1n))]).toMatchObject([undefined, { owner: 'x', start: 1n }]);
+  });
+
   it('cost nothing as long as one program alone locks the file', async () => {
     await first.tryLock(oid, whole('x'));
     container.calls = [];

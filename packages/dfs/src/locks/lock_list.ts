@@ -8,6 +8,8 @@ export interface Lock {
   readonly session: string;
   /** Within the session. An owner never conflicts with itself. */
   readonly owner: string;
+  /** The open file through which the owner took it. It plays no part in conflicts; a release can be limited to it. */
+  readonly handle?: string;
   /** Locks of `flock` and of `fcntl` do not see each other. */
   readonly kind: 'flock' | 'range';
   readonly isExclusive: boolean;
@@ -22,15 +24,16 @@ export interface Lock {
 export function conflictOf(locks: readonly Lock[], wanted: Lock): Lock | undefined {
   let first: Lock | undefined;
   for (const lock of locks) if (hinders(lock, wanted) && (!first || lock.start < first.start)) first = lock;
-  return first;
+  return first?.handle === undefined ? first : joined(locks, first);
 }
 
 /** The list with a lock that nothing is in the way of: it replaces what its owner had in its range. */
 export function withLock(locks: readonly Lock[], wanted: Lock): Lock[] {
-  const rest = withoutRange(locks, wanted);
+  const { handle, ...replaced } = wanted;
+  const rest = withoutRange(locks, replaced);
   let { start, end } = wanted;
   const apart = rest.filter((lock) => {
-    const joins = isAlike(lock, wanted) && lock.start <= end + 1n && start <= lock.end + 1n;
+    const joins = isAlike(lock, wanted) && lock.handle === handle && lock.start <= end + 1n && start <= lock.end + 1n;
     if (!joins) return true;
     if (lock.start < start) start = lock.start;
     if (lock.end > end) end = lock.end;
@@ -39,14 +42,24 @@ export function withLock(locks: readonly Lock[], wanted: Lock): Lock[] {
   return [...apart, { ...wanted, start, end }];
 }
 
-/** The list without what an owner has in a range. A lock that covers more is cut. */
+/** The list without what an owner has in a range; with a handle, without what it took through that. A lock that covers more is cut. */
 export function withoutRange(locks: readonly Lock[], freed: Omit<Lock, 'isExclusive' | 'pid'>): Lock[] {
   return locks.flatMap((lock) => {
     if (!isSameOwner(lock, freed) || lock.kind !== freed.kind || lock.end < freed.start || freed.end < lock.start) return [lock];
+    if (freed.handle !== undefined && lock.handle !== freed.handle) return [lock];
     const before = lock.start < freed.start ? [{ ...lock, end: freed.start - 1n }] : [];
     const after = lock.end > freed.end ? [{ ...lock, start: freed.end + 1n }] : [];
     return [...before, ...after];
   });
+}
+
+/** A lock together with the adjacent ones that differ only by their handles: to programs they are one. */
+function joined(locks: readonly Lock[], lock: Lock): Lock {
+  const others = locks.filter((other) => other !== lock && isAlike(other, lock)).sort((a, b) => Number(a.start - b.start));
+  let { start, end } = lock;
+  for (const other of others) if (other.start === end + 1n) end = other.end;
+  for (const other of others.reverse()) if (other.end + 1n === start) start = other.start;
+  return { ...lock, start, end };
 }
 
 function hinders(lock: Lock, wanted: Lock): boolean {
