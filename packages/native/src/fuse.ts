@@ -23,6 +23,8 @@ const FLAGS = [
 ] as const;
 /** Requests that are read before other work of the thread gets its turn. */
 const REQUESTS_PER_TURN_MAX = 64;
+/** Ends `receiveQueued` when callers refill the queue as fast as it is read. It has about one request per calling thread. */
+const QUEUED_REQUESTS_MAX = 4096;
 /** A smaller request is copied, a larger one keeps the buffer that it was read into. */
 const COPIED_BYTES_MAX = 32 * 1024;
 /** Buffers of this size are costly: the system fills their pages with zeros, and the collector runs after every few. */
@@ -74,7 +76,7 @@ export class FuseDevice {
     private readonly handlers: FuseHandlers,
   ) {
     this.buffer = Buffer.allocUnsafeSlow(requestBytesMax);
-    this.watcher = addon().watch(fd, () => this.receive());
+    this.watcher = addon().watch(fd, () => this.receive(REQUESTS_PER_TURN_MAX));
     addon().watchSet(this.watcher, READABLE);
   }
 
@@ -183,8 +185,13 @@ export class FuseDevice {
     this.connection.abort();
   }
 
-  private receive(): void {
-    for (let left = REQUESTS_PER_TURN_MAX; left > 0 && this.isOpen; left--) {
+  /** Passes the requests that the kernel has queued to the handler before it returns. */
+  receiveQueued(): void {
+    this.receive(QUEUED_REQUESTS_MAX);
+  }
+
+  private receive(count: number): void {
+    for (let left = count; left > 0 && this.isOpen; left--) {
       let length: number;
       try {
         length = addon().fuseReceive(this.fd, this.buffer);
