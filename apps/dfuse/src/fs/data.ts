@@ -11,7 +11,6 @@ import type { Mounted } from './mounted.js';
 import { O_ACCMODE, O_DIRECT, O_RDONLY, O_TRUNC, O_WRONLY, WRITES_THROUGH } from './open_flags.js';
 import type { Space } from './space.js';
 
-const RELEASES_FLOCK = 2;
 /** Of a write: it comes from the kernel's page cache; its caller may not keep set-ID bits. */
 const FROM_CACHE = 1;
 const DROPS_SET_ID = 4;
@@ -112,16 +111,15 @@ export class DataRequests {
 
   /** A descriptor was closed: what was written is stored, and the `fcntl` locks of its process are released. */
   private flush(request: Request): Reply {
-    const { file } = this.mounted.fileOf(request.u64());
+    const handle = request.u64();
+    const { file } = this.mounted.fileOf(handle);
     request.skip(8);
-    return andThen(this.locks.closed(request.node, request.u64()), () => andThen(this.mounted.vfs.flush(file), () => undefined));
+    return andThen(this.locks.closed(request.node, handle, request.u64()), () => andThen(this.mounted.vfs.flush(file), () => undefined));
   }
 
   private release(request: Request): Reply {
     const handle = request.u64();
-    request.skip(4);
-    const flockOwner = request.u32() & RELEASES_FLOCK ? request.u64() : undefined;
-    const unlocking = this.locks.released(request.node, handle, flockOwner);
+    const unlocking = this.locks.released(request.node, handle);
     const open = this.mounted.files.take(handle);
     const closing = open && this.mounted.vfs.release(open.file);
     return unlocking ? Promise.all([unlocking, closing]).then(() => undefined) : andThen(closing, () => undefined);

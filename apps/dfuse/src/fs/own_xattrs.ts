@@ -28,6 +28,8 @@ export interface Notifier {
   /** Resolves with false when the kernel does not know the node. */
   forgetAttributes(node: bigint): Promise<boolean>;
   forgetContent(node: bigint, offset?: bigint, length?: number): Promise<void>;
+  /** See `Session.receiveReleases`. */
+  receiveReleases(node: bigint): Promise<void>;
   features(): KernelFeatures;
   /** Requests so far, by what they ask. */
   counts(): Readonly<Record<string, number>>;

@@ -59,7 +59,8 @@ export class Volume implements Part {
 
   private constructor(private readonly source: MountSource) {
     const mounted = (this.mounted = new Mounted(source));
-    const [locks, space] = [new LockRequests(mounted), new Space(source.container)];
+    const locks = new LockRequests(mounted, (node) => source.surroundings.notifier.receiveReleases(node));
+    const space = new Space(source.container);
     const requests = [
       new NameRequests(mounted),
       new DataRequests(mounted, locks, space),

@@ -8,8 +8,8 @@ import type { Request } from './request.js';
 const CALLER_CHECK_MS = 1000;
 /** The signal's number in a wait status. */
 const TERM_SIGNAL_MASK = 0x7f;
-/** Requests that take or release locks. */
-const LOCKING = new Set<number>([Opcode.SETLK, Opcode.SETLKW, Opcode.FLUSH, Opcode.RELEASE]);
+/** Requests that test, take or release locks. */
+const LOCKING = new Set<number>([Opcode.GETLK, Opcode.SETLK, Opcode.SETLKW, Opcode.FLUSH, Opcode.RELEASE]);
 /** Signals whose default action does not terminate the process; see signal(7). */
 const NOT_FATAL = maskOf('SIGCHLD', 'SIGCONT', 'SIGSTOP', 'SIGTSTP', 'SIGTTIN', 'SIGTTOU', 'SIGURG', 'SIGWINCH');
 

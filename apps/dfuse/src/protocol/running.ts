@@ -6,7 +6,7 @@ import type { Request } from './request.js';
 export class Running {
   private readonly requests = new IntMap<Request>();
   private lastNumber = 0;
-  private readonly waiters: (() => void)[] = [];
+  private waiters: { readonly left: Set<Request>; readonly resolve: () => void }[] = [];
 
   add(request: Request): void {
     // one that waits for a lock may outlast all other numbers
@@ -16,17 +16,19 @@ export class Running {
     this.requests.set(request.number, request);
   }
 
-  delete({ number }: Request): void {
-    this.requests.delete(number);
-    if (this.waiters.length > 0 && this.requests.size === 0) for (const resolve of this.waiters.splice(0)) resolve();
+  delete(request: Request): void {
+    this.requests.delete(request.number);
+    if (this.waiters.length === 0) return;
+    for (const { left, resolve } of this.waiters) if (left.delete(request) && left.size === 0) resolve();
+    this.waiters = this.waiters.filter(({ left }) => left.size > 0);
   }
 
   all(): Request[] {
     return this.requests.values();
   }
 
-  /** Resolves when there is none. */
-  async ended(): Promise<void> {
-    if (this.requests.size > 0) await new Promise<void>((resolve) => this.waiters.push(resolve));
+  /** Resolves when these running requests have ended. */
+  async ended(requests = this.all()): Promise<void> {
+    if (requests.length > 0) await new Promise<void>((resolve) => this.waiters.push({ left: new Set(requests), resolve }));
   }
 }

@@ -134,6 +134,16 @@ export class Session {
     await this.notify(Notification.PRUNE, body.bytes);
   }
 
+  /**
+   * Resolves when the RELEASE of each closed handle of a file has been received. The kernel queues it when the last read-ahead or write-back
+   * through the handle is answered. Only while `BACKGROUND_MAX` requests are outstanding does it hold one back for longer.
+   */
+  async receiveReleases(node: bigint): Promise<void> {
+    const transfers = this.running.all().filter((one) => one.node === node && (one.opcode === Opcode.READ || one.opcode === Opcode.WRITE));
+    await this.running.ended(transfers);
+    this.device.receiveQueued();
+  }
+
   /** Requests so far, by what they ask. */
   counts(): Record<string, number> {
     return Object.fromEntries(Object.entries(Opcode).flatMap(([name, opcode]) => (this.asked[opcode] ? [[name, this.asked[opcode]]] : [])));
