@@ -7,7 +7,7 @@ import type { Answer, Handler } from '../protocol/session.js';
 import { DirectoryRequests, INO_UNKNOWN } from './directories.js';
 import { NO_ATTRIBUTE } from './errno.js';
 import type { DirectoryName } from './listing.js';
-import { rootOf } from './node_ids.js';
+import { newGeneration, rootOf } from './node_ids.js';
 import type { Part, VolumeOptions } from './volume.js';
 
 /** How long the kernel relies on what stands here: DAOS's time for what is no container's. */
@@ -28,6 +28,7 @@ export class IndexPart implements Part {
   readonly isWritable: boolean;
   private readonly handlers: ReadonlyMap<number, Handler>;
   private readonly stat: DfsStat;
+  private readonly generation = newGeneration();
   private lookups = 0;
 
   constructor(
@@ -74,7 +75,7 @@ export class IndexPart implements Part {
   }
 
   private get root(): NodeEntry {
-    return { node: rootOf(this.number), ino: BigInt(this.number) + 1n, stat: this.stat };
+    return { node: rootOf(this.number), generation: this.generation, ino: BigInt(this.number) + 1n, stat: this.stat };
   }
 
   private async lookup(request: Request): Promise<Answer> {

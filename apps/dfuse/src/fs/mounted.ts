@@ -23,7 +23,7 @@ import { ErrnoError } from './errno.js';
 import { Handles } from './handles.js';
 import { LocalLocks, type Locks } from './locks/local_locks.js';
 import type { Losses } from './losses.js';
-import { inoOf, kernelNodeOf, partOf, vfsNodeOf } from './node_ids.js';
+import { inoOf, kernelNodeOf, newGeneration, partOf, vfsNodeOf } from './node_ids.js';
 import { O_ACCMODE, O_APPEND, O_RDONLY, O_WRONLY, WRITES_THROUGH } from './open_flags.js';
 import type { Notifier } from './own_xattrs.js';
 
@@ -91,6 +91,7 @@ export class Mounted {
   readonly close: () => Promise<unknown>;
   /** The kernel's references to its nodes. */
   references = 0;
+  private readonly generation = newGeneration();
 
   constructor(readonly source: MountSource) {
     const { dfs, caching: times, usesLeases, durability, sharesLocks } = source;
@@ -118,7 +119,7 @@ export class Mounted {
   /** Counts a reference that the kernel is about to get. */
   nodeEntry({ node, oid, stat, isRemoved }: Attributes): NodeEntry {
     this.references++;
-    return { node: kernelNodeOf(this.source.number, node), ino: this.ino(oid), stat, isRemoved };
+    return { node: kernelNodeOf(this.source.number, node), generation: this.generation, ino: this.ino(oid), stat, isRemoved };
   }
 
   /** If the reply does not reach the kernel, the reference is returned. */

@@ -1,4 +1,6 @@
 // The kernel's node IDs. The high bits name the part of the mount, and the low ones the inode in that part's Vfs.
+import { randomInt } from 'node:crypto';
+
 import type { ObjectId } from '@daos/common';
 import { ROOT_ID, type NodeId } from '@daos/dfs/vfs';
 
@@ -18,6 +20,14 @@ export function rootOf(part: number): bigint {
 
 export function vfsNodeOf(node: bigint): NodeId {
   return Number(BigInt.asUintN(Number(PART_SHIFT), node));
+}
+
+/**
+ * Distinguishes the nodes of a part from those that had the same IDs before it was opened. A handle of `name_to_handle_at` consists of both
+ * numbers, and outlives the mount.
+ */
+export function newGeneration(): number {
+  return randomInt(1, 2 ** 31);
 }
 
 /** `st_ino`, as DAOS numbers the files of a mounted container. */

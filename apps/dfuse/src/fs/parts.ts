@@ -42,7 +42,7 @@ export class Parts implements Surroundings {
   /** Where the kernel sees roots of containers. */
   private readonly entrances = new Map<bigint, Entrance>();
   private readonly own: OwnXattrs;
-  /** Of containers, by their UUIDs: nodes and inodes keep them when a container is closed and opened again. */
+  /** Of containers, by their UUIDs: inodes keep them when an unused container is closed and opened again. */
   private readonly numbers = new Map<string, number>();
   private nextNumber = 0;
 
@@ -159,11 +159,14 @@ export class Parts implements Surroundings {
 
   /** Closes a container that nobody uses. The next look opens it anew. */
   private leave(part: Volume): void {
-    if (!part.isUsed && this.parts.get(part.number) === part) this.remove(part);
+    if (!part.isUsed) this.remove(part);
   }
 
   private remove(part: Volume): void {
+    if (this.parts.get(part.number) !== part) return;
     this.parts.delete(part.number);
+    // Its successor counts nodes and handles from the start, and those that the kernel still has must not name other files.
+    if (part.isUsed) this.numbers.delete(part.uuid);
     this.entrances.delete(rootOf(part.number));
     for (const key of part.keys) this.containers.delete(key);
     this.closing.set(
@@ -187,7 +190,10 @@ export class Parts implements Surroundings {
       const place = { pool: await this.pool(pool), surroundings: this, numberOf: (uuid: string) => this.numberOf(uuid) };
       // what is entered from a snapshot is the present, and the kernel changes nothing in such a mount
       const readOnly = this.options.readOnly || this.options.snapshot !== undefined;
-      const volume = await Volume.open(place, name, { ...this.options, readOnly, snapshot });
+      const opened = await Volume.open(place, name, { ...this.options, readOnly, snapshot });
+      // It may be open under its other name, and node IDs must stay those of one Vfs.
+      const volume = this.volumes.find(({ number }) => number === opened.number) ?? opened;
+      if (volume !== opened) void opened.close();
       volume.keys.add(key).add(`${place.pool.uuid}/${volume.uuid}`);
       for (const other of volume.keys) if (other !== key) this.containers.set(other, Promise.resolve(volume));
       return this.add(volume);

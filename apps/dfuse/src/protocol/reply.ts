@@ -22,6 +22,8 @@ export interface Validity {
 
 export interface NodeEntry extends NodeAttributes {
   readonly node: bigint;
+  /** See `newGeneration`. */
+  readonly generation?: number;
 }
 
 /** Takes a number apart faster than a `Buffer` does. */
@@ -86,7 +88,7 @@ export class ReplyWriter {
 
   entry(entry: NodeEntry, validity: Validity): this {
     return this.u64(entry.node)
-      .count(0)
+      .count(entry.generation ?? 0)
       .count(secondsOf(validity.nameMs))
       .count(secondsOf(validity.attributesMs))
       .u32(restNs(validity.nameMs))
