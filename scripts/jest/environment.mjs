@@ -10,6 +10,9 @@ import { recordCpuTime, secondsUsed } from './cpu_time.mjs';
 const BUILT_INS = `Array, ArrayBuffer, BigInt, BigInt64Array, BigUint64Array, Buffer, DataView, Float64Array, Int32Array, JSON, Map, Math,
   Number, Object, Promise, Set, String, Symbol, Uint8Array, Uint16Array, Uint32Array`;
 
+/** Where `until` of `@daos/gurt/testing` keeps the errors of its waits in progress. */
+const PENDING_WAITS = Symbol.for('daos.pendingWaits');
+
 /**
  * Jest's Node.js environment with fast access to built-ins. In a vm context, each use of a global calls an interceptor that V8 cannot
  * optimize. This does for ES modules what the option `sandboxInjectedGlobals` does for CommonJS.
@@ -29,6 +32,21 @@ export default class Environment extends TestEnvironment {
   async setup() {
     await super.setup();
     if (this.context) runInContext(`const { ${BUILT_INS} } = globalThis;`, this.context);
+  }
+
+  /**
+   * Adds the conditions that a test or hook was waiting for to its timeout, and ends those waits.
+   * @param {import('@jest/types').Circus.Event} event
+   * @param {import('@jest/types').Circus.State} state
+   * @returns {void}
+   */
+  handleTestEvent(event, state) {
+    if (event.name !== 'test_fn_failure' && event.name !== 'hook_failure') return;
+    if (typeof event.error !== 'string' || !event.error.startsWith('Exceeded timeout')) return;
+    /** @type {Set<Error> | undefined} */
+    const pending = Reflect.get(this.global, PENDING_WAITS);
+    (event.test?.errors ?? state.unhandledErrors).push(...(pending ?? []));
+    pending?.clear();
   }
 
   /** @override */

@@ -110,7 +110,7 @@ engines:${engines.join('')}
         .catch((error: unknown) => (Date.now() > deadline ? Promise.reject(error as Error) : false));
       if (held) return;
       if (Date.now() > deadline) {
-        throw new Error(`the condition did not come true in time; the log ends:\n${this.logTail()}`);
+        throw new Error(`condition not met: ${String(condition)}; the log ends:\n${this.logTail()}`);
       }
       await new Promise((resolve) => setTimeout(resolve, 20));
     }

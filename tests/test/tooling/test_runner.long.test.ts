@@ -81,6 +81,30 @@ it('ends a run whose test blocks its thread, names the file, and kills what the 
   await until(() => !readFileSync(join(dir, 'pids'), 'utf8').split(' ').some(isRunning));
 });
 
+it('names the conditions for which a test or hook that times out was waiting, with their callers, and stops polling them', () => {
+  const test = `import { until } from '@daos/gurt/testing';
+    let [polls, wait] = [0];
+    it('hangs', async () => {
+      const met = until(() => 'at once' !== '');
+      await Promise.all([met, (wait = until(() => ++polls < 0))]);
+    }, 100);
+    it('finds the polling stopped', async () => {
+      const before = polls;
+      await expect(wait).rejects.toThrow();
+      expect(polls).toBe(before);
+    });
+    describe('a suite', () => {
+      beforeAll(() => until(() => 'set up' === ''), 100);
+      it('never starts', () => {});
+    });`;
+  const { status, stderr } = npxJest({ 'some.test.js': test });
+  expect(stderr).toMatch(/● hangs\s+condition not met: \(\) => \+\+polls < 0\n[^●]*some\.test\.js:5:/);
+  expect(stderr).toMatch(/condition not met: \(\) => 'set up' === ''\n[^●]*some\.test\.js:13:/);
+  expect(stderr).not.toContain("not met: () => 'at once'");
+  expect(stderr).toMatch(/^Tests: +2 failed, 1 passed, 3 total$/m);
+  expect(status).toBe(1);
+});
+
 it('ends although a test leaves a timer running', () => {
   expect(npxJest({ 'some.test.js': 'it("forgets", () => void setInterval(() => {}, 1000));' }).status).toBe(0);
 });

@@ -145,7 +145,7 @@ export class ReplicaCluster {
       } catch (error) {
         if (Date.now() > deadline) throw error;
       }
-      if (Date.now() > deadline) throw new Error('the condition did not come true in time');
+      if (Date.now() > deadline) throw new Error(`condition not met: ${String(condition)}`);
       await new Promise((resolve) => setTimeout(resolve, 10));
     }
   }

@@ -1,4 +1,5 @@
 export { startEndingProcess, type EndingProcess } from './ending_process.js';
+export { FAKE_TIMEOUTS } from './fake_timeouts.js';
 export { ManualClock } from './manual_clock.js';
 export { forSeeds, seedsOf, type SeedsOptions } from './seeds.js';
 export { auditSettings, schemaKeys, type SettingsAudit } from './settings_audit.js';
