@@ -23,6 +23,8 @@ interface Direction {
 export class CheckedRows {
   private readonly forward: Direction;
   private readonly backward: Direction;
+  /** Backwards from a key, which is included: a misdirected search may have passed exactly that row. */
+  private readonly atOrBefore: Direction;
 
   /** `onDamage` receives each error before it is thrown. */
   constructor(
@@ -30,13 +32,14 @@ export class CheckedRows {
     private readonly path: string,
     private readonly onDamage: (error: DaosError) => void,
   ) {
-    const direction = (reverse: boolean): Direction => {
+    const direction = (reverse: boolean, exclusiveStart: boolean): Direction => {
       // no end: the row that ends a scan has to be verified, too
-      const bounds = { start: undefined, end: undefined, reverse, exclusiveStart: reverse };
+      const bounds = { start: undefined, end: undefined, reverse, exclusiveStart };
       return { bounds, rows: store.getRange(bounds) };
     };
-    this.forward = direction(false);
-    this.backward = direction(true);
+    this.forward = direction(false, false);
+    this.backward = direction(true, true);
+    this.atOrBefore = direction(true, false);
   }
 
   /**
@@ -45,12 +48,15 @@ export class CheckedRows {
    */
   *scan(start: StoreKey | undefined, end: StoreKey | undefined, reverse: boolean, limit: number): Generator<UmemEntry> {
     if (limit <= 0) return;
-    if (start) this.verifySide(start, !reverse, 1);
+    const behind = start && this.verifySide(start, !reverse, 1);
     // callers reuse their keys during the iteration
     const bound = end?.bytes.slice(0, end.length);
     let count = 0;
-    for (const row of this.from(start, reverse)) {
-      this.verify(row, count === 0 ? start : undefined, reverse);
+    for (const row of this.from(start, reverse ? this.backward : this.forward)) {
+      const position = count === 0 ? start : undefined;
+      this.verify(row, position, reverse);
+      if (position && behind && !reverse && isKey(behind, position) && !isKey(row.key, position))
+        throw this.damaged(behind, 'cannot be reached');
       if (bound && compareBytes(row.key, bound) < 0 === reverse) return;
       yield { key: row.key, value: row.value.subarray(0, row.value.length - ROW_CHECKSUM_BYTES) };
       if (++count === limit) return;
@@ -59,9 +65,9 @@ export class CheckedRows {
 
   /** Verifies a lookup that has missed, by `count` rows on each side of the key. Returns the next key. DER_CSUM. */
   verifyAbsent(key: StoreKey, count: number): Uint8Array | undefined {
-    this.verifySide(key, true, count);
+    const previous = this.verifySide(key, true, count);
     const next = this.verifySide(key, false, count);
-    if (next && compareKey(next, key) === 0) throw this.damaged(next, 'cannot be reached');
+    if (isKey(previous, key) || isKey(next, key)) throw this.damaged(key.bytes.subarray(0, key.length), 'cannot be reached');
     return next;
   }
 
@@ -76,7 +82,7 @@ export class CheckedRows {
   private verifySide(key: StoreKey, reverse: boolean, count: number): Uint8Array | undefined {
     let nearest: Uint8Array | undefined;
     let left = count;
-    for (const row of this.from(key, reverse)) {
+    for (const row of this.from(key, reverse ? this.atOrBefore : this.forward)) {
       this.verify(row, key, reverse);
       nearest ??= row.key;
       if (--left === 0) break;
@@ -88,14 +94,18 @@ export class CheckedRows {
   private verify(row: UmemEntry, position: StoreKey | undefined, isBefore: boolean): void {
     const { key } = row;
     if (!rowIsIntact(row)) throw this.damaged(key);
-    if (position && compareKey(key, position) < 0 !== isBefore) throw this.damaged(key, 'is out of order');
+    const order = position ? compareKey(key, position) : 0;
+    if (isBefore ? order > 0 : order < 0) throw this.damaged(key, 'is out of order');
   }
 
-  private from(start: StoreKey | undefined, reverse: boolean): Iterable<UmemEntry> {
-    const { bounds, rows } = reverse ? this.backward : this.forward;
+  private from(start: StoreKey | undefined, { bounds, rows }: Direction): Iterable<UmemEntry> {
     bounds.start = start;
     return rows;
   }
+}
+
+function isKey(stored: Uint8Array | undefined, key: StoreKey): boolean {
+  return stored !== undefined && compareKey(stored, key) === 0;
 }
 
 /** As `compareBytes`, without a view of the key. */
