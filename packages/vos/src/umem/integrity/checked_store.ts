@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { DaosError, isDaosError } from '@daos/common';
 
 import { EMPTY, compareBytes, hash32 } from '../../layout/bytes.js';
-import { Space } from '../../layout/spaces.js';
+import { logicalSpace } from '../levels/level_keys.js';
 import type { LmdbStore, RangeBounds, StoreKey, StoreSpan } from '../lmdb_store.js';
 import type { UmemEntry } from '../umem.js';
 import { CheckedRows, compareKey } from './checked_rows.js';
@@ -27,7 +27,8 @@ const FILTER_STALE_FACTOR = 8;
 const FILTER_STALE_KEYS_MIN = 65_536;
 
 /**
- * A store whose rows carry checksums, which its callers do not see. A read returns what was written or fails with DER_CSUM.
+ * A store whose rows carry checksums, which its callers do not see. A read returns what was written or fails with DER_CSUM,
+ * except that a key which is corrupted while the store is open can read as absent (docs/integrity.md, "Limits").
  *
  * A miss is verified by the rows around it (`CheckedRows`). That costs two seeks, too much for every new key, so a Bloom filter of the
  * stored keys proves most misses without reading the file. A verification of all rows builds the filter. Until the first one has ended,
@@ -275,6 +276,5 @@ export class CheckedStore implements LmdbStore {
 
 /** A dkey has the same hash in all levels: one probe covers them, and a move leaves no stale entry. */
 function filterHash(bytes: Uint8Array, length: number): number {
-  const space = bytes[0] as number;
-  return hash32(bytes, (space > Space.DKEY_LEVEL ? Space.DKEY : space) << 8, length, 1);
+  return hash32(bytes, logicalSpace(bytes[0] as number) << 8, length, 1);
 }

@@ -2,17 +2,17 @@ import { assert } from '@daos/gurt';
 
 import { copyBytes, ownCopy } from '../../layout/bytes.js';
 import { IndexKey } from '../../layout/index_key.js';
-import { Meta, Space } from '../../layout/spaces.js';
+import { Space } from '../../layout/spaces.js';
 import type { CheckedStore } from '../integrity/checked_store.js';
 import type { LmdbStore, RangeBounds, StoreKey, StoreSpan } from '../lmdb_store.js';
 import { mergeEntries } from '../merge.js';
 import type { UmemEntry } from '../umem.js';
+import { SIZES_KEY } from './level_keys.js';
 import { BASE, LevelPlan, type LevelMerge } from './level_plan.js';
 import { LevelSizes } from './level_sizes.js';
 
 /** A transaction of a merge holds no more than this of each source in memory, and one row. */
 const MOVE_BYTES_MAX = 1024 * 1024;
-const SIZES_KEY = new IndexKey().space(Space.META).u8(Meta.LEVELS);
 const FIRST_DKEY: StoreKey = { bytes: Uint8Array.of(Space.DKEY), length: 1 };
 const AFTER_DKEYS: StoreKey = { bytes: Uint8Array.of(Space.DKEY + 1), length: 1 };
 
@@ -22,8 +22,9 @@ const AFTER_DKEYS: StoreKey = { bytes: Uint8Array.of(Space.DKEY + 1), length: 1 
  * Dkeys arrive in random order, so in one large B-tree each would cost a page write. A new one therefore enters a small level, where
  * many share a page. `merge` combines several levels in one pass over their keys, as `LevelPlan` decides.
  *
- * A row is updated and removed where it is, so there are no tombstones and no stale versions. It is in two levels only if corruption has
- * interrupted its move. Every modification applies to all levels that have the key, so both copies stay equal.
+ * A row is updated and removed where it is, so there are no tombstones and no stale versions. It is in two levels only after corruption.
+ * If that has interrupted its move, both copies stay equal, because every modification applies to all levels that have the key. If it
+ * has hidden the row, a new one enters another level, and `copyCorrected` decides between them.
  */
 export class LeveledStore implements LmdbStore {
   private sizes: LevelSizes;
