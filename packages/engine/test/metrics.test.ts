@@ -68,7 +68,11 @@ describe('metrics of an engine', () => {
     await client.call({ rank: 3, tag: 2 }, PROTO_QUERY, { module: 0xff, versions: [4] });
     expect(await value('CM_RPC_RECV/ctx_2')).toBe(before + 1);
     expect(await value('CM_RPC_REPLIED/ctx_2')).toBe(before + 1);
-    expect(await value('CM_RPC_SENT/ctx_1')).toBeGreaterThanOrEqual(0);
+    const sent = () => Promise.all([0, 1, 2].map((tag) => value(`CM_RPC_SENT/ctx_${tag}`)));
+    const [bySystem = 0] = await sent();
+    await engine.xs.cart.call({ rank: 3, tag: 2 }, PROTO_QUERY, { module: 0xff, versions: [4] });
+    // SWIM has no other member to ping, and the target only replies
+    expect(await sent()).toEqual([bySystem + 1, 0, 0]);
     await client.close();
   });
 

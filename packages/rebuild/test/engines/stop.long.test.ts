@@ -1,19 +1,14 @@
-import { setTimeout as sleep } from 'node:timers/promises';
-
 import { TAG_SYSTEM, type RpcDef } from '@daos/cart';
-import { IodType, ObjectType, objectClassByName, objectIdEncode, pause, type ObjectClass } from '@daos/common';
+import { IodType, ObjectType, objectClassByName, objectIdEncode, type ObjectClass } from '@daos/common';
 import { dcContCreate, dcContOpen } from '@daos/container/dc';
-import { ContOpenFlag } from '@daos/container/rpc';
+import { CONT_PLACEMENT_FETCH, ContOpenFlag } from '@daos/container/rpc';
+import { ManualClock, until } from '@daos/gurt/testing';
 import { dcObjOpen, dcObjUpdate } from '@daos/object/dc';
 import { POOL_SYSTEM } from '@daos/pool/ds';
+import { jest } from '@jest/globals';
 
 import { REBUILD_PREPARE, REBUILD_START, RebuildOp } from '../../src/rpc.js';
 import { Engines } from './engines.js';
-
-/** Half of the time for which a target asks the pool's service before it gives up. */
-const HALF_OF_RETRIES_MS = 10_000;
-/** Time for the scan to ask. Where that is too short, the run ends before it asks, and the test passes without meeting the case. */
-const ASKED_AFTER_MS = 200;
 
 describe('an engine that stops amid a run', () => {
   const engines = new Engines();
@@ -34,13 +29,16 @@ describe('an engine that stops amid a run', () => {
     const input = { pool: engines.pool, run: { version: pool.mapVersion, op: RebuildOp.RECLAIM, term: 1n, generation: 1 } };
     const { epoch } = await engines.patiently(() => callOwn(REBUILD_PREPARE, input));
     await engines.engine(0).stop();
+    // On this clock, a call to the service neither retries nor gives up: only the stop can end it.
+    const system = engines.engine(1).xs.tls(POOL_SYSTEM);
+    const peer = { ...system.peer(engines.pool), clock: new ManualClock() };
+    jest.spyOn(system, 'peer').mockReturnValue(peer);
+    const { mock } = jest.spyOn(system.caller, 'call');
     // its scan asks how the container's objects are placed
     await callOwn(REBUILD_START, { ...input, epoch });
-    await pause(ASKED_AFTER_MS);
-    const retries = new AbortController();
-    const stillAsking = sleep(HALF_OF_RETRIES_MS, 'still asking', { signal: retries.signal });
-    const stopped = engines.engine(1).stop();
-    expect(await Promise.race([stopped.then(() => 'stopped'), stillAsking])).toBe('stopped');
-    retries.abort();
+    await until(() => mock.calls.some(([, { name }]) => name === CONT_PLACEMENT_FETCH.name) && peer.clock.pendingMs.length > 0);
+    let isStopped = false;
+    const stop = engines.engine(1).stop();
+    await Promise.all([stop.then(() => (isStopped = true)), until(() => isStopped)]);
   });
 });

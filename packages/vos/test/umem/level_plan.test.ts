@@ -1,8 +1,23 @@
-import { LevelPlan } from '../../src/umem/levels/level_plan.js';
+import { IndexKey } from '../../src/layout/index_key.js';
+import { Space } from '../../src/layout/spaces.js';
+import { CheckedStore } from '../../src/umem/integrity/checked_store.js';
+import { LevelPlan, type LevelMerge } from '../../src/umem/levels/level_plan.js';
 import { LEVELS_MAX, LevelSizes } from '../../src/umem/levels/level_sizes.js';
+import { LeveledStore } from '../../src/umem/levels/leveled_store.js';
 import { UMEM_TUNING } from '../../src/umem/umem_options.js';
+import { MemoryStore } from './memory_store.js';
 
 const { checkpointEntries, levelRowsMin } = UMEM_TUNING;
+
+/** A step of a merge, in counts. All sources advance to a common key, so with random keys each loses the same share. Returns the rows moved. */
+function advance(sizes: LevelSizes, { sources, destination }: LevelMerge, rowsMax: number): number {
+  const total = sources.reduce((sum, source) => sum + sizes.rowsOf(source), 0);
+  const moved = Math.min(total, rowsMax);
+  if (moved === 0) return 0;
+  for (const source of sources) sizes.add(source, -sizes.rowsOf(source) * (moved / total));
+  sizes.add(destination, moved);
+  return moved;
+}
 
 /** Follows the plan with counts alone, through full checkpoints of one dkey and one akey per key. */
 function grow(keys: number) {
@@ -16,14 +31,9 @@ function grow(keys: number) {
     const busy = plan.merges.flatMap(({ sources, destination }) => [...sources, destination]);
     expect(new Set([...busy, plan.entry]).size).toBe(busy.length + 1);
     for (const merge of plan.merges) {
-      let left = 2 * checkpointEntries;
-      for (const source of merge.sources) {
-        const moved = Math.min(left, sizes.rowsOf(source));
-        sizes.add(source, -moved);
-        sizes.add(merge.destination, moved);
-        [left, moves] = [left - moved, moves + moved];
-      }
-      if (left > 0) plan.finish(merge);
+      const moved = advance(sizes, merge, 2 * checkpointEntries);
+      moves += moved;
+      if (moved < 2 * checkpointEntries) plan.finish(merge);
     }
     levels.push(plan.levels.length);
   }
@@ -33,6 +43,31 @@ function grow(keys: number) {
     levelsMax: Math.max(...levels),
   };
 }
+
+it('the model of a merge moves the rows that the store moves, from each source', async () => {
+  const store = new LeveledStore(new CheckedStore(new MemoryStore(), 'memory'), 256);
+  const plan = store['plan'];
+  for (let n = 0; plan.merges.length === 0;) {
+    await store.batch(() => {
+      for (const end = n + 128; n < end; n++) {
+        store.put(new IndexKey().space(Space.DKEY).u32(Math.imul(n, 0x9e37_79b1) >>> 0), Uint8Array.of(0));
+        store.put(new IndexKey().space(Space.AKEY).u32(n), Uint8Array.of(0));
+      }
+    });
+    await store.merge(0, 8);
+  }
+  const [merge] = plan.merges as [LevelMerge];
+  expect(merge.sources.length).toBeGreaterThan(1);
+  const model = store['sizes'].withDepth(LEVELS_MAX);
+  while (advance(model, merge, 300) === 300) {
+    await store.merge(300, 8);
+    // the store overshoots by up to a slice in each step
+    for (const source of merge.sources) expect(Math.abs(store['sizes'].rowsOf(source) - model.rowsOf(source))).toBeLessThan(16);
+    expect(plan.merges).toContain(merge);
+  }
+  await store.merge(300, 8);
+  expect(plan.merges).not.toContain(merge);
+});
 
 it.each([
   [1e6, 1],

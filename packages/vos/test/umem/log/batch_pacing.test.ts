@@ -1,20 +1,21 @@
-import { DKEY, Rig } from '../../aggregate/rig.js';
-import { bytes } from '../../fixture.js';
+import { TestUmem } from '../umem_fixture.js';
 
-// The shard is on tmpfs if the host has one (see `testRoot`), where a log write completes synchronously.
+// The fixture's disk completes a write within the event-loop iteration, as tmpfs does.
 it('lets the event loop run while callers update in a closed loop', async () => {
-  const rig = await Rig.create();
+  const test = await TestUmem.create();
   let iterations = 0;
   let immediate = setImmediate(function count() {
     iterations++;
     immediate = setImmediate(count);
   });
   try {
-    for (let epoch = 1n; epoch <= 40n; epoch++)
-      await Promise.all(Array.from({ length: 8 }, (_, i) => rig.object.updateSingle(epoch, DKEY, bytes(`a${i}`), 'value')));
-    expect(iterations).toBeGreaterThanOrEqual(20);
+    for (let round = 0; round < 40; round++) {
+      await Promise.all(Array.from({ length: 8 }, (_, i) => (test.put(`key ${i}`, `value ${round}`), test.umem.durable())));
+    }
+    // at most two batches per iteration
+    expect(iterations).toBeGreaterThanOrEqual(19);
   } finally {
     clearImmediate(immediate);
-    await rig.destroy();
+    await test.destroy();
   }
 });
