@@ -1,5 +1,5 @@
 import { chmodSync, closeSync, constants, fstatSync, ftruncateSync, lstatSync, openSync, unlinkSync } from 'node:fs';
-import { chmod, lchown, link, lstat, mkdir, open, opendir, readlink, symlink, unlink } from 'node:fs/promises';
+import { chmod, lchown, link, lstat, mkdir, open, opendir, readdir, readlink, symlink, unlink } from 'node:fs/promises';
 
 import { S_IFMT } from '@daos/dfs';
 import { physicalPath } from '@daos/dfs/links';
@@ -42,10 +42,8 @@ export class LocalFolder implements TreeFolder {
   }
 
   async *nodes(): AsyncGenerator<TreeNode> {
-    // Node's types do not know that names can be bytes here.
-    const folder = await opendir(encodeByteText(this.path), { encoding: 'buffer' as BufferEncoding });
-    for await (const entry of folder) {
-      const found = await this.node(entry.name as unknown as Buffer);
+    for await (const name of namesIn(encodeByteText(this.path))) {
+      const found = await this.node(name);
       if (found) yield found;
     }
   }
@@ -270,4 +268,13 @@ function ignore(...codes: string[]): (error: unknown) => undefined {
   return (error) => {
     if (!codes.includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
   };
+}
+
+/** `opendir` does not document names as bytes. Should it return text, `readdir` takes over, which holds all names in memory. */
+async function* namesIn(directory: Buffer): AsyncGenerator<Buffer> {
+  for await (const entry of await opendir(directory, { encoding: 'buffer' as BufferEncoding })) {
+    const name: unknown = entry.name;
+    if (!Buffer.isBuffer(name)) return yield* await readdir(directory, 'buffer');
+    yield name;
+  }
 }
