@@ -1,7 +1,8 @@
-// What Linux does in front of a FUSE file system: it caches names, attributes and pages, counts references, and applies invalidations late.
+// What Linux does in front of a FUSE file system: it caches names, attributes and pages, counts references, applies invalidations late,
+// and releases a file after `close` has returned.
 import { assert } from '@daos/gurt';
 
-import { DfsError } from '../../src/error.js';
+import { DfsError, isDfsError } from '../../src/error.js';
 import { S_IFREG } from '../../src/layout.js';
 import {
   Vfs,
@@ -192,12 +193,26 @@ export class ModelKernel implements KernelCache {
     await this.invalidatePages(node);
   }
 
-  async close({ file }: Handle, syncs = false): Promise<void> {
+  async close(handle: Handle, syncs = false): Promise<void> {
     try {
-      await (syncs ? this.vfs.fsync(file) : this.vfs.flush(file));
+      await (syncs ? this.vfs.fsync(handle.file) : this.vfs.flush(handle.file));
     } finally {
-      await this.vfs.release(file);
+      this.release(handle);
     }
+  }
+
+  /** RELEASE is a background request: it keeps the node referenced, later calls overtake it, and nobody receives its failure. */
+  private release({ node, file }: Handle): void {
+    const releasing = this.program(async (used) => {
+      used.add(node);
+      await this.delay();
+      try {
+        await this.vfs.release(file);
+      } catch (error) {
+        if (!isDfsError(error)) throw error;
+      }
+    });
+    this.process.task(() => releasing);
   }
 
   private async locked<T>(node: NodeId, run: () => Promise<T>): Promise<T> {

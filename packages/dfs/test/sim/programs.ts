@@ -276,7 +276,7 @@ export function prefixProgram(world: World, process: Process, kernel: ModelKerne
       const final = `g${count % 3}`;
       await calling(
         () => files.set(final, text).delete(name),
-        () => kernel.changing(parent, name, (from) => kernel.vfs.rename(parent, from, parent, Buffer.from(final))),
+        () => kernel.changing(parent, name, (from) => kernel.changing(parent, final, (to) => kernel.vfs.rename(parent, from, parent, to))),
       );
       const earlier = `g${(count + 2) % 3}`;
       if (files.get(earlier)?.endsWith('more') && process.random.below(4) === 0) {
