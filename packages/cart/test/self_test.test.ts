@@ -1,4 +1,5 @@
 import { Hlc } from '@daos/common';
+import { ManualClock, until } from '@daos/gurt/testing';
 
 import { cartListen, SELF_TEST_START, SELF_TEST_STATUS, selfTestRun, serveSelfTest, type CartContext } from '../src/index.js';
 import { SELF_TEST_CLOSE_SESSION, SELF_TEST_DATA, SELF_TEST_OPEN_SESSION } from '../src/self_test/rpc.js';
@@ -6,15 +7,17 @@ import { SELF_TEST_CLOSE_SESSION, SELF_TEST_DATA, SELF_TEST_OPEN_SESSION } from 
 const TO = { rank: 0, tag: 0 };
 const PLAN = { sendBytes: 10, replyBytes: 20, repetitions: 5, inFlight: 2, randomize: false, endpoints: [TO] };
 
-/** A test ends when nobody has asked for it for so long: more than a busy machine keeps who asks waiting. */
-const UNASKED_MS = 2400;
+/** A test ends when its status has not been queried for this long. */
+const UNASKED_MS = 10_000;
 
 describe('a context that serves self-tests', () => {
   let context: CartContext;
+  let clock: ManualClock;
 
   beforeEach(async () => {
     context = await cartListen({ host: '127.0.0.1', port: 0, tag: 0, rank: 0, hlc: new Hlc() });
-    serveSelfTest(context, UNASKED_MS);
+    clock = new ManualClock();
+    serveSelfTest(context, UNASKED_MS, clock);
     context.setGroup([{ rank: 0, uri: context.uri }]);
   });
   afterEach(() => context.close());
@@ -52,12 +55,14 @@ describe('a context that serves self-tests', () => {
 
   it('ends a test when nobody asks for it any more', async () => {
     const { output } = await context.call(TO, SELF_TEST_START, { ...PLAN, repetitions: 100_000_000 });
-    for (const begun = performance.now(); performance.now() - begun < 1.25 * UNASKED_MS;) {
-      expect((await context.call(TO, SELF_TEST_STATUS, output)).output.result).toBeUndefined();
-      await new Promise((resolve) => setTimeout(resolve, UNASKED_MS / 48));
+    const isOver = async () => (await context.call(TO, SELF_TEST_STATUS, output)).output.result !== undefined;
+    for (let queries = 0; queries < 5; queries++) {
+      clock.advance(UNASKED_MS - 1);
+      expect(await isOver()).toBe(false);
+      expect(clock.pendingMs).toEqual([UNASKED_MS]);
     }
-    await new Promise((resolve) => setTimeout(resolve, 1.5 * UNASKED_MS));
-    await expect(context.call(TO, SELF_TEST_STATUS, output)).rejects.toMatchObject({ der: 'CANCELED' });
+    clock.advance(UNASKED_MS);
+    await expect(until(isOver)).rejects.toMatchObject({ der: 'CANCELED' });
   });
 
   it('sends no more calls than there are, however many may be in flight', async () => {

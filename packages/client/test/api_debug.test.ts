@@ -1,5 +1,7 @@
 import { Cond } from '@daos/common';
-import { FailId, FailMode, faults } from '@daos/gurt';
+import { FailId, FailMode, faults, telemetry } from '@daos/gurt';
+import { until } from '@daos/gurt/testing';
+import { jest } from '@jest/globals';
 
 import { daosInit } from '../src/index.js';
 import { StandaloneSystem } from './harness/standalone_system.js';
@@ -16,6 +18,7 @@ describe('debugging through the client', () => {
   afterAll(async () => {
     faults.reset();
     await system.remove();
+    jest.restoreAllMocks();
   });
 
   it('sets parameters of engines and marks their logs', async () => {
@@ -42,10 +45,20 @@ describe('debugging through the client', () => {
     await using cont = await pool.contOpen('lossy', { mode: 'rw' });
     const kv = await cont.kvCreate({ class: 'S1' });
     await daos.debugSetParams('failLoc', FailId.LOST_REQUEST | FailMode.ONCE);
+    const count = (name: string) => telemetry.metric(`net/ofi+tcp/${name}/ctx_0`).snapshot().value;
+    const [sent, timedOut] = [count('CM_RPC_SENT'), count('CM_RPC_TIMEDOUT')];
+    const realMs = performance.now.bind(performance);
+    let skippedMs = 0;
+    jest.spyOn(performance, 'now').mockImplementation(() => realMs() + skippedMs);
     const sentAt = performance.now();
     // an insert that had been done before would be refused
-    await kv.put('key', Buffer.from('value'), { flags: Cond.DKEY_INSERT });
+    const put = kv.put('key', Buffer.from('value'), { flags: Cond.DKEY_INSERT });
+    await until(() => count('CM_RPC_SENT') > sent);
+    // this follows the update on its connection
+    expect(await kv.get('key')).toBeUndefined();
+    await until(() => count('CM_RPC_TIMEDOUT') > timedOut || ((skippedMs += 500), false), 20);
     expect(performance.now() - sentAt).toBeGreaterThan(TRY_MS - 1000);
+    await put;
     await daos.debugSetParams('failLoc', 0);
     expect(String(Buffer.from((await kv.get('key')) ?? []))).toBe('value');
   });

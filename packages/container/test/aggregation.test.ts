@@ -432,23 +432,24 @@ describe('aggregation of a pool on one target', () => {
     await container.update({ ...AT, dkey: Buffer.from('e'), epoch: 12n, iods: IODS, values: [Buffer.from('e')] }, handle);
     aggregator.snapshotDeleted(uuid);
     questions = [];
-    const askedMs: number[] = [];
-    while (askedMs.length < 3) {
-      const before = performance.now();
+    let nowMs = performance.now();
+    const clock = jest.spyOn(performance, 'now').mockImplementation(() => nowMs);
+    try {
+      const asked: number[] = [];
+      // after a second, and then after two
+      for (const ms of [0, 999, 2, 1999, 2]) {
+        nowMs += ms;
+        await aggregator.round();
+        asked.push(questions.length);
+      }
+      expect(asked).toEqual([1, 1, 2, 2, 3]);
+      await container.dtxAbort(id, 12n);
+      nowMs += 4001;
       await aggregator.round();
-      if (questions.length > askedMs.length) askedMs.push(before);
-      await new Promise((resolve) => setTimeout(resolve, 20));
+      expect([await read(25n), await read(45n)]).toEqual(['', 'd']);
+    } finally {
+      clock.mockRestore();
     }
-    // a second, and then two: a busy machine only makes them longer
-    const [first, second, third] = askedMs as [number, number, number];
-    expect(second - first).toBeGreaterThan(900);
-    expect(third - second).toBeGreaterThan(1900);
-    await container.dtxAbort(id, 12n);
-    for (let tries = 0; tries < 300 && (await read(25n)) !== ''; tries++) {
-      await aggregator.round();
-      await new Promise((resolve) => setTimeout(resolve, 20));
-    }
-    expect([await read(25n), await read(45n)]).toEqual(['', 'd']);
   });
 
   it('rests when the leader does not know the container any more', async () => {

@@ -2,30 +2,34 @@ import { availableParallelism } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 
+import { until } from '@daos/gurt/testing';
+
 import { BusyPoll } from '../src/index.js';
 
 const SECOND_US = 1e6;
+const HOUR_US = 3600 * SECOND_US;
 
 if (availableParallelism() === 1) {
   it('does not poll on a host with one processor', () => expect(BusyPoll.open(SECOND_US)).toBeUndefined());
 } else {
   describe('busy polling', () => {
-    const poll = BusyPoll.open(SECOND_US) as BusyPoll;
-
     it('keeps the event loop awake while something is expected', async () => {
-      const before = performance.eventLoopUtilization();
-      poll.expect();
-      expect(poll.isPolling).toBe(true);
-      let idleMs = 0;
-      // while it polls it has not slept, however long this thread had to wait for a processor
-      for (; poll.isPolling; await sleep(1)) idleMs = performance.eventLoopUtilization(before).idle;
-      expect(idleMs).toBeLessThan(1);
+      // a thread that has to wait for a CPU may see no timer within a stretch of polling
+      for (let timers = 0; timers < 3;) {
+        const poll = BusyPoll.open(SECOND_US) as BusyPoll;
+        const before = performance.eventLoopUtilization();
+        poll.expect();
+        expect(poll.isPolling).toBe(true);
+        // libuv counts idle time only when it blocks
+        for (await sleep(1); poll.isPolling; timers++, await sleep(1)) expect(performance.eventLoopUtilization(before).idle).toBe(0);
+      }
     });
 
-    it('ends after a hundredth of a second at the latest', async () => {
+    it('ends a stretch of polling although its window is still open', async () => {
+      const poll = BusyPoll.open(HOUR_US) as BusyPoll;
       poll.expect();
-      for (const started = performance.now(); poll.isPolling && performance.now() - started < 10_000;) await sleep(1);
-      expect(poll.isPolling).toBe(false);
+      expect(poll.isPolling).toBe(true);
+      await until(() => !poll.isPolling, 1);
     });
 
     it('does not hold up the end of a thread', async () => {

@@ -1,6 +1,5 @@
 import { cpSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 
 import { uuidGenerate } from '@daos/common';
 import { NotLeaderError, NotReplicaError, Sentinel, isFault } from '@daos/control';
@@ -136,8 +135,11 @@ describe('replicas of the management service', () => {
     const [first = '', ...others] = cluster.addresses;
     rmSync(cluster.folder(first), { recursive: true });
     const starting = others.map((address) => cluster.listen(address));
+    cluster.hellos.clear();
     const formatted = await cluster.start(first);
-    await sleep(500);
+    // A second round of questions shows that the first one has decided nothing.
+    await cluster.until(() => (cluster.hellos.get(first) ?? 0) > others.length || formatted.leads);
+    expect(formatted.voterAddresses).toEqual([]);
     expect(formatted.leads).toBe(false);
     await Promise.all(starting.map((service) => service.openDb(cluster.folder(service.ownAddress))));
     await cluster.until(() => value(formatted, 'kept') === 'yes');

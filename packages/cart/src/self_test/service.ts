@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events';
 
 import { DaosError } from '@daos/common';
-import { systemClock, type Timer } from '@daos/gurt';
+import { systemClock, type Clock, type Timer } from '@daos/gurt';
 
 import type { CartContext } from '../context.js';
 import { DATA_BYTES_MAX } from '../limits.js';
@@ -29,8 +29,8 @@ interface Session {
 }
 
 /** Lets a context answer self-tests, and run them as master until nobody asks for the result for `unaskedMsMax`. */
-export function serveSelfTest(context: CartContext, unaskedMsMax = UNASKED_MS_MAX): void {
-  new SelfTestService(context, unaskedMsMax).register();
+export function serveSelfTest(context: CartContext, unaskedMsMax = UNASKED_MS_MAX, clock: Clock = systemClock): void {
+  new SelfTestService(context, unaskedMsMax, clock).register();
 }
 
 class SelfTestService {
@@ -46,6 +46,7 @@ class SelfTestService {
   constructor(
     private readonly context: CartContext,
     private readonly unaskedMsMax: number,
+    private readonly clock: Clock,
   ) {}
 
   register(): void {
@@ -124,7 +125,7 @@ class SelfTestService {
   }
 
   private endLater(stop: AbortController): Timer {
-    return systemClock.setTimer(this.unaskedMsMax, () => stop.abort());
+    return this.clock.setTimer(this.unaskedMsMax, () => stop.abort());
   }
 
   private forgetOld(): void {

@@ -31,6 +31,7 @@ export const busyModule: EngineModule = {
       lastRequestCycle = cycles.stats().sampleSize;
       return { output: { slices, cycles: lastRequestCycle } };
     };
+    xs.operation('busy.cycles', () => cycles.stats().sampleSize);
     xs.handle(WORK, work, { type: ReqType.UPDATE, pool: ({ pool }) => pool });
     const gc = xs.sched.run({ type: ReqType.GC, pool: POOL, name: 'garbage collection' }, async (request) => {
       while (!request.isAborted) {

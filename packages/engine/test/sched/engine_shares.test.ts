@@ -4,6 +4,7 @@ import { join } from 'node:path';
 
 import { cartClient, targetTag } from '@daos/cart';
 import { FailId, FailMode } from '@daos/gurt';
+import { until } from '@daos/gurt/testing';
 
 import { startEngine } from '../../src/index.js';
 import { WEIGHTS, ReqType } from '../../src/sched/request_type.js';
@@ -26,11 +27,11 @@ describe('a request that is lost on a target', () => {
     });
     const client = cartClient();
     client.setGroup([{ rank: 0, uri: engine.uri }]);
-    const call = () => client.call({ rank: 0, tag: targetTag(0) }, WORK, { pool: POOL }, { timeoutMs: 1000 });
+    const call = (options = {}) => client.call({ rank: 0, tag: targetTag(0) }, WORK, { pool: POOL }, options);
     try {
       await call();
       await engine.xs.changeFaults({ kind: 'location', failLoc: FailId.LOST_REQUEST | FailMode.ONCE });
-      await expect(call()).rejects.toMatchObject({ der: 'TIMEDOUT' });
+      await expect(call({ timeoutMs: 1000 })).rejects.toMatchObject({ der: 'TIMEDOUT' });
       await expect(call()).resolves.toMatchObject({ output: {} });
     } finally {
       await engine.xs.changeFaults({ kind: 'location', failLoc: 0 });
@@ -59,7 +60,9 @@ describe('an engine with work in its background', () => {
     try {
       const before = await call();
       // a client that pauses for longer than the window leaves the thread to the background work
-      await new Promise((resolve) => setTimeout(resolve, 200));
+      await until(
+        async () => (await engine.xs.onTarget<undefined, number>(0, 'busy.cycles', undefined)) > before.cycles + 2 * WINDOW_CYCLES,
+      );
       let left = REQUESTS;
       let after = before;
       await Promise.all(

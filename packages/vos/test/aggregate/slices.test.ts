@@ -139,6 +139,17 @@ describe('a crash', () => {
   });
 });
 
+/** A clock that counts work instead of time: each access to the index takes `accessMs`. */
+function clockOfAccesses(accessMs: number): () => number {
+  const { umem } = rig.state.store;
+  let accesses = 0;
+  for (const name of ['get', 'peek', 'has', 'put', 'remove', 'findLast', 'range'] as const) {
+    const access = umem[name].bind(umem) as (...parameters: unknown[]) => unknown;
+    Object.assign(umem, { [name]: (...parameters: unknown[]) => (accesses++, access(...parameters)) });
+  }
+  return () => accesses * accessMs;
+}
+
 describe('a large container', () => {
   it('is aggregated in slices of some milliseconds while others write', async () => {
     await create({ scmBytes: 256 * MIB, nvmeBytes: 256 * MIB });
@@ -156,28 +167,26 @@ describe('a large container', () => {
     const before = await rig.see(hi);
     let isRunning = true;
     let written = 0;
+    let round: Promise<unknown> | undefined;
     const others = (async () => {
       while (isRunning) {
-        await Promise.all(
+        round = Promise.all(
           Array.from({ length: 8 }, (_, k) => rig.object.updateSingle(++epoch, bytes(`d${(written + k) % 700}`), bytes('a0'), 'new')),
         );
+        await round;
         written += 8;
       }
     })();
-    const aggregation = new Aggregation(rig.state, { lo: 0n, hi }, { flags: FORCE_MERGE });
-    const begun = performance.now();
+    let pauses = 0;
+    // so the number of updates does not depend on the speed of the disk
+    const awaitOthers = async (): Promise<undefined> => void (++pauses % 64 === 0 && (await round));
+    const aggregation = new Aggregation(rig.state, { lo: 0n, hi }, { flags: FORCE_MERGE, now: clockOfAccesses(0.1), yield: awaitOthers });
     await aggregation.run().finally(() => (isRunning = false));
-    const seconds = (performance.now() - begun) / 1000;
     await others;
-    const { sliceLengths } = aggregation;
-    process.stderr.write(
-      `aggregation in ${seconds.toFixed(2)} s, ${written} updates beside it; slices of ${sliceLengths.percentile(50)} ms (p50), ` +
-        `${sliceLengths.percentile(90)} ms (p90), ${sliceLengths.longestMs.toFixed(1)} ms at most\n`,
-    );
     expect(written).toBeGreaterThan(50);
     expect(await rig.see(hi)).toBe(before);
     expect(rig.stored(0, hi, rig.akey(DKEY, bytes('big')))).toHaveLength(1);
-    // a slice ends after 2 ms of work; what is longer, the machine has given to others
-    expect(sliceLengths.percentile(50)).toBeLessThan(5);
+    // a slice ends with the step in which 1 ms has passed
+    expect(aggregation.sliceLengths.percentile(50)).toBeLessThan(3);
   });
 });

@@ -1,4 +1,5 @@
-import { until } from '@daos/gurt/testing';
+import { FAKE_TIMEOUTS, until } from '@daos/gurt/testing';
+import { jest } from '@jest/globals';
 
 import { recordBytes } from '../../src/umem/log/log_record.js';
 import { CHECKPOINT_POLICY } from '../../src/umem/checkpoint/checkpoint_policy.js';
@@ -9,7 +10,10 @@ import { TestUmem, keyOf } from './umem_fixture.js';
 
 let test: TestUmem;
 
-afterEach(() => test.destroy());
+afterEach(() => {
+  jest.useRealTimers();
+  return test.destroy();
+});
 
 async function putMany(count: number, bytes = 100): Promise<void> {
   for (let i = 0; i < count; i++) {
@@ -61,13 +65,18 @@ describe('checkpoints', () => {
   });
 
   it('that are timed follow a modification after their time; lazy ones do not', async () => {
+    jest.useFakeTimers(FAKE_TIMEOUTS);
+    const typesAfter = async (ms: number): Promise<string[]> => {
+      jest.advanceTimersByTime(ms);
+      await test.umem.settled();
+      return test.types();
+    };
     test = await TestUmem.create({ checkpoint: { mode: 'lazy', frequencySeconds: 1, thresholdPercent: 50 } });
     await putMany(3);
-    await pause(1200);
-    expect(test.types()).toEqual(['replayed']);
+    expect(await typesAfter(60_000)).toEqual(['replayed']);
     test.umem.setCheckpointPolicy({ mode: 'timed', frequencySeconds: 1, thresholdPercent: 50 });
-    await until(() => test.types().includes('checkpointDone'));
-    await test.umem.settled();
+    expect(await typesAfter(999)).toEqual(['replayed']);
+    expect(await typesAfter(1)).toContain('checkpointDone');
     expect(last('checkpointDone')).toMatchObject({ entries: 3 });
     expect((last('checkpointDone') as { ms: number }).ms).toBeGreaterThan(0);
   });
@@ -197,8 +206,4 @@ function failingStore(path: string, usableBytes: number): LmdbStore {
       return typeof member === 'function' ? (member.bind(target) as unknown) : member;
     },
   });
-}
-
-function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
 }
