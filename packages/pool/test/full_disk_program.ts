@@ -13,7 +13,7 @@ import { ServiceFixture } from './service_fixture.js';
 const VALUE_BYTES = 4096;
 /** More than the file system holds. */
 const WRITES_MAX = 20_000;
-const BACK_WITHIN_MS = 30_000;
+const RETRIES_MAX = 600;
 
 const ballast = join(tmpdir(), 'ballast');
 const fixture = new ServiceFixture();
@@ -45,9 +45,8 @@ function fillDisk(): void {
 }
 
 async function untilWritten(): Promise<void> {
-  const deadline = Date.now() + BACK_WITHIN_MS;
-  for (let refusal = await write(); refusal !== undefined; refusal = await write()) {
-    if (Date.now() > deadline) throw new Error(`still refused with ${refusal}`);
+  for (let retries = 0, refusal = await write(); refusal !== undefined; refusal = await write()) {
+    if (++retries > RETRIES_MAX) throw new Error(`still refused with ${refusal} after ${RETRIES_MAX} retries`);
     await new Promise((resolve) => setTimeout(resolve, 50));
   }
 }

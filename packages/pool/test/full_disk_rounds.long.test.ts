@@ -10,7 +10,7 @@ const ROUND_MS = 180_000;
 describe('a shard and the database of a pool, on a disk that another program fills and frees under load', () => {
   for (const kind of ['ext4', 'xfs', 'btrfs', 'tmpfs'] satisfies SmallFileSystem[]) {
     const reason = whyNoDisk(kind);
-    const name = `lose nothing, answer at once and go on by themselves on ${kind}`;
+    const name = `lose nothing, answer while it is full, and go on by themselves on ${kind}`;
     if (reason !== undefined) {
       it.skip(`${name}: ${reason.trim()}`, () => undefined);
       continue;

@@ -12,8 +12,8 @@ import { Ballast } from '@daos/native/testing';
 
 const KEYS = 200;
 const WRITERS = 20;
-const BACK_WITHIN_MS = 10_000;
-const TOLD_WITHIN_MS = 10_000;
+/** Of a query or a write, while the engine notices that the disk is full, or has free space again. */
+const RETRIES_MAX = 100;
 
 // a checkpoint waits five seconds
 const [dir = '', fullMs = '8000'] = process.argv.slice(2);
@@ -42,7 +42,7 @@ async function asClient<T>(use: (kv: KvObject) => Promise<T>): Promise<T> {
 /** What administrators are told of the rank, as soon as they are. */
 async function reasonInSystemQuery(): Promise<string | undefined> {
   using admin = new ControlClient(await loadControlConfig(system.controlConfig));
-  for (const begun = performance.now(); performance.now() - begun < TOLD_WITHIN_MS; await sleep(100)) {
+  for (let retries = 0; retries <= RETRIES_MAX; retries++, await sleep(100)) {
     const [member] = (await systemQuery(admin)).members;
     if (member && member.info !== '') return member.info;
   }
@@ -66,9 +66,9 @@ const refusals: string[] = [];
 let written = 0;
 const last = new Map<number, Buffer[]>();
 
-/** Writes to its own keys, over and over. */
+/** Writes to its own keys, over and over: on a slow host beyond `until`, up to the first refusal. */
 async function writeOn(writer: number, until: number): Promise<void> {
-  for (let i = writer; performance.now() < until; i = (i + WRITERS) % (KEYS / 2)) {
+  for (let i = writer; performance.now() < until || refusals.length === 0; i = (i + WRITERS) % (KEYS / 2)) {
     const value = valueOf(i, `full ${written}`);
     const { refusal } = await attempt(() => kv.put(`key ${i}`, value));
     if (refusal === undefined) {
@@ -89,10 +89,10 @@ const reason = await reasonInSystemQuery();
 
 ballast.free();
 const freed = performance.now();
-for (;;) {
+for (let retries = 0; ; retries++) {
   const { refusal } = await attempt(() => kv.put('key 198', valueOf(198, 'again')));
   if (refusal === undefined) break;
-  if (performance.now() - freed > BACK_WITHIN_MS) throw new Error(`there is room, but ${refusal}`);
+  if (retries === RETRIES_MAX) throw new Error(`there is free space, but after ${retries} retries still ${refusal}`);
   await sleep(100);
 }
 const backMs = performance.now() - freed;

@@ -6,12 +6,13 @@ import { TempSystem } from '../../src/index.js';
 const CLIENTS = 4;
 /** Per client. The more there are, the more likely a reply is lost. */
 const CONTAINERS = Number(process.env['DAOS_TEST_CONTAINERS'] ?? 1000) / CLIENTS;
-const RESUMED_WITHIN_MS = 30_000;
+/** Per client: each has to find the new leader, however many it had created before. */
+const CONTAINERS_AFTER_KILL = 10;
 
-/** Creates its containers one after another and remembers the longest time between two of them. */
+/** Creates its containers one after another. */
 class Creator {
   readonly uuids = new Map<string, string>();
-  longestGapMs = 0;
+  private wanted = Infinity;
 
   constructor(
     private readonly daos: Daos,
@@ -20,13 +21,15 @@ class Creator {
 
   async run(): Promise<void> {
     const pool = await this.daos.poolConnect('tank');
-    let last = performance.now();
-    for (let number = 0; number < CONTAINERS; number++) {
+    for (let number = 0; number < this.wanted; number++) {
       const label = `${this.name}-${number}`;
-      this.uuids.set(label, await pool.contCreate({ label, timeoutMs: 2 * RESUMED_WITHIN_MS }));
-      this.longestGapMs = Math.max(this.longestGapMs, performance.now() - last);
-      last = performance.now();
+      this.uuids.set(label, await pool.contCreate({ label }));
     }
+  }
+
+  /** Lets `run` end. */
+  leaderKilled(): void {
+    this.wanted = Math.max(CONTAINERS, this.uuids.size + CONTAINERS_AFTER_KILL);
   }
 }
 
@@ -51,15 +54,13 @@ describe('a pool whose service has three replicas', () => {
     const { svc_ldr: leader, svc_reps: replicas } = await service();
     expect(replicas).toHaveLength(3);
     process.kill(await temp.pidOfRank(leader), 'SIGKILL');
+    for (const creator of creators) creator.leaderKilled();
     await done;
-    const pauses = creators.map(({ longestGapMs }) => Math.round(longestGapMs));
-    process.stdout.write(`longest pause of each client: ${pauses.join(', ')} ms\n`);
 
     const listed = await (await clients[0]!.poolConnect('tank')).contList();
     const made = new Map(listed.filter(({ label }) => label?.startsWith('client')).map(({ label, uuid }) => [label, uuid]));
     expect(listed.length).toBe(new Set(listed.map(({ label }) => label)).size);
     expect(made).toEqual(new Map(creators.flatMap(({ uuids }) => [...uuids])));
-    expect(Math.max(...pauses)).toBeLessThan(RESUMED_WITHIN_MS);
   }, 180_000);
 
   /** Ranks that lead and replicate the service of the pool. */

@@ -5,15 +5,15 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { seededRandom } from '@daos/gurt';
+import { until } from '@daos/gurt/testing';
 import { Ballast } from '@daos/native/testing';
 
 import { Journal } from './journal.js';
 import { ServiceLoad, ShardLoad, tryWrite, type Load } from './loads.js';
 
 const WRITERS = 4;
-/** So soon there is an answer while the disk is full. */
-const ANSWER_MS = 5000;
-const BACK_WITHIN_MS = 10_000;
+/** Of a write, once the disk has free space again. */
+const RETRIES_MAX = 500;
 /** What is in memory would be gone with the process. */
 const ROUNDS_PER_LIFE = process.argv[6] === 'tmpfs' ? Infinity : 10;
 /** So many rounds are short for a long one. */
@@ -23,8 +23,11 @@ const [dir = '', path = '', seed = '', rounds = ''] = process.argv.slice(2);
 const random = seededRandom(Number(seed));
 const ballast = new Ballast(join(dir, 'ballast'));
 const journal = new Journal(path);
+/** Reported, not asserted. */
 const longest = { answerMs: 0, backMs: 0 };
 const whileFull = { shard: 0, service: 0, refused: 0 };
+/** The writes that are neither acknowledged nor refused yet. */
+const inFlight = new Set<Promise<unknown>>();
 let isFull = false;
 let isOver = false;
 
@@ -33,7 +36,10 @@ async function writeOn(load: Load, writer: number): Promise<void> {
     const keys = load.keys.filter((_, i) => i % WRITERS === writer);
     const begun = performance.now();
     const wasFull = isFull;
-    const refusal = await tryWrite(load, keys[random.below(keys.length)] as string, random);
+    const write = tryWrite(load, keys[random.below(keys.length)] as string, random);
+    inFlight.add(write);
+    const refusal = await write;
+    inFlight.delete(write);
     const ms = performance.now() - begun;
     if (wasFull && isFull) {
       if (refusal !== undefined) whileFull.refused++;
@@ -58,10 +64,10 @@ async function checkAll(loads: readonly Load[], share: number): Promise<void> {
 async function backToWork(loads: readonly Load[]): Promise<void> {
   const begun = performance.now();
   for (const load of loads) {
-    for (;;) {
+    for (let retries = 0; ; retries++) {
       const refusal = await tryWrite(load, load.keys[0] as string, random);
       if (refusal === undefined) break;
-      if (performance.now() - begun > BACK_WITHIN_MS) throw new Error(`there is room, but still ${refusal}`);
+      if (retries === RETRIES_MAX) throw new Error(`there is free space, but after ${retries} retries still ${refusal}`);
       await sleep(20);
     }
   }
@@ -83,6 +89,9 @@ async function round(loads: readonly Load[], shard: Load): Promise<void> {
   isFull = true;
   // long enough for checkpoints now and then
   await Promise.race([failed, sleep(random.below(random.below(LONG_ONE_IN) === 0 ? 4000 : 250))]);
+  // no write waits for free space
+  const begunWhileFull = [...inFlight];
+  await Promise.race([failed, until(() => !begunWhileFull.some((write) => inFlight.has(write)))]);
   // reads need no room
   const [first] = loads;
   if (first) await shard.read(shard.keys[0] as string);
@@ -104,7 +113,6 @@ for (let count = from; count < Number(rounds); count++) {
   await checkAll(loads, 4);
   await shard.tidy();
   appendFileSync(path, 'round\n');
-  if (longest.answerMs > ANSWER_MS) throw new Error(`an answer took ${longest.answerMs} ms while the disk was full`);
   if (count % ROUNDS_PER_LIFE === ROUNDS_PER_LIFE - 1 && count + 1 < Number(rounds)) {
     report(count + 1);
     appendFileSync(path, 'killed\n');

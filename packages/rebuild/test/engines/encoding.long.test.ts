@@ -1,6 +1,7 @@
 import { IodType, PoolProp, type Epoch, type Iod } from '@daos/common';
 import { dcContCreateSnapshot, type DcCont } from '@daos/container/dc';
 import { seededRandom } from '@daos/gurt';
+import { until } from '@daos/gurt/testing';
 import { dcObjFetch, dcObjQueryKey, dcObjUpdate, type DcObject } from '@daos/object/dc';
 import type { DcPool } from '@daos/pool/dc';
 import { dsPoolSvcSetProp } from '@daos/pool/ds';
@@ -16,8 +17,6 @@ const DKEY = Buffer.from('dkey');
 const AKEY = Buffer.from('log');
 const RECLAIM_DISABLED = 0n;
 const RECLAIM_TIME = 4n;
-/** A container that aggregation asks for while it is being made is left alone for a minute. */
-const PATIENCE_MS = 150_000;
 
 const part = (idx: number, nr: number): Iod => ({
   akey: AKEY,
@@ -77,11 +76,10 @@ describe('an erasure-coded log of small records', () => {
     expect(await storedBytes()).toBe(2 * BYTES);
     // clients are busy all the time
     await setReclaim(RECLAIM_TIME);
-    for (const endMs = Date.now() + PATIENCE_MS; (await storedBytes()) > BYTES + 2 * CELL_BYTES + PIECE_BYTES;) {
-      expect(Date.now()).toBeLessThan(endMs);
+    await until(async () => {
       await expectAll();
-      await new Promise((resolve) => setTimeout(resolve, 50));
-    }
+      return (await storedBytes()) <= BYTES + 2 * CELL_BYTES + PIECE_BYTES;
+    }, 50);
     // a file would have this time
     expect((await dcObjQueryKey(obj, 0, {})).maxEpoch).toBe(maxEpoch);
     await expectAll();

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 
-import { pollUntil, seededRandom, type Random } from '@daos/gurt';
-import { seedsOf } from '@daos/gurt/testing';
+import { seededRandom, type Random } from '@daos/gurt';
+import { seedsOf, until } from '@daos/gurt/testing';
 
 import { isInstalled, mountObstacle } from '../../../src/mounts.js';
 import { CLIENTS, Cluster, FABRIC_PORT, SERVERS, exec } from './cluster.js';
@@ -13,12 +13,16 @@ import { violations, type Operation } from '../../../src/history.js';
 /** Some faults end before the pool reacts, some before failure detection does, and with a larger maximum some long after both. */
 const SECONDS_MAX = Number(process.env['DAOS_TEST_FAULT_SECONDS'] ?? 25);
 const HEALTH_MS = 240_000;
+/** Acknowledged writes that an old image lacks. */
+const WRITES_AFTER_IMAGE = 100;
 
 interface Strike {
   readonly cluster: Cluster;
   readonly victim: string;
   readonly other: string;
   readonly lasts: () => Promise<void>;
+  /** Resolves when the clients have had this many more writes acknowledged. */
+  readonly written: (writes: number) => Promise<void>;
 }
 
 const FAULTS: Record<string, (strike: Strike) => Promise<void>> = {
@@ -48,11 +52,11 @@ const FAULTS: Record<string, (strike: Strike) => Promise<void>> = {
     await lasts().finally(() => exec('fsfreeze', ['--unfreeze', cluster.path(victim, 'disk')]));
   },
   /** The image is taken while the server runs. */
-  async oldImage({ cluster, victim }) {
+  async oldImage({ cluster, victim, written }) {
     const [data, image] = [join(cluster.path(victim, 'disk'), 'daos'), cluster.path(victim, 'image')];
     await cluster.signalServer(victim, 'SIGSTOP');
     await exec('cp', ['-a', '--sparse=always', data, image]).finally(() => cluster.signalServer(victim, 'SIGCONT'));
-    await sleep(5000);
+    await written(WRITES_AFTER_IMAGE);
     await cluster.signalServer(victim, 'SIGKILL');
     await exec('sh', ['-ec', 'rm -r "$0"; mv "$1" "$0"', data, image]);
     cluster.startServer(victim);
@@ -87,6 +91,8 @@ function schedule(random: Random): (readonly [kind: string, seconds: number, vic
       client.on('message', listener);
     });
   const order = (what: 'stop' | 'once'): Promise<unknown> => Promise.all(clients.map((client) => (client.send(what), idle(client))));
+  const acknowledged = (): number => history.filter(({ kind, error }) => kind === 'write' && error === undefined).length;
+  const written = (writes: number, before = acknowledged()): Promise<void> => until(() => acknowledged() >= before + writes, 100);
   const health = (): Promise<string> => cluster.dmg('pool', 'query', '--health-only', 'tank').catch(String);
   const isHealthy = (text: string): boolean => /disabled=0,[\s\S]*redundancy: normal/.test(text) && !/Problem: (?!warning)/.test(text);
 
@@ -117,14 +123,11 @@ function schedule(random: Random): (readonly [kind: string, seconds: number, vic
       if (hasFailed) throw new Error('an earlier fault has left the system in an unknown state');
       hasFailed = true;
       for (const client of clients) client.send('run');
-      await sleep(1000);
-      await FAULTS[kind]!({ cluster, victim, other, lasts: () => sleep(1000 * seconds) });
+      await written(20);
+      await FAULTS[kind]!({ cluster, victim, other, written, lasts: () => sleep(1000 * seconds) });
       await cluster.hosts.heal();
       // Twice: failure detection may still act on what has just ended.
-      await pollUntil(async () => isHealthy(await health()) && isHealthy(await sleep(3000).then(health)), {
-        everyMs: 2000,
-        timeoutMs: HEALTH_MS,
-      });
+      await until(async () => isHealthy(await health()) && isHealthy(await sleep(3000).then(health)), 2000);
       await order('stop');
       const calmMs = Number(process.hrtime.bigint()) / 1e6;
       await order('once');
