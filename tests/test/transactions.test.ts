@@ -3,6 +3,9 @@ import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
+import { daosInit } from '@daos/client';
+import { until } from '@daos/gurt/testing';
+
 import { TempSystem, WORKSPACE } from '../src/index.js';
 
 /** The program of docs/getting-started/quickstart.md that moves amounts. */
@@ -31,9 +34,11 @@ describe('transactions of many clients on the same two keys', () => {
       for (const stream of [child.stdout, child.stderr]) stream?.on('data', (chunk: Buffer) => (output += chunk.toString()));
       const ended = once(child, 'close');
       await printed(child, 'moving', () => output);
-      await new Promise((resolve) => setTimeout(resolve, 450));
       const [engine] = temp.system.enginePids();
       if (engine === undefined) throw new Error('no engine runs');
+      await using daos = await daosInit({ agentDir: temp.system.agentDir });
+      const accounts = await (await (await daos.poolConnect('tank')).contOpen('home', { mode: 'rw' })).kv('accounts');
+      await until(async () => Number(await accounts.get('bert', { encoding: 'utf8' })) > 0);
       expect(child.exitCode).toBeNull();
       process.kill(engine, 'SIGKILL');
       await ended;

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 
 import { DrpcModule, drpcCall, TelemetryMethod } from '@daos/drpc';
 import { decodeMetricsReply, encodeMetrics } from '@daos/gurt';
+import { until } from '@daos/gurt/testing';
 
 import { engineOptions } from '../src/options.js';
 import { EngineProcess } from './engine_process.js';
@@ -50,7 +51,7 @@ describe('daos_engine', () => {
     expect(await server.ping(ready, 6)).toBe(0);
     expect(await server.ping(ready, 7)).not.toBe(0);
     engine.kill('SIGUSR2');
-    for (let i = 0; i < 200 && dumpsOf(engine.pid).length === 0; i++) await new Promise((resolve) => setTimeout(resolve, 10));
+    await until(() => dumpsOf(engine.pid).length > 0);
     expect(dumpsOf(engine.pid).length).toBe(1);
     for (const dump of dumpsOf(engine.pid)) rmSync(dump);
     engine.kill('SIGTERM');

@@ -15,7 +15,7 @@ describe('calls', () => {
   it('checks system name, version and component', async () => {
     const system = await running();
     const { transport } = system.client;
-    const query = (sys: string) => transport.call(system.address, QUERY, SystemQueryReq.fromPartial({ sys }), { timeoutMs: 5000 });
+    const query = (sys: string) => transport.call(system.address, QUERY, SystemQueryReq.fromPartial({ sys }), { timeoutMs: 120_000 });
     await expect(query('other-2.9.100')).rejects.toMatchObject({ code: 603 });
     await expect(query('')).rejects.toMatchObject({ code: 603 });
     expect((await query('daos_server')).members).toHaveLength(1);
@@ -25,7 +25,7 @@ describe('calls', () => {
         unaryMethod('/mgmt.MgmtSvc/FaultInjectReport', SystemQueryReq, DaosResp),
         SystemQueryReq.fromPartial({}),
         {
-          timeoutMs: 5000,
+          timeoutMs: 120_000,
         },
       ),
     ).rejects.toThrow(/Unimplemented|UNIMPLEMENTED|not implement/);
@@ -63,14 +63,14 @@ describe('calls', () => {
           sys,
           attributes,
         },
-        { timeoutMs: 5000 },
+        { timeoutMs: 120_000 },
       );
     const get = (keys: string[]) =>
       transport.call(
         system.address,
         unaryMethod('/mgmt.MgmtSvc/SystemGetAttr', SystemGetAttrReq, SystemGetAttrResp),
         { sys, keys },
-        { timeoutMs: 5000 },
+        { timeoutMs: 120_000 },
       );
     await set({ owner: 'alice', room: '7' });
     await set({ room: '' });

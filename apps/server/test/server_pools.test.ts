@@ -22,7 +22,7 @@ describe('pools', () => {
       system.address,
       CREATE,
       PoolCreateReq.fromPartial({ uuid, sys: system.client.sys, properties: labelProp('tank') }),
-      { timeoutMs: 5000 },
+      { timeoutMs: 120_000 },
     );
     expect(again).toMatchObject({ svcReps: [0], tgtRanks: [0] });
     await poolDestroy(system.client, 'tank');

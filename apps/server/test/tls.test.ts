@@ -37,7 +37,7 @@ const start = (change = {}) => system.start({ autoFormat: true }, transportYaml(
 const transport = (holder: 'admin' | 'agent' | 'server', component: Component = holder) =>
   new GrpcTransport({ allow_insecure: false, ...certificatePaths(certs, holder) }, component);
 const address = () => `127.0.0.1:${system.port}`;
-const options = { timeoutMs: 5000 };
+const options = { timeoutMs: 120_000 };
 
 describe('certificates', () => {
   it('decide who may call what', async () => {

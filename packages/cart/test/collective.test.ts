@@ -1,4 +1,5 @@
 import { DaosError, Hlc } from '@daos/common';
+import { until } from '@daos/gurt/testing';
 
 import {
   cartClient,
@@ -232,9 +233,7 @@ describe('a collective RPC', () => {
     await expect(at(0).collective(COUNT, { text: '' }, { topology: { type: 'kary', ratio: 2 }, timeoutMs: 100 })).rejects.toMatchObject({
       der: 'TIMEDOUT',
     });
-    const start = performance.now();
-    while (at(1).serving > 0 && performance.now() - start < 10_000) await new Promise((resolve) => setTimeout(resolve, 5));
-    expect(at(1).serving).toBe(0);
+    await until(() => at(1).serving === 0);
     await arrived(0, { topology: { type: 'kary', ratio: 2 } });
   });
 

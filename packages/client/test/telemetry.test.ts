@@ -13,6 +13,8 @@ import { StandaloneSystem } from './harness/standalone_system.js';
 
 const MODULE = new URL('../src/index.js', import.meta.url).href;
 
+const LOADED_MS = Date.now();
+
 describe('metrics of a client', () => {
   let system: StandaloneSystem;
   let path: string;
@@ -59,7 +61,7 @@ describe('metrics of a client', () => {
       expect(find('io/ops/dkey_punch/latency').stats?.sampleSize).toBe(1);
       const messages = ['req_sent', 'resp_recv'].map((name) => find(`net/ofi+tcp/hg/${name}/ctx_0`).value);
       expect(messages.every((count) => count >= 8)).toBe(true);
-      expect(find('started_at').value * 1000).toBeGreaterThan(Date.now() - 60_000);
+      expect(find('started_at').value * 1000).toBeGreaterThan(LOADED_MS - 1000);
     });
 
     it('counts a request that fails, but not its time', async () => {

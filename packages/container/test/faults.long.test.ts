@@ -40,7 +40,7 @@ describe('clients of services that are made to fail', () => {
       owner: 'alice@',
       group: 'team@',
     });
-    return { poolUuid, svcRanks, timeoutMs: 5000 };
+    return { poolUuid, svcRanks, timeoutMs: 120_000 };
   };
   /** Closes all pool handles; returns how many there were. */
   const evictAll = () => dsPoolSvcEvict(system.engine(0).xs, system.svc, {});

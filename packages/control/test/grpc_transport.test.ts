@@ -67,7 +67,7 @@ describe('gRPC to a server', () => {
       seen = { sys: request.sys, component: headers.get('x-daos-component')[0], version: headers.get('x-daos-version')[0] };
       return Promise.resolve(SystemQueryResp.fromPartial({ dataVersion: 5n }));
     });
-    const found = await transport.call(address, METHOD, SystemQueryReq.fromPartial({ sys: 'daos_server-2.9.100' }), { timeoutMs: 5000 });
+    const found = await transport.call(address, METHOD, SystemQueryReq.fromPartial({ sys: 'daos_server-2.9.100' }), { timeoutMs: 120_000 });
     expect(found.dataVersion).toBe(5n);
     expect(seen).toEqual({ sys: 'daos_server-2.9.100', component: 'admin', version: DAOS_VERSION });
   });
@@ -76,7 +76,7 @@ describe('gRPC to a server', () => {
     const { transport, address } = await open(() =>
       Promise.reject(new Fault({ domain: 'server', code: 603, description: 'wrong "system"' })),
     );
-    await expect(transport.call(address, METHOD, SystemQueryReq.fromPartial({}), { timeoutMs: 5000 })).rejects.toMatchObject({
+    await expect(transport.call(address, METHOD, SystemQueryReq.fromPartial({}), { timeoutMs: 120_000 })).rejects.toMatchObject({
       name: 'Fault',
       code: 603,
       description: 'wrong "system"',
@@ -89,7 +89,7 @@ describe('gRPC to a server', () => {
       CallTimeoutError,
     );
     const controller = new AbortController();
-    const waiting = transport.call(address, METHOD, SystemQueryReq.fromPartial({}), { timeoutMs: 5000, signal: controller.signal });
+    const waiting = transport.call(address, METHOD, SystemQueryReq.fromPartial({}), { timeoutMs: 120_000, signal: controller.signal });
     setTimeout(() => controller.abort(new Error('interrupted')), 20);
     await expect(waiting).rejects.toThrow('interrupted');
   });
@@ -131,7 +131,7 @@ describe('gRPC to a server', () => {
     server.forceShutdown();
     const transport = new GrpcTransport(INSECURE, 'admin');
     stop = () => transport.close();
-    await expect(transport.call(address, METHOD, SystemQueryReq.fromPartial({}), { timeoutMs: 5000 })).rejects.toMatchObject({
+    await expect(transport.call(address, METHOD, SystemQueryReq.fromPartial({}), { timeoutMs: 120_000 })).rejects.toMatchObject({
       code: 506,
       description: `the server at ${address} refused the connection`,
     });

@@ -3,6 +3,8 @@ import { ClientMetrics } from '@daos/client/telemetry';
 import { dfsMount, type Dfs } from '../src/index.js';
 import { fakeMount } from './fake_mount.js';
 
+const LOADED_MS = Date.now();
+
 describe('metrics of a file system', () => {
   let metrics: ClientMetrics;
   let dfs: Dfs;
@@ -30,7 +32,7 @@ describe('metrics of a file system', () => {
   }
 
   it('tell when it was mounted', () => {
-    expect(find('/mount_time')?.value).toBeGreaterThan(Date.now() / 1000 - 60);
+    expect(find('/mount_time')?.value).toBeGreaterThan(LOADED_MS / 1000 - 1);
   });
 
   it('count each call by its name', async () => {

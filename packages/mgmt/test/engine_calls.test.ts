@@ -7,6 +7,7 @@ import { PoolProp, uuidGenerate } from '@daos/common';
 import { DrpcModule, MgmtMethod, SrvMethod } from '@daos/drpc';
 import { startEngine, type RunningEngine } from '@daos/engine';
 import { FailId, FailMode, faults } from '@daos/gurt';
+import { until } from '@daos/gurt/testing';
 import { encodeMessage, type MessageType } from '@daos/proto';
 import {
   BioHealthReq,
@@ -151,10 +152,7 @@ afterAll(async () => {
 describe('group map', () => {
   it('reaches all members from the engine that gets it; an older one is refused', async () => {
     expect((await update(10)).status).toBe(0);
-    const deadline = Date.now() + 120_000;
-    while (engines[1]?.xs.groupVersion() !== 10 && Date.now() < deadline) {
-      await new Promise((resolve) => setTimeout(resolve, 10));
-    }
+    await until(() => engines[1]?.xs.groupVersion() === 10);
     expect(engines.map((engine) => [engine.xs.groupVersion(), engine.xs.groupRanks().map((member) => member.rank)])).toEqual([
       [10, [0, 1]],
       [10, [0, 1]],

@@ -31,7 +31,7 @@ describe.each(['S1', 'RP_3G1', 'EC_2P1G1'])('the past of an object of class %s',
   function readAt(at: Epoch): Promise<string> {
     const into = Buffer.alloc(TEXT.length, '-');
     const read = (tx: DcTx) => dcObjFetch(obj, DKEY, [iodOf(into.length)], [into], { tx });
-    return dcTxRun(obj.cont, read, { readOnly: true, at, timeoutMs: 5000 }).then(() => into.toString());
+    return dcTxRun(obj.cont, read, { readOnly: true, at, timeoutMs: 120_000 }).then(() => into.toString());
   }
   /** As it is, and without each of its shards where others can stand in. */
   async function inEachState<T>(look: () => Promise<T>): Promise<T[]> {

@@ -44,11 +44,10 @@ describe('a pool whose service leader is killed', () => {
 
   it('gets another replica for that of the dead rank', async () => {
     await cluster.updateGroup();
-    for (;;) {
+    await until(async () => {
       const { serviceRanks } = await handle.query({ bits: 0 });
-      if (serviceRanks.length === 3 && !serviceRanks.includes(killed)) break;
-      await new Promise((resolve) => setTimeout(resolve, 100));
-    }
+      return serviceRanks.length === 3 && !serviceRanks.includes(killed);
+    }, 100);
   });
 
   it('has the rank remove what it held, when it is back', async () => {

@@ -116,7 +116,7 @@ describe('call of a replicated service', () => {
     };
     const answer = await dcRsvcCall(peer(cart, [2], findRanks), ECHO, UUID_NIL, { n: 5 });
     expect([answer.body, asked]).toEqual([{ n: 5 }, 2]);
-  }, 20_000);
+  });
 
   it('gives up at its deadline with the last error', async () => {
     const cart = new FakeCart(() => new DaosError('UNREACH', 'rank 1 is down'));

@@ -84,6 +84,7 @@ describe('services of a rank', () => {
     let release: (() => void) | undefined;
     const served = service.serve(() => new Promise<void>((resolve) => (release = resolve)));
     service.rdb.resign(service.rdb.term);
+    await until(() => service.leader.log.includes('drain'));
     await new Promise((resolve) => setTimeout(resolve, 20));
     expect(service.state).toBe('stepping down');
     expect(service.leader.log).toEqual(['up', 'up', 'drain']);

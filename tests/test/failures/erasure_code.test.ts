@@ -2,6 +2,7 @@ import { daosInit, type Daos } from '@daos/client';
 import { ControlClient, loadControlConfig, poolQuery, systemStop } from '@daos/control';
 import { dfsMount } from '@daos/dfs';
 import { seededRandom } from '@daos/gurt';
+import { until } from '@daos/gurt/testing';
 
 import { TempSystem } from '../../src/index.js';
 
@@ -81,12 +82,11 @@ describe('files with erasure code', () => {
     await systemStop(admin, { ranks: '3', force: true });
     await change();
     await expectFiles();
-    for (;;) {
+    await until(async () => {
       const { rebuild, disabledRanks, serviceRanks } = await poolQuery(admin, 'tank', ['rebuild', 'disabled_engines']);
       // the pool's metadata, too, need their replica back before the next one is lost
-      if (rebuild?.derivedState === 'done' && !rebuild.degraded && `${disabledRanks}` === '3' && !serviceRanks.includes(3)) break;
-      await new Promise((resolve) => setTimeout(resolve, 200));
-    }
+      return rebuild?.derivedState === 'done' && !rebuild.degraded && `${disabledRanks}` === '3' && !serviceRanks.includes(3);
+    }, 200);
     await change();
     await expectFiles();
 

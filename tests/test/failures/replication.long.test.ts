@@ -1,5 +1,6 @@
 import { daosInit, type Container, type Daos, type KvObject, type Pool } from '@daos/client';
 import { dfsContCreate, dfsMount } from '@daos/dfs';
+import { until } from '@daos/gurt/testing';
 
 import { TempSystem } from '../../src/index.js';
 import { Pace } from '../pace.js';
@@ -126,7 +127,6 @@ describe('objects with copies', () => {
   /** Resolves when all counters have gone some steps. */
   async function counted(counters: readonly Counter[]): Promise<void> {
     const before = counters.map(({ acknowledged }) => acknowledged);
-    while (counters.some(({ acknowledged }, i) => acknowledged < (before[i] ?? 0) + 5))
-      await new Promise((resolve) => setTimeout(resolve, 20));
+    await until(() => counters.every(({ acknowledged }, i) => acknowledged >= (before[i] ?? 0) + 5), 20);
   }
 });

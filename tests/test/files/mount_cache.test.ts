@@ -43,8 +43,7 @@ tell(*is_stored(lambda: os.fstat(fd)), *is_stored(lambda: os.stat('file')))`;
 theirs = os.open(other + '/file', os.O_RDWR)
 def seen(offset): os.pwrite(fd, b'b', 0); return os.pread(fd, 9, offset).decode()
 seen(0); os.pwrite(theirs, b'soon', 8192)
-end = time.monotonic() + 10
-while seen(8192) == '' and time.monotonic() < end: pass
+any(seen(8192) or time.sleep(0.001) for _ in range(10000))
 soon = seen(8192)
 fcntl.flock(theirs, fcntl.LOCK_EX); os.pwrite(theirs, b'lock', 8192); fcntl.flock(theirs, fcntl.LOCK_UN)
 fcntl.flock(fd, fcntl.LOCK_EX); locked = seen(8192)
@@ -69,9 +68,8 @@ tell(wrong)`;
 theirs = os.open(other + '/file', os.O_WRONLY)
 def shown(text, change):
     os.pread(fd, 8192, 0); os.pwrite(fd, b'b', 0); os.pwrite(theirs, text.encode(), 5000); change()
-    end = time.monotonic() + 5
-    while (found := os.pread(fd, 4, 5000).decode()) != text and time.monotonic() < end: time.sleep(0.01)
-    return found
+    any(os.pread(fd, 4, 5000).decode() == text or time.sleep(0.01) for _ in range(500))
+    return os.pread(fd, 4, 5000).decode()
 tell(shown('mode', lambda: os.fchmod(fd, 0o600)), shown('time', lambda: os.utime(fd, (5, 5))), shown('size', lambda: os.ftruncate(fd, 8192)))`;
     expect(await told(program)).toEqual(['mode', 'time', 'size']);
   });

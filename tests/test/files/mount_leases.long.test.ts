@@ -30,10 +30,7 @@ here = 'daos://tank/${'container' in setup ? 'shared' : 'home'}/' + os.path.base
 def daos(verb, name): return subprocess.check_output(${JSON.stringify([process.execPath, join(WORKSPACE, 'apps/daos/bin/daos.mjs'), 'fs'])} + [verb, f'{here}/{name}'], text=True)
 def load(name, mode='r'):
     with open(name, mode) as file: return file.read()
-def soon(check):
-    end = time.monotonic() + 10
-    while not check() and time.monotonic() < end: time.sleep(0.02)
-    return check()
+def soon(check): return any(check() or time.sleep(0.02) for _ in range(500))
 ${program}`);
 
   test('recall what the other has buffered, and so does a client without a session', async () => {

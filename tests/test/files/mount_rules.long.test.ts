@@ -1,8 +1,7 @@
 import { join } from 'node:path';
-import { setTimeout } from 'node:timers/promises';
 
 import { seededRandom } from '@daos/gurt';
-import { seedsOf } from '@daos/gurt/testing';
+import { seedsOf, until } from '@daos/gurt/testing';
 
 import { itWith, mountObstacle } from '../../src/mounts.js';
 import { Caller, randomCall } from './posix_calls.js';
@@ -58,8 +57,7 @@ tell(*wrong)`;
     expect(await told(program)).toEqual([]);
     // the last close is not waited for
     const kept = async (): Promise<boolean> => (await temp().daos(['fs', 'ls', 'daos://tank/home'])).stdout.includes('.dfuse-removed');
-    for (let tries = 0; tries < 10 && (await kept()); tries++) await setTimeout(200);
-    expect(await kept()).toBe(false);
+    await until(async () => !(await kept()), 200);
   });
 
   itInPython('lists names with the numbers that their files have', async () => {

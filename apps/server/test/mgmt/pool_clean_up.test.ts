@@ -1,7 +1,6 @@
-import { setTimeout as sleep } from 'node:timers/promises';
-
 import { uuidGenerate } from '@daos/common';
 import { MgmtMethod } from '@daos/drpc';
+import { until } from '@daos/gurt/testing';
 import { StorageScanResp } from '@daos/proto/ctl/storage';
 import { PoolCreateReq, PoolCreateResp } from '@daos/proto/mgmt/pool';
 
@@ -57,7 +56,7 @@ it('a pool that could not be cleaned up is tried again: its label and space are 
   const { db, creator, calls } = await afterStepUp(2);
   await db.updateMember(1, () => ({ state: 'Errored' }));
   creator.cleanUpAll();
-  for (let waited = 0; waited < 200 && db.state.pools.length > 0; waited++) await sleep(20);
+  await until(() => db.state.pools.length === 0);
   expect([calls.length, db.state.pools.length]).toEqual([3, 0]);
 });
 

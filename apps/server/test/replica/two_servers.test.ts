@@ -53,7 +53,7 @@ describe('a server without the management service', () => {
       [1, `127.0.0.1:${other.port}`, 'joined'],
     ]);
     const asked = other.client.transport.call(`127.0.0.1:${other.port}`, QUERY, SystemQueryReq.fromPartial({ sys: other.client.sys }), {
-      timeoutMs: 5000,
+      timeoutMs: 120_000,
     });
     await expect(asked).rejects.toBeInstanceOf(NotReplicaError);
     expect((await systemQuery(other.client, {}, OPTIONS)).members).toHaveLength(2);

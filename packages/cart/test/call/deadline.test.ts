@@ -57,7 +57,10 @@ describe('a deadline on the wire', () => {
     expect(clock.wallMs(9000)).toBeCloseTo(1_700_000_009_000, -1);
     const unknown = new PeerClock();
     unknown.observe(0n, 5);
-    expect(Math.abs(unknown.wallMs(performance.now()) - Date.now())).toBeLessThan(1000);
+    const beforeMs = Date.now();
+    const wallMs = unknown.wallMs(performance.now());
+    // Date.now() is rounded down
+    expect(Math.abs(wallMs - beforeMs)).toBeLessThanOrEqual(Date.now() - beforeMs + 2);
   });
 });
 
@@ -188,19 +191,22 @@ describe('a client', () => {
   });
 
   it('tells a server of the version before the time left, and sends it no flags', async () => {
+    const startedMs = performance.now();
     const header = await send(1, 0n, MISSING, 20_000);
     expect(header).toMatchObject({ version: 1, flags: 0 });
-    expect(header.value).toBeGreaterThan(10_000);
+    expect(header.value).toBeGreaterThanOrEqual(20_000 - (performance.now() - startedMs));
     expect(header.value).toBeLessThanOrEqual(20_000);
     expect(await send(1, 0n, FOREVER, 5)).toMatchObject({ version: 1, flags: 0, value: 3_600_000 });
   });
 
   it("tells a server of this version the deadline in that server's time", async () => {
     const aheadMs = 86_400_000;
-    const header = await send(WIRE_VERSION, unixMsToHlc(Date.now() + aheadMs), MISSING, 20_000);
+    const startedMs = Date.now();
+    const header = await send(WIRE_VERSION, unixMsToHlc(startedMs + aheadMs), MISSING, 20_000);
     expect(header).toMatchObject({ version: WIRE_VERSION, flags: 0 });
     const left = timeLeftMs(header.value, wireTime(Date.now() + aheadMs));
-    expect(left).toBeGreaterThan(10_000);
+    // the time that has passed counts twice: the server's clock looks late by as much
+    expect(left).toBeGreaterThanOrEqual(20_000 - 2 * (Date.now() - startedMs + 2));
     expect(left).toBeLessThanOrEqual(20_000);
     expect(await send(WIRE_VERSION, 0n, FOREVER, 5)).toMatchObject({ flags: FrameFlag.NO_TIMEOUT });
   });

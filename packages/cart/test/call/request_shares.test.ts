@@ -5,7 +5,6 @@ import { INBOUND_BYTES_MAX, INLINE_BYTES_MAX } from '../../src/limits.js';
 import { clientOf, startServer, SUM } from '../helpers.js';
 
 const MIB = 1024 * 1024;
-const TIMEOUT_MS = 5_000;
 
 /** Hands its data on to another rank, as the leader of a write does, and answers when that has. */
 const FORWARD = defineRpc({ name: 'FORWARD', module: 0xf2, version: 1, index: 20, request: { to: f.u32 }, reply: { sum: f.int } });
@@ -24,7 +23,7 @@ async function startPair(bulkBudgetBytes: number): Promise<[CartContext, CartCon
       const data = await request.data();
       // the others have theirs by then
       await new Promise((resolve) => setTimeout(resolve, 50));
-      const { output } = await engine.call({ rank: request.input.to, tag: 0 }, SUM, {}, { data: [data], timeoutMs: TIMEOUT_MS });
+      const { output } = await engine.call({ rank: request.input.to, tag: 0 }, SUM, {}, { data: [data] });
       return { output: { sum: output.sum } };
     });
   }
@@ -37,9 +36,7 @@ describe('requests of engines', () => {
     const client = clientOf(one);
     client.setGroup(one.groupMembers());
     const data = [Buffer.alloc(MIB, 1)];
-    const calls = Array.from({ length: 12 }, (_, i) =>
-      client.call({ rank: i % 2, tag: 0 }, FORWARD, { to: 1 - (i % 2) }, { data, timeoutMs: 2 * TIMEOUT_MS }),
-    );
+    const calls = Array.from({ length: 12 }, (_, i) => client.call({ rank: i % 2, tag: 0 }, FORWARD, { to: 1 - (i % 2) }, { data }));
     for (const { output } of await Promise.all(calls)) expect(output.sum).toBe(MIB);
     expect([one.bulkBytes, two.bulkBytes]).toEqual([0, 0]);
     await Promise.all([client, one, two].map((context) => context.close()));
@@ -57,7 +54,7 @@ describe('requests of engines', () => {
     await until(() => one.inboundBytes >= INBOUND_BYTES_MAX, 5);
     const late = clientOf(one).call({ rank: 0, tag: 0 }, SUM, {}, { timeoutMs: 200 });
     await expect(late).rejects.toMatchObject({ der: 'TIMEDOUT' });
-    const { output } = await two.call({ rank: 0, tag: 0 }, SUM, {}, { data: [Buffer.alloc(1000, 1)], timeoutMs: TIMEOUT_MS });
+    const { output } = await two.call({ rank: 0, tag: 0 }, SUM, {}, { data: [Buffer.alloc(1000, 1)] });
     expect(output.sum).toBe(1000);
     release();
     await Promise.all(held);

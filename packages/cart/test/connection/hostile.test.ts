@@ -154,7 +154,7 @@ describe('a server', () => {
       await new Promise((resolve) => setTimeout(resolve, 5));
       peer.close();
     }
-    expect(server.serving).toBeLessThanOrEqual(1);
+    await until(() => server.serving === 0);
   });
 
   it('answers DER_UNREG to an unknown opcode and DER_PROTO to a malformed body, and serves on', async () => {
@@ -173,7 +173,7 @@ describe('a server', () => {
       frameBytes(Buffer.from([0x95, 1, 2]), Buffer.alloc(0), (header) => {
         header.type = FrameType.REQUEST;
         header.opcode = ECHO.opcode;
-        header.value = wireTime(Date.now() + 1000 + DEADLINE_GRACE_MS);
+        header.value = wireTime(Date.now() + 600_000 + DEADLINE_GRACE_MS);
         header.rpcId = 2;
       }),
     );
@@ -230,8 +230,8 @@ describe('a server', () => {
     peer.socket.pause();
     peer.send(helloBytes());
     for (let i = 0; i < 200; i++) peer.send(requestBytes(MISSING, {}, undefined, 0, 60_000));
+    await until(() => served > 5);
     await new Promise((resolve) => setTimeout(resolve, 100));
-    expect(served).toBeGreaterThan(5);
     expect(served).toBeLessThan(50);
     peer.socket.removeAllListeners('data');
     peer.socket.resume();

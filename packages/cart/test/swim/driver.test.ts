@@ -55,10 +55,9 @@ describe('SWIM on contexts', () => {
     const engines = await startGroup();
     const [first, second] = engines;
     try {
-      const rounds = new Promise((resolve) => setTimeout(resolve, 5 * SIZE * PARAMETERS.periodMs));
-      await rounds;
+      const pings = () => telemetry.metric('net/ofi+tcp/CM_SWIM_DELAY/ctx_0').snapshot().stats?.sampleSize ?? 0;
+      await until(() => pings() >= 5 * SIZE * SIZE);
       expect(engines.flatMap(({ events }) => events.filter(({ type }) => type === 'DEAD'))).toEqual([]);
-      expect(telemetry.metric('net/ofi+tcp/CM_SWIM_DELAY/ctx_0').snapshot().stats?.sampleSize).toBeGreaterThan(0);
       const incarnation = first!.swim.stateOf(2)?.incarnation;
       faults.configure({ seed: 1, threadDefault: true, attributes: [{ id: SWIM_DROP_FAULT, argument: 'delay=0,rank=2' }] });
       const dead = { rank: 2, incarnation, type: 'DEAD', source: 'SWIM' };

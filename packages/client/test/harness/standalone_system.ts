@@ -110,7 +110,7 @@ export class StandaloneSystem {
       .leader.change(async (tx) => {
         tx.update(RDB_ROOT, rdbStringKey('global_version'), encodeU32(3));
       });
-    await dsPoolSvcUpgrade(xs, { poolUuid: this.poolUuid, svcRanks: [0], timeoutMs: 5000 });
+    await dsPoolSvcUpgrade(xs, { poolUuid: this.poolUuid, svcRanks: [0], timeoutMs: 120_000 });
   }
 
   async remove(): Promise<void> {

@@ -36,8 +36,9 @@ describe('an engine whose host was set back while it was down', () => {
   }
 
   it.each(['stop', 'kill'])('goes on above all that it ever gave out, says so, and does not drift further away: %s', async (end) => {
+    const startedMs = Date.now();
     const before = await run(MINUTE_MS, end);
-    expect(aheadMs(highest(before.last))).toBeGreaterThan(MINUTE_MS - 20_000);
+    expect(Number(hlcToUnixNs(highest(before.last)) / 1_000_000n)).toBeGreaterThan(startedMs + MINUTE_MS);
     expect(before.events).toEqual([]);
     const after = await run(0, end);
     expect(lowest(after.first)).toBeGreaterThan(highest(before.last));

@@ -1,4 +1,5 @@
 import { PoolConnectFlag, PoolProp, uuidGenerate, type Uuid } from '@daos/common';
+import { until } from '@daos/gurt/testing';
 import { POOL_LAYOUT_VERSION, PoolQueryBit } from '@daos/pool/rpc';
 import type { AuthSys } from '@daos/security/rpc';
 
@@ -289,7 +290,7 @@ describe('pool service', () => {
 
   it('hands the map to all ranks after it stepped up', async () => {
     await fixture.create();
-    await new Promise((resolve) => setTimeout(resolve, 20));
+    await until(() => new Set(fixture.pushed).size > 1);
     expect(new Set(fixture.pushed)).toEqual(new Set([0, 1]));
   });
 
