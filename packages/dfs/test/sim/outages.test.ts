@@ -1,6 +1,7 @@
 import { LeaseLevel } from '@daos/client';
 
 import { ROOT_ID, type Durability } from '../../src/vfs/index.js';
+import { NO_CHANGE } from '../../src/vfs/store/store.js';
 import { REMEMBERED_MS, TARGETS } from './cluster.js';
 import { ROOT } from './model_container.js';
 import type { Handle } from './model_kernel.js';
@@ -147,6 +148,24 @@ it('discards a change that another client has overtaken during a long outage, an
   expect(await mount.run(() => mount.kernel.vfs.close())).toBe(false);
   expect(mount.files).toEqual({ ...FILES, before: 'b', value: 'new' });
   expect(new Set(mount.kernel.losses.map(({ path }) => path))).toEqual(new Set(['/value', '/after']));
+});
+
+it('stores the changes that follow a write to an unlinked file which another client has freed', async () => {
+  const mount = new OneMount('async', FILES);
+  const { kernel, used } = mount;
+  const inode = mount.inode('value');
+  const handle = await mount.run(() => open(mount, 'value'));
+  await mount.run(async () => {
+    await kernel.vfs.remove(ROOT_ID, Buffer.from('value'), false);
+    await kernel.vfs.fsync(handle.file);
+    await kernel.write(handle, 'own', 0);
+    await kernel.close(await kernel.create(used, ROOT_ID, 'after'));
+  });
+  OUTAGES['its requests are lost'](mount);
+  await mount.run(() => mount.other.commit({ ...NO_CHANGE, freed: [{ inode, isInFirstGroup: true }] }));
+  await mount.run(() => kernel.vfs.close());
+  expect(mount.files).toEqual({ ...FILES, value: undefined, after: '' });
+  expect(kernel.losses.map(({ call }) => call)).toEqual(['write']);
 });
 
 it('keeps a change whose space was taken during an outage, and lets another client remove a file of its directory', async () => {

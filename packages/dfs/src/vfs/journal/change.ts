@@ -77,6 +77,7 @@ export class Change {
   /** Changes the cache. */
   apply(isLeased: boolean): Step {
     const step = new Step(isLeased && !this.isDurable ? this.view.syscall : undefined);
+    step.isNameless = this.dentries.length === 0 && this.nodes.length > 0 && this.nodes.every(({ state }) => state === 'orphan');
     for (const effect of this.effects) effect(step);
     for (const node of this.anchored) step.anchored.add(node);
     for (const node of this.nodes) step.touchNode(node);

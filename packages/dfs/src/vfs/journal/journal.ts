@@ -228,7 +228,7 @@ export class Journal {
   }
 
   private async storeBatch(batch: Batch, draft: Draft): Promise<void> {
-    const isDivisible = batch.steps.length > 1;
+    const isDivisible = batch.steps.length > 1 || batch.steps.some(({ step }) => isDispensable(step));
     try {
       await this.store(batch, draft, isDivisible);
     } catch (error) {
@@ -245,7 +245,8 @@ export class Journal {
       try {
         await this.store(batch, draft, step.isOptional);
       } catch (error) {
-        if (!step.isOptional || !isRefusal(error)) throw error;
+        if (!isDispensable(step) || !isRefusal(error)) throw error;
+        if (step.acknowledged !== undefined) for (const node of step.nodes.keys()) this.lost(node, step.acknowledged, error);
       }
       batch.steps.shift();
     }
@@ -382,6 +383,11 @@ export class Journal {
 /** The store has refused what a commit contains, so it may accept a part of it. */
 function isRefusal(error: unknown): boolean {
   return error instanceof Conflict || (error instanceof DfsError && !error.cause) || isDaosError(error, 'NOSPACE', 'QUOTA_LIMIT');
+}
+
+/** Later changes are stored without it. Other clients free the orphans of an expired session, which no linked file depends on. */
+function isDispensable({ isOptional, isNameless, acknowledged, nodes }: Step): boolean {
+  return isOptional || (isNameless && acknowledged !== undefined && [...nodes.keys()].every(({ state }) => state !== 'linked'));
 }
 
 /** The changes that are not stored yet although their calls have returned, in the order of the calls. */

@@ -55,6 +55,8 @@ export class Step implements Footprint {
   buffer: Buffer | undefined;
   /** Beyond its dentries, nodes and extents. */
   weight = 0;
+  /** It changes only files that have no link, so no other client can see whether it was stored. */
+  isNameless = false;
 
   /** `acknowledged`: the call, if it returns without waiting for the commit. `isOptional`: no call has asked for it. */
   constructor(
