@@ -18,6 +18,7 @@ import {
   type PoolInfo,
 } from '@daos/control';
 import { seededRandom } from '@daos/gurt';
+import { until } from '@daos/gurt/testing';
 
 import { TempSystem } from '../../src/index.js';
 import { ReplicatedLoad } from './replicated_load.js';
@@ -50,14 +51,14 @@ describe(`${RANKS.length} engines`, () => {
     await temp.remove();
   });
 
-  /** Waits until the pool is as it is to be; the test's own limit ends it when that never comes. */
-  async function until(pool: string, load: ReplicatedLoad, isReached: (info: PoolInfo) => boolean): Promise<PoolInfo> {
-    for (;;) {
-      const info = await poolQuery(admin, pool, ['rebuild', 'disabled_engines']);
+  async function untilPool(pool: string, load: ReplicatedLoad, isReached: (info: PoolInfo) => boolean): Promise<PoolInfo> {
+    let info!: PoolInfo;
+    await until(async () => {
+      info = await poolQuery(admin, pool, ['rebuild', 'disabled_engines']);
       load.meetsMoves = info.rebuild?.derivedState === 'busy' && (info.rebuild.totalObjects ?? 0n) > 0n;
-      if (isReached(info)) return info;
-      await new Promise((resolve) => setTimeout(resolve, 200));
-    }
+      return isReached(info);
+    }, 200);
+    return info;
   }
 
   /** The rebuild has finished, with these ranks out of use. A pool that has shrunk may stay degraded. */
@@ -88,7 +89,11 @@ describe(`${RANKS.length} engines`, () => {
           expect((await poolQuery(admin, 'tank', ['rebuild'])).rebuild?.degraded).toBe(true);
           // the engines find out about the first one, the administrator tells them of the second
           if (lost.length === 2) await systemExclude(admin, { ranks: `${rank}` });
-          const { rebuild, serviceRanks } = await until('tank', load, (info) => isWhole(lost)(info) && !info.serviceRanks.includes(rank));
+          const { rebuild, serviceRanks } = await untilPool(
+            'tank',
+            load,
+            (info) => isWhole(lost)(info) && !info.serviceRanks.includes(rank),
+          );
           expect(rebuild).toMatchObject({ status: 0 });
           expect(serviceRanks.length).toBeGreaterThan(0);
           expect(await load.stop()).toEqual([]);
@@ -99,7 +104,7 @@ describe(`${RANKS.length} engines`, () => {
         await joined();
         // this races with the automatic reintegration; on a busy machine the reply may come too late, and the command is repeated
         while ((await poolReintegrate(admin, 'tank', { ranks: lost })).results.some(({ errored }) => errored));
-        await until('tank', load, isWhole([]));
+        await untilPool('tank', load, isWhole([]));
       }
       expect(load.writes).toBeGreaterThan(0);
       expect(await load.stop()).toEqual([]);
@@ -119,21 +124,21 @@ describe(`${RANKS.length} engines`, () => {
     await expect(poolRebuildStop(admin, 'moves')).rejects.toThrow('DER_NONEXIST');
     await poolDrain(admin, 'moves', { ranks: [1] });
     await poolRebuildStop(admin, 'moves');
-    expect((await until('moves', load, ({ rebuild }) => rebuild?.derivedState === 'stopped')).disabledRanks?.toString()).toBe('');
+    expect((await untilPool('moves', load, ({ rebuild }) => rebuild?.derivedState === 'stopped')).disabledRanks?.toString()).toBe('');
     await poolRebuildStart(admin, 'moves');
-    await until('moves', load, isWhole([1]));
+    await untilPool('moves', load, isWhole([1]));
     expect(await roomOf('moves')).toBe(2 * share);
     await poolExtend(admin, 'moves', [3]);
-    await until('moves', load, isWhole([1]));
+    await untilPool('moves', load, isWhole([1]));
     expect(await roomOf('moves')).toBe(3 * share);
     expect((await poolQuery(admin, 'moves', [])).activeTargets).toBe(3);
     // by hand, too: what was on it is restored on the new one
     await poolExclude(admin, 'moves', { ranks: [0] });
-    await until('moves', load, isWhole([0, 1]));
+    await untilPool('moves', load, isWhole([0, 1]));
     // they have kept their copies, and hear of what has changed
     expect((await temp.dmg(['pool', 'set-prop', 'moves', 'reintegration:incremental'])).code).toBe(0);
     while ((await poolReintegrate(admin, 'moves', { ranks: [0, 1] })).results.some(({ errored }) => errored));
-    await until('moves', load, isWhole([]));
+    await untilPool('moves', load, isWhole([]));
     expect(load.writes).toBeGreaterThan(0);
     expect(await load.stop()).toEqual([]);
     await pool.close();
@@ -152,12 +157,12 @@ describe(`${RANKS.length} engines`, () => {
     const [kept, givenUp] = [...loads.values()] as [ReplicatedLoad, ReplicatedLoad];
     await systemStop(admin, { ranks: '2', force: true });
     await systemExclude(admin, { ranks: '2' });
-    await until('given_up', givenUp, ({ rebuild }) => rebuild?.derivedState !== 'idle' && (rebuild?.totalObjects ?? 0n) > 0n);
+    await untilPool('given_up', givenUp, ({ rebuild }) => rebuild?.derivedState !== 'idle' && (rebuild?.totalObjects ?? 0n) > 0n);
     await poolDestroy(admin, 'given_up', { force: true, recursive: true });
     await expect(givenUp.stop()).rejects.toThrow('DER_');
-    await until('kept', kept, isWhole([2]));
+    await untilPool('kept', kept, isWhole([2]));
     expect(await kept.stop()).toEqual([]);
-    expect((await until('empty', kept, isWhole([2]))).rebuild).toMatchObject({ status: 0, totalObjects: 0n });
+    expect((await untilPool('empty', kept, isWhole([2]))).rebuild).toMatchObject({ status: 0, totalObjects: 0n });
     // nobody answers for a pool that is gone
     await other.close().catch(() => undefined);
   });
@@ -169,8 +174,6 @@ describe(`${RANKS.length} engines`, () => {
   }
 
   async function joined(): Promise<void> {
-    while ((await systemQuery(admin)).members.some(({ state }) => state !== 'joined')) {
-      await new Promise((resolve) => setTimeout(resolve, 200));
-    }
+    await until(async () => (await systemQuery(admin)).members.every(({ state }) => state === 'joined'), 200);
   }
 });

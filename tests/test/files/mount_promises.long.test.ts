@@ -1,8 +1,9 @@
 import { execFile, type ChildProcess } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
+
+import { until } from '@daos/gurt/testing';
 
 import { TempSystem, WORKSPACE } from '../../src/index.js';
 import { ended, itWith, mountAt, mountObstacle } from '../../src/mounts.js';
@@ -74,7 +75,7 @@ fd = os.open('${name}/${name}', os.O_CREAT | os.O_WRONLY); os.write(fd, b'first'
 for pid in ${JSON.stringify(engines)}: os.kill(pid, signal.SIGSTOP)
 os.pwrite(fd, b'later', 0); tell()`);
       dfuse.kill('SIGTERM');
-      while (!(await log()).includes('waiting for the servers to store')) await setTimeout(100);
+      await until(async () => (await log()).includes('waiting for the servers to store'), 100);
       await during(dfuse);
     } finally {
       for (const pid of engines) process.kill(pid, 'SIGCONT');
