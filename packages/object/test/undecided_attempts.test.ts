@@ -70,13 +70,40 @@ describe.each(Object.entries(MODIFICATIONS))('%s whose reply is lost', (_, modif
     expect(counts()).toEqual({ attempts: 2, queries: 2 });
   });
 
+  it.each<[string, Answer, Answer]>([
+    ['is unreachable', absent, new DaosError('UNREACH')],
+    ['does not reply, and the other has forgotten it', { outcome: Outcome.FORGOTTEN }, new DaosError('TIMEDOUT')],
+    ['has not decided it', absent, { outcome: Outcome.UNDECIDED }],
+  ])('is queried again while a former target %s', async (_, other, answer) => {
+    const { obj, counts } = lostReply(drained, (count) => (count % 2 === 1 ? other : count < 6 ? answer : { outcome: Outcome.APPLIED }));
+    await modify(obj);
+    expect(counts()).toEqual({ attempts: 1, queries: 6 });
+  });
+
   it.each<[string, typeof drained, Answer]>([
-    ['is unreachable', drained, new DaosError('UNREACH')],
+    ['has deleted its shard', drained, new DaosError('NONEXIST')],
     ['has forgotten it', drained, { outcome: Outcome.FORGOTTEN, openedAt: 1n }],
     ['has returned with a new device', reintegrated, { outcome: Outcome.ABSENT, openedAt: 1n << 63n }],
   ])('has an unknown outcome when one former target lacks it and the other %s', async (_, change, answer) => {
     const { obj, counts } = lostReply(change, (count) => (count === 1 ? absent : answer));
     await expect(modify(obj)).rejects.toThrow(/DER_EP_OLD.*can no longer be determined/);
     expect(counts()).toEqual({ attempts: 1, queries: 2 });
+  });
+});
+
+describe('a commit whose former targets are silent until its deadline', () => {
+  it.each([
+    ['is not resent if they have applied it', { outcome: Outcome.APPLIED }, 1],
+    ['is resent if they lack it', { outcome: Outcome.ABSENT, openedAt: 1n }, 2],
+  ])('times out, and when it is called again %s', async (_, outcome, attempts) => {
+    let answer: Answer = new DaosError('UNREACH');
+    const { obj, counts } = lostReply(drained, () => answer);
+    const tx = new DcTx(obj.cont);
+    await put(obj, tx);
+    await expect(tx.commit({ timeoutMs: 200 })).rejects.toThrow(/DER_TIMEDOUT.*may have been committed/);
+    const { queries } = counts();
+    answer = outcome;
+    await tx.commit();
+    expect(counts()).toEqual({ attempts, queries: queries + 2 });
   });
 });

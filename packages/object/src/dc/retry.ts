@@ -155,7 +155,8 @@ class Attempts<Req, Rep extends ObjAnswer> {
     const { shard, endpoint } = route ? route.address() : obj.address(call.group);
     const head = this.headFor(shard);
     if (this.failures > 0 && performance.now() >= this.deadline) throw gaveUp(call, this.lastError, this.failures, this.totalMs);
-    if (this.failures > 0 && !this.undecided.isEmpty) {
+    // Also before the first attempt: a commit that is called again inherits the attempts of the earlier calls.
+    if (!this.undecided.isEmpty) {
       this.last = undefined;
       const epoch = await this.undecided.appliedAt(cont.pool, endpoint, head, this.deadline, options.signal);
       // the reply to every modification is an `ObjAnswer`

@@ -1,10 +1,13 @@
-import { targetTag, type Endpoint } from '@daos/cart';
+import { targetTag, type CallResult, type Endpoint } from '@daos/cart';
 import { ComponentStatus, DaosError, isDaosError, type Epoch, type PoolMap } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
 
 import { OBJ_OUTCOME, Outcome, type ObjHead, type ObjOutcome } from '../rpc.js';
 
 type Pool = DcCont['pool'];
+type QueryResult = PromiseSettledResult<CallResult<ObjOutcome>>;
+/** Of a target that has not reported an attempt as applied: it was not, the target will never know, or a later query may tell. */
+type Verdict = 'absent' | 'lost' | 'pending';
 
 /** The reply needs one flush at most. */
 const QUERY_TIMEOUT_MS = 5000;
@@ -33,7 +36,8 @@ export class UndecidedAttempts {
 
   /**
    * Returns the epoch at which an attempt was applied, or undefined if the request with this head may be sent to the leader.
-   * DER_TIMEDOUT while that is not known yet, and DER_EP_OLD if no target can tell.
+   * DER_TIMEDOUT while that is not known yet, and DER_EP_OLD if all targets have replied and one cannot tell. Silence never gives
+   * DER_EP_OLD: callers take that as proof that the attempt cannot arrive any more.
    */
   async appliedAt(pool: Pool, leader: Endpoint, head: ObjHead, deadlineMs: number, signal?: AbortSignal): Promise<Epoch | undefined> {
     const { map } = pool;
@@ -44,12 +48,11 @@ export class UndecidedAttempts {
       const options = { timeoutMs: Math.max(1, Math.ceil(Math.min(QUERY_TIMEOUT_MS, deadlineMs - performance.now()))), signal };
       const asked = witnesses.length > 0 ? witnesses : writers;
       const results = await Promise.allSettled(asked.map((to) => pool.system.cart.call(to, OBJ_OUTCOME, { head }, options)));
-      const replies = results.map((result) => (result.status === 'fulfilled' ? result.value.output : undefined));
-      const errors = results.flatMap((result): unknown[] => (result.status === 'rejected' ? [result.reason] : []));
-      const applied = replies.find((reply) => reply?.outcome === Outcome.APPLIED);
-      if (applied) return applied.epoch;
-      if (witnesses.length > 0) checkWitnesses(replies, errors, map.version);
-      else checkFormerTargets(replies, head);
+      const applied = results.find((result) => result.status === 'fulfilled' && result.value.output.outcome === Outcome.APPLIED);
+      if (applied?.status === 'fulfilled') return applied.value.output.epoch;
+      const verdicts = results.map((result) => (witnesses.length > 0 ? ofWitness(result, map.version) : ofFormerTarget(result, head)));
+      if (verdicts.includes('pending')) throw notReported(results);
+      if (verdicts.includes('lost')) throw new DaosError('EP_OLD', 'the targets of an earlier attempt have no record of its outcome');
       this.writers?.delete(version);
     }
     return undefined;
@@ -69,18 +72,25 @@ function hasServedSince(map: PoolMap, { rank, tag }: Endpoint, version: number):
 }
 
 /** Nothing commits without the vote of a witness, and one that has the client's pool map refuses the attempts of older maps. */
-function checkWitnesses(replies: readonly (ObjOutcome | undefined)[], errors: readonly unknown[], mapVersion: number): void {
-  if (replies.every((reply) => reply?.outcome === Outcome.ABSENT && reply.mapVersion === mapVersion)) return;
+function ofWitness(result: QueryResult, mapVersion: number): Verdict {
   // DER_UNREG comes from an earlier release
-  if (replies.some((reply) => reply?.outcome === Outcome.FORGOTTEN) || errors.some((error) => isDaosError(error, 'UNREG'))) {
-    throw new DaosError('EP_OLD', 'the targets of an earlier attempt cannot report its outcome');
-  }
-  const lostHandle = errors.find((error) => isDaosError(error, 'NO_HDL'));
-  throw lostHandle ?? new DaosError('TIMEDOUT', 'the targets of an earlier attempt have not reported its outcome', { cause: errors[0] });
+  if (result.status === 'rejected') return isDaosError(result.reason, 'UNREG') ? 'lost' : 'pending';
+  const reply = result.value.output;
+  if (reply.outcome === Outcome.FORGOTTEN) return 'lost';
+  return reply.outcome === Outcome.ABSENT && reply.mapVersion === mapVersion ? 'absent' : 'pending';
 }
 
 /** Any target that has left the pool may have been outvoted, and a shard that was opened later may be a replacement. */
-function checkFormerTargets(replies: readonly (ObjOutcome | undefined)[], { dtiHlc }: ObjHead): void {
-  if (replies.every((reply) => reply?.outcome === Outcome.ABSENT && reply.openedAt < dtiHlc)) return;
-  throw new DaosError('EP_OLD', 'all targets of an earlier attempt have left the pool');
+function ofFormerTarget(result: QueryResult, { dtiHlc }: ObjHead): Verdict {
+  // its shard may have been deleted, or its device may be the reason why it has left
+  if (result.status === 'rejected') return isDaosError(result.reason, 'UNREG', 'NONEXIST', 'NVME_IO') ? 'lost' : 'pending';
+  const reply = result.value.output;
+  if (reply.outcome === Outcome.UNDECIDED) return 'pending';
+  return reply.outcome === Outcome.ABSENT && reply.openedAt < dtiHlc ? 'absent' : 'lost';
+}
+
+function notReported(results: readonly QueryResult[]): unknown {
+  const errors = results.flatMap((result): unknown[] => (result.status === 'rejected' ? [result.reason] : []));
+  const lostHandle = errors.find((error) => isDaosError(error, 'NO_HDL'));
+  return lostHandle ?? new DaosError('TIMEDOUT', 'the targets of an earlier attempt have not reported its outcome', { cause: errors[0] });
 }
