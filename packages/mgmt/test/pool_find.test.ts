@@ -10,9 +10,9 @@ class FakeCaller implements RpcCaller {
 
   async call<Req, Rep>(to: Endpoint, _rpc: RpcDef<Req, Rep>, _input: Req, _options?: CallOptions): Promise<CallResult<Rep>> {
     this.asked.push(to.rank);
-    const output = this.answer(to.rank, this.asked.length);
+    const output = await this.answer(to.rank, this.asked.length);
     if (output instanceof Error) throw output;
-    return Promise.resolve({ output: output as Rep, data: new Uint8Array(0) });
+    return { output: output as Rep, data: new Uint8Array(0) };
   }
 }
 
@@ -29,6 +29,12 @@ describe('dcMgmtPoolFind', () => {
     const caller = new FakeCaller((rank) => (rank === 2 ? pool : new DaosError('UNREACH')));
     await expect(dcMgmtPoolFind(caller, [0, 1, 2], 'tank')).resolves.toMatchObject({ uuid: pool.uuid });
     expect(new Set(caller.asked).size).toBe(caller.asked.length);
+  });
+
+  it('asks others beside engines that hang, in further rounds too', async () => {
+    const caller = new FakeCaller((rank, nth) => (rank < 2 ? new Promise(() => undefined) : nth > 3 ? pool : new DaosError('AGAIN')));
+    await expect(dcMgmtPoolFind(caller, [0, 1, 2], 'tank')).resolves.toMatchObject({ uuid: pool.uuid });
+    expect(caller.asked.toSorted()).toEqual([0, 1, 2, 2]);
   });
 
   it('goes round again until the deadline, then tells the last failure', async () => {

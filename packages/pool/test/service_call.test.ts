@@ -1,5 +1,6 @@
 import { f, type CallResult, type Endpoint, type RpcCaller, type RpcDef } from '@daos/cart';
 import { DaosError, Hlc, UUID_NIL, uuidGenerate } from '@daos/common';
+import { ManualClock } from '@daos/gurt/testing';
 import { LeaderSearch, dcRsvcCall, type ServicePeer } from '@daos/pool/dc';
 import { defineServiceRpc, type ServiceReply, type ServiceRequest } from '@daos/pool/rpc';
 
@@ -18,12 +19,12 @@ type Reply = ServiceReply<{ readonly n: number }>;
 class FakeCart implements RpcCaller {
   readonly seen: { rank: number; input: Request }[] = [];
 
-  constructor(private readonly answer: (rank: number, input: Request) => Reply | DaosError) {}
+  constructor(private readonly answer: (rank: number, input: Request) => Reply | DaosError | Promise<Reply>) {}
 
   async call<Req, Rep>(to: Endpoint, _rpc: RpcDef<Req, Rep>, input: Req): Promise<CallResult<Rep>> {
     const request = input as Request;
     this.seen.push({ rank: to.rank, input: request });
-    const answer = this.answer(to.rank, request);
+    const answer = await this.answer(to.rank, request);
     if (answer instanceof DaosError) throw answer;
     return { output: answer as Rep, data: new Uint8Array(0) };
   }
@@ -43,6 +44,13 @@ const done = (n: number, rank: number): Reply => ({
 
 function peer(cart: RpcCaller, ranks: number[], findRanks?: () => Promise<number[]>): ServicePeer {
   return { cart, hlc: new Hlc(), pool: uuidGenerate(), search: new LeaderSearch(ranks), findRanks };
+}
+
+/** Replies that are due come before the clock moves. */
+async function runUntil<T>(clock: ManualClock, work: Promise<T>): Promise<T> {
+  work.catch(() => undefined);
+  await new Promise(setImmediate);
+  return clock.runUntil(work);
 }
 
 describe('call of a replicated service', () => {
@@ -120,16 +128,39 @@ describe('call of a replicated service', () => {
 
   it('gives up at its deadline with the last error', async () => {
     const cart = new FakeCart(() => new DaosError('UNREACH', 'rank 1 is down'));
-    let nowMs = 0;
-    const setTimer = (ms: number, ring: () => void) => {
-      nowMs += ms;
-      queueMicrotask(ring);
-      return { cancel: () => undefined };
-    };
-    const rank1 = { ...peer(cart, [1]), clock: { monotonicMs: () => nowMs, setTimer } };
-    await expect(dcRsvcCall(rank1, ECHO, UUID_NIL, { n: 1 }, { timeoutMs: 300 })).rejects.toMatchObject({ der: 'UNREACH' });
-    expect(nowMs).toBeLessThan(300);
+    const clock = new ManualClock();
+    const call = dcRsvcCall({ ...peer(cart, [1]), clock }, ECHO, UUID_NIL, { n: 1 }, { timeoutMs: 300 });
+    await expect(runUntil(clock, call)).rejects.toMatchObject({ der: 'UNREACH' });
+    expect(clock.monotonicMs()).toBeLessThan(300);
     expect(cart.seen.length).toBeGreaterThan(2);
+  });
+
+  it('reaches a new leader while the former one and another replica hang', async () => {
+    const clock = new ManualClock();
+    const cart = new FakeCart((rank, { body }) => {
+      if (rank <= 2) return new Promise(() => undefined);
+      if (clock.monotonicMs() < 3000) return { ...status('NOTLEADER'), hint: { rank: 1, term: 0 } };
+      return rank === 5 ? done(body.n, 5) : { ...status('NOTLEADER'), hint: { rank: 5, term: 1 } };
+    });
+    const service = { ...peer(cart, [1, 2, 3, 4, 5]), clock };
+    service.search.learn(1, 0);
+    expect((await runUntil(clock, dcRsvcCall(service, ECHO, UUID_NIL, { n: 5 }))).body).toEqual({ n: 5 });
+    expect(cart.seen.map(({ rank }) => rank).filter((rank) => rank <= 2)).toEqual([1, 2]);
+    expect(new Set(cart.seen.map(({ input }) => input.clientTime)).size).toBe(1);
+    expect(service.search.choose()).toBe(5);
+  });
+
+  it('sends a slow leader the request once, whatever its followers reply', async () => {
+    const clock = new ManualClock();
+    const cart = new FakeCart((rank, { body }) => {
+      if (rank === 1) return clock.sleep(15_000).then(() => done(body.n, 1));
+      return rank === 2 ? { ...status('NOTLEADER'), hint: { rank: 1, term: 1 } } : new DaosError('UNREG');
+    });
+    const service = { ...peer(cart, [1, 2, 3]), clock };
+    service.search.learn(1, 1);
+    expect((await runUntil(clock, dcRsvcCall(service, ECHO, UUID_NIL, { n: 5 }))).body).toEqual({ n: 5 });
+    const ranks = cart.seen.map(({ rank }) => rank);
+    expect([ranks.filter((rank) => rank === 1), new Set(ranks).size]).toEqual([[1], 3]);
   });
 
   it('stops when it is aborted', async () => {

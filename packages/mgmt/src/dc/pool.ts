@@ -1,5 +1,6 @@
 import { TAG_SYSTEM, type RpcCaller, type RpcDef } from '@daos/cart';
 import { DaosError, Retry, isUuid, retrying, type RetryRules, type Uuid } from '@daos/common';
+import { hedged } from '@daos/common/internal';
 import { Backoff } from '@daos/gurt';
 
 import { MGMT_POOL_FIND, MGMT_POOL_GET_SVCRANKS, MGMT_POOL_LIST } from '../rpc.js';
@@ -28,8 +29,8 @@ export interface DcMgmtPoolOptions extends DcMgmtOptions {
 }
 
 /**
- * Finds a pool by label or UUID. Any engine can answer: it asks its own daos_server. Engines that do not answer are
- * passed over until the deadline. DER_NONEXIST when there is no such pool; DER_INVAL for an empty id.
+ * Finds a pool by label or UUID. Any engine can answer: it asks its own daos_server. While one is silent, others are
+ * asked too, until the deadline. DER_NONEXIST when there is no such pool; DER_INVAL for an empty id.
  */
 export async function dcMgmtPoolFind(
   cart: RpcCaller,
@@ -63,7 +64,7 @@ export async function dcMgmtPoolGetSvcRanks(
   return svcRanks;
 }
 
-/** Asks the ranks one after another, from a random one on, round and round with growing pauses. */
+/** Asks the ranks one after another, from a random one on, round and round with growing pauses. A silent one is not waited for. */
 async function callAnyRank<Req, Rep>(
   cart: RpcCaller,
   ranks: readonly number[],
@@ -73,17 +74,32 @@ async function callAnyRank<Req, Rep>(
 ): Promise<Rep> {
   if (ranks.length === 0) throw new DaosError('UNREACH', 'the system has no engine to send the request to');
   const betweenRounds = new Backoff({ zeros: 0, firstMs: BACKOFF_MS_FIRST, factor: 2, maxMs: BACKOFF_MS_MAX });
-  let left = fromAnyOn(ranks);
+  const mayPass = (error: unknown): boolean => !signal?.aborted && Retry.canAskAnotherEngine(error);
+  let known = ranks;
+  let left = fromAnyOn(known);
+  const next = (pending: ReadonlySet<number>): number | undefined => {
+    if (left.length === 0) {
+      // in the background, so that it delays no reply
+      findRanks().then(
+        (found) => (known = found),
+        () => undefined,
+      );
+      left = fromAnyOn(known.filter((rank) => !pending.has(rank)));
+    }
+    return left.shift();
+  };
   const rules: RetryRules = {
     timeoutMs,
     signal,
-    mayPass: (error) => !signal?.aborted && Retry.canAskAnotherEngine(error),
+    mayPass,
     pauses: { nextMs: () => (left.length > 0 ? 0 : betweenRounds.nextMs()) },
   };
   return retrying(rules, async (leftMs) => {
-    if (left.length === 0) left = fromAnyOn(await findRanks());
-    const rank = left.shift() ?? 0;
-    return (await cart.call({ rank, tag: TAG_SYSTEM }, rpc, input, { timeoutMs: Math.max(1, leftMs), ...(signal && { signal }) })).output;
+    if (left.length === 0) left = fromAnyOn((known = await findRanks()));
+    const { output } = await hedged({ first: left.shift() ?? 0, next, mayPass, timeoutMs: leftMs, signal }, (rank, ms, over) =>
+      cart.call({ rank, tag: TAG_SYSTEM }, rpc, input, { timeoutMs: ms, signal: over }),
+    );
+    return output;
   });
 }
 

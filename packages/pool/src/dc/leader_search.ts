@@ -71,6 +71,16 @@ export class LeaderSearch {
     return rank;
   }
 
+  /** Rank to ask while those of `pending` have not replied; undefined when there is no other. */
+  chooseBeside(pending: ReadonlySet<number>): number | undefined {
+    const leader = this.known && this.known.aliveness > 0 ? this.ranks[this.known.index] : undefined;
+    if (leader !== undefined && !pending.has(leader)) return leader;
+    const inTurn = [...this.ranks.slice(this.next), ...this.ranks.slice(0, this.next)];
+    const rank = inTurn.find((other) => !pending.has(other));
+    if (rank !== undefined) this.next = (this.ranks.indexOf(rank) + 1) % this.ranks.length;
+    return rank;
+  }
+
   /** Takes in a leader that has announced itself, unless this term or a later one is known. */
   learn(rank: number, term: number): void {
     this.adopt(rank, { rank, term }, false);

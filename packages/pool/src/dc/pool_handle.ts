@@ -1,5 +1,6 @@
 import { TAG_SYSTEM } from '@daos/cart';
 import { DaosError, PoolCapability, PoolConnectFlag, PoolMap, isDaosError, type Uuid } from '@daos/common';
+import { hedged } from '@daos/common/internal';
 import { getLogger } from '@daos/gurt';
 
 import { checkAttrNames, checkAttrs } from '../attr.js';
@@ -61,7 +62,6 @@ export class PoolHandle implements DcPool {
   private noted: number;
   private refreshing: Promise<PoolMap> | undefined;
   /** The ranks are asked for the map in turn, so one that hangs is not asked twice in a row. */
-  private mapTimeoutMs = MAP_TIMEOUT_MS_MIN;
   private mapSource = Math.floor(Math.random() * 2 ** 30);
   private disconnected = false;
 
@@ -212,17 +212,13 @@ export class PoolHandle implements DcPool {
     getLogger('pool').warn(`reconnected to pool ${this.label ?? this.uuid}: its handle was closed by a restart or an eviction`);
   }
 
-  /** Asks a rank of the pool; the service when that one does not answer. */
+  /** Asks the ranks of the pool; the service when that does not give the newest map that was heard of. */
   private async fetchMap(options: DcOptions): Promise<PoolMap> {
     const deadline = performance.now() + (options.timeoutMs ?? TIMEOUT_MS_DEFAULT);
-    const ranks = this.current.enabledRanks();
-    const rank = ranks[this.mapSource++ % ranks.length];
     try {
-      if (rank !== undefined) await this.fetchMapFrom(rank, options);
-      this.mapTimeoutMs = MAP_TIMEOUT_MS_MIN;
+      await this.fetchMapFromRanks(options);
     } catch (error) {
       if (!(error instanceof DaosError) || isDaosError(error, 'CANCELED')) throw error;
-      if (isDaosError(error, 'TIMEDOUT')) this.mapTimeoutMs = Math.min(2 * this.mapTimeoutMs, MAP_TIMEOUT_MS);
     }
     if (this.current.version >= this.noted) return this.current;
     const timeoutMs = Math.max(1, deadline - performance.now());
@@ -230,15 +226,20 @@ export class PoolHandle implements DcPool {
     return this.current;
   }
 
-  private async fetchMapFrom(rank: number, options: DcOptions): Promise<void> {
-    const result = await this.system.cart.call(
-      { rank, tag: TAG_SYSTEM },
-      POOL_TGT_QUERY_MAP,
-      { pool: this.uuid, version: this.mapVersion },
-      {
-        timeoutMs: Math.min(options.timeoutMs ?? Infinity, this.mapTimeoutMs),
-        ...(options.signal ? { signal: options.signal } : {}),
-      },
+  private async fetchMapFromRanks({ timeoutMs = Infinity, signal }: DcOptions): Promise<void> {
+    const ranks = this.current.enabledRanks();
+    const start = this.mapSource % ranks.length;
+    const left = [...ranks.slice(start), ...ranks.slice(0, start)];
+    const next = (): number | undefined => {
+      if (left.length > 0) this.mapSource++;
+      return left.shift();
+    };
+    const first = next();
+    if (first === undefined) return;
+    const input = { pool: this.uuid, version: this.mapVersion };
+    const rules = { first, next, mayPass: isDaosError, timeoutMs: Math.min(timeoutMs, MAP_TIMEOUT_MS), signal };
+    const result = await hedged(rules, (rank, leftMs, over) =>
+      this.system.cart.call({ rank, tag: TAG_SYSTEM }, POOL_TGT_QUERY_MAP, input, { timeoutMs: leftMs, signal: over }),
     );
     this.adoptMap({ mapVersion: result.output.version, data: result.data });
   }
@@ -250,8 +251,6 @@ export class PoolHandle implements DcPool {
   }
 }
 
-/** The rank that is asked may be the one that hangs, so the first timeout is short. */
-const MAP_TIMEOUT_MS_MIN = 1000;
 const MAP_TIMEOUT_MS = 10_000;
 
 /** A handle that is being closed goes with its pool. */

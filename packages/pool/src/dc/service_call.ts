@@ -11,6 +11,7 @@ import {
   type RetryClock,
   type Uuid,
 } from '@daos/common';
+import { hedged, type HedgeRules } from '@daos/common/internal';
 import { Backoff } from '@daos/gurt';
 
 import type { ServiceReply, ServiceRpc } from '../service_rpc.js';
@@ -39,7 +40,7 @@ export interface ServiceAnswer<Rep> {
 
 /** Deadline of a call with all its tries. */
 export const TIMEOUT_MS_DEFAULT = 60_000;
-/** A try that gives nothing for this long is given up in favour of another rank. */
+/** A rank that has not replied for this long gets the request again. */
 const TRY_TIMEOUT_MS = 20_000;
 const BACKOFF = { zeros: 0, firstMs: 30, factor: 2, maxMs: 3000 };
 
@@ -61,6 +62,9 @@ export const isRetryable = isUnreachable;
 /**
  * Calls the leader of a pool's service: finds it, and sends the same operation (same client time) again until it is
  * answered, the deadline passes or the caller's context is closed. Throws the service's error, or the last one of the search.
+ *
+ * While a rank is silent, the other replicas get the request too. They decline it unless one has become the leader, and then it is a
+ * resend like any other.
  */
 export async function dcRsvcCall<Req, Rep>(
   peer: ServicePeer,
@@ -75,8 +79,10 @@ export async function dcRsvcCall<Req, Rep>(
 
 class ServiceCall<Req, Rep> {
   private readonly clientTime: Epoch;
-  /** The last failure was of this rank, not of the service: another rank may answer. */
-  private isRankChanged = false;
+  /** Failures of one rank, not of the service: another rank may answer. */
+  private readonly rankFailures = new WeakSet<DaosError>();
+  /** Requests that have not ended. */
+  private inFlight = 0;
 
   constructor(
     private readonly peer: ServicePeer,
@@ -97,38 +103,65 @@ class ServiceCall<Req, Rep> {
         signal: options.signal,
         clock: peer.clock,
         isOver: () => peer.cart.isClosed === true,
-        // DER_BUSY is the service's answer: the pool is in use
-        mayPass: (error) => this.isRankChanged || isUnreachable(error),
+        mayPass: this.mayPass,
       },
       (leftMs) => this.tryOnce(leftMs),
     );
   }
 
-  private async tryOnce(leftMs: number): Promise<ServiceAnswer<Rep>> {
-    const { search } = this.peer;
-    this.isRankChanged = false;
-    const rank = await this.choose();
-    const { status, message, hint, body, mapVersion, data } = await this.send(rank, leftMs);
-    this.isRankChanged = search.complete(rank, { status, hint }) === 'rechoose';
-    if (status !== 0) throw DaosError.fromStatus(status, message);
+  /** DER_BUSY is the service's answer: the pool is in use. */
+  private readonly mayPass = (error: unknown): boolean => isUnreachable(error) || (isDaosError(error) && this.rankFailures.has(error));
+
+  private async tryOnce(timeoutMs: number): Promise<ServiceAnswer<Rep>> {
+    const { search, clock } = this.peer;
+    const first = await this.choose();
+    const next = (pending: ReadonlySet<number>): number | undefined => {
+      this.resolveDoubt();
+      return search.chooseBeside(pending);
+    };
+    const rules: HedgeRules = { first, next, mayPass: this.mayPass, timeoutMs, signal: this.options.signal, clock };
+    return hedged(rules, (rank, leftMs, signal) => this.ask(rank, leftMs, signal));
+  }
+
+  private async ask(rank: number, leftMs: number, signal: AbortSignal): Promise<ServiceAnswer<Rep>> {
+    const { status, message, hint, body, mapVersion, data } = await this.send(rank, leftMs, signal);
+    const isRankChanged = this.peer.search.complete(rank, { status, hint }) === 'rechoose';
+    if (status !== 0) {
+      const error = DaosError.fromStatus(status, message);
+      if (isRankChanged) this.rankFailures.add(error);
+      throw error;
+    }
     if (body === undefined) throw new DaosError('PROTO', `${this.rpc.name}: reply of rank ${rank} has no body`);
     return { body, data, mapVersion };
   }
 
-  private async send(rank: number, leftMs: number): Promise<ServiceReply<Rep> & { readonly data: Uint8Array }> {
-    const { peer, handle, body, clientTime, options } = this;
+  private async send(rank: number, leftMs: number, signal: AbortSignal): Promise<ServiceReply<Rep> & { readonly data: Uint8Array }> {
+    const { peer, handle, body, clientTime } = this;
     const input = { pool: peer.pool, handle, clientId: clientIdOf(peer.hlc), clientTime, body };
+    const options = { timeoutMs: Math.min(leftMs, TRY_TIMEOUT_MS), signal };
+    this.inFlight++;
     try {
-      const { output, data } = await peer.cart.call({ rank, tag: TAG_SYSTEM }, this.rpc, input, {
-        timeoutMs: Math.max(1, Math.min(leftMs, TRY_TIMEOUT_MS)),
-        ...(options.signal ? { signal: options.signal } : {}),
-      });
+      const { output, data } = await peer.cart.call({ rank, tag: TAG_SYSTEM }, this.rpc, input, options);
       return { ...output, data };
     } catch (error) {
       if (Retry.isMisaddressed(error)) peer.onMisaddressed?.();
-      if (error instanceof DaosError) this.isRankChanged = peer.search.complete(rank, { transport: error }) === 'rechoose';
+      if (!isDaosError(error)) throw error;
+      // DER_UNREG from a follower of an earlier release must not end a request that the leader is executing.
+      if (peer.search.complete(rank, { transport: error }) === 'rechoose' || this.inFlight > 1) this.rankFailures.add(error);
       throw error;
+    } finally {
+      this.inFlight--;
     }
+  }
+
+  /** In the background, and a failure is ignored: the pool's service may be back before the management service is. */
+  private resolveDoubt(): void {
+    const { search, findRanks } = this.peer;
+    if (!findRanks || !search.takeDoubt()) return;
+    findRanks().then(
+      (ranks) => search.add(ranks),
+      () => undefined,
+    );
   }
 
   /** When all known ranks are used up, the management service names others for the next try. */
@@ -136,17 +169,12 @@ class ServiceCall<Req, Rep> {
     const { search, findRanks } = this.peer;
     try {
       const rank = search.choose();
-      // In the background, and a failure is ignored: the pool's service may be back before the management service is.
-      if (findRanks && search.takeDoubt())
-        findRanks().then(
-          (ranks) => search.add(ranks),
-          () => undefined,
-        );
+      this.resolveDoubt();
       return rank;
     } catch (error) {
       if (!isDaosError(error, 'NOTREPLICA') || !findRanks) throw error;
       search.reset(await findRanks());
-      this.isRankChanged = true;
+      this.rankFailures.add(error);
       throw error;
     }
   }

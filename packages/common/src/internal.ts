@@ -1,0 +1,1 @@
+export { hedged, type HedgeRules } from './hedged.js';
