@@ -1,4 +1,5 @@
 import { DaosError, uuidGenerate } from '@daos/common';
+import { ManualClock } from '@daos/gurt/testing';
 import type { PoolSystem } from '@daos/pool/ds';
 
 import { ContRanks } from '../src/ds/host.js';
@@ -11,18 +12,19 @@ const DEAD = 7;
 const GRANT = { pool: POOL, container: CONTAINER, handle: uuidGenerate(), capas: 0, isUnclean: false, isForced: false } as ContGrant;
 
 /** A system of which these ranks are members; `call` answers for each that is asked. */
-function ranksOf(members: Set<number>, call: (rank: number) => void = () => undefined): { ranks: ContRanks; asked: number[] } {
+function ranksOf(members: Set<number>, call: (rank: number) => unknown = () => undefined) {
+  const clock = new ManualClock();
   const asked: number[] = [];
   const caller = {
     call: async ({ rank }: { rank: number }) => {
       asked.push(rank);
-      call(rank);
+      await call(rank);
       return { output: {} };
     },
   };
   const xs = { engine: { rank: 0 }, group: { has: (rank: number) => members.has(rank) } };
   const isAlive = (rank: number) => members.has(rank) && rank !== DEAD;
-  return { ranks: new ContRanks({ caller, xs, isAlive } as unknown as PoolSystem), asked };
+  return { ranks: new ContRanks({ caller, xs, isAlive } as unknown as PoolSystem, clock), asked, clock };
 }
 
 describe('engines of a pool that are away', () => {
@@ -52,6 +54,30 @@ describe('engines of a pool that are away', () => {
       if (rank === 1) throw new DaosError('NOMEM', 'too many handles');
     });
     await expect(refused.ranks.grant([0, 1], GRANT)).rejects.toThrow('rank 1: too many handles');
+  });
+
+  it('hold up no open when they refuse connections', async () => {
+    const { ranks, asked } = ranksOf(new Set([0, 1]), (rank) => rank === 1 && Promise.reject(new DaosError('UNREACH')));
+    await ranks.grant([0, 1], GRANT);
+    expect(asked).toEqual([0, 1]);
+  });
+
+  it('hold up only the first open or close when they hang, but every eviction', async () => {
+    let resume = (): void => undefined;
+    const hang = new Promise<void>((resolve) => (resume = resolve));
+    const { ranks, asked, clock } = ranksOf(new Set([0, 1]), (rank) => rank === 1 && hang);
+    await clock.runUntil(ranks.grant([0, 1], GRANT));
+    // the clock stands still
+    await ranks.grant([0, 1], GRANT);
+    await ranks.revoke([0, 1], POOL, [GRANT.handle], { isVoluntary: true });
+    expect(asked).toEqual([0, 1, 0, 1, 0, 1]);
+    const events: string[] = [];
+    const eviction = ranks.revoke([0, 1], POOL, [GRANT.handle]).then(() => events.push('evicted'));
+    await clock.runUntil(clock.sleep(10_000));
+    events.push('resumed');
+    resume();
+    await eviction;
+    expect(events).toEqual(['resumed', 'evicted']);
   });
 
   it('hold up no destroy, which names them, also those that go meanwhile', async () => {

@@ -65,12 +65,17 @@ export interface ContGrant {
   readonly isForced: boolean;
 }
 
+export interface RevokeOptions {
+  /** The handle's own user gives it up. Unlike an eviction, that fences nobody, so silent ranks are not waited for. */
+  readonly isVoluntary?: boolean;
+}
+
 /** What the service needs of the engines of the pool. */
 export interface ContServiceHost {
-  /** Makes a handle known to all targets of the ranks. Throws the first failure, naming its rank. */
+  /** Makes a handle known to the targets of the ranks; silent ones ask for it later. Throws the first refusal, naming its rank. */
   grant(ranks: readonly number[], grant: ContGrant): Promise<void>;
   /** Takes handles away; ranks that cannot be reached are logged: they ask the leader about handles again. */
-  revoke(ranks: readonly number[], pool: Uuid, handles: readonly Uuid[]): Promise<void>;
+  revoke(ranks: readonly number[], pool: Uuid, handles: readonly Uuid[], options?: RevokeOptions): Promise<void>;
   /**
    * Every target of the ranks ends what it writes below the epoch, and writes above it from then on. Throws the first
    * failure, naming its rank.
@@ -333,7 +338,12 @@ export class ContService implements PoolServiceExtension {
    * transaction has no room for them. `counted`: containers whose handle counter the caller writes itself, because a
    * transaction's queries do not see its own changes.
    */
-  async closeHandles(tx: RdbTx, handles: readonly StoredHandle[], counted: ReadonlySet<Uuid> = new Set()): Promise<void> {
+  async closeHandles(
+    tx: RdbTx,
+    handles: readonly StoredHandle[],
+    counted: ReadonlySet<Uuid> = new Set(),
+    options?: RevokeOptions,
+  ): Promise<void> {
     for (let at = 0; at < handles.length; at += HANDLES_PER_TX) {
       if (at > 0) await tx.commit();
       const some = handles.slice(at, at + HANDLES_PER_TX);
@@ -341,6 +351,7 @@ export class ContService implements PoolServiceExtension {
         this.ranks(),
         this.pool.uuid,
         some.map(({ uuid }) => uuid),
+        options,
       );
       this.removeHandles(tx, some, at + HANDLES_PER_TX < handles.length ? new Set() : counted);
     }

@@ -1,6 +1,6 @@
 import { TAG_SYSTEM, type RpcDef } from '@daos/cart';
-import { DaosError, type Epoch, type Uuid } from '@daos/common';
-import { getLogger } from '@daos/gurt';
+import { DaosError, Retry, pause, type Epoch, type RetryClock, type Uuid } from '@daos/common';
+import { getLogger, systemClock } from '@daos/gurt';
 import type { PoolSystem } from '@daos/pool/ds';
 
 import {
@@ -12,10 +12,12 @@ import {
   CONT_TGT_STATUS,
   CONT_TGT_USAGE,
 } from '../rpc.js';
-import type { ContGrant, ContServiceHost } from './cont_service.js';
+import type { ContGrant, ContServiceHost, RevokeOptions } from './cont_service.js';
 import { sumBounds, type UsageBounds, type UsageRequest } from './quota/bounds.js';
 
 const RANK_TIMEOUT_MS = 15_000;
+/** How long an open or a close waits for a rank. It locks the service meanwhile, so every other client waits too. */
+const NOTICE_WAIT_MS = 500;
 const log = getLogger('cont');
 
 /**
@@ -23,20 +25,28 @@ const log = getLogger('cont');
  * themselves when they are back, or are told.
  */
 export class ContRanks implements ContServiceHost {
-  constructor(private readonly system: PoolSystem) {}
+  /** By rank, the notice that it has not acknowledged in time, until that RPC ends. */
+  private readonly overdue = new Map<number, Promise<unknown>>();
+
+  constructor(
+    private readonly system: PoolSystem,
+    private readonly clock: RetryClock = systemClock,
+  ) {}
 
   async grant(ranks: readonly number[], grant: ContGrant): Promise<void> {
     try {
       // one that comes back asks for the handles that it is shown
-      await this.allPresent(this.alive(ranks), (rank) => this.one(rank, CONT_TGT_OPEN, grant));
+      await this.allPresent(this.alive(ranks), (rank) => this.notify(rank, CONT_TGT_OPEN, grant));
     } catch (error) {
-      await this.revoke(ranks, grant.pool, [grant.handle]);
+      await this.revoke(ranks, grant.pool, [grant.handle], { isVoluntary: true });
       throw error;
     }
   }
 
-  async revoke(ranks: readonly number[], pool: Uuid, handles: readonly Uuid[]): Promise<void> {
-    await this.tell(ranks, CONT_TGT_CLOSE, { pool, handles }, `that ${handles.length} container handles are closed`);
+  async revoke(ranks: readonly number[], pool: Uuid, handles: readonly Uuid[], { isVoluntary = false }: RevokeOptions = {}): Promise<void> {
+    const input = { pool, handles };
+    const send = (rank: number) => (isVoluntary ? this.notify(rank, CONT_TGT_CLOSE, input) : this.one(rank, CONT_TGT_CLOSE, input));
+    await this.tell(ranks, send, `that ${handles.length} container handles are closed`);
   }
 
   async snapshotTaken(ranks: readonly number[], pool: Uuid, container: Uuid, epoch: Epoch): Promise<void> {
@@ -45,11 +55,11 @@ export class ContRanks implements ContServiceHost {
   }
 
   async statusChanged(ranks: readonly number[], pool: Uuid, container: Uuid, isUnclean: boolean): Promise<void> {
-    await this.tell(ranks, CONT_TGT_STATUS, { pool, container, isUnclean }, "of a container's health status");
+    await this.tell(ranks, (rank) => this.one(rank, CONT_TGT_STATUS, { pool, container, isUnclean }), "of a container's health status");
   }
 
   async snapshotDeleted(ranks: readonly number[], pool: Uuid, container: Uuid): Promise<void> {
-    await this.tell(ranks, CONT_TGT_SNAPSHOT_DELETED, { pool, container }, 'that a snapshot was deleted');
+    await this.tell(ranks, (rank) => this.one(rank, CONT_TGT_SNAPSHOT_DELETED, { pool, container }), 'that a snapshot was deleted');
   }
 
   async destroy(ranks: readonly number[], pool: Uuid, container: Uuid): Promise<number[]> {
@@ -72,8 +82,8 @@ export class ContRanks implements ContServiceHost {
   }
 
   /** Ranks that cannot be told are logged. */
-  private async tell<Req, Rep>(ranks: readonly number[], rpc: RpcDef<Req, Rep>, input: Req, what: string): Promise<void> {
-    const answers = await Promise.allSettled(ranks.map((rank) => this.one(rank, rpc, input)));
+  private async tell(ranks: readonly number[], send: (rank: number) => Promise<unknown>, what: string): Promise<void> {
+    const answers = await Promise.allSettled(ranks.map(send));
     answers.forEach((answer, i) => {
       if (answer.status === 'rejected') log.warn(`cannot notify rank ${ranks[i]} ${what}: ${String(answer.reason)}`);
     });
@@ -96,6 +106,30 @@ export class ContRanks implements ContServiceHost {
       done.delete(rank);
     });
     return ranks.filter((rank) => !done.has(rank));
+  }
+
+  /**
+   * Sends what a rank can do without, and throws only a refusal that comes in time. A silent rank is waited for once, briefly; it gets
+   * the notices in order when it resumes.
+   */
+  private async notify<Req, Rep>(rank: number, rpc: RpcDef<Req, Rep>, input: Req): Promise<void> {
+    const ended = new AbortController();
+    const sent = this.one(rank, rpc, input)
+      .then(
+        () => undefined,
+        (error: unknown) => (Retry.isSilent(error) ? undefined : { error }),
+      )
+      .finally(() => {
+        ended.abort();
+        if (this.overdue.get(rank) === sent) this.overdue.delete(rank);
+      });
+    if (rank !== this.system.xs.engine.rank) {
+      if (this.overdue.has(rank)) return;
+      await pause(NOTICE_WAIT_MS, ended.signal, this.clock);
+      if (!ended.signal.aborted) return void this.overdue.set(rank, sent);
+    }
+    const refusal = await sent;
+    if (refusal) throw refusal.error;
   }
 
   private async one<Req, Rep>(rank: number, rpc: RpcDef<Req, Rep>, input: Req): Promise<Rep> {

@@ -87,8 +87,8 @@ export class ContTarget {
     try {
       await this.admit(grant, dsPoolChildLookup(this.xs, grant.pool).mapVersion);
     } catch (error) {
-      // a shard that is being rewritten or is corrupt fetches the handle with the first request that it can serve
-      if (!isDaosError(error, 'AGAIN') && !(isDaosError(error, 'NVME_IO', 'CSUM') && this.children.isCorrupt(grant.pool))) throw error;
+      // a shard that is being rewritten, is failing or is corrupt fetches the handle with the first request that it can serve
+      if (!isDaosError(error, 'AGAIN', 'NVME_IO') && !(isDaosError(error, 'CSUM') && this.children.isCorrupt(grant.pool))) throw error;
     }
   }
 

@@ -156,7 +156,7 @@ export function contClose(service: ContService, op: OpId, container: Uuid, handl
       const record = findHandle(tx, handle);
       if (record?.container !== container) return { result: undefined };
       failPoint(FailId.CONT_CLOSE_FAIL_CORPC, 'TIMEDOUT', `closing handle ${handle} on the targets`);
-      await service.closeHandles(tx, [{ uuid: handle, record }]);
+      await service.closeHandles(tx, [{ uuid: handle, record }], new Set(), { isVoluntary: true });
       if ((record.flags & RO_WITHOUT_TIMES) !== RO_WITHOUT_TIMES) service.touch(tx, container);
       return { result: undefined };
     },
