@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { createServer } from 'node:net';
 import { promisify } from 'node:util';
 
-import { Hlc, unixMsToHlc } from '@daos/common';
+import { DaosError, Hlc, isConnectionRefused, unixMsToHlc } from '@daos/common';
 import { until } from '@daos/gurt/testing';
 
 import { BULK_BUDGET_BYTES, BULK_PIECE_BYTES } from '../src/limits.js';
@@ -174,7 +174,10 @@ describe('a connection', () => {
     const server = await startServer();
     const client = clientOf(server);
     await server.close();
-    await expect(client.call(TO, ECHO, { text: '', replyBytes: 0 })).rejects.toMatchObject({ der: 'UNREACH' });
+    const error = (await client.call(TO, ECHO, { text: '', replyBytes: 0 }).catch((failure: unknown) => failure)) as DaosError;
+    expect(error).toMatchObject({ der: 'UNREACH' });
+    const relayed = DaosError.fromStatus(error.status, error.detail);
+    expect([error, relayed].map(isConnectionRefused)).toEqual([true, false]);
     await client.close();
   });
 

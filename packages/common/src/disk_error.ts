@@ -73,6 +73,16 @@ export function lmdbError(error: unknown, what: string, path: string, other: Der
   });
 }
 
+/** The name of the system's error, such as EIO, that an error is or was caused by. */
+export function errnoNameOf(error: unknown): string | undefined {
+  for (let cause = error; typeof cause === 'object' && cause !== null; cause = (cause as Error).cause) {
+    // the `code` of a DaosError is no errno
+    const name = cause instanceof DaosError ? '' : codeOf(cause);
+    if (name in constants.errno) return name;
+  }
+  return undefined;
+}
+
 /** Node.js has no name for EDQUOT, but its number. */
 function codeOf(error: unknown): string {
   const { code, errno } = error as { readonly code?: unknown; readonly errno?: unknown };

@@ -1,6 +1,7 @@
 import { systemClock, type Backoff, type Clock } from '@daos/gurt';
 
 import type { DerName } from './der.js';
+import { errnoNameOf } from './disk_error.js';
 import { DaosError, isDaosError } from './error.js';
 
 /** The connection could not be made, broke, or leads to another engine that has taken over the address. */
@@ -64,9 +65,9 @@ export function isUnreachable(error: unknown): error is DaosError {
   return Retry.isUnreachable(error);
 }
 
-/** The peer's host is up, and nothing listens on the port. The text is examined because the cause does not survive every hop. */
+/** The peer's host is up, and nothing listens on the port. False for a refusal that a peer reports of another one. */
 export function isConnectionRefused(error: unknown): boolean {
-  return isDaosError(error, 'UNREACH') && error.detail.includes('ECONNREFUSED');
+  return isDaosError(error, 'UNREACH') && errnoNameOf(error) === 'ECONNREFUSED';
 }
 
 /** `Retry.isTransient`, as a type guard. */

@@ -242,6 +242,6 @@ export class Outgoing implements Ticking {
     const calls = this.queue.slice(this.queueHead);
     this.queue = [];
     this.queueHead = 0;
-    for (const call of calls) if (!call.settled) call.fail(new DaosError(error.der, `${call.subject}: ${error.detail}`));
+    for (const call of calls) if (!call.settled) call.fail(new DaosError(error.der, `${call.subject}: ${error.detail}`, { cause: error }));
   }
 }

@@ -1,4 +1,5 @@
 import { isDaosError, type Uuid } from '@daos/common';
+import { errnoNameOf } from '@daos/common/internal';
 import { RasId, RasSeverity, RasType, type RasNotice } from '@daos/engine';
 
 /** What an engine opens of a pool when it starts: shards on all targets, then the replica of the metadata, if it has one. */
@@ -16,9 +17,8 @@ export function poolStartFailed(pool: Uuid, part: PoolPart, error: unknown): Ras
   };
 }
 
-/** The text is examined because a system error loses its code on the way from a target's thread. */
 export function isIoError(error: unknown): boolean {
-  return isDaosError(error, 'NVME_IO') || /\bEIO\b/.test(String(error));
+  return isDaosError(error, 'NVME_IO') || errnoNameOf(error) === 'EIO';
 }
 
 function eventId(part: PoolPart, error: unknown): number {
