@@ -16,6 +16,8 @@ class Leader {
   readonly told: string[] = [];
   mapVersion = 3;
   hasContainer = true;
+  /** Why the shard cannot be opened. */
+  refusal: DerName | undefined;
   /** Ranks that do not hear what they are told. */
   readonly deaf = new Set<number>();
   readonly excluded = new Set<number>();
@@ -53,6 +55,7 @@ class Leader {
       isHere: ({ rank }) => rank === 0,
       inService: (_place, participants) => Promise.resolve(participants.filter(({ rank }) => !this.excluded.has(rank))),
       withShard: async (_place, work) => {
+        if (this.refusal) throw new DaosError(this.refusal, 'the shard is closed');
         if (!this.hasContainer) throw new DaosError('NONEXIST', 'no container');
         return work(this.shard);
       },
@@ -118,6 +121,17 @@ describe('a modification of several copies', () => {
     leader.deaf.clear();
     expect(await seenAtSnapshot).toBe('value 1');
   });
+
+  it.each(['NVME_IO', 'AGAIN', 'UNREACH'] as const)(
+    'fails a snapshot while its shard gives DER_%s, until that is excluded',
+    async (der) => {
+      const snapshot = () => leader.dtx.decidedUpTo(PLACE, 1n, PARTICIPANTS[0]);
+      leader.refusal = der;
+      await expect(snapshot()).rejects.toThrow(/DER_UNREACH.*the shard is closed/);
+      leader.excluded.add(0);
+      await snapshot();
+    },
+  );
 
   it("is not committed while the leader's own part is not durable", async () => {
     leader.canFlush = false;

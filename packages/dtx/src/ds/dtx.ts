@@ -10,6 +10,7 @@ import { dtxKnown, dtxStanding, type DtxKnown } from './known.js';
 import { DtxLeader } from './leader.js';
 import { checkMapVersion, mapVersionComes } from './map_version.js';
 import { DtxParticipation } from './participant.js';
+import type { DtxParticipant } from './participants.js';
 import { DtxResync, type DtxSurvey } from './resync/resync.js';
 import { abortHere } from './take_back.js';
 import type { DtxTask, DtxTransaction } from './transaction.js';
@@ -95,8 +96,11 @@ export class Dtx {
     for (const leader of this.resync.takeBlockingLeaders(place)) this.calls.check(leader, place, []).catch(() => undefined);
   }
 
-  /** Resolves when the transactions up to an epoch are decided here, so that a snapshot at it is final. DER_TIMEDOUT. */
-  async decidedUpTo(place: DtxPlace, upTo: Epoch): Promise<void> {
+  /**
+   * Resolves when the transactions up to an epoch are decided on this target, `self`, so that a snapshot at it is final. DER_TIMEDOUT, and
+   * DER_UNREACH while the pool counts on a shard that is closed or failing: the caller retries until it is back or excluded.
+   */
+  async decidedUpTo(place: DtxPlace, upTo: Epoch, self?: DtxParticipant): Promise<void> {
     const { host } = this;
     const undecided = (shard: DtxShard): DtxId[] =>
       shard.dtxOpen().flatMap(({ id, epoch, isCommitted }) => (epoch <= upTo && !isCommitted ? [id] : []));
@@ -107,8 +111,12 @@ export class Dtx {
         if (!(await this.resync.settle(place, ids))) await pause(DECIDE_PAUSE_MS, undefined, host.clock);
       }
     } catch (error) {
-      // Without the container, or with a shard that is closed, the other participants hold the snapshot back.
-      if (!isDaosError(error, 'NONEXIST', 'AGAIN', 'NVME_IO', 'UNREACH', 'NO_HDL', 'SHUTDOWN')) throw error;
+      if (isDaosError(error, 'NONEXIST')) return;
+      if (!isDaosError(error, 'AGAIN', 'NVME_IO', 'UNREACH', 'NO_HDL', 'SHUTDOWN')) throw error;
+      // When it is opened again, its log may hold transactions below the epoch.
+      if (self && (await host.inService(place, [self]).catch(() => [self])).length === 0) return;
+      const remedy = 'retry when it has recovered or is excluded';
+      throw new DaosError('UNREACH', `a shard cannot take part in the snapshot (${error.detail}); ${remedy}`, { cause: error });
     }
   }
 

@@ -121,7 +121,9 @@ export const objModule: EngineModule = {
       dsContOnSnapshot(xs, async (snapshot) => {
         await sessions.olderMapsOver();
         await writes.settled();
-        if (snapshot) await target.dtx.decidedUpTo({ pool: snapshot.pool, container: snapshot.container }, snapshot.epoch);
+        if (!snapshot) return;
+        const { pool, container, epoch } = snapshot;
+        await target.dtx.decidedUpTo({ pool, container }, epoch, { rank: xs.engine.rank, target: xs.target, shard: 0 });
       });
       dsContOnShardClose(xs, () => target.closings.began());
       const children = xs.tls(POOL_CHILDREN);
