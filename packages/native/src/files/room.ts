@@ -31,6 +31,11 @@ export function isFull(error: unknown): boolean {
   return [ENOSPC, EDQUOT, EFBIG].includes(-errno);
 }
 
+/** Whether an error of `fileAllocate` says that the file system allocates blocks only for writes. */
+export function cannotAllocate(error: unknown): boolean {
+  return ['EOPNOTSUPP', 'ENOTSUP', 'ENOSYS'].includes((error as NodeJS.ErrnoException).code ?? '');
+}
+
 /**
  * Blocks behind the end of a file that others make longer: those who write there find room when the file system is full. What the
  * file reads as, and its size, stay the same.
@@ -64,9 +69,8 @@ export class GrowthReserve {
       this.end = size + bytes;
       return undefined;
     } catch (error) {
-      const { code = '' } = error as NodeJS.ErrnoException;
       if (isFull(error)) return error as Error;
-      if (code !== 'EOPNOTSUPP' && code !== 'ENOTSUP' && code !== 'ENOSYS') throw error;
+      if (!cannotAllocate(error)) throw error;
       return await this.lookForRoom();
     } finally {
       closeSync(fd);

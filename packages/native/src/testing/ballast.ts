@@ -28,6 +28,16 @@ export class Ballast {
     }
   }
 
+  /** Takes the blocks that have been freed since `fill`. Unlike another `fill`, it frees none meanwhile. */
+  topUp(): void {
+    const file = openSync(this.path, 'a');
+    try {
+      writeToTheEnd(file);
+    } finally {
+      closeSync(file);
+    }
+  }
+
   /** Gives all of it back. */
   free(): void {
     rmSync(this.path, { force: true });

@@ -28,6 +28,7 @@ interface OpenFile {
 /** The part of `fs.Stats` that is simulated. */
 export interface SimStats {
   readonly dev: number;
+  readonly nlink: number;
   readonly ino: number;
   readonly size: number;
   readonly blocks: number;
@@ -143,7 +144,11 @@ export class SimFileSystem {
 
   stat(inode: Inode): SimStats {
     if (!this.numbers.has(inode)) this.numbers.set(inode, this.numbers.size + 1);
+    const { directory } = this.disk;
     return {
+      get nlink() {
+        return directory.names().filter((name) => directory.get(name) === inode).length;
+      },
       ...{ dev: 1, ino: this.numbers.get(inode) ?? 0, size: inode.length, blocks: inode.storedBytes / BLOCK_BYTES },
       ...{
         isFile: () => !inode.isDirectory,
