@@ -5,6 +5,7 @@ import { crc32 } from 'node:zlib';
 
 import { DaosError, type Epoch } from '@daos/common';
 import { syncFolder } from '@daos/gurt';
+import { reserveBlocks } from '@daos/native/internal';
 
 /** The progress of this storage, and the last known progress of its peers. */
 export interface Marks {
@@ -45,6 +46,7 @@ export class MarkFile {
     bytes.writeUInt32LE(crc32(bytes.subarray(4)), 0);
     const file = await open(this.path(this.next), constants.O_WRONLY | constants.O_CREAT);
     try {
+      if (!this.linked.has(this.next)) await reserveBlocks(file.fd, bytes.length);
       await file.writeFile(bytes);
       await file.datasync();
     } finally {

@@ -5,9 +5,7 @@ import { join } from 'node:path';
 import { diskError } from '@daos/common';
 import { syncFolder } from '@daos/gurt';
 import { DurableFile, fileAllocate, openInPlace } from '@daos/native';
-
-/** Of file systems that give blocks to writes only. */
-const NO_ALLOCATION: readonly string[] = ['EOPNOTSUPP', 'ENOTSUP', 'ENOSYS'];
+import { cannotAllocate } from '@daos/native/internal';
 
 /** One file of a log. */
 export interface LogFile {
@@ -34,6 +32,8 @@ export interface LogFolder {
   remove(name: string): Promise<void>;
   /** Makes an empty file that has blocks for so many bytes. DER_NOSPACE. Left out where a disk cannot be full. */
   makeSpare?(name: string, bytes: number): Promise<void>;
+  /** Allocates blocks for the first `bytes` bytes of a file, without changing it. DER_NOSPACE. Left out with `makeSpare`. */
+  reserve?(name: string, bytes: number): Promise<void>;
   /** Resolves when changes of names before are on stable storage. */
   syncNames(): Promise<void>;
 }
@@ -53,19 +53,19 @@ export function nodeLogFolder(dir: string): LogFolder {
       }
     },
     rename: (from, to) => asked(from, rename(join(dir, from), join(dir, to))),
-    makeSpare: (name, bytes) => asked(name, makeSpare(join(dir, name), bytes)),
+    makeSpare: (name, bytes) => asked(name, allocate(join(dir, name), constants.O_CREAT | constants.O_TRUNC, bytes)),
+    reserve: (name, bytes) => asked(name, allocate(join(dir, name), 0, bytes)),
     remove: (name) => asked(name, rm(join(dir, name), { force: true })),
     syncNames: () => asked(dir, syncFolder(dir)),
   };
 }
 
-async function makeSpare(path: string, bytes: number): Promise<void> {
-  const file = openInPlace(path, constants.O_RDWR | constants.O_CREAT | constants.O_TRUNC);
+async function allocate(path: string, flags: number, bytes: number): Promise<void> {
+  const file = openInPlace(path, constants.O_RDWR | flags);
   try {
     await fileAllocate(file, 0, bytes);
   } catch (error) {
-    const { code = '' } = error as NodeJS.ErrnoException;
-    if (!NO_ALLOCATION.includes(code)) throw error;
+    if (!cannotAllocate(error)) throw error;
   } finally {
     closeSync(file);
   }

@@ -10,6 +10,8 @@ import { Segment } from './segment.js';
 
 /** A file of the log is followed by the next one when it has so many bytes. */
 const SEGMENT_BYTES = 2 * 1024 * 1024;
+/** Blocks reserved for a file, relative to that size: its last record extends beyond it. */
+const RESERVE_FACTOR = 9 / 8;
 /** Number of a file that was never one of the log. */
 const SPARE = 0;
 
@@ -84,7 +86,7 @@ export class RaftDisk {
 
   /** A checkpoint should be stored now, before the last write is acknowledged. */
   get wantsCheckpoint(): boolean {
-    return this.isCheckpointWanted;
+    return this.isCheckpointWanted || this.canRecycleSpare;
   }
 
   /** @param applied last entry that the stored state holds. Before the first `write`. */
@@ -176,6 +178,18 @@ export class RaftDisk {
     return this.options.segmentBytes ?? SEGMENT_BYTES;
   }
 
+  private get reserveBytes(): number {
+    return Math.ceil(this.segmentBytes * RESERVE_FACTOR);
+  }
+
+  /** The next file will be needed soon, there is none, and a checkpoint would release one: so the log goes on while the disk is full. */
+  private get canRecycleSpare(): boolean {
+    const [oldest, present] = [this.segments[0], this.segments.at(-1)];
+    if (this.spare !== undefined || !this.options.folder.makeSpare || !oldest || !present) return false;
+    if (present.bytes < this.segmentBytes / 2) return false;
+    return this.unused.length > 0 || (oldest !== present && oldest.lastIndex <= this.base.index);
+  }
+
   private get place(): { readonly salt: number; readonly sequence: number } {
     return { salt: this.start.salt, sequence: this.sequence };
   }
@@ -191,6 +205,8 @@ export class RaftDisk {
 
   /** On a full disk the present file gets longer, as far as it has blocks. */
   private async beginOrStay(present: Segment | undefined): Promise<Segment> {
+    // the checkpoint after this write releases a file that has blocks
+    if (present && this.canRecycleSpare) return present;
     try {
       return await this.begin();
     } catch (error) {
@@ -204,10 +220,20 @@ export class RaftDisk {
     const { folder } = this.options;
     if (this.spare !== undefined || !folder.makeSpare) return;
     try {
-      await folder.makeSpare(this.nameOf(SPARE), this.segmentBytes);
+      await folder.makeSpare(this.nameOf(SPARE), this.reserveBytes);
       this.spare = this.nameOf(SPARE);
     } catch (error) {
-      // the next checkpoint tries again
+      if (!isDaosError(error, 'NOSPACE')) throw error;
+      // The next checkpoint tries again. After a restart, this file would pass for a spare with blocks.
+      await folder.remove(this.nameOf(SPARE));
+    }
+  }
+
+  /** The file that is being written gets all its blocks, too, unless the disk is full already. */
+  private async reserve({ number }: Segment): Promise<void> {
+    try {
+      await this.options.folder.reserve?.(this.nameOf(number), this.reserveBytes);
+    } catch (error) {
       if (!isDaosError(error, 'NOSPACE')) throw error;
     }
   }
@@ -223,6 +249,7 @@ export class RaftDisk {
     this.unused = this.unused.filter((name) => name !== this.nameOf(number));
     const segment = await this.openSegment(number, spare === undefined);
     try {
+      await this.reserve(segment);
       await this.options.folder.syncNames();
     } catch (error) {
       await segment.close();
@@ -257,6 +284,7 @@ export class RaftDisk {
     while (this.segments.at(-1)?.bytes === 0) await this.segments.pop()?.close();
     const last = this.segments.at(-1);
     if (!last || this.sequence <= this.start.last) throw this.damaged(last?.number ?? this.start.segment, last?.bytes ?? 0);
+    await this.reserve(last);
     await this.options.folder.syncNames();
     this.found = entries;
   }

@@ -33,7 +33,8 @@ export class Segment {
   async append(record: Buffer): Promise<void> {
     const end = this.end + record.length;
     if (end > this.size) {
-      const ahead = sectors(Math.min(GROW_BYTES_MAX, Math.max(GROW_BYTES_MIN, this.size), this.wantedBytes));
+      // Zeros beyond the intended size would need blocks that were not reserved.
+      const ahead = sectors(Math.min(GROW_BYTES_MAX, Math.max(GROW_BYTES_MIN, this.size), Math.max(0, this.wantedBytes - end)));
       await this.file.write(Buffer.concat([record, Buffer.alloc(ahead)]), this.end);
       this.size = end + ahead;
     } else {
