@@ -152,7 +152,7 @@ export async function vosPoolCreate(params: VosPoolCreateParams): Promise<void> 
 
 /**
  * Opens the files of a shard that nobody in this thread has open. DER_NONEXIST, DER_ID_MISMATCH, DER_DF_INCOMPT (unknown
- * version; nothing is changed), DER_DF_INVAL (damaged), DER_CSUM (see `vosPoolRepair`), DER_NOSPACE when the disk has no room for what its log holds, DER_BUSY
+ * version; nothing is changed), DER_DF_INVAL (damaged), DER_CSUM (see `vosPoolRepair`), DER_NOSPACE, DER_BUSY
  * when another process has it open. One of version 1 of the layout is brought to version 2 first. `closed` is called when it is
  * closed.
  */
@@ -246,7 +246,16 @@ async function openStore(
   try {
     const hasChecksums = superblock.layoutVersion >= LayoutVersion.CHECKSUMS;
     const hasLevels = superblock.layoutVersion >= LayoutVersion.DKEY_LEVELS;
-    umem = await LmdbUmem.open(paths, scmBytes, { ...umemOptions(params), hasChecksums, hasLevels, dataFile: file, ...umemTuning });
+    // the oldest layouts are upgraded when they are opened, which needs space anyway
+    const defersReplay = hasChecksums;
+    umem = await LmdbUmem.open(paths, scmBytes, {
+      ...umemOptions(params),
+      hasChecksums,
+      hasLevels,
+      defersReplay,
+      dataFile: file,
+      ...umemTuning,
+    });
     const vea = file && loadAllocator(umem, file, nvmeBytes);
     const heads = new Heads(umem, superblock.layoutVersion >= LayoutVersion.LOG_SEGMENTS ? segmentEntries : Infinity, headSlots);
     return { store: storeOf(umem, heads, new DataStore(umem, file, vea, device), superblock, params), vea };

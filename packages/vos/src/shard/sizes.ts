@@ -23,7 +23,7 @@ export function shardSize({ scmBytes, nvmeBytes, overdraft }: ShardCapacity): Ti
   return { scm: scmBytes - (overdraft?.scm ?? 0), nvme: nvmeBytes - (overdraft?.nvme ?? 0) };
 }
 
-/** The capacity for at least `wanted`, which uses up an overdraft first. DER_INVAL for an impossible size. */
+/** The capacity for at least `wanted`, which uses up an overdraft first; `present` if that suffices. DER_INVAL for an impossible size. */
 export function grownCapacity(present: ShardCapacity, wanted: TierBytes): ShardCapacity {
   const size = shardSize(present);
   checkSize('index', wanted.scm, SCM_BYTES_MAX);
@@ -32,6 +32,7 @@ export function grownCapacity(present: ShardCapacity, wanted: TierBytes): ShardC
     throw new DaosError('INVAL', 'a data tier cannot be added to a pool that was created without one');
   const scm = Math.max(size.scm, wanted.scm);
   const nvme = Math.max(size.nvme, wanted.nvme);
+  if (scm === size.scm && nvme === size.nvme) return present;
   const scmBytes = Math.max(present.scmBytes, scm);
   const nvmeBytes = Math.max(present.nvmeBytes, nvme);
   return { scmBytes, nvmeBytes, overdraft: { scm: scmBytes - scm, nvme: nvmeBytes - nvme } };

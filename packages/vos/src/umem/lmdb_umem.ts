@@ -49,8 +49,8 @@ export class LmdbUmem implements Umem {
 
   /**
    * Opens an index and brings it to what was acknowledged. DER_DF_INVAL when it is damaged, DER_DF_INCOMPT for a
-   * log of an unknown version (nothing is changed), DER_NOSPACE when the disk has no room for what the log holds, DER_INVAL for an
-   * impossible checkpoint policy, DER_CSUM when the log position is corrupt.
+   * log of an unknown version (nothing is changed), DER_NOSPACE when the disk has no room for what the log holds (see
+   * `defersReplay`), DER_INVAL for an impossible checkpoint policy, DER_CSUM when the log position is corrupt.
    */
   static open(paths: LmdbUmemPaths, usableBytes: number, options: UmemOptions = {}): Promise<LmdbUmem> {
     return umemFilesOpen(paths, usableBytes, options, (files) => new LmdbUmem(files, paths.index, usableBytes, options));

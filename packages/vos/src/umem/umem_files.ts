@@ -1,4 +1,4 @@
-import { lmdbError } from '@daos/common';
+import { isDaosError, lmdbError } from '@daos/common';
 import { GrowthReserve } from '@daos/native';
 
 import { CheckedStore } from './integrity/checked_store.js';
@@ -65,7 +65,12 @@ export async function umemFilesOpen<T>(
     const files = [await openLog(paths.logs[0]), await openLog(paths.logs[1])] as const;
     const checked = flat instanceof CheckedStore ? flat : undefined;
     const store = checked && options.hasLevels ? new LeveledStore(checked, levelRowsMin) : flat;
-    const recovered = await recover(store, files, options.dataFile);
+    // opening a log truncates it to its limit
+    const mayDefer = options.defersReplay === true && Math.max(await files[0].size(), await files[1].size()) <= logBytesMax;
+    const recovered = await recover(store, files, options.dataFile, (error) => {
+      const failure = umemError(error, paths.index);
+      return mayDefer && isDaosError(failure, 'NOSPACE') ? failure : undefined;
+    });
     const room = new Room(paths.index, reserveOf(paths.index, usableBytes, options));
     const wals = [await Wal.open(files[0], logBytesMax, room), await Wal.open(files[1], logBytesMax, room)] as const;
     const compactor =

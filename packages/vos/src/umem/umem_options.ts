@@ -51,6 +51,11 @@ export interface UmemOptions extends Partial<UmemTuning> {
   readonly hasChecksums?: boolean;
   /** With `hasChecksums`: dkeys may be stored in levels. Once set, it must be set at every open. */
   readonly hasLevels?: boolean;
+  /**
+   * If the disk has no space for what the log holds, the index opens for reading, and accepts modifications once that is in LMDB.
+   * Default: the open fails with DER_NOSPACE.
+   */
+  readonly defersReplay?: boolean;
   readonly onEvent?: UmemListener;
   readonly onLogWrite?: LogWriteListener;
   readonly logFiles?: LogFiles;

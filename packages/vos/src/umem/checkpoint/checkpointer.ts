@@ -43,6 +43,8 @@ export interface CheckpointerHooks {
 export class Checkpointer {
   /** Resolves when what was frozen is in LMDB; it does not reject. */
   underWay: Promise<void> | undefined;
+  /** What is under way completes a recovery. Both log files are needed until then, so nothing may be logged. */
+  isReplaying = false;
   /** What LMDB takes, as of the last checkpoint. */
   storeBytes = 0;
   /** The log holds bytes of the data file that may not be durable there. */
@@ -108,7 +110,25 @@ export class Checkpointer {
     this.hasLoggedData = false;
     const position = log.switchLog();
     this.options.onEvent?.({ type: 'logSwitched', generation: position.generation, bytesBefore });
-    this.underWay = this.write(frozen, position, logged, hasLoggedData)
+    this.track(this.write(frozen, position, logged, hasLoggedData));
+  }
+
+  /** Writes what a recovery found no space for, as a checkpoint that waits for space. Reads find it in the frozen overlay meanwhile. */
+  finishReplay(replayed: Overlay, position: LogPosition): void {
+    const { store, layers, compactor } = this.index;
+    compactor?.suspend();
+    layers.active = replayed;
+    this.isReplaying = true;
+    this.track(
+      writeCheckpoint(store, layers.freeze(), position, this.writing).then(() => {
+        this.isReplaying = false;
+        this.thaw();
+      }),
+    );
+  }
+
+  private track(checkpoint: Promise<void>): void {
+    this.underWay = checkpoint
       .catch((error: unknown) => this.hooks.onFailure(error))
       .finally(() => {
         this.underWay = undefined;
@@ -117,7 +137,7 @@ export class Checkpointer {
   }
 
   private async write(frozen: Overlay, position: LogPosition, logged: Promise<void>, hasLoggedData: boolean): Promise<void> {
-    const { path, store, layers, log, room, compactor } = this.index;
+    const { store, log, room } = this.index;
     const { dataFile, durability, onEvent } = this.options;
     const { count: entries, bytes } = frozen;
     const started = performance.now();
@@ -128,22 +148,32 @@ export class Checkpointer {
     // what the log held of the data file is given up with it
     if (hasLoggedData) await this.drainData?.();
     if (hasLoggedData && dataFile) await withDataRetries(() => dataFile.flush(), room);
-    const writing: CheckpointOptions = {
-      path,
-      sliceEntries: () => this.sliceEntries(),
-      onFailure: (error, times) => this.hooks.onRefused(error, times),
-    };
+    const { writing } = this;
     assert(log.isDurableBefore(position), 'nothing reaches LMDB before its log record is durable');
     await writeCheckpoint(store, frozen, position, writing);
     assert(frozen.count === entries && frozen.bytes === bytes, 'a frozen overlay is not modified');
     log.checkpointed(position);
     if (store instanceof LeveledStore && !room.shortage) await mergeLevels(store, entries, writing);
+    this.thaw();
+    onEvent?.({ type: 'checkpointDone', entries, bytes, ms: performance.now() - started });
+  }
+
+  private get writing(): CheckpointOptions {
+    return {
+      path: this.index.path,
+      sliceEntries: () => this.sliceEntries(),
+      onFailure: (error, times) => this.hooks.onRefused(error, times),
+    };
+  }
+
+  /** What was frozen is in LMDB. */
+  private thaw(): void {
+    const { store, layers, room, compactor } = this.index;
     layers.thaw();
     this.storeBytes = usedBytesOf(store);
     this.shrinkLater();
     compactor?.resume();
     void room.renew();
-    onEvent?.({ type: 'checkpointDone', entries, bytes, ms: performance.now() - started });
   }
 
   /**

@@ -48,7 +48,7 @@ export class CommitPipeline {
 
   constructor(
     private readonly index: Pick<CheckpointedIndex, 'path' | 'layers'> & { readonly usableBytes: number },
-    { store, wals, position, room, compactor, unapplied }: UmemFiles,
+    { store, wals, position, room, compactor, unapplied, deferred }: UmemFiles,
     private readonly options: UmemOptions,
   ) {
     const { path, layers, usableBytes } = index;
@@ -68,6 +68,11 @@ export class CommitPipeline {
       isHealthy: () => !this.state.error && !unapplied,
       onEnded: () => this.afterCheckpoint(),
     });
+    if (deferred) {
+      room.lacks(deferred.error);
+      this.stall(deferred.error);
+      this.checkpointer.finishReplay(deferred.overlay, position);
+    }
   }
 
   /** True while a caller waits for a batch. */
@@ -344,7 +349,7 @@ export class CommitPipeline {
 
   private resume(): void {
     const { phase, batch } = this.state;
-    if (phase !== 'stalled' || this.room.isStuck) return;
+    if (phase !== 'stalled' || this.room.isStuck || this.checkpointer.isReplaying) return;
     this.enter(batch ? { phase: 'collecting', batch } : { phase: 'idle' });
     if (batch) this.scheduleTurnEnd();
     else this.sealIfWanted();

@@ -32,6 +32,8 @@ export interface Recovered {
   readonly event: UmemEvent;
   /** What the log holds, when a corrupt row has kept it out of LMDB. The log must stay as it is then. */
   readonly unapplied?: Overlay;
+  /** What the log holds, when a full disk has kept it out of LMDB. The log must stay as it is until that and `position` are there. */
+  readonly deferred?: { readonly overlay: Overlay; readonly error: DaosError };
 }
 
 /**
@@ -49,11 +51,14 @@ export interface Recovered {
  * again since: a block is reused only after `Umem.sealed`, which resolves when a record is durable that says "all
  * up to the batch that freed the block is durable". The block's old record comes before that batch, so it is below
  * the highest number of step 2, and is not verified.
+ *
+ * `deferral` judges an error of steps 6 and 7: if it returns a reason, those steps are left to the caller.
  */
 export async function recover(
   store: LmdbStore,
   files: readonly [LogFile, LogFile],
   dataFile: UmemDataFile | undefined,
+  deferral: (error: unknown) => DaosError | undefined = () => undefined,
 ): Promise<Recovered> {
   const started = performance.now();
   const begin = positionRead(store);
@@ -66,9 +71,9 @@ export async function recover(
     generation: sequenceAfter(begin.generation, 2),
     sequence: sequenceAfter(begin.sequence, records),
   };
-  const isApplied = await apply(store, newest, position);
+  const rest = await apply(store, newest, position, deferral);
   const event = { type: 'replayed', records, entries, logBytes, isCut, ms: performance.now() - started } as const;
-  return { position, event, ...(!isApplied && { unapplied: newest }) };
+  return { position, event, ...rest };
 }
 
 async function scanLog(files: readonly [LogFile, LogFile], begin: LogPosition, dataFile: UmemDataFile | undefined): Promise<LogScan> {
@@ -147,16 +152,23 @@ async function collect(
 
 /**
  * Puts the entries in the order of their keys: LMDB writes every page once, where in the order of the log most of its pages would be
- * written many times. False when that has met a corrupt row.
+ * written many times. Returns what is not applied, and why.
  */
-async function apply(store: LmdbStore, newest: Overlay, position: LogPosition): Promise<boolean> {
+async function apply(
+  store: LmdbStore,
+  newest: Overlay,
+  position: LogPosition,
+  deferral: (error: unknown) => DaosError | undefined,
+): Promise<Pick<Recovered, 'unapplied' | 'deferred'>> {
   try {
     await writeReplayed(store, newest);
     store.transactionSync(() => positionReplace(store, position));
-    return true;
+    return {};
   } catch (error) {
-    if (!isDaosError(error, 'CSUM')) throw error;
-    return false;
+    if (isDaosError(error, 'CSUM')) return { unapplied: newest };
+    const reason = deferral(error);
+    if (!reason) throw error;
+    return { deferred: { overlay: newest, error: reason } };
   }
 }
 

@@ -16,9 +16,14 @@ describe('an index whose log does not fit on its disk any more', () => {
     spawnSync('unshare', [...ON_SMALL_DISK, ...command], { env: { ...process.env, TMPDIR: dir }, encoding: 'utf8', timeout: 180_000 });
   const isPossible = run('true').status === 0;
 
-  (isPossible ? it : it.skip)('is refused with DER_NOSPACE, and opened when there is space again', () => {
+  (isPossible ? it : it.skip)('is refused with DER_NOSPACE, or serves reads until there is space again', () => {
     const { status, stdout, stderr } = run(process.execPath, PROGRAM);
     if (status !== 0) throw new Error(`the program ended with ${status}: ${stderr}`);
-    expect(JSON.parse(stdout)).toEqual({ refusal: expect.stringMatching(/^DER_NOSPACE.*left\/index/) as string, values: 1000 });
+    expect(JSON.parse(stdout)).toEqual({
+      refusal: expect.stringMatching(/^DER_NOSPACE.*left\/index/) as string,
+      whileFull: { values: 1000, put: 'NOSPACE' },
+      withSpace: { values: 1000, put: 'accepted' },
+      values: 1001,
+    });
   });
 });

@@ -17,7 +17,24 @@ const VALUE_BYTES = 1000;
 const LEFT_BYTES = 256 * 1024;
 const OPTIONS: UmemOptions = { checkpointEntries: Infinity, checkpoint: { mode: 'disabled', frequencySeconds: 5, thresholdPercent: 75 } };
 
+// Waiting for space does not keep a process alive.
+const keepAlive = setInterval(() => undefined, 1000);
 const pathsIn = (dir: string) => ({ index: join(dir, 'index'), logs: [join(dir, 'log.0'), join(dir, 'log.1')] as const });
+
+function countValues(index: LmdbUmem): number {
+  let values = 0;
+  for (let i = 0; i <= VALUES; i++) if (index.get(keyOf(`key ${i}`))?.length === VALUE_BYTES) values++;
+  return values;
+}
+
+function putAnother(index: LmdbUmem): string {
+  try {
+    index.put(keyOf(`key ${VALUES}`), Buffer.alloc(VALUE_BYTES));
+    return 'accepted';
+  } catch (error) {
+    return isDaosError(error) ? error.der : String(error);
+  }
+}
 
 const dir = tmpdir();
 const ballast = join(dir, 'ballast');
@@ -38,9 +55,21 @@ try {
 } catch (error) {
   refusal = isDaosError(error) ? error.message : `no DaosError: ${String(error)}`;
 }
+
+// closing it in this state must leave the log as it is
+await (await LmdbUmem.open(pathsIn(left), USABLE_BYTES, { ...OPTIONS, defersReplay: true })).close();
+const deferred = await LmdbUmem.open(pathsIn(left), USABLE_BYTES, { ...OPTIONS, defersReplay: true });
+const whileFull = { values: countValues(deferred), put: putAnother(deferred) };
 rmSync(ballast);
-const opened = await LmdbUmem.open(pathsIn(left), USABLE_BYTES, OPTIONS);
-let values = 0;
-for (let i = 0; i < VALUES; i++) if (opened.get(keyOf(`key ${i}`))?.length === VALUE_BYTES) values++;
+await deferred.settled();
+const withSpace = { values: countValues(deferred), put: putAnother(deferred) };
+await deferred.durable();
+const again = join(dir, 'again');
+for (const name of ['index', 'log.0', 'log.1']) cpSync(join(left, name), join(again, name));
+await deferred.close();
+
+const opened = await LmdbUmem.open(pathsIn(again), USABLE_BYTES, OPTIONS);
+const values = countValues(opened);
 await opened.close();
-console.log(JSON.stringify({ refusal, values }));
+clearInterval(keepAlive);
+console.log(JSON.stringify({ refusal, whileFull, withSpace, values }));
