@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events';
 
-import { DaosError, PoolMap, isDaosError, pause, type Uuid } from '@daos/common';
+import { DaosError, PoolMap, isDaosError, isNoRoom, pause, type Uuid } from '@daos/common';
 import { IvClassId, raiseRas, tlsKey, type IvWireClass, type Xstream } from '@daos/engine';
 import { getLogger } from '@daos/gurt';
 import { RdbReplica, RdbRouter, type StorageState } from '@daos/rdb';
@@ -160,7 +160,7 @@ export class PoolSystem {
     return search;
   }
 
-  /** Starts every pool found in the storage. The administrator hears of one that cannot be started; after an I/O error it is retried. */
+  /** Starts every pool found in the storage. The administrator hears of one that cannot be started; it is retried if the disk is the cause. */
   async setup(): Promise<void> {
     await this.storage.clean();
     for (const pool of await this.storage.list()) {
@@ -168,7 +168,7 @@ export class PoolSystem {
         await this.startStored(pool);
       } catch (error) {
         raiseRas(this.xs, poolStartFailed(pool, this.pools.has(pool) ? 'replica' : 'shards', error));
-        if (!isIoError(error)) continue;
+        if (!isDiskTrouble(error)) continue;
         await this.xs.onTargets(ChildOp.POSTPONE, pool);
         void this.startLater(pool);
       }
@@ -185,9 +185,9 @@ export class PoolSystem {
     for (await pause(START_RETRY_MS, signal); !signal.aborted && this.storage.exists(pool); await pause(START_RETRY_MS, signal)) {
       try {
         await this.alone(pool, () => this.startStored(pool));
-        return log.info(`pool ${pool} has started after I/O errors`);
+        return log.info(`pool ${pool} has started after disk errors`);
       } catch (error) {
-        if (!isIoError(error) && !isDaosError(error, 'AGAIN')) return log.error(`cannot start pool ${pool}: ${String(error)}`);
+        if (!isDiskTrouble(error) && !isDaosError(error, 'AGAIN')) return log.error(`cannot start pool ${pool}: ${String(error)}`);
       }
     }
   }
@@ -293,6 +293,7 @@ export class PoolSystem {
   private async startPool(pool: Uuid, isNew = false): Promise<void> {
     if (this.pools.has(pool)) return;
     const record = await this.storage.readMap(pool);
+    await this.storage.reserveMap(pool);
     const lease = await PoolLease.open(this, pool, isNew);
     const places = this.places((target) => this.storage.shard(pool, target));
     await this.xs.onTargets(ChildOp.START, { pool, places, mapVersion: record?.mapVersion ?? 0 });
@@ -355,6 +356,10 @@ export class PoolSystem {
       this.changing.delete(pool);
     }
   }
+}
+
+function isDiskTrouble(error: unknown): boolean {
+  return isIoError(error) || isNoRoom(error);
 }
 
 export const POOL_SYSTEM = tlsKey<PoolSystem>('pool.system');

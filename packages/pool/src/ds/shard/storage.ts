@@ -5,11 +5,12 @@ import { join } from 'node:path';
 import { messageCodec, f, type MessageOf } from '@daos/cart';
 import { DaosError, isPoolDirectory, isUuid, type Uuid } from '@daos/common';
 import type { EngineInfo } from '@daos/engine';
-import { replaceFile, syncFolder } from '@daos/gurt';
+import { syncFolder } from '@daos/gurt';
+import { replaceReserved, reserveReplacement } from '@daos/native/internal';
 
 /** Pools that are being made; a leftover is of a creation cut short. */
 const NEWBORNS = 'NEWBORNS';
-/** Pools that are being removed. */
+/** Prefix of pools that are being removed. A directory for them would need a block, which a full disk does not have. */
 const ZOMBIES = 'ZOMBIES';
 
 /** Where one target's shard lives. */
@@ -68,7 +69,10 @@ export class PoolStorage {
   async clean(): Promise<void> {
     // a killed process may have renamed a pool in or out without syncing: a power loss must not undo what is acted on now
     await syncFolder(this.engine.storageDir).catch(emptyIfMissing);
-    for (const folder of [NEWBORNS, ZOMBIES]) await rm(join(this.engine.storageDir, folder), { recursive: true, force: true });
+    for (const name of await readdir(this.engine.storageDir).catch(emptyIfMissing)) {
+      if (name === NEWBORNS || name.split('.')[0] === ZOMBIES)
+        await rm(join(this.engine.storageDir, name), { recursive: true, force: true });
+    }
     const { dataDir } = this.engine;
     if (dataDir === undefined) return;
     for (const name of await readdir(dataDir).catch(emptyIfMissing)) {
@@ -104,9 +108,7 @@ export class PoolStorage {
 
   /** Makes a pool disappear, then frees its space. */
   async remove(pool: Uuid): Promise<void> {
-    const zombies = join(this.engine.storageDir, ZOMBIES);
-    const zombie = join(zombies, `${pool}.${Date.now()}`);
-    await mkdir(zombies, { recursive: true });
+    const zombie = join(this.engine.storageDir, `${ZOMBIES}.${pool}.${Date.now()}`);
     await rename(this.dir(pool), zombie).catch(emptyIfMissing);
     await syncFolder(this.engine.storageDir);
     await rm(zombie, { recursive: true, force: true });
@@ -131,8 +133,13 @@ export class PoolStorage {
     }
   }
 
+  /** Sets blocks aside for the next map: a rank has no lease on a map that it has not stored, so a full disk must not prevent that. */
+  async reserveMap(pool: Uuid): Promise<void> {
+    await reserveReplacement(this.mapPath(pool));
+  }
+
   async writeMap(pool: Uuid, record: PoolMapRecord): Promise<void> {
-    await replaceFile(this.mapPath(pool), mapFileCodec.encode({ magic: MAP_FILE_MAGIC, layoutVersion: MAP_FILE_VERSION, ...record }));
+    await replaceReserved(this.mapPath(pool), mapFileCodec.encode({ magic: MAP_FILE_MAGIC, layoutVersion: MAP_FILE_VERSION, ...record }));
   }
 
   private mapPath(pool: Uuid): string {
