@@ -1,8 +1,10 @@
-import { closeSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
+import { diskError, isNoRoom } from '@daos/common';
 import { Fault } from '@daos/control';
 import { identifyProcess, processState, waitForProcessEnd, type ProcessIdentity } from '@daos/gurt';
+import { ProcessLock } from '@daos/native';
 import { z } from 'zod';
 
 const TRIES_MAX = 5;
@@ -10,9 +12,15 @@ const TRIES_MAX = 5;
 const ENDING_WAIT_MS = 120_000;
 const identitySchema = z.object({ pid: z.int().positive(), startTicks: z.string() });
 
-/** Keeps a second daos_server from running with the same sockets. The file of a server that died counts for nothing. */
+/**
+ * Keeps a second daos_server from running with the same sockets. A file names the holder; that of a server that died counts for nothing.
+ * On a full disk the file cannot be written, so the holder also has the kernel's lock on the directory.
+ */
 export class ServerLock {
-  private constructor(private readonly path: string) {}
+  private constructor(
+    private readonly path: string,
+    private readonly kernelLock: ProcessLock | undefined,
+  ) {}
 
   /**
    * Rejects with a fault that names the other process. One that was killed is waited for until it has ended; `onWait` is told
@@ -21,40 +29,56 @@ export class ServerLock {
   static async take(socketDir: string, onWait?: (pid: number) => void): Promise<ServerLock> {
     const path = join(socketDir, 'daos_server.pid');
     for (let attempt = 0; attempt < TRIES_MAX; attempt++) {
-      if (tryCreate(path)) return new ServerLock(path);
+      const failure = tryCreate(path);
+      if (failure?.code !== 'EEXIST') return ServerLock.lockDirectory(socketDir, path, failure);
       const holder = readHolder(path);
       if (holder && processState(holder) === 'ending') {
         onWait?.(holder.pid);
         await waitForProcessEnd(holder, ENDING_WAIT_MS);
       }
-      if (holder && processState(holder) !== 'ended') {
-        throw new Fault({
-          domain: 'server',
-          code: 600,
-          description: `another daos_server process is already running (pid: ${holder.pid}) with socket_dir ${socketDir}`,
-          resolution: 'stop it first, or configure another socket_dir, port and storage',
-        });
-      }
+      if (holder && processState(holder) !== 'ended') throw faultAlreadyRunning(socketDir, holder.pid);
       rmSync(path, { force: true });
     }
     throw new Error(`cannot acquire ${path}: other processes keep acquiring it`);
   }
 
+  /** `noRoom`: why the file was not written. */
+  private static lockDirectory(socketDir: string, path: string, noRoom: Error | undefined): ServerLock {
+    try {
+      return new ServerLock(path, ProcessLock.take(socketDir));
+    } catch (error) {
+      const isHeld = (error as NodeJS.ErrnoException).code === 'EAGAIN';
+      // a file system without locks
+      if (!isHeld && !noRoom) return new ServerLock(path, undefined);
+      rmSync(path, { force: true });
+      throw isHeld ? faultAlreadyRunning(socketDir, 'unknown') : diskError(noRoom, path);
+    }
+  }
+
   release(): void {
     const holder = readHolder(this.path);
     if (holder?.pid === process.pid) rmSync(this.path, { force: true });
+    this.kernelLock?.release();
   }
 }
 
-function tryCreate(path: string): boolean {
-  const own = identifyProcess(process.pid);
+function faultAlreadyRunning(socketDir: string, pid: number | 'unknown'): Fault {
+  return new Fault({
+    domain: 'server',
+    code: 600,
+    description: `another daos_server process is already running (pid: ${pid}) with socket_dir ${socketDir}`,
+    resolution: 'stop it first, or configure another socket_dir, port and storage',
+  });
+}
+
+/** Returns the error if the file exists or the disk is full; throws any other. */
+function tryCreate(path: string): NodeJS.ErrnoException | undefined {
   try {
-    const file = openSync(path, 'wx', 0o644);
-    writeSync(file, JSON.stringify(own));
-    closeSync(file);
-    return true;
+    writeFileSync(path, JSON.stringify(identifyProcess(process.pid)), { flag: 'wx', mode: 0o644 });
+    return undefined;
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false;
+    const failure = error as NodeJS.ErrnoException;
+    if (failure.code === 'EEXIST' || isNoRoom(failure)) return failure;
     throw error;
   }
 }

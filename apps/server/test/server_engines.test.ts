@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { poolQuery, setEngineLogMasks, systemQuery, systemStart, systemStop } from '@daos/control';
@@ -59,10 +59,7 @@ describe('engines', () => {
     process.kill(first, 'SIGKILL');
     await system.waitFor(() => system.logText().includes('restarting engine 0'));
     await system.waitFor(
-      async () =>
-        (await systemQuery(system.client)).members[0]?.state === 'joined' &&
-        existsSync(join(system.mount(), 'engine.pid')) &&
-        pid(system) !== first,
+      async () => (await systemQuery(system.client)).members[0]?.state === 'joined' && pid(system) > 0 && pid(system) !== first,
     );
     expect(system.logText()).toMatch(/&&& RAS id: \[engine_died\].*rank: \[0\]/);
     await system.waitFor(() => count(system, 'all 1 engines') === 2);

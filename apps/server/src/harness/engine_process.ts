@@ -1,12 +1,13 @@
 import { spawn, type ChildProcess } from 'node:child_process';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
+import { constants, readFileSync, writeFileSync } from 'node:fs';
+import { open, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 
 import { Fault, type ControlLog } from '@daos/control';
 import { identifyProcess, processState, waitForProcessEnd, type ProcessIdentity } from '@daos/gurt';
+import { reserveBlocks } from '@daos/native/internal';
 import { z } from 'zod';
 
 import type { EngineCommand } from './engine_command.js';
@@ -15,6 +16,8 @@ import type { EngineCommand } from './engine_command.js';
 const STALE_EXIT_WAIT_MS = 5_000;
 /** One that was killed ends when the disk has done what it was asked for. */
 const KILLED_EXIT_WAIT_MS = 120_000;
+/** Longer than any record, so that each one covers the one before. */
+const PID_FILE_BYTES = 256;
 const PROGRAM_WORD = 'daos_engine';
 /** An engine without a log file writes its whole log to standard error, each line with its level first. */
 const BELOW_ERROR = /^(DBUG|INFO|NOTE|WARN) /;
@@ -41,7 +44,7 @@ export class EngineProcess {
     this.exited = new Promise((resolve) => {
       child.once('exit', (code, signal) => {
         try {
-          rmSync(this.pidFile, { force: true });
+          overwritePidFile(this.pidFile, '');
         } catch {
           // A disk that fails often ends the engine, too. The file names a process that is gone: it counts for nothing.
         }
@@ -56,6 +59,7 @@ export class EngineProcess {
   /** Starts the program; its output goes line by line to the server's log as `daos_engine:<index> text`. */
   static async start(command: EngineCommand, index: number, mount: string, log: ControlLog): Promise<EngineProcess> {
     const pidFile = pidFileOf(mount);
+    await reservePidFile(pidFile);
     const child = spawn(command.program, command.args, {
       env: command.env,
       stdio: ['pipe', 'pipe', 'pipe'],
@@ -77,7 +81,7 @@ export class EngineProcess {
     const engineId = pid === undefined ? undefined : identifyProcess(pid);
     const server = identifyProcess(process.pid);
     try {
-      if (engineId && server) writeFileSync(pidFile, JSON.stringify({ engine: engineId, server }));
+      if (engineId && server) overwritePidFile(pidFile, JSON.stringify({ engine: engineId, server }));
     } catch (error) {
       // Nobody would know of it: the next start would put a second engine on the same storage.
       engine.kill('SIGKILL');
@@ -102,6 +106,16 @@ function forward(stream: Readable, write: (line: string) => void): void {
 
 function pidFileOf(mount: string): string {
   return join(mount, 'engine.pid');
+}
+
+/** The file is never removed or truncated: a start on a full disk could not get its block back. */
+async function reservePidFile(path: string): Promise<void> {
+  const file = await open(path, constants.O_WRONLY | constants.O_CREAT);
+  await reserveBlocks(file.fd).finally(() => file.close());
+}
+
+function overwritePidFile(path: string, record: string): void {
+  writeFileSync(path, record.padEnd(PID_FILE_BYTES), { flag: 'r+' });
 }
 
 const identitySchema = z.object({ pid: z.int().positive(), startTicks: z.string() });
@@ -151,7 +165,7 @@ async function readPidFile(path: string): Promise<{ engine: ProcessIdentity; ser
   try {
     return pidFileSchema.parse(JSON.parse(await readFile(path, 'utf8')));
   } catch {
-    // Missing or cut off by a crash: an engine that could be identified by it was never left running for long.
+    // Missing, blank, or cut off by a crash: an engine that could be identified by it was never left running for long.
     return undefined;
   }
 }

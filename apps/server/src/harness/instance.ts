@@ -1,4 +1,4 @@
-import { DaosError, VERIFY_PAGES, uuidGenerate } from '@daos/common';
+import { DaosError, VERIFY_PAGES, diskError, isNoRoom, uuidGenerate } from '@daos/common';
 import { isFault, type ControlLog } from '@daos/control';
 import { assert, errorMessage, syncFolder } from '@daos/gurt';
 import type { NotifyReadyReq } from '@daos/proto/srv/srv';
@@ -244,7 +244,7 @@ export class EngineInstance {
       this.options.hooks.ready(this);
       reason = await this.exitReason();
     } catch (error) {
-      reason = errorMessage(error);
+      reason = errorMessage(isNoRoom(error) ? diskError(error, `storage ${this.storage.mount}`) : error);
       if (this.process) {
         this.process.kill('SIGKILL');
         await this.process.exited;

@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 
 import { isUuid } from '@daos/common';
 import { Fault, formatBinaryBytes } from '@daos/control';
-import { replaceFile } from '@daos/gurt';
+import { replaceReserved } from '@daos/native/internal';
 
 import type { EngineConfig } from '../config/engine_config.js';
 import { faultNoHardware, faultStorageAlreadyFormatted } from '../faults.js';
@@ -104,11 +104,11 @@ export class EngineStorage {
     await setSuperblockAside(this.mount);
   }
 
-  /** Rewritten at every start, so that a changed configuration reaches the engine. */
+  /** Called at every start, so that a changed configuration reaches the engine. */
   async writeDataConfig(): Promise<void> {
     const { data } = this.config;
     if (!data || this.dataFolder === undefined) return;
-    await replaceFile(
+    await replaceReserved(
       this.dataConfigPath,
       `${JSON.stringify(dataConfig(this.dataFolder, data.sizeBytes, this.config.autoFaulty), undefined, 2)}\n`,
     );

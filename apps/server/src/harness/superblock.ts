@@ -3,7 +3,7 @@ import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { DaosError, isUuid } from '@daos/common';
-import { replaceFile } from '@daos/gurt';
+import { replaceReserved } from '@daos/native/internal';
 import { parse, stringify } from 'yaml';
 import { z } from 'zod';
 
@@ -52,7 +52,7 @@ export function readSuperblock(mount: string): Superblock {
 }
 
 export async function writeSuperblock(mount: string, superblock: Superblock): Promise<void> {
-  await replaceFile(superblockPath(mount), stringify(superblock));
+  await replaceReserved(superblockPath(mount), stringify(superblock));
 }
 
 /**

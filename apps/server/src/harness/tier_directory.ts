@@ -28,8 +28,8 @@ export interface TierKind {
 export const METADATA_TIER: TierKind = {
   mark: FORMER_NAME,
   isMarked: (path) => hasSuperblock(path) || hasFormerSuperblock(path),
-  distinctive: /^(superblock(\.(new|tmp|old))?|daos_nvme\.conf(\.new)?|control_raft|engine\.pid)$/,
-  common: /^((clock|device)(\.new)?|device-\d+|smd\.mdb(-lock)?|NEWBORNS|ZOMBIES)$/,
+  distinctive: /^(superblock(\.(new|tmp|old))?|daos_nvme\.conf(\.(new|tmp))?|control_raft|engine\.pid)$/,
+  common: /^((clock|device)(\.new)?|device-\d+|smd\.mdb(-lock)?|NEWBORNS|ZOMBIES(\..+)?)$/,
 };
 
 export const DATA_TIER: TierKind = {

@@ -110,7 +110,9 @@ export class SnapshotFolder {
 /** Writes a snapshot into a new directory, durably. DER_EXIST when the path exists. */
 export async function writeSnapshot(directory: string, { meta, state }: Snapshot): Promise<void> {
   if (existsSync(directory)) throw new DaosError('EXIST', `${directory} already exists; specify a new directory`);
-  await mkdir(directory, { recursive: true, mode: 0o700 });
+  await mkdir(dirname(directory), { recursive: true, mode: 0o700 });
+  // not recursive, which reports a full disk as ENOENT
+  await mkdir(directory, { mode: 0o700 });
   await writeFile(join(directory, STATE_FILE), state, { mode: 0o600, flush: true });
   await writeFile(join(directory, META_FILE), `${JSON.stringify(meta)}\n`, { mode: 0o600, flush: true });
   await syncFolder(directory);

@@ -49,7 +49,7 @@ it('a reformat removes what DAOS has created, and nothing else', async () => {
   create('scm/superblock', 'scm/clock', 'scm/smd.mdb', `scm/${POOL}/vos-0/index.mdb`, 'data/device', `data/${POOL}/vos-0.data`);
   create('scm/notes', `data/${OTHER_UUID}/photo`, 'data/lost+found/#12');
   await format(storageOf(), true);
-  expect(readdirSync(join(root, 'scm')).sort()).toEqual(['daos_nvme.conf', 'notes']);
+  expect(readdirSync(join(root, 'scm')).sort()).toEqual(['daos_nvme.conf', 'daos_nvme.conf.new', 'notes']);
   expect(readdirSync(join(root, 'data')).sort()).toEqual([OTHER_UUID, 'lost+found']);
 });
 
