@@ -35,19 +35,19 @@ export class Administrator implements Disposable {
     return new Administrator(new ControlClient(await loadControlConfig(controlConfig), { signal: controller.signal }), controller);
   }
 
-  /** True when the servers wait for a format; returns as soon as every one of them has answered either way. */
-  async needsFormat(deadline: number): Promise<boolean> {
+  /** True when the servers wait for a format; returns as soon as every one of them has answered either way. Throws as `waitJoined`. */
+  async needsFormat(deadline: number, engines: EngineWatch): Promise<boolean> {
     const { config } = this.client;
     const answers = await Promise.all(
       config.hostlist.map(async (host) => {
         using one = new ControlClient({ ...config, hostlist: [host] }, { signal: this.controller.signal });
-        return this.waitsForFormat(one, deadline);
+        return this.waitsForFormat(one, deadline, engines);
       }),
     );
     return answers.some(Boolean);
   }
 
-  private async waitsForFormat(server: ControlClient, deadline: number): Promise<boolean> {
+  private async waitsForFormat(server: ControlClient, deadline: number, engines: EngineWatch): Promise<boolean> {
     for (;;) {
       try {
         await systemQuery(server, { failOnUnavailable: true }, { timeoutMs: CALL_TIMEOUT_MS });
@@ -57,6 +57,7 @@ export class Administrator implements Disposable {
         if (Date.now() > deadline) throw error;
       }
       this.controller.signal.throwIfAborted();
+      engines.check();
       await sleep(POLL_MS);
     }
   }

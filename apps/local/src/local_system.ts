@@ -1,7 +1,7 @@
-import { existsSync, rmSync } from 'node:fs';
+import { existsSync, rmSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { programScript } from '@daos/common';
+import { isDaosError, programScript } from '@daos/common';
 import { formatBytes } from '@daos/control';
 import { PortClaims, pollUntil } from '@daos/gurt';
 
@@ -16,6 +16,8 @@ import { tierRatioOf } from './sizes.js';
 const READY_TIMEOUT_MS = 180_000;
 /** More for each engine: they all start at once, and on a small machine one after another. */
 const READY_TIMEOUT_PER_ENGINE_MS = 10_000;
+/** A file system with less free space counts as full. */
+const FREE_BYTES_MIN = 2 ** 20;
 const STOP_TIMEOUT_MS = 30_000;
 /** An agent that has ended sooner so often in a row would do so again. */
 const AGENT_LIFE_MIN_MS = 5_000;
@@ -75,6 +77,7 @@ export class LocalSystem {
     this.isCancelled = false;
     this.isStopping = false;
     const socketDir = this.folder.prepare();
+    this.reportFullDisk();
     this.lock = await FolderLock.take(socketDir, this.folder.dir);
     try {
       const engineCount = await this.configure(socketDir);
@@ -178,6 +181,12 @@ export class LocalSystem {
     this.agent = undefined;
   }
 
+  private reportFullDisk(): void {
+    const { logDir } = this.folder;
+    if (!isDiskFull(logDir)) return;
+    this.options.onStep?.(`WARNING: the file system of ${logDir} is full, so errors may not be logged: free up space or enlarge it`);
+  }
+
   /** Returns the number of engines. */
   private async configure(socketDir: string): Promise<number> {
     const { folder, options, ports } = this;
@@ -195,7 +204,7 @@ export class LocalSystem {
     const engines = new EngineWatch(Array.from({ length: this.serverCount }, (_, index) => this.folder.serverLog(index)));
     for (let index = 0; index < this.serverCount; index++) this.startServer(index);
     const deadline = Date.now() + READY_TIMEOUT_MS + engineCount * READY_TIMEOUT_PER_ENGINE_MS;
-    if (await this.whileRunning(this.servers, admin.needsFormat(deadline))) {
+    if (await this.whileRunning(this.servers, admin.needsFormat(deadline, engines))) {
       this.options.onStep?.('formatting storage');
       await this.whileRunning(this.servers, admin.format());
     }
@@ -241,7 +250,11 @@ export class LocalSystem {
       await admin.createPool(POOL_LABEL, size === undefined ? undefined : { totalBytes: size, tierRatio });
     } else if (size !== undefined) {
       this.options.onStep?.(`resizing pool ${POOL_LABEL} to ${formatBytes(size)}`);
-      await admin.resizePool(POOL_LABEL, size);
+      await admin.resizePool(POOL_LABEL, size).catch((error: unknown) => {
+        // The usual command line must start the system, so that data can be deleted.
+        if (!isDaosError(error, 'NOSPACE') || !isDiskFull(join(this.folder.dir, 'storage'))) throw error;
+        this.options.onStep?.(`WARNING: pool ${POOL_LABEL} was not resized, because the disk is full: ${error.detail}`);
+      });
     }
     this.options.onStep?.(`opening pool ${POOL_LABEL}`);
     await ensureContainer(this.agentDir, POOL_LABEL, CONTAINER_LABEL);
@@ -261,6 +274,11 @@ export class LocalSystem {
     );
     return Promise.race([work, ...died]);
   }
+}
+
+function isDiskFull(path: string): boolean {
+  const { bavail, bsize } = statfsSync(path);
+  return bavail * bsize < FREE_BYTES_MIN;
 }
 
 async function describeEnd({ name, logFile, exited }: ManagedProcess): Promise<string> {

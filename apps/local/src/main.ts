@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { basename, join, relative } from 'node:path';
 
-import { commandDirectory, versionLine } from '@daos/common';
+import { commandDirectory, toldError, versionLine } from '@daos/common';
 import { WebConsole } from '@daos/console-app';
 import { ControlClient, loadControlConfig } from '@daos/control';
 import { parseSize, sizeComplaint } from '@daos/control/arguments';
@@ -161,6 +161,6 @@ function shellWord(text: string): string {
 buildProgram()
   .parseAsync()
   .catch((error: unknown) => {
-    process.stderr.write(`ERROR: ${errorMessage(error)}\n`);
+    process.stderr.write(`ERROR: ${errorMessage(toldError(error))}\n`);
     process.exitCode = 1;
   });
