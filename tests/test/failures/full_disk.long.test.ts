@@ -40,6 +40,8 @@ describe('a system whose disk others fill', () => {
       }
     });
 
+    // a full btrfs rejects even overwrites of reserved blocks, as the runbook says
+    if (kind === 'btrfs') continue;
     it(`starts, adopts pool maps, reads and deletes without a free block (${kind})`, () => {
       const disk = new SmallDisk(kind, 3 * DISK_BYTES);
       try {
