@@ -51,6 +51,7 @@ import type { EngineInstance, FabricSecret, InstanceHooks, JoinOutcome } from '.
 import type { Superblock } from './harness/superblock.js';
 import { joinSystem } from './mgmt/join_system.js';
 import { PoolCreator } from './mgmt/pools/create.js';
+import { DestroyedPools } from './mgmt/pools/destroyed.js';
 import { StorageWatch, watched } from './harness/storage_watch.js';
 import { ServerLock } from './server_lock.js';
 import { Supervisor } from './supervisor.js';
@@ -96,6 +97,7 @@ export class DaosServer {
   /** Of the management service, wherever its leader is. */
   private readonly client: ControlClient;
   private readonly creator: PoolCreator;
+  private readonly destroyedPools: DestroyedPools;
   private readonly context: ServerContext;
   private readonly supervisor: Supervisor;
   private readonly storageWatch: StorageWatch;
@@ -143,7 +145,9 @@ export class DaosServer {
       groupSender: async (update) => (await this.harness.readyClient()).groupUpdate(update),
       onStepUp: () => {
         this.creator.cleanUpAll();
+        this.destroyedPools.start();
       },
+      onJoined: () => this.destroyedPools.request(),
     });
     this.supervisor = new Supervisor({
       log,
@@ -166,6 +170,7 @@ export class DaosServer {
       hosts,
     };
     this.creator = new PoolCreator(this.context);
+    this.destroyedPools = new DestroyedPools(this.context);
   }
 
   /** Starts everything and returns; engines go on starting. Throws a fault or error of one clear line. */
@@ -239,6 +244,7 @@ export class DaosServer {
     await closed;
     await this.telemetry?.close();
     await this.drpc?.close();
+    void this.destroyedPools.stop();
     await this.ms.close();
     this.transport.close();
     this.lock.release();

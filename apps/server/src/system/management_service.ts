@@ -39,6 +39,8 @@ export interface ManagementServiceOptions {
   readonly raftClock?: Clock;
   /** This server leads from now on, and everything that is known is in its database. */
   readonly onStepUp: () => void;
+  /** Engines have joined this leader. */
+  readonly onJoined?: () => void;
 }
 
 /**
@@ -88,6 +90,7 @@ export class ManagementService {
       joined: () => {
         this.groupUpdater.request();
         this.voters.request();
+        options.onJoined?.();
       },
     });
     this.voters = new VoterKeeper({

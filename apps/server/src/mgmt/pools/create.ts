@@ -2,7 +2,7 @@ import { DaosError, isUuid } from '@daos/common';
 import { RankSet, findFault, isLabel } from '@daos/control';
 import { MgmtMethod } from '@daos/drpc';
 import { errorMessage } from '@daos/gurt';
-import { PoolCreateReq, PoolCreateResp, PoolDestroyReq, PoolDestroyResp } from '@daos/proto/mgmt/pool';
+import { PoolCreateReq, PoolCreateResp } from '@daos/proto/mgmt/pool';
 
 import type { ServerContext } from '../../context.js';
 import {
@@ -22,11 +22,11 @@ import { isAvailable, type Member } from '../../system/member.js';
 import type { PoolRecord } from '../../system/pool_record.js';
 import type { SystemDb } from '../../system/system_db.js';
 import { isEngineAnswer } from '../engine_answer.js';
+import { refuseDestroyedUuid, removePool } from './destroyed.js';
 import { checkRoom, hasDefaultSplit, largestPoolHint, requestedTierBytes, type TierBytes } from './size.js';
 import { withSystemScrubbing } from '../system_scrub.js';
 
 const CREATE_TIMEOUT_MS = 9 * 60_000;
-const CLEAN_UP_TIMEOUT_MS = 2 * 60_000;
 /** So often is looked whether a pool that another server was creating is abandoned by now, and what could not be cleaned up is tried again. */
 const ABANDONED_PERIOD_MS = 15_000;
 const SERVICE_REPLICAS_MAX = 9;
@@ -57,6 +57,7 @@ export class PoolCreator {
     if (!isUuid(request.uuid)) throw new DaosError('INVAL', `"${request.uuid}" is not a pool UUID`);
     const existing = db.state.poolByUuid(request.uuid);
     if (existing) return this.answerExisting(existing);
+    refuseDestroyedUuid(db.state, request.uuid);
     const label = checkLabel(db, request);
     const members = chooseMembers(db.state.members, request);
     const ranks = members.map((member) => member.rank);
@@ -161,18 +162,7 @@ export class PoolCreator {
   }
 
   private async cleanUp(pool: PoolRecord): Promise<void> {
-    const db = this.context.ms.requireLeader();
-    const engine = await this.context.harness.readyClient();
-    const request = {
-      sys: this.context.config.systemName,
-      id: pool.uuid,
-      force: true,
-      svcRanks: [...pool.ranks],
-    };
-    await engine.call(MgmtMethod.POOL_DESTROY, PoolDestroyReq, request, PoolDestroyResp, {
-      timeoutMs: CLEAN_UP_TIMEOUT_MS,
-    });
-    await db.removePool(pool.uuid);
+    await removePool(this.context, pool);
     this.context.log.notice(`pool ${pool.uuid}, which was ${pool.state}, was cleaned up`);
   }
 

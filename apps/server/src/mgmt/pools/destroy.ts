@@ -1,14 +1,12 @@
 import { DaosError, isDaosError } from '@daos/common';
 import { MgmtMethod } from '@daos/drpc';
-import { ListContReq, ListContResp, PoolDestroyReq, PoolDestroyResp, PoolEvictReq, PoolEvictResp } from '@daos/proto/mgmt/pool';
+import { ListContReq, ListContResp, PoolEvictReq, PoolEvictResp, type PoolDestroyReq, type PoolDestroyResp } from '@daos/proto/mgmt/pool';
 
 import type { ServerContext } from '../../context.js';
 import { faultPoolHasContainers } from '../../faults.js';
-import { groupUpdateOf } from '../../system/group_updater.js';
 import type { PoolRecord } from '../../system/pool_record.js';
 import { isEngineAnswer } from '../engine_answer.js';
-
-const DESTROY_TIMEOUT_MS = 4 * 60_000;
+import { removePool } from './destroyed.js';
 
 /**
  * Destroys a pool.
@@ -16,7 +14,7 @@ const DESTROY_TIMEOUT_MS = 4 * 60_000;
  * 1. Without `recursive`, containers refuse it (fault 618).
  * 2. Handles are evicted and the pool closed for good; open handles refuse it (DER_BUSY) without `force`.
  * 3. The record becomes Destroying; a crash from here on is finished later.
- * 4. Storage goes on all ranks of the group, whether the pool's service lives or not; then the record.
+ * 4. Storage goes on all running ranks, whether the pool's service lives or not; then the record. Other ranks delete it when they return.
  */
 export async function destroyPool(context: ServerContext, request: PoolDestroyReq): Promise<PoolDestroyResp> {
   const db = context.ms.requireLeader();
@@ -24,7 +22,7 @@ export async function destroyPool(context: ServerContext, request: PoolDestroyRe
   if (pool.state === 'Creating' && !(request.force && request.recursive)) {
     throw new DaosError('AGAIN', `pool ${request.id} is Creating`);
   }
-  const engine = await context.harness.waitReadyClient();
+  await context.harness.waitReadyClient();
   if (pool.state === 'Ready') {
     if (!request.recursive) await refuseContainers(context, pool);
     const refused = await evict(context, pool, request.force);
@@ -35,12 +33,7 @@ export async function destroyPool(context: ServerContext, request: PoolDestroyRe
   } else {
     await db.updatePool(pool.uuid, (now) => (now.state === 'Destroying' ? undefined : { state: 'Destroying' }));
   }
-  const svcRanks = [...new Set([...groupUpdateOf(db.state).engines.map((member) => member.rank)])];
-  const drpcRequest = { ...request, id: pool.uuid, svcRanks };
-  await engine.call(MgmtMethod.POOL_DESTROY, PoolDestroyReq, drpcRequest, PoolDestroyResp, {
-    timeoutMs: DESTROY_TIMEOUT_MS,
-  });
-  await db.removePool(pool.uuid);
+  await removePool(context, pool);
   context.log.info(`pool ${pool.uuid} (${pool.label}) destroyed`);
   return { status: 0 };
 }
