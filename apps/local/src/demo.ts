@@ -2,19 +2,19 @@ import { spawn } from 'node:child_process';
 import { mkdtemp, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
 
 import { programScript } from '@daos/common';
+import { ControlClient, loadControlConfig } from '@daos/control';
 
 import { CONTAINER_LABEL, LocalSystem, POOL_LABEL } from './local_system.js';
+import { timeRecovery } from './recovery_times.js';
 import { compareTrees, treeSize, type TreeSize } from './tree.js';
 
 const MB = 1e6;
-/** Two are lost, and two hold the replicas then. */
-const ENGINES_MIN = 4;
+const ENGINES_LOST = 2;
+/** Two hold the replicas in the end. */
+const ENGINES_MIN = ENGINES_LOST + 2;
 const COPIES_LABEL = 'copies';
-const POLL_MS = 1000;
-const RESTORED_MS_MAX = 300_000;
 
 /**
  * The main job as one program: copies a folder into a new system, kills every process with SIGKILL, starts the
@@ -78,26 +78,25 @@ class Demo {
     await this.startSystem(`Starting a DAOS system of ${this.engines} engines`);
     await this.daos(['container', 'create', POOL_LABEL, COPIES_LABEL, '--type=POSIX', '--properties=rd_fac:1,rd_lvl:rank']);
     await this.copy('Copied in, everything twice', size, this.source, inside);
-    for (const rank of [1, 2]) {
-      const killed = Date.now();
-      await this.dmg(['system', 'stop', `--ranks=${rank}`, '--force']);
-      say(`Killed engine ${rank} permanently`);
-      await this.waitRestored();
-      say(`All replicas were rebuilt in ${seconds(killed)} s`);
-    }
+    for (let lost = 0; lost < ENGINES_LOST; lost++) await this.loseEngine();
     await this.copy('Copied out', size, inside, outside);
     return this.compare(outside, size);
   }
 
-  /** The pool misses the engine after some 20 s, and excludes it when no other has followed for 10 s. */
-  private async waitRestored(): Promise<void> {
-    const deadline = Date.now() + RESTORED_MS_MAX;
-    for (;;) {
-      const text = await this.dmg(['pool', 'query', '--health-only', '--watch', POOL_LABEL]);
-      if (!text.includes('Dead ranks') && text.includes('Rebuild done')) return;
-      if (Date.now() > deadline) throw new Error(`replicas are not restored:\n${text}`);
-      await pause(POLL_MS, undefined, { signal: this.controller.signal });
-    }
+  private async loseEngine(): Promise<void> {
+    const { signal } = this.controller;
+    const pid = this.system?.enginePids().at(-1);
+    if (!this.system || pid === undefined) throw new Error('no engine is running; use --keep and see the logs');
+    const kill = (): void => {
+      process.kill(pid, 'SIGKILL');
+      say(`Killed an engine (process ${pid}) with SIGKILL; it does not return`);
+    };
+    using client = new ControlClient(await loadControlConfig(this.system.controlConfig), { signal });
+    const { detectionMs, waitingMs, copyingMs } = await timeRecovery(client, POOL_LABEL, kill, signal);
+    say(
+      `All replicas were rebuilt: detection ${seconds(detectionMs)} s, waiting for its return ${seconds(waitingMs)} s, ` +
+        `copying ${seconds(copyingMs)} s`,
+    );
   }
 
   async cleanUp(keep: boolean): Promise<void> {
@@ -109,9 +108,9 @@ class Demo {
   private async startSystem(title: string): Promise<void> {
     this.controller.signal.throwIfAborted();
     const started = Date.now();
-    this.system ??= new LocalSystem({ dir: join(this.work, 'system'), engines: this.engines });
+    this.system ??= new LocalSystem({ dir: join(this.work, 'system'), engines: this.engines, restartsEngines: this.engines === 1 });
     await this.system.start();
-    say(`${title}: ready in ${seconds(started)} s`);
+    say(`${title}: ready in ${seconds(Date.now() - started)} s`);
   }
 
   private async copy(title: string, size: TreeSize, from: string, to: string): Promise<void> {
@@ -133,18 +132,10 @@ class Demo {
     return differences.length === 0 ? 0 : 1;
   }
 
-  private async daos(args: string[]): Promise<void> {
-    await this.command('daos', args);
-  }
-
-  private dmg(args: string[]): Promise<string> {
-    return this.command('dmg', ['-o', this.system?.controlConfig ?? '', ...args]);
-  }
-
-  /** Runs a command; its progress bar goes to the terminal. Resolves with its output. */
-  private command(program: string, args: string[]): Promise<string> {
+  /** Runs `daos`; its progress bar goes to the terminal. */
+  private daos(args: string[]): Promise<void> {
     return new Promise((done, fail) => {
-      const child = spawn(process.execPath, [programScript(program, program), ...args], {
+      const child = spawn(process.execPath, [programScript('daos', 'daos'), ...args], {
         stdio: ['ignore', 'pipe', process.stderr.isTTY ? 'inherit' : 'pipe'],
         env: { ...process.env, DAOS_AGENT_DRPC_DIR: this.system?.agentDir ?? '' },
         signal: this.controller.signal,
@@ -154,8 +145,8 @@ class Demo {
       child.stderr?.on('data', (chunk: Buffer) => output.push(chunk));
       child.once('error', fail);
       child.once('exit', (code) => {
-        if (code === 0) done(Buffer.concat(output).toString());
-        else fail(new Error(`${program} ${args.join(' ')} exited with code ${code}:\n${Buffer.concat(output).toString()}`));
+        if (code === 0) done();
+        else fail(new Error(`daos ${args.join(' ')} exited with code ${code}:\n${Buffer.concat(output).toString()}`));
       });
     });
   }
@@ -165,6 +156,6 @@ function say(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
-function seconds(since: number): string {
-  return ((Date.now() - since) / 1000).toFixed(1);
+function seconds(ms: number): string {
+  return (ms / 1000).toFixed(1);
 }

@@ -27,6 +27,8 @@ export interface FolderOptions {
   readonly fabricPort?: number | undefined;
   /** What `daos_server cert generate` has made: everybody, engines and clients too, shows certificates. Default: nobody does. */
   readonly certificates?: string | undefined;
+  /** False: an engine that has crashed stays down. Default: its server restarts it. */
+  readonly restartsEngines?: boolean | undefined;
   /** Variables that engines get beside those of the configuration, such as `SWIM_SUSPECT_TIMEOUT`. */
   readonly engineEnv?: Readonly<Record<string, string>> | undefined;
 }
@@ -111,6 +113,7 @@ export class SystemFolder {
     socketDir: string,
     engineEnv: Readonly<Record<string, string>> = {},
     poolBytes?: bigint,
+    restartsEngines = true,
   ): Promise<void> {
     const engineCount = servers.reduce((sum, server) => sum + server.engines.length, 0);
     this.checkStorageOf(engineCount);
@@ -119,7 +122,10 @@ export class SystemFolder {
     const [{ port } = { port: 0 }] = servers;
     // The first server's file comes last: a system exists from then on, with the files of all its servers.
     for (const [index, server] of [...servers.entries()].reverse()) {
-      await writeConfig(this.serverConfig(index), this.serverFile(index, server, { replicas: hosts, socketDir, sizes, engineEnv }));
+      await writeConfig(
+        this.serverConfig(index),
+        this.serverFile(index, server, { replicas: hosts, socketDir, sizes, engineEnv, restartsEngines }),
+      );
     }
     const common = { name: 'daos_server', port };
     const agent = {
@@ -149,7 +155,7 @@ export class SystemFolder {
     return component === 'server' ? { ...files, client_cert_dir: join(dir, 'clients'), secure_fabric: true } : files;
   }
 
-  private serverFile(index: number, plan: ServerPlan, { replicas, socketDir, sizes, engineEnv }: SystemSettings): object {
+  private serverFile(index: number, plan: ServerPlan, { replicas, socketDir, sizes, engineEnv, restartsEngines }: SystemSettings): object {
     return {
       name: 'daos_server',
       mgmt_svc_replicas: replicas,
@@ -158,6 +164,7 @@ export class SystemFolder {
       provider: 'ofi+tcp',
       socket_dir: index === 0 ? socketDir : join(socketDir, `s${index}`),
       control_log_file: this.serverLog(index),
+      ...(!restartsEngines && { disable_engine_auto_restart: true }),
       engines: plan.engines.map((engine, engineIndex) => {
         const number = index * plan.engines.length + engineIndex;
         const storage = join(this.dir, 'storage', `engine${number}`);
@@ -191,6 +198,7 @@ async function writeConfig(path: string, config: object): Promise<void> {
 
 /** What the configurations of all servers have in common. */
 interface SystemSettings {
+  readonly restartsEngines: boolean;
   readonly replicas: readonly string[];
   readonly socketDir: string;
   readonly sizes: TierSizes;

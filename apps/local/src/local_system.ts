@@ -191,7 +191,7 @@ export class LocalSystem {
   private async configure(socketDir: string): Promise<number> {
     const { folder, options, ports } = this;
     const plan = folder.exists ? await replanServers(folder.readPlan(), options, folder.dir, ports) : await planServers(options, ports);
-    await folder.writeConfigs(plan, socketDir, options.engineEnv, options.size);
+    await folder.writeConfigs(plan, socketDir, options.engineEnv, options.size, options.restartsEngines);
     this.serverCount = plan.length;
     this.admin = await Administrator.connect(folder.controlConfig);
     if (this.isCancelled) throw new Error('the start was cancelled');

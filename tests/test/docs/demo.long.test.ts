@@ -39,6 +39,14 @@ describe('npm run demo', () => {
     expect(result.stdout.match(/MB\/s/g)).toHaveLength(2);
   });
 
+  it('kills two of four engines, and reports the times of detection, waiting and copying', async () => {
+    const result = await runCommand('local', 'daos_local', ['demo', '--engines=4', join(work, 'tree')], { timeoutMs: 400_000 });
+    expect(result.code === 0 ? 0 : result).toBe(0);
+    const recovery = /with SIGKILL.*\nAll replicas were rebuilt: detection [\d.]+ s, waiting for its return [\d.]+ s, copying [\d.]+ s/g;
+    expect(result.stdout.match(recovery)).toHaveLength(2);
+    expect(result.stdout).toMatch(/EQUAL: .* of all 155 files/);
+  }, 420_000);
+
   it('refuses a folder that does not exist', async () => {
     const result = await runCommand('local', 'daos_local', ['demo', join(work, 'none')]);
     expect(result.code).toBe(1);
