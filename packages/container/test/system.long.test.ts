@@ -6,6 +6,7 @@ import {
   dcContAllocOids,
   dcContClose,
   dcContCreate,
+  dcContCreateSnapshot,
   dcContDestroy,
   dcContGetAttrs,
   dcContList,
@@ -204,13 +205,15 @@ describe('pools and containers on two engines', () => {
     expect(existsSync(dead)).toBe(false);
   });
 
-  it('goes on with one rank down for reading metadata and names the rank where it cannot', async () => {
+  it('goes on with one rank down for reading metadata and opening, and names the rank where it cannot', async () => {
     const pool = await system.connect();
     await dcContCreate(pool, { label: 'partial' });
     await system.engine(1).stop();
     expect((await pool.query()).deadRanks).toEqual([1]);
-    await expect(dcContOpen(pool, 'partial', { timeoutMs: 1500 })).rejects.toThrow(/rank 1/);
+    const cont = await dcContOpen(pool, 'partial', { flags: ContOpenFlag.RW });
+    await expect(dcContCreateSnapshot(cont, { timeoutMs: 1500 })).rejects.toThrow(/rank 1/);
     await system.restart(1);
+    await dcContClose(cont);
     await dcContClose(await dcContOpen(pool, 'partial'));
     await dcContDestroy(pool, 'partial');
     await pool.disconnect();
