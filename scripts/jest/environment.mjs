@@ -43,8 +43,7 @@ export default class Environment extends TestEnvironment {
   handleTestEvent(event, state) {
     if (event.name !== 'test_fn_failure' && event.name !== 'hook_failure') return;
     if (typeof event.error !== 'string' || !event.error.startsWith('Exceeded timeout')) return;
-    /** @type {Set<Error> | undefined} */
-    const pending = Reflect.get(this.global, PENDING_WAITS);
+    const pending = /** @type {Set<Error> | undefined} */ (Reflect.get(this.global, PENDING_WAITS));
     (event.test?.errors ?? state.unhandledErrors).push(...(pending ?? []));
     pending?.clear();
   }
