@@ -1,4 +1,4 @@
-import { assert } from '@daos/gurt';
+import { assert, unreachable } from '@daos/gurt';
 
 import { DaosError } from '@daos/common';
 
@@ -72,7 +72,7 @@ export class Chunk {
     const { taken } = this;
     let word = this.wordMin;
     while (taken[word] === 0xffff_ffff) word++;
-    assert(word < taken.length, 'a unit is taken from a chunk that is not full');
+    if (word >= taken.length) unreachable(`the chunk at block ${this.offset} is full`);
     this.wordMin = word;
     const free = ~(taken[word] as number);
     const unit = word * 32 + 31 - Math.clz32(free & -free);
