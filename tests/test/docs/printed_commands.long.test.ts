@@ -9,7 +9,7 @@ import { WORKSPACE, printedCommands } from '../../src/index.js';
 const PAGES = ['README.md', 'docs/getting-started/quickstart.md'];
 /** Who runs the commands that are not run here. */
 const ELSEWHERE: readonly (readonly [RegExp, string])[] = [
-  [/^npm run demo/, 'demo.test.ts'],
+  [/^npm run demo/, 'demo.long.test.ts'],
   [/^npm run pack$|^npx --package/, 'download.long.test.ts'],
   [/^npm test$/, 'whoever runs this'],
 ];
