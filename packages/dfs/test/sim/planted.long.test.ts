@@ -34,7 +34,8 @@ const PLANTS: Record<string, Plant> = {
     (original, told, ms, leasedMs) => original(told, ms, told instanceof Node ? 9999 : leasedMs),
     /lineariz|stat shows/,
   ],
-  'changes are buffered without granted space': [View, 'hasSpace', () => true, /nothing is lost|stat shows/],
+  // They are kept until there is space, and other clients do not see them meanwhile.
+  'changes are buffered without granted space': [View, 'hasSpace', () => true, /an open file shows|stat shows/],
   'a modification overtakes the journal': [Journal, 'preceding', () => undefined, /leave a prefix/],
   'a conflict discards its whole batch': [Journal, 'storeSteps', () => Promise.reject(new Conflict()), /precedes it/],
   'a write is stored unchecked after a lost lease': [
