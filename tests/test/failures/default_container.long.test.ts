@@ -1,25 +1,24 @@
 import { daosInit } from '@daos/client';
-import { dfsMount } from '@daos/dfs';
-import { until } from '@daos/gurt/testing';
-import { ensureContainer } from '@daos/local-app';
+import { dfsContCreate, dfsMount } from '@daos/dfs';
 
 import { TempSystem } from '../../src/index.js';
 
 it('the default container is created although a rank is excluded meanwhile', async () => {
   const temp = await TempSystem.start({ engines: 3, targets: 1 });
-  const { agentDir } = temp.system;
-  const daos = await daosInit({ agentDir });
+  const daos = await daosInit({ agentDir: temp.system.agentDir });
   try {
-    const pool = await daos.poolConnect('tank');
-    const isListed = async () => (await pool.contList()).some(({ label }) => label === 'fresh');
-    // Only the test excludes the stopped rank, and the creation cannot finish until then.
+    const pool = await daos.poolConnect('tank', { mode: 'rw' });
+    // Only the test excludes the stopped rank: after the container is created, and before it is formatted.
     expect(await temp.dmg(['pool', 'set-prop', 'tank', 'self_heal:rebuild'])).toMatchObject({ code: 0 });
     expect(await temp.dmg(['system', 'stop', '--ranks=2'])).toMatchObject({ code: 0 });
-    const exclude = async () => {
-      await until(isListed);
+    const create = pool.contCreate.bind(pool);
+    const creations = jest.spyOn(pool, 'contCreate').mockImplementationOnce(async (options) => {
+      const uuid = await create(options);
       expect(await temp.dmg(['pool', 'exclude', '--force', '--ranks=2', 'tank'])).toMatchObject({ code: 0 });
-    };
-    await Promise.all([ensureContainer(agentDir, 'tank', 'fresh'), exclude()]);
+      return uuid;
+    });
+    await dfsContCreate(pool, { label: 'fresh' });
+    expect(creations).toHaveBeenCalledTimes(2);
 
     await using container = await pool.contOpen('fresh', { mode: 'rw' });
     await using dfs = await dfsMount(container);
