@@ -11,6 +11,7 @@ import {
   type ObjectClass,
   type ObjectId,
   type ObjectKeyFlavours,
+  type PoolMap,
   type Uuid,
 } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
@@ -25,6 +26,8 @@ import { computeLayout, type ObjectLayout } from './layout.js';
 import type { ShardAddress, ShardTarget } from './retry.js';
 
 interface CachedLayout {
+  /** Not its version, which a restored pool uses again. */
+  readonly map: PoolMap;
   readonly layout: ObjectLayout;
   readonly addresses: readonly ShardAddress[];
   /** Groups of one place each, which do not move. */
@@ -209,7 +212,7 @@ export class DcObject implements ShardTarget {
   private current(): CachedLayout {
     const { cached } = this;
     const { map } = this.cont.pool;
-    if (cached?.layout.version === map.version) return cached;
+    if (cached?.map === map) return cached;
     const layout = computeLayout(map, this.oid, this.cont);
     const addresses: ShardAddress[] = [];
     for (let group = 0; group < layout.groupCount; group++) {
@@ -217,7 +220,7 @@ export class DcObject implements ShardTarget {
       if (!shard) throw new DaosError('IO', `group ${group} of object ${objectIdToString(this.oid)} has no shard`);
       addresses.push(addressOf(shard));
     }
-    this.cached = { layout, addresses, isPlain: layout.groupSize === 1 && !this.erasure };
+    this.cached = { map, layout, addresses, isPlain: layout.groupSize === 1 && !this.erasure };
     return this.cached;
   }
 }

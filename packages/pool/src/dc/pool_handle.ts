@@ -83,7 +83,7 @@ export class PoolHandle implements DcPool {
         subject: `pool ${this.label ?? this.uuid}`,
         current: () => this.handle,
         probe: (options) => dcRsvcCall(this.peer, POOL_QUERY, this.handle, { bits: 0, mapVersion: this.mapVersion }, options),
-        open: async (handle, options) => this.adoptHandle(await connectAgain(handle, options)),
+        open: async (handle, options) => this.adoptHandle(this.current, await connectAgain(handle, options)),
       });
   }
 
@@ -202,13 +202,14 @@ export class PoolHandle implements DcPool {
     this.disconnected = true;
   }
 
-  private adoptHandle({ handle, peer, capas, map }: ConnectedPool): void {
+  /** `held`: the map before the connect was sent. The service has an older one, or another of that version, only after a restore. */
+  private adoptHandle(held: PoolMap, { handle, peer, capas, map }: ConnectedPool): void {
     void this.system.notifyPoolDisconnect?.(this.uuid, this.handle);
     this.handle = handle;
     this.peer = peer;
     this.capas = capas;
-    this.noteMapVersion(map.version);
-    if (map.version > this.current.version) this.current = map;
+    if (this.current === held || map.version > this.current.version) this.current = map;
+    this.noted = this.current.version;
     getLogger('pool').warn(`reconnected to pool ${this.label ?? this.uuid}: its handle was closed by a restart or an eviction`);
   }
 
