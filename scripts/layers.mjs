@@ -13,7 +13,7 @@ const SERVICES = ['security', 'mgmt', 'pool', 'container', 'dtx', 'object', 'reb
 const halves = (half) => SERVICES.map((service) => `${service}/${half}`);
 const RPC = halves('rpc');
 const DC = [...L2, 'placement', ...RPC, ...halves('dc')];
-const DS = [...L4, ...RPC, ...halves('dc'), ...halves('ds')];
+const DS = [...L4, ...RPC, ...halves('dc'), ...halves('ds'), 'pool/internal'];
 const CLIENT = [...DC, 'client', 'dfs', 'control', 's3'];
 
 /** Folder -> names after `@daos/` that its sources may import. Only tests, which this does not bind, import `simulation`. */
@@ -64,6 +64,7 @@ export const MAY_IMPORT = {
 export const IMPORTABLE = [
   ...L4,
   ...SERVICES.flatMap((s) => [`${s}/rpc`, `${s}/dc`, `${s}/ds`]),
+  'pool/internal',
   'client',
   'dfs',
   'control',

@@ -58,14 +58,27 @@ const grant = {
 export type LeaseRenewal = MessageOf<typeof renewal>;
 export type LeaseGrant = MessageOf<typeof grant>;
 
+const leaseRequest = { pool: f.uuid, wantsMap: f.bool, ...renewal };
+const leaseReply = { ...grant, service: f.nullable(f.struct({ term: f.int, leaderRank: f.u32, svcRanks: f.array(f.u32) })) };
+
 /** With `wantsMap`, a newer pool map follows the reply, and `service` says where it came from. */
 export const POOL_LEASE = defineRpc({
   ...pool,
   callers: 'servers',
   name: 'POOL_LEASE',
   index: 101,
-  request: { pool: f.uuid, wantsMap: f.bool, ...renewal },
-  reply: { ...grant, service: f.nullable(f.struct({ term: f.int, leaderRank: f.u32, svcRanks: f.array(f.u32) })) },
+  request: leaseRequest,
+  reply: leaseReply,
+});
+
+/** POOL_LEASE, in which the requester also witnesses the replica: it gets the replica's `mark`, and sends the highest that it has got. */
+export const POOL_LEASE_MUTUAL = defineRpc({
+  ...pool,
+  callers: 'servers',
+  name: 'POOL_LEASE_MUTUAL',
+  index: 107,
+  request: { ...leaseRequest, witnessed: f.u64 },
+  reply: { ...leaseReply, mark: f.u64 },
 });
 
 const probed = { isVerified: f.bool, isRolledBack: f.bool, isLeaving: f.bool, stalled: f.nullable(f.str), unreachable: f.array(endpoint) };

@@ -218,6 +218,10 @@ export class RdbReplica implements RdbEndpoint {
     return this.replicas().map(({ rank }) => rank);
   }
 
+  logEnd(): Pick<RdbClue, 'term' | 'lastTerm' | 'lastIndex'> {
+    return { term: this.term, lastTerm: this.node.lastTerm, lastIndex: this.node.position().last };
+  }
+
   info(): RdbInfo {
     const { last, base } = this.node.position();
     return {

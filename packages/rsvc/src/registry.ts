@@ -89,6 +89,14 @@ export class RsvcRegistry<L extends RsvcLeader> {
     return this.change(id, () => this.end(id, options));
   }
 
+  /** Where the log of this rank's replica ends, whether it runs or not. Undefined without a replica. */
+  logEnd(id: Uuid): Promise<ReturnType<RdbReplica['logEnd']> | undefined> {
+    return this.change(id, async () => {
+      const path = this.kind.locate(id);
+      return this.services.get(id)?.rdb.logEnd() ?? (RdbReplica.exists(path) ? RdbReplica.glance({ path, uuid: id }) : undefined);
+    });
+  }
+
   async stopAll(): Promise<void> {
     await Promise.all([...this.services.keys(), ...this.reopening.keys(), ...this.changing.keys()].map((id) => this.stop(id)));
   }

@@ -28,6 +28,7 @@ import type { PoolContainer } from '@daos/pool/rpc';
 import { RDB_ROOT, rdbIntegerOf, type RdbTx } from '@daos/rdb';
 
 import type { ContChecksum, ContInfo } from '../types.js';
+import { contSkipOids } from './catalog.js';
 import { contLabel, contNumber } from './cont_props.js';
 import {
   ContKey,
@@ -176,7 +177,18 @@ export class ContService implements PoolServiceExtension {
   }
 
   /** A rebuild cannot restore an object, although the failures may be within the redundancy factor: shards shared a fault domain. */
-  async objectLost(container: Uuid): Promise<void> {
+  objectLost(container: Uuid): Promise<void> {
+    return this.leaveToOwner(container, 'an object has lost too many shards to be rebuilt');
+  }
+
+  /** The lost history may have granted any of the next object IDs. */
+  async restored(torn: readonly Uuid[]): Promise<void> {
+    for (const uuid of await this.pool.read((tx) => this.living(tx))) await this.pool.change(async (tx) => contSkipOids(tx, uuid));
+    for (const uuid of torn) await this.leaveToOwner(uuid, 'its parts were restored from different moments');
+  }
+
+  /** Makes a container unclean until its owner sets it healthy. */
+  private async leaveToOwner(container: Uuid, reason: string): Promise<void> {
     const wasHealthy = await this.pool.change(async (tx) => {
       this.checkExists(tx, container);
       contRecoveryEnd(tx, container);
@@ -185,7 +197,7 @@ export class ContService implements PoolServiceExtension {
       return true;
     });
     if (!wasHealthy) return;
-    log.error(`container ${container} of pool ${this.pool.uuid} is unclean: an object has lost too many shards to be rebuilt`);
+    log.error(`container ${container} of pool ${this.pool.uuid} is unclean: ${reason}`);
     await this.tellStatus(container, true);
   }
 

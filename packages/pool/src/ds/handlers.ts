@@ -27,6 +27,7 @@ import { PoolQueryBit } from '../types.js';
 import { PATH_USER } from './service/layout.js';
 import { applyMapDelta } from './service/map_transfer.js';
 import { serveLeases } from './lease/serve.js';
+import { serveRestores } from './restore/serve.js';
 import { serveMembership } from './membership/serve.js';
 import { poolAclDelete, poolAclUpdate } from './ops/acl.js';
 import { attrsGet, attrsList } from './ops/attr_ops.js';
@@ -51,6 +52,7 @@ export function servePools(system: PoolSystem): void {
   serveAdmin(system);
   serveMembership(system);
   serveLeases(system);
+  serveRestores(system);
   serveRebuild(system);
   serveRanks(system);
   serveReplicas(system);

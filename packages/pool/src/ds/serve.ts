@@ -1,5 +1,5 @@
 import type { RpcReply, RpcRequest } from '@daos/cart';
-import { DaosError, UUID_NIL } from '@daos/common';
+import { DaosError, UUID_NIL, type Uuid } from '@daos/common';
 import { NotLeaderError, type LeaderHint, type RsvcService } from '@daos/rsvc';
 
 import type { ServiceReply, ServiceRequest, ServiceRpc } from '../service_rpc.js';
@@ -40,6 +40,7 @@ export function servePoolRpc<Req, Rep>(
     rpc,
     async (replica, request) => {
       const fromServer = request.srcRank !== undefined;
+      if (!fromServer) checkNotRestoring(system, request.input.pool);
       const result = await replica.serve((service) => run({ service, request: request.input, body: request.input.body, fromServer }));
       countServiceOp(request.input.pool, rpc.name);
       return result;
@@ -83,6 +84,10 @@ export function checkServer(name: string, request: { readonly srcRank: number | 
 export async function checkPoolHandle({ service, request, fromServer }: ServiceContext<unknown>): Promise<void> {
   if (fromServer && request.handle === UUID_NIL) return;
   await service.read((tx) => void poolHandle(tx, request.handle));
+}
+
+function checkNotRestoring(system: PoolSystem, pool: Uuid): void {
+  if (system.restores.isLeading(pool)) throw new NotLeaderError(`pool ${pool}`, undefined, 'a rollback is being accepted');
 }
 
 function prefix(status: number, replica: RsvcService<PoolService> | undefined, hint: LeaderHint | undefined) {

@@ -43,6 +43,10 @@ export class EngineServiceHost implements PoolServiceHost {
     return this.system.watch(pool);
   }
 
+  isRestoring(pool: Uuid): boolean {
+    return this.system.restores.isLeading(pool);
+  }
+
   validateCredential(credential: Uint8Array) {
     return dsSecValidateCredential(this.system.xs, credential);
   }

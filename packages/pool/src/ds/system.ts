@@ -23,6 +23,7 @@ import { PoolService, type PoolServiceExtensionFactory } from './service/pool_se
 import { EngineServiceHost } from './service_host.js';
 import type { TargetSpace } from './shard/space.js';
 import { startReplica } from './replicas/start_replica.js';
+import { PoolRestores } from './restore/restores.js';
 import { isIoError, poolStartFailed } from './service/start_failure.js';
 import { PoolStorage, type PoolMapRecord, type ShardPlace } from './shard/storage.js';
 import { TARGET_PROP_NUMBERS, poolTargetProps } from './shard/target_props.js';
@@ -52,12 +53,14 @@ export class PoolSystem {
   /** Aborts when the engine stops. */
   readonly stopping = new AbortController();
   readonly peers: PeerWatch;
+  readonly restores = new PoolRestores(this);
   /** The engine is about to stop. */
   isLeaving = false;
   private readonly pools = new Map<Uuid, DsPool>();
   private readonly extensions: PoolServiceExtensionFactory[] = [];
   /** Pools that are being made or removed. */
   private readonly changing = new Set<Uuid>();
+  private readonly starting = new Set<Uuid>();
   /** Maps that are being taken over, by pool: the last one. */
   private readonly takenMaps = new Map<Uuid, Promise<void>>();
   /** How to reach the leaders of pools from here. */
@@ -120,9 +123,14 @@ export class PoolSystem {
     return known;
   }
 
+  /** The pool is open, and its service replica is not about to start. */
+  hasStarted(pool: Uuid): boolean {
+    return this.pools.has(pool) && !this.starting.has(pool);
+  }
+
   /** Undefined when the pool is not on this engine. */
   storageState(pool: Uuid): StorageState | undefined {
-    return this.pools.get(pool)?.lease.history.state;
+    return this.pools.get(pool)?.lease.storage;
   }
 
   /** This engine's running replica of a pool's service. */
@@ -176,8 +184,13 @@ export class PoolSystem {
   }
 
   private async startStored(pool: Uuid): Promise<void> {
-    await this.startPool(pool);
-    await startReplica(this, pool);
+    this.starting.add(pool);
+    try {
+      await this.startPool(pool);
+      if (!(await this.restores.resume(pool))) await startReplica(this, pool);
+    } finally {
+      this.starting.delete(pool);
+    }
   }
 
   private async startLater(pool: Uuid): Promise<void> {
@@ -194,6 +207,7 @@ export class PoolSystem {
 
   async cleanup(): Promise<void> {
     this.stopping.abort();
+    await Promise.all(this.poolIds().map((pool) => this.restores.stop(pool)));
     await Promise.all([...this.pools.values()].map(({ lease }) => lease.stop()));
     // The targets close their shards themselves.
     await this.services.stopAll();
@@ -237,6 +251,7 @@ export class PoolSystem {
   /** Stops the pool and its replica here and frees its space. Nothing there is success. */
   async destroyTargets(pool: Uuid): Promise<void> {
     await this.alone(pool, async () => {
+      await this.restores.stop(pool);
       await this.services.stop(pool);
       await this.removePool(pool);
     });

@@ -5,7 +5,7 @@ import { MarkFile, type Marks } from './mark_file.js';
 /** `unverified`: the peers have not been asked since the start. */
 export type StorageState = 'unverified' | 'current' | 'rolledBack';
 
-/** An environment variable: 1 accepts storage whatever the peers remember. */
+/** An environment variable: with 1, a rollback is accepted when it is detected, as by `dmg system accept-rollback`. */
 export const ACCEPT_ROLLBACK = 'DAOS_ACCEPT_ROLLBACK';
 
 /**
@@ -34,9 +34,12 @@ export class StorageHistory {
   /** `now` returns rising values. */
   static async open(dir: string, now: () => Epoch): Promise<StorageHistory> {
     const file = new MarkFile(dir);
-    const history = new StorageHistory(file, await file.read(), now);
-    if (process.env[ACCEPT_ROLLBACK] === '1') history.accept();
-    return history;
+    return new StorageHistory(file, await file.read(), now);
+  }
+
+  /** The highest mark of each peer. */
+  get witnessed(): ReadonlyMap<number, Epoch> {
+    return this.peers;
   }
 
   /** Remembers the mark of a peer, and returns the highest that it had reported. */

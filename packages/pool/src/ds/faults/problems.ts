@@ -65,8 +65,8 @@ function faultsOfRank(rank: number, report: RankReport, { name, reports }: Probl
   const devices = `dmg storage query list-devices --rank=${rank}`;
   if (stalled !== undefined) add('stalled_ranks', `on rank ${rank}, ${stalled} does not respond`, devices);
   if (isRolledBack) {
-    const text = `the storage of rank ${rank} has gone back in time; it serves nothing until it is excluded and reintegrated`;
-    add('rolled_back_ranks', text, `dmg pool exclude --ranks=${rank} ${name}`);
+    const text = `the storage of rank ${rank} has gone back in time; it serves nothing until it is refilled or the rollback is accepted`;
+    add('rolled_back_ranks', text, 'dmg system accept-rollback --dry-run');
   }
   if (slowWriteSeconds > 0) add('slow_ranks', `a write on rank ${rank} has been waiting for ${slowWriteSeconds} s`, devices);
   if (writeError !== undefined) {

@@ -36,7 +36,7 @@ export function serviceToleranceExpected({ map, serviceFactor, containers }: Tol
 }
 
 /** Further fault domains that a container may lose; -1 when some of its data is unavailable already. */
-export function containerTolerance({ map, deadRanks }: ToleranceFacts, container: ContainerState): number {
+export function containerTolerance({ map, deadRanks }: Pick<ToleranceFacts, 'map' | 'deadRanks'>, container: ContainerState): number {
   if (container.unclean) return -1;
   const isDead = (target: PoolTarget): boolean => isServing(target) && deadRanks.includes(target.rank);
   const isExposed = (target: PoolTarget): boolean => isDead(target) || (isMissing(target) && target.failSeq > container.healthyVersion);
@@ -68,13 +68,19 @@ export function isServing({ status }: PoolTarget): boolean {
   return (status & (UPIN | DRAIN)) !== 0;
 }
 
+/** Some target of the rank serves. */
+export function isInService(map: PoolMap, rank: number): boolean {
+  const domain = map.rankDomain(rank);
+  return domain !== undefined && map.targetsOf(domain).some(isServing);
+}
+
 /** False until the extension that adds a target has finished. */
 function hasServed({ status, failSeq }: PoolTarget): boolean {
   return status !== NEW && !(status === UP && failSeq <= 1);
 }
 
 /** Its data has not been rebuilt yet, neither elsewhere nor on the target itself. */
-function isMissing({ status, flags }: PoolTarget): boolean {
+export function isMissing({ status, flags }: PoolTarget): boolean {
   return status === DOWN || (status === UP && (flags & ComponentFlag.DOWN2UP) !== 0);
 }
 

@@ -46,6 +46,15 @@ export class LeaseHolder {
 
   constructor(private readonly host: HolderHost) {}
 
+  get hasLease(): boolean {
+    return this.state.untilMs > this.host.clock.monotonicMs();
+  }
+
+  /** Publishes the state again. */
+  announce(): void {
+    this.host.publish({ ...this.state, storage: this.host.history.state });
+  }
+
   /** Renews at once. Resolves when all replicas have replied or failed. */
   renew(): Promise<void> {
     this.urgedMs = this.host.clock.monotonicMs();
@@ -132,7 +141,7 @@ export class LeaseHolder {
   private schedule(mapVersion: number): void {
     const { clock, history } = this.host;
     const nowMs = clock.monotonicMs();
-    const isServing = this.state.untilMs > nowMs && this.state.writable >= mapVersion;
+    const isServing = this.hasLease && this.state.writable >= mapVersion;
     const isIdle = isServing || mapVersion === 0 || history.state === 'rolledBack';
     const pauseMs = isIdle ? RENEW_MS : Math.min(RETRY_MS_MAX, Math.max(RETRY_MS_MIN, (nowMs - this.urgedMs) / 4));
     this.timer?.cancel();

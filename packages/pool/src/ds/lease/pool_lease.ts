@@ -1,11 +1,12 @@
-import { TAG_SYSTEM, type RpcReply } from '@daos/cart';
-import { DaosError, Retry, hlcToMs, type Epoch, type Uuid } from '@daos/common';
+import { TAG_SYSTEM, type CallResult, type RpcReply } from '@daos/cart';
+import { DaosError, Retry, hlcToMs, isDaosError, type Epoch, type Uuid } from '@daos/common';
 import { RasId, RasSeverity, RasType, raiseRas } from '@daos/engine';
 import { RateLimit, errorMessage, getLogger, systemClock } from '@daos/gurt';
-import { ACCEPT_ROLLBACK, StorageHistory } from '@daos/rdb';
+import { StorageHistory, type StorageState } from '@daos/rdb';
 
-import { POOL_LEASE, type LeaseGrant, type LeaseRenewal } from '../../lease_rpc.js';
+import { POOL_LEASE, POOL_LEASE_MUTUAL, type LeaseGrant, type LeaseRenewal } from '../../lease_rpc.js';
 import { OwnFaults } from '../faults/own_faults.js';
+import { isInService } from '../health/tolerance.js';
 import { ChildOp, type LeaseArgs } from '../shard/child.js';
 import type { PoolMapRecord } from '../shard/storage.js';
 import type { PoolSystem } from '../system.js';
@@ -29,6 +30,8 @@ export class PoolLease {
   private readonly complaints = new RateLimit(COMPLAINT_MS);
   private ticker: NodeJS.Timeout | undefined;
   private isAlone = false;
+  private isInService = false;
+  private fenced = false;
   private marking: Promise<void> | undefined;
 
   private constructor(
@@ -52,8 +55,10 @@ export class PoolLease {
       send: (rank, renewal, wantsMap) => this.send(rank, renewal, wantsMap),
       rolledBack: (witnessed) => this.rolledBack(witnessed),
       // A target that misses a state stops serving by itself.
-      publish: (state) => void xs.onTargets<LeaseArgs, void>(ChildOp.LEASE, { pool, state }).catch(() => undefined),
+      publish: (state) =>
+        void xs.onTargets<LeaseArgs, void>(ChildOp.LEASE, { pool, state: { ...state, storage: this.storage } }).catch(() => undefined),
     });
+    if (this.servedUntil === 0n) history.witness(xs.engine.rank, history.mark);
   }
 
   /** `isNew`: the pool's storage has just been created. */
@@ -61,6 +66,38 @@ export class PoolLease {
     const history = await StorageHistory.open(system.storage.dir(pool), () => system.xs.hlc.get());
     if (isNew) history.accept();
     return new PoolLease(system, pool, history);
+  }
+
+  /** A fenced rank is treated like one that is rolled back. */
+  get storage(): StorageState {
+    return this.fenced ? 'rolledBack' : this.history.state;
+  }
+
+  get isFenced(): boolean {
+    return this.fenced;
+  }
+
+  /** When this storage last served the pool. The mark cannot tell, because every start advances it. Stored among the marks of the peers. */
+  get servedUntil(): Epoch {
+    return this.history.witnessed.get(this.system.xs.engine.rank) ?? 0n;
+  }
+
+  /** While a rollback is being accepted, the rank neither serves nor grants. */
+  setFenced(isFenced: boolean): void {
+    this.fenced = isFenced;
+    this.holder.announce();
+    void this.renew();
+  }
+
+  /** A peer remembers this mark of the rank. */
+  judge(witnessed: Epoch): void {
+    if (this.history.state !== 'rolledBack' && this.history.isContradictedBy(witnessed)) this.rolledBack(witnessed);
+  }
+
+  /** Durably makes the storage current, whatever the peers remember. */
+  async accept(): Promise<void> {
+    this.history.accept();
+    await this.history.advance();
   }
 
   start(mapVersion: number): void {
@@ -76,7 +113,9 @@ export class PoolLease {
 
   mapAdopted(mapVersion: number): void {
     this.mapVersion = mapVersion;
-    this.isAlone = this.system.serviceRecord(this.pool) !== undefined && this.system.lookup(this.pool).map?.ranks().length === 1;
+    const map = this.system.serviceRecord(this.pool) && this.system.lookup(this.pool).map;
+    this.isAlone = map?.ranks().length === 1;
+    this.isInService = map !== undefined && isInService(map, this.system.xs.engine.rank);
     void this.renew();
   }
 
@@ -93,7 +132,7 @@ export class PoolLease {
     if (!map || !record) {
       return { output: { isGranted: false, mapVersion: 0, replicas, settled: 0, writable: 0, horizon: 0n, witnessed } };
     }
-    const view = { map, replicas, isCurrent: history.state === 'current', nowMs: processClockMs() };
+    const view = { map, replicas, isCurrent: this.storage === 'current', nowMs: processClockMs() };
     const output = { ...this.grantor.renew(rank, renewal, view), witnessed };
     if (!wantsMap || map.version <= renewal.mapVersion) return { output };
     const { term, leaderRank, svcRanks } = record;
@@ -104,8 +143,7 @@ export class PoolLease {
   async discarded(): Promise<void> {
     if (this.history.state !== 'rolledBack') return;
     await this.system.services.stop(this.pool, { destroy: true });
-    this.history.accept();
-    await this.history.advance();
+    await this.accept();
     await this.renew();
   }
 
@@ -125,9 +163,8 @@ export class PoolLease {
 
   private async send(rank: number, renewal: LeaseRenewal, wantsMap: boolean): Promise<LeaseGrant> {
     const { system, pool } = this;
-    const options = { timeoutMs: LEASE_MS / 2, signal: system.stopping.signal };
     try {
-      const { output, data } = await system.caller.call({ rank, tag: TAG_SYSTEM }, POOL_LEASE, { pool, wantsMap, ...renewal }, options);
+      const { output, data } = await this.call(rank, { pool, wantsMap, ...renewal });
       const { service, mapVersion } = output;
       if (service) system.updateMap(pool, { ...service, mapVersion, map: Buffer.from(data) }).catch((error) => this.complain('map', error));
       return output;
@@ -137,9 +174,26 @@ export class PoolLease {
     }
   }
 
+  private async call(rank: number, input: LeaseRenewal & { pool: Uuid; wantsMap: boolean }): Promise<CallResult<LeaseAnswer>> {
+    const { system, history } = this;
+    const to = { rank, tag: TAG_SYSTEM };
+    const options = { timeoutMs: LEASE_MS / 2, signal: system.stopping.signal };
+    if (rank === system.xs.engine.rank) return system.caller.call(to, POOL_LEASE, input, options);
+    try {
+      const result = await system.caller.call(to, POOL_LEASE_MUTUAL, { witnessed: history.witnessed.get(rank) ?? 0n, ...input }, options);
+      history.witness(rank, result.output.mark);
+      return result;
+    } catch (error) {
+      if (!isDaosError(error, 'UNREG')) throw error;
+      return system.caller.call(to, POOL_LEASE, input, options);
+    }
+  }
+
   /** Advances the own mark, and stores those of the peers. A pool of one rank has no witness. */
   async mark(): Promise<void> {
     if (this.isAlone) return;
+    const { engine, hlc } = this.system.xs;
+    if (this.isInService && this.holder.hasLease && this.storage === 'current') this.history.witness(engine.rank, hlc.get());
     await (this.marking ??= this.history
       .advance()
       .catch((error: unknown) => this.complain('mark', error))
@@ -154,9 +208,11 @@ export class PoolLease {
       id: RasId.POOL_STORAGE_ROLLED_BACK,
       type: RasType.INFO,
       severity: RasSeverity.ERROR,
-      msg: `the storage of this rank has gone back in time${lost}; it serves nothing until it is refilled (${ACCEPT_ROLLBACK}=1 overrides that)`,
+      msg: `the storage of this rank has gone back in time${lost}; it serves nothing until it is refilled, or until dmg system accept-rollback`,
       poolUuid: pool,
     });
+    this.holder.announce();
+    system.restores.detected(pool);
   }
 
   private complain(subject: 'map' | 'mark', error: unknown): void {

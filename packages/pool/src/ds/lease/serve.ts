@@ -1,8 +1,17 @@
 import type { RpcRequest } from '@daos/cart';
 import { DaosError } from '@daos/common';
 
-import { POOL_DISCARDED, POOL_LEASE, POOL_LEAVE, POOL_LIST_DOUBTS, POOL_PROBE, POOL_REPORT_FAILURE } from '../../lease_rpc.js';
+import {
+  POOL_DISCARDED,
+  POOL_LEASE,
+  POOL_LEASE_MUTUAL,
+  POOL_LEAVE,
+  POOL_LIST_DOUBTS,
+  POOL_PROBE,
+  POOL_REPORT_FAILURE,
+} from '../../lease_rpc.js';
 import { poolLeave } from '../faults/leave.js';
+import { isInService } from '../health/tolerance.js';
 import { poolHandle } from '../ops/handles.js';
 import { checkServer, servePoolRpc } from '../serve.js';
 import type { PoolSystem } from '../system.js';
@@ -13,6 +22,15 @@ export function serveLeases(system: PoolSystem): void {
   caller.handle(POOL_LEASE, (request) => {
     const { pool, wantsMap, ...renewal } = request.input;
     return system.lookup(pool).lease.grant(senderOf(POOL_LEASE.name, request), renewal, wantsMap);
+  });
+  caller.handle(POOL_LEASE_MUTUAL, (request) => {
+    const { pool, wantsMap, witnessed, ...renewal } = request.input;
+    const { lease, map } = system.lookup(pool);
+    const rank = senderOf(POOL_LEASE_MUTUAL.name, request);
+    // An excluded rank is refilled anyway, so what it remembers must not stop the service.
+    if (map && isInService(map, rank)) lease.judge(witnessed);
+    const reply = lease.grant(rank, renewal, wantsMap);
+    return { ...reply, output: { ...reply.output, mark: lease.history.mark } };
   });
   caller.handle(POOL_PROBE, async (request) => {
     checkServer(POOL_PROBE.name, request);

@@ -33,6 +33,7 @@ const log = getLogger('pool');
  * DER_NOTLEADER when another replica has to do it.
  */
 export async function poolChangeTargets(service: PoolService, op: OpId, change: TargetsChange): Promise<PoolMapChange> {
+  checkNotRestoring(service);
   const write = (): Promise<PoolMapChange> =>
     service.write(op, async (tx) => changeTargets(service, tx, change), mapChangeDecode, { isUrgent: change.op === MapOp.EXCLUDE });
   if (change.op !== MapOp.REINT) return write();
@@ -44,6 +45,7 @@ export async function poolChangeTargets(service: PoolService, op: OpId, change: 
 
 /** Adds ranks to the pool; see `planExtension`. What an extension that was taken back has left there is deleted first. */
 export async function poolExtend(service: PoolService, op: OpId, extension: Extension): Promise<PoolMapChange> {
+  checkNotRestoring(service);
   const left = service.map.targetsByStatus(ComponentStatus.NEW).filter(({ rank }) => extension.ranks.includes(rank));
   await service.rebuild?.discard(byRank(left));
   return service.write(
@@ -54,6 +56,11 @@ export async function poolExtend(service: PoolService, op: OpId, extension: Exte
     },
     mapChangeDecode,
   );
+}
+
+function checkNotRestoring({ host, uuid }: PoolService): void {
+  if (host.isRestoring?.(uuid))
+    throw new DaosError('BUSY', `pool ${uuid}: a rollback is being accepted; dmg system accept-rollback waits for that`);
 }
 
 /** Queues the change of targets in a transaction. */

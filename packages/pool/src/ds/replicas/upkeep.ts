@@ -132,7 +132,8 @@ export class ReplicaUpkeep {
   private async isReplicaExpected(): Promise<boolean> {
     const { service } = this;
     const awaited = ComponentStatus.UP | ((await service.read(rebuildHoldMs)) > 0 ? ComponentStatus.DOWN : 0);
-    const replicas = service.serviceRanks();
+    // A leader that is out itself needs other replicas, to which it can hand over.
+    const replicas = service.serviceRanks().filter((rank) => rank !== service.host.rank);
     const isOut = (rank: number): boolean => service.map.rankDomain(rank)?.status !== ComponentStatus.UPIN;
     return service.map.targetsByStatus(awaited).some(({ rank }) => replicas.includes(rank) && isOut(rank));
   }

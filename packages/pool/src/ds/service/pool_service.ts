@@ -49,6 +49,8 @@ export interface PoolServiceHost {
   tellReplicas(pool: Uuid, ranks: readonly number[], term: number): void;
   /** The leases and reports of the pool's ranks; absent where the service runs without targets. */
   watch?(pool: Uuid): RankWatch;
+  /** This replica leads the acceptance of a rollback, so it neither changes the map by itself nor moves data. */
+  isRestoring?(pool: Uuid): boolean;
   /** Space of the pool on the targets of one rank. */
   queryRank(pool: Uuid, rank: number): Promise<TargetSpace[]>;
 }
@@ -75,6 +77,8 @@ export interface PoolServiceExtension {
   containerStates?(tx: RdbTx): ContainerState[];
   /** Excluded targets are about to be reintegrated, and still hold what they held when they left. */
   targetsReturning?(targets: readonly PoolTarget[], audit: AuditTargets): Promise<void>;
+  /** A rollback has been accepted, and has left the `torn` containers without a consistent state. */
+  restored?(torn: readonly Uuid[]): Promise<void>;
   /** What the pool or the system lets happen by itself has changed. */
   policyChanged?(): void;
   /** Brings metadata of an older layout up to the present one. */
@@ -183,6 +187,10 @@ export class PoolService implements RsvcLeader {
     for (const extension of this.extensions) await extension.targetsReturning?.(targets, audit);
   }
 
+  async restored(torn: readonly Uuid[]): Promise<void> {
+    for (const extension of this.extensions) await extension.restored?.(torn);
+  }
+
   policyChanged(): void {
     for (const extension of this.extensions) extension.policyChanged?.();
   }
@@ -219,7 +227,9 @@ export class PoolService implements RsvcLeader {
     }
     failPoint(FailId.POOL_CREATE_FAIL_STEP_UP, 'GRPVER', `the step-up of pool ${this.uuid}`);
     this.currentMap = PoolMap.decode(this.bytes(tx, PoolKey.MAP_BUFFER), this.number(tx, PoolKey.MAP_VERSION));
-    for (const extension of this.extensions) await extension.stepUp();
+    const isRestoring = this.host.isRestoring?.(this.uuid);
+    for (const extension of this.extensions) if (!(isRestoring && extension.movesData)) await extension.stepUp();
+    if (isRestoring) return 'up';
     this.inTerm = new LeaderDuties(this, term);
     this.inTerm.start();
     this.metrics = new ServiceMetrics(this.uuid, () => ({

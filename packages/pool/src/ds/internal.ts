@@ -1,0 +1,16 @@
+// For the packages of this project only: not part of the public API.
+import type { Uuid } from '@daos/common';
+import type { Xstream } from '@daos/engine';
+
+import type { PoolRollback, RollbackOptions } from './restore/restores.js';
+import { POOL_SYSTEM } from './system.js';
+
+export type { PoolRollback, RollbackOptions };
+
+/**
+ * Begins to accept the rollback of a pool, or with `dryRun` only reports its state. Runs in the system xstream of any engine that has the
+ * pool (DER_NONEXIST otherwise). DER_UNREACH names a rank that is needed; DER_AGAIN while ranks are verifying their storage.
+ */
+export function dsPoolAcceptRollback(xs: Xstream, pool: Uuid, options: RollbackOptions): Promise<PoolRollback> {
+  return xs.tls(POOL_SYSTEM).restores.accept(pool, options);
+}
