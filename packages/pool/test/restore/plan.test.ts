@@ -1,0 +1,99 @@
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import { EPOCH_MAX, MapOp, poolMapBuild, poolMapUpdate, uuidGenerate, type PoolMap } from '@daos/common';
+
+import { keptReplica, mapOf, needsAcceptance, placementOf, planRestore, tornContainers, type Survey } from '../../src/ds/restore/plan.js';
+import { PlanFile } from '../../src/ds/restore/plan_file.js';
+import type { RankImage } from '../../src/restore_rpc.js';
+
+const MAP = poolMapBuild({ ranks: [0, 1, 2], targetsPerRank: 1 });
+const EXCLUDED = poolMapUpdate(MAP, MapOp.EXCLUDE, [2]).map;
+const REBUILT = poolMapUpdate(EXCLUDED, MapOp.FINISH_REBUILD, [2]).map;
+const at = (seconds: number): bigint => BigInt(seconds) * 16_000_000_000n;
+const knowing = (map: PoolMap) => ({ mapVersion: map.version, placement: placementOf(map) });
+
+function current(seconds: number, changes: Partial<RankImage> = {}): RankImage {
+  const flags = { isVerified: true, isRolledBack: false, isFenced: false, isFilling: false };
+  return { ...flags, ...knowing(MAP), servedUntil: at(seconds), witnessed: [], term: 3, log: { term: 3, index: seconds }, ...changes };
+}
+const old = (seconds: number, changes: Partial<RankImage> = {}) => current(seconds, { isRolledBack: true, ...changes });
+const surveyOf = (images: RankImage[], map = MAP): Survey => ({ map, images: new Map(images.entries()) });
+const momentsOf = (survey: Survey) => planRestore(survey).ranks.map(({ moment }) => moment);
+
+/** The redundancy factors with which a container is torn. */
+function torn(survey: Survey, modifiedSeconds: number, lostObjects = 0): number[] {
+  return [0, 1, 2].filter((tolerance) => {
+    const uuid = uuidGenerate();
+    const state = { uuid, label: 'c', redundancyFactor: tolerance, redundancyLevel: 1, tolerance, healthyVersion: 1, unclean: undefined };
+    return tornContainers(planRestore(survey), [state], [{ uuid, lastModified: at(modifiedSeconds), lostObjects }]).length > 0;
+  });
+}
+
+describe('the plan of a restore', () => {
+  const staggered = surveyOf([old(100), old(200), current(300)]);
+
+  it('is needed unless only an excluded minority is rolled back', () => {
+    expect(needsAcceptance(surveyOf([current(9), current(9), current(9)]))).toBe(false);
+    expect(needsAcceptance(surveyOf([current(9), current(9), old(5)], EXCLUDED))).toBe(false);
+    expect(needsAcceptance(surveyOf([current(9), current(9), old(5)]))).toBe(true);
+    expect(needsAcceptance(surveyOf([current(9), current(9, { log: undefined }), old(5)], EXCLUDED))).toBe(true);
+  });
+
+  it('is needed after an acceptance that ended before its plan was stored', () => {
+    expect(needsAcceptance(surveyOf([current(9), current(9, { isFenced: true }), current(9)]))).toBe(true);
+  });
+
+  it('keeps the replica with the highest last term, and then the longest log', () => {
+    expect(keptReplica(staggered)).toBe(2);
+    expect(keptReplica(surveyOf([old(100), old(200, { log: { term: 4, index: 1 } }), current(300)]))).toBe(1);
+    expect(() => keptReplica(surveyOf([current(1, { log: undefined })]))).toThrow('no running rank has a replica');
+  });
+
+  it('trusts a rank that stopped early only if the newest image has witnessed it', () => {
+    expect(momentsOf(surveyOf([old(100), current(200), current(300)]))).toEqual([at(100), EPOCH_MAX, EPOCH_MAX]);
+    expect(momentsOf(surveyOf([old(100), current(200), current(300, { log: undefined })]))).toEqual([at(100), at(200), EPOCH_MAX]);
+  });
+
+  it('calls a container torn if more ranks lack its last modification than it tolerates', () => {
+    expect([50, 150, 250, 301].map((seconds) => torn(staggered, seconds))).toEqual([[], [0], [0, 1], [0, 1]]);
+    expect(torn(staggered, 50, 1)).toEqual([0, 1, 2]);
+  });
+
+  it('does not count on an image from before a rebuild, or of a rank that was being filled', () => {
+    expect(torn(surveyOf([old(100), current(300, knowing(REBUILT))], REBUILT), 50)).toEqual([0]);
+    const filling = surveyOf([old(100), old(200, { isFilling: true, mapVersion: 0 }), current(300)]);
+    expect(momentsOf(filling)).toEqual([at(100), 0n, EPOCH_MAX]);
+  });
+
+  it('excludes an absent rank', () => {
+    const survey = surveyOf([old(100), current(200)]);
+    expect(mapOf(planRestore(survey)).disabledRanks()).toEqual([2]);
+    expect(torn(survey, 150)).toEqual([0, 1]);
+  });
+
+  it('undoes an exclusion only if no serving rank has seen it', () => {
+    const disabled = (second: RankImage) => mapOf(planRestore(surveyOf([old(100), second, current(300, knowing(EXCLUDED))], EXCLUDED)));
+    expect(disabled(old(200)).disabledRanks()).toEqual([]);
+    expect(disabled(current(400, knowing(EXCLUDED))).disabledRanks()).toEqual([2]);
+  });
+
+  it('is stored as version 0.3.0 stores it', async () => {
+    const frozen = Buffer.from('94ce000186a3ce000186a1c4036d6170919302cf000000218711a000cf0000001dcd650000', 'hex');
+    const plan = { term: 100_003, mapVersion: 100_001, map: Buffer.from('map'), ranks: [{ rank: 2, moment: at(9), completeUntil: at(8) }] };
+    const directory = await mkdtemp(join(tmpdir(), 'daos-plan-'));
+    try {
+      const file = new PlanFile(directory);
+      await writeFile(join(directory, 'restore_v1'), frozen);
+      const read = (await file.read())!;
+      expect({ ...read, map: Buffer.from(read.map) }).toEqual(plan);
+      await file.remove();
+      expect(await file.read()).toBeUndefined();
+      await file.write(plan);
+      expect(await readFile(join(directory, 'restore_v1'))).toEqual(frozen);
+    } finally {
+      await rm(directory, { recursive: true });
+    }
+  });
+});
