@@ -3,7 +3,7 @@ import { MgmtMethod } from '@daos/drpc';
 import { PoolQueryBit } from '@daos/pool/rpc';
 import type { MessageType } from '@daos/proto';
 import { DevManageResp, DevReplaceReq, NvmeDevState, SmdDevReq, SmdDevResp } from '@daos/proto/ctl/smd';
-import { PoolCreateReq, PoolCreateResp, PoolDrainReq, PoolExcludeReq, PoolExtendReq } from '@daos/proto/mgmt/pool';
+import { PoolCreateReq, PoolCreateResp, PoolDrainReq, PoolEvictReq, PoolExcludeReq, PoolExtendReq } from '@daos/proto/mgmt/pool';
 import { PoolQueryReq, PoolQueryResp, PoolRebuildStartReq, PoolRebuildStopReq, PoolReintReq } from '@daos/proto/mgmt/pool';
 import { PoolRebuildStatus_State } from '@daos/proto/mgmt/pool';
 import { DaosResp } from '@daos/proto/mgmt/svc';
@@ -12,7 +12,8 @@ import { InvariantError } from '@daos/simulation';
 import type { Cluster } from './cluster.js';
 import { POOL_UUID, USER } from './control_plane.js';
 
-const PLAIN_IS_LOST = 'container plain is unclean: all failed ranks are back';
+const IS_LOST = 'is unclean: all failed ranks are back';
+const PLAIN_IS_LOST = `container plain ${IS_LOST}`;
 const POLL_MS = 2000;
 const CALL_MS_MAX = 70_000;
 /** After the last fault. It covers a rebuild that was held back, and the reintegration of one rank after another. */
@@ -30,6 +31,7 @@ export class Administrator {
   readonly suspectDisks = new Set<number>();
   private emptyBytesPerTarget = 0;
   private pendingCommands = 0;
+  private isRestored = false;
   private rebuildCommand: 'stop' | 'start' | undefined;
 
   constructor(private readonly cluster: Cluster) {}
@@ -103,6 +105,14 @@ export class Administrator {
     this.removed.clear();
   }
 
+  /** Returns all ranks to the pool, and evicts the clients. Any container may stay unhealthy. */
+  async afterRestore(): Promise<void> {
+    this.isRestored = true;
+    for (const { id } of this.cluster.servers) this.removed.add(id);
+    await this.untilHealthy();
+    await this.call(MgmtMethod.POOL_EVICT, PoolEvictReq, {}, DaosResp);
+  }
+
   /** With all containers destroyed, the data tier has to become as empty as that of the new pool. */
   async untilEmpty(): Promise<void> {
     const { simulation } = this.cluster;
@@ -126,7 +136,9 @@ export class Administrator {
     await this.interruptRebuild(rebuild?.state === PoolRebuildStatus_State.BUSY);
     for (const rank of this.removed) if (disabledRanks.match(/\d+/g)?.includes(`${rank}`)) await this.reintegrate(rank);
     const isExpected = (text: string): boolean =>
-      text.startsWith('warning') || (this.mayHaveLostPlainData && text.startsWith(PLAIN_IS_LOST));
+      text.startsWith('warning') ||
+      (this.mayHaveLostPlainData && text.startsWith(PLAIN_IS_LOST)) ||
+      (this.isRestored && text.includes(IS_LOST));
     return [
       ...(health?.problems.map(({ text }) => text).filter((text) => !isExpected(text)) ?? []),
       ...(control.readyRanks().length < servers.length ? ['an engine has not joined'] : []),

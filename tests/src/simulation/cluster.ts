@@ -58,10 +58,15 @@ export class Cluster {
     this.onLog(`${(this.simulation.nowMs / 1000).toFixed(3).padStart(8)} ${text}`);
   }
 
+  /** Undefined unless it has joined. */
+  engineOf(host: Host): { readonly engine: RunningEngine; readonly thread: SimThread } | undefined {
+    return this.control.readyRanks().includes(host.id) ? this.engines.get(host) : undefined;
+  }
+
   /** As SIGTERM does; `ended` is called when the engine is down, and has to release the host. An engine that is starting is killed. */
   stop(host: Host, ended: () => void): void {
     const { incarnation } = host;
-    const running = this.control.readyRanks().includes(host.id) ? this.engines.get(host) : undefined;
+    const running = this.engineOf(host);
     let isOver = false;
     const end = (): void => {
       if (isOver) return;

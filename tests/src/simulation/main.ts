@@ -7,9 +7,10 @@ import { nameOf } from './faults.js';
 import { PLANTED_BUGS } from './planted_bugs.js';
 import { buildProgram } from './program.js';
 import { RareBranches } from './rare_branches.js';
-import { systemScenario, type RunReport } from './scenario.js';
+import { restoreScenario, systemScenario, type RunReport } from './scenario.js';
 
 const USAGE = `usage: node main.js [OPTION...] SEED|FIRST-LAST...
+  --restore          restore servers from images, instead of the other faults
   --log              print the logs of all hosts
   --branches         report the error branches that few seeds or none have reached
   --shrink RUNS      spend up to this many runs on removing faults from a failing schedule (default 0)
@@ -31,7 +32,10 @@ function parse() {
   const text = { type: 'string' } as const;
   const flag = { type: 'boolean' } as const;
   try {
-    return parseArgs({ allowPositionals: true, options: { log: flag, branches: flag, shrink: text, 'fault-seconds': text, plant: text } });
+    return parseArgs({
+      allowPositionals: true,
+      options: { restore: flag, log: flag, branches: flag, shrink: text, 'fault-seconds': text, plant: text },
+    });
   } catch (error) {
     return refuse((error as Error).message);
   }
@@ -54,13 +58,14 @@ function summaryOf(reports: readonly RunReport[]): string {
 
 const { values, positionals } = parse();
 if (positionals.length === 0) refuse('no seed was given');
+if (values.restore && values['fault-seconds'] !== undefined) refuse('--fault-seconds does not apply to --restore');
 const bug = values.plant === undefined ? undefined : (PLANTED_BUGS[values.plant] ?? refuse(`there is no bug "${values.plant}"`));
 const shrink = { runsMax: numberOf(values.shrink ?? '0') };
 const reports = new Map<number, RunReport>();
 let current = 0;
 const branches = values.branches ? await RareBranches.start() : undefined;
 const program = await buildProgram(bug);
-const system = systemScenario(program, {
+const system = (values.restore ? restoreScenario : systemScenario)(program, {
   faultSecondsMax: values['fault-seconds'] === undefined ? undefined : numberOf(values['fault-seconds']),
   onLog: (line) => values.log && console.log(line),
   onReport: (report) => reports.set(current, report),

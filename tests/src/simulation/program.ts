@@ -18,6 +18,7 @@ const LIBRARIES = [
   'engine',
   'mgmt/ds',
   'pool/ds',
+  'pool/internal',
   'container/ds',
   'dtx/ds',
   'object/ds',

@@ -4,6 +4,7 @@ import { Administrator } from './administrator.js';
 import { Clients } from './clients.js';
 import { Cluster } from './cluster.js';
 import { HEALTHY, defineFaults, endOf, faultsOf, hostAtRiskOf, mustBeMasked } from './faults.js';
+import { runRestore } from './restore/restore.js';
 import { settingsOf } from './settings.js';
 
 const START_MS_MAX = 60_000;
@@ -34,6 +35,19 @@ export function systemScenario(program: SimProgram, { faultSecondsMax, onLog, on
       const cluster = new Cluster(simulation, program, settingsOf(simulation.seed), onLog);
       const clients = await failingOnRejections(simulation, () => run(cluster));
       onReport({ virtualMs: simulation.nowMs, faults: simulation.faults, ...clients.counts });
+    },
+  };
+}
+
+/** Servers are restored from images; see `runRestore`. */
+export function restoreScenario(program: SimProgram, { onLog, onReport }: SystemOptions): Scenario<never> {
+  return {
+    name: 'restore',
+    faults: () => [],
+    async run(simulation) {
+      const cluster = new Cluster(simulation, program, settingsOf(simulation.seed), onLog);
+      const counts = await failingOnRejections(simulation, () => runRestore(cluster));
+      onReport({ virtualMs: simulation.nowMs, faults: [], ...counts });
     },
   };
 }

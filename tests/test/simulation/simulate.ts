@@ -23,8 +23,8 @@ export function simulate(...args: string[]): Promise<{ status: unknown; lines: s
 }
 
 /** Runs the seeds in one process, expects each to pass, and returns their traces. */
-export async function expectToPass(seeds: readonly number[]): Promise<string[]> {
-  const { status, lines } = await simulate(...seeds.map(String));
+export async function expectToPass(seeds: readonly number[], ...options: string[]): Promise<string[]> {
+  const { status, lines } = await simulate(...options, ...seeds.map(String));
   const failures = lines.filter((line) => !/^(seed \d+ passed|\d+ seeds passed|faults:|$)/.test(line));
   expect({ status, failures }).toEqual({ status: 0, failures: [] });
   const traces = lines.flatMap((line) => /^seed \d+ passed: trace \S+ \d+ events/.exec(line) ?? []);
