@@ -1,5 +1,5 @@
 import { LruMap } from '@daos/gurt';
-import { DaosError, isDaosError, type Uuid } from '@daos/common';
+import { DaosError, isDaosError, type Epoch, type Uuid } from '@daos/common';
 import { tlsKey, TlsTag, type TargetXstream } from '@daos/engine';
 import { POOL_CHILDREN, dsPoolChildLookup, type DsPoolChild, type PoolChildren } from '@daos/pool/ds';
 import type { ScrubPlace, VosContainer, VosTier } from '@daos/vos';
@@ -8,6 +8,7 @@ import { GRANT_HAS_QUOTA } from '../types.js';
 import { OpenContainer, TargetHandle } from './admission/target_handle.js';
 import type { StripeEncoding } from './aggregate/encoding.js';
 import type { AggregationHold } from './aggregate/holds.js';
+import type { ContHistory } from './aggregate/pool_aggregator.js';
 import { startAggregation, type TargetAggregation } from './aggregate/target_aggregation.js';
 import type { ContGrant } from './cont_service.js';
 import type { DsContHandle } from './handle.js';
@@ -153,6 +154,11 @@ export class ContTarget {
   /** See `dsContOnAggregation`. */
   onAggregation(make: (pool: Uuid) => StripeEncoding): void {
     this.background.aggregation.onAggregation(make);
+  }
+
+  /** See `dsContAggregationGap`. */
+  get aggregationGap(): Epoch {
+    return this.background.aggregation.poolWideGap;
   }
 
   /** See `dsContReclaimFor`. */
@@ -383,6 +389,16 @@ export function dsContShard<T>(xs: TargetXstream, pool: Uuid, container: Uuid, w
  */
 export function dsContHoldStill(xs: TargetXstream, pool: Uuid): Promise<AggregationHold | undefined> {
   return xs.tls(CONT_TARGET).holdStill(pool);
+}
+
+/** No target aggregates epochs that are younger than this. */
+export function dsContAggregationGap(xs: TargetXstream): Epoch {
+  return xs.tls(CONT_TARGET).aggregationGap;
+}
+
+/** The epochs of a container's snapshots, ascending: asks the leader. DER_NONEXIST when it is gone, or going. */
+export async function dsContSnapshots(xs: TargetXstream, pool: Uuid, container: Uuid): Promise<readonly Epoch[]> {
+  return (await xs.onSystem<ContUuids, ContHistory>(ContTargetOp.HISTORY, { pool, container })).snapshots;
 }
 
 /** By which rules a container's objects are placed: asks the leader. DER_NONEXIST when it is gone, or going. */

@@ -56,7 +56,7 @@ export { poolEndMovement, type MovementEnd } from './membership/end_movement.js'
 export { PATH_ROOT as POOL_PATH_ROOT, PoolKey } from './service/layout.js';
 export type { ContainerState } from './service/container_state.js';
 export { isOutAfterFailure, type TargetFailure } from './membership/return_plan.js';
-export type { AuditTargets, ContainerAudit, PoolDiscardOptions, PoolRebuild } from './service/pool_rebuild.js';
+export type { AuditTargets, ContainerAudit, PoolDiscardOptions, PoolRebuild, ReconciledContainer } from './service/pool_rebuild.js';
 export { dsPoolSvcAddReplicas, dsPoolSvcRemoveReplicas, dsPoolSvcStop } from './replicas/client.js';
 export { PoolStorage } from './shard/storage.js';
 export { storedEpoch } from './shard/stored_epoch.js';

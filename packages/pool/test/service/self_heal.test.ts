@@ -126,6 +126,7 @@ describe('a pool whose ranks die', () => {
         start: async () => undefined,
         stop: async () => undefined,
         audit: async () => [],
+        reconcile: async () => [],
         discard: (targets, options) => (discards.push({ targets, ...options }), discard(targets, options)),
       };
       await create([() => ({ ...mover, rebuild })]);

@@ -48,6 +48,7 @@ const MODULES = [
   { url: import.meta.resolve('@daos/object/ds'), exportName: 'objModule' },
   { url: new URL('./engine_side.js', import.meta.url).href, exportName: 'engineSideModule' },
   { url: new URL('./probe_module.js', import.meta.url).href, exportName: 'probeModule' },
+  { url: new URL('./image_module.js', import.meta.url).href, exportName: 'imageModule' },
 ];
 const USER = { machineName: 'host1', user: 'alice@', group: 'team@', groups: [], securityContext: '' };
 

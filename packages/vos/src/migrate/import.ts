@@ -42,16 +42,31 @@ export type InTurn = <T>(work: () => Promise<T>) => Promise<T>;
  * DER_INPROGRESS when an undecided transaction is in the way, DER_UPDATE_AGAIN while the object is being discarded, DER_OVERLOAD_RETRY: try
  * again. DER_NOSPACE, DER_NVME_IO.
  */
-export async function vosShardImport(
+export function vosShardImport(
   container: VosContainer,
   oid: UnitOid,
   part: VosShardPart,
   inTurn: InTurn = (work) => work(),
 ): Promise<VosImported> {
+  return importPart(container, oid, part, inTurn, false);
+}
+
+/** As `vosShardImport`, but a value replaces a committed one of the same version, which may be corrupt. */
+export function vosShardOverwrite(container: VosContainer, oid: UnitOid, part: VosShardPart): Promise<VosImported> {
+  return importPart(container, oid, part, (work) => work(), true);
+}
+
+async function importPart(
+  container: VosContainer,
+  oid: UnitOid,
+  part: VosShardPart,
+  inTurn: InTurn,
+  overwrites: boolean,
+): Promise<VosImported> {
   const beside = part.data.values();
   const total = { records: 0, bytes: 0, changes: 0 };
   for (const slice of partSlices(part.rows)) {
-    const { records, bytes, changes } = await inTurn(async () => new Import(stateOf(container), oid, slice, beside).run());
+    const { records, bytes, changes } = await inTurn(async () => new Import(stateOf(container), oid, slice, beside, overwrites).run());
     total.records += records;
     total.bytes += bytes;
     total.changes += changes;
@@ -89,6 +104,7 @@ class Import {
     private readonly slice: PartSlice,
     /** The part's remaining values that stand beside its rows. */
     private readonly beside: Iterator<Uint8Array, undefined>,
+    private readonly overwrites: boolean,
   ) {}
 
   async run(): Promise<VosImported> {
@@ -237,7 +253,7 @@ class Import {
     const { record } = row;
     this.met(record.epoch);
     const present = record.isExtent ? extents.find(akey, record) : singles.recordAt(akey, record.epoch);
-    if (present && !this.isLeftOver(present.owner)) return;
+    if (present && !this.isLeftOver(present.owner) && !(this.overwrites && present.owner === 0)) return;
     const stored = this.stored(row);
     if (record.isExtent) extents.write(akey, stored);
     else singles.write(akey, stored);

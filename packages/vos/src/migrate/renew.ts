@@ -73,7 +73,12 @@ async function ownDigests(container: VosContainer, request: VosShardDigestsReque
   }
 }
 
-function forgetDkey(container: VosContainer, { oid, flavours, epr }: Renewal, key: Uint8Array): Promise<void> {
+/** Discards the versions of one dkey in a range of epochs. */
+export function forgetDkey(
+  container: VosContainer,
+  { oid, flavours, epr }: Pick<Renewal, 'oid' | 'flavours' | 'epr'>,
+  key: Uint8Array,
+): Promise<void> {
   const state = stateOf(container);
   return state.runSliced(() => new Discard(state, epr, {}).runForDkey(oid, key, flavours.dkey));
 }

@@ -1,4 +1,4 @@
-import type { Uuid } from '@daos/common';
+import type { Epoch, Uuid } from '@daos/common';
 
 import type { RankTargets } from '../../membership_rpc.js';
 import type { PoolRebuildStatus } from '../../types.js';
@@ -19,6 +19,22 @@ export interface PoolRebuild {
   audit(targets: readonly Required<RankTargets>[], containers: readonly ContainerAudit[]): Promise<Uuid[]>;
   /** Empties what targets hold of the pool, before they are taken into it: their data are copied anew. */
   discard(targets: readonly Required<RankTargets>[], options?: PoolDiscardOptions): Promise<void>;
+  /**
+   * Decides all transactions and makes the shards of each group agree, after ranks were restored from images of different `moments`. Other
+   * ranks are not called. No client I/O may run, and the rebuild leader need not. Idempotent, and durable when it resolves.
+   *
+   * `complete`: the ranks whose images have all shards that the map gives them. Only what these lack counts as deleted. Default: all
+   * ranks if the pool has never moved data, and otherwise those of the highest moment.
+   */
+  reconcile(moments: ReadonlyMap<number, Epoch>, signal: AbortSignal, complete?: ReadonlySet<number>): Promise<ReconciledContainer[]>;
+}
+
+export interface ReconciledContainer {
+  readonly uuid: Uuid;
+  /** The newest modification on any target, punches and the encoding of stripes included; 0 if there is none. */
+  readonly lastModified: Epoch;
+  /** Objects with something that could not be reconciled. */
+  readonly lostObjects: number;
 }
 
 export interface PoolDiscardOptions {

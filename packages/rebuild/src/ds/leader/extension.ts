@@ -1,4 +1,4 @@
-import { ComponentStatus, isDaosError, retrying, type Uuid } from '@daos/common';
+import { ComponentStatus, isDaosError, retrying, type Epoch, type Uuid } from '@daos/common';
 import { RasId, RasSeverity, RasType, raiseRas, type Xstream } from '@daos/engine';
 import { getLogger, systemClock } from '@daos/gurt';
 import {
@@ -11,9 +11,11 @@ import {
   type PoolRebuild,
   type PoolService,
   type PoolServiceExtension,
+  type ReconciledContainer,
 } from '@daos/pool/ds';
 import { POOL_REBUILD_NONE } from '@daos/pool/rpc';
 
+import { reconcilePool } from '../reconcile/restored_pool.js';
 import { auditTargets, discardTargets, rebuildEngines } from './engine_calls.js';
 import { showRebuildMetrics } from './metrics.js';
 import { rebuildPoolOf } from './pool_metadata.js';
@@ -126,6 +128,10 @@ class PoolRebuilder implements PoolServiceExtension, PoolRebuild {
     const { caller } = xs.tls(POOL_SYSTEM);
     const spared = await service.read((tx) => service.uncleanContainers(tx));
     await Promise.all(targets.map((of) => discardTargets(caller, service.uuid, { ...of, spared, keepsReplicas })));
+  }
+
+  reconcile(moments: ReadonlyMap<number, Epoch>, signal: AbortSignal, complete?: ReadonlySet<number>): Promise<ReconciledContainer[]> {
+    return reconcilePool(this.xs, this.service, moments, signal, complete);
   }
 
   private async begin(leader: RebuildLeader): Promise<void> {

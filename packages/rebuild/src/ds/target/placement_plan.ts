@@ -130,7 +130,7 @@ export function groupTolerance(placement: Placement, unit: UnitOid, rules: Rules
 }
 
 /** The shards of a group that are in service: clients go on writing and reading them until the running changes have ended. */
-function readableGroup(placement: Placement, { oid, shard, layoutVersion }: UnitOid, { faultLevel }: Rules): readonly ShardPlace[] {
+export function readableGroup(placement: Placement, { oid, shard, layoutVersion }: UnitOid, { faultLevel }: Rules): readonly ShardPlace[] {
   const { shards, groupSize } = placement.placeObject(oid, { faultLevel, layoutVersion, readOnly: true });
   const first = shard - (shard % groupSize);
   return shards.slice(first, first + groupSize).filter((place) => place.shard >= 0 && !place.rebuilding && !place.reintegrating);

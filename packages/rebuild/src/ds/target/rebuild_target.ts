@@ -6,6 +6,7 @@ import { POOL_CHILDREN, checkServer, dsPoolChildLookup, dsPoolReplaceShard } fro
 import { vosDtxActive, vosShardObjects, type VosContainer } from '@daos/vos';
 
 import { REBUILD_ANNOUNCE, REBUILD_LIST, RebuildOp } from '../../rpc.js';
+import { serveReconciliation } from '../reconcile/serve.js';
 import { compareRuns, runText, type RunId } from '../run_id.js';
 import { auditTarget, type AuditArgs } from './audit.js';
 import { isUnreplicated } from './placement_plan.js';
@@ -208,4 +209,5 @@ export function startRebuildTarget(xs: Xstream): void {
     return { output: target.runFor(pool, run).list(targetId, from) };
   });
   serveReads(xs, (pool, run) => target.checkRun(pool, run));
+  serveReconciliation(xs, (pool) => target.end(pool));
 }

@@ -117,7 +117,7 @@ function apart(pieces: readonly Piece[]): readonly Piece[] {
   return isApart ? pieces : pieces.reduce<readonly Piece[]>((seen, piece) => over(seen, [piece]), []);
 }
 
-function isDamaged({ recx, size, data, checksums, isDamaged: isKnown = false }: VosVersion): boolean {
+export function isDamaged({ recx, size, data, checksums, isDamaged: isKnown = false }: VosVersion): boolean {
   if (isKnown || !checksums || size === 0) return isKnown;
   try {
     if (recx) recxChecksumsVerify(recx, size, data, checksums);

@@ -1,0 +1,3 @@
+// For the packages of this project only: not part of the public API.
+export { groupBy, newest, type ShardAge } from './merge/members.js';
+export { mergeDkey, type MergedGroup } from './merge/merge_dkey.js';

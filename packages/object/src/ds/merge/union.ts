@@ -1,0 +1,106 @@
+import { EPOCH_MAX, type Epoch } from '@daos/common';
+
+import { nameOf } from '../ec/restore/settled.js';
+import { ascending, groupBy, newest, punchEpochs, uppermost, type Claim, type Member } from './members.js';
+
+/** The history of a dkey that the members of its group know together, without the modifications after `cut`. */
+export class DkeyUnion {
+  readonly objectPunches: readonly Epoch[];
+  readonly punches: readonly Epoch[];
+  readonly akeys: readonly AkeyUnion[];
+
+  constructor(
+    readonly members: readonly Member[],
+    readonly cut: Epoch,
+  ) {
+    this.objectPunches = ascending(members.flatMap(({ settled }) => punchEpochs(settled.object)));
+    this.punches = ascending(
+      members.flatMap((member) => punchEpochs(member.settled.dkey).filter((epoch) => epoch <= cut && !this.isLocalPunch(member, epoch))),
+    );
+    const keys = new Map(members.flatMap(({ history }) => history.akeys.map(({ key }) => [nameOf(key), key] as const)));
+    this.akeys = [...keys].map(([name, key]) => new AkeyUnion(this, name, key));
+  }
+
+  /** A shard punches its dkey along with the last akey that it has, although other shards may have more. */
+  private isLocalPunch(member: Member, epoch: Epoch): boolean {
+    if (member.isParity && member.age.isComplete) return false;
+    if ([...member.settled.akeys.values()].some(({ events }) => events.get(epoch)?.isPunched)) return true;
+    // Aggregation may have removed that akey.
+    const isContradicting = (other: Member): boolean =>
+      other.cell !== member.cell &&
+      other.knows(epoch) &&
+      [...other.claims.values()].flat().some((claim) => claim.epoch < epoch && newest(punchEpochs(other.settled.dkey)) <= claim.epoch);
+    return !member.isParity && this.members.some(isContradicting);
+  }
+}
+
+/** One akey of a `DkeyUnion`. */
+export class AkeyUnion {
+  readonly claims: readonly Claim[];
+  /** Of the akey itself. */
+  readonly punches: Epoch[];
+  private readonly byEpoch: ReadonlyMap<Epoch, readonly Claim[]>;
+
+  constructor(
+    readonly dkey: DkeyUnion,
+    readonly name: string,
+    readonly key: Uint8Array,
+  ) {
+    const { members, cut } = dkey;
+    this.claims = members.flatMap(({ claims }) => claims.get(name) ?? []).filter(({ epoch }) => epoch <= cut);
+    this.byEpoch = groupBy(this.claims, ({ epoch }) => epoch);
+    this.punches = ascending(members.flatMap(({ settled }) => punchEpochs(settled.akeys.get(name)?.events))).filter(
+      (epoch) => epoch <= cut,
+    );
+    // An akey changes the type or the record size of its values only after it was aggregated away.
+    const data = this.claims.filter(({ size }) => size > 0).sort((a, b) => Number(b.epoch - a.epoch));
+    const shapeOf = (claim?: Claim): number => (claim?.version.recx ? claim.size : 0);
+    const former = data.find((claim) => shapeOf(claim) !== shapeOf(data[0]));
+    if (former && newest(this.allPunches) <= former.epoch) this.punches.push(former.epoch + 1n);
+    if (cut === EPOCH_MAX) for (let punch; (punch = this.aggregatedPunch());) this.punches.push(punch);
+  }
+
+  /** Its own, and those of the dkey and the object. */
+  get allPunches(): Epoch[] {
+    return [...this.dkey.objectPunches, ...this.dkey.punches, ...this.punches];
+  }
+
+  claimsAt(epoch: Epoch): readonly Claim[] {
+    return this.byEpoch.get(epoch) ?? [];
+  }
+
+  /** What a read at an epoch returns, holes included. */
+  visibleAt(view: Epoch, among = this.claims): Claim[] {
+    const punched = newest(this.allPunches, view);
+    return uppermost(among.filter(({ epoch }) => punched <= epoch && epoch <= view));
+  }
+
+  /** The epochs at which it can be read, one for each state. */
+  viewsOf(snapshots: readonly Epoch[]): Epoch[] {
+    const changes = [...this.byEpoch.keys(), ...this.allPunches];
+    return [...new Map([...snapshots, EPOCH_MAX].map((view) => [newest(changes, view), view])).values()];
+  }
+
+  /**
+   * If a newer member has received a visible write, and has nothing that old any more, the akey was punched and aggregated away there.
+   * Returns an epoch for that punch. No snapshot lies before the real one, or the write would have been kept.
+   */
+  private aggregatedPunch(): Epoch | undefined {
+    const punched = newest(this.allPunches);
+    const live = groupBy(
+      this.claims.filter(({ epoch }) => epoch >= punched),
+      ({ member }) => member,
+    );
+    let visible: Claim[] | undefined;
+    for (const [holder, claims] of live) {
+      const last = newest(claims.map(({ epoch }) => epoch));
+      for (const other of this.dkey.members) {
+        if (!other.age.isComplete || other.age.moment <= holder.horizon || live.get(other)?.some(({ epoch }) => epoch <= last)) continue;
+        visible ??= this.visibleAt(EPOCH_MAX);
+        if (visible.some((claim) => claim.member === holder && claim.size > 0 && !claim.isDamaged && other.takesPartIn(claim)))
+          return last + 1n;
+      }
+    }
+    return undefined;
+  }
+}
