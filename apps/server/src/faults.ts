@@ -1,4 +1,4 @@
-import { Fault, formatBinaryBytes } from '@daos/control';
+import { FAULT_ROLLED_BACK, Fault, formatBinaryBytes } from '@daos/control';
 
 /** Faults of domain `server`: what the control plane of one host can complain about. */
 function serverFault(code: number, description: string, resolution: string): Fault {
@@ -165,6 +165,17 @@ const RESTORE_DATABASE =
 
 export const faultDatabaseLost = (directory: string) =>
   serverFault(600, `the storage holds pools, but the system database is missing from ${directory}`, RESTORE_DATABASE);
+
+const ACCEPT_ROLLBACK = 'run `dmg system accept-rollback`; with --dry-run, it shows what is kept';
+
+export const faultDatabaseRolledBack = () =>
+  serverFault(FAULT_ROLLED_BACK, 'the system database has no quorum, because replicas have gone back in time', ACCEPT_ROLLBACK);
+
+export const faultPoolRolledBack = (pool: string) =>
+  serverFault(FAULT_ROLLED_BACK, `the service of pool ${pool} has no quorum, because ranks have gone back in time`, ACCEPT_ROLLBACK);
+
+export const faultPoolReconciling = (pool: string) =>
+  serverFault(FAULT_ROLLED_BACK, `pool ${pool} is being reconciled after a rollback`, '`dmg system accept-rollback` shows the progress');
 
 export const faultUnknownRankHasPools = (rank: number) =>
   serverFault(

@@ -107,6 +107,7 @@ export {
   type PoolRanksParams,
 } from './api/pool_ranks.js';
 export { poolResize, type PoolResizeParams } from './api/pool_resize.js';
+export { FAULT_ROLLED_BACK, databaseAcceptRollback, poolAcceptRollback, type AcceptRollbackOptions } from './api/rollback.js';
 export { poolDeleteAcl, poolGetAcl, poolOverwriteAcl, poolUpdateAcl } from './api/pool_acl.js';
 export { containerSetOwner } from './api/container.js';
 export {

@@ -45,6 +45,8 @@ export const MgmtMethod = {
   POOL_EXTEND: 229,
   /** Not in DAOS. */
   POOL_RESIZE: 290,
+  /** Not in DAOS. */
+  POOL_ROLLBACK: 293,
   POOL_EVICT: 230,
   POOL_DRAIN: 231,
   GROUP_UPDATE: 232,

@@ -23,6 +23,8 @@ const ALLOWED: Readonly<Record<string, readonly Component[] | undefined>> = {
   '/ctl.CtlSvc/CollectLog': ADMIN,
   '/ctl.CtlSvc/HostActivity': ADMIN,
   '/ctl.CtlSvc/CartCtl': ADMIN,
+  '/ctl.CtlSvc/DatabaseRollback': ADMIN,
+  '/ctl.CtlSvc/EngineRollback': SERVER,
   '/ctl.CtlSvc/CheckEngineRepair': SERVER,
   '/mgmt.MgmtSvc/Join': SERVER,
   '/mgmt.MgmtSvc/FabricSecret': SERVER,
@@ -35,6 +37,7 @@ const ALLOWED: Readonly<Record<string, readonly Component[] | undefined>> = {
   '/mgmt.MgmtSvc/PoolDrain': ADMIN_SERVER,
   '/mgmt.MgmtSvc/PoolExtend': ADMIN,
   '/mgmt.MgmtSvc/PoolResize': ADMIN,
+  '/mgmt.MgmtSvc/PoolRollback': ADMIN,
   '/mgmt.MgmtSvc/PoolReintegrate': ADMIN_SERVER,
   // A server is ready only while all pools are healthy.
   '/mgmt.MgmtSvc/PoolQuery': ADMIN_SERVER,

@@ -2,11 +2,13 @@ import { errorMessage } from '@daos/gurt';
 import type { Metadata, ServerUnaryCall, StatusObject } from '@grpc/grpc-js';
 import { DaosError } from '@daos/common';
 import {
+  FAULT_ROLLED_BACK,
   NotLeaderError,
   NotReplicaError,
   RpcStatusError,
   annotateError,
   formatStatus,
+  isFault,
   isUnavailable,
   isUninitialized,
   type ControlLog,
@@ -85,7 +87,7 @@ export async function runUnary<Req, Resp>(
 /** Clients ask again and again while the service starts, and any server for the way to its leader. */
 function isNoNews(error: unknown): boolean {
   const isRedirect = error instanceof NotLeaderError || error instanceof NotReplicaError;
-  return isRedirect || isUnavailable(error) || isUninitialized(error);
+  return isRedirect || isUnavailable(error) || isUninitialized(error) || isFault(error, FAULT_ROLLED_BACK);
 }
 
 /** The component that the certificate names. Refuses one that may not call `path`. */

@@ -24,6 +24,7 @@ import {
   type PoolCreateReq,
   type PoolDestroyReq,
 } from '@daos/proto/mgmt/pool';
+import type { DatabaseRollbackReq, PoolRollbackReq } from '@daos/proto/mgmt/rollback';
 import {
   DaosResp,
   type GetAttachInfoReq,
@@ -68,6 +69,7 @@ import { joinSystem } from '../mgmt/join_system.js';
 import { queryPool } from '../mgmt/pools/query.js';
 import { poolRankHandlers } from '../mgmt/pools/ranks.js';
 import { resizePool } from '../mgmt/pools/resize.js';
+import { engineRollback, poolRollback } from '../mgmt/pools/rollback.js';
 import { evalPoolSelfHeal, evalSystemSelfHeal } from '../mgmt/self_heal.js';
 import { cleanUpMachine } from '../mgmt/system_cleanup.js';
 import { excludeRanks, startSystem, stopSystem } from '../mgmt/system_control.js';
@@ -99,6 +101,8 @@ export function ctlHandlers(context: ServerContext, ranks: LocalRankHandler): Ha
     setEngineLogMasks: async (request: SetLogMasksReq) => setEngineLogMasks(context, request),
     cartCtl: async (request: CartCtlReq) => cartCtl(context, request),
     hostActivity: async (request: HostActivityReq) => hostActivity(context, request),
+    databaseRollback: async (request: DatabaseRollbackReq) => context.ms.acceptRollback(request),
+    engineRollback: async (request: PoolRollbackReq, { signal }) => engineRollback(context, request, signal),
     prepShutdownRanks: rankOperation('PrepShutdownRanks'),
     stopRanks: rankOperation('StopRanks'),
     startRanks: rankOperation('StartRanks'),
@@ -206,6 +210,7 @@ function poolHandlers(context: ServerContext, creator: PoolCreator): Handlers {
     poolReintegrate: ranks.reintegrate,
     poolExtend: ranks.extend,
     poolResize: resizePool(context, locks),
+    poolRollback: async (request: PoolRollbackReq, { signal }) => poolRollback(context, request, signal),
     poolUpgrade: forwardToPool(context, MgmtMethod.POOL_UPGRADE, PoolUpgradeReq, DaosResp, { locks }),
     poolRebuildStart: rebuild.start,
     poolRebuildStop: rebuild.stop,

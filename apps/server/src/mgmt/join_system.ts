@@ -1,4 +1,13 @@
-import { NotLeaderError, NotReplicaError, POOL_QUERY_BITS, RankSet, isFault, isUnavailable, isUninitialized } from '@daos/control';
+import {
+  FAULT_ROLLED_BACK,
+  NotLeaderError,
+  NotReplicaError,
+  POOL_QUERY_BITS,
+  RankSet,
+  isFault,
+  isUnavailable,
+  isUninitialized,
+} from '@daos/control';
 import { MgmtMethod } from '@daos/drpc';
 import { errorMessage } from '@daos/gurt';
 import { unaryMethod } from '@daos/proto';
@@ -29,7 +38,7 @@ export async function joinSystem(context: ServerContext, request: JoinReq, peer:
     return await ms.join(request, peer);
   } catch (error) {
     const asksAgain = error instanceof NotLeaderError || error instanceof NotReplicaError || isUnavailable(error) || isUninitialized(error);
-    if (!asksAgain && !isFault(error, FAULT_CHECKER_ENABLED, FAULT_CHECKER_NOT_ENABLED)) {
+    if (!asksAgain && !isFault(error, FAULT_CHECKER_ENABLED, FAULT_CHECKER_NOT_ENABLED, FAULT_ROLLED_BACK)) {
       const why = errorMessage(error);
       const text = `DAOS engine ${request.idx} (rank ${request.rank}) was not allowed to join the system`;
       const fields = { rank: request.rank, incarnation: request.incarnation, extendedInfo: { $case: 'strInfo' as const, value: why } };

@@ -49,13 +49,14 @@ export async function inspectReplica(folder: string): Promise<ReplicaReport> {
  * Makes the replica in `folder` the only one: everything in its log counts as committed, copies elsewhere give way to it.
  * The higher generation is written first: should the rest not happen, no second leader can come of it.
  */
-export async function recoverReplica(folder: string): Promise<void> {
+export async function recoverReplica(folder: string): Promise<ReplicaIdentity> {
   const identity = requireIdentity(folder);
   const next = { ...identity, generation: identity.generation + 1 };
   const file = await openReplicaFile(folder, identity, offlineDb());
   try {
     await writeIdentity(folder, next);
     await file.dictate(identity.replica);
+    return next;
   } finally {
     await file.close();
   }

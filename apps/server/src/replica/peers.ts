@@ -23,7 +23,8 @@ export interface ReplicaPeersOptions {
   readonly ownAddress: string;
   readonly identity: () => ReplicaIdentity | undefined;
   /** See `ReplicaHistory`. */
-  readonly mark: () => bigint;
+  readonly marks: () => Partial<Pick<RaftHello, 'mark' | 'gap'>>;
+  readonly copy: () => RaftHello['copy'];
 }
 
 /**
@@ -50,9 +51,9 @@ export class ReplicaPeers {
 
   /** What this server says of itself. */
   introduction(): RaftHello {
-    const { sys, ownAddress } = this.options;
+    const { sys, ownAddress, marks, copy } = this.options;
     const { replica = '', database = '', generation = 0 } = this.options.identity() ?? {};
-    return RaftHello.fromPartial({ sys, address: ownAddress, replica, database, generation, mark: this.options.mark() });
+    return RaftHello.fromPartial({ sys, address: ownAddress, replica, database, generation, ...marks(), copy: copy() });
   }
 
   /** Asks the server at a configured address who it is; undefined when it does not answer. */
@@ -80,7 +81,7 @@ export class ReplicaPeers {
       database: own.database,
       generation: own.generation,
       replica: own.replica,
-      mark: this.options.mark(),
+      ...this.options.marks(),
       message: Buffer.from(message.buffer, message.byteOffset, message.byteLength),
     });
     void transport

@@ -5,15 +5,18 @@ import { DaosError, isDaosError, lmdbDistrustPages, pause } from '@daos/common';
 import type { ControlLog, Fault, RpcTransport } from '@daos/control';
 import { Upkeep, errorMessage, systemClock, type Clock } from '@daos/gurt';
 import { dropCachedFiles } from '@daos/native';
-import type { RaftHello, RaftPacket } from '@daos/proto/raft/transport';
-import { ACCEPT_ROLLBACK, type RaftParams } from '@daos/rdb';
+import type { DatabaseRollbackResp } from '@daos/proto/mgmt/rollback';
+import type { RaftCopy, RaftHello, RaftPacket } from '@daos/proto/raft/transport';
+import type { RaftParams } from '@daos/rdb';
 
 import { faultDatabaseLost } from '../faults.js';
 import { foundingIdentity, newIdentity, readIdentity, writeIdentity, type ReplicaIdentity } from './identity.js';
+import { recoverReplica } from './offline_replica.js';
 import { readOldDatabase, retireOldDatabase } from './old_database.js';
 import { ReplicaPeers } from './peers.js';
 import { createReplicaFile, removeReplicaFile } from './replica_file.js';
 import { ReplicaHistory } from './replica_history.js';
+import { assessRollback, isUnattended } from './rollback.js';
 import { REPLICA_PARAMS, SystemReplica } from './system_replica.js';
 import type { VoterView } from './voters.js';
 
@@ -48,15 +51,21 @@ export interface ReplicaHostOptions {
  *    creates none, and waits for a copy.
  * 3. All others wait until a leader sends them its log.
  * 4. After a recovery elsewhere, this copy belongs to an earlier generation: it is given up, and the replica waits as in 3.
- * 5. A copy that has gone back in time takes no part. It is given up likewise, once the others have a leader.
+ * 5. A copy that has gone back in time takes no part. It is given up likewise, once the others have a leader. If they cannot elect
+ *    one, accepting the rollback is a recovery from the most recent copy.
  * 6. A copy that an I/O error has stopped is opened again until that succeeds. For the protocol, that is a crash and a restart.
  */
 export class ReplicaHost {
+  /** The highest version of the group map in the copies that an accepted rollback has replaced with this one. */
+  discardedMapVersion = 0;
   private readonly peers: ReplicaPeers;
   private readonly greeting: Upkeep;
   private identity: ReplicaIdentity | undefined;
   private history: ReplicaHistory | undefined;
   private current: SystemReplica | undefined;
+  private stoppedAt: SystemReplica['position'] | undefined;
+  /** The result of the last greeting. */
+  private rollback: DatabaseRollbackResp | undefined;
   private folder = '';
   private isLost = false;
   private closing = new AbortController();
@@ -64,7 +73,12 @@ export class ReplicaHost {
   private tail: Promise<unknown> = Promise.resolve();
 
   constructor(private readonly options: ReplicaHostOptions) {
-    this.peers = new ReplicaPeers({ ...options, identity: () => this.identity, mark: () => this.history?.mark ?? 0n });
+    this.peers = new ReplicaPeers({
+      ...options,
+      identity: () => this.identity,
+      marks: () => ({ mark: this.history?.mark ?? 0n, gap: this.history?.gap }),
+      copy: () => this.copy(),
+    });
     this.greeting = new Upkeep(() => this.greet(), { retryMs: GREETING_PAUSE_MS, onFailure: (error) => this.complain(error) });
   }
 
@@ -78,6 +92,10 @@ export class ReplicaHost {
   /** The fault to report while this host has pools, and no replica that it can reach has the database. */
   get loss(): Fault | undefined {
     return this.isWaiting && this.isLost ? faultDatabaseLost(this.folder) : undefined;
+  }
+  /** There will be no leader until an administrator accepts a rollback. */
+  get awaitsAcceptance(): boolean {
+    return this.rollback?.state === 'rolledBack' && !isUnattended();
   }
   get leaderAddress(): string {
     const leader = this.current?.leader;
@@ -119,6 +137,7 @@ export class ReplicaHost {
       this.identity = undefined;
       this.history = undefined;
       this.isLost = false;
+      this.rollback = undefined;
       await history?.idle();
     });
   }
@@ -136,6 +155,7 @@ export class ReplicaHost {
   async hello(caller: RaftHello): Promise<RaftHello> {
     this.peers.met(caller.replica, caller.address);
     await this.inTurn(() => this.giveWay(caller));
+    if (caller.copy?.state === 'rolledBack' && this.history?.state === 'current') this.greeting.request();
     return { ...this.peers.introduction(), witnessed: this.history?.witness(caller) ?? 0n, isLeader: this.current?.isLeader ?? false };
   }
 
@@ -151,7 +171,7 @@ export class ReplicaHost {
       if (identity?.database === '') await this.begin({ ...identity, database, generation });
       return this.identity?.database === database && this.identity.generation === generation;
     });
-    if (!isMeant) return;
+    if (!isMeant || this.history?.contradicts(packet)) return;
     this.peers.met(packet.replica, packet.address);
     this.history?.witness(packet);
     try {
@@ -171,6 +191,7 @@ export class ReplicaHost {
   }
 
   private async stopReplica(): Promise<void> {
+    this.stoppedAt = this.current?.position ?? this.stoppedAt;
     await this.current?.close();
     this.current = undefined;
     this.options.onFollow();
@@ -236,13 +257,48 @@ export class ReplicaHost {
 
   /** Tells the others this replica's address and mark, and acts on what they remember. False until each of them has heard it. */
   private async greet(): Promise<boolean> {
+    if (!this.identity?.database) return true;
+    const report = await this.survey({ accepts: isUnattended() });
+    return report?.state === 'current' && report.replicas.every(({ state }) => state !== 'absent') && this.history?.state === 'current';
+  }
+
+  /**
+   * Greets the others, and compares all copies. With `accepts`, this copy replaces the others if they need that and it is the most recent.
+   * Undefined if this replica has no copy, or its copy was replaced meanwhile.
+   */
+  async survey({ accepts }: { readonly accepts: boolean }): Promise<DatabaseRollbackResp | undefined> {
     const { identity } = this;
-    if (!identity?.database) return true;
-    const replies = (await this.askAll()).flatMap((answer) => (answer?.replica ? [answer] : []));
-    await this.inTurn(async () => {
+    const { ownAddress, otherReplicas, log } = this.options;
+    if (!identity?.database) return undefined;
+    const answers = await this.askAll();
+    const replies = answers.flatMap((answer) => (answer?.replica ? [answer] : []));
+    return this.inTurn(async () => {
       if (this.identity === identity) await this.judge(identity, replies);
+      if (this.identity !== identity) return undefined;
+      const others = otherReplicas.map((address, index) => ({ address, hello: answers[index] }));
+      const report = assessRollback(identity.database, [{ address: ownAddress, hello: this.peers.introduction() }, ...others]);
+      if (this.history?.state === 'rolledBack' && report.problem !== '' && report.problem !== this.rollback?.problem) {
+        log.notice(`the rollback of the system database cannot be accepted yet: ${report.problem}`);
+      }
+      this.rollback = report;
+      if (accepts && report.keptAddress === ownAddress) await this.prevail(replies);
+      return report;
     });
-    return replies.length === this.options.otherReplicas.length && this.history?.state === 'current';
+  }
+
+  /** Begins a new generation with this copy. The others discard theirs when they hear of it. */
+  private async prevail(replies: readonly RaftHello[]): Promise<void> {
+    await this.stopReplica();
+    const next = this.adopt(await recoverReplica(this.folder));
+    this.discardedMapVersion = Math.max(0, ...replies.map(({ copy }) => copy?.mapVersion ?? 0));
+    this.options.log.notice('the rollback of the system database is accepted: this copy replaces the others');
+    await this.load(next);
+    this.greeting.request();
+  }
+
+  private copy(): RaftCopy | undefined {
+    const position = this.current?.position ?? this.stoppedAt;
+    return position && this.history && { ...position, ...this.history.summary };
   }
 
   private async judge({ replica, database }: ReplicaIdentity, replies: readonly RaftHello[]): Promise<void> {
@@ -259,7 +315,7 @@ export class ReplicaHost {
       await this.stopReplica();
       log.error(
         `the system database in ${this.folder} has gone back in time: it does not vote, and is replaced once the other replicas have a ` +
-          `leader (if a majority was restored and is to be kept, start daos_server once with ${ACCEPT_ROLLBACK}=1)`,
+          'leader; if a majority was restored, run `dmg system accept-rollback`',
       );
     }
     if (!replies.some((reply) => reply.isLeader && reply.database === database)) return;
@@ -283,7 +339,13 @@ export class ReplicaHost {
 
   private async become(identity: ReplicaIdentity): Promise<ReplicaIdentity> {
     await writeIdentity(this.folder, identity);
+    return this.adopt(identity);
+  }
+
+  private adopt(identity: ReplicaIdentity): ReplicaIdentity {
     this.identity = identity;
+    this.rollback = this.stoppedAt = undefined;
+    this.discardedMapVersion = 0;
     this.history?.accept();
     return identity;
   }

@@ -1,6 +1,7 @@
 import { isDaosError } from '@daos/common';
 import type { ControlLog } from '@daos/control';
 import { errorMessage, type Clock } from '@daos/gurt';
+import type { RaftCopy } from '@daos/proto/raft/transport';
 import { RaftNode, type RaftFile, type RaftMemberChange, type RaftParams } from '@daos/rdb';
 
 import { Deferred } from '../harness/deferred.js';
@@ -118,6 +119,11 @@ export class SystemReplica {
   }
   get voters(): readonly string[] {
     return this.node.members();
+  }
+  /** What replicas compare their copies by. */
+  get position(): Pick<RaftCopy, 'lastTerm' | 'lastIndex' | 'voters' | 'mapVersion'> {
+    const { term, index } = this.node.lastEntry;
+    return { lastTerm: BigInt(term), lastIndex: BigInt(index), voters: [...this.voters], mapVersion: this.db.state.mapVersion };
   }
   /** The database may be read: since it was opened it has caught up with a leader once. Later it may lag a little. */
   get isReadable(): boolean {

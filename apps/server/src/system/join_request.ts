@@ -1,4 +1,12 @@
-import { RpcStatusError, clientFaults, isFault, isUninitialized, type ControlClient, type ControlLog } from '@daos/control';
+import {
+  FAULT_ROLLED_BACK,
+  RpcStatusError,
+  clientFaults,
+  isFault,
+  isUninitialized,
+  type ControlClient,
+  type ControlLog,
+} from '@daos/control';
 import { RateLimit, errorMessage } from '@daos/gurt';
 import { unaryMethod } from '@daos/proto';
 import { JoinReq, JoinResp } from '@daos/proto/mgmt/svc';
@@ -25,5 +33,5 @@ export function requestJoin(client: ControlClient, request: JoinReq, log: Contro
 /** Without certificates, the replicas refuse a server until its name resolves to its current address. */
 function mayPass(error: unknown): boolean {
   const isUnknownHost = error instanceof RpcStatusError && error.code === GRPC_PERMISSION_DENIED;
-  return isUnknownHost || isUninitialized(error) || isFault(error, ...clientFaults.CONNECTION_FAULTS);
+  return isUnknownHost || isUninitialized(error) || isFault(error, FAULT_ROLLED_BACK, ...clientFaults.CONNECTION_FAULTS);
 }

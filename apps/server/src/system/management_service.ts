@@ -2,9 +2,11 @@ import { NotLeaderError, NotReplicaError, Sentinel, type ControlLog, type RpcTra
 import { DaosError } from '@daos/common';
 import { errorMessage, type Clock } from '@daos/gurt';
 import type { RaftParams } from '@daos/rdb';
+import type { DatabaseRollbackResp } from '@daos/proto/mgmt/rollback';
 import { JoinResp_State, type JoinReq } from '@daos/proto/mgmt/svc';
 import type { RaftHello, RaftPacket } from '@daos/proto/raft/transport';
 
+import { faultDatabaseRolledBack } from '../faults.js';
 import type { FabricSecret, JoinOutcome } from '../harness/instance.js';
 import { ReplicaHost } from '../replica/replica_host.js';
 import type { SystemReplica } from '../replica/system_replica.js';
@@ -180,7 +182,8 @@ export class ManagementService {
     return replica?.isReadable ? replica.db : undefined;
   }
 
-  private notLeader(): NotLeaderError {
+  private notLeader(): Error {
+    if (this.host?.awaitsAcceptance) return faultDatabaseRolledBack();
     return new NotLeaderError(this.leaderAddress, this.options.replicas);
   }
 
@@ -218,6 +221,17 @@ export class ManagementService {
     return this.requireHost().receive(packet);
   }
 
+  /** Reports whether the database is rolled back, and accepts that. The caller is redirected to the replica whose copy is kept. */
+  async acceptRollback({ dryRun }: { readonly dryRun: boolean }): Promise<DatabaseRollbackResp> {
+    const report = await this.requireHost().survey({ accepts: !dryRun });
+    if (!report) {
+      this.requireReplicaNode();
+      throw new Error(Sentinel.RAFT_UNAVAILABLE);
+    }
+    if (dryRun || report.state !== 'rolledBack' || report.keptAddress === this.ownAddress) return report;
+    throw new NotLeaderError(report.keptAddress, this.replicas);
+  }
+
   private requireHost(): ReplicaHost {
     if (!this.host) throw new NotReplicaError(this.options.replicas);
     return this.host;
@@ -238,6 +252,10 @@ export class ManagementService {
       await this.adoptLocalMembers(replica.db);
       // A new system has none yet, nor has one of an older version.
       await replica.db.commit(makeFabricSecret);
+      // Running engines ignore group maps below the version of a discarded history.
+      while (replica.db.state.mapVersion < this.requireHost().discardedMapVersion) {
+        await replica.db.commit(() => ({ op: SystemOp.BUMP_MAP_VERSION }));
+      }
       // The former leader may have fallen in the middle of telling the engines: a new version reaches all of them.
       if (replica.db.state.members.length > 0) await replica.db.commit(() => ({ op: SystemOp.BUMP_MAP_VERSION }));
     } catch (error) {

@@ -1,6 +1,7 @@
 import { cpSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
+import { readIdentity } from '../../src/replica/identity.js';
 import { recoverReplica } from '../../src/replica/offline_replica.js';
 import { ReplicaCluster } from './replica_cluster.js';
 
@@ -10,6 +11,8 @@ let others: string[];
 
 const value = (address: string) => cluster.services.get(address)?.localDb?.state.attributes.get('value');
 const nameOf = (address: string) => JSON.parse(readFileSync(join(cluster.folder(address), 'replica.json'), 'utf8')).replica;
+const generations = () => cluster.addresses.map((address) => readIdentity(cluster.folder(address))?.generation);
+const accept = (address: string, dryRun = false) => cluster.services.get(address)!.acceptRollback({ dryRun });
 const set = async (text: string) => (await cluster.untilLeader()).requireLeader().setAttributes({ value: text });
 const takeImage = (address: string) => cpSync(cluster.folder(address), `${cluster.folder(address)}.image`, { recursive: true });
 const stopAll = () => Promise.all(cluster.addresses.map((address) => cluster.stop(address)));
@@ -90,6 +93,60 @@ describe('a replica of the management service that was restored from an image', 
       process.env['DAOS_ACCEPT_ROLLBACK'] = '1';
       await startAll(others);
       expect(value((await cluster.untilLeader()).ownAddress)).toBe('old');
+    });
+
+    const untilBlocked = () =>
+      cluster.until(() => {
+        for (const service of cluster.services.values()) expect(() => service.requireLeader()).toThrow('gone back in time');
+        return true;
+      });
+    const untilRefilled = () =>
+      cluster.until(() => cluster.leader.voterAddresses.length === 3 && cluster.addresses.every((address) => value(address) === 'new'));
+
+    it('is refilled from the most recent copy by an acceptance, and not by a dry run', async () => {
+      await startAll();
+      await untilBlocked();
+      for (const address of cluster.addresses)
+        expect(await accept(address, true)).toMatchObject({ state: 'rolledBack', keptAddress: leader });
+      await expect(accept(others[0]!)).rejects.toMatchObject({ leaderHint: leader });
+      expect(generations()).toEqual([0, 0, 0]);
+      await Promise.allSettled([accept(leader), accept(leader)]);
+      await untilRefilled();
+      expect(await accept(leader)).toMatchObject({ state: 'current' });
+      await stopAll();
+      await startAll();
+      await untilRefilled();
+      expect(generations()).toEqual([1, 1, 1]);
+    });
+
+    it('is not accepted while a replica is silent', async () => {
+      await startAll();
+      await untilBlocked();
+      await cluster.stop(leader);
+      for (const address of others)
+        expect(await accept(address)).toMatchObject({ state: 'unverified', problem: expect.stringContaining(leader) });
+      expect(generations()).toEqual([0, 0, 0]);
+    });
+
+    it('does not overwrite a newer copy that starts after the two have elected a leader', async () => {
+      await startAll(others);
+      await set('diverged');
+      for (const address of ['10.0.1.1:10001', '10.0.1.2:10001']) await cluster.join(address);
+      const { mapVersion } = cluster.leader.requireLeader().state;
+      process.env['DAOS_ACCEPT_ROLLBACK'] = '1';
+      await cluster.start(leader);
+      await untilRefilled();
+      expect(cluster.leader.requireLeader().state.mapVersion).toBeGreaterThan(mapVersion);
+    });
+
+    it('is accepted by DAOS_ACCEPT_ROLLBACK, which changes nothing at the next start', async () => {
+      process.env['DAOS_ACCEPT_ROLLBACK'] = '1';
+      for (let start = 0; start < 2; start++) {
+        await startAll();
+        await untilRefilled();
+        await stopAll();
+        expect(generations()).toEqual([1, 1, 1]);
+      }
     });
 
     it('is trusted after a recovery from it, also after the next start', async () => {

@@ -1,4 +1,4 @@
-import type { RaftHello } from '@daos/proto/raft/transport';
+import { RaftHello } from '@daos/proto/raft/transport';
 
 import { newIdentity } from '../../src/replica/identity.js';
 import { nextVoterChange, type VoterView } from '../../src/replica/voters.js';
@@ -11,7 +11,7 @@ const ALL = new Set(['10.0.0.1:10001', '10.0.0.2:10001', '10.0.0.3:10001']);
 
 function answer(replica: string, fields: Partial<RaftHello> = {}): RaftHello {
   const address = replica.slice(0, replica.lastIndexOf('/'));
-  return { sys: 's', address, replica, database: DATABASE, generation: 0, mark: 0n, witnessed: 0n, isLeader: false, ...fields };
+  return RaftHello.fromPartial({ sys: 's', address, replica, database: DATABASE, ...fields });
 }
 
 function next(fields: Partial<VoterView>): ReturnType<typeof nextVoterChange> {

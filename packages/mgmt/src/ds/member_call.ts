@@ -31,6 +31,7 @@ import { drpcMethod, type DrpcMethod } from './dispatch.js';
 import { svcTarget } from './pool_call.js';
 import { mgmtPoolExtend, mgmtPoolReint } from './pool_members.js';
 import { mgmtPoolResize } from './pool_resize.js';
+import { poolRollbackMethod } from './pool_rollback.js';
 
 /** dRPC methods that change which ranks and targets a pool uses, and what follows from that; by method id. */
 export function memberMethods(xs: Xstream): ReadonlyMap<number, DrpcMethod> {
@@ -64,6 +65,7 @@ export function memberMethods(xs: Xstream): ReadonlyMap<number, DrpcMethod> {
       }),
     ],
     [MgmtMethod.POOL_RESIZE, drpcMethod('POOL_RESIZE', PoolResizeReq, PoolResizeResp, (request) => mgmtPoolResize(xs, request))],
+    [MgmtMethod.POOL_ROLLBACK, poolRollbackMethod(xs)],
     [
       MgmtMethod.POOL_UPGRADE,
       drpcMethod('POOL_UPGRADE', PoolUpgradeReq, DaosResp, async (request) => {

@@ -92,6 +92,11 @@ export class RaftNode<Result = void> {
     return this.raft.term;
   }
 
+  /** The end of the log, committed or not. */
+  get lastEntry(): { readonly term: number; readonly index: number } {
+    return { term: this.raft.log.lastTerm, index: this.raft.log.lastIndex };
+  }
+
   /** This replica leads, and knows all that was committed before its term. */
   get isLeader(): boolean {
     return this.state === 'running' && this.raft.isReady;

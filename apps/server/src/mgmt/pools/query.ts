@@ -7,12 +7,13 @@ import type { UnaryHandler } from '../../grpc/chain.js';
 import { isAvailable } from '../../system/member.js';
 import { readProperty } from '../../system/properties.js';
 import { forwardToPool } from './forward.js';
+import { explainingRollback } from './rollback.js';
 
 const DISABLED_RANKS = POOL_QUERY_BITS.disabled_engines;
 
 /** What a pool's service knows, with what only the system knows: its policy of self-healing, and ranks that do not run. */
 export function queryPool(context: ServerContext): UnaryHandler<PoolQueryReq, PoolQueryResp> {
-  const forward = forwardToPool(context, MgmtMethod.POOL_QUERY, PoolQueryReq, PoolQueryResp);
+  const forward = explainingRollback(context, forwardToPool(context, MgmtMethod.POOL_QUERY, PoolQueryReq, PoolQueryResp));
   return async (request, call) => {
     // DAOS's `pool list` sends no bits and means the usual ones.
     const queryMask = request.queryMask === 0n ? POOL_QUERY_MASK_DEFAULT : request.queryMask;

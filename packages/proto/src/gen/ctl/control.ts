@@ -3,6 +3,7 @@
 
 /* eslint-disable */
 import type { handleUnaryCall, UntypedServiceImplementation } from "@grpc/grpc-js";
+import { DatabaseRollbackReq, DatabaseRollbackResp, PoolRollbackReq, PoolRollbackResp } from "../mgmt/rollback.js";
 import { HostActivityReq, HostActivityResp } from "./activity.js";
 import { CartCtlReq, CartCtlResp } from "./cart_ctl.js";
 import { CheckEngineActReq, CheckEngineActResp } from "./check.js";
@@ -173,6 +174,25 @@ export const CtlSvcService = {
     responseSerialize: (value: CartCtlResp): Buffer => Buffer.from(CartCtlResp.encode(value).finish()),
     responseDeserialize: (value: Buffer): CartCtlResp => CartCtlResp.decode(value),
   },
+  databaseRollback: {
+    path: "/ctl.CtlSvc/DatabaseRollback" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: DatabaseRollbackReq): Buffer => Buffer.from(DatabaseRollbackReq.encode(value).finish()),
+    requestDeserialize: (value: Buffer): DatabaseRollbackReq => DatabaseRollbackReq.decode(value),
+    responseSerialize: (value: DatabaseRollbackResp): Buffer =>
+      Buffer.from(DatabaseRollbackResp.encode(value).finish()),
+    responseDeserialize: (value: Buffer): DatabaseRollbackResp => DatabaseRollbackResp.decode(value),
+  },
+  engineRollback: {
+    path: "/ctl.CtlSvc/EngineRollback" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: PoolRollbackReq): Buffer => Buffer.from(PoolRollbackReq.encode(value).finish()),
+    requestDeserialize: (value: Buffer): PoolRollbackReq => PoolRollbackReq.decode(value),
+    responseSerialize: (value: PoolRollbackResp): Buffer => Buffer.from(PoolRollbackResp.encode(value).finish()),
+    responseDeserialize: (value: Buffer): PoolRollbackResp => PoolRollbackResp.decode(value),
+  },
 } as const;
 
 export interface CtlSvcServer extends UntypedServiceImplementation {
@@ -193,4 +213,6 @@ export interface CtlSvcServer extends UntypedServiceImplementation {
   /** Not in DAOS. */
   hostActivity: handleUnaryCall<HostActivityReq, HostActivityResp>;
   cartCtl: handleUnaryCall<CartCtlReq, CartCtlResp>;
+  databaseRollback: handleUnaryCall<DatabaseRollbackReq, DatabaseRollbackResp>;
+  engineRollback: handleUnaryCall<PoolRollbackReq, PoolRollbackResp>;
 }

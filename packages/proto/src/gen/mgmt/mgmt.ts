@@ -58,6 +58,7 @@ import {
   PoolSetPropResp,
   PoolUpgradeReq,
 } from "./pool.js";
+import { PoolRollbackReq, PoolRollbackResp } from "./rollback.js";
 import {
   DaosResp,
   FabricSecretReq,
@@ -199,6 +200,15 @@ export const MgmtSvcService = {
     requestDeserialize: (value: Buffer): PoolResizeReq => PoolResizeReq.decode(value),
     responseSerialize: (value: PoolResizeResp): Buffer => Buffer.from(PoolResizeResp.encode(value).finish()),
     responseDeserialize: (value: Buffer): PoolResizeResp => PoolResizeResp.decode(value),
+  },
+  poolRollback: {
+    path: "/mgmt.MgmtSvc/PoolRollback" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: PoolRollbackReq): Buffer => Buffer.from(PoolRollbackReq.encode(value).finish()),
+    requestDeserialize: (value: Buffer): PoolRollbackReq => PoolRollbackReq.decode(value),
+    responseSerialize: (value: PoolRollbackResp): Buffer => Buffer.from(PoolRollbackResp.encode(value).finish()),
+    responseDeserialize: (value: Buffer): PoolRollbackResp => PoolRollbackResp.decode(value),
   },
   poolReintegrate: {
     path: "/mgmt.MgmtSvc/PoolReintegrate" as const,
@@ -595,6 +605,7 @@ export interface MgmtSvcServer extends UntypedServiceImplementation {
   poolDrain: handleUnaryCall<PoolDrainReq, PoolDrainResp>;
   poolExtend: handleUnaryCall<PoolExtendReq, PoolExtendResp>;
   poolResize: handleUnaryCall<PoolResizeReq, PoolResizeResp>;
+  poolRollback: handleUnaryCall<PoolRollbackReq, PoolRollbackResp>;
   poolReintegrate: handleUnaryCall<PoolReintReq, PoolReintResp>;
   poolQuery: handleUnaryCall<PoolQueryReq, PoolQueryResp>;
   poolQueryTarget: handleUnaryCall<PoolQueryTargetReq, PoolQueryTargetResp>;

@@ -24,6 +24,29 @@ export interface RaftHello {
   /** In a reply: the caller's highest mark before this request. */
   witnessed: bigint;
   isLeader: boolean;
+  gap: RaftMarkGap | undefined;
+  copy: RaftCopy | undefined;
+}
+
+/** The sender's storage never had a mark between these two, which are the last before its start and the first after it. */
+export interface RaftMarkGap {
+  after: bigint;
+  before: bigint;
+}
+
+/** The sender's copy of the database. */
+export interface RaftCopy {
+  /** "unverified", "current" or "rolledBack". */
+  state: string;
+  /** The mark at the server's start. */
+  imageMark: bigint;
+  /** It took part in the protocol before its rollback was detected. */
+  hasDiverged: boolean;
+  lastTerm: bigint;
+  lastIndex: bigint;
+  voters: string[];
+  /** Version of the group map. */
+  mapVersion: number;
 }
 
 export interface RaftPacket {
@@ -36,13 +59,25 @@ export interface RaftPacket {
   message: Buffer;
   /** As in RaftHello. */
   mark: bigint;
+  gap: RaftMarkGap | undefined;
 }
 
 export interface RaftAck {
 }
 
 function createBaseRaftHello(): RaftHello {
-  return { sys: "", address: "", replica: "", database: "", generation: 0, mark: 0n, witnessed: 0n, isLeader: false };
+  return {
+    sys: "",
+    address: "",
+    replica: "",
+    database: "",
+    generation: 0,
+    mark: 0n,
+    witnessed: 0n,
+    isLeader: false,
+    gap: undefined,
+    copy: undefined,
+  };
 }
 
 export const RaftHello: MessageFns<RaftHello> = {
@@ -76,6 +111,12 @@ export const RaftHello: MessageFns<RaftHello> = {
     }
     if (message.isLeader !== false) {
       writer.uint32(64).bool(message.isLeader);
+    }
+    if (message.gap !== undefined) {
+      RaftMarkGap.encode(message.gap, writer.uint32(162).fork()).join();
+    }
+    if (message.copy !== undefined) {
+      RaftCopy.encode(message.copy, writer.uint32(170).fork()).join();
     }
     return writer;
   },
@@ -157,6 +198,22 @@ export const RaftHello: MessageFns<RaftHello> = {
             message.isLeader = reader.bool();
             continue;
           }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.gap = RaftMarkGap.decode(reader, reader.uint32());
+            continue;
+          }
+          case 21: {
+            if (tag !== 170) {
+              break;
+            }
+
+            message.copy = RaftCopy.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -182,12 +239,232 @@ export const RaftHello: MessageFns<RaftHello> = {
     message.mark = (object.mark !== undefined && object.mark !== null) ? BigInt(object.mark) : 0n;
     message.witnessed = (object.witnessed !== undefined && object.witnessed !== null) ? BigInt(object.witnessed) : 0n;
     message.isLeader = object.isLeader ?? false;
+    message.gap = (object.gap !== undefined && object.gap !== null) ? RaftMarkGap.fromPartial(object.gap) : undefined;
+    message.copy = (object.copy !== undefined && object.copy !== null) ? RaftCopy.fromPartial(object.copy) : undefined;
+    return message;
+  },
+};
+
+function createBaseRaftMarkGap(): RaftMarkGap {
+  return { after: 0n, before: 0n };
+}
+
+export const RaftMarkGap: MessageFns<RaftMarkGap> = {
+  encode(message: RaftMarkGap, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.after !== 0n) {
+      if (BigInt.asUintN(64, message.after) !== message.after) {
+        throw new globalThis.Error("value provided for field message.after of type uint64 too large");
+      }
+      writer.uint32(8).uint64(message.after);
+    }
+    if (message.before !== 0n) {
+      if (BigInt.asUintN(64, message.before) !== message.before) {
+        throw new globalThis.Error("value provided for field message.before of type uint64 too large");
+      }
+      writer.uint32(16).uint64(message.before);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RaftMarkGap {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRaftMarkGap();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.after = reader.uint64() as bigint;
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.before = reader.uint64() as bigint;
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<RaftMarkGap>): RaftMarkGap {
+    return RaftMarkGap.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<RaftMarkGap>): RaftMarkGap {
+    const message = createBaseRaftMarkGap();
+    message.after = (object.after !== undefined && object.after !== null) ? BigInt(object.after) : 0n;
+    message.before = (object.before !== undefined && object.before !== null) ? BigInt(object.before) : 0n;
+    return message;
+  },
+};
+
+function createBaseRaftCopy(): RaftCopy {
+  return { state: "", imageMark: 0n, hasDiverged: false, lastTerm: 0n, lastIndex: 0n, voters: [], mapVersion: 0 };
+}
+
+export const RaftCopy: MessageFns<RaftCopy> = {
+  encode(message: RaftCopy, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.state !== "") {
+      writer.uint32(10).string(message.state);
+    }
+    if (message.imageMark !== 0n) {
+      if (BigInt.asUintN(64, message.imageMark) !== message.imageMark) {
+        throw new globalThis.Error("value provided for field message.imageMark of type uint64 too large");
+      }
+      writer.uint32(16).uint64(message.imageMark);
+    }
+    if (message.hasDiverged !== false) {
+      writer.uint32(24).bool(message.hasDiverged);
+    }
+    if (message.lastTerm !== 0n) {
+      if (BigInt.asUintN(64, message.lastTerm) !== message.lastTerm) {
+        throw new globalThis.Error("value provided for field message.lastTerm of type uint64 too large");
+      }
+      writer.uint32(32).uint64(message.lastTerm);
+    }
+    if (message.lastIndex !== 0n) {
+      if (BigInt.asUintN(64, message.lastIndex) !== message.lastIndex) {
+        throw new globalThis.Error("value provided for field message.lastIndex of type uint64 too large");
+      }
+      writer.uint32(40).uint64(message.lastIndex);
+    }
+    for (const v of message.voters) {
+      writer.uint32(50).string(v!);
+    }
+    if (message.mapVersion !== 0) {
+      writer.uint32(56).uint32(message.mapVersion);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RaftCopy {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRaftCopy();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.state = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.imageMark = reader.uint64() as bigint;
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.hasDiverged = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.lastTerm = reader.uint64() as bigint;
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.lastIndex = reader.uint64() as bigint;
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.voters.push(reader.string());
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.mapVersion = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<RaftCopy>): RaftCopy {
+    return RaftCopy.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<RaftCopy>): RaftCopy {
+    const message = createBaseRaftCopy();
+    message.state = object.state ?? "";
+    message.imageMark = (object.imageMark !== undefined && object.imageMark !== null) ? BigInt(object.imageMark) : 0n;
+    message.hasDiverged = object.hasDiverged ?? false;
+    message.lastTerm = (object.lastTerm !== undefined && object.lastTerm !== null) ? BigInt(object.lastTerm) : 0n;
+    message.lastIndex = (object.lastIndex !== undefined && object.lastIndex !== null) ? BigInt(object.lastIndex) : 0n;
+    message.voters = object.voters?.map((e) => e) || [];
+    message.mapVersion = object.mapVersion ?? 0;
     return message;
   },
 };
 
 function createBaseRaftPacket(): RaftPacket {
-  return { sys: "", address: "", database: "", generation: 0, replica: "", message: Buffer.alloc(0), mark: 0n };
+  return {
+    sys: "",
+    address: "",
+    database: "",
+    generation: 0,
+    replica: "",
+    message: Buffer.alloc(0),
+    mark: 0n,
+    gap: undefined,
+  };
 }
 
 export const RaftPacket: MessageFns<RaftPacket> = {
@@ -215,6 +492,9 @@ export const RaftPacket: MessageFns<RaftPacket> = {
         throw new globalThis.Error("value provided for field message.mark of type uint64 too large");
       }
       writer.uint32(56).uint64(message.mark);
+    }
+    if (message.gap !== undefined) {
+      RaftMarkGap.encode(message.gap, writer.uint32(162).fork()).join();
     }
     return writer;
   },
@@ -288,6 +568,14 @@ export const RaftPacket: MessageFns<RaftPacket> = {
             message.mark = reader.uint64() as bigint;
             continue;
           }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.gap = RaftMarkGap.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -312,6 +600,7 @@ export const RaftPacket: MessageFns<RaftPacket> = {
     message.replica = object.replica ?? "";
     message.message = object.message ?? Buffer.alloc(0);
     message.mark = (object.mark !== undefined && object.mark !== null) ? BigInt(object.mark) : 0n;
+    message.gap = (object.gap !== undefined && object.gap !== null) ? RaftMarkGap.fromPartial(object.gap) : undefined;
     return message;
   },
 };
