@@ -115,6 +115,12 @@ describe('the runbook, on three servers', () => {
     await expectData('home-restored');
   });
 
+  // failures/restored_servers follows this section after a restore.
+  it('finds no rollback in a system that was not restored', async () => {
+    expect(await runbook.follow('Servers were restored from images')).toContain('Nothing is rolled back');
+    await expectData();
+  });
+
   it('grows a full pool', async () => {
     await withStore('home', async (kv) => {
       const put = (key: number) => kv.put(`filler${key}`, Buffer.alloc(4 << 20), { timeoutMs: 5000 });

@@ -34,6 +34,21 @@ export const SYSTEM_GROUP: CliGroup = {
   description: 'manage the DAOS system and its ranks',
   commands: [
     {
+      name: 'accept-rollback',
+      description: 'bring servers that were restored from images to one state; safe to interrupt and repeat',
+      options: [
+        { flags: '--dry-run', description: 'show what is rolled back and what would be kept, and change nothing' },
+        { flags: '--database-only', description: 'only the system database, so that a dry run can then examine the pools' },
+        {
+          flags: '--timeout <seconds>',
+          description: 'time to wait for a missing server or rank (default: 60)',
+          parse: unsigned,
+          typeName: 'uint32',
+        },
+      ],
+      run: async (context) => (await import('./accept_rollback.js')).run(context),
+    },
+    {
       name: 'cleanup',
       description: 'close the pool handles that a client machine left open',
       options: [{ flags: '-v, --verbose', description: 'show the number of handles closed in each pool' }],
