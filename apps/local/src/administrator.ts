@@ -4,6 +4,8 @@ import { userInfo } from 'node:os';
 import { isDaosError, retrying } from '@daos/common';
 import {
   ControlClient,
+  FAULT_ROLLED_BACK,
+  isFault,
   isUninitialized,
   loadControlConfig,
   poolCreate,
@@ -16,6 +18,7 @@ import {
 import { errorMessage } from '@daos/gurt';
 
 import type { EngineWatch } from './engine_watch.js';
+import { RollbackWait } from './rollback_wait.js';
 import { POOL_SHARE } from './sizes.js';
 
 const POLL_MS = 50;
@@ -33,6 +36,10 @@ export class Administrator implements Disposable {
   static async connect(controlConfig: string): Promise<Administrator> {
     const controller = new AbortController();
     return new Administrator(new ControlClient(await loadControlConfig(controlConfig), { signal: controller.signal }), controller);
+  }
+
+  rollbackWait(onStep?: (step: string) => void): RollbackWait {
+    return new RollbackWait(this.client, this.controller.signal, onStep);
   }
 
   /** True when the servers wait for a format; returns as soon as every one of them has answered either way. Throws as `waitJoined`. */
@@ -54,6 +61,7 @@ export class Administrator implements Disposable {
         return false;
       } catch (error) {
         if (isUninitialized(error)) return true;
+        if (isFault(error, FAULT_ROLLED_BACK)) return false;
         if (Date.now() > deadline) throw error;
       }
       this.controller.signal.throwIfAborted();
@@ -77,6 +85,7 @@ export class Administrator implements Disposable {
         if (members.filter((member) => member.state === 'joined').length >= count) return;
         states = members.map((member) => `rank ${member.rank} ${member.state}`).join(', ');
       } catch (error) {
+        if (isFault(error, FAULT_ROLLED_BACK)) throw error;
         states = errorMessage(error);
       }
       this.controller.signal.throwIfAborted();

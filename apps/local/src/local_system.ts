@@ -203,13 +203,17 @@ export class LocalSystem {
     this.options.onStep?.(this.serverCount === 1 ? 'starting daos_server' : `starting ${this.serverCount} daos_server processes`);
     const engines = new EngineWatch(Array.from({ length: this.serverCount }, (_, index) => this.folder.serverLog(index)));
     for (let index = 0; index < this.serverCount; index++) this.startServer(index);
-    const deadline = Date.now() + READY_TIMEOUT_MS + engineCount * READY_TIMEOUT_PER_ENGINE_MS;
-    if (await this.whileRunning(this.servers, admin.needsFormat(deadline, engines))) {
+    const deadline = (): number => Date.now() + READY_TIMEOUT_MS + engineCount * READY_TIMEOUT_PER_ENGINE_MS;
+    if (await this.whileRunning(this.servers, admin.needsFormat(deadline(), engines))) {
       this.options.onStep?.('formatting storage');
       await this.whileRunning(this.servers, admin.format());
     }
     this.options.onStep?.(`waiting for ${engineCount} engine(s) to join`);
-    await this.whileRunning(this.servers, admin.waitJoined(engineCount, deadline, engines));
+    const rollback = admin.rollbackWait(this.options.onStep);
+    const joined = rollback.retrying(() => admin.waitJoined(engineCount, deadline(), engines));
+    await this.whileRunning(this.servers, joined);
+    const hasPool = await rollback.retrying(() => admin.hasPool(POOL_LABEL));
+    if (hasPool) await this.whileRunning(this.servers, rollback.untilServed(POOL_LABEL));
   }
 
   private async startAgent(): Promise<void> {
