@@ -219,7 +219,8 @@ export class RdbReplica implements RdbEndpoint {
   }
 
   logEnd(): Pick<RdbClue, 'term' | 'lastTerm' | 'lastIndex'> {
-    return { term: this.term, lastTerm: this.node.lastTerm, lastIndex: this.node.position().last };
+    const { term: lastTerm, index: lastIndex } = this.node.lastEntry;
+    return { term: this.term, lastTerm, lastIndex };
   }
 
   info(): RdbInfo {

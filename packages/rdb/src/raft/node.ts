@@ -124,10 +124,6 @@ export class RaftNode<Result = void> {
     return { last: lastIndex, applied, base: base.index };
   }
 
-  get lastTerm(): number {
-    return this.raft.log.lastTerm;
-  }
-
   start(): void {
     if (this.state !== 'new') throw new DaosError('ALREADY', `Raft replica ${this.id} was already started`);
     this.state = 'running';

@@ -92,7 +92,8 @@ export class RestoreLeader {
     const { plan } = this;
     if (!service.rebuild) throw new DaosError('NOSYS', 'this engine runs without the rebuild module');
     const moments = new Map(plan.ranks.filter(({ rank }) => takesPart(service.map, rank)).map(({ rank, moment }) => [rank, moment]));
-    const results = await service.rebuild.reconcile(moments, this.stopped.signal);
+    const complete = new Set(plan.ranks.filter(({ completeUntil }) => completeUntil > 0n).map(({ rank }) => rank));
+    const results = await service.rebuild.reconcile(moments, this.stopped.signal, complete);
     await service.restored(await service.read((tx) => tornContainers(plan, service.containerStates(tx), results)));
   }
 
