@@ -1,5 +1,16 @@
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, readdirSync, symlinkSync, unlinkSync, lstatSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  readdirSync,
+  readlinkSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  unlinkSync,
+  lstatSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 
@@ -11,6 +22,7 @@ import { damagedConfig, readStoredServer } from './stored_config.js';
 
 /** The kernel's limit for a Unix socket's path, less the longest socket name that lives below the run folder. */
 const RUN_PATH_BYTES_MAX = 107 - '/s9/daos_engine_4194304.sock'.length;
+const SHORT_RUN_DIR_RE = /\/daos-[0-9a-f]{12}$/;
 const TARGETS_MAX = 64;
 const ENGINES_MAX = 16;
 /** Each holds a replica of the management service; more than nine would make every change slower and nothing safer. */
@@ -79,6 +91,15 @@ export class SystemFolder {
     return existsSync(this.serverConfig(0));
   }
 
+  /** Whether the configuration was written for another directory that still exists. */
+  get isCopy(): boolean {
+    if (!this.exists) return false;
+    const [{ scm_mount: mount }] = readStoredServer(this.serverConfig(0)).engines[0].storage;
+    if (mount === undefined || !existsSync(mount)) return false;
+    const [original, own] = [statSync(resolve(mount, '../../..')), statSync(this.dir)];
+    return original.dev !== own.dev || original.ino !== own.ino;
+  }
+
   /** Makes the folder and its parts. Returns the path to use for sockets. */
   prepare(): string {
     for (const dir of [this.dir, this.logDir]) mkdirSync(dir, { recursive: true, mode: 0o755 });
@@ -87,12 +108,15 @@ export class SystemFolder {
 
   private prepareRunDir(): string {
     if (Buffer.byteLength(this.runDir) <= RUN_PATH_BYTES_MAX) {
+      // In a copy, such a link leads to the sockets of the original.
+      const isLink = lstatSync(this.runDir, { throwIfNoEntry: false })?.isSymbolicLink();
+      if (isLink && SHORT_RUN_DIR_RE.test(readlinkSync(this.runDir)) && (!existsSync(this.runDir) || this.isCopy)) unlinkSync(this.runDir);
       mkdirSync(this.runDir, { recursive: true, mode: 0o755 });
       return this.runDir;
     }
     const short = join(tmpdir(), `daos-${createHash('sha256').update(this.dir).digest('hex').slice(0, 12)}`);
     mkdirSync(short, { recursive: true, mode: 0o755 });
-    if (lstatSync(this.runDir, { throwIfNoEntry: false })) unlinkSync(this.runDir);
+    rmSync(this.runDir, { recursive: true, force: true });
     symlinkSync(short, this.runDir);
     return short;
   }

@@ -190,7 +190,9 @@ export class LocalSystem {
   /** Returns the number of engines. */
   private async configure(socketDir: string): Promise<number> {
     const { folder, options, ports } = this;
-    const plan = folder.exists ? await replanServers(folder.readPlan(), options, folder.dir, ports) : await planServers(options, ports);
+    const plan = folder.exists
+      ? await replanServers(folder.readPlan(), options, folder.dir, ports, folder.isCopy)
+      : await planServers(options, ports);
     await folder.writeConfigs(plan, socketDir, options.engineEnv, options.size, options.restartsEngines);
     this.serverCount = plan.length;
     this.admin = await Administrator.connect(folder.controlConfig);

@@ -16,9 +16,16 @@ class PortChooser {
 
   constructor(private readonly claims: PortClaims) {}
 
+  /** Keeps clear of the ports of another system, also while that is stopped. */
+  avoid(servers: readonly ServerPlan[]): void {
+    for (const { port, engines } of servers) {
+      this.taken.push([port, 1], ...engines.map(({ fabricPort, targets }): PortRange => [fabricPort, SYSTEM_TAGS + targets]));
+    }
+  }
+
   /** `given` by the user: if it is in use, who cannot bind it says so. Else those of `before` if they are free, or any. */
   async take(count: number, given: number | undefined, before?: number): Promise<number> {
-    const wanted = given ?? before;
+    const wanted = given ?? (this.taken.some(([first]) => first === before) ? undefined : before);
     const isClaimed = wanted !== undefined && (await this.claims.claim(wanted, count));
     const first = isClaimed ? wanted : (given ?? (await this.claims.find(count, { taken: this.taken })));
     this.taken.push([first, count]);
@@ -46,15 +53,20 @@ export async function planServers(options: FolderOptions, claims: PortClaims): P
   return servers;
 }
 
-/** The plan of an existing system; ports that somebody else has taken meanwhile are chosen again. */
+/**
+ * The plan of an existing system; ports that somebody else has taken meanwhile are chosen again. A copy leaves all its ports to the original,
+ * whose clients may be waiting for them.
+ */
 export async function replanServers(
   old: readonly ServerPlan[],
   options: FolderOptions,
   dir: string,
   claims: PortClaims,
+  isCopy = false,
 ): Promise<ServerPlan[]> {
   refuseOtherShape(old, options, dir);
   const ports = new PortChooser(claims);
+  if (isCopy) ports.avoid(old);
   const servers: ServerPlan[] = [];
   let engineNumber = 0;
   for (const [index, server] of old.entries()) {

@@ -12,7 +12,7 @@ const engine = z.object({
   targets: count,
   fabric_iface_port: count,
   storage: z.tuple([
-    z.object({ scm_size: z.number().positive().default(SIZES_DEFAULT.scmGib) }),
+    z.object({ scm_mount: z.string().optional(), scm_size: z.number().positive().default(SIZES_DEFAULT.scmGib) }),
     z.object({ bdev_size: z.number().positive().default(SIZES_DEFAULT.dataGib) }),
   ]),
 });

@@ -7,10 +7,12 @@ import { identifyProcess, processState, waitForProcessEnd, type ProcessIdentity 
 import { ProcessLock } from '@daos/native';
 import { z } from 'zod';
 
+import { directoryIdOf, isCopiedPidFile } from './host/pid_file.js';
+
 const TRIES_MAX = 5;
 /** A server that was killed may still be writing its system database, as long as its disk takes. */
 const ENDING_WAIT_MS = 120_000;
-const identitySchema = z.object({ pid: z.int().positive(), startTicks: z.string() });
+const identitySchema = z.object({ pid: z.int().positive(), startTicks: z.string(), directory: z.string().optional() });
 
 /**
  * Keeps a second daos_server from running with the same sockets. A file names the holder; that of a server that died counts for nothing.
@@ -74,7 +76,7 @@ function faultAlreadyRunning(socketDir: string, pid: number | 'unknown'): Fault 
 /** Returns the error if the file exists or the disk is full; throws any other. */
 function tryCreate(path: string): NodeJS.ErrnoException | undefined {
   try {
-    writeFileSync(path, JSON.stringify(identifyProcess(process.pid)), { flag: 'wx', mode: 0o644 });
+    writeFileSync(path, JSON.stringify({ ...identifyProcess(process.pid), directory: directoryIdOf(path) }), { flag: 'wx', mode: 0o644 });
     return undefined;
   } catch (error) {
     const failure = error as NodeJS.ErrnoException;
@@ -85,7 +87,8 @@ function tryCreate(path: string): NodeJS.ErrnoException | undefined {
 
 function readHolder(path: string): ProcessIdentity | undefined {
   try {
-    return identitySchema.parse(JSON.parse(readFileSync(path, 'utf8')));
+    const holder = identitySchema.parse(JSON.parse(readFileSync(path, 'utf8')));
+    return isCopiedPidFile(path, holder) ? undefined : holder;
   } catch {
     // Half written by a process that died there, or gone meanwhile.
     return undefined;

@@ -154,6 +154,9 @@ export class Supervisor {
 
   private async forward(event: RASEvent, timeoutMs?: number): Promise<void> {
     this.sequence++;
-    await this.options.forward(ClusterEventReq.fromPartial({ sequence: this.sequence, event }), timeoutMs);
+    await this.options.forward(
+      ClusterEventReq.fromPartial({ sequence: this.sequence, event, addr: this.options.ms.ownAddress }),
+      timeoutMs,
+    );
   }
 }

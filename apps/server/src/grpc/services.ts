@@ -65,6 +65,7 @@ import { forwardToPool, setPoolProp } from '../mgmt/pools/forward.js';
 import { PoolLocks } from '../mgmt/pools/locks.js';
 import { setContainerOwner } from '../mgmt/container_owner.js';
 import { byHostName } from '../mgmt/host_names.js';
+import { isReportOfCopy } from '../mgmt/copied_storage.js';
 import { joinSystem } from '../mgmt/join_system.js';
 import { queryPool } from '../mgmt/pools/query.js';
 import { poolRankHandlers } from '../mgmt/pools/ranks.js';
@@ -147,12 +148,12 @@ function systemHandlers(context: ServerContext): Handlers {
       const { fabricSecret, isProofOptional } = await ms.fabricSecret(uuid);
       return { status: 0, fabricSecret: Buffer.from(fabricSecret), fabricProofOptional: isProofOptional };
     },
-    clusterEvent: async (request: ClusterEventReq): Promise<ClusterEventResp> => {
+    clusterEvent: async (request: ClusterEventReq, { peer }): Promise<ClusterEventResp> => {
       ms.requireLeader();
       if (!request.event || request.sequence === 0n) {
         throw new DaosError('INVAL', 'event without sequence or content');
       }
-      context.events.publish(request.event, true);
+      if (!(await isReportOfCopy(context, request, peer))) context.events.publish(request.event, true);
       return { sequence: request.sequence, status: 0 };
     },
     leaderQuery: async (_request: LeaderQueryReq): Promise<LeaderQueryResp> => ({

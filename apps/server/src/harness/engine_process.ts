@@ -10,6 +10,7 @@ import { identifyProcess, processState, waitForProcessEnd, type ProcessIdentity 
 import { reserveBlocks } from '@daos/native/internal';
 import { z } from 'zod';
 
+import { directoryIdOf, isCopiedPidFile } from '../host/pid_file.js';
 import type { EngineCommand } from './engine_command.js';
 
 /** An engine ends by itself when its server is gone. */
@@ -81,7 +82,7 @@ export class EngineProcess {
     const engineId = pid === undefined ? undefined : identifyProcess(pid);
     const server = identifyProcess(process.pid);
     try {
-      if (engineId && server) overwritePidFile(pidFile, JSON.stringify({ engine: engineId, server }));
+      if (engineId && server) overwritePidFile(pidFile, JSON.stringify({ engine: engineId, server, directory: directoryIdOf(pidFile) }));
     } catch (error) {
       // Nobody would know of it: the next start would put a second engine on the same storage.
       engine.kill('SIGKILL');
@@ -119,7 +120,7 @@ function overwritePidFile(path: string, record: string): void {
 }
 
 const identitySchema = z.object({ pid: z.int().positive(), startTicks: z.string() });
-const pidFileSchema = z.object({ engine: identitySchema, server: identitySchema });
+const pidFileSchema = z.object({ engine: identitySchema, server: identitySchema, directory: z.string().optional() });
 
 /**
  * Makes sure that no engine of an earlier server still holds the storage: waits for it to end, as it does when its
@@ -163,7 +164,8 @@ function faultStorageInUse(mount: string, pid: number): Fault {
 
 async function readPidFile(path: string): Promise<{ engine: ProcessIdentity; server: ProcessIdentity } | undefined> {
   try {
-    return pidFileSchema.parse(JSON.parse(await readFile(path, 'utf8')));
+    const record = pidFileSchema.parse(JSON.parse(await readFile(path, 'utf8')));
+    return isCopiedPidFile(path, record) ? undefined : record;
   } catch {
     // Missing, blank, or cut off by a crash: an engine that could be identified by it was never left running for long.
     return undefined;

@@ -2,6 +2,7 @@ import type { ControlLog } from '@daos/control';
 import { Upkeep, errorMessage } from '@daos/gurt';
 import type { SystemMember } from '@daos/proto/mgmt/system';
 
+import { isForgotten } from '../system/relocation.js';
 import type { EngineInstance } from './instance.js';
 
 const PERIOD_MS = 30_000;
@@ -29,10 +30,11 @@ export class ExclusionWatch extends Upkeep {
     const serving = (): WatchedInstance[] => this.instances.filter(({ state, isCheckMode }) => state === 'Ready' && !isCheckMode);
     const ranks = serving().flatMap(({ rank }) => rank ?? []);
     if (ranks.length === 0) return;
-    for (const { rank, state, incarnation } of await this.query(ranks)) {
+    for (const { rank, state, incarnation, fabricUri } of await this.query(ranks)) {
       // A replica that lags may still show the exclusion of an earlier incarnation.
       const instance = serving().find((one) => one.rank === rank && BigInt(one.incarnation) === incarnation);
       if (state === 'excluded') instance?.abort(`rank ${rank} was excluded from the system`);
+      else if (isForgotten(fabricUri)) instance?.abort(`rank ${rank} has to rejoin, because the management service has moved`);
     }
   }
 }

@@ -10,22 +10,18 @@ import {
 } from '@daos/control';
 import { MgmtMethod } from '@daos/drpc';
 import { errorMessage } from '@daos/gurt';
-import { unaryMethod } from '@daos/proto';
-import { StorageScanReq, StorageScanResp } from '@daos/proto/ctl/storage';
 import { PoolQueryReq, PoolQueryResp } from '@daos/proto/mgmt/pool';
 import type { JoinReq } from '@daos/proto/mgmt/svc';
 
 import type { ServerContext } from '../context.js';
 import { RasId, RasSeverity, RasType, rasEvent } from '../events/ras_event.js';
 import { FAULT_CHECKER_ENABLED, FAULT_CHECKER_NOT_ENABLED, faultDataPlaneNotStarted, faultReplacedRankEnabled } from '../faults.js';
-import { findTwin, isSameHost, joinAddress } from '../system/join.js';
+import { findTwin, joinAddress } from '../system/join.js';
 import type { PoolRecord } from '../system/pool_record.js';
+import { refuseCopiedStorage } from './copied_storage.js';
 
 /** Less than a joining server waits for one answer. */
 const POOL_QUERY_TIMEOUT_MS = 8_000;
-const FORMER_ADDRESS_TIMEOUT_MS = 2_000;
-
-const STORAGE_SCAN = unaryMethod('/ctl.CtlSvc/StorageScan', StorageScanReq, StorageScanResp);
 
 type Joined = Awaited<ReturnType<ServerContext['ms']['join']>>;
 
@@ -46,18 +42,6 @@ export async function joinSystem(context: ServerContext, request: JoinReq, peer:
     }
     throw error;
   }
-}
-
-/** Two engines with one rank would diverge, so a rank moves only if the server at its former address no longer has its storage. */
-async function refuseCopiedStorage({ ms, transport }: ServerContext, request: JoinReq, peer: string): Promise<void> {
-  const member = ms.localDb?.state.memberByUuid(request.uuid);
-  if (!ms.leads || !member || member.fabricUri === request.uri || isSameHost(member.address, joinAddress(request.addr, peer))) return;
-  const scan = StorageScanReq.fromPartial({ scm: {} });
-  const found = await transport.call(member.address, STORAGE_SCAN, scan, { timeoutMs: FORMER_ADDRESS_TIMEOUT_MS }).catch(() => undefined);
-  if (!found?.scm?.namespaces.some(({ uuid }) => uuid === member.uuid)) return;
-  throw new Error(
-    `the storage of rank ${member.rank} is still in use at ${member.address}: stop that server before you start a copy of it`,
-  );
 }
 
 /** Pools that count on a rank would find it empty: fault 622 names them. */

@@ -74,6 +74,8 @@ export class ReplicaPeers {
     const own = identity();
     const count = this.onTheWay.get(replica) ?? 0;
     if (!own || count >= PACKETS_MAX) return;
+    // Never to its birthplace: in a copy of a system, the original is there. Greetings find the address.
+    if (!this.addresses.has(replica)) return;
     this.onTheWay.set(replica, count + 1);
     const packet = RaftPacket.fromPartial({
       sys,

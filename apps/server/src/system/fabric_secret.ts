@@ -22,10 +22,20 @@ export function makeFabricSecret({ attributes, members }: SystemState): SystemCh
   return {
     op: SystemOp.UPDATE_ATTRIBUTES,
     attributes: {
-      [ATTR_FABRIC_SECRET]: randomBytes(SECRET_BYTES).toString('base64'),
+      [ATTR_FABRIC_SECRET]: newSecret(),
       [ATTR_UNPROVEN_RANKS]: members.map(({ rank }) => rank).join(','),
     },
   };
+}
+
+/** Replaces the secret, if there is one. Only for a system in which no engine runs. */
+export function renewFabricSecret({ attributes }: SystemState): SystemChange | undefined {
+  if (!attributes.has(ATTR_FABRIC_SECRET)) return undefined;
+  return { op: SystemOp.UPDATE_ATTRIBUTES, attributes: { [ATTR_FABRIC_SECRET]: newSecret() } };
+}
+
+function newSecret(): string {
+  return randomBytes(SECRET_BYTES).toString('base64');
 }
 
 /** Members that cannot prove yet that they are of the system. As long as there are any, engines believe each other without. */

@@ -5,6 +5,7 @@ import { RanksReq, RanksResp } from '@daos/proto/ctl/ranks';
 import type { RankResult } from '@daos/proto/shared/ranks';
 
 import type { Member } from './member.js';
+import { isForgotten } from './relocation.js';
 
 /** What can be asked of the servers that host ranks. */
 export type RankOperation = 'PrepShutdownRanks' | 'StopRanks' | 'StartRanks' | 'ResetFormatRanks';
@@ -51,6 +52,7 @@ export class HostCaller {
       ranks: new RankSet(members.map((member) => member.rank)).toString(),
     });
     try {
+      if (isForgotten(address)) throw new Error('its server has not joined since the system was moved or copied: start daos_server');
       const response =
         address === this.ownAddress
           ? await this.local(operation, request)

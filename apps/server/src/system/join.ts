@@ -15,6 +15,7 @@ import {
 } from '../faults.js';
 import { isCheckerEnabled } from './check_state.js';
 import { RANK_NONE, type Member } from './member.js';
+import { isForgotten } from './relocation.js';
 import { SystemOp, type SystemChange, type SystemState } from './system_state.js';
 
 /** Attribute that holds the fabric providers of the system; the first member sets it. */
@@ -119,7 +120,7 @@ function findExisting(state: SystemState, request: JoinReq): Member | undefined 
 
 function rejoin(state: SystemState, request: JoinReq, address: string, member: Member): JoinPlan {
   if (member.state === 'AdminExcluded') throw new Error(`rank ${member.rank} is administratively excluded`);
-  if (!isSameHost(member.address, address) && member.faultDomain !== request.srvFaultDomain) {
+  if (!isForgotten(member.address) && !isSameHost(member.address, address) && member.faultDomain !== request.srvFaultDomain) {
     throw new Error(
       `rank ${member.rank} is at ${member.address} and cannot join from ${address} in another fault domain: ` +
         `give the host its former name, or set fault_path: ${member.faultDomain}`,
@@ -134,7 +135,7 @@ function rejoin(state: SystemState, request: JoinReq, address: string, member: M
 }
 
 /** Equal hosts: a server may be started again on another control port. */
-export function isSameHost(address: string, other: string): boolean {
+function isSameHost(address: string, other: string): boolean {
   const host = (text: string) => text.slice(0, text.lastIndexOf(':'));
   return host(address) === host(other);
 }

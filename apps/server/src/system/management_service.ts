@@ -16,6 +16,7 @@ import { GroupUpdater, type GroupSender } from './group_updater.js';
 import { JoinBatches, type Joined } from './join_batches.js';
 import { isAvailable } from './member.js';
 import { RankNotes } from './rank_notes.js';
+import { isRelocated, localFabricUri, settleLocation } from './relocation.js';
 import type { SystemDb } from './system_db.js';
 import { SystemOp } from './system_state.js';
 
@@ -163,7 +164,8 @@ export class ManagementService {
     this.refuseWhenStopped();
     const replica = this.requireReplicaNode();
     if (replica.isLeader && !this.hasSteppedUp) throw new Error(Sentinel.STEP_UP);
-    if (replica.isReadable) return replica.db;
+    const db = this.localDb;
+    if (db) return db;
     throw this.notLeader();
   }
 
@@ -176,10 +178,10 @@ export class ManagementService {
     );
   }
 
-  /** The database if this server holds a copy that may be read. */
+  /** The database if this server holds a copy that may be read. After a relocation, that is once the leader has removed the old addresses. */
   get localDb(): SystemDb | undefined {
     const replica = this.host?.replica;
-    return replica?.isReadable ? replica.db : undefined;
+    return replica?.isReadable && !isRelocated(replica.db.state, this.options) ? replica.db : undefined;
   }
 
   private notLeader(): Error {
@@ -249,6 +251,9 @@ export class ManagementService {
     const { log, ownAddress, onStepUp } = this.options;
     const turn = ++this.leadershipTurn;
     try {
+      if (await settleLocation(replica.db, this.options)) {
+        log.notice('the system was moved or copied: it has discarded its former addresses and renewed its shared secret');
+      }
       await this.adoptLocalMembers(replica.db);
       // A new system has none yet, nor has one of an older version.
       await replica.db.commit(makeFabricSecret);
@@ -288,10 +293,10 @@ export class ManagementService {
     const running = new Set(['Joined', 'Ready', 'Starting', 'Stopping', 'CheckerStarted']);
     for (const { rank, uuid } of db.state.members) {
       if (!idle.has(uuid)) continue;
-      await db.updateMember(rank, ({ state, address }) => {
+      await db.updateMember(rank, ({ state, address, fabricUri }) => {
         const stopped = running.has(state) && { state: 'Stopped' as const, info: 'daos_server was restarted' };
-        if (!stopped && address === ownAddress) return undefined;
-        return { address: ownAddress, ...stopped };
+        if (!stopped && address === ownAddress && localFabricUri(fabricUri) === fabricUri) return undefined;
+        return { address: ownAddress, fabricUri: localFabricUri(fabricUri), ...stopped };
       });
     }
   }

@@ -42,13 +42,12 @@ export async function findOwnAddress(
   const candidates = replicas.filter((replica) => replica.endsWith(`:${port}`));
   const named = candidates.filter((replica) => shortName(hostOfAddress(replica)) === shortName(hostName ?? hostname()));
   const isNamed = named.length === 1;
-  const own = new Set(localAddresses());
   const isLocalSystem = replicas.every((replica) => isLoopback(hostOfAddress(replica)));
   const unresolved: string[] = [];
   for (const replica of isNamed || hostName !== undefined ? named : candidates) {
     const addresses = await resolve(hostOfAddress(replica));
     if (addresses.length === 0) unresolved.push(replica);
-    const found = addresses.find((ip) => own.has(ip) || isLoopback(ip)) ?? (isNamed ? LOOPBACK : undefined);
+    const found = addresses.find(isLocalAddress) ?? (isNamed ? LOOPBACK : undefined);
     if (found === undefined) continue;
     if (listenHost !== ANY_HOST) return { address: `${listenHost}:${port}`, replica, unresolved: [] };
     // Many hosts resolve their own name to a loopback address, where no other host finds them.
@@ -84,6 +83,11 @@ export function shortName(host: string): string {
 /** `storage1` of `storage1:10001`. */
 export function hostOfAddress(address: string): string {
   return address.slice(0, address.lastIndexOf(':'));
+}
+
+/** Whether an IP address leads to this host. */
+export function isLocalAddress(ip: string): boolean {
+  return isLoopback(ip) || localAddresses().includes(ip);
 }
 
 function isLoopback(host: string): boolean {

@@ -52,7 +52,11 @@ export interface RASEvent_Reporter {
 
 export interface ClusterEventReq {
   sequence: bigint;
-  event: RASEvent | undefined;
+  event:
+    | RASEvent
+    | undefined;
+  /** Not in DAOS: the control address of the server that forwards the event, as in JoinReq. */
+  addr: string;
 }
 
 export interface ClusterEventResp {
@@ -642,7 +646,7 @@ export const RASEvent_Reporter: MessageFns<RASEvent_Reporter> = {
 };
 
 function createBaseClusterEventReq(): ClusterEventReq {
-  return { sequence: 0n, event: undefined };
+  return { sequence: 0n, event: undefined, addr: "" };
 }
 
 export const ClusterEventReq: MessageFns<ClusterEventReq> = {
@@ -655,6 +659,9 @@ export const ClusterEventReq: MessageFns<ClusterEventReq> = {
     }
     if (message.event !== undefined) {
       RASEvent.encode(message.event, writer.uint32(18).fork()).join();
+    }
+    if (message.addr !== "") {
+      writer.uint32(8010).string(message.addr);
     }
     return writer;
   },
@@ -688,6 +695,14 @@ export const ClusterEventReq: MessageFns<ClusterEventReq> = {
             message.event = RASEvent.decode(reader, reader.uint32());
             continue;
           }
+          case 1001: {
+            if (tag !== 8010) {
+              break;
+            }
+
+            message.addr = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -709,6 +724,7 @@ export const ClusterEventReq: MessageFns<ClusterEventReq> = {
     message.event = (object.event !== undefined && object.event !== null)
       ? RASEvent.fromPartial(object.event)
       : undefined;
+    message.addr = object.addr ?? "";
     return message;
   },
 };
