@@ -49,6 +49,7 @@ import { ExclusionWatch } from './harness/exclusion_watch.js';
 import { Harness } from './harness/harness.js';
 import type { EngineInstance, FabricSecret, InstanceHooks, JoinOutcome } from './harness/instance.js';
 import type { Superblock } from './harness/superblock.js';
+import { AddressWatch } from './host/address_watch.js';
 import { joinSystem } from './mgmt/join_system.js';
 import { PoolCreator } from './mgmt/pools/create.js';
 import { DestroyedPools } from './mgmt/pools/destroyed.js';
@@ -81,6 +82,8 @@ export interface ServerOptions {
   readonly autoFormat?: boolean;
   /** See `OwnAddressOptions`. */
   readonly hostName?: string | undefined;
+  /** See `OwnAddressOptions`. */
+  readonly former?: OwnAddress;
   /** Ends the wait for DNS at the start. */
   readonly signal?: AbortSignal;
 }
@@ -90,6 +93,7 @@ export interface ServerOptions {
  * themselves.
  */
 export class DaosServer {
+  readonly addresses = new AddressWatch();
   private readonly harness: Harness;
   private readonly ms: ManagementService;
   private readonly events: EventHub;
@@ -111,7 +115,7 @@ export class DaosServer {
     private readonly config: ServerConfig,
     private readonly log: ControlLog,
     private readonly lock: ServerLock,
-    private readonly own: OwnAddress,
+    readonly own: OwnAddress,
     private readonly options: ServerOptions,
   ) {
     this.transport = new GrpcTransport(config.transport, 'server');
@@ -133,6 +137,8 @@ export class DaosServer {
       clientFor: (path) => new EngineClient(path, callEngine),
       yieldToOthers: (reason) => this.ms.yieldToOthers(reason),
     });
+    for (const host of [hostOfAddress(own.address), ...this.harness.instances.map(({ fabricHost }) => fabricHost)])
+      this.addresses.add(host);
     this.ms = new ManagementService({
       replicas: config.replicas,
       ownAddress: own.address,
@@ -253,7 +259,10 @@ export class DaosServer {
   private async members(ranks: readonly number[]): Promise<SystemMember[]> {
     const request = SystemQueryReq.fromPartial({ sys: versionedSystemName(this.config.systemName), ranks: ranks.join() });
     const limits = { timeoutMs: QUERY_TIMEOUT_MS, signal: this.stopping.signal };
-    return (await this.client.callMs('SystemQueryReq', SYSTEM_QUERY, request, limits)).members;
+    const { members } = await this.client.callMs('SystemQueryReq', SYSTEM_QUERY, request, limits);
+    // Only the leader knows the control address of a server that announces the wildcard.
+    for (const { addr } of members) this.addresses.add(hostOfAddress(addr));
+    return members;
   }
 
   private ranks() {

@@ -6,7 +6,7 @@ import type { VerbContext, VerbResult } from '@daos/control/cli';
 import { errorMessage, steadyOutput } from '@daos/gurt';
 
 import { loadServerConfig, type ConfigOverrides, type ServerConfig } from './config/server_config.js';
-import { DaosServer } from './server.js';
+import { serve } from './serve.js';
 
 const CONFIG_PATHS = ['/etc/daos/daos_server.yml'];
 
@@ -21,18 +21,15 @@ export async function runStart(context: VerbContext): Promise<VerbResult> {
   context.io.print(`DAOS Server config loaded from ${config.path}\n`);
   const log = await openLog(config, options, context);
   for (const notice of config.noEffectNotices) log.announce(notice, (text) => context.io.notice(text));
-  let server: DaosServer | undefined;
   try {
-    server = await DaosServer.start(config, log, {
+    await serve(config, log, {
       autoFormat: options['autoFormat'] === true,
       hostName: text(options['hostName']),
       signal: context.signal,
     });
-    await aborted(context.signal);
-    await server.stop();
   } catch (error) {
     // Stopped before it had started.
-    if (!server && error === context.signal.reason) return undefined;
+    if (error === context.signal.reason) return undefined;
     // On the console the command line prints it.
     if (config.logFile !== '') log.error(errorMessage(error));
     throw error;
@@ -75,19 +72,6 @@ async function openLog(config: ServerConfig, options: VerbContext['options'], co
     file: config.logFile,
     json: config.logJson || options['jsonLogging'] === true,
     ...(options['syslog'] === true && { syslogTag: 'daos_server' }),
-  });
-}
-
-function aborted(signal: AbortSignal): Promise<void> {
-  if (signal.aborted) return Promise.resolve();
-  return new Promise((resolve) => {
-    signal.addEventListener(
-      'abort',
-      () => {
-        resolve();
-      },
-      { once: true },
-    );
   });
 }
 

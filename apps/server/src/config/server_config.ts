@@ -53,6 +53,8 @@ export interface ServerConfig {
   readonly port: number;
   /** Address that the control port listens on. */
   readonly listenHost: string;
+  /** Empty when the control port is not bound to an interface. */
+  readonly controlInterface: string;
   /** `host:port` of every management service replica. */
   readonly replicas: readonly string[];
   readonly transport: TransportSection;
@@ -141,7 +143,8 @@ export function completeConfig(path: string, file: ServerFile): ServerConfig {
     path,
     systemName: file.name,
     port: file.port,
-    listenHost: listenHost(file, replicas),
+    listenHost: listenHost(file.control_iface, replicas),
+    controlInterface: file.control_iface,
     replicas,
     transport: file.transport_config,
     socketDir: file.socket_dir,
@@ -214,12 +217,12 @@ function faultDomain(file: ServerFile): FaultDomain {
  * Without `control_iface`, a system whose only replica is this host's loopback address listens there alone: nothing
  * else could reach it anyhow, and an insecure default is not offered to the network.
  */
-function listenHost(file: ServerFile, replicas: readonly string[]): string {
+export function listenHost(controlInterface: string, replicas: readonly string[]): string {
   const hosts = replicas.map((replica) => replica.split(':')[0] ?? '');
-  if (file.control_iface === '') return hosts.every(isLoopback) ? '127.0.0.1' : '0.0.0.0';
-  const addresses = (networkInterfaces()[file.control_iface] ?? []).filter((address) => address.family === 'IPv4');
+  if (controlInterface === '') return hosts.every(isLoopback) ? '127.0.0.1' : '0.0.0.0';
+  const addresses = (networkInterfaces()[controlInterface] ?? []).filter((address) => address.family === 'IPv4');
   if (addresses.length === 0) {
-    throw faultBadControlIface(file.control_iface, 'no such network interface, or it has no IPv4 address');
+    throw faultBadControlIface(controlInterface, 'no such network interface, or it has no IPv4 address');
   }
   const lowest = addresses.map((address) => address.address).sort(compareIpv4)[0] ?? '';
   const own = new Set(Object.values(networkInterfaces()).flatMap((list) => (list ?? []).map((address) => address.address)));

@@ -115,6 +115,9 @@ export class EngineInstance {
   get index(): number {
     return this.config.index;
   }
+  get fabricHost(): string {
+    return this.options.fabricHost;
+  }
   get state(): InstanceState {
     return this.currentState;
   }

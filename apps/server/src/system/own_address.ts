@@ -25,6 +25,8 @@ export interface OwnAddress {
 export interface OwnAddressOptions {
   /** The server's name. It is then a replica only if it is listed under this name, whatever DNS says. */
   readonly hostName?: string | undefined;
+  /** What this process found before its address changed. It keeps that role, whatever DNS says. */
+  readonly former?: OwnAddress;
   /** IPv4 addresses of a name, lowest first; none when it cannot be resolved. */
   readonly resolve?: (host: string) => Promise<readonly string[]>;
 }
@@ -37,14 +39,16 @@ export async function findOwnAddress(
   listenHost: string,
   port: number,
   replicas: readonly string[],
-  { hostName, resolve = resolveHost }: OwnAddressOptions = {},
+  { hostName, former, resolve = resolveHost }: OwnAddressOptions = {},
 ): Promise<OwnAddress> {
   const candidates = replicas.filter((replica) => replica.endsWith(`:${port}`));
-  const named = candidates.filter((replica) => shortName(hostOfAddress(replica)) === shortName(hostName ?? hostname()));
+  const named = candidates.filter((replica) =>
+    former ? replica === former.replica : shortName(hostOfAddress(replica)) === shortName(hostName ?? hostname()),
+  );
   const isNamed = named.length === 1;
   const isLocalSystem = replicas.every((replica) => isLoopback(hostOfAddress(replica)));
   const unresolved: string[] = [];
-  for (const replica of isNamed || hostName !== undefined ? named : candidates) {
+  for (const replica of isNamed || former || hostName !== undefined ? named : candidates) {
     const addresses = await resolve(hostOfAddress(replica));
     if (addresses.length === 0) unresolved.push(replica);
     const found = addresses.find(isLocalAddress) ?? (isNamed ? LOOPBACK : undefined);
