@@ -133,7 +133,7 @@ export const faultReplacedRankEnabled = (rank: number, pools: readonly string[])
   serverFault(
     622,
     `rank ${rank} cannot be replaced while it is enabled in pools: ${pools.join(', ')}`,
-    `exclude it first with \`dmg pool exclude --ranks=${rank} POOL\`, then format with --replace again`,
+    `check that its disk is mounted; if that is lost, exclude it first with \`dmg pool exclude --ranks=${rank} POOL\`, then format with --replace again`,
   );
 
 export const faultAdminExcluded = (ranks: string) =>
@@ -157,7 +157,8 @@ export const faultMemberExists = (rank: number, uuid: string) =>
     domain: 'system',
     code: 404,
     description: `joining host matches rank ${rank}, which has another UUID (${uuid})`,
-    resolution: 'use the --replace option of `dmg storage format` when the rank lost its storage, otherwise check the host',
+    resolution:
+      'check that its disk is mounted; use the --replace option of `dmg storage format` when the rank lost its storage, otherwise check the host',
   });
 
 const RESTORE_DATABASE =

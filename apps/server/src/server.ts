@@ -327,6 +327,9 @@ export class DaosServer {
         this.events.publish(rasEvent(RasId.ENGINE_FORMAT_REQUIRED, RasType.INFO, RasSeverity.NOTICE, text));
         if (this.options.autoFormat && this.harness.awaitsFormat) void this.autoFormat();
       },
+      storageChanged: async (instance) => {
+        if (instance.index === 0) await this.ms.close();
+      },
       storageReady: async (instance) => {
         if (instance.index === 0) await this.ms.openDb(join(instance.storage.mount, 'control_raft'));
       },

@@ -17,6 +17,7 @@ export class TestSystem {
   server: DaosServer | undefined;
   /** Control port of the server that holds the management service; this one when undefined. */
   leaderPort: number | undefined;
+  fabricPort = 20_000;
   client: ControlClient;
 
   private constructor(
@@ -67,7 +68,7 @@ export class TestSystem {
       (_, index) => `
   - targets: 2
     fabric_iface: lo
-    fabric_iface_port: ${20_000 + index * 100}
+    fabric_iface_port: ${this.fabricPort + index * 100}
     storage:
       - {class: file, scm_mount: ${this.mount(index)}, scm_size: 0.5}
       - {class: file, bdev_list: [${join(this.dir, `engine${index}`, 'data')}], bdev_size: 4}`,

@@ -27,7 +27,10 @@ export const STORAGE_GROUP: CliGroup = {
         HOST_LIST,
         VERBOSE,
         { flags: '--force', description: 'reformat storage that is already formatted (destroys data)' },
-        { flags: '--replace', description: 'reuse the ranks that the engines had before' },
+        {
+          flags: '--replace',
+          description: 'reuse the ranks that the engines had before; first check that their disks are lost, not just unmounted',
+        },
       ],
       run: async (context) => (await import('./format.js')).run(context),
     },

@@ -20,6 +20,7 @@ export function localRankHandler(harness: Harness, onManual: (rank: number) => v
   return async (operation, request) => {
     harness.requireStarted();
     const instances = selectInstances(harness, request);
+    if (operation === 'StartRanks') await harness.findStorage(instances);
     const results = await Promise.all(instances.map((instance) => runOne(operation, instance, request, onManual)));
     return { results };
   };
@@ -78,7 +79,11 @@ async function start(instance: EngineInstance, rank: number, checkMode: boolean)
   const reached = await instance.waitState(['Ready', 'Stopped', 'AwaitFormat'], START_TIMEOUT_MS);
   if (reached && instance.state === 'Ready') return result('StartRanks', rank, 'ready');
   const why =
-    instance.state === 'AwaitFormat' ? 'storage format required' : instance.lastError === '' ? 'did not start in time' : instance.lastError;
+    instance.state === 'AwaitFormat'
+      ? `storage format required; ${instance.storage.mountAdvice}`
+      : instance.lastError === ''
+        ? 'did not start in time'
+        : instance.lastError;
   return { ...result('StartRanks', rank, 'errored'), errored: true, msg: why };
 }
 

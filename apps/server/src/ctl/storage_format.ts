@@ -58,7 +58,7 @@ async function formatInstance(
     await becomeFormattable(context, instance);
     const started = performance.now();
     context.log.info(`Instance ${instance.index}: starting format of SCM (${instance.config.scm.storageClass}:${storage.mount})`);
-    await storage.formatScm(reformat);
+    await storage.formatScm(reformat, replace);
     context.log.info(`Instance ${instance.index}: finished format of SCM (${instance.config.scm.storageClass}:${storage.mount})`);
     const devices = await formatDevices(instance);
     const elapsed = (performance.now() - started).toFixed(1);

@@ -7,6 +7,7 @@ import { faultInsufficient } from '../config/config_faults.js';
 import { faultDataPlaneNotStarted, faultHarnessNotStarted, faultNoEngineRuns } from '../faults.js';
 import type { EngineClient } from './engine_client.js';
 import { EngineInstance, type InstanceOptions } from './instance.js';
+import { MountWatch } from './mount_watch.js';
 
 /** Time that engines get to finish in order before they are killed. */
 export const STOP_TIMEOUT_MS = 20_000;
@@ -20,6 +21,7 @@ export interface HarnessOptions extends Omit<InstanceOptions, 'fabricHost'> {
 /** All engines of this host. */
 export class Harness {
   readonly instances: readonly EngineInstance[];
+  private readonly mountWatches: readonly MountWatch[];
   private isStarted = false;
   private storageTurn: Promise<unknown> = Promise.resolve();
 
@@ -30,12 +32,22 @@ export class Harness {
     this.instances = engines.map(
       (config) => new EngineInstance(config, { ...options, fabricHost: interfaceAddress(config.fabricInterface) }),
     );
+    const exclusively = (run: () => Promise<void>) => this.changeStorage(run);
+    this.mountWatches = this.instances.map(
+      (instance) => new MountWatch(instance, { log: options.log, exclusively, stopTimeoutMs: STOP_TIMEOUT_MS }),
+    );
   }
 
   /** Starts every instance; they go on by themselves. */
   start(): void {
     this.isStarted = true;
     for (const instance of this.instances) instance.start();
+    for (const watch of this.mountWatches) watch.start();
+  }
+
+  /** Lets instances that wait for a format take over storage that has appeared meanwhile. */
+  async findStorage(instances: readonly EngineInstance[]): Promise<void> {
+    for (const { index, state } of instances) if (state === 'AwaitFormat') await this.mountWatches[index]?.look(true);
   }
 
   /** Fault 610 before `start`. */
@@ -45,6 +57,7 @@ export class Harness {
 
   /** Stops all engines at once; those that do not end in time are killed. */
   async stop(): Promise<void> {
+    for (const watch of this.mountWatches) void watch.stop();
     await Promise.all(this.instances.map((instance) => instance.stop('SIGINT', STOP_TIMEOUT_MS)));
     this.isStarted = false;
   }

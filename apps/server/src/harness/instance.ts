@@ -59,6 +59,8 @@ export interface InstanceExit {
 /** What an instance needs of the server around it. */
 export interface InstanceHooks {
   formatRequired(instance: EngineInstance, need: FormatNeed): void;
+  /** Other storage has taken the place of that of the last start: what is open on the former one has to be closed. */
+  storageChanged?(instance: EngineInstance): Promise<void>;
   /** Storage is formatted and holds a superblock; the process is not launched yet. */
   storageReady(instance: EngineInstance): Promise<void>;
   join(
@@ -88,6 +90,8 @@ export class EngineInstance {
   readonly storage: EngineStorage;
   private currentState: InstanceState = 'Stopped';
   private superblock: Superblock | undefined;
+  /** UUID of the superblock that the last start found or made; empty when it needed a format, undefined before it has looked. */
+  private startedOn: string | undefined;
   private process: EngineProcess | undefined;
   private client: EngineClient | undefined;
   private notified = new Deferred<NotifyReadyReq>();
@@ -143,6 +147,12 @@ export class EngineInstance {
   /** The engine runs, or last ran, for the checker. */
   get isCheckMode(): boolean {
     return this.checkMode;
+  }
+
+  /** Whether its directory now holds formatted storage other than that of its last start. */
+  hasOtherStorage(): boolean {
+    const uuid = this.storedSuperblock()?.uuid;
+    return uuid !== undefined && this.startedOn !== undefined && uuid !== this.startedOn;
   }
 
   /** Asks for a start; while it runs, for another one after its end. Returns at once. `checkMode` is the mode to try first. */
@@ -255,7 +265,7 @@ export class EngineInstance {
       // A join that was given up may still be writing: nothing touches the storage after the instance has stopped.
       await this.superblockWrite?.catch(() => undefined);
       // Without a superblock the next start waits for another format, which may then be of the other kind.
-      if (this.replaces) await this.storage.invalidate();
+      if (this.replaces && !this.hasOtherStorage()) await this.storage.invalidate();
       this.replaces = false;
     }
     const hasCrashed = CRASH_SIGNALS.includes((await this.process?.exited)?.signal ?? null);
@@ -286,13 +296,16 @@ export class EngineInstance {
   private async prepareStorage(signal: AbortSignal): Promise<void> {
     const { log, hooks } = this.options;
     log.info(`Checking DAOS I/O Engine instance ${this.index} storage ...`);
+    await this.storage.expectMounts();
     await abortable(clearStaleEngine(this.storage.mount, log), signal);
+    if (this.hasOtherStorage()) await hooks.storageChanged?.(this);
     const need = this.storage.formatNeed();
     if (need !== 'none') {
+      this.startedOn = '';
       const orphaned = await this.storage.orphanedData();
       if (orphaned) log.error(`${orphaned.description}: ${orphaned.resolution}`);
       this.move('formatRequired');
-      log.info(`${need} format required on instance ${this.index}`);
+      log.info(`${need} format required on instance ${this.index}; ${this.storage.mountAdvice}`);
       hooks.formatRequired(this, need);
       this.replaces = (await abortable(this.formatted.promise, signal)).replace;
     }
@@ -308,11 +321,14 @@ export class EngineInstance {
     const { faultDomain, systemName } = this.options;
     const { mount } = this.storage;
     if (!hasSuperblock(mount)) {
-      await writeSuperblock(mount, newSuperblock(uuidGenerate(), systemName, faultDomain));
+      this.startedOn = uuidGenerate();
+      await this.storage.replacedData?.setSuccessor(this.startedOn);
+      await writeSuperblock(mount, newSuperblock(this.startedOn, systemName, faultDomain));
     }
     // a killed process may have renamed the superblock into place without syncing the directory
     await syncFolder(mount);
     const block = readSuperblock(mount);
+    this.startedOn = block.uuid;
     if (block.system !== systemName) {
       throw new DaosError(
         'ID_MISMATCH',
@@ -327,11 +343,13 @@ export class EngineInstance {
       );
     }
     this.superblock = block;
+    await this.storage.replacedData?.restoreFor(block.uuid);
     if (block.hostfaultdomain !== faultDomain) await this.updateSuperblock({ hostfaultdomain: faultDomain });
   }
 
   private async updateSuperblock(fields: Partial<Superblock>): Promise<void> {
     assert(this.superblock, 'a superblock is updated after it was read');
+    if (this.hasOtherStorage()) throw new Error(`other storage was mounted at ${this.storage.mount}`);
     this.superblock = { ...this.superblock, ...fields };
     this.superblockWrite = writeSuperblock(this.storage.mount, this.superblock);
     await this.superblockWrite;
@@ -390,6 +408,8 @@ export class EngineInstance {
       assert(this.superblock, 'the superblock was read before the launch');
       const incarnation = String(notify.incarnation);
       const outcome = await this.options.hooks.join(this, notify, { ...this.superblock, incarnation }, wanted, this.replaces);
+      // An engine with new metadata would delete the files on that disk as orphans.
+      if (this.replaces && (await this.storage.hasDataArrived())) throw new Error(`a disk was mounted at ${this.storage.dataFolder}`);
       wanted.throwIfAborted();
       this.replaces = false;
       await this.updateSuperblock({ rank: outcome.rank, validrank: true, uri: notify.uri, incarnation, targets: this.config.targets });

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { readFileSync, readdirSync, realpathSync } from 'node:fs';
+import { existsSync, readFileSync, readdirSync, realpathSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -10,7 +10,9 @@ import { replaceReserved } from '@daos/native/internal';
 
 import type { EngineConfig } from '../config/engine_config.js';
 import { faultNoHardware, faultStorageAlreadyFormatted } from '../faults.js';
-import { hasSuperblock, setSuperblockAside } from './superblock.js';
+import { expectArrival } from './arrival.js';
+import { ReplacedData } from './replaced_data.js';
+import { SUPERBLOCK_NAME, hasSuperblock, readSuperblock, setSuperblockAside } from './superblock.js';
 import { DATA_TIER, METADATA_TIER, TierDirectory, freeBytesAt, notFormattable } from './tier_directory.js';
 
 const run = promisify(execFile);
@@ -34,6 +36,10 @@ export interface TierCapacity {
 export class EngineStorage {
   private readonly metadata: TierDirectory;
   private readonly data: TierDirectory | undefined;
+  readonly replacedData: ReplacedData | undefined;
+  /** Whether the disk of a tier was mounted since `expectMounts`. */
+  hasMetadataArrived = () => Promise.resolve(false);
+  hasDataArrived = () => Promise.resolve(false);
 
   /** `freeBytes`: what the file system of a path could still store. */
   constructor(
@@ -45,6 +51,7 @@ export class EngineStorage {
     const { mount, dataFolder } = this;
     this.metadata = new TierDirectory(mount, METADATA_TIER, dataFolder);
     this.data = dataFolder === undefined ? undefined : new TierDirectory(dataFolder, DATA_TIER, mount);
+    this.replacedData = this.data && new ReplacedData(this.data);
   }
 
   get mount(): string {
@@ -58,10 +65,29 @@ export class EngineStorage {
     return join(this.mount, 'daos_nvme.conf');
   }
 
+  /** For an administrator who is about to format. */
+  get mountAdvice(): string {
+    return `if this engine has run before, check that the disk of ${this.mount} is mounted before you format`;
+  }
+
   formatNeed(): FormatNeed {
     if (!this.metadata.exists) return 'SCM';
     if (this.config.scm.storageClass === 'ram' && !isMountPoint(this.mount)) return 'SCM';
     return hasSuperblock(this.mount) ? 'none' : 'Metadata';
+  }
+
+  async expectMounts(): Promise<void> {
+    this.hasMetadataArrived = await expectArrival(this.metadata, SUPERBLOCK_NAME);
+    if (this.data) this.hasDataArrived = await expectArrival(this.data, DATA_TIER.mark);
+  }
+
+  /** Frees what a replacement has kept, once a pool uses the new storage, or has tried to and may lack the space. */
+  async dropReplacedData(): Promise<void> {
+    const successor = await this.replacedData?.successor();
+    if (successor === undefined) return;
+    // In this order: the intact disk has pools too, and may be mounted at any moment.
+    const isUsed = this.hasPools() || existsSync(join(this.mount, 'NEWBORNS'));
+    if (isUsed && readSuperblock(this.mount).uuid === successor) await this.replacedData?.discard();
   }
 
   /** Throws what a format has to be refused for. `discardsData`: the administrator knows that the storage was in use. */
@@ -76,7 +102,7 @@ export class EngineStorage {
   /** The fault to report when the data tier is in use but the metadata tier is blank: most likely its disk is not mounted. */
   async orphanedData(): Promise<Fault | undefined> {
     if (!(await this.data?.isMarked()) || (await this.metadata.isMarked())) return undefined;
-    const remedy = 'mount its disk and restart daos_server; if it is lost, format with --replace, or with --force for a new system';
+    const remedy = 'mount its disk; if it is lost, format with --replace, or with --force for a new system';
     return notFormattable(this.mount, `it has no metadata, but ${this.dataFolder} holds an engine's data tier`, remedy);
   }
 
@@ -86,8 +112,10 @@ export class EngineStorage {
   }
 
   /** Makes the SCM tier empty and ready for a superblock. Refuses formatted storage without `reformat`. */
-  async formatScm(reformat: boolean): Promise<void> {
+  async formatScm(reformat: boolean, replace = false): Promise<void> {
     if (this.formatNeed() === 'none' && !reformat) throw faultStorageAlreadyFormatted(this.mount);
+    if (!replace) await this.replacedData?.discard();
+    else if (await this.data?.isMarked()) await this.replacedData?.keep();
     await this.clear();
     await this.metadata.create();
     if (this.config.scm.storageClass === 'ram') await this.mountTmpfs();

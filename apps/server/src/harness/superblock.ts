@@ -8,7 +8,7 @@ import { parse, stringify } from 'yaml';
 import { z } from 'zod';
 
 const VERSION = 1;
-const FILE_NAME = 'superblock';
+export const SUPERBLOCK_NAME = 'superblock';
 
 const superblockSchema = z.object({
   version: z.literal(VERSION),
@@ -29,7 +29,7 @@ const superblockSchema = z.object({
 export type Superblock = z.infer<typeof superblockSchema>;
 
 export function superblockPath(mount: string): string {
-  return join(mount, FILE_NAME);
+  return join(mount, SUPERBLOCK_NAME);
 }
 
 export function hasSuperblock(mount: string): boolean {

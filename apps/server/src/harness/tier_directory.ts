@@ -13,6 +13,8 @@ const BLOCK_BYTES = 512n;
 const LABEL = 'device';
 const LABEL_MAGIC = 'daos-device ';
 const LABEL_BYTES_MAX = 128;
+/** See `ReplacedData`. */
+export const KEPT_NAME = 'daos_replaced';
 
 /** How DAOS recognizes its files in the directory of a tier. */
 export interface TierKind {
@@ -88,16 +90,19 @@ export class TierDirectory {
 
   /** Removes what DAOS has created. After an interruption the directory is still marked. */
   async clear(): Promise<void> {
-    const { own } = await this.entries();
-    const { mark } = this.kind;
-    for (const name of own.sort((a, b) => Number(a === mark) - Number(b === mark))) {
-      await rm(join(this.path, name), { recursive: true, force: true });
-    }
+    for (const name of await this.ownEntries()) await rm(join(this.path, name), { recursive: true, force: true });
   }
 
-  /** What `clear` would free. */
+  /** What DAOS has created, with the mark last. */
+  async ownEntries(): Promise<string[]> {
+    const { own } = await this.entries();
+    const { mark } = this.kind;
+    return own.sort((a, b) => Number(a === mark) - Number(b === mark));
+  }
+
+  /** What a format frees, at once or when the rank is refilled. */
   async ownBytes(): Promise<bigint> {
-    return usedBytes(this.path, (await this.entries()).own);
+    return usedBytes(this.path, [...(await this.entries()).own, KEPT_NAME]);
   }
 
   /** Identifies the file system that it is on, or will be. */
@@ -118,7 +123,7 @@ export class TierDirectory {
     if (!this.exists) return found;
     const isMarked = await this.isMarked();
     for (const name of (await readdir(path)).sort()) {
-      if (name === 'lost+found' || `${this.neighbor}/`.startsWith(`${join(path, name)}/`)) continue;
+      if (name === 'lost+found' || name === KEPT_NAME || `${this.neighbor}/`.startsWith(`${join(path, name)}/`)) continue;
       const isOwn = kind.distinctive.test(name) || (isMarked && (kind.common.test(name) || (await isPoolDirectory(join(path, name)))));
       (isOwn ? found.own : found.foreign).push(name);
     }

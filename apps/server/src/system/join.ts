@@ -16,6 +16,7 @@ import {
 import { isCheckerEnabled } from './check_state.js';
 import { RANK_NONE, type Member } from './member.js';
 import { isForgotten } from './relocation.js';
+import { replacedUuidAfter } from './replacement.js';
 import { SystemOp, type SystemChange, type SystemState } from './system_state.js';
 
 /** Attribute that holds the fabric providers of the system; the first member sets it. */
@@ -109,8 +110,10 @@ function findExisting(state: SystemState, request: JoinReq): Member | undefined 
   const byUuid = state.memberByUuid(request.uuid);
   if (request.rank === RANK_NONE) return byUuid;
   const byRank = state.memberByRank(request.rank);
-  if (byRank && byRank.uuid !== request.uuid) {
-    throw new Error(`rank ${request.rank} belongs to UUID ${byRank.uuid}, not to ${request.uuid}`);
+  if (byRank && byRank.uuid !== request.uuid && byRank.replacedUuid !== request.uuid) {
+    throw new Error(
+      `rank ${request.rank} belongs to UUID ${byRank.uuid}, not to ${request.uuid}: check that the rank's current disk is mounted`,
+    );
   }
   if (byUuid && byUuid.rank !== request.rank) {
     throw new Error(`UUID ${request.uuid} has rank ${byUuid.rank}, not ${request.rank}`);
@@ -128,7 +131,7 @@ function rejoin(state: SystemState, request: JoinReq, address: string, member: M
   }
   checkDepth(state, request.srvFaultDomain, member);
   return {
-    change: { op: SystemOp.UPDATE_MEMBER, member: memberOf(request, address, member.rank) },
+    change: { op: SystemOp.UPDATE_MEMBER, member: successorOf(member, request, address) },
     rank: member.rank,
     isNew: false,
   };
@@ -152,7 +155,7 @@ function replace(state: SystemState, request: JoinReq, address: string, twin: Me
   }
   if (twin.state === 'AdminExcluded') throw new Error(`rank ${twin.rank} is administratively excluded`);
   return {
-    change: { op: SystemOp.UPDATE_MEMBER, member: memberOf(request, address, twin.rank) },
+    change: { op: SystemOp.UPDATE_MEMBER, member: successorOf(twin, request, address) },
     rank: twin.rank,
     isNew: false,
   };
@@ -165,6 +168,10 @@ function checkDepth(state: SystemState, path: string, self: Member | undefined):
   if (!other) return;
   const expected = FaultDomain.parse(other.faultDomain).depth;
   if (depth !== expected) throw faultDomainDepth(depth, expected);
+}
+
+function successorOf(member: Member, request: JoinReq, address: string): Member {
+  return { ...memberOf(request, address, member.rank), replacedUuid: replacedUuidAfter(member, request) };
 }
 
 function memberOf(request: JoinReq, address: string, rank: number): Member {

@@ -20,6 +20,8 @@ import { isRelocated, localFabricUri, settleLocation } from './relocation.js';
 import type { SystemDb } from './system_db.js';
 import { SystemOp } from './system_state.js';
 
+const UNFORMATTED = `${Sentinel.UNINITIALIZED}; if it has run before, check that its disks are mounted`;
+
 export interface ManagementServiceOptions {
   /** `host:port` of all replicas. */
   readonly replicas: readonly string[];
@@ -244,7 +246,7 @@ export class ManagementService {
     if (replica) return replica;
     if (this.host?.loss) throw this.host.loss;
     if (this.host?.isWaiting) throw this.notLeader();
-    throw new Error(this.needsFormat ? Sentinel.UNINITIALIZED : Sentinel.RAFT_UNAVAILABLE);
+    throw new Error(this.needsFormat ? UNFORMATTED : Sentinel.RAFT_UNAVAILABLE);
   }
 
   private async stepUp(replica: SystemReplica): Promise<void> {

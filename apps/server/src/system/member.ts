@@ -7,6 +7,8 @@ export const RANK_NONE = 0xffff_ffff;
 export interface Member {
   readonly rank: number;
   readonly uuid: string;
+  /** The storage that `format --replace` has displaced, for as long as it may take the rank back. */
+  readonly replacedUuid?: string | undefined;
   /** HLC of the engine's last start, decimal. */
   readonly incarnation: string;
   /** Control address of its server, `ip:port`. */

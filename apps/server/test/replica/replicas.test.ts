@@ -246,7 +246,7 @@ describe('recovery of the system database', () => {
     cpSync(lastSnapshot?.folder ?? '', copy, { recursive: true });
     rmSync(cluster.folder(address), { recursive: true });
     mkdirSync(cluster.folder(address));
-    expect(await restoreReplica(cluster.folder(address), address, copy)).toMatchObject({ version: 5 });
+    expect(await restoreReplica(cluster.folder(address), address, copy)).toMatchObject({ version: 6 });
     await cluster.start(address);
     const { state } = (await cluster.untilLeader()).requireReplica();
     expect([state.poolByLabel('tank')?.label, state.attributes.get('round')]).toEqual(['tank', '2']);

@@ -94,7 +94,7 @@ export class Cluster {
         socket_dir: run,
         control_log_file: join(this.dir, `${name}.log`),
       },
-      transport_config: { allow_insecure: true, server_hosts: SERVERS.map((server) => this.hosts.addressOf(server)) },
+      transport_config: { allow_insecure: true, server_hosts: ['10.77.0.0/24'] },
       // The same rank fails again and again.
       engine_auto_restart_min_delay: 1,
       engines: [{ ...engine, storage, env_vars: ['DAOS_REINT_BACKOFF=0', 'D_BUSY_POLL=0', 'DAOS_SCHED_UNIT_RUNTIME_MAX=0'] }],

@@ -20,6 +20,7 @@ import { isCheckerEnabled } from '../../system/check_state.js';
 import { countFaultDomains, encodeFaultDomains } from '../../system/fault_domain_tree.js';
 import { isAvailable, type Member } from '../../system/member.js';
 import type { PoolRecord } from '../../system/pool_record.js';
+import { confirmReplacements } from '../../system/replacement.js';
 import type { SystemDb } from '../../system/system_db.js';
 import { isEngineAnswer } from '../engine_answer.js';
 import { refuseDestroyedUuid, removePool } from './destroyed.js';
@@ -76,6 +77,7 @@ export class PoolCreator {
       faultDomains: encodeFaultDomains(db.state.members, ranks),
     };
     await this.context.harness.waitReadyClient();
+    await confirmReplacements(db, ranks);
     const creator = this.context.ms.ownAddress;
     const uuid = request.uuid.toLowerCase();
     // Until the record says Ready: a clean-up in between would take the new pool for abandoned.

@@ -16,6 +16,7 @@ import type { UnaryHandler } from '../../grpc/chain.js';
 import { rankUsage } from '../../system/capacity.js';
 import { encodeFaultDomains } from '../../system/fault_domain_tree.js';
 import { isAvailable, type Member } from '../../system/member.js';
+import { confirmReplacements } from '../../system/replacement.js';
 import type { SystemDb } from '../../system/system_db.js';
 import { forwardToPool } from './forward.js';
 import type { PoolLocks } from './locks.js';
@@ -34,14 +35,22 @@ export function poolRankHandlers(context: ServerContext, locks: PoolLocks): Pool
   return {
     exclude: forwardToPool(context, MgmtMethod.POOL_EXCLUDE, PoolExcludeReq, PoolExcludeResp, known),
     drain: forwardToPool(context, MgmtMethod.POOL_DRAIN, PoolDrainReq, PoolDrainResp, known),
-    reintegrate: forwardToPool(context, MgmtMethod.POOL_REINT, PoolReintReq, PoolReintResp, {
-      locks,
-      complete: ({ rank }, { tierBytes }, db) => {
-        requireRunning(requireMember(db, rank));
-        return { tierBytes: tierBytes.map(BigInt) };
-      },
-    }),
+    reintegrate: reintegrateRank(context, locks),
     extend: extendPool(context, locks),
+  };
+}
+
+function reintegrateRank(context: ServerContext, locks: PoolLocks): UnaryHandler<PoolReintReq, PoolReintResp> {
+  const forward = forwardToPool(context, MgmtMethod.POOL_REINT, PoolReintReq, PoolReintResp, {
+    locks,
+    complete: (_, { tierBytes }) => ({ tierBytes: tierBytes.map(BigInt) }),
+  });
+  return async (request, call) => {
+    const db = context.ms.requireLeader();
+    const { ranks } = db.findReadyPool(request.id);
+    requireRunning(requireMember(db, request.rank));
+    if (ranks.includes(request.rank)) await confirmReplacements(db, [request.rank]);
+    return forward(request, call);
   };
 }
 
@@ -63,6 +72,10 @@ function extendPool(context: ServerContext, locks: PoolLocks): UnaryHandler<Pool
       requireRunning(member);
       checkRoom(rank, [BigInt(scm), BigInt(data)], await rankUsage(member, db.state.pools, context.harness, context.transport));
     }
+    await confirmReplacements(
+      db,
+      request.ranks.filter((rank) => !pool.ranks.includes(rank)),
+    );
     const response = await forward(request, call);
     await db.updatePool(pool.uuid, ({ ranks }) => ({ ranks: [...new Set([...ranks, ...request.ranks])].sort((a, b) => a - b) }));
     return response;
