@@ -1,4 +1,4 @@
-import { mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 
@@ -31,6 +31,7 @@ import type { ServerContext } from './context.js';
 import { localRankHandler } from './ctl/ranks.js';
 import { storageFormat } from './ctl/storage_format.js';
 import { securityModule } from './drpc/security_module.js';
+import { prepareSocketDir } from './drpc/socket_dir.js';
 import { srvModule } from './drpc/srv_module.js';
 import { EventHub } from './events/event_hub.js';
 import { RasId, RasSeverity, RasType, rasEvent } from './events/ras_event.js';
@@ -65,9 +66,7 @@ import { RANK_NONE } from './system/member.js';
 import { readinessProblems } from './telemetry/readiness.js';
 import { EngineScraper } from './telemetry/engine_scraper.js';
 
-const SOCKET_NAME = 'daos_server.sock';
 const ENGINE_SOCKET_RE = /^daos_engine.*\.sock$/;
-const SOCKET_PATH_BYTES_MAX = 107;
 const GRPC_CLOSE_GRACE_MS = 2_000;
 const EVENT_TIMEOUT_MS = 60_000;
 const SECRET_TIMEOUT_MS = 10_000;
@@ -419,22 +418,4 @@ async function callEngine(
     if (isDaosError(error, 'UNREACH')) throw Object.assign(faultDataPlaneNotStarted(), { cause: error });
     throw error;
   }
-}
-
-/** Makes the folder of sockets; returns the path of the server's own. */
-function prepareSocketDir(dir: string): string {
-  const stat = statSync(dir, { throwIfNoEntry: false });
-  if (stat && !stat.isDirectory()) throw new Error(`dRPC server setup: socket_dir ${dir} is not a directory`);
-  try {
-    mkdirSync(dir, { recursive: true, mode: 0o755 });
-  } catch (cause) {
-    throw new Error(`dRPC server setup: socket_dir ${dir} cannot be made: ${(cause as Error).message}`, {
-      cause,
-    });
-  }
-  const path = join(dir, SOCKET_NAME);
-  if (Buffer.byteLength(path) > SOCKET_PATH_BYTES_MAX) {
-    throw new Error(`socket_dir ${dir} is too long: the path of a Unix socket has at most ${SOCKET_PATH_BYTES_MAX} bytes`);
-  }
-  return path;
 }

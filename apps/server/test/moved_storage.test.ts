@@ -3,7 +3,7 @@ import { join } from 'node:path';
 
 import { poolCreate, storageFormat, systemQuery } from '@daos/control';
 
-import { expectArrival } from '../src/harness/arrival.js';
+import { expectArrival } from '../src/harness/mounts/arrival.js';
 import { METADATA_TIER, TierDirectory } from '../src/harness/tier_directory.js';
 import { TestSystem } from './server_harness.js';
 

@@ -7,7 +7,7 @@ import { faultInsufficient } from '../config/config_faults.js';
 import { faultDataPlaneNotStarted, faultHarnessNotStarted, faultNoEngineRuns } from '../faults.js';
 import type { EngineClient } from './engine_client.js';
 import { EngineInstance, type InstanceOptions } from './instance.js';
-import { MountWatch } from './mount_watch.js';
+import { MountWatch } from './mounts/mount_watch.js';
 
 /** Time that engines get to finish in order before they are killed. */
 export const STOP_TIMEOUT_MS = 20_000;

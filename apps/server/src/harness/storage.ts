@@ -10,8 +10,8 @@ import { replaceReserved } from '@daos/native/internal';
 
 import type { EngineConfig } from '../config/engine_config.js';
 import { faultNoHardware, faultStorageAlreadyFormatted } from '../faults.js';
-import { expectArrival } from './arrival.js';
-import { ReplacedData } from './replaced_data.js';
+import { expectArrival } from './mounts/arrival.js';
+import { ReplacedData } from './mounts/replaced_data.js';
 import { SUPERBLOCK_NAME, hasSuperblock, readSuperblock, setSuperblockAside } from './superblock.js';
 import { DATA_TIER, METADATA_TIER, TierDirectory, freeBytesAt, notFormattable } from './tier_directory.js';
 

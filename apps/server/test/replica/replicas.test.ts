@@ -238,7 +238,7 @@ describe('recovery of the system database', () => {
     await cluster.start(address);
     const db = (await cluster.untilLeader()).requireLeader();
     await db.addPool({ ...makePool('tank'), state: 'Ready' });
-    // the secret of the system is the first change, the pool the second
+    // the replica list and the secret of the system are the first changes, the pool the third
     for (let round = 0; round < 3; round++) await db.setAttributes({ round: String(round) });
     await cluster.stop(address);
     const { lastSnapshot } = await inspectReplica(cluster.folder(address));

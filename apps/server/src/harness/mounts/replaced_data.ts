@@ -4,7 +4,7 @@ import { join } from 'node:path';
 
 import { replaceFile, syncFolder } from '@daos/gurt';
 
-import { DATA_TIER, KEPT_NAME, type TierDirectory } from './tier_directory.js';
+import { DATA_TIER, KEPT_NAME, type TierDirectory } from '../tier_directory.js';
 
 /** Holds the UUID of the superblock that has replaced the one of the kept files. */
 const SUCCESSOR = 'successor';

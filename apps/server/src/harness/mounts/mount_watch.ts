@@ -1,7 +1,7 @@
 import type { ControlLog } from '@daos/control';
 import { Upkeep, errorMessage } from '@daos/gurt';
 
-import type { EngineInstance } from './instance.js';
+import type { EngineInstance } from '../instance.js';
 
 const PERIOD_MS = 1_000;
 

@@ -1,7 +1,7 @@
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 
-import type { TierDirectory } from './tier_directory.js';
+import type { TierDirectory } from '../tier_directory.js';
 
 /**
  * Returns a test for whether an entry of a tier has come with a mount since now: it is another file, and is either older or on another file
